@@ -50,7 +50,7 @@ export interface LaunchpadState {
     nfsOptions?: string | undefined
     path?: string | undefined
     certificates?: Certificates
-    isSequential?: boolean
+    hasSequentialReplicaIds?: boolean
     readonly flags: string[]
   }
   readonly remarks: Remark[]
@@ -132,7 +132,7 @@ export function assemblePlaybook(state: LaunchpadState): Playbook {
         externalUrl: normalizeExternalUrl(dtr.externalUrl),
         replicas: replicas.map((host, i) => ({
           host,
-          ...(dtr.isSequential === true && { id: String(i + 1).padStart(12, '0') }),
+          ...(dtr.hasSequentialReplicaIds === true && { id: String(i + 1).padStart(12, '0') }),
           ...(dtr.httpPort !== undefined && { httpPort: dtr.httpPort }),
           ...(dtr.httpsPort !== undefined && { httpsPort: dtr.httpsPort }),
         })),

@@ -1,4 +1,4 @@
-import { getOrCompute } from '../plan/cached.ts'
+import { groupByKey } from '../plan/collections.ts'
 import type { DrillFile } from '../playbook/generated/drill.gen.ts'
 import { type Leaf, flattenYaml, type ParseError } from './leaves.ts'
 import {
@@ -49,11 +49,8 @@ export function importExperiment(
     return { line: 1, message: 'this is not a Chaos Toolkit experiment: it needs a title and a method' }
   const configuration = leaves.find(leaf => leaf.pattern === 'configuration')?.value
   const convertSection = (section: string): readonly Phase[] => {
-    const activities = new Map<unknown, Leaf[]>()
-    for (const leaf of leaves) {
-      const [leafSection, index] = leaf.path
-      if (leafSection === section) getOrCompute(activities, index, () => []).push(leaf)
-    }
+    const leavesOfSection = leaves.filter(leaf => leaf.path[0] === section)
+    const activities = groupByKey(leavesOfSection, leaf => String(leaf.path[1]))
     return [...activities.values()].map((activity, i) =>
       convertActivity(activity, section, i, paths.file, configuration),
     )
@@ -141,7 +138,7 @@ function describeLeafOutcome({ path, pattern, value }: Leaf, configuration: unkn
       if (isHidden) return reportChanged('a phase in which a person does it, without the secret in its name')
       return reportCopied('a phase in which a person does it')
     case 'provider':
-      return reportDropped(`not called: ${describeManualActionWithFaultHint(value)}`)
+      return reportDropped(`not called: ${suggestBuiltInFaultForProvider(value)}`)
     case 'pauses.before':
     case 'pauses.after':
       return resolvePauseSeconds(value, configuration) === undefined
@@ -165,11 +162,11 @@ const faultsByKeyword: readonly (readonly [RegExp, string])[] = [
   [/timedatectl|clock|time_travel/, 'skew-clock'],
 ]
 
-function describeManualActionWithFaultHint(provider: unknown): string {
-  const values = JSON.stringify(provider).replaceAll(/"[^"]*":/g, '')
-  const searchText = values.replaceAll(/[",[\]{}]+/g, ' ')
-  const [, fault] = faultsByKeyword.find(([pattern]) => pattern.test(searchText)) ?? []
-  return fault === undefined
+function suggestBuiltInFaultForProvider(provider: unknown): string {
+  const jsonWithoutKeys = JSON.stringify(provider).replaceAll(/"[^"]*":/g, '')
+  const providerWords = jsonWithoutKeys.replaceAll(/[",[\]{}]+/g, ' ')
+  const [, similarFault] = faultsByKeyword.find(([keywords]) => keywords.test(providerWords)) ?? []
+  return similarFault === undefined
     ? 'a person does it'
-    : `a person does it; a phase \`fault\` with \`do: ${fault}\` does the like, with its undo armed on the host`
+    : `a person does it; a phase \`fault\` with \`do: ${similarFault}\` does the like, with its undo armed on the host`
 }

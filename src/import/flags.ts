@@ -13,11 +13,9 @@ export interface Flag {
 
 /** Parses Launchpad's `installFlags`. Launchpad joins the entries with spaces, so one entry may hold several flags. */
 export function parseInstallFlags(list: readonly Leaf[]): readonly Flag[] {
-  const words = list.flatMap(leaf =>
-    splitShellWords(
-      typeof leaf.value === 'number' ? String(leaf.value) : typeof leaf.value === 'string' ? leaf.value : '',
-    ).map(word => ({ word, leaf })),
-  )
+  const toText = ({ value }: Leaf) =>
+    typeof value === 'number' || typeof value === 'string' ? String(value) : ''
+  const words = list.flatMap(leaf => splitShellWords(toText(leaf)).map(word => ({ word, leaf })))
   const flags: Flag[] = []
   for (let index = 0; index < words.length; index++) {
     const { word, leaf } = words[index] as (typeof words)[number]

@@ -49,11 +49,9 @@ export function convertHostSetting(
     }
     case 'role':
       host.role = text
-      return ['manager', 'worker', 'msr', 'dtr'].includes(text)
-        ? reportCopied(
-            text === 'manager' ? 'ucp.managers' : text === 'worker' ? 'ucp.workers' : 'dtr.replicas',
-          )
-        : reportDropped(`${text} is no role`)
+      if (text === 'manager' || text === 'worker') return reportCopied(`ucp.${text}s`)
+      if (text === 'msr' || text === 'dtr') return reportCopied('dtr.replicas')
+      return reportDropped(`${text} is no role`)
     case 'privateInterface':
       return reportDropped(
         'nodes know each other by the address under hosts: write the one of this interface there',

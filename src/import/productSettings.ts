@@ -9,6 +9,8 @@ const PASSWORD_NOT_COPIED =
   'not copied: the playbook names where it is found (env:UCP_ADMIN_PASSWORD), never the password'
 const SWARM_MADE_BY_UCP =
   'the swarm is made by the bootstrapper of UCP; change it by a step of your own after ucp.install'
+const ADVICE_TO_READ_EXISTING_REPLICA_IDS =
+  'ids of replicas that stand are other ones than runbook derives: read them with runbook init --from ssh://MANAGER'
 export const SECRET_NOT_COPIED = 'not copied: there is a secret in it'
 
 const INSTALL_FLAGS_PATH = /^spec\.(mke|ucp|msr|msr2|dtr)\.installFlags(?:\.\*)?$/
@@ -202,11 +204,8 @@ function convertUcpFlag(flag: Flag, { ucp: target }: LaunchpadState): Outcome {
 
 function convertDtrSetting(key: string, text: string, state: LaunchpadState): Outcome | undefined {
   if (key !== 'replicaIDs') return convertUcpOrDtrSetting('dtr', key, text, state)
-  if (text !== 'sequential')
-    return reportDropped(
-      'ids of replicas that stand are other ones than runbook derives: read them with runbook init --from ssh://MANAGER',
-    )
-  state.dtr.isSequential = true
+  if (text !== 'sequential') return reportDropped(ADVICE_TO_READ_EXISTING_REPLICA_IDS)
+  state.dtr.hasSequentialReplicaIds = true
   return reportChanged('dtr.replicas.*.id: 000000000001 and on')
 }
 

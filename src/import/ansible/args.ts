@@ -15,6 +15,7 @@ const TRUE = /^(yes|on|1|true|t|y|1\.0)$/i
 const FALSE = /^(no|off|0|false|f|n|0\.0)$/i
 
 const ESCAPES: { readonly [char: string]: string } = { n: '\n', r: '\r', t: '\t' }
+const UNESCAPED_QUOTE = /(?<!\\)["']/g
 
 /** Thrown when an Ansible module argument depends on a variable. The importer then converts the task once per value. */
 export class UndecidedArgumentError extends Error {
@@ -43,15 +44,14 @@ export class ModuleArgs {
     this.#decided = decided
   }
 
-  /** Returns the raw value of a key without consuming it. */
-  peek(key: string): Json | undefined {
-    return this.#values.get(key)
+  /** Returns the raw value of the first of these keys that is present, without consuming it. */
+  peek(...keys: readonly string[]): Json | undefined {
+    return keys.map(key => this.#values.get(key)).find(value => value !== undefined)
   }
 
   /** Consumes a key and its aliases, and returns the raw value of the first one that is present. */
   take(...keys: readonly string[]): Json | undefined {
-    const key = keys.find(alias => this.#values.has(alias))
-    const value = key === undefined ? undefined : this.#values.get(key)
+    const value = this.peek(...keys)
     for (const alias of keys) this.#values.delete(alias)
     return value
   }
@@ -61,17 +61,17 @@ export class ModuleArgs {
     const value = this.take(...keys)
     if (value === undefined) return undefined
     if (typeof value === 'object') throw new UnsupportedError(`'${keys[0] ?? ''}' is not a string`)
-    if (typeof value !== 'string') return value === true ? 'True' : value === false ? 'False' : String(value)
+    if (typeof value === 'boolean') return value ? 'True' : 'False'
+    if (typeof value === 'number') return String(value)
     const text = convertString(value, this.#scope)
     return text === '${{ null }}' ? undefined : text
   }
 
   text(...keys: readonly string[]): string | undefined {
-    const [key = ''] = keys
-    const whole = this.#peekWhole(keys)
+    const expression = this.#peekSingleExpression(keys)
     const text = this.optionalText(...keys)
-    if (whole?.mayBeOmitted !== true || text === undefined) return text
-    return this.#decide(key, `dyn(${whole.cel}) != null`, []) === true ? text : undefined
+    if (expression?.mayBeOmitted !== true || text === undefined) return text
+    return this.#decide(keys[0] ?? '', `dyn(${expression.cel}) != null`, []) === true ? text : undefined
   }
 
   requireText(...keys: readonly string[]): string {
@@ -101,12 +101,12 @@ export class ModuleArgs {
    */
   flag(keys: string | readonly string[], coversBothValues = false): boolean | undefined {
     const [key = '', ...aliases] = [keys].flat()
-    const whole = this.#peekWhole([key, ...aliases])
+    const expression = this.#peekSingleExpression([key, ...aliases])
     const word = this.optionalText(key, ...aliases)
     if (word === undefined) return undefined
     if (TRUE.test(word) || FALSE.test(word)) return TRUE.test(word)
     if (!word.includes('${{')) throw new UnsupportedError(`'${key}' is neither true nor false`)
-    const value = whole ?? fromPlaybookValue(word)
+    const value = expression ?? fromPlaybookValue(word)
     const isYes = this.#scope.kindOf(value) === 'truth' ? value.cel : createCall('isYes', [value]).cel
     const cel = value.mayBeOmitted ? `dyn(${value.cel}) == null ? null : dyn(isYes(${value.cel}))` : isYes
     return (this.#decide(key, cel, coversBothValues ? [true, false] : []) as boolean | null) ?? undefined
@@ -119,18 +119,21 @@ export class ModuleArgs {
     if (Array.isArray(value))
       return (value as readonly Json[]).map(item => this.#convertItem(stringifyValue(item), false))
     const text = stringifyValue(value)
-    const whole = translateIfSingleExpression(text, this.#scope)
-    if (whole?.mayBeOmitted && this.#decide(keys[0] ?? '', `dyn(${whole.cel}) != null`, []) === false)
+    const expression = translateIfSingleExpression(text, this.#scope)
+    if (
+      expression?.mayBeOmitted &&
+      this.#decide(keys[0] ?? '', `dyn(${expression.cel}) != null`, []) === false
+    )
       return undefined
     const items = text.match(/(?:\{\{[^]*?\}\}|\{%[^]*%\}|[^,])+/g) ?? []
     return items.map(item => this.#convertItem(item.trim(), true)).filter(item => item !== '')
   }
 
   #convertItem(text: string, splitsCommas: boolean): string {
-    const whole = translateIfSingleExpression(text, this.#scope)
-    const kind = whole && this.#scope.kindOf(whole)
-    if (whole === undefined) return convertString(text, this.#scope)
-    const { cel } = requireStandaloneValue(whole)
+    const expression = translateIfSingleExpression(text, this.#scope)
+    if (expression === undefined) return convertString(text, this.#scope)
+    const kind = this.#scope.kindOf(expression)
+    const { cel } = requireStandaloneValue(expression)
     const isPlain =
       kind === 'text' && this.#scope.listValues(cel).every(value => /^[^,]+$/.test(stringifyValue(value)))
     if (kind === 'list' || isPlain || !splitsCommas) return `\${{ ${cel} }}`
@@ -138,7 +141,7 @@ export class ModuleArgs {
     return `\${{ ${kind === 'text' ? parts : `kindOf(${cel}) == "list" ? dyn(${cel}) : ${parts}`} }}`
   }
 
-  #peekWhole(keys: readonly string[]): CelValue | undefined {
+  #peekSingleExpression(keys: readonly string[]): CelValue | undefined {
     const value = this.#values.get(keys.find(alias => this.#values.has(alias)) ?? '')
     return typeof value === 'string' ? translateIfSingleExpression(value, this.#scope) : undefined
   }
@@ -176,16 +179,20 @@ export class ModuleArgs {
 }
 
 /** Drops each backslash that stands alone and outside of quotes, and the end of its line, as Ansible does with a line of arguments. */
-export function dropLoneBackslashes(text: string): string {
-  let quote = ''
+export function joinBackslashContinuedLines(text: string): string {
+  let openQuote: string | undefined
   return text.replaceAll(/.*\n?/g, line => {
     const words = line.replace(/\n$/, '').split(' ')
-    const remainingWords = words.filter(word => {
-      for (const [mark] of word.matchAll(/(?<!\\)["']/g))
-        quote = quote === '' ? mark : quote === mark ? '' : quote
-      return word !== '\\' || quote !== ''
-    })
-    return remainingWords.length === words.length ? line : `${remainingWords.join(' ')} `
+    const keptWords: string[] = []
+    for (const word of words) {
+      for (const [quote] of word.matchAll(UNESCAPED_QUOTE))
+        if (openQuote === undefined) openQuote = quote
+        else if (openQuote === quote) openQuote = undefined
+      const isContinuationMark = word === '\\' && openQuote === undefined
+      if (!isContinuationMark) keptWords.push(word)
+    }
+    const continuesOnNextLine = keptWords.length < words.length
+    return continuesOnNextLine ? `${keptWords.join(' ')} ` : line
   })
 }
 

@@ -1,3 +1,4 @@
+import { getOwn } from '../../plan/collections.ts'
 import type { Json } from '../../plan/step.ts'
 import { MAX_EXPRESSION_CHARS } from '../../steps/language/expression.ts'
 import {
@@ -9,6 +10,7 @@ import {
   createCelTernary,
   requireOperand,
   stringifyValue,
+  getDefinedCondition,
 } from './celValue.ts'
 import { COUNTS, findFactCommand, INTERFACE, LISTS } from './factCommands.ts'
 import { toRoleName } from './importInventory.ts'
@@ -47,6 +49,8 @@ const CONSTANTS: { readonly [name: string]: string | number | boolean } = {
   ansible_service_mgr: 'systemd',
 }
 
+const SORTED_ROLES_OF_HOST = 'sortBy(host.roles, host.roles)'
+
 const SAME_FACT: { readonly [name: string]: string } = {
   ansible_env_HOME: 'ansible_user_dir',
   ansible_env_USER: 'ansible_user_id',
@@ -62,17 +66,17 @@ export function resolveBuiltin(name: string, scope: Scope): CelValue | undefined
   const expression = EXPRESSIONS.get(name)
   if (name === 'ansible_distribution_version')
     scope.warn("Debian's version has no point release here: it is '12' where Ansible may say '12.11'")
-  if (name === 'group_names') return translateGroupNames(scope)
+  if (name === 'group_names') return translateAnsibleGroupNamesVariable(scope)
   if (expression !== undefined && !Object.hasOwn(vars, name)) return { ...expression }
   if (name === 'omit') return { cel: 'null', mayBeOmitted: true }
   if (/^(ansible_)?role_name$/.test(name) && role !== undefined) return createLiteral(role)
   if (name === 'groups')
     return {
       get cel() {
-        return defineGroups(scope)
+        return translateAnsibleGroupsVariable(scope)
       },
       kind: 'map',
-      member: key => translateHostsOfGroup(key, scope),
+      member: key => translateGroupsLookup(key, scope),
     }
   if (name === 'hostvars')
     return createFieldOnlyValue(host =>
@@ -99,7 +103,10 @@ export function resolveBuiltin(name: string, scope: Scope): CelValue | undefined
 }
 
 /** Translates a fact that a command tells, or a map of such facts. `define` returns the expression for the command's output. */
-function askFact(name: string, define: (fact: string, shell: string) => string): CelValue | undefined {
+function translateShellFact(
+  name: string,
+  define: (fact: string, shell: string) => string,
+): CelValue | undefined {
   const shell = findFactCommand(name)
   if (shell !== undefined) {
     const cel = define(name, shell)
@@ -108,19 +115,18 @@ function askFact(name: string, define: (fact: string, shell: string) => string):
   const [, device] = INTERFACE.exec(name.replace(/_ipv4$/, '')) ?? []
   if (device === undefined && name !== 'ansible_default_ipv4') return undefined
   const map = createFieldOnlyValue(key => {
-    const member = askFact(`${name}_${requireName(key)}`, define)
-    if (member === undefined) throw noEquivalent(`${name}.${requireName(key)}`)
+    const member = translateShellFact(`${name}_${requireLiteralKey(key)}`, define)
+    if (member === undefined) throw noEquivalent(`${name}.${requireLiteralKey(key)}`)
     return member
   })
   if (device === undefined) return map
   const found = name.endsWith('_ipv4')
-    ? askFact(`${name}_address`, define)?.cel
+    ? translateShellFact(`${name}_address`, define)?.cel
     : define(name, `ls /sys/class/net | grep -x ${device} || :`)
   return { ...map, definedIf: `${found ?? ''} != ""` }
 }
 
-/** Returns the expression for the home folder of the user who logs in. */
-export function defineLoginHome({ fields: { store } }: Scope): string {
+export function defineLoginHomeFact({ fields: { store } }: Scope): string {
   return store.facts.defineFixed('ansible_user_dir', 'getent passwd ${{ quote(host.user) }} | cut -d : -f 6')
 }
 
@@ -140,7 +146,7 @@ function resolveFact(name: string, scope: Scope): CelValue {
   if (constant !== undefined) return createLiteral(constant)
   if (count !== undefined) return createCall('toInt', [store.facts.defineFixed(name, count)], 'number')
   if (same !== undefined) return scope.resolve(same)
-  const asked = askFact(name, (fact, shell) => store.facts.defineFixed(fact, shell))
+  const asked = translateShellFact(name, (fact, shell) => store.facts.defineFixed(fact, shell))
   if (asked !== undefined) return asked
   switch (name) {
     case 'ansible_user_id':
@@ -148,32 +154,32 @@ function resolveFact(name: string, scope: Scope): CelValue {
       const { becomesRoot } = scope.fields.play ?? {}
       if (becomesRoot === undefined) throw noEquivalent(name)
       if (name.endsWith('id')) return becomesRoot ? createLiteral('root') : { cel: 'host.user', kind: 'text' }
-      return becomesRoot ? createLiteral('/root') : { cel: defineLoginHome(scope), kind: 'text' }
+      return becomesRoot ? createLiteral('/root') : { cel: defineLoginHomeFact(scope), kind: 'text' }
     }
     case 'ansible_facts':
       return createFieldOnlyValue(key => {
-        const fact = readCurrentName(key, scope)
+        const fact = resolveKeyAtImportTime(key, scope)
         return store.gathered.get(fact) ?? scope.resolve(`ansible_${fact.replace(/^ansible_/, '')}`)
       })
     case 'ansible_python': {
       const version = scope.resolve('ansible_python_version').cel
       const readVersion = (key: CelValue): CelValue => {
-        const index = ['major', 'minor', 'micro'].indexOf(requireName(key))
-        if (index < 0) throw noEquivalent(`${name}.version.${requireName(key)}`)
+        const index = ['major', 'minor', 'micro'].indexOf(requireLiteralKey(key))
+        if (index < 0) throw noEquivalent(`${name}.version.${requireLiteralKey(key)}`)
         return createCall('toInt', [`${version}.split(".")[${index}]`], 'number')
       }
       return createFieldOnlyValue(key =>
         key.constant === 'version'
           ? createFieldOnlyValue(readVersion)
-          : scope.resolve(`${name}_${requireName(key)}`),
+          : scope.resolve(`${name}_${requireLiteralKey(key)}`),
       )
     }
     case 'ansible_lsb':
-      return createFieldOnlyValue(key => scope.resolve(`${name}_${requireName(key)}`))
+      return createFieldOnlyValue(key => scope.resolve(`${name}_${requireLiteralKey(key)}`))
     case 'ansible_apparmor':
     case 'ansible_env':
     case 'ansible_selinux':
-      return createFilledMap(key => scope.resolve(`${name}_${requireName(key)}`))
+      return createFilledMap(key => scope.resolve(`${name}_${requireLiteralKey(key)}`))
     case 'ansible_version':
       scope.warn(`'${name}' is always 2.14 here`)
       return createLiteral({ full: '2.14.18', string: '2.14.18', major: 2, minor: 14, revision: 18 })
@@ -206,20 +212,21 @@ function resolveFact(name: string, scope: Scope): CelValue {
  * The result is a lookup in a CEL map, which holds each variable that the expression can name with the current inventory.
  */
 export function translateDynamicVariableLookup(key: CelValue, scope: Scope): CelValue {
-  if (key.constant !== undefined) return scope.resolve(requireName(key))
-  const names = scope.listValues(requireOperand(key).cel).map(stringifyValue)
+  if (key.constant !== undefined) return scope.resolve(requireLiteralKey(key))
+  const names = scope.listTexts(requireOperand(key).cel)
   if (names.length === 0) throw new UnsupportedError(`the name of a variable is given by '${key.cel}'`)
   const variables = names.map(name => [name, scope.resolve(name)] as const)
-  const buildLookup = (toCel: (value: CelValue) => string): string => {
-    const members = variables.map(([name, value]) => `${JSON.stringify(name)}: dyn(${toCel(value)})`)
-    return `{${members.join(', ')}}[${key.cel}]`
+  const buildCelMapLookup = (toEntry: (variable: CelValue) => string): string => {
+    const entries = variables.map(([name, variable]) => `${JSON.stringify(name)}: dyn(${toEntry(variable)})`)
+    return `{${entries.join(', ')}}[${key.cel}]`
   }
-  const cel = buildLookup(({ onUse, optional, definedIf = 'true', ...value }) =>
-    optional === undefined
-      ? createCelTernary(definedIf, requireOperand(value), createLiteral(null)).cel
-      : `${optional}.orValue(null)`,
-  )
-  return { cel, definedIf: buildLookup(({ definedIf = 'true' }) => definedIf) }
+  return { cel: buildCelMapLookup(toCelValueOrNull), definedIf: buildCelMapLookup(getDefinedCondition) }
+}
+
+/** Drops `onUse`, because a variable that may be null is not one that the user has to set. */
+function toCelValueOrNull({ onUse, ...variable }: CelValue): string {
+  if (variable.optional !== undefined) return `${variable.optional}.orValue(null)`
+  return createCelTernary(getDefinedCondition(variable), requireOperand(variable), createLiteral(null)).cel
 }
 
 function noEquivalent(name: string): UnsupportedError {
@@ -236,111 +243,119 @@ export function createFilledMap(member: (key: CelValue) => CelValue): CelValue {
   return { ...createFieldOnlyValue(member), condition: 'true' }
 }
 
-export function requireName({ constant, cel }: CelValue): string {
+export function requireLiteralKey({ constant, cel }: CelValue): string {
   if (constant === undefined) throw new UnsupportedError(`the name of a fact or result is given by '${cel}'`)
   return stringifyValue(constant)
 }
 
 /** Returns a computed name, as in `ansible_facts[interface]`, if it is the same on all hosts. */
-function readCurrentName(key: CelValue, scope: Scope): string {
-  const [name, ...others] = key.constant === undefined ? scope.listValues(key.cel) : []
-  if (typeof name !== 'string' || others.length > 0) return requireName(key)
-  scope.warn(`'${name}' is named by today's values, and does not follow a change of them`)
-  return name
+function resolveKeyAtImportTime(key: CelValue, scope: Scope): string {
+  const isComputed = key.constant === undefined
+  const nameOnAllHosts = isComputed ? scope.findCommonValue(key.cel) : undefined
+  if (typeof nameOnAllHosts !== 'string') return requireLiteralKey(key)
+  scope.warnOfValueFrozenAtImport(`'${nameOnAllHosts}' is named`)
+  return nameOnAllHosts
 }
 
 /** Returns the expression for all groups. Unlike `roles`, it has Ansible's names and order, and empty groups. */
-function defineGroups(scope: Scope): string {
+function translateAnsibleGroupsVariable(scope: Scope): string {
   const { store } = scope.fields
-  const groups = [...store.groups].map(([name, hosts]): readonly [string, Json] => {
-    const cel = buildGroupMembers(name, hosts, scope)
-    if (cel.length <= MAX_EXPRESSION_CHARS) return [name, `\${{ ${cel} }}`]
-    scope.warn(`'groups' has today's hosts of '${name}', and does not follow a change of them`, 'differs')
-    return [name, hosts]
+  const hostsByGroup = [...store.groups].map(([group, hostsAtImport]): readonly [string, Json] => {
+    const cel = buildCelForOrderedGroupHosts(group, hostsAtImport, scope)
+    if (cel.length <= MAX_EXPRESSION_CHARS) return [group, `\${{ ${cel} }}`]
+    scope.warnOfOtherOutcome(`'groups' has today's hosts of '${group}', and does not follow a change of them`)
+    return [group, hostsAtImport]
   })
-  return `vars.${store.define('groups', Object.fromEntries(groups))}`
+  const playbookVariable = store.define('groups', Object.fromEntries(hostsByGroup))
+  return `vars.${playbookVariable}`
 }
 
 /** Returns the expression for a group's hosts: those of the inventory in Ansible's order, then those added to the playbook. */
-function buildGroupMembers(
-  name: string,
-  importedHosts: readonly string[],
-  { fields: { store } }: Scope,
+function buildCelForOrderedGroupHosts(
+  group: string,
+  inventoryHosts: readonly string[],
+  scope: Scope,
 ): string {
-  const members =
-    name === 'all'
-      ? 'hosts.map(h, h.name)'
-      : name === 'ungrouped'
-        ? 'hosts.filter(h, size(h.roles) == 0).map(h, h.name)'
-        : `dyn(roles)[?"${toRoleName(name)}"].orValue([])`
+  const playbookHosts = buildCelForPlaybookHostsOfGroup(group)
   // Hosts that the import has left out, such as those without SSH, stay in their groups.
-  const leftOutHosts = importedHosts.filter(host => !store.inventory.has(host))
-  const hasPlaybookOrder = importedHosts.join() === importedHosts.toSorted().join()
-  if (leftOutHosts.length === 0 && hasPlaybookOrder) return members
-  const isLeftOut = leftOutHosts.length === 0 ? 'false' : `one in ${createLiteral(leftOutHosts).cel}`
-  return `unique(${createLiteral(importedHosts).cel}.filter(one, ${anyOf([`one in ${members}`, isLeftOut])}) + ${members})`
+  const unimportedHosts = inventoryHosts.filter(host => !scope.fields.store.inventory.has(host))
+  const isSortedLikePlaybook = inventoryHosts.join() === inventoryHosts.toSorted().join()
+  if (unimportedHosts.length === 0 && isSortedLikePlaybook) return playbookHosts
+  const unimportedTests = unimportedHosts.length > 0 ? [`one in ${createLiteral(unimportedHosts).cel}`] : []
+  const stillMemberTest = anyOf([`one in ${playbookHosts}`, ...unimportedTests])
+  const membersInInventoryOrder = `${createLiteral(inventoryHosts).cel}.filter(one, ${stillMemberTest})`
+  return `unique(${membersInInventoryOrder} + ${playbookHosts})`
 }
 
-function translateHostsOfGroup(groupName: CelValue, scope: Scope): CelValue {
-  const { groups, hosts } = scope.fields.store
-  const name = groupName.constant === undefined ? undefined : requireName(groupName)
-  if (name !== undefined && !/^(all|ungrouped)$/.test(name)) scope.fields.store.nameGroup(name)
-  const sorted = hosts
-    .filter(({ view }) => name === 'all' || view.roles.includes(toRoleName(name ?? '')))
-    .map(({ view }) => view.name)
-    .sort()
-  const isRole = sorted.length > 0 && groups.get(name ?? '')?.join() === sorted.join()
-  if (isRole && name === 'all') return { cel: 'hosts.map(h, h.name)', kind: 'list' }
-  const key = isRole && name !== undefined ? createLiteral(toRoleName(name)) : requireOperand(groupName)
-  const map = isRole ? 'roles' : defineGroups(scope)
-  return { cel: `${map}[${key.cel}]`, kind: 'list', definedIf: `${asOperand(key)} in ${map}` }
+function buildCelForPlaybookHostsOfGroup(group: string): string {
+  if (group === 'all') return 'hosts.map(h, h.name)'
+  if (group === 'ungrouped') return 'hosts.filter(h, size(h.roles) == 0).map(h, h.name)'
+  return `dyn(roles)[?"${toRoleName(group)}"].orValue([])`
 }
 
-function translateGroupNames(scope: Scope): CelValue {
+function translateGroupsLookup(groupKey: CelValue, scope: Scope): CelValue {
+  const isLiteral = groupKey.constant !== undefined
+  const group = stringifyValue(groupKey.constant)
+  if (isLiteral && group !== 'all' && group !== 'ungrouped') scope.fields.store.recordUsedGroup(group)
+  const canUseRole = hasRoleWithSameHostsAsGroup(group, scope)
+  if (canUseRole && group === 'all') return { cel: buildCelForPlaybookHostsOfGroup(group), kind: 'list' }
+  const key = canUseRole && isLiteral ? createLiteral(toRoleName(group)) : requireOperand(groupKey)
+  const hostLists = canUseRole ? 'roles' : translateAnsibleGroupsVariable(scope)
+  return { cel: `${hostLists}[${key.cel}]`, kind: 'list', definedIf: `${asOperand(key)} in ${hostLists}` }
+}
+
+function hasRoleWithSameHostsAsGroup(group: string, { fields: { store } }: Scope): boolean {
+  const roleHosts = store.hosts.filter(
+    ({ view }) => group === 'all' || view.roles.includes(toRoleName(group)),
+  )
+  const sortedNames = roleHosts.map(({ view }) => view.name).sort()
+  return sortedNames.length > 0 && store.groups.get(group)?.join() === sortedNames.join()
+}
+
+function translateAnsibleGroupNamesVariable(scope: Scope): CelValue {
   const groups = [...scope.fields.store.groups].filter(([name, hosts]) => name !== 'all' && hosts.length > 0)
-  const areRoles = groups.every(([name]) => name !== 'ungrouped' && toRoleName(name) === name)
-  if (areRoles) return { cel: 'sortBy(host.roles, host.roles)', kind: 'list' }
-  const names = createLiteral(groups.map(([name]) => name).sort()).cel
-  return { cel: `${names}.filter(group, host.name in ${defineGroups(scope)}[group])`, kind: 'list' }
+  const eachHasRoleOfSameName = groups.every(([name]) => name !== 'ungrouped' && toRoleName(name) === name)
+  if (eachHasRoleOfSameName) return { cel: SORTED_ROLES_OF_HOST, kind: 'list' }
+  const sortedNames = createLiteral(groups.map(([name]) => name).sort()).cel
+  const hostsByGroup = translateAnsibleGroupsVariable(scope)
+  return { cel: `${sortedNames}.filter(group, host.name in ${hostsByGroup}[group])`, kind: 'list' }
 }
 
 /** Translates a value that `register` or `set_fact` has left on another host. */
-function translateAssignedValueOf(host: CelValue, name: string, scope: Scope): CelValue {
-  const value = scope.with({ params: {}, locals: new Map() }).resolve(name)
-  const [other, ...more] = scope.listValues(host.cel).map(stringifyValue)
-  if (other === undefined || more.length > 0) throw new UnsupportedError(`'${name}' of several other hosts`)
-  if (host.constant === undefined)
-    scope.warn(`'${name}' is taken from ${other} by today's values, and does not follow a change of them`)
-  const moved = readOnHost(value, other, scope)
-  if (scope.sample(moved.definedIf ?? 'true').every(sample => sample.value === false))
-    throw new UnsupportedError(`'${name}' of ${other}, where the last task that sets it does not run`)
-  return moved
+function translateHostvarSetByTask(host: CelValue, name: string, scope: Scope): CelValue {
+  const valueOnThisHost = scope.with({ params: {}, locals: new Map() }).resolve(name)
+  const [hostName, ...furtherHosts] = scope.listTexts(host.cel)
+  if (hostName === undefined || furtherHosts.length > 0)
+    throw new UnsupportedError(`'${name}' of several other hosts`)
+  if (host.constant === undefined) scope.warnOfValueFrozenAtImport(`'${name}' is taken from ${hostName}`)
+  const valueOnThatHost = readOnHost(valueOnThisHost, hostName, scope)
+  if (scope.sample(getDefinedCondition(valueOnThatHost)).every(({ value }) => value === false))
+    throw new UnsupportedError(`'${name}' of ${hostName}, where the last task that sets it does not run`)
+  return valueOnThatHost
 }
 
 function translateHostvarsLookup(host: CelValue, variableName: CelValue, scope: Scope): CelValue {
-  const name = readCurrentName(variableName, scope)
+  const name = resolveKeyAtImportTime(variableName, scope)
   if (host.cel === 'host.name') return scope.resolve(name)
   const otherHost = `hosts.filter(h, h.name == ${asOperand(requireOperand(host))})[0]`
   const builtin = EXPRESSIONS.get(name)
   if (builtin?.cel.startsWith('host.'))
     return { ...builtin, cel: builtin.cel.replace('host', () => otherHost) }
   const { inventory, assigned, facts } = scope.fields.store
-  if (assigned.has(name)) return translateAssignedValueOf(host, name, scope)
-  const asked = askFact(name, (fact, shell) => {
-    const hosts = scope.listValues(host.cel).map(stringifyValue)
+  if (assigned.has(name)) return translateHostvarSetByTask(host, name, scope)
+  const asked = translateShellFact(name, (fact, shell) => {
+    const hosts = scope.listTexts(host.cel)
     if (hosts.length === 0 || hosts.some(other => !inventory.has(other)))
       throw new UnsupportedError(`'${name}' of a host that the inventory does not have`)
     const members = hosts.map(other => `${JSON.stringify(other)}: ${facts.defineFixed(fact, shell, other)}`)
     return `{${members.join(', ')}}[${host.cel}]`
   })
   if (asked !== undefined) return asked
-  const inventoryValues = [...inventory.values()].flatMap(vars =>
-    Object.hasOwn(vars, name) ? [vars[name]] : [],
-  )
+  const inventoryValues = [...inventory.values()].map(vars => getOwn(vars, name) ?? null)
   if (name.startsWith('ansible_') || JSON.stringify(inventoryValues).includes('{{'))
     throw new UnsupportedError(`'${name}' of another host is not a plain value of the inventory`)
   const mayBeOverridden = [...inventory.values()].some(vars => findOverridingVault(vars, name) !== undefined)
-  if (containsVaulted(inventoryValues as Json) || (mayBeOverridden && scope.fields.store.mayBeInVault(name)))
+  if (containsVaulted(inventoryValues) || (mayBeOverridden && scope.fields.store.mayBeInVault(name)))
     throw new UnsupportedError(`'${name}' of another host may be encrypted`)
   const optionalAccess = `${otherHost}.vars[?${JSON.stringify(name)}]`
   return {

@@ -13,6 +13,7 @@ import {
   requireStandaloneValue,
   stringifyValue,
   withoutUndefinedCase,
+  getDefinedCondition,
 } from './celValue.ts'
 import { type Expression, parseJinjaExpression } from './expression.ts'
 import { translateFilter } from './filters.ts'
@@ -36,38 +37,40 @@ export function translateCondition(when: Json | undefined, scope: Scope): string
   const terms: string[] = []
   for (const condition of asList(when)) {
     const text = stringifyValue(condition)
-    const expression = /^\s*\{\{([^{}]*)\}\}\s*$/.exec(text)?.[1] ?? inlineNestedExpressions(text, scope)
+    const expression = /^\s*\{\{([^{}]*)\}\}\s*$/.exec(text)?.[1] ?? removeMustachesFromCondition(text, scope)
     if (/\{\{|\{%/.test(expression))
       throw new UnsupportedError(`'${expression}' contains a nested expression`)
-    const termScope = terms.length === 0 ? scope : scope.with({ isCertain: false })
+    const termScope = terms.length === 0 ? scope : scope.with({ isUnconditional: false })
     terms.push(toCelCondition(translateJinja(expression, termScope), scope))
     if (terms.includes('false')) break
   }
   return allOf(terms)
 }
 
-const NESTED = /\{\{([^{}]*)\}\}/g
-const QUOTED_OR_NESTED = /(['"])((?:\{\{[^{}]*\}\}|(?!\1)[^\\]|\\.)*)\1|\{\{([^{}]*)\}\}/g
+const MUSTACHE = /\{\{([^{}]*)\}\}/g
+const STRING_OR_MUSTACHE = /(['"])((?:\{\{[^{}]*\}\}|(?!\1)[^\\]|\\.)*)\1|\{\{([^{}]*)\}\}/g
 
 /** Ansible fills `{{ … }}` into a condition as text before it reads it. That is safe to follow within quotes, and for numbers. */
-function inlineNestedExpressions(condition: string, scope: Scope): string {
+function removeMustachesFromCondition(condition: string, scope: Scope): string {
   if (!condition.includes('{{')) return condition
-  return condition.replaceAll(QUOTED_OR_NESTED, (whole, quote: string, text: string, bare?: string) => {
-    if (bare !== undefined)
-      return scope.kindOf(translateJinja(bare, scope)) === 'number' ? `(${bare})` : whole
-    return text.includes('{{')
-      ? `(${quote}${text.replaceAll(NESTED, `${quote} ~ ($1) ~ ${quote}`)}${quote})`
-      : whole
-  })
+  const rewrite = (match: string, quote: string, stringBody: string, unquotedExpression?: string): string => {
+    if (unquotedExpression !== undefined) {
+      const meansSameWhenPastedAsText = scope.kindOf(translateJinja(unquotedExpression, scope)) === 'number'
+      return meansSameWhenPastedAsText ? `(${unquotedExpression})` : match
+    }
+    const asJinjaConcatenation = stringBody.replaceAll(MUSTACHE, `${quote} ~ ($1) ~ ${quote}`)
+    return stringBody.includes('{{') ? `(${quote}${asJinjaConcatenation}${quote})` : match
+  }
+  return condition.replaceAll(STRING_OR_MUSTACHE, rewrite)
 }
 
 /** Converts a value to a condition by Python's rules: false, 0, None and empty values are false. */
 export function toCelCondition(value: CelValue, scope?: Scope): string {
   if (value.condition !== undefined) return value.condition
-  if (value.doubt !== undefined)
-    throw new UnsupportedError(`${value.doubt}, and a condition cannot read a secret`)
+  if (value.whyMayBeEmpty !== undefined)
+    throw new UnsupportedError(`${value.whyMayBeEmpty}, and a condition cannot read a secret`)
   if (value.isSecret) {
-    scope?.warn(SECRET_NOT_EMPTY, 'differs')
+    scope?.warnOfOtherOutcome(SECRET_NOT_EMPTY)
     return 'true'
   }
   const { cel, constant } = requireOperand(value)
@@ -149,7 +152,7 @@ function translateInlineIf(
   scope: Scope,
 ): CelValue {
   const condition = toCelCondition(translateExpression(conditionNode, scope), scope)
-  const branchScope = scope.with({ isCertain: false })
+  const branchScope = scope.with({ isUnconditional: false })
   const translateBranch = (node: Expression | undefined): CelValue => {
     if (node === undefined) return createLiteral('')
     return withoutUndefinedCase(requireStandaloneValue(translateExpression(node, branchScope)))
@@ -175,7 +178,7 @@ export function translateMember(container: CelValue, key: CelValue, scope: Scope
   const optional = `${container.optional ?? (container.kind === 'list' ? `dyn(${container.cel})` : of)}${isField ? `.?${constant}` : `[?${index}]`}`
   const cel = `${of}${isField ? `.${constant}` : `[${index}]`}`
   const isPath = isField && container.optional === undefined && /^[\w.]+$/.test(cel)
-  const outer = container.optional === undefined ? (container.definedIf ?? 'true') : 'true'
+  const outer = container.optional === undefined ? getDefinedCondition(container) : 'true'
   return {
     cel,
     definedIf: allOf([outer, isPath ? `has(${cel})` : `${optional}.hasValue()`]),

@@ -12,7 +12,6 @@ export interface CelValue {
   readonly needsParentheses?: true
   /** The expression's result type, if it is known at import time. */
   readonly kind?: ValueKind
-  /** The expression's value, if the expression is a constant. */
   readonly constant?: Json
   /** For a value that may be undefined: a CEL condition that is true if it is defined. */
   readonly definedIf?: string
@@ -28,17 +27,16 @@ export interface CelValue {
   /** For a text with a secret in it, which can only be printed: its parts. */
   readonly pieces?: readonly CelValue[]
   /** For a secret that stands for an unknown setting: why nobody can tell whether the setting is empty or false. */
-  readonly doubt?: string
+  readonly whyMayBeEmpty?: string
   /** Translates `value.field` for objects that have no CEL equivalent, such as an Ansible task's registered result. */
   readonly member?: (key: CelValue) => CelValue
-  /**
-   * Set for an Ansible variable that has no definition. Called with 'read' when its value is used, or 'test' for `is defined`.
-   */
+  /** Set for a variable that has no definition. Called with 'read' when its value is used, or 'test' for `is defined`. */
   readonly onUse?: (use: 'read' | 'test') => void
 }
 
 export function stringifyValue(value: Json | undefined): string {
-  return typeof value === 'string' ? value : value === undefined ? '' : JSON.stringify(value)
+  if (value === undefined) return ''
+  return typeof value === 'string' ? value : JSON.stringify(value)
 }
 
 export function getJsonKind(value: Json): ValueKind | undefined {
@@ -68,18 +66,22 @@ export function createCall(name: string, args: readonly (CelValue | string)[], k
   return { cel: `${name}(${sources.join(', ')})`, ...(kind !== undefined && { kind }) }
 }
 
+export const createRefusal = (message: string): CelValue => createCall('refuse', [createLiteral(message)])
+
 /** Creates `condition ? yes : no`. CEL requires both branches to have the same type, so `dyn` is used to unify them. */
 export function createCelTernary(condition: string, ifTrue: CelValue, ifFalse: CelValue): CelValue {
   if (condition === 'true' || ifTrue.cel === ifFalse.cel) return ifTrue
   if (condition === 'false') return ifFalse
   const kind = ifTrue.kind === ifFalse.kind ? ifTrue.kind : undefined
   // A secret is a text in Ansible, but has a type of its own in CEL.
-  const hasSecret = ifTrue.isSecret === true || ifFalse.isSecret === true
-  const haveSameScalarType = kind !== undefined && kind !== 'list' && kind !== 'map' && !hasSecret
-  const trueOperand =
-    haveSameScalarType || ifFalse.cel.startsWith('refuse(') ? asOperand(ifTrue) : `dyn(${ifTrue.cel})`
+  const hasSecretType = ifTrue.isSecret === true || ifFalse.isSecret === true
+  const haveSameScalarType = kind !== undefined && kind !== 'list' && kind !== 'map' && !hasSecretType
+  const elseThrowsAndFitsAnyType = ifFalse.cel.startsWith('refuse(')
+  const passesCelTypeCheck = haveSameScalarType || elseThrowsAndFitsAnyType
+  const castToFitElseType = `dyn(${ifTrue.cel})`
+  const thenBranch = passesCelTypeCheck ? asOperand(ifTrue) : castToFitElseType
   const test = parenthesizeIfHasOperator(condition, /\?/)
-  const ternary = createCompound(`${test} ? ${trueOperand} : ${ifFalse.cel}`, kind)
+  const ternary = createCompound(`${test} ? ${thenBranch} : ${ifFalse.cel}`, kind)
   return ifTrue.mayBeOmitted || ifFalse.mayBeOmitted ? { ...ternary, mayBeOmitted: true } : ternary
 }
 
@@ -124,15 +126,11 @@ export function editAroundExpressions(text: string, edit: (masked: string) => st
   })
 }
 
-/** Throws if a value has an expression that runbook would reject as too long. */
 export function rejectOverlongExpressions(value: unknown): void {
   if (typeof value === 'object' && value !== null) Object.values(value).forEach(rejectOverlongExpressions)
   if (typeof value !== 'string' || value.length <= MAX_EXPRESSION_CHARS) return
-  if (
-    splitExpressions(value, []).some(
-      piece => typeof piece === 'object' && piece.expression.length > MAX_EXPRESSION_CHARS,
-    )
-  )
+  const pieces = splitExpressions(value, [])
+  if (pieces.some(piece => typeof piece === 'object' && piece.expression.length > MAX_EXPRESSION_CHARS))
     throw new UnsupportedError(`an expression becomes longer than ${MAX_EXPRESSION_CHARS} characters`)
 }
 
@@ -145,6 +143,10 @@ export function replaceLoopItem(cel: string, replacement: string): string {
 export function usesLoopItem(cel: string): boolean {
   return replaceLoopItem(cel, '') !== cel
 }
+
+export const getDefinedCondition = (value: CelValue): string => value.definedIf ?? 'true'
+
+export const hasOnlyFields = (value: CelValue): boolean => value.cel === ''
 
 export function withoutUndefinedCase({ definedIf, optional, ...value }: CelValue): CelValue {
   return value
@@ -199,15 +201,15 @@ export function requireOperand(value: CelValue): CelValue {
   if (value.mayBeOmitted) throw new UnsupportedError("'omit' must be the whole value")
   if (value.isSecret)
     throw new UnsupportedError(
-      `an expression computes with a secret${value.doubt === undefined ? '' : `: ${value.doubt}`}`,
+      `an expression computes with a secret${value.whyMayBeEmpty === undefined ? '' : `: ${value.whyMayBeEmpty}`}`,
     )
   return requireStandaloneValue(value)
 }
 
 /** Throws for values that have no CEL expression of their own, such as an Ansible task's whole result. */
 export function requireStandaloneValue(value: CelValue): CelValue {
-  const isFieldOnly = value.cel === ''
-  if (isFieldOnly) throw new UnsupportedError('facts and results of tasks can only be read member by member')
+  if (hasOnlyFields(value))
+    throw new UnsupportedError('facts and results of tasks can only be read member by member')
   if (value.hasTuples) throw new UnsupportedError("the pairs of 'items()' or 'dictsort' outside of a 'for'")
   value.onUse?.('read')
   return value

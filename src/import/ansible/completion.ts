@@ -18,57 +18,39 @@ export function completePlaybook(
   ])
   const steps = flattenUnnamedGroups(draftedSteps)
   const vars = store.selectUsed([JSON.stringify([steps, facts]), ...templates])
-  const todo = (path: Remark['path'], text: string): Remark => ({ path, text, todo: true })
-  const asked = Object.keys(vars).filter(name => vars[name] === null)
+  const unsetNames = Object.keys(vars).filter(name => vars[name] === null)
   const secrets = [JSON.stringify([steps, vars]), ...templates].flatMap(text =>
     [...text.matchAll(/secret\(\\?"env:(\w+)/g)].map(([, name]) => name),
   )
-  const sections = (['ucp', 'dtr', 'swarm', 'stacks'] as const).filter(section =>
-    report.sections.has(section),
-  )
-  const manager =
-    base.hosts[
-      report.sections.get('swarm') ?? report.sections.get('ucp') ?? report.sections.get('stacks') ?? ''
-    ]
-  const cluster = todo(
-    ['steps'],
-    `these tasks do by hand what ${sections.map(section => `'${section}:'`).join(', ')} can keep, upgrade and recover: for a cluster that runs, \`runbook init --from ssh://${manager?.address ?? 'MANAGER'} --out cluster.yml\` writes its sections, and for a new one \`runbook new\`; then add your stacks and the steps that are left`,
-  )
+  const remarks: Remark[] = []
+  const addTodo = (text: string, path = ['steps']): void => void remarks.push({ path, text, todo: true })
+  const { sections } = report
+  const usedSections = (['ucp', 'dtr', 'swarm', 'stacks'] as const).filter(section => sections.has(section))
+  const manager = base.hosts[sections.get('swarm') ?? sections.get('ucp') ?? sections.get('stacks') ?? '']
+  if (usedSections.length > 0)
+    addTodo(
+      `these tasks do by hand what ${usedSections.map(section => `'${section}:'`).join(', ')} can keep, upgrade and recover: for a cluster that runs, \`runbook init --from ssh://${manager?.address ?? 'MANAGER'} --out cluster.yml\` writes its sections, and for a new one \`runbook new\`; then add your stacks and the steps that are left`,
+    )
   const hasTags = listAllSteps(steps).some(({ tags }) => tags !== undefined)
   const setsValues = report.entries.some(({ text }) => text === 'vars' || text === 'facts')
-  const remarks = [
-    ...(sections.length > 0 ? [cluster] : []),
-    ...(hasTags && setsValues
-      ? [
-          todo(
-            ['steps'],
-            'the values of set_fact, include_vars and commands that only read apply whichever tags are chosen',
-          ),
-        ]
-      : []),
-    ...asked.map(name =>
-      todo(['vars', name], `nobody sets it: write it here, or give it with --set ${name}=…`),
-    ),
-    ...(secrets.length > 0
-      ? [todo(['steps'], `secrets are read from the environment: ${[...new Set(secrets)].join(', ')}`)]
-      : []),
-    ...(store.overridable.size > 0
-      ? [
-          todo(
-            ['steps'],
-            `an encrypted file may set ${[...store.overridable].join(', ')}, so no readable value is used in its place; if it sets only some variables, import again and name them, as in --vault-vars 'vault_*,db_password'`,
-          ),
-        ]
-      : []),
-    ...[...report.differences].map(([text, names]) => ({
-      ...todo(['steps'], `${text}: ${names.join(', ')}`),
-      isReported: true as const,
-    })),
-    ...listTodosForUntranslatedTasks(steps, ['steps'], report),
-  ]
+  if (hasTags && setsValues)
+    addTodo(
+      'the values of set_fact, include_vars and commands that only read apply whichever tags are chosen',
+    )
+  for (const name of unsetNames)
+    addTodo(`nobody sets it: write it here, or give it with --set ${name}=…`, ['vars', name])
+  if (secrets.length > 0)
+    addTodo(`secrets are read from the environment: ${[...new Set(secrets)].join(', ')}`)
+  if (store.overridable.size > 0)
+    addTodo(
+      `an encrypted file may set ${[...store.overridable].join(', ')}, so no readable value is used in its place; if it sets only some variables, import again and name them, as in --vault-vars 'vault_*,db_password'`,
+    )
+  for (const [text, names] of report.differences)
+    remarks.push({ path: ['steps'], text: `${text}: ${names.join(', ')}`, todo: true, isReported: true })
+  remarks.push(...listTodosForUntranslatedTasks(steps, ['steps'], report))
   // A playbook that mentions an undeclared `vars.NAME` fails to load, even if that expression is never evaluated.
   // So write optional variables as `vars.?NAME.value()`, which fails only when it is evaluated.
-  const optional = new Set([...store.undefined.keys()].filter(name => !asked.includes(name)))
+  const optional = new Set([...store.unsetVariables.keys()].filter(name => !unsetNames.includes(name)))
   const readOptional = <T>(value: T): T =>
     JSON.parse(
       JSON.stringify(value).replaceAll(/(?<!has\(|\.)\bvars\.(\w+)/g, (whole, name: string) =>
@@ -108,14 +90,7 @@ function listTodosForUntranslatedTasks(
       return STEP_LISTS.flatMap(key =>
         listTodosForUntranslatedTasks(step[key] ?? [], [...path, i, key], report),
       )
-    return [
-      {
-        path: [...path, i],
-        text: `not translated: ${untranslatedTask.why}`,
-        original: untranslatedTask.original,
-        todo: true,
-        isReported: true,
-      },
-    ]
+    const { why, original } = untranslatedTask
+    return [{ path: [...path, i], text: `not translated: ${why}`, original, todo: true, isReported: true }]
   })
 }

@@ -35,7 +35,7 @@ const PASSWORD = 'name the password, as in password: env:SSH_PASSWORD'
 const SUDO_PASSWORD = 'name the password, as in sudo: password, sudoPassword: env:SUDO_PASSWORD'
 const SHELL = 'commands are run by /bin/sh'
 
-export const decideTaskKeyword = createTable([
+export const decideTaskKeyword = createDecisionLookup([
   [
     'used',
     '',
@@ -58,7 +58,7 @@ export const decideTaskKeyword = createTable([
 ])
 
 /** The keywords that only plays have. */
-export const decidePlayKeyword = createTable([
+export const decidePlayKeyword = createDecisionLookup([
   [
     'used',
     '',
@@ -75,7 +75,7 @@ export const decidePlayKeyword = createTable([
 ])
 
 /** Settings by `SECTION.KEY`. Those of the section `defaults` have no prefix. */
-export const decideSetting = createTable([
+export const decideSetting = createDecisionLookup([
   [
     'used',
     '',
@@ -153,7 +153,7 @@ export const USER_VARIABLES = {
   user: ['ansible_sudo_user', 'ansible_become_user'],
 } as const
 
-const decideUnprefixed = createTable([
+const decideUnprefixed = createDecisionLookup([
   [
     'used',
     '',
@@ -185,7 +185,6 @@ const decideUnprefixed = createTable([
 export const decideVariable: Decide = (name, value) =>
   name.startsWith('ansible_') ? decideUnprefixed(name.slice('ansible_'.length), value) : undefined
 
-/** Words a decision for the report. */
 export function reportDecision(subject: string, { effect, reason }: Decision): Outcome {
   if (effect === 'used') return reportCopied(subject)
   return effect === 'none'
@@ -193,18 +192,17 @@ export function reportDecision(subject: string, { effect, reason }: Decision): O
     : reportWithWeight('differs', `${subject} is left out: ${reason}`)
 }
 
-export function reportAnsibleVariable(
-  name: string,
-  value: Json | undefined,
-  isOfInventory: boolean,
-): Outcome {
-  const decision = decideVariable(name, value) ?? {
-    effect: 'differs',
-    reason: 'runbook does not know this variable',
-  }
-  const isMisplaced = !isOfInventory && decideVariable(name)?.effect === 'used' && !isUserVariable(name)
-  const reason = 'only the inventory says how a host is reached'
-  return reportDecision(`'${name}'`, isMisplaced ? { effect: 'differs', reason } : decision)
+export function reportAnsibleVariable(name: string, value: Json | undefined, inInventory: boolean): Outcome {
+  if (!inInventory && isConnectionVariable(name))
+    return reportDecision(`'${name}'`, leaveOut('only the inventory says how a host is reached'))
+  const decision = decideVariable(name, value) ?? leaveOut('runbook does not know this variable')
+  return reportDecision(`'${name}'`, decision)
+}
+
+export const leaveOut = (reason: string): Decision => ({ effect: 'differs', reason })
+
+function isConnectionVariable(name: string): boolean {
+  return decideVariable(name)?.effect === 'used' && !isUserVariable(name)
 }
 
 export function isUserVariable(name: string): boolean {
@@ -218,17 +216,18 @@ export function parseBoolean(value: Json | undefined): boolean | undefined {
 }
 
 /** The first row that names a key decides. */
-function createTable(rows: readonly Row[]): Decide {
-  const entries = rows.flatMap(([effect, reason, names]) =>
-    names.split(/\s+/).map(entry => {
-      const [name = '', usual] = entry.split('=')
-      const pattern = new RegExp(`^${name.replaceAll('.', '[.]').replaceAll('*', '.*')}$`)
-      return { pattern, usual: usual?.split('|') ?? [], decision: { effect, reason } }
+function createDecisionLookup(rows: readonly Row[]): Decide {
+  const rules = rows.flatMap(([effect, reason, names]) =>
+    names.split(/\s+/).map(globAndValueList => {
+      const [glob = '', valueList] = globAndValueList.split('=')
+      const namePattern = new RegExp(`^${glob.replaceAll('.', '[.]').replaceAll('*', '.*')}$`)
+      return { namePattern, harmlessValues: valueList?.split('|') ?? [], decision: { effect, reason } }
     }),
   )
   return (name, value) => {
-    const entry = entries.find(({ pattern }) => pattern.test(name))
-    const isUsual = [value, parseBoolean(value)].some(form => entry?.usual.includes(stringifyValue(form)))
-    return isUsual ? { effect: 'used', reason: '' } : entry?.decision
+    const rule = rules.find(({ namePattern }) => namePattern.test(name))
+    const spellings = [value, parseBoolean(value)].map(stringifyValue)
+    const runbookBehavesAlike = spellings.some(spelling => rule?.harmlessValues.includes(spelling))
+    return runbookBehavesAlike ? { effect: 'used', reason: '' } : rule?.decision
   }
 }

@@ -9,7 +9,7 @@ import { LOGIN_USER } from './task.ts'
 import { UnsupportedError } from './unsupported.ts'
 import { selectHosts } from './vaultOverrides.ts'
 
-export const EACH_HOST_FOR_ITSELF = "despite 'run_once', each host works out the value for itself"
+export const RUN_ONCE_IGNORED = "despite 'run_once', each host works out the value for itself"
 
 const OUTSIDE_OF_PLAY =
   "'delegate_to' a host outside of the play: name the hosts of the step, or 'drain' around a change behind a balancer"
@@ -19,8 +19,7 @@ const RUNS_ANYWHERE = /^(assert|fail|pause|uri)$/
 
 /** Where an Ansible task runs, as determined by its `delegate_to` keyword. */
 export interface Placement {
-  /** True if the Ansible task is delegated to localhost. */
-  readonly isLocal: boolean
+  readonly isOnLocalhost: boolean
   /** CEL condition that checks that `delegate_to` still names the host it named during the import. If not, planning fails. */
   readonly guard: string
   /** The only host that runs the task, if the task is delegated to one. */
@@ -28,27 +27,27 @@ export interface Placement {
 }
 
 export function placeTask(module: string, { delegate, scope, targets }: InheritedContext): Placement {
-  if (delegate === undefined) return { isLocal: false, guard: 'true' }
+  if (delegate === undefined) return { isOnLocalhost: false, guard: 'true' }
   const { cel, constant } = fromPlaybookValue(convertString(delegate, scope))
   if (isLocalName(stringifyValue(constant))) {
     if (targets?.every(host => host === scope.fields.store.localHost))
-      return { isLocal: false, guard: 'true' }
+      return { isOnLocalhost: false, guard: 'true' }
     if (!RUNS_ANYWHERE.test(module)) throw new UnsupportedError(RUNS_LOCALLY)
     if (module === 'uri') scope.warn('the host asks the address, and not the machine that runs the playbook')
-    return { isLocal: true, guard: 'true' }
+    return { isOnLocalhost: true, guard: 'true' }
   }
   const requireHost = (name: string): string =>
     cel === name ? 'true' : `oneOf(${cel}, [${name}]) == ${name}`
   // If `delegate_to` evaluates to Ansible's `omit` (null) or to the current host, the task is not really delegated.
   if (!scope.mayBeFalse(`dyn(${cel}) == null || dyn(${cel}) == host.name`))
     return {
-      isLocal: false,
+      isOnLocalhost: false,
       guard: anyOf([/\bnull\b/.test(cel) ? `dyn(${cel}) == null` : 'false', requireHost('host.name')]),
     }
-  const [host, ...others] = scope.listValues(cel).map(stringifyValue)
+  const [host, ...others] = scope.listTexts(cel)
   if (host === undefined || others.length > 0 || !scope.fields.store.inventory.has(host))
     throw new UnsupportedError(OUTSIDE_OF_PLAY)
-  return { isLocal: false, guard: requireHost(JSON.stringify(host)), delegate: host }
+  return { isOnLocalhost: false, guard: requireHost(JSON.stringify(host)), delegate: host }
 }
 
 /**
@@ -68,11 +67,11 @@ export function applyDelegateToAndRunOnce(
     if (!targets.includes(delegate)) throw new UnsupportedError(OUTSIDE_OF_PLAY)
     rejectValuesOfEachHost(steps, scope)
     if (!runsOnce || batches.length > 1)
-      scope.warn(
+      scope.warnOfOtherOutcome(
         `the step runs once on ${delegate}, and the task once for each ${runsOnce ? 'batch' : 'host'}`,
-        'differs',
       )
-    else if (notifies) scope.warn('the handler follows on all hosts, and in Ansible on the first', 'differs')
+    else if (notifies)
+      scope.warnOfOtherOutcome('the handler follows on all hosts, and in Ansible on the first')
   } else if (notifies)
     return steps.map(step => ({ ...step, when: allOf([selectHosts(hosts), step.when ?? 'true']) }))
   return steps.map(({ name = '', ...step }) => ({ name, hosts: [...hosts], ...step }))
@@ -80,21 +79,17 @@ export function applyDelegateToAndRunOnce(
 
 /** Ansible takes the values of a delegated task from the host that delegates, and runbook from the host that runs the step. */
 export function rejectValuesOfEachHost(converted: unknown, scope: Scope): void {
-  if (usesHostSpecificValues(JSON.stringify(converted).replaceAll(`"${LOGIN_USER}"`, ''), scope))
+  if (usesHostSpecificValues(converted, scope.onAllHosts()))
     throw new UnsupportedError(
       "'delegate_to' with values of each host: write a step on that host, with 'forEach' over 'hosts'",
     )
 }
 
-function usesHostSpecificValues(steps: string, scope: Scope): boolean {
-  const allHostsScope = scope.onAllHosts()
-  const variesByHost = (name: string): boolean =>
-    allHostsScope.listValues(name).length !== 1 ||
-    allHostsScope
-      .sample(name)
-      .some(({ situation, value }) => value === undefined || situation.system !== undefined)
-  return (
-    /\b(host|machine|facts)\.|"template":/.test(steps) ||
-    (steps.match(/\bvars\.\??\w+/g) ?? []).some(variesByHost)
-  )
+function usesHostSpecificValues(stepsOrArgv: unknown, allHostsScope: Scope): boolean {
+  const jsonWithoutLoginUser = JSON.stringify(stepsOrArgv).replaceAll(`"${LOGIN_USER}"`, '')
+  const readsHostOrRendersTemplate = /\b(host|machine|facts)\.|"template":/.test(jsonWithoutLoginUser)
+  const usedVariables = jsonWithoutLoginUser.match(/\bvars\.\??\w+/g) ?? []
+  const isSameOnAllHosts = (variable: string): boolean =>
+    allHostsScope.findCommonValue(variable) !== undefined && allHostsScope.isKnownFromInventory(variable)
+  return readsHostOrRendersTemplate || !usedVariables.every(isSameOnAllHosts)
 }

@@ -10,7 +10,7 @@ export type NamedGroups = ReadonlyMap<string, number>
 export const isLocalName = (name: string): boolean => name === 'localhost' || name === '127.0.0.1'
 
 /** No resolver answers for the domain `invalid`, so an apply reaches no host until the user has written the addresses. */
-function addExampleHost(inventory: Inventory, name: string): void {
+function setPlaceholderAddress(inventory: Inventory, name: string): void {
   getOrCreateHost(inventory, name).set('ansible_host', { value: `${name}.invalid`, line: 1 })
 }
 
@@ -24,19 +24,20 @@ export function createExampleInventory(groups: NamedGroups, isHost: (name: strin
       .replace(/\d$/, '$&-')
     const hosts = isHost(group) ? [group] : Array.from({ length: size }, (_, i) => `${stem}${i + 1}`)
     for (const host of hosts) {
-      addExampleHost(inventory, host)
+      setPlaceholderAddress(inventory, host)
       if (host !== group && group !== 'all') getOrCreateGroup(inventory, group).hosts.add(host)
     }
   }
-  if (groups.size === 0) addExampleHost(inventory, 'server1')
+  if (groups.size === 0) setPlaceholderAddress(inventory, 'server1')
   return inventory
 }
 
 /** Returns the host that stands for the machine on which Ansible is started, and adds one if the inventory has none. */
-export function takeLocalHost(inventory: Inventory, isExample: boolean): string {
+export function takeLocalHost(inventory: Inventory, isMadeUpInventory: boolean): string {
   const isLocal = (name: string): boolean =>
     isLocalName(name) || inventory.hosts.get(name)?.get('ansible_connection')?.value === 'local'
-  const [host = 'localhost'] = [...inventory.hosts.keys()].filter(name => isExample || isLocal(name))
-  addExampleHost(inventory, host)
-  return host
+  const hostNames = [...inventory.hosts.keys()]
+  const controlNode = (isMadeUpInventory ? hostNames[0] : hostNames.find(isLocal)) ?? 'localhost'
+  setPlaceholderAddress(inventory, controlNode)
+  return controlNode
 }

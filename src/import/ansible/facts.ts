@@ -19,7 +19,6 @@ export interface Reading {
   readonly addStep?: (argv: readonly string[]) => string
   /** Set if the command only prints what the step `after` has kept. Called if the fact is used, and makes the step keep it. */
   readonly keep?: () => void
-  /** True if some hosts skip the task. */
   readonly mayBeSkipped?: boolean
 }
 
@@ -62,7 +61,8 @@ export class PlaybookFacts {
 
   /** Throws if the plan would need the result of a step to build this one. */
   rejectEarlyUse(step: CustomStep | string): void {
-    if (this.usesSavedResult(typeof step === 'string' ? step : serializePartsNeededForPlanning(step)))
+    const mentionsResult = (text: string): boolean => this.usesSavedResult(text)
+    if (typeof step === 'string' ? mentionsResult(step) : needsFactAtPlanTime(step, mentionsResult))
       throw new UnsupportedError(
         "an earlier step's output is known only during the run: it can stand in a condition, and unchanged in a command or a file's content",
       )
@@ -102,10 +102,10 @@ export class PlaybookFacts {
         facts[name] = fact
     for (const [name, reading] of this.#readings) {
       const { argv, format, after, remark, host, addStep, keep, mayBeSkipped } = reading
-      const users = leaves.filter(step => mentions(name, JSON.stringify(step)))
-      const isNeededEarly = [...others, ...users.map(serializePartsNeededForPlanning)].some(text =>
-        mentions(name, text),
-      )
+      const mentionsFact = (text: string): boolean => mentions(name, text)
+      const users = leaves.filter(step => mentionsFact(JSON.stringify(step)))
+      const isNeededEarly =
+        others.some(mentionsFact) || users.some(step => needsFactAtPlanTime(step, mentionsFact))
       if (users.length === 0 && !isNeededEarly) continue
       // A condition such as `!facts.installed` means "run if something is missing". If several steps use that fact, the first
       // probably installs the thing, and re-reading the fact would skip the rest. So such a fact is read once, before the run.
@@ -123,18 +123,14 @@ export class PlaybookFacts {
       }
       const keptDefault = mayBeSkipped === true && { default: format === 'json' ? null : '' }
       // A step must not end the condition of the next, so the result that decides on several steps is read once and kept.
-      const decidesOnSeveral = hasSeveralUses && users.some(({ when = '' }) => mentions(name, when))
+      const decidesOnSeveral = hasSeveralUses && users.some(({ when = '' }) => mentionsFact(when))
       if (keep !== undefined) {
         keep()
         facts[name] = { ...fact, ...keptDefault }
       } else if (isLate && decidesOnSeveral && addStep !== undefined) {
         const folder = this.takeFolder(name)
-        facts[name] = {
-          ...fact,
-          argv: ['cat', `${folder}/stdout`],
-          after: addStep(saveResult(argv, folder)),
-          ...keptDefault,
-        }
+        const savingStep = addStep(saveResult(argv, folder))
+        facts[name] = { ...fact, argv: ['cat', `${folder}/stdout`], after: savingStep, ...keptDefault }
         remark(SAVED_ON_HOST)
       } else {
         if (isLate && (hasSeveralUses || !isNextUser(leaves, after ?? '', users[0])))
@@ -158,16 +154,14 @@ function listLeafAndLoopSteps(steps: readonly CustomStep[]): readonly CustomStep
   })
 }
 
-/**
- * Returns, as JSON, the parts of a step whose values must be known when the plan is made.
- * Leaves out `when`, and facts inserted into file content or command arguments, because those can be evaluated during the run.
- */
-function serializePartsNeededForPlanning({ when, ...step }: CustomStep): string {
-  const omitDeferredFacts = (key: string, value: unknown): unknown =>
-    /^(content|env|stdin)$/.test(key) || (key === 'argv' && Array.isArray(value))
-      ? JSON.stringify(value).replaceAll(/\$\{\{ facts\.\w+ \}\}/g, '')
-      : value
-  const { command, file, ...otherKeys } = step
-  const { unless, ...commandWithoutCheck } = typeof command === 'object' ? command : {}
-  return JSON.stringify([commandWithoutCheck, file], omitDeferredFacts) + JSON.stringify([unless, otherKeys])
+/** `when`, and facts that stand unchanged in file content or command arguments, can be evaluated during the run. */
+function needsFactAtPlanTime(step: CustomStep, mentionsFact: (json: string) => boolean): boolean {
+  const { when: _evaluatedDuringRun, command, file, ...otherKeys } = step
+  const { unless: skipCheck, ...commandToRun } = typeof command === 'object' ? command : {}
+  const dropFactsFilledInDuringRun = (key: string, value: unknown): unknown => {
+    const isFilledInDuringRun = /^(content|env|stdin)$/.test(key) || (key === 'argv' && Array.isArray(value))
+    return isFilledInDuringRun ? JSON.stringify(value).replaceAll(/\$\{\{ facts\.\w+ \}\}/g, '') : value
+  }
+  const isNeededByAction = mentionsFact(JSON.stringify([commandToRun, file], dropFactsFilledInDuringRun))
+  return isNeededByAction || mentionsFact(JSON.stringify([skipCheck, otherKeys]))
 }

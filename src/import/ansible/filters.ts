@@ -1,3 +1,4 @@
+import { getOwn } from '../../plan/collections.ts'
 import { toCelCondition, toCelString, translateExpression, translateMember } from './cel.ts'
 import {
   allOf,
@@ -15,12 +16,11 @@ import { translateListFilter } from './listFilters.ts'
 import { fillFormat } from './operators.ts'
 import type { Scope } from './scope.ts'
 import { createSecret } from './secretValues.ts'
-import { COMMENT_STYLES, FILTERS_WITH_TUPLES, SIMPLE_FILTERS } from './simpleFilters.ts'
+import { COMMENT_STYLES, FILTERS_WITH_TUPLES, SIMPLE_FILTERS, type CelTemplate } from './simpleFilters.ts'
 import { UnsupportedError } from './unsupported.ts'
 
-/** Translates `input | NAME(…)`. */
 export function translateFilter(input: CelValue, name: string, call: CallArguments, scope: Scope): CelValue {
-  const simple = Object.hasOwn(SIMPLE_FILTERS, name) ? SIMPLE_FILTERS[name] : undefined
+  const simple = getOwn(SIMPLE_FILTERS, name)
   if (input.isSecret && name === 'string') return input
   if (name === 'list' && input.hasTuples) return input
   if (name === 'bool' && input.kind === 'truth') return input
@@ -29,7 +29,7 @@ export function translateFilter(input: CelValue, name: string, call: CallArgumen
     return translateRegexSearchWithGroup(input, plainCall, scope)
   if (simple === undefined)
     return translateListFilter(input, name, call, scope) ?? translateOtherFilter(input, name, call, scope)
-  const value = fillPattern(simple, input, bindCallArguments(name, simple[0], plainCall, scope), scope)
+  const value = fillCelTemplate(simple, input, bindCallArguments(name, simple[0], plainCall, scope), scope)
   return FILTERS_WITH_TUPLES.has(name) ? { ...value, hasTuples: true } : value
 }
 
@@ -51,39 +51,37 @@ function translateOtherFilter(input: CelValue, name: string, call: CallArguments
   const translateGiven = (): readonly CelValue[] => call.given.map(node => translateExpression(node, scope))
   switch (name) {
     case 'comment':
-      return translateComment(input, call, scope)
+      return translateCommentFilter(input, call, scope)
     case 'format':
       return fillFormat(input, '%', translateGiven(), scope)
     case 'combine': {
       const [isDeep] = bindCallArguments(name, 'recursive=false', { ...call, given: [] }, scope)
       return translateGiven().reduce(
         (merged, other) =>
-          fillPattern(['', 'merge($0, $1, $2)', 'map'], merged, [other, isDeep ?? other], scope),
+          fillCelTemplate(['', 'merge($0, $1, $2)', 'map'], merged, [other, isDeep ?? other], scope),
         input,
       )
     }
     case 'extract': {
       const [container = input] = bindCallArguments(name, 'container morekeys=null', call, scope)
       const [, more = call.named['morekeys']] = call.given
-      const keys = (more?.is === 'list' ? more.items : more ? [more] : []).map(key =>
-        translateExpression(key, scope),
-      )
+      const keyNodes = more?.is === 'list' ? more.items : [more].filter(node => node !== undefined)
+      const keys = keyNodes.map(key => translateExpression(key, scope))
       return [input, ...keys].reduce(
         (value, key) => translateMember(value, requireOperand(key), scope),
         container,
       )
     }
     case 'd':
-    case 'default':
+    case 'default': {
       input.onUse?.('test')
       // Skip the `default` filter if its input is always defined, because Jinja never uses the fallback then.
       if (input.definedIf === undefined && call.given.length < 2 && call.named['boolean'] === undefined)
         return input
-      return translateDefault(
-        input,
-        bindCallArguments(name, 'default_value="" boolean=false', call, scope.with({ isCertain: false })),
-        scope,
-      )
+      const fallbackScope = scope.with({ isUnconditional: false })
+      const args = bindCallArguments(name, 'default_value="" boolean=false', call, fallbackScope)
+      return translateDefault(input, args, scope)
+    }
     case 'ternary': {
       const [yes = input, no = input] = bindCallArguments(name, 'true_val false_val', call, scope).map(
         requireStandaloneValue,
@@ -110,29 +108,33 @@ function translateOtherFilter(input: CelValue, name: string, call: CallArguments
   }
 }
 
-function translateComment(input: CelValue, call: CallArguments, scope: Scope): CelValue {
-  const [style, own] = bindCallArguments('comment', 'style="plain" decoration=null', call, scope)
-  const [first = '', usual, last = ''] = COMMENT_STYLES.get(style?.constant) ?? []
-  const start = own?.constant === null ? usual : own?.constant
-  if (typeof start !== 'string' || start.trim() === '' || usual === undefined)
+function translateCommentFilter(input: CelValue, call: CallArguments, scope: Scope): CelValue {
+  const [style, decoration] = bindCallArguments('comment', 'style="plain" decoration=null', call, scope)
+  const [opening = '', prefixOfStyle, closing = ''] = COMMENT_STYLES.get(style?.constant) ?? []
+  const prefix = decoration?.constant === null ? prefixOfStyle : decoration?.constant
+  if (typeof prefix !== 'string' || prefix.trim() === '' || prefixOfStyle === undefined)
     throw new UnsupportedError("'comment' with these arguments")
-  const bare = start.trimEnd()
-  const texts = [`${first}${bare}\n`, start, `\n${start}`, `${start}\n`, `${bare}\n`, `\n${bare}${last}`]
-  const pattern = '($1 + replace($2 + replace(#0, "\\n", $3), $4, $5) + $6)'
-  return fillPattern(['', pattern, 'text'], input, texts.map(createLiteral), scope)
+  const quote = (text: string): string => createLiteral(text).cel
+  const emptyLine = prefix.trimEnd()
+  const [header, footer] = [`${opening}${emptyLine}\n`, `\n${emptyLine}${closing}`]
+  const prefixedLines = `${quote(prefix)} + replace(${toCelString(input, scope).cel}, "\\n", ${quote(`\n${prefix}`)})`
+  const withEmptyLinesTrimmed = `replace(${prefixedLines}, ${quote(`${prefix}\n`)}, ${quote(`${emptyLine}\n`)})`
+  return { cel: `(${quote(header)} + ${withEmptyLinesTrimmed} + ${quote(footer)})`, kind: 'text' }
 }
 
 /** Translates Ansible's `regex_search` filter with a capture group. The result is a list with the captured text, or null. */
 function translateRegexSearchWithGroup(input: CelValue, call: CallArguments, scope: Scope): CelValue {
-  const [pattern = input, group] = bindCallArguments('regex_search', 'pattern group', call, scope)
-  if (!/^\\+1$/.test(stringifyValue(group?.constant)))
+  const [pattern, backreference] = bindCallArguments('regex_search', 'pattern group', call, scope)
+  const asksForFirstGroup = /^\\+1$/.test(stringifyValue(backreference?.constant))
+  if (pattern === undefined || !asksForFirstGroup)
     throw new UnsupportedError("'regex_search' with these arguments")
-  const { cel } = fillPattern(['', 'slice(findMatches(#0, #1), 0, 1)'], input, [pattern], scope)
-  return { cel: `(size(${cel}) > 0 ? ${cel} : null)` }
+  const allCaptures = createCall('findMatches', [toCelString(input, scope), toCelString(pattern, scope)])
+  const listOfFirstCapture = `slice(${allCaptures.cel}, 0, 1)`
+  return { cel: `(size(${listOfFirstCapture}) > 0 ? ${listOfFirstCapture} : null)` }
 }
 
-export function fillPattern(
-  [, pattern, kind]: (typeof SIMPLE_FILTERS)[string],
+export function fillCelTemplate(
+  [, pattern, kind]: CelTemplate,
   input: CelValue,
   args: readonly CelValue[],
   scope: Scope,

@@ -89,21 +89,15 @@ export class Handlers {
       )
       for (const notification of notifications) handled.add(notification)
       if (notifications.length === 0) return []
+      const causes = [...new Set(notifications.map(({ step }) => step))]
       // A handler comes along with the steps that it follows, so it needs no tags.
-      return convert(location, {
-        ...inherited,
-        tags: [],
-        causes: [...new Set(notifications.map(({ step }) => step))],
-      })
+      return convert(location, { ...inherited, tags: [], causes })
     })
     const unhandled = this.pending.filter(notification => !handled.has(notification))
-    for (const { topic, step, location } of unhandled)
-      this.#report.addDifference(
-        location,
-        step,
-        `no handler that comes later is called '${topic}', so nothing follows the change`,
-        'differs',
-      )
+    for (const { topic, step, location } of unhandled) {
+      const text = `no handler that comes later is called '${topic}', so nothing follows the change`
+      this.#report.addDifference(location, step, text, 'differs')
+    }
     const refused = this.#refused
     this.mayHaveRun ||= steps.length > 0
     this.pending = []

@@ -20,47 +20,49 @@ export function splitHostPattern(patterns: readonly string[], localHost?: string
   return terms.map(term => (isLocalName(term) ? (localHost ?? term) : term))
 }
 
+const GROUP_WITH_OPTIONAL_START_INDEX = /^([\w.-]+)(?:\*|\[(\d)\D.*)?$/
+
 /** Lists the groups from which the terms take hosts, each with the number of hosts that a subscript such as `[1:]` needs. */
-export function listNamedGroups(terms: readonly string[]): readonly (readonly [string, number])[] {
-  return terms.flatMap(term => {
-    const [, name, from] = /^([\w.-]+)(?:\*|\[(\d)\D.*)?$/.exec(term) ?? []
-    return name === undefined || (name === 'all' && from === undefined)
-      ? []
-      : [[name, Number(from ?? 0) + 1] as const]
+export function listMinimumGroupSizes(
+  patternTerms: readonly string[],
+): readonly { readonly group: string; readonly minHostCount: number }[] {
+  return patternTerms.flatMap(term => {
+    const [, group, startIndex] = GROUP_WITH_OPTIONAL_START_INDEX.exec(term) ?? []
+    const fitsAnyInventory = group === 'all' && startIndex === undefined
+    if (group === undefined || fitsAnyInventory) return []
+    return [{ group, minHostCount: Number(startIndex ?? 0) + 1 }]
   })
 }
 
 /** Lists the hosts that the terms of a pattern select, in Ansible's order. Exclusions and intersections apply last. */
 export function matchHosts(terms: readonly string[], groups: Groups): readonly string[] {
-  const [filters, added] = [true, false].map(isFilter =>
-    terms.filter(term => /^[!&]/.test(term) === isFilter),
+  const isFilter = (term: string): boolean => /^[!&]/.test(term)
+  const addingTerms = terms.every(isFilter) ? ['all'] : terms.filter(term => !isFilter(term))
+  const hosts = addingTerms.flatMap(term =>
+    groups.get('all')?.includes(term) ? [term] : listHostsOfPatternTerm(term, groups),
   )
-  const hosts = (added?.length ? added : ['all']).flatMap(term =>
-    groups.get('all')?.includes(term) ? [term] : matchTerm(term, groups),
-  )
-  return (filters ?? []).reduce(
-    (left, term) => {
-      const matched = matchTerm(term.slice(1), groups)
-      return left.filter(host => matched.includes(host) === term.startsWith('&'))
-    },
-    [...new Set(hosts)],
-  )
+  let remaining = [...new Set(hosts)]
+  for (const term of terms.filter(isFilter)) {
+    const matched = listHostsOfPatternTerm(term.slice(1), groups)
+    remaining = remaining.filter(host => matched.includes(host) === term.startsWith('&'))
+  }
+  return remaining
 }
 
-function matchTerm(term: string, groups: Groups): readonly string[] {
-  const isRegex = term.startsWith('~')
-  const [, name = term, from, colon, to] = (!isRegex && /^(.+)\[(-?\d+)(?:([:-])(\d*))?\]$/.exec(term)) || []
+const NAME_WITH_INDEX_OR_RANGE = /^(?!~)(.+)\[(-?\d+)(?:([:-])(\d*))?\]$/
+
+function listHostsOfPatternTerm(term: string, groups: Groups): readonly string[] {
+  const [, name = term, firstIndex, rangeSeparator, lastIndex] = NAME_WITH_INDEX_OR_RANGE.exec(term) ?? []
   const pattern = compilePattern(name)
-  const named = [...groups].filter(([group]) => pattern.test(group))
-  const mayNameHosts = named.length === 0 || isRegex || /[.?*[]/.test(name)
-  const hosts = [
-    ...named.flatMap(([, members]) => members),
-    ...(groups.get('all') ?? []).filter(host => mayNameHosts && pattern.test(host)),
-  ]
-  if (from === undefined) return hosts
+  const matchingGroups = [...groups].filter(([group]) => pattern.test(group))
+  const isRegexOrGlob = name.startsWith('~') || /[.?*[]/.test(name)
+  const hostsToTryByName = matchingGroups.length === 0 || isRegexOrGlob ? (groups.get('all') ?? []) : []
+  const hostsOfGroups = matchingGroups.flatMap(([, members]) => members)
+  const hosts = [...hostsOfGroups, ...hostsToTryByName.filter(host => pattern.test(host))]
+  if (firstIndex === undefined) return hosts
+  if (rangeSeparator === undefined) return hosts.slice(Number(firstIndex)).slice(0, 1)
   // Unlike in Python, the end of a range is included.
-  if (colon !== undefined) return hosts.slice(Number(from), to ? Number(to) + 1 : undefined)
-  return hosts.slice(Number(from)).slice(0, 1)
+  return hosts.slice(Number(firstIndex), lastIndex ? Number(lastIndex) + 1 : undefined)
 }
 
 function compilePattern(name: string): RegExp {
@@ -76,24 +78,30 @@ function compilePattern(name: string): RegExp {
   }
 }
 
+const NO_SELECTOR_NEEDED = undefined
+
 /**
  * Returns `hosts` of a group of steps: undefined for all hosts, or the pattern's own names where they select the same hosts.
  * A role has its hosts in the order of their names, so where another order matters, the hosts are listed.
  */
-export function nameHosts(
-  terms: readonly string[],
-  targets: readonly string[],
-  isOrdered: boolean,
+export function chooseHostSelector(
+  patternTerms: readonly string[],
+  wantedHosts: readonly string[],
+  orderMatters: boolean,
   { hosts }: Playbook,
 ): readonly string[] | undefined {
-  const all = Object.keys(hosts).sort()
-  const areTargets = (some: readonly string[]): boolean =>
-    some.length > 0 &&
-    (isOrdered ? some.join() === targets.join() : some.toSorted().join() === targets.toSorted().join())
-  if (terms.every(term => term === 'all' || term === '*')) return areTargets(all) ? undefined : targets
-  const names = terms.map(term => (Object.hasOwn(hosts, term) ? term : toRoleName(term)))
-  const members = names.map(name => all.filter(host => host === name || hosts[host]?.roles?.includes(name)))
-  return members.every(some => some.length > 0) && areTargets([...new Set(members.flat())]) ? names : targets
+  const allHosts = Object.keys(hosts).sort()
+  const toComparable = (names: readonly string[]): string => (orderMatters ? names : names.toSorted()).join()
+  const areWanted = (names: readonly string[]) =>
+    names.length > 0 && toComparable(names) === toComparable(wantedHosts)
+  const isPatternForAll = patternTerms.every(term => term === 'all' || term === '*')
+  if (isPatternForAll) return areWanted(allHosts) ? NO_SELECTOR_NEEDED : wantedHosts
+  const hostOrRoleNames = patternTerms.map(term => (Object.hasOwn(hosts, term) ? term : toRoleName(term)))
+  const hostsPerName = hostOrRoleNames.map(name =>
+    allHosts.filter(host => host === name || hosts[host]?.roles?.includes(name)),
+  )
+  const eachNameSelectsHosts = hostsPerName.every(selected => selected.length > 0)
+  return eachNameSelectsHosts && areWanted([...new Set(hostsPerName.flat())]) ? hostOrRoleNames : wantedHosts
 }
 
 export function buildHostCondition(selection: readonly string[] | undefined, { hosts }: Playbook): string {

@@ -1,6 +1,6 @@
 import { getOrCompute } from '../../plan/cached.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
-import { mapValues } from '../../plan/collections.ts'
+import { mapValues, groupByKey } from '../../plan/collections.ts'
 import { isSecretName } from '../../plan/secretNames.ts'
 import type { Json } from '../../plan/step.ts'
 import type { Remark } from '../../playbook/draft.ts'
@@ -21,12 +21,12 @@ import {
   listHostLayers,
   listVarsFilesOf,
   mergeLayers,
-  computeGroupOrder,
+  createGroupLister,
 } from './precedence.ts'
 import { hideUrlPasswords } from './secretValues.ts'
 import { type Settings, getDefaultLogin } from './settings.ts'
 import { findOverridingVault, VAULT_KEY, type VaultNames } from './vaultFiles.ts'
-import { VAULTED } from './yamlValues.ts'
+import { ENCRYPTED_VALUE } from './yamlValues.ts'
 
 type VariableMap = { [name: string]: Json }
 
@@ -50,20 +50,20 @@ export function importInventory(
   varsFiles: VarsFiles,
   { name, head, mayBeInVault, settings, localHost }: InventoryImportOptions,
 ): ImportResult {
-  const order = computeGroupOrder(inventory)
+  const listGroupsOf = createGroupLister(inventory)
   const report: ImportReportEntry[] = []
   const remarks: Remark[] = []
   const addToReport = (at: string, { line, file }: Omit<InventoryValue, 'value'>, outcome: Outcome): void =>
     void report.push({ line, at, ...outcome, ...(file !== undefined && { file }) })
 
   const layersByHost = [...inventory.hosts.keys()].map(
-    host => [host, listHostLayers(host, inventory, varsFiles, order)] as const,
+    host => [host, listHostLayers(host, inventory, varsFiles, listGroupsOf(host))] as const,
   )
   const effective = new Map(
     layersByHost.map(([host, layers]) => [host, new Map(layers.flatMap(layer => [...layer]))]),
   )
-  const overridable = new Map(
-    layersByHost.flatMap(([, layers]) => listOverridableValues(layers, mayBeInVault)),
+  const vaultByPlainValue = new Map(
+    layersByHost.flatMap(([, layers]) => listPlainValuesThatVaultMayOverride(layers, mayBeInVault)),
   )
   const effectiveValues = new Set([...effective.values()].flatMap(values => [...values.values()]))
   /** Caches converted inventory values, so that each appears only once in the import report. */
@@ -84,18 +84,15 @@ export function importInventory(
       addToReport(place, variable, reportAnsibleVariable(key, variable.value, true))
       return undefined
     }
-    const vault = overridable.get(variable)
+    const vault = vaultByPlainValue.get(variable)
     if (key === VAULT_KEY || vault !== undefined) {
       const why =
         vault === undefined
           ? `${variable.file ?? ''} is encrypted, and is not opened`
           : `${vault} may override it, so it is not copied`
       addToReport(place, variable, reportDropped(why))
-      remarks.push({
-        path: splitVarsPath(at),
-        text: vault === undefined ? why : `${key}: ${why}`,
-        todo: true,
-      })
+      const text = vault === undefined ? why : `${key}: ${why}`
+      remarks.push({ path: splitVarsPath(at), text, todo: true })
       return undefined
     }
     if (!effectiveValues.has(variable)) {
@@ -114,11 +111,10 @@ export function importInventory(
     return value
   }
 
-  const vars = convertLayers(
-    'vars',
-    inventory.groups.get('all')?.vars,
-    ...listVarsFilesOf(varsFiles, 'groups', 'all'),
-  )
+  const convertGroupVars = (at: string, group: string): VariableMap =>
+    convertLayers(at, inventory.groups.get(group)?.vars, ...listVarsFilesOf(varsFiles, 'groups', group))
+
+  const vars = convertGroupVars('vars', 'all')
   const roles = new Map<string, VariableMap>()
   const hosts: { [name: string]: HostSpec } = {}
   for (const [host, effectiveVars] of effective) {
@@ -129,11 +125,8 @@ export function importInventory(
       addToReport(`hosts.${host}`, at, reportDropped(reason))
       continue
     }
-    const login = convertConnection(
-      host,
-      { ...getDefaultLogin(settings), ...mergeLayers([effectiveVars]) },
-      remarks,
-    )
+    const connectionVars = { ...getDefaultLogin(settings), ...mergeLayers([effectiveVars]) }
+    const login = convertConnection(host, connectionVars, remarks)
     const fault = describeUnusableHost(host, login.address)
     if (fault !== undefined) {
       const text = `${fault} here, so ${host} is left out: change it in the inventory, and import again`
@@ -141,16 +134,11 @@ export function importInventory(
       remarks.push({ path: ['hosts'], text, todo: true, isReported: true })
       continue
     }
-    const groups = order.groupsOf(host).filter(group => group !== 'ungrouped')
-    for (const group of groups) {
-      const layers = [inventory.groups.get(group)?.vars, ...listVarsFilesOf(varsFiles, 'groups', group)]
-      getOrCompute(roles, group, () => convertLayers(`roles.${toRoleName(group)}.vars`, ...layers))
-    }
-    const hostVars = convertLayers(
-      `hosts.${host}.vars`,
-      inventory.hosts.get(host),
-      ...listVarsFilesOf(varsFiles, 'hosts', host),
-    )
+    const groups = listGroupsOf(host).filter(group => group !== 'ungrouped')
+    for (const group of groups)
+      getOrCompute(roles, group, () => convertGroupVars(`roles.${toRoleName(group)}.vars`, group))
+    const hostVarsFiles = listVarsFilesOf(varsFiles, 'hosts', host)
+    const hostVars = convertLayers(`hosts.${host}.vars`, inventory.hosts.get(host), ...hostVarsFiles)
     const conflicts = resolveGroupConflicts(groups, roles, hostVars, effectiveVars, converted)
     const text = `${conflicts.map(([key]) => key).join(', ')}: its groups do not agree, and this is the value that wins in Ansible`
     if (conflicts.length > 0) remarks.push({ path: ['hosts', host], text })
@@ -176,23 +164,22 @@ function describeUnusableHost(name: string, address: string): string | undefined
   return ADDRESS.test(address) ? undefined : `'${address}' cannot be the address of a host`
 }
 
-/**
- * Lists the readable values that something encrypted may override on one host, each with a description of the latter. If such
- * a value stood in the playbook, the host would get it.
- */
-function listOverridableValues(
+type ValueWithVault = readonly [plainValue: InventoryValue, vaultDescription: string]
+
+/** If such a value stood in the playbook, the host with these layers would get it. */
+function listPlainValuesThatVaultMayOverride(
   layers: readonly InventoryValues[],
   mayBeInVault: VaultNames,
-): readonly (readonly [InventoryValue, string])[] {
-  const merged = mergeLayers(layers)
-  return layers
-    .flatMap(layer => [...layer])
-    .flatMap(([name, variable]): readonly (readonly [InventoryValue, string])[] => {
-      if (name === VAULT_KEY || variable.value === VAULTED) return []
-      const file = mayBeInVault(name) ? findOverridingVault(merged, name) : undefined
-      if (file !== undefined) return [[variable, `the encrypted ${file}`] as const]
-      return merged[name] === VAULTED ? [[variable, 'a !vault value'] as const] : []
-    })
+): readonly ValueWithVault[] {
+  const winningValues = mergeLayers(layers)
+  const variables = layers.flatMap(layer => [...layer])
+  return variables.flatMap(([name, variable]): readonly ValueWithVault[] => {
+    const isItselfEncrypted = name === VAULT_KEY || variable.value === ENCRYPTED_VALUE
+    if (isItselfEncrypted) return []
+    const encryptedFile = mayBeInVault(name) ? findOverridingVault(winningValues, name) : undefined
+    if (encryptedFile !== undefined) return [[variable, `the encrypted ${encryptedFile}`]]
+    return winningValues[name] === ENCRYPTED_VALUE ? [[variable, 'a !vault value']] : []
+  })
 }
 
 function buildPlaybook(
@@ -202,17 +189,15 @@ function buildPlaybook(
   vars: VariableMap,
 ): Playbook {
   const ssh = findMostFrequentLogin(hosts)
-  const rolesWithVars = [...roles].filter(([, values]) => Object.keys(values).length > 0)
+  const rolesWithVars = [...roles]
+    .filter(([, values]) => Object.keys(values).length > 0)
+    .map(([group, values]) => [toRoleName(group), { vars: values }] as const)
   return {
     runbook: 1,
     name,
     ...(ssh !== undefined && { ssh }),
     hosts: ssh === undefined ? hosts : omitDefaultLoginFromHosts(hosts, ssh),
-    ...(rolesWithVars.length > 0 && {
-      roles: Object.fromEntries(
-        rolesWithVars.map(([group, values]) => [toRoleName(group), { vars: values }]),
-      ),
-    }),
+    ...(rolesWithVars.length > 0 && { roles: Object.fromEntries(rolesWithVars) }),
     ...(Object.keys(vars).length > 0 && { vars }),
     steps: [],
   }
@@ -235,10 +220,8 @@ function resolveGroupConflicts(
     const value = wanted && converted.get(wanted)
     if (Object.hasOwn(hostVars, name)) return []
     const ofGroups = groups.map(group => roles.get(group)?.[name])
-    if (
-      new Set([value, ...ofGroups].filter(one => one !== undefined).map(one => canonicalJson(one))).size < 2
-    )
-      return []
+    const rivalValues = [value, ...ofGroups].filter(one => one !== undefined)
+    if (new Set(rivalValues.map(one => canonicalJson(one))).size < 2) return []
     // The groups must not be left to disagree, also where the winning value could not be copied.
     return [[name, value ?? `\${{ refuse("the value of ${name} on this host was not imported") }}`] as const]
   })
@@ -250,9 +233,8 @@ type Login = Pick<HostSpec, 'user' | 'sudo'>
 function findMostFrequentLogin(hosts: { readonly [name: string]: HostSpec }): Login | undefined {
   const logins = Object.values(hosts).map(({ user, sudo }) => ({ user, sudo }))
   if (logins.some(({ user }) => user === undefined)) return undefined
-  const counts = new Map<string, number>()
-  for (const login of logins) counts.set(JSON.stringify(login), (counts.get(JSON.stringify(login)) ?? 0) + 1)
-  const [mostFrequent] = [...counts].sort(([, a], [, b]) => b - a)
+  const equalLogins = groupByKey(logins, login => JSON.stringify(login))
+  const [mostFrequent] = [...equalLogins].sort(([, a], [, b]) => b.length - a.length)
   return mostFrequent === undefined ? undefined : (JSON.parse(mostFrequent[0]) as Login)
 }
 
@@ -297,7 +279,7 @@ function convertConnection(host: string, variables: VariableMap, remarks: Remark
           ? host
           : (!isSecretName(other) && toOptionalString(variables[other])) || whole,
     )
-    if (text === undefined || !(/\{[{%]/.test(text) || text.includes(VAULTED))) return text
+    if (text === undefined || !(/\{[{%]/.test(text) || text.includes(ENCRYPTED_VALUE))) return text
     todo(`'${name ?? ''}' is encrypted or computed, and is left out: write its value`)
     return undefined
   }

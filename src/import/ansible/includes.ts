@@ -10,7 +10,7 @@ import { convertString } from './strings.ts'
 import { MissingFileError, UnsupportedError } from './unsupported.ts'
 import { asList, asMap, type IncludedVariables } from './variables.ts'
 import { createVaultNote, isEncrypted, VAULT_KEY } from './vaultFiles.ts'
-import { VAULTED } from './yamlValues.ts'
+import { ENCRYPTED_VALUE } from './yamlValues.ts'
 
 /** Stops cycles of files that include each other. */
 export const MAX_INCLUDE_DEPTH = 20
@@ -66,7 +66,7 @@ interface Candidate {
   readonly path: string
 }
 
-export interface Candidates {
+export interface CandidateFiles {
   readonly files: readonly Candidate[]
   readonly isRequired: boolean
 }
@@ -77,22 +77,17 @@ export function listCandidates(
   given: Json | undefined,
   scope: Scope,
   find: (name: string) => string,
-): Candidates {
+): CandidateFiles {
   const { names, isRequired } = listNamePatterns(task, stringifyValue(given), scope)
   const files = names.flatMap(pattern => {
     const { cel, constant } = fromPlaybookValue(convertString(stripRoleOrPlaybookFolder(pattern), scope))
-    const values = scope.listValues(cel)
-    if (values.length === 0)
+    const fileNames = scope.listTexts(cel)
+    if (fileNames.length === 0)
       throw new UnsupportedError(`the name '${pattern}' depends on values that are not known yet`)
-    return values.map(stringifyValue).flatMap(name => {
+    return fileNames.flatMap(name => {
+      const when = constant === undefined ? buildFileNameEqualsCondition(cel, name) : 'true'
       try {
-        return [
-          {
-            name,
-            path: find(name),
-            when: constant === undefined ? buildFileNameEqualsCondition(cel, name) : 'true',
-          },
-        ]
+        return [{ name, path: find(name), when }]
       } catch (error) {
         if (error instanceof MissingFileError) return []
         throw error
@@ -101,7 +96,7 @@ export function listCandidates(
   })
   if (files.length === 0 && isRequired) {
     const missing = new MissingFileError(names.join("' or '"))
-    if (scope.fields.isCertain) throw missing
+    if (scope.fields.isUnconditional) throw missing
     scope.warn(
       `${missing.message}: the plan is refused where the condition holds, and Ansible fails there too`,
     )
@@ -109,13 +104,14 @@ export function listCandidates(
   return { files, isRequired }
 }
 
-const TEXT_AROUND_ONE_FACT = /^(?:"([^"\\]*)" \+ )?string\((vars\.ansible_\w+)\)(?: \+ "([^"\\]*)")?$/
+const PREFIX_FACT_SUFFIX = /^(?:"([^"\\]*)" \+ )?string\((vars\.ansible_\w+)\)(?: \+ "([^"\\]*)")?$/
 
-/** Builds the condition under which a templated file name, such as `setup-{{ os }}.yml`, expands to `fileName`. */
-function buildFileNameEqualsCondition(nameExpression: string, fileName: string): string {
-  const [, prefix = '', variable, suffix = ''] = TEXT_AROUND_ONE_FACT.exec(nameExpression) ?? []
-  if (variable === undefined) return `(${nameExpression}) == ${createLiteral(fileName).cel}`
-  return `${variable} == ${createLiteral(fileName.slice(prefix.length, fileName.length - suffix.length)).cel}`
+/** Builds the condition under which a templated file name, such as `setup-{{ os }}.yml`, expands to `expandedName`. */
+function buildFileNameEqualsCondition(nameExpression: string, expandedName: string): string {
+  const [, prefix = '', fact, suffix = ''] = PREFIX_FACT_SUFFIX.exec(nameExpression) ?? []
+  if (fact === undefined) return `(${nameExpression}) == ${createLiteral(expandedName).cel}`
+  const valueOfFactInName = expandedName.slice(prefix.length, expandedName.length - suffix.length)
+  return `${fact} == ${createLiteral(valueOfFactInName).cel}`
 }
 
 function listNamePatterns(
@@ -128,8 +124,8 @@ function listNamePatterns(
   const isItem =
     name.replaceAll(/\s/g, '') === `{{${stringifyValue(asMap(task['loop_control'])['loop_var'] ?? 'item')}}}`
   const [, variable] = playbookFiles.exec(isItem ? stringifyValue(task['loop']) : name) ?? []
-  const terms =
-    variable === undefined ? (isItem ? task['with_first_found'] : undefined) : scope.fields.vars[variable]
+  const inlineTerms = isItem ? task['with_first_found'] : undefined
+  const terms = variable === undefined ? inlineTerms : scope.fields.vars[variable]
   if (terms === undefined) return { names: [name], isRequired: true }
   const groups = asList(terms).map(term => (typeof term === 'string' ? { files: [term] } : asMap(term)))
   const names = groups.flatMap(({ files, paths = '' }) =>
@@ -150,11 +146,11 @@ export function includeVariables(
   args: VariableMap,
   when: string,
   scope: Scope,
-): Candidates {
+): CandidateFiles {
   const { files: playbookFiles, role, store } = scope.fields
   const { _raw_params: raw, file = raw, name: mapName, ...others } = args
   const [unsupported] = Object.keys(others)
-  noteEncryptedFilesOfFolder(others['dir'], when, scope)
+  recordIfVarsFolderHasVaultFile(others['dir'], when, scope)
   if (unsupported !== undefined) throw new UnsupportedError(`'include_vars' with '${unsupported}'`)
   const candidates = listCandidates(task, file, scope, name => {
     const found = playbookFiles.find(name, 'vars', role)
@@ -163,14 +159,14 @@ export function includeVariables(
   })
   const files = loadCandidates(candidates, scope).map(loaded => {
     if (mapName === undefined) return loaded
-    const map = Object.hasOwn(loaded.values, VAULT_KEY) ? VAULTED : loaded.values
+    const map = Object.hasOwn(loaded.values, VAULT_KEY) ? ENCRYPTED_VALUE : loaded.values
     return { ...loaded, values: { [stringifyValue(mapName)]: map } }
   })
   store.included.push({ when, files, isRequired: candidates.isRequired })
   return candidates
 }
 
-function loadCandidates({ files }: Candidates, scope: Scope): IncludedVariables['files'] {
+function loadCandidates({ files }: CandidateFiles, scope: Scope): IncludedVariables['files'] {
   return files.map(({ when, name, path }) => ({
     when,
     name,
@@ -185,16 +181,16 @@ export function loadVariablesUnlessEncrypted(path: string, { fields: { files } }
     : asMap(valueAt(loadYamlSourceFile(path, files)))
 }
 
-/** Notes the encrypted files of a folder that `include_vars` loads. That task is not converted, but later tasks are. */
-function noteEncryptedFilesOfFolder(folder: Json | undefined, when: string, scope: Scope): void {
+/** An `include_vars` that loads a folder is not converted, but later tasks are, and an encrypted file may set their variables. */
+function recordIfVarsFolderHasVaultFile(dir: Json | undefined, taskCondition: string, scope: Scope): void {
   const { files, role, store } = scope.fields
-  const listFiles = (path: string): readonly string[] =>
-    files.list?.(path)?.map(name => `${path}/${name}`) ?? []
-  const found = typeof folder === 'string' ? files.find(folder, 'vars', role) : undefined
-  const name = found && listFiles(found.path).find(path => isEncrypted(files.read(path)))
-  if (name === undefined) return
-  const values = loadVariablesUnlessEncrypted(name, scope)
-  store.included.push({ when, files: [{ when: 'true', name, values }], isRequired: true })
+  const folder = typeof dir === 'string' ? files.find(dir, 'vars', role) : undefined
+  const paths = folder && files.list?.(folder.path)?.map(name => `${folder.path}/${name}`)
+  const vaultFile = paths?.find(path => isEncrypted(files.read(path)))
+  if (vaultFile === undefined) return
+  const unknownVariables = { [VAULT_KEY]: createVaultNote(vaultFile) }
+  const alwaysLoadedFile = { when: 'true', name: vaultFile, values: unknownVariables }
+  store.included.push({ when: taskCondition, files: [alwaysLoadedFile], isRequired: true })
 }
 
 /** Loads one entry of an Ansible play's `vars_files`. If the entry is a list, the first existing file is used. */
@@ -208,11 +204,7 @@ export function loadOrDeferVarsFile(entry: Json, scope: Scope): VariableMap {
   const [firstFile] = candidates.files
   const isSameOnAllHosts = firstFile?.when === 'true'
   if (isSameOnAllHosts) return loadVariablesUnlessEncrypted(firstFile.path, scope)
-  store.included.push({
-    when: 'true',
-    files: loadCandidates(candidates, scope),
-    isRequired: true,
-    over: vars,
-  })
+  const files = loadCandidates(candidates, scope)
+  store.included.push({ when: 'true', files, isRequired: true, playVarsAtLoad: vars })
   return {}
 }

@@ -41,12 +41,10 @@ export function parseIniInventory(text: string): Inventory | ParseError {
       continue
     }
     if (/^\[.*\]$/.test(content)) return { line, message: `'${content}' is not a valid section header` }
-    const error =
-      sectionKind === 'vars'
-        ? addVariableFromLine(content, line, getOrCreateGroup(inventory, section).vars)
-        : sectionKind === 'children'
-          ? addChildGroupFromLine(content, section, inventory)
-          : addHostsFromLine(content, line, section, inventory)
+    let error: ErrorMessage | undefined
+    if (sectionKind === 'hosts') error = addHostsFromLine(content, line, section, inventory)
+    else if (sectionKind === 'children') error = addChildGroupFromLine(content, section, inventory)
+    else error = addVariableFromLine(content, line, getOrCreateGroup(inventory, section).vars)
     if (error !== undefined) return { line, message: error }
   }
   return inventory

@@ -6,6 +6,7 @@ import {
   negate,
   requireOperand,
   stringifyValue,
+  getDefinedCondition,
 } from './celValue.ts'
 import type { CallArguments } from './expression.ts'
 import { applyOperator } from './operators.ts'
@@ -41,8 +42,7 @@ const RESULT_TESTS = /^(succeeded|success|successful|failed|failure|skipped|skip
 export function translateTest(subject: CelValue, name: string, call: CallArguments, scope: Scope): string {
   if (name === 'defined' || name === 'undefined') {
     subject.onUse?.('test')
-    const definedIf = subject.definedIf ?? 'true'
-    return name === 'defined' ? definedIf : negate(definedIf)
+    return name === 'defined' ? getDefinedCondition(subject) : negate(getDefinedCondition(subject))
   }
   if (subject.member !== undefined && RESULT_TESTS.test(name)) {
     const key = name.startsWith('sk') ? 'skipped' : name.startsWith('c') ? 'changed' : 'failed'

@@ -1,7 +1,8 @@
 import { isObject } from '../../plan/check.ts'
+import { mapValues } from '../../plan/collections.ts'
 import type { Json } from '../../plan/step.ts'
 import type { CustomStep } from '../../playbook/generated/schema.gen.ts'
-import { parseKeyValuePairs, dropLoneBackslashes } from './args.ts'
+import { parseKeyValuePairs, joinBackslashContinuedLines } from './args.ts'
 import { stringifyValue, fromPlaybookValue } from './celValue.ts'
 import { decideTaskKeyword, parseBoolean, reportDecision } from './decisions.ts'
 import type { VariableMap } from './samples.ts'
@@ -49,7 +50,7 @@ export interface InheritedContext {
   /** The batches into which `serial` divides the hosts that reach this task. `run_once` tasks run on the first of each batch. */
   readonly batches?: readonly (readonly string[])[]
   /** CEL condition that selects the hosts which the Ansible play targets. */
-  readonly onHosts: string
+  readonly hostsCondition: string
 }
 
 export function addTags(
@@ -57,7 +58,9 @@ export function addTags(
   { tags }: VariableMap,
   scope: Scope,
 ): readonly string[] {
-  const own = asList(evaluateKeyword('tags', tags, scope)).flatMap(tag => stringifyValue(tag).split(','))
+  const own = asList(evaluateKeywordAtImport('tags', tags, scope)).flatMap(tag =>
+    stringifyValue(tag).split(','),
+  )
   return [...new Set([...inherited, ...own.map(tag => tag.trim()).filter(Boolean)])]
 }
 
@@ -90,7 +93,7 @@ export function parseModuleCall(task: VariableMap): ModuleCall {
     '',
   )
   const given = line ?? task[name] ?? null
-  const raw = typeof given === 'string' ? dropLoneBackslashes(given) : given
+  const raw = typeof given === 'string' ? joinBackslashContinuedLines(given) : given
   if (typeof task['args'] === 'string') throw new UnsupportedError("'args' that are given by a variable")
   const extra = asMap(task['args'])
   if (typeof raw !== 'string') return { module, args: { ...extra, ...asMap(raw) } }
@@ -119,12 +122,11 @@ export function inheritKeywords(task: VariableMap, inherited: InheritedContext):
   const user = target === undefined ? inherited.user : convertString(stringifyValue(target), scope)
   const becomes = evaluateBooleanKeyword(task, 'become', scope) ?? evaluateBooleanKeyword(task, 'sudo', scope)
   if (becomes === undefined && !inherited.becomes && task['sudo_user'] !== undefined)
-    scope.warn(
+    scope.warnOfOtherOutcome(
       "'sudo_user' without 'sudo' changes no user here, and does in some versions of Ansible",
-      'differs',
     )
   const env = convertEnvironment(task['environment'], scope)
-  const login = evaluateKeyword('remote_user', task['remote_user'], scope)
+  const login = evaluateKeywordAtImport('remote_user', task['remote_user'], scope)
   const { ignoresErrors, runsOnce, ...rest } = inherited
   const { connection, local_action: localAction, delegate_to: host = inherited.delegate } = task
   if (!/^(|local|paramiko|smart|ssh)$/.test(stringifyValue(connection)))
@@ -158,22 +160,26 @@ export function noteKeywords(keywords: VariableMap, decide: typeof decideTaskKey
 }
 
 /** Returns the value of a keyword that must be known during the import, and the same on all hosts. */
-export function evaluateKeyword(key: string, given: Json | undefined, scope: Scope): Json | undefined {
+export function evaluateKeywordAtImport(
+  key: string,
+  given: Json | undefined,
+  scope: Scope,
+): Json | undefined {
   if (Array.isArray(given))
-    return (given as readonly Json[]).flatMap(item => evaluateKeyword(key, item, scope) ?? [])
+    return (given as readonly Json[]).flatMap(item => evaluateKeywordAtImport(key, item, scope) ?? [])
   if (typeof given !== 'string' || !/\{[{%]/.test(given)) return given ?? undefined
   const { cel, constant } =
     translateIfSingleExpression(given, scope) ?? fromPlaybookValue(convertString(given, scope))
-  const [value, ...others] = scope.listValues(cel)
-  if (value === undefined || isObject(value) || others.length > 0)
+  const valueOnAllHosts = scope.findCommonValue(cel)
+  if (valueOnAllHosts === undefined || isObject(valueOnAllHosts))
     throw new UnsupportedError(`'${key}' that is given by an expression`)
-  if (constant === undefined)
-    scope.warn(`'${key}' is ${stringifyValue(value)} by today's values, and does not follow a change of them`)
-  return value ?? undefined
+  const dependsOnVariables = constant === undefined
+  if (dependsOnVariables) scope.warnOfValueFrozenAtImport(`'${key}' is ${stringifyValue(valueOnAllHosts)}`)
+  return valueOnAllHosts ?? undefined
 }
 
 function evaluateBooleanKeyword(task: VariableMap, key: string, scope: Scope): boolean | undefined {
-  const value = evaluateKeyword(key, task[key], scope)
+  const value = evaluateKeywordAtImport(key, task[key], scope)
   const truth = parseBoolean(value)
   if (value !== undefined && truth === undefined)
     throw new UnsupportedError(`'${key}' is neither true nor false`)
@@ -183,9 +189,8 @@ function evaluateBooleanKeyword(task: VariableMap, key: string, scope: Scope): b
 function readIgnoreErrors(task: VariableMap, scope: Scope): boolean | undefined {
   const value = fallBackIfUnsupported(null, () => evaluateBooleanKeyword(task, 'ignore_errors', scope))
   if (value !== null) return value
-  scope.warn(
+  scope.warnOfOtherOutcome(
     "'ignore_errors' depends on the host or the run, and is left out: a failure stops the run",
-    'differs',
   )
   return false
 }
@@ -206,20 +211,20 @@ function convertEnvironment(value: Json | undefined, scope: Scope): InheritedCon
     scope.warn('an environment variable that Ansible omits is empty here')
     return `\${{ text(${expression.cel}) }}`
   }
-  return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, toEnvironmentText(item)]))
+  return mapValues(value, toEnvironmentText)
 }
 
 /** Converts `environment: "{{ proxy_env }}"` to one environment variable for each key that the map has at import time. */
 function convertEnvironmentMapExpression(text: string, scope: Scope): InheritedContext['env'] {
   const { cel = 'null' } = translateIfSingleExpression(text, scope) ?? {}
-  const [names, ...otherValues] = scope.listValues(`kindOf(${cel}) == "map" ? dyn(items(${cel})) : null`)
-  if (!Array.isArray(names) || otherValues.length > 0)
+  const keysIfMap = `kindOf(${cel}) == "map" ? dyn(items(${cel})) : null`
+  const namesOnAllHosts = scope.findCommonValue(keysIfMap)
+  if (!Array.isArray(namesOnAllHosts))
     throw new UnsupportedError("'environment' must be a map with the same names on all hosts")
   scope.warn("names that are added to the map under 'environment' later are not passed on")
-  const entries = names.map(
-    name => [String(name), `\${{ text((${cel})[${JSON.stringify(name)}]) }}`] as const,
-  )
-  return entries.length === 0 ? undefined : Object.fromEntries(entries)
+  if (namesOnAllHosts.length === 0) return undefined
+  const readFromMap = (name: unknown): string => `\${{ text((${cel})[${JSON.stringify(name)}]) }}`
+  return Object.fromEntries(namesOnAllHosts.map(name => [String(name), readFromMap(name)] as const))
 }
 
 const UNTIL_SUCCESS =
@@ -234,16 +239,16 @@ export function convertUntil(
 ): Pick<CustomStep, 'retries' | 'retryDelaySeconds'> {
   if (task['until'] === undefined) {
     if (task['retries'] !== undefined)
-      scope.warn("'retries' without 'until' is left out, as by Ansible before 2.16", 'differs')
+      scope.warnOfOtherOutcome("'retries' without 'until' is left out, as by Ansible before 2.16")
     return {}
   }
   if (!UNTIL_SUCCESS.test(asList(task['until']).map(stringifyValue).join(' and ')))
     throw new UnsupportedError("'until': 'retries' tries again what failed, and 'waitFor' waits")
   const [retries = ANSIBLE_DEFAULT_RETRIES, retryDelaySeconds] = (['retries', 'delay'] as const).map(key => {
-    const value = evaluateKeyword(key, task[key], scope)
+    const value = evaluateKeywordAtImport(key, task[key], scope)
     if (value === undefined) return undefined
     if (!(Number(value) >= 0)) throw new UnsupportedError(`'${key}' is no number`)
-    if (Number(value) > LIMITS[key]) scope.warn(`'${key}' is cut to ${LIMITS[key]}`, 'differs')
+    if (Number(value) > LIMITS[key]) scope.warnOfOtherOutcome(`'${key}' is cut to ${LIMITS[key]}`)
     return Math.min(Math.ceil(Number(value)), LIMITS[key])
   })
   return omitUndefined({ retries, retryDelaySeconds })

@@ -1,3 +1,4 @@
+import { createFieldOnlyValue } from './builtins.ts'
 import { toCelCondition, translateExpression, translateJinja } from './cel.ts'
 import { type CelValue, requireOperand, requireStandaloneValue, stringifyValue } from './celValue.ts'
 import { type Expression, parseJinjaExpression } from './expression.ts'
@@ -25,33 +26,32 @@ const MAX_INCLUDE_DEPTH = 10
 
 const LOOP_MEMBERS: { readonly [name: string]: string } = { revindex: 'rindex', revindex0: 'rindex0' }
 
-const LOOP: CelValue = {
-  cel: '',
-  member({ constant }) {
-    const name = stringifyValue(constant)
-    if (!/^((rev)?index0?|length|first|last)$/.test(name)) throw new UnsupportedError(`'loop.${name}'`)
-    return {
-      cel: `forloop.${LOOP_MEMBERS[name] ?? name}`,
-      kind: /first|last/.test(name) ? 'truth' : 'number',
-    }
-  },
+function translateLoopField({ constant }: CelValue): CelValue {
+  const name = stringifyValue(constant)
+  if (!/^((rev)?index0?|length|first|last)$/.test(name)) throw new UnsupportedError(`'loop.${name}'`)
+  return { cel: `forloop.${LOOP_MEMBERS[name] ?? name}`, kind: /first|last/.test(name) ? 'truth' : 'number' }
 }
 
 /** Converts a Jinja template to Liquid. Expressions that Liquid lacks are computed by runbook's own `{% let %}` tag. */
 export function convertTemplateToLiquid(source: string, scope: Scope, defaults: WhitespaceOptions): string {
-  const [header = '', settings] = /^#jinja2:(.*)\n/.exec(source.replaceAll('\r\n', '\n')) ?? []
-  const text = source.replaceAll('\r\n', '\n').slice(header.length)
+  const unixSource = source.replaceAll('\r\n', '\n')
+  const [header = '', settings] = /^#jinja2:(.*)\n/.exec(unixSource) ?? []
+  const body = unixSource.slice(header.length)
   const options = { ...defaults, ...(settings !== undefined && parseJinjaHeaderOptions(settings)) }
-  const nodes = parseTemplate(text.replace(/\n$/, ''), options)
+  const nodes = parseTemplate(body.replace(/\n$/, ''), options)
   const liquid = new LiquidWriter(options).writeScope(nodes, scope)
-  // The output must end in at least as many newlines as the template. Jinja drops the last one, but Ansible adds it back.
   // Ansible counts them before it converts Windows line ends.
-  const trailingNewlines = Math.min(getTrailingNewlines(text).length, getTrailingNewlines(source).length)
-  const lastNode = nodes.at(-1)
-  if (trailingNewlines === 0) return liquid
-  if (lastNode?.is !== 'text' || !/[^\n]/.test(lastNode.text))
-    return `${liquid}{% newlines ${trailingNewlines} %}`
-  return liquid + '\n'.repeat(Math.max(0, trailingNewlines - getTrailingNewlines(lastNode.text).length))
+  const newlinesKeptByAnsible = Math.min(getTrailingNewlines(body).length, getTrailingNewlines(source).length)
+  return liquid + writeMissingFinalNewlines(nodes.at(-1), newlinesKeptByAnsible)
+}
+
+/** The output must end in at least as many newlines as the template. Jinja drops the last one, but Ansible adds it back. */
+function writeMissingFinalNewlines(lastNode: TemplateNode | undefined, wantedCount: number): string {
+  if (wantedCount === 0) return ''
+  const finalText = lastNode?.is === 'text' ? lastNode.text : ''
+  const isEndKnownBeforeRendering = /[^\n]/.test(finalText)
+  if (!isEndKnownBeforeRendering) return `{% newlines ${wantedCount} %}`
+  return '\n'.repeat(Math.max(0, wantedCount - getTrailingNewlines(finalText).length))
 }
 
 function parseJinjaHeaderOptions(settings: string): Partial<WhitespaceOptions> {
@@ -192,7 +192,7 @@ class LiquidWriter {
     const asked = append === undefined ? translateJinja(first.when, scope) : undefined
     const condition = asked ? toCelCondition(asked, asked.isSecret && scope) : 'false'
     if (condition === 'true') return this.#writeNodes(first.body, scope, shared)
-    const uncertain = scope.with({ isCertain: false })
+    const uncertain = scope.with({ isUnconditional: false })
     const body = condition === 'false' ? '' : this.#writeNodes(first.body, uncertain, shared)
     const rest = this.#writeChoice({ is: 'if', branches: others, otherwise }, uncertain, shared)
     if (condition === 'false') return (append ?? '') + rest
@@ -204,7 +204,7 @@ class LiquidWriter {
     const before = new Set(this.#taken)
     const variable = this.#allocate(node.names.join('_'))
     const inner = bindLoopNames(node.names, { cel: variable }, scope.bind(variable, cel, true))
-    const body = this.writeScope(node.body, inner.withLocal('loop', LOOP))
+    const body = this.writeScope(node.body, inner.withLocal('loop', createFieldOnlyValue(translateLoopField)))
     const otherwise = node.otherwise.length === 0 ? '' : `{% else %}${this.writeScope(node.otherwise, scope)}`
     // Release this loop's variable names, so that the next loop can reuse them.
     for (const name of this.#taken) if (!before.has(name)) this.#taken.delete(name)
@@ -215,17 +215,13 @@ class LiquidWriter {
   }
 
   #writeInclude(source: string, scope: Scope): string {
-    const { files, role } = scope.fields
     const { constant: name } = translateJinja(source, scope)
-    const found = typeof name === 'string' ? files.find(name, 'templates', role) : undefined
-    const text = found && files.read(found.path)
+    const text = typeof name === 'string' ? scope.readFile(name, 'templates') : undefined
     if (text === undefined || this.#depth > MAX_INCLUDE_DEPTH)
       throw new UnsupportedError(`'include ${source}' cannot be read`)
     this.#depth += 1
-    const liquid = this.writeScope(
-      parseTemplate(text.replaceAll('\r\n', '\n').replace(/\n$/, ''), this.#options),
-      scope,
-    )
+    const nodes = parseTemplate(text.replaceAll('\r\n', '\n').replace(/\n$/, ''), this.#options)
+    const liquid = this.writeScope(nodes, scope)
     this.#depth -= 1
     return liquid
   }

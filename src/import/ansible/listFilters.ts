@@ -24,37 +24,24 @@ export function translateListFilter(
   call: CallArguments,
   scope: Scope,
 ): CelValue | undefined {
+  const mapItems = (toCel: (item: CelValue, itemScope: Scope) => string): CelValue =>
+    buildCelMapOrFilter(input, 'map', scope, toCel)
   switch (name) {
     case 'reverse':
       return scope.kindOf(requireOperand(input)) === 'list' ? reverseList(input) : undefined
     case 'join': {
       const [separator = input, attribute] = bindCallArguments(name, 'd="" attribute=null', call, scope)
-      const texts = buildCelMapOrFilter(
-        input,
-        'map',
-        scope,
-        (item, inner) => `toText(${translateAttributePath(item, attribute, inner).cel})`,
-      )
+      const texts = mapItems((item, inner) => `toText(${translateAttributePath(item, attribute, inner).cel})`)
       return { cel: `${texts.cel}.join(${toCelString(separator, scope).cel})`, kind: 'text' }
     }
     case 'sort': {
       if (call.given.length > 0) throw new UnsupportedError("'sort' with these arguments")
       const [attribute] = bindCallArguments(name, 'attribute=null', call, scope)
-      const keys = buildCelMapOrFilter(
-        input,
-        'map',
-        scope,
-        (item, inner) => translateAttributePath(item, attribute, inner).cel,
-      )
+      const keys = mapItems((item, inner) => translateAttributePath(item, attribute, inner).cel)
       return createCall('sortBy', [`items(${input.cel})`, keys], 'list')
     }
     case 'map':
-      return buildCelMapOrFilter(
-        input,
-        'map',
-        scope,
-        (item, inner) => requireOperand(translateMapFilterForItem(item, call, inner)).cel,
-      )
+      return mapItems((item, inner) => requireOperand(translateMapFilterForItem(item, call, inner)).cel)
     case 'select':
     case 'reject':
     case 'selectattr':

@@ -26,13 +26,12 @@ export function convertLoopList(key: string, source: Json, scope: Scope): Json {
   switch (key) {
     case 'loop':
     case 'with_list':
-      if (kind !== undefined && kind !== 'list')
-        throw new UnsupportedError(`'${key}' over a value that is not a list`)
+    case 'with_dict': {
+      const wantedKind = key === 'with_dict' ? 'map' : 'list'
+      if (kind !== undefined && kind !== wantedKind)
+        throw new UnsupportedError(`'${key}' over a value that is not a ${wantedKind}`)
       return converted
-    case 'with_dict':
-      if (kind !== undefined && kind !== 'map')
-        throw new UnsupportedError("'with_dict' over a value that is not a map")
-      return converted
+    }
     case 'with_items':
     case 'with_flattened': {
       if (typeof source === 'string' && !source.includes('{{'))

@@ -21,7 +21,7 @@ import type { VariableMap } from './samples.ts'
 import { listLoopItems, type Scope } from './scope.ts'
 import { omitUndefined } from './task.ts'
 import { UnsupportedError } from './unsupported.ts'
-import { asMap } from './variables.ts'
+import { asMap, type VariableValue } from './variables.ts'
 
 export interface Loop {
   readonly forEach: Json
@@ -29,7 +29,7 @@ export interface Loop {
   /** CEL expression that is appended to the step name to tell loop iterations apart, such as 'item.port'. */
   readonly label?: string
   /** Rewrites an expression from outside the loop, in which `item` is that of an enclosing loop, for use within it. */
-  readonly rebind: (cel: string) => string
+  readonly renameOuterItem: (cel: string) => string
 }
 
 export function findLoopKey(task: VariableMap): string | undefined {
@@ -42,21 +42,16 @@ export function findLoopKey(task: VariableMap): string | undefined {
 export function convertLoop(task: VariableMap, scope: Scope, guard: () => string): Loop | undefined {
   const key = findLoopKey(task)
   if (key === undefined) return undefined
-  const {
-    loop_var: variable = 'item',
-    index_var: indexVariable,
-    label,
-    pause,
-    ...more
-  } = asMap(task['loop_control'])
+  const loopControl = asMap(task['loop_control'])
+  const { loop_var: variable = 'item', index_var: indexVariable, label, pause, ...more } = loopControl
   const [unsupported] = Object.keys(more)
   if (unsupported !== undefined) throw new UnsupportedError(`'loop_control: ${unsupported}'`)
   if (pause !== undefined) scope.warn('there is no pause between the items')
   const given = convertLoopList(key, task[key] ?? null, scope)
   scope.fields.store.facts.rejectEarlyUse(JSON.stringify(given))
   const isNested = scope.fields.loopVars.size > 0
-  const isWrapped = isNested || indexVariable !== undefined
-  const list = isWrapped ? wrapItems(given, key === 'with_dict', isNested) : given
+  const isIndexed = isNested || indexVariable !== undefined
+  const list = isIndexed ? buildIndexedLoopItems(given, key === 'with_dict', isNested) : given
   const { cel } = fromPlaybookValue(list)
   const samples = scope.onAllHosts().sample(cel)
   const isSafe = samples.every(({ value }) => typeof value === 'object' && value !== null)
@@ -65,56 +60,54 @@ export function convertLoop(task: VariableMap, scope: Scope, guard: () => string
     condition === 'true'
       ? list
       : `\${{ ${createCelTernary(condition, fromPlaybookValue(list), createLiteral([])).cel} }}`
-  const rebind = (outer: string): string => (isNested ? replaceLoopItem(outer, 'item.outer') : outer)
-  const loopVars = rebindOuterVariables(scope, rebind)
-  loopVars.set(stringifyValue(variable), { cel: isWrapped ? 'item.entry' : 'item' })
+  const renameOuterItem = (outer: string): string => (isNested ? replaceLoopItem(outer, 'item.outer') : outer)
+  const loopVars = rewriteOuterLoopVariables(scope, renameOuterItem)
+  loopVars.set(stringifyValue(variable), { cel: isIndexed ? 'item.entry' : 'item' })
   if (indexVariable !== undefined)
     loopVars.set(stringifyValue(indexVariable), { cel: 'item.index', kind: 'number' })
   const chosen = chooseLabel(scope.listValues(fromPlaybookValue(given).cel).map(listLoopItems))
-  const itemLabel = isWrapped ? replaceLoopItem(chosen ?? 'label(item)', 'item.entry') : chosen
+  const itemLabel = isIndexed ? replaceLoopItem(chosen ?? 'label(item)', 'item.entry') : chosen
   return {
     forEach,
     scope: scope.bind('item', cel, true).with({ loopVars }),
-    rebind,
+    renameOuterItem,
     ...(itemLabel !== undefined && { label: itemLabel }),
   }
 }
 
 /** runbook has one loop variable, `item`. So each item carries its index, and the item of the enclosing loop. */
-function wrapItems(list: Json, isMap: boolean, isNested: boolean): string {
+function buildIndexedLoopItems(list: Json, isMap: boolean, isNested: boolean): string {
   const items = createCall(isMap ? 'entries' : 'items', [fromPlaybookValue(list)]).cel
-  const outer = isNested ? ', "outer": item' : ''
-  return `\${{ [${items}].map(all, range(0, size(all)).map(at, {"entry": all[at], "index": dyn(at)${outer}}))[0] }}`
+  const outerItemField = isNested ? ', "outer": item' : ''
+  const indexedItem = `{"entry": all[at], "index": dyn(at)${outerItemField}}`
+  const bindItemsToAll = (body: string): string => `[${items}].map(all, ${body})[0]`
+  return `\${{ ${bindItemsToAll(`range(0, size(all)).map(at, ${indexedItem})`)} }}`
 }
 
 /** Returns the variables of the enclosing loops, and the values that were set from them, as an inner loop reads them. */
-function rebindOuterVariables({ fields }: Scope, rebind: Loop['rebind']): Map<string, CelValue | string> {
-  const derived = [...fields.store.assigned].filter(
-    ([, value]) => typeof value === 'object' && usesLoopItem(`${value.cel} ${value.definedIf ?? ''}`),
+function rewriteOuterLoopVariables(
+  { fields }: Scope,
+  renameOuterItem: Loop['renameOuterItem'],
+): Map<string, VariableValue> {
+  const setFromOuterItem = [...fields.store.assigned].filter(
+    ([, value]) => 'cel' in value && usesLoopItem(`${value.cel} ${value.definedIf ?? ''}`),
   )
-  const rebindValue = (value: CelValue): CelValue => {
+  const rewriteForInnerLoop = (value: VariableValue): VariableValue => {
+    if ('whyUnusable' in value) return value
     const { cel, definedIf, optional, condition } = value
-    const texts = mapValues(omitUndefined({ cel, definedIf, optional, condition }), rebind)
-    return { ...value, ...texts }
+    return { ...value, ...mapValues(omitUndefined({ cel, definedIf, optional, condition }), renameOuterItem) }
   }
-  return new Map(
-    [...derived, ...fields.loopVars].map(([name, value]) => [
-      name,
-      typeof value === 'string' ? value : rebindValue(value),
-    ]),
-  )
+  const variables = [...setFromOuterItem, ...fields.loopVars]
+  return new Map(variables.map(([name, value]) => [name, rewriteForInnerLoop(value)]))
 }
 
-/** Returns the settings that the tasks within a loop inherit. */
-export function enterLoop(
-  outer: InheritedContext,
-  { scope, rebind }: Loop,
-  outerWhen: string,
-): InheritedContext {
-  if (outer.scope.fields.loopVars.size === 0) return { ...outer, scope }
-  if (/\bitem\b/.test(JSON.stringify([outer.user, outer.env])))
+export function inheritIntoLoop(outer: InheritedContext, loop: Loop, outerWhen: string): InheritedContext {
+  const isNested = outer.scope.fields.loopVars.size > 0
+  if (!isNested) return { ...outer, scope: loop.scope }
+  const userOrEnvUsesOuterItem = /\bitem\b/.test(JSON.stringify([outer.user, outer.env]))
+  if (userOrEnvUsesOuterItem)
     throw new UnsupportedError("a loop below 'become_user' or 'environment' that depends on an outer loop")
-  return { ...outer, scope, when: [() => rebind(outerWhen)] }
+  return { ...outer, scope: loop.scope, when: [() => loop.renameOuterItem(outerWhen)] }
 }
 
 /**
@@ -134,13 +127,8 @@ export function mapLoopItems(
   const items = buildCelMapOrFilter(all, 'filter', scope, (item, inner) =>
     translateCondition(task['when'], bindItem(item, inner)),
   )
-  const values = buildCelMapOrFilter(
-    items,
-    'map',
-    scope,
-    (item, inner) => requireOperand(body(bindItem(item, inner))).cel,
-  )
-  return { items: items.cel, values: values.cel }
+  const translateBody = (item: CelValue, inner: Scope) => requireOperand(body(bindItem(item, inner))).cel
+  return { items: items.cel, values: buildCelMapOrFilter(items, 'map', scope, translateBody).cel }
 }
 
 /** Picks an expression that tells loop items apart in step names. Returns undefined if runbook's default label already does. */

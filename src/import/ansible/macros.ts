@@ -35,6 +35,6 @@ export function bindMacroArguments(
     if (argument === undefined) return [name, { cel: `refuse("${name} is not defined")`, definedIf: 'false' }]
     if (argument === fallback && JSON.stringify(fallback).includes('"is":"name"'))
       throw new UnsupportedError(`the default of '${name}' names a variable`)
-    return [name, translateExpression(argument, scope.with({ isCertain: false }))]
+    return [name, translateExpression(argument, scope.with({ isUnconditional: false }))]
   })
 }

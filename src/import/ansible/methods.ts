@@ -1,6 +1,7 @@
+import { getOwn } from '../../plan/collections.ts'
 import { translateDynamicVariableLookup } from './builtins.ts'
 import { isSecretName } from '../secrets.ts'
-import { translateExpression, translateMember } from './cel.ts'
+import { translateExpression, translateMember, toCelString } from './cel.ts'
 import {
   type CelValue,
   createCall,
@@ -8,21 +9,21 @@ import {
   fromPlaybookValue,
   requireOperand,
   stringifyValue,
-  type ValueKind,
 } from './celValue.ts'
 import type { Expression, CallArguments } from './expression.ts'
-import { fillPattern, bindCallArguments, translateFilter } from './filters.ts'
+import { fillCelTemplate, bindCallArguments, translateFilter } from './filters.ts'
 import { fillFormat } from './operators.ts'
 import type { Scope } from './scope.ts'
 import { createSecret, SECRET_NOT_COPIED } from './secretValues.ts'
+import type { CelTemplate } from './simpleFilters.ts'
 import { convertString } from './strings.ts'
 import { UnsupportedError } from './unsupported.ts'
+import { isEncrypted } from './vaultFiles.ts'
 
 /** Whitespace that Python's `strip` removes. The space is escaped because the signatures below are split at spaces. */
 const BLANKS = String.raw`"\u0020\t\r\n"`
 
-/** CEL templates for Python methods. `$0` is the receiver and `$1` the first argument; `#0` and `#1` are their string forms. */
-const METHODS: { readonly [name: string]: readonly [string, string, ValueKind] } = {
+const PYTHON_METHODS: { readonly [name: string]: CelTemplate } = {
   endswith: ['suffix', '#0.endsWith(#1)', 'truth'],
   find: ['sub', '#0.indexOf(#1)', 'number'],
   isdigit: ['', '#0.matches("^[0-9]+$")', 'truth'],
@@ -51,22 +52,19 @@ export function translateCall(call: Expression & { is: 'call' }, scope: Scope): 
   const name = String(callee.at.value)
   const receiver = translateExpression(callee.of, scope)
   if (name === 'split' && given.length === 0)
-    return fillPattern(['', 'words(#0)', 'list'], receiver, [], scope)
-  if (name === 'format' && Object.keys(call.named).length === 0)
-    return fillFormat(
-      receiver,
-      '{}',
-      given.map(node => translateExpression(node, scope)),
-      scope,
-    )
+    return createCall('words', [toCelString(receiver, scope)], 'list')
+  if (name === 'format' && Object.keys(call.named).length === 0) {
+    const values = given.map(node => translateExpression(node, scope))
+    return fillFormat(receiver, '{}', values, scope)
+  }
   const [key, fallback = { is: 'value', value: null } as const] = given
   if (name === 'get' && key !== undefined) {
     const member = translateMember(receiver, requireOperand(translateExpression(key, scope)), scope)
     return translateFilter(member, 'default', { given: [fallback], named: {} }, scope)
   }
-  const method = Object.hasOwn(METHODS, name) ? METHODS[name] : undefined
+  const method = getOwn(PYTHON_METHODS, name)
   if (method === undefined) throw new UnsupportedError(`a call of '${name}'`)
-  return fillPattern(method, receiver, bindCallArguments(name, method[0], call, scope), scope)
+  return fillCelTemplate(method, receiver, bindCallArguments(name, method[0], call, scope), scope)
 }
 
 function translateRangeCall(call: CallArguments, scope: Scope): CelValue {
@@ -98,34 +96,36 @@ function translateEnvLookup(name: string, scope: Scope): CelValue {
   if (isSecretName(name)) return createSecret(name)
   const variable = `env_${name.replaceAll(/\W/g, '_')}`
   const { store } = scope.fields
-  const hasUseWithoutFallback = store.undefined.get(variable) === 'needed'
-  store.undefined.set(variable, 'needed')
+  const isNeededByEarlierLookup = store.unsetVariables.get(variable) === 'needed'
+  store.unsetVariables.set(variable, 'needed')
   scope.warn(`${name} is not read from the environment: its value is the variable '${variable}'`)
-  const onUse: CelValue['onUse'] = use => {
-    if (use !== 'test' || hasUseWithoutFallback) return
-    store.undefined.delete(variable)
+  const makeOptionalIfUseHasFallback: CelValue['onUse'] = use => {
+    const hasFallback = use === 'test'
+    if (!hasFallback || isNeededByEarlierLookup) return
+    store.unsetVariables.delete(variable)
     // Ansible gives an empty text for a variable that is not in the environment.
-    store.all[variable] = ''
+    store.playbookVars[variable] = ''
   }
-  return { cel: `vars.${variable}`, kind: 'text', onUse }
+  return { cel: `vars.${variable}`, kind: 'text', onUse: makeOptionalIfUseHasFallback }
 }
 
 function translateTemplateLookup(name: string, scope: Scope): CelValue {
-  const { files, role, resolving } = scope.fields
-  const file = files.find(name, 'templates', role)
-  const text = file && files.read(file.path)
+  const { resolving } = scope.fields
+  const text = scope.readFile(name, 'templates')
   if (text === undefined || resolving.includes(name)) throw new UnsupportedError(`'${name}' cannot be read`)
   const unsupported = new UnsupportedError(`the lookup of the template '${name}'`)
   // Ansible makes data of a result that looks like a list or a map, and reads backslashes otherwise than in a task.
-  if (/^(\$ANSIBLE_VAULT|#jinja2|\[|\{(?![{%#]))|\{[{%][^}]*\\|\r/.test(text)) throw unsupported
+  const looksLikeListOrMap = /^(\[|\{(?![{%#]))/.test(text)
+  const hasBackslashInTag = /\{[{%][^}]*\\/.test(text)
+  const hasOptionsOrCrlf = text.startsWith('#jinja2') || text.includes('\r')
+  if (isEncrypted(text) || looksLikeListOrMap || hasBackslashInTag || hasOptionsOrCrlf) throw unsupported
   const converted = convertString(text, scope.with({ resolving: [...resolving, name] }))
   if (converted.includes('secret("')) throw unsupported
   return { ...fromPlaybookValue(converted), kind: 'text' }
 }
 
-function readPublicKeyFile(name: string, { fields: { files, role } }: Scope): string {
-  const file = files.find(name, 'files', role)
-  const text = file && files.read(file.path)
+function readPublicKeyFile(name: string, scope: Scope): string {
+  const text = scope.readFile(name, 'files')
   if (text === undefined) throw new UnsupportedError(`'${name}' cannot be read`)
   // The file's text will be copied into the playbook. Accept only public keys and certificates: anything else may be a secret.
   const onlyPublicKeysAndCertificates =

@@ -1,5 +1,5 @@
-import { getOrCompute } from '../../plan/cached.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
+import { groupByKey } from '../../plan/collections.ts'
 import type { Json } from '../../plan/step.ts'
 import { splitExpressions } from '../../steps/language/reader.ts'
 import { resolveBuiltin } from './builtins.ts'
@@ -7,13 +7,15 @@ import {
   allOf,
   anyOf,
   type CelValue,
-  createCall,
   createCelTernary,
   createLiteral,
   fromPlaybookValue,
   negate,
   requireStandaloneValue,
   usesLoopItem,
+  createRefusal,
+  getDefinedCondition,
+  hasOnlyFields,
 } from './celValue.ts'
 import type { Scope } from './scope.ts'
 import { createSecret, isSecretVariable } from './secretValues.ts'
@@ -33,12 +35,15 @@ export function translateVariableReference(name: string, scope: Scope): CelValue
   const isParameter = Object.hasOwn(params, name)
   const selfReferences = namesBeingResolved.filter(outerName => outerName === name).length
   // A role parameter may use its own name once: in `port: "{{ port }}"`, the inner `port` is the caller's variable.
-  if (selfReferences > (isParameter ? 1 : 0))
+  const parameterReadsCallersVariable = isParameter && selfReferences === 1
+  if (selfReferences > 0 && !parameterReadsCallersVariable)
     throw new UnsupportedError(`the variable '${name}' refers to itself`)
-  if (isParameter && selfReferences === 0 && !locals.has(name) && !loopVars.has(name))
+  const localValue = locals.get(name) ?? loopVars.get(name)
+  if (isParameter && selfReferences === 0 && localValue === undefined)
     return defineVariable(name, params[name] ?? null, scope)
-  const boundValue = locals.get(name) ?? loopVars.get(name) ?? store.assigned.get(name)
-  if (typeof boundValue === 'string') throw new UnsupportedError(`'${name}' ${boundValue}`)
+  const boundValue = localValue ?? store.assigned.get(name)
+  if (boundValue && 'whyUnusable' in boundValue)
+    throw new UnsupportedError(`'${name}' ${boundValue.whyUnusable}`)
   return (
     (boundValue && addFallbackForSkippedSetFact(name, boundValue, scope)) ??
     resolveBuiltin(name, scope) ??
@@ -51,14 +56,13 @@ export function translateVariableReference(name: string, scope: Scope): CelValue
  * A `set_fact` task with a `when` sets its variable on some hosts only.
  * This gives the other hosts the value from an `include_vars` task or a role that comes later in the play.
  */
-function addFallbackForSkippedSetFact(name: string, value: CelValue, scope: Scope): CelValue {
-  const { store } = scope.fields
-  const conditionalSetFact = store.conditional.get(value)
-  if (conditionalSetFact === undefined) return value
-  const fallback = resolveFromFiles(name, scope)
-  const hasNewFallback = fallback !== undefined && fallback.cel !== conditionalSetFact.otherwise
-  if (!hasNewFallback) return value
-  return storeIfElseVariable(name, [[conditionalSetFact.when, value]], fallback, scope)
+function addFallbackForSkippedSetFact(name: string, valueOfSetFact: CelValue, scope: Scope): CelValue {
+  const setFact = scope.fields.store.conditionalSetFacts.get(valueOfSetFact)
+  if (setFact === undefined) return valueOfSetFact
+  const valueFromFiles = resolveFromFiles(name, scope)
+  const filesChangedSinceSetFact = valueFromFiles !== undefined && valueFromFiles.cel !== setFact.celFromFiles
+  if (!filesChangedSinceSetFact) return valueOfSetFact
+  return storeIfElseVariable(name, [[setFact.when, valueOfSetFact]], valueFromFiles, scope)
 }
 
 /** Records an Ansible `set_fact` assignment. Later tasks see the new value only on hosts where `when` holds. */
@@ -72,7 +76,7 @@ export function assignVariable(
   const { store } = scope.fields
   const current = when === 'true' && !isDefault ? undefined : resolveCurrentVariableValue(name, scope)
   const condition =
-    isDefault && current !== undefined ? allOf([when, negate(current.definedIf ?? 'true')]) : when
+    isDefault && current !== undefined ? allOf([when, negate(getDefinedCondition(current))]) : when
   if (condition === 'false') return
   const converted = convertVariableValue(name, raw, scope)
   if (condition === 'true') {
@@ -82,14 +86,14 @@ export function assignVariable(
   const branch: Branch = [condition, inlineOrSave(`${name}_new`, converted, scope)]
   // A `set_fact` may overwrite a registered result, as `node: "{{ node.stdout }}"` does. Hosts that skip it keep that result,
   // which a playbook cannot express.
-  const kept =
-    current?.cel === '' ? createCall('refuse', [createLiteral(`${name} is a task's result here`)]) : current
+  const kept = current && hasOnlyFields(current) ? createRefusal(`${name} is a task's result here`) : current
   const choice = storeIfElseVariable(name, [branch], kept ?? UNDEFINED, scope)
   const earlier = store.assigned.get(name)
-  const earlierWhen = typeof earlier === 'object' ? (store.conditional.get(earlier)?.when ?? 'true') : 'false'
+  const earlierWhen =
+    earlier && 'cel' in earlier ? (store.conditionalSetFacts.get(earlier)?.when ?? 'true') : 'false'
   if (earlierWhen !== 'true') {
-    const otherwise = resolveFromFiles(name, scope)?.cel
-    store.conditional.set(choice, { when: anyOf([earlierWhen, condition]), otherwise })
+    const celFromFiles = resolveFromFiles(name, scope)?.cel
+    store.conditionalSetFacts.set(choice, { when: anyOf([earlierWhen, condition]), celFromFiles })
   }
   store.assigned.set(name, choice)
 }
@@ -101,10 +105,9 @@ export function resolveCurrentVariableValue(name: string, scope: Scope): CelValu
   return scopeWithoutRoleParameters.resolve(name)
 }
 
-/** A converted variable definition: either a plain JSON value, or a CEL expression with its metadata. */
-type Converted = { readonly json: Json } | CelValue
+type JsonOrCel = { readonly json: Json } | CelValue
 
-function convertVariableValue(name: string, ansibleValue: Json, scope: Scope): Converted {
+function convertVariableValue(name: string, ansibleValue: Json, scope: Scope): JsonOrCel {
   if (isSecretVariable(name, ansibleValue)) return createSecret(name)
   if (ansibleValue === null) return createLiteral(null)
   const singleExpression =
@@ -127,29 +130,23 @@ function defineVariable(name: string, raw: Json, scope: Scope, isDefault = false
 
 function storeAsPlaybookVariable(
   name: string,
-  converted: Converted,
+  converted: JsonOrCel,
   scope: Scope,
   isDefault = false,
 ): CelValue {
   const { store } = scope.fields
   const value = 'json' in converted ? fromPlaybookValue(converted.json) : converted
-  if (value.cel.includes('string(secret(')) return splitTextWithSecret(name, converted)
+  if (value.cel.includes('string(secret(')) return splitSecretTextForInlining(name, converted)
   // Playbook variables cannot refer to a loop's `item` or to the result of a step, so values that do are inlined instead.
-  if (
-    usesLoopItem(value.cel) ||
-    store.facts.usesSavedResult(value.cel) ||
-    value.isSecret ||
-    value.mayBeOmitted ||
-    value.member !== undefined
-  )
-    return value
+  if (usesLoopItem(value.cel) || store.facts.usesSavedResult(value.cel)) return value
+  if (value.isSecret || value.mayBeOmitted || value.member !== undefined) return value
   const { definedIf } = value
   const cel =
     definedIf === undefined || value.optional === undefined ? value.cel : `${value.optional}.orValue(null)`
   const isPlainConstant =
     value.constant !== undefined && value.constant !== null && !value.cel.includes('${{')
-  const storedValue =
-    'json' in converted ? converted.json : isPlainConstant ? (value.constant ?? null) : `\${{ ${cel} }}`
+  const constantOrExpression = isPlainConstant ? (value.constant ?? null) : `\${{ ${cel} }}`
+  const storedValue = 'json' in converted ? converted.json : constantOrExpression
   return {
     cel: `vars.${store.define(name, storedValue, isDefault)}`,
     ...(definedIf !== undefined && { definedIf }),
@@ -158,22 +155,21 @@ function storeAsPlaybookVariable(
 }
 
 /** A playbook variable cannot hold a secret within a longer text, so each use prints the pieces of that text. */
-function splitTextWithSecret(name: string, converted: Converted): CelValue {
-  if ('pieces' in converted) return converted
-  if (!('json' in converted) || typeof converted.json !== 'string')
+function splitSecretTextForInlining(name: string, definition: JsonOrCel): CelValue {
+  if ('pieces' in definition) return definition
+  const text = 'json' in definition ? definition.json : undefined
+  const isSplittable = typeof text === 'string'
+  if (!isSplittable)
     throw new UnsupportedError(`'${name}' has a secret within a longer text, which a variable cannot contain`)
-  const pieces = splitExpressions(converted.json, []).map((piece): CelValue =>
-    typeof piece === 'string'
-      ? createLiteral(piece)
-      : {
-          cel: piece.expression,
-          ...(piece.expression.includes('secret(') && { isSecret: true, kind: 'text' }),
-        },
-  )
-  return { ...fromPlaybookValue(converted.json), isSecret: true, pieces }
+  const pieces = splitExpressions(text, []).map((piece): CelValue => {
+    if (typeof piece === 'string') return createLiteral(piece)
+    const cel = piece.expression
+    return cel.includes('secret(') ? { cel, isSecret: true, kind: 'text' } : { cel }
+  })
+  return { ...fromPlaybookValue(text), isSecret: true, pieces }
 }
 
-function inlineOrSave(name: string, converted: Converted, scope: Scope): CelValue {
+function inlineOrSave(name: string, converted: JsonOrCel, scope: Scope): CelValue {
   const value = 'json' in converted ? fromPlaybookValue(converted.json) : converted
   return value.cel.length > MAX_INLINE_CHARS ? storeAsPlaybookVariable(name, converted, scope) : value
 }
@@ -188,7 +184,7 @@ function storeIfElseVariable(
   scope: Scope,
 ): CelValue {
   const values = [...branches.map(([, value]) => value), otherwise]
-  if (values.some(value => value.cel === '')) values.forEach(requireStandaloneValue)
+  if (values.some(hasOnlyFields)) values.forEach(requireStandaloneValue)
   const { cel, needsParentheses, isSecret, constant } = branches.reduceRight(
     (rest, [condition, value]) => createCelTernary(condition, value, rest),
     otherwise,
@@ -198,7 +194,7 @@ function storeIfElseVariable(
     return own === 'true'
       ? anyOf([condition, rest])
       : anyOf([allOf([condition, own]), allOf([negate(condition), rest])])
-  }, otherwise.definedIf ?? 'true')
+  }, getDefinedCondition(otherwise))
   const choice = {
     cel,
     ...(needsParentheses && { needsParentheses }),
@@ -216,13 +212,8 @@ function resolveFromFiles(name: string, scope: Scope): CelValue | undefined {
   const secret = createVaultSecret(name, override, unencrypted, scope)
   const isAlwaysOverridden = override.when === 'true'
   if (isAlwaysOverridden) return secret
-  const secretOrUnencrypted = storeIfElseVariable(
-    name,
-    [[override.when, secret]],
-    unencrypted ?? UNDEFINED,
-    scope,
-  )
-  return { ...secretOrUnencrypted, isSecret: true, doubt: describeVaultOverride(name, override) }
+  const choice = storeIfElseVariable(name, [[override.when, secret]], unencrypted ?? UNDEFINED, scope)
+  return { ...choice, isSecret: true, whyMayBeEmpty: describeVaultOverride(name, override) }
 }
 
 function resolveIncludedOrDeclared(
@@ -244,13 +235,13 @@ function resolveIncludedOrDeclared(
   const before =
     (isReplaced ? undefined : resolveIncludedOrDeclared(name, layers.slice(0, layerIndex), scope)) ??
     UNDEFINED
-  const inner = createDefinitionScope(name, scope).with({ isCertain: false })
+  const inner = createDefinitionScope(name, scope).with({ isUnconditional: false })
   const branches = files.map(({ when: fileCondition, name: file, values }): Branch => {
     if (!Object.hasOwn(values, name)) return [fileCondition, before]
     const converted = convertVariableValue(name, values[name] ?? null, inner)
     return [fileCondition, inlineOrSave(`${name}_${file.replace(/\.\w+$/, '')}`, converted, scope)]
   })
-  const noFile = createCall('refuse', [createLiteral(`no file of variables fits this system, for ${name}`)])
+  const noFile = createRefusal(`no file of variables fits this system, for ${name}`)
   const skipped: readonly Branch[] = when === 'true' ? [] : [[negate(when), before]]
   return storeIfElseVariable(name, [...skipped, ...branches], isRequired ? noFile : before, scope)
 }
@@ -269,42 +260,29 @@ function resolveDeclared(name: string, scope: Scope): CelValue | undefined {
   const fallback =
     hasDefault && !isEverywhere ? defineVariable(name, defaults[name] ?? null, scope, true) : undefined
   const cel = `vars.${name}`
+  const ownerNames = owners.map(([host]) => host)
   if (owners.every(([host, values]) => isAlreadyInPlaybook(name, values[name] ?? null, host, scope))) {
     if (isEverywhere || fallback?.cel === cel) return { cel }
-    if (fallback === undefined && store.hasUsualOwners(name) && !Object.hasOwn(store.all, name)) {
+    if (fallback === undefined && store.hasUsualOwners(name) && !Object.hasOwn(store.playbookVars, name)) {
       store.undefinedOnSomeHosts.add(name)
       return { cel, definedIf: `has(${cel})` }
     }
-    return storeIfElseVariable(
-      name,
-      [[selectHosts(owners.map(([host]) => host)), { cel }]],
-      fallback ?? UNDEFINED,
-      scope,
-    )
+    return storeIfElseVariable(name, [[selectHosts(ownerNames), { cel }]], fallback ?? UNDEFINED, scope)
   }
   if (fallback === undefined && owners.every(([, values]) => isSecretVariable(name, values[name] ?? null))) {
     if (new Set(owners.map(([, values]) => values[name])).size > 1)
       scope.warn(
         `the secret '${name}' differs between hosts, and all hosts get it from one environment variable here`,
       )
-    return {
-      ...createSecret(name),
-      ...(!isEverywhere && { definedIf: selectHosts(owners.map(([host]) => host)) }),
-    }
+    return { ...createSecret(name), ...(!isEverywhere && { definedIf: selectHosts(ownerNames) }) }
   }
-  const byValue = new Map<string, string[]>()
-  for (const [host, values] of owners)
-    getOrCompute(byValue, JSON.stringify(values[name] ?? null), () => []).push(host)
+  const byValue = groupByKey(ownerNames, host => JSON.stringify(store.inventory.get(host)?.[name] ?? null))
   const inner = createDefinitionScope(name, scope)
   if (isEverywhere && byValue.size === 1) return defineVariable(name, owners[0]?.[1][name] ?? null, scope)
-  const branches = [...byValue].map(([raw, hosts]): Branch => [
-    selectHosts(hosts),
-    inlineOrSave(
-      `${name}_${hosts[0] ?? ''}`,
-      convertVariableValue(name, JSON.parse(raw) as Json, inner),
-      scope,
-    ),
-  ])
+  const branches = [...byValue].map(([raw, hosts]): Branch => {
+    const converted = convertVariableValue(name, JSON.parse(raw) as Json, inner)
+    return [selectHosts(hosts), inlineOrSave(`${name}_${hosts[0] ?? ''}`, converted, scope)]
+  })
   return storeIfElseVariable(name, branches, fallback ?? UNDEFINED, scope)
 }
 
@@ -312,27 +290,23 @@ function resolveDeclared(name: string, scope: Scope): CelValue | undefined {
 function isAlreadyInPlaybook(name: string, ansibleValue: Json, host: string, scope: Scope): boolean {
   const { store } = scope.fields
   const hostVars = store.hosts.find(({ view }) => view.name === host)?.vars ?? {}
-  const importedValue = Object.hasOwn(hostVars, name) ? hostVars[name] : store.all[name]
+  const importedValue = Object.hasOwn(hostVars, name) ? hostVars[name] : store.playbookVars[name]
   if (importedValue === undefined || !store.isOfInventory(name) || isSecretVariable(name, ansibleValue))
     return false
   const converted = convertValue(ansibleValue, createDefinitionScope(name, scope), [name])
   return canonicalJson(converted) === canonicalJson(importedValue)
 }
 
-function translateUndefinedVariable(name: string, { fields: { store, isCertain } }: Scope): CelValue {
-  const belongsToOtherRoleOrPlay = Object.hasOwn(store.all, name) || store.isOfInventory(name)
-  if (belongsToOtherRoleOrPlay) return { cel: `refuse("${name} is not defined here")`, definedIf: 'false' }
+function translateUndefinedVariable(name: string, { fields: { store, isUnconditional } }: Scope): CelValue {
+  const isOnlyDefinedOutOfScope = Object.hasOwn(store.playbookVars, name) || store.isOfInventory(name)
+  if (isOnlyDefinedOutOfScope) return { cel: `refuse("${name} is not defined here")`, definedIf: 'false' }
   if (store.unsetSecrets.includes(name)) return createSecret(name)
-  const usageByName = store.undefined
-  if (!usageByName.has(name)) usageByName.set(name, 'optional')
-  return {
-    cel: `vars.${name}`,
-    definedIf: `has(vars.${name})`,
-    optional: `vars.?${name}`,
-    onUse(use) {
-      const isUnguardedUse = isCertain && usageByName.get(name) === 'optional'
-      if (use === 'test') usageByName.set(name, 'tested')
-      else if (isUnguardedUse) usageByName.set(name, 'needed')
-    },
+  if (!store.unsetVariables.has(name)) store.unsetVariables.set(name, 'optional')
+  const recordWhetherUserMustSetIt: CelValue['onUse'] = use => {
+    const isUnguardedRead = isUnconditional && store.unsetVariables.get(name) === 'optional'
+    if (use === 'test') store.unsetVariables.set(name, 'tested')
+    else if (isUnguardedRead) store.unsetVariables.set(name, 'needed')
   }
+  const cel = `vars.${name}`
+  return { cel, definedIf: `has(${cel})`, optional: `vars.?${name}`, onUse: recordWhetherUserMustSetIt }
 }

@@ -12,8 +12,11 @@ import {
   requireOperand,
   requireStandaloneValue,
   withoutUndefinedCase,
+  getDefinedCondition,
+  hasOnlyFields,
 } from './celValue.ts'
 import type { Expression } from './expression.ts'
+import { type Sample, dependsOnHostOs } from './samples.ts'
 import type { Scope } from './scope.ts'
 import { SECRET_NOT_EMPTY } from './secretValues.ts'
 import { UNSUPPORTED_SYSTEMS } from './systems.ts'
@@ -38,8 +41,8 @@ function translateAndOr(
   const leftCondition = toCelCondition(left, scope)
   const shortCircuits = leftCondition === (operator === 'or' ? 'true' : 'false')
   if (shortCircuits) return left
-  if (left.cel === '') return translateExpression(rightNode, scope)
-  const right = translateExpression(rightNode, scope.with({ isCertain: false }))
+  if (hasOnlyFields(left)) return translateExpression(rightNode, scope)
+  const right = translateExpression(rightNode, scope.with({ isUnconditional: false }))
   const condition = (operator === 'and' ? allOf : anyOf)([leftCondition, toCelCondition(right, scope)])
   if (scope.kindOf(left) === 'truth' && scope.kindOf(right) === 'truth') return createCondition(condition)
   // Outside a condition, Jinja's `a or b` yields one of its operands rather than a boolean.
@@ -55,7 +58,7 @@ function translateAndOr(
 export function applyOperator(operator: string, left: CelValue, right: CelValue, scope: Scope): CelValue {
   if (operator === '==' || operator === '!=') return translateEquality(operator, left, right, scope)
   if (operator === 'in' && right.member !== undefined)
-    return createCondition(right.member(left).definedIf ?? 'true')
+    return createCondition(getDefinedCondition(right.member(left)))
   const [leftKind, rightKind] = [left, right].map(value => scope.kindOf(requireOperand(value)))
   const isFloat = leftKind === 'float' || rightKind === 'float' || operator === '/'
   const [a, b] = [left, right].map(value => (isFloat ? `double(${value.cel})` : asOperand(value)))
@@ -100,16 +103,21 @@ export function fillFormat(
   values: readonly CelValue[],
   scope: Scope,
 ): CelValue {
-  const parts = typeof format === 'string' ? format.split(style === '%' ? /%s()/ : /\{(\d*)\}/) : []
   const unsupported = new UnsupportedError(`a format with other places than ${style === '%' ? '%s' : '{}'}`)
-  if (parts.length === 0) throw unsupported
-  return concatenateCelStrings(
-    parts.map((part, i) => {
-      const value = i % 2 === 0 ? createLiteral(part) : values[part === '' ? (i - 1) / 2 : Number(part)]
-      if (value === undefined || (style === '%' ? /%/ : /[{}]/).test(part)) throw unsupported
-      return toCelString(value, scope)
-    }),
-  )
+  if (typeof format !== 'string') throw unsupported
+  const placeholderSyntax = style === '%' ? /%s/g : /\{\d*\}/g
+  const placeholders = format.match(placeholderSyntax) ?? []
+  const parts = format.split(placeholderSyntax).flatMap((literal, position) => {
+    const hasOtherPlaceholder = (style === '%' ? /%/ : /[{}]/).test(literal)
+    if (hasOtherPlaceholder) throw unsupported
+    const nextPlaceholder = placeholders[position]
+    if (nextPlaceholder === undefined) return [createLiteral(literal)]
+    const explicitIndex = /\d+/.exec(nextPlaceholder)?.[0]
+    const value = values[Number(explicitIndex ?? position)]
+    if (value === undefined) throw unsupported
+    return [createLiteral(literal), toCelString(value, scope)]
+  })
+  return concatenateCelStrings(parts)
 }
 
 export function concatenateCelStrings(texts: readonly CelValue[]): CelValue {
@@ -125,26 +133,21 @@ export function concatenateCelStrings(texts: readonly CelValue[]): CelValue {
  * A comparison such as `os == 'Windows'` is then known to be false.
  */
 function alwaysNamesSupportedOs({ cel }: CelValue, scope: Scope): boolean {
-  return (
-    /^vars\.\w+$/.test(cel) &&
-    scope
-      .onAllHosts()
-      .sample(cel)
-      .every(
-        ({ situation, value }) =>
-          situation.system !== undefined && typeof value === 'string' && !UNSUPPORTED_SYSTEMS.has(value),
-      )
-  )
+  const isPlainVariable = /^vars\.\w+$/.test(cel)
+  const isSupportedOsName = (sample: Sample): boolean =>
+    dependsOnHostOs(sample) && typeof sample.value === 'string' && !UNSUPPORTED_SYSTEMS.has(sample.value)
+  return isPlainVariable && scope.onAllHosts().sample(cel).every(isSupportedOsName)
 }
 
 function translateEquality(operator: '==' | '!=', left: CelValue, right: CelValue, scope: Scope): CelValue {
   const constantResult = (areEqual: boolean): CelValue => createLiteral(areEqual === (operator === '=='))
-  if (left.isSecret && left.doubt === undefined && (right.constant === '' || right.constant === null)) {
-    scope.warn(SECRET_NOT_EMPTY, 'differs')
+  const isSecretAssumedToBeSet = left.isSecret && left.whyMayBeEmpty === undefined
+  if (isSecretAssumedToBeSet && (right.constant === '' || right.constant === null)) {
+    scope.warnOfOtherOutcome(SECRET_NOT_EMPTY)
     return constantResult(false)
   }
-  if (left.cel === '' && left.condition === 'true' && typeof right.constant === 'boolean')
-    return constantResult(false)
+  const isMapOfFactsOrResult = hasOnlyFields(left) && left.condition === 'true'
+  if (isMapOfFactsOrResult && typeof right.constant === 'boolean') return constantResult(false)
   const [leftKind, rightKind] = [left, right].map(value => scope.kindOf(requireOperand(value)))
   if (UNSUPPORTED_SYSTEMS.has(right.constant) && alwaysNamesSupportedOs(left, scope))
     return constantResult(false)
@@ -162,12 +165,8 @@ function translateMembership(item: CelValue, collection: CelValue, scope: Scope)
   if (areAllUnsupported && alwaysNamesSupportedOs(item, scope)) return 'false'
   const kind = scope.kindOf(collection)
   if (kind === 'text') return `${asOperand(collection)}.contains(${item.cel})`
-  const isOfTexts =
-    scope.kindOf(item) === 'text' &&
-    scope
-      .listValues(collection.cel)
-      .flat()
-      .every(member => typeof member === 'string')
+  const isText = (member: unknown): boolean => typeof member === 'string'
+  const isOfTexts = scope.kindOf(item) === 'text' && scope.listValues(collection.cel).flat().every(isText)
   if (kind === 'map' || (kind === 'list' && isOfTexts))
     return `${asOperand(item)} in ${asOperand(collection)}`
   const isMember = `items(${collection.cel}).exists(member, member == dyn(${item.cel}))`

@@ -14,7 +14,7 @@ export function readOnHost(value: CelValue, hostName: string, scope: Scope): Cel
     if (root === 'facts') return store.facts.askOn(name, hostName)
     if (root === 'host') return createLiteral(host.view[name as 'name']).cel
     if (root === 'machine') throw new UnsupportedError('a value that depends on the system of another host')
-    const definition = host.vars[name] ?? store.all[name]
+    const definition = host.vars[name] ?? store.playbookVars[name]
     const variesByHost = store.hosts.some(({ vars }) => Object.hasOwn(vars, name))
     if (!variesByHost && !JSON.stringify(definition ?? null).includes('${{')) return undefined
     if (isTest) return String(definition !== undefined)

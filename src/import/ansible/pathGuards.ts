@@ -11,11 +11,11 @@ interface PathGuard {
   readonly key: 'creates' | 'removes'
   readonly path: string
   /** True if the command visibly makes or removes the path. */
-  readonly isGoal: boolean
+  readonly isReachedByCommand: boolean
 }
 
 /** Placeholder for the path in a command line, so that its blanks do not split it. */
-const PATH_WORD = '\0'
+const PATH_AS_ONE_WORD = '\0'
 const REMOVING_PROGRAM = /^(\S*\/)?(mv|rm|rmdir|unlink)$/
 
 /**
@@ -29,15 +29,15 @@ export function convertPathGuards(steps: readonly CustomStep[], scope: Scope, re
   const leafSteps = allSteps.filter(step => step.steps === undefined)
   const stepsInLoops = new Set(listAllSteps(allSteps.filter(step => step.forEach !== undefined)))
   for (const [i, step] of leafSteps.entries()) {
-    const guard = findPathGuard(step)
+    const guard = findCreatesOrRemoves(step)
     const location = report.origins.get(step.name ?? '')
     if (guard === undefined || location === undefined || typeof step.command !== 'object') continue
-    const { key, path, isGoal } = guard
+    const { key, path, isReachedByCommand } = guard
     const paths = scope.listTextsOf(path)
     const isSamePath = (other: string | undefined): boolean =>
       other !== undefined && (other === path || scope.listTextsOf(other).some(text => paths.includes(text)))
     const isWrittenLater = leafSteps.slice(i + 1).some(later => isSamePath(findWrittenPath(later)))
-    if (isGoal && !isWrittenLater && (!stepsInLoops.has(step) || usesLoopItem(path))) continue
+    if (isReachedByCommand && !isWrittenLater && (!stepsInLoops.has(step) || usesLoopItem(path))) continue
     const remark = (text: string): void => report.addDifference(location, step.name ?? '', text)
     const context = { name: 'path', scope, when: 'true', after: leafSteps[i - 1]?.name, remark }
     const existsCondition = stepsInLoops.has(step)
@@ -56,21 +56,24 @@ export function convertPathGuards(steps: readonly CustomStep[], scope: Scope, re
   }
 }
 
-function findPathGuard({ command }: CustomStep): PathGuard | undefined {
+function findCreatesOrRemoves({ command }: CustomStep): PathGuard | undefined {
   if (typeof command !== 'object') return undefined
   const { shell = '', argv = ['sh', '-c', shell], creates, unless } = command
-  // No other argument than `removes` becomes this check.
-  const [, removes] = /^test\n!\n-e\n(.*)$/.exec(unless?.argv?.join('\n') ?? '') ?? []
-  const path = creates ?? removes
+  const path = creates ?? findPathTestedForAbsence(unless?.argv?.join('\n') ?? '')
   if (path === undefined) return undefined
-  const folder = /^--chdir=(.*)/.exec(String(argv[1]))?.[1]
-  const line = argv.map(String).join(' ').replaceAll(path, PATH_WORD)
+  const workingFolder = /^--chdir=(.*)/.exec(String(argv[1]))?.[1]
+  const line = argv.map(String).join(' ').replaceAll(path, PATH_AS_ONE_WORD)
   const namesPath = (word: string) =>
-    word === PATH_WORD || (folder !== undefined && `${folder}/${word}` === path)
+    word === PATH_AS_ONE_WORD || (workingFolder !== undefined && `${workingFolder}/${word}` === path)
   const commandsWithPath = splitIntoCommands(line).filter(words => words.some(namesPath))
-  if (creates !== undefined) return { key: 'creates', path, isGoal: commandsWithPath.length > 0 }
+  if (creates !== undefined) return { key: 'creates', path, isReachedByCommand: commandsWithPath.length > 0 }
   const removesPath = commandsWithPath.flat().some(word => REMOVING_PROGRAM.test(word))
-  return { key: 'removes', path, isGoal: removesPath }
+  return { key: 'removes', path, isReachedByCommand: removesPath }
+}
+
+/** No other argument than `removes` becomes the check `test ! -e PATH`. */
+function findPathTestedForAbsence(oneWordPerLine: string): string | undefined {
+  return /^test\n!\n-e\n(.*)$/.exec(oneWordPerLine)?.[1]
 }
 
 function splitIntoCommands(line: string): readonly (readonly string[])[] {
@@ -82,5 +85,5 @@ function findWrittenPath(step: CustomStep): string | undefined {
   if (typeof template === 'object') return template.path
   if (typeof file === 'object') return (file.content ?? file.source) === undefined ? undefined : file.path
   if (typeof permissions === 'object') return permissions.create === true ? permissions.path : undefined
-  return findPathGuard(step)?.path
+  return findCreatesOrRemoves(step)?.path
 }

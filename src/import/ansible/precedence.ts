@@ -19,13 +19,11 @@ export function listVarsFilesOf(
   return folders.flatMap(folder => folder[kind].get(name) ?? [])
 }
 
-export interface GroupOrder {
-  /** Lists a host's groups except `all`, from lowest to highest variable precedence. */
-  readonly groupsOf: (host: string) => readonly string[]
-}
-
-/** Orders groups like Ansible: by depth, then `ansible_group_priority`, then name. Tolerates cycles. */
-export function computeGroupOrder({ groups }: Inventory): GroupOrder {
+/**
+ * Returns a function that lists a host's groups except `all`, from lowest to highest variable precedence.
+ * Ansible orders them by depth, then `ansible_group_priority`, then name. Tolerates cycles.
+ */
+export function createGroupLister({ groups }: Inventory): (host: string) => readonly string[] {
   const parents = new Map<string, string[]>()
   for (const [name, { children }] of groups)
     for (const child of children) parents.set(child, [...(parents.get(child) ?? []), name])
@@ -43,20 +41,18 @@ export function computeGroupOrder({ groups }: Inventory): GroupOrder {
     depthOf(name, []),
     Number(groups.get(name)?.vars.get('ansible_group_priority')?.value ?? 1),
   ]
-  return {
-    groupsOf(host) {
-      const hostGroups = new Set<string>()
-      const add = (name: string): void => {
-        if (name === 'all' || hostGroups.has(name)) return
-        hostGroups.add(name)
-        for (const parent of parents.get(name) ?? []) add(parent)
-      }
-      for (const [name, { hosts }] of groups) if (hosts.has(host)) add(name)
-      return [...hostGroups].sort((a, b) => {
-        const [[depthA, priorityA], [depthB, priorityB]] = [rank(a), rank(b)]
-        return depthA - depthB || priorityA - priorityB || (a < b ? -1 : 1)
-      })
-    },
+  return host => {
+    const hostGroups = new Set<string>()
+    const add = (name: string): void => {
+      if (name === 'all' || hostGroups.has(name)) return
+      hostGroups.add(name)
+      for (const parent of parents.get(name) ?? []) add(parent)
+    }
+    for (const [name, { hosts }] of groups) if (hosts.has(host)) add(name)
+    return [...hostGroups].sort((a, b) => {
+      const [[depthA, priorityA], [depthB, priorityB]] = [rank(a), rank(b)]
+      return depthA - depthB || priorityA - priorityB || (a < b ? -1 : 1)
+    })
   }
 }
 
@@ -65,9 +61,8 @@ export function listHostLayers(
   host: string,
   inventory: Inventory,
   varsFiles: VarsFiles,
-  { groupsOf }: GroupOrder,
+  groups: readonly string[],
 ): readonly InventoryValues[] {
-  const groups = groupsOf(host)
   return [
     ...['all', ...groups].map(name => inventory.groups.get(name)?.vars),
     ...listVarsFilesOf(varsFiles, 'groups', 'all'),
@@ -88,6 +83,7 @@ export function resolveVariablesByHost(
   inventory: Inventory,
   varsFiles: VarsFiles,
 ): ReadonlyMap<string, VariableMap> {
-  const order = computeGroupOrder(inventory)
-  return new Map(hosts.map(host => [host, mergeLayers(listHostLayers(host, inventory, varsFiles, order))]))
+  const listGroupsOf = createGroupLister(inventory)
+  const listLayers = (host: string) => listHostLayers(host, inventory, varsFiles, listGroupsOf(host))
+  return new Map(hosts.map(host => [host, mergeLayers(listLayers(host))]))
 }

@@ -1,3 +1,4 @@
+import { getOwn } from '../../plan/collections.ts'
 import { splitShellWords } from '../shellWords.ts'
 
 /** Programs that change nothing, whatever their arguments. */
@@ -65,13 +66,9 @@ export function isReadOnlyCommand([path = '', ...words]: readonly string[]): boo
   if (program === 'env' && firstArg.startsWith('--chdir=')) return isReadOnlyCommand(words.slice(1))
   if (/^(ba|da)?sh$/.test(program)) return firstArg === '-c' && isReadOnlyShellLine(secondArg)
   const name = path.replace(/^.*\//, '')
-  if (
-    words.length === 1 &&
-    VERSION_QUERIES.some(([programs, word]) => programs.test(name) && word.test(firstArg))
-  )
-    return true
-  if (READ_ONLY_PROGRAMS.test(program)) return true
-  const allowedArgs = Object.hasOwn(READ_ONLY_ARGUMENTS, program) ? READ_ONLY_ARGUMENTS[program] : undefined
+  const asksVersion = VERSION_QUERIES.some(([programs, word]) => programs.test(name) && word.test(firstArg))
+  if ((words.length === 1 && asksVersion) || READ_ONLY_PROGRAMS.test(program)) return true
+  const allowedArgs = getOwn(READ_ONLY_ARGUMENTS, program)
   if (allowedArgs === undefined || words.some(word => word.includes('\t'))) return false
   return allowedArgs.test(words.map(word => `${word}\t`).join(''))
 }

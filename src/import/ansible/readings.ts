@@ -1,5 +1,6 @@
+import { getOwn } from '../../plan/collections.ts'
 import { ModuleArgs, UndecidedArgumentError } from './args.ts'
-import { createFieldOnlyValue, requireName } from './builtins.ts'
+import { createFieldOnlyValue, requireLiteralKey } from './builtins.ts'
 import {
   allOf,
   anyOf,
@@ -9,14 +10,15 @@ import {
   createCelTernary,
   fromPlaybookValue,
   stringifyValue,
+  getDefinedCondition,
 } from './celValue.ts'
 import { findLoopKey, mapLoopItems } from './loops.ts'
 import type { ModuleCall } from './keywords.ts'
 import {
   createTaskResult,
   defineFact,
-  defineLookup,
-  type Lookup,
+  defineFallibleRead,
+  type FallibleRead,
   convertSlurpTask,
   convertStatTask,
   type ResultContext,
@@ -84,12 +86,7 @@ const readFind: Reader = (args, context) => {
       ? ['-exec', ...shellScript(HAS_LINE, `^(?:${contains})`, '{}'), ';']
       : []),
   ]
-  const paths = defineFact(
-    context,
-    '',
-    shellScript('LC_ALL=C.UTF-8 find "$@" -print | sort', ...words),
-    'text',
-  )
+  const paths = defineFact(context, shellScript('LC_ALL=C.UTF-8 find "$@" -print | sort', ...words), 'text')
   context.scope.warn(
     "the files that are found come in the order of their paths, and have only the key 'path'",
   )
@@ -105,19 +102,19 @@ function storeGatheredAnsibleFact(
   name: string,
   cel: string,
   context: ResultContext,
-  lookup?: Lookup,
+  read?: FallibleRead,
 ): CelValue {
-  const storedIf = allOf([context.when, lookup?.isAnswered ?? 'true'])
+  const storedIf = allOf([context.when, read?.outputCondition ?? 'true'])
   const { gathered } = context.scope.fields.store
   const previous = gathered.get(name)
   const value: CelValue = { cel, kind: 'map' }
-  const wasDefinedIf = previous === undefined ? 'false' : (previous.definedIf ?? 'true')
+  const wasDefinedIf = previous === undefined ? 'false' : getDefinedCondition(previous)
   const definedIf = anyOf([storedIf, wasDefinedIf])
   gathered.set(name, {
     ...createCelTernary(storedIf, value, previous ?? value),
     ...(definedIf !== 'true' && { definedIf }),
   })
-  return createTaskResult(context, lookup ? { failed: lookup.failed } : succeeded)
+  return createTaskResult(context, read ? { failed: read.failed } : succeeded)
 }
 
 const readGetent: Reader = (args, context) => {
@@ -129,12 +126,12 @@ const readGetent: Reader = (args, context) => {
   const mayLackKey = args.flag('fail_key') === false && key !== undefined
   const argv = mayLackKey ? shellScript('"$@" || echo "$3"', ...command) : command
   const factContext = { ...context, name: `getent_${database}` }
-  const lookup = key === undefined || mayLackKey ? undefined : defineLookup(factContext, command)
-  const rows = `lines(${lookup?.defineAnswer('', argv, 'text').cel ?? defineFact(factContext, '', argv, 'text')})`
+  const read = key === undefined || mayLackKey ? undefined : defineFallibleRead(factContext, command)
+  const rows = `lines(${read?.defineOutputFact(argv, 'text').cel ?? defineFact(factContext, argv, 'text')})`
   const entry = '[dyn(row.split(":")[0]), row.contains(":") ? dyn(slice(row.split(":"), 1, null)) : null]'
   if (context.afterFailure !== 'next task')
     context.scope.warn('a missing entry stops the run only where a later step uses it')
-  return storeGatheredAnsibleFact(factContext.name, `toMap(${rows}.map(row, ${entry}))`, context, lookup)
+  return storeGatheredAnsibleFact(factContext.name, `toMap(${rows}.map(row, ${entry}))`, context, read)
 }
 
 const DPKG_FORMAT = '${db:Status-Status} ${Package} ${Version}'
@@ -146,7 +143,7 @@ END { for (name in all) printf "%s\"%s\":[%s]", n++ ? "," : "{", name, all[name]
 const readPackages: Reader = (args, context) => {
   args.ignore('manager', 'strategy')
   context.scope.warn("packages have only the keys 'name' and 'version'")
-  const fact = defineFact({ ...context, name: 'packages' }, '', shellScript(LIST_PACKAGES), 'json')
+  const fact = defineFact({ ...context, name: 'packages' }, shellScript(LIST_PACKAGES), 'json')
   return storeGatheredAnsibleFact('packages', fact, context)
 }
 
@@ -160,7 +157,7 @@ const readServices: Reader = (_, context) => {
   context.scope.warn(
     "services are listed only as systemd's units, such as 'cron.service', and without 'source'",
   )
-  const fact = defineFact({ ...context, name: 'services' }, '', shellScript(LIST_SERVICES), 'json')
+  const fact = defineFact({ ...context, name: 'services' }, shellScript(LIST_SERVICES), 'json')
   return storeGatheredAnsibleFact('services', fact, context)
 }
 
@@ -171,23 +168,20 @@ const readUri: Reader = (args, context) => {
   args.requireDefaults({ method: 'GET', status_code: 200, validate_certs: true })
   // The request becomes a playbook fact, and runbook runs a fact's command on every host, whatever the task's `when` says.
   // So pass the value of `when` to the script, which skips the request if it is false.
-  const samples = context.scope.onAllHosts().sample(context.when)
-  const isKnown = samples.every(
-    ({ situation, value }) => value !== undefined && situation.system === undefined,
-  )
+  const isKnown = context.scope.onAllHosts().isKnownFromInventory(context.when)
   const script = 'if [ "$1" = true ]; then curl -fsSL --max-time 20 -- "$2"; else echo {}; fi'
   const runs = isKnown && context.when !== 'true' ? `\${{ string(${context.when}) }}` : 'true'
   const url = args.requireText('url')
   const argv = shellScript(script, runs, url)
-  const { failed, isAnswered, defineAnswer } = defineLookup(
+  const { failed, defineOutputFact } = defineFallibleRead(
     context,
     shellScript(TEST_HTTP_200_SCRIPT, runs, url),
   )
-  const [json, text] = [defineAnswer('', argv, 'json'), defineAnswer('_content', argv, 'text')]
+  const [json, text] = [defineOutputFact(argv, 'json'), defineOutputFact(argv, 'text', '_content')]
   context.scope.warn(
     'each host asks the address when the plan is made, if a step uses the answer, and white space around the answer is dropped',
   )
-  if (isAnswered !== 'true')
+  if (context.afterFailure === 'next task')
     context.scope.warn("the body of an error is not read: 'json' and 'content' are undefined then")
   return createTaskResult(context, {
     failed,
@@ -199,9 +193,9 @@ const readUri: Reader = (args, context) => {
 const readUnit: Reader = (args, context) => {
   const unit = args.requireText('name')
   const readProperty = (key: CelValue): CelValue => {
-    const property = requireName(key)
+    const property = requireLiteralKey(key)
     const argv = ['systemctl', 'show', '--value', `--property=${property}`, '--', unit]
-    return { cel: defineFact(context, `_${property}`, argv, 'text'), kind: 'text' }
+    return { cel: defineFact(context, argv, 'text', `_${property}`), kind: 'text' }
   }
   return createTaskResult(context, { ...succeeded, status: () => createFieldOnlyValue(readProperty) })
 }
@@ -209,9 +203,9 @@ const readUnit: Reader = (args, context) => {
 const readDockerHost: Reader = (args, context) => {
   args.requireDefaults({ api_version: 'auto' })
   // With `--format`, older clients end `docker info` with 0 although no engine answers.
-  const { failed, isAnswered, defineAnswer } = defineLookup(context, ['docker', 'version'])
-  const info = defineAnswer('', ['docker', 'info', '--format', '{{json .}}'], 'json')
-  if (isAnswered === 'true')
+  const { failed, defineOutputFact } = defineFallibleRead(context, ['docker', 'version'])
+  const info = defineOutputFact(['docker', 'info', '--format', '{{json .}}'], 'json')
+  if (context.afterFailure !== 'next task')
     context.scope.warn('an engine that does not answer stops the run only where a later step uses the answer')
   return createTaskResult(context, { failed, host_info: () => ({ ...info, kind: 'map' }) })
 }
@@ -238,7 +232,7 @@ function convertLoopedStatTask(task: VariableMap, args: ModuleArgs, context: Res
   )
   const script = `describe() (\n${STAT_SCRIPT}\n)\nfollow=$1 comma=; shift; echo '['; for path; do echo "$comma"; describe "$path" "$follow"; comma=,; done; echo ']'`
   const words = shellScript(script, readFollowLinksOption(args) ? '-L' : '', `\${{ ${values} }}`)
-  const stats = defineFact(context, '', ['env', 'LC_ALL=C', ...words], 'json')
+  const stats = defineFact(context, ['env', 'LC_ALL=C', ...words], 'json')
   context.scope.warn(
     "the results have only 'item' and 'stat', with the path and its kind, mode, size and owner",
   )
@@ -254,12 +248,12 @@ export function readModuleResult(
   task: VariableMap,
   { module, args: values }: ModuleCall,
   context: ResultContext,
-  { isHandler, isLocal }: { readonly isHandler: boolean; readonly isLocal: boolean },
+  { isHandler, isOnLocalhost }: { readonly isHandler: boolean; readonly isOnLocalhost: boolean },
 ): CelValue | undefined {
-  const read = Object.hasOwn(READERS, module) ? READERS[module] : undefined
+  const read = getOwn(READERS, module)
   // An Ansible `uri` task is converted here only if it fetches data: it runs once on localhost and saves the response.
   // Most other `uri` tasks are converted elsewhere, to a step that waits for the URL.
-  const wantsAnswer = isLocal && task['register'] !== undefined && task['until'] === undefined
+  const wantsAnswer = isOnLocalhost && task['register'] !== undefined && task['until'] === undefined
   if (read === undefined || (module === 'uri' && !wantsAnswer)) return undefined
   if (read === readUnit && Object.keys(values).join() !== 'name') return undefined
   const hasLoop = findLoopKey(task) !== undefined

@@ -36,8 +36,8 @@ export class ImportReport {
   isUnfinished = false
   /** The task from which each step was made, by the step's name. */
   readonly origins = new Map<string, SourceLocation>()
-  readonly #said = new Set<string>()
-  readonly #taken = new Set<string>()
+  readonly #reportedDifferences = new Set<string>()
+  readonly #takenNames = new Set<string>()
 
   add({ source, path }: SourceLocation, at: string, outcome: Outcome): void {
     const { file } = source
@@ -59,8 +59,8 @@ export class ImportReport {
   }
 
   addDifference(location: SourceLocation, name: string, text: string, weight: Importance = 'detail'): void {
-    if (this.#said.has(`${name}\n${text}`)) return
-    this.#said.add(`${name}\n${text}`)
+    if (this.#reportedDifferences.has(`${name}\n${text}`)) return
+    this.#reportedDifferences.add(`${name}\n${text}`)
     if (weight !== 'none' && weight !== 'rare') getOrCompute(this.differences, text, () => []).push(name)
     this.add(location, name, reportWithWeight(weight, text))
   }
@@ -74,8 +74,8 @@ export class ImportReport {
         .toLowerCase()
         .replaceAll(/[^\p{L}\p{N}]+/gu, ' ')
         .trim()
-      if (this.#taken.has(key)) continue
-      this.#taken.add(key)
+      if (this.#takenNames.has(key)) continue
+      this.#takenNames.add(key)
       return candidate
     }
   }

@@ -1,6 +1,7 @@
 import { getOrCompute } from '../../plan/cached.ts'
+import { getOwn } from '../../plan/collections.ts'
 import type { Json } from '../../plan/step.ts'
-import { createFieldOnlyValue, createFilledMap, requireName } from './builtins.ts'
+import { createFieldOnlyValue, createFilledMap, requireLiteralKey } from './builtins.ts'
 import {
   allOf,
   type CelValue,
@@ -10,6 +11,8 @@ import {
   createLiteral,
   fromPlaybookValue,
   negate,
+  createRefusal,
+  getDefinedCondition,
 } from './celValue.ts'
 import { rejectValuesOfEachHost } from './delegation.ts'
 import { type Reading, SAVED_ON_HOST } from './facts.ts'
@@ -28,20 +31,16 @@ export interface ResultContext extends Pick<Reading, 'after' | 'remark' | 'host'
 
 type Members = { readonly [name: string]: (() => CelValue) | undefined }
 
-/**
- * Builds the result object that an Ansible task saves with `register`. On hosts that skip the task, most fields are undefined.
- */
+/** Builds the object that a task saves with `register`. On hosts that skip the task, most fields are undefined. */
 export function createTaskResult(
   { name, when: runCondition }: Pick<ResultContext, 'name' | 'when'>,
   fieldTranslators: Members,
 ): CelValue {
   const cache = new Map<string, CelValue>()
   return createFilledMap(key => {
-    const fieldName = requireName(key)
+    const fieldName = requireLiteralKey(key)
     if (fieldName === 'skipped') return createCondition(negate(runCondition))
-    const translateField = Object.hasOwn(fieldTranslators, fieldName)
-      ? fieldTranslators[fieldName]
-      : undefined
+    const translateField = getOwn(fieldTranslators, fieldName)
     if (translateField === undefined)
       throw new UnsupportedError(
         `'${name}.${fieldName}' is what an earlier task found: ask for it with 'facts'`,
@@ -49,13 +48,13 @@ export function createTaskResult(
     const value = getOrCompute(cache, fieldName, translateField)
     if (runCondition === 'true') return value
     if (fieldName === 'failed') return createCondition(allOf([runCondition, value.cel]))
-    return { ...value, definedIf: allOf([runCondition, value.definedIf ?? 'true']) }
+    return { ...value, definedIf: allOf([runCondition, getDefinedCondition(value)]) }
   })
 }
 
 /** The result of a task that is skipped on all hosts. */
 export const SKIPPED_RESULT = createFilledMap(key => {
-  const name = requireName(key)
+  const name = requireLiteralKey(key)
   if (/^(skipped|changed|failed)$/.test(name)) return createLiteral(name === 'skipped')
   return { cel: `refuse("a skipped task has no '${name}'")`, definedIf: 'false' }
 })
@@ -63,23 +62,17 @@ export const SKIPPED_RESULT = createFilledMap(key => {
 /** Defines a playbook fact and returns its CEL reference. A command that varies by operating system becomes several facts. */
 export function defineFact(
   context: ResultContext,
-  suffix: string,
   argv: readonly string[],
   format: Reading['format'],
+  suffix = '',
 ): string {
   const { name, scope, when, afterFailure: _, ...reading } = context
   if (reading.host !== undefined) rejectValuesOfEachHost(argv, scope)
+  const mayBeSkipped = when !== 'true'
   const define = (words: readonly string[]): string =>
-    scope.fields.store.facts.define(`${name}${suffix}`, {
-      ...reading,
-      argv: words,
-      format,
-      mayBeSkipped: when !== 'true',
-    })
+    scope.fields.store.facts.define(`${name}${suffix}`, { ...reading, argv: words, format, mayBeSkipped })
   const { cel } = fromPlaybookValue(argv)
-  const samples = scope.onAllHosts().sample(cel)
-  if (samples.every(({ situation, value }) => situation.system === undefined && value !== undefined))
-    return define(argv)
+  if (scope.onAllHosts().isKnownFromInventory(cel)) return define(argv)
   const commands = scope.listValues(cel)
   if (commands.length === 0 || commands.length > 8)
     throw new UnsupportedError('the command that reads depends on values that only the host can tell')
@@ -91,7 +84,7 @@ export function defineFact(
       const fact = { cel: define((command as readonly Json[]).flat().map(String)) }
       return createCelTernary(`${varying.cel} == ${createLiteral(pick(command)).cel}`, fact, rest)
     },
-    createCall('refuse', [createLiteral(`'${name}' was not imported for this system`)]),
+    createRefusal(`'${name}' was not imported for this system`),
   )
   return `(${choice.cel})`
 }
@@ -100,33 +93,35 @@ export function defineFact(
 const PRINT_EXIT_CODE = '"$@" >/dev/null 2>&1; echo $?'
 
 /** The facts of a task that only reads, and that may fail. */
-export interface Lookup {
+export interface FallibleRead {
   /** Returns the field `failed` of the task's result. */
   readonly failed: () => CelValue
-  /** CEL condition under which later tasks find an answer. */
-  readonly isAnswered: string
-  /** Defines a fact for a command's output. It is undefined where the task has failed and the play goes on. */
-  readonly defineAnswer: (suffix: string, argv: readonly string[], format: Reading['format']) => CelValue
+  /** CEL condition under which later tasks find the output. */
+  readonly outputCondition: string
+  /** The fact is undefined where the task has failed and the play goes on. */
+  readonly defineOutputFact: (argv: readonly string[], format: Reading['format'], suffix?: string) => CelValue
 }
 
-/** Defines the facts of a task that only reads. @param testCommand a command that fails where the task does */
-export function defineLookup(context: ResultContext, testCommand: readonly string[]): Lookup {
+/** @param testCommand a command that fails where the task does */
+export function defineFallibleRead(context: ResultContext, testCommand: readonly string[]): FallibleRead {
   const { name, scope, afterFailure } = context
-  const hasFailed = `${defineFact(context, '_rc', shellScript(PRINT_EXIT_CODE, ...testCommand), 'json')} != 0`
-  const isAnswered = afterFailure === 'next task' ? negate(hasFailed) : 'true'
+  const exitCode = defineFact(context, shellScript(PRINT_EXIT_CODE, ...testCommand), 'json', '_rc')
+  const failedCondition = `${exitCode} != 0`
+  const playIgnoresFailure = afterFailure === 'next task'
+  const outputCondition = playIgnoresFailure ? negate(failedCondition) : 'true'
   if (afterFailure === 'rescue')
-    scope.warn("the task only reads and became a fact, so its failure does not lead to 'rescue'", 'differs')
-  return {
-    failed: () => createCondition(hasFailed),
-    isAnswered,
-    defineAnswer(suffix, argv, format) {
-      if (isAnswered === 'true') return { cel: defineFact(context, suffix, argv, format) }
-      // A fact that fails would refuse the plan, even if no step that runs uses it.
-      const cel = defineFact(context, suffix, shellScript('"$@" || echo {}', ...argv), format)
-      const refusal = createCall('refuse', [createLiteral(`'${name}' has failed, and has no answer`)])
-      return { ...createCelTernary(isAnswered, { cel }, refusal), definedIf: isAnswered }
-    },
+    scope.warnOfOtherOutcome(
+      "the task only reads and became a fact, so its failure does not lead to 'rescue'",
+    )
+  const defineOutputFact: FallibleRead['defineOutputFact'] = (argv, format, suffix) => {
+    if (!playIgnoresFailure) return { cel: defineFact(context, argv, format, suffix) }
+    // A fact that fails would refuse the plan, even if no step that runs uses it.
+    const neverFailingArgv = shellScript('"$@" || echo {}', ...argv)
+    const output = { cel: defineFact(context, neverFailingArgv, format, suffix) }
+    const errorIfUsed = createRefusal(`'${name}' has failed, and has no answer`)
+    return { ...createCelTernary(outputCondition, output, errorIfUsed), definedIf: outputCondition }
   }
+  return { failed: () => createCondition(failedCondition), outputCondition, defineOutputFact }
 }
 
 /** Shell script that prints a file's metadata as Ansible's `stat` module does. Arguments: the path, and `-L` to follow a link. */
@@ -146,15 +141,15 @@ const STAT_KINDS = new Map([
 
 export function definePathExistsFact(context: ResultContext, path: string, followsLinks: boolean): string {
   const script = `if [ -e "$1" ]${followsLinks ? '' : ' || [ -L "$1" ]'}; then echo true; else echo false; fi`
-  return defineFact(context, '_exists', shellScript(script, path), 'json')
+  return defineFact(context, shellScript(script, path), 'json', '_exists')
 }
 
 export function convertStatTask(context: ResultContext, path: string, followsLinks: boolean): CelValue {
   const exists = createCondition(definePathExistsFact(context, path, followsLinks))
   const argv = ['env', 'LC_ALL=C', ...shellScript(STAT_SCRIPT, path, followsLinks ? '-L' : '')]
-  const stat = defineFact(context, '', argv, 'json')
+  const stat = defineFact(context, argv, 'json')
   const translateStatField = (key: CelValue): CelValue => {
-    const name = requireName(key)
+    const name = requireLiteralKey(key)
     const kind = STAT_KINDS.get(name)
     if (name === 'exists') return { ...exists, ...(context.when !== 'true' && { definedIf: context.when }) }
     if (name === 'path') return { ...fromPlaybookValue(path), definedIf: exists.cel }
@@ -172,10 +167,11 @@ export function convertStatTask(context: ResultContext, path: string, followsLin
 }
 
 export function convertSlurpTask(context: ResultContext, path: string): CelValue {
-  const argv = ['base64', '-w', '0', '--', path]
-  const { failed, defineAnswer } = defineLookup(context, argv)
-  const content = defineAnswer('', argv, 'text')
-  if (context.afterFailure === undefined)
+  const printAsBase64 = ['base64', '-w', '0', '--', path]
+  const { failed, defineOutputFact } = defineFallibleRead(context, printAsBase64)
+  const content = defineOutputFact(printAsBase64, 'text')
+  const failureStopsAnsible = context.afterFailure === undefined
+  if (failureStopsAnsible)
     context.scope.warn('a missing file stops the run only where a later step uses its content')
   return createTaskResult(context, { failed, content: () => ({ ...content, kind: 'text' }) })
 }
@@ -186,13 +182,9 @@ export function defineCommandFacts(
   argv: readonly string[],
   mayFail: boolean,
 ): CelValue {
-  const defineScriptFact = (suffix: string, script: string, format: Reading['format']): string =>
-    defineFact(context, suffix, shellScript(script, ...argv), format)
-  const stdout = mayFail
-    ? defineScriptFact('_stdout', '"$@" || :', 'text')
-    : defineFact(context, '_stdout', argv, 'text')
-  const stderr = defineScriptFact('_stderr', '"$@" 2>&1 >/dev/null || :', 'text')
-  const exitCode = defineScriptFact('_rc', PRINT_EXIT_CODE, 'json')
+  const stdout = defineFact(context, mayFail ? shellScript('"$@" || :', ...argv) : argv, 'text', '_stdout')
+  const stderr = defineFact(context, shellScript('"$@" 2>&1 >/dev/null || :', ...argv), 'text', '_stderr')
+  const exitCode = defineFact(context, shellScript(PRINT_EXIT_CODE, ...argv), 'json', '_rc')
   return createCommandResult(context, stdout, stderr, exitCode)
 }
 
@@ -214,13 +206,11 @@ export function defineSavedResultFacts(
   }
   const [stdout = '', stderr = '', exitCode = ''] = ['stdout', 'stderr', 'rc'].map(file =>
     facts.define(`${name}_${file}`, {
-      ...{
-        argv: ['cat', `${folder}/${file}`],
-        format: file === 'rc' ? 'json' : 'text',
-        after: step,
-        remark,
-        keep,
-      },
+      argv: ['cat', `${folder}/${file}`],
+      format: file === 'rc' ? 'json' : 'text',
+      after: step,
+      remark,
+      keep,
       ...omitUndefined({ host: context.host }),
       mayBeSkipped: context.when !== 'true',
     }),

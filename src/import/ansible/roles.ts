@@ -26,7 +26,7 @@ export function convertRoleListToIncludeTasks(location: SourceLocation | undefin
     const { role, name = role, vars, ...otherFields } = fields
     const selectFields = (areKeywords: boolean): VariableMap =>
       Object.fromEntries(Object.entries(otherFields).filter(([key]) => isKeyword(key) === areKeywords))
-    const roleName = typeof role === 'string' ? role : typeof name === 'string' ? name : ''
+    const roleName = [role, name].find(given => typeof given === 'string') ?? ''
     const entry = {
       params: selectFields(false),
       vars: asMap(vars),
@@ -92,7 +92,7 @@ function listDependencies(meta: string | undefined, { fields: { files } }: Scope
 }
 
 /** Adds the variables of a role, on top of those of the roles that it depends on. */
-export function withRoleVariables(
+export function withRoleAndDependencyVars(
   role: RoleWithVars,
   outer: Scope,
   dependents: readonly string[] = [],
@@ -100,20 +100,19 @@ export function withRoleVariables(
   const { name } = role
   const scope = listDependencies(outer.fields.files.part(name, 'meta'), outer)
     .filter(dependency => !dependents.includes(dependency.name))
-    .reduce((inner, dependency) => withRoleVariables(dependency, inner, [...dependents, name]), outer)
-  return withOwnVariables(role, scope)
+    .reduce((inner, dependency) => withRoleAndDependencyVars(dependency, inner, [...dependents, name]), outer)
+  return withVarsOfRoleAlone(role, scope)
 }
 
 /** Adds the variables of the current role on top of those of the roles that have led to it, but not of their dependencies. */
 export function withRoleChain(outer: Scope): Scope {
   const { roleChain = [] } = outer.fields
-  return roleChain.reduce(
-    (scope, role, i) => (i < roleChain.length - 1 ? withOwnVariables : withRoleVariables)(role, scope),
-    outer,
-  )
+  const [callingRoles, currentRole] = [roleChain.slice(0, -1), roleChain.at(-1)]
+  const callersScope = callingRoles.reduce((scope, role) => withVarsOfRoleAlone(role, scope), outer)
+  return currentRole === undefined ? outer : withRoleAndDependencyVars(currentRole, callersScope)
 }
 
-function withOwnVariables({ name, vars: entryVars = {} }: RoleWithVars, scope: Scope): Scope {
+function withVarsOfRoleAlone({ name, vars: entryVars = {} }: RoleWithVars, scope: Scope): Scope {
   const { files, defaults, vars, taskVars } = scope.fields
   const loadRoleFile = (part: 'defaults' | 'vars'): VariableMap => {
     const path = files.part(name, part)
@@ -133,15 +132,16 @@ function withOwnVariables({ name, vars: entryVars = {} }: RoleWithVars, scope: S
  * Adds the parameters of an include or of an entry of `roles`. Those of a dynamic include win over those of a role, except that a
  * role passes its own on to a role that it includes.
  */
-export function withParameters({ module, args }: ModuleCall, task: VariableMap, scope: Scope): Scope {
-  const outer = scope.fields.parameters
-  const ofRole = { ...outer.ofRole, ...asMap(asMap(args['entry'])['params']) }
-  const ofInclude = {
-    ...outer.ofInclude,
-    ...(!module.startsWith('import') && asMap(task['vars'])),
-    ...(module.endsWith('role') && args['entry'] === undefined && outer.ofRole),
-  }
-  return scope.with({ parameters: { ofRole, ofInclude }, params: { ...ofRole, ...ofInclude } })
+export function withIncludeParameters({ module, args }: ModuleCall, task: VariableMap, scope: Scope): Scope {
+  const { paramsBySource: outer } = scope.fields
+  const { entry: roleListEntry } = args
+  const isDynamicInclude = !module.startsWith('import')
+  const isRoleCalledByTask = module.endsWith('role') && roleListEntry === undefined
+  const ownParams = isDynamicInclude ? asMap(task['vars']) : {}
+  const paramsPassedOnByCallingRole = isRoleCalledByTask ? outer.ofRole : {}
+  const ofRole = { ...outer.ofRole, ...asMap(asMap(roleListEntry)['params']) }
+  const ofInclude = { ...outer.ofInclude, ...ownParams, ...paramsPassedOnByCallingRole }
+  return scope.with({ paramsBySource: { ofRole, ofInclude }, params: { ...ofRole, ...ofInclude } })
 }
 
 /** Registers the handlers of a role. They do not inherit the conditions under which the role is included. */
@@ -178,10 +178,8 @@ export function enterRole(
     )
   const roleChain = [...(outer.scope.fields.roleChain ?? []), role]
   const { defaults, vars, beforeRoles = { defaults, vars } } = outer.scope.fields
-  const inherited = {
-    ...outer,
-    scope: withRoleChain(outer.scope.with({ ...beforeRoles, beforeRoles, role: name, roleChain })),
-  }
+  const scope = withRoleChain(outer.scope.with({ ...beforeRoles, beforeRoles, role: name, roleChain }))
+  const inherited = { ...outer, scope }
   registerRoleHandlers(name, inherited, handlers)
   return { inherited, tasks, meta: meta === undefined ? undefined : loadYamlSourceFile(meta, files) }
 }

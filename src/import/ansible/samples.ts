@@ -28,6 +28,9 @@ export interface Sample {
   readonly value: Json | undefined
 }
 
+/** True if the expression needs facts of the host, so that the sample is for an assumed operating system. */
+export const dependsOnHostOs = ({ situation }: Sample): boolean => situation.system !== undefined
+
 /** Evaluates CEL expressions against the Ansible inventory at import time, to learn their types and possible values. */
 export class Sampler {
   readonly #vars: VariableMap

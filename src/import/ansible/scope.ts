@@ -5,9 +5,9 @@ import type { Importance } from '../outcome.ts'
 import { type CelValue, getJsonKind, type ValueKind, fromPlaybookValue, stringifyValue } from './celValue.ts'
 import { translateVariableReference } from './names.ts'
 import type { RoleWithVars } from './roles.ts'
-import type { Sample, SampleContext, VariableMap } from './samples.ts'
+import { type Sample, type SampleContext, type VariableMap, dependsOnHostOs } from './samples.ts'
 import type { PlaybookFiles } from './task.ts'
-import type { PlaybookVariables } from './variables.ts'
+import type { PlaybookVariables, VariableValue } from './variables.ts'
 
 /** Maximum number of host and loop item combinations to evaluate. Bounds the work for large inventories and long loops. */
 const MAX_SITUATIONS = 500
@@ -35,18 +35,15 @@ interface ScopeFields {
   readonly taskVars: VariableMap
   /** Parameters of a role or an include, which take precedence over `include_vars` and `set_fact`. */
   readonly params: VariableMap
-  /** The two sources of `params`. */
-  readonly parameters: { readonly ofRole: VariableMap; readonly ofInclude: VariableMap }
-  readonly loopVars: ReadonlyMap<string, CelValue | string>
+  readonly paramsBySource: { readonly ofRole: VariableMap; readonly ofInclude: VariableMap }
+  readonly loopVars: ReadonlyMap<string, VariableValue>
   /** Local variables of a template or an expression. They are not visible in the definitions of other variables. */
   readonly locals: ReadonlyMap<string, CelValue>
   /** The Ansible variables whose definitions are being converted, outermost first. Used to detect circular references. */
   readonly resolving: readonly string[]
   readonly situations: readonly SampleContext[]
-  /**
-   * True if no condition can skip the Ansible expression. If so, the user is asked to set any undefined variable that it uses.
-   */
-  readonly isCertain: boolean
+  /** True if no condition can skip the expression. If so, the user is asked to set any undefined variable that it uses. */
+  readonly isUnconditional: boolean
 }
 
 /** The variables that are visible to an Ansible expression at one position in a playbook. Immutable. */
@@ -64,12 +61,12 @@ export class Scope {
       vars: {},
       taskVars: {},
       params: {},
-      parameters: { ofRole: {}, ofInclude: {} },
+      paramsBySource: { ofRole: {}, ofInclude: {} },
       loopVars: new Map(),
       locals: new Map(),
       resolving: [],
     }
-    return new Scope({ store, files, situations, isCertain: true, ...empty })
+    return new Scope({ store, files, situations, isUnconditional: true, ...empty })
   }
 
   with(changes: Partial<ScopeFields>): Scope {
@@ -89,6 +86,15 @@ export class Scope {
     this.fields.store.differences.push({ text, weight })
   }
 
+  /** Warns of a difference that may change what runs where, as whom or with which values. */
+  warnOfOtherOutcome(text: string): void {
+    this.warn(text, 'differs')
+  }
+
+  warnOfValueFrozenAtImport(statement: string): void {
+    this.warn(`${statement} by today's values, and does not follow a change of them`)
+  }
+
   /** Notes a difference that no ordinary host shows, such as one for a file that is a link. */
   warnOfRareCase(text: string): void {
     this.warn(text, 'rare')
@@ -106,6 +112,20 @@ export class Scope {
       .map(([, value]) => value)
   }
 
+  listTexts(cel: string): readonly string[] {
+    return this.listValues(cel).map(stringifyValue)
+  }
+
+  /** Returns undefined if the expression has no value, or several. */
+  findCommonValue(cel: string): Json | undefined {
+    const [value, ...others] = this.listValues(cel)
+    return others.length === 0 ? value : undefined
+  }
+
+  isKnownFromInventory(cel: string): boolean {
+    return this.sample(cel).every(sample => sample.value !== undefined && !dependsOnHostOs(sample))
+  }
+
   /** Returns the distinct values that a playbook value with `${{ … }}` expressions takes on the inventory's hosts. */
   listValuesOf(playbookValue: Json): readonly Json[] {
     return this.listValues(fromPlaybookValue(playbookValue).cel)
@@ -115,6 +135,20 @@ export class Scope {
     return this.listValuesOf(playbookValue).map(stringifyValue)
   }
 
+  listWordsOf(words: readonly string[]): readonly string[] {
+    return this.listValuesOf(words).flat(2).map(stringifyValue)
+  }
+
+  mayMatch(playbookText: string, pattern: RegExp): boolean {
+    return this.listTextsOf(playbookText).some(text => pattern.test(text))
+  }
+
+  readFile(name: string, kind: 'files' | 'templates'): string | undefined {
+    const { files, role } = this.fields
+    const file = files.find(name, kind, role)
+    return file && files.read(file.path)
+  }
+
   onAllHosts(): Scope {
     return this.with({ situations: this.fields.store.hosts.map(host => ({ host, locals: {} })) })
   }
@@ -122,14 +156,12 @@ export class Scope {
   /** Returns the expression's type. If it is not known statically, it is inferred from the inventory's values. */
   kindOf(value: CelValue): ValueKind | undefined {
     if (value.kind !== undefined || value.constant === null) return value.kind
-    const samples = this.sample(value.cel).flatMap(({ value: sample }) =>
-      sample === undefined ||
-      sample === BLANK_ITEM ||
-      (sample === null && value.optional === undefined && value.definedIf !== undefined)
-        ? []
-        : [isDeferred(sample) ? 'text' : getJsonKind(sample)],
-    )
-    return new Set(samples).size === 1 ? samples[0] : undefined
+    const nullMeansUndefined = value.optional === undefined && value.definedIf !== undefined
+    const kinds = this.sample(value.cel).flatMap(({ value: sample }) => {
+      if (sample === undefined || sample === BLANK_ITEM || (sample === null && nullMeansUndefined)) return []
+      return [isDeferred(sample) ? 'text' : getJsonKind(sample)]
+    })
+    return new Set(kinds).size === 1 ? kinds[0] : undefined
   }
 
   /** Returns true unless the condition is known to hold for every host, operating system and loop item. */
@@ -138,12 +170,12 @@ export class Scope {
   }
 
   /** Narrows the scope to the hosts and loop items that may satisfy the condition. If none does, all are kept. */
-  where(condition: string): Scope {
+  assuming(condition: string): Scope {
     if (condition === 'true') return this
     const samples = this.sample(condition)
     const possible = samples.filter(({ value }) => value !== false).map(({ situation }) => situation)
     return this.with({
-      isCertain: this.fields.isCertain && samples.every(({ value }) => value === true),
+      isUnconditional: this.fields.isUnconditional && samples.every(({ value }) => value === true),
       ...(possible.length > 0 && { situations: possible }),
     })
   }
@@ -160,7 +192,7 @@ export class Scope {
     return situations.length > 0
       ? this.with({ situations: situations.slice(0, MAX_SITUATIONS) })
       : this.with({
-          isCertain: false,
+          isUnconditional: false,
           situations: this.fields.situations.map(situation => assign({ situation, value: null }, BLANK_ITEM)),
         })
   }

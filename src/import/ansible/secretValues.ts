@@ -2,7 +2,7 @@ import type { Json } from '../../plan/step.ts'
 import { isSecretName, redactSecrets, URL_PATTERNS } from '../secrets.ts'
 import type { CelValue } from './celValue.ts'
 import { UnsupportedError } from './unsupported.ts'
-import { VAULTED } from './yamlValues.ts'
+import { ENCRYPTED_VALUE } from './yamlValues.ts'
 
 export const SECRET_NOT_COPIED =
   'a secret is not copied: name it where it is used, as in ${{ secret("env:NAME") }}'
@@ -30,7 +30,7 @@ const IDENTIFIER_LIKE = /^[A-Za-z][A-Za-z_.:/-]*\d{0,2}[A-Za-z_.:/-]*$/
 export function isSecretVariable(name: string, value: Json): boolean {
   if (typeof value === 'number') return /(password|passwd|pass|secret|token)$/i.test(name) && value > 999
   if (typeof value !== 'string') return false
-  if (value === VAULTED || value.includes('PRIVATE KEY-----')) return true
+  if (value === ENCRYPTED_VALUE || value.includes('PRIVATE KEY-----')) return true
   const isLiteralUrl = value.includes('://') && !/\{[{%]/.test(value)
   if (isLiteralUrl && redactLiteralSecrets(value) !== value) return true
   if (!isSecretName(name) || SETTING_NAME.test(name) || PUBLIC_KEY_NAME.test(name)) return false

@@ -7,6 +7,7 @@ import {
   fromPlaybookValue,
   requireOperand,
   stringifyValue,
+  hasOnlyFields,
 } from './celValue.ts'
 import { type Expression, parseJinjaExpression } from './expression.ts'
 import { mapLoopItems } from './loops.ts'
@@ -15,7 +16,7 @@ import type { VariableMap } from './samples.ts'
 import type { Scope } from './scope.ts'
 import { convertValue } from './strings.ts'
 import { fallBackIfUnsupported, UnsupportedError } from './unsupported.ts'
-import { asList, asMap, type PlaybookVariables } from './variables.ts'
+import { asList, asMap, type VariableValue } from './variables.ts'
 
 /** Handles an Ansible `set_fact` task. With `when: NAME is not defined`, the value becomes an overridable default. */
 export function setFacts(
@@ -40,8 +41,8 @@ export function setFacts(
       scope,
     )
     const when = allOf([enclosingCondition, taskCondition])
-    const truth = convertComputedBooleanWord(name, raw, scope)
-    if (truth === undefined) assignVariable(name, parseBooleanWord(raw), when, scope, isDefault)
+    const truth = coerceTemplatedYesNo(name, raw, scope)
+    if (truth === undefined) assignVariable(name, coerceLiteralYesNo(raw), when, scope, isDefault)
     else assignVariable(name, '{{ result }}', when, scope.withLocal('result', truth), isDefault)
     const result = assigned.get(name)
     const old = before.get(name)
@@ -61,14 +62,15 @@ function checkAssignmentInLoop(name: string, raw: Json, scope: Scope): void {
   scope.warn('the value is not carried from one item of the loop to the next')
 }
 
-/** Makes the values that the tasks of a looped include have set unusable for the tasks after it. */
-export function forgetFactsOfLoop(
-  assigned: PlaybookVariables['assigned'],
-  before: PlaybookVariables['assigned'],
+export function markFactsSetInLoopAsUnusable(
+  afterLoop: Map<string, VariableValue>,
+  beforeLoop: ReadonlyMap<string, VariableValue>,
 ): void {
-  for (const [name, value] of assigned)
-    if (value !== before.get(name) && typeof value === 'object' && value.cel !== '')
-      assigned.set(name, 'is set in a loop that has ended')
+  for (const [name, value] of afterLoop) {
+    const isFromSetFact = 'cel' in value && !hasOnlyFields(value)
+    if (isFromSetFact && value !== beforeLoop.get(name))
+      afterLoop.set(name, { whyUnusable: 'is set in a loop that has ended' })
+  }
 }
 
 const UNLESS_DEFINED = /^notlookup\('(ansible\.builtin\.)?varnames','\^'[+~]item\.key[+~]'\$'\)$/
@@ -103,21 +105,20 @@ export function setFactInLoop(
 ): void {
   const { cacheable, ...values } = args
   const [[name, raw] = ['', null], ...others] = Object.entries(values)
-  if (
-    `${name}${stringifyValue(raw)}`.replaceAll(/\s/g, '') === '{{item.key}}{{item.value}}' &&
-    others.length === 0
-  )
-    return spreadIncludedMap(task, enclosingCondition, scope)
+  const setsEachKey = `${name}${stringifyValue(raw)}`.replaceAll(/\s/g, '') === '{{item.key}}{{item.value}}'
+  if (setsEachKey && others.length === 0) return spreadIncludedMap(task, enclosingCondition, scope)
   const unsupported = new UnsupportedError("'set_fact' in a loop that does more than collect a list or a map")
   if (others.length > 0 || !/^[A-Za-z_]\w*$/.test(name)) throw unsupported
   // The loop must not read the variable that it sets. In the converted loop, an iteration cannot see what earlier ones stored.
-  const inLoop = scope.with({ loopVars: new Map([[name, 'is read in the loop that sets it']]) })
+  const inLoop = scope.with({
+    loopVars: new Map([[name, { whyUnusable: 'is read in the loop that sets it' }]]),
+  })
   const accumulation = parseAppendToVariable(name, raw)
   const { items, values: parts } = mapLoopItems(task, inLoop, inner => {
     if (accumulation === undefined)
       return (
-        convertComputedBooleanWord(name, raw, inner) ??
-        fromPlaybookValue(convertValue(parseBooleanWord(raw), inner, [name]))
+        coerceTemplatedYesNo(name, raw, inner) ??
+        fromPlaybookValue(convertValue(coerceLiteralYesNo(raw), inner, [name]))
       )
     const part = translateExpression(accumulation.part, inner)
     if (accumulation.kind === 'list' && inner.kindOf(part) !== 'list') throw unsupported
@@ -125,12 +126,10 @@ export function setFactInLoop(
   })
   const base = accumulation && requireOperand(translateExpression(accumulation.start, scope)).cel
   const pairs = `flatten(${parts}, 1).map(pair, [dyn(pair.key), dyn(pair.value)])`
-  const result: CelValue =
-    accumulation === undefined
-      ? { cel: `slice(flatten([[null], ${parts}], 1), -1, null)[0]` }
-      : accumulation.kind === 'list'
-        ? { cel: `flatten([${base}, flatten(${parts}, 1)], 1)`, kind: 'list' }
-        : { cel: `merge(${base}, toMap(${pairs}), false)`, kind: 'map' }
+  let result: CelValue = { cel: `slice(flatten([[null], ${parts}], 1), -1, null)[0]` }
+  if (accumulation?.kind === 'list')
+    result = { cel: `flatten([${base}, flatten(${parts}, 1)], 1)`, kind: 'list' }
+  if (accumulation?.kind === 'map') result = { cel: `merge(${base}, toMap(${pairs}), false)`, kind: 'map' }
   const when = allOf([enclosingCondition, `size(${items}) > 0`])
   assignVariable(name, '{{ result }}', when, scope.withLocal('result', result), false)
 }
@@ -160,18 +159,20 @@ function parseAppendToVariable(name: string, raw: Json): Accumulation | undefine
 const BOOLEAN_WORD = /^(true|false|yes|no)$/i
 
 /** `set_fact` makes a boolean of a text such as 'yes', also if a template gives it. Returns undefined if no host gets such a text. */
-function convertComputedBooleanWord(name: string, raw: Json, scope: Scope): CelValue | undefined {
+function coerceTemplatedYesNo(name: string, raw: Json, scope: Scope): CelValue | undefined {
   if (typeof raw !== 'string' || !/\{[{%]/.test(raw)) return undefined
   return fallBackIfUnsupported(undefined, () => {
     const { cel } = fromPlaybookValue(convertValue(raw, scope, [name]))
-    if (!scope.listValues(cel).some(value => typeof value === 'string' && BOOLEAN_WORD.test(value)))
-      return undefined
-    return {
-      cel: `(toText(${cel}).matches("(?i)${BOOLEAN_WORD.source}") ? dyn(isYes(${cel})) : dyn(${cel}))`,
-    }
+    const mayBeYesOrNo = scope
+      .listValues(cel)
+      .some(value => typeof value === 'string' && BOOLEAN_WORD.test(value))
+    if (!mayBeYesOrNo) return undefined
+    const yesOrNoTest = `toText(${cel}).matches("(?i)${BOOLEAN_WORD.source}")`
+    const [asBoolean, unchanged] = [`dyn(isYes(${cel}))`, `dyn(${cel})`]
+    return { cel: `(${yesOrNoTest} ? ${asBoolean} : ${unchanged})` }
   })
 }
 
-function parseBooleanWord(raw: Json): Json {
+function coerceLiteralYesNo(raw: Json): Json {
   return typeof raw === 'string' && BOOLEAN_WORD.test(raw) ? /^(true|yes)$/i.test(raw) : raw
 }

@@ -1,9 +1,9 @@
 import type { ValueKind } from './celValue.ts'
 
-/** CEL templates for Jinja filters. `$0` is the filter's input and `$1` its first argument; `#0` and `#1` are their string forms. */
-export const SIMPLE_FILTERS: {
-  readonly [name: string]: readonly [parameters: string, cel: string, kind?: ValueKind]
-} = {
+/** `$0` is a filter's input or a method's receiver, and `$1` its first argument; `#0` and `#1` are their string forms. */
+export type CelTemplate = readonly [parameters: string, cel: string, kind?: ValueKind]
+
+export const SIMPLE_FILTERS: { readonly [name: string]: CelTemplate } = {
   b64decode: ['', 'fromBase64(#0)', 'text'],
   b64encode: ['', 'bytes(#0).base64()', 'text'],
   basename: ['', 'replaceMatches(#0, "^.*/", "")', 'text'],

@@ -6,7 +6,7 @@ import type { PlaybookFiles } from './task.ts'
 import { UnsupportedError } from './unsupported.ts'
 import { isSecretName } from '../secrets.ts'
 import { isSecretVariable, isVariableReference, redactLiteralSecrets } from './secretValues.ts'
-import { type ParsedYaml, parseAnsibleYaml, VAULTED } from './yamlValues.ts'
+import { type ParsedYaml, parseAnsibleYaml, ENCRYPTED_VALUE } from './yamlValues.ts'
 
 /** A parsed YAML file that contains plays or tasks. */
 export interface Source extends ParsedYaml {
@@ -78,7 +78,8 @@ export function getRedactedSourceText({ source, path }: SourceLocation): string 
 
 function isSecretScalar(key: string, value: unknown): boolean {
   if (typeof value !== 'string') return typeof value === 'number' && isSecretName(key)
-  if (value === VAULTED || value.includes('PRIVATE KEY-----') || value.includes('$ANSIBLE_VAULT')) return true
+  if (value === ENCRYPTED_VALUE || value.includes('PRIVATE KEY-----') || value.includes('$ANSIBLE_VAULT'))
+    return true
   // An expression may hold a literal secret, as in `"{{ 'secret' | password_hash }}"`.
   return value.includes('{{')
     ? isSecretName(key) && !isVariableReference(value)

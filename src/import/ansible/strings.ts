@@ -1,5 +1,7 @@
 import { isObject } from '../../plan/check.ts'
+import { mapValues } from '../../plan/collections.ts'
 import type { Json } from '../../plan/step.ts'
+import { createFieldOnlyValue } from './builtins.ts'
 import { toCelCondition, toPythonStyleText, translateExpression, translateJinja } from './cel.ts'
 import {
   type CelValue,
@@ -9,6 +11,7 @@ import {
   requireOperand,
   requireStandaloneValue,
   stringifyValue,
+  hasOnlyFields,
 } from './celValue.ts'
 import { parseJinjaExpression } from './expression.ts'
 import { buildCelMapOrFilter } from './listFilters.ts'
@@ -24,11 +27,11 @@ import {
 } from './secretValues.ts'
 import { parseTemplate, type TemplateNode, getTrailingNewlines } from './templateNodes.ts'
 import { UnsupportedError } from './unsupported.ts'
-import { UNSAFE, VAULTED } from './yamlValues.ts'
+import { UNSAFE, ENCRYPTED_VALUE } from './yamlValues.ts'
 
 /** Converts a Jinja string to a string with `${{ … }}` expressions. Ansible's `omit` becomes null. */
 export function convertString(text: string, scope: Scope): string {
-  if (text.includes(VAULTED) || redactLiteralSecrets(text) !== text)
+  if (text.includes(ENCRYPTED_VALUE) || redactLiteralSecrets(text) !== text)
     throw new UnsupportedError(SECRET_NOT_COPIED)
   if (text.startsWith(UNSAFE)) return toInterpolation(createLiteral(text.slice(UNSAFE.length)))
   if (!/\{[{%#]/.test(text)) return text
@@ -69,13 +72,14 @@ export function translateIfSingleExpression(text: string, scope: Scope): CelValu
   const keepsBackslashes = true
   const node = parseJinjaExpression(firstNode.expression, keepsBackslashes)
   const value = translateExpression(node, scope)
-  if (value.cel === '' || value.isSecret || value.mayBeOmitted) return value
+  const cannotBecomeText = hasOnlyFields(value) || value.isSecret || value.mayBeOmitted
+  if (cannotBecomeText) return value
   const kind = scope.kindOf(value)
   const becomesTextWithNewline = text.endsWith('\n') && kind !== 'list' && kind !== 'map' && kind !== 'truth'
   if (becomesTextWithNewline) return undefined
   // Ansible converts a numeric result to a string, unless the expression is just a variable name.
-  const isComputedNumber = node.is !== 'name' && (kind === 'number' || kind === 'float')
-  return isComputedNumber ? createCall('text', [requireStandaloneValue(value)], 'text') : value
+  const ansibleStringifiesNumber = node.is !== 'name' && (kind === 'number' || kind === 'float')
+  return ansibleStringifiesNumber ? createCall('text', [requireStandaloneValue(value)], 'text') : value
 }
 
 function toInterpolation({ cel, constant }: CelValue): string {
@@ -102,13 +106,11 @@ export function convertValue(value: Json, scope: Scope, path: readonly string[])
     scope.warn(
       `the keys of '${path.join('.')}' that are numbers become texts, and come first and in rising order`,
     )
-  return Object.fromEntries(
-    Object.entries(value).map(([key, item]) => {
-      rejectUrlPassword(key)
-      if (key.includes('{{')) throw new UnsupportedError(`the key '${key}' contains an expression`)
-      return [key, convertValue(item, scope, [...path, key])]
-    }),
-  )
+  return mapValues(value, (item, key) => {
+    rejectUrlPassword(key)
+    if (key.includes('{{')) throw new UnsupportedError(`the key '${key}' contains an expression`)
+    return convertValue(item, scope, [...path, key])
+  })
 }
 
 function translateNodes(nodes: readonly TemplateNode[], around: Scope): readonly CelValue[] {
@@ -127,12 +129,9 @@ function translateNodes(nodes: readonly TemplateNode[], around: Scope): readonly
       case 'for': {
         if (node.otherwise.length > 0) throw new UnsupportedError("'else' of a loop in a text")
         const texts = buildCelMapOrFilter(translateLoopSource(node, scope), 'map', scope, (item, inner) => {
-          const loop = {
-            cel: '',
-            member: () => {
-              throw new UnsupportedError("'loop' in a text")
-            },
-          }
+          const loop = createFieldOnlyValue(() => {
+            throw new UnsupportedError("'loop' in a text")
+          })
           return joinNodes(node.body, bindLoopNames(node.names, item, inner).withLocal('loop', loop)).cel
         })
         return [{ cel: `${texts.cel}.join("")`, kind: 'text' }]
@@ -147,7 +146,7 @@ function translateIfStatement(
   { branches, otherwise = [] }: TemplateNode & { is: 'if' },
   outerScope: Scope,
 ): CelValue {
-  const scope = outerScope.with({ isCertain: false })
+  const scope = outerScope.with({ isUnconditional: false })
   const [firstBranch, ...laterBranches] = branches
   if ([firstBranch?.body ?? [], otherwise].flat().some(({ is }) => is === 'set'))
     throw new UnsupportedError("'set' within a condition in a text")

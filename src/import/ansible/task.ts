@@ -66,28 +66,28 @@ export type ModuleConverter = (args: ModuleArgs, task: TaskContext) => Converted
 
 export type ModuleTable = { readonly [name: string]: ModuleConverter }
 
+type Argv = readonly string[]
+type CommandStep = { readonly command: Exclude<CustomStep['command'], string | undefined> }
+
 /** Builds a command step that is skipped if `check` succeeds. Handlers get no check, because they run only when notified. */
-export function checkedCommand(
-  task: TaskContext,
-  argv: readonly string[],
-  check: readonly string[],
-): { readonly command: Exclude<CustomStep['command'], string | undefined> } {
+export function checkedCommand(task: TaskContext, argv: Argv, check: Argv): CommandStep {
   return { command: { argv: [...argv], ...(!task.isHandler && { unless: { argv: [...check] } }) } }
 }
 
-/** Builds a command step that runs as the Ansible task's user and is skipped if `check` succeeds. */
-export function checkedCommandAsUser(
-  task: TaskContext,
-  argv: readonly string[],
-  check: readonly string[],
-): ReturnType<typeof checkedCommand> {
-  return {
-    command: { ...checkedCommand(task, argv, check).command, ...omitUndefined({ user: task.user }) },
-  }
+export function checkedCommandAsUser(task: TaskContext, argv: Argv, check: Argv): CommandStep {
+  return { command: { ...checkedCommand(task, argv, check).command, ...omitUndefined({ user: task.user }) } }
+}
+
+/** Both shell scripts get `values` as their parameters. */
+export function checkedScript(task: TaskContext, change: string, check: string, values: Argv): CommandStep {
+  return checkedCommand(task, shellScript(change, ...values), shellScript(check, ...values))
 }
 
 /** Builds a step that makes planning fail with `message` (a CEL expression) on hosts where the condition holds. */
-export function refuseWhere(condition: string, message: string): Pick<CustomStep, 'when' | 'command'> {
+export function createStepFailingIf(
+  condition: string,
+  message: string,
+): Pick<CustomStep, 'when' | 'command'> {
   const when = allOf([condition, `refuse(${message})`])
   return { when, command: { argv: ['false'], unless: { argv: ['false'] } } }
 }
@@ -98,10 +98,11 @@ export function shellScript(script: string, ...values: readonly string[]): strin
 }
 
 /** Converts an optional module argument to a string for a shell script. A missing or omitted argument becomes the empty string. */
-export function defaultToEmptyString(value: string | undefined): string {
-  return /^\$\{\{.*\bnull\b/s.test(value ?? '')
-    ? `\${{ text(${fromPlaybookValue(value ?? '').cel}) }}`
-    : (value ?? '')
+export function defaultToEmptyString(argument = ''): string {
+  const mayEvaluateToNull = /^\$\{\{.*\bnull\b/s.test(argument)
+  if (!mayEvaluateToNull) return argument
+  const withNullAsEmptyText = `text(${fromPlaybookValue(argument).cel})`
+  return `\${{ ${withNullAsEmptyText} }}`
 }
 
 export function omitUndefined<T extends object>(
@@ -110,10 +111,13 @@ export function omitUndefined<T extends object>(
   return Object.fromEntries(Object.entries(members).filter(([, value]) => value !== undefined)) as never
 }
 
-/** Throws if the Ansible task uses `become_user` to run as someone other than root or the SSH login user. */
-export function requireRootUser({ user }: TaskContext): void {
-  if (user !== undefined && user !== LOGIN_USER)
-    throw new UnsupportedError('this task must run as root to be converted')
+/** Makes a converter reject tasks that use `become_user` to run as someone other than root or the SSH login user. */
+export function rootOnly(convert: ModuleConverter): ModuleConverter {
+  return (args, task) => {
+    if (task.user !== undefined && task.user !== LOGIN_USER)
+      throw new UnsupportedError('this task must run as root to be converted')
+    return convert(args, task)
+  }
 }
 
 export const LOGIN_USER = '${{ host.user }}'

@@ -60,7 +60,7 @@ function tokenizeTemplate(source: string, { trimBlocks, lstripBlocks }: Whitespa
   /** Applies whitespace control after a tag and returns the offset at which the text continues. */
   const skipAfterTag = (end: number, mark: string | undefined, isStatement: boolean): number => {
     isStripped = mark === '-'
-    return isStatement && trimBlocks && mark === undefined && source[end] === '\n' ? end + 1 : end
+    return isStatement && trimBlocks && mark === '' && source[end] === '\n' ? end + 1 : end
   }
   while (position < source.length) {
     const tagOpening = /\{([{%#])([-+]?)/g
@@ -72,31 +72,23 @@ function tokenizeTemplate(source: string, { trimBlocks, lstripBlocks }: Whitespa
     }
     const before = source.slice(position, open.index)
     const indent = /(?<=^|\n)[ \t]*$/.exec(source.slice(Math.max(0, position - 1), open.index))
-    const isIndented =
-      lstripBlocks &&
-      open[1] !== '{' &&
-      open[2] === '' &&
-      indent !== null &&
-      indent[0].length <= before.length
-    add(
-      open[2] === '-'
-        ? before.trimEnd()
-        : before.slice(0, before.length - (isIndented ? indent[0].length : 0)),
-    )
+    const stripsIndent = lstripBlocks && open[1] !== '{' && open[2] === ''
+    const indentLength =
+      stripsIndent && indent !== null && indent[0].length <= before.length ? indent[0].length : 0
+    add(open[2] === '-' ? before.trimEnd() : before.slice(0, before.length - indentLength))
     const from = open.index + open[0].length
     if (open[1] === '{') {
       const end = findExpressionEnd(source, from)
-      const isShort = source[end - 1] === '-'
-      tokens.push({ print: source.slice(from, isShort ? end - 1 : end) })
-      position = skipAfterTag(end + 2, isShort ? '-' : undefined, false)
+      const stripsAfter = source[end - 1] === '-'
+      tokens.push({ print: source.slice(from, stripsAfter ? end - 1 : end) })
+      position = skipAfterTag(end + 2, stripsAfter ? '-' : '', false)
       continue
     }
     const close = open[1] === '%' ? /([-+]?)%\}/g : /([-+]?)#\}/g
     close.lastIndex = from
     const end = close.exec(source)
     if (end === null) throw new UnsupportedError(`a '${open[0]}' that does not end`)
-    const mark = end[1] === '' ? undefined : end[1]
-    position = skipAfterTag(end.index + end[0].length, mark, true)
+    position = skipAfterTag(end.index + end[0].length, end[1], true)
     if (open[1] === '#') continue
     const [, tag = '', rest = ''] = /^\s*(\w+)\s*([^]*?)\s*$/.exec(source.slice(from, end.index)) ?? []
     if (tag !== 'raw') {
@@ -108,7 +100,7 @@ function tokenizeTemplate(source: string, { trimBlocks, lstripBlocks }: Whitespa
     const last = raw.exec(source)
     if (last === null) throw new UnsupportedError("a 'raw' that does not end")
     tokens.push({ text: source.slice(end.index + end[0].length, last.index) })
-    position = skipAfterTag(last.index + last[0].length, last[1] === '' ? undefined : last[1], true)
+    position = skipAfterTag(last.index + last[0].length, last[1], true)
   }
   return tokens
 }

@@ -1,6 +1,12 @@
 import { groupByKey } from '../../plan/collections.ts'
 import type { Json } from '../../plan/step.ts'
-import { createCelTernary, createLiteral, fromPlaybookValue, stringifyValue } from './celValue.ts'
+import {
+  createCelTernary,
+  createLiteral,
+  fromPlaybookValue,
+  stringifyValue,
+  getDefinedCondition,
+} from './celValue.ts'
 import { parseBoolean, USER_VARIABLES } from './decisions.ts'
 import type { InheritedContext } from './keywords.ts'
 import { resolveCurrentVariableValue } from './names.ts'
@@ -23,13 +29,14 @@ export function findTaskUser(inherited: InheritedContext, delegate?: string): st
     delegate === undefined ? situations.some(one => one.host === host) : host.view.name === delegate,
   )
   const users = hosts.map(host => {
-    const becomes = parseBoolean(readVariable(USER_VARIABLES.becomes, host, scope)) ?? inherited.becomes
+    const becomes =
+      parseBoolean(evaluateUserVariable(USER_VARIABLES.becomes, host, scope)) ?? inherited.becomes
     const login = findLogin(host, inherited)
     const isOwnLogin = login === undefined || login === LOGIN_USER || login === host.view.user
     if (!isOwnLogin)
       scope.warn(`Ansible logs in as ${login} here, and runbook as the host's own user, who needs sudo`)
     const target = becomes
-      ? (readVariable(USER_VARIABLES.user, host, scope) ?? inherited.user ?? 'root')
+      ? (evaluateUserVariable(USER_VARIABLES.user, host, scope) ?? inherited.user ?? 'root')
       : login
     const user = becomes || !isOwnLogin ? stringifyValue(target) : LOGIN_USER
     const isRoot =
@@ -49,34 +56,35 @@ export function findTaskUser(inherited: InheritedContext, delegate?: string): st
 
 /** Returns the user that Ansible logs in as, or undefined if that is whoever starts it. */
 export function findLogin(host: SampleHost, { scope, login }: InheritedContext): string | undefined {
-  const { store, vars, params } = scope.fields
-  const isOfInventory = USER_VARIABLES.login.every(
-    name => !(name in { ...vars, ...params }) && !store.assigned.has(name) && !isIncluded(name, scope),
-  )
+  const isSetOutsideInventory = USER_VARIABLES.login.some(name => isSetByPlayOrTask(name, scope))
   try {
-    const variable = readVariable(USER_VARIABLES.login, host, scope)
+    const variable = evaluateUserVariable(USER_VARIABLES.login, host, scope)
     return variable === undefined ? login : stringifyValue(variable)
   } catch (error) {
     // The user is asked to write a login that the inventory computes or encrypts into the host's entry.
-    if (error instanceof UnsupportedError && isOfInventory) return LOGIN_USER
+    const isUnreadableInventoryValue = error instanceof UnsupportedError && !isSetOutsideInventory
+    if (isUnreadableInventoryValue) return LOGIN_USER
     throw error
   }
 }
 
-function isIncluded(name: string, scope: Scope): boolean {
+function isSetByPlayOrTask(name: string, scope: Scope): boolean {
+  const { store, vars, params } = scope.fields
+  if (name in vars || name in params || store.assigned.has(name)) return true
   return listIncludedLayers(name, scope).some(({ files }) => files.some(({ values }) => name in values))
 }
 
 /** Returns the value that the first of these variables has on a host today. */
-function readVariable(names: readonly string[], host: SampleHost, scope: Scope): Json | undefined {
-  for (const name of names) {
+function evaluateUserVariable(aliases: readonly string[], host: SampleHost, scope: Scope): Json | undefined {
+  const scopeOfHost = scope.with({ situations: [{ host, locals: {} }] })
+  for (const name of aliases) {
     const isParameter = Object.hasOwn(scope.fields.params, name)
     const variable = isParameter ? scope.resolve(name) : resolveCurrentVariableValue(name, scope)
     if (variable === undefined) continue
-    const { cel } = createCelTernary(variable.definedIf ?? 'true', variable, createLiteral(null))
-    const [value, ...others] = scope.with({ situations: [{ host, locals: {} }] }).listValues(cel)
-    if ((value === null || value === '') && others.length === 0) continue
-    if (value === undefined || typeof value === 'object' || others.length > 0)
+    const nullIfUndefined = createCelTernary(getDefinedCondition(variable), variable, createLiteral(null))
+    const value = scopeOfHost.findCommonValue(nullIfUndefined.cel)
+    if (value === null || value === '') continue
+    if (value === undefined || typeof value === 'object')
       throw new UnsupportedError(`'${name}' is not known yet, so neither is the user that runs the task`)
     return value
   }

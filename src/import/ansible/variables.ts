@@ -19,7 +19,7 @@ export interface IncludedVariables {
   /** True if it is an error when none of the candidate files applies. */
   readonly isRequired: boolean
   /** For a file under `vars_files`: the play's variables before it. Whatever is set later wins over the file. */
-  readonly over?: VariableMap
+  readonly playVarsAtLoad?: VariableMap
 }
 
 /** Lists the included files that may decide on a variable here, the weakest first: `include_vars` wins over `vars_files`. */
@@ -27,13 +27,21 @@ export function listIncludedLayers(
   name: string,
   { fields: { store, vars } }: Scope,
 ): readonly IncludedVariables[] {
-  const ofPlay = store.included.filter(({ over }) => over !== undefined && over[name] === vars[name])
-  return [...ofPlay, ...store.included.filter(({ over }) => over === undefined)]
+  const isVarsFileStillInForce = ({ playVarsAtLoad }: IncludedVariables): boolean =>
+    playVarsAtLoad !== undefined && playVarsAtLoad[name] === vars[name]
+  return [...store.included.filter(isVarsFileStillInForce), ...store.included.filter(isFromIncludeVarsTask)]
 }
+
+export const isFromIncludeVarsTask = (layer: IncludedVariables): boolean => layer.playVarsAtLoad === undefined
+
+/** `whyUnusable` completes an error message that begins with the variable's name. */
+export type VariableValue = CelValue | { readonly whyUnusable: string }
+
+type ConditionalSetFact = { readonly when: string; readonly celFromFiles: string | undefined }
 
 /** Holds the variables of the generated playbook, and the values that tasks have set so far. */
 export class PlaybookVariables {
-  readonly all: { [name: string]: Json }
+  readonly playbookVars: { [name: string]: Json }
   readonly hosts: readonly SampleHost[]
   readonly facts: PlaybookFacts
   readonly sampler: Sampler
@@ -48,17 +56,14 @@ export class PlaybookVariables {
   /** For each entry of the current play's `vars_files` that could not be loaded, the reason. */
   readonly missingFiles: string[] = []
   included: IncludedVariables[] = []
-  /** Variables set by Ansible's `set_fact` and `register`. For an unconvertible one, the entry is the error text. */
-  assigned = new Map<string, CelValue | string>()
-  /** Details of the values set by a `set_fact` task with a `when`: that condition, and the value to use where it is false. */
-  readonly conditional = new WeakMap<
-    CelValue,
-    { readonly when: string; readonly otherwise: string | undefined }
-  >()
+  /** Variables set by Ansible's `set_fact` and `register`. */
+  assigned = new Map<string, VariableValue>()
+  /** For each value of a `set_fact` task with a `when`: that condition, and what files gave the variable at the time. */
+  readonly conditionalSetFacts = new WeakMap<CelValue, ConditionalSetFact>()
   /** Facts that modules such as `getent` have gathered, by their name under `ansible_facts`. */
   readonly gathered = new Map<string, CelValue>()
   /** Variables that are used but not defined anywhere, with how each is used. */
-  readonly undefined = new Map<string, 'needed' | 'optional' | 'tested'>()
+  readonly unsetVariables = new Map<string, 'needed' | 'optional' | 'tested'>()
   /** Passwords and the like that an earlier pass has found among those. */
   unsetSecrets: readonly string[] = []
   /** Inventory variables that a task has used without a default. No other role's default may get their name. */
@@ -75,7 +80,7 @@ export class PlaybookVariables {
     { name: playbookName, hosts, roles = {}, vars = {}, ssh }: Playbook,
     inventory: ReadonlyMap<string, VariableMap>,
   ) {
-    this.all = { ...(vars as VariableMap) }
+    this.playbookVars = { ...(vars as VariableMap) }
     this.inventory = inventory
     this.#importedInventory = inventory
     this.facts = new PlaybookFacts(playbookName)
@@ -96,11 +101,11 @@ export class PlaybookVariables {
     // A playbook has `hosts` and `roles` in the order of the names, whatever that of the inventory.
     const sorted = this.hosts.toSorted((a, b) => (a.view.name < b.view.name ? -1 : 1))
     for (const { view } of sorted) for (const role of view.roles) (members[role] ??= []).push(view.name)
-    this.sampler = new Sampler(this.all, sorted, members)
+    this.sampler = new Sampler(this.playbookVars, sorted, members)
     this.#inventoryNames = new Set([vars, ...this.hosts.map(host => host.vars)].flatMap(Object.keys))
   }
 
-  nameGroup(name: string, size = 1): void {
+  recordUsedGroup(name: string, size = 1): void {
     this.namedGroups.set(name, Math.max(size, this.namedGroups.get(name) ?? 0))
   }
 
@@ -125,14 +130,10 @@ export class PlaybookVariables {
     const base = wanted.replaceAll(/\W/g, '_')
     for (let i = 1; ; i++) {
       const name = i === 1 ? base : `${base}_${i}`
-      if (
-        this.undefined.has(name) ||
-        this.undefinedOnSomeHosts.has(name) ||
-        (this.isOfInventory(name) && !(yieldsToHosts && this.hasUsualOwners(name)))
-      )
-        continue
-      if (!Object.hasOwn(this.all, name)) this.all[name] = value
-      if (canonicalJson(this.all[name] ?? null) === canonicalJson(value)) return name
+      if (this.unsetVariables.has(name) || this.undefinedOnSomeHosts.has(name)) continue
+      if (this.isOfInventory(name) && !(yieldsToHosts && this.hasUsualOwners(name))) continue
+      if (!Object.hasOwn(this.playbookVars, name)) this.playbookVars[name] = value
+      if (canonicalJson(this.playbookVars[name] ?? null) === canonicalJson(value)) return name
     }
   }
 
@@ -143,15 +144,17 @@ export class PlaybookVariables {
       for (const [, name = ''] of text.matchAll(/\bvars\.\??(\w+)/g))
         if (!used.has(name)) {
           used.add(name)
-          visit(JSON.stringify(this.all[name] ?? null))
+          visit(JSON.stringify(this.playbookVars[name] ?? null))
         }
     }
-    const inventoryValues = [...used].map(name => JSON.stringify(this.all[name] ?? null))
+    const inventoryValues = [...used].map(name => JSON.stringify(this.playbookVars[name] ?? null))
     for (const text of [...texts, JSON.stringify(this.hosts), ...inventoryValues]) visit(text)
-    const needed = [...this.undefined].flatMap(([name, use]) =>
+    const needed = [...this.unsetVariables].flatMap(([name, use]) =>
       use === 'needed' ? [[name, null] as const] : [],
     )
-    return Object.fromEntries([...Object.entries(this.all), ...needed].filter(([name]) => used.has(name)))
+    return Object.fromEntries(
+      [...Object.entries(this.playbookVars), ...needed].filter(([name]) => used.has(name)),
+    )
   }
 }
 

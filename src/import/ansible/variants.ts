@@ -1,7 +1,7 @@
 import type { Json } from '../../plan/step.ts'
 import { ModuleArgs, UndecidedArgumentError } from './args.ts'
 import { allOf, createLiteral, negate, stringifyValue } from './celValue.ts'
-import type { VariableMap } from './samples.ts'
+import { type VariableMap, dependsOnHostOs } from './samples.ts'
 import type { ConvertedStep, ModuleConverter, TaskContext } from './task.ts'
 import { UnsupportedError, MissingFileError } from './unsupported.ts'
 
@@ -58,14 +58,15 @@ function splitByValue(
     const { differences } = scope.fields.store
     const before = differences.length
     try {
-      return [{ value, variants: convert(value, scope.where(`dyn(${cel}) == ${createLiteral(value).cel}`)) }]
+      return [
+        { value, variants: convert(value, scope.assuming(`dyn(${cel}) == ${createLiteral(value).cel}`)) },
+      ]
     } catch (error) {
       if (!(error instanceof UnsupportedError)) throw error
       const holders = samples.filter(sample => sample.value === value)
       // Ignore a missing file that is specific to an operating system, such as `RedHat.conf`, because perhaps no host runs it.
       // If a host does, planning fails later.
-      const isOfOtherSystem =
-        error instanceof MissingFileError && holders.every(({ situation }) => situation.system !== undefined)
+      const isOfOtherSystem = error instanceof MissingFileError && holders.every(dependsOnHostOs)
       if (holders.length > 0 && !isOfOtherSystem) throw error
       differences.length = before
       failure = error

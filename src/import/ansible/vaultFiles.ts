@@ -15,7 +15,7 @@ export const isEncrypted = (text: string | undefined): boolean => text?.startsWi
 
 export const createVaultNote = (file: string): VaultNote => ({ file, overridable: [] })
 
-const getVaultNote = (variables: VariableMap) => variables[VAULT_KEY] as VaultNote | undefined
+const findEncryptedFileMarker = (variables: VariableMap) => variables[VAULT_KEY] as VaultNote | undefined
 
 /** Parses `--vault-vars`: names with `*` as a wildcard. Without the flag, an encrypted file may set every variable. */
 export function parseVaultNames(flag = '*'): VaultNames {
@@ -27,20 +27,18 @@ export function parseVaultNames(flag = '*'): VaultNames {
 /** Merges maps of variables, given from lowest to highest precedence. */
 export function mergeVariables(...layers: readonly VariableMap[]): VariableMap {
   return layers.reduce((lower, upper) => {
-    const [lowerNote, upperNote] = [getVaultNote(lower), getVaultNote(upper)]
-    const note = upperNote ?? lowerNote
-    if (note === undefined) return { ...lower, ...upper }
-    const inherited = upperNote ? Object.keys(lower) : note.overridable
-    const overridable = [
-      ...inherited.filter(name => !Object.hasOwn(upper, name)),
-      ...(upperNote?.overridable ?? []),
-    ]
-    return { ...lower, ...upper, [VAULT_KEY]: { file: note.file, overridable } }
+    const upperVault = findEncryptedFileMarker(upper)
+    const topVault = upperVault ?? findEncryptedFileMarker(lower)
+    if (topVault === undefined) return { ...lower, ...upper }
+    const lowerNamesBelowVault = upperVault ? Object.keys(lower) : topVault.overridable
+    const stillBelowVault = lowerNamesBelowVault.filter(name => !Object.hasOwn(upper, name))
+    const namesVaultMayOverride = [...stillBelowVault, ...(upperVault?.overridable ?? [])]
+    return { ...lower, ...upper, [VAULT_KEY]: { file: topVault.file, overridable: namesVaultMayOverride } }
   }, {})
 }
 
 /** Returns the encrypted file that has the last word on a variable of this map, if that file sets the variable. */
 export function findOverridingVault(variables: VariableMap, name: string): string | undefined {
-  const note = getVaultNote(variables)
+  const note = findEncryptedFileMarker(variables)
   return note && (!Object.hasOwn(variables, name) || note.overridable.includes(name)) ? note.file : undefined
 }

@@ -78,13 +78,12 @@ export function createVaultSecret(
 ): CelValue {
   const { store } = scope.fields
   store.overridable.add(name)
-  const doubt = describeVaultOverride(name, override)
+  const whyMayBeEmpty = describeVaultOverride(name, override)
   const kind = readable && scope.kindOf(readable)
   if (kind === 'list' || kind === 'map' || kind === 'truth')
-    throw new UnsupportedError(`${doubt}, and a secret can only be a text`)
-  scope.warn(
-    `${doubt}, so it is a secret to be given${override.files.length > 1 ? ', with one value for all hosts' : ''}`,
-    'differs',
+    throw new UnsupportedError(`${whyMayBeEmpty}, and a secret can only be a text`)
+  scope.warnOfOtherOutcome(
+    `${whyMayBeEmpty}, so it is a secret to be given${override.files.length > 1 ? ', with one value for all hosts' : ''}`,
   )
-  return { ...createSecret(name), ...(!isSecretName(name) && { doubt }) }
+  return { ...createSecret(name), ...(!isSecretName(name) && { whyMayBeEmpty }) }
 }

@@ -10,6 +10,7 @@ import {
   type Inventory,
   type InventoryValues,
 } from './inventory.ts'
+import { asMap } from './variables.ts'
 import { type ParsedYaml, parseAnsibleYaml } from './yamlValues.ts'
 
 /** Parses an Ansible inventory in YAML form, or the JSON output of `ansible-inventory --list`. */
@@ -30,18 +31,12 @@ function readGroups(
   for (const [name, group] of listEntries(groups)) {
     const path = [...parentPath, name]
     if (name === '_meta' && parentPath.length === 0) {
-      const varsByHost = isObject(group) ? group['hostvars'] : undefined
-      for (const [host, vars] of listEntries(varsByHost))
+      for (const [host, vars] of listEntries(asMap(group)['hostvars']))
         addVariables(getOrCreateHost(inventory, host), vars, [...path, 'hostvars', host], yaml)
       continue
     }
     const { hosts, children, vars } = getOrCreateGroup(inventory, name)
-    const {
-      hosts: memberHosts,
-      children: childGroups,
-      vars: values,
-      ...others
-    } = isObject(group) ? group : {}
+    const { hosts: memberHosts, children: childGroups, vars: values, ...others } = asMap(group)
     const unknownKey = Object.keys(others)[0] ?? (group === null || isObject(group) ? undefined : name)
     if (unknownKey !== undefined)
       return {

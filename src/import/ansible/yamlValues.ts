@@ -1,5 +1,6 @@
 import { type Document, parseDocument, type ScalarTag, type Tags } from 'yaml'
 import { isObject } from '../../plan/check.ts'
+import { mapValues } from '../../plan/collections.ts'
 import type { Json } from '../../plan/step.ts'
 import { findLineStarts, offsetToPosition } from '../../playbook/lines.ts'
 import { type Path, findHighlightRangeForKeyPath } from '../../playbook/placed.ts'
@@ -10,16 +11,16 @@ import { relaxYaml } from './relaxYaml.ts'
 import { createVaultNote, isEncrypted, VAULT_KEY } from './vaultFiles.ts'
 
 /** Placeholder for a vault-encrypted value, which is reported but never copied. */
-export const VAULTED = '\0vault'
+export const ENCRYPTED_VALUE = '\0vault'
 
 export const containsVaulted = (value: Json): boolean =>
-  JSON.stringify(value).includes(JSON.stringify(VAULTED))
+  JSON.stringify(value).includes(JSON.stringify(ENCRYPTED_VALUE))
 
 /** Internal marker for strings tagged `!unsafe` in Ansible, whose braces must not be evaluated as Jinja. */
 export const UNSAFE = '\0unsafe'
 
 const ansibleTags: ScalarTag[] = [
-  { tag: '!vault', resolve: () => VAULTED },
+  { tag: '!vault', resolve: () => ENCRYPTED_VALUE },
   { tag: '!unsafe', resolve: text => (/\{[{%#]/.test(text) ? UNSAFE + text : text) },
 ]
 
@@ -87,7 +88,6 @@ export function parseVarsFile(text: string, file?: string): InventoryValues | Pa
 function toJson(value: unknown): Json {
   if (value instanceof Date) return value.toISOString().replace(/T00:00:00\.000Z$/, '')
   if (Array.isArray(value)) return value.map(toJson)
-  if (typeof value === 'object' && value !== null)
-    return Object.fromEntries(Object.entries(value).map(([key, member]) => [key, toJson(member)]))
+  if (isObject(value)) return mapValues(value, toJson)
   return value === undefined ? null : (value as Json)
 }

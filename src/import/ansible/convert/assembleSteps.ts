@@ -34,11 +34,10 @@ export function checkStep(
       throw new UnsupportedError('only commands, restarts and reboots can follow a change')
     scope.warn('the step is checked in every run, and not only after a change')
   }
-  const hideAllowed = (key: string, value: unknown): unknown =>
+  const mayHoldSecret = (key: string): boolean =>
     ['env', 'stdin', 'password'].includes(key) || (key === 'content' && step.file !== undefined)
-      ? undefined
-      : value
-  if (JSON.stringify(step, hideAllowed).includes('secret(\\"env:'))
+  const visibleParts = JSON.stringify(step, (key, value: unknown) => (mayHoldSecret(key) ? undefined : value))
+  if (visibleParts.includes('secret(\\"env:'))
     throw new UnsupportedError(
       "a secret would be visible here: only a file's content, a password, and a command's env and stdin can contain one",
     )

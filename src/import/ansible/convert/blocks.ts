@@ -29,10 +29,10 @@ export function convertBlock(
   handlers.pending = pending
   const always = convertCleanUp('always')
   if (task['rescue'] !== undefined)
-    scope.warn("after 'rescue' the run still fails, and Ansible goes on", 'differs')
+    scope.warnOfOtherOutcome("after 'rescue' the run still fails, and Ansible goes on")
   if (rescue.length + always.length === 0) return steps
   if (inherited.cleansUp) {
-    scope.warn("'rescue' and 'always' within one of these do not run after a failure", 'differs')
+    scope.warnOfOtherOutcome("'rescue' and 'always' within one of these do not run after a failure")
     return [...steps, ...always]
   }
   return [{ name: report.takeName(title), steps: [...steps], rescue, always }]

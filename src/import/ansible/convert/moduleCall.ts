@@ -1,9 +1,10 @@
+import { getOwn } from '../../../plan/collections.ts'
 import type { Json } from '../../../plan/step.ts'
 import type { CustomStep } from '../../../playbook/generated/schema.gen.ts'
 import { createFilledMap } from '../builtins.ts'
 import { translateCondition } from '../cel.ts'
 import { allOf, anyOf, type CelValue, createLiteral, stringifyValue } from '../celValue.ts'
-import { EACH_HOST_FOR_ITSELF, applyDelegateToAndRunOnce, type Placement, placeTask } from '../delegation.ts'
+import { RUN_ONCE_IGNORED, applyDelegateToAndRunOnce, type Placement, placeTask } from '../delegation.ts'
 import { type Handlers, resolveHandlerNames } from '../handlers.ts'
 import {
   type InheritedContext,
@@ -12,7 +13,7 @@ import {
   withTaskVariables,
   convertUntil,
 } from '../keywords.ts'
-import { convertLoop, enterLoop, findLoopKey, type Loop } from '../loops.ts'
+import { convertLoop, inheritIntoLoop, findLoopKey, type Loop } from '../loops.ts'
 import { MODULES } from '../modules/moduleTable.ts'
 import { readOnHost } from '../otherHosts.ts'
 import { readModuleResult } from '../readings.ts'
@@ -34,6 +35,7 @@ import {
   isCommandModule,
   readCommandOutput,
   keepCommandOutput,
+  isFalseWord,
 } from './outcomes.ts'
 
 /** State shared by the conversion of all tasks of a playbook. */
@@ -94,7 +96,7 @@ export function splitChangeTrigger(
 export function translatePlanTimeConditions(terms: readonly Json[], scope: Scope): string {
   const translateOrAssumeTrue = (term: Json): string => {
     const condition = fallBackIfUnsupported('true', () =>
-      translateCondition(term, scope.with({ isCertain: false })),
+      translateCondition(term, scope.with({ isUnconditional: false })),
     )
     return usesTaskResult(condition) || /\bitem\b/.test(condition) ? 'true' : condition
   }
@@ -110,7 +112,7 @@ export function convertModuleCall(
   const { location, task, title, outerWhen } = locatedTask
   const { report } = conversion
   const trigger = splitChangeTrigger(task['when'], conversion)
-  const taskScope = withTaskVariables(task, outer.scope).where(outerWhen)
+  const taskScope = withTaskVariables(task, outer.scope).assuming(outerWhen)
   const { store } = taskScope.fields
   const register = typeof task['register'] === 'string' ? task['register'] : undefined
   const skip = (why?: string): readonly CustomStep[] => {
@@ -119,7 +121,7 @@ export function convertModuleCall(
     conversion.registered.set(register, { steps: [], when: 'false' })
     store.assigned.set(
       register,
-      why === undefined ? SKIPPED_RESULT : `is set by '${title}', which needs no step`,
+      why === undefined ? SKIPPED_RESULT : { whyUnusable: `is set by '${title}', which needs no step` },
     )
     return []
   }
@@ -130,15 +132,15 @@ export function convertModuleCall(
   if (when === 'false' || trigger.causes?.length === 0) return skip()
   if (trigger.causes !== undefined && outer.causes !== undefined)
     throw new UnsupportedError('a handler that also asks whether a task has changed something')
-  const scope = (loop?.scope ?? taskScope).where(when)
-  const inherited = inheritKeywords(task, { ...(loop ? enterLoop(outer, loop, outerWhen) : outer), scope })
+  const scope = (loop?.scope ?? taskScope).assuming(when)
+  const inherited = inheritKeywords(task, {
+    ...(loop ? inheritIntoLoop(outer, loop, outerWhen) : outer),
+    scope,
+  })
   const placement = placeTask(call.module, inherited)
+  const { runsOnce, batches } = inherited
   // In Ansible 2.14, hosts that run a handler fall out of step with those that do not, and then meet the task separately.
-  if (
-    inherited.runsOnce &&
-    conversion.handlers.mayHaveRun &&
-    inherited.batches?.some(batch => batch.length > 1)
-  )
+  if (runsOnce && conversion.handlers.mayHaveRun && batches?.some(batch => batch.length > 1))
     scope.warn(
       "despite 'run_once', Ansible 2.14 may run the task on several hosts if only some have run an earlier handler: the step runs once",
     )
@@ -153,12 +155,11 @@ export function convertModuleCall(
   const place = (steps: readonly CustomStep[], notifies = false): readonly CustomStep[] =>
     applyDelegateToAndRunOnce(steps, placement, inherited, notifies)
   /** The steps that keep what the task reads. They are added when all its uses are known. */
-  const recordHosts: CustomStep[] = []
+  const savingSteps: CustomStep[] = []
   const addStep = (argv: readonly string[]): string => {
     const name = report.takeName(title)
-    recordHosts.push(
-      ...place([{ name, ...tags, ...(when !== 'true' && { when }), command: { argv: [...argv] } }]),
-    )
+    const step = { name, ...tags, ...(when !== 'true' && { when }), command: { argv: [...argv] } }
+    savingSteps.push(...place([step]))
     return name
   }
   const result: ResultContext = {
@@ -171,7 +172,7 @@ export function convertModuleCall(
   }
   const assignResult = (value: CelValue): void => {
     if (register !== undefined)
-      store.assigned.set(register, exposeResultToLaterTasks(value, inherited, placement))
+      store.assigned.set(register, toRegisteredValueOfEachHost(value, inherited, placement))
   }
   const context = createTaskContext(inherited, placement, result, causes !== undefined, conversion)
   const mayAddStep = placement.delegate === undefined && !usesTaskResult(when)
@@ -179,20 +180,20 @@ export function convertModuleCall(
     task,
     call,
     context,
-    { ...result, scope: taskScope.where(loop ? 'true' : when), ...(mayAddStep && !loop && { addStep }) },
+    { ...result, scope: taskScope.assuming(loop ? 'true' : when), ...(mayAddStep && !loop && { addStep }) },
     inherited,
     placement,
   )
   if (reading !== undefined) {
     assignResult(reading)
     report.addTranslated(location, title, 'facts')
-    return [{ steps: recordHosts }]
+    return [{ steps: savingSteps }]
   }
-  const convert = Object.hasOwn(MODULES, call.module) ? MODULES[call.module] : undefined
+  const convert = getOwn(MODULES, call.module)
   if (convert === undefined) throw new UnsupportedError(`the module '${call.module}'`)
   const variants = convertVariants(convert, call.args, context)
   if (variants.every(({ steps }) => steps.length === 0)) return skip(variants[0]?.unneeded ?? '')
-  const neverChanges = /^(false|no)$/i.test(stringifyValue(task['changed_when']))
+  const neverChanges = isFalseWord(task['changed_when'])
   const topics = neverChanges ? [] : resolveHandlerNames(inherited.notify, scope)
   const finish = (step: ConvertedStep): ConvertedStep =>
     checkStep(applyFailureRules(step, task, call, inherited, topics.length > 0), context, call)
@@ -216,11 +217,8 @@ export function convertModuleCall(
     const [step, another] = steps
     const line = JSON.stringify([step?.command])
     const isSecret = inherited.hidesOutput === true || line.includes('secret(')
-    const mayKeep =
-      isCommandModule(call) &&
-      !isSecret &&
-      another === undefined &&
-      !(inherited.runsOnce && inherited.batches?.[1])
+    const runsOncePerBatch = runsOnce && batches?.[1] !== undefined
+    const mayKeep = isCommandModule(call) && !isSecret && another === undefined && !runsOncePerBatch
     const kept =
       step && mayKeep ? keepCommandOutput(task, call, variants[0]?.steps[0], step, result, finish) : undefined
     const choose = (key: CelValue): CelValue | undefined => {
@@ -237,19 +235,18 @@ export function convertModuleCall(
 }
 
 /** Returns a task's result as later tasks see it: only the hosts of the play have it, and with `run_once` all have the first's. */
-function exposeResultToLaterTasks(
-  value: CelValue,
-  inherited: InheritedContext,
+function toRegisteredValueOfEachHost(
+  result: CelValue,
+  { runsOnce, batches = [], hostsCondition, scope }: InheritedContext,
   { delegate }: Placement,
 ): CelValue {
-  const { runsOnce, batches = [], onHosts, scope } = inherited
   const firstHost = batches[0]?.[0]
   const sharesFirstHostsResult = runsOnce && firstHost !== undefined && batches.length === 1
-  if (runsOnce && !sharesFirstHostsResult && delegate === undefined)
-    scope.warn(EACH_HOST_FOR_ITSELF, 'differs')
-  const result = sharesFirstHostsResult ? readOnHost(value, firstHost, scope) : value
-  const runsOnAllHosts = onHosts === 'true'
-  return { ...result, ...(!runsOnAllHosts && { definedIf: onHosts }) }
+  const isRunOnceIgnored = runsOnce && !sharesFirstHostsResult && delegate === undefined
+  if (isRunOnceIgnored) scope.warnOfOtherOutcome(RUN_ONCE_IGNORED)
+  const registered = sharesFirstHostsResult ? readOnHost(result, firstHost, scope) : result
+  const playCoversAllHosts = hostsCondition === 'true'
+  return playCoversAllHosts ? { ...registered } : { ...registered, definedIf: hostsCondition }
 }
 
 function createTaskContext(
@@ -259,18 +256,14 @@ function createTaskContext(
   isHandler: boolean,
   { folders, write }: Conversion,
 ): TaskContext {
+  const { scope, env, ignoresErrors, cleansUp } = inherited
   return {
-    ...omitUndefined({
-      user: findTaskUser(inherited, delegate),
-      env: inherited.env,
-      ignoresErrors: inherited.ignoresErrors,
-      cleansUp: inherited.cleansUp,
-    }),
-    scope: inherited.scope,
+    ...omitUndefined({ user: findTaskUser(inherited, delegate), env, ignoresErrors, cleansUp }),
+    scope,
     isHandler,
     folders,
     write(name, text) {
-      inherited.scope.fields.store.facts.rejectEarlyUse(text)
+      scope.fields.store.facts.rejectEarlyUse(text)
       return write(name, text)
     },
     exists(path) {
@@ -287,35 +280,34 @@ function readInsteadOfRunning(
   context: TaskContext,
   result: ResultContext,
   inherited: InheritedContext,
-  { isLocal, delegate, guard }: Placement,
+  { isOnLocalhost, delegate, guard }: Placement,
 ): CelValue | undefined {
-  const ofModule = readModuleResult(task, call, result, { isHandler: context.isHandler, isLocal })
+  const ofModule = readModuleResult(task, call, result, { isHandler: context.isHandler, isOnLocalhost })
   const value = ofModule
     ? applyFailedWhen(ofModule, task, result)
     : readCommandOutput(task, call, context, result, inherited)
   if (value === undefined) return undefined
   if (guard !== 'true')
     context.scope.warn(`${delegate ?? 'the host itself'} is asked, whichever host 'delegate_to' names later`)
-  if (context.user !== undefined && !isLocal && !isCommandModule(call))
+  if (context.user !== undefined && !isOnLocalhost && !isCommandModule(call))
     context.scope.warn('the task runs as another user: here root reads, and may see more')
   return value
 }
 
 function convertLoopAndCondition(
   { task, outerWhen }: LocatedTask,
-  terms: readonly Json[],
+  whenTerms: readonly Json[],
   scope: Scope,
 ): { readonly loop: Loop | undefined; readonly when: string } {
   const hasLoop = findLoopKey(task) !== undefined
-  const termsWithoutItem = hasLoop ? terms.filter(term => !mentionsLoopVariable(term, task)) : []
-  const itemIndependentCondition = translatePlanTimeConditions(termsWithoutItem, scope)
-  if (itemIndependentCondition === 'false') return { loop: undefined, when: 'false' }
-  const outerPlanTimeCondition = /\bfacts\./.test(outerWhen) ? 'true' : outerWhen
-  const loop = convertLoop(task, scope.where(itemIndependentCondition), () =>
-    allOf([outerPlanTimeCondition, itemIndependentCondition]),
-  )
-  const enclosing = loop?.rebind(outerWhen) ?? outerWhen
-  return { loop, when: allOf([enclosing, translateCondition(terms, loop?.scope ?? scope)]) }
+  const termsWithoutItem = hasLoop ? whenTerms.filter(term => !mentionsLoopVariable(term, task)) : []
+  const loopPrecondition = translatePlanTimeConditions(termsWithoutItem, scope)
+  if (loopPrecondition === 'false') return { loop: undefined, when: 'false' }
+  const isOuterUnknownAtPlanTime = /\bfacts\./.test(outerWhen)
+  const guardOfLoopList = isOuterUnknownAtPlanTime ? loopPrecondition : allOf([outerWhen, loopPrecondition])
+  const loop = convertLoop(task, scope.assuming(loopPrecondition), () => guardOfLoopList)
+  if (loop === undefined) return { loop, when: allOf([outerWhen, translateCondition(whenTerms, scope)]) }
+  return { loop, when: allOf([loop.renameOuterItem(outerWhen), translateCondition(whenTerms, loop.scope)]) }
 }
 
 function mentionsLoopVariable(term: Json, { loop_control: control }: VariableMap): boolean {

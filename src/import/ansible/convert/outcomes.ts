@@ -1,6 +1,7 @@
+import type { Json } from '../../../plan/step.ts'
 import { saveResult } from '../../../plan/wrapped.ts'
 import type { CustomStep } from '../../../playbook/generated/schema.gen.ts'
-import { createFieldOnlyValue, requireName } from '../builtins.ts'
+import { createFieldOnlyValue, requireLiteralKey } from '../builtins.ts'
 import { translateCondition } from '../cel.ts'
 import { type CelValue, stringifyValue, createCondition, allOf } from '../celValue.ts'
 import type { InheritedContext, ModuleCall } from '../keywords.ts'
@@ -9,6 +10,7 @@ import { MODULES } from '../modules/moduleTable.ts'
 import { isReadOnlyCommand } from '../readOnly.ts'
 import { defineCommandFacts, type ResultContext, defineSavedResultFacts } from '../results.ts'
 import type { VariableMap } from '../samples.ts'
+import type { Scope } from '../scope.ts'
 import { type ConvertedStep, shellScript, type TaskContext } from '../task.ts'
 import { FailsByOutputError, UnsupportedError } from '../unsupported.ts'
 import { convertVariants } from '../variants.ts'
@@ -19,7 +21,7 @@ const MAX_EXIT_CODE = 123
 /** Exit code that the module `command` reports for a missing program: ENOENT, where a shell ends with 127. */
 const MISSING_PROGRAM_CODE = 2
 
-const FALSE = /^(false|no)$/i
+export const isFalseWord = (value: Json | undefined): boolean => /^(false|no)$/i.test(stringifyValue(value))
 
 export function isCommandModule({ module }: ModuleCall): boolean {
   return /^(command|shell|raw|script)$/.test(module)
@@ -30,7 +32,7 @@ export function findWhatFollowsFailure(
   task: VariableMap,
   { ignoresErrors, isRescued }: InheritedContext,
 ): ResultContext['afterFailure'] {
-  if (ignoresErrors === true || FALSE.test(stringifyValue(task['failed_when']))) return 'next task'
+  if (ignoresErrors === true || isFalseWord(task['failed_when'])) return 'next task'
   return isRescued ? 'rescue' : undefined
 }
 
@@ -53,7 +55,7 @@ export function readCommandOutput(
   const { shell = '', argv = ['sh', '-c', shell], user, ...rest } = command
   const lines = context.scope.listValuesOf(argv).map(words => [words].flat(2).map(stringifyValue))
   if (Object.keys(rest).length > 0 || lines.length === 0 || !lines.every(isReadOnlyCommand)) return undefined
-  const neverFails = FALSE.test(stringifyValue(task['failed_when']))
+  const neverFails = isFalseWord(task['failed_when'])
   const mayFail = ignoresErrors === true || task['failed_when'] !== undefined
   if (ignoresErrors !== true && !neverFails)
     context.scope.warn(
@@ -108,9 +110,8 @@ export function applyFailedWhen(
   if (task['failed_when'] === undefined) return value
   return createFieldOnlyValue(key => {
     if (key.constant !== 'failed') return value.member?.(key) ?? value
-    return createCondition(
-      allOf([when, translateCondition(task['failed_when'], scope.withLocal(name, value))]),
-    )
+    const failureCondition = translateCondition(task['failed_when'], scope.withLocal(name, value))
+    return createCondition(allOf([when, failureCondition]))
   })
 }
 
@@ -123,22 +124,22 @@ export function applyFailureRules(
   notifies: boolean,
 ): ConvertedStep {
   const { failed_when: failedWhen, changed_when: changedWhen } = task
-  const neverFails = ignoresErrors === true || FALSE.test(stringifyValue(failedWhen))
+  const neverFails = ignoresErrors === true || isFalseWord(failedWhen)
   const { command } = step
-  if (changedWhen !== undefined && !FALSE.test(stringifyValue(changedWhen))) {
-    const isAlways = stringifyValue(changedWhen) === 'true' && isCommandModule(call)
-    if (!isAlways && notifies)
+  const canDropChangedWhen = isCommandModule(call)
+    ? stringifyValue(changedWhen) === 'true'
+    : isFalseWord(changedWhen)
+  if (changedWhen !== undefined && !canDropChangedWhen) {
+    if (notifies && !isFalseWord(changedWhen))
       throw new UnsupportedError(
         "'changed_when' decides whether handlers run: a 'goal' says what is so afterwards",
       )
-    if (!isAlways)
-      scope.warn("'changed_when' is left out: a command without a goal counts as a change in every run")
-  } else if (changedWhen !== undefined && isCommandModule(call))
     scope.warn("'changed_when' is left out: a command without a goal counts as a change in every run")
+  }
   if (!neverFails && failedWhen === undefined) return step
   if (!isCommandModule(call) || typeof command !== 'object') {
     if (!neverFails) throw new UnsupportedError("'failed_when' on a module that is no command")
-    scope.warn('Ansible ignores a failure of this task, and here it stops the run', 'differs')
+    scope.warnOfOtherOutcome('Ansible ignores a failure of this task, and here it stops the run')
     return step
   }
   if (!neverFails) {
@@ -152,15 +153,12 @@ export function applyFailureRules(
 }
 
 /** Returns the exit codes that Ansible's `failed_when` accepts. Throws if the condition tests more than the exit code. */
-function listSuccessExitCodes(
-  { failed_when: condition, register }: VariableMap,
-  scope: InheritedContext['scope'],
-): number[] {
+function listSuccessExitCodes({ failed_when: condition, register }: VariableMap, scope: Scope): number[] {
   const unsupported = new FailsByOutputError(
     "'failed_when' asks for more than the exit code: a 'goal' says what is so afterwards",
   )
   const result = createFieldOnlyValue(key => {
-    if (requireName(key) !== 'rc') throw unsupported
+    if (requireLiteralKey(key) !== 'rc') throw unsupported
     return { cel: 'rc', kind: 'number' }
   })
   const cel = translateCondition(condition, scope.withLocal(stringifyValue(register), result))

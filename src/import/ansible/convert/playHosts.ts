@@ -2,14 +2,14 @@ import { isSecretName } from '../../../plan/secretNames.ts'
 import type { Json } from '../../../plan/step.ts'
 import type { CustomStep, Playbook } from '../../../playbook/generated/schema.gen.ts'
 import { stringifyValue } from '../celValue.ts'
-import { matchHosts, nameHosts, splitHostPattern, listNamedGroups } from '../hostPatterns.ts'
+import { matchHosts, chooseHostSelector, splitHostPattern, listMinimumGroupSizes } from '../hostPatterns.ts'
 import { loadOrDeferVarsFile } from '../includes.ts'
-import { evaluateKeyword } from '../keywords.ts'
+import { evaluateKeywordAtImport } from '../keywords.ts'
 import { resolveCurrentVariableValue } from '../names.ts'
 import {
   convertRoleListToIncludeTasks,
   listImportedRoles,
-  withRoleVariables,
+  withRoleAndDependencyVars,
   listRolesImportedBy,
 } from '../roles.ts'
 import type { VariableMap } from '../samples.ts'
@@ -19,7 +19,7 @@ import { omitUndefined } from '../task.ts'
 import { UnsupportedError, MissingFileError } from '../unsupported.ts'
 import { asList, asMap } from '../variables.ts'
 import { mergeVariables } from '../vaultFiles.ts'
-import { VAULTED } from '../yamlValues.ts'
+import { ENCRYPTED_VALUE } from '../yamlValues.ts'
 
 /** Hosts that go through a play in batches of one size. A `serial` with several sizes divides a play into several of these. */
 export interface PlayPart {
@@ -41,10 +41,11 @@ const ORDERS: { readonly [order: string]: (hosts: readonly string[]) => readonly
 
 /** Converts `hosts`, `order`, `serial` and `max_fail_percentage`. Returns no part for a play that has no host. */
 export function dividePlay(play: VariableMap, playbook: Playbook, scope: Scope): readonly PlayPart[] {
-  const read = (key: string): readonly Json[] => asList(evaluateKeyword(key, play[key], scope))
+  const read = (key: string): readonly Json[] => asList(evaluateKeywordAtImport(key, play[key], scope))
   const { store } = scope.fields
   const terms = splitHostPattern(read('hosts').map(stringifyValue), store.localHost)
-  for (const [name, size] of listNamedGroups(terms)) store.nameGroup(name, size)
+  for (const { group, minHostCount } of listMinimumGroupSizes(terms))
+    store.recordUsedGroup(group, minHostCount)
   const sizes = read('serial').map(stringifyValue)
   if (!sizes.every(size => /^(\d+|([1-9]\d?|100)%)$/.test(size)))
     throw new UnsupportedError("'serial' that is neither a number nor a share")
@@ -59,9 +60,9 @@ export function dividePlay(play: VariableMap, playbook: Playbook, scope: Scope):
   if (order === undefined) throw new UnsupportedError("'order'")
   const matched = matchHosts(terms, store.groups)
   const playHosts = matched.filter(host => Object.hasOwn(playbook.hosts, host))
-  const left = [...order(playHosts)]
-  if (left.length === 0 && matched.length > 0) throw new UnsupportedError(NOT_OVER_SSH)
-  if (left.length === 0 && store.isExample)
+  const remaining = [...order(playHosts)]
+  if (remaining.length === 0 && matched.length > 0) throw new UnsupportedError(NOT_OVER_SSH)
+  if (remaining.length === 0 && store.isExample)
     throw new UnsupportedError(
       `hosts by the pattern '${terms.join(':')}': name the inventory with --inventory`,
     )
@@ -69,10 +70,10 @@ export function dividePlay(play: VariableMap, playbook: Playbook, scope: Scope):
     const count = size.endsWith('%')
       ? Math.max(1, Math.floor((matched.length * Number.parseInt(size, 10)) / 100))
       : Number(size) || matched.length
-    const hosts = left.splice(0, i < sizes.length - 1 ? count : left.length)
+    const hosts = remaining.splice(0, i < sizes.length - 1 ? count : remaining.length)
     if (hosts.length === 0) return []
     const batches = hosts.flatMap((_, at) => (at % count === 0 ? [hosts.slice(at, at + count)] : []))
-    const names = sizes.length > 1 ? hosts : nameHosts(terms, hosts, batches.length > 1, playbook)
+    const names = sizes.length > 1 ? hosts : chooseHostSelector(terms, hosts, batches.length > 1, playbook)
     return [{ group: createGroup(names, sizes.length > 1 ? String(count) : size), playHosts, batches }]
   })
 }
@@ -97,9 +98,9 @@ export function buildPlayScope(
     // The answer wins over other values of this name, so it gets a name of its own if there are any.
     const asked = resolveCurrentVariableValue(name, scope) === undefined ? name : `${name}_answer`
     const { default: usual, encrypt } = asMap(prompt)
-    if (isSecretName(name)) scope = addVariables({ [name]: VAULTED })
+    if (isSecretName(name)) scope = addVariables({ [name]: ENCRYPTED_VALUE })
     else if (usual !== undefined && encrypt === undefined) scope = addVariables({ [asked]: usual })
-    else store.undefined.set(asked, 'needed')
+    else store.unsetVariables.set(asked, 'needed')
     if (asked !== name && !isSecretName(name)) scope = addVariables({ [name]: `{{ ${asked} }}` })
   }
   for (const entry of asList(play['vars_files']))
@@ -120,5 +121,5 @@ export function buildPlayScope(
     ),
   ]
   scope = scope.with({ play: { ...scope.fields.play, roles: roles.map(({ name }) => name) } })
-  return roles.reduce((inner, role) => withRoleVariables(role, inner), scope)
+  return roles.reduce((inner, role) => withRoleAndDependencyVars(role, inner), scope)
 }

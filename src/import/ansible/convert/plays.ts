@@ -31,7 +31,7 @@ import { childLocation, parseSource, type SourceLocation, valueAt, loadYamlSourc
 import { type PlaybookFiles, omitUndefined, LOGIN_USER, listAllSteps } from '../task.ts'
 import { UnsupportedError, fallBackIfUnsupported } from '../unsupported.ts'
 import { findTaskUser, findLogin } from '../users.ts'
-import { asList, asMap, PlaybookVariables } from '../variables.ts'
+import { asList, asMap, PlaybookVariables, isFromIncludeVarsTask } from '../variables.ts'
 import { type VaultNames, findOverridingVault } from '../vaultFiles.ts'
 import type { Conversion } from './moduleCall.ts'
 import { type PlayPart, dividePlay, buildPlayScope, NOT_OVER_SSH } from './playHosts.ts'
@@ -96,12 +96,9 @@ export function importPlays(text: string, options: PlayImportOptions): ImportedP
       : source
   }
   const items = Array.isArray(source.value) ? (source.value as readonly Json[]).map(asMap) : []
-  const isOfTasks =
-    items.length > 0 &&
-    !items.some(item =>
-      Object.keys(item).some(key => key === 'hosts' || (IMPORT.test(key) && !key.endsWith('include'))),
-    )
-  if (isOfTasks)
+  const isKeyOfPlay = (key: string) => key === 'hosts' || (IMPORT.test(key) && !key.endsWith('include'))
+  const isTaskFile = items.length > 0 && !items.some(item => Object.keys(item).some(isKeyOfPlay))
+  if (isTaskFile)
     return {
       line: 1,
       message: "this file has tasks without 'hosts': import the playbook that includes it instead",
@@ -136,42 +133,33 @@ class PlayConverter {
     this.#store.isExample = hosts.isExample === true
     this.#store.localHost = hosts.localHost
     this.#store.unsetSecrets = options.unsetSecrets ?? []
+    const defaultLogin = getDefaultLogin(options.settings ?? NO_SETTINGS)
     for (const [host, values] of this.#store.inventory)
-      if (
-        USER_VARIABLES.login.some(
-          key => key in { ...getDefaultLogin(options.settings ?? NO_SETTINGS), ...values },
-        )
-      )
-        this.#withLogin.add(host)
+      if (USER_VARIABLES.login.some(key => key in defaultLogin || key in values)) this.#withLogin.add(host)
     if (options.mayBeInVault) this.#store.mayBeInVault = options.mayBeInVault
     const report = new ImportReport()
-    const write = (source: string, text: string): string => this.#saveTemplate(source, text)
     this.#conversion = {
       report,
       handlers: new Handlers(report),
       registered: new Map(),
       folders: new Set(),
       invalid: options.invalid ?? new Map(),
-      write,
+      write: (source, text) => this.#saveTemplate(source, text),
     }
     this.#tasks = new TaskConverter(this.#conversion)
   }
 
   /** Lists the variables that are named like a secret, that nothing sets, and that no task can do without. */
   listUnsetSecrets(): readonly string[] {
-    const { undefined: unset, unsetSecrets } = this.#store
-    return [...unset].flatMap(([name, use]) =>
+    const { unsetVariables, unsetSecrets } = this.#store
+    return [...unsetVariables].flatMap(([name, use]) =>
       use !== 'tested' && isSecretVariable(name, 'unknown') && !unsetSecrets.includes(name) ? [name] : [],
     )
   }
 
   #readInventoryVariables(playbook?: string): ReadonlyMap<string, VariableMap> {
-    const { hosts } = this.#options
-    return resolveVariablesByHost(
-      Object.keys(this.#playbook.hosts),
-      hosts.inventory,
-      hosts.readVarsFiles(playbook),
-    )
+    const { inventory, readVarsFiles } = this.#options.hosts
+    return resolveVariablesByHost(Object.keys(this.#playbook.hosts), inventory, readVarsFiles(playbook))
   }
 
   #saveTemplate(name: string, text: string): string {
@@ -221,9 +209,10 @@ class PlayConverter {
     const title = getPlayTitle(play)
     const { report } = this.#conversion
     const store = this.#store
-    const convertPart = ({ group, ...part }: PlayPart, refusal?: string): readonly CustomStep[] => {
+    const convertPart = (part: PlayPart, refusal?: string): readonly CustomStep[] => {
+      const { group } = part
       const keywords = refusal === undefined ? play : { vars: play['vars'] ?? null }
-      const inherited = this.#buildContext(location, keywords, place, { group, ...part })
+      const inherited = this.#buildContext(location, keywords, place, part)
       for (const { text, weight } of store.differences.splice(0))
         report.addDifference(location, title, text, weight)
       const missing = store.missingFiles.splice(0).map(why => {
@@ -234,7 +223,7 @@ class PlayConverter {
         ...missing,
         ...this.#convertTasks(location, { ...inherited, ...omitUndefined({ refusal }) }),
       ]
-      store.included = store.included.filter(({ over }) => over === undefined)
+      store.included = store.included.filter(isFromIncludeVarsTask)
       const isSideBySide = part.batches?.some(batch => batch.length > 1) ?? group.atOnce !== 1
       const isLinear = !/^(free|host_pinned)$/.test(stringifyValue(play['strategy']))
       if (isSideBySide && isLinear && refusal === undefined && listAllSteps(steps).length > 1)
@@ -247,21 +236,13 @@ class PlayConverter {
         key => (decidePlayKeyword(key) ?? decideTaskKeyword(key)) === undefined,
       )
       if (unknown !== undefined) throw new UnsupportedError(`'${unknown}' of a play`)
-      const scope = Scope.create(store, place.files).with({ vars: getPlayVariables(play, place) })
-      const parts = dividePlay(play, this.#playbook, scope)
-      if (
-        parts.length === 0 &&
-        [...report.placeholders.values()].some(({ original }) => /add_host|group_by/.test(original))
-      )
-        throw new UnsupportedError('its hosts may be put into a group during the run')
-      if (parts.length === 0)
-        report.addDifference(
-          location,
-          title,
-          'no host of the inventory matches the play, so it is left out',
-          'differs',
-        )
-      if (parts.length > 0) this.#areLocal.push(play['connection'] === 'local')
+      const parts = dividePlay(play, this.#playbook, this.#createScopeWithPlayVars(play, place))
+      if (parts.length === 0) {
+        if ([...report.placeholders.values()].some(({ original }) => /add_host|group_by/.test(original)))
+          throw new UnsupportedError('its hosts may be put into a group during the run')
+        const text = 'no host of the inventory matches the play, so it is left out'
+        report.addDifference(location, title, text, 'differs')
+      } else this.#areLocal.push(play['connection'] === 'local')
       return parts.flatMap(part => convertPart(part))
     } catch (error) {
       if (!(error instanceof UnsupportedError)) throw error
@@ -304,12 +285,7 @@ class PlayConverter {
     part: PlayPart,
   ): InheritedContext {
     const targets = part.batches?.flat()
-    const scope = buildPlayScope(
-      location,
-      play,
-      Scope.create(this.#store, place.files).with({ vars: getPlayVariables(play, place) }),
-      part,
-    )
+    const scope = buildPlayScope(location, play, this.#createScopeWithPlayVars(play, place), part)
     noteKeywords(play, decidePlayKeyword, scope)
     const around = [
       getDefaultKeywords(this.#options.settings ?? NO_SETTINGS),
@@ -324,7 +300,7 @@ class PlayConverter {
     const inherited = around.reduce<InheritedContext>(inherit, {
       ...{ scope, becomes: false, tags: [], notify: [] },
       when: place.imports.map(entry => taskScope => translateCondition(entry['when'], taskScope)),
-      onHosts:
+      hostsCondition:
         targets?.length === this.#store.hosts.length
           ? 'true'
           : buildHostCondition(part.group.hosts, this.#playbook),
@@ -337,6 +313,12 @@ class PlayConverter {
       ...inherited,
       scope: scope.with({ play: { ...scope.fields.play, ...omitUndefined({ becomesRoot }) } }),
     }
+  }
+
+  /** The play's `vars` rank below those of the entries that import its playbook. */
+  #createScopeWithPlayVars(play: VariableMap, { files, imports }: PlaybookPlace): Scope {
+    const layers = [play, ...imports].flatMap(({ vars }) => asList(vars))
+    return Scope.create(this.#store, files).with({ vars: Object.assign({}, ...layers) as VariableMap })
   }
 
   /** Makes the login of the first play that names one the playbook's, unless the inventory has logins. */
@@ -352,9 +334,8 @@ class PlayConverter {
     const { hosts, head, settings = NO_SETTINGS } = this.#options
     const { report } = this.#conversion
     convertPathGuards(steps, Scope.create(this.#store, this.#options.beside), report)
-    const { playbook, remarks } = completePlaybook(this.#playbook, steps, this.#store, report, [
-      ...this.#templates.values(),
-    ])
+    const templateTexts = [...this.#templates.values()]
+    const { playbook, remarks } = completePlaybook(this.#playbook, steps, this.#store, report, templateTexts)
     const todo = (text: string): number => remarks.push({ path: ['hosts'], text, todo: true })
     for (const text of this.#options.unread ?? []) todo(text)
     const unnamed = [...this.#store.inventory.keys()].filter(host => !this.#withLogin.has(host))
@@ -385,9 +366,8 @@ class PlayConverter {
       ...reportSettings(settings),
       ...hosts.reportEntries.filter(({ text }) => !text.includes('more Jinja than')),
     ]
-    for (const text of new Set(
-      reportEntries.filter(({ weight }) => weight === 'differs').map(entry => entry.text),
-    ))
+    const differences = reportEntries.filter(({ weight }) => weight === 'differs').map(entry => entry.text)
+    for (const text of new Set(differences))
       remarks.push({ path: ['hosts'], text, todo: true, isReported: true })
     const translated = [...report.tasks.values()].filter(Boolean).length
     const used = JSON.stringify(steps)
@@ -402,11 +382,6 @@ class PlayConverter {
       isLocal: this.#areLocal.length > 0 && this.#areLocal.every(Boolean),
     }
   }
-}
-
-/** Returns a play's `vars`, below those of the entries that import its playbook. */
-function getPlayVariables(play: VariableMap, { imports }: PlaybookPlace): VariableMap {
-  return Object.assign({}, ...[play, ...imports].flatMap(({ vars }) => asList(vars))) as VariableMap
 }
 
 function getPlayTitle(play: VariableMap): string {

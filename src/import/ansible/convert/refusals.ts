@@ -1,13 +1,13 @@
 import type { CustomStep } from '../../../playbook/generated/schema.gen.ts'
 import { parseKeyValuePairs } from '../args.ts'
-import { allOf, stringifyValue } from '../celValue.ts'
+import { allOf, stringifyValue, getDefinedCondition } from '../celValue.ts'
 import { reportAnsibleVariable, decideVariable } from '../decisions.ts'
 import { type InheritedContext, isKeyword, withTaskVariables } from '../keywords.ts'
 import type { ImportReport } from '../report.ts'
-import type { VariableMap } from '../samples.ts'
+import { type VariableMap, type Sample, dependsOnHostOs } from '../samples.ts'
 import type { Scope } from '../scope.ts'
 import { isSecretVariable, redactLiteralSecrets } from '../secretValues.ts'
-import { findSection, describeSection } from '../sections.ts'
+import { findBuiltInSectionForTask, adviseReplacingTaskWithSection } from '../sections.ts'
 import { translateIfSingleExpression } from '../strings.ts'
 import { fallBackIfUnsupported } from '../unsupported.ts'
 import { asList, asMap } from '../variables.ts'
@@ -28,13 +28,16 @@ export function refuseTask(
 ): readonly CustomStep[] {
   const scope = withTaskVariables(task, inherited.scope)
   const trigger = splitChangeTrigger(task['when'], conversion)
-  const early = (condition: string): string => (usesTaskResult(condition) ? 'true' : condition)
+  const orTrueIfLate = (condition: string): string => (usesTaskResult(condition) ? 'true' : condition)
   const when = [
-    early(outerWhen),
-    early(trigger.possible),
+    orTrueIfLate(outerWhen),
+    orTrueIfLate(trigger.possible),
     translatePlanTimeConditions(trigger.rest, scope),
     buildNonEmptyLoopCondition(task, scope),
-  ].reduce((kept, part) => (failsToEvaluate(allOf([kept, part]), scope) ? kept : allOf([kept, part])), 'true')
+  ].reduce(
+    (all, term) => (failsWithCurrentVars(allOf([all, term]), scope) ? all : allOf([all, term])),
+    'true',
+  )
   if (when === 'false') {
     conversion.report.addUnneeded(location, title)
     return []
@@ -43,7 +46,7 @@ export function refuseTask(
   const reason =
     causes.length === 0 ? why : `${why}; it follows ${causes.map(cause => `'${cause}'`).join(', ')}`
   const step = conversion.report.refuse(title, reason, location, scope.mayBeFalse(when) ? when : 'true')
-  if (scope.sample(when).some(({ situation, value }) => value === true && situation.system === undefined))
+  if (scope.sample(when).some(sample => sample.value === true && !dependsOnHostOs(sample)))
     conversion.report.isUnfinished = true
   const name = step.name ?? ''
   const topics = task['notify'] === undefined ? inherited.notify : asList(task['notify'])
@@ -60,20 +63,18 @@ export function refuseTask(
   // The task was not converted, so mark the variables that it sets as unusable for later tasks.
   // Exception: the variables of a `set_fact` with a condition stay usable, because hosts that skip it keep their old values.
   for (const variable of [...asList(register).map(stringifyValue), ...(step.when === undefined ? facts : [])])
-    scope.fields.store.assigned.set(variable, `is set by '${name}', which is not translated`)
+    scope.fields.store.assigned.set(variable, { whyUnusable: `is set by '${name}', which is not translated` })
   return [step]
 }
 
 /** True if a condition fails with today's values, for example because only another placeholder would set its variable. */
-function failsToEvaluate(condition: string, scope: Scope): boolean {
+function failsWithCurrentVars(condition: string, scope: Scope): boolean {
   const names = [...condition.matchAll(/\bvars\.(\w+)/g)].map(([, name = '']) => name)
-  const readsUnsetVariable = names.some(name => scope.fields.store.undefined.has(name))
+  const readsUnsetVariable = names.some(name => scope.fields.store.unsetVariables.has(name))
   // A sample for an assumed system may fail only for lack of a fact that the real host will have.
-  return scope
-    .sample(condition)
-    .some(
-      ({ situation, value }) => value === undefined && (situation.system === undefined || readsUnsetVariable),
-    )
+  const mayOnlyLackHostFact = (failure: Sample): boolean => dependsOnHostOs(failure) && !readsUnsetVariable
+  const failures = scope.sample(condition).filter(({ value }) => value === undefined)
+  return !failures.every(mayOnlyLackHostFact)
 }
 
 /** Names what concerns a task whether or not it can be converted: a section that does its work, and connection variables. */
@@ -83,16 +84,15 @@ export function noteSurroundings(
   report: ImportReport,
 ): void {
   const { store, defaults, vars, params, situations } = scope.fields
-  const section = findSection(task, scope)
+  const section = findBuiltInSectionForTask(task, scope)
   if (section !== undefined) {
-    report.addDifference(location, title, describeSection(section), 'section')
+    report.addDifference(location, title, adviseReplacingTaskWithSection(section), 'section')
     if (!report.sections.has(section)) report.sections.set(section, situations[0]?.host.view.name)
   }
   const included = store.included.flatMap(({ files }) => files.map(({ values }) => values))
   const assigned = Object.fromEntries([...store.assigned.keys()].map(name => [name, null]))
-  for (const [name, value] of [defaults, vars, ...included, assigned, params].flatMap(layer =>
-    Object.entries(layer),
-  )) {
+  const layers = [defaults, vars, ...included, assigned, params]
+  for (const [name, value] of layers.flatMap(layer => Object.entries(layer))) {
     const { text, weight } = reportAnsibleVariable(name, value, false)
     if (decideVariable(name) !== undefined && weight !== undefined)
       report.addDifference(location, name, text, weight)
@@ -102,10 +102,10 @@ export function noteSurroundings(
 function buildNonEmptyLoopCondition(task: VariableMap, scope: Scope): string {
   const listText = stringifyValue(task['loop'] ?? task['with_items'] ?? task['with_dict'])
   const list = fallBackIfUnsupported(undefined, () =>
-    translateIfSingleExpression(listText, scope.with({ isCertain: false })),
+    translateIfSingleExpression(listText, scope.with({ isUnconditional: false })),
   )
   const isPlainVariable = list !== undefined && /^vars\.\w+$/.test(list.cel)
-  return isPlainVariable ? allOf([list.definedIf ?? 'true', `truthy(${list.cel})`]) : 'true'
+  return isPlainVariable ? allOf([getDefinedCondition(list), `truthy(${list.cel})`]) : 'true'
 }
 
 /** Returns the task's name, or else a title made of its module and first string argument. */

@@ -22,19 +22,19 @@ import {
   addTags,
   isKeyword,
 } from '../keywords.ts'
-import { convertLoop, enterLoop, findLoopKey, appendLoopLabel } from '../loops.ts'
+import { convertLoop, inheritIntoLoop, findLoopKey, appendLoopLabel } from '../loops.ts'
 import {
   enterRole,
-  withParameters,
+  withIncludeParameters,
   listImportedRoles,
   listRolesImportedBy,
   convertRoleListToIncludeTasks,
   type RoleWithVars,
   withRoleChain,
-  withRoleVariables,
+  withRoleAndDependencyVars,
 } from '../roles.ts'
 import type { VariableMap } from '../samples.ts'
-import { forgetFactsOfLoop } from '../setFact.ts'
+import { markFactsSetInLoopAsUnusable } from '../setFact.ts'
 import { childLocation, type SourceLocation, valueAt, loadYamlSourceFile } from '../source.ts'
 import { listAllSteps } from '../task.ts'
 import { FailsByOutputError, UnsupportedError } from '../unsupported.ts'
@@ -48,14 +48,13 @@ import {
   translatePlanTimeConditions,
 } from './moduleCall.ts'
 import { getTaskTitle, refuseTask, noteSurroundings } from './refusals.ts'
-import { convertVariables, requireCandidate } from './variableTasks.ts'
+import { convertSetFactOrIncludeVars, buildMissingFileGuardSteps } from './variableTasks.ts'
 
 const INCLUDE = /^(include|(include|import)_(tasks|role))$/
 
 /** Matches `result is failed`, `result.failed` and the like, which a step that never fails cannot answer. */
 const ASKS_FOR_FAILURE = /(\bis (not )?|[.|] ?|\[\\?['"])(failed|failure|succeeded|success|successful)\b/
 
-/** Converts the tasks of one Ansible playbook to runbook steps. */
 export class TaskConverter {
   /** Roles that the current play has run, with their parameters. Ansible runs such a role only once. */
   readonly #doneRoles = new Set<string>()
@@ -93,13 +92,16 @@ export class TaskConverter {
     outer: InheritedContext,
     task = asMap(valueAt(location)),
   ): readonly CustomStep[] {
-    const withLater = this.#laterRoles.reduce((scope, role) => withRoleVariables(role, scope), outer.scope)
+    const withLater = this.#laterRoles.reduce(
+      (scope, role) => withRoleAndDependencyVars(role, scope),
+      outer.scope,
+    )
     const inherited = this.#laterRoles.length === 0 ? outer : { ...outer, scope: withRoleChain(withLater) }
     const { report } = this.#conversion
     const { store } = inherited.scope.fields
     const title = getTaskTitle(task)
     const outerDifferences = store.differences
-    const needed = new Map(store.undefined)
+    const needed = new Map(store.unsetVariables)
     store.differences = []
     let outerWhen = 'true'
     try {
@@ -111,8 +113,8 @@ export class TaskConverter {
     } catch (error) {
       if (!(error instanceof UnsupportedError || error instanceof StepError)) throw error
       // The task is not converted, so the user need not supply the variables that only this task uses.
-      for (const [name, use] of store.undefined)
-        if (use === 'needed') store.undefined.set(name, needed.get(name) ?? 'optional')
+      for (const [name, use] of store.unsetVariables)
+        if (use === 'needed') store.unsetVariables.set(name, needed.get(name) ?? 'optional')
       return this.#refuse({ location, task, title, outerWhen }, error.message, inherited)
     } finally {
       store.differences = outerDifferences
@@ -132,11 +134,8 @@ export class TaskConverter {
     )
     if (inherited.refusal === undefined || Object.keys(bare).length < Object.keys(task).length) {
       const when = allOf([outerWhen, translatePlanTimeConditions(asList(task['when']), inherited.scope)])
-      return this.convertTask(
-        location,
-        { ...inherited, refusal: inherited.refusal ?? why, when: [() => when] },
-        bare,
-      )
+      const refusal = inherited.refusal ?? why
+      return this.convertTask(location, { ...inherited, refusal, when: [() => when] }, bare)
     }
     const steps = refuseTask(locatedTask, why, inherited, this.#conversion)
     this.#conversion.report.unread += steps.length
@@ -168,7 +167,7 @@ export class TaskConverter {
     if (INCLUDE.test(call.module)) return this.#convertInclude(locatedTask, call, inherited)
     if (call.module === 'meta') return this.#convertMeta(locatedTask, call, inherited)
     if (call.module === 'set_fact' || call.module === 'include_vars')
-      return convertVariables(locatedTask, call, inherited, this.#conversion.report)
+      return convertSetFactOrIncludeVars(locatedTask, call, inherited, this.#conversion.report)
     noteSurroundings(locatedTask, scope, this.#conversion.report)
     const convert = (one: VariableMap, name: string): readonly CustomStep[] =>
       convertModuleCall(
@@ -180,23 +179,14 @@ export class TaskConverter {
     try {
       return convert(task, title)
     } catch (error) {
-      if (
-        !(error instanceof FailsByOutputError) ||
-        !task['register'] ||
-        findLoopKey(task) ||
-        inherited.causes ||
-        ASKS_FOR_FAILURE.test(JSON.stringify(task['failed_when']))
-      )
+      if (!(error instanceof FailsByOutputError) || !task['register']) throw error
+      if (findLoopKey(task) || inherited.causes || ASKS_FOR_FAILURE.test(JSON.stringify(task['failed_when'])))
         throw error
       // The task itself never fails, and a second step fails by its result.
       const { when, failed_when: failure, vars = {} } = task
       const steps = convert({ ...task, failed_when: false }, title)
-      const check = {
-        command: 'false',
-        args: { chdir: '/' },
-        when: [...asList(when), ...asList(failure)],
-        vars,
-      }
+      const failureConditions = [...asList(when), ...asList(failure)]
+      const check = { command: 'false', args: { chdir: '/' }, when: failureConditions, vars }
       return [...steps, ...convert(check, `${title} (has failed)`)]
     }
   }
@@ -214,9 +204,8 @@ export class TaskConverter {
     if (/^end_(host|play)$/.test(action) && scope.fields.loopVars.size === 0) {
       const when = allOf([outerWhen, translateCondition(task['when'], scope)])
       if (action === 'end_play' && when !== 'true')
-        scope.warn(
+        scope.warnOfOtherOutcome(
           'each host asks for itself whether the play ends, and in Ansible the first host decides for all',
-          'differs',
         )
       this.#hasEnded = anyOf([this.#hasEnded, when])
       this.#conversion.report.addTranslated(location, title, 'when')
@@ -224,7 +213,9 @@ export class TaskConverter {
     }
     if (action !== 'flush_handlers') throw new UnsupportedError(`'meta: ${action}'`)
     if (outerWhen !== 'true' || task['when'] !== undefined)
-      scope.warn('handlers run at this place also where the condition of the task does not hold', 'differs')
+      scope.warnOfOtherOutcome(
+        'handlers run at this place also where the condition of the task does not hold',
+      )
     return this.flushHandlers()
   }
 
@@ -249,17 +240,18 @@ export class TaskConverter {
     const loop = isFirstFound(task) ? undefined : convertLoop(task, taskScope, buildGuard)
     const { apply, ...includeArgs } = args
     const isDynamic = !module.startsWith('import')
+    const isNewStyleInclude = module.startsWith('include_')
     // These keywords of a dynamic include concern only the including.
     const { ignore_errors, no_log, timeout, ...passedOn } = task
-    const keywords = module.startsWith('include_') ? passedOn : task
-    const inLoop = loop === undefined ? outer : enterLoop(outer, loop, outerWhen)
+    const keywords = isNewStyleInclude ? passedOn : task
+    const inLoop = loop === undefined ? outer : inheritIntoLoop(outer, loop, outerWhen)
     const around = this.#enter(keywords, inLoop, isDynamic)
-    const { isAlways = false } = module.startsWith('include_') ? outer : around
+    const { isAlways = false } = isNewStyleInclude ? outer : around
     const entered = this.#enter(asMap(apply), { ...around, isAlways }, false)
-    const inherited = { ...entered, scope: withParameters({ module, args }, task, entered.scope) }
+    const inherited = { ...entered, scope: withIncludeParameters({ module, args }, task, entered.scope) }
     if (isDynamic && outer.batches !== undefined && !outer.runsOnce && task['run_once'] === undefined) {
       // The hosts that skip a dynamic include do not count for `run_once` within it.
-      const included = taskScope.where(buildGuard()).fields.situations.map(({ host }) => host.view.name)
+      const included = taskScope.assuming(buildGuard()).fields.situations.map(({ host }) => host.view.name)
       const batches = outer.batches.map(batch => batch.filter(host => included.includes(host)))
       inherited.batches = batches.filter(batch => batch.length > 0)
     }
@@ -272,12 +264,11 @@ export class TaskConverter {
     const steps = module.endsWith('role')
       ? this.#convertRole(location, includeArgs, inherited)
       : this.#convertFiles(locatedTask, includeArgs, inherited)
-    if (loop !== undefined) forgetFactsOfLoop(store.assigned, before)
-    if (
-      module.startsWith('include_') &&
-      listAllSteps(steps).some(({ tags = [] }) => tags.length > outer.tags.length)
-    )
-      taskScope.warn('a tag of the include or of a task chooses the step, and Ansible asks both', 'differs')
+    if (loop !== undefined) markFactsSetInLoopAsUnusable(store.assigned, before)
+    if (isNewStyleInclude && listAllSteps(steps).some(({ tags = [] }) => tags.length > outer.tags.length))
+      taskScope.warnOfOtherOutcome(
+        'a tag of the include or of a task chooses the step, and Ansible asks both',
+      )
     if (loop === undefined || steps.length === 0) return steps
     return [
       { name: appendLoopLabel(report.takeName(title), loop), forEach: loop.forEach, steps } as CustomStep,
@@ -294,22 +285,18 @@ export class TaskConverter {
     if (unsupported !== undefined || /\s\w+=/.test(stringifyValue(file).replaceAll(/\{\{.*?\}\}/g, '')))
       throw new UnsupportedError('an include with more than a file')
     const outerWhen = allOf(inherited.when.map(translate => translate(inherited.scope)))
-    const scope = inherited.scope.where(outerWhen)
-    const { files, isRequired } = listCandidates(task, file, scope, name =>
-      findTaskFile(name, location, scope),
-    )
+    const scope = inherited.scope.assuming(outerWhen)
+    const candidates = listCandidates(task, file, scope, name => findTaskFile(name, location, scope))
+    const { files } = candidates
     const steps = files.flatMap(({ path, when }, i) => {
       // Ansible's `first_found` loads only the first file that matches. So add to each file's condition that no earlier one
       // matched.
-      const condition = allOf([
-        ...(isFirstFound(task) ? files.slice(0, i).map(earlier => negate(earlier.when)) : []),
-        when,
-      ])
-      return condition === 'false'
-        ? []
-        : this.#convertFile(path, { ...inherited, when: [...inherited.when, () => condition] })
+      const preferredFiles = isFirstFound(task) ? files.slice(0, i) : []
+      const condition = allOf([...preferredFiles.map(earlier => negate(earlier.when)), when])
+      if (condition === 'false') return []
+      return this.#convertFile(path, { ...inherited, when: [...inherited.when, () => condition] })
     })
-    return [...requireCandidate(title, outerWhen, { files, isRequired }, this.#conversion.report), ...steps]
+    return [...buildMissingFileGuardSteps(title, outerWhen, candidates, this.#conversion.report), ...steps]
   }
 
   #convertFile(path: string, inherited: InheritedContext): readonly CustomStep[] {
@@ -328,9 +315,8 @@ export class TaskConverter {
     const isIncluded = scope.sample(allOf(when.map(translate => translate(scope)))).map(({ value }) => value)
     if (isIncluded.every(value => value === false)) return
     if (!isIncluded.includes(true))
-      scope.warn(
+      scope.warnOfOtherOutcome(
         'later tasks see the variables of the roles that it imports, even if all hosts skip it',
-        'differs',
       )
     this.#laterRoles = [...this.#laterRoles, ...added]
   }
@@ -367,10 +353,8 @@ export class TaskConverter {
     const outranking = (entry === undefined ? outer.keywords : outer.outranking) ?? []
     const dependencies = this.#descend(name, () =>
       convertRoleListToIncludeTasks(meta && childLocation(meta, 'dependencies')).flatMap(call => {
-        const task = Object.fromEntries(
-          Object.entries(call.task).filter(([key]) => !outranking.includes(key)),
-        )
-        return this.convertTask(call.location, { ...inherited, outranking }, task)
+        const ownKeywords = Object.entries(call.task).filter(([key]) => !outranking.includes(key))
+        return this.convertTask(call.location, { ...inherited, outranking }, Object.fromEntries(ownKeywords))
       }),
     )
     const steps = tasks === undefined ? [] : this.#convertFile(tasks, inherited)

@@ -1,18 +1,17 @@
 import type { CustomStep } from '../../../playbook/generated/schema.gen.ts'
 import { translateCondition } from '../cel.ts'
 import { allOf, negate, anyOf } from '../celValue.ts'
-import { EACH_HOST_FOR_ITSELF } from '../delegation.ts'
-import { isFirstFound, includeVariables, type Candidates } from '../includes.ts'
+import { RUN_ONCE_IGNORED } from '../delegation.ts'
+import { isFirstFound, includeVariables, type CandidateFiles } from '../includes.ts'
 import { type ModuleCall, type InheritedContext, inheritKeywords, withTaskVariables } from '../keywords.ts'
 import { findLoopKey } from '../loops.ts'
 import type { ImportReport } from '../report.ts'
 import { setFactInLoop, setFacts } from '../setFact.ts'
-import { refuseWhere } from '../task.ts'
+import { createStepFailingIf } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
 import type { LocatedTask } from './moduleCall.ts'
 
-/** Converts `set_fact` and `include_vars`. */
-export function convertVariables(
+export function convertSetFactOrIncludeVars(
   { location, task, title, outerWhen }: LocatedTask,
   call: ModuleCall,
   inherited: InheritedContext,
@@ -28,28 +27,28 @@ export function convertVariables(
     ...inherited,
     scope: withTaskVariables(task, inherited.scope),
   })
-  if (runsOnce) scope.warn(EACH_HOST_FOR_ITSELF, 'differs')
-  const onHosts = allOf([inherited.onHosts, outerWhen])
+  if (runsOnce) scope.warnOfOtherOutcome(RUN_ONCE_IGNORED)
+  const hostsCondition = allOf([inherited.hostsCondition, outerWhen])
   const when =
-    call.module === 'set_fact' ? 'false' : allOf([onHosts, translateCondition(task['when'], scope)])
+    call.module === 'set_fact' ? 'false' : allOf([hostsCondition, translateCondition(task['when'], scope)])
   if (call.module === 'set_fact')
-    (hasLoop ? setFactInLoop : setFacts)(task, call.args, onHosts, scope.where(onHosts))
-  const candidates = when === 'false' ? undefined : includeVariables(task, call.args, when, scope.where(when))
+    (hasLoop ? setFactInLoop : setFacts)(task, call.args, hostsCondition, scope.assuming(hostsCondition))
+  const candidates =
+    when === 'false' ? undefined : includeVariables(task, call.args, when, scope.assuming(when))
   report.addTranslated(location, title, 'vars')
-  return candidates === undefined ? [] : requireCandidate(title, when, candidates, report)
+  return candidates === undefined ? [] : buildMissingFileGuardSteps(title, when, candidates, report)
 }
 
-/**
- * An include such as `setup-{{ os }}.yml` may have no file for some hosts. Returns a step that fails there, as Ansible does.
- */
-export function requireCandidate(
+/** An include such as `setup-{{ os }}.yml` may have no file for some hosts. Returns a step that fails there, as Ansible does. */
+export function buildMissingFileGuardSteps(
   title: string,
-  when: string,
-  { files, isRequired }: Candidates,
+  includeCondition: string,
+  { files, isRequired }: CandidateFiles,
   report: ImportReport,
 ): readonly CustomStep[] {
-  const noFile = allOf([when, negate(anyOf(files.map(file => file.when)))])
-  if (!isRequired || noFile === 'false') return []
-  const name = report.takeName(`${title.replaceAll(/\bitem\b/g, 'entry')} (file must exist)`)
-  return [{ name, ...refuseWhere(noFile, '"no file was imported for this host"') }]
+  const noFileMatches = allOf([includeCondition, negate(anyOf(files.map(file => file.when)))])
+  if (!isRequired || noFileMatches === 'false') return []
+  const titleWithoutLoopKeyword = title.replaceAll(/\bitem\b/g, 'entry')
+  const name = report.takeName(`${titleWithoutLoopKeyword} (file must exist)`)
+  return [{ name, ...createStepFailingIf(noFileMatches, '"no file was imported for this host"') }]
 }

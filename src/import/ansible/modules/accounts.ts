@@ -9,7 +9,8 @@ import {
   checkedCommand,
   shellScript,
   type TaskContext,
-  requireRootUser,
+  checkedScript,
+  rootOnly,
 } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
 
@@ -27,25 +28,15 @@ const SET_GROUPS_SCRIPT = 'name=$1; shift; IFS=,; exec usermod --groups "$*" "$n
 const HAS_GROUPS_SCRIPT = `name=$1; shift; [ "$(getent group | awk -F: -v name="$name" 'index("," $4 ",", "," name ",") { print $1 }' | sort)" = "$(printf '%s\\n' "$@" | sort -u)" ]`
 
 const convertUser: ModuleConverter = (args, task) => {
-  requireRootUser(task)
   args.requireDefaults({ non_unique: false, local: false })
   const name = args.requireText('name', 'user')
   if (args.isStateAbsent()) {
-    const options = [
-      ...(args.flag('force') === true ? ['--force'] : []),
-      ...(args.flag('remove') === true ? ['--remove'] : []),
-    ]
-    args.ignore(
-      ...'groups append shell uid comment home group system password update_password create_home createhome move_home generate_ssh_key'.split(
-        ' ',
-      ),
-    )
+    const options = ['force', 'remove'].filter(key => args.flag(key) === true).map(key => `--${key}`)
+    args.ignore('groups', 'append', 'shell', 'uid', 'comment', 'home', 'group', 'system', 'password')
+    args.ignore('update_password', 'create_home', 'createhome', 'move_home', 'generate_ssh_key')
     if (options.length === 0) return { user: { name, state: 'absent' } }
-    return checkedCommand(
-      task,
-      ['userdel', ...options, name],
-      shellScript('getent passwd "$1"; [ $? = 2 ]', name),
-    )
+    const isAbsent = shellScript('getent passwd "$1"; [ $? = 2 ]', name)
+    return checkedCommand(task, ['userdel', ...options, name], isAbsent)
   }
   args.ignore('remove', 'force')
   args.requireDefaults({ move_home: false, generate_ssh_key: false })
@@ -70,18 +61,13 @@ const convertUser: ModuleConverter = (args, task) => {
       "if a group has the name of a new account, it becomes the account's group: Ansible takes 'users'",
     )
   const added = appends && groups !== undefined && groups.length > 0 ? { groups: [...groups] } : {}
-  const setGroups = (): ConvertedStep =>
-    checkedCommand(
-      task,
-      shellScript(SET_GROUPS_SCRIPT, name, ...(groups ?? [])),
-      shellScript(HAS_GROUPS_SCRIPT, name, ...(groups ?? [])),
-    )
+  const setGroups = checkedScript(task, SET_GROUPS_SCRIPT, HAS_GROUPS_SCRIPT, [name, ...(groups ?? [])])
   return [
     // runbook's `user` step creates a home folder for normal accounts and none for system accounts.
     // If the Ansible task asks for the opposite, create the account with useradd first.
     ...(system === hasHome ? [addUser(name, account, system, task)] : []),
     { user: { name, ...(system && { system }), ...account, ...added, ...readPassword(args, task) } },
-    ...(groups === undefined || appends ? [] : [{ purpose: 'groups', ...setGroups() }]),
+    ...(groups === undefined || appends ? [] : [{ purpose: 'groups', ...setGroups }]),
   ]
 }
 
@@ -100,32 +86,24 @@ function addUser(
     },
   )
   const kind = system ? ['--system', '--create-home'] : ['--no-create-home']
-  return {
-    purpose: 'create',
-    ...checkedCommand(task, shellScript(ADD_USER_SCRIPT, name, ...kind, ...options), [
-      'getent',
-      'passwd',
-      name,
-    ]),
-  }
+  const useradd = shellScript(ADD_USER_SCRIPT, name, ...kind, ...options)
+  return { purpose: 'create', ...checkedCommand(task, useradd, ['getent', 'passwd', name]) }
 }
+
+const PASSWORD_NOT_COPIED = "a password is not copied: name where its hash is, as in password: 'env:HASH'"
 
 function readPassword(args: ModuleArgs, { scope }: TaskContext): { readonly password?: string } {
   const given = args.take('password')
   const update = args.choice('update_password') ?? 'always'
   if (given === undefined) return {}
-  const password =
-    stringifyValue(given).includes('{{') || /^[!*]+$/.test(stringifyValue(given))
-      ? convertString(stringifyValue(given), scope)
-      : undefined
-  const values = password === undefined ? ['literal'] : scope.listValuesOf(password)
+  const isLockMark = (text: string): boolean => /^[!*]+$/.test(text)
+  const written = stringifyValue(given)
+  if (!written.includes('{{') && !isLockMark(written)) throw new UnsupportedError(PASSWORD_NOT_COPIED)
+  const password = convertString(written, scope)
+  const values = scope.listValuesOf(password)
   const texts = values.filter(value => typeof value === 'string')
-  if (
-    password === undefined ||
-    texts.some(text => !/^[!*]+$/.test(text)) ||
-    (texts.length > 0 && texts.length < values.length)
-  )
-    throw new UnsupportedError("a password is not copied: name where its hash is, as in password: 'env:HASH'")
+  const isTextOnSomeHostsOnly = texts.length > 0 && texts.length < values.length
+  if (!texts.every(isLockMark) || isTextOnSomeHostsOnly) throw new UnsupportedError(PASSWORD_NOT_COPIED)
   if (texts.length > 0) {
     scope.warn('a new account has no password, and that of an existing account is not locked')
     return {}
@@ -134,8 +112,7 @@ function readPassword(args: ModuleArgs, { scope }: TaskContext): { readonly pass
   return password === '${{ null }}' ? {} : { password }
 }
 
-const convertGroup: ModuleConverter = (args, task) => {
-  requireRootUser(task)
+const convertGroup: ModuleConverter = args => {
   args.requireDefaults({ local: false, non_unique: false })
   const name = args.requireText('name')
   if (args.isStateAbsent()) {
@@ -153,18 +130,13 @@ const convertGroup: ModuleConverter = (args, task) => {
 const FIND_KEYS = `file=$(getent passwd "$1" | cut -d: -f6)/.ssh/authorized_keys; shift; keys=$(printf '%s\\n' "$@" | grep -o 'AAAA[A-Za-z0-9+/=]*') || exit 3`
 
 /** Steps know only the file of keys in the home folder. A `path` gets a step that stops the run if it names another file. */
-function requireUsualKeyFile(
-  name: string,
-  path: string | undefined,
-  task: TaskContext,
-): readonly ConvertedStep[] {
-  if (path === undefined) return []
-  if (!task.scope.listTextsOf(path).every(text => text.endsWith('/.ssh/authorized_keys')))
+function createStepAssertingKeysAreInHome(user: string, keysPath: string, task: TaskContext): ConvertedStep {
+  if (!task.scope.listTextsOf(keysPath).every(text => text.endsWith('/.ssh/authorized_keys')))
     throw new UnsupportedError("a 'path' of keys outside of the home folder")
-  const script =
-    '[ "$2" = "$(getent passwd "$1" | cut -d: -f6)/.ssh/authorized_keys" ] || ! echo "$2 is not in the home folder of $1"'
-  const check = shellScript(script, name, path)
-  return [{ purpose: 'path', ...checkedCommand(task, check, check) }]
+  const isInHome = '[ "$2" = "$(getent passwd "$1" | cut -d: -f6)/.ssh/authorized_keys" ]'
+  const printErrorAndFail = '! echo "$2 is not in the home folder of $1"'
+  const assertion = `${isInHome} || ${printErrorAndFail}`
+  return { purpose: 'path', ...checkedScript(task, assertion, assertion, [user, keysPath]) }
 }
 
 const convertAuthorizedKey: ModuleConverter = (args, task) => {
@@ -172,7 +144,7 @@ const convertAuthorizedKey: ModuleConverter = (args, task) => {
   const name = args.requireText('user')
   const key = args.requireText('key')
   const { cel, constant } = fromPlaybookValue(key)
-  const texts = task.scope.listValues(cel).map(stringifyValue)
+  const texts = task.scope.listTexts(cel)
   if (texts.some(text => /^https?:/.test(text))) throw new UnsupportedError('keys from the web')
   const isKeyLine = (line: string): boolean => line !== '' && !line.startsWith('#')
   const mayBeSeveral = texts.length === 0 || texts.some(text => text.includes('\n'))
@@ -192,7 +164,8 @@ const convertAuthorizedKey: ModuleConverter = (args, task) => {
     'an existing .ssh folder keeps its mode, and a last line without a line end gets one: Ansible sets 0700, and joins a key to that line',
   )
   const isExclusive = args.flag('exclusive') === true
-  const guard = requireUsualKeyFile(name, args.text('path'), task)
+  const path = args.text('path')
+  const guard = path === undefined ? [] : [createStepAssertingKeysAreInHome(name, path, task)]
   if (args.isStateAbsent()) return [...guard, edit('-vF')]
   return [
     ...guard,
@@ -202,7 +175,7 @@ const convertAuthorizedKey: ModuleConverter = (args, task) => {
 }
 
 export const accountModules: ModuleTable = {
-  user: convertUser,
-  group: convertGroup,
+  user: rootOnly(convertUser),
+  group: rootOnly(convertGroup),
   authorized_key: convertAuthorizedKey,
 }

@@ -1,6 +1,6 @@
 import { splitShellWords } from '../../shellWords.ts'
 import type { ModuleArgs } from '../args.ts'
-import { defineLoginHome } from '../builtins.ts'
+import { defineLoginHomeFact } from '../builtins.ts'
 import { editAroundExpressions, fromPlaybookValue, stringifyValue } from '../celValue.ts'
 import { convertString } from '../strings.ts'
 import { omitUndefined, type TaskContext, LOGIN_USER } from '../task.ts'
@@ -13,9 +13,7 @@ export interface FileAttributes {
   readonly group?: string
 }
 
-/**
- * Reads a path argument of an Ansible module. runbook rejects `//` and `~` in paths, so they become `/` and a home folder.
- */
+/** runbook rejects `//` and `~` in paths, so they become `/` and a home folder. */
 export function readAbsolutePathArgument(
   args: ModuleArgs,
   task: TaskContext,
@@ -24,14 +22,14 @@ export function readAbsolutePathArgument(
   const writtenPath = args.requireText(...keys)
   const expanded = writtenPath.replace(/^~(root)?(?=\/|$)/, (tilde, root?: string) => {
     if (root !== undefined || task.user === undefined) return '/root'
-    return task.user === LOGIN_USER ? `\${{ ${defineLoginHome(task.scope)} }}` : tilde
+    return task.user === LOGIN_USER ? `\${{ ${defineLoginHomeFact(task.scope)} }}` : tilde
   })
   const path = editAroundExpressions(expanded, text => text.replaceAll(/\/(\.?\/)+/g, '/'))
   // Allow an empty path if the task has a condition, because a task that is switched off often has its path set to ''.
   // If the step does run with an empty path, runbook rejects it then.
   const possiblePaths = task.scope
     .listTextsOf(path)
-    .filter(value => value !== '' || task.scope.fields.isCertain)
+    .filter(value => value !== '' || task.scope.fields.isUnconditional)
   const hostDependentPath = possiblePaths.find(value => !value.startsWith('/') || /\$[{\w]/.test(value))
   if (hostDependentPath !== undefined)
     throw new UnsupportedError(
@@ -79,17 +77,16 @@ export function completeAttributes(
   task: TaskContext,
 ): FileAttributes {
   const attributes = { ...given }
+  const defaultMode = kind === 'file' ? 0o644 : 0o755
   if (isRelativeMode(given.mode)) {
-    attributes.mode = formatMode(
-      applySymbolicMode(given.mode, kind === 'file' ? 0o644 : 0o755, kind === 'folder'),
-    )
+    attributes.mode = formatMode(applySymbolicMode(given.mode, defaultMode, kind === 'folder'))
     task.scope.warn(
       `'${given.mode}' becomes ${attributes.mode}: Ansible starts from the mode of an existing ${kind}`,
     )
   }
   if (attributes.mode === undefined || attributes.mode.includes('null'))
     task.scope.warn(
-      `no mode is given, and Ansible keeps that of an existing ${kind}: here it becomes ${kind === 'file' ? '0644' : '0755'}`,
+      `no mode is given, and Ansible keeps that of an existing ${kind}: here it becomes ${formatMode(defaultMode)}`,
     )
   if (kind === 'file' && (attributes.owner === undefined || attributes.group === undefined))
     task.scope.warnOfRareCase(

@@ -7,7 +7,7 @@ import {
   omitUndefined,
   type ModuleConverter,
   type ModuleTable,
-  refuseWhere,
+  createStepFailingIf,
 } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
 
@@ -21,15 +21,19 @@ function readFailureMessageAsCel(args: ModuleArgs, fallback: string): string {
 const convertAssert: ModuleConverter = (args, { scope }) => {
   args.ignore('success_msg', 'quiet')
   const that = args.take('that')
-  const holds = translateCondition(that, scope.with({ isCertain: false }))
+  const holds = translateCondition(that, scope.with({ isUnconditional: false }))
   const message = readFailureMessageAsCel(args, `this does not hold: ${stringifyValue(that)}`)
-  return holds === 'true' ? { unneeded: 'the assertion always holds' } : refuseWhere(negate(holds), message)
+  return holds === 'true'
+    ? { unneeded: 'the assertion always holds' }
+    : createStepFailingIf(negate(holds), message)
 }
 
 const convertFail: ModuleConverter = (args, { cleansUp }) => {
   const message = readFailureMessageAsCel(args, 'the playbook fails here on purpose')
   // A cleanup may never run, so it fails in the run and does not refuse the plan.
-  return cleansUp ? { command: { argv: ['false', `\${{ ${message} }}`] } } : refuseWhere('true', message)
+  return cleansUp
+    ? { command: { argv: ['false', `\${{ ${message} }}`] } }
+    : createStepFailingIf('true', message)
 }
 
 function readSeconds(args: ModuleArgs, key: string): { readonly withinSeconds?: number } {

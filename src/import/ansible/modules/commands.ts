@@ -10,7 +10,7 @@ import {
   type ModuleTable,
   shellScript,
   type TaskContext,
-  requireRootUser,
+  rootOnly,
 } from '../task.ts'
 import { MissingFileError, UnsupportedError } from '../unsupported.ts'
 import { UNSAFE } from '../yamlValues.ts'
@@ -30,7 +30,7 @@ const createCommandConverter =
     args.ignore('warn', 'strip_empty_ends')
     const optionNames = ['chdir', 'creates', 'removes', 'executable', 'stdin']
     const [folder, creates, removes, program, stdin] = optionNames.map(readOption)
-    const lineEnd = args.flag('stdin_add_newline') === false ? '' : '\n'
+    const addsNewline = args.flag('stdin_add_newline') !== false
     const [createsPath, removesPath] = [creates, removes].map(
       path => path && resolveCreatesOrRemovesPath(path, folder),
     )
@@ -39,7 +39,7 @@ const createCommandConverter =
     const words = script === undefined ? readCommandArgv(line, args, task) : [program ?? 'sh', '-c', script]
     if (words.length === 0 || script === '') throw new UnsupportedError('there is no command')
     const options = omitUndefined({
-      stdin: stdin && appendUnlessEmpty(stdin, lineEnd, task),
+      stdin: stdin && (addsNewline ? appendNewlineUnlessEmpty(stdin, task) : stdin),
       env: task.env && { ...task.env },
       user: task.user,
     })
@@ -63,9 +63,10 @@ const createCommandConverter =
   }
 
 /** Ansible adds no line end to an empty input. */
-function appendUnlessEmpty(text: string, lineEnd: string, { scope }: TaskContext): string {
-  if (lineEnd === '' || !scope.listTextsOf(text).includes('')) return text + lineEnd
-  const cel = `toText(${fromPlaybookValue(text).cel})`
+function appendNewlineUnlessEmpty(stdin: string, { scope }: TaskContext): string {
+  const isEmptyOnSomeHost = scope.listTextsOf(stdin).includes('')
+  if (!isEmptyOnSomeHost) return `${stdin}\n`
+  const cel = `toText(${fromPlaybookValue(stdin).cel})`
   return `\${{ ${cel} == "" ? "" : ${cel} + "\\n" }}`
 }
 
@@ -79,8 +80,7 @@ function resolveCreatesOrRemovesPath(path: string, folder: string | undefined): 
 
 function readCommandArgv(line: string, args: ModuleArgs, task: TaskContext): readonly string[] {
   const argv = args.list('argv') ?? splitCommandLine(line, task)
-  const expandedWords = task.scope.listValuesOf(argv).flat(2).map(stringifyValue)
-  if ([...expandedWords, ...argv].some(word => /^~|\$(\w|\{\w)/.test(word)))
+  if ([...task.scope.listWordsOf(argv), ...argv].some(word => /^~|\$(\w|\{\w)/.test(word)))
     throw new UnsupportedError("'$' or '~', which Ansible fills in on the host: write the path")
   return argv
 }
@@ -146,17 +146,13 @@ const RUN_SCRIPT =
   'script=$(mktemp) && trap \'rm -f "$script"\' EXIT && cat >"$script" && chmod 700 "$script" && "$script"'
 
 const convertScript: ModuleConverter = (args, task) => {
-  const { files, role } = task.scope.fields
-  const { pairs, rest } = parseKeyValuePairs(
-    stringifyValue(args.take('_raw_params', 'cmd')),
-    key => key === 'creates',
-  )
+  const line = stringifyValue(args.take('_raw_params', 'cmd'))
+  const { pairs, rest } = parseKeyValuePairs(line, key => key === 'creates')
   if (redactLiteralSecrets(rest) !== rest) throw new UnsupportedError(SECRET_NOT_COPIED)
   const [, first = '', words = ''] =
     /^((?:\{\{.*?\}\}|"[^"]*"|'[^']*'|\S)*)([^]*)$/.exec(stripRoleOrPlaybookFolder(rest)) ?? []
   const [name = ''] = splitCommandLine(first, task)
-  const found = files.find(name, 'files', role)
-  const text = found && files.read(found.path)
+  const text = task.scope.readFile(name, 'files')
   if (text === undefined) throw new MissingFileError(name)
   if (text.includes('${{') || redactLiteralSecrets(text) !== text || task.isHandler)
     throw new UnsupportedError(
@@ -183,20 +179,19 @@ const convertGit: ModuleConverter = (args, task) => {
   const url = args.requireText('repo', 'name')
   const path = args.requireText('dest')
   const version = args.text('version') ?? 'HEAD'
-  if (task.scope.listTextsOf(version).includes('HEAD'))
+  const names = task.scope.listTextsOf(version)
+  if (names.includes('HEAD'))
     task.scope.warn(
       'a checkout of another branch moves to the default branch, and stays on its own in Ansible',
     )
   // Ansible's `version` may be a commit, a tag or a branch, but runbook must be told which. So guess from the name.
   // A wrong guess is reported when the plan is made.
-  const names = task.scope.listTextsOf(version)
   const isFixed = names.every(name => /^([0-9a-f]{40}|v?\d+(\.\d+)+[\w.-]*|refs\/tags\/.+)$/.test(name))
   const revision = isFixed ? { version } : { branch: version }
   return { git: { url, path, ...revision, ...omitUndefined({ owner: task.user }) } }
 }
 
 const convertReboot: ModuleConverter = (args, task) => {
-  requireRootUser(task)
   args.ignore('msg', 'test_command', 'connect_timeout', 'post_reboot_delay', 'pre_reboot_delay')
   const seconds = args.choice('reboot_timeout')
   if (!task.isHandler)
@@ -215,5 +210,5 @@ export const commandModules: ModuleTable = {
   raw: createCommandConverter(true),
   script: convertScript,
   git: convertGit,
-  reboot: convertReboot,
+  reboot: rootOnly(convertReboot),
 }

@@ -44,16 +44,25 @@ const POSTGRESQL_LOGIN = {
   SOCKET: 'login_unix_socket unix_socket',
 }
 
-const PSQL = `case $PGHOST in '' | localhost) export PGHOST="\${SOCKET:-$PGHOST}" ;; esac
+const DEFINE_SQL_FUNCTION = `case $PGHOST in '' | localhost) export PGHOST="\${SOCKET:-$PGHOST}" ;; esac
 sql() { printf '%s\\n' "$QUERY" | psql -qAtXw -U "\${PGUSER:-postgres}" -v ON_ERROR_STOP=1 -v "name=$NAME" "$@"; }`
+
+/** Matches the variables in a query, such as `:'owner'`. The function `sql` sets `name` itself. */
+const PSQL_VARIABLE_NOT_YET_SET = /(?<=:')(?!name')\w+/g
+
+const asIrreversible = (step: ConvertedStep): ConvertedStep => ({ risk: 'irreversible', ...step })
 
 /** Builds a PostgreSQL step. Each query returns the SQL statements that are still needed, and the step then executes them. */
 function createPsqlStep(queries: readonly string[], env: Environment, task: TaskContext): ConvertedStep {
   const QUERY = queries.map(query => `${query} :run`).join('\n')
-  const variables = new Set(QUERY.match(/(?<=:')(?!name')\w+/g))
-  const psqlCall = ['sql', ...[...variables].map(name => `-v "${name}=$${name.toUpperCase()}"`)].join(' ')
-  const check = `${PSQL}\nleft=$(${psqlCall} -v 'run=;') && [ -z "$left" ]`
-  return createScriptStep(`${PSQL}\n${psqlCall} -v 'run=\\gexec'`, check, { ...env, QUERY }, task)
+  const variables = new Set(QUERY.match(PSQL_VARIABLE_NOT_YET_SET))
+  const setFromEnv = [...variables].map(name => `-v "${name}=$${name.toUpperCase()}"`)
+  const endEachQueryWith = (terminator: string) => ['sql', ...setFromEnv, `-v 'run=${terminator}'`].join(' ')
+  const printPendingSql = endEachQueryWith(';')
+  const executePendingSql = endEachQueryWith('\\gexec')
+  const nothingIsPending = `${DEFINE_SQL_FUNCTION}\nleft=$(${printPendingSql}) && [ -z "$left" ]`
+  const change = `${DEFINE_SQL_FUNCTION}\n${executePendingSql}`
+  return createScriptStep(change, nothingIsPending, { ...env, QUERY }, task)
 }
 
 const convertPostgresqlDatabase: ModuleConverter = (args, task) => {
@@ -65,11 +74,8 @@ const convertPostgresqlDatabase: ModuleConverter = (args, task) => {
   })
   const login = { PGDATABASE: args.text('maintenance_db') ?? 'postgres', ...env }
   const existing = "FROM pg_database WHERE datname = :'name'"
-  if (args.isStateAbsent())
-    return {
-      risk: 'irreversible',
-      ...createPsqlStep([`SELECT format('DROP DATABASE %I', datname) ${existing}`], login, task),
-    }
+  const drop = `SELECT format('DROP DATABASE %I', datname) ${existing}`
+  if (args.isStateAbsent()) return asIrreversible(createPsqlStep([drop], login, task))
   const given = options.filter(key => Object.hasOwn(env, key.toUpperCase()))
   const clauses = given.map(
     key => `, ' ${key} ' || quote_${/owner|template/.test(key) ? 'ident' : 'literal'}(nullif(:'${key}', ''))`,
@@ -110,46 +116,31 @@ const convertPostgresqlUser: ModuleConverter = (args, task) => {
     PASSWORD: 'password',
   })
   const existing = "FROM pg_roles WHERE rolname = :'name'"
-  if (args.isStateAbsent())
-    return {
-      risk: 'irreversible',
-      ...createPsqlStep([`SELECT format('DROP USER %I', rolname) ${existing}`], env, task),
-    }
-  if (task.scope.listTextsOf(env['PRIV'] ?? '').some(text => text.includes(':')))
-    throw new UnsupportedError('privileges on tables')
+  const drop = `SELECT format('DROP USER %I', rolname) ${existing}`
+  if (args.isStateAbsent()) return asIrreversible(createPsqlStep([drop], env, task))
+  if (task.scope.mayMatch(env['PRIV'] ?? '', /:/)) throw new UnsupportedError('privileges on tables')
   const create = `SELECT format('CREATE USER %I', :'name') WHERE NOT EXISTS (SELECT ${existing})`
-  const role = createPsqlStep(
-    [create, ...(env['FLAGS'] ? [SET_ROLE_FLAGS] : []), ...(env['PRIV'] ? [GRANT_ON_DATABASE] : [])],
-    env,
-    task,
-  )
+  const updates = [...(env['FLAGS'] ? [SET_ROLE_FLAGS] : []), ...(env['PRIV'] ? [GRANT_ON_DATABASE] : [])]
+  const role = createPsqlStep([create, ...updates], env, task)
   if (PASSWORD === undefined) return role
   task.scope.warn(
     'an empty password leaves the stored one as it is, and the check of a password needs python3 on the host',
   )
   const QUERY = `\\set password \`printenv PASSWORD\`\nALTER USER :"name" PASSWORD :'password';`
-  const check = `${PSQL}\n[ -z "$PASSWORD" ] || QUERY="SELECT rolpassword FROM pg_authid WHERE rolname = :'name';" sql | python3 -c '${MATCHES_PASSWORD}'`
-  const change = `${PSQL}\n[ -z "$PASSWORD" ] || sql`
-  return [
-    role,
-    { purpose: 'password', ...createScriptStep(change, check, { ...env, PASSWORD, QUERY }, task) },
-  ]
+  const check = `${DEFINE_SQL_FUNCTION}\n[ -z "$PASSWORD" ] || QUERY="SELECT rolpassword FROM pg_authid WHERE rolname = :'name';" sql | python3 -c '${MATCHES_PASSWORD}'`
+  const change = `${DEFINE_SQL_FUNCTION}\n[ -z "$PASSWORD" ] || sql`
+  const setPassword = createScriptStep(change, check, { ...env, PASSWORD, QUERY }, task)
+  return [role, { purpose: 'password', ...setPassword }]
 }
 
 const convertPostgresqlExtension: ModuleConverter = (args, task) => {
   const env = readArgumentsAsEnv(args, { ...POSTGRESQL_LOGIN, NAME: 'name ext', PGDATABASE: 'db login_db' })
   const cascade = args.flag('cascade') === true ? ' CASCADE' : ''
   const existing = "FROM pg_extension WHERE extname = :'name'"
-  if (args.isStateAbsent())
-    return {
-      risk: 'irreversible',
-      ...createPsqlStep([`SELECT format('DROP EXTENSION %I${cascade}', extname) ${existing}`], env, task),
-    }
-  return createPsqlStep(
-    [`SELECT format('CREATE EXTENSION %I${cascade}', :'name') WHERE NOT EXISTS (SELECT ${existing})`],
-    env,
-    task,
-  )
+  const drop = `SELECT format('DROP EXTENSION %I${cascade}', extname) ${existing}`
+  if (args.isStateAbsent()) return asIrreversible(createPsqlStep([drop], env, task))
+  const create = `SELECT format('CREATE EXTENSION %I${cascade}', :'name') WHERE NOT EXISTS (SELECT ${existing})`
+  return createPsqlStep([create], env, task)
 }
 
 const MYSQL_LOGIN = {
@@ -185,26 +176,16 @@ const convertMysqlDatabase: ModuleConverter = (args, task) => {
     ENCODING: 'encoding',
     COLLATION: 'collation',
   })
-  if (task.scope.listTextsOf(env['NAME'] ?? '').some(name => /[,[]|^[\s`]|\s$/.test(name)))
+  if (task.scope.mayMatch(env['NAME'] ?? '', /[,[]|^[\s`]|\s$/))
     throw new UnsupportedError('several databases in one task, or a name with quotes or blanks around it')
   if (args.text('target') !== undefined) throw new UnsupportedError("'target' has no runbook equivalent")
   const count =
     'count=$(echo "SELECT count(*) FROM information_schema.schemata WHERE schema_name = $(text "$NAME")" | sql) || exit'
-  if (args.isStateAbsent())
-    return {
-      risk: 'irreversible',
-      ...createMysqlStep(
-        `${count}\n[ "$count" = 0 ] || printf %s "DROP DATABASE $(name "$NAME")"`,
-        env,
-        task,
-      ),
-    }
+  const drop = `${count}\n[ "$count" = 0 ] || printf %s "DROP DATABASE $(name "$NAME")"`
+  if (args.isStateAbsent()) return asIrreversible(createMysqlStep(drop, env, task))
   const options = '${ENCODING:+CHARACTER SET $(name "$ENCODING")} ${COLLATION:+COLLATE $(name "$COLLATION")}'
-  return createMysqlStep(
-    `${count}\n[ "$count" != 0 ] || printf %s "CREATE DATABASE $(name "$NAME") ${options}"`,
-    env,
-    task,
-  )
+  const create = `${count}\n[ "$count" != 0 ] || printf %s "CREATE DATABASE $(name "$NAME") ${options}"`
+  return createMysqlStep(create, env, task)
 }
 
 const FIND_ACCOUNT = `account=$(echo "SELECT concat(quote($(text "$NAME")), '@', quote($(text "$ACCOUNT_HOST")))" | sql) || exit
@@ -228,24 +209,13 @@ const convertMysqlUser: ModuleConverter = (args, task) => {
   })
   const findAccount = `: "\${ACCOUNT_HOST:=localhost}"\n${FIND_ACCOUNT}`
   const appends = args.flag('append_privs') === true
-  if (args.isStateAbsent())
-    return {
-      risk: 'irreversible',
-      ...createMysqlStep(
-        `${findAccount}\necho "SELECT concat('DROP USER ', $(text "$account")) $row" | sql`,
-        given,
-        task,
-      ),
-    }
-  if (
-    task.scope
-      .listTextsOf(given['PRIV'] ?? '')
-      .some(text => /[({]|REQUIRE|(^|\/) *(FUNCTION|PROCEDURE) /i.test(text))
-  )
+  const drop = `${findAccount}\necho "SELECT concat('DROP USER ', $(text "$account")) $row" | sql`
+  if (args.isStateAbsent()) return asIrreversible(createMysqlStep(drop, given, task))
+  if (task.scope.mayMatch(given['PRIV'] ?? '', /[({]|REQUIRE|(^|\/) *(FUNCTION|PROCEDURE) /i))
     throw new UnsupportedError(
       "privileges on columns or routines, or as a map: write them as in 'shop.*:SELECT,INSERT'",
     )
-  if (task.scope.listTextsOf(given['NAME'] ?? '').some(name => /['\\]/.test(name)))
+  if (task.scope.mayMatch(given['NAME'] ?? '', /['\\]/))
     task.scope.warn(
       'with a quote or backslash in the name, Ansible reports a change or fails in a second run',
     )

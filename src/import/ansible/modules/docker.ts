@@ -11,6 +11,7 @@ import {
   omitUndefined,
   shellScript,
   type TaskContext,
+  type ConvertedStep,
 } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
 import { asList, asMap } from '../variables.ts'
@@ -34,12 +35,8 @@ const convertObject =
     const name = args.requireText('name', `${kind}_name`)
     const inspect = ['docker', kind, 'inspect', name]
     const { argv, ...input } = readCreation(args, name)
-    if (args.isStateAbsent())
-      return checkedCommandAsUser(
-        task,
-        ['docker', kind, 'rm', name],
-        shellScript('docker info && ! "$@"', ...inspect),
-      )
+    const isAbsent = shellScript('docker info && ! "$@"', ...inspect)
+    if (args.isStateAbsent()) return checkedCommandAsUser(task, ['docker', kind, 'rm', name], isAbsent)
     task.scope.warn(`an existing ${kind} stays as it is, and Ansible may replace one that differs`)
     const { command } = checkedCommandAsUser(task, ['docker', kind, 'create', ...argv], inspect)
     return { command: { ...command, ...input } }
@@ -53,22 +50,13 @@ const convertSwarm: ModuleConverter = (args, task) => {
   if (args.peek('state') === 'join') throw new UnsupportedError("the section 'swarm:' joins nodes")
   args.requireDefaults({ state: 'present' })
   task.scope.warn('an existing swarm keeps its settings')
-  return checkedCommandAsUser(
-    task,
-    // The client prints the join token.
-    shellScript(
-      'docker swarm init "$@" >/dev/null',
-      ...readOptions(args, ['advertise_addr', 'listen_addr', 'data_path_addr']),
-    ),
-    ['docker', 'node', 'inspect', 'self'],
-  )
+  const options = readOptions(args, ['advertise_addr', 'listen_addr', 'data_path_addr'])
+  // The client prints the join token.
+  const initSilently = shellScript('docker swarm init "$@" >/dev/null', ...options)
+  return checkedCommandAsUser(task, initSilently, ['docker', 'node', 'inspect', 'self'])
 }
 
-function runEveryTime(
-  argv: string[],
-  { user, env, scope }: TaskContext,
-  stdin?: string,
-): ReturnType<ModuleConverter> {
+function runEveryTime(argv: string[], { user, env, scope }: TaskContext, stdin?: string): ConvertedStep {
   scope.warn("Docker's client does this in every run, so the step always counts as a change")
   return { command: { argv, ...omitUndefined({ stdin, user, env: env && { ...env } }) } }
 }
@@ -87,14 +75,8 @@ const convertLogin: ModuleConverter = (args, task) => {
   args.requireDefaults({ state: 'present' })
   args.ignore('reauthorize')
   const registry = [args.text('registry_url', 'registry', 'url') ?? []].flat()
-  const argv = [
-    'docker',
-    'login',
-    '--username',
-    args.requireText('username'),
-    '--password-stdin',
-    ...registry,
-  ]
+  const username = args.requireText('username')
+  const argv = ['docker', 'login', '--username', username, '--password-stdin', ...registry]
   return runEveryTime(argv, task, args.requireText('password'))
 }
 
@@ -102,7 +84,7 @@ const convertImage: ModuleConverter = (args, task) => {
   args.requireDefaults({ state: 'present', source: 'pull', force_source: false })
   const [name, tag] = [args.requireText('name'), args.text('tag')]
   // A tag in `name` wins over `tag`, as in Ansible.
-  const hasTag = task.scope.listTextsOf(name).some(text => /[:@][^/]*$/.test(text))
+  const hasTag = task.scope.mayMatch(name, /[:@][^/]*$/)
   const image = tag === undefined || hasTag ? name : `${name}:${tag}`
   return checkedCommandAsUser(task, ['docker', 'pull', image], ['docker', 'image', 'inspect', image])
 }
@@ -159,11 +141,9 @@ function readMap(args: ModuleArgs, key: string, { scope }: TaskContext): { [name
 
 const convertContainer: ModuleConverter = (args, task) => {
   args.requireDefaults({ state: 'started', detach: true, pull: false, recreate: false, restart: false })
-  const [name, image, restart] = [
-    args.requireText('name'),
-    args.requireText('image'),
-    args.text('restart_policy'),
-  ]
+  const name = args.requireText('name')
+  const image = args.requireText('image')
+  const restart = args.text('restart_policy')
   const env = readMap(args, 'env', task)
   // Values reach the client in its environment, since they may be secrets. These would also change what the client does.
   const reservedName = Object.keys(env).find(key => /^(DOCKER_\w+|HOME|LC_ALL|LD_\w+|PATH)$/.test(key))
@@ -189,16 +169,12 @@ const convertContainer: ModuleConverter = (args, task) => {
     ...Object.entries(readMap(args, 'labels', task)).map(([key, value]) => `--label=${key}=${value}`),
     ...Object.keys(env).map(key => `--env=${key}`),
   ]
-  task.scope.warn(
+  task.scope.warnOfOtherOutcome(
     'a container of the same image keeps its settings, and Ansible replaces one that differs',
-    'differs',
   )
   const argv = [...options, image, ...words.map(word => convertString(stringifyValue(word), task.scope))]
-  const step = checkedCommandAsUser(
-    task,
-    shellScript(START_CONTAINER, name, image, ...argv),
-    shellScript(CONTAINER_RUNS, name, image),
-  )
+  const start = shellScript(START_CONTAINER, name, image, ...argv)
+  const step = checkedCommandAsUser(task, start, shellScript(CONTAINER_RUNS, name, image))
   return { command: { ...step.command, ...(Object.keys(env).length > 0 && { env }) } }
 }
 

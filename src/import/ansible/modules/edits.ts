@@ -1,12 +1,6 @@
 import type { ModuleArgs } from '../args.ts'
 import { fromPlaybookValue, stringifyValue } from '../celValue.ts'
-import {
-  omitUndefined,
-  type ModuleConverter,
-  type ModuleTable,
-  requireRootUser,
-  type TaskContext,
-} from '../task.ts'
+import { omitUndefined, type ModuleConverter, type ModuleTable, type TaskContext, rootOnly } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
 import {
   readAbsoluteModeAndOwnership,
@@ -106,13 +100,9 @@ const convertLineInFile: ModuleConverter = (args, task) => {
   )
   if (state === 'absent' && match !== undefined && !match.includes('null'))
     return { line: { ...target, match, state } }
-  if (
-    line === undefined ||
-    listPossibleTexts(line, task).some(text => text.trim() === '' || text.includes('\n'))
-  )
-    throw new UnsupportedError(
-      line === undefined ? "there is no 'line'" : "'line' must be exactly one non-empty line",
-    )
+  if (line === undefined) throw new UnsupportedError("there is no 'line'")
+  if (listPossibleTexts(line, task).some(text => text.trim() === '' || text.includes('\n')))
+    throw new UnsupportedError("'line' must be exactly one non-empty line")
   if (state === 'absent') return { line: { ...target, line, ...omitUndefined({ match }), state } }
   if (hasBackrefs && match !== undefined) {
     task.scope.warn(
@@ -203,7 +193,6 @@ const convertIniFile: ModuleConverter = (args, task) => {
 }
 
 const convertPamLimits: ModuleConverter = (args, task) => {
-  requireRootUser(task)
   args.requireDefaults({ use_max: false, use_min: false })
   remarkOnBackup(args, task)
   task.scope.warnOfRareCase(KEEPS_LINK)
@@ -226,5 +215,5 @@ export const editModules: ModuleTable = {
   blockinfile: convertBlockInFile,
   replace: convertReplace,
   ini_file: convertIniFile,
-  pam_limits: convertPamLimits,
+  pam_limits: rootOnly(convertPamLimits),
 }

@@ -17,6 +17,7 @@ import {
   defaultToEmptyString,
 } from '../task.ts'
 import { MissingFileError, UnsupportedError } from '../unsupported.ts'
+import { isEncrypted } from '../vaultFiles.ts'
 import {
   type FileAttributes,
   readModeAndOwnership,
@@ -49,7 +50,6 @@ function resolveCopyDestination(destination: string, source: string, task: TaskC
   return endsWithSlash ? `${destination}${fileName}` : `${destination}/${fileName}`
 }
 
-/** Finds the local file named by the task's `src` argument. */
 function findLocalSourceFile(
   args: ModuleArgs,
   kind: 'files' | 'templates',
@@ -102,12 +102,10 @@ const convertCopy: ModuleConverter = (args, task) => {
   const source = findLocalSourceFile(args, 'files', task)
   if (source.isFolder) return convertFolderCopy(destination, source, args, task)
   const text = task.scope.fields.files.read(source.path) ?? ''
-  if (text.startsWith('$ANSIBLE_VAULT'))
-    throw new UnsupportedError(`'${source.name}' is encrypted, and is not opened`)
+  if (isEncrypted(text)) throw new UnsupportedError(`'${source.name}' is encrypted, and is not opened`)
   if (hasUrlPassword(text))
-    task.scope.warn(
+    task.scope.warnOfOtherOutcome(
       `a URL in '${source.name}' contains a password, which plans show: write content: \${{ secret("file:${source.path}") }}`,
-      'differs',
     )
   const path = resolveCopyDestination(destination, source.name, task)
   const attributes = readNewFileAttributes(args, task, source.mode)
@@ -168,22 +166,14 @@ const convertTemplate: ModuleConverter = (args, task) => {
   const source = findLocalSourceFile(args, 'templates', task)
   const path = resolveCopyDestination(readAbsolutePathArgument(args, task, 'dest', 'path'), source.name, task)
   const text = task.scope.fields.files.read(source.path)
-  if (text === undefined || text.startsWith('$ANSIBLE_VAULT'))
-    throw new UnsupportedError(`'${source.path}' cannot be read`)
+  if (text === undefined || isEncrypted(text)) throw new UnsupportedError(`'${source.path}' cannot be read`)
   const keys = { ...readNewFileAttributes(args, task, source.mode), ...readValidateCommand(args) }
   const condition = buildSkipIfExistsCondition(args, path, task)
   const liquid = convertTemplateToLiquid(text, enterFile(source.path, task.scope), whitespace)
   if (liquid === text && !/\{[{%]/.test(text))
     return { ...condition, file: { path, source: source.path, ...keys } }
-  return {
-    ...condition,
-    template: {
-      source: task.write(source.name, liquid),
-      path,
-      ...forceDefaultModeIfSecret(liquid, task),
-      ...keys,
-    },
-  }
+  const template = { source: task.write(source.name, liquid), path }
+  return { ...condition, template: { ...template, ...forceDefaultModeIfSecret(liquid, task), ...keys } }
 }
 
 const convertGetUrl: ModuleConverter = (args, task) => {
@@ -192,7 +182,7 @@ const convertGetUrl: ModuleConverter = (args, task) => {
   remarkOnBackup(args, task)
   const url = args.requireText('url')
   const withoutQuery = editAroundExpressions(url, text => text.replace(/\?.*$/, ''))
-  const source = task.scope.listTextsOf(withoutQuery).some(text => text.includes('?'))
+  const source = task.scope.mayMatch(withoutQuery, /\?/)
     ? `\${{ replaceMatches(${fromPlaybookValue(url).cel}, "[?].*", "") }}`
     : withoutQuery
   const destination = readAbsolutePathArgument(args, task, 'dest')
@@ -246,13 +236,7 @@ const convertUnarchive: ModuleConverter = (args, task) => {
   }
   const options = args.list('extra_opts') ?? []
   const attributes = [owners.owner, owners.group, mode].map(defaultToEmptyString)
-  if (
-    attributes.some(Boolean) &&
-    task.scope
-      .listValuesOf(options)
-      .flat(2)
-      .some(option => stringifyValue(option).includes('--strip'))
-  )
+  if (attributes.some(Boolean) && task.scope.listWordsOf(options).some(option => option.includes('--strip')))
     task.scope.warn(
       "the folder under 'dest' keeps its mode and owner: Ansible changes them if it strips folders",
     )

@@ -7,7 +7,7 @@ import {
   checkedCommand,
   shellScript,
   type TaskContext,
-  requireRootUser,
+  rootOnly,
 } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
 
@@ -20,7 +20,6 @@ const CHAINS: { readonly [direction: string]: string } = {
 
 /** Converts Ansible's `ufw` module. Opening a port becomes a `firewall` step, and everything else becomes a ufw command. */
 const convertUfw: ModuleConverter = (args, task) => {
-  requireRootUser(task)
   const [state, policy, logging, rule] = [['state'], ['default', 'policy'], ['logging'], ['rule']].map(keys =>
     args.choice(keys),
   )
@@ -71,14 +70,12 @@ function convertUfwRule(
   args.requireDefaults({ route: false, log: false })
   const deletes = args.flag('delete') === true
   const protocol = args.choice(['proto', 'protocol'])?.replace('any', '') ?? ''
-  const [port, from, to, application, device, comment] = [
-    ['to_port', 'port'],
-    ['from_ip', 'from', 'src'],
-    ['to_ip', 'to', 'dest'],
-    ['name', 'app'],
-    ['interface', 'if'],
-    ['comment'],
-  ].map(keys => args.text(...keys))
+  const port = args.text('to_port', 'port')
+  const from = args.text('from_ip', 'from', 'src')
+  const to = args.text('to_ip', 'to', 'dest')
+  const application = args.text('name', 'app')
+  const device = args.text('interface', 'if')
+  const comment = args.text('comment')
   const isPlain = [direction, to, application, device, comment].every(value => value === undefined)
   const isSinglePort = port !== undefined && !/[,:]/.test(port) && (protocol === 'tcp' || protocol === 'udp')
   if (rule === 'allow' && isPlain && isSinglePort) {
@@ -106,20 +103,20 @@ function convertUfwRule(
   return checkedCommand(task, ['ufw', ...words], shellScript(isDone, ...words))
 }
 
+const succeedIfNotFound = (query: readonly string[]): string[] => shellScript('"$@"; [ $? = 1 ]', ...query)
+
 const convertFirewalld: ModuleConverter = (args, task) => {
-  requireRootUser(task)
   const state = args.choice('state', ['enabled', 'disabled'])
   if (state !== 'enabled' && state !== 'disabled') throw new UnsupportedError(`'state: ${state ?? ''}'`)
   const isPermanent = args.flag('permanent') === true
   const isImmediate = args.flag('immediate') === true || !isPermanent
   const zone = args.text('zone')
-  const [entry, another] = Object.entries(
-    omitUndefined({
-      port: args.text('port'),
-      service: args.text('service'),
-      'rich-rule': args.text('rich_rule'),
-    }),
-  )
+  const rules = {
+    port: args.text('port'),
+    service: args.text('service'),
+    'rich-rule': args.text('rich_rule'),
+  }
+  const [entry, another] = Object.entries(omitUndefined(rules))
   if (entry === undefined || another !== undefined)
     throw new UnsupportedError("'firewalld' without exactly one of 'port', 'service' and 'rich_rule'")
   const [kind, value] = entry
@@ -132,14 +129,8 @@ const convertFirewalld: ModuleConverter = (args, task) => {
     const command = ['firewall-cmd', ...place, ...(zone === undefined ? [] : [`--zone=${zone}`])]
     const query = [...command, `--query-${kind}=${value}`]
     const change = [...command, `--${state === 'enabled' ? 'add' : 'remove'}-${kind}=${value}`]
-    return {
-      ...(i > 0 && { purpose: 'now' }),
-      ...checkedCommand(
-        task,
-        change,
-        state === 'enabled' ? query : shellScript('"$@"; [ $? = 1 ]', ...query),
-      ),
-    }
+    const check = state === 'enabled' ? query : succeedIfNotFound(query)
+    return { ...(i > 0 && { purpose: 'now' }), ...checkedCommand(task, change, check) }
   })
 }
 
@@ -164,22 +155,12 @@ const IPTABLES_OPTIONS = Object.entries({
 })
 
 const convertIptables: ModuleConverter = (args, task) => {
-  requireRootUser(task)
-  const iptables = [
-    args.choice('ip_version') === 'ipv6' ? 'ip6tables' : 'iptables',
-    '-w',
-    '-t',
-    args.text('table') ?? 'filter',
-  ]
+  const program = args.choice('ip_version') === 'ipv6' ? 'ip6tables' : 'iptables'
+  const iptables = [program, '-w', '-t', args.text('table') ?? 'filter']
   const [chain, policy, position] = [args.requireText('chain'), args.text('policy'), args.text('rule_num')]
   if (policy !== undefined) {
-    const hasPolicy = shellScript(
-      'line=$1; shift; "$@" | grep -qxF -e "$line"',
-      `-P ${chain} ${policy}`,
-      ...iptables,
-      '-S',
-      chain,
-    )
+    const printsLine = 'line=$1; shift; "$@" | grep -qxF -e "$line"'
+    const hasPolicy = shellScript(printsLine, `-P ${chain} ${policy}`, ...iptables, '-S', chain)
     return checkedCommand(task, [...iptables, '-P', chain, policy], hasPolicy)
   }
   const rule = IPTABLES_OPTIONS.flatMap(([key, option]) => {
@@ -190,17 +171,13 @@ const convertIptables: ModuleConverter = (args, task) => {
   const isThere = [...iptables, '-C', chain, ...rule]
   const inserts = args.choice('action') === 'insert'
   if (args.isStateAbsent())
-    return checkedCommand(
-      task,
-      [...iptables, '-D', chain, ...rule],
-      shellScript('"$@"; [ $? = 1 ]', ...isThere),
-    )
+    return checkedCommand(task, [...iptables, '-D', chain, ...rule], succeedIfNotFound(isThere))
   const add = inserts ? ['-I', chain, position ?? '1'] : ['-A', chain]
   return checkedCommand(task, [...iptables, ...add, ...rule], isThere)
 }
 
 export const firewallModules: ModuleTable = {
-  ufw: convertUfw,
-  firewalld: convertFirewalld,
-  iptables: convertIptables,
+  ufw: rootOnly(convertUfw),
+  firewalld: rootOnly(convertFirewalld),
+  iptables: rootOnly(convertIptables),
 }

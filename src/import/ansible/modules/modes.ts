@@ -44,23 +44,11 @@ export function createRelativeChmodStep(
   const buildBranch = (isSearchable: boolean, changes: boolean): readonly string[] => {
     const set = formatMode(applySymbolicMode(symbolic, 0, isSearchable))
     const clear = formatMode(0o7777 & ~applySymbolicMode(symbolic, 0o7777, isSearchable))
-    const differs = [
-      '(',
-      '!',
-      '-perm',
-      `-${set}`,
-      ...(Number(clear) > 0 ? ['-o', '-perm', `/${clear}`] : []),
-      ')',
-    ]
+    const orHasExtraBits = Number(clear) > 0 ? ['-o', '-perm', `/${clear}`] : []
+    const differs = ['(', '!', '-perm', `-${set}`, ...orHasExtraBits, ')']
     const action = changes ? ['-exec', 'chmod', `+${set},-${clear}`, '{}', '+'] : ['-print', '-quit']
-    return [
-      '!',
-      '-type',
-      'l',
-      ...(symbolic.includes('X') ? [...(isSearchable ? [] : ['!']), ...searchable] : []),
-      ...differs,
-      ...action,
-    ]
+    const kindTest = isSearchable ? searchable : ['!', ...searchable]
+    return ['!', '-type', 'l', ...(symbolic.includes('X') ? kindTest : []), ...differs, ...action]
   }
   const buildFind = (changes: boolean): readonly string[] => [
     ...['find', '-H', path, ...(isRecursive ? [] : ['-maxdepth', '0']), ...buildBranch(true, changes)],

@@ -6,10 +6,9 @@ import {
   type ModuleConverter,
   type ModuleTable,
   omitUndefined,
-  requireRootUser,
-  checkedCommand,
-  shellScript,
   type TaskContext,
+  checkedScript,
+  rootOnly,
 } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
 import { escapeRegexCharacters } from './edits.ts'
@@ -23,7 +22,7 @@ const APT_UPDATE: ConvertedStep = {
 /** Drops the comment and extra blanks of an apt source, as Ansible does. */
 function stripCommentAndExtraBlanks(source: string, { scope }: TaskContext): string {
   const line = editAroundExpressions(source, text => text.replace(/#.*/s, '').trim().replaceAll(/\s+/g, ' '))
-  const variablesMayAddMore = scope.listTextsOf(line).some(text => /#|\s\s|^\s|\s$/.test(text))
+  const variablesMayAddMore = scope.mayMatch(line, /#|\s\s|^\s|\s$/)
   if (!variablesMayAddMore) return line
   return `\${{ words(replaceMatches(${fromPlaybookValue(line).cel}, "#.*", "")).join(" ") }}`
 }
@@ -40,7 +39,6 @@ function buildAptSourceLinePattern(source: string, prefix: string): string {
 
 /** Uses the same sources.list.d file name as Ansible, so that hosts set up by Ansible do not get the apt source twice. */
 const convertAptRepository: ModuleConverter = (args, task) => {
-  requireRootUser(task)
   args.ignore('validate_certs', 'update_cache_retries', 'install_python_apt')
   const state = args.choice('state', ['present', 'absent']) ?? 'present'
   const line = stripCommentAndExtraBlanks(args.requireText('repo'), task)
@@ -77,21 +75,13 @@ fetch() { case $source in /*) cat "$source" ;; http*) curl -fsSL "$source" ;; *)
 has_key() { [ -n "\${id:=$(fetch | gpg --no-options --no-keyring --trust-model always --show-keys --with-colons | awk -F: '$1 == "pub" { print $5; exit }')}" ] && apt_key adv --list-public-keys "$id" >/dev/null 2>&1; }`
 
 const convertAptKey: ModuleConverter = (args, task) => {
-  requireRootUser(task)
   args.requireDefaults({ validate_certs: true })
-  const [id = '', keyring = '', server, url, local] = [
-    ['id'],
-    ['keyring'],
-    ['keyserver'],
-    ['url'],
-    ['file', 'data'],
-  ].map(keys => args.text(...keys))
+  const [id = '', keyring = '', server, url] = ['id', 'keyring', 'keyserver', 'url'].map(key =>
+    args.text(key),
+  )
+  const local = args.text('file', 'data')
   const run = (change: string, check: string, source = ''): ConvertedStep =>
-    checkedCommand(
-      task,
-      shellScript(`${FIND_APT_KEY}\n${change}`, keyring, id, source),
-      shellScript(`${FIND_APT_KEY}\n${check}`, keyring, id, source),
-    )
+    checkedScript(task, `${FIND_APT_KEY}\n${change}`, `${FIND_APT_KEY}\n${check}`, [keyring, id, source])
   if (args.isStateAbsent()) return run('! has_key || apt_key del "$id"', '! has_key', url ?? local)
   if (server !== undefined)
     return run('apt_key adv --no-tty --keyserver "$source" --recv "$id"', 'has_key', server)
@@ -115,7 +105,6 @@ function joinList(items: readonly string[] | undefined, separator: string): stri
 }
 
 function convertYumRepository(args: ModuleArgs, task: TaskContext): ConvertedTask {
-  requireRootUser(task)
   const id = args.requireText('name')
   const path = `/etc/yum.repos.d/${args.text('file') ?? id}.repo`
   const state = args.choice('state') ?? 'present'
@@ -139,7 +128,6 @@ function convertYumRepository(args: ModuleArgs, task: TaskContext): ConvertedTas
 }
 
 const convertRpmKey: ModuleConverter = (args, task) => {
-  requireRootUser(task)
   args.requireDefaults({ state: 'present', validate_certs: true })
   task.scope.warn(
     'all keys of the file are imported in every run: Ansible skips a file whose first key is there',
@@ -148,20 +136,15 @@ const convertRpmKey: ModuleConverter = (args, task) => {
 }
 
 const convertDeb822Repository: ModuleConverter = (args, task) => {
-  requireRootUser(task)
   args.requireDefaults({ enabled: true, mode: '0644' })
   const { cel } = fromPlaybookValue(args.requireText('name'))
   const slug = `replaceMatches(replaceMatches(toText(${cel}).lowerAscii(), "[_ ]+", "-"), "[^a-z0-9-]", "")`
-  const name = cel.startsWith('"')
-    ? (task.scope.listValues(slug).map(stringifyValue)[0] ?? '')
-    : `\${{ ${slug} }}`
-  const [types = ['deb'], [url, ...mirrors] = [], suites, components, architectures] = [
-    'types',
-    'uris',
-    'suites',
-    'components',
-    'architectures',
-  ].map(key => args.list(key)?.slice())
+  const name = cel.startsWith('"') ? (task.scope.listTexts(slug)[0] ?? '') : `\${{ ${slug} }}`
+  const types = args.list('types') ?? ['deb']
+  const [url, ...mirrors] = args.list('uris') ?? []
+  const [suites, components, architectures] = ['suites', 'components', 'architectures'].map(key =>
+    args.list(key)?.slice(),
+  )
   const key = args.text('signed_by')
   task.scope.warn(
     "the source's file and key are written in another way, and can have other names than Ansible gives them",
@@ -169,28 +152,19 @@ const convertDeb822Repository: ModuleConverter = (args, task) => {
   if (args.isStateAbsent()) return { packageSource: { name, state: 'absent' } }
   const keys = key === undefined ? [] : task.scope.listTextsOf(key)
   const isUrl = keys.length > 0 && keys.every(text => text.startsWith('https://'))
-  if (
-    url === undefined ||
-    mirrors.length > 0 ||
-    types.join() !== 'deb' ||
-    (!isUrl && keys.some(text => !text.startsWith('/')))
-  )
+  const isUrlOrPath = isUrl || keys.every(text => text.startsWith('/'))
+  if (url === undefined || mirrors.length > 0 || types.join() !== 'deb' || !isUrlOrPath)
     throw new UnsupportedError(
       "a source with several addresses, source code, or a key that is neither a path nor 'https://'",
     )
-  return {
-    packageSource: {
-      name,
-      url,
-      ...omitUndefined({ suites, components, architectures, [isUrl ? 'keyUrl' : 'signedBy']: key }),
-    },
-  }
+  const details = omitUndefined({ suites, components, architectures, [isUrl ? 'keyUrl' : 'signedBy']: key })
+  return { packageSource: { name, url, ...details } }
 }
 
 export const packageSourceModules: ModuleTable = {
-  apt_key: convertAptKey,
-  apt_repository: convertAptRepository,
-  deb822_repository: convertDeb822Repository,
-  rpm_key: convertRpmKey,
-  yum_repository: convertYumRepository,
+  apt_key: rootOnly(convertAptKey),
+  apt_repository: rootOnly(convertAptRepository),
+  deb822_repository: rootOnly(convertDeb822Repository),
+  rpm_key: rootOnly(convertRpmKey),
+  yum_repository: rootOnly(convertYumRepository),
 }

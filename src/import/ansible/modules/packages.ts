@@ -9,8 +9,9 @@ import {
   checkedCommand,
   shellScript,
   type TaskContext,
-  requireRootUser,
   checkedCommandAsUser,
+  checkedScript,
+  rootOnly,
 } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
 
@@ -49,7 +50,6 @@ function consumeUnsupportedOptions(args: ModuleArgs, { scope }: TaskContext): vo
 const createPackageConverter =
   (mayBeApt: boolean): ModuleConverter =>
   (args, task) => {
-    requireRootUser(task)
     const refreshes =
       (args.take('update_cache', 'update-cache') ?? args.peek('cache_valid_time')) !== undefined
     consumeUnsupportedOptions(args, task)
@@ -86,13 +86,11 @@ const createPackageConverter =
       task.scope.warnOfRareCase(
         "a package that came as a dependency of another stays marked so, and apt's autoremove may remove it",
       )
-    const listed = task.scope.listValuesOf(names).flat(2).map(stringifyValue)
+    const listed = task.scope.listWordsOf(names)
     const special = deb ?? listed.find(name => !PACKAGE_NAME.test(name))
     if (special !== undefined) {
-      if (
-        state !== 'present' ||
-        listed.some(name => !PACKAGE_NAME.test(name) && !FILE_OR_VERSION_PATTERN.test(name))
-      )
+      const isInstallable = (name: string) => PACKAGE_NAME.test(name) || FILE_OR_VERSION_PATTERN.test(name)
+      if (state !== 'present' || !listed.every(isInstallable))
         throw new UnsupportedError(`'${special}' is not a valid package name`)
       // Ansible installs the packages that a .deb file recommends only if asked to.
       if (deb !== undefined && recommends === undefined)
@@ -160,24 +158,14 @@ function createPackageInstallCommand(
 ${RPM_TOOL}
 install() { ${apt}; }
 if [ $ending = deb ]; then install "$@" || { apt-get -q update && install "$@"; }; else rpm_tool install "$@"; fi`
-  return checkedCommand(
-    task,
-    shellScript(install, ...names),
-    shellScript(startOfCheck + ARE_INSTALLED, ...names),
-  )
+  return checkedScript(task, install, startOfCheck + ARE_INSTALLED, names)
 }
 
 function createDpkgPurgeStep(names: readonly string[], task: TaskContext): ConvertedStep {
   const listLeftovers = `${HAS_APT} || exit 0; left=$(dpkg-query -W -f '\${db:Status-Status} \${binary:Package}\\n' "$@" 2>/dev/null | sed -n '/^not-installed/!s/.* //p')`
-  const [purge, isPurged] = [
-    `${listLeftovers}; [ -z "$left" ] || DEBIAN_FRONTEND=noninteractive dpkg --purge $left`,
-    `${listLeftovers}; [ -z "$left" ]`,
-  ]
-  return {
-    purpose: 'purge',
-    risk: 'irreversible',
-    ...checkedCommand(task, shellScript(purge, ...names), shellScript(isPurged, ...names)),
-  }
+  const isPurged = `${listLeftovers}; [ -z "$left" ]`
+  const purge = `${isPurged} || DEBIAN_FRONTEND=noninteractive dpkg --purge $left`
+  return { purpose: 'purge', risk: 'irreversible', ...checkedScript(task, purge, isPurged, names) }
 }
 
 /** Skips the step if the package list is empty. Ansible accepts an empty list, but a runbook step does not. */
@@ -194,18 +182,11 @@ function buildNonEmptyPackagesCondition(
 function createAptAutoremoveStep(shouldPurge: boolean, task: TaskContext): ConvertedStep {
   const aptGet = ['env', 'DEBIAN_FRONTEND=noninteractive', 'apt-get', '-q', '-y']
   const argv = [...aptGet, ...(shouldPurge ? ['--purge'] : []), 'autoremove']
-  return {
-    purpose: 'remove unused packages',
-    ...checkedCommand(
-      task,
-      argv,
-      shellScript('plan=$(apt-get -s autoremove) && ! echo "$plan" | grep -q ^Remv'),
-    ),
-  }
+  const nothingToRemove = shellScript('plan=$(apt-get -s autoremove) && ! echo "$plan" | grep -q ^Remv')
+  return { purpose: 'remove unused packages', ...checkedCommand(task, argv, nothingToRemove) }
 }
 
 const convertDebconf: ModuleConverter = (args, task) => {
-  requireRootUser(task)
   args.requireDefaults({ unseen: false })
   const name = args.requireText('name', 'pkg')
   const question = args.requireText('question', 'selection', 'setting')
@@ -228,13 +209,9 @@ const convertDebconf: ModuleConverter = (args, task) => {
 }
 
 const convertDpkgSelections: ModuleConverter = (args, task) => {
-  requireRootUser(task)
   const values = [args.requireText('name'), args.requireText('selection')]
-  return checkedCommand(
-    task,
-    shellScript('echo "$1 $2" | dpkg --set-selections', ...values),
-    shellScript('[ "$(dpkg --get-selections "$1" | awk \'{ print $2 }\')" = "$2" ]', ...values),
-  )
+  const isSelected = '[ "$(dpkg --get-selections "$1" | awk \'{ print $2 }\')" = "$2" ]'
+  return checkedScript(task, 'echo "$1 $2" | dpkg --set-selections', isSelected, values)
 }
 
 const convertPip: ModuleConverter = (args, task) => {
@@ -250,43 +227,31 @@ const convertPip: ModuleConverter = (args, task) => {
       state === 'absent' ? "'state: absent'" : "'pip' without either 'name' or 'requirements'",
     )
   const toWords = (text: string | undefined): readonly string[] => {
-    if (task.scope.listTextsOf(text ?? '').some(value => /['"\\]/.test(value)))
-      throw new UnsupportedError(`quotes in '${text}'`)
+    if (task.scope.mayMatch(text ?? '', /['"\\]/)) throw new UnsupportedError(`quotes in '${text}'`)
     return text?.includes('${{')
       ? [`\${{ words(toText(${fromPlaybookValue(text).cel})) }}`]
       : splitShellWords(text ?? '')
   }
-  const pip = [
-    environment === undefined ? executable : `${environment}/bin/pip`,
-    'install',
-    ...toWords(options),
-  ]
+  const program = environment === undefined ? executable : `${environment}/bin/pip`
+  const pip = [program, 'install', ...toWords(options)]
   const wanted = requirements === undefined ? names : ['-r', requirements]
   const dryRun = [...pip, '--dry-run', ...(state === 'latest' ? ['--upgrade'] : ['--no-index']), ...wanted]
   const check = shellScript(`said=$("$@") && ! echo "$said" | grep -q '^Would install'`, ...dryRun)
-  const install = checkedCommandAsUser(
-    task,
-    [...pip, ...(state === 'latest' ? ['--upgrade'] : []), ...wanted],
-    check,
-  )
+  const upgradeOption = state === 'latest' ? ['--upgrade'] : []
+  const install = checkedCommandAsUser(task, [...pip, ...upgradeOption, ...wanted], check)
   if (environment === undefined) return install
   const create = [...toWords(creator), ...(python === undefined ? [] : ['-p', python]), environment]
-  return [
-    {
-      purpose: 'environment',
-      ...checkedCommandAsUser(task, create, ['test', '-e', `${environment}/bin/activate`]),
-    },
-    install,
-  ]
+  const exists = ['test', '-e', `${environment}/bin/activate`]
+  return [{ purpose: 'environment', ...checkedCommandAsUser(task, create, exists) }, install]
 }
 
 export const packageModules: ModuleTable = {
-  apt: createPackageConverter(true),
-  package: createPackageConverter(true),
-  yum: createPackageConverter(false),
-  dnf: createPackageConverter(false),
-  zypper: createPackageConverter(false),
+  apt: rootOnly(createPackageConverter(true)),
+  package: rootOnly(createPackageConverter(true)),
+  yum: rootOnly(createPackageConverter(false)),
+  dnf: rootOnly(createPackageConverter(false)),
+  zypper: rootOnly(createPackageConverter(false)),
   pip: convertPip,
-  debconf: convertDebconf,
-  dpkg_selections: convertDpkgSelections,
+  debconf: rootOnly(convertDebconf),
+  dpkg_selections: rootOnly(convertDpkgSelections),
 }

@@ -1,4 +1,4 @@
-import { editAroundExpressions, fromPlaybookValue, stringifyValue } from '../celValue.ts'
+import { editAroundExpressions, fromPlaybookValue } from '../celValue.ts'
 import {
   type ConvertedStep,
   omitUndefined,
@@ -7,7 +7,8 @@ import {
   checkedCommand,
   shellScript,
   type TaskContext,
-  requireRootUser,
+  checkedScript,
+  rootOnly,
 } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
 import { escapeRegexCharacters } from './edits.ts'
@@ -18,7 +19,6 @@ const NO_UNIT_IS_STALE = shellScript(
 
 /** A runbook `service` step sets both `state` and `enabled`, so an Ansible task that sets only one becomes a systemctl command. */
 const convertService: ModuleConverter = (args, task) => {
-  requireRootUser(task)
   args.ignore('no_block', 'use', 'force', 'sleep', 'pattern')
   args.requireDefaults({ scope: 'system' })
   const executes = args.flag('daemon_reexec') === true
@@ -103,17 +103,11 @@ const convertCron: ModuleConverter = (args, task) => {
   if (state === 'absent') return { cron: { name, state } }
   if (job === undefined) throw new UnsupportedError("there is no 'job'")
   // Cron treats an unescaped '%' as a newline, whereas runbook passes it on literally.
-  if (task.scope.listValuesOf(job).some(value => /(?<!\\)%/.test(stringifyValue(value))))
+  if (task.scope.mayMatch(job, /(?<!\\)%/))
     throw new UnsupportedError("a '%' in the job, which ends the line there")
   const schedule = special === undefined ? fields.join(' ') : `@${special}`
-  return {
-    cron: {
-      name,
-      schedule,
-      command: editAroundExpressions(job, text => text.replaceAll('\\%', '%').trim()),
-      ...(user !== 'root' && { user }),
-    },
-  }
+  const command = editAroundExpressions(job, text => text.replaceAll('\\%', '%').trim())
+  return { cron: { name, schedule, command, ...(user !== 'root' && { user }) } }
 }
 
 function convertBooleanWordToDigit(text: string, { scope }: TaskContext): string {
@@ -121,14 +115,12 @@ function convertBooleanWordToDigit(text: string, { scope }: TaskContext): string
   const isLiteral = !text.includes('${{')
   if (isLiteral) return text.replace(new RegExp(yes, 'i'), '1').replace(new RegExp(no, 'i'), '0')
   const booleanWord = new RegExp(`${yes}|${no}`, 'i')
-  const mayBeBoolean = scope.listValuesOf(text).some(value => booleanWord.test(stringifyValue(value)))
-  if (!mayBeBoolean) return text
+  if (!scope.mayMatch(text, booleanWord)) return text
   const { cel } = fromPlaybookValue(text)
   return `\${{ replaceMatches(replaceMatches(toText(${cel}), "(?i)${yes}", "1"), "(?i)${no}", "0") }}`
 }
 
 const convertSysctl: ModuleConverter = (args, task) => {
-  requireRootUser(task)
   args.ignore('sysctl_set', 'reload', 'sysctl_file', 'ignoreerrors')
   args.requireDefaults({ state: 'present' })
   const value = convertBooleanWordToDigit(args.requireText('value', 'val'), task)
@@ -143,7 +135,6 @@ const convertSysctl: ModuleConverter = (args, task) => {
 }
 
 const convertMount: ModuleConverter = (args, task) => {
-  requireRootUser(task)
   args.requireDefaults({ dump: 0, passno: 0, boot: true, backup: false })
   const path = args.requireText('path', 'name')
   const state = args.choice('state')
@@ -160,11 +151,7 @@ const convertMount: ModuleConverter = (args, task) => {
     throw new UnsupportedError("there is no 'src' or no 'fstype'")
   task.scope.warnOfRareCase('an equal entry in /etc/fstab gets single blanks between its fields')
   if (state === 'mounted') return { mount: { path, source, type, ...omitUndefined({ options }) } }
-  if (
-    [source, path, options ?? '']
-      .flatMap(field => task.scope.listTextsOf(field))
-      .some(text => /[\s\\&]/.test(text))
-  )
+  if ([source, path, options ?? ''].some(field => task.scope.mayMatch(field, /[\s\\&]/)))
     throw new UnsupportedError(
       "a blank, '\\' or '&' in a field of /etc/fstab: write the line with its escapes",
     )
@@ -179,21 +166,18 @@ const convertMount: ModuleConverter = (args, task) => {
 
 const createSystemConverter =
   (key: 'hostname' | 'timezone'): ModuleConverter =>
-  (args, task) => {
-    requireRootUser(task)
+  args => {
     args.ignore('use')
     return { system: { [key]: args.requireText('name') } }
   }
 
 const convertModprobe: ModuleConverter = (args, task) => {
-  requireRootUser(task)
   args.requireDefaults({ state: 'present', params: '' })
   task.scope.warn('the kernel module is also loaded at every boot')
   return { system: { modules: [args.requireText('name')] } }
 }
 
 const convertAlternatives: ModuleConverter = (args, task) => {
-  requireRootUser(task)
   args.requireDefaults({ state: 'selected' })
   const [name, path] = [args.requireText('name'), args.requireText('path')]
   const [link = '', priority = '50'] = [args.text('link'), args.text('priority')]
@@ -213,7 +197,6 @@ update-alternatives --set "$1" "$2"`
 }
 
 const convertSeBoolean: ModuleConverter = (args, task) => {
-  requireRootUser(task)
   const name = args.requireText('name')
   const value = args.flag('state', true) === true ? 'on' : 'off'
   const isPersistent = args.flag('persistent') === true
@@ -230,17 +213,14 @@ const convertSeBoolean: ModuleConverter = (args, task) => {
 
 /** Converts Ansible's `locale_gen` module the Debian way: switches the locale on or off in locale.gen, then generates the locales. */
 const convertLocaleGen: ModuleConverter = (args, task) => {
-  requireRootUser(task)
   const isAbsent = args.isStateAbsent()
   const name = args.requireText('name')
   const holds = `plain() { tr -d - | tr A-Z a-z; }; ${isAbsent ? '! ' : ''}locale -a | plain | grep -qxF -e "$(echo "$1" | plain)"`
   const edit = isAbsent ? String.raw`s/^#\? *\($1 .*\)/# \1/` : String.raw`s/^# *\($1 .*\)/\1/`
-  const generate = shellScript(`sed -i "${edit}" /etc/locale.gen && locale-gen`, name)
-  return checkedCommand(task, generate, shellScript(holds, name))
+  return checkedScript(task, `sed -i "${edit}" /etc/locale.gen && locale-gen`, holds, [name])
 }
 
 const convertApacheModule: ModuleConverter = (args, task) => {
-  requireRootUser(task)
   const name = args.requireText('name')
   const isWanted = args.choice('state', ['present', 'absent']) !== 'absent'
   const check = ['test', ...(isWanted ? [] : ['!']), '-f', `/etc/apache2/mods-enabled/${name}.load`]
@@ -249,17 +229,17 @@ const convertApacheModule: ModuleConverter = (args, task) => {
 }
 
 export const systemModules: ModuleTable = {
-  service: convertService,
-  systemd: convertService,
-  systemd_service: convertService,
+  service: rootOnly(convertService),
+  systemd: rootOnly(convertService),
+  systemd_service: rootOnly(convertService),
   cron: convertCron,
-  sysctl: convertSysctl,
-  mount: convertMount,
-  hostname: createSystemConverter('hostname'),
-  timezone: createSystemConverter('timezone'),
-  modprobe: convertModprobe,
-  alternatives: convertAlternatives,
-  seboolean: convertSeBoolean,
-  locale_gen: convertLocaleGen,
-  apache2_module: convertApacheModule,
+  sysctl: rootOnly(convertSysctl),
+  mount: rootOnly(convertMount),
+  hostname: rootOnly(createSystemConverter('hostname')),
+  timezone: rootOnly(createSystemConverter('timezone')),
+  modprobe: rootOnly(convertModprobe),
+  alternatives: rootOnly(convertAlternatives),
+  seboolean: rootOnly(convertSeBoolean),
+  locale_gen: rootOnly(convertLocaleGen),
+  apache2_module: rootOnly(convertApacheModule),
 }
