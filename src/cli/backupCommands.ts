@@ -70,7 +70,6 @@ export const restoreCommand = defineCommand({
       describe:
         'With --volume: the host to restore it on; by default its own node, or else another suitable one',
     },
-    'yes-name': { describe: "Confirm without a prompt, by giving the cluster's name" },
   },
   requiredArguments: 'a playbook',
   load: async () => (await import('./commands/restore.ts')).restore,

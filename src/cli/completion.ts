@@ -45,11 +45,10 @@ export function completeCommandLine(line: string, listIdsIn: ListIds): Completio
   const last =
     joinedFlag === undefined ? parts.at(-1) : splitCommandLine([...before, joinedFlag])?.parts.at(-1)
   const value = last?.flag !== undefined && last.value === undefined && completeFlagValue(command, last.flag)
-  if (value && joinedFlag !== undefined)
-    return {
-      ...value,
-      words: value.words.map(({ word, about }) => ({ word: `${joinedFlag}=${word}`, about })),
-    }
+  if (value && joinedFlag !== undefined) {
+    const joinedWords = value.words.map(({ word, about }) => ({ word: `${joinedFlag}=${word}`, about }))
+    return { ...value, words: joinedWords }
+  }
   if (value) return value
   if (current.startsWith('-')) return { words: [...completeFlagNames(command), ...globalFlags] }
 
@@ -92,9 +91,8 @@ function completeTopCommands(typed: readonly string[]): Completion['words'] {
   ].flatMap(({ text, about }) => {
     const words = text.split(' ')
     const word = words[typed.length]
-    return word !== undefined && typed.every((entryWords, i) => entryWords === words[i])
-      ? { word, about }
-      : []
+    const beginsAsTyped = typed.every((typedWord, i) => typedWord === words[i])
+    return word !== undefined && beginsAsTyped ? { word, about } : []
   })
 }
 
@@ -110,16 +108,15 @@ function toCandidates(words: readonly string[]): Completion['words'] {
 }
 
 function completeFlagNames(command: Command): Completion['words'] {
-  const entryWords = listFlags(command).flatMap(([name, { preferred, describe }]) =>
-    [...(preferred === undefined ? [] : [preferred]), name].map(word => ({
-      word: `--${word}`,
-      about: describe,
-    })),
-  )
-  const lacksJson = (findJsonFlag(command) ?? 'json') !== 'json'
+  const ownFlags = listFlags(command).flatMap(([name, { preferred, describe: about }]) => {
+    const spellings = preferred === undefined ? [name] : [preferred, name]
+    return spellings.map(spelling => ({ word: `--${spelling}`, about }))
+  })
+  const jsonFlag = findJsonFlag(command)
+  const acceptsJsonAsShorthand = jsonFlag === 'format' || jsonFlag === 'output'
   return [
-    ...entryWords,
-    ...(lacksJson ? [{ word: '--json', about: 'Print JSON' }] : []),
+    ...ownFlags,
+    ...(acceptsJsonAsShorthand ? [{ word: '--json', about: 'Print JSON' }] : []),
     ...(takesFileFlag(command.entry) ? [{ word: '--file', about: flags.file.describe }] : []),
   ]
 }
@@ -127,7 +124,7 @@ function completeFlagNames(command: Command): Completion['words'] {
 /** Returns undefined if the command has no such flag, or if the flag takes no value. */
 function completeFlagValue(command: Command, name: string): Completion | undefined {
   if (name === 'file' || name === 'playbook') return { words: [], files: PLAYBOOK_PATTERNS }
-  const flag = listFlags(command).find(([entryWords]) => entryWords === name)?.[1]
+  const flag = listFlags(command).find(([flagName]) => flagName === name)?.[1]
   if (flag === undefined && name === 'format')
     return findJsonFlag(command) && { words: toCandidates(['text', 'json']) }
   if (flag === undefined || flag.type === 'boolean') return undefined

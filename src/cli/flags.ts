@@ -225,12 +225,7 @@ export const flags = {
   'drills-dir': { ...stringFlag('The folder where drill records are stored'), default: '.runbook/drills' },
   sign: booleanFlag('Sign the report with your SSH key (--key)'),
   verify: stringFlag('Check the signature against this file of allowed signers (see ssh-keygen)'),
-  count: {
-    describe: 'Drill modes that count as a completed drill',
-    type: 'string',
-    default: 'isolated,live',
-    requiresArg: true,
-  },
+  count: { ...stringFlag('Drill modes that count as a completed drill'), default: 'isolated,live' },
   database: stringFlag(
     "The team's PostgreSQL database: env:NAME or file:PATH of its URL. By default the database of this folder",
   ),

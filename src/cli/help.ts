@@ -87,53 +87,39 @@ function renderOverview(width: number): string {
 }
 
 function renderAllCommands(width: number): string {
-  const groups = listGroups().map(([title, members]) =>
-    renderRows(
-      title,
-      members.map(command => [command.name.padEnd(10), summarize(command)]),
-      width,
-    ),
-  )
-  return [
-    ...groups,
-    renderRows(
-      'Flags of every command',
-      globalFlags.map(({ word, about }) => [word, about]),
-      width,
-    ),
-  ].join('\n')
+  const sections = listGroups().map(([title, members]) => {
+    const rows = members.map((command): Row => [command.name.padEnd(10), getShortDescription(command)])
+    return renderRows(title, rows, width)
+  })
+  const flagRows = globalFlags.map(({ word, about }): Row => [word, about])
+  return [...sections, renderRows('Flags of every command', flagRows, width)].join('\n')
 }
 
-/** Returns the first sentence of a command's description. */
-function summarize(command: Command): string {
+function getShortDescription(command: Command): string {
   return describeCommand(command).split('. ')[0] ?? ''
 }
 
 function renderCommand(command: Command, width: number): string {
   const below = listCommandsBelow(command)
   const paragraphs = [describeCommand(command), ...listOtherSpellings(command)]
-  return [
+  const subcommandRows = below.map((child): Row => [
+    child.name.split(' ').at(-1) ?? '',
+    describeCommand(child),
+  ])
+  const sections = [
     `Usage: runbook ${formatUsage(command)} [flags]\n`,
     ...paragraphs.map(text => `${wrapText(`${text}.`, width).join('\n')}\n`),
-    renderRows(
-      'Subcommands',
-      below.map(child => [child.name.split(' ').at(-1) ?? '', describeCommand(child)]),
-      width,
-    ),
+    renderRows('Subcommands', subcommandRows, width),
     renderRows('Arguments', listArguments(command), width),
     command.entry.hidesFlags || below.some(({ action }) => action !== undefined)
       ? `\`runbook help ${below[0]?.name}\` shows the flags of one subcommand.\n`
-      : renderRows(
-          'Flags',
-          listFlags(command).map(([name, flag]) => [
-            listSpellings(name, flag).join(', '),
-            describeFlag(flag),
-          ]),
-          width,
-        ),
+      : renderRows('Flags', listFlagRows(command), width),
   ]
-    .filter(section => section !== '')
-    .join('\n')
+  return sections.filter(section => section !== '').join('\n')
+}
+
+function listFlagRows(command: Command): readonly Row[] {
+  return listFlags(command).map(([name, flag]) => [listSpellings(name, flag).join(', '), describeFlag(flag)])
 }
 
 /** Formats the words of a command and its arguments, such as 'backup list <file>'. */

@@ -152,7 +152,7 @@ function validateToolArguments(
  * the hosts.
  */
 function requirePlaybookUnchangedSinceStart(
-  { path, digest }: { readonly path: string; readonly digest: string },
+  { path, digest }: Pick<ServedPlaybook, 'path' | 'digest'>,
   served: readonly ServedPlaybook[],
 ): void {
   const servedPlaybook = served.find(playbook => playbook.path === path)

@@ -4,7 +4,7 @@ import type { CommandEntry } from './commandEntry.ts'
 import type { MigrateArgs } from './commands/migrate.ts'
 
 /** The command with the flags of all its subcommands, where a flag such as `--cutover` chooses what it does. */
-const withAllFlags: CommandEntry = {
+const migrateWithAllFlags: CommandEntry = {
   usage: 'migrate <file>',
   description:
     'Migrate images, settings and clients from DTR to another registry. Can also copy images from any registry into the open-source registry',
@@ -60,62 +60,71 @@ const withAllFlags: CommandEntry = {
   load: async () => (await import('./commands/migrate.ts')).migrate,
 }
 
-const CHOOSING: readonly FlagName[] = ['cutover', 'back', 'clients', 'export-settings', 'import-settings']
+const FLAGS_REPLACED_BY_SUBCOMMANDS: readonly FlagName[] = [
+  'cutover',
+  'back',
+  'clients',
+  'export-settings',
+  'import-settings',
+]
 const FOR_SWITCHING: readonly FlagName[] = ['keep-name', 'quiet-time']
 const FOR_PLANS: readonly FlagName[] = ['commands', 'output', 'verbose', 'lock-timeout', 'despite-freeze']
 const FOR_CLIENTS: readonly FlagName[] = ['since', 'kubectl-on', 'out', 'force']
 const SELECTION: readonly FlagName[] = ['to', 'map', 'only', 'except']
 const LOGIN: readonly FlagName[] = ['username', 'password', 'token', 'credential-helper', 'ca']
 
-const listFlagsExcept = (...others: readonly FlagName[]): readonly FlagName[] =>
-  withAllFlags.flags.filter(flag => !CHOOSING.includes(flag) && !others.includes(flag))
+const listSubcommandFlagsExcept = (...excluded: readonly FlagName[]): readonly FlagName[] =>
+  migrateWithAllFlags.flags.filter(
+    flag => !FLAGS_REPLACED_BY_SUBCOMMANDS.includes(flag) && !excluded.includes(flag),
+  )
 
 interface SettingsArgs {
   readonly what: 'export' | 'import'
   readonly settings: string
 }
 
-/** Loads the command with the flags that a subcommand stands for. */
-function loadWith(choose: (args: SettingsArgs) => Partial<MigrateArgs>): CommandEntry['load'] {
+function createMigrateSubcommandLoader(
+  getImpliedFlags: (args: SettingsArgs) => Partial<MigrateArgs>,
+): CommandEntry['load'] {
   return async () => {
     const { migrate } = await import('./commands/migrate.ts')
-    const unused = { cutover: false, back: false, dryRun: false, parallel: 1 }
+    const defaultsOfOmittedFlags = { cutover: false, back: false, dryRun: false, parallel: 1 }
     return (args: MigrateArgs & SettingsArgs, io: Io) =>
-      migrate({ ...unused, ...(args as MigrateArgs), ...choose(args) }, io)
+      migrate({ ...defaultsOfOmittedFlags, ...(args as MigrateArgs), ...getImpliedFlags(args) }, io)
   }
 }
 
 const subcommands: readonly CommandEntry[] = [
   {
-    ...withAllFlags,
+    ...migrateWithAllFlags,
     usage: 'copy <file>',
     description: 'Copy the images to the new registry while clients keep pushing; may be repeated',
-    flags: listFlagsExcept(...FOR_SWITCHING, ...FOR_CLIENTS, ...FOR_PLANS),
-    load: loadWith(() => ({})),
+    flags: listSubcommandFlagsExcept(...FOR_SWITCHING, ...FOR_CLIENTS, ...FOR_PLANS),
+    load: createMigrateSubcommandLoader(() => ({})),
   },
   {
-    ...withAllFlags,
+    ...migrateWithAllFlags,
     usage: 'cutover <file>',
     description: flags.cutover.describe,
-    flags: listFlagsExcept('quick', ...FOR_CLIENTS),
-    load: loadWith(() => ({ cutover: true })),
+    flags: listSubcommandFlagsExcept('quick', ...FOR_CLIENTS),
+    load: createMigrateSubcommandLoader(() => ({ cutover: true })),
   },
   {
-    ...withAllFlags,
+    ...migrateWithAllFlags,
     usage: 'back <file>',
     description: flags.back.describe,
-    flags: listFlagsExcept('quick', ...FOR_CLIENTS),
-    load: loadWith(() => ({ back: true })),
+    flags: listSubcommandFlagsExcept('quick', ...FOR_CLIENTS),
+    load: createMigrateSubcommandLoader(() => ({ back: true })),
   },
   {
-    ...withAllFlags,
+    ...migrateWithAllFlags,
     usage: 'clients <file>',
     description: flags.clients.describe,
     flags: [...SELECTION, ...FOR_CLIENTS, 'json', 'set'],
-    load: loadWith(() => ({ clients: true })),
+    load: createMigrateSubcommandLoader(() => ({ clients: true })),
   },
   {
-    ...withAllFlags,
+    ...migrateWithAllFlags,
     usage: 'settings <what> <file>',
     description: "Transfer DTR's permissions and policies to Harbor, through a file that you review",
     actions: {
@@ -134,10 +143,10 @@ const subcommands: readonly CommandEntry[] = [
     },
     flags: ['settings', ...SELECTION, ...LOGIN, 'force', 'dry-run', 'yes', 'set'],
     requiredArguments: 'export or import, and a playbook',
-    load: loadWith(({ what, settings }) =>
+    load: createMigrateSubcommandLoader(({ what, settings }) =>
       what === 'export' ? { exportSettings: settings } : { importSettings: settings },
     ),
   },
 ]
 
-export const migrateCommand: CommandEntry = { ...withAllFlags, subcommands, hidesFlags: true }
+export const migrateCommand: CommandEntry = { ...migrateWithAllFlags, subcommands, hidesFlags: true }

@@ -12,7 +12,7 @@ import { escapeControlsExceptColours } from '../views/escapeControls.ts'
 import { plainStyle, type Style } from '../views/layout.ts'
 import { formatWorkflowCommand } from '../views/workflowCommand.ts'
 import { enterSandbox } from './sandbox/io.ts'
-import { labelScreens } from './sandbox/label.ts'
+import { withSandboxLabel } from './sandbox/label.ts'
 
 /**
  * Connects runbook to the process's standard streams, and to the sandbox if it starts in one.
@@ -21,7 +21,7 @@ import { labelScreens } from './sandbox/label.ts'
 export function createProcessIo(colour: boolean | undefined, noInput = false): Io {
   const io = createStreamIo(colour, noInput)
   const sandbox = findSandbox(io.cwd)
-  return sandbox === undefined ? io : enterSandbox(sandbox, labelScreens(io))
+  return sandbox === undefined ? io : enterSandbox(sandbox, withSandboxLabel(io))
 }
 
 function createStreamIo(colour: boolean | undefined, noInput: boolean): Io {
@@ -118,13 +118,7 @@ export function writeAbovePrompt(
 /** In a wider text, the hosts at the right edge would be too far from the title of their step. */
 const MAX_COLUMNS = 160
 
-export function getWrapWidth({
-  isTTY,
-  columns,
-}: {
-  readonly isTTY: boolean
-  readonly columns: number
-}): number {
+export function getWrapWidth({ isTTY, columns }: Pick<NodeJS.WriteStream, 'isTTY' | 'columns'>): number {
   return isTTY && columns > 0 ? Math.min(MAX_COLUMNS, Math.max(40, columns)) : plainStyle.columns
 }
 

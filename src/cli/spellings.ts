@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import { findRepeatedListFlag, type Flag, type FlagName, flags } from './flags.ts'
 import {
   getDefaultFile,
+  listArgsBeforeSeparator,
   listCommandsBelow,
   listFlags,
   type TypedArgument,
@@ -39,7 +40,7 @@ export function describeIgnoredFlags(argv: readonly string[]): string {
 
 /** Returns a warning for each flag that was given several values, of which only the last counts. Values may be secret, and are not shown. */
 export function describeRepeatedFlags(argv: readonly string[]): string {
-  const words = argv.includes('--') ? argv.slice(0, argv.indexOf('--')) : argv
+  const words = listArgsBeforeSeparator(argv)
   // A repeated list flag is refused.
   if (findRepeatedListFlag(words) !== undefined) return ''
   // yargs also accepts --runsDir for --runs-dir.
@@ -71,13 +72,8 @@ function keepLastOfRepeatedNumberFlags(
 }
 
 /** Turns `apply --dry-run` into `plan` if it has a flag that only `plan` takes. */
-function convertDryRunToPlan({
-  name,
-  entry,
-  head,
-  parts,
-  tail,
-}: TypedCommand): readonly string[] | undefined {
+function convertDryRunToPlan(typed: TypedCommand): readonly string[] | undefined {
+  const { name, entry, head, parts, tail } = typed
   const plan = listCommandsBelow().find(command => command.name === 'plan')
   const isDryRun = parts.some(({ flag, value }) => flag === 'dry-run' && value === undefined)
   if (name !== 'apply' || !isDryRun || plan === undefined) return undefined
@@ -126,12 +122,17 @@ function withFileAsLastPositional(command: TypedCommand): readonly TypedArgument
   const isFileFlag = ({ flag, value }: TypedArgument): boolean => flag === 'file' && value !== undefined
   if (!takesFileFlag(command.entry)) return command.parts
   const parts = command.parts.filter(part => !isFileFlag(part))
-  const files = command.parts.filter(isFileFlag).map(({ value = '' }) => value)
-  const defaultFile = getDefaultFile(command)
-  const isPositional = ({ flag }: TypedArgument): boolean => flag === undefined
-  const requiredPositionals = command.entry.usage.match(/</g) ?? []
-  const lacksFile = files.length === 0 && parts.filter(isPositional).length === requiredPositionals.length - 1
-  if (lacksFile && defaultFile !== undefined && existsSync(defaultFile)) files.push(defaultFile)
+  const flaggedFiles = command.parts.filter(isFileFlag).map(({ value = '' }) => value)
+  const files = flaggedFiles.length > 0 ? flaggedFiles : listDefaultFileIfOmitted(command)
   const afterPositionals = parts.findLastIndex(isPositional) + 1
   return parts.toSpliced(afterPositionals, 0, ...files.map(file => ({ words: [file] })))
 }
+
+function listDefaultFileIfOmitted(command: TypedCommand): readonly string[] {
+  const defaultFile = getDefaultFile(command)
+  const requiredCount = command.entry.usage.split(' ').filter(word => word.startsWith('<')).length
+  const isOnlyFileMissing = command.parts.filter(isPositional).length === requiredCount - 1
+  return isOnlyFileMissing && defaultFile !== undefined && existsSync(defaultFile) ? [defaultFile] : []
+}
+
+const isPositional = ({ flag }: TypedArgument): boolean => flag === undefined

@@ -5,6 +5,7 @@ import { joinRepeatedListFlags } from './flags.ts'
 import { parseSimpleArgs } from './plainArgs.ts'
 import { extractSetOptions, rememberSetOptions } from './setOptions.ts'
 import { describeIgnoredFlags, describeRepeatedFlags } from './spellings.ts'
+import { listArgsBeforeSeparator } from './typedCommand.ts'
 
 /** Runs one command line and returns the exit code. Never throws. */
 export async function start(argv: readonly string[]): Promise<number> {
@@ -58,12 +59,10 @@ async function exitAfterOutput(code: number): Promise<never> {
 async function answerVersionOrHelp(argv: readonly string[]): Promise<string | undefined> {
   if (argv.length === 1 && ['--version', '-v', '-V', 'version'].includes(argv[0] ?? ''))
     return `${describeVersion()}\n`
-  const words = argv.includes('--') ? argv.slice(0, argv.indexOf('--')) : argv
+  const words = listArgsBeforeSeparator(argv)
   if (!words.some(word => /^(?:--help|-h|help)$/.test(word))) return undefined
-  return (await import('./help.ts')).answerHelpRequest(
-    words,
-    process.stdout.isTTY ? process.stdout.columns : 80,
-  )
+  const { answerHelpRequest } = await import('./help.ts')
+  return answerHelpRequest(words, process.stdout.isTTY ? process.stdout.columns : 80)
 }
 
 async function reportFatalError(thrown: unknown, argv: readonly string[]): Promise<number> {

@@ -63,19 +63,18 @@ export function getDefaultFile({ name, entry }: Command): string | undefined {
   return name.startsWith('drill ') ? 'drill.yml' : flags.playbook.default
 }
 
+/** The arguments after `--` are the command that `runbook exec` runs on the hosts. */
+export const listArgsBeforeSeparator = (argv: readonly string[]): readonly string[] =>
+  argv.includes('--') ? argv.slice(0, argv.indexOf('--')) : argv
+
 const GLOBAL_FLAG = /^--(?:no-)?(?:color|input|debug)$/
 
 /** Splits a command line. Returns undefined unless it begins with a command, apart from the flags of every command. */
 export function splitCommandLine(argv: readonly string[]): TypedCommand | undefined {
   const tail = argv.includes('--') ? argv.slice(argv.indexOf('--')) : []
-  const before = argv.slice(
-    0,
-    Math.max(
-      0,
-      argv.findIndex(word => !GLOBAL_FLAG.test(word)),
-    ),
-  )
-  const words = argv.slice(before.length, argv.length - tail.length)
+  const commandIndex = argv.findIndex(word => !GLOBAL_FLAG.test(word))
+  const globalFlags = argv.slice(0, Math.max(0, commandIndex))
+  const words = argv.slice(globalFlags.length, argv.length - tail.length)
   const isTyped = (name: string): boolean => name.split(' ').every((word, i) => word === words[i])
   const top = listCommandsBelow().find(({ name, entry }) => isTyped(name) || isTyped(entry.alias ?? name))
   if (top === undefined) return undefined
@@ -85,7 +84,7 @@ export function splitCommandLine(argv: readonly string[]): TypedCommand | undefi
   const parts = splitParts(words.slice(typedName.split(' ').length), command.entry)
   const first = parts.find(({ flag }) => flag === undefined)?.value
   const chosen = listCommandsBelow(command).find(({ action }) => action !== undefined && action === first)
-  return { ...(chosen ?? command), head: [...before, ...command.name.split(' ')], parts, tail }
+  return { ...(chosen ?? command), head: [...globalFlags, ...command.name.split(' ')], parts, tail }
 }
 
 /** Splits words into flags and positional arguments. A command's `entry` adds its own spellings. */
@@ -102,13 +101,9 @@ export function splitParts(words: readonly string[], entry?: CommandEntry): read
     const [flag = typed, definition] =
       definitions.find(([name, own]) => listSpellings(name, own).includes(typed ?? '')) ?? []
     const next = words[i + 1]
+    const awaitsValue = joined === undefined && definition !== undefined && definition.type !== 'boolean'
     if (flag === undefined) parts.push({ value: word, words: [word] })
-    else if (
-      joined !== undefined ||
-      (definition ?? { type: 'boolean' }).type === 'boolean' ||
-      next === undefined ||
-      /^-\D/.test(next)
-    )
+    else if (!awaitsValue || next === undefined || /^-\D/.test(next))
       parts.push({ flag, value: joined, words: [word] })
     else parts.push({ flag, value: words[++i], words: [word, next] })
   }

@@ -6,6 +6,7 @@ import { flags, findRepeatedListFlag } from './flags.ts'
 import {
   type Command,
   getDefaultFile,
+  listArgsBeforeSeparator,
   listCommandsBelow,
   listFlags,
   listSpellings,
@@ -21,10 +22,6 @@ const allCommands = listCommandsBelow().flatMap(command => [
   ...listCommandsBelow(command).filter(({ action }) => action === undefined),
 ])
 
-/** Returns the arguments before `--`. Those after it are the command that `runbook exec` runs on the hosts. */
-const argsBeforeSeparator = (argv: readonly string[]): readonly string[] =>
-  argv.includes('--') ? argv.slice(0, argv.indexOf('--')) : argv
-
 function findCommandInArgs(argv: readonly string[]): Command | undefined {
   const commandIndex = argv.findIndex(arg => commands.includes(arg))
   const [command, subcommand] = commandIndex < 0 ? [] : argv.slice(commandIndex)
@@ -35,7 +32,7 @@ function findCommandInArgs(argv: readonly string[]): Command | undefined {
 }
 
 export function toUsageError(message: string, typed: readonly string[]): CommandError {
-  const argv = argsBeforeSeparator(typed)
+  const argv = listArgsBeforeSeparator(typed)
   const command = findCommandInArgs(argv)
   const help = `runbook ${command === undefined ? '' : `${command.name} `}--help`
   const flag = findUnknownFlagError(argv, command)
@@ -68,11 +65,8 @@ export function toUsageError(message: string, typed: readonly string[]): Command
 }
 
 export function createUnknownCommandError(word: string): CommandError {
-  const closestMatch = findClosestMatch(word, [
-    ...commands,
-    ...commandTable.flatMap(({ alias }) => alias ?? []),
-    'help',
-  ])
+  const aliases = commandTable.flatMap(({ alias }) => alias ?? [])
+  const closestMatch = findClosestMatch(word, [...commands, ...aliases, 'help'])
   const help =
     closestMatch === undefined
       ? `commands: ${commands.join(', ')}`
@@ -95,14 +89,14 @@ const BOOLEAN_FLAGS = Object.entries(flags).flatMap(([name, flag]) =>
  * - `--only a --only b` would lose the first value.
  */
 export function rejectAmbiguousFlags(argv: readonly string[]): void {
-  const repeatedFlag = findRepeatedListFlag(argsBeforeSeparator(argv))
+  const repeatedFlag = findRepeatedListFlag(listArgsBeforeSeparator(argv))
   if (repeatedFlag !== undefined)
     throw new CommandError(
       'usage',
       `--${repeatedFlag} was given twice`,
       `list all values in one flag: --${repeatedFlag} ONE,OTHER`,
     )
-  for (const arg of argsBeforeSeparator(argv)) {
+  for (const arg of listArgsBeforeSeparator(argv)) {
     const [, dashes = '', flag = '', value = ''] = /^(--?)([^=]+)=(.*)$/s.exec(arg) ?? []
     const kebabCaseName = flag.replace(/^no-/, '').replaceAll(/[A-Z]/g, letter => `-${letter.toLowerCase()}`)
     if (![...BOOLEAN_FLAGS, ...GLOBAL_FLAGS].includes(kebabCaseName) || ['true', 'false'].includes(value))
@@ -135,10 +129,8 @@ function findUnknownFlagError(
         : `it belongs to ${commandsWithFlag.map(({ name }) => name).join(', ')}`,
     )
   const longFlags = validFlags.filter(flag => flag.startsWith('--'))
-  const closestMatch = findClosestMatch(
-    unknown.replace(/^-+/, ''),
-    longFlags.map(flag => flag.slice(2)),
-  )
+  const longFlagNames = longFlags.map(flag => flag.slice('--'.length))
+  const closestMatch = findClosestMatch(unknown.replace(/^-+/, ''), longFlagNames)
   const help =
     closestMatch === undefined ? `flags: ${longFlags.join(' ')}` : `did you mean --${closestMatch}?`
   return new CommandError('usage', `unknown flag ${unknown}`, ansibleHelp ?? help)

@@ -62,14 +62,10 @@ export function createAzureForge(job: CiJob): Forge {
     findPullRequest: (commit, branch) => findPullRequest(pullsUrl, callApi, commit, branch),
     async readBranchTip(branch) {
       // The filter matches every name that starts with it.
-      const refs = await readList(
-        callApi,
-        `${base}/refs?filter=${encodeURIComponent(`heads/${branch}`)}&${VERSION}`,
-      )
-      return getStringField(
-        refs.find(({ name }) => name === `refs/heads/${branch}`),
-        'objectId',
-      )
+      const prefix = encodeURIComponent(`heads/${branch}`)
+      const refs = await readList(callApi, `${base}/refs?filter=${prefix}&${VERSION}`)
+      const branchRef = refs.find(({ name }) => name === `refs/heads/${branch}`)
+      return getStringField(branchRef, 'objectId')
     },
     async create(body) {
       await callApi('POST', `${pull()}/threads?${VERSION}`, {
@@ -166,9 +162,6 @@ function isVoteThreadOfReviewer(thread: JsonObject, reviewerId: string): boolean
  */
 function readIdentity(identity: unknown): Account {
   const isService = /^(svc|aadsp)\./.test(getStringField(identity, 'descriptor'))
-  return toReviewAccount(
-    identity,
-    ['uniqueName', 'id'],
-    getField(identity, 'isContainer') !== true && !isService,
-  )
+  const isPerson = getField(identity, 'isContainer') !== true && !isService
+  return toReviewAccount(identity, ['uniqueName', 'id'], isPerson)
 }

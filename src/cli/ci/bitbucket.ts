@@ -59,12 +59,10 @@ export function createBitbucketForge(job: CiJob): Forge {
       return undefined
     },
     findPullRequest: (commit, branch) => findPullRequest(base, callApi, commit, branch),
-    readBranchTip: async branch =>
-      getStringField(
-        await callApi('GET', `${base}/refs/branches/${encodeURIComponent(branch)}`),
-        'target',
-        'hash',
-      ),
+    async readBranchTip(branch) {
+      const url = `${base}/refs/branches/${encodeURIComponent(branch)}`
+      return getStringField(await callApi('GET', url), 'target', 'hash')
+    },
     async create(body) {
       await callApi('POST', comments(), { content: { raw: body } })
     },

@@ -3,6 +3,7 @@ import { isRateLimited, sendWithRetries } from '../../adapters/http/retry.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { digest } from '../../plan/canonical.ts'
 import type { Clock } from '../../run/runtime.ts'
+import type { Annotation } from '../../views/annotation.ts'
 import type { AccountName, ReviewingForge } from '../../workflow/approvals/approvalRules.ts'
 
 export interface ExistingComment {
@@ -47,13 +48,7 @@ export interface CheckResult {
   readonly state: 'success' | 'neutral' | 'failure'
   readonly title: string
   readonly summary: string
-  readonly annotations: readonly {
-    readonly file: string
-    readonly line: number
-    readonly severity: 'error' | 'warning' | 'note'
-    readonly message: string
-    readonly title: string
-  }[]
+  readonly annotations: readonly Annotation[]
 }
 
 /** Client for the current pull request on a code hosting service ("forge") such as GitHub or GitLab. */
@@ -70,7 +65,6 @@ export interface Forge {
   find(marker: string, pullNumber?: string): Promise<ExistingComment | undefined>
   /** Finds the pull request into `branch` that was merged as `commit`, or that is open with `commit` as its head. */
   findPullRequest(commit: string, branch: string): Promise<PullRequest | undefined>
-  /** Returns the last commit of a branch. */
   readBranchTip(branch: string): Promise<string>
   create(body: string): Promise<void>
   update(comment: ExistingComment, body: string): Promise<void>
@@ -147,8 +141,8 @@ export function createApiClient(
         'run the job again later; until then the pull request may show an earlier plan',
       )
     if (status < 200 || status > 299) {
-      const kind = status === 403 ? NotAllowed : status >= 500 ? Unanswered : CommandError
-      throw createError(`${status} ${text.slice(0, 300)}`, kind)
+      const kind = status >= 500 ? Unanswered : CommandError
+      throw createError(`${status} ${text.slice(0, 300)}`, status === 403 ? NotAllowed : kind)
     }
     try {
       return text === '' ? null : (JSON.parse(text) as unknown)

@@ -79,7 +79,7 @@ export function createGithubForge(job: CiJob): Forge {
             end_line: annotation.line,
             annotation_level: LEVELS[annotation.severity],
             message: annotation.message,
-            title: annotation.title,
+            title: annotation.code,
           })),
         },
       })
@@ -134,10 +134,8 @@ async function findPullRequest(
   commit: string,
   branch: string,
 ): Promise<PullRequest | undefined> {
-  const list = (path: string) => readAllPages(callApi, `${base}/${path}`)
-  const pull = (await list(`commits/${commit}/pulls`)).find(candidate =>
-    isPullRequestOfCommit(candidate, commit, branch),
-  )
+  const pulls = await readAllPages(callApi, `${base}/commits/${commit}/pulls`)
+  const pull = pulls.find(candidate => isPullRequestOfCommit(candidate, commit, branch))
   if (pull === undefined) return undefined
   const number = getStringField(pull, 'number')
   return {
@@ -146,7 +144,7 @@ async function findPullRequest(
     isMerged: typeof pull['merged_at'] === 'string',
     head: getStringField(pull, 'head', 'sha'),
     base: getStringField(pull, 'base', 'sha'),
-    reviews: listApprovals(await list(`pulls/${number}/reviews`), readUser),
+    reviews: listApprovals(await readAllPages(callApi, `${base}/pulls/${number}/reviews`), readUser),
   }
 }
 

@@ -53,12 +53,10 @@ export function createGitlabForge(job: CiJob): Forge {
       return undefined
     },
     findPullRequest: (commit, branch) => findMergeRequest(base, callApi, commit, branch),
-    readBranchTip: async branch =>
-      getStringField(
-        await callApi('GET', `${base}/repository/branches/${encodeURIComponent(branch)}`),
-        'commit',
-        'id',
-      ),
+    async readBranchTip(branch) {
+      const url = `${base}/repository/branches/${encodeURIComponent(branch)}`
+      return getStringField(await callApi('GET', url), 'commit', 'id')
+    },
     async create(body) {
       await callApi('POST', notes(), { body })
     },

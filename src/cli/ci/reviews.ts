@@ -72,7 +72,7 @@ export async function requireReviewsOrSignatures(
         `pull request reviews cannot count as approvals here, so the plan needs signatures: ${change.noReviews}\n`,
       )
     requireSignatures(required, saved, io)
-    return warnOfLaterChanges(required.branch, undefined, playbook, saved, io)
+    return warnIfBranchHasMovedOn(required.branch, undefined, playbook, saved, io)
   }
   // Check the reviews against both the current and the earlier approval rules. This stops a pull request from getting
   // itself approved by weakening the rules.
@@ -91,15 +91,15 @@ export async function requireReviewsOrSignatures(
         `have the current plan reviewed in a pull request, or signed: runbook approve ${required.planFile ?? 'PLAN'}; nothing was changed`,
       )
     if (rules !== required.rules) continue
-    warnOfTokenOwner(change, rules, reviewers, io)
+    warnIfReviewerOwnsCiToken(change, rules, reviewers, io)
     if (approvers.length > 0)
       io.err(`plan ${saved.digest.slice(0, 12)} is approved by ${approvers.join(', ')} (${where})\n`)
   }
-  await warnOfLaterChanges(required.branch, change.tip, playbook, saved, io)
+  await warnIfBranchHasMovedOn(required.branch, change.tip, playbook, saved, io)
 }
 
 /** Signatures, and the reviews of an open pull request, also approve a checkout that is behind the branch. */
-async function warnOfLaterChanges(
+async function warnIfBranchHasMovedOn(
   branch: string,
   tip: string | undefined,
   playbook: string,
@@ -116,7 +116,7 @@ async function warnOfLaterChanges(
     )
 }
 
-function warnOfTokenOwner(
+function warnIfReviewerOwnsCiToken(
   { forgeName, comment }: ReviewedChange,
   rules: ApprovalRules,
   reviewers: readonly string[],
@@ -162,9 +162,9 @@ async function readReviewedChange(
     ? await forge.find(formatHiddenCommentMarker(forge, saved), pull.number)
     : undefined
   const outdated = pull.isMerged
-    ? await findOutdatedJobProblem(target, lastCommit, resolve(io.cwd, playbook), saved)
+    ? await explainWhyJobIsOutdated(target, lastCommit, resolve(io.cwd, playbook), saved)
     : undefined
-  const problem = outdated ?? findCommentProblem(forge, comment, pull, saved)
+  const problem = outdated ?? explainWhyCommentIsNotThisPlan(forge, comment, pull, saved)
   return { forgeName: forge.name, pull, earlierRules, comment, tip, problem }
 }
 
@@ -185,7 +185,7 @@ async function askBranchTip(forge: Forge, branch: string, io: Io): Promise<strin
 }
 
 /** Reviews lapse when the branch changes the playbook's files after the merge, or an old job could undo a revert. */
-async function findOutdatedJobProblem(
+async function explainWhyJobIsOutdated(
   branch: string,
   lastCommit: string,
   playbookPath: string,
@@ -221,15 +221,8 @@ function readEarlierRules(
       `the rules from before pull request ${pull.number} cannot be read: its base '${pull.base}' is not an earlier commit of this checkout`,
       'check out the whole history (fetch-depth: 0, GIT_DEPTH: 0, or git fetch --unshallow); nothing was changed',
     )
-  const range = `${base}..${tip}`
-  const laterCommits = requireGitOutput(folder, [
-    'rev-list',
-    '--first-parent',
-    '--reverse',
-    range,
-    '--',
-    RULES_FILE,
-  ])
+  const listRuleChanges = ['rev-list', '--first-parent', '--reverse', `${base}..${tip}`, '--', RULES_FILE]
+  const laterCommits = requireGitOutput(folder, listRuleChanges)
   const commits = [base, ...(laterCommits.match(/\w+/g) ?? [])]
   // The last commit holds the rules that the caller has read, unless the checkout's branch is behind.
   if (resolveCommit(folder, branch) === resolveCommit(folder, tip)) commits.pop()
@@ -246,7 +239,7 @@ function readEarlierRules(
   )
 }
 
-function findCommentProblem(
+function explainWhyCommentIsNotThisPlan(
   forge: Forge,
   comment: ExistingComment | undefined,
   { head }: PullRequest,

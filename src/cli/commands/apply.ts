@@ -70,10 +70,10 @@ export async function apply(typed: ApplyArgs, io: Io): Promise<number> {
     },
     async requireApproval(report, currentPlan) {
       const required = findRequiredApprovals(args, playbook, io)
-      if (required !== undefined)
-        await (
-          await import('../ci/reviews.ts')
-        ).requireReviewsOrSignatures(required, playbook, currentPlan, forgeIo)
+      if (required !== undefined) {
+        const { requireReviewsOrSignatures } = await import('../ci/reviews.ts')
+        await requireReviewsOrSignatures(required, playbook, currentPlan, forgeIo)
+      }
       if (isReplanned(currentPlan)) return confirmChangedPlan(report, io)
       return args.yes ? undefined : confirmPlan(report, io)
     },
@@ -94,10 +94,6 @@ async function confirmChangedPlan(report: PlanReport, io: Io): Promise<void> {
     )
   }
   const { name } = report.plan
-  await requireTypedPlanConfirmation(
-    name,
-    `\nApply this plan in place of the saved one? Type ${name}: `,
-    report,
-    io,
-  )
+  const question = `\nApply this plan in place of the saved one? Type ${name}: `
+  await requireTypedPlanConfirmation(name, question, report, io)
 }

@@ -24,7 +24,7 @@ import { sanitizeOutput } from '../../views/clean.ts'
 import { wrapText } from '../../views/layout.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import { planAndRun, requireRunnable } from '../../workflow/apply/planAndRun.ts'
-import type { RunArgs, PlanRequest } from '../../workflow/apply/planRequest.ts'
+import type { PlanRequest } from '../../workflow/apply/planRequest.ts'
 import { adviseRestic } from '../../workflow/backups/afterBackup.ts'
 import {
   findNamedOrBestBackup,
@@ -41,14 +41,10 @@ import { discardUnfinishedFiles } from '../../workflow/backups/prune.ts'
 import { findSnapshotProblems } from '../../workflow/backups/restic.ts'
 import { findDeadBackup } from '../../workflow/runs/deadBackup.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/observe/load.ts'
-import { tryBackupSet, tryNewBackupSet } from './backupTrial.ts'
+import { type TrialArgs, trialRestoreBackupSet, trialRestoreNewBackupSet } from './backupTrial.ts'
 
-export interface BackupArgs extends RunArgs {
+export interface BackupArgs extends TrialArgs {
   readonly what: 'create' | 'verify' | 'trial' | 'list'
-  readonly file: string
-  readonly set?: string
-  readonly volume?: string
-  readonly service?: string
   /** The percentage of a restic repository's data that `verify` reads. */
   readonly readData?: number
   readonly yes: boolean
@@ -57,19 +53,20 @@ export interface BackupArgs extends RunArgs {
 
 export async function backup(args: BackupArgs, io: Io): Promise<number> {
   if (args.what === 'create') return createBackupSet(args, io)
-  if (args.what === 'trial') return tryBackupSet(args, io)
-  return args.what === 'list' ? listBackupSets(args, io) : verifyBackupSet(args, io)
+  if (args.what === 'trial') return trialRestoreBackupSet(args, io)
+  if (args.what === 'verify') return verifyBackupSet(args, io)
+  return withOpenBackups(args.file, io, backups => printBackupSets(backups, args, io))
 }
 
-const SET_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/
-const OBSTACLES: readonly number[] = [exits.unreachable, exits.refused, exits.unanswered]
+const BACKUP_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/
+const REFUSAL_EXIT_CODES: readonly number[] = [exits.unreachable, exits.refused, exits.unanswered]
 
 async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
   requireRunnable(args, io)
   const playbook = await loadValidPlaybook(args.file, io)
   requireBackupSpec(playbook)
   const backupName = await chooseBackupName(args, io)
-  if (!SET_NAME.test(backupName))
+  if (!BACKUP_NAME.test(backupName))
     throw new CommandError(
       'usage',
       `'${backupName}' is not a valid name for a backup set`,
@@ -80,7 +77,7 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
   const help = 'the backup is complete anyway, because it needs no data from the skipped hosts'
   const hasLogin = await hasRegistryLogin(playbook, io)
   const isPlanRead = args.dryRun || !args.yes
-  const advice = isPlanRead ? await tryWithStore(args.file, io, adviseOnLastBackup) : undefined
+  const advice = isPlanRead ? await tryOptionalStoreWork(args.file, io, adviseOnLastBackup) : undefined
   let shownBefore: PlanReport | undefined
   const request: PlanRequest = {
     playbook,
@@ -98,16 +95,16 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
   }
   // Nobody reads the refusal of a backup at night, so `status` has to tell.
   const noteRefusal = async (code: number): Promise<void> => {
-    if (args.yes && !args.dryRun && OBSTACLES.includes(code))
+    if (args.yes && !args.dryRun && REFUSAL_EXIT_CODES.includes(code))
       await noteFailedBackup(playbook, backupName, false, io)
   }
   const attempt = planAndRun(request, args, io).catch(async (error: unknown) => {
     const dead = isNew && findDeadBackup(error, playbook.topology, resolve(io.cwd, args.runsDir))
-    if (!dead || !SET_NAME.test(dead.set)) throw error
+    if (!dead || !BACKUP_NAME.test(dead.set)) throw error
     io.err(`run ${dead.run} has died, and left nothing stopped; this backup takes its place\n`)
     // The store may lack the room for both the killed upload and the new one.
     if (!args.dryRun)
-      await tryWithStore(args.file, io, async ({ store }) =>
+      await tryOptionalStoreWork(args.file, io, async ({ store }) =>
         discardUnfinishedFiles(store, await readBackupSummary(store, dead.set)),
       )
     const products = createBackupProducts(playbook, backupName, hasLogin, dead.set)
@@ -121,18 +118,27 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
   if (code !== exits.ok || args.dryRun) return code
   if (isNew && steps === 0)
     throw createBackupNameTakenError(backupName, 'was made before, according to the hosts')
-  return tryNewBackupSet({ ...args, set: backupName, shownBefore }, io)
+  return trialRestoreNewBackupSet({ ...args, set: backupName, shownBefore }, io)
 }
 
-/** Does some work with the store that a backup can do without. Returns undefined if the store cannot be used here. */
-async function tryWithStore<Result>(
+async function withOpenBackups<Result>(
+  file: string,
+  io: Io,
+  work: (backups: OpenBackups) => Promise<Result>,
+): Promise<Result> {
+  const backups = await openBackups(file, io)
+  return work(backups).finally(() => backups.sessions.closeAll())
+}
+
+/** Returns undefined if the store cannot be used here. */
+async function tryOptionalStoreWork<Result>(
   file: string,
   io: Io,
   work: (backups: OpenBackups) => Promise<Result>,
 ): Promise<Result | undefined> {
+  const quietIo = { ...io, err: () => undefined }
   try {
-    const backups = await openBackups(file, { ...io, err: () => undefined })
-    return await failOnStoreError(work(backups)).finally(() => backups.sessions.closeAll())
+    return await withOpenBackups(file, quietIo, backups => failOnStoreError(work(backups)))
   } catch (error) {
     if (error instanceof CommandError || error instanceof Unreachable) return undefined
     throw error
@@ -162,15 +168,12 @@ async function hasRegistryLogin({ topology: { registry }, folder }: ValidPlayboo
 async function chooseBackupName({ set: backupName, file, continues }: BackupArgs, io: Io): Promise<string> {
   if (backupName === undefined || continues === undefined)
     return backupName ?? generateBackupName(io.clock.now())
-  const { store, sessions } = await openBackups(file, io)
-  try {
-    const { missing } = await failOnStoreError(readBackupSummary(store, backupName))
-    if (missing.length > 0) return backupName
-    io.err(`set ${backupName} is complete and stays as it is; this plan makes a new set\n`)
-    return generateBackupName(io.clock.now())
-  } finally {
-    await sessions.closeAll()
-  }
+  const { missing } = await withOpenBackups(file, io, ({ store }) =>
+    failOnStoreError(readBackupSummary(store, backupName)),
+  )
+  if (missing.length > 0) return backupName
+  io.err(`set ${backupName} is complete and stays as it is; this plan makes a new set\n`)
+  return generateBackupName(io.clock.now())
 }
 
 /** Returns a backup name like '20261122T223000Z-1c07'. The random suffix avoids name clashes between clusters. */
@@ -181,13 +184,8 @@ function generateBackupName(nowMs: number): string {
 
 /** Throws if a backup set with this name exists, since reusing the name would mix old and new archives. */
 async function requireUnusedBackupName(backupName: string, file: string, io: Io): Promise<void> {
-  const { store, sessions } = await openBackups(file, io)
-  try {
-    if ((await failOnStoreError(store.folders())).includes(backupName))
-      throw createBackupNameTakenError(backupName, 'already exists')
-  } finally {
-    await sessions.closeAll()
-  }
+  const usedNames = await withOpenBackups(file, io, ({ store }) => failOnStoreError(store.folders()))
+  if (usedNames.includes(backupName)) throw createBackupNameTakenError(backupName, 'already exists')
 }
 
 function createBackupNameTakenError(backupName: string, conflict: string): CommandError {
@@ -198,63 +196,54 @@ function createBackupNameTakenError(backupName: string, conflict: string): Comma
   )
 }
 
-async function listBackupSets(args: BackupArgs, io: Io): Promise<number> {
-  const opened = await openBackups(args.file, io)
-  try {
-    const backupSets = await failOnStoreError(listBackupSummaries(opened.store))
-    if (args.json) {
-      const sets = backupSets.map(
-        ({ name, keptAt: storedAt, bytes, missing, parts, data, assessment, damage, trials, snapshots }) => ({
-          set: name,
-          complete: missing.length === 0,
-          missing,
-          ...(assessment?.tags !== undefined && { tags: assessment.tags }),
-          ...(assessment?.marked !== undefined && { marked: assessment.marked }),
-          ...(Object.keys(damage).length > 0 && { damaged: Object.values(damage) }),
-          ...(Object.keys(trials).length > 0 && { trials }),
-          ...(storedAt !== undefined && { keptAt: storedAt }),
-          bytes,
-          ...(Object.keys(snapshots).length > 0 && { addedBytes: sumAddedBytes(snapshots), snapshots }),
-          parts: parts.map(({ part, record }) => ({
-            part,
-            ...(record && { bytes: record.bytes, sha256: record.sha256 }),
-          })),
-          ...(data.length > 0 && { data }),
-        }),
-      )
-      io.out(
-        `${JSON.stringify({ format: 'runbook.backups/1', store: formatBackupLocation(opened.spec.store), sets })}\n`,
-      )
-      return exits.ok
-    }
-    if (backupSets.length === 0) io.out(`no set in ${formatBackupLocation(opened.spec.store)}\n`)
-    const { name } = opened.playbook.topology
-    for (const backupSet of backupSets)
-      io.out(formatBackupSet(backupSet, name, opened.spec.maxAgeSeconds, args.verbose === true, io))
+async function printBackupSets(
+  { store, spec, playbook }: OpenBackups,
+  args: BackupArgs,
+  io: Io,
+): Promise<number> {
+  const backupSets = await failOnStoreError(listBackupSummaries(store))
+  const location = formatBackupLocation(spec.store)
+  if (args.json) {
+    const sets = backupSets.map(toBackupSetJson)
+    io.out(`${JSON.stringify({ format: 'runbook.backups/1', store: location, sets })}\n`)
     return exits.ok
-  } finally {
-    await opened.sessions.closeAll()
+  }
+  if (backupSets.length === 0) io.out(`no set in ${location}\n`)
+  for (const backupSet of backupSets)
+    io.out(formatBackupSet(backupSet, playbook.topology.name, spec.maxAgeSeconds, args.verbose === true, io))
+  return exits.ok
+}
+
+function toBackupSetJson(summary: BackupSummary): object {
+  const { name, keptAt, bytes, missing, parts, data, assessment, damage, trials, snapshots } = summary
+  return {
+    set: name,
+    complete: missing.length === 0,
+    missing,
+    ...(assessment?.tags !== undefined && { tags: assessment.tags }),
+    ...(assessment?.marked !== undefined && { marked: assessment.marked }),
+    ...(Object.keys(damage).length > 0 && { damaged: Object.values(damage) }),
+    ...(Object.keys(trials).length > 0 && { trials }),
+    ...(keptAt !== undefined && { keptAt }),
+    bytes,
+    ...(Object.keys(snapshots).length > 0 && { addedBytes: sumAddedBytes(snapshots), snapshots }),
+    parts: parts.map(({ part, record }) => ({
+      part,
+      ...(record && { bytes: record.bytes, sha256: record.sha256 }),
+    })),
+    ...(data.length > 0 && { data }),
   }
 }
 
 function formatBackupSet(
-  {
-    name,
-    keptAt: storedAt,
-    bytes,
-    missing,
-    set: manifest,
-    data,
-    assessment,
-    damage,
-    trials,
-    snapshots,
-  }: BackupSummary,
+  summary: BackupSummary,
   cluster: string,
   maxAgeSeconds: number,
   verbose: boolean,
   io: Io,
 ): string {
+  const { name, keptAt: storedAt, bytes, missing, set: manifest } = summary
+  const { data, assessment, damage, trials, snapshots } = summary
   const ageSeconds = storedAt === undefined ? undefined : (io.clock.now() - Date.parse(storedAt)) / 1000
   const age = ageSeconds === undefined ? 'age unknown' : `${formatBackupAge(ageSeconds)} old`
   const isTooOld = ageSeconds !== undefined && ageSeconds > maxAgeSeconds
@@ -270,11 +259,11 @@ function formatBackupSet(
     warnings.length > 0 || (trials[name]?.failure ?? trials[name]?.warning) !== undefined
   const named = isFolded ? data.filter(isNotable) : data
   const ofData = named.length === 0 ? '' : `\n  ${sanitizeOutput(named.map(describeDataPart).join(', '))}`
-  const ofRest = isFolded ? `\n  ${countOtherParts(data, named, trials)}` : ''
+  const ofRest = isFolded ? `\n  ${summarizeUnlistedParts(data, named, trials)}` : ''
   const mark = assessment?.marked === undefined ? '' : `\n  marked: ${sanitizeOutput(assessment.marked)}`
   const problems = Object.values(damage).map(problem => `\n  damaged: ${sanitizeOutput(problem)}`)
   const ofTrials = (missing.length > 0 ? [] : named).map(
-    part => `\n  ${sanitizeOutput(describeTrial(part.name, trials[part.name], io))}`,
+    part => `\n  ${sanitizeOutput(describeRestoreTrial(part.name, trials[part.name], io))}`,
   )
   const added = manifest?.restic ? ` (${formatBytes(sumAddedBytes(snapshots))} added to restic)` : ''
   return `${name}  ${age}  ${formatBytes(bytes)}${added} ${contents}\n  ${state}${tags}${ofData}${mark}${problems.join('')}${ofTrials.join('')}${ofRest}\n`
@@ -284,7 +273,7 @@ function sumAddedBytes(snapshots: BackupSummary['snapshots']): number {
   return Object.values(snapshots).reduce((sum, { addedBytes }) => sum + addedBytes, 0)
 }
 
-function countOtherParts(
+function summarizeUnlistedParts(
   all: readonly StoredDataPart[],
   named: readonly StoredDataPart[],
   trials: Trials,
@@ -294,7 +283,7 @@ function countOtherParts(
   return `${named.length > 0 ? 'other ' : ''}data parts: ${others.length}, restored on trial: ${tried.length}; --verbose names them`
 }
 
-function describeTrial(part: string, trial: Trial | undefined, io: Io): string {
+function describeRestoreTrial(part: string, trial: Trial | undefined, io: Io): string {
   if (!trial) return `${part}: not restored on trial`
   const ago = `${formatBackupAge((io.clock.now() - Date.parse(trial.at)) / 1000)} ago`
   return trial.failure === undefined
@@ -318,8 +307,7 @@ async function verifyBackupSet(args: BackupArgs, io: Io): Promise<number> {
       `--read-data: ${readData} is no percentage`,
       'give a whole number from 0 to 100',
     )
-  const opened = await openBackups(args.file, io)
-  try {
+  return withOpenBackups(args.file, io, async opened => {
     const log = (text: string): void => io.err(`${text}\n`)
     const backupSet = await failOnStoreError(
       findNamedOrBestBackup(opened, args.set, log, { retriesDamaged: true }),
@@ -351,7 +339,5 @@ async function verifyBackupSet(args: BackupArgs, io: Io): Promise<number> {
       `set ${backupSet.name} is refused\n${problems.map(problem => `  ${problem}`).join('\n')}`,
       `take another: ${formatCommand({ verb: 'backup create', file: args.file })}`,
     )
-  } finally {
-    await opened.sessions.closeAll()
-  }
+  })
 }

@@ -18,7 +18,7 @@ import {
 import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/observe/load.ts'
 import { parseVolumeFlags } from './restore.ts'
 
-interface TrialArgs extends RunArgs {
+export interface TrialArgs extends RunArgs {
   readonly file: string
   readonly set?: string
   /** The volumes and the services to try, separated by commas. Without either: all that the backup set has. */
@@ -26,23 +26,23 @@ interface TrialArgs extends RunArgs {
   readonly service?: string
 }
 
-interface TriedData {
+interface DataToRestore {
   readonly volumes: readonly string[]
   readonly services: readonly string[]
 }
 
-const isEmpty = ({ volumes, services }: TriedData): boolean => volumes.length + services.length === 0
+const isEmpty = ({ volumes, services }: DataToRestore): boolean => volumes.length + services.length === 0
 
 /** Restores the volumes and services of a backup set beside the live ones, checks them, and removes them again. */
-export async function tryBackupSet(args: TrialArgs, io: Io): Promise<number> {
+export async function trialRestoreBackupSet(args: TrialArgs, io: Io): Promise<number> {
   requireRunnable(args, io)
-  const { playbook, source } = await openBackupSet(args, io)
-  const triable = listTriableData(playbook, source)
-  const named = parseNamedData(args, playbook)
-  const chosen = isEmpty(named) ? triable : named
+  const { playbook, source } = await loadCompleteBackupSet(args, io)
+  const restorable = listRestorableData(playbook, source)
+  const named = parseVolumeAndServiceFlags(args, playbook)
+  const chosen = isEmpty(named) ? restorable : named
   const missing = [
-    ...chosen.volumes.filter(name => !triable.volumes.includes(name)).map(name => `volume ${name}`),
-    ...chosen.services.filter(name => !triable.services.includes(name)).map(name => `service ${name}`),
+    ...chosen.volumes.filter(name => !restorable.volumes.includes(name)).map(name => `volume ${name}`),
+    ...chosen.services.filter(name => !restorable.services.includes(name)).map(name => `service ${name}`),
   ]
   if (isEmpty(chosen) || missing.length > 0) {
     io.err(describeUntried(playbook.topology, source.set, []))
@@ -53,37 +53,39 @@ export async function tryBackupSet(args: TrialArgs, io: Io): Promise<number> {
       help,
     )
   }
-  return runTrial(playbook, source, chosen, args, io)
+  return planAndRunTrialRestore(playbook, source, chosen, args, io)
 }
 
-/** Tries a backup set that has just been made, if the playbook asks for that. */
-export async function tryNewBackupSet(args: TrialArgs & { readonly set: string }, io: Io): Promise<number> {
+export async function trialRestoreNewBackupSet(
+  args: TrialArgs & { readonly set: string },
+  io: Io,
+): Promise<number> {
   try {
-    return await tryIfWanted(args, io)
+    return await trialRestoreIfPlaybookAsks(args, io)
   } catch (error) {
     if (!(error instanceof CommandError) || error.exit === 'failed') throw error
     const message = `backup set ${args.set} is complete, but its trial could not be made: ${error.message}`
     const help = error.help?.replace(/^nothing was changed;?\s*/, '')
     const retry = formatCommand({ verb: 'backup trial', file: args.file, flags: { backup: args.set } })
-    throw new CommandError(
-      error.exit,
-      message,
-      [`\`${retry}\` tries it later`, help].filter(Boolean).join('\n'),
-    )
+    const helpLines = [`\`${retry}\` tries it later`, help].filter(Boolean)
+    throw new CommandError(error.exit, message, helpLines.join('\n'))
   }
 }
 
-async function tryIfWanted(args: TrialArgs, io: Io): Promise<number> {
-  const quiet = { ...io, err: () => undefined }
-  if (!(await loadValidPlaybook(args.file, quiet)).topology.backup?.isTried) return exits.ok
-  const { playbook, source } = await openBackupSet(args, quiet)
-  const triable = listTriableData(playbook, source)
-  if (!isEmpty(triable)) return runTrial(playbook, source, triable, { ...args, yes: true }, io)
+async function trialRestoreIfPlaybookAsks(args: TrialArgs, io: Io): Promise<number> {
+  const quietIo = { ...io, err: () => undefined }
+  const { topology } = await loadValidPlaybook(args.file, quietIo)
+  const wantsTrialAfterEachBackup = topology.backup?.isTried
+  if (!wantsTrialAfterEachBackup) return exits.ok
+  const { playbook, source } = await loadCompleteBackupSet(args, quietIo)
+  const restorable = listRestorableData(playbook, source)
+  if (!isEmpty(restorable))
+    return planAndRunTrialRestore(playbook, source, restorable, { ...args, yes: true }, io)
   io.err(describeUntried(playbook.topology, source.set, []))
   return exits.ok
 }
 
-function parseNamedData({ volume, service }: TrialArgs, playbook: ValidPlaybook): TriedData {
+function parseVolumeAndServiceFlags({ volume, service }: TrialArgs, playbook: ValidPlaybook): DataToRestore {
   return {
     volumes: volume ? (parseVolumeFlags({ volume }, playbook)?.volumes ?? []) : [],
     services: service ? service.split(',') : [],
@@ -91,7 +93,7 @@ function parseNamedData({ volume, service }: TrialArgs, playbook: ValidPlaybook)
 }
 
 /** The archives are not read here, since each is verified when it is fetched. */
-async function openBackupSet({ file, set: name }: TrialArgs, io: Io) {
+async function loadCompleteBackupSet({ file, set: name }: TrialArgs, io: Io) {
   const backups = await openBackups(file, io)
   try {
     const log = (text: string): void => io.err(`${text}\n`)
@@ -111,7 +113,7 @@ async function openBackupSet({ file, set: name }: TrialArgs, io: Io) {
   }
 }
 
-function listTriableData({ topology }: ValidPlaybook, { data = [] }: RestoreSource): TriedData {
+function listRestorableData({ topology }: ValidPlaybook, { data = [] }: RestoreSource): DataToRestore {
   const parts = data.map(({ name }) => name)
   const dumps = data.filter(({ how }) => how === 'dump').map(({ name }) => name)
   const volumes = listTrackedVolumes(topology).filter(volume => parts.includes(nameVolumeData(volume)))
@@ -119,10 +121,10 @@ function listTriableData({ topology }: ValidPlaybook, { data = [] }: RestoreSour
   return { volumes: volumes.map(({ name }) => name), services: services.map(({ name }) => name) }
 }
 
-async function runTrial(
+async function planAndRunTrialRestore(
   playbook: ValidPlaybook,
   source: RestoreSource,
-  { volumes, services }: TriedData,
+  { volumes, services }: DataToRestore,
   args: TrialArgs,
   io: Io,
 ): Promise<number> {

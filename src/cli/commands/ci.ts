@@ -144,10 +144,7 @@ function renderComment(
   return `${marker}\n${adaptMarkdownToForge(forge, renderMarkdownWithinBudget(getPlanReport(savedPlan), options, budget))}`
 }
 
-/**
- * True if this plan can be approved by reviewing its pull request. Used only to choose the format of the pull request
- * comment.
- */
+/** Used only to choose the format of the pull request comment. */
 function canApprovePlanByPullRequestReview(saved: SavedPlan, io: Io): boolean {
   const file = join(dirname(saved.playbook), RULES_FILE)
   const path = resolve(io.cwd, file)
@@ -209,12 +206,8 @@ async function publishCheck(args: CiArgs, saved: SavedPlan, io: Io): Promise<num
     interrupts: pendingSteps.some(step => reachesRisk(step, 'interrupts', report.describer)),
     changes: pendingSteps.length > 0,
   }[args.failOn]
-  const state =
-    hasPlanOrRehearsalErrors(saved) || meetsFailThreshold
-      ? 'failure'
-      : pendingSteps.length === 0
-        ? 'neutral'
-        : 'success'
+  const passingState = pendingSteps.length === 0 ? 'neutral' : 'success'
+  const state = hasPlanOrRehearsalErrors(saved) || meetsFailThreshold ? 'failure' : passingState
   const title = `${report.plan.name}: ${formatPlanHeadline(report)}`
   const options = buildMarkdownOptions(args, saved, io)
   const verdict: CheckResult = {
@@ -222,9 +215,7 @@ async function publishCheck(args: CiArgs, saved: SavedPlan, io: Io): Promise<num
     state,
     title,
     summary: renderMarkdownWithinBudget(report, options, CHECK_BYTES, countBytes),
-    annotations: buildAnnotations(report, saved.playbook, saved.places)
-      .slice(0, MAX_ANNOTATIONS)
-      .map(({ file, line, severity, message, code }) => ({ file, line, severity, message, title: code })),
+    annotations: buildAnnotations(report, saved.playbook, saved.places).slice(0, MAX_ANNOTATIONS),
   }
   try {
     await detectForge(io).check(verdict)

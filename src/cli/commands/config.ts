@@ -14,7 +14,8 @@ export async function config(
   args: { readonly file: string; readonly environments: boolean },
   io: Io,
 ): Promise<number> {
-  if (args.environments) for (const file of listRelatedEnvironments(args.file, io.cwd)) io.out(`${file}\n`)
+  if (args.environments)
+    for (const file of listPlaybooksExtendingSameBase(args.file, io.cwd)) io.out(`${file}\n`)
   else {
     const { cluster } = await loadValidPlaybook(args.file, io)
     if (cluster !== undefined) io.out(formatPlaybook(cluster.written))
@@ -23,11 +24,11 @@ export async function config(
 }
 
 /** The given file comes first and keeps its spelling, by which a pull request's comment is found again. */
-function listRelatedEnvironments(file: string, cwd: string): readonly string[] {
+function listPlaybooksExtendingSameBase(file: string, cwd: string): readonly string[] {
   const path = resolve(cwd, file)
   const outermostBase = readLineage(path).bases.at(-1) ?? path
-  const related = listEnvironments(relative(cwd, outermostBase), cwd)
-  const others = related.filter(other => resolve(cwd, other) !== path)
-  const isOnlyBase = !replaceBaseByEnvironments(file, cwd).includes(file)
-  return isOnlyBase ? others : [file, ...others]
+  const environments = listEnvironments(relative(cwd, outermostBase), cwd)
+  const otherEnvironments = environments.filter(other => resolve(cwd, other) !== path)
+  const isEnvironmentItself = replaceBaseByEnvironments(file, cwd).includes(file)
+  return isEnvironmentItself ? [file, ...otherEnvironments] : otherEnvironments
 }

@@ -4,7 +4,7 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { explainWhyRestIsOutdated } from '../../diagnosis/restOfRun.ts'
 import { type ConsultRemedies, getRunAddress } from '../../workflow/runs/outdated.ts'
 import { loadValidPlaybook } from '../../workflow/observe/load.ts'
-import { createNewPlanTrial } from './replan.ts'
+import { createDryRunReplanner } from './replan.ts'
 
 /** Looks at the cluster as `status` does, and words the end of a failed run with its remedies. */
 export function createRemedyConsultant(io: Io): ConsultRemedies {
@@ -18,7 +18,7 @@ export function createRemedyConsultant(io: Io): ConsultRemedies {
       const { renderShortStatus } = await import('../../views/statusScreen.ts')
       return inspectCluster(await loadValidPlaybook(file, quiet), quiet, async context => {
         if (rest) {
-          const { newPlan } = await createNewPlanTrial(io)(run)
+          const { newPlan } = await createDryRunReplanner(io)(run)
           if (explainWhyRestIsOutdated(rest, newPlan, context.diagnosis) === undefined) return undefined
         }
         const report = await reportStatus(context, { ownRun: run.at.id })

@@ -29,7 +29,6 @@ const drill = 'drills/dtr-replica-loss.yml'
 const READING_SECONDS = 15
 const SCREEN_LINES = 14
 
-/** Demonstrates plan, apply, resume and a drill in a sandbox. */
 export async function demo(args: DemoArgs, io: Io): Promise<number> {
   const startedMs = performance.now()
   const kept = args.keep === undefined ? undefined : resolve(io.cwd, args.keep)

@@ -86,20 +86,19 @@ export async function drillRun(args: DrillRunArgs, io: Io): Promise<number> {
 }
 
 export async function drillResume(args: DrillArgs & { readonly drill?: string }, io: Io): Promise<number> {
-  const { at, record, journal: past } = readSavedDrill(resolve(io.cwd, args.drillsDir), args.drill)
+  const drillsDir = resolve(io.cwd, args.drillsDir)
+  const savedDrill = readSavedDrill(drillsDir, args.drill)
+  const { at, record, journal: past } = savedDrill
   if (args.drill === undefined)
-    requireNoUnfinishedDrillOfOtherPlaybook(
-      { at, record },
-      readAllDrills(resolve(io.cwd, args.drillsDir), io.err),
-    )
+    requireNoUnfinishedDrillOfOtherPlaybook(savedDrill, readAllDrills(drillsDir, io.err))
   const state = computeDrillState(past.events)
   if (state.ended === 'done') {
-    const freed = await releaseLocksOfDrill({ at, record }, io).catch((error: unknown) => {
+    const freed = await releaseLocksOfDrill(savedDrill, io).catch((error: unknown) => {
       if (!(error instanceof CommandError)) throw error
       io.err(`could not look for locks that the drill still has: ${error.message}\n`)
       return 0
     })
-    if (args.json === true) io.out(renderSavedDrill({ at, record, journal: past }, 'json'))
+    if (args.json === true) io.out(renderSavedDrill(savedDrill, 'json'))
     else
       io.out(
         `${at.id} is done already${freed === 0 ? '' : `; hosts that it still locked are free: ${freed}`}\n`,
@@ -141,10 +140,7 @@ export async function drillResume(args: DrillArgs & { readonly drill?: string },
 }
 
 /** Unlocks the hosts that were unreachable when a drill ended, and returns their number. */
-async function releaseLocksOfDrill(
-  { at, record }: Pick<SavedDrill, 'at' | 'record'>,
-  io: Io,
-): Promise<number> {
+async function releaseLocksOfDrill({ at, record }: SavedDrill, io: Io): Promise<number> {
   if (['rehearse', 'tabletop'].includes(record.drill.mode) || !existsSync(record.playbook)) return 0
   rememberSetValues(record.playbook, record.playbook, record.set)
   const { playbook, sessions } = await connectToPlaybookHosts(record.playbook, io)
@@ -161,10 +157,7 @@ class DrillContinuedElsewhere extends CommandError {
 }
 
 /** Throws if several playbooks have unfinished drills, because it is then unclear which drill the user wants to resume. */
-function requireNoUnfinishedDrillOfOtherPlaybook(
-  newest: Pick<SavedDrill, 'at' | 'record'>,
-  drills: readonly SavedDrill[],
-): void {
+function requireNoUnfinishedDrillOfOtherPlaybook(newest: SavedDrill, drills: readonly SavedDrill[]): void {
   const otherStoppedDrills = drills.filter(other => {
     const { ended = 'stopped' } = computeDrillState(other.journal.events)
     return other.record.playbook !== newest.record.playbook && ended === 'stopped'

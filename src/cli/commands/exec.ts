@@ -1,11 +1,9 @@
 import { isUtf8 } from 'node:buffer'
 import { createHash } from 'node:crypto'
-import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
 import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
-import type { CommandLine } from '../../hosts/commandLine.ts'
-import { Unreachable } from '../../hosts/session.ts'
+import { type Session, Unreachable } from '../../hosts/session.ts'
 import { auditScript } from '../../os/auditScript.ts'
 import { getOwn } from '../../plan/collections.ts'
 import type { Exit } from '../../plan/exit.ts'
@@ -13,13 +11,11 @@ import { findClosestMatch } from '../../plan/nearest.ts'
 import { quote } from '../../plan/quote.ts'
 import type { HostName, Plan } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { products } from '../../procedures/catalog/products.ts'
 import { wrapSessionsWithLockCheck } from '../../run/lease.ts'
-import { openSessions, type Sessions, type Runtime } from '../../run/runtime.ts'
+import type { Sessions, Runtime } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { lockHosts, identifyLocalUserAndProcess, unlockHosts } from '../../workflow/runs/lock.ts'
-import { connectRuntime } from '../../workflow/observe/connect.ts'
-import { maskPlaybookSecrets } from '../../workflow/observe/hostSessions.ts'
+import { maskPlaybookSecrets, openHostSessions } from '../../workflow/observe/hostSessions.ts'
 import { loadValidPlaybook } from '../../workflow/observe/load.ts'
 import { listStackTerms } from '../../workflow/observe/onlyStacks.ts'
 import { requireConfirmation } from './confirm.ts'
@@ -65,9 +61,7 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
   const isService = listServices(topology).includes(args.where)
   if (isService) requireUsableForService(args, io)
   const candidates = isService ? topology.docker.hosts : selectMatchingHosts(args.where, topology)
-  const { ssh } = topology
-  const secret = await fetchSecrets(listSecretReferences([topology.hosts]), { env: io.env, folder })
-  const runtime = connectRuntime({ hosts: topology.hosts, ssh, folder, products, secret, may: 'change', io })
+  const { runtime, sessions } = await openHostSessions(topology, folder, io)
   await maskPlaybookSecrets(topology, runtime)
   const line = command.map(quote).join(' ')
   if (runtime.redact.text(line) !== line)
@@ -82,17 +76,18 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
   const commandLine = { argv: command, env: {}, ...(stdin !== undefined && { stdin }) }
   const place = isService ? `in ${args.where}` : `on ${candidates.join(', ')}`
   if (args.write && !args.yes) await requireConfirmation(`Run ${line}\n${place}?`, io)
-  const sessions = openSessions(topology.hosts, runtime.connect)
   const id = `exec-${createHash('sha256').update(`${runtime.clock.now()} ${process.pid} ${line}`).digest('hex').slice(0, 16)}`
   try {
     const task = isService ? await findRunningTask(args.where, candidates, sessions) : undefined
     const hosts = task ? [task.host] : candidates
     if (task) io.err(`in ${task.name} on ${task.host}${task.isHealthy ? '' : ', which is not healthy'}\n`)
-    const run = (through: Sessions): Promise<Results> => {
-      if (task) return runOnEachHost(hosts, through, (_, session) => runInTask(session, task, command))
-      if (args.write) return runCommandAsJobOnHosts(commandLine, hosts, through, id, timeoutMs)
-      return runReadOnlyCommand(commandLine, hosts, through, timeoutMs)
+    const runOnHost = async (host: HostName, session: Session): Promise<Exit | undefined> => {
+      if (task) return runInTask(session, task, command)
+      if (!args.write) return (await session.probe([commandLine], { timeoutMs }))[0]
+      // A job keeps running if the SSH connection is lost.
+      return session.exec(commandLine, { job: `${id}-${host}`, timeoutMs, onLine: () => undefined })
     }
+    const run = (through: Sessions): Promise<Results> => runOnEachHost(hosts, through, runOnHost)
     const results = args.write
       ? await withHostsLocked(topology, hosts, sessions, { id, lockTimeout: args.lockTimeout, io }, run)
       : await run(sessions)
@@ -153,8 +148,8 @@ function selectMatchingHosts(where: string, topology: Topology): readonly HostNa
   const names = where.split(',').filter(name => name !== '')
   const selected = new Set<HostName>()
   for (const name of names) {
-    const matchingHosts =
-      name === 'all' ? Object.keys(hosts) : Object.hasOwn(hosts, name) ? [name] : getOwn(roles, name)
+    const hostOrRoleMembers = Object.hasOwn(hosts, name) ? [name] : getOwn(roles, name)
+    const matchingHosts = name === 'all' ? Object.keys(hosts) : hostOrRoleMembers
     if (matchingHosts === undefined || matchingHosts.length === 0) {
       const validNames = [
         'all',
@@ -180,7 +175,7 @@ type Results = ReadonlyMap<HostName, HostResult>
 async function runOnEachHost(
   hosts: readonly HostName[],
   sessions: Sessions,
-  run: (host: HostName, session: Awaited<ReturnType<Sessions['to']>>) => Promise<Exit | undefined>,
+  run: (host: HostName, session: Session) => Promise<Exit | undefined>,
 ): Promise<Results> {
   const unknown: Exit = { code: undefined, stdout: '', stderr: '' }
   const results = await Promise.all(
@@ -194,29 +189,6 @@ async function runOnEachHost(
     }),
   )
   return new Map(results)
-}
-
-/** Runs a user's read-only command on each host, without locking the host or recording the command there. */
-function runReadOnlyCommand(
-  line: CommandLine,
-  hosts: readonly HostName[],
-  sessions: Sessions,
-  timeoutMs: number,
-): Promise<Results> {
-  return runOnEachHost(hosts, sessions, async (_, session) => (await session.probe([line], { timeoutMs }))[0])
-}
-
-/** Runs a user's command on each host as a background job, which keeps running if the SSH connection is lost. */
-function runCommandAsJobOnHosts(
-  line: CommandLine,
-  hosts: readonly HostName[],
-  sessions: Sessions,
-  jobPrefix: string,
-  timeoutMs: number,
-): Promise<Results> {
-  return runOnEachHost(hosts, sessions, (host, session) =>
-    session.exec(line, { job: `${jobPrefix}-${host}`, timeoutMs, onLine: () => undefined }),
-  )
 }
 
 async function withHostsLocked(
@@ -268,9 +240,9 @@ async function writeAuditLogs(
       { job: `${details.run}-${host}-audit`, timeoutMs: 30_000, onLine: () => undefined },
     )
   })
-  const failedHosts = [...audits].flatMap(([host, audit]) =>
-    audit instanceof Unreachable || audit.code !== 0 ? [host] : [],
-  )
+  const failedHosts = [...audits]
+    .filter(([, audit]) => audit instanceof Unreachable || audit.code !== 0)
+    .map(([host]) => host)
   if (failedHosts.length > 0)
     io.err(`the audit log could not be written on these hosts: ${failedHosts.join(', ')}\n`)
 }
@@ -317,9 +289,7 @@ function printResults(results: Results, line: string, { redact }: Runtime, json:
 
 function getWorstExitCode(resultsByHost: Results): number {
   const results = [...resultsByHost.values()]
-  const answers = results.filter(
-    (result): result is Exclude<typeof result, Unreachable> => !(result instanceof Unreachable),
-  )
+  const answers = results.filter((result): result is Exit => !(result instanceof Unreachable))
   if (answers.some(answer => answer.code === undefined)) return exits.inDoubt
   if (answers.length < results.length) return exits.unreachable
   return Math.max(0, ...answers.map(answer => answer.code ?? 0))

@@ -29,7 +29,8 @@ export function explain(args: { readonly what: string }, io: Io): number {
   if (stepKindDoc) renderedPages.push(renderStepKindDoc(stepKindDoc, columns))
   if (factDoc) renderedPages.push(renderFactDoc(factDoc, columns))
   renderedPages.push(...renderExitCodes(args.what, columns), ...renderKeyDocs(args.what, columns))
-  if (renderedPages.length === 0) throw createUnknownTopicError(args.what)
+  if (renderedPages.length === 0)
+    throw new CommandError('usage', `there is no help page for '${args.what}'`, suggestTopic(args.what))
   io.out(renderedPages.join('\n'))
   return exits.ok
 }
@@ -122,10 +123,6 @@ const planExampleSteps = cacheByText((file): readonly Step[] => {
   if (topology === undefined || digest === undefined) return []
   return compilePlanOffline(topology, digest, products).plan.steps
 })
-
-function createUnknownTopicError(topic: string): CommandError {
-  return new CommandError('usage', `there is no help page for '${topic}'`, suggestTopic(topic))
-}
 
 function suggestTopic(topic: string): string {
   if (/^\d{1,3}$/.test(topic)) return '`runbook explain exit-codes` lists all exit codes'

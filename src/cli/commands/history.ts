@@ -51,22 +51,17 @@ function printLocalHistory(runsDir: string, json: boolean, io: Io): number {
     io.err(
       `there are no runs in ${relative(io.cwd, runsDir) || '.'}; \`runbook history FILE\` lists those that the hosts have recorded\n`,
     )
-  const lines = json
-    ? runs.map(run => JSON.stringify(run))
-    : alignColumns(
-        runs.map(({ id, outcome, changed, plan, without = [], only = [] }) => [
-          id,
-          outcome,
-          `${changed} changed`,
-          `plan ${plan.slice(0, 12)}`,
-          [
-            ...(only.length === 0 ? [] : [`only ${only.join(', ')}`]),
-            ...(without.length === 0 ? [] : [`without ${without.join(', ')}`]),
-          ].join(' '),
-        ]),
-      )
+  const lines = json ? runs.map(run => JSON.stringify(run)) : alignColumns(runs.map(formatRunColumns))
   io.out(lines.map(line => `${line}\n`).join(''))
   return exits.ok
+}
+
+function formatRunColumns({ id, outcome, changed, plan, without = [], only = [] }: RunSummary): string[] {
+  const scope = [
+    ...(only.length === 0 ? [] : [`only ${only.join(', ')}`]),
+    ...(without.length === 0 ? [] : [`without ${without.join(', ')}`]),
+  ]
+  return [id, outcome, `${changed} changed`, `plan ${plan.slice(0, 12)}`, scope.join(' ')]
 }
 
 interface RunSummary {
@@ -120,7 +115,7 @@ async function printAuditHistory(
     }
   }
   const lines = [...hostsByLine].map(([line, hosts]) => ({ auditEntry: parseAuditLine(line), hosts }))
-  lines.sort((a, b) => (a.auditEntry.at < b.auditEntry.at ? -1 : a.auditEntry.at > b.auditEntry.at ? 1 : 0))
+  lines.sort((a, b) => Number(a.auditEntry.at > b.auditEntry.at) - Number(a.auditEntry.at < b.auditEntry.at))
   if (lines.length === 0 && unreachableCount === 0) io.err('the hosts have recorded no runs\n')
   for (const { auditEntry, hosts } of lines)
     io.out(json ? `${JSON.stringify({ ...auditEntry, hosts })}\n` : formatAuditEntry(auditEntry, hosts))
@@ -141,17 +136,8 @@ function parseAuditLine(line: string): AuditEntry {
 }
 
 function formatAuditEntry(entry: AuditEntry, hosts: readonly string[]): string {
-  const {
-    at: time,
-    who: user = '?',
-    from: machine = '?',
-    did: action = '?',
-    run = '',
-    plan = '',
-    result,
-    ci,
-    reason,
-  } = entry
+  const { at: time, who: user = '?', from: machine = '?', did: action = '?' } = entry
+  const { run = '', plan = '', result, ci, reason } = entry
   const resultText = result === undefined ? '' : `(${result})`
   const actionWords = [action, resultText, run, plan === '' ? '' : `plan ${plan.slice(0, 12)}`]
   const details = [ci, reason].filter(detail => detail !== undefined)

@@ -10,21 +10,19 @@ import { means } from '../../findings/finding.ts'
 import { listInvalidTasks } from '../../import/ansible/invalidTasks.ts'
 import { importExperiment } from '../../import/chaosToolkit.ts'
 import { importLaunchpad } from '../../import/launchpad.ts'
-import type { ParseError } from '../../import/leaves.ts'
 import { quote } from '../../plan/quote.ts'
 import { hasErrors, type Diagnostic } from '../../playbook/diagnostic.ts'
 import { getVendorImageRepository } from '../../playbook/images.ts'
 import { renderDiagnostics } from '../../playbook/renderDiagnostics.ts'
 import { loadStepTools } from '../../steps/language/interpreters.ts'
-import { sanitizeOutput } from '../../views/clean.ts'
 import { writeOutputFile } from '../../workflow/plans/planFile.ts'
 import { checkPlaybook } from '../../workflow/observe/load.ts'
-import { importAnsibleInventoryFile, isInventory, readTextOrFail } from './importInventory.ts'
+import { importAnsibleInventoryFile, isInventory, readTextOrFail, requireParsed } from './importInventory.ts'
 import {
   isAnsiblePlaybook,
   importAnsiblePlaybook,
   writeTemplates,
-  findSettings,
+  readAnsibleCfg,
   type PlaybookImportOptions,
 } from './importPlaybook.ts'
 import { printWeightedReport, printImportReport } from './importReport.ts'
@@ -54,9 +52,9 @@ export async function importFile(args: ImportArgs, io: Io): Promise<number> {
       `${args.file} is encrypted, and is not opened`,
       'ansible-vault view shows its text',
     )
-  // Recognize a Chaos Toolkit experiment: it has a `method` key and, unlike a Mirantis Launchpad file, no `apiVersion`.
-  if (!/^apiVersion[ \t]*:/m.test(text) && /(^|[{,\s])"?method"?[ \t]*:/m.test(text))
-    return importChaosExperiment(text, args, io)
+  const isLaunchpadFile = /^apiVersion[ \t]*:/m.test(text)
+  const isChaosToolkitExperiment = !isLaunchpadFile && /(^|[{,\s])"?method"?[ \t]*:/m.test(text)
+  if (isChaosToolkitExperiment) return importChaosExperiment(text, args, io)
   const out = args.out ?? DEFAULT_PLAYBOOK
   requireNewFile(out, args.force, io)
   if (args.inventory !== undefined && !isAnsiblePlaybook(text))
@@ -67,16 +65,11 @@ export async function importFile(args: ImportArgs, io: Io): Promise<number> {
   const from = `Translated from ${basename(args.file)} by runbook import. Lines with TODO say what has to be seen to.`
   await loadStepTools()
   if (isAnsiblePlaybook(text)) return importPlaysFile(text, { ...args, out, from }, io)
+  const path = resolve(io.cwd, args.file)
   const imported = requireParsed(
     args.file,
     isInventory(text)
-      ? importAnsibleInventoryFile(
-          text,
-          resolve(io.cwd, args.file),
-          from,
-          args.vaultVars,
-          findSettings(io.cwd, io),
-        )
+      ? importAnsibleInventoryFile(text, path, from, args.vaultVars, readAnsibleCfg(io.cwd, io))
       : importLaunchpad(text, {
           env: name => io.env[name],
           publicRepository: getVendorImageRepository,
@@ -89,12 +82,6 @@ export async function importFile(args: ImportArgs, io: Io): Promise<number> {
   writeGeneratedPlaybook(imported.draft, out, io)
   printImportReport(args.file, imported.reportEntries, io)
   return concludeImport((await checkPlaybook(resolve(io.cwd, out))).diagnostics, false, out, io)
-}
-
-function requireParsed<Result extends object>(file: string, result: Result | ParseError): Result {
-  if ('message' in result)
-    throw new CommandError('invalid', `${file}:${result.line}: ${sanitizeOutput(result.message)}`)
-  return result
 }
 
 /** Converts an Ansible playbook. A task whose steps `validate` refuses is not converted, so the conversion is repeated without it. */

@@ -36,6 +36,12 @@ export function readTextOrFail(path: string, helpIfMissing: string): string {
   throw new CommandError('usage', text.message, text.help)
 }
 
+export function requireParsed<Result extends object>(file: string, result: Result | ParseError): Result {
+  if ('message' in result)
+    throw new CommandError('invalid', `${file}:${result.line}: ${sanitizeOutput(result.message)}`)
+  return result
+}
+
 /** Imports an Ansible inventory together with the `group_vars` and `host_vars` next to it. */
 export function importAnsibleInventoryFile(
   text: string,
@@ -87,10 +93,7 @@ export interface InventoryWithVars {
   readonly readVars: (playbookFolder: string) => VarsFiles
 }
 
-/**
- * Reads the sources of an inventory.
- * @param sources paths as the user has typed them, relative to `cwd`
- */
+/** @param sources paths as the user has typed them, relative to `cwd` */
 export function readInventoryWithVars(sources: readonly string[], cwd: string): InventoryWithVars {
   const inventory = emptyInventory()
   const encrypted: InventoryValues[] = []
@@ -104,9 +107,7 @@ export function readInventoryWithVars(sources: readonly string[], cwd: string): 
       encrypted.push(readVarsFile(file, shown))
       continue
     }
-    const parsed = parseInventory(text)
-    if ('message' in parsed)
-      throw new CommandError('invalid', `${shown}:${parsed.line}: ${sanitizeOutput(parsed.message)}`)
+    const parsed = requireParsed(shown, parseInventory(text))
     mergeInventory(inventory, parsed, file === paths[0] ? undefined : shown)
   }
   if (inventory.hosts.size === 0)
@@ -115,59 +116,61 @@ export function readInventoryWithVars(sources: readonly string[], cwd: string): 
       `the inventory ${sources.join(', ')} names no host in a file that runbook reads`,
       'encrypted files are not opened, and in a folder Ansible passes over *.ini; name a readable file with --inventory',
     )
-  return attachVars(
-    inventory,
-    paths.map(path => (isFolder(path) ? path : dirname(path))),
-    encrypted,
-  )
+  const inventoryFolders = paths.map(path => (isFolder(path) ? path : dirname(path)))
+  return withVarsFilesReader(inventory, inventoryFolders, encrypted)
 }
 
-/** @param encrypted notes of encrypted files that may set variables for any host */
-function attachVars(
+function withVarsFilesReader(
   inventory: Inventory,
-  homes: readonly string[],
-  encrypted: readonly InventoryValues[],
+  inventoryFolders: readonly string[],
+  unopenedVaultFiles: readonly InventoryValues[],
 ): InventoryWithVars {
-  const readVars = (folder: string): VarsFiles => [
-    { groups: new Map(), hosts: new Map([...inventory.hosts.keys()].map(host => [host, encrypted])) },
-    ...readVarsFolders(inventory, [...homes, folder]),
-  ]
+  const readVars = (playbookFolder: string): VarsFiles => {
+    const hostsThatVaultMayAffect = [...inventory.hosts.keys()]
+    const vaultFilesByHost = new Map(hostsThatVaultMayAffect.map(host => [host, unopenedVaultFiles]))
+    const groupAndHostVars = readVarsFolders(inventory, [...inventoryFolders, playbookFolder])
+    return [{ groups: new Map(), hosts: vaultFilesByHost }, ...groupAndHostVars]
+  }
   return { inventory, readVars }
 }
 
 /** Makes up an inventory for these groups. `unread` has the entries of `group_vars` and `host_vars` that concern none of its hosts. */
-export function makeUpInventory(
+export function createExampleInventoryWithVars(
   groups: NamedGroups,
-  homes: readonly string[],
+  inventoryFolders: readonly string[],
   cwd: string,
 ): InventoryWithVars & { readonly unread: readonly string[] } {
   const listEntries = (kind: string): readonly string[] =>
-    [...new Set(homes)]
-      .map(home => join(home, kind))
+    [...new Set(inventoryFolders)]
+      .map(folder => join(folder, kind))
       .filter(isFolder)
       .flatMap(folder =>
         readdirSync(folder)
           .filter(name => !name.startsWith('.'))
           .map(name => join(folder, name)),
       )
-  const getOwner = (path: string): string => basename(path).replace(/\.(ya?ml|json)$/, '')
-  const [ofGroups, ofHosts] = [listEntries('group_vars'), listEntries('host_vars')]
+  const getGroupOrHostName = (path: string): string => basename(path).replace(/\.(ya?ml|json)$/, '')
+  const [groupVarsPaths, hostVarsPaths] = [listEntries('group_vars'), listEntries('host_vars')]
   const inventory = createExampleInventory(
     groups,
-    name => name.includes('.') || ofHosts.map(getOwner).includes(name),
+    name => name.includes('.') || hostVarsPaths.map(getGroupOrHostName).includes(name),
   )
+  const isKnownGroup = (name: string): boolean => name === 'all' || inventory.groups.has(name)
   const unread = [
-    ...ofGroups.filter(path => getOwner(path) !== 'all' && !inventory.groups.has(getOwner(path))),
-    ...ofHosts.filter(path => !inventory.hosts.has(getOwner(path))),
+    ...groupVarsPaths.filter(path => !isKnownGroup(getGroupOrHostName(path))),
+    ...hostVarsPaths.filter(path => !inventory.hosts.has(getGroupOrHostName(path))),
   ]
   // The real hosts may belong to those other groups too, so their encrypted values may override any.
   const encrypted = unread
-    .flatMap(path => (isFolder(path) ? listVarsFiles(path) : [path]))
+    .flatMap(listVarsFiles)
     .filter(path => JSON.stringify(readText(path)).includes('$ANSIBLE_VAULT'))
     .slice(0, 1)
     .map(path => relative(cwd, path))
     .map(file => new Map([[VAULT_KEY, { value: createVaultNote(file), file, line: 1 }]]))
-  return { ...attachVars(inventory, homes, encrypted), unread: unread.map(path => relative(cwd, path)) }
+  return {
+    ...withVarsFilesReader(inventory, inventoryFolders, encrypted),
+    unread: unread.map(path => relative(cwd, path)),
+  }
 }
 
 function readVarsFolders({ groups, hosts }: Inventory, folders: readonly string[]): readonly VarsFolder[] {
@@ -190,23 +193,21 @@ function readAnsibleGroupOrHostVars(
       candidate => existsSync(candidate),
     )
     if (path === undefined) continue
-    const files = statSync(path).isDirectory() ? listVarsFiles(path) : [path]
-    varsByName.set(
-      name,
-      files.map(file => readVarsFile(file, relative(base, file))),
-    )
+    const values = listVarsFiles(path).map(file => readVarsFile(file, relative(base, file)))
+    varsByName.set(name, values)
   }
   return varsByName
 }
 
 const VARS_FILE_EXTENSIONS = ['', '.yml', '.yaml', '.json']
 
-function listVarsFiles(folder: string): readonly string[] {
-  return readdirSync(folder, { withFileTypes: true })
+function listVarsFiles(fileOrFolder: string): readonly string[] {
+  if (!isFolder(fileOrFolder)) return [fileOrFolder]
+  return readdirSync(fileOrFolder, { withFileTypes: true })
     .filter(({ name }) => !name.startsWith('.') && !name.endsWith('~'))
     .sort((a, b) => (a.name < b.name ? -1 : 1))
     .flatMap(entry => {
-      const path = join(folder, entry.name)
+      const path = join(fileOrFolder, entry.name)
       if (entry.isDirectory()) return listVarsFiles(path)
       return VARS_FILE_EXTENSIONS.includes(extname(entry.name)) ? [path] : []
     })

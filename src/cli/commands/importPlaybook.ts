@@ -15,13 +15,13 @@ import { parseVaultNames, type VaultNames } from '../../import/ansible/vaultFile
 import type { ParseError } from '../../import/leaves.ts'
 import { decodeText } from '../../plan/encoding.ts'
 import { readText } from '../../playbook/read.ts'
-import { sanitizeOutput } from '../../views/clean.ts'
 import {
   listInventoryFiles,
   readInventoryWithVars,
   playbookNameFromPath,
   readTextOrFail,
-  makeUpInventory,
+  requireParsed,
+  createExampleInventoryWithVars,
   type InventoryWithVars,
 } from './importInventory.ts'
 
@@ -49,31 +49,31 @@ export function importAnsiblePlaybook(
   const path = resolve(io.cwd, options.file)
   const folder = dirname(path)
   const outputFolder = dirname(resolve(io.cwd, options.out))
-  const settings = findSettings(folder, io)
-  const named = listPaths(settings, ['inventory'], ',', io)
+  const settings = readAnsibleCfg(folder, io)
+  const named = listPathsOfSetting(settings, ['inventory'], ',', io)
   const isUsable = named.length > 0 && named.every(isStaticInventory)
   const sources = options.inventory ?? (isUsable ? named.map(one => relative(io.cwd, one) || '.') : undefined)
   const mayBeInVault = parseVaultNames(options.vaultVars)
-  const homes = [
+  const inventoryFolders = [
     ...named.filter(one => existsSync(one) && statSync(one).isDirectory()),
     ...named.map(dirname),
     folder,
   ]
-  const galaxy = io.env['HOME'] ? [join(io.env['HOME'], '.ansible'), '/usr/share/ansible'] : []
+  const galaxyFolders = io.env['HOME'] ? [join(io.env['HOME'], '.ansible'), '/usr/share/ansible'] : []
   const shared = {
     roles: [
-      ...listPaths(settings, ['roles_path'], ':', io),
-      ...[folder, io.cwd, ...galaxy].map(base => join(base, 'roles')),
+      ...listPathsOfSetting(settings, ['roles_path'], ':', io),
+      ...[folder, io.cwd, ...galaxyFolders].map(base => join(base, 'roles')),
     ],
     collections: [
-      ...listPaths(settings, ['collections_path', 'collections_paths'], ':', io),
-      ...galaxy.map(base => join(base, 'collections')),
+      ...listPathsOfSetting(settings, ['collections_path', 'collections_paths'], ':', io),
+      ...galaxyFolders.map(base => join(base, 'collections')),
     ],
   }
   const convert = (groups: NamedGroups, isLocal: boolean): ImportedPlays | ParseError => {
     const read = sources
       ? { ...readInventoryWithVars([sources].flat(), io.cwd), unread: [] }
-      : makeUpInventory(groups, homes, io.cwd)
+      : createExampleInventoryWithVars(groups, inventoryFolders, io.cwd)
     const localHost = isLocal ? takeLocalHost(read.inventory, !sources) : undefined
     const file = [sources ?? []].flat()[0]
     const result = importPlays(text, {
@@ -83,7 +83,10 @@ export function importAnsiblePlaybook(
       hosts: convertHosts(read, file, [folder, outputFolder], { mayBeInVault, settings, localHost }),
       mayBeInVault,
       settings,
-      unread: [...listUnreadEnvironment(io), ...(sources ? [] : listUnreadInventory(named, read.unread, io))],
+      unread: [
+        ...describeUnreadAnsibleEnvVars(io),
+        ...(sources ? [] : describeUnreadInventory(named, read.unread, io)),
+      ],
       ...(options.invalid && { invalid: options.invalid }),
     })
     if ('message' in result || isLocal) return result
@@ -111,7 +114,7 @@ function existsWithOtherContent(path: string, text: string): boolean {
 }
 
 /** Reads the `ansible.cfg` that Ansible would take in the current folder, or else in the playbook's. */
-export function findSettings(playbookFolder: string, { cwd, env }: Io): Settings {
+export function readAnsibleCfg(playbookFolder: string, { cwd, env }: Io): Settings {
   const named = env['ANSIBLE_CONFIG']
   const path = [
     ...(named ? [resolve(cwd, named, 'ansible.cfg'), resolve(cwd, named)] : []),
@@ -123,7 +126,7 @@ export function findSettings(playbookFolder: string, { cwd, env }: Io): Settings
 }
 
 /** Returns the paths of a setting, which are relative to its file. */
-function listPaths(
+function listPathsOfSetting(
   settings: Settings,
   names: readonly string[],
   separator: string,
@@ -139,29 +142,26 @@ function isStaticInventory(path: string): boolean {
   return files.length > 0 && files.every(file => !/^#!|^plugin:/m.test(decodeText(readFileSync(file))))
 }
 
-function listUnreadEnvironment({ env }: Io): readonly string[] {
+function describeUnreadAnsibleEnvVars({ env }: Io): readonly string[] {
   const names = Object.keys(env).filter(name => name.startsWith('ANSIBLE_') && name !== 'ANSIBLE_CONFIG')
   return names.length === 0 ? [] : [`settings in the environment are not read: ${names.sort().join(', ')}`]
 }
 
-/** Says what is passed over if no inventory is read. */
-function listUnreadInventory(
+function describeUnreadInventory(
   named: readonly string[],
   unreadVars: readonly string[],
   { cwd }: Io,
 ): readonly string[] {
-  return [
-    ...(named.length > 0
-      ? [
-          `the inventory of ansible.cfg is missing or dynamic, and is not read: ${named.map(path => relative(cwd, path)).join(', ')}; save \`ansible-inventory --list --export\` to a file, and name it with --inventory`,
-        ]
-      : []),
-    ...(unreadVars.length > 0
-      ? [
-          `without an inventory, the values in ${unreadVars.join(', ')} are not read, and defaults stand in their place`,
-        ]
-      : []),
-  ]
+  const warnings: string[] = []
+  if (named.length > 0)
+    warnings.push(
+      `the inventory of ansible.cfg is missing or dynamic, and is not read: ${named.map(path => relative(cwd, path)).join(', ')}; save \`ansible-inventory --list --export\` to a file, and name it with --inventory`,
+    )
+  if (unreadVars.length > 0)
+    warnings.push(
+      `without an inventory, the values in ${unreadVars.join(', ')} are not read, and defaults stand in their place`,
+    )
+  return warnings
 }
 
 /** @param file the inventory's first source, or undefined for an inventory that is made up */
@@ -175,13 +175,8 @@ function convertHosts(
     readonly localHost: string | undefined
   },
 ): PlayImportOptions['hosts'] {
-  const imported = importInventory(inventory, readVars(playbookFolder), {
-    name: 'hosts',
-    head: [],
-    ...options,
-  })
-  if ('message' in imported)
-    throw new CommandError('invalid', `${file ?? ''}:${imported.line}: ${sanitizeOutput(imported.message)}`)
+  const result = importInventory(inventory, readVars(playbookFolder), { name: 'hosts', head: [], ...options })
+  const imported = requireParsed(file ?? '', result)
   return {
     ...imported,
     reportEntries: imported.reportEntries.map(reportEntry => ({ ...(file && { file }), ...reportEntry })),

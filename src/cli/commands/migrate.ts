@@ -59,7 +59,7 @@ export async function migrate(args: MigrateArgs, io: Io): Promise<number> {
   requireCompatibleMigrateFlags(args)
   const { file, to, from } = args
   const playbook = await loadValidPlaybook(file, io)
-  if (from !== undefined) return takeOverFrom(from, playbook, args, io)
+  if (from !== undefined) return copyImagesBetweenRegistries(from, playbook, args, io)
   const dtrUrl = requireDtr(playbook).dtr.externalUrl
   if (to === undefined) {
     if (args.clients === true) return reportClients(playbook, undefined, args, io)
@@ -121,7 +121,7 @@ async function copyImagesFromDtr(
 }
 
 /** Copies images between any registry and the open-source registry. Needs no plan or lock, as it reconfigures no host. */
-async function takeOverFrom(
+async function copyImagesBetweenRegistries(
   from: string,
   playbook: ValidPlaybook,
   args: MigrateArgs,
@@ -131,18 +131,15 @@ async function takeOverFrom(
   const { registry, prefix } = parseRemoteRegistry('--from', from, args, io.cwd)
   const selection = parseSelection(args, prefix === '' ? undefined : `${prefix}/*=*`)
   const other = await loadRegistryCredentials(registry, playbook, io)
-  const credentials = await loadRegistryCredentials(
-    buildRegistryEndpoint(playbook.topology, spec),
-    playbook,
-    io,
-  )
+  const endpoint = buildRegistryEndpoint(playbook.topology, spec)
+  const openRegistry = await loadRegistryCredentials(endpoint, playbook, io)
   const isSwitch = args.cutover || args.back
   const request = {
     ...selection,
     also: [],
     ...(args.back
-      ? { copy: credentials, into: other, reverse: true as const }
-      : { copy: other, into: credentials }),
+      ? { copy: openRegistry, into: other, reverse: true as const }
+      : { copy: other, into: openRegistry }),
     ...(args.back && { except: [...selection.except, `*${TEST_IMAGE_REPOSITORY}`] }),
     ...(isSwitch && {
       isSwitch: true as const,

@@ -27,10 +27,7 @@ const KINDS = {
 /** Writes a first playbook or drill from flags and answers, and validates it. Contacts no host. */
 export async function writeFirstFile(args: NewArgs, io: Io): Promise<number> {
   const ask = createAsk(args, io.interactive && !args.yes, io)
-  const options = Object.entries(KINDS).map(
-    ([name, { about }]) => [name as keyof typeof KINDS, about] as const,
-  )
-  const kind = await askChoice(ask, 'kind', 'What do you want to write?', options)
+  const kind = await askChoice(ask, 'kind', 'What do you want to write?', KINDS)
   requireFlagsOfKind(kind, args)
   const isDrill = kind === 'drill'
   const out = args.out ?? (isDrill ? 'drill.yml' : DEFAULT_PLAYBOOK)
@@ -39,12 +36,8 @@ export async function writeFirstFile(args: NewArgs, io: Io): Promise<number> {
   const text = isDrill
     ? await askDrill((await loadValidPlaybook(args.playbook, io)).topology, cluster, ask)
     : await askPlaybook(kind, ask)
-  writeWithSchema(
-    isDrill ? 'drill' : 'playbook',
-    schema => `# yaml-language-server: $schema=${schema}\n${text}`,
-    out,
-    io,
-  )
+  const addSchemaLine = (schema: string): string => `# yaml-language-server: $schema=${schema}\n${text}`
+  writeWithSchema(isDrill ? 'drill' : 'playbook', addSchemaLine, out, io)
   io.out(`wrote ${out}\n`)
   for (const [todo] of text.matchAll(/(?<=^# )TODO .*/gm)) io.out(`  ${todo}\n`)
   return validate({ file: out, json: false }, io)

@@ -29,10 +29,8 @@ export function mergeSelectionFlags<Args extends PlanScopeFlags>(args: Args, cwd
     if (list === undefined || words.length > 0) return words
     throw new CommandError('usage', `--${flag} is empty`, 'list at least one name, or leave the flag out')
   }
-  const limit = split(
-    'limit',
-    args.limit?.startsWith('@') ? readHostList(args.limit.slice(1), cwd) : args.limit,
-  )
+  const hostPatterns = args.limit?.startsWith('@') ? readHostList(args.limit.slice(1), cwd) : args.limit
+  const limit = split('limit', hostPatterns)
   const terms = [
     ...split('tags', args.tags).map(tag => `tag:${tag}`),
     ...split('skip-tags', args.skipTags).map(tag => `skip-tag:${tag}`),

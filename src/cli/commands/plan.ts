@@ -2,6 +2,7 @@ import { resolve } from 'node:path'
 import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import { RUNS_DIR } from '../../adapters/terminal/options.ts'
 import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
 import { isRehearsalClean, summarizeRehearsal } from '../../plan/rehearsed.ts'
 import { serializeSavedPlan, type SavedPlan } from '../../plan/saved.ts'
@@ -108,7 +109,6 @@ function suggestCommandAfterPlan(args: PlanArgs, { level: planSource }: SavedPla
   return { verb: 'apply', file: args.out }
 }
 
-/** Builds the plan from the live hosts, from a snapshot, or from assumed host state when offline. */
 async function buildPlan(
   playbook: ValidPlaybook,
   after: ValidPlaybook | undefined,
@@ -123,45 +123,36 @@ async function buildPlan(
         'add --offline, or leave it out',
       )
     const snapshot = readSnapshot(args.from, io)
-    const observation = compilePlanFromSnapshot(playbook.topology, playbook.digest, snapshot)
-    const observed = addPlaybookFindings(
-      addSafetyFindings(observation, playbook.without, playbook.topology),
-      playbook,
-    )
-    return {
-      observation: observed,
-      saved: buildSavedPlan(playbook, observed, 'snapshot', { at: snapshot.seen.at }),
-    }
+    const compiled = compilePlanFromSnapshot(playbook.topology, playbook.digest, snapshot)
+    const checkedForSafety = addSafetyFindings(compiled, playbook.without, playbook.topology)
+    const observation = addPlaybookFindings(checkedForSafety, playbook)
+    return { observation, saved: buildSavedPlan(playbook, observation, 'snapshot', { at: snapshot.seen.at }) }
   }
   if (args.offline && after !== undefined) {
     const { observation: simulated, ...extras } = await planAfter(playbook, after)
     const observation = addPlaybookFindings(simulated, playbook)
-    return {
-      observation,
-      saved: buildSavedPlan(playbook, observation, 'offline', { after: after.file, ...extras }),
-    }
+    const saved = buildSavedPlan(playbook, observation, 'offline', { after: after.file, ...extras })
+    return { observation, saved }
   }
   if (args.offline) {
-    const observation = compilePlanOffline(playbook.topology, playbook.digest, products)
-    const observed = addPlaybookFindings(excludeHosts(observation, playbook.without), playbook)
-    return { observation: observed, saved: buildSavedPlan(playbook, observed, 'offline') }
+    const compiled = compilePlanOffline(playbook.topology, playbook.digest, products)
+    const observation = addPlaybookFindings(excludeHosts(compiled, playbook.without), playbook)
+    return { observation, saved: buildSavedPlan(playbook, observation, 'offline') }
   }
   const {
-    observation: firstObservation,
+    observation: compiled,
     runtime,
     sessions,
     hostKeys,
   } = await readHosts(playbook, products, 'look', io)
   try {
-    const observation = warnOfUnseenCluster(firstObservation, playbook)
+    const observation = warnOfUnseenCluster(compiled, playbook)
     requireReachable(observation, [...(playbook.topology.absent?.nodes ?? []), ...playbook.without], playbook)
     const present = await readCurrentFiles(observation, runtime, sessions)
     const at = new Date(io.clock.now()).toISOString()
-    const paces = readRecentDurations(resolve(io.cwd, args.runsDir ?? '.runbook/runs'))
-    return {
-      observation,
-      saved: buildSavedPlan(playbook, observation, 'live', { present, at, hostKeys, paces }),
-    }
+    const paces = readRecentDurations(resolve(io.cwd, args.runsDir ?? RUNS_DIR))
+    const saved = buildSavedPlan(playbook, observation, 'live', { present, at, hostKeys, paces })
+    return { observation, saved }
   } finally {
     await sessions.closeAll()
   }
@@ -185,10 +176,8 @@ async function addRehearsalResults(
     seed: args.seed ?? DEFAULT_SEED,
     tell: createRehearsalProgressPrinter(io),
   }
-  return {
-    ...saved,
-    rehearsed: await rehearsePlan(playbook, { ...observation, level: saved.level }, hosts, faultSampling),
-  }
+  const rehearsed = await rehearsePlan(playbook, { ...observation, level: saved.level }, hosts, faultSampling)
+  return { ...saved, rehearsed }
 }
 
 function validatePlanFlags({ after, offline, from, rehearse, faults, pairs, seed }: PlanArgs): void {

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { confirmPlan, describeIrreversible, requireClusterName } from '../../adapters/terminal/consent.ts'
 import { exits, CommandError } from '../../adapters/terminal/exit.ts'
-import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
+import { formatCommand, formatFlagName } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { DEFAULT_PLAYBOOK } from '../../adapters/terminal/options.ts'
 import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
@@ -30,7 +30,7 @@ import { readBaseline } from '../../workflow/observe/appliedPlaybook.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/observe/load.ts'
 import { readHosts, requireNoErrorFindings, requireReachable } from '../../workflow/observe/readHosts.ts'
 import { createRemedyConsultant } from './consult.ts'
-import { createNewPlanTrial } from './replan.ts'
+import { createDryRunReplanner } from './replan.ts'
 import { restore } from './restore.ts'
 
 export interface RecoverArgs extends RunArgs {
@@ -90,7 +90,7 @@ async function recoverFromBackup(recipe: Recipe, file: string, args: RecoverArgs
     if (args[flag] !== undefined)
       throw new CommandError(
         'usage',
-        `${recipe.name} restores the whole cluster from a backup set, and takes no --${flag === 'approvalsFrom' ? 'approvals-from' : flag}`,
+        `${recipe.name} restores the whole cluster from a backup set, and takes no ${formatFlagName(flag)}`,
         formatCommand({ verb: 'recover', subject: recipe.name, file }),
       )
   const playbook = await loadValidPlaybook(file, io)
@@ -113,7 +113,7 @@ async function listRecipes({ scenario: file, without, output }: RecoverArgs, io:
   const { observation } = hosts
   const readOnly = { ...playbook, topology: { ...playbook.topology, withoutPush: true as const } }
   const report = await observeCluster(readOnly, observation, hosts, io)
-    .then(context => reportStatus(context, { tryNewPlan: createNewPlanTrial(io) }))
+    .then(context => reportStatus(context, { tryNewPlan: createDryRunReplanner(io) }))
     .finally(() => hosts.sessions.closeAll())
   const recipeList = {
     name: playbook.topology.name,
@@ -127,11 +127,8 @@ async function listRecipes({ scenario: file, without, output }: RecoverArgs, io:
     io.out(`${JSON.stringify({ format: 'runbook.recipes/1', name, recipes: names, fits, unreachable })}\n`)
   else io.out(renderRecipeList(recipeList, io.outStyle))
   const command = formatCommand({ verb: 'status', file })
-  const lines = renderShortStatus(
-    report,
-    { command, verbose: true, mayWatch: io.interactive },
-    io.errStyle.columns,
-  )
+  const screen = { command, verbose: true, mayWatch: io.interactive }
+  const lines = renderShortStatus(report, screen, io.errStyle.columns)
   io.err(['', ...lines, ...(report.advice.length === 0 ? [`next: ${command}`] : []), ''].join('\n'))
   return exits.ok
 }
@@ -165,11 +162,8 @@ async function runRecipe(recipe: Recipe, file: string, args: RecoverArgs, io: Io
   const saved = args.plan === undefined ? undefined : loadSavedPlan(args.plan, io)
   const without = args.without ?? saved?.plan.without?.hosts.join(',')
   rememberSetValues(resolve(io.cwd, file), file, saved?.set)
-  const playbook = await requirePlaybookWithManager(
-    recipe,
-    await loadValidPlaybook(file, io, false, without),
-    io,
-  )
+  const written = await loadValidPlaybook(file, io, false, without)
+  const playbook = await requirePlaybookWithManager(recipe, written, io)
   // Hint for the user: lost hosts rejoin the cluster later, through a separate recovery procedure.
   const help = 'when the hosts are back, `runbook repair FILE` rejoins them'
   const request: PlanRequest = {

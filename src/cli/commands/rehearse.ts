@@ -13,18 +13,11 @@ import { isRehearsalClean, type RehearsalResult, summarizeRehearsal } from '../.
 import { readFileKind } from '../../playbook/read.ts'
 import { escapeMarkdown } from '../../views/markdownText.ts'
 import { createRehearsalProgressPrinter } from '../../workflow/plans/rehearsal.ts'
-import { plan } from './plan.ts'
+import { plan, type PlanArgs } from './plan.ts'
 
-export interface RehearseArgs {
-  readonly file: string
-  /** Playbook that describes the assumed initial state of the hosts. By default the hosts are empty. */
-  readonly after?: string
-  /** Maximum number of simulated runs with one injected failure. Zero means no limit. */
-  readonly faults?: number
-  readonly pairs?: number
+export interface RehearseArgs extends Pick<PlanArgs, 'file' | 'after' | 'faults' | 'pairs' | 'out'> {
   readonly seed: number
   readonly format: 'text' | 'md' | 'json'
-  readonly out?: string
 }
 
 /** Default number of simulated runs with two injected failures. Lower for drills, which are slow to simulate. */

@@ -35,7 +35,7 @@ import { inspectCluster } from '../../workflow/status/observeCluster.ts'
 import { reportStatus, statusExitCode } from '../../workflow/status/statusReport.ts'
 import { abandon } from './abandon.ts'
 import { recover } from './recover.ts'
-import { createNewPlanTrial } from './replan.ts'
+import { createDryRunReplanner } from './replan.ts'
 import { restore } from './restore.ts'
 import { resume } from './resume.ts'
 
@@ -52,7 +52,7 @@ interface RepairArgs extends RunArgs {
 }
 
 /** The cluster as `status` sees it, with the baseline toward which it is repaired. */
-interface Look {
+interface ClusterStatus {
   readonly report: StatusReport
   readonly playbook: ValidPlaybook
   readonly silentHosts: readonly string[]
@@ -60,113 +60,124 @@ interface Look {
   readonly removedHosts: readonly string[]
 }
 
-const PAUSE_MS = 10_000
+const POLL_INTERVAL_MS = 10_000
 /** Time that members get to settle after a stage, such as to elect a leader or to start their tasks. */
 const SETTLE_MS = 60_000
 /** The endings of a stage after which another stage may still lead back. */
-const SETBACKS: readonly number[] = [exits.failed, exits.refused, exits.stale, exits.unreachable]
+const RECOVERABLE_EXIT_CODES: readonly number[] = [
+  exits.failed,
+  exits.refused,
+  exits.stale,
+  exits.unreachable,
+]
 
-/** The stages, setbacks and answers of a repair so far. */
-interface Progress {
+interface RepairProgress {
   /** The stages that have begun, each with the state that called for it. */
-  readonly attempts: Set<string>
-  /** The stages that have failed or were refused, each with its exit code. */
-  readonly setbacks: Map<string, number>
+  readonly attemptedStages: Set<string>
+  /** Also has the stages that were refused. */
+  readonly exitCodeByFailedStage: Map<string, number>
   readonly consent: Consent
-  unagreedLoss?: LossNotAgreed
+  declinedLossError?: LossNotAgreed
 }
 
 /** Diagnoses the cluster as `status` does, runs the first stage that it advises, and looks again, until none is left. */
 export async function repair(args: RepairArgs, io: Io): Promise<number> {
-  requireRepairable(args, io)
+  requireConfirmableAndRunnable(args, io)
   const written = await loadValidPlaybook(args.file, io)
   const namedHosts = parseWithoutFlag(args.giveUp, written.topology, '--give-up')
-  let look = await lookOnceFree(written, args, io)
+  let status = await readStatusAfterActiveRun(written, args, io)
   const consent: Consent = {
     isUnattended: args.yes,
     hasAgreedToRepair: false,
-    givenUp: [...new Set([...namedHosts, ...look.removedHosts])],
+    givenUp: [...new Set([...namedHosts, ...status.removedHosts])],
     backupNames: args.restore?.split(',') ?? [],
   }
-  const progress: Progress = { attempts: new Set(), setbacks: new Map(), consent }
-  for (let stage = chooseStage(look, progress); stage; stage = chooseStage(look, progress)) {
-    const code = await attemptStage(stage, look, progress, args, io)
-    if (args.dryRun) return endDryRun(stage, look, args, io)
+  const progress: RepairProgress = { attemptedStages: new Set(), exitCodeByFailedStage: new Map(), consent }
+  for (;;) {
+    const stage = chooseNextRepairStage(status.report, progress)
+    if (stage === undefined) return reportRepairOutcome(status.report, progress, args, io)
+    const code = await announceAndRunStage(stage, status, progress, args, io)
+    if (args.dryRun) return suggestRealRepairAfterDryRun(stage, status.report, args, io)
     if (code === undefined) continue
-    if (code !== exits.ok && !SETBACKS.includes(code)) return code
+    if (code !== exits.ok && !RECOVERABLE_EXIT_CODES.includes(code)) return code
     // An abandoned run ends with 'unreachable' if a host is silent, and has freed the others.
     const isAbandoned = stage.repair.verb === 'windUp' && code === exits.unreachable
-    if (code !== exits.ok && !isAbandoned) progress.setbacks.set(identifySetback(stage, look.report), code)
-    look = await lookUntil(({ report }) => isSettled(report), SETTLE_MS, written, io)
+    if (code !== exits.ok && !isAbandoned)
+      progress.exitCodeByFailedStage.set(identifySetback(stage, status.report), code)
+    status = await pollStatusUntil(({ report }) => isSettled(report), SETTLE_MS, written, io)
   }
-  return endRepair(look, progress, args, io)
 }
 
 /** Chooses the most urgent stage that has neither failed nor been tried in vain. After one "no" to a loss, no other is asked for. */
-function chooseStage({ report }: Look, progress: Progress): Stage | undefined {
-  const { attempts, setbacks, consent, unagreedLoss } = progress
-  if (attempts.size >= MOST_STAGES) return undefined
+function chooseNextRepairStage(report: StatusReport, progress: RepairProgress): Stage | undefined {
+  const { attemptedStages, exitCodeByFailedStage, consent, declinedLossError } = progress
+  if (attemptedStages.size >= MOST_STAGES) return undefined
   return listStages(report).find(stage => {
-    const isSpent =
-      attempts.has(identifyAttempt(stage, report)) || setbacks.has(identifySetback(stage, report))
-    return !isSpent && !(unagreedLoss && needsConsentToLoss(stage, consent))
+    const wasTriedInSameState = attemptedStages.has(identifyAttempt(stage, report))
+    if (wasTriedInSameState || exitCodeByFailedStage.has(identifySetback(stage, report))) return false
+    const wouldAskAgainAfterUserSaidNo = declinedLossError !== undefined && needsConsentToLoss(stage, consent)
+    return !wouldAskAgainAfterUserSaidNo
   })
 }
 
-function endRepair({ report }: Look, progress: Progress, { file, output }: RepairArgs, io: Io): number {
-  const { attempts, setbacks, consent, unagreedLoss } = progress
-  const lastSetback = [...setbacks.values()].at(-1)
-  const hasUnmendedSetback = lastSetback !== undefined && listStages(report).length > 0
-  const isDone = isRepaired(report, consent.givenUp) && !hasUnmendedSetback
-  if (output === 'json') io.out(renderStatusJson(report))
-  if (unagreedLoss && !isDone) throw unagreedLoss
+function reportRepairOutcome(
+  report: StatusReport,
+  progress: RepairProgress,
+  args: RepairArgs,
+  io: Io,
+): number {
+  const { attemptedStages, exitCodeByFailedStage, consent, declinedLossError } = progress
+  const lastFailureExitCode = [...exitCodeByFailedStage.values()].at(-1)
+  const hasWorkLeftAfterFailure = lastFailureExitCode !== undefined && listStages(report).length > 0
+  const isDone = isRepaired(report, consent.givenUp) && !hasWorkLeftAfterFailure
+  if (args.output === 'json') io.out(renderStatusJson(report))
+  if (declinedLossError && !isDone) throw declinedLossError
   const commands = {
-    status: formatCommand({ verb: 'status', file }),
-    repair: formatCommand({ verb: 'repair', file }),
+    status: formatCommand({ verb: 'status', file: args.file }),
+    repair: formatCommand({ verb: 'repair', file: args.file }),
   }
-  const [hasRunStages, hasGivenUpHosts] = [attempts.size > 0, consent.givenUp.length > 0]
+  const [hasRunStages, hasGivenUpHosts] = [attemptedStages.size > 0, consent.givenUp.length > 0]
   io.err(renderRepairEnd(report, { isDone, hasRunStages, hasGivenUpHosts, commands }, io.errStyle))
   if (isDone) return exits.ok
   if (report.run?.state === 'running') return exits.locked
-  return lastSetback ?? (statusExitCode(report) || exits.unsteady)
+  return lastFailureExitCode ?? (statusExitCode(report) || exits.unsteady)
 }
 
-function formatRepetition({ file, giveUp, restore: sets, approvalsFrom, yes }: RepairArgs): string {
+function formatSameRepairCommand({ file, giveUp, restore: sets, approvalsFrom, yes }: RepairArgs): string {
   return formatCommand({ verb: 'repair', file, flags: { giveUp, restore: sets, approvalsFrom, yes } })
 }
 
-function requireRepairable(args: RepairArgs, io: Io): void {
+function requireConfirmableAndRunnable(args: RepairArgs, io: Io): void {
   if (!args.dryRun && !args.yes && !io.interactive)
     throw new CommandError(
       'usage',
       'cannot ask for confirmation without a terminal, or while CI is set',
-      `${formatRepetition({ ...args, yes: true })}, or --dry-run to see the stages. Before it gives up a host or restores a backup, it stops and names the flag that agrees to that`,
+      `${formatSameRepairCommand({ ...args, yes: true })}, or --dry-run to see the stages. Before it gives up a host or restores a backup, it stops and names the flag that agrees to that`,
     )
   requireRunnable(args, io)
 }
 
-/** Looks at the cluster, after waiting up to `--lock-timeout` for a run that is in progress. */
-function lookOnceFree(written: ValidPlaybook, { lockTimeout = '0s' }: RepairArgs, io: Io): Promise<Look> {
-  const timeoutMs = parseDurationFlag(lockTimeout, '--lock-timeout') * 1000
-  return lookUntil(({ report }) => report.run?.state !== 'running', timeoutMs, written, io)
+function readStatusAfterActiveRun(written: ValidPlaybook, args: RepairArgs, io: Io): Promise<ClusterStatus> {
+  const timeoutMs = parseDurationFlag(args.lockTimeout ?? '0s', '--lock-timeout') * 1000
+  return pollStatusUntil(({ report }) => report.run?.state !== 'running', timeoutMs, written, io)
 }
 
-async function lookUntil(
-  isReady: (look: Look) => boolean,
+async function pollStatusUntil(
+  isReady: (status: ClusterStatus) => boolean,
   timeoutMs: number,
   written: ValidPlaybook,
   io: Io,
-): Promise<Look> {
+): Promise<ClusterStatus> {
   const deadlineMs = io.clock.now() + timeoutMs
   for (;;) {
-    const look = await inspectCluster(written, io, async context => ({
-      report: await reportStatus(context, { tryNewPlan: createNewPlanTrial(io) }),
+    const status = await inspectCluster(written, io, async context => ({
+      report: await reportStatus(context, { tryNewPlan: createDryRunReplanner(io) }),
       playbook: context.playbook,
       silentHosts: context.diagnosis.silent,
       removedHosts: [...context.diagnosis.unlisted, ...context.diagnosis.givenUp],
     }))
-    if (isReady(look) || io.clock.now() >= deadlineMs) return look
-    await io.clock.sleep(PAUSE_MS)
+    if (isReady(status) || io.clock.now() >= deadlineMs) return status
+    await io.clock.sleep(POLL_INTERVAL_MS)
   }
 }
 
@@ -174,22 +185,22 @@ async function lookUntil(
  * Announces a stage and runs it. Returns its exit code, or undefined if its loss was not agreed to.
  * @throws CommandError unless another stage may get past the error
  */
-async function attemptStage(
+async function announceAndRunStage(
   stage: Stage,
-  look: Look,
-  progress: Progress,
+  status: ClusterStatus,
+  progress: RepairProgress,
   typed: RepairArgs,
   io: Io,
 ): Promise<number | undefined> {
-  const { attempts, consent } = progress
+  const { attemptedStages, consent } = progress
   const show = choosePlanStream(typed, io)
-  const isFirst = attempts.size === 0
-  attempts.add(identifyAttempt(stage, look.report))
+  const isFirst = attemptedStages.size === 0
+  attemptedStages.add(identifyAttempt(stage, status.report))
   const isBrief = !typed.dryRun && !typed.verbose && !typed.commands
-  const foreseen = listForeseenStages(look.report)
-  if (!isBrief) show(isFirst ? renderStages(look.report, foreseen, io.outStyle) : '\n')
-  else if (isFirst) show(renderBriefStages(look.report, typed.yes ? [] : foreseen, io.outStyle))
-  show(renderStageHeading(attempts.size, stage, io.outStyle))
+  const foreseen = listForeseenStages(status.report)
+  if (!isBrief) show(isFirst ? renderStages(status.report, foreseen, io.outStyle) : '\n')
+  else if (isFirst) show(renderBriefStages(status.report, typed.yes ? [] : foreseen, io.outStyle))
+  show(renderStageHeading(attemptedStages.size, stage, io.outStyle))
   const { plan: _, out: __, ...withoutSavedPlan } = typed
   let hasShownErrors = false
   const onPlan = ({ findings }: PlanReport): void => {
@@ -198,14 +209,14 @@ async function attemptStage(
   const args: RepairArgs = { ...(isFirst ? typed : withoutSavedPlan), onPlan }
   const onEnd = io.simulation?.onStage?.(stage.repair)
   // Only a new look at the cluster can tell whether the rest of a stopped stage is still right.
-  const stageIo: Io = { insteadOfResume: formatRepetition(typed), ...io, isStage: true, isBrief }
-  const code = await runStage(stage, look, args, consent, stageIo).catch((error: unknown) => {
+  const stageIo: Io = { insteadOfResume: formatSameRepairCommand(typed), ...io, isStage: true, isBrief }
+  const code = await runRepairStage(stage, status, args, consent, stageIo).catch((error: unknown) => {
     if (error instanceof LossNotAgreed) {
-      progress.unagreedLoss = error
+      progress.declinedLossError = error
       return undefined
     }
-    const isSetback = error instanceof CommandError && SETBACKS.includes(exits[error.exit])
-    if (!isSetback || args.dryRun || args.plan !== undefined) throw error
+    const isRecoverable = error instanceof CommandError && RECOVERABLE_EXIT_CODES.includes(exits[error.exit])
+    if (!isRecoverable || args.dryRun || args.plan !== undefined) throw error
     io.err(`The stage has stopped: ${hasShownErrors ? error.message.split('\n')[0] : error.message}\n`)
     return exits[error.exit]
   })
@@ -213,15 +224,15 @@ async function attemptStage(
   return code
 }
 
-async function runStage(
+async function runRepairStage(
   stage: Stage,
-  look: Look,
+  status: ClusterStatus,
   args: RepairArgs,
   consent: Consent,
   io: Io,
 ): Promise<number> {
   const { repair } = stage
-  const { playbook, report, silentHosts } = look
+  const { playbook, report, silentHosts } = status
   const knownFindings = [...(playbook.findings ?? []), ...report.findings]
   const isShownAgain = (code: string) => repair.verb === 'restore' && means({ code }, 'editTaken')
   const ask = (plan?: PlanReport) =>
@@ -256,25 +267,28 @@ async function runStage(
   await ask()
   // The commands of a run that comes from a host are confirmed, as by `resume`.
   const isFetched = repair.command.flags?.['fromHost'] !== undefined
-  return windUpRun(repair.command, { ...stageArgs, yes: args.yes || !isFetched }, io)
+  return resumeOrAbandonUnfinishedRun(repair.command, { ...stageArgs, yes: args.yes || !isFetched }, io)
 }
 
-async function windUpRun({ verb, subject, file, flags = {} }: AdvisedCommand, args: RepairArgs, io: Io) {
-  const address = {
-    run: subject ?? file ?? args.file,
+async function resumeOrAbandonUnfinishedRun(advisedCommand: AdvisedCommand, args: RepairArgs, io: Io) {
+  const { verb, subject: localRunId, file: playbookOfRemoteRun = args.file, flags = {} } = advisedCommand
+  const runSelector = {
+    run: localRunId ?? playbookOfRemoteRun,
     ...(flags['fromHost'] !== undefined && { fromHost: String(flags['fromHost']) }),
   }
-  if (verb === 'resume') return resume({ ...args, ...address, replan: flags['replan'] === true }, io)
-  const run = await loadOrFetchRun(verb, address, resolve(io.cwd, args.runsDir), io)
+  if (verb === 'resume') return resume({ ...args, ...runSelector, replan: flags['replan'] === true }, io)
+  const runToAbandon = await loadOrFetchRun(verb, runSelector, resolve(io.cwd, args.runsDir), io)
   const { sessions } = await connectToPlaybookHosts(args.file, io)
-  await requireNoRunningCommands(run, sessions).finally(() => sessions.closeAll())
-  return abandon({ run: run.at.id, runsDir: args.runsDir, yes: true }, { ...io, out: io.err })
+  await requireNoRunningCommands(runToAbandon, sessions).finally(() => sessions.closeAll())
+  const { id: runId } = runToAbandon.at
+  return abandon({ run: runId, runsDir: args.runsDir, yes: true }, { ...io, out: io.err })
 }
 
-function endDryRun(stage: Stage, { report }: Look, args: RepairArgs, io: Io): number {
-  const hasPlan = stage.repair.verb !== 'windUp'
-  if (args.output === 'json' && !hasPlan) io.out(renderStatusJson(report))
-  const flags = { giveUp: args.giveUp, restore: args.restore, plan: args.out }
-  io.err(`next: ${formatCommand({ verb: 'repair', file: args.file, flags })}\n`)
+function suggestRealRepairAfterDryRun(stage: Stage, report: StatusReport, args: RepairArgs, io: Io): number {
+  const { file, output, giveUp, restore: backupNames, out: savedPlanFile } = args
+  const closesOldRunWithoutPrintingPlan = stage.repair.verb === 'windUp'
+  if (output === 'json' && closesOldRunWithoutPrintingPlan) io.out(renderStatusJson(report))
+  const flags = { giveUp, restore: backupNames, plan: savedPlanFile }
+  io.err(`next: ${formatCommand({ verb: 'repair', file, flags })}\n`)
   return exits.ok
 }

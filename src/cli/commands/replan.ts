@@ -10,9 +10,8 @@ import { getRunAddress, type TryNewPlan } from '../../workflow/runs/outdated.ts'
 import { formatRunArgument, type StoredRun } from '../../workflow/runs/runFolder.ts'
 import { getWithoutAndOnlyFlagValues } from '../../workflow/observe/onlyFlag.ts'
 
-type ReplanArgs = Omit<RunArgs, 'dryRun'> & { readonly yes?: boolean; readonly replan?: boolean }
+type ReplanArgs = Omit<RunArgs, 'dryRun'> & { readonly replan?: boolean }
 
-/** Replaces the rest of a run with a new plan. */
 export async function replanRun(args: ReplanArgs, run: StoredRun, io: Io): Promise<number> {
   const { at, origin } = run
   const { replan, ...flags } = args
@@ -24,7 +23,7 @@ export async function replanRun(args: ReplanArgs, run: StoredRun, io: Io): Promi
       'cannot ask for confirmation without a terminal, or while CI is set',
       `runbook resume ${runArgument}${replan === true ? ' --replan' : ''} --yes`,
     )
-  return repeatCommand({ ...flags, dryRun: false }, run, io).catch((error: unknown) => {
+  return repeatCommandOfRun({ ...flags, dryRun: false }, run, io).catch((error: unknown) => {
     // A migration has `--back` for giving up, and a reset is left to its own advice.
     const hasOwnAdvice = origin.by?.verb === 'migrate' || origin.by?.verb === 'reset'
     if (!(error instanceof CommandError) || error.exit !== 'refused' || hasOwnAdvice) throw error
@@ -33,8 +32,7 @@ export async function replanRun(args: ReplanArgs, run: StoredRun, io: Io): Promi
   })
 }
 
-/** Returns a function that makes a run's plan again as a silent dry run. */
-export function createNewPlanTrial(io: Io): TryNewPlan {
+export function createDryRunReplanner(io: Io): TryNewPlan {
   const mute = (): void => undefined
   const { simulation } = io
   const silent: Io = {
@@ -56,7 +54,7 @@ export function createNewPlanTrial(io: Io): TryNewPlan {
       runsDir: dirname(run.at.folder),
       onPlan,
     } as const
-    const isAccepted = await repeatCommand(args, run, silent).then(
+    const isAccepted = await repeatCommandOfRun(args, run, silent).then(
       code => code === exits.ok,
       (error: unknown) => {
         if (error instanceof Unreachable) return false
@@ -68,9 +66,8 @@ export function createNewPlanTrial(io: Io): TryNewPlan {
   }
 }
 
-/** Runs the command that started a run once more, with the same choices. */
-async function repeatCommand(
-  { yes = false, ...args }: RunArgs & { readonly yes?: boolean },
+async function repeatCommandOfRun(
+  { yes = false, ...args }: RunArgs,
   run: Pick<StoredRun, 'at' | 'plan' | 'origin'>,
   io: Io,
 ): Promise<number> {
@@ -102,41 +99,25 @@ async function repeatCommand(
       return (await import('./reset.ts')).reset({ ...common, ...confirmation }, io)
     case 'collect':
       return (await import('./collect.ts')).collect({ ...common, yes }, io)
-    case 'migrate':
-      return (await import('./migrate.ts')).migrate(
-        {
-          ...by.options,
-          ...common,
-          yes,
-          json: false,
-          to: by.to,
-          cutover: by.way === 'cutover',
-          back: by.way === 'back',
-          ...(by.except !== undefined && { except: by.except }),
-        },
-        io,
-      )
-    case 'restore':
-      return (await import('./restore.ts')).restore(
-        {
-          ...common,
-          set: by.set,
-          trustsArchives: common.dryRun,
-          ...confirmation,
-          ...by.only,
-          ...(by.only?.volumes.length && { volume: by.only.volumes.join() }),
-        },
-        io,
-      )
-    case 'backup':
+    case 'migrate': {
+      const { migrate } = await import('./migrate.ts')
+      const direction = { to: by.to, cutover: by.way === 'cutover', back: by.way === 'back' }
+      const except = by.except !== undefined && { except: by.except }
+      return migrate({ ...by.options, ...common, yes, json: false, ...direction, ...except }, io)
+    }
+    case 'restore': {
+      const { restore } = await import('./restore.ts')
+      const scope = { ...by.only, ...(by.only?.volumes.length && { volume: by.only.volumes.join() }) }
+      return restore({ ...common, set: by.set, trustsArchives: common.dryRun, ...confirmation, ...scope }, io)
+    }
+    case 'backup': {
       if (by.trial) {
-        const { tryBackupSet } = await import('./backupTrial.ts')
+        const { trialRestoreBackupSet } = await import('./backupTrial.ts')
         const chosen = { volume: by.trial.join(), service: by.services?.join() ?? '' }
-        return tryBackupSet({ ...common, set: by.set, ...chosen, yes }, io)
+        return trialRestoreBackupSet({ ...common, set: by.set, ...chosen, yes }, io)
       }
-      return (await import('./backup.ts')).backup(
-        { ...common, what: 'create', set: by.set, yes, json: false },
-        io,
-      )
+      const { backup } = await import('./backup.ts')
+      return backup({ ...common, what: 'create', set: by.set, yes, json: false }, io)
+    }
   }
 }

@@ -7,6 +7,7 @@ import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
 import { judgeRun, type RunEvidence } from '../../diagnosis/run.ts'
 import { isUndo } from '../../plan/reversible.ts'
 import { loadToolsToRun } from '../../steps/language/interpreters.ts'
+import type { RunArgs } from '../../workflow/apply/planRequest.ts'
 import { answerOpenQuestions } from '../../workflow/runs/answerFlag.ts'
 import { concludeRun, suggestCommandInSummary } from '../../workflow/runs/conclude.ts'
 import type { DisplayFlags } from '../../workflow/runs/display.ts'
@@ -38,9 +39,9 @@ import { runLocked, listHostsToLock } from '../../workflow/runs/runLocked.ts'
 import { createRunRefusal } from '../../workflow/runs/runRefusal.ts'
 import { readFolderEvidence, explainEditedSteps, readHostEvidence } from '../../workflow/runs/runEvidence.ts'
 import { createRemedyConsultant } from './consult.ts'
-import { replanRun, createNewPlanTrial } from './replan.ts'
+import { replanRun, createDryRunReplanner } from './replan.ts'
 
-export interface ResumeArgs extends DisplayFlags {
+export interface ResumeArgs extends DisplayFlags, Omit<RunArgs, 'dryRun'> {
   /** Id of the run to resume. With `--from-host`, a playbook path instead. With `--assume`, it may be a step id. */
   readonly run?: string
   readonly step?: string
@@ -49,14 +50,8 @@ export interface ResumeArgs extends DisplayFlags {
   /** The answer to the question at which the run stopped. */
   readonly answer?: 'yes' | 'no'
   readonly fromHost?: string
-  readonly parallel: number
-  readonly runsDir: string
-  readonly lockTimeout?: string
-  readonly despiteFreeze?: string
   /** Finishes the run with a new plan based on the hosts' current state. */
   readonly replan?: boolean
-  readonly yes?: boolean
-  readonly onFailure?: OnFailure
 }
 
 /** Resumes a run from its journal. Finished steps are skipped, and interrupted steps are checked first. */
@@ -73,25 +68,29 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
     )
   // A collection that fails must not leave the registry read-only.
   const onFailure = origin.by?.verb === 'collect' && !plan.steps.some(isUndo) ? 'rollback' : args.onFailure
-  if (origin.fetched)
-    await confirmFetchedWork(storedRun, listWorkAhead(storedRun, onFailure), args.yes === true, io)
+  if (origin.fetched) {
+    const stepsAhead = listStepsThatResumeMayRun(storedRun, onFailure)
+    await confirmFetchedWork(storedRun, stepsAhead, args.yes === true, io)
+  }
   if (args.replan === true) return replanRun(args, storedRun, io)
-  const folderSigns = readFolderEvidence(storedRun)
-  if (folderSigns.unstarted !== undefined) {
-    io.err(`${folderSigns.unstarted}; making a new plan from the current state\n`)
+  const folderEvidence = readFolderEvidence(storedRun)
+  if (folderEvidence.unstarted !== undefined) {
+    io.err(`${folderEvidence.unstarted}; making a new plan from the current state\n`)
     return replanRun(args, storedRun, io)
   }
   requireWritableJournal(at)
   if (past.note !== undefined) io.err(`${at.journal}: ${past.note}\n`)
-  if (judgeRun(folderSigns).is === 'finished') return concludeFinishedRun(storedRun, args, io)
-  await requireResumable(storedRun, folderSigns, io)
+  if (judgeRun(folderEvidence).is === 'finished') return concludeFinishedRun(storedRun, args, io)
+  await unlockAndThrowUnlessResumable(storedRun, folderEvidence, io)
   const isEdited = await hasPlaybookChanged(storedRun, io)
-  if (isEdited) await requireResumable(storedRun, { edited: await explainEditedSteps(storedRun, io) }, io)
-  await requireResumable(storedRun, { lostData: await explainLostData(storedRun, io) }, io)
+  if (isEdited)
+    await unlockAndThrowUnlessResumable(storedRun, { edited: await explainEditedSteps(storedRun, io) }, io)
+  await unlockAndThrowUnlessResumable(storedRun, { lostData: await explainLostData(storedRun, io) }, io)
   await loadToolsToRun(plan)
   const { runtime, sessions, refs } = await connectToContinueRun(origin, plan, io)
   try {
-    await requireResumable(storedRun, await readHostEvidence(storedRun, { runtime, sessions }), io)
+    const hostEvidence = await readHostEvidence(storedRun, { runtime, sessions })
+    await unlockAndThrowUnlessResumable(storedRun, hostEvidence, io)
     const answering =
       args.answer === undefined ? runtime : answerOpenQuestions(runtime, storedRun, args.answer, io)
     await noteLossBeforeResume(storedRun, { runtime, sessions }, io)
@@ -103,7 +102,7 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
     for (const change of changes) io.err(`${change}; the resumed run still follows its original plan\n`)
     const adviseOnEdit = async (): Promise<string> => {
       const apply = adviseApply(storedRun, io.cwd)
-      const isRefused = (await createNewPlanTrial(io)(storedRun)).isAccepted === false
+      const isRefused = (await createDryRunReplanner(io)(storedRun)).isAccepted === false
       return formatCommand(isRefused ? { verb: 'status', file: apply.file } : apply)
     }
     const code = await runLocked({
@@ -125,7 +124,7 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
         resume: `runbook resume ${formatRunArgument(at, io.cwd)}`,
         failed: createNextCommandSuggesterForFailedRun(storedRun, io.cwd, {
           isOutdated: changes.length > 0,
-          tryNewPlan: createNewPlanTrial(io),
+          tryNewPlan: createDryRunReplanner(io),
         }),
         remedy: createClusterAdviser(storedRun, createRemedyConsultant(io)),
       },
@@ -137,8 +136,11 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
       ...(onFailure && { onFailure }),
     })
     if (code === exits.ok) await concludeRun(storedRun, io)
-    if (code === exits.ok && origin.by?.verb === 'backup' && !origin.by.trial)
-      return await tryResumedBackup(args, storedRun, origin.by.set, io)
+    if (code === exits.ok && origin.by?.verb === 'backup' && !origin.by.trial) {
+      const { trialRestoreNewBackupSet } = await import('./backupTrial.ts')
+      const { file } = getRunAddress(storedRun, io.cwd)
+      return await trialRestoreNewBackupSet({ ...args, file, set: origin.by.set, dryRun: false }, io)
+    }
     return await rollBackIfRequested(code, onFailure, at.id, { ...args, runsDir }, io)
   } catch (error) {
     throw withPlaybookPath(error, origin.named)
@@ -147,44 +149,28 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   }
 }
 
-/** Lists what a resume may run. After a cleanup, finished steps begin again. */
-function listWorkAhead(run: StoredRun, onFailure: OnFailure | undefined) {
+/** After a cleanup, finished steps begin again. */
+function listStepsThatResumeMayRun(run: StoredRun, onFailure: OnFailure | undefined) {
   const { steps } = run.plan
-  const mayRepeat = replayJournal(run).cleanup !== undefined || steps.some(({ cleanup }) => cleanup)
-  const undos = steps.map(({ host, undo }) => ({ host, run: undo?.run ?? [] }))
-  return [...(mayRepeat ? steps : listUnfinishedSteps(run)), ...(onFailure === 'rollback' ? undos : [])]
-}
-
-async function tryResumedBackup(
-  args: ResumeArgs,
-  run: StoredRun,
-  backupName: string,
-  io: Io,
-): Promise<number> {
-  const { tryNewBackupSet } = await import('./backupTrial.ts')
-  return tryNewBackupSet(
-    { ...args, file: getRunAddress(run, io.cwd).file, set: backupName, dryRun: false },
-    io,
-  )
+  const mayRestartGroupAfterRescue =
+    replayJournal(run).cleanup !== undefined || steps.some(({ cleanup }) => cleanup)
+  const forwardSteps = mayRestartGroupAfterRescue ? steps : listUnfinishedSteps(run)
+  const undoSteps = steps.map(({ host, undo }) => ({ host, run: undo?.run ?? [] }))
+  return [...forwardSteps, ...(onFailure === 'rollback' ? undoSteps : [])]
 }
 
 /** Throws unless the run can go on. A run that waits for a host passes, because locking that host reports why it is silent. */
-async function requireResumable(run: StoredRun, evidence: RunEvidence, io: Io): Promise<void> {
+async function unlockAndThrowUnlessResumable(run: StoredRun, evidence: RunEvidence, io: Io): Promise<void> {
   const state = judgeRun(evidence)
   if (state.is === 'resumable' || state.is === 'waiting') return
   const isPlaybookEdited = state.is === 'outdated' && state.cause === 'edited'
   const isReplacedLocally = state.is === 'replaced' && findReplacingRun(run.at) !== undefined
-  // These locks would block the next `apply`.
-  const areLocksObsolete = isPlaybookEdited || isReplacedLocally
-  if (areLocksObsolete) await releaseRun(run, isPlaybookEdited ? 'failed' : 'replaced', io)
-  const tryNewPlan = createNewPlanTrial(io)
-  const newPlan = state.is === 'outdated' ? await tryNewPlan(run) : undefined
-  const stateForAdvice = judgeRun({
-    ...readFolderEvidence(run),
-    ...evidence,
-    isNewPlanAccepted: newPlan?.isAccepted,
-  })
-  throw createRunRefusal(run, state, stateForAdvice, io)
+  const wouldLocksBlockNextApply = isPlaybookEdited || isReplacedLocally
+  if (wouldLocksBlockNextApply) await releaseRun(run, isPlaybookEdited ? 'failed' : 'replaced', io)
+  const replanDryRun = state.is === 'outdated' ? await createDryRunReplanner(io)(run) : undefined
+  const isNewPlanAccepted = replanDryRun?.isAccepted
+  const stateKnowingIfReplanWorks = judgeRun({ ...readFolderEvidence(run), ...evidence, isNewPlanAccepted })
+  throw createRunRefusal(run, state, stateKnowingIfReplanWorks, io)
 }
 
 /** Ends a run that is done: unlocks the hosts that were unreachable at its end, and looks at its result again. */
@@ -217,9 +203,9 @@ async function selectRunToResume(
       `--assume cannot be '${assume}'`,
       '--assume STEP=done or --assume STEP=not-done',
     )
-  const [id, stepId] =
-    stepInFlag !== undefined ? [run, stepInFlag] : step === undefined ? [undefined, run] : [run, step]
-  const storedRun = loadRun(runsDir, id)
+  const namedStep = stepInFlag ?? step
+  const [runId, stepId] = namedStep === undefined ? [undefined, run] : [run, namedStep]
+  const storedRun = loadRun(runsDir, runId)
   if (stepId === undefined || !storedRun.plan.steps.some(candidate => candidate.id === stepId))
     throw new CommandError(
       'usage',

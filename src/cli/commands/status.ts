@@ -23,7 +23,7 @@ import { watchStatus } from '../../workflow/status/watch.ts'
 import { loadValidPlaybook } from '../../workflow/observe/load.ts'
 import { readHosts } from '../../workflow/observe/readHosts.ts'
 import type { Observation } from '../../workflow/observe/observation.ts'
-import { createNewPlanTrial } from './replan.ts'
+import { createDryRunReplanner } from './replan.ts'
 
 export interface StatusArgs {
   readonly file: string
@@ -47,15 +47,13 @@ export async function status(args: StatusArgs, io: Io): Promise<number> {
       'usage',
       '--check and --format prometheus go neither with --watch, nor with another format',
     )
-  if (args.check) return checkAsPlugin(args, io)
+  if (args.check) return checkAsMonitoringPlugin(args, io)
   const everySeconds = parseDurationFlag(args.every ?? '10s', '--every')
   const screen = { command: formatCommand({ verb: 'status', file: args.file }), verbose: args.verbose }
-  return withCluster(args, io, async (collectReport, hosts) => {
+  return withStatusReportCollector(args, io, async (collectReport, hosts) => {
     if (args.watch) {
-      const interrupt = handleInterrupts(
-        () => undefined,
-        () => undefined,
-      )
+      const doNothing = (): void => undefined
+      const interrupt = handleInterrupts(doNothing, doNothing)
       const outputClosed = new AbortController()
       process.stdout.once('error', () => outputClosed.abort())
       const signal = AbortSignal.any([interrupt.signal, outputClosed.signal])
@@ -76,8 +74,8 @@ export async function status(args: StatusArgs, io: Io): Promise<number> {
 }
 
 /** Prints one line. Whatever keeps a monitoring plugin from looking ends as UNKNOWN. */
-async function checkAsPlugin(args: StatusArgs, io: Io): Promise<number> {
-  const { line, code } = await withCluster(args, io, collectReport => collectReport()).then(
+async function checkAsMonitoringPlugin(args: StatusArgs, io: Io): Promise<number> {
+  const { line, code } = await withStatusReportCollector(args, io, collectReport => collectReport()).then(
     renderStatusForPlugin,
     (error: unknown) =>
       renderPluginResult('cannot tell', error instanceof Error ? error.message : String(error)),
@@ -87,19 +85,15 @@ async function checkAsPlugin(args: StatusArgs, io: Io): Promise<number> {
 }
 
 /** Connects to the hosts for as long as `use` asks for reports. */
-async function withCluster<T>(
+async function withStatusReportCollector<T>(
   args: StatusArgs,
   io: Io,
   use: (collectReport: () => Promise<StatusReport>, hosts: readonly string[]) => Promise<T>,
 ): Promise<T> {
   const written = await loadValidPlaybook(args.file, io)
   const options = args.withoutPush && { withoutPush: true as const }
-  const overdue = findOverdueDrills(
-    written.path,
-    written.topology.hosts,
-    args.drillsDir ?? '.runbook/drills',
-    io,
-  )
+  const { drillsDir = '.runbook/drills' } = args
+  const overdue = findOverdueDrills(written.path, written.topology.hosts, drillsDir, io)
   const prefetch = listExpectedStatusQueries({ ...written.topology, ...options })
   const { playbook: loaded, hosts: firstRead } = await readForStatus(written, one =>
     readHosts(one, products, 'look', io, { prefetch, isUrgent: true }),
@@ -113,7 +107,7 @@ async function withCluster<T>(
     unusedFirstObservation = undefined
     return reportStatus(await observeCluster(playbook, observed, firstRead, io), {
       overdue,
-      tryNewPlan: createNewPlanTrial(io),
+      tryNewPlan: createDryRunReplanner(io),
     })
   }
   const hosts = [...new Set(observation.refs.map(({ host }) => host))].sort()

@@ -79,18 +79,13 @@ export async function list(args: DatabaseArgs & { readonly json: boolean }, io: 
       io.out(formatChangesAndSchedulesJson(changes, schedules, warnings))
       return exits.ok
     }
-    const lines = [
-      ...alignColumns(
-        changes.map(change => [change.id, change.by, change.file, describeChangeStage(change)]),
-      ),
-      ...alignColumns(
-        schedules.map(schedule => [
-          schedule.name,
-          `${schedule.does} of ${schedule.file}`,
-          describeScheduleResult(schedule),
-        ]),
-      ),
-    ]
+    const changeRows = changes.map(change => [change.id, change.by, change.file, describeChangeStage(change)])
+    const scheduleRows = schedules.map(schedule => [
+      schedule.name,
+      `${schedule.does} of ${schedule.file}`,
+      describeScheduleResult(schedule),
+    ])
+    const lines = [...alignColumns(changeRows), ...alignColumns(scheduleRows)]
     io.out(lines.map(line => `${line}\n`).join(''))
     return exits.ok
   })

@@ -63,17 +63,13 @@ export async function approve(args: ApproveArgs, io: Io): Promise<number> {
  * have seen the new plan with `team show` (`shownDigest`).
  */
 export async function requirePlanSeen(
-  {
-    id,
-    plans,
-    approvals,
-    shownDigest,
-  }: Pick<ChangeDetails, 'id' | 'plans' | 'approvals'> & { readonly shownDigest?: string | undefined },
+  change: Pick<ChangeDetails, 'id' | 'plans' | 'approvals'> & { readonly shownDigest?: string | undefined },
   current: SavedPlan,
   by: string,
   givenDigest: string | undefined,
   io: Io,
 ): Promise<void> {
+  const { id, plans, approvals, shownDigest } = change
   const hint = `To see every command: runbook team show ${id} --commands`
   io.err(renderPlanText(getPlanReport(current), io.errStyle, { hint }))
   if (givenDigest !== undefined && current.digest.startsWith(givenDigest)) return

@@ -61,7 +61,7 @@ export async function update({ file = '.', dryRun, locked }: UpdateArgs, io: Io)
     fetchGitRevisionIntoCheckoutFolder(folder, source, source.version, io),
   )
   const allPlaybooks = [...new Set([...playbooks, ...listPlaybooks(folder)])]
-  const pins = [...fetched, ...listOldPinsToKeep(oldPins, fetched, allPlaybooks)]
+  const pins = [...fetched, ...listPinsToKeepAfterPartialUpdate(oldPins, fetched, allPlaybooks)]
   if (fetched.length === 0) io.out('no steps come from git\n')
   const previous = fetched.flatMap(pin => {
     const old = findOldPinReplacedBy(pin, oldPins, pins)
@@ -102,18 +102,17 @@ function hasTopLevelKey(path: string, key: string): boolean {
   return typeof text === 'string' && new RegExp(`^(${key}|\\s*"${key}"):`, 'm').test(text)
 }
 
-/** Returns the old entries of runbook.lock to keep, because other playbooks in the folder may still need them. */
-function listOldPinsToKeep(
+/** Unless all that the folder's playbooks include was fetched, one may still need any old entry of runbook.lock. */
+function listPinsToKeepAfterPartialUpdate(
   oldPins: readonly Pin[],
   fetchedPins: readonly Pin[],
   playbooks: readonly string[],
 ): readonly Pin[] {
   const unfetchedPins = oldPins.filter(old => !fetchedPins.some(pin => isSameSource(pin, old)))
-  const sourcesPerPlaybook = playbooks.map(path => listGitSources(path, [...fetchedPins, ...unfetchedPins]))
   const isFetched = (source: GitSource): boolean => fetchedPins.some(pin => isSameSource(pin, source))
-  // Remove unused entries from runbook.lock only if this update fetched every repository that the playbooks include. After
-  // a partial update, a playbook may still need those entries.
-  return sourcesPerPlaybook.every(sources => sources?.every(isFetched)) ? [] : unfetchedPins
+  const sourcesPerPlaybook = playbooks.map(path => listGitSources(path, [...fetchedPins, ...unfetchedPins]))
+  const wasEveryUsedSourceFetched = sourcesPerPlaybook.every(sources => sources?.every(isFetched))
+  return wasEveryUsedSourceFetched ? [] : unfetchedPins
 }
 
 /** Finds the old runbook.lock entry that a new entry replaces. Prefers an entry with the same tag or branch. */

@@ -75,18 +75,15 @@ export async function askDrill(topology: Topology, cluster: string, ask: Ask): P
       `${topology.name} has no registry with a spare replica, a spare manager or a load balancer, and no backed-up volume that is tied to a worker, nor a service with a client and a backed-up folder or a spare member, so there is no failure to practise`,
       'add replicas to the playbook, or name another one with --playbook',
     )
-  const chosen = await askChoice(
-    ask,
-    'scenario',
-    'Which failure do you want to practise?',
-    [
-      ...scenarios,
-      ...(volume ? [{ name: 'volume-loss', title: volume.title }] : []),
-      ...(service ? [{ name: 'service-loss', title: describeServiceLoss(service) }] : []),
-      ...(toStop ? [{ name: 'member-stop', title: describeMemberStop(toStop) }] : []),
-      ...(toFail ? [{ name: 'member-failures', title: describeMemberFailures(toFail) }] : []),
-    ].map(({ name, title }) => [name, title]),
-  )
+  const drills = [
+    ...scenarios,
+    ...(volume ? [{ name: 'volume-loss', title: volume.title }] : []),
+    ...(service ? [{ name: 'service-loss', title: describeServiceLoss(service) }] : []),
+    ...(toStop ? [{ name: 'member-stop', title: describeMemberStop(toStop) }] : []),
+    ...(toFail ? [{ name: 'member-failures', title: describeMemberFailures(toFail) }] : []),
+  ]
+  const options = Object.fromEntries(drills.map(({ name, title }) => [name, { about: title }]))
+  const chosen = await askChoice<string>(ask, 'scenario', 'Which failure do you want to practise?', options)
   const name = await ask('name', buildKeyQuestion('Name', chosen, 'name', "small letters, digits and '-'"))
   if (volume && chosen === 'volume-loss') return writeVolumeDrill(volume, name, cluster)
   if (service && chosen === 'service-loss') return writeServiceDrill(service, name, cluster)

@@ -99,10 +99,8 @@ async function askDtr(ask: Ask): Promise<Parts> {
 async function askRegistry(ask: Ask): Promise<Parts> {
   const members = await askHosts('replicas', ask, 'r')
   const storage = await askStorage(members, ask, 'nfsvers=4.1,hard,lookupcache=positive')
-  const balancer = await askBalancer(
-    { registry: { name: `registry.${await askDomain(ask)}`, port: 443 } },
-    ask,
-  )
+  const domain = await askDomain(ask)
+  const balancer = await askBalancer({ registry: { name: `registry.${domain}`, port: 443 } }, ask)
   const { hasRegistryPackage, engines } = await askSystem(ask)
   const program = hasRegistryPackage ? { version: '2.8' } : { version: '3', image: 'registry:3' }
   const registry = { hosts: Object.keys(members), ...program, secret: 'env:REGISTRY_SECRET' }
@@ -229,11 +227,8 @@ async function askStorage(replicas: Hosts, ask: Ask, options?: string): Promise<
   })
   const url = toUrl(typed)
   if (url === 'none') return formatSection('storage', { kind: 'local' })
-  return formatSection(
-    'storage',
-    { kind: 'nfs', url, ...(options && { options }) },
-    url === example ? 'TODO name your NFS export' : undefined,
-  )
+  const todo = url === example ? 'TODO name your NFS export' : undefined
+  return formatSection('storage', { kind: 'nfs', url, ...(options && { options }) }, todo)
 }
 
 async function askBalancer(names: object, ask: Ask): Promise<Parts> {

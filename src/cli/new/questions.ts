@@ -43,11 +43,7 @@ export function buildKeyQuestion(text: string, fallback: string, path: string, e
   return { text, fallback, expected, accepts: answer => new RegExp(pattern, 'u').test(answer) }
 }
 
-export function buildAddressQuestion(
-  text: string,
-  fallback: string,
-  expected = 'an IP address or DNS name',
-): Question {
+export function buildAddressQuestion(text: string, fallback: string, expected: string): Question {
   const { accepts } = buildKeyQuestion(text, fallback, 'hosts.any.address', expected)
   // The schema takes any digits and dots for a DNS name, but here they are a mistyped address or number.
   const isAddress = (answer: string): boolean =>
@@ -60,11 +56,11 @@ export async function askChoice<Name extends string>(
   ask: Ask,
   flag: string,
   text: string,
-  options: readonly (readonly [name: Name, about: string])[],
+  options: { readonly [name in Name]: { readonly about: string } },
 ): Promise<Name> {
-  const names = options.map(([name]) => name)
+  const names = Object.keys(options) as Name[]
   const width = Math.max(...names.map(name => name.length))
-  const list = options.map(([name, about], i) => `  ${i + 1}  ${name.padEnd(width)}  ${about}\n`).join('')
+  const list = names.map((name, i) => `  ${i + 1}  ${name.padEnd(width)}  ${options[name].about}\n`).join('')
   const find = (answer: string) => names.find((name, i) => answer === name || answer === String(i + 1))
   const answer = await ask(flag, {
     intro: `${text}\n${list}`,

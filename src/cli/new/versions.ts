@@ -81,10 +81,7 @@ const SYSTEMS = {
 } satisfies { readonly [name: string]: System }
 
 export async function askSystem(ask: Ask): Promise<System> {
-  const options = Object.entries(SYSTEMS).map(
-    ([name, { about }]) => [name as keyof typeof SYSTEMS, about] as const,
-  )
-  return SYSTEMS[await askChoice(ask, 'system', 'Which system do the hosts have?', options)]
+  return SYSTEMS[await askChoice(ask, 'system', 'Which system do the hosts have?', SYSTEMS)]
 }
 
 export const DTR_OFFERS: readonly (Offer & { readonly ucp: string; readonly dtr: string })[] = [

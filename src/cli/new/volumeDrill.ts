@@ -19,15 +19,10 @@ export function findVolumeToLose(topology: Topology) {
   return volumes
     .toSorted((a, b) => Number(a.decision?.copy === true) - Number(b.decision?.copy === true))
     .flatMap(({ name, stack, users }) => {
-      const [host, ...others] = workers.filter(worker =>
-        users.every(user =>
-          fitsNode(user, {
-            name: worker,
-            role: 'worker',
-            labels: topology.swarm?.nodes?.[worker]?.labels ?? {},
-          }),
-        ),
-      )
+      const [host, ...others] = workers.filter(worker => {
+        const labels = topology.swarm?.nodes?.[worker]?.labels ?? {}
+        return users.every(user => fitsNode(user, { name: worker, role: 'worker', labels }))
+      })
       if (host === undefined || others.length > 0) return []
       const [published] = readDeclaredStack(topology, stack).services.flatMap(({ spec }) =>
         listPublishedPorts(spec),

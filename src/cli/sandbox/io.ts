@@ -56,7 +56,7 @@ export function enterSandbox(folder: string, io: Io): SandboxIo {
 
   let server: Promise<Server> | undefined
   const callServer: Call<ServerCalls> = (name, ...argument) => {
-    server ??= openServer(folder, tick).then(opened => {
+    server ??= connectToUpToDateServer(folder, tick).then(opened => {
       // Wait until the effects of this command are on disk.
       process.once('beforeExit', () => void callServer('save'))
       return opened
@@ -110,21 +110,22 @@ export function enterSandbox(folder: string, io: Io): SandboxIo {
   }
 }
 
-async function openServer(folder: string, tick: CommandCalls['tick']): Promise<Server> {
+async function connectToUpToDateServer(folder: string, syncClock: CommandCalls['tick']): Promise<Server> {
   if (readState(folder, 'settings')?.isUp !== true)
     throw new CommandError('unreachable', 'the sandbox is down', 'runbook sandbox up')
   const socket = (await connectToServer(folder)) ?? (await startServer(folder))
-  const call = exchangeCalls<ServerCalls>(socket, { tick })
-  const onClose = (): never => {
+  const call = exchangeCalls<ServerCalls>(socket, { tick: syncClock })
+  const abortWholeCommand = (): never => {
     throw new CommandError(SERVER_ENDED.exit, SERVER_ENDED.message, SERVER_ENDED.help)
   }
-  socket.on('close', onClose)
-  const { version, aheadMs } = await call('hello')
-  await tick(aheadMs)
-  if (version === describeVersion()) return { socket, call }
-  socket.off('close', onClose).destroy()
+  socket.on('close', abortWholeCommand)
+  const { version: serverVersion, aheadMs: simulatedClockOffsetMs } = await call('hello')
+  await syncClock(simulatedClockOffsetMs)
+  const isServerUpToDate = serverVersion === describeVersion()
+  if (isServerUpToDate) return { socket, call }
+  socket.off('close', abortWholeCommand).destroy()
   await stopServer(folder)
-  return openServer(folder, tick)
+  return connectToUpToDateServer(folder, syncClock)
 }
 
 async function startServer(folder: string): Promise<Socket> {

@@ -3,7 +3,7 @@ import type { Io } from '../../adapters/terminal/io.ts'
 const LABEL = '[sandbox] simulated hosts; nothing real is reached'
 
 /** Says on every screen that it is the sandbox: first, at each question, in the pager, and again after long output. */
-export function labelScreens(io: Io): Io {
+export function withSandboxLabel(io: Io): Io {
   const printLabel = (): void => io.err(`${io.errStyle.yellow(LABEL)}\n`)
   let lines = 0
   const count = (write: Io['out']) => (text: string) => {
