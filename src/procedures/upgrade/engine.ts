@@ -47,7 +47,7 @@ export function buildUpgradeEngineStep(
   const recoveredChecks = [...upChecks, ...listPassingHealthChecks(topology, facts, host)]
   const withUnlock = createSwarmUnlockWrapperForOps(topology, facts, host)
   const balancedProducts = listContainerizedProducts(topology)
-  const served = listHealthyLoadBalancedProducts(topology, facts, host)
+  const productsInService = listHealthyLoadBalancedProducts(topology, facts, host)
   return {
     ...stepDefaults,
     id: `docker.upgrade@${host}${intermediate ? `:${version}` : ''}`,
@@ -63,11 +63,11 @@ export function buildUpgradeEngineStep(
       serviceRunningCheck(host, 'docker'),
       ...recoveredChecks.slice(1),
       ...(node ? [node.availabilityCheck] : []),
-      ...buildBackInLoadBalancerChecks(topology, facts, host, served),
+      ...buildBackInLoadBalancerChecks(topology, facts, host, productsInService),
     ],
     run: [
       ...packages.send,
-      ...waitForPeers(topology, facts, host, served),
+      ...waitForPeers(topology, facts, host, productsInService),
       ...takeOutOfBalancers(topology, facts, host, balancedProducts),
       ...(node?.drainOps ?? []),
       ...packages.source,

@@ -83,11 +83,8 @@ function listSwarmQuorumMembers(topology: Topology, facts: Facts): readonly Vote
   if (!cluster) return []
   return listSwarmNodes(cluster, facts)
     .filter(node => node.role === 'manager')
-    .map(node => {
-      const host = node.hostname
-      return {
-        host,
-        isUp: classifyNodeState(node) === 'up' && getHalt(facts, host) === undefined,
-      }
-    })
+    .map(node => ({
+      host: node.hostname,
+      isUp: classifyNodeState(node) === 'up' && getHalt(facts, node.hostname) === undefined,
+    }))
 }

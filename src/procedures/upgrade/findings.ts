@@ -1,7 +1,7 @@
 import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
 import { isEngineStopped, getHalt } from '../../diagnosis/hosts.ts'
 import { getUcpVersion } from '../../diagnosis/ucpNodes.ts'
-import type { Finding } from '../../findings/finding.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -21,15 +21,9 @@ function warnOfSimultaneousWorkerRestarts({ ucp }: Topology, facts: Facts): read
   )
   if (outdatedWorkers.length < 2 || (ucp.upgrade?.workersAtOnce ?? Infinity) < outdatedWorkers.length)
     return []
-  return [
-    {
-      code: 'RB1145',
-      severity: 'warning',
-      message: `the upgrade to MKE 3.8 can restart the containers of all ${outdatedWorkers.length} workers at the same time`,
-      path: ['ucp', 'version'],
-      help: 'to upgrade one worker at a time, add ucp.upgrade: {workersAtOnce: 1} to the playbook',
-    },
-  ]
+  const message = `the upgrade to MKE 3.8 can restart the containers of all ${outdatedWorkers.length} workers at the same time`
+  const help = 'to upgrade one worker at a time, add ucp.upgrade: {workersAtOnce: 1} to the playbook'
+  return [createFinding('RB1145', ['ucp', 'version'], message, help)]
 }
 
 /** Reports what blocks an upgrade that must alternate between Docker Engine, UCP and DTR. */
@@ -38,52 +32,36 @@ function checkUpgradeOrder(topology: Topology, facts: Facts): readonly Finding[]
   if (order?.kind === 'blocked') {
     const { engine, ucp, dtr } = order.stuckAt
     const versions = [`Docker Engine ${engine}`, `UCP ${ucp}`, ...(dtr === undefined ? [] : [`DTR ${dtr}`])]
-    return [
-      {
-        code: 'RB0815',
-        severity: 'error',
-        message: `the upgrade cannot continue past the versions ${versions.join(', ')}, because every next step would break a compatibility rule: ${order.brokenRules.map(formatCompatibilityRule).join('; ')}`,
-        path: ['ucp', 'version'],
-        help: order.brokenRules.some(({ since, requires }) => [since[0], requires[0]].includes('engine'))
-          ? 'add an intermediate Docker Engine version that is compatible with both the old and the new products: docker.upgrade: {through: [{version: …, packages: […]}]}'
-          : 'upgrade in stages: first apply versions between the running ones and the target',
-      },
-    ]
+    const message = `the upgrade cannot continue past the versions ${versions.join(', ')}, because every next step would break a compatibility rule: ${order.brokenRules.map(formatCompatibilityRule).join('; ')}`
+    const help = order.brokenRules.some(({ since, requires }) => [since[0], requires[0]].includes('engine'))
+      ? 'add an intermediate Docker Engine version that is compatible with both the old and the new products: docker.upgrade: {through: [{version: …, packages: […]}]}'
+      : 'upgrade in stages: first apply versions between the running ones and the target'
+    return [createFinding('RB0815', ['ucp', 'version'], message, help)]
   }
   const unhealthy = planInterleavedUpgrade(topology, facts) ? listUnhealthyMembers(topology, facts) : []
   if (unhealthy.length === 0) return []
-  return [
-    {
-      code: 'RB0814',
-      severity: 'error',
-      message: `the cluster must be healthy before Docker Engine, UCP and DTR can be upgraded together, but it is not: ${unhealthy.join(', ')}`,
-      path: ['ucp', 'version'],
-      help: 'set the versions in the playbook back to the running ones and run apply to repair the cluster; then set the new versions again',
-    },
-  ]
+  const message = `the cluster must be healthy before Docker Engine, UCP and DTR can be upgraded together, but it is not: ${unhealthy.join(', ')}`
+  const help =
+    'set the versions in the playbook back to the running ones and run apply to repair the cluster; then set the new versions again'
+  return [createFinding('RB0814', ['ucp', 'version'], message, help)]
 }
 
 /** Lists unhealthy UCP nodes and DTR replicas, except those whose failure is expected in the middle of an unfinished upgrade. */
 function listUnhealthyMembers(topology: Topology, facts: Facts): readonly string[] {
   const { ucp } = topology
   if (!ucp) return []
-  const installed = [...ucp.managers, ...ucp.workers].filter(host => getUcpVersion(host, facts) !== undefined)
-  const stopped = [...ucp.managers, ...ucp.workers].filter(
-    host => isEngineStopped(facts, host) || getHalt(facts, host) !== undefined,
-  )
+  const nodes = [...ucp.managers, ...ucp.workers]
+  const installed = nodes.filter(host => getUcpVersion(host, facts) !== undefined)
+  const stopped = nodes.filter(host => isEngineStopped(facts, host) || getHalt(facts, host) !== undefined)
   const hasMixedUcpVersions = new Set(installed.map(host => getUcpVersion(host, facts))).size > 1
-  const unhealthyManagers = ucp.managers.filter(
-    host => installed.includes(host) && lookUpAnswer(ucpPingQuery(ucp, host), facts)?.healthy === false,
-  )
+  const unhealthyManagers = ucp.managers
+    .filter(host => installed.includes(host) && !stopped.includes(host))
+    .filter(host => lookUpAnswer(ucpPingQuery(ucp, host), facts)?.healthy === false)
   const dtrTopology = asDtrTopology(topology)
   const dtrMembership = dtrTopology && readDtrMembership(dtrTopology, facts)
   return [
     ...stopped.map(host => `Docker Engine on ${host} is stopped or out of service`),
-    ...(hasMixedUcpVersions
-      ? []
-      : unhealthyManagers
-          .filter(host => !stopped.includes(host))
-          .map(host => `UCP on ${host} is not healthy`)),
+    ...(hasMixedUcpVersions ? [] : unhealthyManagers.map(host => `UCP on ${host} is not healthy`)),
     ...(dtrMembership === undefined || dtrMembership.hasMixedVersions
       ? []
       : dtrMembership.members

@@ -61,14 +61,14 @@ export function waitForPeers(
   const enableOps: Op[] = []
   const checks: Check[] = []
   for (const peer of topology.docker.hosts.filter(other => other !== host)) {
-    const served = listHealthyLoadBalancedProducts(topology, facts, peer).filter(product =>
+    const healthyProducts = listHealthyLoadBalancedProducts(topology, facts, peer).filter(product =>
       products.includes(product),
     )
-    const inServiceChecks = buildInServiceChecks(topology, facts, peer, served)
+    const inServiceChecks = buildInServiceChecks(topology, facts, peer, healthyProducts)
     checks.push(...inServiceChecks)
     if (inServiceChecks.every(check => checkHolds(check, facts))) continue
     if (topology.loadBalancer?.kind === 'external') enableOps.push(...enableHostOps(topology, peer))
-    else enableOps.push(...putBackIntoBalancers(topology, facts, peer, served))
+    else enableOps.push(...putBackIntoBalancers(topology, facts, peer, healthyProducts))
   }
   return checks.length === 0 ? [] : [...enableOps, { await: checks, withinSeconds: 120 }]
 }

@@ -81,7 +81,6 @@ function stripBuildSuffix(version: string): string {
   return version.replace(/[+~-].*$/, '')
 }
 
-/** Returns the hosts' facts as they are expected to be after Docker Engine, UCP or DTR has been upgraded. */
 export function forecastFactsAfter(
   topology: Topology,
   facts: Facts,

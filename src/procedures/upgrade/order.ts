@@ -47,9 +47,7 @@ export function searchUpgradeOrder(
     ...findViolatedCompatibilityRules(target),
   ])
   const cache = new Map<string, SearchResult>()
-  let furthest:
-    | { readonly at: VersionCombination; readonly by: readonly CompatibilityRule[]; readonly left: number }
-    | undefined
+  let furthest: DeadEnd | undefined
 
   const search = (at: VersionCombination, left: RemainingVersions): SearchResult => {
     const key = PREFERRED_ORDER.map(component => left[component].length).join()
@@ -57,14 +55,14 @@ export function searchUpgradeOrder(
     if (cached) return cached
     const remainingCount = PREFERRED_ORDER.reduce((sum, component) => sum + left[component].length, 0)
     let best: SearchResult = remainingCount === 0 ? { upgrades: [], engines: 0 } : NO_SOLUTION
-    const by: CompatibilityRule[] = []
+    const blockingRules: CompatibilityRule[] = []
     for (const component of PREFERRED_ORDER)
       for (const [skipped, to] of left[component].entries()) {
         if (skipped > 0 && component !== 'engine') break
         const next = { ...at, [component]: to }
         const broken = findViolatedCompatibilityRules(next).filter(rule => !tolerated.has(rule))
         if (broken.length > 0) {
-          by.push(...broken)
+          blockingRules.push(...broken)
           continue
         }
         const rest = search(next, { ...left, [component]: left[component].slice(skipped + 1) })
@@ -72,21 +70,27 @@ export function searchUpgradeOrder(
         if (engines < best.engines)
           best = { upgrades: [{ component, from: at[component] ?? '', to }, ...rest.upgrades], engines }
       }
-    if (best === NO_SOLUTION && by.length > 0 && remainingCount < (furthest?.left ?? Infinity))
-      furthest = { at, by: [...new Set(by)], left: remainingCount }
+    if (best === NO_SOLUTION && blockingRules.length > 0 && remainingCount < (furthest?.left ?? Infinity))
+      furthest = { stuckAt: at, brokenRules: [...new Set(blockingRules)], left: remainingCount }
     cache.set(key, best)
     return best
   }
 
   const result = search(current, remainingVersions)
   if (result !== NO_SOLUTION) return { kind: 'found', upgrades: result.upgrades }
-  return { kind: 'blocked', stuckAt: furthest?.at ?? current, brokenRules: furthest?.by ?? [] }
+  return { kind: 'blocked', stuckAt: furthest?.stuckAt ?? current, brokenRules: furthest?.brokenRules ?? [] }
 }
 
 interface SearchResult {
   readonly upgrades: readonly ComponentUpgrade[]
   /** Number of Docker Engine upgrades, which the search minimizes because each one restarts every host's engine. */
   readonly engines: number
+}
+
+interface DeadEnd {
+  readonly stuckAt: VersionCombination
+  readonly brokenRules: readonly CompatibilityRule[]
+  readonly left: number
 }
 
 const NO_SOLUTION: SearchResult = { upgrades: [], engines: Infinity }

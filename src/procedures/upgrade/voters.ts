@@ -3,7 +3,7 @@ import { checkHolds } from '../../plan/check.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { Check, HostName, Op } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
-import { dtrClusterQuery, dtrPingQuery, asDtrTopology } from '../../products/dtr/queries.ts'
+import { dtrClusterQuery, dtrPingQuery, asDtrTopology, HEALTHY_MEMBER } from '../../products/dtr/queries.ts'
 import { startScript } from '../../products/dtr/scripts.ts'
 import { buildDatabasesRunningCheck, buildUcpHealthyCheck } from '../../products/ucp/cluster.ts'
 
@@ -69,9 +69,6 @@ function buildReplicaHealthChecks(topology: Topology, facts: Facts, replica: Rep
   const reportingReplica = dtrTopology.dtr.replicas.find(isHealthyPeer) ?? replica
   return [
     pingCheck(replica),
-    {
-      ...dtrClusterQuery(dtrTopology, reportingReplica),
-      is: { members: { [replica.id]: { ok: true, fresh: true, present: true } } },
-    },
+    { ...dtrClusterQuery(dtrTopology, reportingReplica), is: { members: { [replica.id]: HEALTHY_MEMBER } } },
   ]
 }

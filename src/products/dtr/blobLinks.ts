@@ -1,4 +1,4 @@
-import { getProperty, parseJson, requireStringArg } from '../../os/text.ts'
+import { getProperty, parseJson, requireStringArg, CURL_CANNOT_CONNECT } from '../../os/text.ts'
 import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { Check } from '../../plan/step.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
@@ -21,7 +21,7 @@ export const blobLinksFact: Fact<{ readonly done: boolean }> = {
     stdin: buildCurlLoginFromArgs(args),
   }),
   parse(exit) {
-    if (exit.code === 7) return null
+    if (exit.code === CURL_CANNOT_CONNECT) return null
     const jobs = exit.code === 0 ? getProperty(parseJson(exit.stdout), 'jobs') : undefined
     if (!Array.isArray(jobs)) return undefined
     return { done: jobs.some(job => getProperty(job as never, 'status') === 'done') }

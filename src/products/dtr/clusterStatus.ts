@@ -118,7 +118,6 @@ function summarizeCluster(
   return { members, ids, count, healthy, even, tablesReady, writable, connected, issues, whole }
 }
 
-/** Returns, for each RethinkDB table, the servers that hold a copy of it. */
 function listServersPerTable(tables: Json | undefined): readonly ReadonlySet<Json | undefined>[] {
   const listShardServers = (shard: Json): readonly (Json | undefined)[] =>
     asArray(getProperty(shard, 'replicas')).map(entry => (isObject(entry) ? entry['server'] : entry))

@@ -9,6 +9,7 @@ import {
   formatJsonValue,
   requireStringArg,
   stringOrEmpty,
+  CURL_CANNOT_CONNECT,
 } from '../../os/text.ts'
 import { isObject } from '../../plan/check.ts'
 import type { Exit } from '../../plan/exit.ts'
@@ -101,8 +102,7 @@ export function adviseOnDtrInstallerContainer(
     container?.since === undefined ? '' : ` since ${container.since.slice(0, 19).replace('T', ' ')} UTC`
   if (container?.running === true)
     return `the container dtr-phase2 has been running there${sinceText}. A few minutes are normal. If \`docker logs dtr-phase2\` shows no new output, it hangs: \`docker rm --force dtr-phase2\` on ${host} ends it`
-  const isLeftOver = container?.left === true
-  if (isLeftOver)
+  if (container?.left === true)
     return `the container dtr-phase2 of a finished DTR installer is still there${sinceText}: \`docker rm dtr-phase2\` on ${host} clears it`
   return undefined
 }
@@ -131,7 +131,7 @@ export const pingFact: Fact<{
     wake: wakeOnPing(requireStringArg(args, 'port')),
   }),
   parse(exit, _, masked = noMasking) {
-    if (exit.code === 7) return null
+    if (exit.code === CURL_CANNOT_CONNECT) return null
     if (exit.code === 28 || exit.code === 35 || exit.code === 52 || exit.code === 56) {
       return { code: 0, healthy: false, database: false, error: masked(exit.stderr.trim()).slice(0, 200) }
     }
@@ -179,7 +179,10 @@ export const clusterFact: Fact<OrRefused<ClusterStatus>> = {
     stdin: buildCurlLoginFromArgs(args),
     shortcut: readClusterStatusViaApi(requireStringArg(args, 'port')),
   }),
-  parse: exit => (hasNoListener(exit) ? null : exit.code === 0 ? parseClusterStatus(exit.stdout) : undefined),
+  parse(exit) {
+    if (hasNoListener(exit)) return null
+    return exit.code === 0 ? parseClusterStatus(exit.stdout) : undefined
+  },
 }
 
 /**
@@ -187,7 +190,8 @@ export const clusterFact: Fact<OrRefused<ClusterStatus>> = {
  * stopped container and then drop it.
  */
 function hasNoListener({ code, stderr }: Exit): boolean {
-  return code === 7 || (code === 35 && /SSL_ERROR_SYSCALL|unexpected eof|reset by peer/i.test(stderr))
+  const wasDropped = code === 35 && /SSL_ERROR_SYSCALL|unexpected eof|reset by peer/i.test(stderr)
+  return code === CURL_CANNOT_CONNECT || wasDropped
 }
 
 export const memberFact: Fact<MemberStatus> = {
@@ -271,7 +275,10 @@ export const settingsFact: Fact<OrRefused<DtrSettings>> = {
     stdin: buildCurlLoginFromArgs(args),
     shortcut: settingsShortcut(requireStringArg(args, 'port')),
   }),
-  parse: exit => (exit.code === 7 ? null : exit.code === 0 ? parseDtrSettings(exit.stdout) : undefined),
+  parse(exit) {
+    if (exit.code === CURL_CANNOT_CONNECT) return null
+    return exit.code === 0 ? parseDtrSettings(exit.stdout) : undefined
+  },
 }
 
 /** Finds the UCP manager that authenticates DTR's users. If this query succeeds, DTR trusts that manager's certificate. */
@@ -293,7 +300,7 @@ export const loginManagerFact: Fact<{
     shortcut: featuresShortcut(requireStringArg(args, 'port')),
   }),
   parse(exit, args) {
-    if (exit.code === 7) return null
+    if (exit.code === CURL_CANNOT_CONNECT) return null
     const [, body = ''] = /^([\s\S]*)\n200\n?$/.exec(exit.stdout) ?? []
     const host = getProperty(parseJson(body), 'ucpHost')
     const managers = getProperty(args, 'managers')
@@ -369,7 +376,10 @@ export const healthReportsFact: Fact<HealthReports> = {
   scope: 'cluster',
   volatile: true,
   probe: args => clusterFact.probe(args),
-  parse: exit => (exit.code === 7 ? null : exit.code === 0 ? parseHealthReports(exit.stdout) : undefined),
+  parse(exit) {
+    if (exit.code === CURL_CANNOT_CONNECT) return null
+    return exit.code === 0 ? parseHealthReports(exit.stdout) : undefined
+  },
 }
 
 export const dtrFacts: readonly Fact[] = [

@@ -1,5 +1,5 @@
 import { embedScript } from '../../embed/script.ts'
-import { parseJson, requireStringArg } from '../../os/text.ts'
+import { parseJson, requireStringArg, CURL_CANNOT_CONNECT } from '../../os/text.ts'
 import { isObject } from '../../plan/check.ts'
 import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { Json } from '../../plan/step.ts'
@@ -28,7 +28,7 @@ export const imageIntegrityFact: Fact<{
     stdin: buildCurlLoginFromArgs(args),
   }),
   parse(exit) {
-    if (exit.code === 7) return null
+    if (exit.code === CURL_CANNOT_CONNECT) return null
     const lines = exit.stdout.split('\n').filter(line => line !== '')
     if (exit.code !== 0 || lines.pop() !== 'end') return undefined
     const parsed = parseJson(`{${lines.join(',')}}`)

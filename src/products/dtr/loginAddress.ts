@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto'
-import { getProperty, parseJson, stringOrEmpty } from '../../os/text.ts'
+import { getProperty, parseJson, stringOrEmpty, CURL_CANNOT_CONNECT } from '../../os/text.ts'
 import { type Fact, factQuery, type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { Check, HostName } from '../../plan/step.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
@@ -27,7 +27,7 @@ export const loginAddressFact: Fact<{
   scope: 'cluster',
   probe: args => loginManagerFact.probe(args),
   parse(exit, args) {
-    if (exit.code === 7) return null
+    if (exit.code === CURL_CANNOT_CONNECT) return null
     const [, body = '', status = ''] = /^([\s\S]*)\n(\d{3})\n?$/.exec(exit.stdout) ?? []
     if (exit.code !== 0) return undefined
     if (status.startsWith('5')) return { at: null, works: false, elsewhere: true }
@@ -43,15 +43,13 @@ export function loginAddressQuery(dtrTopology: DtrTopology, replica: ReplicaSpec
 }
 
 /** Returns what a `reconfigure` through one manager leaves behind: DTR keeps the address that its installer was given. */
-export function listLoginsElsewhereChecks(dtrTopology: DtrTopology): readonly Check[] {
+export function forecastLoginsBypassingUcpBalancer(dtrTopology: DtrTopology): readonly Check[] {
   if (getBalancedAddress(dtrTopology.topology) === undefined) return []
-  return dtrTopology.dtr.replicas.map(replica => ({
-    ...loginAddressQuery(dtrTopology, replica),
-    is: { elsewhere: true },
-  }))
+  const notAtBalancer = { elsewhere: true }
+  const { replicas } = dtrTopology.dtr
+  return replicas.map(replica => ({ ...loginAddressQuery(dtrTopology, replica), is: notAtBalancer }))
 }
 
-/** The address at which DTR checks logins. */
 export interface LoginAddress {
   readonly at: string
   /** The playbook's host that has this address; undefined for a balancer. */
@@ -61,14 +59,25 @@ export interface LoginAddress {
 /** Returns where DTR checks logins: null if it answers without saying so, undefined if no replica could be asked. */
 export function readLoginAddress(dtrTopology: DtrTopology, facts: Facts): LoginAddress | null | undefined {
   const { topology, ucp, dtr } = dtrTopology
-  const at = dtr.replicas
-    .map(replica => lookUpAnswer(loginAddressQuery(dtrTopology, replica), facts))
-    .find(answer => answer?.works === true)?.at
-  if (typeof at !== 'string') return at
-  const hasAddress = (host: string): boolean =>
-    [new URL(buildManagerUrl(topology, ucp, host)).host, host].includes(at)
-  const hosts = at === getBalancedAddress(topology) ? ucp.managers : Object.keys(topology.hosts)
-  return { at, manager: hosts.find(hasAddress) }
+  const answers = dtr.replicas.map(replica => lookUpAnswer(loginAddressQuery(dtrTopology, replica), facts))
+  const workingAnswer = answers.find(answer => answer?.works === true)
+  if (!workingAnswer) return undefined
+  const { at: reportedAddress } = workingAnswer
+  if (reportedAddress === null) return null
+  const hasReportedAddress = (host: string): boolean =>
+    [new URL(buildManagerUrl(topology, ucp, host)).host, host].includes(reportedAddress)
+  const mayBeFormerManager = reportedAddress !== getBalancedAddress(topology)
+  const candidates = mayBeFormerManager ? Object.keys(topology.hosts) : ucp.managers
+  return { at: reportedAddress, manager: candidates.find(hasReportedAddress) }
+}
+
+export function findBalancerAddressUsedForLogins(dtrTopology: DtrTopology, facts: Facts): string | undefined {
+  const current = readLoginAddress(dtrTopology, facts)
+  return current?.manager === undefined ? current?.at : undefined
+}
+
+export function isUcpBalancerMissingFromDns({ topology }: DtrTopology, facts: Facts): boolean {
+  return findBlockedReplicas(topology, facts).some(({ obstacle }) => isDnsObstacle(obstacle))
 }
 
 export function listManagerCaQueries({ ucp }: DtrTopology) {
@@ -83,8 +92,9 @@ export function listManagerCas(dtrTopology: DtrTopology, facts: Facts): readonly
 
 /** Lists the managers that the balancers lack, if DTR checks logins there and the managers' CAs differ. DTR trusts only one. */
 export function listManagersUnsafeToBalance(dtrTopology: DtrTopology, facts: Facts): readonly HostName[] {
-  const current = readLoginAddress(dtrTopology, facts)
-  if (!current || current.manager !== undefined || listManagerCas(dtrTopology, facts).length <= 1) return []
+  if (findBalancerAddressUsedForLogins(dtrTopology, facts) === undefined) return []
+  const doesDtrTrustAllManagers = listManagerCas(dtrTopology, facts).length <= 1
+  if (doesDtrTrustAllManagers) return []
   const inPool = listServersInBalancers(dtrTopology.topology, facts, 'ucp_https')
   return inPool.length === 0 ? [] : dtrTopology.ucp.managers.filter(host => !inPool.includes(host))
 }
@@ -93,16 +103,17 @@ export function listManagersUnsafeToBalance(dtrTopology: DtrTopology, facts: Fac
  * True if the managers have, or are about to have, different CAs that the playbook does not replace. DTR trusts only one.
  * A manager that joins gets UCP's own CA, whatever certificates the others were given.
  */
-export function willCasDiffer(dtrTopology: DtrTopology, facts: Facts): boolean {
+export function willManagersDifferInCa(dtrTopology: DtrTopology, facts: Facts): boolean {
   const { ucp } = dtrTopology
-  if (ucp.certificates) return false
-  const cas = listManagerCas(dtrTopology, facts)
-  const isJoining = ucp.managers.some(host => lookUpAnswer(ucpNodeQuery(host), facts) === null)
-  return cas.some(isForeignCa) && (isJoining || cas.length > 1)
+  const willAllGetPlaybookCa = ucp.certificates !== undefined
+  if (willAllGetPlaybookCa) return false
+  const authorities = listManagerCas(dtrTopology, facts)
+  const willOneJoinWithBuiltInCa = ucp.managers.some(host => lookUpAnswer(ucpNodeQuery(host), facts) === null)
+  return authorities.some(isCustomCa) && (willOneJoinWithBuiltInCa || authorities.length > 1)
 }
 
 /** True for a CA that UCP has not made itself. UCP calls its own "UCP Client Root CA" or "swarm-ca", and MKE likewise. */
-function isForeignCa(pem: string): boolean {
+function isCustomCa(pem: string): boolean {
   try {
     return !/(UCP|MKE) (Client|Cluster) Root CA|swarm-ca/i.test(new X509Certificate(pem).subject)
   } catch {
@@ -120,17 +131,16 @@ export function findDangerToLoginAddress(
   facts: Facts,
 ): 'closes' | 'renamed' | undefined {
   const { topology, dtr } = dtrTopology
-  const current = readLoginAddress(dtrTopology, facts)
-  if (!current || current.manager !== undefined) return undefined
-  if (current.at === getBalancedAddress(topology)) {
+  const addressInUse = findBalancerAddressUsedForLogins(dtrTopology, facts)
+  if (addressInUse === undefined) return undefined
+  if (addressInUse === getBalancedAddress(topology)) {
     const blocked = findBlockedReplicas(topology, facts)
-    const hasOwnObstacle = blocked.some(
-      ({ obstacle }) =>
-        isDnsObstacle(obstacle) || (obstacle === 'unreachable' && blocked.length < dtr.replicas.length),
-    )
-    return hasOwnObstacle || willCasDiffer(dtrTopology, facts) ? 'closes' : undefined
+    const isCutOffFromSomeReplicas =
+      blocked.length < dtr.replicas.length && blocked.some(({ obstacle }) => obstacle === 'unreachable')
+    const isUnusable = isCutOffFromSomeReplicas || isUcpBalancerMissingFromDns(dtrTopology, facts)
+    return isUnusable || willManagersDifferInCa(dtrTopology, facts) ? 'closes' : undefined
   }
   if (listServersInBalancers(topology, facts, 'ucp_https').length === 0) return undefined
-  const port = Number(/:(\d+)$/.exec(current.at)?.[1] ?? 443)
+  const port = Number(/:(\d+)$/.exec(addressInUse)?.[1] ?? 443)
   return port === topology.loadBalancer?.ucp?.port ? 'renamed' : 'closes'
 }

@@ -11,17 +11,17 @@ import { adminQueryArgs, type DtrTopology } from './queries.ts'
 
 const FIND_DTR_STORAGE = embedScript('products/dtr/findStorage.sh')
 
-/** Returns DTR's storage as the source of a copy, from the arguments of `queryMovedImages`. */
-export function getDtrCopySource(args: Json | undefined): CopySource {
-  const [id, port] = [requireStringArg(args, 'id'), requireStringArg(args, 'port')]
-  const findOld = `id=${quote(id)} port=${quote(port)}\n${FIND_DTR_STORAGE}`
-  return { product: 'dtr', findOld, login: buildCurlLoginFromArgs(args) }
+/** @param queryArgs the arguments of `queryMovedImages` */
+export function getDtrStorageToCopyImagesFrom(queryArgs: Json | undefined): CopySource {
+  const [id, port] = [requireStringArg(queryArgs, 'id'), requireStringArg(queryArgs, 'port')]
+  const findCurrentStorageScript = `id=${quote(id)} port=${quote(port)}\n${FIND_DTR_STORAGE}`
+  return { product: 'dtr', findOld: findCurrentStorageScript, login: buildCurlLoginFromArgs(queryArgs) }
 }
 
 export const movedImagesFact = createComparisonFact(
   'dtr.moved',
   'target, id, port, username, password',
-  getDtrCopySource,
+  getDtrStorageToCopyImagesFrom,
 )
 
 export function queryMovedImages(dtrTopology: DtrTopology, replica: ReplicaSpec, target: DirectStorage) {

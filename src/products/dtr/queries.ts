@@ -49,6 +49,10 @@ export function interruptedRunQuery({ host, id }: ReplicaSpec) {
   return factQuery(interruptedRunFact, host, { id })
 }
 
+export function wasInstallOrJoinInterrupted(replica: ReplicaSpec, facts: Facts): boolean {
+  return lookUpAnswer(interruptedRunQuery(replica), facts)?.ours === true
+}
+
 export function buildReplicaHealthyOrAbsentCheck(
   dtrTopology: DtrTopology,
   viaReplica: ReplicaSpec,
@@ -103,7 +107,6 @@ export function adminQueryArgs({ ucp }: DtrTopology, { httpsPort }: ReplicaSpec)
   return { port: httpsPort, username: ucp.adminUsername, password: { ...ucp.adminPassword } }
 }
 
-/** Returns the checks that a DTR replica runs the expected version, responds, and is a healthy cluster member. */
 export function buildReplicaUpChecks(dtrTopology: DtrTopology, replica: ReplicaSpec): readonly Check[] {
   const { id } = replica
   return [
@@ -128,7 +131,6 @@ export function buildReplicaMinVersionChecks(
   ]
 }
 
-/** Returns a check that `replica` sees a healthy DTR cluster, optionally with exactly the given members. */
 export function buildClusterHealthyCheck(
   dtrTopology: DtrTopology,
   replica: ReplicaSpec,

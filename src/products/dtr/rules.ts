@@ -8,7 +8,6 @@ import { interlockPorts, listUcpPorts } from '../ports.ts'
 import { findSiteWhoseLossBreaksQuorum } from '../spread.ts'
 import { checkDtrVersion } from '../versions.ts'
 
-/** Validates the playbook's DTR settings without contacting any host. */
 export function checkDtrSpec(topology: Topology): readonly Finding[] {
   const { dtr } = topology
   if (dtr === undefined) return []

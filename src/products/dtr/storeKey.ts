@@ -1,5 +1,5 @@
 import { embedScript } from '../../embed/script.ts'
-import { parseKeyValueLines, getProperty, requireStringArg } from '../../os/text.ts'
+import { parseKeyValueLines, getProperty, requireStringArg, CURL_CANNOT_CONNECT } from '../../os/text.ts'
 import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
 import { buildCurlLoginFromArgs } from './facts.ts'
@@ -23,7 +23,7 @@ export const storeKeyFact: Fact<{ readonly key: string }> = {
     },
   }),
   parse(exit) {
-    if (exit.code === 7) return null
+    if (exit.code === CURL_CANNOT_CONNECT) return null
     const fields = parseKeyValueLines(exit.stdout)
     return exit.code === 0 && fields.get('end') === '1' ? { key: fields.get('key') ?? 'none' } : undefined
   },

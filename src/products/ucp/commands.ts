@@ -90,7 +90,6 @@ export function bootstrapperQuery(host: HostName) {
 export const LICENSE_PATH = '/etc/runbook/docker_subscription.lic'
 export const CERTIFICATE_VOLUME = 'ucp-controller-server-certs'
 
-/** Builds `ucp install`. The administrator's credentials are passed as environment variables. */
 export function buildInstallCommand(topology: Topology, ucp: UcpSpec, host: HostName): Command {
   const license = ucp.license ? ['--volume', `${LICENSE_PATH}:/config/docker_subscription.lic`] : []
   return {

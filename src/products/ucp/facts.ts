@@ -6,6 +6,7 @@ import {
   parseJson,
   requirePasswordSecretArg,
   requireStringArg,
+  CURL_CANNOT_CONNECT,
 } from '../../os/text.ts'
 import type { Exit } from '../../plan/exit.ts'
 import { factKey, factQuery, type Fact } from '../../plan/fact.ts'
@@ -83,7 +84,7 @@ export const ucpPingFact: Fact<{ readonly status: number; readonly healthy: bool
     wake: wakeOnPing(requireStringArg(args, 'port')),
   }),
   parse(exit) {
-    if (exit.code === 7) return null
+    if (exit.code === CURL_CANNOT_CONNECT) return null
     const status = Number(/^(\d{3})\s*$/.exec(exit.stdout)?.[1])
     return exit.code === 0 && status >= 100 ? { status, healthy: status === 200 } : undefined
   },
@@ -118,7 +119,7 @@ export const ucpConfigFact: Fact<Config> = {
     shortcut: readUcpConfigSectionViaApi(requireStringArg(args, 'port'), requireStringArg(args, 'section')),
   }),
   parse(exit) {
-    if (exit.code === 7) return null
+    if (exit.code === CURL_CANNOT_CONNECT) return null
     if (exit.code === 22 && exit.stderr.includes('UCP refused the login')) return { login: 'refused' }
     if (exit.code !== 0 || !/^# end$/m.test(exit.stdout)) return undefined
     const settings: Record<string, Json> = {}

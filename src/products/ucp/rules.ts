@@ -5,7 +5,6 @@ import { checkUcpNetwork } from '../swarm/networkRules.ts'
 import { checkManagerCount, checkSwarmSurvivesSiteLoss } from '../swarm/sizing.ts'
 import { checkUcpVersion } from '../versions.ts'
 
-/** Validates the `ucp` section of the playbook without contacting any host. */
 export function checkUcpSpec(topology: Topology): readonly Finding[] {
   const { ucp } = topology
   if (ucp === undefined) return []

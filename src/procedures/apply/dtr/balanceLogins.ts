@@ -9,11 +9,15 @@ import { listServersInBalancers } from '../../../products/balancer/facts.ts'
 import {
   findBlockedReplicas,
   getBalancedAddress,
-  isDnsObstacle,
   listRouteOpenChecks,
 } from '../../../products/balancer/ucpRoute.ts'
 import { buildReconfigureCommand } from '../../../products/dtr/commands.ts'
-import { loginAddressQuery, readLoginAddress, willCasDiffer } from '../../../products/dtr/loginAddress.ts'
+import {
+  loginAddressQuery,
+  readLoginAddress,
+  willManagersDifferInCa,
+  isUcpBalancerMissingFromDns,
+} from '../../../products/dtr/loginAddress.ts'
 import {
   asDtrTopology,
   type DtrTopology,
@@ -37,9 +41,9 @@ export const planBalancedLogins: StepPlanner = ({ topology, facts, after }) => {
   const current = readLoginAddress(dtrTopology, facts)
   const usesOtherBalancer = !!current && current.manager === undefined && current.at !== address
   if (dtrTopology.ucp.managers.length < 2 && !usesOtherBalancer) return []
-  if (findBlockedReplicas(topology, facts).some(({ obstacle }) => isDnsObstacle(obstacle))) return []
-  if (current === null || leadsToOtherUcp(dtrTopology, address, facts) || willCasDiffer(dtrTopology, facts))
-    return []
+  if (isUcpBalancerMissingFromDns(dtrTopology, facts)) return []
+  if (current === null || leadsToOtherUcp(dtrTopology, address, facts)) return []
+  if (willManagersDifferInCa(dtrTopology, facts)) return []
   const context = withTargetVersion(createDtrContext(dtrTopology, facts))
   const { contactReplica, installer, changes } = context
   const { leaves: _, ...defaults } = reconfigureStepDefaults(context, after)
@@ -63,7 +67,7 @@ export const planBalancedLogins: StepPlanner = ({ topology, facts, after }) => {
     kind: 'dtr.balanceLogins',
     title: `Make the registry check logins with UCP at ${address}, so that any manager may fail`,
     section: 'Logins to the registry',
-    onlyFor: listSkipChecks(dtrTopology, facts),
+    onlyFor: listUcpBalancerStillUnusableChecks(dtrTopology, facts),
     requires: [
       ...defaults.requires,
       ...listRouteOpenChecks(topology).map(check => ({ ...check, withinSeconds: ROUTE_WAIT_SECONDS })),
@@ -97,15 +101,16 @@ function showsEarlierDtr({ topology, dtr }: DtrTopology, facts: Facts): boolean 
 }
 
 /** Returns the checks under which the step is skipped: the replicas cannot use the balanced name when its turn comes. */
-function listSkipChecks(dtrTopology: DtrTopology, facts: Facts): readonly Check[] {
+function listUcpBalancerStillUnusableChecks(dtrTopology: DtrTopology, facts: Facts): readonly Check[] {
   const blocked = findBlockedReplicas(dtrTopology.topology, facts)
   const routes = listRouteOpenChecks(dtrTopology.topology)
-  const suspects = routes.filter(({ host }) => blocked.some(replica => replica.host === host))
+  const blockedRoutes = routes.filter(({ host }) => blocked.some(replica => replica.host === host))
   // The forecast does not know that UCP's steps open the route, so it must not take a certificate that they replace for a reason to skip.
   // The forecast does know that a balancer's step opens an unreachable route.
-  const isUnreachable = blocked.some(({ obstacle }) => obstacle === 'unreachable')
-  const is = willChangeCertificate(dtrTopology, facts)
-    ? { result: 'unreachable', ...(isUnreachable && { open: false }) }
-    : { open: false }
-  return (suspects.length > 0 ? suspects : routes).map(check => ({ ...check, is }))
+  const isUnreachableNow = blocked.some(({ obstacle }) => obstacle === 'unreachable')
+  const closedForAnyReason = { open: false }
+  const closedByNetwork = { result: 'unreachable', ...(isUnreachableNow && closedForAnyReason) }
+  const willTlsErrorsBeFixed = willChangeCertificate(dtrTopology, facts)
+  const is = willTlsErrorsBeFixed ? closedByNetwork : closedForAnyReason
+  return (blockedRoutes.length > 0 ? blockedRoutes : routes).map(route => ({ ...route, is }))
 }

@@ -38,6 +38,8 @@ import {
 export interface DtrChanges {
   readonly membership: DtrMembership
   readonly diagnosis: DtrDiagnosis
+  /** The current settings, according to the replica that has listed the members. */
+  readonly settings: SettingsAnswer
   /** True if DTR is installed but its settings cannot be read, for example after a loss of quorum. */
   readonly areSettingsUnreadable: boolean
   /** Unhealthy DTR replicas to remove before any new replica joins, in order of removal. */
@@ -69,10 +71,15 @@ export interface DtrChanges {
    * Ids of the DTR replicas that cannot reach the object store. runbook fixes them by setting DTR's storage again.
    * That could erase image tags, so this list is filled only while DTR holds no images.
    */
-  readonly idsWithoutStorage: readonly string[]
+  readonly idsCutOffFromStorage: readonly string[]
   readonly changesMountOptions: boolean
   readonly caRotation: CaRotationOrder | CaRotationRefusal | undefined
   readonly isLoginManagerLeaving: boolean
+}
+
+export interface ObservedDtr extends DtrTopology {
+  readonly changes: DtrChanges
+  readonly facts: Facts
 }
 
 /**
@@ -121,16 +128,14 @@ export function computeDtrChanges(dtrTopology: DtrTopology, facts: Facts): DtrCh
   const migrationOrder = settings?.storage?.kind === 'local' ? 'first' : 'last'
   return {
     membership,
+    settings,
     areSettingsUnreadable,
     diagnosis: diagnoseRegistry(membership),
     unhealthyToRemove,
     blockingMembers: leaving.filter(needsHost),
     healthyToRemove: leaving.filter(member => !needsHost(member)),
     leftoversToDestroy: leftovers.filter(leftover => isListedAbsent(leftover.id) || topology.prune === true),
-    unlistedReplicas: [
-      ...members.filter(member => !isPlanned(member.id) && !isToBeRemoved(member.id)),
-      ...leftovers.filter(leftover => !isPlanned(leftover.id) && !isToBeRemoved(leftover.id)),
-    ],
+    unlistedReplicas: [...members, ...leftovers].filter(({ id }) => !isPlanned(id) && !isToBeRemoved(id)),
     upgradePath:
       membership.version === undefined
         ? undefined
@@ -143,19 +148,15 @@ export function computeDtrChanges(dtrTopology: DtrTopology, facts: Facts): DtrCh
     portChanges: dtr.replicas.flatMap(replica => {
       const current = members.find(observed => observed.id === replica.id)
       // A replica that joins anew gets the playbook's ports then.
-      if (
-        current?.httpsPort === undefined ||
-        current.httpPort === undefined ||
-        unhealthyToRemove.includes(current)
-      )
-        return []
-      return current.httpsPort === replica.httpsPort && current.httpPort === replica.httpPort
-        ? []
-        : [{ id: replica.id, httpPort: current.httpPort, httpsPort: current.httpsPort }]
+      if (!current || unhealthyToRemove.includes(current)) return []
+      const { id, httpPort, httpsPort } = current
+      if (httpPort === undefined || httpsPort === undefined) return []
+      const isUnchanged = httpPort === replica.httpPort && httpsPort === replica.httpsPort
+      return isUnchanged ? [] : [{ id, httpPort, httpsPort }]
     }),
     migrationOrder: migratesStorage ? migrationOrder : undefined,
     movesImagesTo: movesImages ? toDirectlyAccessibleStorage(topology.storage) : undefined,
-    idsWithoutStorage:
+    idsCutOffFromStorage:
       isObjectStore(topology.storage) && settings?.empty
         ? findReplicasWithStorageErrors(topology, facts).map(({ id }) => id)
         : [],
@@ -180,14 +181,15 @@ export function findMoveObstacle(
   { version = dtr.version, members }: DtrMembership,
   settings: SettingsAnswer,
 ): string | undefined {
-  const old = settings?.storage?.kind ?? ''
+  const oldKind = settings?.storage?.kind ?? ''
   if (storage.kind === 'local') return 'DTR cannot switch back to local disk storage'
   if (!canMigrateStorage(version, storage))
     return `DTR ${version} erases every tag when its storage is switched; upgrade to ${minVersionKeepingTags(storage)} or later first`
   if (settings?.empty) return 'the registry has no repository'
-  if (old === 'local' && members.length > 1) return 'each replica has images on its own disk'
-  const oldKind = ['local', 'path', 'nfs'].includes(old) ? 'folder' : old === 's3' ? 'bucket' : 'other'
-  return findCopyObstacle(oldKind, toDirectlyAccessibleStorage(storage))
+  if (oldKind === 'local' && members.length > 1) return 'each replica has images on its own disk'
+  const target = toDirectlyAccessibleStorage(storage)
+  if (['local', 'path', 'nfs'].includes(oldKind)) return findCopyObstacle('folder', target)
+  return findCopyObstacle(oldKind === 's3' ? 'bucket' : 'other', target)
 }
 
 function isKnownAndDifferent(current: string | undefined, wanted: string): boolean {
@@ -240,7 +242,6 @@ function isObjectStore({ kind }: StorageSpec): boolean {
   return !['local', 'path', 'nfs'].includes(kind)
 }
 
-/** Returns the first DTR version that can switch to this storage without erasing all tags. */
 export function minVersionKeepingTags(target: StorageSpec): string {
   return isObjectStore(target) ? '2.6.6' : '2.6.4'
 }

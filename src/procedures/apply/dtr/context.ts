@@ -10,20 +10,18 @@ import {
   type DtrTopology,
 } from '../../../products/dtr/queries.ts'
 import { withDtrVersion } from '../../../products/dtr/upgradePath.ts'
-import { type DtrChanges, computeDtrChanges } from './changes.ts'
+import { type DtrChanges, computeDtrChanges, type ObservedDtr } from './changes.ts'
 
 export function hasId(replicas: readonly { readonly id: string }[], id: string): boolean {
   return replicas.some(replica => replica.id === id)
 }
 
-export interface DtrContext extends DtrTopology {
+export interface DtrContext extends ObservedDtr {
   /**
    * The settings as the playbook requests them, including the DTR version to upgrade to.
    * In contrast, this context's `dtr` field has the version that is running now.
    */
   readonly requested: DtrTopology
-  readonly changes: DtrChanges
-  readonly facts: Facts
   readonly installer: BootstrapperContext
   readonly contactReplica: ReplicaSpec
   /** All DTR replicas in the playbook except the contact replica, through which new replicas join. */
@@ -69,10 +67,7 @@ export function buildReplicaUpChecksAllowingUpgrade(
   return buildReplicaMinVersionChecks(context, replica, minVersion)
 }
 
-/**
- * Returns a DTR replica's installed version.
- * If the version of a stopped replica cannot be read, the oldest version in the cluster is assumed.
- */
+/** If the version of a stopped replica cannot be read, the oldest version in the cluster is assumed. */
 function getInstalledReplicaVersion({ membership }: DtrChanges, { id }: ReplicaSpec): string | undefined {
   const { installed, members, leftovers, version: clusterVersion } = membership
   if (hasId(leftovers, id)) return undefined

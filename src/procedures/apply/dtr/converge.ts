@@ -3,30 +3,31 @@ import { usedHosts } from '../../../compile/usedHosts.ts'
 import { mayHaveReplicaAtRest, type ObservedMember } from '../../../diagnosis/dtrMembers.ts'
 import { NO_UNDO } from '../../../os/steps.ts'
 import { checkHolds } from '../../../plan/check.ts'
+import { chainSteps } from '../../../plan/dependencies.ts'
 import { lookUpAnswer } from '../../../plan/fact.ts'
 import type { Step } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import {
   dtrHelperContainerQuery,
-  interruptedRunQuery,
   getReplicaRunState,
   asDtrTopology,
+  wasInstallOrJoinInterrupted,
 } from '../../../products/dtr/queries.ts'
 import { planInterleavedUpgrade } from '../../upgrade/interleaved.ts'
 import type { DtrChanges } from './changes.ts'
 import { buildRemoveHelperStep } from './clear.ts'
 import { hasId, type DtrContext, createDtrContext, withTargetVersion } from './context.ts'
 import { buildInstallFirstReplicaStep } from './install.ts'
-import { buildJoinReplicaStep, planPutBack } from './join.ts'
+import { buildJoinReplicaStep, planUndrainInBalancers } from './join.ts'
 import { planLoginRepair, listAbsentReplicaIdsNotRunning } from './login.ts'
 import { planStorageSwitch } from './migrate.ts'
 import { planObjectStorage } from './objectStorage.ts'
 import { planPortChanges, planDtrReconfiguration } from './reconfigure.ts'
-import { planEndOfInstallation, planRegistration } from './register.ts'
+import { planUcpRegistrationAfterInstall, planRegistration } from './register.ts'
 import { buildDestroyLeftoverReplicaStep, buildRemoveReplicaStep } from './remove.ts'
-import { markStepOptionalIfReplicaMayRecover } from './selfRecovery.ts'
+import { withSkipIfReplicaComesUpByItself } from './selfRecovery.ts'
 import { buildStartContainersStep, buildStartReplicaStep } from './start.ts'
-import { planLeavingBalancer, planUcpTrustChange } from './ucpTrustChange.ts'
+import { planLoginsAwayFromOldBalancerAddress, planUcpTrustChange } from './ucpTrustChange.ts'
 import { planDtrUpgrade } from './upgrade.ts'
 import { buildVerifyClusterStep } from './verify.ts'
 
@@ -41,13 +42,16 @@ const UNSEEN_MEMBER = {
 export const convergeDtr: StepPlanner = context => planDtrSteps(context, false)
 
 /** Plans DTR for a recovery. No balancer step follows there, so joined hosts are undrained: last, as NGINX gets all at once. */
-export function recoverDtr(context: Context, wipesStrays = false): readonly Step[] {
-  const steps = [...planDtrSteps(context, wipesStrays)]
+export function recoverDtr(context: Context, wipesLeftoverReplicas = false): readonly Step[] {
+  const steps = [...planDtrSteps(context, wipesLeftoverReplicas)]
   for (const { host, goal } of steps.filter(({ kind }) => kind === 'dtr.join')) {
-    const isPutBack = steps.some(step => step.kind === 'dtr.putBack' && step.host === host)
-    if (isPutBack || goal.every(check => checkHolds(check, context.facts))) continue
-    const afterLast = steps.slice(-1).map(({ id }) => id)
-    steps.push(...planPutBack(context, host, afterLast).map(step => ({ ...step, undo: NO_UNDO })))
+    const isUndrainPlanned = steps.some(step => step.kind === 'dtr.putBack' && step.host === host)
+    if (isUndrainPlanned) continue
+    const hasJoinedAlready = goal.every(check => checkHolds(check, context.facts))
+    if (hasJoinedAlready) continue
+    const afterLastStep = steps.slice(-1).map(({ id }) => id)
+    const undrainSteps = planUndrainInBalancers(context, host, afterLastStep)
+    steps.push(...undrainSteps.map(step => ({ ...step, undo: NO_UNDO })))
   }
   return steps
 }
@@ -59,11 +63,11 @@ export function recoverDtr(context: Context, wipesStrays = false): readonly Step
  * 3. Install the first replica, set its object storage, and join the others.
  * 4. Remove members that left the playbook. Doing so after the joins preserves redundancy.
  * 5. Upgrade, reconfigure and verify.
- * @param wipesStrays true to delete the old data of a replica that is no member before it joins
+ * @param wipesLeftoverReplicas true to delete the old data of a replica that is no member before it joins
  */
 function planDtrSteps(
   { topology, facts: observedFacts, after }: Context,
-  wipesStrays: boolean,
+  wipesLeftoverReplicas: boolean,
 ): readonly Step[] {
   const facts = planInterleavedUpgrade(topology, observedFacts)?.facts ?? observedFacts
   const dtrTopology = asDtrTopology(topology)
@@ -77,6 +81,7 @@ function planDtrSteps(
     const last = steps.at(-1)
     return last ? [last.id] : after
   }
+  const addInSequence = (more: readonly Step[]) => steps.push(...chainSteps(needs(), more))
   for (const host of usedHosts(topology).sort())
     if (lookUpAnswer(dtrHelperContainerQuery({ host }), facts)?.left)
       steps.push(buildRemoveHelperStep(context, { host }, needs()))
@@ -94,9 +99,6 @@ function planDtrSteps(
     steps.push(buildStartReplicaStep(context, replica, needs(), awaitedReplicas))
   }
   if (loginsFail) steps.push(...planLoginRepair({ topology, facts, after: needs() }, context))
-  const changePorts = (): void => {
-    for (const buildStep of planPortChanges(context)) steps.push(buildStep(needs()))
-  }
   // A port change takes a replica out of service, so lost replicas are replaced first.
   const isShortOfReplicas = changes.unhealthyToRemove.length > 0 || members.length === 2
   const memberIds = new Set(members.map(member => member.id))
@@ -109,8 +111,8 @@ function planDtrSteps(
   for (const id of loginsFail ? listAbsentReplicaIdsNotRunning(context) : [])
     removeMember(context, { ...UNSEEN_MEMBER, id })
   for (const member of changes.unhealthyToRemove) removeMember(context, member)
-  for (const buildStep of planLeavingBalancer(context)) steps.push(buildStep(needs()))
-  if (!isShortOfReplicas) changePorts()
+  addInSequence(planLoginsAwayFromOldBalancerAddress(context))
+  if (!isShortOfReplicas) addInSequence(planPortChanges(context))
   // Mixed DTR versions mean an interrupted upgrade, which must finish before replicas join or leave.
   const upgradesFirst = hasMixedVersions && database === 'listed'
   if (upgradesFirst) steps.push(...planDtrUpgrade(context, needs(), memberIds))
@@ -122,9 +124,9 @@ function planDtrSteps(
   // New DTR replicas join through a running one, the "contact replica". Add a step that starts or installs that replica.
   if (contactReplica !== replicas[0] && !toStart.includes(contactReplica))
     steps.push(buildStartReplicaStep(context, contactReplica, needs()))
-  else if (!toStart.includes(contactReplica) && !changes.idsWithoutStorage.includes(contactReplica.id))
+  else if (!toStart.includes(contactReplica) && !changes.idsCutOffFromStorage.includes(contactReplica.id))
     steps.push(buildInstallFirstReplicaStep(context, needs()))
-  steps.push(...planEndOfInstallation(context, needs()))
+  steps.push(...planUcpRegistrationAfterInstall(context, needs()))
   if (changes.migrationOrder === undefined) steps.push(...planObjectStorage(context, needs()))
   const isHostOccupied = ({ host }: ReplicaSpec) =>
     changes.blockingMembers.some(member => member.host === host)
@@ -138,19 +140,19 @@ function planDtrSteps(
       if (member.host === replica.host) removeMember(joinContext, member)
     if (replica !== contactReplica && !toStart.includes(replica) && !hasId(changes.portChanges, replica.id)) {
       const isReplacement = reusesRemovedIdOrAddress(changes, replica)
-      steps.push(buildJoinReplicaStep(joinContext, replica, needs(), isReplacement, wipesStrays))
-      if (isReplacement) steps.push(...planPutBack(joinContext, replica.host, needs()))
+      steps.push(buildJoinReplicaStep(joinContext, replica, needs(), isReplacement, wipesLeftoverReplicas))
+      if (isReplacement) steps.push(...planUndrainInBalancers(joinContext, replica.host, needs()))
     }
     memberIds.add(replica.id)
   }
-  if (isShortOfReplicas) changePorts()
+  if (isShortOfReplicas) addInSequence(planPortChanges(context))
   for (const member of changes.healthyToRemove) removeMember(joinContext, member)
   if (!upgradesFirst) steps.push(...planDtrUpgrade(context, needs(), memberIds))
   steps.push(...planRegistration(context, needs()))
-  for (const buildStep of [...planDtrReconfiguration(context), ...planUcpTrustChange(context)])
-    steps.push(...[buildStep(needs())].flat())
+  steps.push(...planDtrReconfiguration(context, needs()))
+  addInSequence(planUcpTrustChange(context))
   return [
-    ...steps.map(step => markStepOptionalIfReplicaMayRecover(step, dtrTopology, facts)),
+    ...steps.map(step => withSkipIfReplicaComesUpByItself(step, dtrTopology, facts)),
     buildVerifyClusterStep(context, needs()),
   ]
 }
@@ -158,18 +160,21 @@ function planDtrSteps(
 /** True if the plan must start a DTR replica, or wait for it to become healthy, before other replicas can join. */
 function mustStartOrWaitForReplica({ changes, facts }: DtrContext, replica: ReplicaSpec): boolean {
   const { database, members, leftovers, installed } = changes.membership
-  if (hasId([...changes.unhealthyToRemove, ...leftovers, ...changes.portChanges], replica.id)) return false
-  // Starting a DTR replica does not help if it cannot reach the object store.
-  if (changes.idsWithoutStorage.includes(replica.id)) return false
+  const handledByOtherSteps = [...changes.unhealthyToRemove, ...leftovers, ...changes.portChanges]
+  if (hasId(handledByOtherSteps, replica.id)) return false
+  const wouldStartBeInVain = changes.idsCutOffFromStorage.includes(replica.id)
+  if (wouldStartBeInVain) return false
   const member = members.find(({ id }) => id === replica.id)
-  // Do not start a DTR replica whose install or join was interrupted: it is recreated instead.
-  if (!member && lookUpAnswer(interruptedRunQuery(replica), facts)?.ours) return false
+  const willBeRecreated = !member && wasInstallOrJoinInterrupted(replica, facts)
+  if (willBeRecreated) return false
   // If DTR cannot list its replicas, any host whose Docker Engine is stopped may hold one.
   const areMembersUnknown = database !== 'listed' && installed.some(({ containers }) => containers > 0)
   if (areMembersUnknown && mayHaveReplicaAtRest(facts, replica.host)) return true
   const runState = getReplicaRunState(replica, facts)
   if (runState === 'stopped' || member?.state === 'stopped') return true
-  return runState === 'running' && (member?.state === 'failed' || !['listed', 'silent'].includes(database))
+  const doesDtrAnswerWithErrors = ['no-login', 'broken', 'refused'].includes(database)
+  const mustAwaitHealth = member?.state === 'failed' || doesDtrAnswerWithErrors
+  return runState === 'running' && mustAwaitHealth
 }
 
 function reusesRemovedIdOrAddress(changes: DtrChanges, { id, host, httpsPort }: ReplicaSpec): boolean {

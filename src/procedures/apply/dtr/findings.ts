@@ -1,6 +1,6 @@
 import { usedHosts } from '../../../compile/usedHosts.ts'
 import { findNewestDtrBackupOfThisSwarm } from '../../../diagnosis/backupFreshness.ts'
-import { isDtrGone, readDtrMembership } from '../../../diagnosis/dtrMembers.ts'
+import { isDtrGone } from '../../../diagnosis/dtrMembers.ts'
 import { isEngineStopped } from '../../../diagnosis/hosts.ts'
 import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
 import { listRecordQueries } from '../../../diagnosis/record.ts'
@@ -38,7 +38,7 @@ import { listRegistrationQueries } from '../../../products/dtr/registration.ts'
 import { s3AccessKeyQuery } from '../../../products/dtr/storeKey.ts'
 import { getPlaybookLicenseExpiryIfLater } from '../../../products/ucp/cluster.ts'
 import { ucpPingQuery } from '../../../products/ucp/facts.ts'
-import { type DtrChanges, computeDtrChanges, isImageCopyConfirmed } from './changes.ts'
+import { computeDtrChanges, isImageCopyConfirmed, type ObservedDtr } from './changes.ts'
 import { checkClockSkew } from './clockFindings.ts'
 import { allowsRemovingMembers, checkMembership, checkForbiddenSteps } from './membershipFindings.ts'
 import { checkMovedReplicas, checkRegistryOnUnlistedNodes, checkReplicaPorts } from './placementFindings.ts'
@@ -46,18 +46,18 @@ import { checkLocalImageLoss, checkStorageSettings } from './storageFindings.ts'
 import { checkDtrUpgrade } from './upgradeFindings.ts'
 
 /** The last writes can show which stopped replicas were dropped. The record helps while DTR's database does not work. */
-function listDroppedReplicaQueries(
+function listQueriesWhetherStoppedReplicasAreMembers(
   { topology, ucp, dtr: { replicas } }: DtrTopology,
   facts: Facts,
 ): readonly FactRef[] {
   const hasStoppedEngine = replicas.some(({ host }) => isEngineStopped(facts, host))
   const hasStoppedReplica = replicas.some(replica => getReplicaRunState(replica, facts) === 'stopped')
-  const lastWrites = replicas.map(lastWriteQuery)
-  if (replicas.some(replica => lookUpAnswer(dtrPingQuery(replica), facts)?.database))
-    return hasStoppedEngine ? lastWrites : []
-  return hasStoppedEngine || hasStoppedReplica
-    ? [...lastWrites, ...listRecordQueries(topology.name, ucp.managers)]
-    : []
+  const canDtrListMembers = replicas.some(replica => lookUpAnswer(dtrPingQuery(replica), facts)?.database)
+  const isMembershipUnclear = hasStoppedEngine || (hasStoppedReplica && !canDtrListMembers)
+  if (!isMembershipUnclear) return []
+  const lastDatabaseWriteTimes = replicas.map(lastWriteQuery)
+  const membersRecordedOnManagers = canDtrListMembers ? [] : listRecordQueries(topology.name, ucp.managers)
+  return [...lastDatabaseWriteTimes, ...membersRecordedOnManagers]
 }
 
 export function listDtrQueries(topology: Topology, facts?: Facts): readonly FactRef[] {
@@ -94,7 +94,7 @@ export function listDtrQueries(topology: Topology, facts?: Facts): readonly Fact
   const clocks = replicas.length > 1 ? replicas.map(({ host }) => factQuery(clockFact, host)) : []
   return [
     ...containers,
-    ...(facts ? listDroppedReplicaQueries(dtrTopology, facts) : []),
+    ...(facts ? listQueriesWhetherStoppedReplicasAreMembers(dtrTopology, facts) : []),
     ...engines,
     ...stoppedEngines,
     ...clocks,
@@ -119,24 +119,25 @@ export function listDtrFindings(topology: Topology, facts: Facts): readonly Find
   // If no DTR replica listens on the port that the playbook gives, DTR's state is unknown. Report the ports and stop here.
   const portFindings = checkReplicaPorts(dtrTopology, changes, facts)
   if (portFindings.length > 0) return portFindings
+  const observed = { ...dtrTopology, changes, facts }
   return [
-    ...dtrTopology.dtr.replicas.flatMap((replica, i) => checkReplicaHost(changes, replica, i, facts)),
+    ...dtrTopology.dtr.replicas.flatMap((replica, i) => checkReplicaHost(observed, replica, i)),
     ...usedHosts(topology)
       .sort()
       .flatMap(host => checkHelperContainer(host, facts)),
-    ...checkAdminLogin(dtrTopology, facts),
-    ...checkMembership(dtrTopology, changes, facts),
-    ...checkDtrUpgrade(dtrTopology, changes, facts),
-    ...checkStorageSettings(dtrTopology, changes, facts),
-    ...checkLocalImageLoss(dtrTopology, changes, facts),
-    ...checkForbiddenSteps(dtrTopology, changes, facts),
-    ...checkUcpCaChange(dtrTopology, changes),
-    ...warnIfDtrKeepsOldLicense(dtrTopology, changes, facts),
-    ...checkWebCertificateCa(dtrTopology, changes, facts),
-    ...checkReplicasBothWantedAndAbsent(dtrTopology, changes),
-    ...checkMovedReplicas(dtrTopology, changes, facts),
-    ...checkLostRegistryBackup(dtrTopology, changes, facts),
-    ...checkRegistryOnUnlistedNodes(dtrTopology, changes, facts),
+    ...checkAdminLogin(observed),
+    ...checkMembership(observed),
+    ...checkDtrUpgrade(observed),
+    ...checkStorageSettings(observed),
+    ...checkLocalImageLoss(changes),
+    ...checkForbiddenSteps(observed),
+    ...checkUcpCaChange(observed),
+    ...warnIfDtrKeepsOldLicense(observed),
+    ...checkWebCertificateCa(observed),
+    ...checkReplicasBothWantedAndAbsent(observed),
+    ...checkMovedReplicas(observed),
+    ...checkLostRegistryBackup(observed),
+    ...checkRegistryOnUnlistedNodes(observed),
   ]
 }
 
@@ -144,13 +145,8 @@ export function listDtrFindings(topology: Topology, facts: Facts): readonly Find
  * Reports an error if DTR is gone from all hosts but a backup of it exists.
  * Applying the playbook would install an empty DTR, and the backup cannot be restored over an installed DTR.
  */
-function checkLostRegistryBackup(
-  dtrTopology: DtrTopology,
-  { membership }: DtrChanges,
-  facts: Facts,
-): readonly Finding[] {
-  const { topology } = dtrTopology
-  if (!isDtrGone(membership, facts)) return []
+function checkLostRegistryBackup({ topology, changes, facts }: ObservedDtr): readonly Finding[] {
+  if (!isDtrGone(changes.membership, facts)) return []
   const backupSet = topology.backup && findNewestDtrBackupOfThisSwarm(topology, facts)
   if (backupSet === undefined) return []
   return [
@@ -164,15 +160,9 @@ function checkLostRegistryBackup(
 }
 
 /** Warns if DTR's web certificate matches the playbook but its CA does not. DTR cannot change the CA without the certificate. */
-function checkWebCertificateCa(
-  dtrTopology: DtrTopology,
-  { membership, changesCertificate }: DtrChanges,
-  facts: Facts,
-): readonly Finding[] {
-  const { certificates } = dtrTopology.dtr
-  const currentCaSha256 =
-    membership.reportingReplica &&
-    lookUpAnswer(dtrSettingsQuery(dtrTopology, membership.reportingReplica), facts)?.authority
+function checkWebCertificateCa({ dtr: { certificates }, changes }: ObservedDtr): readonly Finding[] {
+  const { settings, changesCertificate } = changes
+  const currentCaSha256 = settings?.authority
   if (!certificates || changesCertificate || !currentCaSha256 || currentCaSha256 === certificates.ca.sha256)
     return []
   return [
@@ -185,13 +175,11 @@ function checkWebCertificateCa(
   ]
 }
 
-function checkReplicasBothWantedAndAbsent(
-  { topology, dtr }: DtrTopology,
-  { membership }: DtrChanges,
-): readonly Finding[] {
+function checkReplicasBothWantedAndAbsent({ topology, dtr, changes }: ObservedDtr): readonly Finding[] {
+  const { members } = changes.membership
   return (topology.absent?.replicas ?? []).flatMap((id, i) => {
     const replica = dtr.replicas.find(planned => planned.id === id)
-    const isHealthy = membership.members.some(member => member.id === id && member.state === 'healthy')
+    const isHealthy = members.some(member => member.id === id && member.state === 'healthy')
     if (!replica || !isHealthy) return []
     const message = `replica ${id} is listed as absent, but is kept: it is healthy, and 'dtr.replicas' lists it on ${replica.host}`
     return [
@@ -206,13 +194,9 @@ function checkReplicasBothWantedAndAbsent(
 }
 
 /** Warns that DTR keeps its old licence. DTR copies UCP's licence at installation and has no API to update it. */
-function warnIfDtrKeepsOldLicense(
-  { ucp }: DtrTopology,
-  { membership }: DtrChanges,
-  facts: Facts,
-): readonly Finding[] {
+function warnIfDtrKeepsOldLicense({ ucp, changes, facts }: ObservedDtr): readonly Finding[] {
   const newExpiry = getPlaybookLicenseExpiryIfLater(ucp, facts, pickPrimaryManager(ucp, facts))
-  if (newExpiry === undefined || membership.version === undefined) return []
+  if (newExpiry === undefined || changes.membership.version === undefined) return []
   return [
     createFinding(
       'RB0898',
@@ -223,7 +207,7 @@ function warnIfDtrKeepsOldLicense(
   ]
 }
 
-function checkUcpCaChange({ ucp }: DtrTopology, { caRotation }: DtrChanges): readonly Finding[] {
+function checkUcpCaChange({ ucp, changes: { caRotation } }: ObservedDtr): readonly Finding[] {
   if (!caRotation || !('why' in caRotation)) return []
   return [
     createFinding(
@@ -236,10 +220,9 @@ function checkUcpCaChange({ ucp }: DtrTopology, { caRotation }: DtrChanges): rea
 }
 
 function checkReplicaHost(
-  changes: DtrChanges,
+  { changes, facts }: ObservedDtr,
   replica: ReplicaSpec,
   index: number,
-  facts: Facts,
 ): readonly Finding[] {
   const { host, id } = replica
   const path = ['dtr', 'replicas', index]
@@ -287,12 +270,12 @@ function checkHelperContainer(host: string, facts: Facts): readonly Finding[] {
   ]
 }
 
-function checkAdminLogin(dtrTopology: DtrTopology, facts: Facts): readonly Finding[] {
-  if (readDtrMembership(dtrTopology, facts).database !== 'refused') return []
-  const contactReplica = chooseContactReplica(dtrTopology, facts)
-  const responses = [contactReplica, ...dtrTopology.dtr.replicas].map(replica => ({
+function checkAdminLogin(observed: ObservedDtr): readonly Finding[] {
+  const { dtr, changes, facts } = observed
+  if (changes.membership.database !== 'refused') return []
+  const responses = [chooseContactReplica(observed, facts), ...dtr.replicas].map(replica => ({
     host: replica.host,
-    code: lookUpAnswer(dtrClusterQuery(dtrTopology, replica), facts)?.code,
+    code: lookUpAnswer(dtrClusterQuery(observed, replica), facts)?.code,
   }))
   const refused = responses.find(({ code }) => code === 401 || code === 403)
   if (!refused) return []

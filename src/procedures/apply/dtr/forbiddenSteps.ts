@@ -28,20 +28,16 @@ export function findForbiddenSteps(
 ): readonly ForbiddenStep[] {
   const { membership, diagnosis } = changes
   const stateById = new Map(membership.members.map(member => [member.id, member.state]))
+  const count = (wanted: MemberState) => [...stateById.values()].filter(state => state === wanted).length
   const currentVerdict = (): Verdict =>
-    classifyHealthByCounts(
-      stateById.size,
-      [...stateById.values()].filter(entry => entry === 'healthy').length,
-      [...stateById.values()].filter(entry => entry === 'ghost').length,
-      membership.acceptsWrites,
-    )
+    classifyHealthByCounts(stateById.size, count('healthy'), count('ghost'), membership.acceptsWrites)
   const forbiddenSteps: ForbiddenStep[] = []
   let expectedFacts = facts
   let verdict = diagnosis.verdict
   for (const step of steps) {
     const isAlreadyDone = step.goal.length > 0 && step.goal.every(check => checkHolds(check, expectedFacts))
     if (step.kind === 'dtr.storage' && !isAlreadyDone) {
-      for (const id of changes.idsWithoutStorage) stateById.set(id, 'healthy')
+      for (const id of changes.idsCutOffFromStorage) stateById.set(id, 'healthy')
       verdict = stateById.size === 0 ? verdict : currentVerdict()
     }
     const id = getReplicaIdOfStep(step)

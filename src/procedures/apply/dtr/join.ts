@@ -21,7 +21,7 @@ import {
 } from '../../../products/dtr/queries.ts'
 import { removeFailedJoinScript, removeIfMemberScript } from '../../../products/dtr/scripts.ts'
 import { buildBackInLoadBalancerChecks } from '../../upgrade/inService.ts'
-import { type DtrContext, buildReplicaUpChecksAllowingUpgrade } from './context.ts'
+import { type DtrContext, buildReplicaUpChecksAllowingUpgrade, hasId } from './context.ts'
 import {
   buildPullInstallerImageOp,
   buildNodeReadyCheck,
@@ -47,16 +47,10 @@ export function buildJoinReplicaStep(
     : []
   const { leftovers, unreadableHosts, reportingReplica } = context.changes.membership
   const mayHaveLeftovers =
-    leftovers.some(({ id }) => id === replica.id) ||
-    (reportingReplica && unreadableHosts.includes(replica.host))
-  const marker = { fact: interruptedRunQuery(replica), pick: 'left' } as const
-  const guard = [
-    removeFailedJoinScript,
-    'runbook-dtr-anew',
-    marker,
-    String(contactReplica.httpsPort),
-    replica.id,
-  ]
+    hasId(leftovers, replica.id) || (reportingReplica && unreadableHosts.includes(replica.host))
+  const interruptedJoinMarker = { fact: interruptedRunQuery(replica), pick: 'left' } as const
+  const port = String(contactReplica.httpsPort)
+  const guard = [removeFailedJoinScript, 'runbook-dtr-anew', interruptedJoinMarker, port, replica.id]
   // An interrupted join has only copied data that the other replicas still have.
   const { deletes: _, ...remove } = buildRemoveCommand(installer, contactReplica, replica.id)
   const removeFailedJoin = wrapCommandInScriptWithAdminLogin(context, guard, remove)
@@ -105,7 +99,7 @@ export function buildJoinReplicaStep(
     inDoubt: 'repeat',
     lane: BOOTSTRAPPER_LANE,
     takes: { p50Seconds: 150, p90Seconds: 300 },
-    undo: undoJoin(context, replica),
+    undo: buildJoinRollback(context, replica),
   }
 }
 
@@ -113,7 +107,7 @@ export function buildJoinReplicaStep(
  * Puts a host back into the balancers, which the removal of its former replica has drained. This is no part of the join,
  * because a step that fails begins again, and a replica that has joined cannot join once more.
  */
-export function planPutBack(
+export function planUndrainInBalancers(
   { topology, facts }: Pick<DtrContext, 'topology' | 'facts'>,
   host: HostName,
   needs: readonly StepId[],
@@ -137,8 +131,8 @@ export function planPutBack(
   return run.length === 0 ? [] : [step]
 }
 
-/** Builds the rollback of a join: removes the replica from DTR's database if it is listed, then cleans its host. */
-function undoJoin(context: DtrContext, replica: ReplicaSpec): Change {
+/** Removes the replica from DTR's database if it is listed, then cleans its host. */
+function buildJoinRollback(context: DtrContext, replica: ReplicaSpec): Change {
   const { contactReplica, installer, topology, facts } = context
   const notMemberCheck: Check = { ...dtrMemberQuery(context, contactReplica, replica.id), is: null }
   const guard = [removeIfMemberScript, 'runbook-dtr-leave', String(contactReplica.httpsPort), replica.id]

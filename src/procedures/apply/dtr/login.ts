@@ -4,18 +4,13 @@ import { lookUpAnswer } from '../../../plan/fact.ts'
 import type { Check, Op, Step, StepId, Value } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { planBalancerStart } from '../../../products/balancer/managed.ts'
-import {
-  findBlockedReplicas,
-  getBalancedAddress,
-  isDnsObstacle,
-  routeQuery,
-} from '../../../products/balancer/ucpRoute.ts'
+import { getBalancedAddress, routeQuery } from '../../../products/balancer/ucpRoute.ts'
 import {
   buildReconfigureCommand,
   buildRemoveCommand,
   BOOTSTRAPPER_TIMEOUT_SECONDS,
 } from '../../../products/dtr/commands.ts'
-import { willCasDiffer } from '../../../products/dtr/loginAddress.ts'
+import { willManagersDifferInCa, isUcpBalancerMissingFromDns } from '../../../products/dtr/loginAddress.ts'
 import { loginWorksQuery } from '../../../products/dtr/lossFacts.ts'
 import { dtrClusterQuery, dtrPingQuery, getReplicaRunState } from '../../../products/dtr/queries.ts'
 import {
@@ -23,7 +18,7 @@ import {
   preferBalancedUrlScript,
   unlessLoginWorksScript,
 } from '../../../products/dtr/scripts.ts'
-import type { DtrContext } from './context.ts'
+import { type DtrContext, hasId } from './context.ts'
 import {
   buildPullInstallerImageOp,
   listInstallerPreconditions,
@@ -43,25 +38,25 @@ export function planLoginRepair({ topology, facts, after }: Context, context: Dt
   const last = starts.at(-1)
   // A failing login may hang, and then the database's status cannot be read at all.
   const loginCheck = { ...loginWorksQuery(context, context.contactReplica), is: { works: true } }
-  const step = buildMoveLoginsStep(context, last ? [last.id] : after, loginCheck)
+  const step = buildFixLoginsStep(context, last ? [last.id] : after, loginCheck)
   // Earlier steps have waited for all that the plan brings back. So the long wait comes after the repair, and none before it.
   const run = [...step.run, { await: step.goal, withinSeconds: LOGIN_SECONDS }]
   return [...starts, { ...step, run, withinSeconds: NOTICE_SECONDS }]
 }
 
 /** Builds the step that makes failing logins work: it points DTR at UCP's balanced name if that works, else at a healthy manager. */
-export function buildMoveLoginsStep(
+export function buildFixLoginsStep(
   context: DtrContext,
   needs: readonly StepId[],
   loginCheck: Check = { ...dtrClusterQuery(context, context.contactReplica), is: { writable: true } },
 ): Step {
   const { contactReplica, installer, ucp, topology, facts } = context
   // A replica that DTR has dropped may still run, but never gets its database back.
-  const { leftovers, database } = context.changes.membership
+  const { leftovers, database, failingManagers } = context.changes.membership
   const mayBeDropped = (replica: ReplicaSpec): boolean =>
     database === 'no-login'
       ? lookUpAnswer(dtrPingQuery(withCurrentPort(context, replica)), facts)?.database !== true
-      : leftovers.some(({ id }) => id === replica.id)
+      : hasId(leftovers, replica.id)
   const runningReplicas = installer.dtr.replicas.filter(
     replica => getReplicaRunState(replica, facts) === 'running' && !mayBeDropped(replica),
   )
@@ -72,14 +67,12 @@ export function buildMoveLoginsStep(
       is: { database: true },
     })),
   ]
+  const mayManagersReturn = failingManagers.length > 0 || willChangeCertificate(context.requested, facts)
   const hostsThatMayReturn = [
-    ...(context.changes.membership.failingManagers.length > 0 ||
-    willChangeCertificate(context.requested, facts)
-      ? ucp.managers
-      : []),
+    ...(mayManagersReturn ? ucp.managers : []),
     ...findBalancersToStart(topology, facts),
   ]
-  const address = chooseBalancedAddress(context)
+  const address = findUcpBalancerAddressSafeForLogins(context)
   const target = `${address === undefined ? '' : `at ${address}, or else `}on ${installer.manager}`
   const { leaves: _, ...defaults } = reconfigureStepDefaults(context, needs)
   const deadIds = listAbsentReplicaIdsNotRunning(context)
@@ -114,32 +107,34 @@ export function withCurrentPort({ changes }: DtrContext, replica: ReplicaSpec): 
 }
 
 /** Returns UCP's balanced address, unless a login there could fail on some managers only, which one request would not show. */
-function chooseBalancedAddress({ requested, facts }: DtrContext): string | undefined {
+function findUcpBalancerAddressSafeForLogins({ requested, facts }: DtrContext): string | undefined {
   const address = getBalancedAddress(requested.topology)
-  if (address === undefined || willChangeCertificate(requested, facts) || willCasDiffer(requested, facts))
-    return undefined
-  return findBlockedReplicas(requested.topology, facts).some(({ obstacle }) => isDnsObstacle(obstacle))
-    ? undefined
-    : address
+  if (address === undefined) return undefined
+  const mayDtrDistrustSomeManagers =
+    willChangeCertificate(requested, facts) || willManagersDifferInCa(requested, facts)
+  return mayDtrDistrustSomeManagers || isUcpBalancerMissingFromDns(requested, facts) ? undefined : address
 }
 
 /** Returns the words before `reconfigure` that choose the balanced URL when the step runs, as earlier steps may bring UCP back. */
-function buildPreferBalancedPrefix(context: DtrContext): readonly Value[] {
-  const address = chooseBalancedAddress(context)
+function buildCommandPrefixToTryUcpBalancerFirst(context: DtrContext): readonly Value[] {
+  const address = findUcpBalancerAddressSafeForLogins(context)
   if (address === undefined) return []
-  const results = context.dtr.replicas
+  const routesToBalancer = context.dtr.replicas
     .map(replica => routeQuery(address, replica))
     .filter(query => lookUpAnswer(query, context.facts) !== undefined)
-    .flatMap(fact => [{ fact, pick: 'result' }, ' '])
-  if (results.length === 0) return []
-  return ['sh', '-c', preferBalancedUrlScript, 'runbook-dtr-prefer', `https://${address}`, { join: results }]
+  if (routesToBalancer.length === 0) return []
+  const spaceSeparatedRouteStates = {
+    join: routesToBalancer.flatMap(fact => [{ fact, pick: 'result' }, ' ']),
+  }
+  const useUrlIfAllRoutesAreOpen = ['sh', '-c', preferBalancedUrlScript, 'runbook-dtr-prefer']
+  return [...useUrlIfAllRoutesAreOpen, `https://${address}`, spaceSeparatedRouteStates]
 }
 
 /** Gives DTR a working address of UCP, unless the replica already accepts the administrator's login. */
 export function buildReconfigureIfLoginFailsOp(context: DtrContext, replica: ReplicaSpec): Op {
   const guard = [
     ...[unlessLoginWorksScript, 'runbook-dtr-login', String(replica.httpsPort)],
-    ...buildPreferBalancedPrefix(context),
+    ...buildCommandPrefixToTryUcpBalancerFirst(context),
   ]
   const command = buildReconfigureCommand(context.installer, replica, [])
   return buildReconfigureOp(context.installer, wrapCommandInScriptWithAdminLogin(context, guard, command))

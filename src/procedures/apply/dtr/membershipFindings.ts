@@ -1,40 +1,36 @@
 import { findUnlistedInstalledReplicas, mayHaveReplicaAtRest } from '../../../diagnosis/dtrMembers.ts'
 import { describeDtrHealthVerdict, ADVICE_BY_VERDICT, type Verdict } from '../../../diagnosis/dtrVerdict.ts'
 import { type Finding, createFinding } from '../../../findings/finding.ts'
-import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
+import { lookUpAnswer } from '../../../plan/fact.ts'
 import type { FactRef } from '../../../plan/step.ts'
 import { compareVersions } from '../../../plan/version.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { engineQuery } from '../../../products/docker/engineState.ts'
 import {
-  interruptedRunQuery,
   dtrReplicaQuery,
   getReplicaRunState,
-  type DtrTopology,
+  wasInstallOrJoinInterrupted,
 } from '../../../products/dtr/queries.ts'
-import type { DtrChanges } from './changes.ts'
+import type { DtrChanges, ObservedDtr } from './changes.ts'
+import { hasId } from './context.ts'
 import { convergeDtr } from './converge.ts'
 import { findForbiddenSteps } from './forbiddenSteps.ts'
 import { hostsWithStoppedEngine } from './selfRecovery.ts'
 
 const path = ['dtr', 'replicas']
 
-export function checkMembership(
-  dtrTopology: DtrTopology,
-  changes: DtrChanges,
-  facts: Facts,
-): readonly Finding[] {
+export function checkMembership(observed: ObservedDtr): readonly Finding[] {
   return [
-    ...checkLostMajority(dtrTopology, changes, facts),
-    ...checkUnknownMembers(dtrTopology, changes, facts),
-    ...checkPortChangeDuringUpgrade(changes),
-    ...checkUnlistedReplicas(dtrTopology, changes),
-    ...checkDatabaseMatchesHosts(dtrTopology, changes, facts),
-    ...checkShrinkToOneReplica(dtrTopology, changes),
+    ...checkLostMajority(observed),
+    ...checkUnknownMembers(observed),
+    ...checkPortChangeDuringUpgrade(observed.changes),
+    ...checkUnlistedReplicas(observed),
+    ...checkDatabaseMatchesHosts(observed),
+    ...checkShrinkToOneReplica(observed),
   ]
 }
 
-function checkLostMajority({ dtr }: DtrTopology, changes: DtrChanges, facts: Facts): readonly Finding[] {
+function checkLostMajority({ dtr, changes, facts }: ObservedDtr): readonly Finding[] {
   if (changes.diagnosis.verdict !== 'lost') return []
   const stoppedHosts = dtr.replicas
     .filter(
@@ -58,16 +54,11 @@ function checkLostMajority({ dtr }: DtrTopology, changes: DtrChanges, facts: Fac
   return [createFinding('RB0891', path, message, help)]
 }
 
-function checkUnknownMembers(
-  dtrTopology: DtrTopology,
-  changes: DtrChanges,
-  facts: Facts,
-): readonly Finding[] {
+function checkUnknownMembers(observed: ObservedDtr): readonly Finding[] {
+  const { topology, dtr, changes, facts } = observed
   const { members, installed, database } = changes.membership
-  const isInPlaybook = ({ id }: { readonly id: string }) =>
-    dtrTopology.dtr.replicas.some(replica => replica.id === id)
-  const hasListedReplica = members.some(isInPlaybook) || installed.some(isInPlaybook)
-  const unlistedReplicas = findUnlistedInstalledReplicas(dtrTopology, changes.membership)
+  const hasListedReplica = [...members, ...installed].some(({ id }) => hasId(dtr.replicas, id))
+  const unlistedReplicas = findUnlistedInstalledReplicas(observed, changes.membership)
   const unlisted = unlistedReplicas.map(({ id, host }) => `${id} on ${host}`)
   const listAgain = `list ${unlistedReplicas.map(({ host }) => host).join(', ')} under dtr.replicas in the playbook`
   const findings: Finding[] = []
@@ -84,8 +75,8 @@ function checkUnknownMembers(
       : `${listAgain} until the registry works again, or leave out a host whose replica is obsolete with --without`
     findings.push(createFinding('RB0893', path, message, help))
   }
-  const stoppedEngineHosts = hostsWithStoppedEngine(dtrTopology, facts)
-  if (allowsRemovingMembers(dtrTopology.topology) && stoppedEngineHosts.length > 0) {
+  const stoppedEngineHosts = hostsWithStoppedEngine(observed, facts)
+  if (allowsRemovingMembers(topology) && stoppedEngineHosts.length > 0) {
     const message = `the registry does not say who its members are, and any of them may be on ${stoppedEngineHosts.join(', ')}, where the engine is off`
     const help = '`runbook apply FILE` first starts the engines, then plans again'
     findings.push(createFinding('RB0893', path, message, help))
@@ -101,10 +92,10 @@ function checkPortChangeDuringUpgrade({ membership, portChanges }: DtrChanges): 
   return [createFinding('RB0894', path, message, help)]
 }
 
-function checkUnlistedReplicas({ dtr }: DtrTopology, changes: DtrChanges): readonly Finding[] {
+function checkUnlistedReplicas({ dtr, changes }: ObservedDtr): readonly Finding[] {
   return changes.unlistedReplicas.flatMap(({ id, host }) => {
     const onHost = host === undefined ? '' : ` on ${host}`
-    if (changes.membership.members.some(member => member.id === id)) {
+    if (hasId(changes.membership.members, id)) {
       const message = `the registry has a member ${id}${onHost} that is not in the playbook`
       const help = `to keep the replica, add its id and host to the playbook; to remove it, list it under 'absent: {replicas: ["${id}"]}' or use --prune`
       return [createFinding('RB0855', path, message, help)]
@@ -116,11 +107,8 @@ function checkUnlistedReplicas({ dtr }: DtrTopology, changes: DtrChanges): reado
   })
 }
 
-function checkDatabaseMatchesHosts(
-  { dtr }: DtrTopology,
-  { diagnosis, membership, leftoversToDestroy }: DtrChanges,
-  facts: Facts,
-): readonly Finding[] {
+function checkDatabaseMatchesHosts({ dtr, changes, facts }: ObservedDtr): readonly Finding[] {
+  const { diagnosis, membership, leftoversToDestroy } = changes
   return dtr.replicas.flatMap((replica, index) => {
     const { id, host } = replica
     if (diagnosis.vanishedIds.includes(id)) {
@@ -129,8 +117,7 @@ function checkDatabaseMatchesHosts(
       return [createFinding('RB0856', [...path, index], message, help, host)]
     }
     if (!membership.leftovers.some(leftover => leftover.id === id && leftover.host === host)) return []
-    const willBeDestroyed = leftoversToDestroy.some(leftover => leftover.id === id)
-    if (willBeDestroyed || lookUpAnswer(interruptedRunQuery(replica), facts)?.ours) return []
+    if (hasId(leftoversToDestroy, id) || wasInstallOrJoinInterrupted(replica, facts)) return []
     const message = `replica ${id} exists on ${host}, but the registry does not list it as a member (a stray)`
     const help =
       'its data is no longer in use: `runbook recover site-rejoin FILE`, or apply with --prune, deletes it and joins a new replica'
@@ -138,7 +125,7 @@ function checkDatabaseMatchesHosts(
   })
 }
 
-function checkShrinkToOneReplica({ dtr }: DtrTopology, changes: DtrChanges): readonly Finding[] {
+function checkShrinkToOneReplica({ dtr, changes }: ObservedDtr): readonly Finding[] {
   const { version } = changes.membership
   const removesReplicas = changes.blockingMembers.length > 0 || changes.healthyToRemove.length > 0
   const shrinksToOne = removesReplicas && dtr.replicas.length === 1
@@ -148,26 +135,21 @@ function checkShrinkToOneReplica({ dtr }: DtrTopology, changes: DtrChanges): rea
 }
 
 /** Reports the first planned step that is unsafe, given the health that DTR is expected to have when that step starts. */
-export function checkForbiddenSteps(
-  dtrTopology: DtrTopology,
-  changes: DtrChanges,
-  facts: Facts,
-): readonly Finding[] {
+export function checkForbiddenSteps({ topology, changes, facts }: ObservedDtr): readonly Finding[] {
   // Skip steps on unreachable hosts, because those steps never run.
   const isAnswered = (query: FactRef): boolean => lookUpAnswer(query, facts) !== undefined
-  const steps = convergeDtr({ topology: dtrTopology.topology, facts, after: [] }).filter(
-    ({ host }) =>
-      isAnswered(engineQuery(dtrTopology.topology, host)) || isAnswered(dtrReplicaQuery({ host })),
+  const steps = convergeDtr({ topology, facts, after: [] }).filter(
+    ({ host }) => isAnswered(engineQuery(topology, host)) || isAnswered(dtrReplicaQuery({ host })),
   )
   return findForbiddenSteps(steps, changes, facts)
     .slice(0, 1)
     .map(({ step, operation, verdict: forecast }) => {
       // If DTR is out of service right now, report that state, not the state predicted for later in the plan.
       const { verdict: current } = changes.diagnosis
-      const observed = ['lost', 'unknown', 'unwell', 'no-login'].includes(current) ? current : forecast
+      const reported = ['lost', 'unknown', 'unwell', 'no-login'].includes(current) ? current : forecast
       // The registry may be installed on the hosts that were not read.
       const verdict =
-        observed === 'none' && changes.membership.unreadableHosts.length > 0 ? 'unknown' : observed
+        reported === 'none' && changes.membership.unreadableHosts.length > 0 ? 'unknown' : reported
       const finding = createFinding(
         'RB0885',
         ['dtr'],
@@ -185,7 +167,7 @@ function suggestFixForRegistryState(verdict: Verdict, { membership, unlistedRepl
   if (stopped.length > 0 && ['lost', 'unknown', 'unwell'].includes(verdict))
     return `containers are stopped on ${stopped.map(({ host }) => host).join(', ')}: \`runbook apply FILE\` first starts them, then plans again`
   const unhealthyMember = membership.members.find(
-    member => member.state !== 'healthy' && unlistedReplicas.some(({ id }) => id === member.id),
+    member => member.state !== 'healthy' && hasId(unlistedReplicas, member.id),
   )
   return unhealthyMember
     ? `member ${unhealthyMember.id} is unhealthy and no longer in the playbook: list it under 'absent: {replicas: ["${unhealthyMember.id}"]}' or use --prune`

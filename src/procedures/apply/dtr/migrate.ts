@@ -12,13 +12,18 @@ import {
 } from '../../../products/dtr/copyComparison.ts'
 import { imageIntegrityQuery } from '../../../products/dtr/images.ts'
 import { buildMountOptionsCheck } from '../../../products/dtr/mount.ts'
-import { buildAwaitRefusalCommand, getDtrCopySource, queryMovedImages } from '../../../products/dtr/move.ts'
+import {
+  buildAwaitRefusalCommand,
+  getDtrStorageToCopyImagesFrom,
+  queryMovedImages,
+} from '../../../products/dtr/move.ts'
 import { dtrSettingsQuery } from '../../../products/dtr/queries.ts'
 import { switchStorageScript } from '../../../products/dtr/scripts.ts'
 import type { StorageSettings } from '../../../products/dtr/settings.ts'
 import { buildStorageLocationSettings } from '../../../products/dtr/storageLocation.ts'
 import { parseNfsUrl } from '../../../products/storage/target.ts'
 import { planStorageMove } from '../storage/move.ts'
+import { canMigrateStorage } from './changes.ts'
 import type { DtrContext } from './context.ts'
 import { storageSectionJson } from './objectStorage.ts'
 import { DTR_SECTION } from './preconditions.ts'
@@ -28,7 +33,6 @@ import {
   buildOpsBeforeReconfigure,
   reconfigureStepDefaults,
   buildRollingReconfigureOps,
-  type StepFactory,
 } from './reconfigure.ts'
 
 /** Timeout for comparing every file of DTR's old and new storage. A large registry has a million files. */
@@ -38,7 +42,7 @@ const COMPARE_TIMEOUT_SECONDS = 4 * 3600
 export function planStorageSwitch(context: DtrContext, needs: readonly StepId[]): readonly Step[] {
   const { contactReplica, changes, facts, dtr } = context
   const target = changes.movesImagesTo
-  if (!target) return [buildMigrateStorageStep(context)(needs)]
+  if (!target) return [buildMigrateStorageStep(context, needs)]
   const query = queryMovedImages(context, contactReplica, target)
   const copied = { ...query, is: { missing: 0, moved: 0 } }
   const close: Step = {
@@ -57,20 +61,20 @@ export function planStorageSwitch(context: DtrContext, needs: readonly StepId[])
   const steps = planStorageMove(
     {
       host: contactReplica.host,
-      source: getDtrCopySource(query.args),
+      source: getDtrStorageToCopyImagesFrom(query.args),
       target,
       copied,
-      holds: [close, ...dtr.replicas.map(replica => buildAwaitRefusalStep(context, replica, close.id))],
+      holds: [close, ...dtr.replicas.map(replica => buildAwaitPushRefusalStep(context, replica, close.id))],
       held: close.goal,
       rescues: wasReadOnly ? [] : [reopen],
     },
     needs,
   )
   const work = steps.filter(({ cleanup }) => !cleanup).map(({ id }) => id)
-  return [...steps, buildMigrateStorageStep(context, [...close.goal, copied])(work.slice(-1))]
+  return [...steps, buildMigrateStorageStep(context, work.slice(-1), [...close.goal, copied])]
 }
 
-function buildAwaitRefusalStep(context: DtrContext, replica: ReplicaSpec, closeId: StepId): Step {
+function buildAwaitPushRefusalStep(context: DtrContext, replica: ReplicaSpec, closeId: StepId): Step {
   return {
     ...stepDefaults,
     id: `dtr.refusing@${replica.host}`,
@@ -92,7 +96,11 @@ function buildAwaitRefusalStep(context: DtrContext, replica: ReplicaSpec, closeI
  * Switches DTR to the new storage without losing tags, verifies sample images, and allows pushes again.
  * @param moved the checks that must still pass if this plan has copied the images, however long ago
  */
-function buildMigrateStorageStep(context: DtrContext, moved?: readonly Check[]): StepFactory {
+function buildMigrateStorageStep(
+  context: DtrContext,
+  needs: readonly StepId[],
+  moved?: readonly Check[],
+): Step {
   const { contactReplica, topology, facts, ucp } = context
   const { storage: target } = topology
   const settings = lookUpAnswer(dtrSettingsQuery(context, contactReplica), facts)
@@ -119,12 +127,11 @@ function buildMigrateStorageStep(context: DtrContext, moved?: readonly Check[]):
     : storageSwitchCommands(context, target, settings?.storage).flatMap(command =>
         buildRollingReconfigureOps(context, command),
       )
-  const { leaves, ...defaults } = reconfigureStepDefaults(context, [])
-  return needs => ({
+  const { leaves, ...defaults } = reconfigureStepDefaults(context, needs)
+  return {
     ...defaults,
     // An object store is switched through DTR's API, which leaves the address for logins as it is.
     ...(leaves && !objectStoreJson && { leaves }),
-    needs,
     id: `dtr.migrate@${contactReplica.host}`,
     kind: 'dtr.migrate',
     title: `Move the registry to ${target.kind} storage and keep its tags (${(moved ?? copyQuery) ? 'first checks that every file is there' : 'the playbook says that the files were copied'})`,
@@ -147,43 +154,40 @@ function buildMigrateStorageStep(context: DtrContext, moved?: readonly Check[]):
       imagesIntact,
     ],
     risk: 'irreversible',
-  })
+  }
 }
 
 /**
  * Returns a check that the sample images which had all their layers at planning time still have them.
- * @param mayChange true if clients push for hours before the check, so that other images may form the sample by then
+ * @param maySampleOtherImagesByThen true if clients push for hours before the check
  */
-function buildImagesStillIntactCheck(context: DtrContext, mayChange = false): Check {
+function buildImagesStillIntactCheck(context: DtrContext, maySampleOtherImagesByThen = false): Check {
   const query = imageIntegrityQuery(context, context.contactReplica)
   const sample = lookUpAnswer(query, context.facts)
   // A busy DTR may not answer in time, which must neither change the plan nor leave nothing to check.
-  if (mayChange && (sample === undefined || sample?.whole)) return { ...query, is: { whole: true } }
+  const areAllPresumedIntact = sample === undefined || sample?.whole
+  const anySampleIsIntact = { ...query, is: { whole: true } }
+  if (maySampleOtherImagesByThen && areAllPresumedIntact) return anySampleIsIntact
   const completeImages = Object.entries(sample?.images ?? {}).filter(([, isComplete]) => isComplete === true)
   return { ...query, is: { images: Object.fromEntries(completeImages) } }
 }
 
 /** Builds one step per DTR replica to change the NFS mount options, because DTR cannot change them for all replicas at once. */
-export function planRemounts(context: DtrContext): readonly StepFactory[] {
+export function planRemounts(context: DtrContext): readonly Step[] {
   const { storage } = context.topology
-  if (storage.kind !== 'nfs') return []
+  if (storage.kind !== 'nfs' || !canMigrateStorage(context.dtr.version, storage)) return []
   return context.dtr.replicas.flatMap(replica => {
     const mountCheck = buildMountOptionsCheck(storage, replica)
     if (mountCheck === undefined) return []
     const imagesIntact = buildImagesStillIntactCheck(context)
-    return (needs: readonly StepId[]) => ({
-      ...reconfigureStepDefaults(context, needs),
+    const command = buildReconfigureCommand(context.installer, replica, buildNfsMigrationFlags(storage))
+    return {
+      ...reconfigureStepDefaults(context, []),
       id: `dtr.reconfigure@${replica.host}:mount`,
       title: `Make replica ${replica.id} on ${replica.host} mount the export with ${storage.options ?? ''}`,
-      run: [
-        ...buildRollingReconfigureOps(
-          context,
-          buildReconfigureCommand(context.installer, replica, buildNfsMigrationFlags(storage)),
-        ),
-        { await: [imagesIntact], withinSeconds: 300 },
-      ],
+      run: [...buildRollingReconfigureOps(context, command), { await: [imagesIntact], withinSeconds: 300 }],
       goal: [mountCheck, imagesIntact],
-    })
+    }
   })
 }
 
@@ -196,23 +200,16 @@ function storageSwitchCommands(
   target: StorageSpec,
   currentStorage?: StorageSettings,
 ): readonly Command[] {
-  if (target.kind === 'path')
-    return [
-      buildReconfigureCommand(installer, contactReplica, [
-        '--dtr-storage-volume',
-        target.path,
-        '--storage-migrated',
-      ]),
-    ]
+  const switchTo = (...flags: readonly string[]): Command =>
+    buildReconfigureCommand(installer, contactReplica, [...flags, '--storage-migrated'])
+  if (target.kind === 'path') return [switchTo('--dtr-storage-volume', target.path)]
   if (target.kind !== 'nfs') return []
   const replicas = target.options === undefined ? [contactReplica] : [contactReplica, ...otherReplicas]
   const changesServer =
     currentStorage?.kind === 'nfs' &&
     parseNfsUrl(formatJsonValue(currentStorage['url']))?.server !== parseNfsUrl(target.url)?.server
   return [
-    ...(changesServer
-      ? [buildReconfigureCommand(installer, contactReplica, ['--nfs-storage-url', '', '--storage-migrated'])]
-      : []),
+    ...(changesServer ? [switchTo('--nfs-storage-url', '')] : []),
     ...replicas.map(replica => buildReconfigureCommand(installer, replica, buildNfsMigrationFlags(target))),
   ]
 }

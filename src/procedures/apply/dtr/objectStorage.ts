@@ -1,3 +1,4 @@
+import { execOp } from '../../../os/steps.ts'
 import { lookUpAnswer } from '../../../plan/fact.ts'
 import type { Step, StepId, Value } from '../../../plan/step.ts'
 import type { StorageSpec } from '../../../playbook/topology.ts'
@@ -55,10 +56,7 @@ export function planObjectStorage(context: DtrContext, needs: readonly StepId[])
           timeoutSeconds: 120,
         },
         // DTR accepts storage settings even if it cannot reach the store, so wait until its health check has settled.
-        {
-          exec: { argv: ['sh', '-c', awaitStableHealthScript, 'runbook-dtr-steady', port] },
-          timeoutSeconds: 300,
-        },
+        execOp(['sh', '-c', awaitStableHealthScript, 'runbook-dtr-steady', port], 300),
         { await: [...healthChecks, buildClusterHealthyCheck(context, contactReplica)], withinSeconds: 120 },
       ],
       goal: [

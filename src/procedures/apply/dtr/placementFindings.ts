@@ -3,22 +3,14 @@ import { listSwarmNodes } from '../../../diagnosis/swarmNodes.ts'
 import { type Finding, createFinding } from '../../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import { isMemberHealthy } from '../../../products/dtr/clusterStatus.ts'
-import {
-  dtrClusterQuery,
-  dtrReplicaQuery,
-  dtrSettingsQuery,
-  type DtrTopology,
-} from '../../../products/dtr/queries.ts'
+import { dtrClusterQuery, dtrReplicaQuery, type DtrTopology } from '../../../products/dtr/queries.ts'
 import { mayHaveDtrNetwork } from '../ucp/drift.ts'
-import type { DtrChanges } from './changes.ts'
+import type { DtrChanges, ObservedDtr } from './changes.ts'
 
 /** Refuses to install a second DTR when one may already run on swarm nodes that the playbook does not name. */
-export function checkRegistryOnUnlistedNodes(
-  { topology, ucp }: DtrTopology,
-  { membership }: DtrChanges,
-  facts: Facts,
-): readonly Finding[] {
-  if (membership.database !== 'silent' || membership.installed.length > 0) return []
+export function checkRegistryOnUnlistedNodes(observed: ObservedDtr): readonly Finding[] {
+  const { topology, ucp, changes, facts } = observed
+  if (changes.membership.database !== 'silent' || changes.membership.installed.length > 0) return []
   // If a DTR replica exists on a host whose Docker Engine is stopped, RB1101 already reports it. Do not report it twice.
   if (findInstalledReplicas(topology, facts).length > 0) return []
   const unlistedNodes = listSwarmNodes(ucp, facts).filter(
@@ -65,21 +57,15 @@ export function checkReplicaPorts(
   ]
 }
 
-export function checkMovedReplicas(
-  dtrTopology: DtrTopology,
-  { membership }: DtrChanges,
-  facts: Facts,
-): readonly Finding[] {
-  const { reportingReplica, installed } = membership
+export function checkMovedReplicas(observed: ObservedDtr): readonly Finding[] {
+  const { dtr, changes, facts } = observed
+  const { reportingReplica, installed } = changes.membership
   if (!reportingReplica) return []
-  const replicaSettings = lookUpAnswer(dtrSettingsQuery(dtrTopology, reportingReplica), facts)?.replicas
-  const members = lookUpAnswer(dtrClusterQuery(dtrTopology, reportingReplica), facts)?.members
-  return dtrTopology.dtr.replicas.flatMap(({ host, id }, i) => {
+  const members = lookUpAnswer(dtrClusterQuery(observed, reportingReplica), facts)?.members
+  return dtr.replicas.flatMap(({ host, id }, i) => {
     const instances = installed.filter(replica => replica.id === id && replica.containers > 0)
-    const currentHost =
-      instances.length > 0
-        ? instances[0]?.host
-        : isMemberHealthy(members?.[id]) && replicaSettings?.[id]?.node
+    const hostInDatabase = isMemberHealthy(members?.[id]) && changes.settings?.replicas?.[id]?.node
+    const currentHost = instances[0]?.host ?? hostInDatabase
     if (!currentHost || instances.some(replica => replica.host === host) || currentHost === host) return []
     return [
       createFinding(

@@ -1,3 +1,4 @@
+import { execOp } from '../../../os/steps.ts'
 import type { Check, Precondition, Op, Command, Value } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { curlLoginConfig } from '../../../products/curlLogin.ts'
@@ -14,7 +15,6 @@ export const BOOTSTRAPPER_LANE = 'dtr-bootstrapper'
 /** How long to wait for another run of DTR's installer to end. A run usually takes three minutes. */
 const HELPER_WAIT_SECONDS = 900
 
-/** Preconditions of DTR's installer: a healthy manager, scheduling allowed for admins, and no other run. */
 export function listInstallerPreconditions({ ucp, installer }: DtrContext): readonly Precondition[] {
   return [
     buildUcpHealthyCheck(ucp, installer.manager),
@@ -29,13 +29,9 @@ export function listInstallerPreconditions({ ucp, installer }: DtrContext): read
 }
 
 export function buildPullInstallerImageOp({ dtr }: DtrContext): Op {
-  return {
-    exec: { argv: ['sh', '-c', pullImageScript, 'runbook-dtr-image', dtr.image] },
-    timeoutSeconds: 1200,
-  }
+  return execOp(['sh', '-c', pullImageScript, 'runbook-dtr-image', dtr.image], 1200)
 }
 
-/** Returns a check that a DTR replica's host is a ready swarm node with the role from the playbook. */
 export function buildNodeReadyCheck({ installer, ucp }: DtrContext, { host }: ReplicaSpec): Check {
   const role = ucp.managers.includes(host) ? 'manager' : 'worker'
   return buildNodeByNameCheck(installer.manager, host, { role, state: 'ready' })

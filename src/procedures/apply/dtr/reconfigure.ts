@@ -1,3 +1,4 @@
+import { chainSteps } from '../../../plan/dependencies.ts'
 import type { Check, HostName, Op, Step, StepId, Value, Command } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import {
@@ -14,7 +15,7 @@ import {
   BOOTSTRAPPER_TIMEOUT_SECONDS,
   buildPortFlags,
 } from '../../../products/dtr/commands.ts'
-import { listLoginsElsewhereChecks } from '../../../products/dtr/loginAddress.ts'
+import { forecastLoginsBypassingUcpBalancer } from '../../../products/dtr/loginAddress.ts'
 import {
   dtrMemberQuery,
   dtrPingQuery,
@@ -23,7 +24,7 @@ import {
   type DtrTopology,
 } from '../../../products/dtr/queries.ts'
 import { buildBackInLoadBalancerChecks, waitForPeers } from '../../upgrade/inService.ts'
-import { externalHostName, canMigrateStorage } from './changes.ts'
+import { externalHostName } from './changes.ts'
 import { type DtrContext, buildReplicaUpChecksAllowingUpgrade, withTargetVersion } from './context.ts'
 import { planStorageSwitch, planRemounts } from './migrate.ts'
 import {
@@ -33,26 +34,23 @@ import {
   DTR_SECTION,
 } from './preconditions.ts'
 
-export type StepFactory = (needs: readonly StepId[]) => Step
-
 /** Plans the changes of DTR's host name, certificate, storage and mount options. They run after any upgrade. */
 export function planDtrReconfiguration(
   currentContext: DtrContext,
-): readonly ((needs: readonly StepId[]) => Step | readonly Step[])[] {
+  needs: readonly StepId[],
+): readonly Step[] {
   const context = withTargetVersion(currentContext)
-  const { changes, dtr, topology } = context
-  const needsRemount = changes.changesMountOptions && canMigrateStorage(dtr.version, topology.storage)
-  return [
-    ...(changes.changesHostName || changes.changesCertificate
-      ? [buildSetNameAndCertificateStep(context)]
-      : []),
-    ...(changes.migrationOrder === 'last' ? [planStorageSwitch.bind(undefined, context)] : []),
-    ...(needsRemount ? planRemounts(context) : []),
-  ]
+  const { changesHostName, changesCertificate, migrationOrder, changesMountOptions } = context.changes
+  const steps: Step[] = []
+  const afterLastStep = () => (steps.length === 0 ? needs : steps.slice(-1).map(({ id }) => id))
+  if (changesHostName || changesCertificate) steps.push(buildSetNameAndCertificateStep(context, needs))
+  if (migrationOrder === 'last') steps.push(...planStorageSwitch(context, afterLastStep()))
+  if (changesMountOptions) steps.push(...chainSteps(afterLastStep(), planRemounts(context)))
+  return steps
 }
 
 /** Changes DTR's external host name and its certificate in one run, because the two must match. */
-function buildSetNameAndCertificateStep(context: DtrContext): StepFactory {
+function buildSetNameAndCertificateStep(context: DtrContext, needs: readonly StepId[]): Step {
   const { contactReplica, dtr } = context
   const { certificates } = dtr
   const name = externalHostName(dtr.externalUrl)
@@ -66,7 +64,7 @@ function buildSetNameAndCertificateStep(context: DtrContext): StepFactory {
     },
   ]
   const hosts = dtr.replicas.map(replica => replica.host)
-  return needs => ({
+  return {
     ...reconfigureStepDefaults(context, needs),
     id: `dtr.reconfigure@${contactReplica.host}:front`,
     title: `Make the registry known to clients as ${name}${certificate === undefined ? '' : ", with the playbook's certificate"}`,
@@ -76,13 +74,13 @@ function buildSetNameAndCertificateStep(context: DtrContext): StepFactory {
     ),
     goal,
     ...(context.changes.areSettingsUnreadable ? { mayFollow: { checks: goal, hosts } } : {}),
-  })
+  }
 }
 
 /** Changes the ports of one DTR replica at a time, while that replica is out of the load balancer. */
-export function planPortChanges(context: DtrContext): readonly StepFactory[] {
+export function planPortChanges(context: DtrContext): readonly Step[] {
   const { topology, facts, changes, dtr } = context
-  return changes.portChanges.map(({ id }, i): StepFactory => {
+  return changes.portChanges.map(({ id }, i): Step => {
     const replica = dtr.replicas.find(replica => replica.id === id)
     if (!replica) throw new Error(`replica ${id} is not planned`)
     const viaReplica =
@@ -99,9 +97,12 @@ export function planPortChanges(context: DtrContext): readonly StepFactory[] {
     }
     const flags = buildPortFlags(replica)
     // The step gives the balancers their whole configuration, so their own steps may have nothing left to do.
-    const leaves = [...listLoginsElsewhereChecks(context.requested), ...listRouteOpenChecks(topology)]
-    return needs => ({
-      ...reconfigureStepDefaults(context, needs),
+    const leaves = [
+      ...forecastLoginsBypassingUcpBalancer(context.requested),
+      ...listRouteOpenChecks(topology),
+    ]
+    return {
+      ...reconfigureStepDefaults(context, []),
       id: `dtr.reconfigure@${replica.host}:ports`,
       title: `Move replica ${id} on ${replica.host} to ports ${replica.httpPort} and ${replica.httpsPort}`,
       host: viaReplica.host,
@@ -121,7 +122,7 @@ export function planPortChanges(context: DtrContext): readonly StepFactory[] {
         ...buildBackInLoadBalancerChecks(topology, facts, replica.host, ['dtr']),
         ...(oldPortsById.size === 0 ? buildBalancerConfigChecksForDtr(interimTopology, facts) : []),
       ],
-    })
+    }
   })
 }
 
@@ -129,7 +130,7 @@ export function reconfigureStepDefaults(
   context: DtrContext,
   needs: readonly StepId[],
 ): Omit<Step, 'id' | 'title' | 'run' | 'goal'> {
-  const leaves = listLoginsElsewhereChecks(context.requested)
+  const leaves = forecastLoginsBypassingUcpBalancer(context.requested)
   return {
     kind: 'dtr.reconfigure',
     section: DTR_SECTION,

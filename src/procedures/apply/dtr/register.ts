@@ -2,7 +2,7 @@
 import { lookUpAnswer } from '../../../plan/fact.ts'
 import type { Step, StepId } from '../../../plan/step.ts'
 import { buildReconfigureCommand } from '../../../products/dtr/commands.ts'
-import { interruptedRunQuery } from '../../../products/dtr/queries.ts'
+import { wasInstallOrJoinInterrupted } from '../../../products/dtr/queries.ts'
 import { listRegistrationQueries, registrationQuery } from '../../../products/dtr/registration.ts'
 import { finishInstallScript } from '../../../products/dtr/scripts.ts'
 import { type DtrContext, withTargetVersion } from './context.ts'
@@ -10,11 +10,16 @@ import { listInstallerFinishedChecks } from './install.ts'
 import { buildRollingReconfigureOps, reconfigureStepDefaults } from './reconfigure.ts'
 
 /** Plans the step that finishes an installation whose installer has failed when the replica already worked. */
-export function planEndOfInstallation(context: DtrContext, needs: readonly StepId[]): readonly Step[] {
-  if (!isInstallationUnfinished(context)) return []
+export function planUcpRegistrationAfterInstall(
+  context: DtrContext,
+  needs: readonly StepId[],
+): readonly Step[] {
+  if (!shouldRegisterWithUcpAfterInstall(context)) return []
   const { contactReplica, changes, dtr } = context
-  const step = buildRegisterStep({ ...context, dtr: { ...dtr, replicas: [contactReplica] } }, needs)
-  const risk = changes.membership.installed.length === 0 ? 'none' : step.risk
+  const beforeOthersJoin = { ...context, dtr: { ...dtr, replicas: [contactReplica] } }
+  const step = buildRegisterWithUcpStep(beforeOthersJoin, needs)
+  const hasNoClientsYet = changes.membership.installed.length === 0
+  const risk = hasNoClientsYet ? 'none' : step.risk
   return [
     { ...step, id: `dtr.install@${step.host}:register`, goal: listInstallerFinishedChecks(context), risk },
   ]
@@ -26,19 +31,20 @@ export function planRegistration(context: DtrContext, needs: readonly StepId[]):
   const isUnlisted = listRegistrationQueries(context).some(
     query => lookUpAnswer(query, facts)?.registered === false,
   )
-  const isPlanned = isInstallationUnfinished(context) || changes.changesHostName || changes.changesCertificate
-  return isUnlisted && !isPlanned ? [buildRegisterStep(withTargetVersion(context), needs)] : []
+  const isPlanned =
+    shouldRegisterWithUcpAfterInstall(context) || changes.changesHostName || changes.changesCertificate
+  return isUnlisted && !isPlanned ? [buildRegisterWithUcpStep(withTargetVersion(context), needs)] : []
 }
 
-function isInstallationUnfinished({ changes, contactReplica, facts }: DtrContext): boolean {
+function shouldRegisterWithUcpAfterInstall({ changes, contactReplica, facts }: DtrContext): boolean {
   const { installed, members } = changes.membership
-  // A replica that cannot reach its object store is not healthy enough for a `reconfigure`.
-  if (changes.idsWithoutStorage.includes(contactReplica.id)) return false
-  const hasMarker = lookUpAnswer(interruptedRunQuery(contactReplica), facts)?.ours === true
-  return installed.length === 0 || (hasMarker && members.length <= 1)
+  const isTooUnhealthyToReconfigure = changes.idsCutOffFromStorage.includes(contactReplica.id)
+  if (isTooUnhealthyToReconfigure) return false
+  const isFreshInstall = installed.length === 0
+  return isFreshInstall || (members.length <= 1 && wasInstallOrJoinInterrupted(contactReplica, facts))
 }
 
-function buildRegisterStep(context: DtrContext, needs: readonly StepId[]): Step {
+function buildRegisterWithUcpStep(context: DtrContext, needs: readonly StepId[]): Step {
   const { contactReplica, installer } = context
   const command = buildReconfigureCommand(installer, contactReplica, [])
   const argv = ['sh', '-c', finishInstallScript, 'runbook-dtr-finish', contactReplica.id, ...command.argv]

@@ -85,6 +85,11 @@ export function buildDestroyLeftoverReplicaStep(
   needs: readonly StepId[],
 ): Step {
   const { contactReplica, installer, ucp } = context
+  const port = String(contactReplica.httpsPort)
+  const assertNotMember = {
+    argv: ['sh', '-c', assertNotMemberScript, 'runbook-dtr-unknown', port, leftover.id],
+    stdin: curlLoginConfig(ucp.adminUsername, ucp.adminPassword),
+  }
   return {
     id: `dtr.destroy@${leftover.host}:${leftover.id}`,
     kind: 'dtr.destroy',
@@ -99,21 +104,7 @@ export function buildDestroyLeftoverReplicaStep(
     ],
     during: [],
     run: [
-      {
-        exec: {
-          argv: [
-            'sh',
-            '-c',
-            assertNotMemberScript,
-            'runbook-dtr-unknown',
-            String(contactReplica.httpsPort),
-            leftover.id,
-          ],
-          stdin: curlLoginConfig(ucp.adminUsername, ucp.adminPassword),
-        },
-        on: contactReplica.host,
-        timeoutSeconds: 60,
-      },
+      { exec: assertNotMember, on: contactReplica.host, timeoutSeconds: 60 },
       buildPullInstallerImageOp(context),
       { exec: buildDestroyCommand(installer, leftover.id), timeoutSeconds: 600, failsOn: FATAL_LINE },
     ],

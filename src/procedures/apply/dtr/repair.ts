@@ -1,4 +1,4 @@
-import type { Op, Step, StepId } from '../../../plan/step.ts'
+import type { Op, Step, StepId, Check } from '../../../plan/step.ts'
 import { getBalancedAddress } from '../../../products/balancer/ucpRoute.ts'
 import { buildEmergencyRepairCommand, installerOpDefaults } from '../../../products/dtr/commands.ts'
 import { dtrMajorityQuery, databaseWorksQuery } from '../../../products/dtr/lossFacts.ts'
@@ -8,13 +8,17 @@ import {
   buildReplicaUpChecks,
 } from '../../../products/dtr/queries.ts'
 import { type DtrContext, buildReplicaUpChecksAllowingUpgrade } from './context.ts'
-import { buildReconfigureIfLoginFailsOp, buildMoveLoginsStep } from './login.ts'
+import { buildReconfigureIfLoginFailsOp, buildFixLoginsStep } from './login.ts'
 import {
   buildPullInstallerImageOp,
   BOOTSTRAPPER_LANE,
   listInstallerPreconditions,
   DTR_SECTION,
 } from './preconditions.ts'
+
+const SURVIVOR_WAIT_SECONDS = 300
+/** Logins through the balancer usually work again with the database. The wait for that is short, since clients are waiting too. */
+const LOGIN_RECOVERY_SECONDS = 20
 
 /**
  * Builds two steps: one runs DTR's emergency repair, the other makes DTR's logins work again.
@@ -23,16 +27,18 @@ import {
 export function buildRepairAndLoginSteps(context: DtrContext, needs: readonly StepId[]): readonly Step[] {
   const { contactReplica: survivor } = context
   const repairStep = buildDatabaseRepairStep(context, needs)
-  const { mayFollow: _, ...loginStep } = buildMoveLoginsStep(context, [repairStep.id])
-  const { goal, withinSeconds } = buildEmergencyRepairStep(context, needs)
-  const run = buildRestoreLoginOps(context)
-  if (getBalancedAddress(context.topology) === undefined)
-    return [repairStep, { ...loginStep, run, goal, withinSeconds }]
-  // Logins through the balancer usually work again with the database. The wait for that is short, since clients are waiting too.
-  const mayFollow = { checks: goal, hosts: [survivor.host] }
+  const skippableStep = buildFixLoginsStep(context, [repairStep.id])
+  const { mayFollow: _skipIfManagersReturn, ...unconditionalStep } = skippableStep
+  const goal = listSurvivorWorksChecks(context)
+  const loginStep = { ...unconditionalStep, run: buildRestoreLoginOps(context), goal }
+  const mayLoginsRecoverViaBalancer = getBalancedAddress(context.topology) !== undefined
+  if (!mayLoginsRecoverViaBalancer)
+    return [repairStep, { ...loginStep, withinSeconds: SURVIVOR_WAIT_SECONDS }]
+  const skipIfLoginsRecover = { checks: goal, hosts: [survivor.host] }
+  const run = [...loginStep.run, { await: goal, withinSeconds: SURVIVOR_WAIT_SECONDS }]
   return [
     repairStep,
-    { ...loginStep, mayFollow, run: [...run, { await: goal, withinSeconds }], goal, withinSeconds: 20 },
+    { ...loginStep, run, mayFollow: skipIfLoginsRecover, withinSeconds: LOGIN_RECOVERY_SECONDS },
   ]
 }
 
@@ -69,17 +75,19 @@ export function buildEmergencyRepairStep(context: DtrContext, needs: readonly St
     ],
     during: [],
     run: [...buildEmergencyRepairOps(context), ...buildRestoreLoginOps(context)],
-    goal: [
-      ...buildReplicaUpChecksAllowingUpgrade(context, survivor),
-      { ...databaseWorksQuery(context, survivor), is: { works: true } },
-    ],
-    withinSeconds: 300,
+    goal: listSurvivorWorksChecks(context),
+    withinSeconds: SURVIVOR_WAIT_SECONDS,
     risk: 'irreversible',
     // Repeating the emergency repair is safe: its preconditions are checked again, and it drops no more data.
     inDoubt: 'repeat',
     lane: BOOTSTRAPPER_LANE,
     takes: { p50Seconds: 90, p90Seconds: 600 },
   }
+}
+
+function listSurvivorWorksChecks(context: DtrContext): readonly Check[] {
+  const databaseWorks = { ...databaseWorksQuery(context, context.contactReplica), is: { works: true } }
+  return [...buildReplicaUpChecksAllowingUpgrade(context, context.contactReplica), databaseWorks]
 }
 
 function buildEmergencyRepairOps(context: DtrContext): readonly Op[] {

@@ -1,3 +1,4 @@
+import { execOp } from '../../../os/steps.ts'
 import type { Step, StepId } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { buildPingHealthyCheck } from '../../../products/dtr/queries.ts'
@@ -16,9 +17,7 @@ export function buildRestartReplicaStep(replica: ReplicaSpec, needs: readonly St
     needs,
     requires: [],
     during: [],
-    run: [
-      { exec: { argv: ['sh', '-c', restartScript, 'runbook-dtr-restart', replica.id] }, timeoutSeconds: 600 },
-    ],
+    run: [execOp(['sh', '-c', restartScript, 'runbook-dtr-restart', replica.id], 600)],
     goal: [healthyCheck],
     withinSeconds: 600,
     risk: 'interrupts',

@@ -8,19 +8,14 @@ export function hostsWithStoppedEngine({ topology }: DtrTopology, facts: Facts):
   return topology.docker.hosts.filter(host => isEngineStopped(facts, host)).sort()
 }
 
-/**
- * Lets runbook skip a step that starts, installs or joins a DTR replica, if the replica has come up by itself in the meantime.
- * For example, a replica may come back as soon as an earlier step starts Docker Engine on its host.
- */
-export function markStepOptionalIfReplicaMayRecover(
-  step: Step,
-  dtrTopology: DtrTopology,
-  facts: Facts,
-): Step {
-  if (step.kind !== 'dtr.install' && step.kind !== 'dtr.join' && step.kind !== 'dtr.start') return step
-  const isAlreadyUp = step.goal.every(check => checkHolds(check, facts))
-  if (!isAlreadyUp && !hostsWithStoppedEngine(dtrTopology, facts).includes(step.host)) return step
+/** A replica may come back as soon as an earlier step starts Docker Engine on its host. */
+export function withSkipIfReplicaComesUpByItself(step: Step, dtrTopology: DtrTopology, facts: Facts): Step {
+  if (!['dtr.install', 'dtr.join', 'dtr.start'].includes(step.kind)) return step
+  const isUpNow = step.goal.every(check => checkHolds(check, facts))
+  const mayReturnWithItsEngine = isUpNow || hostsWithStoppedEngine(dtrTopology, facts).includes(step.host)
+  if (!mayReturnWithItsEngine) return step
   const replicaHosts = dtrTopology.dtr.replicas.map(replica => replica.host)
-  const hosts = [...new Set([...replicaHosts, ...dtrTopology.ucp.managers])].sort()
-  return { ...step, mayFollow: { checks: step.goal, hosts } }
+  const hostsThatDtrDependsOn = [...new Set([...replicaHosts, ...dtrTopology.ucp.managers])].sort()
+  const skipIfStepsThereBringItUp = { checks: step.goal, hosts: hostsThatDtrDependsOn }
+  return { ...step, mayFollow: skipIfStepsThereBringItUp }
 }

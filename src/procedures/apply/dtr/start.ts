@@ -1,3 +1,4 @@
+import { execOp } from '../../../os/steps.ts'
 import type { Step, StepId } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { dtrReplicaQuery } from '../../../products/dtr/queries.ts'
@@ -32,9 +33,7 @@ export function buildStartContainersStep(
     needs,
     requires: [],
     during: [],
-    run: [
-      { exec: { argv: ['sh', '-c', startScript, 'runbook-dtr-start', replica.id] }, timeoutSeconds: 300 },
-    ],
+    run: [execOp(['sh', '-c', startScript, 'runbook-dtr-start', replica.id], 300)],
     goal: [{ ...dtrReplicaQuery(replica), is: { [replica.id]: { running: true } } }],
     // Short, because a start whose end nobody saw is better repeated than waited for.
     withinSeconds: 45,

@@ -3,7 +3,7 @@ import { formatJsonValue } from '../../../os/text.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import { isIpAddress } from '../../../plan/ip.ts'
 import type { Json } from '../../../plan/step.ts'
-import type { StorageSpec, Topology } from '../../../playbook/topology.ts'
+import type { StorageSpec, Topology, ReplicaSpec } from '../../../playbook/topology.ts'
 import {
   queryStorageCopyComparison,
   canCompareOldAndNewStorage,
@@ -32,41 +32,40 @@ import {
   STORAGE_DIFFERS,
   isImageCopyConfirmed,
   isSameStorageLocation,
+  type ObservedDtr,
 } from './changes.ts'
+import { hasId } from './context.ts'
 
 const path = ['storage']
 
 /** Reports differences between DTR's storage and the playbook. Switching storage needs the operator's confirmation. */
-export function checkStorageSettings(
-  dtrTopology: DtrTopology,
-  changes: DtrChanges,
-  facts: Facts,
-): readonly Finding[] {
-  const contactReplica = changes.membership.reportingReplica ?? chooseContactReplica(dtrTopology, facts)
-  const target = dtrTopology.topology.storage
-  const settings = lookUpAnswer(dtrSettingsQuery(dtrTopology, contactReplica), facts)
-  if (!settings?.storage && !isImageCopyConfirmed(dtrTopology.topology)) {
-    const other = findOtherMountedExport(dtrTopology, facts)
+export function checkStorageSettings(observed: ObservedDtr): readonly Finding[] {
+  const { topology, dtr, changes, facts } = observed
+  const contactReplica = changes.membership.reportingReplica ?? chooseContactReplica(observed, facts)
+  const target = topology.storage
+  const settings = lookUpAnswer(dtrSettingsQuery(observed, contactReplica), facts)
+  if (!settings?.storage && !isImageCopyConfirmed(topology)) {
+    const other = findOtherMountedExport(observed, facts)
     return other ? [reportOtherStorage(other.storage, target, other.host)] : []
   }
   if (!settings?.storage || !needsStorageMigration(target, settings))
     return [
       ...checkStorageConnection(target, settings, contactReplica.host),
-      ...checkStorageAccessKey(dtrTopology, facts),
-      ...checkMountOptions(dtrTopology, changes, contactReplica.host),
+      ...checkStorageAccessKey(observed, facts),
+      ...checkMountOptions(observed, contactReplica.host),
       ...checkReadOnlyMode(settings, contactReplica.host),
     ]
-  if (changes.movesImagesTo) return checkMove(dtrTopology, changes.movesImagesTo, facts)
-  const obstacle = findMoveObstacle(dtrTopology, changes.membership, settings)
+  if (changes.movesImagesTo) return checkImageMove(observed, changes.movesImagesTo, facts)
+  const obstacle = findMoveObstacle(observed, changes.membership, settings)
   const advice =
     obstacle === undefined
       ? "write 'moveImages: true' under 'dtr', and apply brings the images along"
       : `'dtr.moveImages' cannot bring the images along: ${obstacle}`
   const mismatch = reportOtherStorage(settings.storage, target, contactReplica.host, `${advice}. Or `)
-  if (!isImageCopyConfirmed(dtrTopology.topology)) return [mismatch]
+  if (!isImageCopyConfirmed(topology)) return [mismatch]
   if (changes.migrationOrder !== undefined)
-    return [mismatch, ...checkMigrationReadiness(dtrTopology, settings, facts)]
-  const version = changes.membership.version ?? dtrTopology.dtr.version
+    return [mismatch, ...checkMigrationReadiness(observed, settings, facts)]
+  const version = changes.membership.version ?? dtr.version
   const isLocal = target.kind === 'local'
   const message = isLocal
     ? 'DTR cannot switch back to local disk storage'
@@ -92,7 +91,7 @@ function reportOtherStorage(
   )
 }
 
-function checkMove(dtrTopology: DtrTopology, target: DirectStorage, facts: Facts): readonly Finding[] {
+function checkImageMove(dtrTopology: DtrTopology, target: DirectStorage, facts: Facts): readonly Finding[] {
   // Any replica may be the one that copies, and only that one was asked.
   return dtrTopology.dtr.replicas.flatMap(replica => {
     const answer = lookUpAnswer(queryMovedImages(dtrTopology, replica, target), facts)
@@ -102,27 +101,32 @@ function checkMove(dtrTopology: DtrTopology, target: DirectStorage, facts: Facts
 
 /** Returns the settings that tell DTR's storage, even while logins fail. A storage that fails counts only if its images are to move. */
 export function findSettingsOfHealthyDtr(topology: Topology, facts: Facts) {
-  const [{ dtr }, dtrTopology] = [topology, asDtrTopology(topology)]
-  const replicas = (dtr?.replicas ?? []).filter(replica => {
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology) return undefined
+  const hasWorkingStorage = (replica: ReplicaSpec) => {
     const { database, healthy, error = '' } = lookUpAnswer(dtrPingQuery(replica), facts) ?? {}
-    return dtr?.moveImages ?? (database && (healthy === true || /authori[sz]ation|garant/i.test(error)))
-  })
-  if (!dtrTopology || replicas.length === 0) return undefined
-  const answers = replicas.map(replica => lookUpAnswer(dtrSettingsQuery(dtrTopology, replica), facts))
-  return answers.find(settings => settings?.storage) ?? findOtherMountedExport(dtrTopology, facts)
+    const blamesLoginService = /authori[sz]ation|garant/i.test(error)
+    return database && (healthy === true || blamesLoginService)
+  }
+  const { replicas, moveImages: countsFailingStorageToo } = dtrTopology.dtr
+  const replicasToAsk = countsFailingStorageToo ? replicas : replicas.filter(hasWorkingStorage)
+  if (replicasToAsk.length === 0) return undefined
+  const apiAnswers = replicasToAsk.map(replica => lookUpAnswer(dtrSettingsQuery(dtrTopology, replica), facts))
+  return apiAnswers.find(settings => settings?.storage) ?? findOtherMountedExport(dtrTopology, facts)
 }
 
 /** Finds the export in the replicas' NFS volumes, if none has the playbook's. This works while DTR cannot report its settings. */
 export function findOtherMountedExport({ topology, dtr }: DtrTopology, facts: Facts) {
   const target = topology.storage
   if (target.kind !== 'nfs') return undefined
-  const { server = '' } = parseNfsUrl(target.url) ?? {}
+  const { server: wantedServer = '' } = parseNfsUrl(target.url) ?? {}
   const mounts = dtr.replicas.flatMap(replica => {
     const url = lookUpAnswer(mountQuery(replica), facts)?.url
     if (url === undefined) return []
     // A volume has the server's address, which cannot be compared with a name.
-    const isComparable = isIpAddress(server) && isIpAddress(parseNfsUrl(url)?.server ?? '')
-    const storage = { kind: 'nfs', url: isComparable ? url : url.replace(/\/\/[^/]+/, `//${server}`) }
+    const areBothServersIps = isIpAddress(wantedServer) && isIpAddress(parseNfsUrl(url)?.server ?? '')
+    const urlIgnoringServer = url.replace(/\/\/[^/]+/, `//${wantedServer}`)
+    const storage = { kind: 'nfs', url: areBothServersIps ? url : urlIgnoringServer }
     return [{ host: replica.host, storage }]
   })
   // A replica that was removed before a move of the storage still has the old export, so one match is enough.
@@ -130,19 +134,14 @@ export function findOtherMountedExport({ topology, dtr }: DtrTopology, facts: Fa
 }
 
 /** Reports DTR replicas whose removal would delete images that exist only on their local disk. */
-export function checkLocalImageLoss(
-  dtrTopology: DtrTopology,
-  changes: DtrChanges,
-  facts: Facts,
-): readonly Finding[] {
-  const { reportingReplica, installed } = changes.membership
-  const settings = reportingReplica && lookUpAnswer(dtrSettingsQuery(dtrTopology, reportingReplica), facts)
+export function checkLocalImageLoss(changes: DtrChanges): readonly Finding[] {
+  const { membership, settings } = changes
   // Ignore replicas whose host is lost, because the images on that host are gone already.
   const members = [
     ...changes.unhealthyToRemove,
     ...changes.blockingMembers,
     ...changes.healthyToRemove,
-  ].filter(member => member.state === 'healthy' || installed.some(({ id }) => id === member.id))
+  ].filter(member => member.state === 'healthy' || hasId(membership.installed, member.id))
   const toBeRemoved = [...members, ...changes.leftoversToDestroy]
   if (toBeRemoved.length === 0 || settings?.empty || settings?.storage?.kind !== 'local') return []
   const names = toBeRemoved.map(({ id, host }) => (host === undefined ? id : `${id} on ${host}`)).join(', ')
@@ -186,9 +185,7 @@ function checkStorageConnection(
   })
 }
 
-/**
- * Reports that DTR's S3 access key differs from the playbook's. If the key that DTR uses is revoked, all replicas lose storage.
- */
+/** If the key that DTR uses is revoked, all replicas lose storage. */
 function checkStorageAccessKey(dtrTopology: DtrTopology, facts: Facts): readonly Finding[] {
   const contactReplica = chooseContactReplica(dtrTopology, facts)
   const query = s3AccessKeyQuery(dtrTopology, contactReplica)
@@ -205,13 +202,9 @@ function checkStorageAccessKey(dtrTopology: DtrTopology, facts: Facts): readonly
 }
 
 /** Reports changed NFS mount options if this DTR version cannot apply them without erasing all image tags. */
-function checkMountOptions(
-  { topology, dtr }: DtrTopology,
-  { changesMountOptions }: DtrChanges,
-  host: string,
-): readonly Finding[] {
+function checkMountOptions({ topology, dtr, changes }: ObservedDtr, host: string): readonly Finding[] {
   const { storage } = topology
-  if (!changesMountOptions || canMigrateStorage(dtr.version, storage)) return []
+  if (!changes.changesMountOptions || canMigrateStorage(dtr.version, storage)) return []
   return [
     createFinding(
       'RB0899',

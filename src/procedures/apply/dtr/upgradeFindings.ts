@@ -5,18 +5,13 @@ import { findRuntimeApi } from '../../../products/balancer/programs.ts'
 import { chooseHealthyManager, type DtrTopology } from '../../../products/dtr/queries.ts'
 import { willEnforceContentTrust } from '../../../products/ucp/trust.ts'
 import { adjustFindingToBackupState } from '../../backup/backupRequired.ts'
-import type { DtrChanges } from './changes.ts'
+import type { ObservedDtr } from './changes.ts'
 
-/** Reports that the plan upgrades DTR, and anything that blocks the upgrade. */
-export function checkDtrUpgrade(
-  dtrTopology: DtrTopology,
-  changes: DtrChanges,
-  facts: Facts,
-): readonly Finding[] {
-  const { upgradePath, membership } = changes
+export function checkDtrUpgrade(observed: ObservedDtr): readonly Finding[] {
+  const { upgradePath, membership } = observed.changes
   const from = membership.version ?? ''
   const path = ['dtr', 'version']
-  const to = dtrTopology.dtr.version
+  const to = observed.dtr.version
   if (upgradePath === undefined) return []
   if (upgradePath.kind === 'downgrade') {
     const newest = membership.newest ?? from
@@ -51,9 +46,9 @@ export function checkDtrUpgrade(
   )
   return [
     createFinding('RB0851', path, summary, 'an upgrade cannot be undone'),
-    adjustFindingToBackupState(backupFinding, dtrTopology.topology, facts),
-    ...checkContentTrust(dtrTopology, facts),
-    ...checkBalancerHasHealthChecks(dtrTopology.topology),
+    adjustFindingToBackupState(backupFinding, observed.topology, observed.facts),
+    ...checkContentTrust(observed, observed.facts),
+    ...checkBalancerHasHealthChecks(observed.topology),
   ]
 }
 

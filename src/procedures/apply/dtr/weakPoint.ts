@@ -15,7 +15,7 @@ import {
   findDangerToLoginAddress,
   listManagerCaQueries,
   readLoginAddress,
-  willCasDiffer,
+  willManagersDifferInCa,
 } from '../../../products/dtr/loginAddress.ts'
 import type { DtrTopology } from '../../../products/dtr/queries.ts'
 import { ucpWebCertificateQuery } from '../../../products/ucp/facts.ts'
@@ -23,8 +23,8 @@ import { buildCertificateServedCheck } from '../../../products/ucp/customCertifi
 
 function listCaQueries(dtrTopology: DtrTopology, address: string) {
   return {
-    own: listManagerCaQueries(dtrTopology),
-    balanced: dtrTopology.dtr.replicas.map(({ host }) => factQuery(routeCaFact, host, { address })),
+    ofManagers: listManagerCaQueries(dtrTopology),
+    viaBalancer: dtrTopology.dtr.replicas.map(({ host }) => factQuery(routeCaFact, host, { address })),
   }
 }
 
@@ -35,11 +35,11 @@ export function listWeakPointQueries(dtrTopology: DtrTopology): readonly FactRef
 
 /** True if the UCP at the balanced name has a CA that none of the playbook's managers has. */
 export function leadsToOtherUcp(dtrTopology: DtrTopology, address: string, facts: Facts): boolean {
-  const { own, balanced } = listCaQueries(dtrTopology, address)
-  const answers = own.map(query => lookUpAnswer(query, facts))
+  const { ofManagers, viaBalancer } = listCaQueries(dtrTopology, address)
+  const answers = ofManagers.map(query => lookUpAnswer(query, facts))
   // With the playbook's own certificates, a manager that is about to leave may still have the former CA.
   if (answers.includes(undefined) || willChangeCertificate(dtrTopology, facts)) return false
-  return balanced
+  return viaBalancer
     .flatMap(query => lookUpAnswer(query, facts)?.pem ?? [])
     .some(pem => !answers.some(answer => answer?.pem.trim() === pem))
 }
@@ -72,7 +72,7 @@ export function checkLoginWeakPoint(dtrTopology: DtrTopology, facts: Facts): rea
     !!current && current.manager === undefined && findDangerToLoginAddress(dtrTopology, facts) !== 'closes'
   if (staysBalanced && current.at === address) return []
   const path = topology.loadBalancer?.ucp ? ['loadBalancer', 'ucp', 'name'] : ['dtr']
-  const cause = findCause(dtrTopology, address, facts)
+  const cause = findWhyLoginsCannotUseBalancer(dtrTopology, address, facts)
   if (!cause) return []
   if (staysBalanced) {
     const message = `the registry checks logins at ${current.at}, which the playbook does not name: without that address, pushes and private pulls fail`
@@ -88,8 +88,7 @@ export function checkLoginWeakPoint(dtrTopology: DtrTopology, facts: Facts): rea
   return [createFinding('RB1125', path, message, cause.help)]
 }
 
-/** Returns why `apply` cannot point DTR at UCP's balanced name; undefined if nothing is known to prevent it. */
-function findCause(
+function findWhyLoginsCannotUseBalancer(
   dtrTopology: DtrTopology,
   address: string | undefined,
   facts: Facts,
@@ -108,7 +107,7 @@ function findCause(
     }
   if (leadsToOtherUcp(dtrTopology, address, facts))
     return { why: `${address} leads to another UCP`, help: `let the name lead to the balancer${thenApply}` }
-  if (willCasDiffer(dtrTopology, facts))
+  if (willManagersDifferInCa(dtrTopology, facts))
     return {
       why: 'not all managers get their certificates from the same CA',
       help: `set 'ucp.certificates' to a certificate that names all managers${thenApply}`,

@@ -134,7 +134,7 @@ export const convergeUcp: StepPlanner = ({ topology, facts: observed, after }) =
   return steps
     .map(allowParallelImagePulls)
     .map(step => prependSweepOfLeftovers(step, ucp, facts))
-    .map(step => foretellOpenRoute(step, topology, facts))
+    .map(step => forecastThatManagerRevivesUcpBalancer(step, topology, facts))
     .map(step => (diagnoseHost(facts, step.host).is === 'joining' ? prependCancelOfStuckJoin(step) : step))
     .map(step => markIfAlreadyMember(step, ucp, primary, facts))
 }
@@ -152,11 +152,13 @@ function prependSweepOfLeftovers(step: Step, ucp: UcpSpec, facts: Facts): Step {
   }
 }
 
-/** Tells the forecast that UCP's balanced name works once a manager is set up, if only a healthy manager is missing behind it. */
-function foretellOpenRoute(step: Step, topology: Topology, facts: Facts): Step {
-  const lacksManager = findBlockedReplicas(topology, facts).some(({ obstacle }) => obstacle === 'unhealthy')
+function forecastThatManagerRevivesUcpBalancer(step: Step, topology: Topology, facts: Facts): Step {
+  const blockedReplicas = findBlockedReplicas(topology, facts)
+  const hasBalancerNoHealthyManager = blockedReplicas.some(({ obstacle }) => obstacle === 'unhealthy')
   const addsManager = step.kind === 'ucp.install' || MANAGER_JOIN_KINDS.includes(step.kind)
-  return lacksManager && addsManager ? { ...step, afterwards: listRouteOpenChecks(topology) } : step
+  if (!hasBalancerNoHealthyManager || !addsManager) return step
+  const replicasReachUcpViaBalancer = listRouteOpenChecks(topology)
+  return { ...step, afterwards: replicasReachUcpViaBalancer }
 }
 
 function stepIdsOrElse(steps: readonly Step[], fallback: readonly StepId[]): readonly StepId[] {

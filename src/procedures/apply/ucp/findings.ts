@@ -1,7 +1,7 @@
 import { findHostsToRemove } from '../../../diagnosis/nodesToRemove.ts'
 import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
 import { getUcpVersion, getOldestUcpVersion, planUcpUpgradePath } from '../../../diagnosis/ucpNodes.ts'
-import type { Finding } from '../../../findings/finding.ts'
+import { type Finding, createFinding } from '../../../findings/finding.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
 import { isIpAddress } from '../../../plan/ip.ts'
 import type { FactRef, HostName } from '../../../plan/step.ts'
@@ -106,33 +106,23 @@ function checkVersionChange(
   })
   const route = planUcpUpgradePath(ucp, facts)
   if (downgrades.length > 0 || from === undefined || route === undefined) return downgrades
-  if (route.kind === 'no-station')
-    return [
-      {
-        code: 'RB0849',
-        severity: 'error',
-        message: `upgrading UCP from ${from} to ${ucp.version} must go through version ${route.line}, but runbook knows no release of that version`,
-        path,
-        help: `upgrade in two stages: first set ucp.version to a ${route.line} release and run apply, then set it to ${ucp.version}`,
-      },
-    ]
+  if (route.kind === 'no-station') {
+    const message = `upgrading UCP from ${from} to ${ucp.version} must go through version ${route.line}, but runbook knows no release of that version`
+    const help = `upgrade in two stages: first set ucp.version to a ${route.line} release and run apply, then set it to ${ucp.version}`
+    return [createFinding('RB0849', path, message, help)]
+  }
   if (route.kind !== 'hops' || route.versions.length === 0) return []
   if (wouldDowngradeEtcd(from, ucp.version)) {
     const message = `UCP ${from} cannot be upgraded to ${ucp.version}, which has an older etcd`
-    return [{ code: 'RB1290', severity: 'error', message, path, help: 'set ucp.version to 3.5.6 or later' }]
+    return [createFinding('RB1290', path, message, 'set ucp.version to 3.5.6 or later')]
   }
   const needsUcpBackup = route.versions.some(version => compareVersions(version, '3.3.0') >= 0)
   const ucpChecksForBackup = needsUcpBackup && ucp.upgrade?.forceRecentBackup !== true
-  const backupFinding: Finding = {
-    code: BACKUP_FINDING_CODE,
-    severity: 'error',
-    message: `UCP will be upgraded from ${[from, ...route.versions].join(' to ')}, which can only be undone by restoring a backup`,
-    path,
-    help: `back up the swarm and UCP, and verify both backups. Then accept ${BACKUP_FINDING_CODE} in the playbook, with the backups' location as the reason${ucpChecksForBackup ? '. UCP 3.3 and later also checks for a recent backup itself: see ucp.upgrade.forceRecentBackup' : ''}`,
-  }
+  const message = `UCP will be upgraded from ${[from, ...route.versions].join(' to ')}, which can only be undone by restoring a backup`
+  const help = `back up the swarm and UCP, and verify both backups. Then accept ${BACKUP_FINDING_CODE} in the playbook, with the backups' location as the reason${ucpChecksForBackup ? '. UCP 3.3 and later also checks for a recent backup itself: see ucp.upgrade.forceRecentBackup' : ''}`
   return [
     ...checkContentTrust(ucp, primaryManager, facts),
-    adjustFindingToBackupState(backupFinding, topology, facts),
+    adjustFindingToBackupState(createFinding(BACKUP_FINDING_CODE, path, message, help), topology, facts),
   ]
 }
 
@@ -142,7 +132,7 @@ function checkContentTrust(ucp: UcpSpec, manager: HostName, facts: Facts): reado
     'UCP cannot be upgraded while it enforces content trust, because it would reject the images of the new version'
   const help =
     'turn content trust off in the playbook with ucp.config: {trust_configuration: {require_content_trust: false}}. runbook applies this setting before the upgrade'
-  return [{ code: 'RB0832', severity: 'error', message, path: ['ucp'], help }]
+  return [createFinding('RB0832', ['ucp'], message, help)]
 }
 
 function checkLeftoverInstaller(ucp: UcpSpec, facts: Facts): readonly Finding[] {

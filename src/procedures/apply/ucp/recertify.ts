@@ -44,7 +44,6 @@ export function buildReplaceCertificateSteps(
   return chainSteps(after, steps)
 }
 
-/** Replaces UCP's certificate on one manager, which is taken out of the load balancer for the restart. */
 export function buildReplaceCertificateStep(
   topology: Topology,
   ucp: UcpSpec,

@@ -21,7 +21,6 @@ export interface DatabaseRepairContext extends SurvivingManager {
 
 const buildEtcdHealthyCheck = (host: HostName): Check => ({ fact: 'ucp.etcd', host, is: { healthy: true } })
 
-/** Rebuilds UCP's etcd as a single-member cluster after quorum loss. */
 export function buildRebuildEtcdStep(
   { host, repository, version }: DatabaseRepairContext,
   needs: readonly StepId[],

@@ -85,17 +85,17 @@ export function buildAddCertificateNamesSteps(
   const wereNamesAddedAfterInstall = ucp.managers.some(
     host => lacksNames(host) || addedNamesOf(host).some(name => ucp.sans.includes(name)),
   )
-  const joins = (host: HostName): boolean => wereNamesAddedAfterInstall && certificateOf(host) === null
-  const toReissue = ucp.managers.filter(host => lacksNames(host) || joins(host))
-  const steps: Step[] = []
-  for (const host of toReissue) {
+  const willJoinWithoutNames = (host: HostName): boolean =>
+    wereNamesAddedAfterInstall && certificateOf(host) === null
+  const toReissue = ucp.managers.filter(host => lacksNames(host) || willJoinWithoutNames(host))
+  const steps = toReissue.map((host): Step => {
     const names = [...new Set([...addedNamesOf(host), ...ucp.sans])]
     const label = `com.docker.ucp.SANs=${names.join(',')}`
     const goal = [
       { ...ucpWebCertificateQuery(ucp, host), is: { missing: [] } },
       buildUcpHealthyCheck(ucp, host),
     ]
-    steps.push({
+    return {
       ...stepDefaults,
       id: `ucp.sans@${host}`,
       kind: 'ucp.sans',
@@ -105,7 +105,7 @@ export function buildAddCertificateNamesSteps(
       needs: [],
       requires: [buildUcpHealthyCheck(ucp, host)],
       goal,
-      ...(joins(host) && { mayFollow: { checks: goal, hosts: [host] } }),
+      ...(willJoinWithoutNames(host) && { mayFollow: { checks: goal, hosts: [host] } }),
       run: [
         {
           exec: { argv: ['docker', 'node', 'update', '--label-add', label, buildNodeIdRef(host)] },
@@ -115,7 +115,7 @@ export function buildAddCertificateNamesSteps(
       ],
       withinSeconds: 600,
       takes: { p50Seconds: 60, p90Seconds: 300 },
-    })
-  }
+    }
+  })
   return chainSteps(after, steps)
 }
