@@ -149,14 +149,10 @@ function checkLostRegistryBackup({ topology, changes, facts }: ObservedDtr): rea
   if (!isDtrGone(changes.membership, facts)) return []
   const backupSet = topology.backup && findNewestDtrBackupOfThisSwarm(topology, facts)
   if (backupSet === undefined) return []
-  return [
-    createFinding(
-      'RB0806',
-      ['dtr'],
-      `no host has the registry that backup set ${backupSet} contains, so apply would install an empty registry`,
-      'run `runbook restore FILE` to restore the registry; to start with an empty one instead, accept RB0806',
-    ),
-  ]
+  const message = `no host has the registry that backup set ${backupSet} contains, so apply would install an empty registry`
+  const help =
+    'run `runbook restore FILE` to restore the registry; to start with an empty one instead, accept RB0806'
+  return [createFinding('RB0806', ['dtr'], message, help)]
 }
 
 /** Warns if DTR's web certificate matches the playbook but its CA does not. DTR cannot change the CA without the certificate. */
@@ -165,14 +161,10 @@ function checkWebCertificateCa({ dtr: { certificates }, changes }: ObservedDtr):
   const currentCaSha256 = settings?.authority
   if (!certificates || changesCertificate || !currentCaSha256 || currentCaSha256 === certificates.ca.sha256)
     return []
-  return [
-    createFinding(
-      'RB0879',
-      ['dtr', 'certificates', 'ca'],
-      `the CA certificate that the registry gives to clients differs from ${certificates.ca.file}`,
-      'run the DTR command `reconfigure` by hand with --dtr-ca, --dtr-cert and --dtr-key; see runbook explain RB0879',
-    ),
-  ]
+  const message = `the CA certificate that the registry gives to clients differs from ${certificates.ca.file}`
+  const help =
+    'run the DTR command `reconfigure` by hand with --dtr-ca, --dtr-cert and --dtr-key; see runbook explain RB0879'
+  return [createFinding('RB0879', ['dtr', 'certificates', 'ca'], message, help)]
 }
 
 function checkReplicasBothWantedAndAbsent({ topology, dtr, changes }: ObservedDtr): readonly Finding[] {
@@ -182,14 +174,8 @@ function checkReplicasBothWantedAndAbsent({ topology, dtr, changes }: ObservedDt
     const isHealthy = members.some(member => member.id === id && member.state === 'healthy')
     if (!replica || !isHealthy) return []
     const message = `replica ${id} is listed as absent, but is kept: it is healthy, and 'dtr.replicas' lists it on ${replica.host}`
-    return [
-      createFinding(
-        'RB0878',
-        ['absent', 'replicas', i],
-        message,
-        'remove the replica from either `absent.replicas` or `dtr.replicas`',
-      ),
-    ]
+    const help = 'remove the replica from either `absent.replicas` or `dtr.replicas`'
+    return [createFinding('RB0878', ['absent', 'replicas', i], message, help)]
   })
 }
 
@@ -197,26 +183,17 @@ function checkReplicasBothWantedAndAbsent({ topology, dtr, changes }: ObservedDt
 function warnIfDtrKeepsOldLicense({ ucp, changes, facts }: ObservedDtr): readonly Finding[] {
   const newExpiry = getPlaybookLicenseExpiryIfLater(ucp, facts, pickPrimaryManager(ucp, facts))
   if (newExpiry === undefined || changes.membership.version === undefined) return []
-  return [
-    createFinding(
-      'RB0898',
-      ['ucp', 'license'],
-      `UCP gets a new licence that expires on ${newExpiry.slice(0, 10)}, but the registry keeps the licence that it was installed with`,
-      'upload the same licence file on the settings page of the DTR web interface',
-    ),
-  ]
+  const message = `UCP gets a new licence that expires on ${newExpiry.slice(0, 10)}, but the registry keeps the licence that it was installed with`
+  const help = 'upload the same licence file on the settings page of the DTR web interface'
+  return [createFinding('RB0898', ['ucp', 'license'], message, help)]
 }
 
 function checkUcpCaChange({ ucp, changes: { caRotation } }: ObservedDtr): readonly Finding[] {
   if (!caRotation || !('why' in caRotation)) return []
-  return [
-    createFinding(
-      'RB0833',
-      ['ucp', 'certificates'],
-      `DTR trusts UCP's current CA, and cannot be switched safely to the CA in ${ucp.certificates?.ca.file ?? 'the playbook'}: ${caRotation.why}`,
-      "replace UCP's certificate and reconfigure DTR with the new CA by hand; see runbook explain RB0833",
-    ),
-  ]
+  const message = `DTR trusts UCP's current CA, and cannot be switched safely to the CA in ${ucp.certificates?.ca.file ?? 'the playbook'}: ${caRotation.why}`
+  const help =
+    "replace UCP's certificate and reconfigure DTR with the new CA by hand; see runbook explain RB0833"
+  return [createFinding('RB0833', ['ucp', 'certificates'], message, help)]
 }
 
 function checkReplicaHost(
@@ -259,15 +236,9 @@ function checkHelperContainer(host: string, facts: Facts): readonly Finding[] {
       ),
     ]
   if (!helper?.left) return []
-  return [
-    createFinding(
-      'RB0852',
-      ['dtr'],
-      `an interrupted DTR installer left its container dtr-phase2 on ${host}`,
-      '`runbook apply` prints the end of the log and removes the container',
-      host,
-    ),
-  ]
+  const message = `an interrupted DTR installer left its container dtr-phase2 on ${host}`
+  const help = '`runbook apply` prints the end of the log and removes the container'
+  return [createFinding('RB0852', ['dtr'], message, help, host)]
 }
 
 function checkAdminLogin(observed: ObservedDtr): readonly Finding[] {
@@ -279,13 +250,7 @@ function checkAdminLogin(observed: ObservedDtr): readonly Finding[] {
   }))
   const refused = responses.find(({ code }) => code === 401 || code === 403)
   if (!refused) return []
-  return [
-    createFinding(
-      'RB0854',
-      ['ucp', 'adminPassword'],
-      `the registry on ${refused.host} answers ${String(refused.code)} to its administrator`,
-      'check adminUsername and adminPassword',
-      refused.host,
-    ),
-  ]
+  const message = `the registry on ${refused.host} answers ${String(refused.code)} to its administrator`
+  const help = 'check adminUsername and adminPassword'
+  return [createFinding('RB0854', ['ucp', 'adminPassword'], message, help, refused.host)]
 }

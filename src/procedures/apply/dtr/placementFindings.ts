@@ -17,14 +17,10 @@ export function checkRegistryOnUnlistedNodes(observed: ObservedDtr): readonly Fi
     ({ hostname }) => topology.hosts[hostname] === undefined,
   )
   if (unlistedNodes.length === 0 || !mayHaveDtrNetwork(ucp, facts)) return []
-  return [
-    createFinding(
-      'RB0888',
-      ['dtr', 'replicas'],
-      `a registry may run on ${unlistedNodes.map(({ hostname }) => hostname).join(', ')}, which the playbook does not name: an empty one would be installed`,
-      'list one existing replica and its host in the playbook in place of a new replica, so that the others can join through it; a second apply can then replace it. If no registry is left, run docker network rm dtr-ol on a manager',
-    ),
-  ]
+  const message = `a registry may run on ${unlistedNodes.map(({ hostname }) => hostname).join(', ')}, which the playbook does not name: an empty one would be installed`
+  const help =
+    'list one existing replica and its host in the playbook in place of a new replica, so that the others can join through it; a second apply can then replace it. If no registry is left, run docker network rm dtr-ol on a manager'
+  return [createFinding('RB0888', ['dtr', 'replicas'], message, help)]
 }
 
 /**
@@ -47,14 +43,8 @@ export function checkReplicaPorts(
     dtr.replicas.length === 1
       ? 'set the current port in the playbook; to change the port of a single replica, use the DTR command `reconfigure --replica-https-port`'
       : 'keep one replica on its current port and apply, then change its port too and apply again'
-  return [
-    createFinding(
-      'RB0817',
-      ['dtr', 'replicas'],
-      `replicas run (${running.map(({ host, currentPort }) => `${host} at ${currentPort}`).join(', ')}), but none of them listens on its port in the playbook`,
-      help,
-    ),
-  ]
+  const message = `replicas run (${running.map(({ host, currentPort }) => `${host} at ${currentPort}`).join(', ')}), but none of them listens on its port in the playbook`
+  return [createFinding('RB0817', ['dtr', 'replicas'], message, help)]
 }
 
 export function checkMovedReplicas(observed: ObservedDtr): readonly Finding[] {
@@ -67,14 +57,8 @@ export function checkMovedReplicas(observed: ObservedDtr): readonly Finding[] {
     const hostInDatabase = isMemberHealthy(members?.[id]) && changes.settings?.replicas?.[id]?.node
     const currentHost = instances[0]?.host ?? hostInDatabase
     if (!currentHost || instances.some(replica => replica.host === host) || currentHost === host) return []
-    return [
-      createFinding(
-        'RB0874',
-        ['dtr', 'replicas', i],
-        `replica ${id} is on ${currentHost}, the playbook wants it on ${host}`,
-        `delete the id from that entry and list ${id} under 'absent: {replicas: […]}': a new replica joins on ${host}, then the old replica is removed`,
-        host,
-      ),
-    ]
+    const message = `replica ${id} is on ${currentHost}, the playbook wants it on ${host}`
+    const help = `delete the id from that entry and list ${id} under 'absent: {replicas: […]}': a new replica joins on ${host}, then the old replica is removed`
+    return [createFinding('RB0874', ['dtr', 'replicas', i], message, help, host)]
   })
 }

@@ -145,14 +145,10 @@ export function checkLocalImageLoss(changes: DtrChanges): readonly Finding[] {
   const toBeRemoved = [...members, ...changes.leftoversToDestroy]
   if (toBeRemoved.length === 0 || settings?.empty || settings?.storage?.kind !== 'local') return []
   const names = toBeRemoved.map(({ id, host }) => (host === undefined ? id : `${id} on ${host}`)).join(', ')
-  return [
-    createFinding(
-      'RB0807',
-      ['dtr', 'replicas'],
-      `${names} would be removed, along with images that exist only on its local disk`,
-      'move the registry to shared storage first; or copy the images, and accept RB0807 with the location of the copy as the reason',
-    ),
-  ]
+  const message = `${names} would be removed, along with images that exist only on its local disk`
+  const help =
+    'move the registry to shared storage first; or copy the images, and accept RB0807 with the location of the copy as the reason'
+  return [createFinding('RB0807', ['dtr', 'replicas'], message, help)]
 }
 
 function checkStorageConnection(
@@ -173,15 +169,8 @@ function checkStorageConnection(
     const observed = formatJsonValue(current?.[key.toLowerCase()])
     if (current?.kind !== target.kind || observed === '' || observed === formatJsonValue(value)) return []
     const message = `the registry reaches its ${target.kind} storage with ${key} ${observed}, the playbook says ${formatJsonValue(value)}`
-    return [
-      createFinding(
-        'RB0899',
-        [...path, key],
-        message,
-        `write ${observed}, or change it in the registry's own settings`,
-        host,
-      ),
-    ]
+    const help = `write ${observed}, or change it in the registry's own settings`
+    return [createFinding('RB0899', [...path, key], message, help, host)]
   })
 }
 
@@ -190,30 +179,19 @@ function checkStorageAccessKey(dtrTopology: DtrTopology, facts: Facts): readonly
   const contactReplica = chooseContactReplica(dtrTopology, facts)
   const query = s3AccessKeyQuery(dtrTopology, contactReplica)
   if (!query || lookUpAnswer(query, facts)?.key !== 'other') return []
-  return [
-    createFinding(
-      'RB0899',
-      [...path, 'accessKey'],
-      "the access key that the registry uses for its s3 storage differs from the playbook's",
-      'enter the new key and secret in the DTR storage settings, keeping the metadata, before the old key is revoked',
-      contactReplica.host,
-    ),
-  ]
+  const message = "the access key that the registry uses for its s3 storage differs from the playbook's"
+  const help =
+    'enter the new key and secret in the DTR storage settings, keeping the metadata, before the old key is revoked'
+  return [createFinding('RB0899', [...path, 'accessKey'], message, help, contactReplica.host)]
 }
 
 /** Reports changed NFS mount options if this DTR version cannot apply them without erasing all image tags. */
 function checkMountOptions({ topology, dtr, changes }: ObservedDtr, host: string): readonly Finding[] {
   const { storage } = topology
   if (!changes.changesMountOptions || canMigrateStorage(dtr.version, storage)) return []
-  return [
-    createFinding(
-      'RB0899',
-      [...path, 'options'],
-      `the registry's NFS mount options differ from the playbook, and in DTR ${dtr.version} changing them erases every tag`,
-      `upgrade to ${minVersionKeepingTags(storage)} or later first`,
-      host,
-    ),
-  ]
+  const message = `the registry's NFS mount options differ from the playbook, and in DTR ${dtr.version} changing them erases every tag`
+  const help = `upgrade to ${minVersionKeepingTags(storage)} or later first`
+  return [createFinding('RB0899', [...path, 'options'], message, help, host)]
 }
 
 /** Reports what blocks a switch of DTR's storage: image files are missing from the new storage, or DTR still accepts pushes. */
@@ -250,15 +228,10 @@ function describeMissingFiles(observed: CopyComparison | undefined): string | un
 
 function checkReadOnlyMode(settings: SettingsAnswer, host: string): readonly Finding[] {
   if (!settings?.readOnly) return []
-  return [
-    createFinding(
-      'RB0896',
-      ['dtr'],
-      'the registry is read-only: every push is refused',
-      'after the cutover of a migration, leave the registry read-only; otherwise allow pushes with POST /api/v0/meta/settings {"readOnlyRegistry": false}',
-      host,
-    ),
-  ]
+  const message = 'the registry is read-only: every push is refused'
+  const help =
+    'after the cutover of a migration, leave the registry read-only; otherwise allow pushes with POST /api/v0/meta/settings {"readOnlyRegistry": false}'
+  return [createFinding('RB0896', ['dtr'], message, help, host)]
 }
 
 export function describeStorage({ kind, ...settings }: { readonly [name: string]: Json }): string {
