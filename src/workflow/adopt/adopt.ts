@@ -29,9 +29,10 @@ import {
 import { products } from '../../procedures/catalog/products.ts'
 import { loadSettingsReader } from '../../products/registry/settings.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
-import { openSessions, type Sessions, type Runtime } from '../../run/runtime.ts'
+import { openSessions, type Runtime } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { connectRuntime } from '../observe/connect.ts'
+import { type Connection, disconnectAfter } from '../observe/hostSessions.ts'
 import { listComposeFiles } from './composeFiles.ts'
 
 export interface AdoptOptions {
@@ -67,29 +68,16 @@ export async function adoptCluster(
 ): Promise<Draft> {
   const login = await tryReadAdminPassword(options, io)
   await loadSettingsReader()
-  const firstHost = resolveHostsViaMinimalPlaybook(
-    { [options.address]: { address: options.address } },
-    options.ssh,
-  )
-  const queries = [...listFirstQueries(options.address), ...listRegistryQueries(options.address)]
-  const first = await connectAndReadHostFacts(
-    firstHost,
-    queries,
-    createRuntime,
-    login.secret,
-    async sessions => findNameInAuditLog(await (await sessions.to(options.address)).audit?.(AUDIT_LOG_LINES)),
-  )
-  const [unreachable] = first.unreachable.values()
-  if (unreachable !== undefined)
-    throw new CommandError(
-      'unreachable',
-      sanitizeOutput(unreachable.message),
-      sanitizeOutput(unreachable.help),
-    )
+  const connect: ConnectToHosts = hosts => {
+    const topology = resolveHostsViaMinimalPlaybook(hosts, options.ssh)
+    const runtime = createRuntime(topology, login.secret)
+    return { runtime, sessions: openSessions(topology.hosts, runtime.connect) }
+  }
+  const first = await readFirstHost(options.address, connect)
   const nodes = listSwarmNodes(options.address, first.facts)
   if (nodes === undefined) {
     const hasRegistry = hasOpenRegistry(options.address, first.facts)
-    if (hasRegistry === true) return adoptRegistry(options, first, createRuntime, login.secret)
+    if (hasRegistry === true) return adoptRegistry(options, first, connect)
     if (hasRegistry === undefined)
       throw new CommandError(
         'refused',
@@ -112,31 +100,20 @@ export async function adoptCluster(
     ])
   const balancers = Object.entries(options.balancers ?? {})
   const balancerHosts = balancers.map(([name, address]): [HostName, HostSpec] => [name, { address }])
-  const allHosts = resolveHostsViaMinimalPlaybook(
-    Object.fromEntries([...nodeHosts, ...balancerHosts]),
-    options.ssh,
-  )
+  const allHosts = Object.fromEntries([...nodeHosts, ...balancerHosts])
   const names = nodeHosts.map(([name]) => name)
-  const runtime = createRuntime(allHosts, login.secret)
-  const sessions = openSessions(allHosts.hosts, runtime.connect)
-  try {
-    const nodeState = await readFactsFromHosts(
-      [...listNodeDiscoveryQueries(names), ...listBalancerConfigQueries(balancers.map(([name]) => name))],
-      runtime,
-      sessions,
-    )
+  return disconnectAfter(connect(allHosts), async ({ runtime, sessions }) => {
+    const read = (...queries: readonly FactRef[]) => readFactsFromHosts(queries, runtime, sessions)
+    const balancerQueries = listBalancerConfigQueries(balancers.map(([name]) => name))
+    const nodeState = await read(...listNodeDiscoveryQueries(names), ...balancerQueries)
     const reachableNames = names.filter(name => !nodeState.unreachable.has(name))
     const admin = login.why === undefined ? options.admin : undefined
-    const productState = await readFactsFromHosts(
-      [
-        ...listProductQueries(reachableNames, nodeState.facts, admin),
-        ...listQueriesForSwarmWithoutUcp(reachableNames, nodeState.facts),
-      ],
-      runtime,
-      sessions,
+    const productState = await read(
+      ...listProductQueries(reachableNames, nodeState.facts, admin),
+      ...listQueriesForSwarmWithoutUcp(reachableNames, nodeState.facts),
     )
     return draftClusterPlaybook({
-      ...choosePlaybookName(options, first.extra),
+      ...choosePlaybookName(options, first.nameInAuditLog),
       ssh: options.ssh,
       nodes,
       balancers: options.balancers ?? {},
@@ -150,31 +127,47 @@ export async function adoptCluster(
       publicRepository: getVendorImageRepository,
       head: options.head,
     })
-  } finally {
-    await sessions.closeAll()
-  }
+  })
+}
+
+type HostSpecs = { readonly [name: HostName]: HostSpec }
+type ConnectToHosts = (hosts: HostSpecs) => Connection
+
+interface FirstHost {
+  readonly facts: Facts
+  readonly nameInAuditLog: string | undefined
+}
+
+function readFirstHost(address: string, connect: ConnectToHosts): Promise<FirstHost> {
+  const queries = [...listFirstQueries(address), ...listRegistryQueries(address)]
+  return disconnectAfter(connect({ [address]: { address } }), async ({ runtime, sessions }) => {
+    const { facts, unreachable } = await readFactsFromHosts(queries, runtime, sessions)
+    const [error] = unreachable.values()
+    if (error)
+      throw new CommandError('unreachable', sanitizeOutput(error.message), sanitizeOutput(error.help))
+    const session = await sessions.to(address)
+    return { facts, nameInAuditLog: findNameInAuditLog(await session.audit?.(AUDIT_LOG_LINES)) }
+  })
 }
 
 /** Drafts the playbook of a running open-source registry, by querying one of its hosts and its load balancers. */
 async function adoptRegistry(
   options: AdoptOptions,
-  first: GatheredFacts<string | undefined>,
-  createRuntime: RuntimeFactory,
-  secret: (reference: string) => string,
+  first: FirstHost,
+  connect: ConnectToHosts,
 ): Promise<Draft> {
   const { address, balancers = {} } = options
   const balancerHosts = Object.entries(balancers).map(([name, ip]) => [name, { address: ip }] as const)
-  const asked = await connectAndReadHostFacts(
-    resolveHostsViaMinimalPlaybook(
-      { [address]: { address }, ...Object.fromEntries(balancerHosts) },
-      options.ssh,
-    ),
-    [...listFolderQueries(address, first.facts), ...listBalancerConfigQueries(Object.keys(balancers))],
-    createRuntime,
-    secret,
+  const allHosts = { [address]: { address }, ...Object.fromEntries(balancerHosts) }
+  const queries = [
+    ...listFolderQueries(address, first.facts),
+    ...listBalancerConfigQueries(Object.keys(balancers)),
+  ]
+  const asked = await disconnectAfter(connect(allHosts), ({ runtime, sessions }) =>
+    readFactsFromHosts(queries, runtime, sessions),
   )
   return draftRegistryPlaybook({
-    ...choosePlaybookName(options, first.extra),
+    ...choosePlaybookName(options, first.nameInAuditLog),
     ssh: options.ssh,
     address,
     balancers,
@@ -212,37 +205,11 @@ async function tryReadAdminPassword(
   }
 }
 
-function resolveHostsViaMinimalPlaybook(
-  hosts: { readonly [name: HostName]: HostSpec },
-  ssh: SshDefaults,
-): Pick<Topology, 'hosts' | 'ssh'> {
+function resolveHostsViaMinimalPlaybook(hosts: HostSpecs, ssh: SshDefaults): Pick<Topology, 'hosts' | 'ssh'> {
   return resolvePlaybook(
     { runbook: 1, name: 'found', ssh, hosts, docker: { version: '19.03' } },
     EMPTY_RESOLVE_CONTEXT,
   ).topology
-}
-
-interface GatheredFacts<T> {
-  readonly facts: Facts
-  readonly unreachable: ReadonlyMap<HostName, { readonly message: string; readonly help: string }>
-  readonly extra: T | undefined
-}
-
-async function connectAndReadHostFacts<T>(
-  topology: Pick<Topology, 'hosts' | 'ssh'>,
-  refs: readonly FactRef[],
-  createRuntime: RuntimeFactory,
-  secret: (reference: string) => string,
-  readExtra?: (sessions: Sessions) => Promise<T>,
-): Promise<GatheredFacts<T>> {
-  const runtime = createRuntime(topology, secret)
-  const sessions = openSessions(topology.hosts, runtime.connect)
-  try {
-    const { facts, unreachable } = await readFactsFromHosts(refs, runtime, sessions)
-    return { facts, unreachable, extra: unreachable.size > 0 ? undefined : await readExtra?.(sessions) }
-  } finally {
-    await sessions.closeAll()
-  }
 }
 
 function findNameInAuditLog(log = ''): string | undefined {

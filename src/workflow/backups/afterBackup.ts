@@ -21,11 +21,11 @@ import { StoreError } from '../../run/store.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { wrapText } from '../../views/layout.ts'
 import { joinFirstNames } from '../../views/lists.ts'
-import type { Connection } from '../observe/hostSessions.ts'
-import { createLoss, readNotedLoss, writeLossNote } from '../observe/knownLoss.ts'
+import { type Connection, disconnectAfter } from '../observe/hostSessions.ts'
+import { buildDetectedImageLoss, readRecordedImageLoss, writeImageLossRecord } from '../observe/knownLoss.ts'
 import { type AssessedBackup, listAssessedBackups, readInventory, saveAssessment } from './assessedBackups.ts'
 import { openBackups, type OpenBackups, failOnStoreError } from './backups.ts'
-import { noteAssessment } from './hostRecords.ts'
+import { recordBackupFlawsOnHosts } from './hostRecords.ts'
 import { discardKilledUploads, pruneOlderBackups } from './prune.ts'
 import { withHostsAfterRun } from './registryHosts.ts'
 
@@ -40,17 +40,16 @@ export async function concludeBackup(
   io: Io,
   excludedHosts: readonly HostName[] = [],
 ): Promise<void> {
-  const backups = await openBackups(file, io)
-  const { store, spec, playbook, sessions } = backups
-  const reachable = { ...playbook, without: excludedHosts }
-  try {
+  await disconnectAfter(await openBackups(file, io), async backups => {
+    const { store, spec, playbook } = backups
+    const reachable = { ...playbook, without: excludedHosts }
     const backupSets = await withHostsAfterRun(reachable, [], io, connection =>
       failOnStoreError(assessNewBackups(backups, connection, io)),
     )
     const created = backupSets.find(({ name }) => name === createdName)
     if (!created) return
     await discardKilledUploads(store, backupSets, created)
-    const mayReplaceOlderBackups = await failOnStoreError(reportInventory(backups, created, io))
+    const mayReplaceOlderBackups = await failOnStoreError(reportTagsAndJudgeIfMayPrune(backups, created, io))
     if (mayReplaceOlderBackups && spec.keep !== undefined) {
       const removed = await pruneOlderBackups(store, backupSets, created, spec.keep, io)
       if (spec.restic) await (await import('./restic.ts')).forgetSnapshots(reachable, backupSets, removed, io)
@@ -60,9 +59,7 @@ export async function concludeBackup(
     io.err(wrap(adviseRestic(spec, created)))
     io.err(wrap(describeDataOutsideBackups(playbook.topology, created.set)))
     io.err(`next: ${formatCommand({ verb: isMarked(created) ? 'status' : 'backup list', file })}\n`)
-  } finally {
-    await sessions.closeAll()
-  }
+  })
 }
 
 const LARGE_BACKUP_BYTES = 10e9
@@ -86,7 +83,7 @@ async function assessNewBackups(
   connection: Connection,
   io: Io,
 ): Promise<readonly AssessedBackup[]> {
-  const knownLoss = await readNotedLoss(topology, connection)
+  const knownLoss = await readRecordedImageLoss(topology, connection)
   const backupSets = await listAssessedBackups(store, topology, knownLoss.loss !== undefined).catch(
     (error: unknown) => {
       // Only pruning has to list the store, so a key without that right is enough for a backup.
@@ -97,32 +94,26 @@ async function assessNewBackups(
       return []
     },
   )
-  for (const {
-    name,
-    data,
-    assessment,
-    isNewlyAssessed,
-    examples,
-    isMarkedForData,
-  } of backupSets.toReversed()) {
+  const newestOfCluster = backupSets.find(({ set: backupSet }) => backupSet?.cluster === topology.name)
+  const continueOrBeginLoss = (symptom: string) =>
+    knownLoss.loss ?? buildDetectedImageLoss(topology, knownLoss, symptom, connection)
+  for (const backupSet of backupSets.toReversed()) {
+    const { name, data, assessment, isNewlyAssessed, examples, isMarkedForData } = backupSet
     if (!assessment || !isNewlyAssessed) continue
     const { marked, marks, tags } = assessment
     const reason = examples === undefined || marked === undefined ? marked : `${marked}: ${examples}`
-    const isNewest =
-      name === backupSets.find(({ set: backupSet }) => backupSet?.cluster === topology.name)?.name
+    const isNewest = name === newestOfCluster?.name
     const imageLoss = isMarkedForData ? undefined : reason
     // Only a backup set that was judged against the loss can end it.
     const endsLoss = knownLoss.loss !== undefined && tags !== undefined
     // `status` does not ask the store, so it learns of the mark from the hosts.
     if (isNewest && (imageLoss !== undefined || endsLoss)) {
       const loss =
-        imageLoss === undefined
-          ? undefined
-          : { ...(knownLoss.loss ?? createLoss(topology, knownLoss, imageLoss, connection)), markedSet: name }
-      await writeLossNote(topology, knownLoss.facts, loss, connection, io)
+        imageLoss === undefined ? undefined : { ...continueOrBeginLoss(imageLoss), markedSet: name }
+      await writeImageLossRecord(topology, knownLoss.facts, loss, connection, io)
     }
     if (isNewest && marks)
-      await noteAssessment(topology, name, { marks, caveats: listCaveats(data) }, connection, io)
+      await recordBackupFlawsOnHosts(topology, name, { marks, caveats: listCaveats(data) }, connection, io)
     await saveAssessment(store, name, assessment)
     if (reason !== undefined) io.err(formatMarkWarning(name, reason, isMarkedForData === true))
   }
@@ -142,7 +133,7 @@ export function formatMarkWarning(backupName: string, reason: string, isMarkedFo
 }
 
 /** Says how many tags the new backup set has. Returns true if the set may replace older ones. */
-async function reportInventory(
+async function reportTagsAndJudgeIfMayPrune(
   { store, playbook }: OpenBackups,
   created: BackupSummary,
   io: Io,

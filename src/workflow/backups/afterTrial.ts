@@ -12,16 +12,17 @@ import { parseVerdict } from '../../products/volumes/trialScripts.ts'
 import type { Event } from '../../run/event.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { formatDuration } from '../../views/layout.ts'
+import { disconnectAfter } from '../observe/hostSessions.ts'
 import { openBackups, failOnStoreError } from './backups.ts'
 import { rememberTrials } from './rememberTrials.ts'
 
 const MAX_CAUSE_LENGTH = 600
-const COMPLAINT = 'runbook: '
+const ERROR_PREFIX = 'runbook: '
 const VERDICT_STEP = /^(volume\.discard|service\.trial)@/
 
-const withSingular = (count: string): string => count.replace(/^(1 \w+)s$/, '$1')
+const dropPluralIfOne = (count: string): string => count.replace(/^(1 \w+)s$/, '$1')
 
-type Result = Trial & { readonly count: string | undefined }
+type TrialResult = Trial & { readonly count: string | undefined }
 
 /**
  * Reads the verdicts of a trial from its journal, remembers them, and says what they show.
@@ -33,17 +34,14 @@ export async function concludeTrial(
   events: readonly Event[],
   io: Io,
 ): Promise<void> {
-  const results = readResults(events)
-  const backups = await openBackups(file, io)
-  try {
+  const results = readTrialResults(events)
+  await disconnectAfter(await openBackups(file, io), async backups => {
     const trials = Object.fromEntries([...results].map(([part, { count: _, ...trial }]) => [part, trial]))
     await rememberTrials(backups, backupName, trials, io)
     io.err(describePasses(results))
     const { set: backupSet } = await failOnStoreError(readBackupSummary(backups.store, backupName))
     if (backupSet) io.err(describeUntried(backups.playbook.topology, backupSet, [...results.keys()]))
-  } finally {
-    await backups.sessions.closeAll()
-  }
+  })
   const failures = [...results].flatMap(([part, { failure }]) =>
     failure ? describeFailedTrial(part, failure) : [],
   )
@@ -65,7 +63,7 @@ export async function concludeTrial(
 }
 
 /** Describes the parts that have passed. Many are only counted, unless they are empty or have a warning. */
-export function describePasses(results: ReadonlyMap<string, Result>): string {
+export function describePasses(results: ReadonlyMap<string, TrialResult>): string {
   const passed = [...results].filter(([, { failure }]) => failure === undefined)
   const notable = passed.filter(
     ([, { warning, count = '' }]) => warning !== undefined || count.startsWith('0 '),
@@ -78,30 +76,31 @@ export function describePasses(results: ReadonlyMap<string, Result>): string {
   return lines.join('')
 }
 
-function describePass(part: string, { seconds, count = '', warning }: Result): string {
+function describePass(part: string, { seconds, count = '', warning }: TrialResult): string {
   const caveat = warning === undefined ? '' : `, but ${warning}`
-  return `${part}: restored on trial in ${formatDuration(seconds)}, with ${withSingular(count)}${caveat}\n`
+  return `${part}: restored on trial in ${formatDuration(seconds)}, with ${dropPluralIfOne(count)}${caveat}\n`
 }
 
 /** The cause of a failure is the last complaint of the trial's step. The journal has it with secrets masked, and maybe after the verdict. */
-function findCause(events: readonly Event[], verdictStep: string): string | undefined {
+function findWhyTrialFailed(events: readonly Event[], verdictStep: string): string | undefined {
   const trialStep = verdictStep.replace('.discard@', '.trial@')
   const lines = events.flatMap(event =>
     event.kind === 'output' && event.step === trialStep ? event.line : [],
   )
-  const complaint = lines.findLast(line => line.startsWith(COMPLAINT))?.slice(COMPLAINT.length)
-  return complaint && sanitizeOutput(complaint).slice(0, MAX_CAUSE_LENGTH)
+  const lastError = lines.findLast(line => line.startsWith(ERROR_PREFIX))?.slice(ERROR_PREFIX.length)
+  return lastError && sanitizeOutput(lastError).slice(0, MAX_CAUSE_LENGTH)
 }
 
-function readResults(events: readonly Event[]): ReadonlyMap<string, Result> {
-  const results = new Map<string, Result>()
+function readTrialResults(events: readonly Event[]): ReadonlyMap<string, TrialResult> {
+  const results = new Map<string, TrialResult>()
   for (const event of events) {
     if (event.kind !== 'output') continue
     const verdict = VERDICT_STEP.test(event.step) && parseVerdict(event.line)
     if (!verdict) continue
     const { part, seconds, count, warning, hasPassed } = verdict
     const failure =
-      findCause(events, event.step) ?? "its output is withheld, since the stack's secrets cannot be read here"
+      findWhyTrialFailed(events, event.step) ??
+      "its output is withheld, since the stack's secrets cannot be read here"
     results.set(part, {
       at: event.at,
       seconds,
@@ -113,7 +112,8 @@ function readResults(events: readonly Event[]): ReadonlyMap<string, Result> {
   return results
 }
 
-const shippedDrill = (name: string): string => `the drill ${name}.yml of \`runbook examples\` restores it`
+const adviseExampleDrill = (name: string): string =>
+  `the drill ${name}.yml of \`runbook examples\` restores it`
 
 /** Names the parts of a backup set that a trial leaves out, each with the way to prove it. */
 export function describeUntried(
@@ -121,15 +121,15 @@ export function describeUntried(
   { parts, data = [], registry }: BackupSet,
   tried: readonly string[],
 ): string {
-  const ways = {
+  const howToTestByPart = {
     swarm: parts.includes('ucp')
-      ? shippedDrill('ucp-total-loss')
+      ? adviseExampleDrill('ucp-total-loss')
       : 'practise `runbook restore` on spare hosts',
-    ucp: shippedDrill('ucp-total-loss'),
-    dtr: shippedDrill('dtr-total-loss'),
-    images: shippedDrill(registry ? 'registry-total-loss' : 'dtr-total-loss'),
+    ucp: adviseExampleDrill('ucp-total-loss'),
+    dtr: adviseExampleDrill('dtr-total-loss'),
+    images: adviseExampleDrill(registry ? 'registry-total-loss' : 'dtr-total-loss'),
   }
-  const ofCluster = parts.flatMap(part => (part === 'papers' ? [] : `${part}; ${ways[part]}`))
+  const ofCluster = parts.flatMap(part => (part === 'papers' ? [] : `${part}; ${howToTestByPart[part]}`))
   const triable = listTriableServices(topology).map(nameServiceData)
   const ofData = data
     .filter(({ name }) => !tried.includes(name))

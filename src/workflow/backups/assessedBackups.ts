@@ -58,18 +58,17 @@ export async function listAssessedBackups(
     const { set: backupSet, missing, assessment } = summary
     const needsAssessment =
       backupSet?.cluster === topology.name && missing.length === 0 && assessment === undefined
+    const followsLoss = isLossOpen && summary === newest
     // A backup set whose inventory cannot be read stays unassessed. `backup verify` and `restore` say what is wrong with it.
     const assessed = needsAssessment
-      ? await assessBackup(store, summary, backupSets, topology, isLossOpen && summary === newest).catch(
-          ignoreStoreError,
-        )
+      ? await assessBackup(store, summary, backupSets, topology, followsLoss).catch(ignoreStoreError)
       : undefined
-    backupSets.unshift(needsAssessment ? markLostData(assessed ?? summary, backupSets, topology) : summary)
+    backupSets.unshift(needsAssessment ? markLostAppData(assessed ?? summary, backupSets, topology) : summary)
   }
   return backupSets
 }
 
-function markLostData(
+function markLostAppData(
   summary: AssessedBackup,
   olderBackups: readonly BackupSummary[],
   topology: Topology,

@@ -45,9 +45,10 @@ import { describeVerifiedArchive, verifyArchive } from '../../run/verifyArchive.
 import { openSessions, type Sessions } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { connectRuntime } from '../observe/connect.ts'
+import { disconnectAfter } from '../observe/hostSessions.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../observe/load.ts'
 import { listAssessedBackups } from './assessedBackups.ts'
-import { noteDamage } from './hostRecords.ts'
+import { recordBackupDamageOnHosts } from './hostRecords.ts'
 
 export interface OpenBackups {
   readonly playbook: ValidPlaybook
@@ -63,10 +64,8 @@ export async function openBackups(file: string, io: Io): Promise<OpenBackups> {
   const { topology, folder } = playbook
   const { hosts, ssh } = topology
   const storeHosts = 'host' in spec.store ? [hosts] : []
-  const secret = await fetchSecrets(listSecretReferences([storeHosts, spec.store, spec.passphrase]), {
-    env: io.env,
-    folder,
-  })
+  const references = listSecretReferences([storeHosts, spec.store, spec.passphrase])
+  const secret = await fetchSecrets(references, { env: io.env, folder })
   const runtime = connectRuntime({ hosts, ssh, folder, products, secret, may: 'change', io })
   const sessions = openSessions(hosts, runtime.connect)
   const { reportBadFile } = runtime
@@ -77,6 +76,15 @@ export async function openBackups(file: string, io: Io): Promise<OpenBackups> {
     secret: runtime.secret,
     sessions,
   }
+}
+
+/** Opens the store for as long as `read` needs it, without printing the playbook's diagnostics or any warning. */
+export async function readBackupsQuietly<Result>(
+  file: string,
+  io: Io,
+  read: (backups: OpenBackups) => Promise<Result>,
+): Promise<Result> {
+  return disconnectAfter(await openBackups(file, { ...io, err: () => undefined }), read)
 }
 
 export function requireBackupSpec({ topology, file }: Pick<ValidPlaybook, 'topology' | 'file'>): BackupSpec {
@@ -106,13 +114,16 @@ export function requireBackupSpec({ topology, file }: Pick<ValidPlaybook, 'topol
 }
 
 export function createBackupProducts(
-  { topology: { playbook } }: ValidPlaybook,
+  { topology }: ValidPlaybook,
   backupName: string,
-  hasLogin = true,
-  deadSet?: string,
+  hasRegistryLogin = true,
+  killedBackupToCleanUp?: string,
 ): readonly Product[] {
-  if (playbook === undefined) throw new Error("a backup is planned for a playbook without 'backup'")
-  return productsForBackup(backupName, { playbook, deadSet }, hasLogin)
+  const playbookCopyToArchive = topology.playbook
+  const hasBackupSection = playbookCopyToArchive !== undefined
+  if (!hasBackupSection) throw new Error("a backup is planned for a playbook without 'backup'")
+  const args = { playbook: playbookCopyToArchive, deadSet: killedBackupToCleanUp }
+  return productsForBackup(backupName, args, hasRegistryLogin)
 }
 
 export interface FileProblem {
@@ -150,7 +161,7 @@ export async function findBackupProblems(
   const sums = parseChecksumFile((await store.text(`${name}/SHA256SUMS`)) ?? '')
   for (const { file, proof } of files) {
     const path = `${name}/${file}`
-    if (skipped.includes(file) && (await beginsWell(store, path))) continue
+    if (skipped.includes(file) && (await isFileReadableAndNotEmpty(store, path))) continue
     const record = await readRecord(store, path)
     if (record && record.bytes >= LONG_READ_BYTES)
       log(`reading ${path} (${formatBytes(record.bytes)}) to verify it`)
@@ -171,11 +182,11 @@ export async function findBackupProblems(
   return problems
 }
 
-async function beginsWell(store: Store, path: string): Promise<boolean> {
+async function isFileReadableAndNotEmpty(store: Store, path: string): Promise<boolean> {
   const reader = createReader(store.get(path))
-  const isEmpty = await reader.isAtEnd().catch(ignoreStoreError)
+  const hasFirstByte = await reader.isAtEnd().then(isAtEnd => !isAtEnd, ignoreStoreError)
   await reader.close()
-  return isEmpty === false
+  return hasFirstByte ?? false
 }
 
 /** Size up to which a second download of a file costs less than a restore that fails halfway. */
@@ -185,18 +196,19 @@ const SMALL_FILE_BYTES = 1024 ** 3
  * Lists the large files of a remote store that a restore does not read in advance. Images and data are verified while they are
  * downloaded, and can come from another set if that fails. The archives of swarm, UCP and DTR must be whole before the first is restored.
  */
-export function listFilesVerifiedLater(
+export function listLargeFilesToSkipInPrecheck(
   store: BackupSpec['store'],
   { parts, data, damage }: BackupSummary,
-  isAlone = false,
+  restoresOnlyAppData = false,
 ): readonly string[] {
-  if ('directory' in store) return []
-  const archives = parts.filter(({ part }) => isAlone || part === 'images')
-  const files = [
-    ...archives.map(({ part, record }) => ({ file: archiveFileName(part), bytes: record?.bytes ?? 0 })),
-    ...data.filter(({ snapshot }) => !snapshot),
-  ]
-  return files
+  const isLocalAndCheapToReadTwice = 'directory' in store
+  if (isLocalAndCheapToReadTwice) return []
+  const mustBeWholeBeforeRestore = (part: string): boolean => part !== 'images' && !restoresOnlyAppData
+  const skippableArchives = parts
+    .filter(({ part }) => !mustBeWholeBeforeRestore(part))
+    .map(({ part, record }) => ({ file: archiveFileName(part), bytes: record?.bytes ?? 0 }))
+  const appDataFiles = data.filter(({ snapshot: isInResticRepository }) => !isInResticRepository)
+  return [...skippableArchives, ...appDataFiles]
     .filter(({ file, bytes }) => bytes > SMALL_FILE_BYTES && damage[file] === undefined)
     .map(({ file }) => file)
 }
@@ -230,7 +242,7 @@ export async function rememberCheck(
     )
   }
   // `status` reads a folder, but costs no request to a bucket.
-  if ('s3' in spec.store) await noteDamage(playbook, name, Object.values(damage)[0], io)
+  if ('s3' in spec.store) await recordBackupDamageOnHosts(playbook, name, Object.values(damage)[0], io)
 }
 
 interface WantedParts extends WantedData {
@@ -256,7 +268,7 @@ export async function verifyBackupForRestore(
   const { spec, store, playbook } = opened
   const summary = await failOnStoreError(findNamedOrBestBackup(opened, name, log, { wanted }))
   const { set: backupSet, assessment } = summary
-  const skipped = listFilesVerifiedLater(spec.store, summary, wanted?.isAlone)
+  const skipped = listLargeFilesToSkipInPrecheck(spec.store, summary, wanted?.isAlone)
   const isChecked = !trustsArchives || summary.missing.length > 0
   const allProblems = isChecked
     ? await failOnStoreError(findBackupProblems(opened, summary, log, verbose, skipped))
@@ -401,17 +413,14 @@ async function findMissingBackupParts(
   { path }: ValidPlaybook,
   io: Io,
 ): Promise<readonly string[] | { readonly unreadable: string }> {
-  const { store, spec, sessions } = await openBackups(path, io)
-  try {
+  return disconnectAfter(await openBackups(path, io), async ({ store, spec }) => {
     const names = await store.folders()
     if (names.length === 0 && 'directory' in spec.store)
       return { unreadable: `${formatBackupLocation(spec.store)} contains no backup set` }
     if (!names.includes(backupName)) return ['it is not in the backup store']
     const { missing, damage } = await readBackupSummary(store, backupName)
     return [...missing, ...Object.values(damage)]
-  } finally {
-    await sessions.closeAll()
-  }
+  })
 }
 
 export async function failOnStoreError<T>(operation: Promise<T>): Promise<T> {

@@ -30,16 +30,17 @@ import { readFactsFromHosts } from '../../run/observe.ts'
 import { StoreError } from '../../run/store.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import type { Connection } from '../observe/hostSessions.ts'
-import { createLoss, readNotedLoss, writeLossNote } from '../observe/knownLoss.ts'
+import { buildDetectedImageLoss, readRecordedImageLoss, writeImageLossRecord } from '../observe/knownLoss.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import { hasSoundInventory, listAssessedBackups, readInventory } from './assessedBackups.ts'
-import { openBackups } from './backups.ts'
+import { readBackupsQuietly } from './backups.ts'
 import { pullAllTags, withHostsAfterRun } from './registryHosts.ts'
 
 /** Number of attempts to list the tags. A registry that has just started may refuse logins for some seconds. */
 const LIST_ATTEMPTS = 4
 const LIST_RETRY_MS = 5_000
 const MAX_NAMED_TAGS = 200
+const STORAGE_SWITCH_WITHOUT_IMAGES = 'RB1057'
 
 /** The backup set to compare with. It has no `tags` if it was made without an inventory. */
 interface Expectation {
@@ -65,39 +66,39 @@ export function compareRegistryWithBackup(
   io: Io,
   isDtrPostponed = false,
 ): Promise<string> {
-  const afterRestore = restoredBackup === undefined ? undefined : { ...findStorageArgs(playbook.topology) }
-  return pullRegistryTags(playbook, afterRestore, io, (inventory, connection) => {
-    if (isDtrPostponed && inventory.tags === undefined && !inventory.isDenied)
+  const isAfterRestore = restoredBackup !== undefined
+  const argsToVerifyLayersOnDisk = isAfterRestore ? findStorageArgs(playbook.topology) : undefined
+  const options = { isAfterRestore, extraQueryArgs: argsToVerifyLayersOnDisk }
+  return pullRegistryTags(playbook, options, io, (pulled, connection) => {
+    const isRegistryDown = pulled.tags === undefined && !pulled.isDenied
+    if (isDtrPostponed && isRegistryDown)
       return 'the swarm and UCP are restored, but DTR does not serve yet, as the plan warned. Its images were not checked. `runbook repair` goes on from here'
-    return judgeRegistry(playbook, inventory, restoredBackup, connection, io)
+    return requireAllTagsAndSummarize(playbook, pulled, restoredBackup, connection, io)
   })
 }
 
-/**
- * Pulls every tag of the registry, and passes the result to `judge` while the hosts are still connected.
- * @param argsAfterRestore further args of the inventory, or undefined if no restore has run
- */
+/** Pulls every tag of the registry, and passes the result to `judge` while the hosts are still connected. */
 export function pullRegistryTags<Result>(
   playbook: ValidPlaybook,
-  argsAfterRestore: RegistryAccess['args'] | undefined,
+  options: { readonly isAfterRestore: boolean; readonly extraQueryArgs: RegistryAccess['args'] | undefined },
   io: Io,
   judge: (inventory: Inventory | Unlisted, connection: Connection) => Result | Promise<Result>,
 ): Promise<Result> {
   const { topology, without } = playbook
   const accesses = listRegistryAccesses(topology, new Map()).filter(({ host }) => !without.includes(host))
   // A restore may have left members at the port and scheme that they had.
-  const registry = argsAfterRestore && topology.registry
+  const registry = options.isAfterRestore ? topology.registry : undefined
   const queries = registry ? accesses.map(({ host }) => runningQuery(registry, host)) : []
   return withHostsAfterRun(playbook, [accesses, queries], io, async connection => {
     const { facts } = await readFactsFromHosts(queries, connection.runtime, connection.sessions)
     const currentAccesses = accesses
       .map(access => (registry ? accessRegistryMember(registry, access.host, facts) : access))
-      .map(({ host, args }) => ({ host, args: { ...args, ...argsAfterRestore } }))
-    return judge(await listAllTags(currentAccesses, connection), connection)
+      .map(({ host, args }) => ({ host, args: { ...args, ...options.extraQueryArgs } }))
+    return judge(await pullAllTagsWithRetries(currentAccesses, connection), connection)
   })
 }
 
-async function judgeRegistry(
+async function requireAllTagsAndSummarize(
   playbook: ValidPlaybook,
   actual: Inventory | Unlisted,
   restoredBackup: string | undefined,
@@ -105,8 +106,9 @@ async function judgeRegistry(
   io: Io,
 ): Promise<string> {
   const { file, topology } = playbook
-  const expected = await readExpectation(playbook, restoredBackup, io)
-  if (restoredBackup !== undefined) await noteFormerStorage(topology, expected.set, connection, io)
+  const expected = await readBackupToCompareWith(playbook, restoredBackup, io)
+  if (restoredBackup !== undefined)
+    await recordFormerStorageThatMayHaveImages(topology, expected.set, connection, io)
   const createUncheckedError = (reason: string) =>
     new CommandError(
       'failed',
@@ -129,7 +131,7 @@ async function judgeRegistry(
   const isEmpty = actual.tags.length === 0
   // Without an inventory, an empty registry is right only if the backup set has brought its own copy of the images.
   const lacksCopy = restoredBackup !== undefined && !expected.tags && backupSet?.images?.kind === 'elsewhere'
-  const knownLoss = await readNotedLoss(topology, connection)
+  const knownLoss = await readRecordedImageLoss(topology, connection)
   if (missing.length + otherBroken.length === 0 && !(isEmpty && lacksCopy)) {
     if (unchecked.length > 0)
       throw createUncheckedError(`${result}; no verdict on ${nameSomeTags(unchecked)}`)
@@ -138,7 +140,7 @@ async function judgeRegistry(
       knownLoss.loss !== undefined &&
       expected.isBest === true &&
       (restoredBackup !== undefined || isProvedWhole(topology, comparison, expected.tags))
-    if (endsLoss) await writeLossNote(topology, knownLoss.facts, undefined, connection, io)
+    if (endsLoss) await writeImageLossRecord(topology, knownLoss.facts, undefined, connection, io)
     const ending = endsLoss
       ? ['images that were pushed between that backup and the loss are not in the set']
       : []
@@ -156,8 +158,8 @@ async function judgeRegistry(
     const symptom = `after a ${restoredBackup === undefined ? 'recovery' : 'restore'}, ${shortfall}`
     // A restore that knows of no loss may leave the images alone, so only one that knew has tried its backup set.
     const tried = knownLoss.loss && restoredBackup !== undefined && { triedSet: restoredBackup }
-    const loss = { ...createLoss(topology, knownLoss, symptom, connection), ...tried }
-    await writeLossNote(topology, knownLoss.facts, loss, connection, io)
+    const loss = { ...buildDetectedImageLoss(topology, knownLoss, symptom, connection), ...tried }
+    await writeImageLossRecord(topology, knownLoss.facts, loss, connection, io)
   }
   const details = [...(isEmpty ? ["the registry's storage is empty"] : []), ...listLostTags(comparison)]
   const headline = hasOnlyOtherBrokenTags
@@ -172,17 +174,17 @@ async function judgeRegistry(
 }
 
 /** Notes on the hosts that a backup set was restored into another storage than its own, so that `status` looks for that one. */
-async function noteFormerStorage(
+async function recordFormerStorageThatMayHaveImages(
   topology: Topology,
   backupSet: BackupSet | undefined,
   connection: Connection,
   io: Io,
 ): Promise<void> {
-  const former = backupSet?.registry?.storage
-  if (former === undefined || former === nameStorage(topology.storage) || isAccepted(topology, 'RB1057'))
-    return
-  const { facts, loss } = await readNotedLoss(topology, connection)
-  await writeLossNote(topology, facts, loss, connection, io, former)
+  const formerStorage = backupSet?.registry?.storage
+  const hasStorageChanged = formerStorage !== undefined && formerStorage !== nameStorage(topology.storage)
+  if (!hasStorageChanged || isAccepted(topology, STORAGE_SWITCH_WITHOUT_IMAGES)) return
+  const { facts, loss: lossToKeepAsIs } = await readRecordedImageLoss(topology, connection)
+  await writeImageLossRecord(topology, facts, lossToKeepAsIs, connection, io, formerStorage)
 }
 
 function describeMovedTags({ moved }: Comparison): readonly string[] {
@@ -212,19 +214,15 @@ function adviseOnLostTags(backupSet: BackupSet | undefined, wasRestored: boolean
   return `\`${formatCommand({ verb: 'restore', file, flags: { backup: backupSet.set } })}\` may bring them back. ${generalAdvice}`
 }
 
-async function readExpectation(
-  playbook: ValidPlaybook,
+async function readBackupToCompareWith(
+  { topology, path }: ValidPlaybook,
   name: string | undefined,
   io: Io,
 ): Promise<Expectation> {
-  if (!playbook.topology.backup) return {}
+  if (!topology.backup) return {}
   try {
-    const { store, sessions } = await openBackups(playbook.path, { ...io, err: () => undefined })
-    try {
-      const backupSets = listCompleteBackupsBestFirst(
-        playbook.topology,
-        await listAssessedBackups(store, playbook.topology),
-      )
+    return await readBackupsQuietly<Expectation>(path, io, async ({ store }) => {
+      const backupSets = listCompleteBackupsBestFirst(topology, await listAssessedBackups(store, topology))
       const summary =
         name === undefined ? backupSets.find(hasSoundInventory) : await readBackupSummary(store, name)
       if (!summary?.set) return {}
@@ -232,9 +230,7 @@ async function readExpectation(
       const isBest = summary.name === backupSets[0]?.name && backupSets[0].assessment?.marked === undefined
       const showsLoss = summary.assessment?.keepsTags === true
       return { set: summary.set, isBest, showsLoss, ...(tags && { tags }) }
-    } finally {
-      await sessions.closeAll()
-    }
+    })
   } catch (error) {
     // A recovery needs neither the store nor its key, so it must not fail for the lack of them.
     if (!(error instanceof StoreError || error instanceof CommandError)) throw error
@@ -245,7 +241,7 @@ async function readExpectation(
   }
 }
 
-async function listAllTags(
+async function pullAllTagsWithRetries(
   accesses: readonly RegistryAccess[],
   connection: Connection,
 ): Promise<Inventory | Unlisted> {

@@ -10,25 +10,26 @@ import { BACKUP_RECORDS_DIR, type BackupRecord } from '../../products/backupSets
 import { stripFileEnding } from '../../products/backupSets/snapshot.ts'
 import type { Trials } from '../../products/backupSets/trials.ts'
 import type { Connection } from '../observe/hostSessions.ts'
-import { readMissingFacts, writeNote } from '../observe/knownLoss.ts'
+import { readFactsAfresh, writeNote } from '../observe/knownLoss.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import { withHostsAfterRun } from './registryHosts.ts'
 
 /** Takes all records of one host, and returns those to write. */
 type RecordChange = (records: readonly BackupRecord[]) => readonly BackupRecord[]
 
-export function noteAssessment(
+export function recordBackupFlawsOnHosts(
   topology: Topology,
   backupName: string,
-  { marks, caveats }: { readonly marks: readonly Mark[]; readonly caveats: readonly Caveat[] },
+  { marks: dataLosses, caveats }: { readonly marks: readonly Mark[]; readonly caveats: readonly Caveat[] },
   connection: Connection,
   io: Io,
 ): Promise<void> {
-  return changeRecords(topology, connection, io, records => {
-    const hasEarlierDataLoss = records.some(record => record.marks?.length)
-    const isBackupFlawless = marks.length === 0 && caveats.length === 0
-    if (isBackupFlawless && !hasEarlierDataLoss) return []
-    return records.filter(record => record.set === backupName).map(record => ({ ...record, marks, caveats }))
+  return updateBackupRecords(topology, connection, io, records => {
+    const hasFlaws = dataLosses.length > 0 || caveats.length > 0
+    const mustSupersedeEarlierLoss = records.some(({ marks: earlierDataLosses }) => earlierDataLosses?.length)
+    if (!hasFlaws && !mustSupersedeEarlierLoss) return []
+    const recordsOfBackup = records.filter(record => record.set === backupName)
+    return recordsOfBackup.map(record => ({ ...record, marks: dataLosses, caveats }))
   })
 }
 
@@ -38,7 +39,7 @@ export function clearLossMarksOfRestoredFiles(
   restoredFiles: readonly string[],
   io: Io,
 ): Promise<void> {
-  return tryToChangeRecords(playbook, io, records =>
+  return tryToUpdateRecords(playbook, io, records =>
     records.flatMap(record => {
       const restoredFromOtherBackups = restoredFiles
         .filter(path => !path.startsWith(`${record.set}/`))
@@ -54,13 +55,13 @@ export function clearLossMarksOfRestoredFiles(
 }
 
 /** @param damage the problem that a check has found in the backup set; undefined if it is whole again */
-export function noteDamage(
+export function recordBackupDamageOnHosts(
   playbook: ValidPlaybook,
   backupName: string,
   damage: string | undefined,
   io: Io,
 ): Promise<void> {
-  return tryToChangeRecords(playbook, io, records => {
+  return tryToUpdateRecords(playbook, io, records => {
     const outdated = records.filter(
       record => record.set === backupName && record.complete && record.damage !== damage,
     )
@@ -72,13 +73,13 @@ export function noteDamage(
   })
 }
 
-export function noteTrials(
+export function recordRestoreTrialsOnHosts(
   playbook: ValidPlaybook,
   backupName: string,
   trials: Trials,
   io: Io,
 ): Promise<void> {
-  return tryToChangeRecords(playbook, io, records =>
+  return tryToUpdateRecords(playbook, io, records =>
     records
       .filter(record => record.set === backupName)
       .map(record => ({ ...record, trials: { ...record.trials, ...trials } })),
@@ -96,7 +97,7 @@ export function noteFailedBackup(
   io: Io,
 ): Promise<void> {
   const failure = { set: backupName, cluster: playbook.topology.name, complete: false, ageSeconds: 0 }
-  return tryToChangeRecords(playbook, io, records => {
+  return tryToUpdateRecords(playbook, io, records => {
     const isAlreadyRecorded = records.some(record => record.set === backupName)
     const isHostUntouchedByBackups = !hasBegun && records.length === 0
     return isAlreadyRecorded || isHostUntouchedByBackups ? [] : [failure]
@@ -104,10 +105,10 @@ export function noteFailedBackup(
 }
 
 /** The command's own result stands, even if this machine cannot log in to the hosts. */
-async function tryToChangeRecords(playbook: ValidPlaybook, io: Io, change: RecordChange): Promise<void> {
+async function tryToUpdateRecords(playbook: ValidPlaybook, io: Io, change: RecordChange): Promise<void> {
   try {
     await withHostsAfterRun(playbook, [], io, connection =>
-      changeRecords(playbook.topology, connection, io, change),
+      updateBackupRecords(playbook.topology, connection, io, change),
     )
   } catch (error) {
     if (!(error instanceof CommandError)) throw error
@@ -115,14 +116,14 @@ async function tryToChangeRecords(playbook: ValidPlaybook, io: Io, change: Recor
   }
 }
 
-async function changeRecords(
+async function updateBackupRecords(
   topology: Topology,
   connection: Connection,
   io: Io,
   change: RecordChange,
 ): Promise<void> {
   const queries = listBackupRecordQueries(topology)
-  const facts = await readMissingFacts(queries, new Map(), [], connection)
+  const facts = await readFactsAfresh(queries, connection)
   for (const query of queries) {
     const records = lookUpAnswer(query, facts)
     if (!records) continue

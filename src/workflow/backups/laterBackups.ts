@@ -7,7 +7,6 @@ import {
   explainDamage,
   isFileNeeded,
   isFromPresentManager,
-  isMarked,
   isSoundBackup,
   listBackupsWithNewerSwarm,
   SWARM_FILES,
@@ -23,9 +22,9 @@ import {
   type CheckOptions,
   describeRestoreSource,
   findBackupProblems,
-  listFilesVerifiedLater,
+  listLargeFilesToSkipInPrecheck,
   type OpenBackups,
-  openBackups,
+  readBackupsQuietly,
 } from './backups.ts'
 
 /** Lists all backup sets, and the cluster's complete ones after the restored set. A store that cannot be listed stops no restore. */
@@ -49,7 +48,7 @@ export async function withDataOfLaterBackups(
   const { sets: backupSets, laterBackups } = await readRestoredAndLaterBackups(backups, source.set.set)
   if (laterBackups.some(isSoundBackup)) return source
   const { topology } = backups.playbook
-  const canUse = createCopyCheck(backups, options)
+  const canUse = createLaterCopyVerifier(backups, options)
   const data: StoredDataPart[] = []
   for (const part of source.data) {
     const wanted = { parts: [part.name], isAlone: true }
@@ -85,10 +84,10 @@ export async function withDataOfLaterBackups(
 }
 
 /** Returns a function that tells whether the files of a later copy are intact, and reports it if not. Each backup set is read once. */
-function createCopyCheck(backups: OpenBackups, { log, trustsArchives, remember }: CheckOptions) {
+function createLaterCopyVerifier(backups: OpenBackups, { log, trustsArchives, remember }: CheckOptions) {
   const listBadFiles = async (later: BackupSummary): Promise<readonly string[]> => {
     if (trustsArchives) return []
-    const skipped = listFilesVerifiedLater(backups.spec.store, later)
+    const skipped = listLargeFilesToSkipInPrecheck(backups.spec.store, later)
     const problems = await findBackupProblems(backups, later, undefined, false, skipped).catch(
       ignoreStoreError,
     )
@@ -119,12 +118,11 @@ export async function findLaterImageBackup(
   restoredName: string,
   io: Io,
 ): Promise<string | undefined> {
-  const backups = await openBackups(file, { ...io, err: () => undefined })
-  const { restored, laterBackups } = await readRestoredAndLaterBackups(backups, restoredName).finally(() =>
-    backups.sessions.closeAll(),
+  const { restored, laterBackups } = await readBackupsQuietly(file, io, backups =>
+    readRestoredAndLaterBackups(backups, restoredName),
   )
-  const newestIntact = laterBackups.find(later => explainDamage(later) === undefined)
   const hasRestoredImages = restored?.images?.kind === 'copy'
-  const wasPassedOverForDataLoss = newestIntact !== undefined && isMarked(newestIntact)
-  return hasRestoredImages && wasPassedOverForDataLoss ? newestIntact.name : undefined
+  const newestIntact = laterBackups.find(later => explainDamage(later) === undefined)
+  const isMarkedAsShowingDataLoss = newestIntact?.assessment?.marked !== undefined
+  return hasRestoredImages && isMarkedAsShowingDataLoss ? newestIntact.name : undefined
 }

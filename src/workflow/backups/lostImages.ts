@@ -38,9 +38,9 @@ import { StoreError } from '../../run/store.ts'
 import type { Connection } from '../observe/hostSessions.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import { listBackups, withoutDamagedRestoreOption } from '../observe/restorable.ts'
-import type { Restorable } from '../observe/observation.ts'
+import type { DataLossReport } from '../observe/observation.ts'
 import { readInventory } from './assessedBackups.ts'
-import { openBackups } from './backups.ts'
+import { readBackupsQuietly } from './backups.ts'
 import { pullAllTags } from './registryHosts.ts'
 
 /**
@@ -53,7 +53,7 @@ export async function findLostImages(
   knownLoss: ImageLoss | undefined,
   connection: Connection,
   io: Io,
-): Promise<Restorable | undefined> {
+): Promise<DataLossReport | undefined> {
   const { topology, folder, file } = playbook
   const { isEmpty, broken, sampleSymptom, loss } = collectEvidenceOfImageLoss(topology, facts, knownLoss)
   if (!loss && (!topology.backup || (sampleSymptom === undefined && !isEmpty))) return undefined
@@ -68,7 +68,7 @@ export async function findLostImages(
     return isEmpty ? { finding, data: { is: 'intact' } } : undefined
   }
   const backupSets = listSoundBackupsOfRunningRegistry(topology, facts, listing).filter(
-    backupSet => !isUnjudgedSinceLoss(backupSet, loss),
+    backupSet => !mayLackLostImagesUnnoticed(backupSet, loss),
   )
   const source =
     backupSets.find(({ set: backupSet }) => backupSet?.images?.kind !== 'elsewhere') ?? backupSets[0]
@@ -78,7 +78,7 @@ export async function findLostImages(
     loss && broken?.length === 0 ? await compareAllTags(topology, facts, tagsOfBackup, connection) : undefined
   const isBackupUnread = source !== undefined && tagsOfBackup === undefined
   if (loss && comparison && !isBackupUnread && isProvedWhole(topology, comparison, tagsOfBackup))
-    return reportEndedLoss(loss, source)
+    return reportImagesPullableAfterLoss(loss, source)
 
   const symptom =
     sampleSymptom ?? (isEmpty ? describeEmptiedRegistry(backupSets) : describeMissingTags(comparison, source))
@@ -119,19 +119,19 @@ function adviseManualRepair(help: string): RestoreOption {
   return { help, wayBack: { explain: IMAGES_LOST, help } }
 }
 
-function reportLoss(message: string, { help, wayBack }: RestoreOption): Restorable {
+function reportLoss(message: string, { help, wayBack }: RestoreOption): DataLossReport {
   return {
     finding: createFinding(IMAGES_LOST, [], message, help),
     data: { is: 'lost', part: 'images', wayBack },
   }
 }
 
-function reportEndedLoss(loss: ImageLoss, source: BackupSummary | undefined): Restorable {
-  const tags = source ? `every tag of set ${source.name}` : 'every tag'
+function reportImagesPullableAfterLoss(loss: ImageLoss, backup: BackupSummary | undefined): DataLossReport {
+  const tags = backup ? `every tag of set ${backup.name}` : 'every tag'
   const message = `${tags} can be pulled again after this loss: ${describeImageLoss(loss)}`
-  const help = `the next backup ends the note of this loss, and so does accepting ${IMAGES_LOST}`
+  const howToDismiss = `the next backup ends the note of this loss, and so does accepting ${IMAGES_LOST}`
   return {
-    finding: { ...createFinding('RB1122', [], message, help), severity: 'note' },
+    finding: { ...createFinding('RB1122', [], message, howToDismiss), severity: 'note' },
     data: { is: 'intact' },
   }
 }
@@ -209,11 +209,13 @@ function listSoundBackupsOfRunningRegistry(
 }
 
 /** True for a backup set from after the loss whose run was killed before it could be marked. */
-function isUnjudgedSinceLoss(
-  { assessment, keptAt = '' }: BackupSummary,
+function mayLackLostImagesUnnoticed(
+  { assessment, keptAt: storedAt = '' }: BackupSummary,
   loss: ImageLoss | undefined,
 ): boolean {
-  return loss !== undefined && assessment === undefined && Date.parse(keptAt) >= Date.parse(loss.since)
+  const wasStoredAfterLoss = loss !== undefined && Date.parse(storedAt) >= Date.parse(loss.since)
+  const wasNeverCheckedForLostImages = assessment === undefined
+  return wasStoredAfterLoss && wasNeverCheckedForLostImages
 }
 
 /** Reads the tags that could be pulled when the backup set was made. Returns undefined if they are not known. */
@@ -223,8 +225,7 @@ async function readPullableTags(
   io: Io,
 ): Promise<readonly ListedTag[] | undefined> {
   try {
-    const { store, sessions } = await openBackups(path, { ...io, err: () => undefined })
-    const inventory = await readInventory(store, backupSet).finally(() => sessions.closeAll())
+    const inventory = await readBackupsQuietly(path, io, ({ store }) => readInventory(store, backupSet))
     return inventory?.tags && listPullableTags(inventory)
   } catch (error) {
     if (error instanceof StoreError || error instanceof CommandError) return undefined

@@ -16,12 +16,9 @@ function listBackupsOfCluster(
   { set: created }: BackupSummary,
 ): readonly BackupSummary[] {
   if (!created || identifyCluster(created) === '') return []
-  return backupSets
-    .filter(({ name }) => isSetName(name))
-    .filter(
-      ({ set: backupSet }) =>
-        backupSet?.cluster === created.cluster && identifyCluster(backupSet) === identifyCluster(created),
-    )
+  const isOfSameCluster = ({ set: backupSet }: BackupSummary): boolean =>
+    backupSet?.cluster === created.cluster && identifyCluster(backupSet) === identifyCluster(created)
+  return backupSets.filter(summary => isSetName(summary.name) && isOfSameCluster(summary))
 }
 
 /** Removes what killed uploads have left in the cluster's incomplete backup sets. The cluster has one backup at a time. */

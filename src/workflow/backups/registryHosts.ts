@@ -3,7 +3,7 @@ import { lookUpAnswer } from '../../plan/fact.ts'
 import { inventoryPageQuery, type RegistryAccess } from '../../products/inventory/facts.ts'
 import type { Inventory, Unlisted } from '../../products/inventory/inventory.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
-import { type Connection, openHostSessions } from '../observe/hostSessions.ts'
+import { type Connection, disconnectAfter, openHostSessions } from '../observe/hostSessions.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 
 /**
@@ -16,12 +16,7 @@ export async function withHostsAfterRun<Result>(
   io: Io,
   work: (connection: Connection) => Promise<Result>,
 ): Promise<Result> {
-  const { runtime, sessions } = await openHostSessions({ hosts, ssh, without }, folder, io, extraSecretRefs)
-  try {
-    return await work({ runtime, sessions })
-  } finally {
-    await sessions.closeAll()
-  }
+  return disconnectAfter(await openHostSessions({ hosts, ssh, without }, folder, io, extraSecretRefs), work)
 }
 
 /** Pulls every tag of the registry at one host. Returns undefined if the host gives no answer. */

@@ -4,7 +4,7 @@ import { formatTrials, type Trials, TRIALS_FILE } from '../../products/backupSet
 import { StoreError, streamText } from '../../run/store.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import type { OpenBackups } from './backups.ts'
-import { noteTrials } from './hostRecords.ts'
+import { recordRestoreTrialsOnHosts } from './hostRecords.ts'
 
 /** Remembers trials of a backup set's parts: in the store for `restore` and `keep`, and on the hosts for `status`. */
 export async function rememberTrials(
@@ -22,5 +22,5 @@ export async function rememberTrials(
       `warning: the store does not remember this trial of set ${backupName}: ${sanitizeOutput(error.message)}\n`,
     )
   }
-  await noteTrials(playbook, backupName, trials, io)
+  await recordRestoreTrialsOnHosts(playbook, backupName, trials, io)
 }

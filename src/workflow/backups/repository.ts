@@ -12,7 +12,7 @@ import {
   nameSomeTags,
 } from '../../products/inventory/inventory.ts'
 import { listAssessedBackups, readInventory } from './assessedBackups.ts'
-import { findNamedOrBestBackup, type OpenBackups, openBackups } from './backups.ts'
+import { findNamedOrBestBackup, type OpenBackups, readBackupsQuietly } from './backups.ts'
 import { pullRegistryTags } from './compare.ts'
 
 const getRepository = ({ tag }: ListedTag): string => tag.slice(0, tag.lastIndexOf(':'))
@@ -55,11 +55,12 @@ export async function checkRestoredRepository(
   without: readonly string[],
   io: Io,
 ): Promise<string> {
-  const { store, playbook, sessions } = await openBackups(file, { ...io, err: () => undefined })
-  const backedUp = await readBackupSummary(store, backupName)
-    .then(summary => readInventory(store, summary))
-    .finally(() => sessions.closeAll())
-  const actual = await pullRegistryTags({ ...playbook, without }, { repository }, io, inventory => inventory)
+  const { playbook, backedUp } = await readBackupsQuietly(file, io, async backups => ({
+    playbook: backups.playbook,
+    backedUp: await readInventory(backups.store, await readBackupSummary(backups.store, backupName)),
+  }))
+  const options = { isAfterRestore: true, extraQueryArgs: { repository } }
+  const actual = await pullRegistryTags({ ...playbook, without }, options, io, inventory => inventory)
   const help = `next: ${formatCommand({ verb: 'status', file })}`
   if (!actual.tags)
     throw new CommandError('failed', `the images could not be checked: ${actual.unlisted}`, help)

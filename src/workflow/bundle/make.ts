@@ -49,16 +49,15 @@ export async function makeBundle(
     if (!archive) {
       const file = `${release.product}_images_${release.version}.tar.gz`
       io.err(`${file}: pulling the images of ${productDisplayNames[release.product]} ${release.version}\n`)
-      await pullAndSaveImages(release, ucp, join(folder, file), io)
+      await pullAndSaveImagesAtomically(release, ucp, join(folder, file), io)
       archive = await buildImageArchiveMetadata(release, folder, file)
     }
     archives.push(archive)
     io.err(`${archive.file}: ${formatBytes(archive.bytes)}, sha256 ${archive.sha256.slice(0, 12)}\n`)
   }
   const engines = [docker.version, ...(docker.through ?? []).map(hop => hop.version)]
-  const packages = (
-    await Promise.all(engines.map(engineVersion => listEnginePackages(folder, engineVersion)))
-  ).flat()
+  const packagesPerEngine = await Promise.all(engines.map(version => listEnginePackages(folder, version)))
+  const packages = packagesPerEngine.flat()
   const restic = backup?.restic?.program
   if (restic && 'url' in restic) packages.push(await downloadRestic(folder, restic, io))
   // Keep the other archives in the bundle's index, because other playbooks may share this bundle folder.
@@ -168,8 +167,7 @@ async function downloadRestic(
   return { file, engine: BUNDLED_RESTIC, sha256, bytes: statSync(path).size }
 }
 
-/** Pulls all images of a release and saves them to `path` atomically. */
-async function pullAndSaveImages(
+async function pullAndSaveImagesAtomically(
   release: Release,
   ucp: UcpSpec | undefined,
   path: string,

@@ -1,9 +1,8 @@
-import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { Product } from '../../compile/product.ts'
 import { lookUpAnswer, factKey, type Facts } from '../../plan/fact.ts'
-import type { ImageRegistry } from '../../plan/step.ts'
+import type { FactRef, ImageRegistry } from '../../plan/step.ts'
 import { buildDtrEndpoint } from '../../procedures/migrate/registries.ts'
 import { chooseContactReplica, asDtrTopology, type DtrTopology } from '../../products/dtr/queries.ts'
 import { queryImagesUsedBySwarmServices } from '../../products/dtr/serviceImages.ts'
@@ -11,7 +10,7 @@ import { UnboundValueError } from '../../run/bind.ts'
 import { resolveRegistryCredentials } from '../../run/copyOp.ts'
 import { EmptySelectionError, type OpenImageRegistry, RegistryError } from '../../run/images.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
-import { connectRuntime } from '../observe/connect.ts'
+import { openHostSessions } from '../observe/hostSessions.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import { readHosts, requireNoErrorFindings, requireReachable } from '../observe/readHosts.ts'
 
@@ -41,10 +40,8 @@ export async function loadDtrAccess(
   })
   await sessions.closeAll()
   // Unreachable replicas are acceptable, since any running replica can serve the images.
-  requireReachable(
-    observation,
-    dtrTopology.dtr.replicas.map(({ host }) => host),
-  )
+  const replicaHosts = dtrTopology.dtr.replicas.map(({ host }) => host)
+  requireReachable(observation, replicaHosts)
   requireNoErrorFindings(observation)
   const endpoint = buildDtrEndpoint(dtrTopology, chooseContactReplica(dtrTopology, observation.facts))
   return {
@@ -55,8 +52,7 @@ export async function loadDtrAccess(
   }
 }
 
-const createFactReader = (facts: Facts) => (ref: Parameters<typeof factKey>[0]) =>
-  Promise.resolve(facts.get(factKey(ref)))
+const createFactReader = (facts: Facts) => (ref: FactRef) => Promise.resolve(facts.get(factKey(ref)))
 
 /** Resolves the credentials and files of a registry without contacting any host. */
 export async function loadRegistryCredentials(
@@ -64,16 +60,7 @@ export async function loadRegistryCredentials(
   { topology, folder }: ValidPlaybook,
   io: Io,
 ): Promise<OpenImageRegistry> {
-  const secret = await fetchSecrets(listSecretReferences(registry), { env: io.env, folder })
-  const runtime = connectRuntime({
-    hosts: {},
-    ssh: topology.ssh,
-    folder,
-    products: [],
-    secret,
-    may: 'look',
-    io,
-  })
+  const { runtime } = await openHostSessions({ hosts: {}, ssh: topology.ssh }, folder, io, registry, 'look')
   return resolveRegistryCredentials(registry, runtime, createFactReader(new Map()))
 }
 

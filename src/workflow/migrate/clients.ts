@@ -67,32 +67,20 @@ export async function reportClients(
     requireNewFile(out, args.force === true && resolve(io.cwd, out) !== playbook.path, io)
   }
   const search = { sinceSeconds: parseDurationFlag(since, '--since'), kubectlHost: kubectlOn }
-  const { sessions, observation } = await readHosts(
-    playbook,
-    buildProductsThatOnlyQueryDtr(search),
-    'look',
-    io,
-    {
-      purpose: 'migrate',
-    },
-  )
+  const products = buildProductsThatOnlyQueryDtr(search)
+  const { sessions, observation } = await readHosts(playbook, products, 'look', io, { purpose: 'migrate' })
   await sessions.closeAll()
   if (observation.facts.size === 0) requireReachable(observation)
   const found = buildClientReport(dtrTopology, search, observation.facts)
-  const report = {
-    ...found,
-    unread: [
-      ...[...observation.unreachable].map(([host, { message }]) => `${host}: ${message}`),
-      ...found.unread,
-    ],
-  }
+  const connectionErrors = [...observation.unreachable].map(([host, { message }]) => `${host}: ${message}`)
+  const report = { ...found, unread: [...connectionErrors, ...found.unread] }
   io.out(
     args.json
       ? `${JSON.stringify({ format: 'runbook.clients/1', since, ...report })}\n`
       : formatClientReport(dtrTopology, report, since),
   )
   if (out !== undefined && destination !== undefined)
-    writeClientPlaybook(playbook, destination, { report, search, out }, io)
+    writeClientPlaybook(playbook, destination, report, search, out, io)
   return exits.ok
 }
 
@@ -132,27 +120,24 @@ function formatClientReport({ topology, dtr }: DtrTopology, report: ClientReport
       ['workload', 'image'],
       workloads.map(workload => [describeWorkload(workload), workload.image.replace(/@.*/, '')]),
     ),
-    ...(unread.length === 0
-      ? []
-      : ['Not read, so the lists above may lack clients:', ...unread.map(reason => `  ${reason}`)]),
+    ...(unread.length === 0 ? [] : ['Not read, so the lists above may lack clients:']),
+    ...unread.map(reason => `  ${reason}`),
   ])
 }
 
 function writeClientPlaybook(
   playbook: ValidPlaybook,
   { target, selection }: Destination,
-  {
-    report,
-    search,
-    out,
-  }: { readonly report: ClientReport; readonly search: ClientSearch; readonly out: string },
+  report: ClientReport,
+  search: ClientSearch,
+  out: string,
   io: Io,
 ): void {
   const dtrTopology = requireDtr(playbook)
   const { host } = new URL(target.url)
   const { ca } = target
-  const certificate =
-    typeof ca === 'string' ? { content: ca } : ca && 'file' in ca ? { source: ca.file } : undefined
+  const caFile = typeof ca === 'object' && 'file' in ca ? { source: ca.file } : undefined
+  const certificate = typeof ca === 'string' ? { content: ca } : caFile
   const { steps, manual } = buildClientSteps(dtrTopology, report, search, {
     host,
     selection,

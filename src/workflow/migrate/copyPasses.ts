@@ -21,7 +21,7 @@ import { confirmAction } from './options.ts'
 /** Interval between progress lines when the output is not a terminal. */
 const PROGRESS_INTERVAL_MS = 30_000
 const REDRAW_MS = 200
-const NOTHING_TO_SWITCH_TO = {
+const NO_IMAGES_FAILURE = {
   message: 'no image was found to copy',
   help: "check --except, and the source registry's storage",
 }
@@ -92,7 +92,7 @@ export async function compareAndCopy(
     io.out(`${JSON.stringify(document)}\n`)
   }
   const failure =
-    findCopyFailure(result, isSwitch) ?? (isSwitch && result.images === 0 ? NOTHING_TO_SWITCH_TO : undefined)
+    findCopyFailure(result, isSwitch) ?? (isSwitch && result.images === 0 ? NO_IMAGES_FAILURE : undefined)
   if (failure === undefined) {
     if (!args.dryRun && !isSwitch && result.images > 0) io.err(next)
     return exits.ok

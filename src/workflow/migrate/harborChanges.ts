@@ -1,9 +1,9 @@
-import { createHash } from 'node:crypto'
 import { HARBOR_API, VENDOR_API } from '../../adapters/imageCopy/login.ts'
 import { HARBOR_PAGE } from '../../adapters/imageCopy/harborApi.ts'
 import { type CheckedRequest, discardBody, listEntries } from '../../adapters/imageCopy/requests.ts'
-import { readText } from '../../adapters/imageCopy/vendorApi.ts'
+import { readList, readText } from '../../adapters/imageCopy/vendorApi.ts'
 import { getProperty, parseJson, stringOrEmpty } from '../../os/text.ts'
+import { sha256Hex } from '../../plan/canonical.ts'
 import type { Json } from '../../plan/step.ts'
 import { formatWebhookHost } from '../../procedures/migrate/dtrOnlyFeatures.ts'
 import {
@@ -18,6 +18,7 @@ import {
   type Mirror,
   type ProjectSettings,
 } from '../../procedures/migrate/harborSettings.ts'
+import { joinFirstNames } from '../../views/lists.ts'
 
 /** A difference between the settings file and Harbor. If it has no `apply` function, a person must resolve it. */
 export interface HarborChange {
@@ -170,12 +171,8 @@ function planDescriptions(
   return Object.entries(project.repositories ?? {}).flatMap(([name, { description }]) => {
     // Skip repositories that do not exist in Harbor yet. Harbor creates one only when its first image is pushed.
     const current = existing.find(entry => getProperty(entry, 'name') === `${project.name}/${name}`)
-    if (
-      description === undefined ||
-      current === undefined ||
-      getProperty(current, 'description') === description
-    )
-      return []
+    if (description === undefined || current === undefined) return []
+    if (getProperty(current, 'description') === description) return []
     // Harbor's API requires slashes in a repository name to be URL-encoded twice.
     const path = `${project.path}/repositories/${encodeURIComponent(encodeURIComponent(name))}`
     return [
@@ -206,39 +203,24 @@ async function planRetention(
   const { rules, unpruned } = buildHarborRetentionRules(repositories)
   if (rules.length === 0) return []
   const id = stringOrEmpty(getProperty(getProperty(current, 'metadata'), 'retention_id'))
-  const existing = id === '' ? [] : getProperty(await harbor.get(`/retentions/${id}`), 'rules')
-  const lacking = rules.flatMap(rule =>
-    listRepositoriesLackingHarborRule(rule, Array.isArray(existing) ? (existing as readonly Json[]) : []),
-  )
+  const hasPolicy = id !== ''
+  const existingRules = hasPolicy ? readList(await harbor.get(`/retentions/${id}`), 'rules') : []
+  const lacking = rules.flatMap(rule => listRepositoriesLackingHarborRule(rule, existingRules))
   const names = [...new Set(lacking)].join(', ')
-  const overflow =
-    unpruned.length === 0
-      ? []
-      : [
-          {
-            title: `Harbor allows 15 retention rules, so ${unpruned.join(', ')} will not be pruned; give more repositories the same settings`,
-          },
-        ]
+  const ruleLimitNotice = `Harbor allows 15 retention rules, so ${unpruned.join(', ')} will not be pruned; give more repositories the same settings`
+  const overflow = unpruned.length === 0 ? [] : [{ title: ruleLimitNotice }]
   if (names === '') return overflow
-  if (id !== '')
-    return [
-      {
-        title: `the Harbor project already has a retention policy; add or correct the rules for repositories ${names}. A rule that keeps the latest images must not count untagged artifacts, or it deletes releases`,
-      },
-      ...overflow,
-    ]
+  if (hasPolicy) {
+    const title = `the Harbor project already has a retention policy; add or correct the rules for repositories ${names}. A rule that keeps the latest images must not count untagged artifacts, or it deletes releases`
+    return [{ title }, ...overflow]
+  }
   const scope = { level: 'project', ref: getProperty(current, 'project_id') }
   const policy = { algorithm: 'or', rules, scope, trigger: { kind: 'Schedule', settings: { cron: '' } } }
-  return [
-    {
-      title: `add tag retention rules for repositories ${names}, without scheduling them`,
-      apply: () => harbor.send('POST', '/retentions', policy),
-    },
-    ...overflow,
-  ]
+  const title = `add tag retention rules for repositories ${names}, without scheduling them`
+  return [{ title, apply: () => harbor.send('POST', '/retentions', policy) }, ...overflow]
 }
 
-const shortHash = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 8)
+const shortHash = (text: string): string => sha256Hex(text).slice(0, 8)
 
 async function planWebhooks(
   harbor: Harbor,
@@ -256,12 +238,8 @@ async function planWebhooks(
       ]
     if (!enabled || getProperty(current, 'enabled') === true) return []
     const entryPath = `${path}/webhook/policies/${JSON.stringify(getProperty(current, 'id'))}`
-    return [
-      {
-        title: `change the ${title}`,
-        apply: () => harbor.send('PUT', entryPath, { ...(current as object), enabled }),
-      },
-    ]
+    const enable = () => harbor.send('PUT', entryPath, { ...(current as object), enabled })
+    return [{ title: `change the ${title}`, apply: enable }]
   })
 }
 
@@ -306,12 +284,8 @@ function planMirror(
     })
   }
   const remote = `${direction === 'pull' ? 'from' : 'to'} ${new URL(url).host}/${remoteRepository}`
-  return [
-    {
-      title: `add a replication rule for repository ${mirror.repository} ${remote}; the rule is disabled and has no credentials`,
-      apply,
-    },
-  ]
+  const title = `add a replication rule for repository ${mirror.repository} ${remote}; the rule is disabled and has no credentials`
+  return [{ title, apply }]
 }
 
 /** @see https://github.com/goharbor/harbor/blob/v2.13.5/src/controller/member/controller.go */
@@ -391,8 +365,6 @@ function planMembership(
 }
 
 function explainWhatRoleWouldOpen(unlisted: readonly string[]): string {
-  const named = unlisted.slice(0, MAX_NAMED_REPOSITORIES).join(', ')
-  const omitted = unlisted.length - MAX_NAMED_REPOSITORIES
-  const more = omitted > 0 ? ` and ${String(omitted)} more` : ''
-  return `that would also open ${named}${more}, which the file lacks. To allow it, list them under 'repositories'`
+  const named = joinFirstNames(unlisted, MAX_NAMED_REPOSITORIES)
+  return `that would also open ${named}, which the file lacks. To allow it, list them under 'repositories'`
 }

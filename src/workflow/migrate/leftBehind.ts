@@ -21,7 +21,6 @@ export interface UnmigratedEntry {
   readonly names: readonly string[]
 }
 
-/** The DTR data that is left behind when the images are copied to a new registry. */
 export interface UnmigratedData {
   readonly left: readonly UnmigratedEntry[]
   /** Kinds of data that could not be listed, with the HTTP status of the failed request. */
@@ -66,7 +65,6 @@ export async function listUnmigratedData(source: OpenImageRegistry, clock: Clock
 }
 
 /**
- * Describes the DTR data that is not migrated along with the images.
  * @param used images that swarm services reference by digest; undefined if they could not be listed
  * @param openRegistry set if the destination is the open-source registry
  */
@@ -76,28 +74,25 @@ export function describeUnmigratedData(
   openRegistry: RegistrySpec | undefined,
 ): string {
   const kinds = [...new Set(left.map(({ what }) => what))]
-  const users = Object.keys(openRegistry?.users ?? {})
-  const rights =
-    openRegistry === undefined
-      ? 'for Harbor, --export-settings FILE converts these, webhooks and pruning'
-      : users.length === 0
-        ? 'anybody may pull and push'
-        : `each of ${users.join(', ')} may pull and push everything`
+  const describeEntriesOfKind = (kind: string): readonly string[] =>
+    left
+      .filter(({ what }) => what === kind)
+      .map(({ repository, names }) => `  ${repository}: ${names.join(', ')}`)
   return formatLines([
     'what does not come along:',
-    ...kinds.flatMap(what =>
-      formatTitledList(
-        `  ${what}`,
-        left
-          .filter(entry => entry.what === what)
-          .map(({ repository, names }) => `  ${repository}: ${names.join(', ')}`),
-      ),
-    ),
+    ...kinds.flatMap(what => formatTitledList(`  ${what}`, describeEntriesOfKind(what))),
     ...untold.map(({ what, code }) => `  ${what}: DTR did not list them (${code}); look there`),
-    `  accounts and their rights: ${rights}`,
+    `  accounts and their rights: ${describeAccessRights(openRegistry)}`,
     '  access tokens, scan results, and the history of events',
     used === undefined
       ? '  images without a tag that DTR does not list: the manager did not say which ones its services use'
       : `  images without a tag that DTR does not list, but for ${used.length} that services of the swarm use`,
   ])
+}
+
+function describeAccessRights(openRegistry: RegistrySpec | undefined): string {
+  if (!openRegistry) return 'for Harbor, --export-settings FILE converts these, webhooks and pruning'
+  const users = Object.keys({ ...openRegistry.users })
+  if (users.length === 0) return 'anybody may pull and push'
+  return `each of ${users.join(', ')} may pull and push everything`
 }

@@ -22,19 +22,13 @@ export function mergeMigrationPlaybooks(source: ValidPlaybook, target: ValidPlay
   const { ssh } = source.topology
   const knownHostsFiles = [...(ssh.knownHostsFiles ?? []), ...(rebasedTarget.ssh.knownHostsFiles ?? [])]
   const open = { ...rebasedTarget.ssh.open, ...ssh.open }
+  const mergedSsh = {
+    ...ssh,
+    ...(knownHostsFiles.length > 0 && { knownHostsFiles: [...new Set(knownHostsFiles)] }),
+    ...(Object.keys(open).length > 0 && { open }),
+  }
   return {
-    dtrPlaybook: {
-      ...source,
-      topology: {
-        ...source.topology,
-        hosts,
-        ssh: {
-          ...ssh,
-          ...(knownHostsFiles.length > 0 && { knownHostsFiles: [...new Set(knownHostsFiles)] }),
-          ...(Object.keys(open).length > 0 && { open }),
-        },
-      },
-    },
+    dtrPlaybook: { ...source, topology: { ...source.topology, hosts, ssh: mergedSsh } },
     registryTopology: { ...rebasedTarget, hosts },
     spec,
   }

@@ -1,6 +1,7 @@
 import { forEachConcurrently } from '../../adapters/imageCopy/concurrency.ts'
 import { VENDOR_API } from '../../adapters/imageCopy/login.ts'
 import { type CheckedRequest, hasStatus, listEntries } from '../../adapters/imageCopy/requests.ts'
+import { readList } from '../../adapters/imageCopy/vendorApi.ts'
 import { getProperty, parseJson, stringOrEmpty } from '../../os/text.ts'
 import type { Json } from '../../plan/step.ts'
 import {
@@ -15,7 +16,7 @@ import { RegistryError } from '../../run/images.ts'
 const PARALLEL = 8
 
 /** Reads a list from DTR's API, trying each path in turn. A refused request is recorded and yields an empty list. */
-type ReadList = (subject: string, paths: readonly string[], member?: string) => Promise<readonly Json[]>
+type FetchList = (subject: string, paths: readonly string[], member?: string) => Promise<readonly Json[]>
 
 /** Says who gets the rights of a team or of an organization's owners: their LDAP group, or else each of today's members. */
 type ReadHolders = (
@@ -29,21 +30,16 @@ const isActive = (account: Json | undefined): boolean => getProperty(account, 'i
 const getString = (value: Json | undefined, ...path: readonly string[]): string =>
   stringOrEmpty(path.reduce<Json | undefined>((inner, name) => getProperty(inner, name), value))
 
-const getArray = (value: Json | undefined, name: string): readonly Json[] => {
-  const list = getProperty(value, name)
-  return Array.isArray(list) ? (list as readonly Json[]) : []
-}
-
 /** Reads DTR's repositories, permissions and policies, and the user accounts, which DTR serves on behalf of UCP. */
 export async function readDtrSettings(request: CheckedRequest): Promise<DtrSettings> {
   const unread = new Set<string>()
-  const readList: ReadList = async (subject, [path = '', ...otherPaths], member) => {
+  const fetchList: FetchList = async (subject, [path = '', ...otherPaths], member) => {
     const entries: Json[] = []
     try {
       for await (const entry of listEntries(request, VENDOR_API, `${path}?pageSize=500&limit=500`, member))
         entries.push(entry)
     } catch (error) {
-      if (hasStatus(error, 404) && otherPaths.length > 0) return readList(subject, otherPaths, member)
+      if (hasStatus(error, 404) && otherPaths.length > 0) return fetchList(subject, otherPaths, member)
       if (!(error instanceof RegistryError) || error.status === undefined || subject === 'repositories')
         throw error
       unread.add(`${subject}; DTR answers ${String(error.status)}`)
@@ -68,16 +64,13 @@ export async function readDtrSettings(request: CheckedRequest): Promise<DtrSetti
     if (isSynced) searches.push({ team, filter: getString(sync, 'searchFilter') })
     return names.map(holder => ({ holder, through: team }))
   }
-  const entries = await readList('repositories', ['/api/v0/repositories'], 'repositories')
+  const entries = await fetchList('repositories', ['/api/v0/repositories'], 'repositories')
   const organizations = entries.filter(entry => getString(entry, 'namespaceType') === 'organization')
   const grants = new Map<string, Grant[]>()
-  await forEachConcurrently(
-    new Set(organizations.map(entry => getString(entry, 'namespace'))),
-    PARALLEL,
-    organization =>
-      readGrants(organization, readList, readHolders, (scope, grant) =>
-        grants.set(scope, [...(grants.get(scope) ?? []), grant]),
-      ),
+  const addGrant = (scope: string, grant: Grant) => grants.set(scope, [...(grants.get(scope) ?? []), grant])
+  const organizationNames = new Set(organizations.map(entry => getString(entry, 'namespace')))
+  await forEachConcurrently(organizationNames, PARALLEL, organization =>
+    readGrants(organization, fetchList, readHolders, addGrant),
   )
   const repositories: DtrRepository[] = []
   await forEachConcurrently(entries, PARALLEL, async entry => {
@@ -95,17 +88,17 @@ export async function readDtrSettings(request: CheckedRequest): Promise<DtrSetti
         getString(entry, 'namespaceType') === 'user'
           ? [owner]
           : [namespace, name].flatMap(scope => grants.get(scope) ?? []),
-      ...(await readPolicies(name, readList)),
+      ...(await readPolicies(name, fetchList)),
     })
   })
-  const webhooks = (await readList('webhooks', ['/api/v0/webhooks']))
+  const webhooks = (await fetchList('webhooks', ['/api/v0/webhooks']))
     .filter(hook => getProperty(hook, 'inactive') !== true)
     .map(hook => ({
       event: getString(hook, 'type'),
       scope: getString(hook, 'key'),
       url: getString(hook, 'endpoint'),
     }))
-  const administrators = (await readList('administrators', ['/enzi/v0/accounts'], 'accounts'))
+  const administrators = (await fetchList('administrators', ['/enzi/v0/accounts'], 'accounts'))
     .filter(account => getProperty(account, 'isAdmin') === true && isActive(account))
     .map(account => getString(account, 'name'))
   searches.sort((a, b) => (a.team < b.team ? -1 : 1))
@@ -115,37 +108,34 @@ export async function readDtrSettings(request: CheckedRequest): Promise<DtrSetti
 /** Calls `add` for each permission granted in a DTR organization, whether on one repository or on the whole organization. */
 async function readGrants(
   organization: string,
-  readList: ReadList,
+  fetchList: FetchList,
   readHolders: ReadHolders,
   add: (scope: string, grant: Grant) => void,
 ): Promise<void> {
   const account = `/accounts/${encodeURIComponent(organization)}`
   const readMembers = async (subject: string, path: string): Promise<readonly Json[]> =>
-    (await readList(subject, [`/enzi/v0${path}/members`], 'members')).filter(entry =>
+    (await fetchList(subject, [`/enzi/v0${path}/members`], 'members')).filter(entry =>
       isActive(getProperty(entry, 'member')),
     )
   const accounts = await readMembers('owners of organizations', account)
   const owners = accounts.filter(entry => getProperty(entry, 'isAdmin') === true)
-  for (const owner of await readHolders(
-    `owner of ${organization}`,
-    `/enzi/v0${account}/adminMemberSyncConfig`,
-    owners,
-  ))
+  const ownerSyncPath = `/enzi/v0${account}/adminMemberSyncConfig`
+  for (const owner of await readHolders(`owner of ${organization}`, ownerSyncPath, owners))
     add(organization, { ...owner, level: 'admin' })
   const namespacePath = `/api/v0/repositoryNamespaces/${organization}/teamAccess`
-  const namespaceRights = await readList(
+  const namespaceRights = await fetchList(
     'rights of teams to whole organizations',
     [namespacePath],
     'teamAccessList',
   )
-  for (const team of await readList('teams', [`/enzi/v0${account}/teams`], 'teams')) {
+  for (const team of await fetchList('teams', [`/enzi/v0${account}/teams`], 'teams')) {
     const teamPath = `${account}/teams/${encodeURIComponent(getString(team, 'name'))}`
     const members = await readMembers('members of teams', teamPath)
+    const teamId = getProperty(team, 'id')
+    const accessPath = `/api/v0${teamPath}/repositoryAccess`
     const rights = [
-      ...namespaceRights.filter(
-        right => getProperty(getProperty(right, 'team'), 'id') === getProperty(team, 'id'),
-      ),
-      ...(await readList('rights of teams', [`/api/v0${teamPath}/repositoryAccess`], 'repositoryAccessList')),
+      ...namespaceRights.filter(right => getProperty(getProperty(right, 'team'), 'id') === teamId),
+      ...(await fetchList('rights of teams', [accessPath], 'repositoryAccessList')),
     ]
     if (rights.length === 0) continue
     const title = `team ${organization}/${getString(team, 'name')}`
@@ -162,15 +152,13 @@ async function readGrants(
 
 async function readPolicies(
   repository: string,
-  readList: ReadList,
+  fetchList: FetchList,
 ): Promise<Pick<DtrRepository, 'pruning' | 'mirrors' | 'promotions'>> {
-  const readEnabled = async (subject: string, ...names: readonly string[]): Promise<readonly Json[]> =>
-    (
-      await readList(
-        subject,
-        names.map(name => `/api/v0/repositories/${repository}/${name}`),
-      )
-    ).filter(policy => getProperty(policy, 'enabled') !== false)
+  const readEnabled = async (subject: string, ...names: readonly string[]): Promise<readonly Json[]> => {
+    const paths = names.map(name => `/api/v0/repositories/${repository}/${name}`)
+    const policies = await fetchList(subject, paths)
+    return policies.filter(policy => getProperty(policy, 'enabled') !== false)
+  }
   const toMirror = (direction: DtrMirror['direction'], policy: Json): DtrMirror => ({
     direction,
     url: getString(policy, 'remoteHost').replace(/\/+$/, ''),
@@ -178,14 +166,14 @@ async function readPolicies(
     ...(getString(policy, 'remoteCA') !== '' && { ca: getString(policy, 'remoteCA') }),
     ...(getProperty(policy, 'skipTLSVerification') === true && { insecure: true }),
     isSelective:
-      getArray(policy, 'rules').length > 0 || !['', '%n'].includes(getString(policy, 'tagTemplate')),
+      readList(policy, 'rules').length > 0 || !['', '%n'].includes(getString(policy, 'tagTemplate')),
   })
   return {
     pruning: (await readEnabled('pruning policies', 'pruningPolicies')).map(policy =>
-      getArray(policy, 'rules').map(rule => ({
+      readList(policy, 'rules').map(rule => ({
         field: getString(rule, 'field'),
         operator: getString(rule, 'operator'),
-        values: getArray(rule, 'values').map(value => stringOrEmpty(value)),
+        values: readList(rule, 'values').map(value => stringOrEmpty(value)),
       })),
     ),
     mirrors: [

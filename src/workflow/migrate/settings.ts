@@ -79,23 +79,18 @@ export function importSettings(
       const failures = await applyHarborChangesAndListFailures(creations)
       // If projects were just created, compute the remaining changes again. They depend on each new project's id and initial
       // member, which Harbor assigns at creation.
-      if (failures.length === 0)
-        failures.push(
-          ...(await applyHarborChangesAndListFailures(
-            creations.length > 0 ? await planHarborChanges(request, projects) : planned,
-          )),
-        )
+      if (failures.length === 0) {
+        const remaining = creations.length > 0 ? await planHarborChanges(request, projects) : planned
+        failures.push(...(await applyHarborChangesAndListFailures(remaining)))
+      }
       if (failures.length === 0) {
         io.out('done\n')
         return exits.ok
       }
       const help =
         'fix these errors or remove the entries from the file, then run the same command again; the other changes are kept'
-      throw new CommandError(
-        'failed',
-        `${pluralize(failures.length, 'change')} failed\n${formatLines(failures).trimEnd()}`,
-        help,
-      )
+      const message = `${pluralize(failures.length, 'change')} failed\n${formatLines(failures).trimEnd()}`
+      throw new CommandError('failed', message, help)
     },
   )
   return failOnRegistryError(work)

@@ -1,6 +1,7 @@
 import { resolve } from 'node:path'
 import { Document, isScalar, visit } from 'yaml'
 import { CommandError } from '../../adapters/terminal/exit.ts'
+import { getOwn } from '../../plan/collections.ts'
 import { escapeToOneLine } from '../../plan/visible.ts'
 import { findLineStarts, offsetToPosition } from '../../playbook/lines.ts'
 import type { LocatedNode, Range } from '../../playbook/placed.ts'
@@ -118,18 +119,12 @@ function readNode(node: LocatedNode, shape: Shape, report: Report): unknown {
   }
   if (node.members === undefined && node.value !== null) report(node.range, 'expected keys with values')
   const entries = [...(node.members ?? [])].flatMap(([name, { key, node: inner }]) => {
-    const innerShape =
-      'keys' in shape ? new Map(Object.entries(shape.keys)).get(name) : shape.names(name) && shape.values
-    if (!innerShape)
-      report(
-        key,
-        'keys' in shape
-          ? `unknown key '${name}'; expected ${Object.keys(shape.keys).join(', ')}`
-          : `'${name}' is not a valid name`,
-      )
-    return !innerShape || (inner.value === null && 'keys' in shape)
-      ? []
-      : [[name, readNode(inner, innerShape, report)] as const]
+    const innerShape = 'keys' in shape ? getOwn(shape.keys, name) : shape.names(name) && shape.values
+    const isLeftBlank = inner.value === null && 'keys' in shape
+    if (innerShape) return isLeftBlank ? [] : [[name, readNode(inner, innerShape, report)] as const]
+    if ('keys' in shape) report(key, `unknown key '${name}'; expected ${Object.keys(shape.keys).join(', ')}`)
+    else report(key, `'${name}' is not a valid name`)
+    return []
   })
   for (const name of ('keys' in shape && shape.required) || [])
     if (!entries.some(([given]) => given === name)) report(node.range, `'${name}' is missing`)

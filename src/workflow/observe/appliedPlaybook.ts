@@ -21,6 +21,7 @@ import { createFinding, type Finding } from '../../findings/finding.ts'
 import { checkHolds } from '../../plan/check.ts'
 import type { Facts } from '../../plan/fact.ts'
 import { compareVersions } from '../../plan/version.ts'
+import type { StackSpec } from '../../playbook/stacks.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { needsStorageMigration } from '../../procedures/apply/dtr/changes.ts'
 import { findSettingsOfHealthyDtr } from '../../procedures/apply/dtr/storageFindings.ts'
@@ -30,10 +31,10 @@ import { listWorkersToPromote } from '../../procedures/apply/ucp/promote.ts'
 import { buildCertificateServedCheck } from '../../products/ucp/customCertificate.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
-import { chooseCandidate, createWitness, withRunningValues } from './baselineCandidates.ts'
+import { chooseUncontradictedBaseline, createWitness, withRunningValues } from './baselineCandidates.ts'
 import { describeRun, getRecordCopies } from './checkRecord.ts'
 import { isCheckoutOlder } from './headCommit.ts'
-import { type Connection, openHostSessions } from './hostSessions.ts'
+import { type Connection, disconnectAfter, openHostSessions } from './hostSessions.ts'
 import type { ValidPlaybook } from './load.ts'
 import type { Observation } from './observation.ts'
 import type { HostsRead } from './readHosts.ts'
@@ -44,7 +45,7 @@ export interface Planned {
 }
 
 /** Keys whose edit a repair would give to the balancers that work. */
-const SHARED_KEY = /^loadBalancer|externalUrl$/
+const KEY_SHARED_BY_BALANCERS = /^loadBalancer|externalUrl$/
 
 /**
  * Returns the playbook with the baseline's topology, which is the same object unless an edit is left out. The hosts are asked
@@ -60,14 +61,14 @@ export async function chooseBaseline(
   if (playbook.baseline || !cluster) return playbook
   const { topology: asWritten, folder } = playbook
   const { facts } = observation
-  const { stacks, stackKeys } = leaveOutStackEdits(asWritten, facts, record)
+  const { stacks, stackKeys } = pinEditedStacksAndDropNewOnes(asWritten, facts, record)
   const last = record?.begun ?? record?.applied
   const recordedKeys = last ? listEditedKeys(last.sections, cluster.sections) : []
   const isOlder = recordedKeys.length + stackKeys.length > 0 && isCheckoutOlder(folder, last?.commit)
   const written = { ...playbook, cluster, isOlder }
   const witness = createWitness(written, observation, connection)
-  const { contradiction, ...recorded } = await chooseCandidate(written, record ?? {}, witness)
-  const { sections, followed, topology } = await withRunningValues(written, recorded, facts, witness)
+  const { contradiction, ...recorded } = await chooseUncontradictedBaseline(written, record ?? {}, witness)
+  const { sections, effective, topology } = await withRunningValues(written, recorded, facts, witness)
 
   const settings = findSettingsOfHealthyDtr(asWritten, facts)
   const listStorageKey = ({ storage }: Topology) =>
@@ -80,30 +81,30 @@ export async function chooseBaseline(
     ...listStorageKey(topology),
   ]
   const leftOutKeys = [
-    ...listEditedKeys(followed, cluster.sections),
+    ...listEditedKeys(effective, cluster.sections),
     ...listStorageKey(asWritten),
     ...listClashingRegistryKeys(asWritten, facts).filter(key => key === 'storage'),
     ...ucpKeys,
     ...stackKeys,
     ...(listHealthyAbsentMembers(asWritten, facts).length > 0 ? ['absent'] : []),
   ].filter(key => !violatedKeys.includes(key))
-  const unfollowedKeys = listEditedKeys(isOlder && last ? last.sections : sections, followed).filter(
+  const unfollowedKeys = listEditedKeys(isOlder && last ? last.sections : sections, effective).filter(
     key => !ucpKeys.includes(key),
   )
-  const takenKeys = [...new Set([...unfollowedKeys, ...violatedKeys])]
-  const keys = [...new Set([...leftOutKeys, ...takenKeys])].sort()
+  const unavoidableEditKeys = [...new Set([...unfollowedKeys, ...violatedKeys])]
+  const keys = [...new Set([...leftOutKeys, ...unavoidableEditKeys])].sort()
   const findings = [
     ...(playbook.findings ?? []),
     ...noteEditsLeftOut([...new Set(leftOutKeys)]),
-    ...(last && contradiction ? [warnOfContradiction(describeRun(last), contradiction)] : []),
-    ...warnOfEditsTaken(takenKeys),
+    ...(last && contradiction ? [warnOfOutdatedRecord(describeRun(last), contradiction)] : []),
+    ...warnThatRepairAppliesPlaybookEdits(unavoidableEditKeys),
   ]
   if (keys.length === 0) return { ...playbook, findings, baseline: {} }
 
   // A repair installs an engine where there is none, and leaves the others alone.
   const isEntangled =
     violatedKeys.some(key => key !== 'docker.version') ||
-    unfollowedKeys.some(key => isOlder || SHARED_KEY.test(key))
+    unfollowedKeys.some(key => isOlder || KEY_SHARED_BY_BALANCERS.test(key))
   const withStacks = {
     ...topology,
     ...ofUcp,
@@ -117,26 +118,25 @@ export async function chooseBaseline(
     ...rest,
     topology: isSame ? asWritten : withStacks,
     findings,
-    baseline: { edit, takenKeys, isEntangled },
+    baseline: { edit, unavoidableEditKeys, isEntangled },
   }
 }
 
-/** Holds each edited stack at the release that the swarm keeps, and leaves out the stacks that were never applied. */
-function leaveOutStackEdits(topology: Topology, facts: Facts, record: ClusterRecord | undefined) {
+function pinEditedStacksAndDropNewOnes(topology: Topology, facts: Facts, record: ClusterRecord | undefined) {
   const edited = listEditedStacks(topology, facts)
-  const recordedNames = (record?.begun ?? record?.applied)?.stacks
-  const added = observeStacks(topology, facts).filter(
-    ({ spec, releases, live }) =>
-      recordedNames?.includes(spec.name) === false &&
-      releases?.length === 0 &&
-      Object.keys(live?.services ?? {}).length === 0,
-  )
-  const stacks = topology.stacks?.flatMap(spec => {
-    if (added.some(({ written }) => written === spec)) return []
-    const release = edited.find(({ written }) => written === spec)?.present?.number
-    return release === undefined ? spec : { ...spec, release }
+  const lastAppliedOrBegun = record?.begun ?? record?.applied
+  const neverDeployed = observeStacks(topology, facts).filter(({ spec, releases, live }) => {
+    const isNewInPlaybook = lastAppliedOrBegun?.stacks?.includes(spec.name) === false
+    return isNewInPlaybook && releases?.length === 0 && Object.keys(live?.services ?? {}).length === 0
   })
-  return { stacks, stackKeys: [...edited, ...added].map(({ spec }) => `stacks.${spec.name}`) }
+  const newStacks = new Set(neverDeployed.map(({ written: stack }) => stack))
+  const runningReleases = new Map(edited.map(({ written: stack, present: release }) => [stack, release]))
+  const pinToRunningRelease = (stack: StackSpec): StackSpec => {
+    const running = runningReleases.get(stack)
+    return running ? { ...stack, release: running.number } : stack
+  }
+  const stacks = topology.stacks?.filter(stack => !newStacks.has(stack)).map(pinToRunningRelease)
+  return { stacks, stackKeys: [...edited, ...neverDeployed].map(({ spec }) => `stacks.${spec.name}`) }
 }
 
 /** Leaves out the promotion of a worker that was never applied as a manager, and a CA that no manager has yet. */
@@ -191,14 +191,11 @@ export async function readBaseline(
 ): Promise<ValidPlaybook> {
   const { topology, without, folder } = written
   const connection = await openHostSessions({ ...topology, without }, folder, io, undefined, 'look')
-  const { runtime, sessions } = connection
-  try {
+  return disconnectAfter(connection, async ({ runtime, sessions }) => {
     const observed = await readFactsFromHosts(listRecordQueries(topology.name, hosts), runtime, sessions)
     const record = findAgreedRecord(readRecordCopies(topology.name, hosts, observed.facts))
-    return await chooseBaseline(written, observed, connection, record)
-  } finally {
-    await sessions.closeAll()
-  }
+    return chooseBaseline(written, observed, connection, record)
+  })
 }
 
 function noteEditsLeftOut(keys: readonly string[]): readonly Finding[] {
@@ -207,14 +204,15 @@ function noteEditsLeftOut(keys: readonly string[]): readonly Finding[] {
   return [createFinding('RB1280', [], message, 'only `runbook apply` carries an edit out')]
 }
 
-function warnOfContradiction(run: string, contradiction: string): Finding {
+function warnOfOutdatedRecord(run: string, contradiction: string): Finding {
   const message = `this plan follows the playbook, since the record of what was applied ${run} is out of date: ${contradiction}`
   const help = 'the next whole `runbook apply` renews the record'
   return createFinding('RB1284', [], sanitizeOutput(message), help)
 }
 
-function warnOfEditsTaken(keys: readonly string[]): readonly Finding[] {
-  if (keys.length === 0) return []
-  const message = `a repaired host gets ${keys.join(', ')} from the playbook, with an edit that the other hosts lack`
-  return [createFinding('RB1284', [], message, 'to repair without that edit, take it back first')]
+function warnThatRepairAppliesPlaybookEdits(editedKeys: readonly string[]): readonly Finding[] {
+  if (editedKeys.length === 0) return []
+  const message = `a repaired host gets ${editedKeys.join(', ')} from the playbook, with an edit that the other hosts lack`
+  const adviceToRevertEdit = 'to repair without that edit, take it back first'
+  return [createFinding('RB1284', [], message, adviceToRevertEdit)]
 }

@@ -37,7 +37,7 @@ import type { Connection } from './hostSessions.ts'
 import type { ValidPlaybook } from './load.ts'
 import type { Observation } from './observation.ts'
 
-export interface Written extends Pick<ValidPlaybook, 'topology' | 'without'> {
+export interface WrittenPlaybook extends Pick<ValidPlaybook, 'topology' | 'without'> {
   readonly cluster: NonNullable<ValidPlaybook['cluster']>
   /** True if a later commit was applied. Then the playbook's differences are no wishes, and none of them is followed. */
   readonly isOlder: boolean
@@ -47,7 +47,7 @@ export interface Written extends Pick<ValidPlaybook, 'topology' | 'without'> {
 export interface Candidate {
   readonly sections: ClusterSections
   /** The sections as the topology has them. Some keys come only from the playbook (diagnosis/recordRules.ts). */
-  readonly followed: ClusterSections
+  readonly effective: ClusterSections
   readonly topology: Topology
 }
 
@@ -57,17 +57,18 @@ export interface Candidate {
  * 2. If a change was begun: what was applied, with the sections that this change has reached; then all of that change.
  * 3. The playbook. `contradiction` then says why the record is out of date.
  */
-export async function chooseCandidate(
-  written: Written,
+export async function chooseUncontradictedBaseline(
+  written: WrittenPlaybook,
   { applied, begun }: Pick<ClusterRecord, 'applied' | 'begun'>,
   witness: Witness,
 ): Promise<Candidate & { readonly contradiction?: string }> {
   const { sections } = written.cluster
-  const playbook = { sections, followed: sections, topology: written.topology }
+  const playbook = { sections, effective: sections, topology: written.topology }
   if (!applied) return playbook
   const versions = [applied, begun].flatMap(version => version?.sections ?? [])
-  const tryVersion = (recorded: ClusterSections) => tryRecorded(written, recorded, versions, witness)
-  const asApplied = await tryVersion(applied.sections)
+  const testVersion = (recorded: ClusterSections) =>
+    testRecordAgainstHosts(written, recorded, versions, witness)
+  const asApplied = await testVersion(applied.sections)
   if (!begun) {
     const candidate = asApplied.isAgreed ? asApplied.candidate : playbook
     const isRecordUnused = listEditedKeys(candidate.sections, sections).length === 0
@@ -75,24 +76,24 @@ export async function chooseCandidate(
     return { ...candidate, ...(contradiction && { contradiction }) }
   }
   const { topology } = asApplied.candidate
-  const asBegun = await resolveRecorded(written, begun.sections)
+  const asBegun = await overlayRecordOnPlaybook(written, begun.sections)
   const hasGrown = asBegun !== undefined && (await witness.hasManagerJoined(topology, asBegun.topology))
   if (asApplied.isAgreed && !hasGrown) return asApplied.candidate
   const isReached = ([name]: readonly [string, unknown]) =>
     (hasGrown && name === getClusterSectionName(topology)) ||
     asApplied.contradictions.some(({ key }) => key.split('.')[0] === name)
   const reached = Object.fromEntries(Object.entries(begun.sections).filter(isReached))
-  const halfway = await tryVersion({ ...applied.sections, ...reached })
-  const trials = [halfway, await tryVersion(begun.sections), await tryVersion(sections)]
+  const halfway = await testVersion({ ...applied.sections, ...reached })
+  const testedVersions = [halfway, await testVersion(begun.sections), await testVersion(sections)]
   // If the hosts agree with none, they are in the middle of a section.
-  return (trials.find(({ isAgreed }) => isAgreed) ?? halfway).candidate
+  return (testedVersions.find(({ isAgreed }) => isAgreed) ?? halfway).candidate
 }
 
 type Witness = ReturnType<typeof createWitness>
 
 /** Asks the hosts about the settings in which candidates differ, each question once. */
 export function createWitness(
-  written: Written,
+  written: WrittenPlaybook,
   observation: Pick<Observation, 'facts' | 'unreachable'>,
   { runtime, sessions }: Connection,
 ) {
@@ -100,11 +101,8 @@ export function createWitness(
   const silent = new Set([...written.without, ...observation.unreachable.keys()])
   const read = async (wanted: readonly FactRef[]): Promise<Facts> => {
     const queries = wanted.filter(query => !silent.has(query.host) && !facts.has(factKey(query)))
-    const answers = await readFactsFromHosts(
-      queries,
-      { ...runtime, facts: indexFactDefinitions(products) },
-      sessions,
-    )
+    const definitions = indexFactDefinitions(products)
+    const answers = await readFactsFromHosts(queries, { ...runtime, facts: definitions }, sessions)
     for (const [key, value] of answers.facts) facts.set(key, value)
     for (const host of answers.unreachable.keys()) silent.add(host)
     return new Map(facts)
@@ -145,23 +143,23 @@ export function createWitness(
  * counts, since that edit is part of the repair.
  * @param versions all versions of the record
  */
-async function tryRecorded(
-  written: Written,
+async function testRecordAgainstHosts(
+  written: WrittenPlaybook,
   recorded: ClusterSections,
   versions: readonly ClusterSections[],
   witness: Witness,
 ) {
   const { sections } = written.cluster
-  const whole = await resolveRecorded(written, recorded)
+  const whole = await overlayRecordOnPlaybook(written, recorded)
   const keepMembers = (one: ClusterSections) => one
   const takeMembers = (one: ClusterSections) => withMembersOf(sections, one)
   const needsNewMembers = !whole || (!written.isOlder && (await witness.isLostHostReplaced(whole.topology)))
   let first: { readonly candidate: Candidate; readonly contradictions: readonly Contradiction[] } | undefined
   for (const vary of needsNewMembers ? [takeMembers] : [keepMembers, takeMembers]) {
-    const candidate = await resolveRecorded(written, vary(recorded))
+    const candidate = await overlayRecordOnPlaybook(written, vary(recorded))
     if (!candidate) continue
     const others = await Promise.all(
-      versions.filter(one => one !== recorded).map(one => resolveRecorded(written, vary(one))),
+      versions.filter(one => one !== recorded).map(one => overlayRecordOnPlaybook(written, vary(one))),
     )
     const rivals = [written.topology, ...others.flatMap(one => one?.topology ?? [])]
     const contradictions = await witness.contradict(candidate.topology, rivals)
@@ -169,23 +167,27 @@ async function tryRecorded(
     if (contradictions.length === 0) return { ...first, candidate, isAgreed: true }
   }
   // Sections that fit no playbook still tell what was edited.
-  const unfollowed = { sections: recorded, followed: sections, topology: written.topology }
+  const unfollowed = { sections: recorded, effective: sections, topology: written.topology }
   return first ? { ...first, isAgreed: false } : { candidate: unfollowed, contradictions: [], isAgreed: true }
 }
 
-/** Puts recorded values into the playbook. Returns undefined if they make it invalid. */
-async function resolveRecorded(
-  { cluster, topology: asWritten }: Written,
-  sections: ClusterSections,
-  storage?: object,
+/** Returns undefined if the recorded values make the playbook invalid. */
+async function overlayRecordOnPlaybook(
+  playbook: WrittenPlaybook,
+  recorded: ClusterSections,
+  runningStorage?: object,
 ): Promise<Candidate | undefined> {
+  const { written: document, sections: declared, resolveWith: resolveTopologyIfValid } = playbook.cluster
   // A recorded balancer of another kind, or with another frontend, needs keys that only the playbook can give.
-  const { loadBalancer } = cluster.sections
-  for (const tried of loadBalancer ? [sections, { ...sections, loadBalancer }] : [sections]) {
-    const followed = pickClusterSections(withRecordedValues(cluster.written, tried))
-    const isAsWritten = !storage && listEditedKeys(followed, cluster.sections).length === 0
-    const topology = isAsWritten ? asWritten : await cluster.resolveWith(tried, storage)
-    if (topology) return { sections, followed, topology }
+  const { loadBalancer } = declared
+  const fallbackIfRecordedBalancerIsInvalid = loadBalancer ? [{ ...recorded, loadBalancer }] : []
+  for (const overrides of [recorded, ...fallbackIfRecordedBalancerIsInvalid]) {
+    const effective = pickClusterSections(withRecordedValues(document, overrides))
+    const changesNothing = !runningStorage && listEditedKeys(effective, declared).length === 0
+    const topology = changesNothing
+      ? playbook.topology
+      : await resolveTopologyIfValid(overrides, runningStorage)
+    if (topology) return { sections: recorded, effective, topology }
   }
   return undefined
 }
@@ -195,7 +197,7 @@ async function resolveRecorded(
  * does not run takes a lower version from the playbook, since that is how an older backup is restored.
  */
 export async function withRunningValues(
-  written: Written,
+  written: WrittenPlaybook,
   candidate: Candidate,
   facts: Facts,
   witness: Witness,
@@ -226,6 +228,6 @@ export async function withRunningValues(
         await witness.read(listRegistryMountQueries(candidate.topology, facts)),
       )
   if (versions.length + ports.size === 0 && !storage) return candidate
-  const resolved = await resolveRecorded(written, withValues(candidate.followed), storage)
+  const resolved = await overlayRecordOnPlaybook(written, withValues(candidate.effective), storage)
   return resolved ? { ...resolved, sections: withValues(candidate.sections) } : candidate
 }

@@ -24,16 +24,13 @@ export function addCertificateFindings<S extends Pick<Observation, 'plan' | 'fac
   const forecasts = forecastPlan(observed.plan, observed.facts)
   const pendingSteps = observed.plan.steps.filter((_, i) => forecasts[i]?.will !== 'hold')
   const pendingText = JSON.stringify(pendingSteps)
-  const beforeJoins = checkCustomCertificates(
-    withoutJoiningManagers(topology, observed.facts, pendingSteps),
-    folder,
-    lookUpSecret,
-  )
+  const topologyBeforeJoins = withoutJoiningManagers(topology, observed.facts, pendingSteps)
+  const findingsBeforeJoins = checkCustomCertificates(topologyBeforeJoins, folder, lookUpSecret)
   const adjusted = findings.map(finding => {
     const section = CERTIFICATE_SECTIONS.find(name => name === finding.path[0])
     const spec = section && topology[section]?.certificates
     const willBeInstalled = spec !== undefined && pendingText.includes(spec.cert.sha256)
-    const omitsNewManager = !beforeJoins.some(({ message }) => message === finding.message)
+    const omitsNewManager = !findingsBeforeJoins.some(({ message }) => message === finding.message)
     return finding.severity === 'error' && !willBeInstalled && !omitsNewManager
       ? { ...finding, severity: 'warning' as const }
       : finding

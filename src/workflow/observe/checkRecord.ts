@@ -40,20 +40,12 @@ export function checkRecord(playbook: ValidPlaybook, observation: FirstRound): r
   for (const [host, recordOrDefect] of copies) {
     const isUnusable = typeof recordOrDefect === 'string' && recordOrDefect !== 'wiped'
     if (!isUnusable) continue
-    findings.push(
-      createFinding('RB1282', [], `${path} is ${recordOrDefect}, and is not used`, undefined, host),
-    )
+    const defect = `${path} is ${recordOrDefect}, and is not used`
+    findings.push(createFinding('RB1282', [], defect, undefined, host))
   }
+  const dissent = `${path} differs from the other hosts' copies, and is not used`
   for (const host of listDissentingHosts(copies))
-    findings.push(
-      createFinding(
-        'RB1283',
-        [],
-        `${path} differs from the other hosts' copies, and is not used`,
-        undefined,
-        host,
-      ),
-    )
+    findings.push(createFinding('RB1283', [], dissent, undefined, host))
   const record = findAgreedRecord(copies)
   const lastVersion = record?.begun ?? record?.applied
   if (lastVersion) findings.push(...checkCommitIsNotOlder(playbook, lastVersion, observation.facts))

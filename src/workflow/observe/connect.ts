@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
 import { readSecretsToMask } from '../../adapters/secrets/secrets.ts'
@@ -13,6 +12,7 @@ import { connectSsh } from '../../hosts/login/ssh.ts'
 import { connectReadOnly } from '../../hosts/readonly.ts'
 import { type Connect, Unreachable } from '../../hosts/session.ts'
 import { getProperty } from '../../os/text.ts'
+import { sha256Hex } from '../../plan/canonical.ts'
 import { decodeIfDigestMatches } from '../../plan/encoding.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { Digest, HostName, Json, Plan } from '../../plan/step.ts'
@@ -99,10 +99,9 @@ function readFileIfChecksumMatches(path: string, displayName: string, sha256: Di
   const content = readFileSync(path)
   const text = decodeIfDigestMatches(content, sha256)
   if (text !== undefined) return text
-  const actualSha256 = createHash('sha256').update(content).digest('hex')
   throw new CommandError(
     'stale',
-    `${displayName} was changed since the plan was made (sha256 ${actualSha256.slice(0, 12)}, was ${sha256.slice(0, 12)})`,
+    `${displayName} was changed since the plan was made (sha256 ${sha256Hex(content).slice(0, 12)}, was ${sha256.slice(0, 12)})`,
     'restore the original file, or make a new plan',
   )
 }

@@ -14,7 +14,7 @@ import { addLostDataItems } from './lostDataItems.ts'
 import type { Observation } from './observation.ts'
 
 /** A pin names its node, so a wiped host that a recovery lets join would start the service empty. Reports such a loss as `apply` does. */
-export async function checkJoiningVolumeHosts(
+export async function checkWipedVolumeHostsAboutToJoin(
   playbook: ValidPlaybook,
   observation: Observation,
   connection: Connection,
@@ -27,22 +27,14 @@ export async function checkJoiningVolumeHosts(
     .filter(host => diagnoseHost(observation.facts, host).is === 'empty')
   if (wiped.length === 0) return []
   const silent = [...without, ...observation.unreachable.keys()]
-  const facts = await readMissingFacts(
-    listVolumeQueries(topology, observation.facts),
-    observation.facts,
-    silent,
-    connection,
-  )
+  const queries = listVolumeQueries(topology, observation.facts)
+  const facts = await readMissingFacts(queries, observation.facts, silent, connection)
   const lost = listMissingVolumes(topology, facts).filter(({ host = '' }) => wiped.includes(host))
   const hasNoLeader = observation.plan.steps.some(({ kind }) => kind === 'docker.refound')
   if (lost.length === 0) return hasNoLeader ? warnOfUnlocatedVolumes(playbook, facts, wiped) : []
   const paths = lost.map(({ volume }) => getVolumePath(volume).join())
-  const { findings } = await addLostDataItems(
-    playbook,
-    { ...observation, facts, findings: [] },
-    connection,
-    io,
-  )
+  const withVolumeFacts = { ...observation, facts, findings: [] }
+  const { findings } = await addLostDataItems(playbook, withVolumeFacts, connection, io)
   return findings.filter(({ path }) => paths.includes(path.join()))
 }
 

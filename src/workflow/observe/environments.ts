@@ -7,47 +7,53 @@ import { createLocalFileReader, readFileKind, readText } from '../../playbook/re
 /** Number of folder levels below which no environment is looked for, since the working folder may be a whole disk. */
 const SEARCH_DEPTH = 4
 
-interface Lineage {
+interface ExtendsChain {
   readonly path: string
   /** Absolute paths of the files that it extends, the nearest first. */
   readonly bases: readonly string[]
-  /** True if the file lacks a name or hosts. */
-  readonly mayBeOnlyBase: boolean
+  readonly lacksNameOrHosts: boolean
 }
 
-export function readLineage(path: string): Lineage {
+export function readLineage(path: string): ExtendsChain {
   const text = readText(path)
-  if (typeof text !== 'string') return { path, bases: [], mayBeOnlyBase: false }
-  const readFiles = (source: string) =>
+  if (typeof text !== 'string') return { path, bases: [], lacksNameOrHosts: false }
+  const parseWithBases = (source: string) =>
     readPlaybookFiles(source, path, createLocalFileReader(dirname(path))).files
-  const files = readFiles(text)
-  const [{ root }] = files
+  const fileAndBases = parseWithBases(text)
+  const [{ root }] = fileAndBases
+  const hasSyntaxError = root === undefined
   // An environment with a syntax error still belongs to its base, or a pull request's check would pass it by.
-  const [, ...bases] = root === undefined ? readFiles(/^extends:.*/m.exec(text)?.[0] ?? '') : files
-  const mayBeOnlyBase = root !== undefined && listMissingOwnSections(root).length > 0
-  return { path, bases: bases.map(({ file }) => resolve(file)), mayBeOnlyBase }
+  const extendsLineAlone = /^extends:.*/m.exec(text)?.[0] ?? ''
+  const [, ...bases] = hasSyntaxError ? parseWithBases(extendsLineAlone) : fileAndBases
+  const lacksNameOrHosts = !hasSyntaxError && listMissingOwnSections(root).length > 0
+  return { path, bases: bases.map(({ file }) => resolve(file)), lacksNameOrHosts }
+}
+
+function mentionsExtends(path: string): boolean {
+  const text = readText(path)
+  return typeof text === 'string' && text.includes('extends')
 }
 
 /** Lists a file and the playbooks that extend it, without those that are only bases. Names are relative to `cwd`. */
 export function listEnvironments(file: string, cwd: string): readonly string[] {
   const path = resolve(cwd, file)
   const candidates = [cwd, dirname(path)].flatMap(folder => listYamlFiles(folder, cwd, SEARCH_DEPTH))
-  const descendants = [...new Set(candidates)]
-    .filter(candidate => JSON.stringify(readText(candidate)).includes('extends'))
+  const extendingPlaybooks = [...new Set(candidates)]
+    .filter(mentionsExtends)
     .map(readLineage)
     .filter(({ bases }) => bases.includes(path))
-  const isExtended = (base: string): boolean => descendants.some(({ bases }) => bases.includes(base))
-  return [readLineage(path), ...descendants]
-    .filter(lineage => !(lineage.mayBeOnlyBase && isExtended(lineage.path)))
-    .map(lineage => (lineage.path === path ? file : relative(cwd, lineage.path)))
+  const isAbstractBase = (playbook: ExtendsChain): boolean =>
+    playbook.lacksNameOrHosts && extendingPlaybooks.some(({ bases }) => bases.includes(playbook.path))
+  return [readLineage(path), ...extendingPlaybooks]
+    .filter(playbook => !isAbstractBase(playbook))
+    .map(playbook => (playbook.path === path ? file : relative(cwd, playbook.path)))
 }
 
 /** Returns the file itself, unless it lacks a name or hosts and other playbooks extend it. */
 export function replaceBaseByEnvironments(file: string, cwd: string): readonly string[] {
   const path = resolve(cwd, file)
-  return readFileKind(path) !== 'drill' && readLineage(path).mayBeOnlyBase
-    ? listEnvironments(file, cwd)
-    : [file]
+  const isIncompletePlaybook = readFileKind(path) !== 'drill' && readLineage(path).lacksNameOrHosts
+  return isIncompletePlaybook ? listEnvironments(file, cwd) : [file]
 }
 
 /** Lists the YAML files in and below a folder, except hidden ones and those in folders that this user may not read. */

@@ -6,6 +6,7 @@ import { listMissingHosts } from '../../plan/only.ts'
 import type { HostName, Plan, StepId } from '../../plan/step.ts'
 import { planWithoutHosts } from '../../plan/without.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import { joinFirstNames } from '../../views/lists.ts'
 import type { Observation } from './observation.ts'
 
 /** Number of left-out steps that a warning names. The plan's `without.left` has them all. */
@@ -49,21 +50,20 @@ export function excludeHosts<
   const { plan, endangered, blockers } = planWithoutHosts(observed.plan, excluded, observed.facts)
   const dropped = plan.without?.left ?? []
   const missingHosts = listMissingHosts(plan)
-  const flags = nameSelectingFlags(only?.chosen)
+  const flags = nameFlagsThatSelectHosts(only?.chosen)
   const isBySelection = only !== undefined && missingHosts.length === 0
+  const droppedAndBlockers = dropped.flatMap(({ step }) => [step, blockers.get(step)])
   const needed = isBySelection
-    ? listNeededUnselectedHosts(
-        observed.plan,
-        dropped.flatMap(({ step }) => [step, blockers.get(step)]),
-      ).join(', ') || 'other hosts'
+    ? listNeededUnselectedHosts(observed.plan, droppedAndBlockers).join(', ') || 'other hosts'
     : ''
   const leavesOut = `${flags} ${flags.includes(' ') ? 'leave' : 'leaves'} out`
   const help =
     observed.excludedHostsHelp ??
     (isBySelection ? `run it without ${flags}` : 'run it again without --without when they are back')
-  const reasons = dropped.slice(0, MOST_NAMED_STEPS).map(({ step, why }) => `${step} (${why})`)
-  const rest = dropped.length > reasons.length ? ` and ${dropped.length - reasons.length} more` : ''
-  const droppedText = isBySelection ? dropped.map(({ step }) => step).join(', ') : reasons.join(', ') + rest
+  const reasons = dropped.map(({ step, why }) => `${step} (${why})`)
+  const droppedText = isBySelection
+    ? dropped.map(({ step }) => step).join(', ')
+    : joinFirstNames(reasons, MOST_NAMED_STEPS)
   const summary: Finding = {
     code: 'RB0860',
     severity: 'warning',
@@ -112,13 +112,15 @@ function describeMissingHosts(hosts: readonly HostName[], givenUp: readonly Host
   return `${subject(givenUp)} given up, and removed from the cluster${ofOthers}`
 }
 
-/** Names the flags that select a plan's hosts, as they were typed. */
-export function nameSelectingFlags(chosen: readonly string[] = []): string {
-  const flags = [...new Set(chosen.map(term => /^(limit|tag|skip-tag):/.exec(term)?.[1] ?? 'only'))].sort()
-  const forHosts = flags.filter(flag => !flag.endsWith('tag'))
-  return (forHosts.length > 0 ? forHosts : flags.map(flag => `${flag}s`))
-    .map(flag => `--${flag}`)
-    .join(' and ')
+const FLAG_BY_TERM_PREFIX = { 'limit:': '--limit', 'tag:': '--tags', 'skip-tag:': '--skip-tags' }
+
+export function nameFlagsThatSelectHosts(selectionTerms: readonly string[] = []): string {
+  const getTypedFlag = (term: string): string =>
+    Object.entries(FLAG_BY_TERM_PREFIX).find(([prefix]) => term.startsWith(prefix))?.[1] ?? '--only'
+  const typedFlags = [...new Set(selectionTerms.map(getTypedFlag))].sort()
+  const flagsThatNameHosts = typedFlags.filter(flag => flag === '--limit' || flag === '--only')
+  const areHostsImpliedByTags = flagsThatNameHosts.length === 0
+  return (areHostsImpliedByTags ? typedFlags : flagsThatNameHosts).join(' and ')
 }
 
 /** Lists the unselected hosts that these steps run on or ask. */

@@ -14,7 +14,7 @@ import type { ValidPlaybook } from './load.ts'
 import type { Observation } from './observation.ts'
 
 /** Warns of the volumes on the dead nodes that a plan gives up, unless the plan reports them already. */
-export async function warnOfGivenUpVolumes(
+export async function warnOfVolumesOnRemovedNodes(
   { topology, without }: ValidPlaybook,
   { plan, facts, findings }: Observation,
   isRecovery: boolean,
@@ -40,8 +40,6 @@ export async function warnOfGivenUpVolumes(
   })
   const isReported = ({ code, path }: Finding): boolean =>
     findings.some(other => other.code === code && other.path.join() === path.join())
-  return downgradeAcceptedFindings(
-    topology,
-    warnings.filter(warning => !isReported(warning)),
-  )
+  const unreported = warnings.filter(warning => !isReported(warning))
+  return downgradeAcceptedFindings(topology, unreported)
 }

@@ -22,12 +22,21 @@ export async function openHostSessions(
   extraSecretRefs?: unknown,
   access: RuntimeOptions['may'] = 'change',
 ): Promise<Connection> {
-  const secret = await fetchSecrets(listSecretReferences([hosts, extraSecretRefs]), {
-    env: io.env,
-    folder,
-  })
+  const references = listSecretReferences([hosts, extraSecretRefs])
+  const secret = await fetchSecrets(references, { env: io.env, folder })
   const runtime = connectRuntime({ hosts, without, ssh, folder, products, secret, may: access, io })
   return { runtime, sessions: openSessions(hosts, runtime.connect) }
+}
+
+export async function disconnectAfter<Opened extends { readonly sessions: Sessions }, Result>(
+  opened: Opened,
+  work: (opened: Opened) => Promise<Result>,
+): Promise<Result> {
+  try {
+    return await work(opened)
+  } finally {
+    await opened.sessions.closeAll()
+  }
 }
 
 /** Masks the playbook's secrets that can be read without a prompt or a command. Returns the references of the others. */

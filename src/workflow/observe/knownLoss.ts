@@ -25,8 +25,7 @@ import { readFactsFromHosts } from '../../run/observe.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import type { Connection } from './hostSessions.ts'
 
-/** The hosts' answers about a loss of images. */
-export interface KnownLoss {
+export interface KnownImageLoss {
   /** The loss that the hosts remember or show. */
   readonly loss: ImageLoss | undefined
   readonly facts: Facts
@@ -46,35 +45,40 @@ export async function readMissingFacts(
   return new Map([...facts, ...(await readFactsFromHosts(missingQueries, runtime, sessions)).facts])
 }
 
+export function readFactsAfresh(queries: readonly FactRef[], connection: Connection): Promise<Facts> {
+  return readMissingFacts(queries, new Map(), [], connection)
+}
+
 export async function readKnownLoss(
   topology: Topology,
   knownFacts: Facts,
   skippedHosts: readonly HostName[],
   connection: Connection,
-): Promise<KnownLoss> {
-  const facts = await readMissingFacts(
-    listImageLossQueries(topology, knownFacts),
-    knownFacts,
-    skippedHosts,
-    connection,
-  )
-  const noted = { facts, loss: findNotedLoss(topology, facts) }
-  const symptom = describeWipe(topology, facts)
-  return symptom === undefined ? noted : { facts, loss: createLoss(topology, noted, symptom, connection) }
+): Promise<KnownImageLoss> {
+  const queries = listImageLossQueries(topology, knownFacts)
+  const facts = await readMissingFacts(queries, knownFacts, skippedHosts, connection)
+  const recordedEarlier = { facts, loss: findNotedLoss(topology, facts) }
+  const signOfWipeNow = describeWipe(topology, facts)
+  if (signOfWipeNow === undefined) return recordedEarlier
+  return { facts, loss: buildDetectedImageLoss(topology, recordedEarlier, signOfWipeNow, connection) }
 }
 
 /** Reads only the hosts' notes, for a caller that has no observation. */
-export async function readNotedLoss(topology: Topology, connection: Connection): Promise<KnownLoss> {
-  const managers = topology.dtr ? (topology.ucp?.managers ?? []) : []
-  const queries = [...listLossNoteQueries(topology), ...managers.map(host => swarmQuery(host))]
-  const facts = await readMissingFacts(queries, new Map(), [], connection)
+export async function readRecordedImageLoss(
+  topology: Topology,
+  connection: Connection,
+): Promise<KnownImageLoss> {
+  const managersOfDtrSwarm = topology.dtr ? (topology.ucp?.managers ?? []) : []
+  const queriesToMatchLossToSwarm = managersOfDtrSwarm.map(host => swarmQuery(host))
+  const queries = [...listLossNoteQueries(topology), ...queriesToMatchLossToSwarm]
+  const facts = await readFactsAfresh(queries, connection)
   return { facts, loss: findNotedLoss(topology, facts) }
 }
 
 /** Describes a loss that was just seen. It keeps the date of one that is still open. */
-export function createLoss(
+export function buildDetectedImageLoss(
   topology: Topology,
-  { loss, facts }: KnownLoss,
+  { loss, facts }: KnownImageLoss,
   symptom: string,
   { runtime }: Connection,
 ): ImageLoss {
@@ -89,13 +93,13 @@ export function createLoss(
  */
 export async function noteLossBeforeRun(
   topology: Topology,
-  { loss, facts }: KnownLoss,
+  { loss, facts }: KnownImageLoss,
   connection: Connection,
   io: Io,
 ): Promise<void> {
   if (!loss) return
   const isAccepted = acceptsLostImages(topology)
-  await writeLossNote(topology, facts, isAccepted ? undefined : loss, connection, io)
+  await writeImageLossRecord(topology, facts, isAccepted ? undefined : loss, connection, io)
   if (isAccepted)
     io.err(
       `the loss of images is accepted. After this run, push again or delete the tags that cannot be pulled, and make a backup. Only then delete the entry for ${IMAGES_LOST} or RB1120 under 'accept': it would hide the next loss\n`,
@@ -103,7 +107,7 @@ export async function noteLossBeforeRun(
 }
 
 /** True if a run has nothing to add to the hosts' newest note. Some hosts may still lack a copy of it. */
-export function isLossNoted(topology: Topology, { loss, facts }: KnownLoss): boolean {
+export function isLossNoted(topology: Topology, { loss, facts }: KnownImageLoss): boolean {
   const noted = findNotedLoss(topology, facts)
   return !acceptsLostImages(topology) && canonicalJson(noted ?? null) === canonicalJson(loss ?? null)
 }
@@ -111,25 +115,25 @@ export function isLossNoted(topology: Topology, { loss, facts }: KnownLoss): boo
 /** Notes a loss like `noteLossBeforeRun`, unless another run has changed the notes while this one waited for the lock. */
 export async function noteLossUnlessOutdated(
   topology: Topology,
-  known: KnownLoss,
+  known: KnownImageLoss,
   connection: Connection,
   io: Io,
 ): Promise<void> {
   if (!known.loss) return
-  const answered = listLossNoteQueries(topology).filter(
+  const queriesAnsweredBefore = listLossNoteQueries(topology).filter(
     query => lookUpAnswer(query, known.facts) !== undefined,
   )
-  const getRevision = (facts: Facts): number => findNewestLossNote(topology, facts)?.revision ?? 0
-  const current = await readMissingFacts(answered, new Map(), [], connection)
-  if (getRevision(current) <= getRevision(known.facts))
-    await noteLossBeforeRun(topology, known, connection, io)
+  const currentFacts = await readFactsAfresh(queriesAnsweredBefore, connection)
+  const getRecordRevision = (facts: Facts): number => findNewestLossNote(topology, facts)?.revision ?? 0
+  const wasUpdatedByOtherRun = getRecordRevision(currentFacts) > getRecordRevision(known.facts)
+  if (!wasUpdatedByOtherRun) await noteLossBeforeRun(topology, known, connection, io)
 }
 
 /**
  * Writes a loss, or its end, to those of the registry's hosts that have answered and lack it.
  * @param formerStorage replaces the one in the notes, if given
  */
-export async function writeLossNote(
+export async function writeImageLossRecord(
   topology: Topology,
   facts: Facts,
   loss: ImageLoss | undefined,

@@ -12,7 +12,7 @@ export function resolveHostPattern(pattern: string, topology: Topology): readonl
   const select = (operator: string): readonly (readonly HostName[])[] =>
     parts
       .filter(part => (/^[&!]/.exec(part)?.[0] ?? '') === operator)
-      .map(part => resolvePart(part.slice(operator.length), topology))
+      .map(part => resolveHostOrRoleGlob(part.slice(operator.length), topology))
   const [joined, intersected, removed] = [select(''), select('&'), select('!')]
   const hosts = Object.keys(topology.hosts).filter(host => {
     const hasHost = (list: readonly HostName[]): boolean => list.includes(host)
@@ -29,7 +29,7 @@ export function resolveHostPattern(pattern: string, topology: Topology): readonl
 }
 
 /** Resolves a host, a role or `all`, which may have the wildcards `*` and `?`, and a subscript such as `[0]` or `[0:2]`. */
-function resolvePart(part: string, { hosts, roles }: Topology): readonly HostName[] {
+function resolveHostOrRoleGlob(part: string, { hosts, roles }: Topology): readonly HostName[] {
   const [, name = part, from, range, to] = /^(.+)\[(-?\d+)(:(\d*))?\]$/.exec(part) ?? []
   const wildcard = name
     .replaceAll(/[^\w*?]/g, '\\$&')
@@ -45,16 +45,11 @@ function resolvePart(part: string, { hosts, roles }: Topology): readonly HostNam
     ([key]) => new RegExp(`^${wildcard}$`).test(key) && (key !== 'all' || name === 'all'),
   )
   const found = [...new Set(matching.flatMap(([, members]) => members))]
-  if (found.length === 0)
-    throw new CommandError(
-      'usage',
-      `--limit: no host and no role matches '${name}'`,
-      suggestName(
-        name,
-        lists.flatMap(([key, members]) => (members.length > 0 ? key : [])),
-        'hosts and roles',
-      ),
-    )
+  if (found.length === 0) {
+    const namesWithHosts = lists.filter(([, members]) => members.length > 0).map(([key]) => key)
+    const help = suggestName(name, namesWithHosts, 'hosts and roles')
+    throw new CommandError('usage', `--limit: no host and no role matches '${name}'`, help)
+  }
   if (from === undefined) return found
   if (range === undefined) return found.slice(Number(from)).slice(0, 1)
   return found.slice(Number(from), to === '' ? undefined : Number(to) + 1)

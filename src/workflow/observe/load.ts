@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto'
 import { basename, dirname, join, relative, resolve } from 'node:path'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { insertPlaybookPath } from '../../adapters/terminal/formatCommand.ts'
@@ -8,6 +7,7 @@ import { rememberSetValues, getSetValues } from '../../adapters/terminal/setValu
 import { workingFolder } from '../../adapters/terminal/thisProcess.ts'
 import type { Edit } from '../../compile/repair.ts'
 import type { Finding } from '../../findings/finding.ts'
+import { sha256Hex } from '../../plan/canonical.ts'
 import type { Digest, HostName, Value } from '../../plan/step.ts'
 import {
   type ClusterSections,
@@ -28,7 +28,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { checkPlaybookRules } from '../../procedures/catalog/rules.ts'
 import type { PlacedFinding } from '../../views/planReport.ts'
 import { checkCustomCertificates } from './certificates.ts'
-import { nameSelectingFlags, parseWithoutFlag } from './excludeHosts.ts'
+import { nameFlagsThatSelectHosts, parseWithoutFlag } from './excludeHosts.ts'
 import { parseOnlyFlag } from './onlyFlag.ts'
 
 export interface ValidPlaybook {
@@ -56,7 +56,7 @@ export interface ValidPlaybook {
   readonly baseline?: {
     readonly edit?: Edit
     /** The keys of the edit that the topology still has, because only the playbook can give them. */
-    readonly takenKeys?: readonly string[]
+    readonly unavoidableEditKeys?: readonly string[]
     /** True if the topology still has a part of the edit that healthy members would get with a repair. */
     readonly isEntangled?: boolean
   }
@@ -139,7 +139,7 @@ export async function loadValidPlaybook(
   if (only === undefined) return { ...common, topology, without: excluded }
   const chosen = await parseOnlyFlag(only, topology)
   const allExcluded = [...new Set([...excluded, ...chosen.out])].sort()
-  const flags = nameSelectingFlags(chosen.only.chosen)
+  const flags = nameFlagsThatSelectHosts(chosen.only.chosen)
   if (chosen.only.hosts.every(host => allExcluded.includes(host)))
     throw new CommandError(
       'usage',
@@ -152,7 +152,7 @@ export async function loadValidPlaybook(
 /** Returns the playbook for a backup set: the file in UTF-8, or its merged text if it cannot be used without a base. */
 function describeCopyForBackups(path: string, { source, bases = [], written }: LoadedPlaybook): Value {
   if (bases.length > 0 && written !== undefined) return formatPlaybook(written)
-  return { file: basename(path), sha256: createHash('sha256').update(source).digest('hex') }
+  return { file: basename(path), sha256: sha256Hex(source) }
 }
 
 export function checkPlaybook(path: string, setValues: readonly string[] = []): Promise<LoadedPlaybook> {
@@ -178,11 +178,11 @@ export async function loadWithAllRules(
     return checkPlaybookRules(topology, checkFiles(topology))
   })
   if (!loadedTopology?.steps?.length && !loadedTopology?.services) return loaded
-  const [{ loadInterpretersForPlaybook: loadToolsFor }, { products }] = await Promise.all([
+  const [{ loadInterpretersForPlaybook }, { products }] = await Promise.all([
     import('../../steps/language/interpreters.ts'),
     import('../../procedures/catalog/products.ts'),
   ])
-  await loadToolsFor(loadedTopology)
+  await loadInterpretersForPlaybook(loadedTopology)
   const customStepProducts = products.filter(product => product.place ?? product.followsCustomSteps)
   return loaded.recheckWithRules(topology =>
     checkPlaybookRules(topology, [

@@ -8,8 +8,8 @@ import type { Facts } from '../../plan/fact.ts'
 import { adviseOtherNode } from '../../procedures/apply/volumes/otherNode.ts'
 import type { Connection } from './hostSessions.ts'
 import type { ValidPlaybook } from './load.ts'
-import { listBackups, withLossFindings, withoutDamagedRestoreOption } from './restorable.ts'
-import type { Observation, Restorable } from './observation.ts'
+import { listBackups, withLossFindingsFirst, withoutDamagedRestoreOption } from './restorable.ts'
+import type { Observation, DataLossReport } from './observation.ts'
 
 /** Names each volume and service whose data is missing, and is in a backup. Only a loss that was seen refuses the plan. */
 export async function addLostDataItems(
@@ -33,17 +33,15 @@ export async function addLostDataItems(
           reportLoss(one, playbook, facts),
         )
   const losses = [...earlier, ...found]
-  return {
-    ...observation,
-    losses,
-    findings: withLossFindings(
-      observation.findings,
-      losses.map(({ finding }) => finding),
-    ),
-  }
+  const lossFindings = losses.map(({ finding }) => finding)
+  return { ...observation, losses, findings: withLossFindingsFirst(observation.findings, lossFindings) }
 }
 
-function reportUnreadableStore({ code, path, symptom }: MissingData, why: string, file: string): Restorable {
+function reportUnreadableStore(
+  { code, path, symptom }: MissingData,
+  why: string,
+  file: string,
+): DataLossReport {
   const message = `${symptom}, and the backup store cannot be read: ${why}`
   const help = `make it readable, since it may have the data: \`${formatCommand({ verb: 'backup list', file })}\` must work first`
   return { finding: createFinding(code, path, message, help), data: { is: 'unknown' } }
@@ -53,7 +51,7 @@ function reportLoss(
   loss: ReturnType<typeof chooseRestoreOptions<BackupSummary>>[number],
   { topology, file }: ValidPlaybook,
   facts: Facts,
-): Restorable {
+): DataLossReport {
   const { part, path, code, symptom, volume, isUnseen, survivors, source, wanted, volumes } = loss
   const restore = `\`${formatCommand({ verb: 'restore', file, flags: { backup: source.name, volume: volumes } })}\``
   const edit = isUnseen && volume && adviseOtherNode(topology, facts, volume)

@@ -1,7 +1,7 @@
 import { CommandError } from '../../adapters/terminal/exit.ts'
-import { checkHolds } from '../../plan/check.ts'
+import { isGoalMet } from '../../plan/check.ts'
 import { FailedHosts } from '../../plan/failing.ts'
-import type { HostName } from '../../plan/step.ts'
+import type { HostName, Step } from '../../plan/step.ts'
 import { excludeHosts } from './excludeHosts.ts'
 import type { ValidPlaybook } from './load.ts'
 import type { Observation } from './observation.ts'
@@ -17,20 +17,17 @@ export function applyMayFailFlag(playbook: ValidPlaybook, mayFail: number | unde
   return { ...playbook, topology: { ...playbook.topology, mayFail } }
 }
 
-/**
- * Removes the unreachable hosts from the plan, but only if the playbook's `mayFail` setting allows all steps on those hosts
- * to fail.
- */
+/** Applies only if `mayFail` allows all steps on the unreachable hosts to fail. */
 export function excludeTolerableUnreachable(observed: Observation): Observation {
   const unreachable = [...observed.unreachable.keys()].sort()
-  const failing = new FailedHosts()
-  const pendingSteps = observed.plan.steps.filter(
-    step =>
-      unreachable.includes(step.host) &&
-      !step.barrier &&
-      (step.goal.length === 0 || !step.goal.every(check => checkHolds(check, observed.facts))),
-  )
-  if (pendingSteps.length === 0 || !pendingSteps.every(step => failing.tolerates(step))) return observed
+  const stepsBoundToFail = observed.plan.steps.filter(step => {
+    const onlyOrdersOtherSteps = step.barrier === true
+    return unreachable.includes(step.host) && !onlyOrdersOtherSteps && !isGoalMet(step, observed.facts)
+  })
+  const failureTally = new FailedHosts()
+  const countFailureAndCheckLimit = (step: Step): boolean => failureTally.tolerates(step)
+  const isCoveredByMayFail = stepsBoundToFail.length > 0 && stepsBoundToFail.every(countFailureAndCheckLimit)
+  if (!isCoveredByMayFail) return observed
   const { excludedHostsHelp = 'run the same command again once the failed hosts are reachable' } = observed
   const reduced = excludeHosts({ ...observed, excludedHostsHelp }, unreachable)
   return {

@@ -11,7 +11,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import type { LeaseSnapshot } from '../../run/lease.ts'
 import { type Observed, readFactsFromHosts } from '../../run/observe.ts'
 import type { Sessions, Runtime } from '../../run/runtime.ts'
-import type { KnownLoss } from './knownLoss.ts'
+import type { KnownImageLoss } from './knownLoss.ts'
 
 /** A plan together with the facts that it was compiled from. */
 export interface Observation {
@@ -31,8 +31,8 @@ export interface Observation {
   /** Results of the first round, which includes the queries that were sent along for the caller. */
   readonly firstRound?: Observed | undefined
   /** The data that is missing on the hosts, if the backup store has it or could not be read. */
-  readonly losses?: readonly Restorable[]
-  readonly knownLoss?: KnownLoss
+  readonly losses?: readonly DataLossReport[]
+  readonly knownLoss?: KnownImageLoss
 }
 
 /**
@@ -78,15 +78,8 @@ export async function observeHosts(
       const further = forFindings.length > 0 && (await readFactsFromHosts(forFindings, runtime, sessions))
       const allFacts = further ? new Map([...facts, ...further.facts]) : facts
       const findings = collectFindings(topology, products, allFacts)
-      const observation = {
-        plan,
-        facts,
-        refs: [...asked.values()],
-        unreachable,
-        findings,
-        before,
-        firstRound,
-      }
+      const refs = [...asked.values()]
+      const observation = { plan, facts, refs, unreachable, findings, before, firstRound }
       return further ? { ...observation, findingFacts: further.facts } : observation
     }
     for (const ref of unread) asked.set(factKey(ref), ref)
@@ -144,7 +137,7 @@ export function planForEmptyHosts(
 }
 
 /** The state of data that is missing on the hosts, with the finding that reports it. */
-export interface Restorable {
+export interface DataLossReport {
   readonly finding: Finding
   readonly data: DataState
   /** The backup set that has the data. */

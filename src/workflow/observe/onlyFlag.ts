@@ -1,4 +1,5 @@
 import { CommandError } from '../../adapters/terminal/exit.ts'
+import { getOwn } from '../../plan/collections.ts'
 import { listInvolvedHosts } from '../../plan/namedHosts.ts'
 import { findClosestMatch, suggestName } from '../../plan/nearest.ts'
 import { keepsProducts, listMissingHosts } from '../../plan/only.ts'
@@ -91,10 +92,8 @@ export async function parseOnlyFlag(text: string, topology: Topology): Promise<O
     ...selection,
     ...(leftOut && { leftOut }),
   }
-  const involved = new Set([
-    ...hosts,
-    ...(await findSupportingHosts(only, topology, wanted.length < all.length || named.size > 0)),
-  ])
+  const areHostsSelected = wanted.length < all.length || named.size > 0
+  const involved = new Set([...hosts, ...(await findSupportingHosts(only, topology, areHostsSelected))])
   return { only, out: all.filter(host => !involved.has(host)) }
 }
 
@@ -139,15 +138,10 @@ async function findSupportingHosts(
   // Before a member goes down, the other members of its quorums must be checked, so those hosts are needed too.
   const members = products.flatMap(product => product.listMembers?.(topology, new Map()) ?? [])
   const goingDown = listHostsThatMayGoDown(expansion.selectedEntries, members)
-  const quorums =
-    goingDown.size === 0
-      ? []
-      : products
-          .filter(product => product.wanted(topology))
-          .flatMap(product => product.quorums(topology, new Map()))
-          .filter(quorum =>
-            listInvolvedHosts({ hosts, steps: [], quorums: [quorum] }).some(host => goingDown.has(host)),
-          )
+  const losesMember = (quorum: Plan['quorums'][number]): boolean =>
+    listInvolvedHosts({ hosts, steps: [], quorums: [quorum] }).some(host => goingDown.has(host))
+  const productsAtRisk = goingDown.size === 0 ? [] : products.filter(product => product.wanted(topology))
+  const quorums = productsAtRisk.flatMap(product => product.quorums(topology, new Map())).filter(losesMember)
   // A manager moves the stacks' tasks off a node that goes down.
   const managers = goingDown.size > 0 && topology.stacks ? (topology.swarm ?? topology.ucp)?.managers : []
   // Also include the hosts that have to be queried in order to plan the selected steps.
@@ -245,7 +239,7 @@ function resolveOnlyTerm(word: string, topology: Topology): OnlyTerm {
 
 function resolveHostOrRole(name: string, { hosts, roles }: Topology): readonly HostName[] | undefined {
   if (Object.hasOwn(hosts, name)) return [name]
-  const role = Object.hasOwn(roles, name) ? roles[name] : undefined
+  const role = getOwn(roles, name)
   return role !== undefined && role.length > 0 ? role : undefined
 }
 

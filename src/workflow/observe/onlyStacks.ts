@@ -7,17 +7,15 @@ import type { StackSelection } from '../../playbook/stacks.ts'
 import type { SelectedScope, Topology } from '../../playbook/topology.ts'
 import { readDeclaredStack } from '../../products/stacks/declared.ts'
 
-/** Maps the names of all stacks and services to what they select. */
 export function listStackTerms(topology: Topology): ReadonlyMap<string, StackSelection> {
   const stacks = topology.stacks ?? []
-  return new Map<string, StackSelection>([
-    ...stacks.flatMap(stack =>
-      readDeclaredStack(topology, stack).services.map(
-        ({ name, spec }) => [spec.Name, { name: stack.name, services: [name] }] as const,
-      ),
+  const singleServices = stacks.flatMap(stack =>
+    readDeclaredStack(topology, stack).services.map(
+      ({ name, spec: { Name: fullName } }) => [fullName, { name: stack.name, services: [name] }] as const,
     ),
-    ...stacks.map(({ name }) => [name, { name }] as const),
-  ])
+  )
+  const wholeStacks = stacks.map(({ name }) => [name, { name }] as const)
+  return new Map<string, StackSelection>([...singleServices, ...wholeStacks])
 }
 
 /** Resolves a term such as `shop@7`. The prefix `stack:` is for a name that a host, role or step has too. */
@@ -62,12 +60,8 @@ export function selectStacks(
         '--prune needs a whole stack',
         `write --only ${name}, or leave --prune out`,
       )
-    return (
-      wholeStack ?? {
-        name,
-        services: [...new Set(termsOfStack.flatMap(({ services = [] }) => services))].sort(),
-      }
-    )
+    const serviceNames = new Set(termsOfStack.flatMap(({ services = [] }) => services))
+    return wholeStack ?? { name, services: [...serviceNames].sort() }
   })
   return { hosts, stacks, products: ['stacks', 'volumes'] }
 }

@@ -16,8 +16,8 @@ import { groupBy } from '../../views/lists.ts'
 import { checkRecord } from './checkRecord.ts'
 import { connectRuntime, indexFactDefinitions } from './connect.ts'
 import { excludeHosts } from './excludeHosts.ts'
-import { checkJoiningVolumeHosts } from './emptyVolumeHosts.ts'
-import { warnOfGivenUpVolumes } from './givenUpVolumes.ts'
+import { checkWipedVolumeHostsAboutToJoin } from './emptyVolumeHosts.ts'
+import { warnOfVolumesOnRemovedNodes } from './givenUpVolumes.ts'
 import type { Connection } from './hostSessions.ts'
 import { readKnownLoss } from './knownLoss.ts'
 import { addLostDataItems } from './lostDataItems.ts'
@@ -90,11 +90,8 @@ export async function readHosts(
   const secretReferences = listSecretReferences([hosts, offlineObservation.refs, queries, steps, alsoNeeded])
   // Only the hosts' answers tell whether a step needs the unlock key.
   const unlockKey = access === 'change' && getClusterSpec(topology)?.unlockKey
-  const secret = await fetchSecrets(
-    secretReferences,
-    { env: io.env, folder },
-    unlockKey ? [unlockKey.secret] : [],
-  )
+  const secretsReadOnDemand = unlockKey ? [unlockKey.secret] : []
+  const secret = await fetchSecrets(secretReferences, { env: io.env, folder }, secretsReadOnDemand)
   const isHurried = isUrgent && !playbook.hasOwnConnectTimeout
   const ssh = {
     ...topology.ssh,
@@ -140,33 +137,35 @@ export async function guardPlan(
   io: Io,
   secret?: (reference: string) => string,
 ): Promise<Observation> {
-  const isLikeApply = purpose === 'apply' || purpose === 'converge'
+  const isApplyOrConverge = purpose === 'apply' || purpose === 'converge'
   const { topology, without } = playbook
   const givenUp =
     purpose === 'recover'
       ? listHostsRemovedBy(observation.plan.steps, without, topology, observation.facts)
       : []
-  const safe = addSafetyFindings({ ...observation, givenUp }, without, topology, isLikeApply)
-  const skipped = [...playbook.without, ...observation.unreachable.keys()]
-  const hasAllProducts = playbook.topology.only?.products === undefined
+  const safe = addSafetyFindings({ ...observation, givenUp }, without, topology, isApplyOrConverge)
+  const skipped = [...without, ...observation.unreachable.keys()]
+  const hasAllProducts = topology.only?.products === undefined
   // A migration's topology is made of two playbooks, and a cluster that has to be started has its own plan next.
   const knownLoss =
     purpose === 'migrate' || purpose === 'start' || !hasAllProducts
       ? undefined
-      : await readKnownLoss(playbook.topology, observation.facts, skipped, connection)
+      : await readKnownLoss(topology, observation.facts, skipped, connection)
   const guarded = { ...addPlaybookFindings(safe, playbook, secret), ...(knownLoss && { knownLoss }) }
   const withLoss =
     hasAllProducts && MAY_HIDE_LOSS.includes(purpose)
       ? await addLostDataFinding(playbook, guarded, connection, io)
       : guarded
   const checked =
-    hasAllProducts && isLikeApply ? await addLostDataItems(playbook, withLoss, connection, io) : withLoss
+    hasAllProducts && isApplyOrConverge
+      ? await addLostDataItems(playbook, withLoss, connection, io)
+      : withLoss
   const givenUpVolumes =
-    isLikeApply || purpose === 'recover'
-      ? await warnOfGivenUpVolumes(playbook, checked, purpose === 'recover', connection)
+    isApplyOrConverge || purpose === 'recover'
+      ? await warnOfVolumesOnRemovedNodes(playbook, checked, purpose === 'recover', connection)
       : []
   const emptyVolumeHosts =
-    purpose === 'recover' ? await checkJoiningVolumeHosts(playbook, checked, connection, io) : []
+    purpose === 'recover' ? await checkWipedVolumeHostsAboutToJoin(playbook, checked, connection, io) : []
   // Insert the playbook's path into the commands that the help texts suggest, so that they can be copied and run.
   const findings = [
     ...givenUpVolumes,

@@ -38,15 +38,15 @@ import { StoreError } from '../../run/store.ts'
 import type { Connection } from './hostSessions.ts'
 import { readMissingFacts } from './knownLoss.ts'
 import type { ValidPlaybook } from './load.ts'
-import type { Observation, Restorable } from './observation.ts'
+import type { Observation, DataLossReport } from './observation.ts'
 
 /** Returns advice to restore a backup if the plan would install an empty cluster or registry whose data is in a backup. */
-async function findRestorable(
+async function findLossThatPlanWouldHide(
   playbook: ValidPlaybook,
   observation: Observation,
   connection: Connection,
   io: Io,
-): Promise<Restorable | undefined> {
+): Promise<DataLossReport | undefined> {
   const { topology, without } = playbook
   const runsElsewhere = observation.findings.some(
     finding => means(finding, 'dataElsewhere') && finding.severity === 'error',
@@ -54,28 +54,24 @@ async function findRestorable(
   if (topology.backup === undefined || runsElsewhere) return undefined
   const skipped = [...without, ...observation.unreachable.keys()]
   const queries = listLossQueries(topology, observation.facts)
-  const facts = await readMissingFacts(
-    queries,
-    observation.knownLoss?.facts ?? observation.facts,
-    skipped,
-    connection,
-  )
+  const knownFacts = observation.knownLoss?.facts ?? observation.facts
+  const facts = await readMissingFacts(queries, knownFacts, skipped, connection)
   const losses = findLosses({ topology, facts, lost: without }).filter(loss =>
     wouldHideLoss(loss, observation.plan, facts),
   )
   if (losses.length === 0) return undefined
 
   const backupSets = await listBackups(topology.backup.store, playbook.folder, connection, io)
-  const verdicts = losses.flatMap(loss => judgeLoss(loss, backupSets, playbook, facts) ?? [])
-  return findFirstLoss(verdicts)
+  const verdicts = losses.flatMap(loss => reportLossAndItsBackup(loss, backupSets, playbook, facts) ?? [])
+  return findLossToRepairFirst(verdicts)
 }
 
 /** A damaged backup set shows that data is lost, and so keeps `apply` from starting empty. But it is no way back. */
 export function withoutDamagedRestoreOption(
-  restorable: Restorable,
+  restorable: DataLossReport,
   file: string,
   wanted?: WantedData,
-): Restorable {
+): DataLossReport {
   const { finding, data, source } = restorable
   const damage = source && explainDamage(source, wanted)
   if (!source || damage === undefined || data.is !== 'lost') return restorable
@@ -85,18 +81,20 @@ export function withoutDamagedRestoreOption(
 }
 
 /** Puts the findings about losses first, in place of those that tell the same without knowing the backups. */
-export function withLossFindings<F extends { readonly code: string; readonly message: string }>(
+export function withLossFindingsFirst<F extends { readonly code: string; readonly message: string }>(
   findings: readonly F[],
   losses: readonly F[],
 ): readonly F[] {
-  // Each volume has a finding of its own.
-  const isReplaced = ({ code, message }: F): boolean =>
-    losses.some(loss => loss.code === code && (code !== DATA_LOST || loss.message.startsWith(message)))
-  return [...losses, ...findings.filter(finding => !isReplaced(finding))]
+  const supersedes = (loss: F, finding: F): boolean => {
+    if (loss.code !== finding.code) return false
+    const isReportedOncePerVolume = loss.code === DATA_LOST
+    const namesSameVolume = loss.message.startsWith(finding.message)
+    return !isReportedOncePerVolume || namesSameVolume
+  }
+  return [...losses, ...findings.filter(finding => !losses.some(loss => supersedes(loss, finding)))]
 }
 
-/** Returns the loss to repair first. */
-export function findFirstLoss(losses: readonly Restorable[] = []): Restorable | undefined {
+export function findLossToRepairFirst(losses: readonly DataLossReport[] = []): DataLossReport | undefined {
   return losses.find(({ data }) => data.is !== 'intact') ?? losses[0]
 }
 
@@ -106,7 +104,7 @@ export async function addLostDataFinding(
   connection: Connection,
   io: Io,
 ): Promise<Observation> {
-  const restorable = await findRestorable(playbook, observation, connection, io)
+  const restorable = await findLossThatPlanWouldHide(playbook, observation, connection, io)
   if (restorable === undefined) {
     const { loss } = observation.knownLoss ?? {}
     if (!loss || acceptsLostImages(playbook.topology)) return observation
@@ -120,7 +118,7 @@ export async function addLostDataFinding(
   return {
     ...observation,
     losses: [restorable],
-    findings: withLossFindings(otherFindings, [restorable.finding]),
+    findings: withLossFindingsFirst(otherFindings, [restorable.finding]),
   }
 }
 
@@ -158,13 +156,13 @@ function checkBackupIsRestorable(topology: Topology, backupSet: BackupSet, facts
 
 const INTACT: DataState = { is: 'intact' }
 
-function judgeLoss(
+function reportLossAndItsBackup(
   loss: Loss,
   backupSets: Listing,
   { topology, file }: ValidPlaybook,
   facts: Facts,
-): Restorable | undefined {
-  const unlessAccepted = (restorable: Restorable): Restorable => {
+): DataLossReport | undefined {
+  const asIntactIfAccepted = (restorable: DataLossReport): DataLossReport => {
     const [finding = restorable.finding] = downgradeAcceptedFindings(topology, [restorable.finding])
     return finding.severity === 'error' ? restorable : { finding, data: INTACT }
   }
@@ -173,7 +171,7 @@ function judgeLoss(
     // The playbook explicitly accepts starting with an empty cluster, so an unreadable backup store does not matter.
     if (isAccepted(topology, loss.code)) return undefined
     const list = formatCommand({ verb: 'backup list', file })
-    return unlessAccepted({
+    return asIntactIfAccepted({
       finding: reportUnreadableBackupStore(loss, backupSets.unreadable, list),
       data: { is: 'unknown' },
     })
@@ -200,7 +198,7 @@ function judgeLoss(
     wayBack,
     ...(isStorageEmptied === false && { isUnseen: true }),
   }
-  const restorable = unlessAccepted(
+  const restorable = asIntactIfAccepted(
     withoutDamagedRestoreOption({ data, source: newest, finding: report }, file),
   )
   const isUninstalled = loss.part === 'cluster' || listRegistryAccesses(topology, facts).length === 0

@@ -20,9 +20,9 @@ import { findApplicableRecoveryRecipes, findRecipeByName } from '../../procedure
 import { groupBy } from '../../views/lists.ts'
 import type { Advice, ReportedFinding } from '../../views/status.ts'
 import { adviseRollbackOfRelease } from './brokenRelease.ts'
-import { forecastRepair, type RepairForecast } from './forecastRepair.ts'
+import { forecastRepair, NOT_WORTH_ADVISING, type RepairForecast } from './forecastRepair.ts'
 import { listDrift, type StatusContext } from './observeCluster.ts'
-import { listSetFlagsThatKeepReleases, mayApplyUndoRelease } from './releasedValues.ts'
+import { listSetFlagsToKeepDeployedValues, couldApplyRevertDeployedValues } from './releasedValues.ts'
 import { adviseOnStoppedRun } from './unfinishedRun.ts'
 
 export interface AdviceContext extends StatusContext {
@@ -30,8 +30,7 @@ export interface AdviceContext extends StatusContext {
   readonly isServed: boolean
   /** True if clients are served and all members are well. */
   readonly isHealthy: boolean
-  /** True if nothing is installed. */
-  readonly isEmpty: boolean
+  readonly isNothingInstalled: boolean
 }
 
 export interface ClusterAdvice {
@@ -50,21 +49,21 @@ export interface ClusterAdvice {
  * @param knownErrors errors about the observation's facts, which speak against `apply` too
  */
 export async function adviseOnCluster(
-  statusContext: AdviceContext,
+  context: AdviceContext,
   knownErrors: readonly ReportedFinding[],
 ): Promise<ClusterAdvice> {
-  const { playbook, facts } = statusContext
-  const { hasDrift, edit } = statusContext.diagnosis
-  const forecast = createForecaster(statusContext)
+  const { playbook, facts } = context
+  const { hasDrift, edit } = context.diagnosis
+  const forecast = createCachedRepairForecaster(context)
   const isBackupRequired =
     playbook.topology.backup !== undefined &&
     hasDrift &&
     lacksOnlyBackup(await forecast({ verb: edit ? 'converge' : 'apply' }))
-  const diagnosis: Diagnosis = { ...statusContext.diagnosis, ...(isBackupRequired && { backup: 'required' }) }
-  const { remedies, usefulRepairs, idleRepairs, refusals } = await tryRemedies(
+  const diagnosis: Diagnosis = { ...context.diagnosis, ...(isBackupRequired && { backup: 'required' }) }
+  const { remedies, usefulRepairs, idleRepairs, refusals } = await selectUsefulRemedies(
     diagnosis,
     forecast,
-    statusContext,
+    context,
   )
   const idleRestores = idleRepairs.filter(repair => repair.verb === 'restore')
   const postponed = idleRestores.flatMap(restore => awaitHostsForRestore(restore.set))
@@ -76,15 +75,15 @@ export async function adviseOnCluster(
   const errors = isCauseKnown || mustPersonAct ? [] : [...refusals, ...knownErrors]
   const mayResumeCarryOutEdit = edit || (diagnosis.mayStepsBeEdited && usefulRepairs[0]?.verb === 'converge')
   const resumeAdvice =
-    isLikeApply(usefulRepairs[0]) && !mayResumeCarryOutEdit
-      ? await adviseOnStoppedRun({ ...statusContext, ...statusContext.connection }, statusContext.io)
+    isApplyOrConverge(usefulRepairs[0]) && !mayResumeCarryOutEdit
+      ? await adviseOnStoppedRun({ ...context, ...context.connection }, context.io)
       : undefined
   const toAdvice = (remedy: Remedy): Advice =>
-    resumeAdvice && isLikeApply(remedy.repair?.(diagnosis))
+    resumeAdvice && isApplyOrConverge(remedy.repair?.(diagnosis))
       ? resumeAdvice
-      : describeRemedy(remedy, diagnosis, statusContext)
-  const context = { topology: playbook.topology, facts, lost: diagnosis.silent }
-  const fittingRecipes = findApplicableRecoveryRecipes(context, diagnosis).map(({ name }) => name)
+      : describeRemedy(remedy, diagnosis, context)
+  const recoveryContext = { topology: playbook.topology, facts, lost: diagnosis.silent }
+  const fittingRecipes = findApplicableRecoveryRecipes(recoveryContext, diagnosis).map(({ name }) => name)
   const isKnown = (error: ReportedFinding): boolean =>
     knownErrors.some(({ message }) => message === error.message)
   const urgent = remedies.filter(one => !one.isHint).map(one => (one === awaitHosts && waits[0]) || one)
@@ -98,44 +97,45 @@ export async function adviseOnCluster(
     ...firstErrorOfEachCode.map(error => describeError(error, isKnown(error))),
     ...hints.map(toAdvice),
   ]
-  const isEditInTheWay = edit && !statusContext.isHealthy && advice.length === 0
+  const doesEditBlockRepair = edit && !context.isHealthy && advice.length === 0
   return {
-    advice: isEditInTheWay ? [adviseOnEditInTheWay(edit, playbook.file)] : advice,
+    advice: doesEditBlockRepair ? [adviseOnPlaybookEditThatBlocksRepair(edit, playbook.file)] : advice,
     repairs: usefulRepairs.filter(({ verb }) => !['explain', 'backup list', 'plan'].includes(verb)),
     recipes,
     refusals: [...new Map(refusals.map(error => [error.message, error])).values()],
   }
 }
 
-const isLikeApply = (repair: Repair | undefined): boolean =>
+const isApplyOrConverge = (repair: Repair | undefined): boolean =>
   repair?.verb === 'apply' || repair?.verb === 'converge'
 
 /** Returns a function that plans each repair once. It finds no work for `apply` while an edit waits, nor for a repair of what is well. */
-function createForecaster(context: AdviceContext) {
-  const { isHealthy, isEmpty, diagnosis } = context
+function createCachedRepairForecaster(context: AdviceContext) {
+  const { isHealthy, isNothingInstalled, diagnosis } = context
   const forecasts = new Map<string, Promise<RepairForecast>>()
   return (repair: Repair): Promise<RepairForecast> => {
-    const wouldApplyEdit = repair.verb === 'apply' && diagnosis.edit !== undefined && !isEmpty
-    const hasNothingToRepair = repair.verb === 'converge' && (isHealthy || isEmpty)
-    if (wouldApplyEdit || hasNothingToRepair) return Promise.resolve({ errors: [], hasWork: false })
+    const wouldRollOutPendingEdit =
+      repair.verb === 'apply' && diagnosis.edit !== undefined && !isNothingInstalled
+    const hasNoDamageToRepair = repair.verb === 'converge' && (isHealthy || isNothingInstalled)
+    if (wouldRollOutPendingEdit || hasNoDamageToRepair) return Promise.resolve(NOT_WORTH_ADVISING)
     return getOrCompute(forecasts, JSON.stringify(repair), () => forecastRepair(repair, context))
   }
 }
 
-function adviseOnEditInTheWay({ is }: Edit, file: string): Advice {
-  if (is === 'older checkout') return { say: 'update the checkout, and ask again', next: [] }
-  const choice = is === 'waiting' ? 'Take it back and ask again, or see' : 'See'
-  const say = `no repair can go on without the edit. ${choice} what it changes`
+function adviseOnPlaybookEditThatBlocksRepair({ is: editState }: Edit, file: string): Advice {
+  if (editState === 'older checkout') return { say: 'update the checkout, and ask again', next: [] }
+  const isOnNoHostYet = editState === 'waiting'
+  const revertOrReview = 'Take it back and ask again, or see what it changes'
+  const say = `no repair can go on without the edit. ${isOnNoHostYet ? revertOrReview : 'See what it changes'}`
   return { say, next: [formatCommand({ verb: 'plan', file })] }
 }
 
-function lacksOnlyBackup(forecast: RepairForecast | undefined): boolean {
-  const errors = forecast?.errors ?? []
+function lacksOnlyBackup({ errors }: RepairForecast): boolean {
   return errors.length > 0 && errors.every(finding => means(finding, 'backupRequired'))
 }
 
 /** Plans the repair of each remedy, and drops the remedies whose repair would be refused or has nothing to do. */
-async function tryRemedies(
+async function selectUsefulRemedies(
   diagnosis: Diagnosis,
   forecast: (repair: Repair) => Promise<RepairForecast>,
   context: StatusContext,
@@ -149,10 +149,10 @@ async function tryRemedies(
     const repair = remedy.repair?.(diagnosis)
     if (repair) {
       const key = JSON.stringify(repair)
-      if (triedKeys.has(key) || usefulRepairs.some(earlier => includesRepair(earlier, repair))) continue
+      if (triedKeys.has(key) || usefulRepairs.some(earlier => doesRepairCoverOther(earlier, repair))) continue
       triedKeys.add(key)
       // The next remedy starts the cluster too, and deploys nothing.
-      if (isLikeApply(repair) && diagnosis.isAsleep && mayApplyUndoRelease(context)) continue
+      if (isApplyOrConverge(repair) && diagnosis.isAsleep && couldApplyRevertDeployedValues(context)) continue
       const { errors, hasWork } = await forecast(repair)
       if (errors.length > 0 && usefulRepairs.length === 0) refusedRepairs.push({ repair, errors })
       if (errors.length === 0) (hasWork ? usefulRepairs : idleRepairs).push(repair)
@@ -163,7 +163,7 @@ async function tryRemedies(
   }
   // A refusal after a useful repair does not matter yet. A refusal before one matters only for `apply` and `restore`.
   const matters = (repair: Repair) =>
-    usefulRepairs.length === 0 || isLikeApply(repair) || repair.verb === 'restore'
+    usefulRepairs.length === 0 || isApplyOrConverge(repair) || repair.verb === 'restore'
   const refusals = refusedRepairs.filter(({ repair }) => matters(repair)).flatMap(({ errors }) => errors)
   return { remedies, usefulRepairs, idleRepairs, refusals }
 }
@@ -171,20 +171,19 @@ async function tryRemedies(
 function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, context: AdviceContext): Advice {
   const { file, without } = context.playbook
   const repair = remedy.repair?.(diagnosis)
-  const rollback = isLikeApply(repair) ? adviseRollbackOfRelease(context) : undefined
+  const rollback = isApplyOrConverge(repair) ? adviseRollbackOfRelease(context) : undefined
   if (rollback) return rollback
-  const assignments = listSetFlagsThatKeepReleases(context)
+  const assignments = listSetFlagsToKeepDeployedValues(context)
   if (repair?.verb === 'apply' && !assignments)
     return {
       say: 'see what differs, and how to keep the released values, which a plain apply would take back',
       next: [formatCommand({ verb: 'plan', file, flags: { without: diagnosis.silent } })],
     }
   // The hosts cannot tell a change by hand from an edit of, say, a custom step.
-  const mayBeEdit = diagnosis.mayStepsBeEdited === true && !context.isEmpty
-  if (
-    repair?.verb === 'apply' &&
-    (mayBeEdit || (!repair.prune && (context.isHealthy || wouldChangeServingHosts(context))))
-  )
+  const mayBeEdit = diagnosis.mayStepsBeEdited === true && !context.isNothingInstalled
+  const mustReviewFirst = (prunes: boolean | undefined): boolean =>
+    mayBeEdit || (!prunes && (context.isHealthy || wouldChangeServingHosts(context)))
+  if (repair?.verb === 'apply' && mustReviewFirst(repair.prune))
     return {
       say: repair.prune ? remedy.say(diagnosis) : 'see how the hosts differ from the playbook',
       next: [
@@ -197,7 +196,7 @@ function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, context: AdviceCon
     remedy.givesUp && repair?.verb !== 'restore' ? adviseOnFirstVolumeOfLostHosts(hostsToGiveUp, context) : []
   return {
     say: insertPlaybookPath([remedy.say(diagnosis), ...ofVolumes].join('. '), file),
-    next: repair ? toCommands(repair, diagnosis, file, assignments).map(formatCommand) : [],
+    next: repair ? listCommandsOfRepair(repair, diagnosis, file, assignments).map(formatCommand) : [],
     ...(repair && { repair }),
     ...(repair && isStage(repair) && { isRepair: true }),
     ...(remedy.givesUp && hostsToGiveUp.length > 0 && { givesUp: hostsToGiveUp }),
@@ -205,11 +204,11 @@ function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, context: AdviceCon
 }
 
 /** True if `apply` would run a custom step although all is served. */
-function wouldChangeServingHosts({ isServed, isEmpty, observation }: AdviceContext): boolean {
+function wouldChangeServingHosts({ isServed, isNothingInstalled, observation }: AdviceContext): boolean {
   const dueIds = listDrift(observation).map(({ step }) => step)
   return (
     isServed &&
-    !isEmpty &&
+    !isNothingInstalled &&
     observation.plan.steps.some(step => comesFromPlaybook(step) && dueIds.includes(step.id))
   )
 }
@@ -246,16 +245,16 @@ function describeError({ code, message, help }: ReportedFinding, isCause: boolea
 
 const RECIPES_COVERED_BY_APPLY = ['power-cut', 'lb-loss', 'worker-loss']
 
-function includesRepair(whole: Repair, part: Repair): boolean {
+function doesRepairCoverOther(whole: Repair, part: Repair): boolean {
   if (part.verb === 'apply') return whole.verb === 'converge' && !part.prune
   if (part.verb !== 'recover') return false
-  if (isLikeApply(whole)) return RECIPES_COVERED_BY_APPLY.includes(part.recipe)
+  if (isApplyOrConverge(whole)) return RECIPES_COVERED_BY_APPLY.includes(part.recipe)
   if (whole.verb !== 'recover') return false
   const coveredRecipes = findRecipeByName(whole.recipe)?.includes ?? []
   return coveredRecipes.includes(part.recipe)
 }
 
-function toCommands(
+function listCommandsOfRepair(
   repair: Repair,
   { silent: without, isAsleep, edit, mayStepsBeEdited }: Diagnosis,
   file: string,
@@ -268,12 +267,8 @@ function toCommands(
       if (verb === 'converge' && (edit || mayStepsBeEdited || !assignments)) return [{ verb: 'repair', file }]
       const flags = { without, prune: repair.verb === 'apply' && repair.prune }
       // A stopped cluster cannot show its plan yet.
-      return (isAsleep ? ['apply'] : ['plan', 'apply']).map(verb => ({
-        verb,
-        file,
-        assignments: assignments ?? [],
-        flags,
-      }))
+      const verbs = isAsleep ? ['apply'] : ['plan', 'apply']
+      return verbs.map(verb => ({ verb, file, assignments: assignments ?? [], flags }))
     }
     case 'recover':
       return [{ verb, subject: repair.recipe, file, flags: { without, 'dry-run': true } }]

@@ -26,10 +26,8 @@ export async function findCauses(
   const { topology } = playbook
   const wantedProducts = products.filter(product => product.wanted(topology))
   const productProblems = wantedProducts.flatMap(product => product.listProblems?.(topology, facts) ?? [])
-  const problems = groupBy(
-    chooseProblems(context, productProblems, machines, advice),
-    ({ host, text }) => host ?? text,
-  ).map(([first]) => first)
+  const shownProblems = chooseProblems(context, productProblems, machines, advice)
+  const problems = groupBy(shownProblems, ({ host, text }) => host ?? text).map(([first]) => first)
 
   const queries = problems.some(({ host }) => host !== undefined)
     ? wantedProducts.flatMap(product => product.listDowntimeQueries?.(topology, facts) ?? [])

@@ -17,7 +17,7 @@ import { describeRestoreSource } from '../backups/backups.ts'
 import { indexFactDefinitions } from '../observe/connect.ts'
 import { excludeUnneededUnreachable } from '../observe/excludeHosts.ts'
 import { type Purpose, guardPlan } from '../observe/readHosts.ts'
-import { findFirstLoss } from '../observe/restorable.ts'
+import { findLossToRepairFirst } from '../observe/restorable.ts'
 import { type Observation, observeHosts } from '../observe/observation.ts'
 import { listDrift, type StatusContext } from './observeCluster.ts'
 
@@ -27,7 +27,7 @@ export interface RepairForecast {
   readonly hasWork: boolean
 }
 
-const NOTHING_TO_DO: RepairForecast = { errors: [], hasWork: false }
+export const NOT_WORTH_ADVISING: RepairForecast = { errors: [], hasWork: false }
 
 /** Plans a repair as its command would, so that none is advised that is then refused or has nothing to do. Changes nothing. */
 export async function forecastRepair(repair: Repair, context: StatusContext): Promise<RepairForecast> {
@@ -38,12 +38,10 @@ export async function forecastRepair(repair: Repair, context: StatusContext): Pr
     case 'converge':
     case 'apply': {
       const isConverge = repair.verb === 'converge'
-      if (isConverge && isEditEntangled) return NOTHING_TO_DO
+      if (isConverge && isEditEntangled) return NOT_WORTH_ADVISING
       if (!isConverge && repair.prune) {
-        const pruning = {
-          ...context,
-          playbook: { ...playbook, topology: { ...topology, prune: repair.prune } },
-        }
+        const pruningPlaybook = { ...playbook, topology: { ...topology, prune: repair.prune } }
+        const pruning = { ...context, playbook: pruningPlaybook }
         return judgePlan(await planAgain(pruning, products, 'apply', silent))
       }
       const starter = chooseStartRecipe({ topology, facts: observation.facts, lost: silent })
@@ -69,15 +67,15 @@ export async function forecastRepair(repair: Repair, context: StatusContext): Pr
     case 'recover': {
       const recipe = findRecipeByName(repair.recipe)
       if (!recipe || !doesRecipeFit(recipe, { topology, facts: observation.facts, lost: silent }))
-        return NOTHING_TO_DO
+        return NOT_WORTH_ADVISING
       const planned = await planAgain(context, recipe.products(silent), 'recover', silent)
-      return isEditEntangled && wouldSpreadEdit(repair.recipe, topology, planned)
-        ? NOTHING_TO_DO
+      return isEditEntangled && wouldReconfigureHealthyMembers(repair.recipe, topology, planned)
+        ? NOT_WORTH_ADVISING
         : judgePlan(planned)
     }
     case 'restore': {
-      const { source } = findFirstLoss(losses) ?? {}
-      if (!topology.backup || !source?.set) return NOTHING_TO_DO
+      const { source } = findLossToRepairFirst(losses) ?? {}
+      if (!topology.backup || !source?.set) return NOT_WORTH_ADVISING
       // The restore stays the advice, and itself asks for another name.
       if (!isSetName(source.name)) return { errors: [], hasWork: true }
       const only = repair.volumes && { volumes: repair.volumes }
@@ -90,17 +88,15 @@ export async function forecastRepair(repair: Repair, context: StatusContext): Pr
       return judgePlan(only ? excludeUnneededUnreachable(planned) : planned)
     }
     case 'backup create': {
-      const backupProducts = productsForBackup(
-        'foreseen',
-        { playbook: { file: playbook.file, sha256: playbook.digest } },
-        false,
-      )
+      const playbookCopy = { file: playbook.file, sha256: playbook.digest }
+      const hasRegistryLogin = false
+      const backupProducts = productsForBackup('foreseen', { playbook: playbookCopy }, hasRegistryLogin)
       const planned = excludeUnneededUnreachable(await planAgain(context, backupProducts, 'backup'))
       // The missing manager comes first.
       const costsQuorum =
         context.diagnosis.swarm !== 'healthy' &&
         planned.findings.some(finding => means(finding, 'backupCostsQuorum'))
-      return costsQuorum ? NOTHING_TO_DO : judgePlan(planned)
+      return costsQuorum ? NOT_WORTH_ADVISING : judgePlan(planned)
     }
     case 'windUp':
     case 'backup list':
@@ -110,17 +106,19 @@ export async function forecastRepair(repair: Repair, context: StatusContext): Pr
   }
 }
 
-/** True if a recipe for one lost member of many would also configure the healthy ones, which still serve. */
-function wouldSpreadEdit(recipe: string, topology: Topology, { plan, facts }: Observation): boolean {
-  if (recipe !== 'lb-loss' && recipe !== 'registry-member-loss') return false
+function wouldReconfigureHealthyMembers(
+  recipe: string,
+  topology: Topology,
+  { plan, facts }: Observation,
+): boolean {
+  const replacesOneOfManyMembers = recipe === 'lb-loss' || recipe === 'registry-member-loss'
+  if (!replacesOneOfManyMembers) return false
   const dueIds = forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'run' ? step : []))
   const brokenHosts = listBrokenHosts(topology, facts)
-  return plan.steps.some(
-    ({ id, kind, host }) =>
-      ['loadBalancer.configure', 'registry.member'].includes(kind) &&
-      dueIds.includes(id) &&
-      !brokenHosts.includes(host),
+  const dueOnHealthyHosts = plan.steps.filter(
+    ({ id, host }) => dueIds.includes(id) && !brokenHosts.includes(host),
   )
+  return dueOnHealthyHosts.some(({ kind }) => kind === 'loadBalancer.configure' || kind === 'registry.member')
 }
 
 /** Makes another plan from the same observation. Only the queries that the observation lacks are sent. */
@@ -142,7 +140,7 @@ async function planAgain(
 function judgePlan({ plan, facts, findings, refs, unreachable }: Observation): RepairForecast {
   const excluded = plan.without?.hosts ?? []
   const needsUnreachableHost = refs.some(({ host }) => unreachable.has(host) && !excluded.includes(host))
-  if (needsUnreachableHost) return NOTHING_TO_DO
+  if (needsUnreachableHost) return NOT_WORTH_ADVISING
   return {
     errors: findings.filter(({ severity }) => severity === 'error'),
     hasWork: forecastPlan(plan, facts).some(({ will }) => will !== 'hold'),

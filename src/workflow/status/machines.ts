@@ -8,8 +8,8 @@ import { SAMPLE_ITEM } from '../../products/inventory/status.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { degradeStatusRowIfExpiringSoon } from '../../views/expiry.ts'
 import type { MachineReport, ReportedFinding } from '../../views/status.ts'
-import { withLossFindings } from '../observe/restorable.ts'
-import type { Restorable } from '../observe/observation.ts'
+import { withLossFindingsFirst } from '../observe/restorable.ts'
+import type { DataLossReport } from '../observe/observation.ts'
 import type { StatusContext } from './observeCluster.ts'
 import { reportSupportDates } from './support.ts'
 
@@ -33,7 +33,7 @@ export function describeMachines(context: StatusContext): MachineReport {
   const health = wantedProducts.flatMap(product => product.health?.(topology, facts) ?? [])
   const support = reportSupportDates(topology, health, nowMs)
   // Hosts that lack an edit are not ill, and what would refuse the edit is no damage.
-  const unmetKeys = playbook.baseline?.takenKeys ?? []
+  const unmetKeys = playbook.baseline?.unavoidableEditKeys ?? []
   const report: MachineReport = {
     name: topology.name,
     at: new Date(nowMs).toISOString(),
@@ -68,11 +68,9 @@ export function describeMachines(context: StatusContext): MachineReport {
 }
 
 /** Adds the findings about missing data. Lost images also degrade the registry, which the products alone would call healthy. */
-function addLossesToReport(report: MachineReport, losses: readonly Restorable[]): MachineReport {
-  const findings = withLossFindings(
-    report.findings,
-    losses.map(({ finding }) => toReportedFinding(finding)),
-  )
+function addLossesToReport(report: MachineReport, losses: readonly DataLossReport[]): MachineReport {
+  const lossFindings = losses.map(({ finding }) => toReportedFinding(finding))
+  const findings = withLossFindingsFirst(report.findings, lossFindings)
   const { finding } = losses.find(({ data }) => data.is === 'lost' && data.part === 'images') ?? {}
   if (!finding) return { ...report, findings }
   const health = report.health.map((product): ProductHealth =>

@@ -17,10 +17,10 @@ import { findLostImages } from '../backups/lostImages.ts'
 import type { TryNewPlan } from '../runs/outdated.ts'
 import { chooseBaseline } from '../observe/appliedPlaybook.ts'
 import { getRecordCopies } from '../observe/checkRecord.ts'
-import type { Connection } from '../observe/hostSessions.ts'
+import { type Connection, disconnectAfter } from '../observe/hostSessions.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
-import { findFirstLoss } from '../observe/restorable.ts'
-import { type Observation, observeHosts, type Restorable } from '../observe/observation.ts'
+import { findLossToRepairFirst } from '../observe/restorable.ts'
+import { type Observation, observeHosts, type DataLossReport } from '../observe/observation.ts'
 import { guardPlan, readHosts } from '../observe/readHosts.ts'
 import { addDamageOfBackups } from './damagedBackups.ts'
 import { readForStatus } from './readForStatus.ts'
@@ -33,7 +33,7 @@ export interface StatusContext extends Pick<Observation, 'facts' | 'unreachable'
   readonly drift: StatusReport['drift']
   /** The plan of `apply` toward the baseline. Its facts lack those that only `status` reads. */
   readonly observation: Observation
-  readonly losses: readonly Restorable[]
+  readonly losses: readonly DataLossReport[]
   readonly diagnosis: Diagnosis
   readonly connection: Connection
   readonly io: Io
@@ -57,9 +57,7 @@ export async function inspectCluster<T>(
   const { playbook, hosts } = await readForStatus(written, one =>
     readHosts(one, products, 'look', io, { prefetch, isUrgent: true }),
   )
-  return observeCluster(playbook, hosts.observation, hosts, io)
-    .then(use)
-    .finally(() => hosts.sessions.closeAll())
+  return disconnectAfter(hosts, () => observeCluster(playbook, hosts.observation, hosts, io).then(use))
 }
 
 /** Makes the plan of `apply` on an open connection, and asks the hosts everything anew. */
@@ -70,14 +68,8 @@ export async function observeAgain(
 ): Promise<Observation> {
   const { topology, digest, without } = playbook
   const options = { without, prefetch: listExpectedStatusQueries(topology) }
-  const observed = await observeHosts(
-    topology,
-    digest,
-    products,
-    connection.runtime,
-    connection.sessions,
-    options,
-  )
+  const { runtime, sessions } = connection
+  const observed = await observeHosts(topology, digest, products, runtime, sessions, options)
   return guardPlan(observed, playbook, 'apply', connection, io)
 }
 
@@ -92,7 +84,8 @@ export async function observeCluster(
   const ofBaseline =
     baseline.topology === written.topology ? asWritten : await observeAgain(baseline, connection, io)
   // `restore` goes by the playbook if only that fits the backup, as when the last record is a former manager's.
-  const fitsOnlyPlaybook = hasWayBack(ofBaseline, 'explain') && hasWayBack(asWritten, 'set')
+  const fitsOnlyPlaybook =
+    isClusterLostWithWayBack(ofBaseline, 'explain') && isClusterLostWithWayBack(asWritten, 'set')
   const [playbook, observation] = fitsOnlyPlaybook ? [written, asWritten] : [baseline, ofBaseline]
   const { topology, without } = playbook
   const observed = await readStatusFacts(topology, observation, connection)
@@ -105,7 +98,7 @@ export async function observeCluster(
     ? undefined
     : await findLostImages(playbook, facts, observation.knownLoss?.loss, connection, io)
   const losses = [...(observation.losses ?? []), ...(lostImages ? [lostImages] : [])]
-  const restorable = findFirstLoss(losses)
+  const restorable = findLossToRepairFirst(losses)
   const lostHosts = [...new Set([...without, ...observation.unreachable.keys()])].sort()
   const record = findAgreedRecord(getRecordCopies(playbook, observation))
   const isInstalling = record?.begun !== undefined && !record.applied
@@ -129,7 +122,7 @@ export async function observeCluster(
 }
 
 /** True if the cluster is lost, and its way back is a backup set, or an obstacle to explain. */
-function hasWayBack({ losses = [] }: Observation, kind: 'set' | 'explain'): boolean {
+function isClusterLostWithWayBack({ losses = [] }: Observation, kind: 'set' | 'explain'): boolean {
   return losses.some(({ data }) => data.is === 'lost' && data.part === 'cluster' && kind in data.wayBack)
 }
 

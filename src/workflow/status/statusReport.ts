@@ -12,7 +12,6 @@ import { judgeDataItem, judgeEndpoint, reachVerdict } from '../../diagnosis/verd
 import { listDataItems, listEndpoints } from '../../procedures/catalog/endpoints.ts'
 import { listReleasesToRedeploy } from '../../procedures/status/stacks.ts'
 import { describeCaveat } from '../../products/backupSets/assessment.ts'
-import { deriveLeaseStateFromStatus } from '../../run/leaseState.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import {
   type Advice,
@@ -22,6 +21,7 @@ import {
   type OverdueDrill,
   type StatusReport,
 } from '../../views/status.ts'
+import { listLocksInSnapshot } from '../runs/lock.ts'
 import type { TryNewPlan } from '../runs/outdated.ts'
 import { type AdviceContext, adviseOnCluster } from './advice.ts'
 import { findCauses } from './causes.ts'
@@ -63,16 +63,9 @@ export async function reportStatus(
   const { edit } = diagnosis
   const lostReleases = listReleasesToRedeploy(topology, facts)
   const isServed = reachVerdict(services, data, 'well') === 'ok'
-  const runOrClusterAdvice = await adviseOnRunOrCluster(
-    {
-      ...context,
-      isServed,
-      isHealthy: isServed && machineState === 'ok',
-      isEmpty: machineState === 'absent',
-    },
-    machines,
-    options,
-  )
+  const isHealthy = isServed && machineState === 'ok'
+  const adviceContext = { ...context, isServed, isHealthy, isNothingInstalled: machineState === 'absent' }
+  const runOrClusterAdvice = await adviseOnRunOrCluster(adviceContext, machines, options)
   const isWell = machineState === 'ok' && runOrClusterAdvice.run?.interrupted !== true
   const hostsState = diagnosis.areAllSilent ? 'silent' : isWell ? 'well' : 'unwell'
   const verdict = reachVerdict(services, data, hostsState)
@@ -94,7 +87,7 @@ export async function reportStatus(
     causes: verdict === 'ok' ? [] : await findCauses(context, machines, advice),
     ...reportBackups(context, Date.parse(machines.at)),
     ...(edit && { edit, unapplied: edit.keys }),
-    ...reportDriftBesideEdit(context),
+    ...reportDriftNotCausedByPlaybookEdit(context),
     ...(lostReleases.length > 0 && { lostReleases }),
     ...describeFreeze(context),
     ...(overdue.length > 0 && { overdue }),
@@ -103,10 +96,15 @@ export async function reportStatus(
   }
 }
 
+const MEMBERS_TO_REMOVE_KEY = 'absent'
+
 /** The steps that are due toward the baseline are not the edit's, provided that the baseline leaves all of the edit out. */
-function reportDriftBesideEdit({ playbook, observation }: StatusContext) {
-  const { edit, takenKeys = [] } = playbook.baseline ?? {}
-  if (!edit || edit.is === 'half applied' || takenKeys.length > 0 || edit.keys.includes('absent')) return {}
+function reportDriftNotCausedByPlaybookEdit({ playbook, observation }: StatusContext) {
+  const { edit, unavoidableEditKeys = [] } = playbook.baseline ?? {}
+  if (!edit) return {}
+  const isEditPartlyInBaseline = unavoidableEditKeys.length > 0 || edit.keys.includes(MEMBERS_TO_REMOVE_KEY)
+  const mayDueStepsStemFromEdit = edit.is === 'half applied' || isEditPartlyInBaseline
+  if (mayDueStepsStemFromEdit) return {}
   const driftBesideEdit = listDrift(observation).filter(({ will }) => will === 'run')
   return driftBesideEdit.length > 0 ? { driftBesideEdit } : {}
 }
@@ -168,10 +166,7 @@ function quoteAdvice({ say, next, givesUp }: Advice): string {
 }
 
 function describeFreeze({ observation }: StatusContext): Pick<StatusReport, 'freeze'> {
-  const leases = [...(observation.before?.leases ?? [])].map(([host, status]) =>
-    deriveLeaseStateFromStatus(host, status),
-  )
-  const { holder } = leases.find(({ state }) => state === 'frozen') ?? {}
+  const { holder } = listLocksInSnapshot(observation.before).find(({ state }) => state === 'frozen') ?? {}
   if (!holder) return {}
   const by = sanitizeOutput(holder.who)
   const since = sanitizeOutput(holder.since)

@@ -1,6 +1,6 @@
 import { isAccepted } from '../../compile/accept.ts'
 import type { ProductHealth, StatusRow } from '../../compile/product.ts'
-import type { Finding } from '../../findings/finding.ts'
+import { createFinding, type Finding } from '../../findings/finding.ts'
 import type { SupportedProduct, Topology } from '../../playbook/topology.ts'
 import {
   findEndOfSupport,
@@ -98,13 +98,8 @@ function checkSupportEnd(
     next.length === 0
       ? 'runbook knows no later release line; docs/day-two.md lists the options'
       : `upgrade to ${next.join(' or ')}${fitting}: write the version into ${section}.version, \`runbook plan FILE\` shows the way`
-  return [
-    {
-      code: 'RB0818',
-      severity: days < WARNING_DAYS ? 'warning' : 'note',
-      message: `support of ${product} ${line} ${when}${limit}`,
-      path: [section, 'version'],
-      help: `${advice}. The end-of-support date comes from ${source}`,
-    },
-  ]
+  const message = `support of ${product} ${line} ${when}${limit}`
+  const help = `${advice}. The end-of-support date comes from ${source}`
+  const severity = days < WARNING_DAYS ? 'warning' : 'note'
+  return [{ ...createFinding('RB0818', [section, 'version'], message, help), severity }]
 }

@@ -19,7 +19,7 @@ import {
 } from '../../diagnosis/run.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
-import { checkHolds, isObject } from '../../plan/check.ts'
+import { isGoalMet, isObject } from '../../plan/check.ts'
 import { isUndo } from '../../plan/reversible.ts'
 import type { Step } from '../../plan/step.ts'
 import { listBrokenHosts } from '../../procedures/catalog/forConverge.ts'
@@ -108,16 +108,17 @@ export async function readRunState(context: RunContext, io: Io): Promise<Unfinis
     return { unreadable: `${error.message}${error.help === undefined ? '' : `; ${error.help}`}` }
   })
   const isRecoveryDue = judgeRun(evidence).is === 'waiting' && (await context.isRecoveryDue(evidence))
-  const state = await putRepairBeforeEdit(judgeRun({ ...evidence, isRecoveryDue }), evidence, context)
+  const judged = judgeRun({ ...evidence, isRecoveryDue })
+  const state = await abandonRunIfRepairMustPrecedeEdit(judged, evidence, context)
   const report = {
     id,
     interrupted: state.is !== 'running',
     by: sanitizeOutput(`${holder.who}@${holder.from}`),
     since: sanitizeOutput(holder.since),
     state: state.is,
-    advice: sanitizeOutput(`State: ${state.why}.${describeChoices(state, address)}`),
+    advice: sanitizeOutput(`State: ${state.why}.${describeOtherOptions(state, address)}`),
   }
-  const say = `${RUN_ADVICE[state.is]}: ${state.why}.${state.is === 'resumable' ? '' : describeChoices(state, address)}`
+  const say = `${RUN_ADVICE[state.is]}: ${state.why}.${state.is === 'resumable' ? '' : describeOtherOptions(state, address)}`
   const windUp = (command: AdvisedCommand | undefined): Omit<Advice, 'say'> => {
     if (!command) return { next: [] }
     const repair = { verb: 'windUp', command, by: evidence.by ?? 'apply' } as const
@@ -139,7 +140,7 @@ export async function readRunState(context: RunContext, io: Io): Promise<Unfinis
  * Gives up an `apply` whose rest would carry out an edit on a damaged cluster, if a repair can do without that edit.
  * Gives up a repair whose new plan cannot do without an edit, since `status` would not advise to begin that plan either.
  */
-async function putRepairBeforeEdit(
+async function abandonRunIfRepairMustPrecedeEdit(
   state: RunState,
   { by, touchedHosts = [], busyHosts }: RunEvidence,
   { diagnosis, playbook, observation, isHealthy, adviseWithoutRun }: RunContext,
@@ -156,7 +157,7 @@ async function putRepairBeforeEdit(
   if (state.is === 'resumable' && isOwnDamage) return state
   const stages = (await adviseWithoutRun()).filter(({ isRepair }) => isRepair)
   // DTR trusts one CA, so no repair works between managers of which only some have the new one.
-  const isCaHalfReplaced = playbook.baseline?.takenKeys?.includes('ucp.certificates') === true
+  const isCaHalfReplaced = playbook.baseline?.unavoidableEditKeys?.includes('ucp.certificates') === true
   const canRepair = !isCaHalfReplaced && stages.some(({ givesUp }) => state.is !== 'waiting' || !givesUp)
   if (canRepair || isStorageAway)
     return { is: 'toAbandon', why: 'the cluster is repaired first, and the edit waits for the next apply' }
@@ -172,8 +173,7 @@ export async function adviseOnStoppedRun(context: StoppedRunContext, io: Io): Pr
     const isApply = playbook === context.playbook.path && by === undefined && inputs !== undefined
     if (!isApply || replayJournal(run).outcome !== 'stopped') return undefined
     const hasWork = (step: Step): boolean =>
-      !isWaitOnlyStep(step) &&
-      (step.goal.length === 0 || !step.goal.every(check => checkHolds(check, context.observation.facts)))
+      !isWaitOnlyStep(step) && !isGoalMet(step, context.observation.facts)
     if (!listUnfinishedSteps(run).some(hasWork)) return undefined
     if (await hasPlaybookChanged(run, { ...io, err: () => undefined })) return undefined
     const state = judgeRun(await readRunEvidence(run, context, io))
@@ -203,7 +203,7 @@ const RUN_ADVICE: { readonly [state in RunState['is']]: string } = {
 }
 
 /** Says what a person can do besides the next command, or in its place. */
-function describeChoices(state: RunState, address: RunAddress): string {
+function describeOtherOptions(state: RunState, address: RunAddress): string {
   const giveUp = adviseOnRun({ is: 'toAbandon', why: '' }, address)
   const abandon = giveUp && `\`${formatCommand(giveUp)}\``
   const lockBreak = formatCommand({ verb: 'lock break', file: address.file, flags: { reason: 'WHY' } })
@@ -235,12 +235,12 @@ async function readStateOfUnfinishedDrill(
 async function fetchAndInspectRunFromHost(host: string, context: RunContext, io: Io): Promise<RunEvidence> {
   const tempDir = mkdtempSync(join(tmpdir(), 'runbook-run-'))
   try {
+    const returnIfRefusal = (error: unknown): CommandError => {
+      if (error instanceof CommandError && ['usage', 'invalid', 'refused'].includes(error.exit)) return error
+      throw error
+    }
     const runOrError = await fetchRun(host, context.playbook, context.sessions, tempDir).catch(
-      (error: unknown) => {
-        if (!(error instanceof CommandError) || !['usage', 'invalid', 'refused'].includes(error.exit))
-          throw error
-        return error
-      },
+      returnIfRefusal,
     )
     if (runOrError instanceof CommandError)
       return { withoutCopy: runOrError.message, silentHosts: [...context.observation.unreachable.keys()] }
@@ -296,16 +296,13 @@ async function addVerdictOfNewPlan(
 ): Promise<RunEvidence> {
   const state = judgeRun(evidence)
   const isOutdated = state.is === 'outdated'
+  const abandonIfOutdated = (consequence: string): RunEvidence =>
+    isOutdated ? { ...evidence, givenUp: `${state.why}${consequence}` } : evidence
   // A new plan for a rollback would repeat the run that it undoes.
-  if (run.plan.steps.some(isUndo))
-    return isOutdated
-      ? { ...evidence, givenUp: `${state.why}, so the rollback cannot be finished` }
-      : evidence
+  if (run.plan.steps.some(isUndo)) return abandonIfOutdated(', so the rollback cannot be finished')
   // Nobody who only follows advice should begin to remove a cluster.
   if (run.origin.by?.verb === 'reset')
-    return isOutdated
-      ? { ...evidence, givenUp: `${state.why}; type the reset again if it is still wanted` }
-      : evidence
+    return abandonIfOutdated('; type the reset again if it is still wanted')
   // A migration's flags name another playbook, a login and a program.
   if (run.origin.fetched && run.origin.by?.verb === 'migrate') return evidence
   // With other `--set` values than the run's, a new plan would differ for no fault of the run.
@@ -313,11 +310,11 @@ async function addVerdictOfNewPlan(
   const wouldStartOver = run.origin.by?.verb === 'migrate' || evidence.namedRestore?.isDataBack === true
   const canCompare = hasSameValues && !wouldStartOver
   if (!isOutdated && !(state.is === 'resumable' && canCompare)) return evidence
-  const trial = await context.tryNewPlan?.(run)
+  const replanned = await context.tryNewPlan?.(run)
   const rest = getRestOfRun(run, replayJournal(run))
   return {
     ...evidence,
-    blocked: evidence.blocked ?? explainWhyRestIsOutdated(rest, trial?.newPlan, context.diagnosis),
-    isNewPlanAccepted: trial?.isAccepted,
+    blocked: evidence.blocked ?? explainWhyRestIsOutdated(rest, replanned?.newPlan, context.diagnosis),
+    isNewPlanAccepted: replanned?.isAccepted,
   }
 }

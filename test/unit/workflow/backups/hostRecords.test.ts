@@ -4,10 +4,10 @@ import type { Io } from '../../../../src/adapters/terminal/io.ts'
 import type { Session } from '../../../../src/hosts/session.ts'
 import {
   clearLossMarksOfRestoredFiles,
-  noteAssessment,
-  noteDamage,
+  recordBackupFlawsOnHosts,
+  recordBackupDamageOnHosts,
   noteFailedBackup,
-  noteTrials,
+  recordRestoreTrialsOnHosts,
 } from '../../../../src/workflow/backups/hostRecords.ts'
 import { withHostsAfterRun } from '../../../../src/workflow/backups/registryHosts.ts'
 import type { ValidPlaybook } from '../../../../src/workflow/observe/load.ts'
@@ -44,7 +44,9 @@ it.each([
   ['clears the damage of a set that is whole again', damaged, undefined, [a]],
   ['leaves a failed backup as it is', failed, 'cut', []],
 ])('a check %s', async (_, record, damage, written) => {
-  expect(await listWritten([record, b], io => noteDamage(playbook, 'a', damage, io))).toEqual(written)
+  expect(await listWritten([record, b], io => recordBackupDamageOnHosts(playbook, 'a', damage, io))).toEqual(
+    written,
+  )
 })
 
 it.each([
@@ -60,7 +62,7 @@ it('a trial replaces only the verdict on its own set and part', async () => {
   const passed = { at: '', seconds: 1 }
   const db = { ...passed, failure: 'empty' }
   const records = [{ ...a, trials: { db: passed, files: passed } }, b]
-  const written = await listWritten(records, io => noteTrials(playbook, 'a', { db }, io))
+  const written = await listWritten(records, io => recordRestoreTrialsOnHosts(playbook, 'a', { db }, io))
   expect(written).toEqual([{ ...a, trials: { db, files: passed } }])
 })
 
@@ -80,6 +82,8 @@ it.each([
 it('a flawless backup is noted as such after a marked one', async () => {
   const flawless = { marks: [], caveats: [] }
   const note = (io: Io) =>
-    withHostsAfterRun(playbook, [], io, hosts => noteAssessment(playbook.topology, 'b', flawless, hosts, io))
+    withHostsAfterRun(playbook, [], io, hosts =>
+      recordBackupFlawsOnHosts(playbook.topology, 'b', flawless, hosts, io),
+    )
   expect(await listWritten([marked, b], note)).toEqual([{ ...b, ...flawless }])
 })

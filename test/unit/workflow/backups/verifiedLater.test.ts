@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import type { BackupSummary } from '../../../../src/adapters/stores/backupSets.ts'
-import { listFilesVerifiedLater } from '../../../../src/workflow/backups/backups.ts'
+import { listLargeFilesToSkipInPrecheck } from '../../../../src/workflow/backups/backups.ts'
 
 const GIB = 1024 ** 3
 const summary = {
@@ -13,11 +13,11 @@ const summary = {
 } as unknown as BackupSummary
 
 it('a restore reads all files in advance, except images and data above 1 GiB in a remote store', () => {
-  expect(listFilesVerifiedLater({ directory: 'backups' }, summary)).toEqual([])
-  expect(listFilesVerifiedLater({ host: 'b1', path: '/backups' }, summary)).toEqual(['images.tar'])
+  expect(listLargeFilesToSkipInPrecheck({ directory: 'backups' }, summary)).toEqual([])
+  expect(listLargeFilesToSkipInPrecheck({ host: 'b1', path: '/backups' }, summary)).toEqual(['images.tar'])
 })
 
 it('a restore reads a large file in advance if it is known to be damaged', () => {
   const damaged = { ...summary, damage: { 'images.tar': 'cut' } }
-  expect(listFilesVerifiedLater({ host: 'b1', path: '/backups' }, damaged)).toEqual([])
+  expect(listLargeFilesToSkipInPrecheck({ host: 'b1', path: '/backups' }, damaged)).toEqual([])
 })

@@ -3,7 +3,7 @@ import { findNotedLoss } from '../../../../src/diagnosis/imageLoss.ts'
 import { factKey, factQuery } from '../../../../src/plan/fact.ts'
 import type { Json } from '../../../../src/plan/step.ts'
 import { lossNoteFact } from '../../../../src/products/inventory/lossNote.ts'
-import { writeLossNote } from '../../../../src/workflow/observe/knownLoss.ts'
+import { writeImageLossRecord } from '../../../../src/workflow/observe/knownLoss.ts'
 import { captureIo } from '../../../e2e/cli/captureIo.ts'
 import { example } from '../../products/dtr/onSimulator.ts'
 
@@ -22,7 +22,7 @@ it('ends a loss on the hosts whose note was read, and keeps the former storage',
     write: (_: string, bytes: Buffer) => (written.push([host, JSON.parse(String(bytes))]), { code: 0 }),
   })
   const facts = observe({ revision: 2, loss, formerStorage: 'nfs://old' }, null)
-  await writeLossNote(topology, facts, undefined, { sessions: { to } } as never, captureIo('/').io)
+  await writeImageLossRecord(topology, facts, undefined, { sessions: { to } } as never, captureIo('/').io)
   const note = { format: 'runbook.loss/1', revision: 3, formerStorage: 'nfs://old' }
   expect(written).toEqual(['r1', 'r2'].map(host => [host, note]))
 })
