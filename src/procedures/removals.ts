@@ -30,35 +30,36 @@ export function isRemoval({ kind }: Step): boolean {
   return REMOVING_KINDS.includes(kind)
 }
 
-/** True if the step takes the host's node off the swarm's list, by its id or by its name. If no manager tells the ids, it may. */
-function removesNode(step: Step, host: HostName, { roles }: Topology, facts: Facts): boolean {
+function mayRemoveHostFromSwarm(step: Step, host: HostName, { roles }: Topology, facts: Facts): boolean {
   const { kind, host: manager, goal, run } = step
-  const contains = (list: readonly unknown[], wanted: unknown): boolean =>
-    list.some(one => canonicalJson(one) === canonicalJson(wanted))
-  if (kind.endsWith('.forget')) return contains(run, buildRemoveDeadNodesOp(manager, host))
-  if (!kind.endsWith('.strike')) return false
-  const lists = [manager, ...(roles['manager'] ?? [])].map(one => lookUpAnswer(swarmNodesQuery(one), facts))
-  const nodes = lists.find(Boolean)
-  return (
-    !nodes ||
-    nodes.some(
-      ({ id, hostname }) => hostname === host && contains(goal, buildNodeByIdCheck(manager, id, null)),
-    )
-  )
+  const includesJson = (list: readonly unknown[], wanted: unknown): boolean =>
+    list.some(item => canonicalJson(item) === canonicalJson(wanted))
+  const removesByHostname = kind.endsWith('.forget')
+  if (removesByHostname) return includesJson(run, buildRemoveDeadNodesOp(manager, host))
+  const removesByNodeId = kind.endsWith('.strike')
+  if (!removesByNodeId) return false
+  const managers = [manager, ...(roles['manager'] ?? [])]
+  const nodes = managers.map(name => lookUpAnswer(swarmNodesQuery(name), facts)).find(Boolean)
+  const mayBeAnyHostsNodeId = !nodes
+  if (mayBeAnyHostsNodeId) return true
+  const expectsNodeToBeGone = (id: string) => includesJson(goal, buildNodeByIdCheck(manager, id, null))
+  return nodes.some(({ id, hostname }) => hostname === host && expectsNodeToBeGone(id))
 }
 
 /** Lists those of the lost hosts that a recovery's steps remove from the swarm or from DTR. */
 export function listHostsRemovedBy(
   steps: readonly Step[],
-  lost: readonly HostName[],
+  lostHosts: readonly HostName[],
   topology: Topology,
   facts: Facts,
 ): readonly HostName[] {
-  const { roles } = topology
-  const hasKind = (pattern: RegExp): boolean => steps.some(({ kind }) => pattern.test(kind))
-  const isStruck = (host: HostName): boolean => steps.some(step => removesNode(step, host, topology, facts))
-  const isDropped = (host: HostName): boolean =>
-    (roles['manager']?.includes(host) === true && hasKind(/^docker\.refound$/)) ||
-    (roles['dtr']?.includes(host) === true && hasKind(/^dtr\.(repair|remove)$/))
-  return lost.filter(host => isStruck(host) || isDropped(host))
+  const { manager: managers = [], dtr: dtrHosts = [] } = topology.roles
+  const rebuildsSwarmFromOneManager = steps.some(({ kind }) => kind === 'docker.refound')
+  const removesDtrReplicas = steps.some(({ kind }) => kind === 'dtr.repair' || kind === 'dtr.remove')
+  return lostHosts.filter(
+    host =>
+      steps.some(step => mayRemoveHostFromSwarm(step, host, topology, facts)) ||
+      (rebuildsSwarmFromOneManager && managers.includes(host)) ||
+      (removesDtrReplicas && dtrHosts.includes(host)),
+  )
 }

@@ -1,4 +1,5 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import type { LeftoverReplica } from '../../diagnosis/dtrMembers.ts'
 import {
   findDroppedReplicasAtRest,
   listStoppedManagersDroppedBySwarm,
@@ -13,10 +14,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { engineQuery } from '../../products/docker/engineState.ts'
 import { mayDeleteDroppedReplicas } from './docker/droppedReplicas.ts'
 
-/**
- * Reports stopped Docker Engines. This is normally a warning.
- * It is an error if the swarm nodes or DTR replicas found on the hosts' disks differ from the playbook.
- */
+/** Normally a warning. It is an error if the swarm nodes or DTR replicas on the hosts' disks differ from the playbook. */
 export function checkStoppedEngines(topology: Topology, facts: Facts): readonly Finding[] {
   const stoppedHosts = findEnginesToStart(topology, facts)
   if (stoppedHosts.length === 0) return []
@@ -35,13 +33,15 @@ export function checkStoppedEngines(topology: Topology, facts: Facts): readonly 
 
 /** Reports the hosts on which `apply` would start a manager or a replica that was given up. */
 export function checkGivenUpHostsAtRest(topology: Topology, facts: Facts): readonly Finding[] {
-  const dropped = mayDeleteDroppedReplicas(topology, facts) ? [] : findDroppedReplicasAtRest(topology, facts)
-  const givenUp = [...listStoppedManagersDroppedBySwarm(topology, facts), ...dropped.map(({ host }) => host)]
-  const hosts = topology.docker.hosts.filter(host => givenUp.includes(host))
+  const willApplyDeleteOldReplicas = mayDeleteDroppedReplicas(topology, facts)
+  const oldReplicas = willApplyDeleteOldReplicas ? [] : findDroppedReplicasAtRest(topology, facts)
+  const oldManagers = listStoppedManagersDroppedBySwarm(topology, facts)
+  const hostsWithOldState = [...oldManagers, ...oldReplicas.map(({ host }) => host)]
+  const hosts = topology.docker.hosts.filter(host => hostsWithOldState.includes(host))
   if (hosts.length === 0) return []
-  const isUnlisted = dropped.some(({ id }) => !topology.dtr?.replicas.some(replica => replica.id === id))
+  const isInPlaybook = ({ id }: LeftoverReplica) => topology.dtr?.replicas.some(replica => replica.id === id)
   const message = `the cluster has gone on without ${hosts.join(', ')}, and starting Docker Engine there would bring back the old state`
-  const command = isUnlisted ? 'apply FILE --prune' : 'recover site-rejoin FILE'
+  const command = oldReplicas.every(isInPlaybook) ? 'recover site-rejoin FILE' : 'apply FILE --prune'
   const help = `keep Docker stopped there; once the rest runs, \`runbook ${command}\` deletes the old state, one host at a time`
   return [createFinding('RB1127', ['docker'], message, help)]
 }
@@ -53,9 +53,9 @@ function listNodeDifferences(
 ): readonly string[] {
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
   const { ucp, prune, absent } = topology
-  const describe = (host: HostName): string | undefined => {
+  const describeDifference = (host: HostName): string | undefined => {
     const engine = lookUpAnswer(engineQuery(topology, host), facts)
-    const stoppedEngine = stoppedHosts.find(engine => engine.host === host)
+    const stoppedEngine = stoppedHosts.find(stopped => stopped.host === host)
     if (engine === undefined) return undefined
     if (!stoppedEngine) {
       const isOutside = diagnoseHost(facts, host).engine !== 'running' || reportsNoSwarm(facts, host)
@@ -71,7 +71,7 @@ function listNodeDifferences(
       : undefined
   }
   const removals = prune === true || absent !== undefined ? ['members are to be removed'] : []
-  return [...[...managers, ...workers].flatMap(host => describe(host) ?? []), ...removals]
+  return [...[...managers, ...workers].flatMap(host => describeDifference(host) ?? []), ...removals]
 }
 
 function listReplicaDifferences(topology: Topology, facts: Facts): readonly string[] {
@@ -83,9 +83,8 @@ function listReplicaDifferences(topology: Topology, facts: Facts): readonly stri
     if (!planned) return [`${host} has replica ${id}, which the playbook does not name`]
     if (!complete) return [`${host} has only a part of replica ${id}`]
     if (version !== dtr.version) return [`${host} has DTR ${version}`]
-    return (httpsPort ?? planned.httpsPort) === planned.httpsPort
-      ? []
-      : [`the replica on ${host} has port ${httpsPort}`]
+    const hasOtherPort = (httpsPort ?? planned.httpsPort) !== planned.httpsPort
+    return hasOtherPort ? [`the replica on ${host} has port ${httpsPort}`] : []
   })
   const missing = dtr.replicas.filter(
     ({ id, host }) =>

@@ -36,28 +36,25 @@ function findActiveBackend(
 ): 'DTR' | 'the open registry' | 'both' | undefined {
   const { loadBalancer } = topology
   if (!loadBalancer?.dtr) return undefined
-  const moved = withDtrFrontendServers(topology, mapRegistryHostsToEndpoints(registryTopology, spec))
-  const usesRegistry = new Set<boolean | undefined>()
   if (loadBalancer.kind === 'external') {
     const members = lookUpAnswer(externalMembersQuery(loadBalancer, 'dtr'), facts)
-    usesRegistry.add(members === undefined ? undefined : spec.hosts.some(host => members?.[host] === true))
-  } else
-    for (const host of loadBalancer.hosts) {
-      const { runtime } = balancerPrograms[loadBalancer.kind]
-      if (runtime) {
-        const state = lookUpAnswer(factQuery(runtime.fact, host), facts)
-        usesRegistry.add(state === undefined ? undefined : state?.servers[MIGRATED_POOL] !== undefined)
-      } else {
-        const loaded = lookUpAnswer(balancerQuery(loadBalancer.kind, host), facts)
-        usesRegistry.add(
-          loaded === undefined
-            ? undefined
-            : loaded?.description === renderBalancerConfig(moved, loadBalancer).description,
-        )
-      }
+    if (members === undefined) return undefined
+    return spec.hosts.some(host => members?.[host] === true) ? 'the open registry' : 'DTR'
+  }
+  const afterCutover = withDtrFrontendServers(topology, mapRegistryHostsToEndpoints(registryTopology, spec))
+  const { runtime } = balancerPrograms[loadBalancer.kind]
+  const usesOpenRegistry = loadBalancer.hosts.map(host => {
+    if (runtime) {
+      const state = lookUpAnswer(factQuery(runtime.fact, host), facts)
+      return state === undefined ? undefined : state?.servers[MIGRATED_POOL] !== undefined
     }
-  if (usesRegistry.has(undefined)) return undefined
-  return usesRegistry.size === 2 ? 'both' : usesRegistry.has(true) ? 'the open registry' : 'DTR'
+    const loaded = lookUpAnswer(balancerQuery(loadBalancer.kind, host), facts)
+    if (loaded === undefined) return undefined
+    return loaded?.description === renderBalancerConfig(afterCutover, loadBalancer).description
+  })
+  if (usesOpenRegistry.includes(undefined)) return undefined
+  if (!usesOpenRegistry.includes(true)) return 'DTR'
+  return usesOpenRegistry.includes(false) ? 'both' : 'the open registry'
 }
 
 /** Reports an error unless clients currently use the registry that the migration copies from. */
@@ -71,22 +68,18 @@ export function checkActiveBackend(
   const active = findActiveBackend(topology, registryTopology, spec, facts)
   const expectedBackend = way === 'back' ? 'the open registry' : 'DTR'
   if (active === expectedBackend) return []
-  const found = { code: 'RB1062', severity: 'error', path: ['loadBalancer', 'dtr'] } as const
-  return [
-    {
-      ...found,
-      message:
-        active === undefined
-          ? "runbook cannot tell which registry the load balancers send DTR's clients to"
-          : `DTR's clients are led to ${active === 'both' ? 'DTR by one balancer, and to the open registry by another' : active}`,
-      help:
-        active === undefined
-          ? 'check that the load balancers are running: `runbook status`'
-          : active === 'both'
-            ? '`runbook resume` finishes the interrupted switch'
-            : way === 'back'
-              ? 'clients already use DTR, so --back is not needed'
-              : 'there is nothing left to move; `--back` takes them to DTR again, with what was pushed since',
-    },
-  ]
+  const finding = { code: 'RB1062', severity: 'error', path: ['loadBalancer', 'dtr'] } as const
+  if (active === undefined) {
+    const message = "runbook cannot tell which registry the load balancers send DTR's clients to"
+    return [{ ...finding, message, help: 'check that the load balancers are running: `runbook status`' }]
+  }
+  if (active === 'both') {
+    const message = "DTR's clients are led to DTR by one balancer, and to the open registry by another"
+    return [{ ...finding, message, help: '`runbook resume` finishes the interrupted switch' }]
+  }
+  const help =
+    way === 'back'
+      ? 'clients already use DTR, so --back is not needed'
+      : 'there is nothing left to move; `--back` takes them to DTR again, with what was pushed since'
+  return [{ ...finding, message: `DTR's clients are led to ${active}`, help }]
 }

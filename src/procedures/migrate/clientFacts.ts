@@ -1,4 +1,5 @@
 import { embedScript } from '../../embed/script.ts'
+import { createScriptProbe } from '../../os/scriptCall.ts'
 import { requireStringArg } from '../../os/text.ts'
 import type { Exit } from '../../plan/exit.ts'
 import type { Fact } from '../../plan/fact.ts'
@@ -60,9 +61,7 @@ export const balancerClientsFact: Fact<{ readonly [address: string]: number }> =
   about: "Connections to DTR's port in the journal of HAProxy, args {seconds}: {address: count}.",
   scope: 'host',
   volatile: true,
-  probe: args => ({
-    argv: ['sh', '-c', balancerLogScript, 'runbook-migrate-balancer-log', requireStringArg(args, 'seconds')],
-  }),
+  probe: createScriptProbe(balancerLogScript, 'runbook-migrate-balancer-log', ['seconds']),
   parse(exit) {
     const rows = parseRows(exit)
     return rows && Object.fromEntries(rows.map(([address = '', count]) => [address, Number(count)]))

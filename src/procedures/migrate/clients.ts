@@ -159,10 +159,7 @@ export function buildClientSteps(
 const joinCommands = (...commands: readonly (readonly string[])[]): string =>
   commands.map(words => words.map(word => quote(word)).join(' ')).join(' && ')
 
-/**
- * Builds the command that switches a swarm service to a new image.
- * It pulls the image first, so that a missing image fails the command before swarm stops any of the service's tasks.
- */
+/** Pulls the image first, so that a missing image fails the command before swarm stops any of the service's tasks. */
 function buildServiceImageUpdateCommand({ name, image: oldImage }: Workload, image: string): object {
   const update = 'docker service update --quiet --no-resolve-image --with-registry-auth --image'.split(' ')
   return {
@@ -177,26 +174,16 @@ function buildKubernetesCommand(
   image: string,
 ): object {
   const kubectl = ['kubectl', '--namespace', namespace]
-  const setImage = (to: string): readonly string[] => [
-    ...kubectl,
-    'set',
-    'image',
-    `${kind}/${name}`,
-    `${container}=${to}`,
-  ]
+  const resource = `${kind}/${name}`
+  const setImage = (to: string) => [...kubectl, 'set', 'image', resource, `${container}=${to}`]
   const images = ['containers', 'initContainers'].map(
     list => `{.spec..${list}[?(@.name=="${container}")].image}`,
   )
   const hasRollout = ['deployment', 'statefulset', 'daemonset'].includes(kind)
+  const awaitRollout = hasRollout ? [[...kubectl, 'rollout', 'status', resource]] : []
   return {
-    shell: joinCommands(
-      setImage(image),
-      ...(hasRollout ? [[...kubectl, 'rollout', 'status', `${kind}/${name}`]] : []),
-    ),
-    goal: {
-      argv: [...kubectl, 'get', `${kind}/${name}`, '--output', `jsonpath=${images.join('')}`],
-      output: image,
-    },
+    shell: joinCommands(setImage(image), ...awaitRollout),
+    goal: { argv: [...kubectl, 'get', resource, '--output', `jsonpath=${images.join('')}`], output: image },
     undo: { argv: setImage(oldImage) },
   }
 }

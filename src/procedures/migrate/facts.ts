@@ -1,4 +1,5 @@
 import { embedScript } from '../../embed/script.ts'
+import { createScriptProbe, scriptCommand } from '../../os/scriptCall.ts'
 import { requireStringArg } from '../../os/text.ts'
 import { factQuery, type Fact, type TypedQuery } from '../../plan/fact.ts'
 import type { DtrTopology } from '../../products/dtr/queries.ts'
@@ -21,15 +22,12 @@ export const cutoverMarkerFact: Fact<CutoverMarker> = {
   about: `The note ${CUTOVER_MARKER_PATH} of a cutover: null, or {way, target}. way: 'cutover', or 'back' while clients return to DTR.`,
   scope: 'host',
   quick: true,
-  probe: () => ({
-    argv: ['sh', '-c', '[ ! -e "$1" ] || cat "$1"', 'runbook-migrate-note', CUTOVER_MARKER_PATH],
-  }),
+  probe: () => scriptCommand('[ ! -e "$1" ] || cat "$1"', 'runbook-migrate-note', [CUTOVER_MARKER_PATH]),
   parse({ code, stdout }) {
     if (code === 0 && stdout === '') return null
     const [, way, target] = /^(cutover|back) (.+)\n$/.exec(stdout) ?? []
-    return code !== 0 || target === undefined
-      ? undefined
-      : { way: way === 'back' ? 'back' : 'cutover', target }
+    if (code !== 0 || target === undefined) return undefined
+    return { way: way === 'back' ? 'back' : 'cutover', target }
   },
 }
 
@@ -48,17 +46,19 @@ export const answeredByFact: Fact<{ readonly by: AnsweredBy }> = {
   reason: (observed, host) =>
     `${host} gets its answer from ${observed?.by ?? 'nobody'}; change DNS or the balancer, and allow for the TTL of the record`,
   scope: 'cluster',
-  probe: args => ({
-    argv: ['sh', '-c', answeredByScript, 'runbook-migrate-answered-by', requireStringArg(args, 'url')],
-  }),
+  probe: createScriptProbe(answeredByScript, 'runbook-migrate-answered-by', ['url']),
   parse({ code, stdout }) {
     const answers = new Set(stdout.split('\n').filter(Boolean))
     if (code !== 0 || answers.size === 0) return undefined
     if (answers.has('nobody')) return { by: 'nobody' }
-    return { by: answers.size > 1 ? 'both' : answers.has('DTR') ? 'DTR' : 'another registry' }
+    if (answers.size > 1) return { by: 'both' }
+    return { by: answers.has('DTR') ? 'DTR' : 'another registry' }
   },
 }
 
-export function answeredByQuery({ dtr }: DtrTopology, host: string): TypedQuery<{ readonly by: AnsweredBy }> {
+export function registryBehindDtrNameQuery(
+  { dtr }: DtrTopology,
+  host: string,
+): TypedQuery<{ readonly by: AnsweredBy }> {
   return factQuery(answeredByFact, host, { url: new URL(dtr.externalUrl).origin })
 }

@@ -2,7 +2,7 @@ import type { Context } from '../../compile/product.ts'
 import type { Finding } from '../../findings/finding.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
-import type { FactRef, ImageRegistry, Step, StepId } from '../../plan/step.ts'
+import type { FactRef, HostName, ImageRegistry, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { type CutoverSteps, planCutover } from '../../products/balancer/cutover.ts'
 import { dtrPingQuery, chooseContactReplica, type DtrTopology } from '../../products/dtr/queries.ts'
@@ -11,7 +11,7 @@ import type { Selection } from '../../products/repositoryNames.ts'
 import { buildReadOnlyModeStep } from '../apply/dtr/readOnly.ts'
 import { withDtrFrontendServers } from './activeBackend.ts'
 import {
-  answeredByQuery,
+  registryBehindDtrNameQuery,
   cutoverMarkerQuery,
   formatCutoverMarker,
   type CutoverMarker,
@@ -50,13 +50,16 @@ export function switchesBalancerToNewRegistry(
 
 export function listDtrMigrationQueries(
   dtrTopology: DtrTopology,
-  { way, servers: takeoverServers, target }: Handover,
+  { way, servers, target: newRegistry }: Handover,
 ): readonly FactRef[] {
+  const returnsToDtr = way === 'back'
+  const switchesClients = way === 'cutover' || returnsToDtr
+  const doClientsKeepDtrHostName = servers !== undefined
   const queries: FactRef[] = dtrTopology.dtr.replicas.map(({ host }) => cutoverMarkerQuery(host))
   const engineHosts = dtrTopology.topology.docker.hosts
-  if (way !== 'copy' && takeoverServers)
-    queries.push(...engineHosts.map(host => answeredByQuery(dtrTopology, host)))
-  if (way === 'back') queries.push(queryImagesUsedBySwarmServices(dtrTopology, target.url))
+  if (switchesClients && doClientsKeepDtrHostName)
+    queries.push(...engineHosts.map(host => registryBehindDtrNameQuery(dtrTopology, host)))
+  if (returnsToDtr) queries.push(queryImagesUsedBySwarmServices(dtrTopology, newRegistry.url))
   return queries
 }
 
@@ -124,16 +127,14 @@ export function buildReturnSteps(
     except: [...selection.except, TEST_IMAGE_REPOSITORY],
     ...({ reverse: true, keepNewer: true } as const),
   }
-  const isClosed = listCutoverMarkers(dtrTopology, context.facts).some(({ way }) => way === 'cutover')
+  const wasCutOver = listCutoverMarkers(dtrTopology, context.facts).some(({ way }) => way === 'cutover')
   const { goal, run, withinSeconds } = buildReadOnlyModeStep(dtrTopology, replica, true, [])
   const opened = {
     ...buildReadOnlyModeStep(dtrTopology, replica, false, context.after),
-    ...{
-      title: 'Have DTR take pushes again',
-      section: SECTIONS.images,
-      takes: { p50Seconds: 2, p90Seconds: 30 },
-    },
-    ...(isClosed && { undo: { goal, run, withinSeconds } }),
+    title: 'Have DTR take pushes again',
+    section: SECTIONS.images,
+    takes: { p50Seconds: 2, p90Seconds: 30 },
+    ...(wasCutOver && { undo: { goal, run, withinSeconds } }),
   }
   const first = buildCopyImagesStep(replica.host, transfer, [opened.id])
   const { before, then } = planNameSwitch({ ...context, after: [first.id] }, dtrTopology, handover)
@@ -199,32 +200,29 @@ function buildMarkerSteps(
   }))
 }
 
+const NO_SWITCH: CutoverSteps = { before: [], then: () => [] }
+
 /** Builds the steps that point DTR's host name at the other registry, and that wait until every Docker host reaches it. */
 function planNameSwitch(context: Context, dtrTopology: DtrTopology, handover: Handover): CutoverSteps {
   const { servers: takeoverServers, way } = handover
-  if (takeoverServers === undefined) return { before: [], then: () => [] }
+  if (takeoverServers === undefined) return NO_SWITCH
   const { topology, dtr } = dtrTopology
-  const [atDtr, atTarget] = [
-    withDtrFrontendServers(topology),
-    withDtrFrontendServers(topology, takeoverServers),
-  ]
+  const atDtr = withDtrFrontendServers(topology)
+  const atTarget = withDtrFrontendServers(topology, takeoverServers)
   const isManaged = switchesBalancerToNewRegistry(topology, handover)
   const dtrAnswers = dtr.replicas.map(replica => ({ ...dtrPingQuery(replica), is: { code: 200 } }))
-  const balancer: CutoverSteps = !isManaged
-    ? { before: [], then: () => [] }
-    : planCutover(
-        context,
-        way === 'back'
-          ? { from: atTarget, to: atDtr, requires: dtrAnswers }
-          : { from: atDtr, to: atTarget, requires: [] },
-      )
+  const cutover =
+    way === 'back'
+      ? { from: atTarget, to: atDtr, requires: dtrAnswers }
+      : { from: atDtr, to: atTarget, requires: [] }
+  const balancer = isManaged ? planCutover(context, cutover) : NO_SWITCH
   // Wait for the switch only on hosts that can reach DTR's host name at planning time. The others do not use the registry.
   const clients = topology.docker.hosts.filter(
-    host => lookUpAnswer(answeredByQuery(dtrTopology, host), context.facts)?.by !== 'nobody',
+    host => lookUpAnswer(registryBehindDtrNameQuery(dtrTopology, host), context.facts)?.by !== 'nobody',
   )
   const hosts = clients.length > 0 ? clients : topology.docker.hosts
   const goal = hosts.map(host => ({
-    ...answeredByQuery(dtrTopology, host),
+    ...registryBehindDtrNameQuery(dtrTopology, host),
     is: { by: way === 'back' ? 'DTR' : 'another registry' },
   }))
   const replica = chooseContactReplica(dtrTopology, context.facts)
@@ -275,27 +273,20 @@ export function checkCutoverMarkers(
   facts: Facts,
 ): readonly Finding[] {
   const finding = { code: 'RB1250', severity: 'error', path: ['dtr'] } as const
-  if (
-    dtrTopology.dtr.replicas.every(({ host }) => lookUpAnswer(cutoverMarkerQuery(host), facts) === undefined)
-  )
-    return [
-      {
-        ...finding,
-        message: `runbook cannot tell whether clients were already switched to another registry, because it could not read the file ${CUTOVER_MARKER_PATH} on any DTR host`,
-        help: 'check the hosts with `runbook status FILE`',
-      },
-    ]
-  const conflict = listCutoverMarkers(dtrTopology, facts).find(({ way, target }) =>
-    handover.way === 'copy'
-      ? target.split(' ')[0] === handover.target.url
-      : target !== formatMigrationTargetArgs(handover) || (way === 'back' && handover.way === 'cutover'),
-  )
+  const isUnreadable = (host: HostName) => lookUpAnswer(cutoverMarkerQuery(host), facts) === undefined
+  if (dtrTopology.dtr.replicas.every(({ host }) => isUnreadable(host))) {
+    const message = `runbook cannot tell whether clients were already switched to another registry, because it could not read the file ${CUTOVER_MARKER_PATH} on any DTR host`
+    return [{ ...finding, message, help: 'check the hosts with `runbook status FILE`' }]
+  }
+  const conflict = listCutoverMarkers(dtrTopology, facts).find(({ way, target: earlierArgs }) => {
+    const [earlierUrl] = earlierArgs.split(' ')
+    if (handover.way === 'copy') return earlierUrl === handover.target.url
+    const interruptsReturn = way === 'back' && handover.way === 'cutover'
+    return earlierArgs !== formatMigrationTargetArgs(handover) || interruptsReturn
+  })
   if (conflict === undefined) return []
-  return [
-    {
-      ...finding,
-      message: `DTR's clients ${conflict.way === 'back' ? 'have not finished returning from' : 'were moved to'} ${conflict.target}`,
-      help: "to move the clients and their new images back to DTR, repeat your 'runbook migrate' command with --back instead of --cutover",
-    },
-  ]
+  const state = conflict.way === 'back' ? 'have not finished returning from' : 'were moved to'
+  const help =
+    "to move the clients and their new images back to DTR, repeat your 'runbook migrate' command with --back instead of --cutover"
+  return [{ ...finding, message: `DTR's clients ${state} ${conflict.target}`, help }]
 }

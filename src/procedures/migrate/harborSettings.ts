@@ -1,3 +1,4 @@
+import { getOrCompute } from '../../plan/cached.ts'
 import {
   findHarborNameProblem,
   getNamespace,
@@ -145,10 +146,7 @@ export function convertSettings(dtr: DtrSettings, selection: Selection): Convers
     const problem = findHarborNameProblem(target)
     if (problem !== undefined) notMigrated.push(`${source}: ${problem}`)
     else if (repository)
-      byProject.set(project, [
-        ...(byProject.get(project) ?? []),
-        { ...repository, inProject: rest.join('/') },
-      ])
+      getOrCompute(byProject, project, () => []).push({ ...repository, inProject: rest.join('/') })
   }
   const reasons = new Map<string, string>()
   const reportUnmigrated = (text: string): void => void notMigrated.push(text)
@@ -221,14 +219,13 @@ function convertGrants(
   const byHolder = new Map<string, { ranks: Map<string, number>; through: Set<string>; isGroup: boolean }>()
   for (const { name, grants } of repositories)
     for (const { holder, isGroup = false, level, through } of grants) {
-      const rights = byHolder.get(holder) ?? {
+      const rights = getOrCompute(byHolder, holder, () => ({
         ranks: new Map<string, number>(),
         through: new Set<string>(),
         isGroup,
-      }
+      }))
       rights.ranks.set(name, Math.max(rights.ranks.get(name) ?? 0, ACCESS_LEVELS.indexOf(level)))
       rights.through.add(through)
-      byHolder.set(holder, rights)
     }
   return [...byHolder]
     .sort(([a], [b]) => (a < b ? -1 : 1))
@@ -271,10 +268,7 @@ function convertRepository(
   }
 }
 
-/**
- * Converts DTR's webhooks.
- * They are created disabled, because Harbor sends a different payload and fires for the whole project.
- */
+/** The webhooks are created disabled, because Harbor sends a different payload and fires for the whole project. */
 function convertWebhooks(
   webhooks: DtrSettings['webhooks'],
   project: string,

@@ -1,5 +1,6 @@
 import type { Context, StepPlanner } from '../../compile/product.ts'
-import { stepDefaults } from '../../os/steps.ts'
+import { NO_UNDO, stepDefaults } from '../../os/steps.ts'
+import { chainSteps } from '../../plan/dependencies.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { ImageCopy, Step, StepId, Value } from '../../plan/step.ts'
 import type { RegistrySpec, ReplicaSpec, Topology } from '../../playbook/topology.ts'
@@ -69,7 +70,7 @@ function buildCutoverSteps(
   const transfer = {
     copy: buildDtrEndpoint(dtrTopology, replica),
     into: buildRegistryEndpoint(registryTopology, spec),
-    also: [...new Set([...also, ...listImagesInUse(dtrTopology, context.facts)])].sort(),
+    also: withImagesInUse(also, dtrTopology, context.facts),
     ...selection,
   }
   const first = buildCopyImagesStep(replica.host, transfer, context.after)
@@ -87,10 +88,11 @@ function buildCutoverSteps(
   )
   const closed = buildDtrReadOnlyStep(dtrTopology, replica, listLeafStepIds([first, ...trusted, ...before]))
   const last = buildCopyImagesStep(replica.host, { ...transfer, last: true }, [closed.id])
-  const switched = then([last.id]).map(step => ({ ...step, section: SECTIONS.cutover }))
+  const switched = withSection(SECTIONS.cutover, then([last.id]))
   const opened = {
     ...buildReadOnlyModeStep(dtrTopology, replica, false, listLeafStepIds([last, ...switched])),
-    ...{ title: 'Have DTR take pushes again; no client is led to it any more', section: SECTIONS.afterwards },
+    title: 'Have DTR take pushes again; no client is led to it any more',
+    section: SECTIONS.afterwards,
     takes: { p50Seconds: 2, p90Seconds: 30 },
   }
   return [first, ...trusted, ...before, closed, last, ...switched, opened]
@@ -136,7 +138,7 @@ export function buildTrustRegistrySteps(
     goal: [buildFileContentCheck(place, ca, host)],
     withinSeconds: 10,
     takes: { p50Seconds: 1, p90Seconds: 5 },
-    undo: { run: [], goal: [], withinSeconds: 0 },
+    undo: NO_UNDO,
   }))
 }
 
@@ -150,7 +152,7 @@ function buildSwitchBackSteps(
   const transfer = {
     copy: buildRegistryEndpoint(registryTopology, spec),
     into: buildDtrEndpoint(dtrTopology, replica),
-    also: [...new Set([...also, ...listImagesInUse(dtrTopology, context.facts)])].sort(),
+    also: withImagesInUse(also, dtrTopology, context.facts),
     ...selection,
     except: [...selection.except, TEST_IMAGE_REPOSITORY],
     reverse: true as const,
@@ -164,25 +166,26 @@ function buildSwitchBackSteps(
       requires: dtrTopology.dtr.replicas.map(replica => ({ ...dtrPingQuery(replica), is: { code: 200 } })),
     },
   )
-  const closed: Step[] = []
-  for (const host of spec.hosts) {
-    const needs = closed.length === 0 ? listLeafStepIds([first, ...before]) : listLeafStepIds(closed)
-    closed.push({ ...refusePushesStep(registryContext, spec, host, needs), section: SECTIONS.closed })
-  }
+  const refusals = spec.hosts.map(host => refusePushesStep(registryContext, spec, host, []))
+  const closed = chainSteps(listLeafStepIds([first, ...before]), withSection(SECTIONS.closed, refusals))
   const last = buildCopyImagesStep(replica.host, { ...transfer, last: true }, listLeafStepIds(closed))
-  const switched = then([last.id]).map(step => ({ ...step, section: SECTIONS.cutover }))
-  const opened = buildReenablePushesSteps(registryContext, spec, listLeafStepIds([last, ...switched])).map(
-    step => ({
-      ...step,
-      section: SECTIONS.afterwards,
-    }),
-  )
-  return [first, ...before, ...closed, last, ...switched, ...opened]
+  const switched = withSection(SECTIONS.cutover, then([last.id]))
+  const opened = buildReenablePushesSteps(registryContext, spec, listLeafStepIds([last, ...switched]))
+  return [first, ...before, ...closed, last, ...switched, ...withSection(SECTIONS.afterwards, opened)]
 }
 
-/** Returns the untagged images that swarm services use; none if the services could not be read. */
-function listImagesInUse(dtrTopology: DtrTopology, facts: Facts): readonly string[] {
-  return lookUpAnswer(queryImagesUsedBySwarmServices(dtrTopology), facts) ?? []
+function withSection(section: string, steps: readonly Step[]): readonly Step[] {
+  return steps.map(step => ({ ...step, section }))
+}
+
+/** Adds the untagged images that swarm services use; none if the services could not be read. */
+function withImagesInUse(
+  images: readonly string[],
+  dtrTopology: DtrTopology,
+  facts: Facts,
+): readonly string[] {
+  const used = lookUpAnswer(queryImagesUsedBySwarmServices(dtrTopology), facts) ?? []
+  return [...new Set([...images, ...used])].sort()
 }
 
 export function buildCopyImagesStep(
@@ -192,15 +195,19 @@ export function buildCopyImagesStep(
 ): Step {
   const names = `${new URL(transfer.copy.url).host} to ${new URL(transfer.into.url).host}`
   const isLast = transfer.last === true
-  const [name, section, title] =
-    transfer.quietSeconds !== undefined
-      ? ['rest', SECTIONS.afterwards, `Copy from ${names} until no client pushes to the former any more`]
-      : isLast
-        ? ['last', SECTIONS.closed, `Copy the last images from ${names}, and compare every digest`]
-        : ['first', SECTIONS.images, `Copy what is missing from ${names}`]
+  const lastOrFirst = isLast ? 'last' : 'first'
+  const round = transfer.quietSeconds === undefined ? lastOrFirst : 'rest'
+  const { section, title } = {
+    first: { section: SECTIONS.images, title: `Copy what is missing from ${names}` },
+    last: { section: SECTIONS.closed, title: `Copy the last images from ${names}, and compare every digest` },
+    rest: {
+      section: SECTIONS.afterwards,
+      title: `Copy from ${names} until no client pushes to the former any more`,
+    },
+  }[round]
   return {
     ...stepDefaults,
-    id: `registry.copy@${host}:${name}`,
+    id: `registry.copy@${host}:${round}`,
     kind: 'registry.copy',
     title,
     section,
@@ -212,7 +219,7 @@ export function buildCopyImagesStep(
     opaque: true,
     withinSeconds: 0,
     takes: isLast ? { p50Seconds: 10, p90Seconds: 120 } : { p50Seconds: 30, p90Seconds: 3600 },
-    undo: { run: [], goal: [], withinSeconds: 0 },
+    undo: NO_UNDO,
   }
 }
 

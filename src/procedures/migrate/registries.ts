@@ -36,7 +36,6 @@ export function buildRegistryEndpoint(topology: Topology, spec: RegistrySpec): I
   }
 }
 
-/** Maps each member of the open-source registry to its address and port, for DTR's load balancer. */
 export function mapRegistryHostsToEndpoints(
   topology: Topology,
   { hosts, port }: RegistrySpec,

@@ -60,14 +60,11 @@ export function createEngineApiShortcut(
 export const versionShortcut: Shortcut = {
   curl: ENGINE_CURL,
   urls: ['http://localhost/_ping'],
-  toExit: ([ping]) =>
-    ping?.status === 200 && ping.body === 'OK' && isFromKnownEngine(ping)
-      ? {
-          code: 0,
-          stdout: `${JSON.stringify({ Server: { Version: readEngineVersion(ping) } })}\n`,
-          stderr: '',
-        }
-      : undefined,
+  toExit([ping]) {
+    if (ping?.status !== 200 || ping.body !== 'OK' || !isFromKnownEngine(ping)) return undefined
+    const cliOutput = JSON.stringify({ Server: { Version: readEngineVersion(ping) } })
+    return { code: 0, stdout: `${cliOutput}\n`, stderr: '' }
+  },
 }
 
 /** Reads the version from a header such as `Server: Docker/20.10.24 (linux)`. Podman does not send that header. */

@@ -131,11 +131,10 @@ export function buildForceNewClusterCommand(address: string, mayRestart: boolean
   }
 }
 
-export function buildSnapshotTakenChecks(manager: HostName): readonly Check[] {
-  return [
-    { fact: raftSnapshotFact.name, host: manager, is: { eager: false } },
-    markerAbsentCheck(manager, SNAPSHOT_MARKER),
-  ]
+export function buildForcedRaftSnapshotFinishedChecks(manager: HostName): readonly Check[] {
+  const snapshotIntervalIsBackToNormal = { ...factQuery(raftSnapshotFact, manager), is: { eager: false } }
+  const noSnapshotIsPending = markerAbsentCheck(manager, SNAPSHOT_MARKER)
+  return [snapshotIntervalIsBackToNormal, noSnapshotIsPending]
 }
 
 const SWARM_STATE = "a host's swarm state"

@@ -52,20 +52,27 @@ const SWARM_HEADER = /^(kek-version|raft-dek[a-z-]*): (.*)\n/gm
 function decryptNodeKey(file: string, unlockKey: Buffer): string {
   const headers = [...file.matchAll(SWARM_HEADER)].flatMap(([header, name, value = '']) => {
     if (name === 'kek-version') return []
-    return name === 'raft-dek-needs-rotation' ? header : `${name}: ${decryptRaftKey(value, unlockKey)}\n`
+    const holdsNoKey = name === 'raft-dek-needs-rotation'
+    return holdsNoKey ? header : `${name}: ${decryptRaftKeyRecord(value, unlockKey)}\n`
   })
   const key = file.replaceAll(SWARM_HEADER, '').replace('-----\n\n', '-----\n')
   const pem = createPrivateKey({ key, passphrase: unlockKey }).export({ type: 'pkcs8', format: 'pem' })
   return String(pem).replace('\n', `\n${headers.join('')}\n`)
 }
 
+const PROTOBUF_BYTES = { algorithmField: 2, fieldHeader: 2, nonce: 24 }
+const PROTOBUF_DATA_FIELD_TAG = 0x12
+
 /**
  * Turns swarmkit's protobuf message `MaybeEncryptedRecord` from a NaCl secretbox into its unencrypted form.
  * The secretbox has the fields algorithm (1), data (48 bytes) and nonce (24 bytes). FIPS mode uses another algorithm.
  */
-function decryptRaftKey(base64: string, unlockKey: Buffer): string {
-  const record = Buffer.from(base64, 'base64')
-  const raftKey = secretbox(unlockKey, record.subarray(-24)).open(record.subarray(4, -26))
-  const dataField = 0x12
-  return Buffer.from([dataField, raftKey.length, ...raftKey]).toString('base64')
+function decryptRaftKeyRecord(base64: string, unlockKey: Buffer): string {
+  const encryptedRecord = Buffer.from(base64, 'base64')
+  const dataStart = PROTOBUF_BYTES.algorithmField + PROTOBUF_BYTES.fieldHeader
+  const nonceFieldLength = PROTOBUF_BYTES.fieldHeader + PROTOBUF_BYTES.nonce
+  const nonce = encryptedRecord.subarray(-PROTOBUF_BYTES.nonce)
+  const raftKey = secretbox(unlockKey, nonce).open(encryptedRecord.subarray(dataStart, -nonceFieldLength))
+  const unencryptedRecord = Buffer.from([PROTOBUF_DATA_FIELD_TAG, raftKey.length, ...raftKey])
+  return unencryptedRecord.toString('base64')
 }

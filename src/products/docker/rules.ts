@@ -1,5 +1,6 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
+import { getOrCompute } from '../../plan/cached.ts'
 import { parseIpv4 } from '../../plan/ip.ts'
 import type { Topology } from '../../playbook/topology.ts'
 
@@ -44,20 +45,15 @@ function checkHostNames({ hosts, docker }: Topology): readonly Finding[] {
     const isFull = name.includes('.')
     const short = name.toLowerCase().split('.')[0] ?? ''
     // Two fully qualified host names may have the same first part: m1.east and m1.west are different machines.
-    const sameShortName = namesByShortName.get(short) ?? []
+    const sameShortName = getOrCompute(namesByShortName, short, () => [])
     const conflicts = sameShortName.filter(
       other => !isFull || !other.includes('.') || other.toLowerCase() === name.toLowerCase(),
     )
     sameShortName.push(name)
-    namesByShortName.set(short, sameShortName)
-    return conflicts.map(other =>
-      createFinding(
-        'RB0332',
-        ['hosts', name],
-        `'${name}' and '${other}' are the same name`,
-        'rename one of them',
-      ),
-    )
+    return conflicts.map(other => {
+      const message = `'${name}' and '${other}' are the same name`
+      return createFinding('RB0332', ['hosts', name], message, 'rename one of them')
+    })
   })
   const full = docker.hosts.filter(name => name.includes('.'))
   const minority =

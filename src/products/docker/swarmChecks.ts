@@ -16,10 +16,7 @@ export function buildJoinTokenRef(manager: HostName, role: 'manager' | 'worker')
   return { fact: factQuery(joinTokenFact, manager, { role }), pick: 'token' }
 }
 
-/**
- * Returns a reference to the host's swarm node id, to be read when the step runs. Unlike hostnames, node ids are unique (see
- * moby's helpers.go).
- */
+/** The id is read when the step runs. Unlike hostnames, node ids are unique (see moby's helpers.go). */
 export function buildNodeIdRef(host: HostName): Value {
   return { fact: swarmQuery(host), pick: 'nodeId' }
 }

@@ -197,14 +197,15 @@ function parseNodeRows(stdout: string): readonly Node[] | undefined {
     if (typeof id !== 'string' || typeof hostname !== 'string') return undefined
     if (typeof state !== 'string' || typeof managerStatus !== 'string' || id === '' || state === '')
       return undefined
+    const isWorker = managerStatus === ''
+    const managerReachability = managerStatus === 'Leader' ? 'reachable' : managerStatus.toLowerCase()
     nodes.push({
       id,
       hostname: hostname || id,
-      role: managerStatus === '' ? 'worker' : 'manager',
+      role: isWorker ? 'worker' : 'manager',
       state: state.toLowerCase(),
       availability: stringOrEmpty(row['Availability']).toLowerCase(),
-      reachability:
-        managerStatus === '' ? null : managerStatus === 'Leader' ? 'reachable' : managerStatus.toLowerCase(),
+      reachability: isWorker ? null : managerReachability,
       leader: managerStatus === 'Leader',
     })
   }
@@ -252,11 +253,7 @@ export const swarmConfigFact: Fact<{ readonly name: string }> = {
   },
 }
 
-/**
- * Whether a swarm node is a manager, and whether it is drained.
- * A node that was already deleted is reported as a drained worker.
- * That way, resuming an interrupted removal does not try to demote or drain the node again.
- */
+/** A deleted node is reported as a drained worker, so that a resumed removal does not try to demote or drain it again. */
 export const nodeDutyFact: Fact<{ readonly manager: boolean; readonly drained: boolean }> = {
   name: 'docker.duty',
   about:
@@ -316,18 +313,11 @@ export const networksFact: Fact<{ readonly names: readonly string[] }> = {
   name: 'docker.networks',
   about: 'Networks whose names begin with args {prefix}: null without an engine, else {names}.',
   scope: 'cluster',
-  probe: args => ({
-    argv: [
-      'docker',
-      'network',
-      'ls',
-      '--filter',
-      `name=${requireStringArg(args, 'prefix')}`,
-      '--format',
-      '{{.Name}}',
-    ],
-    shortcut: listNetworksViaApi(requireStringArg(args, 'prefix')),
-  }),
+  probe(args) {
+    const prefix = requireStringArg(args, 'prefix')
+    const argv = ['docker', 'network', 'ls', '--filter', `name=${prefix}`, '--format', '{{.Name}}']
+    return { argv, shortcut: listNetworksViaApi(prefix) }
+  },
   parse(exit, args) {
     if (isProgramMissing(exit, 'docker')) return null
     if (exit.code !== 0) return undefined

@@ -52,7 +52,7 @@ function checkDataPathAddress(ucp: UcpSpec): readonly Finding[] {
   ]
 }
 
-function checkPodCidr({ hosts, docker }: Topology, { podCidr, extraFlags }: UcpSpec): readonly Finding[] {
+function checkPodCidr(topology: Topology, { podCidr, extraFlags }: UcpSpec): readonly Finding[] {
   const report = (code: Code, message: string, help: string) =>
     createFinding(code, ['ucp', 'podCidr'], message, help)
   const podRange = parseCidr(podCidr)
@@ -64,19 +64,15 @@ function checkPodCidr({ hosts, docker }: Topology, { podCidr, extraFlags }: UcpS
     const message = `${podCidr} is an address inside a range, not a range`
     return [report('RB0705', message, `write ${formatCidr(podRange)}`)]
   }
-  const ipv4Hosts = docker.hosts.flatMap(name => {
-    const address = hosts[name]?.address ?? ''
-    const ip = parseIpv4(address)
-    return ip === undefined ? [] : [{ name, address, isInPodRange: rangeContains(podRange, ip) }]
-  })
+  const ipv4Hosts = listIpv4EngineHosts(topology)
   if (findFlagValue(extraFlags, '--cloud-provider')?.value.toLowerCase() === 'azure') {
-    const outside = ipv4Hosts.find(host => !host.isInPodRange)
+    const outside = ipv4Hosts.find(({ ip }) => !rangeContains(podRange, ip))
     if (outside === undefined) return []
     const message = `on Azure this is the range of the hosts' subnet, and '${outside.name}' (${outside.address}) is not in ${podCidr}`
     return [report('RB0711', message, 'write the range of the subnet that all nodes are in')]
   }
   const findings: Finding[] = []
-  const inside = ipv4Hosts.find(host => host.isInPodRange)
+  const inside = ipv4Hosts.find(({ ip }) => rangeContains(podRange, ip))
   if (inside !== undefined) {
     const message = `pods (${podCidr}) would get addresses of the hosts: '${inside.name}' is ${inside.address}`
     findings.push(report('RB0701', message, 'choose a range that contains no host'))
@@ -104,21 +100,22 @@ function checkPodCidr({ hosts, docker }: Topology, { podCidr, extraFlags }: UcpS
   return findings
 }
 
-export function checkHostAddressesInOverlayRanges({
-  hosts,
-  docker,
-  dtr,
-  swarm,
-}: Topology): readonly Finding[] {
+function listIpv4EngineHosts({ hosts, docker }: Topology) {
+  return docker.hosts.flatMap(name => {
+    const address = hosts[name]?.address ?? ''
+    const ip = parseIpv4(address)
+    return ip === undefined ? [] : [{ name, address, ip }]
+  })
+}
+
+export function checkHostAddressesInOverlayRanges(topology: Topology): readonly Finding[] {
+  const { dtr, swarm } = topology
   const dtrSubnet = findFlagValue(dtr?.extraFlags ?? [], '--overlay-subnet')
   const mayUseDefaultDtrSubnet = dtrSubnet === undefined && !swarm
   const ranges =
     swarm?.defaultAddrPool ??
     (mayUseDefaultDtrSubnet ? LIKELY_OVERLAY_RANGES : LIKELY_OVERLAY_RANGES.slice(0, 1))
-  return docker.hosts.flatMap(name => {
-    const address = hosts[name]?.address ?? ''
-    const ip = parseIpv4(address)
-    if (ip === undefined) return []
+  return listIpv4EngineHosts(topology).flatMap(({ name, address, ip }) => {
     const range = ranges.find(cidr => rangeContains(parseCidr(cidr) ?? { base: 0, bits: 32 }, ip))
     if (range === undefined) return []
     const message = `'${name}' (${address}) lies in ${range}, which Docker uses for overlay networks`

@@ -779,8 +779,8 @@
 - name: garbage collection checks only its own host for read-only mode
   area: deletions
   blind: true
-  right: 'requires: spec.hosts.map(member => buildModeCheck(spec, member, true)),'
-  wrong: 'requires: spec.hosts.map(() => buildModeCheck(spec, host, true)),'
+  right: 'requires: spec.hosts.map(member => buildReadOnlyModeCheck(spec, member, true)),'
+  wrong: 'requires: spec.hosts.map(() => buildReadOnlyModeCheck(spec, host, true)),'
   test: registry/collect.test.ts
   title: if another member takes pushes again
 

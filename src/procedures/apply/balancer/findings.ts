@@ -19,11 +19,7 @@ import { checkSharedAddress } from './addressFindings.ts'
 type StateCheck = (topology: Topology, spec: ManagedSpec, facts: Facts) => readonly Finding[]
 
 const CHECKS_BY_PROGRAM: Readonly<Record<ProgramName, readonly StateCheck[]>> = {
-  haproxy: [
-    findOutdatedHaproxy,
-    (_, spec, facts) => reportHaproxyCrashLoops(spec, facts),
-    findDrainedServers,
-  ],
+  haproxy: [checkHaproxyVersion, checkHaproxyCrashLoops, checkDrainedServers],
   nginx: [],
 }
 
@@ -31,16 +27,16 @@ export function checkBalancerState(topology: Topology, facts: Facts): readonly F
   const spec = topology.loadBalancer
   if (spec === undefined || spec.kind === 'external') return []
   return [
-    ...findOverwrittenConfigs(topology, spec, facts),
+    ...checkHandEditedConfigs(topology, spec, facts),
     ...findTakenPorts(topology, spec, facts),
     ...checkSharedAddress(topology, spec, facts),
     ...CHECKS_BY_PROGRAM[spec.kind].flatMap(check => check(topology, spec, facts)),
-    ...findCutOffClients(topology, spec, facts),
+    ...checkRegistryKeepsClients(topology, spec, facts),
   ]
 }
 
 /** Warns if a load balancer's configuration was written or edited by hand, since `apply` replaces the whole file. */
-function findOverwrittenConfigs(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
+function checkHandEditedConfigs(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
   const { service: unit, config, description, text } = renderBalancerConfig(topology, spec)
   return spec.hosts.flatMap((host): readonly Finding[] => {
     const fileState = lookUpAnswer(factQuery(fileFact, host, { path: config }), facts)
@@ -50,23 +46,16 @@ function findOverwrittenConfigs(topology: Topology, spec: ManagedSpec, facts: Fa
     const isEdited = loaded?.description === description && fileState?.sha256 !== sha256Hex(text)
     if (!fileState || !(isForeign || isEdited)) return []
     const backupHint = isForeign ? `, and keeps the old file as ${config}.before-runbook` : ''
-    return [
-      {
-        code: 'RB0873',
-        severity: 'warning',
-        path: ['loadBalancer'],
-        host,
-        message: isForeign
-          ? `${unit} runs on ${host} with a configuration that runbook has not written: all of ${config} is replaced`
-          : `${config} on ${host} was changed by hand, and apply will overwrite the change`,
-        help: `\`runbook apply\` removes the configuration lines that the plan shows${backupHint}. If you still need those lines, move them to another load balancer, or set 'loadBalancer.kind: external' to manage this one yourself`,
-      },
-    ]
+    const message = isForeign
+      ? `${unit} runs on ${host} with a configuration that runbook has not written: all of ${config} is replaced`
+      : `${config} on ${host} was changed by hand, and apply will overwrite the change`
+    const help = `\`runbook apply\` removes the configuration lines that the plan shows${backupHint}. If you still need those lines, move them to another load balancer, or set 'loadBalancer.kind: external' to manage this one yourself`
+    return [{ code: 'RB0873', severity: 'warning', path: ['loadBalancer'], host, message, help }]
   })
 }
 
 /** Reports an outdated HAProxy while planning. Otherwise it would only fail the configuration test, late in the run. */
-function findOutdatedHaproxy(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
+function checkHaproxyVersion(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
   const { text } = renderBalancerConfig(topology, spec)
   return spec.hosts.flatMap((host): readonly Finding[] => {
     const installed = lookUpAnswer(factQuery(packageFact, host, { name: 'haproxy' }), facts)
@@ -76,20 +65,15 @@ function findOutdatedHaproxy(topology: Topology, spec: ManagedSpec, facts: Facts
         ? machine && findOutdatedPackagedHaproxy(machine.distribution, machine.release)
         : installed?.version
     if (!release || findLineRejectedByHaproxy(text, release) === undefined) return []
-    return [
-      {
-        code: 'RB0816',
-        severity: 'error',
-        path: ['loadBalancer'],
-        host,
-        message: `${installed === null ? `the distribution of ${host} brings` : `${host} has`} HAProxy ${release}; the configuration needs 1.8 or later`,
-        help: "install a newer HAProxy on the load balancer host, or use NGINX by setting 'loadBalancer.kind: nginx' in the playbook",
-      },
-    ]
+    const origin = installed === null ? `the distribution of ${host} brings` : `${host} has`
+    const message = `${origin} HAProxy ${release}; the configuration needs 1.8 or later`
+    const help =
+      "install a newer HAProxy on the load balancer host, or use NGINX by setting 'loadBalancer.kind: nginx' in the playbook"
+    return [{ code: 'RB0816', severity: 'error', path: ['loadBalancer'], host, message, help }]
   })
 }
 
-function reportHaproxyCrashLoops(spec: ManagedSpec, facts: Facts): readonly Finding[] {
+function checkHaproxyCrashLoops(_topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
   return spec.hosts.flatMap((host): readonly Finding[] => {
     const restarts = lookUpAnswer(haproxyQuery(host), facts)?.restarts
     if (restarts === undefined) return []
@@ -99,59 +83,41 @@ function reportHaproxyCrashLoops(spec: ManagedSpec, facts: Facts): readonly Find
   })
 }
 
-/** Reports an error if the new configuration would disconnect clients from the registry that the load balancer serves now. */
-function findCutOffClients(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
+function checkRegistryKeepsClients(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
   return spec.hosts.flatMap((host): readonly Finding[] => {
-    const servers = lookUpAnswer(haproxyQuery(host), facts)?.servers ?? {}
-    const upstreams = lookUpAnswer(factQuery(nginxFact, host), facts)?.upstreams ?? {}
-    const migratedHosts = upstreams[MIGRATED_POOL] ?? Object.keys(servers[MIGRATED_POOL] ?? {}).sort()
-    if (migratedHosts.length > 0 && !spec.dtr?.servedBy)
-      return [
-        {
-          code: 'RB1061',
-          severity: 'error',
-          path: ['loadBalancer', 'dtr'],
-          host,
-          message: `clients were migrated from DTR to the open registry on ${migratedHosts.join(', ')}. This playbook would make load balancer ${host} send them back to DTR, which lacks the images pushed since then`,
-          help: 'to stay on the open registry, add the `loadBalancer.dtr.servedBy` setting that `runbook migrate` printed. To return to DTR, run `runbook migrate FILE --to NEW --back`',
-        },
-      ]
-    const replicas = upstreams['dtr_https'] ?? listDtrHostsUpInBalancer(servers)
+    const haproxyPools = lookUpAnswer(haproxyQuery(host), facts)?.servers ?? {}
+    const nginxPools = lookUpAnswer(factQuery(nginxFact, host), facts)?.upstreams ?? {}
+    const migratedHosts = nginxPools[MIGRATED_POOL] ?? Object.keys(haproxyPools[MIGRATED_POOL] ?? {}).sort()
+    if (migratedHosts.length > 0 && !spec.dtr?.servedBy) {
+      const message = `clients were migrated from DTR to the open registry on ${migratedHosts.join(', ')}. This playbook would make load balancer ${host} send them back to DTR, which lacks the images pushed since then`
+      const help =
+        'to stay on the open registry, add the `loadBalancer.dtr.servedBy` setting that `runbook migrate` printed. To return to DTR, run `runbook migrate FILE --to NEW --back`'
+      return [{ code: 'RB1061', severity: 'error', path: ['loadBalancer', 'dtr'], host, message, help }]
+    }
+    const replicas = nginxPools['dtr_https'] ?? listDtrHostsUpInBalancer(haproxyPools)
     if (topology.dtr || replicas.length === 0) return []
-    return [
-      {
-        code: 'RB0876',
-        severity: 'error',
-        path: ['loadBalancer'],
-        host,
-        message: `load balancer ${host} routes clients to a registry on ${replicas.join(', ')} that is not in the playbook: apply would cut these clients off`,
-        help: 'to keep DTR reachable, restore the `dtr:` section; otherwise accept RB0876 (`runbook explain accept` shows how)',
-      },
-    ]
+    const message = `load balancer ${host} routes clients to a registry on ${replicas.join(', ')} that is not in the playbook: apply would cut these clients off`
+    const help =
+      'to keep DTR reachable, restore the `dtr:` section; otherwise accept RB0876 (`runbook explain accept` shows how)'
+    return [{ code: 'RB0876', severity: 'error', path: ['loadBalancer'], host, message, help }]
   })
 }
 
-function findDrainedServers(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
-  return spec.hosts.flatMap(host => {
+function checkDrainedServers(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
+  return spec.hosts.flatMap((host): readonly Finding[] => {
     const servers = lookUpAnswer(haproxyQuery(host), facts)?.servers
     if (!servers) return []
     const drained = listPools(topology).flatMap(pool =>
       pool.servers
-        .map(server => [`${pool.name}/${server.host}`, servers[pool.name]?.[server.host]] as const)
-        .filter(([, state]) => state === 'drain' || state === 'maint'),
+        .map(server => ({ name: `${pool.name}/${server.host}`, state: servers[pool.name]?.[server.host] }))
+        .filter(({ state }) => state === 'drain' || state === 'maint')
+        .map(({ name, state }) => `${name} (${state})`),
     )
     if (drained.length === 0) return []
-    const drainedList = drained.map(([name, state]) => `${name} (${String(state)})`).join(', ')
-    return [
-      {
-        code: 'RB0875',
-        severity: 'warning' as const,
-        path: ['loadBalancer'],
-        host,
-        message: `these servers are drained in the load balancer on ${host}: ${drainedList}`,
-        help: '`runbook apply` re-enables every drained server, so do not run it while these hosts are under maintenance',
-      },
-    ]
+    const message = `these servers are drained in the load balancer on ${host}: ${drained.join(', ')}`
+    const help =
+      '`runbook apply` re-enables every drained server, so do not run it while these hosts are under maintenance'
+    return [{ code: 'RB0875', severity: 'warning', path: ['loadBalancer'], host, message, help }]
   })
 }
 

@@ -31,23 +31,21 @@ const UNIT = 'docker'
 export const convergeEngines: StepPlanner = context => {
   const logins = planLoginsAheadOfJoins(context)
   const after = logins.length > 0 ? logins.map(({ id }) => id) : context.after
-  return [...logins, ...planEngines({ ...context, after })]
+  return [...logins, ...planInterleavedUpgradeThenEngines({ ...context, after })]
+}
+
+/** To stay compatible, Docker, UCP and DTR may have to be upgraded alternately. Those upgrades run before all other steps. */
+const planInterleavedUpgradeThenEngines: StepPlanner = context => {
+  const { topology, facts } = context
+  const upgrade = planInterleavedUpgrade(topology, facts)
+  if (!upgrade) return planEngines(context)
+  const upgradeSteps = buildInterleavedUpgradeSteps(topology, upgrade, facts, context.after)
+  const after = upgradeSteps.slice(-1).map(step => step.id)
+  return [...upgradeSteps, ...planEngines({ ...context, facts: upgrade.facts, after })]
 }
 
 /** Installs, starts or upgrades Docker Engine on every host. Upgrades run one host at a time. */
-const planEngines: StepPlanner = initial => {
-  // To stay compatible, Docker, UCP and DTR may have to be upgraded alternately. Those upgrades run before all other steps.
-  const interleavedUpgrade = planInterleavedUpgrade(initial.topology, initial.facts)
-  const combinedUpgradeSteps = interleavedUpgrade
-    ? buildInterleavedUpgradeSteps(initial.topology, interleavedUpgrade, initial.facts, initial.after)
-    : []
-  const context = interleavedUpgrade
-    ? {
-        ...initial,
-        facts: interleavedUpgrade.facts,
-        after: combinedUpgradeSteps.slice(-1).map(step => step.id),
-      }
-    : initial
+const planEngines: StepPlanner = context => {
   const { topology, facts, after } = context
   const upgrades = new Map<HostName, Step>()
   const outdatedHosts = findOutdatedEngineHosts(topology, facts)
@@ -62,23 +60,17 @@ const planEngines: StepPlanner = initial => {
   for (const host of outdatedHosts.filter(candidate => !haltedHosts.includes(candidate))) {
     const step = buildUpgradeEngineStep(topology, facts, host, upgradeNeeds)
     if (!step) continue
-    const isStopped = isEngineStopped(facts, host)
-    upgrades.set(
-      host,
-      isStopped
-        ? { ...step, requires: [...step.requires, buildDataFolderProbe(host)] }
-        : withServicesCaredFor(step, topology, facts),
-    )
+    const upgradeStep = isEngineStopped(facts, host)
+      ? { ...step, requires: [...step.requires, buildCheckThatOnlyReadsDataFolder(host)] }
+      : withServicesCaredFor(step, topology, facts)
+    upgrades.set(host, upgradeStep)
     upgradeNeeds = [step.id]
   }
   const engines = ensureEnginesRunning(context)
     .filter(({ host }) => !haltedHosts.includes(host))
     .map(step => upgrades.get(step.host) ?? step)
   const mayDelete = mayDeleteDroppedReplicas(topology, facts)
-  return [
-    ...combinedUpgradeSteps,
-    ...(mayDelete ? deleteDroppedReplicasAtStart(engines, topology, facts) : engines),
-  ]
+  return mayDelete ? deleteDroppedReplicasAtStart(engines, topology, facts) : engines
 }
 
 /** Installs Docker Engine where it is missing and starts it elsewhere. Never upgrades. */
@@ -100,11 +92,8 @@ export const ensureEnginesRunning: StepPlanner = ({ topology, facts, after }) =>
  */
 const START_TIMEOUT_SECONDS = 600
 
-/**
- * Returns a dummy check that always passes.
- * The planner runs the query of every check, so adding this one makes it read the data folder of a stopped Docker Engine.
- */
-function buildDataFolderProbe(host: HostName): Check {
+/** The check always passes. The planner runs the query of every check, and so reads the data folder of a stopped engine. */
+function buildCheckThatOnlyReadsDataFolder(host: HostName): Check {
   return { ...stoppedEngineQuery(host), is: {} }
 }
 
@@ -122,7 +111,7 @@ function buildStartEngineStep(
     {
       name: UNIT,
       title,
-      requires: [isInstalled, ...(isStopped ? [buildDataFolderProbe(host)] : [])],
+      requires: [isInstalled, ...(isStopped ? [buildCheckThatOnlyReadsDataFolder(host)] : [])],
       also: [engineRunningCheck(docker, host)],
     },
   )

@@ -3,7 +3,7 @@ import { findDroppedReplicasAtRest } from '../../../diagnosis/givenUpAtRest.ts'
 import { findOutdatedEngineHosts } from '../../../diagnosis/outdatedEngines.ts'
 import { diagnoseSwarm } from '../../../diagnosis/swarm.ts'
 import type { Facts } from '../../../plan/fact.ts'
-import type { Step, StepId } from '../../../plan/step.ts'
+import type { Step } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { buildWipeReplicaOp } from '../../../products/dtr/commands.ts'
 import { asDtrTopology, dtrMemberQuery } from '../../../products/dtr/queries.ts'
@@ -36,23 +36,25 @@ export function deleteDroppedReplicasAtStart(
   const dropped = findDroppedReplicasAtRest(topology, facts)
   if (!dtrTopology || dropped.length === 0) return steps
   const { reportingReplica, leftovers } = readDtrMembership(dtrTopology, facts)
-  const mayRun = [...leftovers]
-  const earlier: StepId[] = []
+  if (!reportingReplica) return steps
+  const listDroppedOnHostOf = (step: Step) => dropped.filter(({ host }) => host === step.host)
+  const startSteps = steps.filter(
+    step => step.kind === 'docker.start' && listDroppedOnHostOf(step).length > 0,
+  )
   return steps.map(step => {
-    const droppedOnHost = dropped.filter(({ host }) => host === step.host)
-    if (step.kind !== 'docker.start' || droppedOnHost.length === 0 || !reportingReplica) return step
-    const deleteFirst = mayRun.map(replica => ({ ...buildWipeReplicaOp(replica), on: replica.host }))
-    const needs = [...step.needs, ...earlier]
-    mayRun.push(...droppedOnHost)
-    earlier.push(step.id)
+    if (!startSteps.includes(step)) return step
+    const earlierSteps = startSteps.slice(0, startSteps.indexOf(step))
+    const mayBeRunning = [...leftovers, ...earlierSteps.flatMap(listDroppedOnHostOf)]
+    const droppedOnHost = listDroppedOnHostOf(step)
+    const deleteFirst = mayBeRunning.map(replica => ({ ...buildWipeReplicaOp(replica), on: replica.host }))
+    const membershipQueries = [...mayBeRunning, ...droppedOnHost].map(({ id }) =>
+      dtrMemberQuery(dtrTopology, reportingReplica, id),
+    )
     return {
       ...step,
       title: `Start Docker Engine on ${step.host}, and delete the dropped replica ${droppedOnHost.map(({ id }) => id).join(', ')}`,
-      needs,
-      requires: [
-        ...step.requires,
-        ...mayRun.map(({ id }) => ({ ...dtrMemberQuery(dtrTopology, reportingReplica, id), is: null })),
-      ],
+      needs: [...step.needs, ...earlierSteps.map(({ id }) => id)],
+      requires: [...step.requires, ...membershipQueries.map(query => ({ ...query, is: null }))],
       run: [...deleteFirst, ...step.run, ...droppedOnHost.map(buildWipeReplicaOp)],
     }
   })

@@ -51,11 +51,8 @@ function checkDebianEngine({ docker }: Topology, facts: Facts, host: HostName): 
     docker.install?.source === undefined &&
     docker.install?.packages.includes('docker.io')
   const offered = DEBIAN_ENGINES.find(({ release }) => isFromDebian && release === machine.release)
-  if (
-    !offered ||
-    coversVersion(docker.version, offered.version) ||
-    coversVersion(offered.version, docker.version)
-  )
+  if (!offered) return []
+  if (coversVersion(docker.version, offered.version) || coversVersion(offered.version, docker.version))
     return []
   const message = `Debian ${offered.release} has Docker Engine ${offered.version} in docker.io, and the playbook wants ${docker.version}`
   return [createFinding('RB1401', VERSION_PATH, message, `set docker.version to '${offered.version}'`, host)]
@@ -67,8 +64,9 @@ function checkEngineUnit(topology: Topology, facts: Facts, host: HostName): read
   const message = `${host} has Docker, but no unit docker.service: it may come from a snap, run rootless, or be only the client`
   const help = `install Docker Engine from a package; \`snap list docker\` on ${host} shows a snap`
   const finding = createFinding('RB1278', ['docker'], message, help, host)
-  const mayBeMended = listStepEntries(topology.steps ?? []).some(({ spec }) => spec.before !== undefined)
-  return [mayBeMended ? { ...finding, severity: 'warning' } : finding]
+  const customSteps = listStepEntries(topology.steps ?? [])
+  const mayCustomStepAddUnit = customSteps.some(({ spec }) => spec.before !== undefined)
+  return [mayCustomStepAddUnit ? { ...finding, severity: 'warning' } : finding]
 }
 
 function checkPackagesMatchRunningEngine(
@@ -94,15 +92,10 @@ function checkOverlayAddressSpace(topology: Topology, facts: Facts): readonly Fi
     return isMember && version !== undefined && !isVersionAtLeast(version, '18.09')
   })
   if (oldEngineHosts.length === 0 || !docker.install || !isVersionAtLeast(docker.version, '18.09')) return []
-  return [
-    {
-      code: 'RB0825',
-      severity: 'warning',
-      message: `Docker Engine on ${oldEngineHosts.join(', ')} will be upgraded to 18.09 or later, which uses one more IP address per node in every overlay network. A nearly full network may run out of addresses and start no more tasks`,
-      path: VERSION_PATH,
-      help: 'before upgrading, check for free addresses on a manager: docker run --rm -v /var/run/docker.sock:/var/run/docker.sock docker/ip-util-check',
-    },
-  ]
+  const message = `Docker Engine on ${oldEngineHosts.join(', ')} will be upgraded to 18.09 or later, which uses one more IP address per node in every overlay network. A nearly full network may run out of addresses and start no more tasks`
+  const help =
+    'before upgrading, check for free addresses on a manager: docker run --rm -v /var/run/docker.sock:/var/run/docker.sock docker/ip-util-check'
+  return [createFinding('RB0825', VERSION_PATH, message, help)]
 }
 
 function reportMissingEngine(host: HostName): Finding {

@@ -49,15 +49,8 @@ export function buildInterleavedUpgradeSteps(
       steps.push(...buildUpgradeEngineSteps(topology, facts, upgrade, needs()))
     } else {
       steps.push(...buildBackupBeforeUpgradeSteps(topology, facts, upgrades.slice(0, i), upgrade, needs()))
-      steps.push(
-        ...(upgrade.component === 'ucp' ? upgradeUcpStage : upgradeDtrStage)(
-          topology,
-          facts,
-          upgrade,
-          needs(),
-          otherHops,
-        ),
-      )
+      const buildUpgradeSteps = upgrade.component === 'ucp' ? planUcpUpgradeHop : planDtrUpgradeHop
+      steps.push(...buildUpgradeSteps(topology, facts, upgrade, needs(), otherHops))
     }
     facts = forecastFactsAfter(topology, facts, upgrade)
   })
@@ -85,7 +78,7 @@ function buildUpgradeEngineSteps(
     })
 }
 
-type UpgradeStage = (
+type UpgradeHopPlanner = (
   topology: Topology,
   facts: Facts,
   upgrade: ComponentUpgrade,
@@ -93,20 +86,14 @@ type UpgradeStage = (
   otherHops: SurroundingHops,
 ) => readonly Step[]
 
-const upgradeUcpStage: UpgradeStage = (topology, facts, { to }, needs, otherHops) => {
+const planUcpUpgradeHop: UpgradeHopPlanner = (topology, facts, { to }, needs, otherHops) => {
   if (!topology.ucp) return []
   const ucp = ucpSpecAtVersion(topology.ucp, to)
-  return buildUpgradeUcpSteps(
-    { ...topology, ucp },
-    ucp,
-    facts,
-    pickPrimaryManager(ucp, facts),
-    needs,
-    otherHops,
-  )
+  const primaryManager = pickPrimaryManager(ucp, facts)
+  return buildUpgradeUcpSteps({ ...topology, ucp }, ucp, facts, primaryManager, needs, otherHops)
 }
 
-const upgradeDtrStage: UpgradeStage = (topology, facts, { to }, needs, otherHops) => {
+const planDtrUpgradeHop: UpgradeHopPlanner = (topology, facts, { to }, needs, otherHops) => {
   const dtrTopology = topology.dtr && asDtrTopology({ ...topology, dtr: withDtrVersion(topology.dtr, to) })
   if (!dtrTopology) return []
   const context = createDtrContext(dtrTopology, facts)
@@ -127,24 +114,16 @@ function buildBackupBeforeUpgradeSteps(
 ): readonly Step[] {
   const { playbook, ucp, backup: spec } = topology
   if (!playbook || !ucp || !spec) return []
-  const images =
-    spec.images?.kind === 'copy'
-      ? ({
-          kind: 'elsewhere',
-          where: 'in the storage of the registry, which an upgrade leaves as it is',
-        } as const)
-      : spec.images
+  const where = 'in the storage of the registry, which an upgrade leaves as it is'
+  const withoutImageCopy =
+    spec.images?.kind === 'copy' ? { ...spec, images: { kind: 'elsewhere', where } as const } : spec
   const existingBackupNames = ucp.managers.flatMap(
     host => lookUpAnswer(factQuery(backupNamesFact, host), facts) ?? [],
   )
   const cluster = getSwarmField(facts, pickPrimaryManager(ucp, facts), 'clusterId') ?? ''
-  const tag = digest([cluster, ...new Set(existingBackupNames)].sort()).slice(-8)
-  const name = `before-${component}-${to}-${tag}`
-  const context = createBackupContext(
-    { ...topology, backup: { ...spec, ...(images && { images }) } },
-    facts,
-    name,
-  )
+  const uniqueSuffix = digest([cluster, ...new Set(existingBackupNames)].sort()).slice(-8)
+  const name = `before-${component}-${to}-${uniqueSuffix}`
+  const context = createBackupContext({ ...topology, backup: withoutImageCopy }, facts, name)
   if (!context) return []
   const engineWasUpgraded = earlierUpgrades.some(upgrade => upgrade.component === 'engine')
   const versions = { ...context.set.versions, ...(engineWasUpgraded && { engine: '' }) }

@@ -39,8 +39,8 @@ export function listEngineMembers(topology: Topology, facts: Facts): readonly Me
       running: { ...engineQuery(topology, host), is: { running: true } },
     }
     const roles = [
-      ...(managers.includes(host) ? [describeManager(topology, facts, host, managers)] : []),
-      ...describeReplica(topology, facts, host),
+      ...(managers.includes(host) ? [buildManagerRole(topology, facts, host, managers)] : []),
+      ...listReplicaRoles(topology, facts, host),
     ]
     return roles.length === 0 ? [engine] : roles.map(role => ({ ...engine, ...role }))
   })
@@ -50,7 +50,7 @@ type Role = Omit<Member, 'host' | 'livesOn' | 'running'>
 
 const buildQuorumCheck = (host: HostName) => ({ ...swarmQuery(host), is: { state: 'active', quorum: true } })
 
-function describeManager(
+function buildManagerRole(
   topology: Topology,
   facts: Facts,
   host: HostName,
@@ -59,7 +59,7 @@ function describeManager(
   return {
     group: { name: 'the swarm managers', needs: 'majority' },
     down: listExpectedOutagesDuringRestart(topology, host, true),
-    ...planUnlock(topology, facts, host, managers),
+    ...planUnlockAfterRestart(topology, facts, host, managers),
     up: [
       buildQuorumCheck(host),
       ...(topology.ucp ? [buildDatabasesRunningCheck(host)] : []),
@@ -70,7 +70,7 @@ function describeManager(
 }
 
 /** Plans how a manager gets the unlock key after a restart. Only a swarm with a leader tells the key. */
-function planUnlock(
+function planUnlockAfterRestart(
   topology: Topology,
   facts: Facts,
   host: HostName,
@@ -98,7 +98,7 @@ function planUnlock(
   }
 }
 
-function describeReplica(topology: Topology, facts: Facts, host: HostName): readonly Role[] {
+function listReplicaRoles(topology: Topology, facts: Facts, host: HostName): readonly Role[] {
   return (topology.dtr?.replicas ?? [])
     .filter(replica => replica.host === host)
     .map(replica => ({

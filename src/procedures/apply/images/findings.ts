@@ -25,7 +25,7 @@ export function checkBundleAgainstHosts(topology: Topology, facts: Facts): reado
     if (freeBytes >= neededBytes) return []
     const message = `${host} has ${formatBytes(freeBytes)} free under /var, and its images take ${formatBytes(neededBytes)} while they are loaded`
     const help = `make room on ${host}: \`docker system df\` says what fills it`
-    return [{ ...createFinding('RB0232', ['hosts', host], message, help), host }]
+    return [createFinding('RB0232', ['hosts', host], message, help, host)]
   })
   return [
     ...bundleProblems.map(message => createFinding('RB0231', ['bundle'], message, BUNDLE_HELP)),

@@ -36,6 +36,6 @@ export function checkCgroupSupport(topology: Topology, facts: Facts): readonly F
     .map(host => {
       const message = `${host} has only cgroup v2, on which Docker Engine ${topology.docker.version} starts no container`
       const help = `use engine 20.10 or later, or boot ${host} with systemd.unified_cgroup_hierarchy=0`
-      return { ...createFinding('RB1144', ['docker', 'version'], message, help), host }
+      return createFinding('RB1144', ['docker', 'version'], message, help, host)
     })
 }

@@ -61,38 +61,37 @@ export function formatFirewallAction(ports: readonly string[], zone: string | un
   return `firewall: { ports: [${ports.join(', ')}]${zone === undefined ? '' : `, zone: ${zone}`} }`
 }
 
-/** Reports closed ports that no `firewall` step of the playbook opens. Hosts with the same ports are reported together. */
+type FirewallQuery = ReturnType<typeof listFirewallQueries>[number]
+
+/** Groups a host's closed ports by firewalld zone, with VRRP apart. Leaves out those that a `firewall` step of the playbook opens. */
+function listBlockedPortGroups(topology: Topology, facts: Facts, query: FirewallQuery) {
+  const { host } = query
+  const blocked = (lookUpAnswer(query, facts)?.closed ?? [])
+    .filter(port => !isPortOpenedByPlaybook(topology, facts, host, port))
+    .map(port => ({ ...port, zone: findOtherZone(topology, facts, host, port.from) }))
+  return [...groupByKey(blocked, ({ port, zone }) => `${port === 'vrrp'} ${zone}`).values()].map(group => {
+    const { by = 'iptables', zone } = group[0] ?? {}
+    return { host, by, zone, ports: mergePortRanges(group.map(({ port }) => port)) }
+  })
+}
+
+/** Hosts with the same blocked ports are reported together. */
 export function checkPortsAreOpen(topology: Topology, facts: Facts): readonly Finding[] {
-  const groups = new Map<
-    string,
-    { by: ClosedPort['by']; zone: string | undefined; ports: readonly string[]; hosts: HostName[] }
-  >()
-  for (const query of listFirewallQueries(topology)) {
-    const { host } = query
-    const closed = (lookUpAnswer(query, facts)?.closed ?? [])
-      .filter(one => !isPortOpenedByPlaybook(topology, facts, host, one))
-      .map(one => ({ ...one, zone: findOtherZone(topology, facts, host, one.from) }))
-    for (const part of groupByKey(closed, ({ port, zone }) => `${port === 'vrrp'} ${zone}`).values()) {
-      const { by = 'iptables', zone } = part[0] ?? {}
-      const ports = mergePortRanges(part.map(({ port }) => port))
-      getOrCompute(groups, `${by} ${zone} ${ports.join()}`, () => ({
-        by,
-        zone,
-        ports,
-        hosts: [],
-      })).hosts.push(host)
-    }
-  }
-  return [...groups.values()].map(({ by, zone, ports, hosts }) => {
-    const [first = ''] = hosts
+  const portGroups = listFirewallQueries(topology).flatMap(query =>
+    listBlockedPortGroups(topology, facts, query),
+  )
+  const alikeGroups = groupByKey(portGroups, ({ by, zone, ports }) => `${by} ${zone} ${ports.join()}`)
+  return [...alikeGroups.values()].map(groups => {
+    const { host: first = '', by = 'iptables', zone, ports = [] } = groups[0] ?? {}
+    const hosts = groups.map(({ host }) => host)
     const isVrrp = ports[0] === 'vrrp'
     const subject = isVrrp ? 'VRRP, by which the balancers agree on who has their address' : ports.join(', ')
     const step = `{ name: Open ports on ${first}${zone ? ` in zone ${zone}` : ''}, hosts: [${hosts.join(', ')}], before: ${findFirstProduct(topology)}, ${formatFirewallAction(ports, zone)} }`
-    const help = isVrrp
-      ? adviseAllowingVrrp(by, zone)
-      : by === 'iptables'
+    const portAdvice =
+      by === 'iptables'
         ? "add rules that accept these ports to the chain INPUT, and to the host's saved rules"
         : `add under 'steps', with 'from: NETWORK' beside 'ports' to let only that network in: ${step}`
+    const help = isVrrp ? adviseAllowingVrrp(by, zone) : portAdvice
     const message = `${by} on ${hosts.join(', ')} blocks ${subject}${zone ? ` in zone ${zone}` : ''}`
     return { code: 'RB1230', severity: 'warning', path: ['hosts', first], host: first, message, help }
   })
@@ -109,7 +108,8 @@ export function adviseAllowingVrrp(firewall: ClosedPort['by'], zone: string | un
 }
 
 function findFirstProduct({ docker, registry }: Topology): string {
-  return docker.hosts.length > 0 ? 'docker' : registry ? 'registry' : 'loadBalancer'
+  if (docker.hosts.length > 0) return 'docker'
+  return registry ? 'registry' : 'loadBalancer'
 }
 
 function isPortOpenedByPlaybook(

@@ -1,7 +1,7 @@
 import { getClusterSpec } from '../../../compile/clusterSpec.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
-import { listPools } from '../../../products/balancer/pools.ts'
+import { findManagedBalancer, listPools } from '../../../products/balancer/pools.ts'
 import { listUcpPorts } from '../../../products/ports.ts'
 import { SWARM_DEFAULTS } from '../../../products/swarm/facts.ts'
 
@@ -37,7 +37,7 @@ function listPortsNeededBetweenSwarmNodes(topology: Topology): readonly NeededPo
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
   const nodes = [...managers, ...workers]
   return nodes.flatMap((host, i) => {
-    const peer = nodes[i === 0 ? 1 : 0]
+    const anyOtherNode = nodes[i === 0 ? 1 : 0]
     const role = i < managers.length ? 'manager' : 'worker'
     const ucpPorts = topology.ucp ? Object.keys(listUcpPorts(topology.ucp.version, role)).map(Number) : []
     const ports = [
@@ -46,7 +46,7 @@ function listPortsNeededBetweenSwarmNodes(topology: Topology): readonly NeededPo
       `${topology.swarm?.dataPathPort ?? SWARM_DEFAULTS.dataPathPort}/udp`,
       ...ucpPorts.filter(port => !UCP_LOCAL_PORTS.includes(port)).map(tcp),
     ]
-    return peer === undefined ? [] : [{ host, from: peer, ports, use: 'the swarm' }]
+    return anyOtherNode === undefined ? [] : [{ host, from: anyOtherNode, ports, use: 'the swarm' }]
   })
 }
 
@@ -66,8 +66,8 @@ function listUcpDtrAndRegistryPorts({ ucp, dtr, registry, loadBalancer }: Topolo
 }
 
 function listPortsNeededByBalancers(topology: Topology): readonly NeededPorts[] {
-  const { loadBalancer } = topology
-  if (loadBalancer === undefined || loadBalancer.kind === 'external') return []
+  const loadBalancer = findManagedBalancer(topology)
+  if (!loadBalancer) return []
   const ports = listPools(topology).map(({ port }) => tcp(port))
   return loadBalancer.hosts.flatMap(host => {
     const peer = loadBalancer.hosts.find(other => other !== host)

@@ -4,6 +4,7 @@ import { factQuery, lookUpAnswer, type Fact, type Facts } from '../../../plan/fa
 import type { FactRef, HostName } from '../../../plan/step.ts'
 import type { PackageManager, Topology } from '../../../playbook/topology.ts'
 import { balancerQuery } from '../../../products/balancer/facts.ts'
+import { findManagedBalancer } from '../../../products/balancer/pools.ts'
 import { engineQuery } from '../../../products/docker/engineState.ts'
 
 /** Prints the host's package managers, and whether its system is read-only (ostree or SUSE's transactional-update). */
@@ -33,10 +34,6 @@ export const packagingFact: Fact<Packaging> = {
   },
 }
 
-function listBalancerHosts({ loadBalancer }: Topology): readonly HostName[] {
-  return loadBalancer === undefined || loadBalancer.kind === 'external' ? [] : loadBalancer.hosts
-}
-
 function listPackagedRegistryHosts({ registry }: Topology): readonly HostName[] {
   return registry !== undefined && registry.image === undefined ? registry.hosts : []
 }
@@ -47,36 +44,33 @@ export function listPackagingQueries(topology: Topology): readonly FactRef[] {
   const installHosts = new Set([
     ...engineHosts,
     ...listPackagedRegistryHosts(topology),
-    ...listBalancerHosts(topology),
+    ...(findManagedBalancer(topology)?.hosts ?? []),
   ])
   return [...installHosts].map(host => factQuery(packagingFact, host))
 }
 
 export function checkPackaging(topology: Topology, facts: Facts): readonly Finding[] {
-  const { docker, loadBalancer } = topology
-  const [members, balancers] = [
-    new Set(listPackagedRegistryHosts(topology)),
-    new Set(listBalancerHosts(topology)),
-  ]
+  const { docker } = topology
+  const balancer = findManagedBalancer(topology)
+  const registryHosts = new Set(listPackagedRegistryHosts(topology))
   return listPackagingQueries(topology).flatMap(({ host }) => {
     const { managers = [], readOnly } = lookUpAnswer(factQuery(packagingFact, host), facts) ?? {}
     const lacks = (manager: PackageManager): boolean => managers.length > 0 && !managers.includes(manager)
-    const install = lookUpAnswer(engineQuery(topology, host), facts) === null ? docker.install : undefined
-    const balancer = balancers.has(host) && loadBalancer?.kind !== 'external' ? loadBalancer?.kind : undefined
+    const newEngine = lookUpAnswer(engineQuery(topology, host), facts) === null ? docker.install : undefined
+    const program = balancer?.hosts.includes(host) ? balancer.kind : undefined
     const newBalancer =
-      balancer && lookUpAnswer(balancerQuery(balancer, host), facts) === null ? balancer : undefined
+      program && lookUpAnswer(balancerQuery(program, host), facts) === null ? program : undefined
     const findings: Finding[] = []
-    if (readOnly && (install ?? newBalancer)) {
-      const message = `${host} has a read-only system, where runbook cannot install ${install ? 'Docker Engine' : newBalancer}`
-      findings.push(
-        createFinding('RB1232', ['hosts', host], message, `install it with ${readOnly}, and reboot ${host}`),
-      )
-    } else if (install && lacks(install.manager)) {
-      const message = `${host} has ${managers.join(' and ')}, but Docker Engine is to be installed with ${install.manager}`
+    if (readOnly && (newEngine ?? newBalancer)) {
+      const message = `${host} has a read-only system, where runbook cannot install ${newEngine ? 'Docker Engine' : newBalancer}`
+      const help = `install it with ${readOnly}, and reboot ${host}`
+      findings.push(createFinding('RB1232', ['hosts', host], message, help))
+    } else if (newEngine && lacks(newEngine.manager)) {
+      const message = `${host} has ${managers.join(' and ')}, but Docker Engine is to be installed with ${newEngine.manager}`
       const help = `write 'manager: ${managers[0] ?? ''}', and name the packages as that system does`
       findings.push(createFinding('RB1231', ['docker', 'install', 'manager'], message, help))
     }
-    if (members.has(host) && lacks('apt')) {
+    if (registryHosts.has(host) && lacks('apt')) {
       const message = `${host} has no apt, and only Debian and Ubuntu have the package docker-registry`
       const help = "set 'registry.image' to run the registry in a container"
       findings.push(createFinding('RB1233', ['registry'], message, help))

@@ -63,7 +63,7 @@ export function buildReenablePushesSteps(
   return chainSteps(after, steps)
 }
 
-export function buildModeCheck(spec: RegistrySpec, host: HostName, readOnly: boolean): Check {
+export function buildReadOnlyModeCheck(spec: RegistrySpec, host: HostName, readOnly: boolean): Check {
   return { ...registryMemberQuery(spec, host), is: { loaded: true, readOnly, serves: true } }
 }
 
@@ -75,7 +75,7 @@ export function buildModeRestart(
   balancers: BalancerOps,
   configure: Pick<Change, 'run' | 'goal'>,
 ): Change {
-  const readyCheck = buildModeCheck(spec, host, isReadOnly)
+  const readyCheck = buildReadOnlyModeCheck(spec, host, isReadOnly)
   return {
     run: withHostDrained(balancers, [...configure.run, ...buildRestartAndWaitOps(readyCheck)]),
     goal: [...configure.goal, readyCheck, buildRestartFinishedCheck(host)],
@@ -142,7 +142,7 @@ function collectGarbageStep({ topology }: Context, spec: RegistrySpec, host: Hos
     host,
     needs: [],
     // All registry hosts must be read-only, or the garbage collector could delete the layers of a running push.
-    requires: spec.hosts.map(member => buildModeCheck(spec, member, true)),
+    requires: spec.hosts.map(member => buildReadOnlyModeCheck(spec, member, true)),
     run: [{ exec: { ...exec, deletes: 'the layers that no image names' }, timeoutSeconds: LIMIT_SECONDS }],
     goal: [],
     opaque: true,

@@ -12,9 +12,9 @@ import { listRegistryHostsInRestartOrder } from '../../../products/registry/roll
 import { pullScript, registryScriptOp } from '../../../products/registry/scripts.ts'
 import { readStorageChange } from '../../../products/registry/storageChange.ts'
 import { buildInstallOp, buildMemberStep } from './member.ts'
-import { buildMovedChecks, findPendingStorageMove, planMove } from './move.ts'
+import { buildCopyIsStillCurrentChecks, findPendingStorageMove, planImageMove } from './move.ts'
 import { pruneMembers } from './remove.ts'
-import { buildSwitchChecks } from './storageGuard.ts'
+import { buildImagesAreCopiedChecks } from './storageGuard.ts'
 
 const section = 'Registry'
 
@@ -32,14 +32,14 @@ export const convergeRegistry: StepPlanner = context => {
   const order = listRegistryHostsInRestartOrder(topology, registry, facts)
   const preparedIds = prepared.map(step => step.id)
   const move = findPendingStorageMove(topology, registry, facts, order)
-  const moving = move ? planMove(context, registry, order, move, preparedIds) : []
-  const first = order.find(({ state }) => state !== 'done')?.host
+  const moving = move ? planImageMove(context, registry, order, move, preparedIds) : []
+  const firstToRestart = order.find(({ state }) => state !== 'done')?.host
   const restarts = order.map(({ host }, i) => {
     const step = buildMemberStep(context, registry, { host, previous: order[i - 1]?.host, order })
-    if (host !== first) return step
-    // The step drains the other members, so a second attempt must not ask that they are in service. The holds have checked that.
-    if (move) return { ...step, requires: buildMovedChecks(registry, move, host) }
-    const switchChecks = buildSwitchChecks(topology, readStorageChange(registry, facts, order))
+    if (host !== firstToRestart) return step
+    // The step drains the other members, so a second attempt must not ask that they are in service. The move has checked that.
+    if (move) return { ...step, requires: buildCopyIsStillCurrentChecks(registry, move, host) }
+    const switchChecks = buildImagesAreCopiedChecks(topology, readStorageChange(registry, facts, order))
     return { ...step, requires: [...step.requires, ...switchChecks] }
   })
   const lastRestartId = restarts.slice(-1).map(step => step.id)

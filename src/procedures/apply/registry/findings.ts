@@ -18,7 +18,7 @@ import {
 import { runningQuery } from '../../../products/registry/running.ts'
 import { RESTART_SECONDS } from './member.ts'
 import { findPendingStorageMove } from './move.ts'
-import { findImagesLeftBehind } from './storageGuard.ts'
+import { checkNoImagesAreLeftBehind } from './storageGuard.ts'
 
 export function listRegistryFindings(topology: Topology, facts: Facts): readonly Finding[] {
   const { registry: spec } = topology
@@ -31,7 +31,7 @@ export function listRegistryFindings(topology: Topology, facts: Facts): readonly
       ...reportUidSharedWithUser(spec, facts, host),
     ]),
     ...reportLossOfSchema1(spec, facts),
-    ...findImagesLeftBehind(topology, spec, facts, order),
+    ...checkNoImagesAreLeftBehind(topology, spec, facts, order),
     ...findImagesOnEarlierMembers(topology, spec, facts),
     ...warnOfInterruptions(topology, facts),
   ]

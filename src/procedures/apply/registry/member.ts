@@ -7,6 +7,7 @@ import type { RegistrySpec, Topology } from '../../../playbook/topology.ts'
 import { buildInServiceChecks } from '../../../products/balancer/drain.ts'
 import { balancerQuery } from '../../../products/balancer/facts.ts'
 import { listFormerBalancers } from '../../../products/balancer/formerBalancers.ts'
+import { findManagedBalancer } from '../../../products/balancer/pools.ts'
 import type { Endpoint } from '../../../products/balancer/registryPools.ts'
 import type { BalancerOps } from '../../../products/balancer/rolling.ts'
 import { accountScript } from '../../../products/registry/account.ts'
@@ -75,6 +76,8 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
   const seesPrevious =
     previous === undefined || isMirror ? [] : [buildSeesTestImageCheck(topology, spec, host, previous)]
   const remount = findOutdatedNfsExport(topology, facts, host) && planNfsMount(topology, host)?.change
+  const unmountOp = registryScriptOp(unmountScript, 'unmount', [], { timeoutSeconds: 150 })
+  const prepareStorageOps = buildPrepareStorageOps(topology, spec)
   const otherMemberChecks =
     current?.state === 'serving' ? buildOtherMemberServingChecks(topology, spec, facts, order, host) : []
   // Without a balancer that runs, nothing leads clients to the new port.
@@ -105,6 +108,8 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
   const takesOverClients = previous === undefined && listFormerMembersInCharge(topology, facts).length > 0
   const needsBalancer =
     leavesOldSecretOnFormerMembers(topology, facts, order) || (changesEndpoint && current.state === 'serving')
+  const mayInterrupt =
+    interruptsClients || leavesFormerBalancer || servesAlone || returnsIncompatible || takesOverClients
   return {
     ...stepDefaults,
     id: `registry.member@${host}`,
@@ -116,20 +121,14 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
     requires: [
       ...otherMemberChecks.map(check => ({ ...check, withinSeconds: BACK_IN_SERVICE_SECONDS })),
       ...buildSameStorageChecks(topology, spec, facts, host),
-      ...(needsBalancer ? buildUnseenBalancerChecks(context) : []),
+      ...(needsBalancer ? buildChecksToDeferUntilBalancersAnswer(context) : []),
     ],
     run: [
       ...buildMirrorUpstreamCheckOps(spec),
       registryScriptOp(accountScript, 'account', [String(spec.uid)]),
-      ...(remount ? [] : buildPrepareStorageOps(topology, spec)),
+      ...(remount ? [] : prepareStorageOps),
       ...withHostDrained(balancers, [
-        ...(remount
-          ? [
-              registryScriptOp(unmountScript, 'unmount', [], { timeoutSeconds: 150 }),
-              ...remount.run,
-              ...buildPrepareStorageOps(topology, spec),
-            ]
-          : []),
+        ...(remount ? [unmountOp, ...remount.run, ...prepareStorageOps] : []),
         ...buildInstallFilesOps(context, spec, host),
         ...buildRestartAndWaitOps(buildRegistryReadyCheck(spec, host)),
         ...(isMirror ? buildMirrorTestPullOps(spec) : [buildPushTestImageOp(topology, spec, host)]),
@@ -146,30 +145,26 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
         : balancers.inService),
     ],
     ...(current?.state !== 'done' && balancers.leaves.length > 0 && { leaves: balancers.leaves }),
-    ...((interruptsClients ||
-      leavesFormerBalancer ||
-      servesAlone ||
-      returnsIncompatible ||
-      takesOverClients) && {
-      risk: 'interrupts',
-    }),
+    ...(mayInterrupt && { risk: 'interrupts' }),
     withinSeconds: 30,
     takes: { p50Seconds: RESTART_SECONDS, p90Seconds: 90 },
   }
 }
 
 function hasFormerBalancer({ topology, facts }: Context): boolean {
-  const spec = topology.loadBalancer
-  return !!spec && spec.kind !== 'external' && listFormerBalancers(topology, spec, facts).length > 0
+  const spec = findManagedBalancer(topology)
+  return spec !== undefined && listFormerBalancers(topology, spec, facts).length > 0
 }
 
 /** If no balancer has answered, none would learn of a new port, scheme or pool. These checks let `--without` leave the step for later. */
-function buildUnseenBalancerChecks({ topology, facts }: Context): readonly Check[] {
-  const spec = topology.loadBalancer
-  if (!spec || spec.kind === 'external' || topology.only) return []
+function buildChecksToDeferUntilBalancersAnswer({ topology, facts }: Context): readonly Check[] {
+  const spec = findManagedBalancer(topology)
+  const mayLeaveOutBalancersOnPurpose = topology.only !== undefined
+  if (!spec || mayLeaveOutBalancersOnPurpose) return []
   const queries = spec.hosts.map(host => balancerQuery(spec.kind, host))
-  const areAllUnseen = queries.every(query => lookUpAnswer(query, facts) === undefined)
-  return areAllUnseen ? queries.map(query => ({ ...query, is: {} })) : []
+  const hasAnyBalancerAnswered = queries.some(query => lookUpAnswer(query, facts) !== undefined)
+  const runningWithAnyConfig = {}
+  return hasAnyBalancerAnswered ? [] : queries.map(query => ({ ...query, is: runningWithAnyConfig }))
 }
 
 export const RESTART_SECONDS = 8

@@ -17,7 +17,7 @@ import { setModeScript } from '../../../products/registry/storageScripts.ts'
 import { findCopyObstacle } from '../../../products/storage/copy.ts'
 import type { DirectStorage } from '../../../products/storage/target.ts'
 import { MOVE_GROUP, planStorageMove } from '../storage/move.ts'
-import { buildModeCheck, buildModeRestart, refusePushesStep } from './collect.ts'
+import { buildReadOnlyModeCheck, buildModeRestart, refusePushesStep } from './collect.ts'
 import { RESTART_SECONDS } from './member.ts'
 
 /** A move of the images to `target`, which the member `host` carries out. */
@@ -26,17 +26,17 @@ export interface Move {
   readonly target: DirectStorage
 }
 
-/** Returns why a plan cannot bring the images to the playbook's storage, or undefined if it can. */
-export function findMoveObstacle(
+export function explainWhyRegistryCannotMoveImages(
   topology: Topology,
   spec: RegistrySpec,
   facts: Facts,
   order: readonly MemberState[],
 ): string | undefined {
   const { sources, hasSwitched } = readStorageChange(spec, facts, order)
-  const [target, old] = [getNewStorage(topology), sources[0]?.oldStorage ?? '']
-  const oldKind = old.startsWith('container ') ? 'other' : old.startsWith('bucket ') ? 'bucket' : 'folder'
-  const obstacle = findCopyObstacle(oldKind, target)
+  const old = sources[0]?.oldStorage ?? ''
+  const folderOrBucket = old.startsWith('bucket ') ? 'bucket' : 'folder'
+  const oldKind = old.startsWith('container ') ? 'other' : folderOrBucket
+  const obstacle = findCopyObstacle(oldKind, getNewStorage(topology))
   if (obstacle !== undefined) return obstacle
   if (hasSwitched) return 'a member runs on the new storage already, and a copy could undo pushes to it'
   const unready = order.filter(({ host, oldStorage }) => {
@@ -60,12 +60,13 @@ export function findPendingStorageMove(
 ): Move | undefined {
   const [source] = spec.moveImages ? readStorageChange(spec, facts, order).sources : []
   const target = getNewStorage(topology)
-  if (!source || !target || findMoveObstacle(topology, spec, facts, order) !== undefined) return undefined
+  if (!source || !target || explainWhyRegistryCannotMoveImages(topology, spec, facts, order) !== undefined)
+    return undefined
   return { host: source.host, target }
 }
 
 /** Plans all that comes before the switch. Members hold pushes by a restart in read-only mode. */
-export function planMove(
+export function planImageMove(
   context: Context,
   spec: RegistrySpec,
   order: readonly MemberState[],
@@ -86,10 +87,10 @@ export function planMove(
       copied: buildCopiedCheck(move.target, move.host, false),
       // The holds take turns by a lane, not by an order: a resume must begin with the one whose outcome is unknown.
       holds: order.map(({ host }) => ({
-        ...refusePushesStep(context, spec, host, [], mode => restart(host, mode)),
+        ...refusePushesStep(context, spec, host, [], isReadOnly => restart(host, isReadOnly)),
         lane: MOVE_GROUP,
       })),
-      held: spec.hosts.map(member => buildModeCheck(spec, member, true)),
+      held: spec.hosts.map(member => buildReadOnlyModeCheck(spec, member, true)),
       rescues: order.map(({ host }, i) => ({
         ...stepDefaults,
         ...restart(host, false),
@@ -105,15 +106,14 @@ export function planMove(
   )
 }
 
-/** Builds the checks that must still pass when `first` switches, however long ago the last copy was. */
-export function buildMovedChecks(
+/** Builds the checks that must still pass when the first member switches, however long ago the last copy was. */
+export function buildCopyIsStillCurrentChecks(
   spec: RegistrySpec,
-  { host, target }: Move,
-  firstToSwitch: HostName,
+  { host: copyingHost, target: newStorage }: Move,
+  firstHostOnNewStorage: HostName,
 ): readonly Check[] {
-  const others = spec.hosts.filter(member => member !== firstToSwitch)
-  const isReadOnly = true
-  const hasSwitched = false
-  const readOnlyChecks = others.map(member => buildModeCheck(spec, member, isReadOnly))
-  return [...readOnlyChecks, buildCopiedCheck(target, host, hasSwitched)]
+  const hostsOnOldStorage = spec.hosts.filter(host => host !== firstHostOnNewStorage)
+  const oldStorageGetsNoPushes = hostsOnOldStorage.map(host => buildReadOnlyModeCheck(spec, host, true))
+  const mayNewStorageHaveNewerTags = false
+  return [...oldStorageGetsNoPushes, buildCopiedCheck(newStorage, copyingHost, mayNewStorageHaveNewerTags)]
 }

@@ -21,34 +21,30 @@ export const removeMembers: StepPlanner = context =>
 export const pruneMembers: StepPlanner = context => {
   const { topology, facts } = context
   const folder = getStorageFolder(topology.storage)
-  const marked = findFormerRegistryHosts(topology, facts)
+  const hostsWithMarker = findFormerRegistryHosts(topology, facts)
   const member = topology.registry?.hosts[0]
   // A member that is a new machine cannot read the storage before this plan has set it up.
   const areMarkersUnread = listStorageMarkerFileQueries(topology).some(
     query => lookUpAnswer(query, facts)?.unreadable !== undefined,
   )
   return listHostsToRemoveRegistryFrom(topology).flatMap(host => {
-    const belongs = lookUpAnswer(belongsQuery(topology, host), facts)
-    const mayHaveMarker = marked.includes(host) || (belongs === true && areMarkersUnread)
+    const hasRegistry = lookUpAnswer(belongsQuery(topology, host), facts)
+    const mayHaveMarker = hostsWithMarker.includes(host) || (hasRegistry === true && areMarkersUnread)
     const hasMarker = folder !== undefined && member !== undefined && mayHaveMarker
     // Leave the storage marker file of an unreachable host in place, since its registry may still be running.
-    if (belongs === undefined || (belongs !== true && !hasMarker)) return []
+    if (hasRegistry === undefined || (hasRegistry !== true && !hasMarker)) return []
     const step = buildRemoveStep(context, host)
     const marker = `${folder ?? ''}/.runbook-${topology.name}.${host}`
-    const stop = belongs
+    const stop = hasRegistry
       ? {
           run: [...takeOutOfBalancers(topology, facts, host, ['registry']), ...step.run],
           goal: [...step.goal, { ...belongsQuery(topology, host), is: false }],
         }
       : { run: [], goal: [] }
     if (!hasMarker) return [{ ...step, ...stop }]
-    return [
-      {
-        ...step,
-        run: [...stop.run, { ...registryScriptOp('rm -f "$1"', 'unmark', [marker]), on: member }],
-        goal: [...stop.goal, { fact: 'os.file', host: member, args: { path: marker }, is: null }],
-      },
-    ]
+    const deleteMarker = { ...registryScriptOp('rm -f "$1"', 'unmark', [marker]), on: member }
+    const markerIsGone = { fact: 'os.file', host: member, args: { path: marker }, is: null }
+    return [{ ...step, run: [...stop.run, deleteMarker], goal: [...stop.goal, markerIsGone] }]
   })
 }
 

@@ -16,10 +16,10 @@ import {
 import { describeComparison } from '../../../products/storage/copy.ts'
 import { buildHostSeesMarkerFilesCheck } from '../../../products/storage/facts.ts'
 import { checkStorageMove } from '../storage/move.ts'
-import { findPendingStorageMove, findMoveObstacle, type Move } from './move.ts'
+import { findPendingStorageMove, explainWhyRegistryCannotMoveImages, type Move } from './move.ts'
 
 /** Builds the checks that must pass before the first member switches to a new storage. Empty if the playbook accepts the loss. */
-export function buildSwitchChecks(
+export function buildImagesAreCopiedChecks(
   topology: Topology,
   { sources, hasSwitched }: StorageChange,
 ): readonly Check[] {
@@ -28,7 +28,7 @@ export function buildSwitchChecks(
   return sources.map(({ host }) => buildCopiedCheck(target, host, hasSwitched))
 }
 
-export function findImagesLeftBehind(
+export function checkNoImagesAreLeftBehind(
   topology: Topology,
   spec: RegistrySpec,
   facts: Facts,
@@ -50,7 +50,7 @@ export function findImagesLeftBehind(
     const newStorage = planNfsMount(topology, host)?.source ?? getDesiredStorageLocation(topology, spec)
     const observed = isOldEmpty ? 'the old storage shows no files to compare' : describeComparison(answer)
     const message = `${host} serves images from ${oldStorage}, and the playbook names ${newStorage}: ${observed}`
-    const obstacle = findMoveObstacle(topology, spec, facts, order)
+    const obstacle = explainWhyRegistryCannotMoveImages(topology, spec, facts, order)
     const advice =
       obstacle === undefined
         ? "write 'moveImages: true' under 'registry', and apply brings the images along"

@@ -81,7 +81,7 @@ function writeMarkerStep(
     section,
     host,
     needs,
-    requires: buildMountedChecks(context, target, host),
+    requires: buildSharedFolderIsMountedChecks(context, target, host),
     run: [{ exec: writeMarkerFileCommand(target, name, host, isShared), timeoutSeconds: 60 }],
     goal: [
       {
@@ -98,17 +98,20 @@ function writeMarkerStep(
  * A host's marker lets its registry start. In a folder that has lost its mount, it would send pushes to the local disk, where the
  * next mount hides them. So a host without a marker must first see that of a host which has one.
  */
-function buildMountedChecks(
+function buildSharedFolderIsMountedChecks(
   { topology, facts }: Context,
   target: DirectStorage,
   host: HostName,
 ): readonly Check[] {
   if (target.kind !== 'path' || !topology.registry) return []
-  const marked = topology.registry.hosts.filter(member =>
-    checkHolds(buildHostSeesMarkerFilesCheck(topology, target, member, [member]), facts),
-  )
-  if (marked.length === 0 || marked.includes(host)) return []
-  return [buildHostSeesMarkerFilesCheck(topology, target, host, marked.slice(0, 1))]
+  const buildSeesMarkerCheck = (reader: HostName, writer: HostName): Check =>
+    buildHostSeesMarkerFilesCheck(topology, target, reader, [writer])
+  const seesOwnMarker = (member: HostName) => checkHolds(buildSeesMarkerCheck(member, member), facts)
+  const hostsKnownToHaveMount = topology.registry.hosts.filter(seesOwnMarker)
+  const [referenceHost] = hostsKnownToHaveMount
+  const isFolderNew = referenceHost === undefined
+  if (isFolderNew || hostsKnownToHaveMount.includes(host)) return []
+  return [buildSeesMarkerCheck(host, referenceHost)]
 }
 
 function verifyMarkersStep(

@@ -6,7 +6,7 @@ import { toDirectlyAccessibleStorage, replicaHosts } from '../../../products/sto
 import { canTestStorage } from './converge.ts'
 
 export function checkSharedStorage(topology: Topology, facts: Facts): readonly Finding[] {
-  return [...reportOtherClustersInStorage(topology, facts), ...findUnreadableStorage(topology, facts)]
+  return [...reportOtherClustersInStorage(topology, facts), ...checkStorageIsReadable(topology, facts)]
 }
 
 /** Reports another cluster that uses the same storage, since each registry's garbage collection would delete the other's images. */
@@ -23,7 +23,7 @@ function reportOtherClustersInStorage(topology: Topology, facts: Facts): readonl
   return [{ code: 'RB0872', severity: 'error', path: ['storage'], message, help }]
 }
 
-function findUnreadableStorage(topology: Topology, facts: Facts): readonly Finding[] {
+function checkStorageIsReadable(topology: Topology, facts: Facts): readonly Finding[] {
   const hosts = replicaHosts(topology)
   if (hosts.length < 2 || topology.storage.kind === 'local') return []
   const target = toDirectlyAccessibleStorage(topology.storage)

@@ -6,7 +6,7 @@ import type { Topology } from '../../../playbook/topology.ts'
 import { buildStorageCommand, type Comparison, type CopySource } from '../../../products/storage/copy.ts'
 import type { DirectStorage } from '../../../products/storage/target.ts'
 
-const section = 'Moving the images'
+const SECTION = 'Moving the images'
 export const MOVE_GROUP = 'moving the images'
 const LIMIT_SECONDS = 48 * 3600
 
@@ -29,14 +29,17 @@ interface StorageMove {
  * If that is cut short, the registry takes pushes into the old storage again, and a resume holds them anew.
  */
 export function planStorageMove(move: StorageMove, needs: readonly StepId[]): readonly Step[] {
-  const firstCopy = { ...buildCopyStep(move, 'layers'), needs }
-  const lastCopy = { ...buildLastCopyStep(move), needs: move.holds.map(({ id }) => id) }
-  const holds = move.holds.map(step => ({ ...step, needs: [firstCopy.id, ...step.needs] }))
-  const cleanup = { group: MOVE_GROUP, part: 'rescue' } as const
+  const { holds: stepsToPausePushes, rescues: stepsToResumePushes } = move
+  const liveCopy = { ...buildCopyStep(move, 'layers'), needs }
+  const pausePushes = stepsToPausePushes.map(step => ({ ...step, needs: [liveCopy.id, ...step.needs] }))
+  const finalCopy = { ...buildLastCopyStep(move), needs: pausePushes.map(({ id }) => id) }
+  const inTryBlock = { section: SECTION, within: [MOVE_GROUP] }
+  const onlyIfTryBlockFails = { group: MOVE_GROUP, part: 'rescue' } as const
+  const asRescue = { section: SECTION, needs: [finalCopy.id], cleanup: onlyIfTryBlockFails }
   return [
-    firstCopy,
-    ...[...holds, lastCopy].map(step => ({ ...step, section, within: [MOVE_GROUP] })),
-    ...move.rescues.map(step => ({ ...step, section, needs: [lastCopy.id], cleanup })),
+    liveCopy,
+    ...[...pausePushes, finalCopy].map(step => ({ ...step, ...inTryBlock })),
+    ...stepsToResumePushes.map(step => ({ ...step, ...asRescue })),
   ]
 }
 
@@ -49,10 +52,9 @@ export function checkStorageMove(
 ): readonly Finding[] {
   // An export may be unreadable only because the plan has yet to install the NFS client.
   if (answer?.unreadable === undefined || target.kind === 'nfs') return []
+  const message = `${host} cannot move the images: ${answer.unreadable}`
   const help = `check the address, the keys and the network path from ${host}. A bucket needs curl 7.87 or later, and the right to list it`
-  return [
-    createFinding(code, ['storage'], `${host} cannot move the images: ${answer.unreadable}`, help, host),
-  ]
+  return [createFinding(code, ['storage'], message, help, host)]
 }
 
 /** Drops `moveImages`, for a restore or recovery: only `apply` moves images. */
@@ -69,7 +71,7 @@ function buildCopyStep({ host, source, target }: StorageMove, extent: 'layers' |
     id: `registry.move-${extent}@${host}`,
     kind: 'registry.move',
     title: 'Copy the layers to the new storage while clients push',
-    section,
+    section: SECTION,
     host,
     needs: [],
     run: [{ exec: buildStorageCommand(source, target, extent), timeoutSeconds: LIMIT_SECONDS }],

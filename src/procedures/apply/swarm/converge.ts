@@ -54,10 +54,10 @@ export const convergeSwarm: StepPlanner = ({ topology, facts, after }) => {
     swarm.autolock === undefined ? [] : [buildSetAutolockStep(swarm.autolock, primary, afterPrevious())]
   for (const host of swarm.workers.filter(worker => nodes.get(worker)?.role !== 'manager'))
     memberSteps.push(buildJoinStep(topology, [host, 'worker'], primary, afterManagers))
-  const configureSteps = buildConfigureNodeSteps(swarm, primary, memberSteps, nodes)
+  const configureSteps = buildStepsToConfigureNodesAfterJoin(swarm, primary, memberSteps, nodes)
   const rejoining = configureSteps.filter(({ host }) => !nodes.has(host))
   return [
-    ...withNodeSettingsErased(removalSteps, rejoining),
+    ...withForecastThatRemovalErasesNodeSettings(removalSteps, rejoining),
     ...memberSteps,
     ...configureSteps,
     ...autolockSteps,
@@ -67,19 +67,17 @@ export const convergeSwarm: StepPlanner = ({ topology, facts, after }) => {
     .map(step => markIfAlreadyMember(step, swarm, primary, facts))
 }
 
-/**
- * Tells the planner that removing swarm nodes erases their labels and availability.
- * Without this, the planner would see the old settings of a node that is removed and joined again, and would not set them anew.
- */
-function withNodeSettingsErased(
+/** Otherwise the planner would see the old labels and availability of a node that rejoins, and would not set them anew. */
+function withForecastThatRemovalErasesNodeSettings(
   removalSteps: readonly Step[],
-  configureSteps: readonly Step[],
+  stepsThatConfigureNewNodes: readonly Step[],
 ): readonly Step[] {
-  const last = removalSteps.at(-1)
-  const settingsGoneChecks = configureSteps.flatMap(({ goal }) => goal.map(check => ({ ...check, is: null })))
-  return last && settingsGoneChecks.length > 0
-    ? removalSteps.with(-1, { ...last, leaves: settingsGoneChecks })
-    : removalSteps
+  const lastRemoval = removalSteps.at(-1)
+  const nodeSettingChecks = stepsThatConfigureNewNodes.flatMap(({ goal }) => goal)
+  if (!lastRemoval || nodeSettingChecks.length === 0) return removalSteps
+  const noSuchNode = null
+  const expectedSideEffects = nodeSettingChecks.map(check => ({ ...check, is: noSuchNode }))
+  return removalSteps.with(-1, { ...lastRemoval, leaves: expectedSideEffects })
 }
 
 function buildJoinStep(
@@ -129,7 +127,7 @@ function buildInitSwarmStep(
       { fact: 'docker.swarm', host, is: { state: 'inactive' } },
     ],
     goal: buildSwarmManagerChecks(host, host),
-    run: [postToEngineApi('/swarm/init', JSON.stringify(body), { timeoutSeconds: 60 })],
+    run: [postToEngineApi('/swarm/init', JSON.stringify(body))],
     withinSeconds: 180,
     takes: { p50Seconds: 3, p90Seconds: 30 },
   }
@@ -154,8 +152,7 @@ function buildSetAutolockStep(enabled: boolean, host: HostName, needs: readonly 
   }
 }
 
-/** Returns steps that set the labels and availability of swarm nodes. Each step runs after its node has joined. */
-function buildConfigureNodeSteps(
+function buildStepsToConfigureNodesAfterJoin(
   { nodes: settingsByHost = {} }: SwarmSpec,
   primaryManager: HostName,
   joinSteps: readonly Step[],
@@ -167,10 +164,12 @@ function buildConfigureNodeSteps(
     const host = joinStep.goal.find(({ fact }) => isFact(fact, 'docker.swarm'))?.host
     if (host === undefined || !settingsByHost[host]) return []
     const step = buildConfigureNodeStep(settingsByHost[host], host, primaryManager, [joinStep.id])
-    if (existingNodes.has(host)) return [step]
+    const needsNoJoin = existingNodes.has(host)
+    if (needsNoJoin) return [step]
     // The join request already sets a new node's availability, so this step may turn out to be unnecessary.
     const availabilityChecks = step.goal.filter(({ fact }) => isFact(fact, 'docker.node'))
-    return [{ ...step, mayFollow: { checks: availabilityChecks, hosts: [host] } }]
+    const skipIfJoinHasSetAvailability = { checks: availabilityChecks, hosts: [host] }
+    return [{ ...step, mayFollow: skipIfJoinHasSetAvailability }]
   })
 }
 
@@ -181,23 +180,19 @@ function buildConfigureNodeStep(
   needs: readonly StepId[],
 ): Step {
   const names = Object.keys(labels).sort()
-  const goal: readonly Check[] = [
-    ...(names.length > 0
-      ? [{ fact: 'docker.nodelabels', host: primaryManager, args: { name: host }, is: { labels } }]
-      : []),
-    ...(availability === undefined ? [] : [buildNodeByNameCheck(primaryManager, host, { availability })]),
-  ]
-  const flags = [
-    ...names.flatMap(name => ['--label-add', `${name}=${labels[name] ?? ''}`]),
-    ...(availability === undefined ? [] : ['--availability', availability]),
-  ]
+  const changes = names.map(name => `${name}=${labels[name] ?? ''}`)
+  const flags = changes.flatMap(label => ['--label-add', label])
+  const goal: Check[] = []
+  if (names.length > 0)
+    goal.push({ fact: 'docker.nodelabels', host: primaryManager, args: { name: host }, is: { labels } })
+  if (availability !== undefined) {
+    changes.push(`availability ${availability}`)
+    flags.push('--availability', availability)
+    goal.push(buildNodeByNameCheck(primaryManager, host, { availability }))
+  }
   const runOn = host === primaryManager ? undefined : primaryManager
   const update = (updateFlags: readonly string[]): Op =>
     execOp(['docker', 'node', 'update', ...updateFlags, buildNodeIdRef(host)], 60, runOn)
-  const changes = [
-    ...names.map(name => `${name}=${labels[name] ?? ''}`),
-    ...(availability === undefined ? [] : [`availability ${availability}`]),
-  ]
   return {
     ...stepDefaults,
     id: `swarm.node@${host}`,

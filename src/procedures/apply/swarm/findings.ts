@@ -2,7 +2,7 @@ import { findHostsToRemove } from '../../../diagnosis/nodesToRemove.ts'
 import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
 import type { Finding } from '../../../findings/finding.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
-import type { FactRef } from '../../../plan/step.ts'
+import type { FactRef, HostName } from '../../../plan/step.ts'
 import type { SwarmSpec, Topology } from '../../../playbook/topology.ts'
 import { swarmNodesQuery, swarmQuery, swarmMembersFact } from '../../../products/docker/swarmFacts.ts'
 import { swarmSettingsQuery } from '../../../products/swarm/facts.ts'
@@ -48,13 +48,12 @@ export function checkSwarm(topology: Topology, facts: Facts): readonly Finding[]
     ...checkManagerAddresses(topology, swarm, facts),
     ...checkDrainedNodes(topology, swarm, facts),
     ...checkJoinKeepsQuorum(topology, swarm, facts),
-    ...checkImmutableSettings(swarm, facts),
+    ...checkImmutableSettings(swarm, primary, facts),
     ...checkNetworkSettings(swarm, primary, facts),
   ]
 }
 
-function checkImmutableSettings(swarm: SwarmSpec, facts: Facts): readonly Finding[] {
-  const primary = pickPrimaryManager(swarm, facts)
+function checkImmutableSettings(swarm: SwarmSpec, primary: HostName, facts: Facts): readonly Finding[] {
   const actual = lookUpAnswer(swarmSettingsQuery(primary), facts)
   if (!actual) return []
   const formatRanges = (ranges: readonly string[]): string => `[${[...ranges].sort().join(', ')}]`

@@ -9,7 +9,7 @@ import {
   buildLeaveStaleSwarmCommand,
   buildNodesRemovedCheck,
   buildForceNewClusterCommand,
-  buildSnapshotTakenChecks,
+  buildForcedRaftSnapshotFinishedChecks,
 } from '../../../products/docker/forceNewCluster.ts'
 import { buildHasQuorumCheck } from '../../../products/docker/swarmChecks.ts'
 import { swarmQuery } from '../../../products/docker/swarmFacts.ts'
@@ -58,7 +58,7 @@ export function buildForceNewClusterStep(
       ...ucpDatabases.map(name => ({ fact: 'docker.container', host, args: { name }, is: {} })),
     ],
     run: [{ exec: buildForceNewClusterCommand(address, mayRestart, nodeKey), timeoutSeconds: 600 }],
-    goal: [buildHasQuorumCheck(host), ...buildSnapshotTakenChecks(host)],
+    goal: [buildHasQuorumCheck(host), ...buildForcedRaftSnapshotFinishedChecks(host)],
     withinSeconds: 120,
     risk: 'irreversible',
     takes: { p50Seconds: 30, p90Seconds: 180 },

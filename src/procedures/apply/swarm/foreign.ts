@@ -23,24 +23,18 @@ export function checkForeignSwarms(
   facts: Facts,
   unlistedAs?: Pick<Finding, 'code' | 'severity' | 'help'>,
 ): readonly Finding[] {
-  const leaving = findNodesToRemove(topology, facts).map(({ name }) => name)
   const playbookHosts = [...spec.managers, ...spec.workers]
-
-  const nodes = lookUpAnswer(swarmNodesQuery(primaryManager), facts) ?? undefined
   // While the playbook's managers are locked or failed, runbook cannot tell which swarm is the right one, so report nothing.
   const isOwnSwarmUnknown =
     reportsNoSwarm(facts, primaryManager) && spec.managers.some(host => getHalt(facts, host))
   if (isOwnSwarmUnknown) return []
+  const unlistedNodeFindings = checkUnlistedNodes(topology, spec, primaryManager, facts)
   return [
     ...checkPrimaryIsNoStrandedNode(topology, primaryManager, facts),
     ...findForeignNodes(playbookHosts, primaryManager, facts).map(host =>
       createForeignSwarmFinding(host, primaryManager, topology, facts),
     ),
-    ...(nodes === undefined
-      ? []
-      : checkUnlistedNodes(topology, spec, [...playbookHosts, ...leaving], primaryManager, nodes, facts).map(
-          finding => ({ ...finding, ...unlistedAs }),
-        )),
+    ...unlistedNodeFindings.map(finding => ({ ...finding, ...unlistedAs })),
   ]
 }
 
@@ -61,9 +55,8 @@ function createForeignSwarmFinding(
   facts: Facts,
 ): Finding {
   const managers = diagnoseHost(facts, host).peers
-  const wasInOwnSwarm = listPeers(topology, facts, host).some(peer =>
-    getClusterSpec(topology)?.managers.includes(peer),
-  )
+  const peers = listPeers(topology, facts, host)
+  const wasInOwnSwarm = peers.some(peer => getClusterSpec(topology)?.managers.includes(peer))
   const isPrimaryOutsideSwarm = reportsNoSwarm(facts, primaryManager)
   const halted = getHalt(facts, host)
   const common = { code: 'RB0840', severity: 'error', path: ['hosts', host], host } as const
@@ -80,7 +73,7 @@ function createForeignSwarmFinding(
       help: `find out who uses the other swarm on host ${host}. If it is no longer needed, run there: docker swarm leave --force`,
     }
   const managerList = managers.length > 0 ? ` (managers: ${managers.join(', ')})` : ''
-  const isManagedStill = listPeers(topology, facts, host).some(peer => hasManagerState(facts, peer))
+  const isManagedStill = peers.some(peer => hasManagerState(facts, peer))
   if (wasInOwnSwarm && diagnoseSwarm(topology, facts).quorum === 'absent' && !isManagedStill)
     return {
       ...common,
@@ -107,14 +100,14 @@ function createForeignSwarmFinding(
 function checkUnlistedNodes(
   topology: Topology,
   spec: ClusterSpec,
-  playbookHosts: readonly HostName[],
   primaryManager: HostName,
-  nodes: readonly Node[],
   facts: Facts,
 ): readonly Finding[] {
-  const unlisted = nodes.filter(
-    ({ hostname }) => !playbookHosts.includes(hostname) && !isInKeepNodes(spec, hostname),
-  )
+  const nodes = lookUpAnswer(swarmNodesQuery(primaryManager), facts)
+  if (!nodes) return []
+  const leaving = findNodesToRemove(topology, facts).map(({ name }) => name)
+  const known = [...spec.managers, ...spec.workers, ...leaving]
+  const unlisted = nodes.filter(({ hostname }) => !known.includes(hostname) && !isInKeepNodes(spec, hostname))
   const section = getClusterSectionName(topology)
   const installed = section === 'swarm' || getUcpVersion(primaryManager, facts) !== undefined
   // Swarm nodes that the playbook does not name are normally just a warning.

@@ -45,12 +45,7 @@ export function checkFormerManagers(topology: Topology, facts: Facts): readonly 
   )
   if (former.length === 0) return []
   const section = getClusterSectionName(topology)
-  const finding: Finding = {
-    code: 'RB1210',
-    severity: 'error',
-    path: [section, 'managers'],
-    message: `none of the playbook's managers manages a swarm, but one is still managed by ${former.join(', ')}`,
-    help: `list ${former.join(', ')} under ${section}.managers in the playbook until the new managers have joined`,
-  }
-  return [finding]
+  const message = `none of the playbook's managers manages a swarm, but one is still managed by ${former.join(', ')}`
+  const help = `list ${former.join(', ')} under ${section}.managers in the playbook until the new managers have joined`
+  return [{ code: 'RB1210', severity: 'error', path: [section, 'managers'], message, help }]
 }

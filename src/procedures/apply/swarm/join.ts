@@ -79,7 +79,7 @@ export function buildJoinSwarmOp(
   })
   // The join timeout message is not a failure: the engine keeps joining in the background.
   const failsOn = String.raw`"message"\s*:\s*"(?!Timeout was reached before node joined)`
-  return postToEngineApi('/swarm/join', body, { timeoutSeconds: 60, failsOn })
+  return postToEngineApi('/swarm/join', body, failsOn)
 }
 
 export function buildJoinSwarmStep(

@@ -49,13 +49,13 @@ export function checkJoinKeepsQuorum(
       ? [`nobody can tell whether ${unknown.join(', ')} ${unknown.length === 1 ? 'is' : 'are'} up`]
       : []),
   ].join(' and ')
-  const gone = down.filter(name => getHalt(facts, name) === undefined)
+  const offline = down.filter(name => getHalt(facts, name) === undefined)
   const section = getClusterSectionName(topology)
   const advice = [...listAdviceForSwarmOutages(facts, down, section)]
   if (unknown.length > 0) advice.push('the node states should be known within a minute: try again then')
-  if (gone.length > 0)
+  if (offline.length > 0)
     advice.push(
-      `bring ${gone.join(', ')} back first; where that is impossible, write 'absent: {nodes: [${gone.join(', ')}]}': ${joining} then joins after the dead managers are removed`,
+      `bring ${offline.join(', ')} back first; where that is impossible, write 'absent: {nodes: [${offline.join(', ')}]}': ${joining} then joins after the dead managers are removed`,
     )
   const message = `${joining} cannot safely join as a manager while ${reason}: during the join only ${up} of ${voters.length + 1} managers would be up, and a quorum needs ${needed}`
   const path = [section, 'managers']

@@ -3,7 +3,7 @@ import { findManagersWithQuorum, getHalt, diagnoseHost } from '../../../diagnosi
 import { holdsNoSwarmState } from '../../../diagnosis/orphans.ts'
 import { diagnoseSwarm } from '../../../diagnosis/swarm.ts'
 import { listSwarmNodes } from '../../../diagnosis/swarmNodes.ts'
-import type { Finding } from '../../../findings/finding.ts'
+import { createFinding, type Finding } from '../../../findings/finding.ts'
 import type { Facts } from '../../../plan/fact.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
@@ -46,30 +46,25 @@ export function checkQuorumCanReturn(
   const hasSurvivor = spec.managers.some(host => diagnoseHost(facts, host).runsAsManager)
   if (!hasSurvivor || findManagersWithQuorum(spec.managers, facts).length > 0) return []
   const peers = diagnoseSwarm(topology, facts).voters
-  const gone = peers.filter(host => holdsNoSwarmState(topology, facts, host))
+  const rebuilt = peers.filter(host => holdsNoSwarmState(topology, facts, host))
   const silent = peers.filter(
     host => spec.managers.includes(host) && diagnoseHost(facts, host).engine === 'unknown',
   )
-  const isMinorityLeft = (missing: readonly HostName[]): boolean =>
+  const wouldLackMajorityWithout = (missing: readonly HostName[]): boolean =>
     missing.length > 0 && missing.length >= peers.length / 2
-  if (!isMinorityLeft([...gone, ...silent])) return []
+  if (!wouldLackMajorityWithout([...rebuilt, ...silent])) return []
   const describe = (hosts: readonly HostName[]): string =>
     `${hosts.length} of its ${peers.length} managers (${hosts.toSorted().join(', ')})`
   const recover =
     'run `runbook recover FILE`: it names the recovery procedure that rebuilds the swarm from a surviving manager'
-  return [
-    {
-      code: 'RB0809',
-      severity: 'error',
-      message: isMinorityLeft(gone)
-        ? `the swarm cannot regain its quorum: ${describe(gone)} were rebuilt`
-        : `the swarm cannot elect a leader without ${describe(silent)}`,
-      path: [getClusterSectionName(topology), 'managers'],
-      help: isMinorityLeft(gone)
-        ? recover
-        : `bring back ${silent.join(', ')}. If that is impossible, ${recover}`,
-    },
-  ]
+  const path = [getClusterSectionName(topology), 'managers']
+  if (wouldLackMajorityWithout(rebuilt)) {
+    const message = `the swarm cannot regain its quorum: ${describe(rebuilt)} were rebuilt`
+    return [createFinding('RB0809', path, message, recover)]
+  }
+  const message = `the swarm cannot elect a leader without ${describe(silent)}`
+  const help = `bring back ${silent.join(', ')}. If that is impossible, ${recover}`
+  return [createFinding('RB0809', path, message, help)]
 }
 
 /** Reports a playbook that would remove or demote all current managers before any new manager has joined. */
@@ -82,27 +77,16 @@ export function checkOneManagerRemains(
   if (spec.managers.some(host => isManager(host) || getHalt(facts, host))) return []
   const hasQuorum = (host: HostName): boolean => diagnoseHost(facts, host).seesLeader
   const demoted = topology.swarm?.workers.filter(hasQuorum) ?? []
-  if (demoted.length > 0)
-    return [
-      {
-        code: 'RB0848',
-        severity: 'error',
-        message: `demoting ${demoted.join(', ')} would leave the swarm without a manager, because the playbook's new managers have not joined as managers yet`,
-        path: ['swarm', 'managers'],
-        help: `keep host ${demoted[0] ?? 'one of them'} under swarm.managers and run apply, so that the new managers can join. Then move it to swarm.workers`,
-      },
-    ]
+  if (demoted.length > 0) {
+    const message = `demoting ${demoted.join(', ')} would leave the swarm without a manager, because the playbook's new managers have not joined as managers yet`
+    const help = `keep host ${demoted[0]} under swarm.managers and run apply, so that the new managers can join. Then move it to swarm.workers`
+    return [createFinding('RB0848', ['swarm', 'managers'], message, help)]
+  }
   const absentManagers = (topology.absent?.nodes ?? []).filter(hasQuorum)
   if (absentManagers.length === 0) return []
-  return [
-    {
-      code: 'RB0848',
-      severity: 'error',
-      message: `removing ${absentManagers.join(', ')} would leave the swarm without a manager, because none of the playbook's managers has joined yet`,
-      path: ['absent', 'nodes'],
-      help: `keep ${absentManagers[0] ?? 'one of them'} in ${getClusterSectionName(topology)}.managers until the new managers have joined, then move it to absent.nodes`,
-    },
-  ]
+  const message = `removing ${absentManagers.join(', ')} would leave the swarm without a manager, because none of the playbook's managers has joined yet`
+  const help = `keep ${absentManagers[0]} in ${getClusterSectionName(topology)}.managers until the new managers have joined, then move it to absent.nodes`
+  return [createFinding('RB0848', ['absent', 'nodes'], message, help)]
 }
 
 /** Warns about drained nodes, which an interrupted upgrade can leave behind. */
