@@ -89,7 +89,7 @@ export async function runBatch(
   }
   if (!tracker.hasStarted(stopIndex))
     record({ kind: 'step-started', step: stoppedStep.id, attempt: attempts(stoppedStep.id) + 1 })
-  const progress = { attempt: attempts(stoppedStep.id) + 1, ...tracker.opProgress(stopIndex) }
+  const progress = { attempt: attempts(stoppedStep.id), ...tracker.opProgress(stopIndex) }
   await finishAndRecordStep(stoppedStep, progress, context)
   return []
 }

@@ -222,6 +222,25 @@ describe('steps in one message', () => {
     expect(simulation.hosts['a']?.state).toEqual({ p: 1, q: 1, r: 1, s: 1, t: 1 })
   })
 
+  it('ask for a command whose end nobody saw by the job that was sent, and repeat it as the next attempt', async () => {
+    const simulation = structuredClone(setup.simulation)
+    const clock = createVirtualClock(0)
+    const simulated = connectSimulator(simulation, [simulator], clock)
+    const jobs: string[] = []
+    const connect: Runtime['connect'] = async host => {
+      const session = await simulated(host)
+      const exec: typeof session.exec = async (command, options) => {
+        const isFirstJob = jobs.push(options.job) === 1
+        return isFirstJob ? { code: undefined, stdout: '', stderr: '' } : session.exec(command, options)
+      }
+      return { ...session, exec, batch: batch => runBatchSequentially({ ...session, exec }, batch) }
+    }
+    const { run } = await go(planOf(step('p', [])), { simulation, runtime: { connect, clock } })
+    expect(run.steps.get('p')).toMatchObject({ state: 'done', attempt: 2 })
+    const [sent, askedFor, repeated] = jobs
+    expect([askedFor === sent, repeated === sent]).toEqual([true, false])
+  })
+
   it('what an attempt that failed had brought about all the same is undone with the rest', async () => {
     const bad = step('q', ['p'], {
       run: [
