@@ -53,16 +53,19 @@ export function locateStep({ cleanup }: StepSpec, groupPath: KeyPath, index: num
 
 /** Returns the group that a step cleans up, if the step stands under `rescue` or `always` at any depth. */
 export function findCleanedGroup({ spec, groups }: Pick<StepEntry, 'spec' | 'groups'>) {
-  const lineage = [...groups, spec]
-  const depth = lineage.findIndex(({ cleanup }) => cleanup !== undefined)
-  const [group, part] = [groups[depth - 1], lineage[depth]?.cleanup?.part]
-  return group && part && { group, part }
+  const outermostFirst = [...groups, spec]
+  const cleanupStepIndex = outermostFirst.findIndex(({ cleanup }) => cleanup !== undefined)
+  const rescueOrAlways = outermostFirst[cleanupStepIndex]?.cleanup?.part
+  const parentGroup = outermostFirst[cleanupStepIndex - 1]
+  return parentGroup && rescueOrAlways && { group: parentGroup, part: rescueOrAlways }
 }
 
 /** Returns the groups around a step, up to the start of its file. An included file cannot see the names or loops outside it. */
 export function groupsInSameFile(groups: readonly StepSpec[]): readonly StepSpec[] {
-  return groups.slice(groups.findLastIndex(({ uses }) => uses !== undefined) + 1)
+  return groups.slice(groups.findLastIndex(includesFile) + 1)
 }
+
+const includesFile = ({ uses }: StepSpec): boolean => uses !== undefined
 
 /** True if `name` refers to the step `candidate` or to a group around it. Only names in the file of `referrer` are in scope. */
 export function isNamedWithinScopeOf(
@@ -70,16 +73,15 @@ export function isNamedWithinScopeOf(
   name: string,
   referrer: Pick<StepEntry, 'groups'>,
 ): boolean {
-  const includeDepth = referrer.groups.length - groupsInSameFile(referrer.groups).length
-  const isInsideReferrersFile = referrer.groups
-    .slice(0, includeDepth)
-    .every((group, i) => candidate.groups[i] === group)
+  const groupsAroundFile = referrer.groups.slice(0, referrer.groups.findLastIndex(includesFile) + 1)
+  const isInsideReferrersFile = groupsAroundFile.every((group, i) => candidate.groups[i] === group)
   if (!isInsideReferrersFile) return false
-  const candidateAncestry = [...candidate.groups, candidate.spec].slice(includeDepth)
-  const nestedIncludeIndex = candidateAncestry.findIndex(({ uses }) => uses !== undefined)
-  return candidateAncestry
-    .slice(0, nestedIncludeIndex < 0 ? undefined : nestedIncludeIndex + 1)
-    .some(spec => spec.name === name)
+  for (const stepOrGroup of [...candidate.groups, candidate.spec].slice(groupsAroundFile.length)) {
+    if (stepOrGroup.name === name) return true
+    const hidesInnerNames = includesFile(stepOrGroup)
+    if (hidesInnerNames) return false
+  }
+  return false
 }
 
 /** Returns a step's actions, including those that are written as a single `${{ … }}` expression. */

@@ -23,18 +23,22 @@ export function selectSteps(specs: readonly StepSpec[], selection: Selection = {
   for (const entry of listStepEntries(specs)) {
     const { spec, groups } = entry
     const tags = listTags(entry)
-    if (skippedTags.some(tag => hasTag(tags, tag) && (tag !== 'all' || !tags.includes('always')))) continue
+    const skipsStep = (tag: string): boolean =>
+      hasTag(tags, tag) && (tag !== 'all' || !tags.includes('always'))
+    if (skippedTags.some(skipsStep)) continue
     const isNamed = names === undefined || [...groups, spec].some(({ name }) => names.includes(name))
     const isTagged = tags.includes('always') || wanted.some(tag => hasTag(tags, tag))
-    const cleaned = findCleanedGroup(entry)?.group
-    const followsSelected = (name: string): boolean =>
+    const groupToCleanUp = findCleanedGroup(entry)?.group
+    const namesSelectedStep = (name: string): boolean =>
       selected.some(other => isNamedWithinScopeOf(other, name, entry))
-    const comesAlong = (): boolean =>
-      (cleaned !== undefined && begunGroups.has(cleaned)) ||
-      (isNamed && spec.onChange?.some(followsSelected) === true)
-    if (!(isNamed && isTagged) && (spec.tags?.includes('never') || !comesAlong())) continue
+    const isCleanupOrHandlerOfSelected = (): boolean =>
+      (groupToCleanUp !== undefined && begunGroups.has(groupToCleanUp)) ||
+      (isNamed && spec.onChange?.some(namesSelectedStep) === true)
+    const isSelected =
+      (isNamed && isTagged) || (!spec.tags?.includes('never') && isCleanupOrHandlerOfSelected())
+    if (!isSelected) continue
     selected.push(entry)
-    for (const group of groups) if (group !== cleaned) begunGroups.add(group)
+    for (const group of groups) if (group !== groupToCleanUp) begunGroups.add(group)
   }
   return new Set(selected.map(({ spec }) => spec))
 }

@@ -20,24 +20,26 @@ export function isPending({ step, listPendingSteps }: ForecastContext): boolean 
   return listPendingSteps().some(({ id }) => id === step.id)
 }
 
-/** True if the step may run, and no earlier step may change what the check looks at. */
-export function findsAsPlanned(check: Check, { step, listPendingSteps }: ForecastContext): boolean {
+export function willStepRunWithCheckUnchanged(
+  check: Check,
+  { step, listPendingSteps }: ForecastContext,
+): boolean {
   const pending = listPendingSteps()
   const position = pending.findIndex(({ id }) => id === step.id)
-  const mayChange = (earlier: Step): boolean =>
+  const mayChangeCheck = (earlier: Step): boolean =>
     earlier.touches === undefined ||
     earlier.touches.addsUnknown === true ||
     computeEffects(earlier).some(([, effects]) => createEffectForecaster(check, step)(effects) !== 'none')
-  return position >= 0 && !pending.slice(0, position).some(mayChange)
+  return position >= 0 && !pending.slice(0, position).some(mayChangeCheck)
 }
 
-/** Reports that the file which the step's first check looks at does not exist, and that no earlier step may make it. */
-export function forecastMissingFile(context: ForecastContext, help: string): readonly Caveat[] {
+export function warnIfFileWillBeMissing(context: ForecastContext, help: string): readonly Caveat[] {
   const [check] = context.step.goal
-  if (getProperty(check?.args, 'path') === undefined || !check) return []
-  if (lookUpAnswer(check, context.facts) !== null) return []
+  if (!check || getProperty(check.args, 'path') === undefined) return []
+  const isMissingNow = lookUpAnswer(check, context.facts) === null
+  if (!isMissingNow) return []
   const path = requireStringArg(check.args, 'path')
-  return findsAsPlanned({ ...check, args: { path }, is: true }, context)
-    ? [{ code: 'RB1270', message: `${path} does not exist, so the step will fail`, help }]
-    : []
+  const fileExistsCheck = { ...check, args: { path }, is: true }
+  if (!willStepRunWithCheckUnchanged(fileExistsCheck, context)) return []
+  return [{ code: 'RB1270', message: `${path} does not exist, so the step will fail`, help }]
 }

@@ -19,7 +19,7 @@ import { upgradesFact } from './availableUpgrades.ts'
 import { findDisruptionsInCommand } from './disruptions.ts'
 import { readAccountName, readPath, existsFact } from './paths.ts'
 import { rebootNeededFact } from './reboot.ts'
-import { buildExitAndOutputGlobs } from './shellChecks.ts'
+import { buildGlobsToJudgeCommandOnHost } from './shellChecks.ts'
 import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 import { versionsFact } from './upgrade.ts'
 
@@ -50,7 +50,7 @@ export const commandFact: Fact = {
     const output = actual === wanted ? actual : masked(actual).slice(0, MAX_OUTPUT_CHARS)
     return { exit: result.code, ...(wanted !== undefined && { output }) }
   },
-  shellCheck: buildExitAndOutputGlobs,
+  shellCheck: buildGlobsToJudgeCommandOnHost,
 }
 
 /** A command step without `goal`, `creates`, `unless` or `onChange` runs on every apply. */
@@ -117,19 +117,18 @@ function draftCommandStep(spec: CommandSpec, context: HostContext, keyPath: KeyP
 }
 
 const UPGRADE_COMMAND = /\b(?:upgrade|autoremove)\b|\b(?:yum|dnf)\b.*\bupdate\b/
+const MAY_CHANGE_ANYTHING = undefined
+const MAY_CHANGE_PATHS_IN_COMMANDS: Touches = { commands: true }
+const MAY_START_OR_STOP_PROGRAMS: Touches = { programs: { spare: [] } }
 
-/** Infers what a step's commands may change. Returns undefined if that cannot be known, as for a custom script. */
 function inferSideEffectsOfCommands(draft: StepDraft): Touches | undefined {
-  const unanalyzedCommands = listStepCommands(draft).filter(
-    ({ argv }) => findAccessedPaths(argv) === undefined,
-  )
-  if (unanalyzedCommands.length === 0) return { commands: true }
-  if (unanalyzedCommands.some(({ argv }) => runsUnrecognizedProgram(argv))) return undefined
-  const upgradesPackages = unanalyzedCommands.some(complexCommand =>
-    UPGRADE_COMMAND.test(commandText(complexCommand)),
-  )
+  const complexCommands = listStepCommands(draft).filter(({ argv }) => findAccessedPaths(argv) === undefined)
+  if (complexCommands.length === 0) return MAY_CHANGE_PATHS_IN_COMMANDS
+  if (complexCommands.some(({ argv }) => runsUnrecognizedProgram(argv))) return MAY_CHANGE_ANYTHING
+  const upgradesPackages = complexCommands.some(command => UPGRADE_COMMAND.test(commandText(command)))
   const packageFacts = upgradesPackages ? ['os.package', upgradesFact.name, versionsFact.name] : []
-  return { commands: true, programs: { spare: [] }, facts: [rebootNeededFact.name, ...packageFacts] }
+  const affectedFacts = [rebootNeededFact.name, ...packageFacts]
+  return { ...MAY_CHANGE_PATHS_IN_COMMANDS, ...MAY_START_OR_STOP_PROGRAMS, facts: affectedFacts }
 }
 
 /** Returns a check that the command exits with 0 and, if `output` is given, prints that output. */

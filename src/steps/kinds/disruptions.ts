@@ -43,7 +43,7 @@ const HERE_DOCUMENT = /<<-?\s*["']?(\w+)["']?(.*)\n[^]*?\n\s*\1$/gm
 
 /** Lists the disruptions that can be seen in a command line. The content of scripts and the values of variables are not known. */
 export function findDisruptionsInCommand({ argv }: Command): readonly Disruption[] {
-  return interpretWords(unwrapCommand(argv).map(word => (typeof word === 'string' ? word : '$VALUE')))
+  return listDisruptionsOfWords(unwrapCommand(argv).map(word => (typeof word === 'string' ? word : '$VALUE')))
 }
 
 /** Splits a shell text into simple commands, and each into its words. */
@@ -57,18 +57,18 @@ function splitShellText(text: string): readonly (readonly string[])[] {
   return commands
 }
 
-function interpretWords(words: readonly string[]): readonly Disruption[] {
+function listDisruptionsOfWords(words: readonly string[]): readonly Disruption[] {
   const start = words.findIndex(word => !LEADING_WORD.test(baseName(word)) && !LEADING_WORD.test(word))
   const [path, ...args] = start < 0 ? [] : words.slice(start)
   if (path === undefined) return []
-  if (!/^(?:ba|da)?sh$/.test(baseName(path))) return interpretCommand(path, args)
+  if (!/^(?:ba|da)?sh$/.test(baseName(path))) return listDisruptionsOfProgram(path, args)
   const option = args.findIndex(arg => /^-[a-z]*c$/.test(arg))
-  return option < 0 ? [] : splitShellText(args[option + 1] ?? '').flatMap(interpretWords)
+  return option < 0 ? [] : splitShellText(args[option + 1] ?? '').flatMap(listDisruptionsOfWords)
 }
 
 const baseName = (path: string): string => path.slice(path.lastIndexOf('/') + 1)
 
-function interpretCommand(path: string, args: readonly string[]): readonly Disruption[] {
+function listDisruptionsOfProgram(path: string, args: readonly string[]): readonly Disruption[] {
   const program = baseName(path)
   const operands = args.filter(arg => !arg.startsWith('-'))
   const [first = '', second = ''] = operands

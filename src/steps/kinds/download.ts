@@ -14,7 +14,7 @@ import {
   readFileTarget,
   expectedAttributes,
 } from './paths.ts'
-import { forecastWrite, mountedFact } from './replacedFiles.ts'
+import { listFileWriteWarnings, mountedFact } from './replacedFiles.ts'
 import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 import { simulateExtraction, validateArchiveMember, draftExtraction, unpackedFact } from './unpack.ts'
 
@@ -91,7 +91,7 @@ export const downloadKind: StepKind<DownloadSpec> = {
   care: 'Without `sha256` a newer file at the same address is not noticed. A folder is laid over what is there: files that an earlier archive brought and this one does not are removed, and changed ones are replaced. Archives are read by tar, which needs xz or zstd for some; zip needs unzip.',
   facts: [unpackedFact],
   draft: draftDownloadStep,
-  forecast: forecastWrite,
+  forecast: listFileWriteWarnings,
   caveatFact: mountedFact,
   touches: () => ({ goalPaths: true }),
   simulate: simulateDownload,

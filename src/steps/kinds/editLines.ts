@@ -46,8 +46,8 @@ export function editLines(before: string, edit: LineEdit): string {
     if (anchorAt >= 0) insertAt = edit.isBeforeAnchor ? anchorAt : anchorAt + 1
     else insertAt = edit.isAtStart ? 0 : sectionLines.length
   }
-  const inserted =
-    state === 'absent' ? [] : isNewSection ? [...blankLineIfNeeded(lines), `[${section}]`, ...wanted] : wanted
+  const newSectionHeader = isNewSection ? [...blankLineIfNeeded(lines), `[${section}]`] : []
+  const inserted = state === 'absent' ? [] : [...newSectionHeader, ...wanted]
   const remainingLines = (from: number, to?: number): readonly string[] =>
     sectionLines.slice(from, to).filter((_, i) => !dropped.has(from + i))
   const result = [

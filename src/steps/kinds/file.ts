@@ -13,8 +13,8 @@ import {
   expectedAttributes,
   type FileTargetSpec,
 } from './paths.ts'
-import { simulateExtraFiles, extraFilesFact, draftPruneStep, listPathsDeletedByCleanup } from './prune.ts'
-import { mountedFact, forecastWrite, simulateMountedPaths } from './replacedFiles.ts'
+import { simulateExtraFiles, extraFilesFact, draftPruneStep, findPathsDeletedByPrune } from './prune.ts'
+import { mountedFact, listFileWriteWarnings, simulateMountedPaths } from './replacedFiles.ts'
 import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 import { isSystemFolder } from './systemFolders.ts'
 import { validateArchiveMember, draftExtraction } from './unpack.ts'
@@ -168,9 +168,9 @@ export const fileKind: StepKind<FileSpec> = {
   care: 'An existing file is replaced atomically. Without `mode` it gets the default mode, whatever it had before (RB1271).',
   facts: [linkFact, extraFilesFact, mountedFact],
   draft: draftFileStep,
-  forecast: forecastWrite,
+  forecast: listFileWriteWarnings,
   caveatFact: mountedFact,
-  touches: draft => listPathsDeletedByCleanup(draft) ?? { goalPaths: true },
+  touches: draft => findPathsDeletedByPrune(draft) ?? { goalPaths: true },
   deletesData: spec => spec.state === 'absent' || spec.keep !== undefined,
   simulate: (line, host, simulation) =>
     simulateLinks(line, host, simulation) ??

@@ -22,7 +22,7 @@ import { packageSourceKind } from './packageSource.ts'
 import { fileFact, pathFact, sameContentFact, existsFact } from './paths.ts'
 import { pauseKind } from './pause.ts'
 import { permissionsKind } from './permissions.ts'
-import { planNoteFacts } from './planRemarks.ts'
+import { planRemarkFacts } from './planRemarks.ts'
 import { rebootKind } from './reboot.ts'
 import { replaceKind } from './replace.ts'
 import { serviceKind } from './service.ts'
@@ -84,7 +84,7 @@ export const playbookStepFacts: readonly Fact[] = [
     balancerFact,
   ],
   ...[playbookFact, secretPlaybookFact, laterFact, conditionFact, undoableFact],
-  ...planNoteFacts,
+  ...planRemarkFacts,
   ...Object.values(STEP_KINDS).flatMap(kind => kind.facts ?? []),
 ]
 

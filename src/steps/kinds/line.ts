@@ -2,7 +2,7 @@ import type { BlockSpec, LineSpec } from '../../playbook/steps.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { compileLinePattern } from '../language/pattern.ts'
 import { draftEditStep, type Edit, editedFact, lineFact, simulateEdit } from './editFile.ts'
-import { forecastEdit, mountedFact } from './replacedFiles.ts'
+import { listFileEditWarnings, mountedFact } from './replacedFiles.ts'
 import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 
 function draftLineStep(spec: LineSpec, context: HostContext, keyPath: KeyPath): StepDraft {
@@ -107,7 +107,7 @@ export const lineKind: StepKind<LineSpec> = {
   care: 'After renaming a step with several lines, remove the old ones with `state: absent` first: their comments have the old name. Patterns need a grep with `-P`, as Debian and Red Hat have it.',
   facts: [lineFact, editedFact],
   draft: draftLineStep,
-  forecast: forecastEdit,
+  forecast: listFileEditWarnings,
   caveatFact: mountedFact,
   touches: () => ({ goalPaths: true }),
   simulate: simulateEdit,
@@ -118,7 +118,7 @@ export const blockKind: StepKind<BlockSpec> = {
   does: 'Ensures that a file contains the given text between two marker comments, which are added if they are missing. The edit is made on a copy, which must pass the `validate` command. `runbook rollback` restores the previous file.',
   care: 'The default marker has the name of the step, so set `marker` if the step may be renamed. Empty content removes the block. A start marker without an end marker makes the step fail.',
   draft: draftBlockStep,
-  forecast: forecastEdit,
+  forecast: listFileEditWarnings,
   caveatFact: mountedFact,
   touches: () => ({ goalPaths: true }),
 }

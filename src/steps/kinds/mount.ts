@@ -110,11 +110,13 @@ function draftMountStep(
     'options',
   ])
   const draft = buildStepThatMountsFileSystem(host, { path, source, type, options })
-  return draft.goal.some(check => isMountedOtherwise(check, facts)) ? { ...draft, risk: 'interrupts' } : draft
+  return draft.goal.some(check => isMountedWithOtherSettings(check, facts))
+    ? { ...draft, risk: 'interrupts' }
+    : draft
 }
 
 /** True if the path is mounted, but not as the check expects, so that it is remounted under the programs that use it. */
-function isMountedOtherwise(check: Check, facts: Facts): boolean {
+function isMountedWithOtherSettings(check: Check, facts: Facts): boolean {
   const isMounted = Boolean(getProperty(lookUpAnswer(check, facts), 'now'))
   return isMounted && !checkHolds({ ...check, is: { now: getProperty(check.is, 'now') ?? null } }, facts)
 }

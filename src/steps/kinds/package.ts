@@ -13,7 +13,7 @@ import { upgradesFact } from './availableUpgrades.ts'
 import { disruptPackage } from './disruptions.ts'
 import { rebootNeededFact } from './reboot.ts'
 import { type StepKind, type StepDraft, listCheckedValues, type HostContext } from './stepKind.ts'
-import { simulateUpgrades, draftUpgrade, versionsFact, forecastUpgrade } from './upgrade.ts'
+import { simulateUpgrades, draftUpgrade, versionsFact, listUpgradeWarnings } from './upgrade.ts'
 
 const INSTALL_SCRIPT = embedScript('steps/kinds/packageInstall.sh', { HAS_APT })
 const RPM_REMOVE = embedScript('steps/kinds/packageRpmRemove.sh')
@@ -152,7 +152,7 @@ export const packageKind: StepKind<PackageSpec> = {
   care: 'Packages may restart their own services. Where a product lives on a package, its members go one at a time. `upgrade` leaves the Docker Engine to `docker.version`, and the plan names every security fix that stays behind (RB1275). A named version is installed even if it is older. yum 3 (RHEL 7) follows its documentation and was not tried.',
   facts: [upgradesFact, versionsFact],
   draft: draftPackageStep,
-  forecast: forecastUpgrade,
+  forecast: listUpgradeWarnings,
   touches: listSideEffectsOfPackageStep,
   deletesData: spec => spec.state === 'absent' || (spec.replaces ?? []).length > 0,
   simulate: simulatePackages,

@@ -7,7 +7,7 @@ import { isPathMissing } from '../../plan/pathProbe.ts'
 import type { PermissionsSpec } from '../../playbook/steps.ts'
 import type { Simulation } from '../../simulator/simulation.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
-import { forecastMissingFile } from './caveat.ts'
+import { warnIfFileWillBeMissing } from './caveat.ts'
 import { type FileTargetSpec, readFileTarget, readMode } from './paths.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
 import { type HostContext, listCheckedValues, type StepDraft, type StepKind } from './stepKind.ts'
@@ -175,7 +175,8 @@ export const permissionsKind: StepKind<PermissionsSpec> = {
   care: 'A link at `path` is followed; links below it are skipped. The step fails if the path is missing, unless it has `create: true`.',
   facts: [permissionsFact],
   draft: draftPermissionsStep,
-  forecast: (_, context) => forecastMissingFile(context, 'correct the path, or make it in an earlier step'),
+  forecast: (_, context) =>
+    warnIfFileWillBeMissing(context, 'correct the path, or make it in an earlier step'),
   touches: draft =>
     draft.goal.some(({ args }) => getProperty(args, 'tree') !== undefined)
       ? { paths: listCheckedValues(draft, 'path') }

@@ -13,6 +13,7 @@ import { gitFact, RUN_AS_OWNER } from './git.ts'
 
 const PACKAGES_SCRIPT_NAME = 'runbook-step-dependencies'
 const COMMIT_SCRIPT_NAME = 'runbook-step-commit'
+const APT_REMOVE_SUFFIX = '-'
 
 /** Dry-runs `apt-get install` to list the packages that it would add. Empty cache paths keep apt from writing files. */
 const PACKAGES_SCRIPT = `command -v apt-get >/dev/null || { echo unknown; exit; }
@@ -66,15 +67,15 @@ const commitFact: Fact<{ readonly commit: string }> = {
   },
 }
 
-export const planNoteFacts: readonly Fact[] = [dependenciesFact, commitFact]
+export const planRemarkFacts: readonly Fact[] = [dependenciesFact, commitFact]
 
 /** A host query, and a function that turns its result into an explanatory line that the plan shows beside a step. */
-interface NoteQuery {
+interface RemarkQuery {
   readonly ref: FactRef
   readonly describe: (answer: Json) => string
 }
 
-export function findRemarkQuery({ kind, host, goal, run }: Step): NoteQuery | undefined {
+export function findRemarkQuery({ kind, host, goal, run }: Step): RemarkQuery | undefined {
   const checkout = goal.find(({ fact }) => fact === gitFact.name)?.args
   if (checkout !== undefined)
     return {
@@ -86,7 +87,8 @@ export function findRemarkQuery({ kind, host, goal, run }: Step): NoteQuery | un
   const names = packages.map(({ args }) => requireStringArg(args, 'name'))
   const words = packages.map(({ is }, i) => {
     const version = getProperty(is, 'version')
-    return `${names[i] ?? ''}${is === null ? '-' : version === undefined ? '' : `=${formatJsonValue(version)}`}`
+    const versionSuffix = version === undefined ? '' : `=${formatJsonValue(version)}`
+    return `${names[i] ?? ''}${is === null ? APT_REMOVE_SUFFIX : versionSuffix}`
   })
   const options = JSON.stringify(run).includes('--no-install-recommends') ? ['--no-install-recommends'] : []
   return {

@@ -37,7 +37,7 @@ export const extraFilesFact: Fact<{ readonly others: readonly string[] }> = {
 }
 
 /** Returns the names to keep when a folder is cleaned up: the copied files, and whatever other steps create there. */
-function listAllowedNames(
+function listNamesThatPruneMustSpare(
   path: string,
   copiedNames: readonly string[],
   createdPaths: readonly CreatedPath[],
@@ -80,7 +80,7 @@ export function draftPruneStep(
   const path = readPath(read, rawPath, [...keyPath, 'path'])
   if (createdPaths === undefined && read.unseen === undefined)
     throw new UndecidedError(`what other steps put into ${path} is told by ${host}`)
-  const keep = listAllowedNames(path, copiedNames, createdPaths ?? [], keyPath)
+  const keep = listNamesThatPruneMustSpare(path, copiedNames, createdPaths ?? [], keyPath)
   const query = { fact: extraFilesFact.name, host, args: { path, keep } }
   const answer = lookUpAnswer<{ readonly others: readonly string[] }>(query, facts)
   const takes = { p50Seconds: 1, p90Seconds: 5 }
@@ -101,7 +101,7 @@ export function draftPruneStep(
   return { goal: [{ ...query, is: { others: [] } }], run, withinSeconds: 5, takes }
 }
 
-export function listPathsDeletedByCleanup(draft: StepDraft): Touches | undefined {
+export function findPathsDeletedByPrune(draft: StepDraft): Touches | undefined {
   if (draft.goal[0]?.fact !== extraFilesFact.name) return undefined
   const args = listStepCommands(draft).flatMap(({ argv }) => argv)
   return { paths: args.filter((arg): arg is string => typeof arg === 'string' && arg.startsWith('/')) }

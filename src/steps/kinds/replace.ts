@@ -3,7 +3,7 @@ import { invalidValue, type KeyPath } from '../errors.ts'
 import { compilePattern } from '../language/pattern.ts'
 import { REPLACEMENT_ESCAPE } from '../language/replaceText.ts'
 import { draftEditStep } from './editFile.ts'
-import { forecastEdit, mountedFact } from './replacedFiles.ts'
+import { listFileEditWarnings, mountedFact } from './replacedFiles.ts'
 import { type HostContext, listCheckedValues, type StepDraft, type StepKind } from './stepKind.ts'
 
 function draftReplaceStep(spec: ReplaceSpec, context: HostContext, keyPath: KeyPath): StepDraft {
@@ -33,7 +33,7 @@ export const replaceKind: StepKind<ReplaceSpec> = {
   does: 'Replaces every match of the pattern `match` in a file. The keys `after` and `before` limit this to a part of the file. The edit is made on a copy, which must pass the `validate` command. `runbook rollback` restores the previous file.',
   care: 'The step fails, and changes nothing, if a second replacement would change the file again. The host needs perl 5.26 or later.',
   draft: draftReplaceStep,
-  forecast: forecastEdit,
+  forecast: listFileEditWarnings,
   caveatFact: mountedFact,
   // A replacement may add or remove text that a later step looks for, so count the whole file as changed.
   touches: draft => ({ goalPaths: true, paths: listCheckedValues(draft, 'path') }),

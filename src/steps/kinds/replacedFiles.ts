@@ -4,7 +4,7 @@ import { exit } from '../../os/exit.ts'
 import { type InstantSimulator, parseScriptCall, scriptCommand } from '../../os/scriptCall.ts'
 import { getProperty, stringOrEmpty } from '../../os/text.ts'
 import { type Fact, factQuery, lookUpAnswer, isFact } from '../../plan/fact.ts'
-import { type Caveat, forecastMissingFile, isPending, type ForecastContext } from './caveat.ts'
+import { type Caveat, warnIfFileWillBeMissing, isPending, type ForecastContext } from './caveat.ts'
 
 const MOUNTED_SCRIPT_NAME = 'runbook-step-mounted'
 
@@ -26,7 +26,7 @@ export const mountedFact: Fact<{ readonly paths: readonly string[] }> = {
 export const simulateMountedPaths: InstantSimulator = line =>
   parseScriptCall(line)?.name === MOUNTED_SCRIPT_NAME ? exit(0) : undefined
 
-function forecastStaleMount(context: ForecastContext): readonly Caveat[] {
+function warnIfContainerKeepsReadingOldFile(context: ForecastContext): readonly Caveat[] {
   const { step, facts } = context
   const mounted = lookUpAnswer(factQuery(mountedFact, step.host), facts)?.paths ?? []
   const [check] = step.goal
@@ -40,31 +40,37 @@ function forecastStaleMount(context: ForecastContext): readonly Caveat[] {
   return [{ code: 'RB1272', message, help }]
 }
 
-/** Reports a default mode that lets more users in than the present one, or that keeps a program from running. */
-function forecastDefaultMode({ step, facts }: ForecastContext): readonly Caveat[] {
+const GROUP_AND_OTHERS_BITS = 0o077
+const OWNER_EXECUTE_BIT = 0o100
+
+function warnIfDefaultModeIsHarmful({ step, facts }: ForecastContext): readonly Caveat[] {
   return step.goal.flatMap((check): readonly Caveat[] => {
-    const actual = lookUpAnswer(check, facts)
-    const [from, to] = [getProperty(actual, 'mode'), getProperty(check.is, 'mode')]
-    if (typeof from !== 'string' || typeof to !== 'string') return []
-    const [before, after] = [parseInt(from, 8), parseInt(to, 8)]
-    if ((after & ~before & 0o077) === 0 && (before & ~after & 0o100) === 0) return []
+    const currentMode = getProperty(lookUpAnswer(check, facts), 'mode')
+    const defaultMode = getProperty(check.is, 'mode')
+    if (typeof currentMode !== 'string' || typeof defaultMode !== 'string') return []
+    const [oldBits, newBits] = [parseInt(currentMode, 8), parseInt(defaultMode, 8)]
+    const widensAccess = (newBits & ~oldBits & GROUP_AND_OTHERS_BITS) !== 0
+    const losesExecuteBit = (oldBits & ~newBits & OWNER_EXECUTE_BIT) !== 0
+    if (!widensAccess && !losesExecuteBit) return []
     const path = stringOrEmpty(getProperty(check.args, 'path'))
-    const message = `the step has no 'mode', so ${path} goes from ${from} to the default, ${to}`
-    return [{ code: 'RB1271', message, help: `write mode: '${from}' to keep it, or mode: '${to}'` }]
+    const message = `the step has no 'mode', so ${path} goes from ${currentMode} to the default, ${defaultMode}`
+    const help = `write mode: '${currentMode}' to keep it, or mode: '${defaultMode}'`
+    return [{ code: 'RB1271', message, help }]
   })
 }
 
-export function forecastWrite(
-  { mode }: { readonly mode?: string },
+export function listFileWriteWarnings(
+  spec: { readonly mode?: string },
   context: ForecastContext,
 ): readonly Caveat[] {
-  return [...(mode === undefined ? forecastDefaultMode(context) : []), ...forecastStaleMount(context)]
+  const modeWarnings = spec.mode === undefined ? warnIfDefaultModeIsHarmful(context) : []
+  return [...modeWarnings, ...warnIfContainerKeepsReadingOldFile(context)]
 }
 
-export function forecastEdit(
+export function listFileEditWarnings(
   { kind }: { readonly kind: string },
   context: ForecastContext,
 ): readonly Caveat[] {
   const help = `correct the path, or ${kind === 'replace' ? 'make the file in an earlier step' : "add 'create: true'"}`
-  return [...forecastMissingFile(context, help), ...forecastStaleMount(context)]
+  return [...warnIfFileWillBeMissing(context, help), ...warnIfContainerKeepsReadingOldFile(context)]
 }

@@ -8,13 +8,13 @@ import type { Op } from '../../plan/step.ts'
 import type { ServiceSpec } from '../../playbook/steps.ts'
 import type { Simulator } from '../../simulator/simulation.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
-import { type ForecastContext, type Caveat, findsAsPlanned } from './caveat.ts'
+import { type ForecastContext, type Caveat, willStepRunWithCheckUnchanged } from './caveat.ts'
 import { disruptUnit } from './disruptions.ts'
 import { draftRestartStep } from './restart.ts'
 import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 
 /** Matches the warning that `systemctl enable` prints, with exit code 0, for a unit without an [Install] section. */
-const NOT_TO_BE_ENABLED = String.raw`have no (installation config|\[Install\])`
+const NO_INSTALL_SECTION_WARNING = String.raw`have no (installation config|\[Install\])`
 
 /**
  * Shell script that enables or disables a systemd unit.
@@ -54,7 +54,7 @@ function draftServiceStep(spec: ServiceSpec, context: HostContext, keyPath: KeyP
   const atBoot: Op = {
     exec: scriptCommand(SET_BOOT_SCRIPT, SET_BOOT_SCRIPT_NAME, [spec.enabled ? 'enable' : 'disable', name]),
     timeoutSeconds: 180,
-    ...(spec.enabled && { failsOn: NOT_TO_BE_ENABLED }),
+    ...(spec.enabled && { failsOn: NO_INSTALL_SECTION_WARNING }),
   }
   if (spec.state === 'restarted' || spec.state === 'reloaded') {
     if (trigger === undefined)
@@ -68,17 +68,18 @@ function draftServiceStep(spec: ServiceSpec, context: HostContext, keyPath: KeyP
       disruptions: [disruptUnit(name, spec.state === 'restarted' ? 'restart' : 'reload')],
     }
   }
+  const stopEffect = spec.enabled ? 'stop' : 'disable'
   return {
     goal,
     run: [atBoot, shouldRun ? buildWatchedStartOp(name, 180) : execOp(['systemctl', 'stop', name], 180)],
     withinSeconds: 60,
     takes: { p50Seconds: 2 + (shouldRun ? STEADY_SECONDS : 0), p90Seconds: 15 },
-    disruptions: [disruptUnit(name, shouldRun ? 'start' : spec.enabled ? 'stop' : 'disable')],
+    disruptions: [disruptUnit(name, shouldRun ? 'start' : stopEffect)],
     ...(!shouldRun && { risk: 'interrupts' }),
   }
 }
 
-function forecastMissingUnit(_: ServiceSpec, context: ForecastContext): readonly Caveat[] {
+function warnIfUnitWillBeMissing(_: ServiceSpec, context: ForecastContext): readonly Caveat[] {
   const [check] = context.step.goal
   if (!check || !isFact(check.fact, 'os.service')) return []
   const isUnitMissing = lookUpAnswer(check, context.facts) === null
@@ -87,7 +88,7 @@ function forecastMissingUnit(_: ServiceSpec, context: ForecastContext): readonly
     context
       .listPendingSteps()
       .some(({ goal }) => /systemd|init\.d|fstab|"step\.mount"/.test(JSON.stringify(goal)))
-  const willStillBeMissing = findsAsPlanned(check, context) && !mayAnyStepWriteUnits()
+  const willStillBeMissing = willStepRunWithCheckUnchanged(check, context) && !mayAnyStepWriteUnits()
   if (!willStillBeMissing) return []
   const message = `the unit ${requireStringArg(check.args, 'name')} does not exist, so the step will fail`
   return [{ code: 'RB1270', message, help: 'correct the name, or install the unit in an earlier step' }]
@@ -106,7 +107,7 @@ export const serviceKind: StepKind<ServiceSpec> = {
   does: 'Starts, stops, enables or disables a systemd unit, and waits until it is in that state. A started service must stay up for 3 seconds; if it fails, its journal is shown. The states `restarted` and `reloaded` act only when a step named under `onChange` has changed something. Changed unit files are reloaded first.',
   care: 'Stopping or restarting a unit interrupts its users. Where a product lives on the unit, its members go one at a time. An alias, such as `sshd` on Debian, works as a name, except with `enabled: false`.',
   draft: draftServiceStep,
-  forecast: forecastMissingUnit,
+  forecast: warnIfUnitWillBeMissing,
   touches: () => ({
     programs: { spare: CONFIGURATION_FOLDERS },
     paths: ['/etc/systemd/system/multi-user.target.wants'],

@@ -67,15 +67,24 @@ function buildShellCheck(holds: string, known: readonly [string, string], isStat
   return { holds, known, ...(isStatOnly && { quick: true as const }) }
 }
 
-export function buildExitAndOutputGlobs(args: Json | undefined, expected: Json): ShellCheck | undefined {
+/** Longer output gets no pattern, since the host may truncate it. runbook then compares the output itself. */
+const MAX_UNTRUNCATED_CHARS = 1_000
+
+export function buildGlobsToJudgeCommandOnHost(
+  args: Json | undefined,
+  expected: Json,
+): ShellCheck | undefined {
   if (!isObject(expected)) return undefined
   const { exit: exitCode, output, ...otherMembers } = expected
   if (typeof exitCode !== 'number' || Object.keys(otherMembers).length > 0) return undefined
-  const anyExitCode = ['[0-9]*|*', ''] as const
-  if (output === undefined) return { holds: `${exitCode}|*`, known: anyExitCode }
-  const hasOutput = typeof args === 'object' && args !== null && 'output' in args
-  // Build no shell pattern for long output, which the host may truncate. runbook then compares the output itself.
-  if (typeof output !== 'string' || !hasOutput || output === '' || output.length > 1_000) return undefined
-  const outputGlob = escapeGlob(output)
-  return outputGlob === undefined ? undefined : { holds: `${exitCode}|${outputGlob}|*`, known: anyExitCode }
+  if (output === undefined) return passOnlyIfResultStartsWith(String(exitCode))
+  const queryCapturesOutput = isObject(args) && 'output' in args
+  const fitsInGlob = typeof output === 'string' && output !== '' && output.length <= MAX_UNTRUNCATED_CHARS
+  const outputGlob = queryCapturesOutput && fitsInGlob ? escapeGlob(output) : undefined
+  return outputGlob === undefined ? undefined : passOnlyIfResultStartsWith(`${exitCode}|${outputGlob}`)
+}
+
+function passOnlyIfResultStartsWith(exitCodeAndOutputGlob: string): ShellCheck {
+  const failOnAnyOtherResult = ['[0-9]*|*', ''] as const
+  return { holds: `${exitCodeAndOutputGlob}|*`, known: failOnAnyOtherResult }
 }

@@ -51,7 +51,7 @@ function mayAllow(list: readonly string[], names: readonly string[]): boolean {
 }
 
 /** Reports a user who gets SSH keys, but whom sshd refuses. A step that changes sshd's settings may put that right. */
-export function forecastRefusedLogin(spec: UserSpec, context: ForecastContext): readonly Caveat[] {
+export function warnIfSshdWillRefuseUser(spec: UserSpec, context: ForecastContext): readonly Caveat[] {
   const { step, facts, listPendingSteps } = context
   const rules = lookUpAnswer(factQuery(loginFact, step.host), facts)
   const [check, account] = step.goal

@@ -5,7 +5,7 @@ import type { Template, TemplateSpec } from '../../playbook/steps.ts'
 import { invalidKeys, type KeyPath } from '../errors.ts'
 import { renderTemplate } from '../language/render.ts'
 import { draftWriteStep } from './file.ts'
-import { forecastWrite, mountedFact } from './replacedFiles.ts'
+import { listFileWriteWarnings, mountedFact } from './replacedFiles.ts'
 import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 
 function draftTemplateStep(spec: TemplateSpec, context: HostContext, keyPath: KeyPath): StepDraft {
@@ -40,7 +40,7 @@ export const templateKind: StepKind<TemplateSpec> = {
   does: 'Writes a file on the host from a Liquid template that is stored beside the playbook. An undefined variable is an error. If the template uses facts about the host, they are read first.',
   care: 'An existing file is replaced atomically.',
   draft: draftTemplateStep,
-  forecast: forecastWrite,
+  forecast: listFileWriteWarnings,
   caveatFact: mountedFact,
   touches: () => ({ goalPaths: true }),
 }

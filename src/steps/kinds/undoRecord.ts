@@ -28,17 +28,21 @@ export function nameUndoRecord(slug: string, subject: string, wanted: Json): str
   return `${digest([slug, subject]).slice(0, 12)}/${digest(wanted).slice(0, 8)}`
 }
 
+const OPEN_RECORD_OR_EXIT = `${UNDO_RECORD_FUNCTIONS}\nopen_note "$1"\nshift\n[ -d "$note" ] || exit 0`
+const DELETE_RECORD = 'rm -rf -- "${note%/*}"'
+
 /** Builds a step's rollback. `restoreScript` reads the saved state from the folder `$note`, and must exit on failure. */
 export function buildRollbackFromUndoRecord(
   host: HostName,
-  undoRecord: string,
+  recordName: string,
   restoreScript: string,
   args: readonly string[],
 ): Change {
-  const script = `${UNDO_RECORD_FUNCTIONS}\nopen_note "$1"\nshift\n[ -d "$note" ] || exit 0\n${restoreScript}\nrm -rf -- "\${note%/*}"`
+  const script = [OPEN_RECORD_OR_EXIT, restoreScript, DELETE_RECORD].join('\n')
+  const recordIsDeleted = { fact: undoableFact.name, host, args: { note: recordName }, is: false }
   return {
-    goal: [{ fact: undoableFact.name, host, args: { note: undoRecord }, is: false }],
-    run: [scriptOp(script, UNDO_SCRIPT_NAME, [undoRecord, ...args], 600)],
+    goal: [recordIsDeleted],
+    run: [scriptOp(script, UNDO_SCRIPT_NAME, [recordName, ...args], 600)],
     withinSeconds: 5,
   }
 }

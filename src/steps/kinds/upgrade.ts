@@ -114,7 +114,7 @@ export function draftUpgrade(
 }
 
 /** Names the packages that an upgrade leaves behind, and announces needrestart. */
-export function forecastUpgrade(
+export function listUpgradeWarnings(
   spec: PackageSpec,
   { step, facts, listPendingSteps }: ForecastContext,
 ): readonly Caveat[] {

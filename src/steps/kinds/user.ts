@@ -9,7 +9,7 @@ import { simulateAuthorizedKeys, draftAuthorizedKeys, keysFact } from './authori
 import { simulatePasswords, passwordFact, draftPasswordHash } from './passwordHash.ts'
 import { validateAccountName, readAccountName, readPath } from './paths.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
-import { loginFact, forecastRefusedLogin, simulateLoginRules } from './sshLogin.ts'
+import { loginFact, warnIfSshdWillRefuseUser, simulateLoginRules } from './sshLogin.ts'
 import { listCheckedValues, type StepKind, type StepDraft, type HostContext } from './stepKind.ts'
 
 const READ_USER_SCRIPT =
@@ -196,7 +196,7 @@ export const userKind: StepKind<UserSpec> = {
   care: 'Removing an account keeps its home folder. To take a key away, remove its line from authorized_keys with `line`.',
   facts: [userFact, accountFact, keysFact, passwordFact, loginFact],
   draft: draftUserStep,
-  forecast: forecastRefusedLogin,
+  forecast: warnIfSshdWillRefuseUser,
   caveatFact: loginFact,
   touches: listSideEffectsOfUserStep,
   deletesData: spec => spec.state === 'absent',

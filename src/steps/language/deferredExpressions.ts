@@ -5,10 +5,10 @@ import { type Data, isKnownOnlyAtRunTime, isList, isDeferred, type DataMap, Defe
 import { StepError } from '../errors.ts'
 import type { Scope, DeferredCondition } from './scope.ts'
 
-/**
- * The names that an expression reads: variables, entries of `facts:` and top-level identifiers.
- * An empty name in `factNames` means that the expression may read any entry of `facts:`.
- */
+/** Stands among the names of variables or facts if the expression may read any of them. */
+export const ANY_NAME = ''
+
+/** The names that an expression reads: variables, entries of `facts:` and top-level identifiers such as 'machine'. */
 export interface ExpressionInputs {
   readonly varNames: readonly string[]
   readonly factNames: readonly string[]
@@ -29,7 +29,8 @@ export function findExpressionInputsKnownOnlyAtRunTime(
     }
   }
   if (varNames.length > 0) collect('vars', vars, varNames)
-  if (facts !== undefined) collect('facts', facts, factNames.includes('') ? Object.keys(facts) : factNames)
+  if (facts !== undefined)
+    collect('facts', facts, factNames.includes(ANY_NAME) ? Object.keys(facts) : factNames)
   return runtimeInputs
 }
 
@@ -67,7 +68,9 @@ export function snapshotInputs(
 ): DeferredCondition['seen'] {
   const { host, machine, hosts, roles, item, vars, facts = {} } = scope
   const pickMembers = (from: DataMap, wanted: readonly string[]): DataMap =>
-    Object.fromEntries(Object.entries(from).filter(([name]) => wanted.includes('') || wanted.includes(name)))
+    Object.fromEntries(
+      Object.entries(from).filter(([name]) => wanted.includes(ANY_NAME) || wanted.includes(name)),
+    )
   const inputs: { readonly [name: string]: unknown } = {
     host,
     machine,
@@ -86,13 +89,10 @@ export function snapshotInputs(
 
 function serializeConditionInputRejectingSecrets(value: Data): Json {
   if (isDeferred(value)) {
-    const runtimeValue = value.value
-    // True if the expression names a whole entry of `facts:` rather than one of its fields.
-    // A whole entry is passed as JSON, so that a number or a list does not turn into a string.
-    const isWholeFact =
-      typeof runtimeValue === 'object' && 'fact' in runtimeValue && runtimeValue.pick === value.reference
-    if (isWholeFact && isKnownOnlyAtRunTime(runtimeValue))
-      return { fact: { ...runtimeValue.fact }, pick: 'json' }
+    const { value: factOrSecret } = value
+    // The entry of `facts:` is passed as JSON, so that a number or a list does not turn into a string.
+    if (typeof factOrSecret === 'object' && 'fact' in factOrSecret && isKnownOnlyAtRunTime(factOrSecret))
+      return { fact: { ...factOrSecret.fact }, pick: 'json' }
     throw new StepError(
       'RB0906',
       [],

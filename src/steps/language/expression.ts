@@ -12,6 +12,8 @@ import {
 } from './data.ts'
 import { MissingValueError, StepError, UndecidedError } from '../errors.ts'
 import {
+  ANY_NAME,
+  type ExpressionInputs,
   resolveRuntimeReference,
   findExpressionInputsKnownOnlyAtRunTime,
   snapshotInputs,
@@ -20,7 +22,7 @@ import { HOST_TYPES, MACHINE_TYPES, type Scope, type DeferredCondition } from '.
 import { listFailedInputs } from './failedInputs.ts'
 import { registerFunctions } from './functions.ts'
 import { getLoadedInterpreter } from './interpreters.ts'
-import { countItems, startCountingItems } from './size.ts'
+import { countAgainstItemLimit, startCountingItems } from './size.ts'
 
 /** Type-checks and evaluates the CEL expressions of one playbook, whose `vars` and `facts` determine the types. */
 export interface ExpressionLanguage {
@@ -130,7 +132,7 @@ function buildLanguage(declarations: Declarations, hasItem = false): ExpressionL
           throw new StepError(
             'RB0904',
             [],
-            `'${['facts', ...factNames.slice(0, 1)].filter(name => name !== '').join('.')}' is not known here`,
+            `'${['facts', ...factNames.slice(0, 1)].filter(name => name !== ANY_NAME).join('.')}' is not known here`,
             "a fact is not made of others, and the steps of a file are given what they need by 'with'",
           )
         throw new MissingValueError(
@@ -150,13 +152,8 @@ function buildLanguage(declarations: Declarations, hasItem = false): ExpressionL
   }
 }
 
-interface ParsedExpression {
+interface ParsedExpression extends ExpressionInputs {
   readonly type: string
-  /** Top-level identifiers in the expression, such as 'machine' and 'vars'. */
-  readonly names: ReadonlySet<string>
-  readonly varNames: readonly string[]
-  /** Names of the facts that the expression reads. '' means that it may read any fact. */
-  readonly factNames: readonly string[]
   readonly run: (context: object) => unknown
   readonly problem?: string
   readonly help?: string
@@ -189,18 +186,16 @@ function parseExpression(
       if (node.op === 'id') names.add(node.args)
       if (node.op === 'id' && node.args === 'facts') factsMentions += 1
       const [object, name] = node.op === '.' || node.op === '.?' || node.op === '[]' ? node.args : []
-      if (object?.op === 'id' && object.args === 'facts')
-        factNames.push(typeof name === 'string' ? name : literalText(name))
-      if (object?.op === 'id' && object.args === 'vars')
-        varNames.add(typeof name === 'string' ? name : literalText(name))
+      if (object?.op === 'id' && object.args === 'facts') factNames.push(getMemberName(name))
+      if (object?.op === 'id' && object.args === 'vars') varNames.add(getMemberName(name))
       if (node.op === 'rcall' && node.args[0] === 'matches') node.args[0] = SAFE_MATCHES
     })
-    if (factsMentions > factNames.length) factNames.push('')
+    if (factsMentions > factNames.length) factNames.push(ANY_NAME)
     const { valid, type = '', error } = expression.check()
-    if (valid) walkAst(expression.ast, countItemsOfLoop)
+    if (valid) walkAst(expression.ast, patchCelLoopToEnforceItemLimit)
     if (valid) return { type, names, varNames: [...varNames], factNames, run: expression }
     const declaredFacts = Object.keys(facts)
-    const unknown = vars && factNames.find(name => name !== '' && !declaredFacts.includes(name))
+    const unknown = vars && factNames.find(name => name !== ANY_NAME && !declaredFacts.includes(name))
     if (unknown === undefined)
       return invalid(
         `'${abbreviateSource(source)}' does not fit together: ${summarizeError(error)}`,
@@ -218,12 +213,12 @@ function parseExpression(
 }
 
 /** Makes `map`, `filter`, `all` and `exists` count their items. cel-js has no such limit, so this wraps its loop handler. */
-function countItemsOfLoop(node: ASTNode): void {
+function patchCelLoopToEnforceItemLimit(node: ASTNode): void {
   type Loop = { op: string; handle: (items: unknown, ...rest: unknown[]) => unknown }
-  const loop = (node as { meta?: { alternate?: Loop } }).meta?.alternate
-  if (loop?.op !== 'comprehension') return
-  const { handle } = loop
-  loop.handle = (items, ...rest) => handle(countItems(items), ...rest)
+  const expandedMacro = (node as { meta?: { alternate?: Loop } }).meta?.alternate
+  if (expandedMacro?.op !== 'comprehension') return
+  const { handle: runUnlimitedLoop } = expandedMacro
+  expandedMacro.handle = (items, ...rest) => runUnlimitedLoop(countAgainstItemLimit(items), ...rest)
 }
 
 const OPERATOR_SYMBOLS: { readonly [word: string]: string } = {
@@ -241,8 +236,9 @@ function suggestOperatorSymbols(source: string): string | undefined {
   return help.length === 0 ? undefined : `write ${help.join(', ')}`
 }
 
-function literalText(node: ASTNode | undefined): string {
-  return node?.op === 'value' ? String(node.args) : ''
+function getMemberName(member: ASTNode | string | undefined): string {
+  if (typeof member === 'string') return member
+  return member?.op === 'value' ? String(member.args) : ANY_NAME
 }
 
 function walkAst(node: unknown, visit: (node: ASTNode) => void): void {

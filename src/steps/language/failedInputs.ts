@@ -1,5 +1,9 @@
 import { UndecidedError } from '../errors.ts'
-import { type ExpressionInputs, findExpressionInputsKnownOnlyAtRunTime } from './deferredExpressions.ts'
+import {
+  ANY_NAME,
+  type ExpressionInputs,
+  findExpressionInputsKnownOnlyAtRunTime,
+} from './deferredExpressions.ts'
 import type { Scope } from './scope.ts'
 
 interface FailedInput {
@@ -20,7 +24,7 @@ export function listFailedInputs(
   scope: Scope,
 ): readonly FailedInput[] {
   const { varNames, factNames } = inputs
-  const readsAnyFact = factNames.includes('')
+  const readsAnyFact = factNames.includes(ANY_NAME)
   const select = (names: Iterable<string>, errors: Scope['failed']): readonly FailedInput[] =>
     [...names].flatMap(name => {
       const error = errors?.get(name)

@@ -18,7 +18,7 @@ import {
 } from './functionValues.ts'
 import { getLoadedInterpreter } from './interpreters.ts'
 import { replaceAllMatches } from './replaceText.ts'
-import { countItems } from './size.ts'
+import { countAgainstItemLimit } from './size.ts'
 
 const MAX_RANGE = 10_000
 const MAX_LABEL_CHARS = 40
@@ -88,7 +88,9 @@ const FUNCTIONS: { readonly [signature: string]: (...args: never[]) => unknown }
 
 export function registerFunctions(environment: Environment): void {
   for (const [signature, handler] of Object.entries(FUNCTIONS))
-    environment.registerFunction(signature, (...args: unknown[]) => countItems(handler(...(args as never[]))))
+    environment.registerFunction(signature, (...args: unknown[]) =>
+      countAgainstItemLimit(handler(...(args as never[]))),
+    )
 }
 
 function refuse(message: string): never {

@@ -18,7 +18,7 @@ export interface StepTools {
 let loaded: { -readonly [name in keyof StepTools]?: StepTools[name] } | undefined
 
 export async function loadStepTools(): Promise<void> {
-  await loadInterpreters(true, true, true)
+  await loadInterpreters({ needsCel: true, needsLiquid: true, needsRe2: true })
 }
 
 /** Loads the interpreters that a playbook needs. Await this before checking or compiling a playbook with `steps`. */
@@ -33,14 +33,14 @@ export async function loadInterpretersForPlaybook({
   const needsLiquid = specs.some(({ actions }) => actions.some(({ kind }) => kind === 'template'))
   const needsRe2 =
     /matches|Match/.test(JSON.stringify([steps, vars, hostVars, services])) || specs.some(hasEditAction)
-  await loadInterpreters(needsCel, needsLiquid, needsRe2)
+  await loadInterpreters({ needsCel, needsLiquid, needsRe2 })
 }
 
 export async function loadToolsToRun({ steps }: Pick<Plan, 'steps'>): Promise<void> {
   if (steps.some(({ onlyFor }) => onlyFor?.some(({ fact }) => fact === CONDITION_FACT))) await loadStepTools()
 }
 
-async function loadInterpreters(needsCel: boolean, needsLiquid: boolean, needsRe2: boolean): Promise<void> {
+async function loadInterpreters({ needsCel = false, needsLiquid = false, needsRe2 = false }): Promise<void> {
   const interpreters = (loaded ??= {})
   if (needsCel) interpreters.cel ??= await import('@marcbachmann/cel-js')
   if (needsLiquid) interpreters.liquid ??= await import('liquidjs')

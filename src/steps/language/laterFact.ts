@@ -1,6 +1,5 @@
 import { getProperty, requireStringArg } from '../../os/text.ts'
 import type { Fact } from '../../plan/fact.ts'
-import type { Json } from '../../plan/step.ts'
 import { LATER_FACT } from './data.ts'
 import { playbookFact } from './playbookFacts.ts'
 
@@ -16,8 +15,9 @@ export const laterFact: Fact = {
   parse(result, args, masked) {
     const answer = playbookFact.parse(result, args, masked) ?? undefined
     if (answer === undefined) return undefined
-    const value: Json | undefined =
-      'value' in answer ? answer.value : answer.exit === 0 ? undefined : getProperty(args, 'default')
+    const hasCommandFailed = 'exit' in answer && answer.exit !== 0
+    const fallback = hasCommandFailed ? getProperty(args, 'default') : undefined
+    const value = 'value' in answer ? answer.value : fallback
     if (value === undefined) return undefined
     return { facts: { [requireStringArg(args, 'name')]: value }, json: JSON.stringify(value) }
   },

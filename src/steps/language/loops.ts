@@ -84,7 +84,7 @@ function expandSpecs(
     const frames =
       spec.forEach === undefined
         ? [restrictLoopScopesToStepHosts(spec, frame)]
-        : buildItemFrames(entry, spec.forEach, frame, loopContext)
+        : listLoopIterationsAcrossHosts(entry, spec.forEach, frame, loopContext)
     const { counts } = loopContext
     const count = frames.reduce((sum, { scopes }) => sum + Math.max(1, scopes.size), 0)
     if (spec.steps === undefined) counts.steps += count
@@ -109,28 +109,36 @@ function enterIncludedFile(entry: StepEntry, frame: LoopFrame, loopContext: Loop
   const scopes = new Map<HostName, Scope>()
   for (const [host, scope] of frame.scopes) {
     const read = createValueReader(selectExpressionLanguage(scope, loopContext.language), scope)
-    const open = [...(scope.open ?? [])]
-    const later = [...(scope.later ?? [])]
+    const undecidedConditions = [...(scope.open ?? [])]
+    const runtimeConditions = [...(scope.later ?? [])]
     try {
-      const holds = [...groupsInSameFile(groups), spec].every(({ when }) => {
+      const mayHold = [...groupsInSameFile(groups), spec].every(({ when }) => {
         if (when === undefined) return true
         try {
           const deferred = read.deferConditionToRunTime(when, ['when'])
-          return deferred === undefined ? read.condition(when, ['when']) : later.push(deferred) > 0
+          if (deferred === undefined) return read.condition(when, ['when'])
+          runtimeConditions.push(deferred)
         } catch (error) {
           if (!(error instanceof UndecidedError)) throw error
           loopContext.reportUndecided(path, host, error)
-          return open.push(when.trim()) > 0
+          undecidedConditions.push(when.trim())
         }
+        return true
       })
-      if (!holds) continue
+      if (!mayHold) continue
       const { item: _, itemAt, vars: __, failed, facts, failedFacts, ...baseScope } = scope
       const passedVars = mapValues(uses.with, (value, key) =>
         evaluateExpressionsDeep(value, read, ['with', key]),
       )
       const pathOf = (key: string): KeyPath => [...path, Object.hasOwn(uses.with, key) ? 'with' : 'vars', key]
       const values = evaluateIncludedFileVariables(uses.vars, passedVars, baseScope, pathOf)
-      scopes.set(host, { ...baseScope, ...values, open, later, pathOf })
+      scopes.set(host, {
+        ...baseScope,
+        ...values,
+        open: undecidedConditions,
+        later: runtimeConditions,
+        pathOf,
+      })
     } catch (error) {
       if (error instanceof UndecidedError) loopContext.reportUndecided(path, host, error)
       else if (error instanceof StepError) loopContext.reportError([...path, ...error.path], error)
@@ -152,7 +160,7 @@ function restrictLoopScopesToStepHosts({ hosts }: StepSpec, frame: LoopFrame): L
 }
 
 /** Returns one loop iteration per distinct item across all hosts, because each host may have a different `forEach` list. */
-function buildItemFrames(
+function listLoopIterationsAcrossHosts(
   entry: StepEntry,
   forEach: Json,
   frame: LoopFrame,
@@ -217,14 +225,15 @@ function mayConditionHoldForSomeLoopItem(
   return read.deferConditionToRunTime(when, ['when']) !== undefined || read.condition(when, ['when'])
 }
 
-/** Picks the expression evaluator for a step. It defines `item` only in a loop, and skips type checks in an included file. */
+const isInIncludedFile = (scope: Scope): boolean => scope.pathOf !== undefined
+
 export function selectExpressionLanguage(
   scope: Scope,
-  playbookLanguage: ExpressionLanguage,
+  typedForPlaybookVars: ExpressionLanguage,
 ): ExpressionLanguage {
-  const isInIncludedFile = scope.pathOf !== undefined
+  const hasVarsOfUnknownTypes = isInIncludedFile(scope)
   const isInLoop = scope.item !== undefined || scope.itemsOf !== undefined
-  const language = isInIncludedFile ? getUntypedLanguage() : playbookLanguage
+  const language = hasVarsOfUnknownTypes ? getUntypedLanguage() : typedForPlaybookVars
   return isInLoop ? language.withItemVariable : language
 }
 
@@ -288,7 +297,8 @@ function buildLoopItemLabel({ spec }: StepEntry, scope: Scope, { language }: Loo
 }
 
 function buildLoopStepName({ spec }: StepEntry, { labels }: LoopFrame): string {
-  const nameIncludesItem = spec.forEach !== undefined && mentionsItem(spec.name) && labels.length > 0
-  const nameParts = nameIncludesItem ? [...labels.slice(-1), ...labels.slice(0, -1)] : [spec.name, ...labels]
-  return nameParts.join(' ')
+  const isNameATemplate = spec.forEach !== undefined && mentionsItem(spec.name) && labels.length > 0
+  if (!isNameATemplate) return [spec.name, ...labels].join(' ')
+  const [renderedName, outerLoopLabels] = [labels.at(-1), labels.slice(0, -1)]
+  return [renderedName, ...outerLoopLabels].join(' ')
 }

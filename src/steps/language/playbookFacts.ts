@@ -209,11 +209,10 @@ function validateFactSpec(name: string, spec: FactSpec): readonly StepError[] {
       invalidKeys([...path, 'format'], `'${name}' is known only after '${after}', and is no list`, help),
     ]
   }
-  if (secret) {
-    const key = defaultValue !== undefined ? 'default' : format !== 'text' ? 'format' : undefined
-    const message = `a secret fact has no '${key ?? ''}'`
+  if (secret && (defaultValue !== undefined || format !== 'text')) {
+    const key = defaultValue === undefined ? 'format' : 'default'
     const help = 'it is read just before use, and is a text'
-    return key === undefined ? [] : [invalidKeys([...path, key], message, help)]
+    return [invalidKeys([...path, key], `a secret fact has no '${key}'`, help)]
   }
   if (defaultValue === undefined || format === 'json') return []
   const isText = (value: Json): boolean => typeof value === 'string'

@@ -53,13 +53,11 @@ export const conditionFact: Fact = {
 export function addRuntimeConditions(step: Step, conditions: readonly DeferredCondition[]): Step {
   const { host } = step
   const condition = conditions.map(({ when }) => when).join(' && ')
-  const [firstQuery] = conditions.flatMap(({ seen: inputs }) => collectRuntimeFactQueries(inputs))
-  const skipCheck = { fact: conditionFact.name, host, args: { all: conditions }, is: false }
-  return {
-    ...step,
-    onlyFor: [skipCheck],
-    ...(firstQuery !== undefined && { given: { condition, ask: firstQuery } }),
-  }
+  const [sampleQueryForOperator] = conditions.flatMap(({ seen: inputs }) => collectRuntimeFactQueries(inputs))
+  const shownInPlan = sampleQueryForOperator && { given: { condition, ask: sampleQueryForOperator } }
+  const conditionIsFalse = { fact: conditionFact.name, host, args: { all: conditions }, is: false }
+  const skipIfAllPass = [conditionIsFalse]
+  return { ...step, onlyFor: skipIfAllPass, ...shownInPlan }
 }
 
 function collectRuntimeFactQueries(value: Json): readonly FactRef[] {

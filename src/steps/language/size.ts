@@ -37,7 +37,7 @@ export function startCountingItems(source: string): void {
 }
 
 /** Counts a list that the current expression makes or goes through, or a text that it makes. Throws beyond the limit. */
-export function countItems<T>(value: T): T {
+export function countAgainstItemLimit<T>(value: T): T {
   if (Array.isArray(value)) current.items += value.length
   else if (typeof value === 'string') current.items += value.length / BYTES_PER_ITEM
   if (current.items <= MAX_EXPRESSION_ITEMS) return value
