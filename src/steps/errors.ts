@@ -49,6 +49,10 @@ export class UndecidedError extends Error {
   }
 }
 
+export function getFirstLineOfError(error: unknown): string {
+  return error instanceof Error ? (error.message.split('\n')[0] ?? '') : String(error)
+}
+
 export function invalidValue(path: KeyPath, message: string, help?: string): StepError {
   return new StepError('RB0907', path, message, help)
 }

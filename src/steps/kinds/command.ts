@@ -3,7 +3,6 @@ import { isObject } from '../../plan/check.ts'
 import { mapValues } from '../../plan/collections.ts'
 import { findAccessedPaths, runsUnrecognizedProgram } from '../../plan/commandPaths.ts'
 import { listStepCommands, commandText } from '../../plan/effects.ts'
-import type { Exit } from '../../plan/exit.ts'
 import type { Fact } from '../../plan/fact.ts'
 import {
   buildOpToClearPendingHandler,
@@ -42,7 +41,7 @@ export const commandFact: Fact = {
       ...(isObject(env) && { env: env as unknown as { readonly [name: string]: Value } }),
     }
   },
-  parse(result: Exit, args, masked = noMasking) {
+  parse(result, args, masked = noMasking) {
     if (result.code === undefined || result.timedOut || result.code === 124) return undefined
     const wanted = getProperty(args, 'output')
     const actual = result.stdout.trim()
@@ -85,7 +84,7 @@ function draftCommandStep(spec: CommandSpec, context: HostContext, keyPath: KeyP
   const { timeoutSeconds } = spec
   const undo = spec.undo && buildCommand(spec.undo, env, context, [...keyPath, 'undo'], user)
   const takes = { p50Seconds: Math.min(5, timeoutSeconds), p90Seconds: Math.min(60, timeoutSeconds) }
-  const disruptions = findDisruptionsInCommand(exec)
+  const timingAndDisruptions = { withinSeconds: 10, takes, disruptions: findDisruptionsInCommand(exec) }
   if (trigger !== undefined) {
     const noTriggerPending = trigger.markerHosts.map(markerHost =>
       markerAbsentCheck(markerHost, trigger.markerName),
@@ -99,18 +98,14 @@ function draftCommandStep(spec: CommandSpec, context: HostContext, keyPath: KeyP
     return {
       goal: [...goal, ...noTriggerPending],
       run: runAndClearMarkers(exec),
-      withinSeconds: 10,
-      takes,
-      disruptions,
+      ...timingAndDisruptions,
       undo: { goal: noTriggerPending, run: runAndClearMarkers(undo ?? exec), withinSeconds: 10 },
     }
   }
   return {
     goal,
     run: [{ exec, timeoutSeconds }],
-    withinSeconds: 10,
-    takes,
-    disruptions,
+    ...timingAndDisruptions,
     ...(goal.length === 0 && { opaque: true, inDoubt: 'ask' }),
     ...(undo && { undo: { goal: [], run: [{ exec: undo, timeoutSeconds }], withinSeconds: 0 } }),
   }

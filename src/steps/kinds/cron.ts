@@ -6,8 +6,8 @@ import type { Check } from '../../plan/step.ts'
 import type { CronSpec } from '../../playbook/steps.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import type { ForecastContext, Caveat } from './caveat.ts'
-import { buildFileContentCheck, pathFact, readAccountName } from './paths.ts'
-import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
+import { draftFileRemoval, draftWorldReadableFile, readAccountName } from './paths.ts'
+import { QUICK_STEP_TIMING, type StepKind, type StepDraft, type HostContext } from './stepKind.ts'
 
 const SHORTHAND = /^@(reboot|yearly|annually|monthly|weekly|daily|midnight|hourly)$/
 
@@ -92,14 +92,7 @@ function draftCronStep(spec: CronSpec, { host, read }: HostContext, keyPath: Key
       'letters, digits, - and _',
     )
   const path = `/etc/cron.d/${name}`
-  const takes = { p50Seconds: 1, p90Seconds: 2 }
-  if (spec.state === 'absent')
-    return {
-      goal: [{ fact: pathFact.name, host, args: { path }, is: null }],
-      run: [{ exec: { argv: ['rm', '-f', '--', path] }, timeoutSeconds: 30 }],
-      withinSeconds: 5,
-      takes,
-    }
+  if (spec.state === 'absent') return { ...draftFileRemoval([path], host), ...QUICK_STEP_TIMING }
   if (spec.schedule === undefined || spec.command === undefined)
     throw invalidKeys(
       keyPath,
@@ -126,13 +119,7 @@ function draftCronStep(spec: CronSpec, { host, read }: HostContext, keyPath: Key
       `the command has ${Buffer.byteLength(escaped)} bytes, and cron reads at most ${MAX_COMMAND_BYTES}`,
       'put it into a script',
     )
-  const content = `${schedule} ${user} ${escaped}\n`
-  return {
-    goal: [buildFileContentCheck({ path, mode: '0644' }, content, host)],
-    run: [{ write: path, content, mode: '0644' }],
-    withinSeconds: 5,
-    takes,
-  }
+  return { ...draftWorldReadableFile(path, `${schedule} ${user} ${escaped}\n`, host), ...QUICK_STEP_TIMING }
 }
 
 const DAEMON_SCRIPT_NAME = 'runbook-step-cron'

@@ -16,7 +16,7 @@ import {
 } from './paths.ts'
 import { listFileWriteWarnings, mountedFact } from './replacedFiles.ts'
 import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
-import { simulateExtraction, validateArchiveMember, draftExtraction, unpackedFact } from './unpack.ts'
+import { simulateExtraction, readArchiveMember, draftExtraction, unpackedFact } from './unpack.ts'
 
 const FETCH_SCRIPT_NAME = 'runbook-step-download'
 
@@ -49,10 +49,7 @@ function draftDownloadStep(spec: DownloadSpec, context: HostContext, keyPath: Ke
   const tempPath = `${path.slice(0, path.lastIndexOf('/'))}/.runbook-download-${path.slice(path.lastIndexOf('/') + 1)}`
   const takes = { p50Seconds: 5, p90Seconds: 60 }
   if (spec.extract !== undefined) {
-    const member = validateArchiveMember(read.text(spec.extract, [...keyPath, 'extract']), [
-      ...keyPath,
-      'extract',
-    ])
+    const member = readArchiveMember(read, spec.extract, [...keyPath, 'extract'])
     if (sha256 === '')
       throw invalidKeys(
         keyPath,

@@ -7,7 +7,6 @@ import {
   type InstantSimulator,
 } from '../../os/scriptCall.ts'
 import { getProperty, requireStringArg } from '../../os/text.ts'
-import type { Exit } from '../../plan/exit.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { Json } from '../../plan/step.ts'
 import type { EditSpec } from '../../playbook/steps.ts'
@@ -17,7 +16,7 @@ import { replaceText } from '../language/replaceText.ts'
 import { editLines } from './editLines.ts'
 import { EDIT_LINES_SCRIPT, EDIT_OPTIONS, REPLACE_TEXT_SCRIPT, RESTORE_FILE_SCRIPT } from './editScript.ts'
 import { permissionsFact, readPermissions, setSimulatedPermissions } from './permissions.ts'
-import type { StepDraft, HostContext } from './stepKind.ts'
+import { QUICK_STEP_TIMING, type StepDraft, type HostContext } from './stepKind.ts'
 import { buildRollbackFromUndoRecord, nameUndoRecord } from './undoRecord.ts'
 import { tempPathFor, VALIDATE_SECONDS, buildValidateArgv, VALIDATE_SCRIPT_NAME } from './validatedWrite.ts'
 
@@ -42,7 +41,6 @@ export const lineFact: Fact<'same' | 'other'> = {
     is === 'same' ? { holds: '0|same|*', known: ['0|other|*', '0|none|*'] } : undefined,
 }
 
-/** The content that a file would have after the edit, used for the diff in the plan. */
 export const editedFact: Fact<{ readonly mode: string; readonly text: string }> = {
   name: 'step.edited',
   about:
@@ -50,7 +48,7 @@ export const editedFact: Fact<{ readonly mode: string; readonly text: string }> 
   scope: 'host',
   volatile: true,
   probe: args => ({ argv: ['sh', '-c', ...selectEditScript(args), 'show', ...buildEditArguments(args)] }),
-  parse({ code, stdout }: Exit) {
+  parse({ code, stdout }) {
     const [, mode, text] = /^([0-7]{1,4})\n([^]*)$/.exec(stdout) ?? []
     return code === 0 && mode !== undefined && text !== undefined
       ? { mode: mode.padStart(4, '0'), text }
@@ -103,8 +101,7 @@ export function draftEditStep(spec: EditSpec, edit: Edit, context: HostContext, 
       scriptOp(script, name, ['set', ...scriptArgs], 30),
     ],
     undo: buildRollbackFromUndoRecord(host, undoRecord, RESTORE_FILE_SCRIPT, [path, tempPathFor(path)]),
-    withinSeconds: 5,
-    takes: { p50Seconds: 1, p90Seconds: 2 },
+    ...QUICK_STEP_TIMING,
   }
 }
 

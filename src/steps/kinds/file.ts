@@ -15,9 +15,9 @@ import {
 } from './paths.ts'
 import { simulateExtraFiles, extraFilesFact, draftPruneStep, findPathsDeletedByPrune } from './prune.ts'
 import { mountedFact, listFileWriteWarnings, simulateMountedPaths } from './replacedFiles.ts'
-import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
+import { QUICK_STEP_TIMING, type StepKind, type StepDraft, type HostContext } from './stepKind.ts'
 import { isSystemFolder } from './systemFolders.ts'
-import { validateArchiveMember, draftExtraction } from './unpack.ts'
+import { readArchiveMember, draftExtraction } from './unpack.ts'
 import { draftUploadStep } from './upload.ts'
 import { buildValidatedWrite } from './validatedWrite.ts'
 
@@ -56,8 +56,7 @@ function draftFileStep(rawSpec: FileSpec, context: HostContext, keyPath: KeyPath
         { exec: { argv: ['install', '-d', '-m', `0${mode}`, path] }, timeoutSeconds: 30 },
         ...buildChownOps(target),
       ],
-      withinSeconds: 5,
-      takes: { p50Seconds: 1, p90Seconds: 2 },
+      ...QUICK_STEP_TIMING,
     }
   }
   if (spec.state === 'absent') {
@@ -93,10 +92,7 @@ function draftExtractStep(
   context: HostContext,
   keyPath: KeyPath,
 ): StepDraft {
-  const member = validateArchiveMember(context.read.text(extract, [...keyPath, 'extract']), [
-    ...keyPath,
-    'extract',
-  ])
+  const member = readArchiveMember(context.read, extract, [...keyPath, 'extract'])
   const { source } = spec
   if (source?.bytes === undefined || spec.state !== 'file' || spec.validate !== undefined)
     throw invalidKeys(
@@ -106,9 +102,7 @@ function draftExtractStep(
     )
   const target = readFileTarget(spec, '0644', context, keyPath)
   const archive = { ...spec, path: target.path }
-  const [send] = draftUploadStep(source, source.bytes, archive, context, keyPath).run.flatMap(op =>
-    'send' in op ? [op] : [],
-  )
+  const send = draftUploadStep(source, source.bytes, archive, context, keyPath).run.find(op => 'send' in op)
   if (send === undefined) throw new Error(`${source.file} is not sent`)
   const mode = spec.mode === undefined ? '' : target.mode
   const upload = { tempPath: send.to, sha256: source.sha256, member }

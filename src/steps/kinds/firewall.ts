@@ -2,9 +2,10 @@ import { exit } from '../../os/exit.ts'
 import { scriptOp, parseScriptCall, type InstantSimulator } from '../../os/scriptCall.ts'
 import { getProperty, formatJsonValue } from '../../os/text.ts'
 import type { Fact } from '../../plan/fact.ts'
+import { quote } from '../../plan/quote.ts'
 import type { FirewallSpec } from '../../playbook/steps.ts'
 import { invalidKeys, invalidValue, StepError, type KeyPath } from '../errors.ts'
-import { buildRestoreScript, buildSetScript, CHECK_SCRIPT } from './firewallScript.ts'
+import { CHECK_SCRIPT, RESTORE_RULES, SET_RULES } from './firewallScript.ts'
 import { remainingRulesFact, simulateRemainingRules } from './remainingRules.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
 import type { HostContext, StepDraft, StepKind } from './stepKind.ts'
@@ -73,6 +74,7 @@ function draftFirewallStep(spec: FirewallSpec, context: HostContext, keyPath: Ke
   const ports = [...new Set(ranges.map(formatPortRange))]
   const scriptArgs = [backend ?? '', from ?? '', isOpening ? 'add' : 'remove', enable ? 'yes' : 'no']
   const undoRecord = nameUndoRecord(slug, 'firewall', [...scriptArgs, ...ports, ...(zone ? [zone] : [])])
+  const setVariables = `zone=${quote(zone)} ssh_port=${sshPort}\n`
   return {
     goal: ports.map(port => ({
       fact: firewallFact.name,
@@ -85,10 +87,8 @@ function draftFirewallStep(spec: FirewallSpec, context: HostContext, keyPath: Ke
       },
       is: isOpening ? { open: true, ...(enable && { active: true }) } : { rule: false },
     })),
-    run: [
-      scriptOp(buildSetScript(sshPort, zone), SET_SCRIPT_NAME, [...scriptArgs, undoRecord, ...ports], 300),
-    ],
-    undo: buildRollbackFromUndoRecord(host, undoRecord, buildRestoreScript(sshPort, zone), [
+    run: [scriptOp(setVariables + SET_RULES, SET_SCRIPT_NAME, [...scriptArgs, undoRecord, ...ports], 300)],
+    undo: buildRollbackFromUndoRecord(host, undoRecord, setVariables + RESTORE_RULES, [
       from ?? '',
       isOpening ? 'remove' : 'add',
     ]),

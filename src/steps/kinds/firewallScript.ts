@@ -1,5 +1,4 @@
 import { embedScript } from '../../embed/script.ts'
-import { quote } from '../../plan/quote.ts'
 
 const FUNCTIONS = embedScript('steps/kinds/firewallDetect.sh')
 
@@ -11,11 +10,5 @@ state=no
 echo "$backend $active $state"`
 
 export const REMAINING_SCRIPT = embedScript('steps/kinds/firewallRemaining.sh')
-const SET_RULES = embedScript('steps/kinds/firewallSet.sh')
-const RESTORE_RULES = embedScript('steps/kinds/firewallRestore.sh')
-
-export const buildSetScript = (sshPort: number, zone: string): string =>
-  `zone=${quote(zone)} ssh_port=${sshPort}\n${SET_RULES}`
-
-export const buildRestoreScript = (sshPort: number, zone: string): string =>
-  `zone=${quote(zone)} ssh_port=${sshPort}\n${RESTORE_RULES}`
+export const SET_RULES = embedScript('steps/kinds/firewallSet.sh')
+export const RESTORE_RULES = embedScript('steps/kinds/firewallRestore.sh')

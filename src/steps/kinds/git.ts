@@ -11,8 +11,8 @@ import {
   type InstantSimulator,
 } from '../../os/scriptCall.ts'
 import { requireStringArg } from '../../os/text.ts'
-import { lookUpAnswer, type Fact, type Facts, factQuery } from '../../plan/fact.ts'
-import type { Check, FactRef } from '../../plan/step.ts'
+import { lookUpAnswer, type Fact, factQuery } from '../../plan/fact.ts'
+import type { Check } from '../../plan/step.ts'
 import type { GitSpec } from '../../playbook/steps.ts'
 import { invalidKeys, invalidValue, UndecidedError, type KeyPath } from '../errors.ts'
 import { readAccountName, readPath } from './paths.ts'
@@ -28,9 +28,7 @@ const CHECKOUT_SCRIPT = embedScript('steps/kinds/gitCheckout.sh')
 const BRANCH_SCRIPT = embedScript('steps/kinds/gitBranch.sh')
 const BRANCH_SCRIPT_NAME = 'runbook-step-git-branch'
 
-type Branch = { readonly commit: string; readonly lacksGit?: true }
-
-export const branchFact: Fact<Branch> = {
+export const branchFact: Fact<{ readonly commit: string; readonly lacksGit?: true }> = {
   name: 'step.branch',
   about:
     'The newest commit of args {branch} in the git repository at args {url}: {commit}, empty if there is no such branch; with {lacksGit: true} if the host cannot ask yet.',
@@ -53,11 +51,8 @@ export const gitFact: Fact<'same' | 'other'> = {
   parse: parseComparisonScriptOutput,
 }
 
-function draftGitStep(
-  spec: GitSpec,
-  { host, read, facts = new Map() }: HostContext,
-  keyPath: KeyPath,
-): StepDraft {
+function draftGitStep(spec: GitSpec, context: HostContext, keyPath: KeyPath): StepDraft {
+  const { host, read } = context
   const path = readPath(read, spec.path, [...keyPath, 'path'])
   const url = read.text(spec.url, [...keyPath, 'url'])
   if (
@@ -70,29 +65,19 @@ function draftGitStep(
       'as in https://example.org/app.git; passwords belong into the credentials of the host',
     )
   const owner = spec.owner === undefined ? '' : readAccountName(read, spec.owner, [...keyPath, 'owner'])
-  const [version, branch] = (['version', 'branch'] as const).map(key => {
-    const words = spec[key]
-    return words === undefined
-      ? undefined
-      : validateGitRefName(read.text(words, [...keyPath, key]), [...keyPath, key])
-  })
+  const [version, branch] = (['version', 'branch'] as const).map(key =>
+    spec[key] === undefined ? undefined : readGitRefName(context, spec[key], [...keyPath, key]),
+  )
   if ((version === undefined) === (branch === undefined))
     throw invalidKeys(
       keyPath,
       "a checkout has either 'version' or 'branch'",
       'version: a tag or a commit; branch: its newest commit',
     )
-  const isDisplayOnly = read.unseen !== undefined
   const revision =
     branch === undefined
       ? toCommitOrTagRef(version ?? '')
-      : resolveBranchToCommit(
-          branch,
-          factQuery(branchFact, host, { url, branch, path, owner }),
-          facts,
-          isDisplayOnly,
-          keyPath,
-        )
+      : resolveBranchToCommit({ url, branch, path, owner }, context, keyPath)
   // The checkout script ignores the branch argument, which is passed only so that the plan shows the branch.
   const scriptArgs = [path, url, revision, owner, ...(branch === undefined ? [] : [branch])]
   return {
@@ -110,7 +95,8 @@ function toCommitOrTagRef(version: string): string {
   return /^[0-9a-f]{40}$/.test(version) ? version : `refs/tags/${version.replace(/^refs\/tags\//, '')}`
 }
 
-function validateGitRefName(name: string, keyPath: KeyPath): string {
+function readGitRefName({ read }: HostContext, text: string, keyPath: KeyPath): string {
+  const name = read.text(text, keyPath)
   if (/^([0-9a-f]{40}|(refs\/tags\/)?[A-Za-z0-9][A-Za-z0-9._/-]*)$/.test(name) && !name.includes('..'))
     return name
   const isBranch = keyPath.at(-1) === 'branch'
@@ -119,20 +105,17 @@ function validateGitRefName(name: string, keyPath: KeyPath): string {
 
 /** Returns the newest commit of a branch, or the branch name if the host lacks git or was not queried. */
 function resolveBranchToCommit(
-  branch: string,
-  branchQuery: FactRef,
-  facts: Facts,
-  isDisplayOnly: boolean,
+  checkout: Readonly<Record<'url' | 'branch' | 'path' | 'owner', string>>,
+  { host, read, facts = new Map() }: HostContext,
   keyPath: KeyPath,
 ): string {
-  const answer = lookUpAnswer<Branch>(branchQuery, facts)
+  const { branch } = checkout
+  const branchQuery = factQuery(branchFact, host, checkout)
+  const answer = lookUpAnswer(branchQuery, facts)
+  const isDisplayOnly = read.unseen !== undefined
   const cannotPinCommit = answer ? answer.lacksGit : isDisplayOnly
   if (cannotPinCommit) return REMOTE_BRANCH + branch
-  if (!answer)
-    throw new UndecidedError(
-      `${branchQuery.host} has to ask the repository where '${branch}' is`,
-      branchQuery,
-    )
+  if (!answer) throw new UndecidedError(`${host} has to ask the repository where '${branch}' is`, branchQuery)
   if (answer.commit !== '') return answer.commit
   throw invalidValue([...keyPath, 'branch'], `the repository has no branch '${branch}'`, 'a tag is a version')
 }
@@ -141,10 +124,9 @@ function resolveBranchToCommit(
 export function warnIfBranchCommitIsUnknown(check: Check, path: KeyPath): readonly Finding[] {
   const version = check.fact === gitFact.name ? requireStringArg(check.args, 'version') : ''
   if (!version.startsWith(REMOTE_BRANCH)) return []
-  const { host } = check
-  const message = `git is not installed on ${host} yet, so the commit of '${version.slice(REMOTE_BRANCH.length)}' is known only when the step runs`
+  const message = `git is not installed on ${check.host} yet, so the commit of '${version.slice(REMOTE_BRANCH.length)}' is known only when the step runs`
   const help = 'install git in an earlier step, or set `version` to a fixed commit or tag'
-  return [{ ...createFinding('RB0961', path, message, help), host }]
+  return [createFinding('RB0961', path, message, help, check.host)]
 }
 
 /** Simulates a git checkout by writing only the repository's HEAD file, with the URL and the revision as its content. */

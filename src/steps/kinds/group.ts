@@ -6,7 +6,13 @@ import type { GroupSpec } from '../../playbook/steps.ts'
 import { invalidValue, type KeyPath } from '../errors.ts'
 import { readAccountName } from './paths.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
-import { listCheckedValues, type StepKind, type StepDraft, type HostContext } from './stepKind.ts'
+import {
+  listCheckedValues,
+  QUICK_STEP_TIMING,
+  type StepKind,
+  type StepDraft,
+  type HostContext,
+} from './stepKind.ts'
 import { buildRollbackFromUndoRecord, nameUndoRecord, UNDO_RECORD_FUNCTIONS } from './undoRecord.ts'
 
 /** Shell script that creates a Unix group or changes its gid. A newly created group is recorded, so a rollback can delete it. */
@@ -36,12 +42,11 @@ export const groupFact: Fact<{ readonly gid: number }> = {
 
 function draftGroupStep(spec: GroupSpec, { host, slug, read }: HostContext, keyPath: KeyPath): StepDraft {
   const name = readAccountName(read, spec.name, [...keyPath, 'name'])
-  const takes = { p50Seconds: 1, p90Seconds: 2 }
   const check = { fact: groupFact.name, host, args: { name } }
   if (spec.state === 'absent') {
     if (name === 'root') throw invalidValue([...keyPath, 'name'], "'root' is protected and cannot be removed")
     const remove = { exec: { argv: ['groupdel', name] }, timeoutSeconds: 30 }
-    return { goal: [{ ...check, is: null }], run: [remove], withinSeconds: 5, takes }
+    return { goal: [{ ...check, is: null }], run: [remove], ...QUICK_STEP_TIMING }
   }
   const gid = spec.gid === undefined ? undefined : read.number(spec.gid, [...keyPath, 'gid'])
   const options = [...(spec.system ? ['--system'] : []), ...(gid === undefined ? [] : ['--gid', String(gid)])]
@@ -51,8 +56,7 @@ function draftGroupStep(spec: GroupSpec, { host, slug, read }: HostContext, keyP
   return {
     goal: [{ ...check, is: { ...(gid !== undefined && { gid }) } }],
     run: [scriptOp(SET_GROUP_SCRIPT, 'runbook-step-group', words, 30)],
-    withinSeconds: 5,
-    takes,
+    ...QUICK_STEP_TIMING,
     ...(undoRecord !== '' && {
       undo: buildRollbackFromUndoRecord(host, undoRecord, REMOVE_GROUP_SCRIPT, [name]),
     }),

@@ -5,7 +5,7 @@ import { isPathMissing } from '../../plan/pathProbe.ts'
 import type { FileSpec } from '../../playbook/steps.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { readPath } from './paths.ts'
-import type { StepDraft, HostContext } from './stepKind.ts'
+import { QUICK_STEP_TIMING, type StepDraft, type HostContext } from './stepKind.ts'
 
 const READ_LINK_SCRIPT = 'stat -c %F -- "$1" || exit; readlink -- "$1" || :'
 const READ_LINK_SCRIPT_NAME = 'runbook-step-link'
@@ -14,7 +14,6 @@ const SET_LINK_SCRIPT = `if [ -d "$2" ] && [ ! -L "$2" ]; then echo "$2 is a fol
 mkdir -p -- "\${2%/*}/" && ln -sfn -- "$1" "$2"`
 const SET_LINK_SCRIPT_NAME = 'runbook-step-link-set'
 
-/** The literal target of a symlink, or '' if the path is not a symlink. */
 export const linkFact: Fact<{ readonly target: string }> = {
   name: 'step.link',
   about:
@@ -40,8 +39,7 @@ export function draftLinkStep(spec: FileSpec, { host, read }: HostContext, keyPa
   return {
     goal: [{ fact: linkFact.name, host, args: { path }, is: { target } }],
     run: [scriptOp(SET_LINK_SCRIPT, SET_LINK_SCRIPT_NAME, [target, path], 30)],
-    withinSeconds: 5,
-    takes: { p50Seconds: 1, p90Seconds: 2 },
+    ...QUICK_STEP_TIMING,
   }
 }
 

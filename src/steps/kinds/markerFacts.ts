@@ -10,7 +10,6 @@ import {
   PENDING_MARKERS_FACT,
   SET_MARKER_FOLDER,
 } from '../../plan/markers.ts'
-import type { Json } from '../../plan/step.ts'
 import type { Simulation, Simulator, PendingCommand } from '../../simulator/simulation.ts'
 
 const LIST_SCRIPT = `${SET_MARKER_FOLDER}
@@ -45,7 +44,7 @@ export const pendingMarkersFact: Fact<{ readonly [cause: string]: string }> = {
   quick: true,
   probe: createScriptProbe(LIST_SCRIPT, LIST_SCRIPT_NAME, ['step']),
   parse: parseRunIdsByName,
-  shellCheck: (_, is: Json) =>
+  shellCheck: (_, is) =>
     is === null ? { holds: '0|end|*', known: ['0|*end|*', ''], quick: true } : undefined,
 }
 
@@ -104,20 +103,20 @@ export function markSimulatedHandlerPending(
   files[`${markerFolder(marker)}/${triggeringStep}`] ??= { content: `${runId}\n`, mode: '0600' }
 }
 
-export function clearSimulatedPendingHandler(simulation: Simulation, host: string, marker: string): void {
+function clearSimulatedPendingHandler(simulation: Simulation, host: string, marker: string): void {
   const files = simulation.hosts[host]?.files ?? {}
   for (const path of Object.keys(files))
     if (path.startsWith(`${markerFolder(marker)}/`)) Reflect.deleteProperty(files, path)
 }
 
-/** Calls `onSuccess` when a simulated command exits with 0, either now or when it finishes later. */
-export function whenSimulatedCommandSucceeds(
+export function clearSimulatedHandlerOnSuccess(
   result: Exit | PendingCommand | undefined,
   simulation: Simulation,
-  onSuccess: (simulation: Simulation) => void,
+  host: string,
+  marker: string,
 ): Exit | PendingCommand | undefined {
   const handleExit = (exitStatus: Exit, currentState: Simulation): Exit => {
-    if (exitStatus.code === 0) onSuccess(currentState)
+    if (exitStatus.code === 0) clearSimulatedPendingHandler(currentState, host, marker)
     return exitStatus
   }
   if (result === undefined) return undefined
@@ -133,7 +132,7 @@ export const simulateMarkerCommands: Simulator = (line, host, simulation, within
     case LIST_SCRIPT_NAME:
     case LIST_ALL_SCRIPT_NAME: {
       const isAll = script.name === LIST_ALL_SCRIPT_NAME
-      const folders = [markerFolder(first), ...(isAll ? [markerFolder('+boot').replace('+boot', first)] : [])]
+      const folders = [markerFolder(first), ...(isAll ? [`${REBOOT_MARKER_FOLDER}/${first}`] : [])]
       const notes = Object.entries(simulation.hosts[host]?.files ?? {})
         .filter(([path]) => folders.some(folder => path.startsWith(`${folder}/`)))
         .map(([path, { content }]) => `${path.split('/').at(isAll ? -2 : -1) ?? ''} ${content}`)
@@ -145,10 +144,10 @@ export const simulateMarkerCommands: Simulator = (line, host, simulation, within
     case CLEAR_MARKERS_SCRIPT_NAME:
       clearSimulatedPendingHandler(simulation, host, first)
       return exit(0)
-    case RUN_AND_CLEAR_SCRIPT_NAME:
-      return whenSimulatedCommandSucceeds(within?.({ ...line, argv: [second, ...rest] }), simulation, now => {
-        clearSimulatedPendingHandler(now, host, first)
-      })
+    case RUN_AND_CLEAR_SCRIPT_NAME: {
+      const result = within?.({ ...line, argv: [second, ...rest] })
+      return clearSimulatedHandlerOnSuccess(result, simulation, host, first)
+    }
     default:
       return undefined
   }

@@ -1,3 +1,4 @@
+import { embedScript } from '../../embed/script.ts'
 import { exit } from '../../os/exit.ts'
 import { scriptOp, parseScriptCall, type InstantSimulator } from '../../os/scriptCall.ts'
 import { getProperty, requireStringArg } from '../../os/text.ts'
@@ -7,16 +8,16 @@ import { type Fact, type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { Check, HostName, Json } from '../../plan/step.ts'
 import type { MountSpec } from '../../playbook/steps.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
+import type { ValueReader } from '../language/reader.ts'
 import { DEFAULT_FLAGS, NFS_DEFAULTS, parseMountFlags, parseNfsSettings } from './mountOptions.ts'
-import { MOUNT_SCRIPT } from './mountScript.ts'
 import { readPath } from './paths.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
 import { listCheckedValues, type StepKind, type StepDraft, type HostContext } from './stepKind.ts'
 
+export const MOUNT_SCRIPT = embedScript('steps/kinds/mount.sh')
 const LIST_MOUNTS_SCRIPT =
   'cat /proc/self/mounts && echo "# fstab" && if [ -e /etc/fstab ]; then cat /etc/fstab; fi && echo "# end"'
 
-/** Reads what is mounted at a path (`now`) and the path's fstab entry (`boot`). Each is null if there is none. */
 export const mountFact: Fact = {
   name: 'step.mount',
   about:
@@ -28,8 +29,8 @@ export const mountFact: Fact = {
     if (code !== 0 || !stdout.trimEnd().endsWith('# end')) return undefined
     const path = requireStringArg(args, 'path')
     const [mounts = '', table = ''] = stdout.split('\n# fstab\n')
-    const [now] = parseMountTable(mounts, path).slice(-1)
-    const [boot] = parseMountTable(table, path).slice(-1)
+    const now = parseMountTable(mounts, path).at(-1)
+    const boot = parseMountTable(table, path).at(-1)
     return {
       now: now === undefined ? null : summarizeMountSettings(now, boot),
       boot: boot === undefined ? null : { ...boot, type: normalizeFsType(boot.type) },
@@ -103,16 +104,12 @@ function draftMountStep(
         `a mount needs '${key}'`,
         key === 'type' ? "as mount -t has it, as in 'nfs'" : "what is mounted, as in 'nas:/export/data'",
       )
-    return validateFstabField(read.text(words, [...keyPath, key]), [...keyPath, key])
+    return readFstabField(read, words, [...keyPath, key])
   }) as [string, string]
-  const options = validateFstabField(read.text(spec.options, [...keyPath, 'options']), [
-    ...keyPath,
-    'options',
-  ])
+  const options = readFstabField(read, spec.options, [...keyPath, 'options'])
   const draft = buildStepThatMountsFileSystem(host, { path, source, type, options })
-  return draft.goal.some(check => isMountedWithOtherSettings(check, facts))
-    ? { ...draft, risk: 'interrupts' }
-    : draft
+  const needsRemount = draft.goal.some(check => isMountedWithOtherSettings(check, facts))
+  return needsRemount ? { ...draft, risk: 'interrupts' } : draft
 }
 
 /** True if the path is mounted, but not as the check expects, so that it is remounted under the programs that use it. */
@@ -142,7 +139,8 @@ export function buildStepThatMountsFileSystem(
   }
 }
 
-function validateFstabField(text: string, keyPath: KeyPath): string {
+function readFstabField(read: ValueReader, input: string, keyPath: KeyPath): string {
+  const text = read.text(input, keyPath)
   if (/^[^\s#]+$/.test(text)) return text
   throw invalidValue(
     keyPath,

@@ -54,7 +54,6 @@ function draftPackageStep(
     )
   if (spec.upgrade === undefined && names.length === 0)
     throw invalidKeys(keyPath, 'no package is named', "add 'names', or 'upgrade: all'")
-  const takes = { p50Seconds: 15, p90Seconds: 120 }
   if (spec.upgrade !== undefined)
     return {
       ...draftUpgrade(host, spec, [], facts),
@@ -85,19 +84,18 @@ function draftPackageStep(
     if (isWanted && version !== undefined) return { name, check: pinnedPackageCheck(host, name, version) }
     return { name, check: packageCheck(name, isWanted ? {} : null) }
   })
-  const gone = replaced.map(name => ({ name, check: packageCheck(name, null) }))
+  const affected = [...named, ...replaced.map(name => ({ name, check: packageCheck(name, null) }))]
+  const unitEffect = isWanted ? 'try-restart' : 'disable'
   return {
     ...upgrade,
-    goal: [...[...named, ...gone].map(({ check }) => check), ...upgrade.goal],
+    goal: [...affected.map(({ check }) => check), ...upgrade.goal],
     disruptions: [
-      ...[...named, ...gone].map(({ name, check }) =>
-        disruptPackage(name, isWanted ? 'try-restart' : 'disable', check),
-      ),
+      ...affected.map(({ name, check }) => disruptPackage(name, unitEffect, check)),
       ...(upgrade.disruptions ?? []),
     ],
     run: [isWanted ? installOp : removeOp, ...upgrade.run],
     withinSeconds: 10,
-    takes,
+    takes: { p50Seconds: 15, p90Seconds: 120 },
   }
 }
 

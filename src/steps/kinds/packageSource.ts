@@ -6,7 +6,7 @@ import { hideUrlPasswords } from '../../plan/urlPasswords.ts'
 import type { PackageSourceSpec } from '../../playbook/steps.ts'
 import { invalidKeys, invalidValue, UndecidedError, type KeyPath } from '../errors.ts'
 import { upgradesFact } from './availableUpgrades.ts'
-import { buildFileContentCheck, pathFact } from './paths.ts'
+import { buildFileContentCheck, draftFileRemoval } from './paths.ts'
 import { draftSigningKey, simulateKeyInstall } from './signingKey.ts'
 import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 import { versionsFact } from './upgrade.ts'
@@ -31,13 +31,7 @@ function draftPackageSourceStep(spec: PackageSourceSpec, context: HostContext, k
   const keyFile = isRpm ? `/etc/pki/rpm-gpg/RPM-GPG-KEY-${name}` : `/etc/apt/keyrings/${name}.asc`
   const takes = { p50Seconds: 5, p90Seconds: 60 }
   const allPaths = [file, keyFile, ...(isRpm ? [] : [keyFile.replace(/asc$/, 'gpg')])]
-  if (spec.state === 'absent')
-    return {
-      goal: allPaths.map(path => ({ fact: pathFact.name, host, args: { path }, is: null })),
-      run: [{ exec: { argv: ['rm', '-f', '--', ...allPaths] }, timeoutSeconds: 30 }],
-      withinSeconds: 5,
-      takes,
-    }
+  if (spec.state === 'absent') return { ...draftFileRemoval(allPaths, host), withinSeconds: 5, takes }
   if (spec.url === undefined) throw invalidKeys(keyPath, "a package source needs 'url'")
   const url = read.text(spec.url, [...keyPath, 'url'])
   if (!/^(https?:\/\/?|file:\/{1,3})[^\s/]\S*$/.test(url))

@@ -6,7 +6,7 @@ import { getProperty, requireStringArg } from '../../os/text.ts'
 import type { Exit } from '../../plan/exit.ts'
 import type { Fact } from '../../plan/fact.ts'
 import { buildPathProbe, isPathMissing, parsePathQueryCommand } from '../../plan/pathProbe.ts'
-import type { Check, Json, Op, Value } from '../../plan/step.ts'
+import type { Change, Check, Json, Op, Value } from '../../plan/step.ts'
 import { invalidValue, type KeyPath } from '../errors.ts'
 import type { ValueReader } from '../language/reader.ts'
 import { pathShellCheck, existsShellCheck } from './shellChecks.ts'
@@ -31,7 +31,6 @@ export const existsFact: Fact = {
   shellCheck: (_, is) => existsShellCheck(is),
 }
 
-/** The type, mode, owner and group of a path, or null if it does not exist. Does not read the content. */
 export const pathFact: Fact = {
   name: 'step.path',
   about: "What is at args {path}: null, or {kind: 'file'|'directory'|'other', mode: '0755', owner, group}.",
@@ -41,7 +40,6 @@ export const pathFact: Fact = {
   shellCheck: (_, is) => pathShellCheck(is, true),
 }
 
-/** The type, mode, owner, group and sha256 of a path. The sha256 is '' unless the path is a regular file. */
 export const fileFact: Fact = {
   name: 'step.file',
   about:
@@ -94,6 +92,8 @@ function parseStatOutput(result: Exit): StatOutput | undefined {
   return { status: { kind, mode: mode.padStart(4, '0'), owner, group }, laterLines: laterLines.join('\n') }
 }
 
+export type GoalAndOps = Pick<Change, 'goal' | 'run'>
+
 export type FileTarget = FileTargetSpec & { readonly mode: string }
 
 export interface FileTargetSpec {
@@ -108,13 +108,12 @@ export function readFileTarget(
   defaultMode: string,
   { read }: HostContext,
   keyPath: KeyPath,
-  validatePath: typeof validateAbsolutePath = validateAbsolutePath,
+  validatePath = validateAbsolutePath,
 ): FileTarget {
   const mode = spec.mode === undefined ? defaultMode : readMode(read, spec.mode, [...keyPath, 'mode'])
-  const owner =
-    spec.owner === undefined ? undefined : readAccountName(read, spec.owner, [...keyPath, 'owner'])
-  const group =
-    spec.group === undefined ? undefined : readAccountName(read, spec.group, [...keyPath, 'group'])
+  const [owner, group] = (['owner', 'group'] as const).map(key =>
+    spec[key] === undefined ? undefined : readAccountName(read, spec[key], [...keyPath, key]),
+  )
   return {
     path: validatePath(read.text(spec.path, [...keyPath, 'path']), [...keyPath, 'path']),
     mode,
@@ -202,6 +201,21 @@ export function buildFileContentCheck(target: FileTarget, content: Value, host: 
   }
 }
 
+export function draftWorldReadableFile(path: string, content: Value, host: string): GoalAndOps {
+  const mode = '0644'
+  return {
+    goal: [buildFileContentCheck({ path, mode }, content, host)],
+    run: [{ write: path, content, mode }],
+  }
+}
+
+export function draftFileRemoval(paths: readonly string[], host: string): GoalAndOps {
+  return {
+    goal: paths.map(path => ({ fact: pathFact.name, host, args: { path }, is: null })),
+    run: [{ exec: { argv: ['rm', '-f', '--', ...paths] }, timeoutSeconds: 30 }],
+  }
+}
+
 export const simulateFileCommands: InstantSimulator = (line, host, simulation) => {
   const files = simulation.hosts[host]?.files ?? {}
   const ownerOf = (path: string) =>
@@ -229,11 +243,9 @@ export const simulateFileCommands: InstantSimulator = (line, host, simulation) =
     const status = statLine(path)
     if (status === undefined) return missing(path)
     const content = files[path]?.content
-    if (content === undefined)
-      return exit(0, script.name === 'runbook-step-same' ? `${status}other\n` : status)
-    if (script.name === 'runbook-step-same')
-      return exit(0, `${status}${content === line.stdin ? 'same' : 'other'}\n`)
-    return exit(0, `${status}${simulatedDigest(content)}  -\n`)
+    const isSame = content !== undefined && content === line.stdin
+    if (script.name === 'runbook-step-same') return exit(0, `${status}${isSame ? 'same' : 'other'}\n`)
+    return exit(0, content === undefined ? status : `${status}${simulatedDigest(content)}  -\n`)
   }
   if (script?.name === MOVE_UPLOAD_SCRIPT_NAME) {
     const [tempPath = '', sha256 = '', path = ''] = script.args
@@ -266,7 +278,7 @@ export const simulateFileCommands: InstantSimulator = (line, host, simulation) =
     )
     if (newUser !== '' && !isOfPackage && !hasUser(simulation, host, newUser)) return undefined
     const { owners } = getMutableSimulatedHostState(simulation, host)
-    owners[path] = `${newUser === '' ? user : newUser}:${newGroup === '' ? group : newGroup}`
+    owners[path] = `${newUser || user}:${newGroup || group}`
     return exit(0)
   }
   if (program === 'rm') {

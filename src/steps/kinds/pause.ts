@@ -3,7 +3,7 @@ import type { PauseSpec } from '../../playbook/steps.ts'
 import type { KeyPath } from '../errors.ts'
 import { isKnownOnlyAtRunTime } from '../language/data.ts'
 import { createVisibleSecretError } from '../language/reader.ts'
-import { buildFileContentCheck } from './paths.ts'
+import { draftWorldReadableFile } from './paths.ts'
 import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 
 /** Confirmations are stored on the host, so that a second run does not ask again. */
@@ -21,14 +21,8 @@ function draftPauseStep(spec: PauseSpec, { host, slug, read }: HostContext, keyP
   const duration = { p50Seconds: 60, p90Seconds: 600 }
   if (spec.always || !isText)
     return { goal: [], run: [promptOp], withinSeconds: 0, takes: duration, opaque: true }
-  const path = `${ANSWERS_FOLDER}/${slug}`
-  const content = `${message}\n`
-  return {
-    goal: [buildFileContentCheck({ path, mode: '0644' }, content, host)],
-    run: [promptOp, { write: path, content, mode: '0644' }],
-    withinSeconds: 5,
-    takes: duration,
-  }
+  const storeAnswer = draftWorldReadableFile(`${ANSWERS_FOLDER}/${slug}`, `${message}\n`, host)
+  return { goal: storeAnswer.goal, run: [promptOp, ...storeAnswer.run], withinSeconds: 5, takes: duration }
 }
 
 export const pauseKind: StepKind<PauseSpec> = {

@@ -3,7 +3,7 @@ import { START_UNIT, STAYS_UP, STEADY_SECONDS } from '../../os/unitScripts.ts'
 import { buildOpToClearPendingHandler, markerAbsentCheck, SET_MARKER_FOLDER } from '../../plan/markers.ts'
 import type { Change, Op } from '../../plan/step.ts'
 import type { Simulator } from '../../simulator/simulation.ts'
-import { whenSimulatedCommandSucceeds, clearSimulatedPendingHandler } from './markerFacts.ts'
+import { clearSimulatedHandlerOnSuccess } from './markerFacts.ts'
 import type { StepDraft, HostContext, ChangeTrigger } from './stepKind.ts'
 
 /**
@@ -52,12 +52,7 @@ export function draftRestartStep(
 export const simulateRestart: Simulator = (line, host, simulation, within) => {
   const script = parseScriptCall(line)
   if (script?.name !== RESTART_SCRIPT_NAME) return undefined
-  const [verb = '', name = '', , step = ''] = script.args
-  return whenSimulatedCommandSucceeds(
-    within?.({ ...line, argv: ['systemctl', verb, name] }),
-    simulation,
-    now => {
-      clearSimulatedPendingHandler(now, host, step)
-    },
-  )
+  const [verb = '', name = '', , marker = ''] = script.args
+  const result = within?.({ ...line, argv: ['systemctl', verb, name] })
+  return clearSimulatedHandlerOnSuccess(result, simulation, host, marker)
 }

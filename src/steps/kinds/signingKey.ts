@@ -1,16 +1,15 @@
 import { exit } from '../../os/exit.ts'
 import { scriptOp, parseScriptCall, type InstantSimulator } from '../../os/scriptCall.ts'
-import type { Change } from '../../plan/step.ts'
 import { hideUrlPasswords } from '../../plan/urlPasswords.ts'
 import type { PackageSourceSpec } from '../../playbook/steps.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { buildFetchOp, readSha256 } from './download.ts'
-import { buildFileContentCheck, pathFact, readPath } from './paths.ts'
+import { draftWorldReadableFile, type GoalAndOps, pathFact, readPath } from './paths.ts'
 import type { HostContext } from './stepKind.ts'
 import { draftUploadStep } from './upload.ts'
 
 /** The part of a `packageSource` step that puts the signing key on the host. */
-interface SigningKey extends Pick<Change, 'goal' | 'run'> {
+interface SigningKey extends GoalAndOps {
   readonly path: string
   /** Comment lines that record the signing key's URL and digest in the repository file. If either changes, the key is downloaded again. */
   readonly comments?: readonly string[]
@@ -28,7 +27,7 @@ else
   printf '%s\\n\\n' '-----BEGIN PGP PUBLIC KEY BLOCK-----' && base64 -w 64 "$part" && echo '-----END PGP PUBLIC KEY BLOCK-----'
 fi >"$part.asc" && chmod 0644 "$part.asc" && mv -f -- "$part.asc" "$path"`
 
-/** Builds the checks and operations that install a package repository's signing key. Returns undefined if the step has no key. */
+/** Returns undefined if the step has no key. */
 export function draftSigningKey(
   spec: PackageSourceSpec,
   path: string,
@@ -59,10 +58,7 @@ export function draftSigningKey(
     const binaryPath = path.replace(/\.asc$/, '.gpg')
     return { ...draftUploadStep(key, key.bytes, { path: binaryPath }, context, keyPath), path: binaryPath }
   }
-  if (key !== undefined) {
-    const goal = [buildFileContentCheck({ path, mode: '0644' }, key, host)]
-    return { path, goal, run: [{ write: path, content: key, mode: '0644' }] }
-  }
+  if (key !== undefined) return { path, ...draftWorldReadableFile(path, key, host) }
   if (keyUrl === undefined) return undefined
   const url = read.text(keyUrl, [...keyPath, 'keyUrl'])
   const sha256 = readSha256(context, spec.keySha256, [...keyPath, 'keySha256'])

@@ -1,4 +1,4 @@
-import type { Simulation } from '../../simulator/simulation.ts'
+import type { MutableJson, Simulation } from '../../simulator/simulation.ts'
 
 /** The state that playbook steps keep on a simulated host, stored at `state.steps`. */
 export interface SimulatedStepState {
@@ -73,8 +73,6 @@ export function hasUser(simulation: Simulation, host: string, name: string): boo
 export function getMutableSimulatedHostState(simulation: Simulation, host: string): SimulatedStepState {
   const simulatedHost = simulation.hosts[host]
   if (simulatedHost === undefined) throw new Error(`the simulation has no host ${host}`)
-  simulatedHost.state['steps'] ??= structuredClone(INITIAL_STATE) as unknown as NonNullable<
-    (typeof simulatedHost.state)[string]
-  >
+  simulatedHost.state['steps'] ??= structuredClone(INITIAL_STATE) as unknown as MutableJson
   return simulatedHost.state['steps'] as unknown as SimulatedStepState
 }

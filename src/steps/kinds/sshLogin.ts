@@ -50,7 +50,7 @@ function mayAllow(list: readonly string[], names: readonly string[]): boolean {
   return entries.length === 0 || entries.some(entry => /[*?]/.test(entry) || names.includes(entry))
 }
 
-/** Reports a user who gets SSH keys, but whom sshd refuses. A step that changes sshd's settings may put that right. */
+/** Does not warn if a step changes sshd's settings, since that may let the user in. */
 export function warnIfSshdWillRefuseUser(spec: UserSpec, context: ForecastContext): readonly Caveat[] {
   const { step, facts, listPendingSteps } = context
   const rules = lookUpAnswer(factQuery(loginFact, step.host), facts)

@@ -35,6 +35,8 @@ export interface StepDraft extends Change {
   readonly opaque?: true
 }
 
+export const QUICK_STEP_TIMING = { withinSeconds: 5, takes: { p50Seconds: 1, p90Seconds: 2 } } as const
+
 /** Defines one kind of playbook step, such as `file` or `service`, including its help text. */
 export interface StepKind<Spec> extends Pick<KindDoc, 'title' | 'does' | 'care'> {
   /** The host queries that this kind of step defines, besides the shared ones about paths and the operating system. */

@@ -5,16 +5,24 @@ import { factQuery, type Fact } from '../../plan/fact.ts'
 import { isPathMissing } from '../../plan/pathProbe.ts'
 import type { SysctlSpec } from '../../playbook/steps.ts'
 import { invalidValue, type KeyPath } from '../errors.ts'
-import { buildFileContentCheck } from './paths.ts'
+import { draftWorldReadableFile } from './paths.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
-import { type StepKind, type StepDraft, listCheckedValues, type HostContext } from './stepKind.ts'
+import {
+  QUICK_STEP_TIMING,
+  type StepKind,
+  type StepDraft,
+  listCheckedValues,
+  type HostContext,
+} from './stepKind.ts'
+
+const toProcPath = (name: string): string => `/proc/sys/${name.replaceAll('.', '/')}`
 
 /** The current value of a kernel parameter, with whitespace collapsed. */
 export const sysctlFact: Fact<{ readonly value: string }> = {
   name: 'step.sysctl',
   about: 'The current value of the kernel parameter args {name}: null if there is none, or {value}.',
   scope: 'host',
-  probe: args => ({ argv: ['cat', `/proc/sys/${requireStringArg(args, 'name').replaceAll('.', '/')}`] }),
+  probe: args => ({ argv: ['cat', toProcPath(requireStringArg(args, 'name'))] }),
   parse(result) {
     if (result.code === 0) return { value: collapseBlanks(result.stdout) }
     return isPathMissing(result) ? null : undefined
@@ -35,19 +43,11 @@ function draftSysctlStep(spec: SysctlSpec, { host, read }: HostContext, keyPath:
   if (!/^[^\r\n]+$/.test(value)) throw invalidValue([...keyPath, 'value'], `'${name}' needs a value`)
   // The file name must sort after 99-sysctl.conf, because sysctl files are applied in name order and the last one wins.
   const path = `/etc/sysctl.d/99-z-runbook-${name}.conf`
-  const content = `${name} = ${value}\n`
-  const target = { path, mode: '0644' }
+  const configFile = draftWorldReadableFile(path, `${name} = ${value}\n`, host)
   return {
-    goal: [
-      { ...factQuery(sysctlFact, host, { name }), is: { value } },
-      buildFileContentCheck(target, content, host),
-    ],
-    run: [
-      { write: path, content, mode: '0644' },
-      { exec: { argv: ['sysctl', '-q', '-p', path] }, timeoutSeconds: 30 },
-    ],
-    withinSeconds: 5,
-    takes: { p50Seconds: 1, p90Seconds: 2 },
+    goal: [{ ...factQuery(sysctlFact, host, { name }), is: { value } }, ...configFile.goal],
+    run: [...configFile.run, { exec: { argv: ['sysctl', '-q', '-p', path] }, timeoutSeconds: 30 }],
+    ...QUICK_STEP_TIMING,
   }
 }
 
@@ -59,9 +59,8 @@ const simulateSysctl: InstantSimulator = ({ argv }, host, simulation) => {
   const [program, ...words] = argv
   const last = words.at(-1) ?? ''
   if (program === 'cat' && last.startsWith('/proc/sys/')) {
-    const value = readSimulatedHostState(simulation, host).sysctl[
-      last.slice('/proc/sys/'.length).replaceAll('/', '.')
-    ]
+    const name = last.slice('/proc/sys/'.length).replaceAll('/', '.')
+    const value = readSimulatedHostState(simulation, host).sysctl[name]
     return value === undefined
       ? exit(1, '', `cat: ${last}: No such file or directory\n`)
       : exit(0, `${value}\n`)
@@ -73,9 +72,8 @@ const simulateSysctl: InstantSimulator = ({ argv }, host, simulation) => {
   for (const line of content.split('\n').filter(text => text !== '')) {
     const [name = '', value = ''] = line.split('=').map(text => text.trim())
     const { sysctl } = getMutableSimulatedHostState(simulation, host)
-    const procPath = `/proc/sys/${name.replaceAll('.', '/')}`
     if (sysctl[name] === undefined)
-      return exit(255, '', `sysctl: cannot stat ${procPath}: No such file or directory\n`)
+      return exit(255, '', `sysctl: cannot stat ${toProcPath(name)}: No such file or directory\n`)
     sysctl[name] = value
   }
   return exit(0)
@@ -87,9 +85,6 @@ export const sysctlKind: StepKind<SysctlSpec> = {
   care: 'Not undone automatically: set the previous value.',
   facts: [sysctlFact],
   draft: draftSysctlStep,
-  touches: draft => ({
-    goalPaths: true,
-    paths: listCheckedValues(draft, 'name').map(name => `/proc/sys/${name.replaceAll('.', '/')}`),
-  }),
+  touches: draft => ({ goalPaths: true, paths: listCheckedValues(draft, 'name').map(toProcPath) }),
   simulate: simulateSysctl,
 }

@@ -6,7 +6,7 @@ import type { Fact } from '../../plan/fact.ts'
 import type { Check, Op } from '../../plan/step.ts'
 import type { SystemSpec } from '../../playbook/steps.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
-import { buildFileContentCheck } from './paths.ts'
+import { draftWorldReadableFile } from './paths.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from './simulatedState.ts'
 import { listCheckedValues, type StepKind, type StepDraft, type HostContext } from './stepKind.ts'
 
@@ -61,11 +61,9 @@ function draftSystemStep(spec: SystemSpec, { host, read }: HostContext, keyPath:
   for (const [i, name] of modules.entries()) {
     const module = addGoal('module', name, [...keyPath, 'modules', i])
     const path = `/etc/modules-load.d/runbook-${module}.conf`
-    goal.push(buildFileContentCheck({ path, mode: '0644' }, `${module}\n`, host))
-    run.push(
-      { exec: { argv: ['modprobe', module] }, timeoutSeconds: 30 },
-      { write: path, content: `${module}\n`, mode: '0644' },
-    )
+    const loadAtBoot = draftWorldReadableFile(path, `${module}\n`, host)
+    goal.push(...loadAtBoot.goal)
+    run.push({ exec: { argv: ['modprobe', module] }, timeoutSeconds: 30 }, ...loadAtBoot.run)
   }
   if (goal.length === 0)
     throw invalidKeys(

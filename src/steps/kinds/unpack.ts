@@ -12,6 +12,7 @@ import {
 import type { Fact } from '../../plan/fact.ts'
 import type { Check, Op } from '../../plan/step.ts'
 import { invalidValue, type KeyPath } from '../errors.ts'
+import type { ValueReader } from '../language/reader.ts'
 import type { FileTarget } from './paths.ts'
 
 const CHECK_SCRIPT_NAME = 'runbook-step-unpacked'
@@ -30,7 +31,6 @@ then echo same; else echo other; fi`
 
 const EXTRACT_SCRIPT = embedScript('steps/kinds/unpack.sh')
 
-/** Reports whether a path was extracted from the given archive and is unmodified. */
 export const unpackedFact: Fact<'same' | 'other'> = {
   name: 'step.unpacked',
   about:
@@ -40,7 +40,8 @@ export const unpackedFact: Fact<'same' | 'other'> = {
   parse: parseComparisonScriptOutput,
 }
 
-export function validateArchiveMember(name: string, keyPath: KeyPath): string {
+export function readArchiveMember(read: ValueReader, text: string, keyPath: KeyPath): string {
+  const name = read.text(text, keyPath)
   if (!/^\/|(^|\/)\.\.(\/|$)/.test(name)) return name
   throw invalidValue(keyPath, `'${name}' is not a relative path inside an archive`)
 }
@@ -49,11 +50,7 @@ export function validateArchiveMember(name: string, keyPath: KeyPath): string {
 export function draftExtraction(
   { path, owner = '', group = '' }: FileTarget,
   mode: string,
-  {
-    tempPath,
-    sha256,
-    member,
-  }: { readonly tempPath: string; readonly sha256: string; readonly member: string },
+  { tempPath, sha256, member }: Readonly<Record<'tempPath' | 'sha256' | 'member', string>>,
   host: string,
 ): { readonly goal: readonly Check[]; readonly op: Op } {
   const ownership = group === '' ? owner : `${owner}:${group}`

@@ -51,11 +51,9 @@ export const versionsFact: Fact<{ readonly missing: readonly string[] }> = {
 }
 
 export function listUpgradeQueries({ steps = [] }: Topology): readonly FactRef[] {
-  const specs = listStepEntries(steps).map(entry => entry.spec)
-  const upgrading = specs.filter(spec =>
-    spec.actions.some(action => action.kind === 'package' && wantsUpgrade(action)),
-  )
-  const hosts = upgrading.flatMap(spec => spec.hosts)
+  const hosts = listStepEntries(steps)
+    .filter(({ spec }) => spec.actions.some(action => action.kind === 'package' && wantsUpgrade(action)))
+    .flatMap(({ spec }) => spec.hosts)
   return [...new Set(hosts)].sort().map(host => ({ fact: upgradesFact.name, host }))
 }
 
@@ -113,7 +111,6 @@ export function draftUpgrade(
   }
 }
 
-/** Names the packages that an upgrade leaves behind, and announces needrestart. */
 export function listUpgradeWarnings(
   spec: PackageSpec,
   { step, facts, listPendingSteps }: ForecastContext,

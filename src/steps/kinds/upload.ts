@@ -9,8 +9,8 @@ import {
   readFileTarget,
   type FileTargetSpec,
 } from './paths.ts'
-import { KEEP_LABEL } from './selinuxLabel.ts'
 import type { StepDraft, HostContext } from './stepKind.ts'
+import { KEEP_LABEL } from './validatedWrite.ts'
 
 const MOVE_UPLOAD_SCRIPT = [
   'if [ -d "$3" ]; then echo "$3 is a folder" >&2; exit 1; fi',

@@ -1,3 +1,4 @@
+import { embedScript } from '../../embed/script.ts'
 import { exit } from '../../os/exit.ts'
 import { scriptOp, parseScriptCall, type InstantSimulator } from '../../os/scriptCall.ts'
 import { quote } from '../../plan/quote.ts'
@@ -5,9 +6,9 @@ import type { Op, Value } from '../../plan/step.ts'
 import type { CommandLine } from '../../playbook/steps.ts'
 import { invalidKeys, type KeyPath } from '../errors.ts'
 import { buildCommand } from '../language/commandLine.ts'
-import { KEEP_LABEL } from './selinuxLabel.ts'
 import type { HostContext } from './stepKind.ts'
 
+export const KEEP_LABEL = embedScript('steps/kinds/selinuxLabel.sh')
 export const VALIDATE_SECONDS = 30
 const FILE_PLACEHOLDER = /\$\{\{\s*file\s*\}\}/g
 

@@ -8,7 +8,7 @@ import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 
 const PROBE_SECONDS = 5
 
-/** Reports whether a TCP port accepts connections from the host. Requires bash on the host. */
+/** Requires bash on the host. */
 export const portFact: Fact = {
   name: 'step.port',
   subject: (args, host) => `port ${formatJsonValue(getProperty(args, 'port'))}, seen from ${host}`,
@@ -27,7 +27,7 @@ export const portFact: Fact = {
   },
 }
 
-/** The HTTP status of a URL as seen from the host, or 0 if there is no response. Requires curl on the host. */
+/** Requires curl on the host. */
 export const httpFact: Fact = {
   name: 'step.http',
   subject: (args, host) => `${formatJsonValue(getProperty(args, 'url'))}, seen from ${host}`,

@@ -10,7 +10,7 @@ import {
   toCel,
   inferCelType,
 } from './data.ts'
-import { MissingValueError, StepError, UndecidedError } from '../errors.ts'
+import { getFirstLineOfError, MissingValueError, StepError, UndecidedError } from '../errors.ts'
 import {
   ANY_NAME,
   type ExpressionInputs,
@@ -347,8 +347,7 @@ function toCelHosts(hosts: Scope['hosts']): readonly object[] {
 }
 
 function summarizeError(error: unknown): string {
-  if (error instanceof Error && 'summary' in error) return String(error.summary)
-  return error instanceof Error ? (error.message.split('\n')[0] ?? '') : String(error)
+  return error instanceof Error && 'summary' in error ? String(error.summary) : getFirstLineOfError(error)
 }
 
 function describeCelVariables(vars: CelTypes = {}, facts: CelTypes = {}): string {

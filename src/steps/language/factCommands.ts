@@ -8,22 +8,17 @@ import { comesFromPlaybook } from '../../plan/only.ts'
 import { showCommand } from '../../plan/show.ts'
 import type { FactRef, Json, Plan } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { StepError } from '../errors.ts'
 import { LATER_FACT } from './data.ts'
-import { listFactQueries, playbookFact, secretPlaybookFact } from './playbookFacts.ts'
+import { isPlanTimeQuery, listFactQueries, playbookFact, secretPlaybookFact } from './playbookFacts.ts'
 
 /** Lists the commands under the playbook's `facts:`: first those run during planning, then those that run during apply. */
 export function listFactCommands(plan: Plan, facts: Facts): ReturnType<StepDescriber['factCommands']> {
-  const queries = [...facts.keys()]
+  const queries: Omit<FactRef, 'fact'>[] = [...facts.keys()]
     .filter(key => key.startsWith(`${playbookFact.name}@`))
     .sort()
-    .map((key): FactRef => {
+    .map(key => {
       const { host, question } = parseFactKey(key)
-      return {
-        fact: playbookFact.name,
-        host,
-        args: JSON.parse(question.slice(playbookFact.name.length)) as Json,
-      }
+      return { host, args: JSON.parse(question.slice(playbookFact.name.length)) as Json }
     })
   const playbookSteps = plan.steps.filter(comesFromPlaybook)
   visitNestedObjects(playbookSteps, object => {
@@ -42,15 +37,12 @@ export function reportFactCommandsWithoutResult(topology: Topology, facts: Facts
   return [...listFactQueries(topology)].flatMap(([name, queryByHost]) => {
     const unanswered = new Map<string, FactRef>()
     for (const [stepHost, query] of queryByHost) {
-      if (query instanceof StepError || query.fact !== playbookFact.name || !stepHosts.has(stepHost)) continue
+      if (!isPlanTimeQuery(query) || !stepHosts.has(stepHost)) continue
       if (answeringHosts.has(query.host) && !facts.has(factKey(query))) unanswered.set(query.host, query)
     }
     return [...unanswered.values()].map(({ host, args }) => {
       const message = `the command of 'facts.${name}' gave no answer on ${host}: ${showCommand(playbookFact.probe(args))}`
-      return {
-        ...createFinding('RB0964', ['facts', name], message, 'it must finish within 30 seconds'),
-        host,
-      }
+      return createFinding('RB0964', ['facts', name], message, 'it must finish within 30 seconds', host)
     })
   })
 }

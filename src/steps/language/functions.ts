@@ -52,7 +52,7 @@ const FUNCTIONS: { readonly [signature: string]: (...args: never[]) => unknown }
   'endLines(string, int): string': (text: string, count: bigint) =>
     text + missingTrailingNewlines(text, Number(count)),
   'findMatch(string, string): dyn': (text: string, pattern: string) => {
-    const matcher = getLoadedInterpreter('re2js').RE2JS.compile(pattern).matcher(text)
+    const matcher = compileRe2(pattern).matcher(text)
     return matcher.find() ? matcher.group() : null
   },
   'findMatches(string, string): list<string>': findMatches,
@@ -130,20 +130,17 @@ function foldCase(value: unknown): unknown {
   return typeof value === 'string' ? value.toLowerCase() : value
 }
 
+const compileRe2 = (pattern: string) => getLoadedInterpreter('re2js').RE2JS.compile(pattern)
+
 /** Replaces every match of an RE2 pattern. The replacement may name groups as `\1` or `\g<1>`. */
 function replaceMatches(text: string, pattern: string, replacement: string): string {
   const escapeSyntax = /\\(?:g<(\d+)>|(\d)|([nt\\]))/g
-  return replaceAllMatches(
-    text,
-    getLoadedInterpreter('re2js').RE2JS.compile(pattern),
-    replacement,
-    escapeSyntax,
-  )
+  return replaceAllMatches(text, compileRe2(pattern), replacement, escapeSyntax)
 }
 
 /** Returns every match of an RE2 pattern, or the text of its group if it has one. */
 function findMatches(text: string, pattern: string): string[] {
-  const matcher = getLoadedInterpreter('re2js').RE2JS.compile(pattern).matcher(text)
+  const matcher = compileRe2(pattern).matcher(text)
   if (matcher.groupCount() > 1) throw new Error(`the pattern '${pattern}' may have one group at most`)
   const matches: string[] = []
   while (matcher.find()) matches.push(matcher.group(matcher.groupCount()) ?? '')

@@ -66,10 +66,6 @@ export class HostScopes {
   }
 }
 
-export function buildHostScope(topology: Topology, host: HostName, facts: Facts): Scope {
-  return new HostScopes(topology, facts).of(host)
-}
-
 const hostViewCache = new WeakMap<Topology['hosts'], readonly HostView[]>()
 
 function listSortedHostsForExpressions(hosts: Topology['hosts']): readonly HostView[] {

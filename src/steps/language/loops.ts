@@ -108,7 +108,7 @@ function enterIncludedFile(entry: StepEntry, frame: LoopFrame, loopContext: Loop
   const name = buildLoopStepName(entry, frame)
   const scopes = new Map<HostName, Scope>()
   for (const [host, scope] of frame.scopes) {
-    const read = createValueReader(selectExpressionLanguage(scope, loopContext.language), scope)
+    const read = createReaderForScope(scope, loopContext)
     const undecidedConditions = [...(scope.open ?? [])]
     const runtimeConditions = [...(scope.later ?? [])]
     try {
@@ -181,7 +181,7 @@ function listLoopIterationsAcrossHosts(
       else throw error
     }
     try {
-      if (!mayConditionHoldForSomeLoopItem(entry, scope, loopContext)) continue
+      if (!mayConditionHoldForSomeLoopItem(spec, scope, loopContext)) continue
       for (const { item, itemKey } of evaluateLoopItems(forEach, scope, loopContext)) {
         if (++itemCount > MAX_STEPS) break
         const pathOf = scope.pathOf ?? ((name: string) => loopContext.pathOf(host, name))
@@ -215,13 +215,9 @@ function listLoopIterationsAcrossHosts(
 }
 
 /** A `when` that does not use `item` is evaluated before the loop, so hosts that skip the step need not define the list. */
-function mayConditionHoldForSomeLoopItem(
-  { spec: { when } }: StepEntry,
-  scope: Scope,
-  { language }: LoopContext,
-): boolean {
+function mayConditionHoldForSomeLoopItem({ when }: StepSpec, scope: Scope, context: LoopContext): boolean {
   if (when === undefined || mentionsItem(when)) return true
-  const read = createValueReader(selectExpressionLanguage(scope, language), scope)
+  const read = createReaderForScope(scope, context)
   return read.deferConditionToRunTime(when, ['when']) !== undefined || read.condition(when, ['when'])
 }
 
@@ -235,6 +231,10 @@ export function selectExpressionLanguage(
   const isInLoop = scope.item !== undefined || scope.itemsOf !== undefined
   const language = hasVarsOfUnknownTypes ? getUntypedLanguage() : typedForPlaybookVars
   return isInLoop ? language.withItemVariable : language
+}
+
+function createReaderForScope(scope: Scope, { language }: LoopContext): ValueReader {
+  return createValueReader(selectExpressionLanguage(scope, language), scope)
 }
 
 export function mentionsItem(text: string): boolean {
@@ -251,10 +251,9 @@ function evaluateExpressionsDeep(value: Json, read: ValueReader, path: KeyPath):
 function evaluateLoopItems(
   forEach: Json,
   scope: Scope,
-  { language }: LoopContext,
+  context: LoopContext,
 ): readonly { readonly item: Data; readonly itemKey: string | number }[] {
-  const read = createValueReader(selectExpressionLanguage(scope, language), scope)
-  const list = evaluateExpressionsDeep(forEach, read, ['forEach'])
+  const list = evaluateExpressionsDeep(forEach, createReaderForScope(scope, context), ['forEach'])
   if (isList(list)) return list.map((item, itemKey) => ({ item, itemKey }))
   if (isMap(list)) return Object.entries(list).map(([key, value]) => ({ item: { key, value }, itemKey: key }))
   if (isDeferred(list) && isKnownOnlyAtRunTime(list.value))
@@ -285,10 +284,9 @@ function findSourcePathOfLoopItem(
  * Returns the label of one loop iteration. If the step's name uses `item`, the label is that name, evaluated.
  * Otherwise the label is derived from the item.
  */
-function buildLoopItemLabel({ spec }: StepEntry, scope: Scope, { language }: LoopContext): string {
+function buildLoopItemLabel({ spec }: StepEntry, scope: Scope, context: LoopContext): string {
   const { item = null } = scope
-  if (mentionsItem(spec.name))
-    return createValueReader(selectExpressionLanguage(scope, language), scope).text(spec.name, ['name'])
+  if (mentionsItem(spec.name)) return createReaderForScope(scope, context).text(spec.name, ['name'])
   const label = isMap(item) ? (item['name'] ?? item['key'] ?? item['path']) : item
   if (typeof label === 'string' || typeof label === 'number' || typeof label === 'boolean')
     return String(label)

@@ -144,13 +144,12 @@ function buildFactQuery(
 export function listPlanTimeFactQueries(topology: Topology, hosts: readonly HostName[]): readonly FactRef[] {
   if (topology.facts === undefined) return []
   return [...listFactQueries(topology).values()].flatMap(queryByHost =>
-    hosts.flatMap(host => {
-      const query = queryByHost.get(host)
-      return query === undefined || query instanceof StepError || query.fact !== playbookFact.name
-        ? []
-        : [query]
-    }),
+    hosts.map(host => queryByHost.get(host)).filter(isPlanTimeQuery),
   )
+}
+
+export function isPlanTimeQuery(query: FactRef | StepError | undefined): query is FactRef {
+  return query !== undefined && !(query instanceof StepError) && query.fact === playbookFact.name
 }
 
 /** Returns the results of the playbook's `facts:` commands on a host. A failed command is reported only if a step uses its result. */

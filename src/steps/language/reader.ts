@@ -93,7 +93,7 @@ export function createValueReader(language: ExpressionLanguage, scope: Scope): V
     if (!input.includes('${{')) return input
     if (isSingleExpression(input, path)) {
       const result = toStringOrDeferredValue(evaluateSingle(input, path), input, path, 'one text is wanted')
-      return typeof result === 'string' ? result : result.value
+      return toPlanValue(result)
     }
     const parts = splitExpressions(input, path).map(piece => {
       if (typeof piece === 'string') return piece
@@ -102,23 +102,16 @@ export function createValueReader(language: ExpressionLanguage, scope: Scope): V
     })
     requireSizeWithinLimit(parts, input, path)
     if (parts.every(part => typeof part === 'string')) return parts.join('')
-    return { join: parts.map(part => (typeof part === 'string' ? part : part.value)) }
+    return { join: parts.map(toPlanValue) }
   }
-  const text = (input: Interpolated, path: KeyPath): string => {
-    const result = value(input, path)
-    if (typeof result === 'string') return result
-    throw createErrorForRuntimeValueOrSecret(path, result)
-  }
+  const text = (input: Interpolated, path: KeyPath): string => requirePlainText(value(input, path), path)
   const values = (input: readonly Interpolated[], path: KeyPath): readonly Value[] =>
     input.flatMap((word, i) => {
       const itemPath = [...path, i]
       const result = isSingleExpression(word, itemPath) ? evaluateSingle(word, itemPath) : undefined
       const items =
         result !== undefined && isList(result)
-          ? result.map(item => {
-              const part = toStringOrDeferredValue(item, word, itemPath, 'texts are wanted')
-              return typeof part === 'string' ? part : part.value
-            })
+          ? result.map(item => toPlanValue(toStringOrDeferredValue(item, word, itemPath, 'texts are wanted')))
           : [value(word, itemPath)]
       for (const item of items)
         if (typeof item !== 'string' && !isKnownOnlyAtRunTime(item))
@@ -130,11 +123,7 @@ export function createValueReader(language: ExpressionLanguage, scope: Scope): V
     text,
     value,
     values,
-    list: (input, path) =>
-      values(input, path).map((item): string => {
-        if (typeof item === 'string') return item
-        throw createErrorForRuntimeValueOrSecret(path, item)
-      }),
+    list: (input, path) => values(input, path).map(item => requirePlainText(item, path)),
     number(input, path) {
       if (typeof input === 'number') return toInteger(input, input, path)
       const result = isSingleExpression(input, path) ? evaluateSingle(input, path) : text(input, path)
@@ -179,6 +168,13 @@ function toStringOrDeferredValue(
   const help = isList(result) ? 'join it: list.join(", ")' : 'use one of its fields, as in item.name'
   const message = `'${abbreviateSource(source)}' is ${describeType(result)}, and ${whyTextIsNeeded}`
   throw new StepError('RB0905', path, message, help)
+}
+
+const toPlanValue = (part: string | DeferredValue): Value => (typeof part === 'string' ? part : part.value)
+
+function requirePlainText(value: Value, path: KeyPath): string {
+  if (typeof value === 'string') return value
+  throw createErrorForRuntimeValueOrSecret(path, value)
 }
 
 function toInteger(result: Data, source: Interpolated | number, path: KeyPath): number {

@@ -10,7 +10,7 @@ import {
   DeferredValue,
   abbreviateSource,
 } from './data.ts'
-import { StepError, UndecidedError, type KeyPath } from '../errors.ts'
+import { getFirstLineOfError, StepError, UndecidedError, type KeyPath } from '../errors.ts'
 import type { Scope } from './scope.ts'
 import { evaluateInTemplate } from './expression.ts'
 import { getLoadedInterpreter } from './interpreters.ts'
@@ -184,7 +184,7 @@ export function renderTemplate(
   try {
     const templates = getLiquidEngine().parse(template)
     allowUndefinedBeforeDefaultFilter(templates)
-    if (machine === undefined && mentionsMachine(template))
+    if (machine === undefined && /\bmachine\b/.test(template))
       throw new UndecidedError(`template '${file}' asks what ${scope.host.name} is`)
     return replacePlaceholdersWithSecrets(
       getLiquidEngine().renderSync(templates, {
@@ -209,12 +209,12 @@ function toTemplateError(error: unknown, file: string, path: KeyPath): Error {
   const liquidError = error instanceof getLoadedInterpreter('liquid').LiquidError ? error : undefined
   const cause = liquidError === undefined ? error : liquidError.originalError
   if (cause instanceof UndecidedError) return cause
-  const message = `template '${file}': ${firstLine(error)}`
+  const message = `template '${file}': ${getFirstLineOfError(error)}`
   if (cause instanceof StepError) return cause.with({ path, message })
   if (liquidError !== undefined && cause instanceof UnprintableError) {
     const tag = abbreviateSource(liquidError.token.getText())
     const help = 'print one field, as in {{ host.name }}, or the whole map as JSON, as in {{ host | json }}'
-    return new StepError('RB0908', path, `template '${file}': '${tag}' ${firstLine(error)}`, help)
+    return new StepError('RB0908', path, `template '${file}': '${tag}' ${getFirstLineOfError(error)}`, help)
   }
   const help =
     'variables and filters must exist; give optional variables a default, as in {{ port | default: 80 }}'
@@ -257,10 +257,6 @@ function dropUnusedRuntimeFacts(template: string, facts: DataMap): DataMap {
   return Object.fromEntries(Object.entries(facts).filter(isNeeded))
 }
 
-function mentionsMachine(template: string): boolean {
-  return /\bmachine\b/.test(template)
-}
-
 function replacePlaceholdersWithSecrets(renderedText: string, secrets: readonly DeferredValue[]): Value {
   if (secrets.length === 0) return renderedText
   // The template printed each secret as NUL, its index in `secrets`, NUL.
@@ -273,8 +269,4 @@ function replacePlaceholdersWithSecrets(renderedText: string, secrets: readonly 
     return secret.value
   })
   return { join: values.filter(value => value !== '') }
-}
-
-function firstLine(error: unknown): string {
-  return error instanceof Error ? (error.message.split('\n')[0] ?? '') : String(error)
 }

@@ -4,7 +4,7 @@ import {
   BACKUP_CERTIFICATE_SCRIPT,
   RESTORE_CERTIFICATE_SCRIPT,
 } from '../../../src/products/ucp/customCertificate.ts'
-import { MOUNT_SCRIPT } from '../../../src/steps/kinds/mountScript.ts'
+import { MOUNT_SCRIPT } from '../../../src/steps/kinds/mount.ts'
 import { script, tryWithEachFailure } from './failingPrograms.ts'
 
 /** A configuration that somebody wrote by hand is replaced, and stays beside the new one. */

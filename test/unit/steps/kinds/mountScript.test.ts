@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import { MOUNT_SCRIPT } from '../../../../src/steps/kinds/mountScript.ts'
+import { MOUNT_SCRIPT } from '../../../../src/steps/kinds/mount.ts'
 import { runWithStubs } from '../stubs.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'mount-'))

@@ -2,7 +2,7 @@ import { beforeAll, describe, expect, it } from 'vitest'
 import { fromCel, DeferredValue } from '../../../../src/steps/language/data.ts'
 import { createLanguage } from '../../../../src/steps/language/expression.ts'
 import { StepError, UndecidedError } from '../../../../src/steps/errors.ts'
-import { buildHostScope } from '../../../../src/steps/language/hostScopes.ts'
+import { HostScopes } from '../../../../src/steps/language/hostScopes.ts'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import { seen, topologyOf } from '../toy.ts'
 
@@ -12,7 +12,7 @@ describe('expressions', () => {
   beforeAll(loadStepTools)
   const topology = topologyOf([], { vars })
   const evaluate = (source: string): unknown =>
-    fromCel(createLanguage(vars).evaluate(source, buildHostScope(topology, 'm1', seen)), source, [])
+    fromCel(createLanguage(vars).evaluate(source, new HostScopes(topology, seen).of('m1')), source, [])
 
   it.each([
     ['host.name', 'm1'],
@@ -90,7 +90,7 @@ describe('expressions', () => {
   })
 
   it('is undecided while the machine is not known, and only where it matters', () => {
-    const unseen = buildHostScope(topology, 'm1', new Map())
+    const unseen = new HostScopes(topology, new Map()).of('m1')
     expect(() => createLanguage(vars).evaluate('machine.cpus > 2', unseen)).toThrow(UndecidedError)
     expect(createLanguage(vars).evaluate('host.name == "m1"', unseen)).toBe(true)
   })

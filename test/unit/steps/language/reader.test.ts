@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { createLanguage } from '../../../../src/steps/language/expression.ts'
-import { buildHostScope } from '../../../../src/steps/language/hostScopes.ts'
+import { HostScopes } from '../../../../src/steps/language/hostScopes.ts'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import { splitExpressions, createValueReader } from '../../../../src/steps/language/reader.ts'
 import { seen, topologyOf } from '../toy.ts'
@@ -10,7 +10,7 @@ const vars = { port: 8080, names: ['a', 'b'], on: true }
 describe('words', () => {
   beforeAll(loadStepTools)
   const read = () =>
-    createValueReader(createLanguage(vars), buildHostScope(topologyOf([], { vars }), 'm1', seen))
+    createValueReader(createLanguage(vars), new HostScopes(topologyOf([], { vars }), seen).of('m1'))
 
   it('are taken apart with texts and maps inside expressions', () => {
     expect(splitExpressions('a ${{ "}}" }} b ${{ {"x": {"y": 1}}.x }}', [])).toEqual([

@@ -2,13 +2,14 @@ import { beforeAll, describe, expect, it } from 'vitest'
 import { DeferredValue } from '../../../../src/steps/language/data.ts'
 import { UndecidedError } from '../../../../src/steps/errors.ts'
 import { renderTemplate } from '../../../../src/steps/language/render.ts'
-import { buildHostScope } from '../../../../src/steps/language/hostScopes.ts'
+import { HostScopes } from '../../../../src/steps/language/hostScopes.ts'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import { seen, topologyOf } from '../toy.ts'
 
 describe('render', () => {
   beforeAll(loadStepTools)
-  const scope = (facts = seen) => buildHostScope(topologyOf([], { vars: { ntp: ['a', 'b'] } }), 'm1', facts)
+  const scope = (facts = seen) =>
+    new HostScopes(topologyOf([], { vars: { ntp: ['a', 'b'] } }), facts).of('m1')
   const fill = (template: string, variables: Parameters<typeof renderTemplate>[2] = {}, facts = seen) =>
     renderTemplate(template, 'x.liquid', variables, scope(facts), ['template', 'source'])
 
