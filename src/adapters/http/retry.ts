@@ -8,7 +8,7 @@ export interface RetryPolicy {
   /** Maximum total wait while the server reports a rate limit. Defaults to `waitMs`. */
   readonly rateLimitWaitMs?: number
   /** Detects transient errors that the status code alone does not reveal. */
-  readonly isPassing?: (answer: object) => boolean
+  readonly hasTransientError?: (answer: object) => boolean
 }
 
 const FIRST_WAIT_MS = 1000
@@ -28,7 +28,7 @@ const CONNECTION_LOST =
  */
 export async function sendWithRetries<Answer extends ResponseHead>(
   clock: Clock,
-  { isRepeatable, waitMs, rateLimitWaitMs = waitMs, isPassing }: RetryPolicy,
+  { isRepeatable, waitMs, rateLimitWaitMs = waitMs, hasTransientError }: RetryPolicy,
   send: () => Promise<Answer>,
 ): Promise<Answer> {
   const isRetryableError = (error: unknown): boolean =>
@@ -36,7 +36,7 @@ export async function sendWithRetries<Answer extends ResponseHead>(
       code => CONNECT_FAILURE.test(code) || (isRepeatable && CONNECTION_LOST.test(code)),
     )
   const isTransient = (answer: Answer): boolean =>
-    TRANSIENT_STATUSES.includes(answer.status) || isPassing?.(answer) === true
+    TRANSIENT_STATUSES.includes(answer.status) || hasTransientError?.(answer) === true
   let waitedMs = 0
   for (let backoffMs = FIRST_WAIT_MS; ; backoffMs = Math.min(2 * backoffMs, LONGEST_WAIT_MS)) {
     const result = await send().then(

@@ -1,3 +1,5 @@
+import { getOrCompute } from '../../plan/cached.ts'
+
 /** Yields the results of an async function in the order of the items, with up to `concurrency` calls under way. */
 export async function* mapAhead<T, Result>(
   items: readonly T[],
@@ -18,30 +20,24 @@ export async function* mapAhead<T, Result>(
 
 /** The place of one task in a sequence. Tasks run at the same time, and wait only before the part whose order matters. */
 export interface Turn {
-  /** Resolves when all earlier turns have ended. */
-  readonly begun: Promise<unknown>
+  readonly earlierTurnsEnded: Promise<unknown>
   readonly end: () => void
 }
 
-/** Creates a function that hands out the turns of one sequence. */
-export function createTurns(): () => Turn {
-  let last: Promise<unknown> = Promise.resolve()
-  return () => {
-    const begun = last
-    let end = (): void => undefined
-    last = new Promise(resolve => (end = () => resolve(begun)))
-    return { begun, end }
+export function createFifoTurnQueue(): () => Turn {
+  let allTurnsEnded: Promise<unknown> = Promise.resolve()
+  return function takeNextTurn() {
+    const earlierTurnsEnded = allTurnsEnded
+    let endThisTurn = (): void => undefined
+    const thisTurnEnded = new Promise<void>(resolve => (endThisTurn = resolve))
+    allTurnsEnded = earlierTurnsEnded.then(() => thisTurnEnded)
+    return { earlierTurnsEnded, end: endThisTurn }
   }
 }
 
-/** Wraps an async function so that it runs once for each key. */
 export function cacheByKey<Result>(work: (key: string) => Promise<Result>): (key: string) => Promise<Result> {
   const results = new Map<string, Promise<Result>>()
-  return key => {
-    const result = results.get(key) ?? work(key)
-    results.set(key, result)
-    return result
-  }
+  return key => getOrCompute(results, key, () => work(key))
 }
 
 /**

@@ -33,9 +33,9 @@ export interface RegistryConnection {
 export interface RegistryConnectionOptions {
   readonly clock: Clock
   readonly maxConnections: number
-  readonly signal?: AbortSignal
+  readonly signal?: AbortSignal | undefined
   /** Total time spent waiting between the retries of one request. */
-  readonly waitMs?: number
+  readonly waitMs?: number | undefined
   /** A further authority, in PEM form, for the servers to which the registry refers, such as its bucket. */
   readonly storageCa?: string | undefined
   /** The file that NODE_EXTRA_CA_CERTS names. */
@@ -57,9 +57,10 @@ const RATE_LIMIT_PATIENCE = 15
  */
 export async function connectToRegistry(
   registry: OpenImageRegistry,
-  { clock, maxConnections, signal, waitMs = DEFAULT_RETRY_WAIT_MS, ...trust }: RegistryConnectionOptions,
+  options: RegistryConnectionOptions,
 ): Promise<RegistryConnection> {
-  const { send, close } = await createSender(registry, maxConnections, signal, trust)
+  const { clock, signal, waitMs = DEFAULT_RETRY_WAIT_MS } = options
+  const { send, close } = await createSender(registry, options)
   const stoppableClock = {
     now: () => clock.now(),
     sleep: (ms: number) => sleepUnlessAborted(clock, ms, signal),
@@ -94,9 +95,7 @@ export async function connectToRegistry(
 
 async function createSender(
   { url, members, ca }: OpenImageRegistry,
-  connections: number,
-  signal: AbortSignal | undefined,
-  { storageCa, extraCaFile }: Pick<RegistryConnectionOptions, 'storageCa' | 'extraCaFile'>,
+  { maxConnections: connections, signal, storageCa, extraCaFile }: RegistryConnectionOptions,
 ): Promise<{ readonly send: RegistryConnection['call']; readonly close: () => Promise<void> }> {
   const { default: undici } = await import('undici')
   const registryUrl = new URL(url)
@@ -207,10 +206,7 @@ function createRoundRobinConnector(
   }
 }
 
-/**
- * Creates the error for a request that got no response.
- * @param isGeneral false if the failure may be specific to this request, such as an upload too large for a proxy
- */
+/** @param isGeneral false if the failure may be specific to this request, such as an upload too large for a proxy */
 function noResponseError(
   { url, members }: OpenImageRegistry,
   asked: URL,
@@ -226,14 +222,10 @@ function noResponseError(
     : "check that the registry's hosts are running, and that no firewall blocks these addresses from this machine"
   const addresses = isByName ? '' : ` (${members.join(', ')})`
   const isCertificateError = /CERT|SELF_SIGNED|ALTNAME|UNABLE_TO/.test(code)
+  const isDown = /^(ECONNREFUSED|EHOSTUNREACH|ENETUNREACH|ETIMEDOUT|UND_ERR_CONNECT_TIMEOUT)$/.test(code)
   return new RegistryError(
     `${describeServer(asked, url)} does not answer${addresses}: ${message === '' ? code : message}`,
     isCertificateError ? certificateHelp : networkHelp,
-    { isGeneral, isDown: isConnectionFailure(error) },
+    { isGeneral, isDown },
   )
-}
-
-function isConnectionFailure(error: unknown): boolean {
-  const { code = '' } = error as NodeJS.ErrnoException
-  return /^(ECONNREFUSED|EHOSTUNREACH|ENETUNREACH|ETIMEDOUT|UND_ERR_CONNECT_TIMEOUT)$/.test(code)
 }

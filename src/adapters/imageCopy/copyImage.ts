@@ -1,6 +1,6 @@
 import { findTagSubject, isTag, type RepositoryPair } from '../../products/repositoryNames.ts'
 import { RegistryError, type SkippedImage } from '../../run/images.ts'
-import { type DifferingTag, findLastPush, type Pass, wasDroppedByOldRegistry } from './lastPush.ts'
+import { type DifferingTag, findLastPush, type CopyPass, shouldStayDeletedInOldRegistry } from './lastPush.ts'
 import type { ListedRepository } from './listRepository.ts'
 import { buildReferrersIndex, parseReferrersIndex, type Referrer, subtractReferrers } from './referrers.ts'
 import { requireStoredImage } from './storageProof.ts'
@@ -23,7 +23,7 @@ export type Outcome = 'same' | 'recorded' | 'copied' | 'dropped' | 'kept' | Skip
 export async function copyImage(
   repository: ListedRepository,
   reference: string,
-  pass: Pass,
+  pass: CopyPass,
   turn?: Promise<unknown>,
   attempt: 'by lists' | 'first' | 'second' = 'by lists',
 ): Promise<{ readonly digest: string; readonly outcome: Outcome } | null> {
@@ -57,11 +57,8 @@ export async function copyImage(
     return { digest, outcome: 'same' }
   }
   if ((listed ?? knownDigest) !== undefined) return copyImage(repository, reference, pass, turn, 'first')
-  if (
-    targetDigest === null &&
-    !isListed &&
-    (await wasDroppedByOldRegistry(repository, reference, digest, pass))
-  )
+  const isMissingInTarget = targetDigest === null && !isListed
+  if (isMissingInTarget && (await shouldStayDeletedInOldRegistry(repository, reference, digest, pass)))
     return { digest, outcome: 'dropped' }
   if (exposure !== undefined)
     throw new RegistryError(exposure, 'then run the same command again', { status: 403 })
@@ -74,7 +71,7 @@ export async function copyImage(
       ? undefined
       : await settleDifferingTag({ names, tag: reference, sourceDigest: digest, targetDigest }, pass)
   if (decision !== undefined) return { digest, outcome: decision }
-  if (pass.look || (await pushImage(names, reference, digest, targetDigest, pass, turn)))
+  if (pass.isDryRun || (await pushImage(names, reference, digest, targetDigest, pass, turn)))
     return { digest, outcome: 'copied' }
   if (attempt !== 'second') return copyImage(repository, reference, pass, turn, 'second')
   throw new RegistryError(`clients keep pushing this tag to ${target.host}`, 'run the same command again', {
@@ -83,10 +80,10 @@ export async function copyImage(
 }
 
 async function requireNameUsableInTarget(
-  { names, rivals: collidingTags, problem }: ListedRepository,
+  { names, collidingTags, problem }: ListedRepository,
   reference: string,
   digest: string,
-  { source, target }: Pass,
+  { source, target }: CopyPass,
 ): Promise<void> {
   if (problem !== undefined)
     throw new RegistryError(problem, 'then run the same command again', { status: 400 })
@@ -107,9 +104,9 @@ async function tryToRestoreImageByDigest(
   names: RepositoryPair,
   reference: string,
   digest: string,
-  pass: Pass,
+  pass: CopyPass,
 ): Promise<boolean> {
-  const { target, transfer, ledger, look: isDryRun } = pass
+  const { target, transfer, ledger, isDryRun } = pass
   target.warnings.add(
     `${target.host} lists images of ${names.target} that it cannot serve; check its storage`,
   )
@@ -124,7 +121,7 @@ async function tryToRestoreImageByDigest(
 async function requireServedPush(
   names: RepositoryPair,
   digest: string,
-  { target, proof }: Pass,
+  { target, proof }: CopyPass,
 ): Promise<void> {
   const lostPart = await proof.findLostPart(names, digest)
   if (lostPart === undefined) return
@@ -141,7 +138,7 @@ async function pushImage(
   reference: string,
   digest: string,
   targetDigest: string | null,
-  pass: Pass,
+  pass: CopyPass,
   turn: Promise<unknown> | undefined,
 ): Promise<boolean> {
   const { request, source, target, transfer, ledger } = pass
@@ -171,19 +168,18 @@ async function pushImage(
 }
 
 /** Returns undefined if the source's image is to replace the target's. */
-async function settleDifferingTag(differing: DifferingTag, pass: Pass): Promise<Outcome | undefined> {
+async function settleDifferingTag(differing: DifferingTag, pass: CopyPass): Promise<Outcome | undefined> {
   const { names, tag, sourceDigest, targetDigest } = differing
-  const { request, source, target, transfer, proof, ledger, look } = pass
+  const { request, source, target, transfer, proof, ledger, isDryRun } = pass
   // A referrers tag holds a list to which clients add, so the two lists are joined and no push is the last.
-  const ours =
-    findTagSubject(tag) &&
-    !tag.includes('.') &&
-    parseReferrersIndex(await source.manifest(names.source, sourceDigest))
-  const theirs = ours && parseReferrersIndex(await target.manifest(names.target, targetDigest))
-  if (ours && theirs) return addToReferrersTag(names, tag, ours, pass)
+  const isReferrersTag = findTagSubject(tag) !== undefined && !tag.includes('.')
+  const inSource = isReferrersTag && parseReferrersIndex(await source.manifest(names.source, sourceDigest))
+  const inTarget = inSource && parseReferrersIndex(await target.manifest(names.target, targetDigest))
+  if (inSource && inTarget) return addToReferrersTag(names, tag, inSource, pass)
 
   const lastPush = await findLastPush(differing, pass)
-  if (lastPush !== 'target') return lastPush === 'source' ? undefined : lastPush
+  if (lastPush === 'source') return undefined
+  if (lastPush !== 'target') return lastPush
   const lostPart = request.isSwitch && (await proof.findLostPart(names, targetDigest))
   if (lostPart)
     throw new RegistryError(
@@ -191,7 +187,7 @@ async function settleDifferingTag(differing: DifferingTag, pass: Pass): Promise<
       'then run the same command again',
       { status: 409 },
     )
-  if (look) return 'kept'
+  if (isDryRun) return 'kept'
   // The source's image is the older one. It comes along without the tag, for clients that pull by digest.
   ledger.set(names, tag, sourceDigest)
   if ((await target.getDigest(names.target, sourceDigest)) === null)
@@ -204,7 +200,7 @@ export async function addToReferrersTag(
   names: RepositoryPair,
   tag: string,
   referrers: readonly Referrer[],
-  { target, transfer, look }: Pass,
+  { target, transfer, isDryRun }: CopyPass,
 ): Promise<'same' | 'copied'> {
   const readIndex = async (): Promise<readonly Referrer[]> => {
     const manifest =
@@ -217,7 +213,7 @@ export async function addToReferrersTag(
   }
   const missing = subtractReferrers(referrers, await readIndex())
   if (missing.length === 0) return 'same'
-  if (look) return 'copied'
+  if (isDryRun) return 'copied'
   for (const { digest } of missing) await transfer.image(names, digest, digest)
   // The list is read again, because a client may have added to it during the uploads.
   const listed = await readIndex()

@@ -10,20 +10,12 @@ const PARALLEL = 8
 /** One connection for each layer that is copied in parallel. */
 const CONNECTIONS_PER_IMAGE = 3
 
-/**
- * Creates the function that copies images between real registries.
- * @param waitMs maximum time that one request waits for an overloaded registry
- */
+/** @param waitMs maximum time that one request waits for an overloaded registry */
 export function createImageCopier(clock: Clock, waitMs?: number): CopyImages {
   return async (request, options = {}) => {
     const { parallel = PARALLEL, signal, extraCaFile } = options
-    const connection = {
-      clock,
-      extraCaFile,
-      maxConnections: parallel * CONNECTIONS_PER_IMAGE,
-      ...(signal !== undefined && { signal }),
-      ...(waitMs !== undefined && { waitMs }),
-    }
+    const maxConnections = parallel * CONNECTIONS_PER_IMAGE
+    const connection = { clock, extraCaFile, maxConnections, signal, waitMs }
     const toSource = {
       ...connection,
       storageCa: request.storageCa ?? request.into.ca,

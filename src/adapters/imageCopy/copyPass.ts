@@ -12,10 +12,10 @@ import {
   type Selection,
 } from '../../products/repositoryNames.ts'
 import { type CopyOptions, type CopyResult, RegistryError, type SkippedImage } from '../../run/images.ts'
-import { createTurns, forEachConcurrently, mapAhead, type Turn } from './concurrency.ts'
+import { createFifoTurnQueue, forEachConcurrently, mapAhead, type Turn } from './concurrency.ts'
 import { addToReferrersTag, copyImage, type Outcome } from './copyImage.ts'
 import { IncompleteImageError } from './download.ts'
-import type { Pass } from './lastPush.ts'
+import type { CopyPass } from './lastPush.ts'
 import { type ListedRepository, listRepository } from './listRepository.ts'
 import { listManifestParts } from './manifest.ts'
 import { createPullProof } from './pullProof.ts'
@@ -44,9 +44,10 @@ interface Image {
 
 /** Compares and copies all tags, and then the images without a tag that belong to them or that anything else names. */
 export async function copyAllImages(
-  sides: Omit<Pass, 'transfer' | 'proof' | 'look' | 'mayProbe'>,
-  { look = false, mayProbe = !look, parallel, signal, onState }: CopyOptions & { readonly parallel: number },
+  sides: Omit<CopyPass, 'transfer' | 'proof' | 'isDryRun' | 'maySendTestPush'>,
+  options: CopyOptions & { readonly parallel: number },
 ): Promise<CopyResult> {
+  const { look: isDryRun = false, mayProbe: maySendTestPush = !isDryRun, parallel, signal, onState } = options
   const { source, target, request } = sides
   const { pairs, stranded: unlistable } = await selectRepositories(source, target, request)
   const repositories = new Map<string, ListedRepository>()
@@ -60,9 +61,9 @@ export async function copyAllImages(
     request.keepNewer !== true && repositories.get(names.source)?.inTarget?.tags.size === 0
   const proof = createPullProof(sides)
   const transfer = createImageTransfer({ ...sides, proof }, queueSubject, wasEmpty)
-  const pass = { ...sides, transfer, proof, look, mayProbe }
+  const pass = { ...sides, transfer, proof, isDryRun, maySendTestPush }
   await warnOfReplications(pass)
-  const tally = createTally(request, look, signal, () =>
+  const tally = createTally(request, isDryRun, signal, () =>
     onState?.({
       repositories: { done: Math.min(repositories.size, pairs.length), all: pairs.length },
       images: tally.counts.images,
@@ -77,7 +78,7 @@ export async function copyAllImages(
 
   const copyTag = (image: Image) =>
     tally.count(image, async () => {
-      const result = await copyImage(image.repository, image.reference, pass, image.turn?.begun)
+      const result = await copyImage(image.repository, image.reference, pass, image.turn?.earlierTurnsEnded)
       if (result === null)
         throw new IncompleteImageError(`${source.host} lists this tag, but has no manifest for it`)
       if (result.outcome === 'dropped') return result.outcome
@@ -95,7 +96,7 @@ export async function copyAllImages(
     const outcome =
       outcomes.get(formatKey(image)) ??
       tally.count(image, async () => {
-        const result = await copyImage(repository, reference, pass, turn?.begun)
+        const result = await copyImage(repository, reference, pass, turn?.earlierTurnsEnded)
         if (result === null && !isExtra)
           throw new IncompleteImageError('the source registry no longer has this image')
         return result?.outcome
@@ -125,7 +126,7 @@ export async function copyAllImages(
         results.push(await copyDigest({ repository, reference: digest, isExtra: true }))
       const arrived = referrers.filter((_, i) => results[i] !== undefined)
       // In a dry run the repository may be missing, and then cannot say whether it has the API.
-      if (arrived.length === 0 || (look && results.includes('copied'))) return undefined
+      if (arrived.length === 0 || (isDryRun && results.includes('copied'))) return undefined
       if ((await target.referrers(names.target, reference)) !== null) return undefined
       if (isTagExcludedFromCopy(names, tag, request)) return undefined
       const attached = await filterBySubject(source, names.source, arrived, reference)
@@ -135,12 +136,9 @@ export async function copyAllImages(
 
   const targetOnlyTags: string[] = []
   const inUse = request.also.map(image => image.split('@'))
-  const unlisted = pairRepositories(
-    [...new Set(inUse.map(([name = '']) => name))].filter(
-      name => !pairs.some(({ source }) => source === name),
-    ),
-    request,
-  ).pairs
+  const namesInUse = new Set(inUse.map(([name = '']) => name))
+  const unlistedNames = [...namesInUse].filter(name => !pairs.some(pair => pair.source === name))
+  const unlisted = pairRepositories(unlistedNames, request).pairs
   const listAskedDigests = (names: RepositoryPair): readonly string[] => [
     ...listNamedDigests(names, request),
     ...inUse.flatMap(([name, digest = '']) =>
@@ -150,7 +148,7 @@ export async function copyAllImages(
   const findStorageProblem = createStorageCheck(pass)
   const inspectRepository = async (names: RepositoryPair): Promise<ListedRepository> => {
     const repository = await listRepository(names, pass)
-    if (!request.reverse && !look) sides.ledger.addRepository(names)
+    if (!request.reverse && !isDryRun) sides.ledger.addRepository(names)
     const isEmpty = repository.tags.length + repository.untagged.length + listAskedDigests(names).length === 0
     if (isEmpty) return repository
     const problem = repository.problem ?? (await findStorageProblem(repository))
@@ -169,7 +167,7 @@ export async function copyAllImages(
         queue.push({ repository, reference, isExtra: true })
       for (const tag of repository.targetOnlyTags.slice(0, MAX_LISTED_EXTRA_TAGS - targetOnlyTags.length))
         targetOnlyTags.push(`${names.target}:${tag}`)
-      const takeTurn = isOrdered ? createTurns() : undefined
+      const takeTurn = isOrdered ? createFifoTurnQueue() : undefined
       // Images that have lost their tags go first, so that no retention rule takes them for the newest.
       for (const reference of isOrdered ? untagged : [])
         if (!asked.includes(reference)) yield { repository, reference, isExtra: true, turn: takeTurn?.() }
@@ -217,7 +215,7 @@ async function filterBySubject(
 
 function createTally(
   selection: Selection,
-  look: boolean,
+  isDryRun: boolean,
   signal: AbortSignal | undefined,
   reportProgress: () => void,
 ) {
@@ -241,7 +239,7 @@ function createTally(
     if (typeof outcome === 'object') lists.conflicts.push(outcome)
     else if (outcome === 'kept') lists.kept.push(`${repository.names.target}:${reference}`)
     else counts[outcome === 'copied' ? 'copied' : 'same']++
-    if (outcome === 'same' || (outcome === 'copied' && !look)) counts.compared++
+    if (outcome === 'same' || (outcome === 'copied' && !isDryRun)) counts.compared++
   }
   const addFailure = ({ repository, reference, isExtra }: Image, error: unknown): void => {
     if (signal?.aborted === true || (error instanceof RegistryError && error.isGeneral)) throw error

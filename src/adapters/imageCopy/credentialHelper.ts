@@ -16,12 +16,10 @@ export function askCredentialHelper(
   return new Promise((resolve, reject) => {
     const child = execFile(program, ['get'], { timeout: TIMEOUT_MS }, (error, stdout, stderr) => {
       const answer = parseJson(stdout)
-      const [username, password] = [
-        getProperty(answer, 'Username'),
-        stringOrEmpty(getProperty(answer, 'Secret')),
-      ]
+      const username = stringOrEmpty(getProperty(answer, 'Username'))
+      const password = stringOrEmpty(getProperty(answer, 'Secret'))
       if (error === null && password !== '') {
-        resolve({ username: stringOrEmpty(username), password })
+        resolve({ username, password })
         return
       }
       // Credential helpers print their errors on stdout. On success they print the password there, so include stdout in the

@@ -1,6 +1,5 @@
 import { parseDocument } from 'yaml'
-import { getProperty, parseJson } from '../../os/text.ts'
-import { isObject } from '../../plan/check.ts'
+import { getProperty, objectOrEmpty, parseJson } from '../../os/text.ts'
 import type { Json } from '../../plan/step.ts'
 import { RegistryError } from '../../run/images.ts'
 import { VENDOR_API } from './login.ts'
@@ -94,7 +93,7 @@ async function listCharts(
   const index = parseDocument(text, { schema: 'failsafe' })
   if (index.errors.length > 0) return /^entries:/m.test(text) ? undefined : []
   const entries = getProperty(index.toJS() as Json, 'entries')
-  return Object.keys(isObject(entries) ? entries : {}).flatMap(chart =>
+  return Object.keys(objectOrEmpty(entries)).flatMap(chart =>
     readList(entries, chart).map(entry => `${chart}-${readText(entry, 'version')}.tgz`),
   )
 }

@@ -6,7 +6,7 @@ import { RegistryError } from '../../run/images.ts'
 import { cacheByKey } from './concurrency.ts'
 import { HARBOR_API, HARBOR_LOGIN_HELP, VENDOR_API } from './login.ts'
 import { isDigest } from './manifest.ts'
-import { type CheckedRequest, discardBody, hasStatus, listEntries } from './requests.ts'
+import { type CheckedRequest, discardBody, fallBackOnStatus, hasStatus, listEntries } from './requests.ts'
 import {
   readList,
   readOptionalList,
@@ -36,7 +36,7 @@ export function createHarborApi(client: VendorClient, hasToken: boolean): Reposi
   /** Returns undefined if Harbor does not tell this login. */
   const hasProject = async (project: string): Promise<boolean | undefined> => {
     if (listedProjects.has(project) || existingProjects.has(project)) return true
-    const status = await askHarborForProject(request, project)
+    const status = await fetchProjectHttpStatus(request, project)
     if (status === 200) existingProjects.add(project)
     return status === 401 ? undefined : status === 200
   }
@@ -69,7 +69,8 @@ export function createHarborApi(client: VendorClient, hasToken: boolean): Reposi
         else yield* names
       }
     },
-    hidesNamespace: async project => !listedProjects.has(project) && (await hasProject(project)) !== false,
+    isNamespaceHiddenFromLogin: async project =>
+      !listedProjects.has(project) && (await hasProject(project)) !== false,
     mayExist: async repository => (await hasProject(getNamespace(repository))) !== false,
     async prepare(repository) {
       const project = getNamespace(repository)
@@ -181,24 +182,15 @@ function parseActiveReplication(policy: Json): readonly Replication[] {
   return [{ name: readText(policy, 'name'), direction: isPull ? 'pull' : 'push', url }]
 }
 
-async function askHarborForProject(request: CheckedRequest, project: string): Promise<number> {
-  try {
-    const at = `${HARBOR_API}/projects?project_name=${project}`
-    return (await discardBody(request(VENDOR_API, { method: 'HEAD', at }, [200, 404]))).status
-  } catch (error) {
-    if (hasStatus(error, 401)) return 401
-    throw error
-  }
+function fetchProjectHttpStatus(request: CheckedRequest, project: string): Promise<number> {
+  const at = `${HARBOR_API}/projects?project_name=${project}`
+  const response = discardBody(request(VENDOR_API, { method: 'HEAD', at }, [200, 404]))
+  return response.then(({ status }) => status, fallBackOnStatus([401], 401))
 }
 
 /** Harbor's lists answer a token that they do not take as if nobody had logged in, so another call has to tell. */
 export async function requireHarborApiLogin(request: CheckedRequest): Promise<void> {
-  if ((await askHarborForProject(request, 'library')) === 401)
-    throw new RegistryError(
-      "Harbor's API does not take this token, and would hide private projects",
-      HARBOR_LOGIN_HELP,
-      {
-        isGeneral: true,
-      },
-    )
+  if ((await fetchProjectHttpStatus(request, 'library')) !== 401) return
+  const message = "Harbor's API does not take this token, and would hide private projects"
+  throw new RegistryError(message, HARBOR_LOGIN_HELP, { isGeneral: true })
 }

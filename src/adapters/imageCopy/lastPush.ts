@@ -20,16 +20,15 @@ export interface DifferingTag {
 }
 
 /** The state shared by all images in one pass over the source registry. */
-export interface Pass {
+export interface CopyPass {
   readonly request: OpenImageCopy
   readonly source: Registry
   readonly target: Registry
   readonly transfer: ImageTransfer
   readonly proof: PullProof
   readonly ledger: Ledger
-  readonly look: boolean
-  /** False if not even a test push may be sent, as in a dry run. */
-  readonly mayProbe: boolean
+  readonly isDryRun: boolean
+  readonly maySendTestPush: boolean
 }
 
 type Side = 'source' | 'target'
@@ -41,7 +40,7 @@ type Side = 'source' | 'target'
  * 3. the user's `--prefer-old` and `--prefer-new`.
  * @returns the registry whose image counts, or the description of the conflict if nothing decides it
  */
-export async function findLastPush(differing: DifferingTag, pass: Pass): Promise<Side | SkippedImage> {
+export async function findLastPush(differing: DifferingTag, pass: CopyPass): Promise<Side | SkippedImage> {
   const { names, tag, sourceDigest, targetDigest } = differing
   const { request, source, target } = pass
   const recorded = pass.ledger.get(names, tag, sourceDigest, targetDigest)
@@ -49,78 +48,88 @@ export async function findLastPush(differing: DifferingTag, pass: Pass): Promise
   if (recorded !== undefined) pass.ledger.set(names, tag, recorded)
   if (recorded === targetDigest) return 'source'
   if (recorded === sourceDigest) return 'target'
-  const proven = recorded === undefined ? await inferSideWithNewerPush(differing, pass) : undefined
+  const proven = recorded === undefined ? await inferLastPushFromReplacedImage(differing, pass) : undefined
   // The proof is recorded, because it is gone once the source's image has arrived under another tag.
   if (proven === 'source') pass.ledger.set(names, tag, targetDigest)
   if (proven !== undefined) return proven
 
   const image = formatOldTagName(names, tag, request)
   const prefersOld = matchesAny(request.preferOld ?? [], image)
-  if (prefersOld !== matchesAny(request.preferNew ?? [], image))
-    return prefersOld === (request.reverse === true) ? 'target' : 'source'
+  const prefersNew = matchesAny(request.preferNew ?? [], image)
+  const [oldSide, newSide]: [Side, Side] = request.reverse ? ['target', 'source'] : ['source', 'target']
+  if (prefersOld !== prefersNew) return prefersOld ? oldSide : newSide
 
-  const sides = [
-    `${sourceDigest.slice(0, 19)} in ${source.host}`,
-    `${targetDigest.slice(0, 19)} in ${target.host}`,
-  ]
-  const [oldSide = '', newSide = ''] = request.reverse ? sides.reverse() : sides
+  const imageBySide = {
+    source: `${sourceDigest.slice(0, 19)} in ${source.host}`,
+    target: `${targetDigest.slice(0, 19)} in ${target.host}`,
+  }
   const reason =
     recorded === undefined
       ? 'no copy of this tag is on record here'
       : 'both have changed since the last copy on record'
-  return { image, why: `old ${oldSide}, new ${newSide}; ${reason}` }
+  return { image, why: `old ${imageBySide[oldSide]}, new ${imageBySide[newSide]}; ${reason}` }
 }
 
 /**
  * Looks for a registry that has both images, while the other has only ever had its own: the former has moved on from the
  * image that they shared. A missing image alone proves nothing, because registries such as Gitea delete a replaced image.
  */
-async function inferSideWithNewerPush(
+async function inferLastPushFromReplacedImage(
   { names, sourceDigest, targetDigest }: DifferingTag,
-  { request, source, target, transfer }: Pass,
+  { request, source, target, transfer }: CopyPass,
 ): Promise<Side | undefined> {
-  const sourceHasBoth = (await source.getDigest(names.source, targetDigest)) !== null
+  const sourceOnceHadTargetImage = (await source.getDigest(names.source, targetDigest)) !== null
   // The same pass may just have brought the source's image under another tag.
-  const targetHasBoth =
+  const targetOnceHadSourceImage =
     (await target.getDigest(names.target, sourceDigest)) !== null && !transfer.hasAdded(names, sourceDigest)
-  if (sourceHasBoth === targetHasBoth) return undefined
+  if (sourceOnceHadTargetImage === targetOnceHadSourceImage) return undefined
+  const sideThatMovedOn = sourceOnceHadTargetImage ? 'source' : 'target'
+  const otherSide = sourceOnceHadTargetImage ? 'target' : 'source'
+  return mayHaveReplacedImageWithoutTrace(otherSide, request) ? undefined : sideThatMovedOn
+}
+
+function mayHaveReplacedImageWithoutTrace(side: Side, request: OpenImageCopy): boolean {
+  const { copy: source, into: target, keepNewer: clientsPushToTarget = false } = request
+  const isSourceDtr = source.repositories !== undefined
   // Of the sources, only the open registry is known never to delete an image that has lost its tag.
-  const sourceKeepsReplacedImages = isManaged(request.copy) && request.copy.repositories === undefined
-  if (targetHasBoth) return sourceKeepsReplacedImages ? 'target' : undefined
-  // A push to DTR or the open registry deletes nothing. Without `keepNewer`, no client pushes to the target at all.
-  const targetKeepsReplacedImages = isManaged(request.into)
-  const mayClientsPushToTarget = request.keepNewer === true
-  return targetKeepsReplacedImages || !mayClientsPushToTarget ? 'source' : undefined
+  const sourceMayDeleteUntaggedImages = isSourceDtr || !isManagedByRunbook(source)
+  // A push to DTR or the open registry deletes nothing.
+  const pushMayHaveDeletedTargetImage = clientsPushToTarget && !isManagedByRunbook(target)
+  return side === 'source' ? sourceMayDeleteUntaggedImages : pushMayHaveDeletedTargetImage
 }
 
 /**
  * True on the way back for an image that the old registry lacks, but had when the two last agreed. Somebody has deleted it
  * there, or a tag limit has, which would delete a newer tag to make room for it. An image that is asked for by name returns.
  */
-export async function wasDroppedByOldRegistry(
+export async function shouldStayDeletedInOldRegistry(
   repository: ListedRepository,
   reference: string,
   digest: string,
-  pass: Pass,
+  pass: CopyPass,
 ): Promise<boolean> {
   const { names } = repository
   const { request, ledger } = pass
-  if (!request.reverse) return false
-  const wasInOldRegistry =
-    ledger.get(names, reference, digest) === digest || (await isBeyondTagLimit(repository, reference, pass))
-  if (!wasInOldRegistry) return false
-  const isInUse = request.also.includes(`${names.source}@${reference}`)
-  if (isInUse || listNamedDigests(names, request).includes(reference)) return false
+  const { reverse: isMigratingBack, also: imagesInUse, preferNew: tagsRequestedBack } = request
+  if (!isMigratingBack) return false
+  const lastSyncedDigest = ledger.get(names, reference, digest)
+  const wasDeleted = lastSyncedDigest === digest || (await wasPrunedByTagLimit(repository, reference, pass))
+  if (!wasDeleted) return false
+  const isInUse = imagesInUse.includes(`${names.source}@${reference}`)
+  const isDigestRequestedBack = listNamedDigests(names, request).includes(reference)
+  if (isInUse || isDigestRequestedBack) return false
   // Wildcards are meant for conflicts. A named tag returns once, or a tag limit would keep the command copying for ever.
-  const isTagRequestedBack = request.preferNew?.includes(formatOldTagName(names, reference, request)) === true
-  return !isTagRequestedBack || ledger.isVerified(names, reference, digest)
+  const isTagRequestedBack = tagsRequestedBack?.includes(formatOldTagName(names, reference, request))
+  const wasAlreadyCopiedBack = ledger.isVerified(names, reference, digest)
+  const mustCopyTagBack = isTagRequestedBack && !wasAlreadyCopiedBack
+  return !mustCopyTagBack
 }
 
 /** True if later pushes fill the target's tag limit already. That shows a pruned tag even if the ledger is in another folder. */
-async function isBeyondTagLimit(
+async function wasPrunedByTagLimit(
   { names, inSource, inTarget }: ListedRepository,
   tag: string,
-  { target }: Pass,
+  { target }: CopyPass,
 ): Promise<boolean> {
   const { tagLimit = 0 } = (await target.repositories.readSettings?.(names.target)) ?? {}
   if (tagLimit === 0) return false
@@ -130,4 +139,4 @@ async function isBeyondTagLimit(
 }
 
 /** True for a registry of a playbook: DTR or the open registry. */
-export const isManaged = ({ members }: OpenImageRegistry): boolean => members.length > 0
+export const isManagedByRunbook = ({ members }: OpenImageRegistry): boolean => members.length > 0

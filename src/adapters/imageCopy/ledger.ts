@@ -7,8 +7,7 @@
 import { createHash } from 'node:crypto'
 import { appendFileSync, closeSync, fsyncSync, mkdirSync, openSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { getProperty, stringOrEmpty } from '../../os/text.ts'
-import type { Json } from '../../plan/step.ts'
+import { getProperty, parseJson, stringOrEmpty } from '../../os/text.ts'
 import type { RepositoryPair } from '../../products/repositoryNames.ts'
 import type { CopyOptions, OpenImageCopy } from '../../run/images.ts'
 
@@ -153,20 +152,16 @@ function readLedger(path: string): Map<string, Entry> {
 
 /** Parses one line of the ledger. Returns nothing for a heading or an unfinished line. */
 function parseEntry(line: string): readonly (readonly [string, Entry])[] {
-  try {
-    const entry = JSON.parse(line) as Json
-    const readField = (name: string) => stringOrEmpty(getProperty(entry, name)) || undefined
-    const key = readField('tags')
-    if (key === undefined) return []
-    const isEqual = getProperty(entry, 'isEqual') === true ? true : undefined
-    const fields: Entry = {
-      digest: readField('digest'),
-      sent: readField('sent'),
-      pushedTo: readField('pushedTo'),
-      isEqual,
-    }
-    return [[key, fields]]
-  } catch {
-    return []
+  const entry = parseJson(line)
+  const readField = (name: string) => stringOrEmpty(getProperty(entry, name)) || undefined
+  const key = readField('tags')
+  if (key === undefined) return []
+  const isEqual = getProperty(entry, 'isEqual') === true ? true : undefined
+  const fields: Entry = {
+    digest: readField('digest'),
+    sent: readField('sent'),
+    pushedTo: readField('pushedTo'),
+    isEqual,
   }
+  return [[key, fields]]
 }

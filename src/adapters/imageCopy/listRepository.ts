@@ -6,9 +6,9 @@ import {
   type RepositoryPair,
 } from '../../products/repositoryNames.ts'
 import type { SkippedImage } from '../../run/images.ts'
-import type { Pass } from './lastPush.ts'
+import type { CopyPass } from './lastPush.ts'
 import type { Registry } from './registry.ts'
-import { hasStatus } from './requests.ts'
+import { fallBackOnStatus } from './requests.ts'
 import type { Push } from './vendorApi.ts'
 
 /** A repository's tags, with the last pushes of those that the vendor's API has listed. */
@@ -31,7 +31,7 @@ export interface ListedRepository {
   /** True if the source has told when its tags were pushed. */
   readonly isOrdered: boolean
   /** Maps a tag to another one that the target takes for the same. */
-  readonly rivals: ReadonlyMap<string, string>
+  readonly collidingTags: ReadonlyMap<string, string>
   readonly targetOnlyTags: readonly string[]
   /** The digests that the source lists without a tag. */
   readonly untagged: readonly string[]
@@ -48,7 +48,7 @@ const NOTHING: Listing = { tags: new Set(), pushes: new Map() }
 /** Gitea lists tags in lower case, and finds them in any spelling. */
 const ignoresCase = ({ repositories }: Registry): boolean => repositories.vendor === 'Gitea'
 
-export async function listRepository(names: RepositoryPair, pass: Pass): Promise<ListedRepository> {
+export async function listRepository(names: RepositoryPair, pass: CopyPass): Promise<ListedRepository> {
   const { request, source, target } = pass
   const problem = target.repositories.findNameProblem?.(names.target)
   const inSource = await listTags(source, names.source)
@@ -58,7 +58,8 @@ export async function listRepository(names: RepositoryPair, pass: Pass): Promise
     problem === undefined ? listTargetTags(names.target, wanted.length > 0 || isLimited, pass) : undefined,
     listUntagged(names, pass),
   ])
-  const { tags, rivals, targetTags } = matchSpellings(names, wanted, listed?.tags ?? NOTHING.tags, pass)
+  const listedTags = listed?.tags ?? NOTHING.tags
+  const { tags, collidingTags, targetTags } = matchSpellings(names, wanted, listedTags, pass)
   const fold = (tag: string): string => (ignoresCase(source) || ignoresCase(target) ? tag.toLowerCase() : tag)
   const sourceTags = new Set([...inSource.tags].map(fold))
   const tagged = new Set([...inSource.pushes.values()].map(({ digest }) => digest))
@@ -72,8 +73,8 @@ export async function listRepository(names: RepositoryPair, pass: Pass): Promise
     inTarget: listed && { ...listed, tags: targetTags },
     tags: tags.toSorted((a, b) => getRank(a) - getRank(b)),
     isOrdered,
-    rivals,
-    targetOnlyTags: [...(listed?.tags ?? [])].filter(tag => !sourceTags.has(fold(tag))),
+    collidingTags,
+    targetOnlyTags: [...listedTags].filter(tag => !sourceTags.has(fold(tag))),
     untagged: digests.filter(digest => !tagged.has(digest)),
     stranded,
     problem,
@@ -89,7 +90,7 @@ async function listTags(registry: Registry, repository: string): Promise<Listing
 /** Lists what the source has beside its tags: the digests of all images, and what no copy can bring along. */
 async function listUntagged(
   names: RepositoryPair,
-  { request, source }: Pass,
+  { request, source }: CopyPass,
 ): Promise<Pick<ListedRepository, 'stranded'> & { readonly digests: readonly string[] }> {
   const { listAllDigests, listCharts, mayExist } = source.repositories
   if (isLimitedToDigests(names, request) || !(await mayExist(names.source)))
@@ -121,15 +122,12 @@ async function listUntagged(
 async function listTargetTags(
   repository: string,
   isNeeded: boolean,
-  { target, look }: Pass,
+  { target, isDryRun }: CopyPass,
 ): Promise<Listing | undefined> {
-  try {
-    return await listTags(target, repository)
-  } catch (error) {
-    if (!hasStatus(error, 401, 403)) throw error
-  }
+  const listing = await listTags(target, repository).catch(fallBackOnStatus([401, 403], undefined))
+  if (listing !== undefined) return listing
   if (!isNeeded) return undefined
-  if (look) {
+  if (isDryRun) {
     target.warnings.add(`${target.host} has no repository ${repository} yet, or this login may not read it`)
     return undefined
   }
@@ -143,33 +141,27 @@ function matchSpellings(
   names: RepositoryPair,
   tags: readonly string[],
   targetTags: ReadonlySet<string>,
-  { source, target }: Pass,
-): Pick<ListedRepository, 'tags' | 'rivals'> & { readonly targetTags: ReadonlySet<string> } {
-  const rivals = new Map<string, string>()
+  { source, target }: CopyPass,
+): Pick<ListedRepository, 'tags' | 'collidingTags'> & { readonly targetTags: ReadonlySet<string> } {
+  const collidingTags = new Map<string, string>()
   if (ignoresCase(target)) {
     const firstSpellings = new Map<string, string>()
     for (const tag of tags) {
       const lower = tag.toLowerCase()
-      const rival = firstSpellings.get(lower)
-      if (rival === undefined) firstSpellings.set(lower, tag)
-      else rivals.set(tag, rival)
+      const firstSpelling = firstSpellings.get(lower)
+      if (firstSpelling === undefined) firstSpellings.set(lower, tag)
+      else collidingTags.set(tag, firstSpelling)
       if (tag !== lower)
         target.warnings.add(`${target.host} lists ${names.target}:${tag} as ${lower}; both can be pulled`)
     }
-    return {
-      tags,
-      rivals,
-      targetTags: new Set([...targetTags, ...tags.filter(tag => targetTags.has(tag.toLowerCase()))]),
-    }
+    const tagsInTarget = tags.filter(tag => targetTags.has(tag.toLowerCase()))
+    return { tags, collidingTags, targetTags: new Set([...targetTags, ...tagsInTarget]) }
   }
-  if (!ignoresCase(source)) return { tags, rivals, targetTags }
+  if (!ignoresCase(source)) return { tags, collidingTags, targetTags }
   source.warnings.add(
     `${source.host} lists its tags in lower case, so a client that spells a new tag with capitals will not find it in ${target.host}`,
   )
   const spellings = new Map([...targetTags].map(tag => [tag.toLowerCase(), tag]))
-  return {
-    tags: tags.map(tag => (targetTags.has(tag) ? tag : (spellings.get(tag) ?? tag))),
-    rivals,
-    targetTags,
-  }
+  const spellAsInTarget = (tag: string): string => (targetTags.has(tag) ? tag : (spellings.get(tag) ?? tag))
+  return { tags: tags.map(spellAsInTarget), collidingTags, targetTags }
 }

@@ -1,3 +1,4 @@
+import { objectOrEmpty, parseJson } from '../../os/text.ts'
 import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
 import type { Clock } from '../../run/runtime.ts'
 import {
@@ -129,9 +130,9 @@ export async function createAuthenticatedClient(
   return {
     tokenService,
     async call(scope, request) {
-      const isOwn =
+      const isToRegistry =
         request.at.startsWith('/v2/') || new URL(request.at, registryUrl).origin === registryUrl.origin
-      if (!isOwn) return connection.call(request)
+      if (!isToRegistry) return connection.call(request)
       if (helper === undefined) return sendWithToken(scope, request)
       // A login from a Docker credential helper expires within hours. If the registry rejects it, ask the helper for a new
       // login and retry. Status 403 counts as a rejection too, because Amazon ECR uses it for expired logins.
@@ -187,41 +188,18 @@ function createInterruptedUploadError({ host }: URL): RegistryError {
 async function fetchToken(
   connection: RegistryConnection,
   registry: OpenImageRegistry,
-  { realm, foreignRealm, service, scope }: Challenge,
+  challenge: Challenge,
   clock: Clock,
 ): Promise<Token> {
   const { url, login } = registry
+  const { realm, foreignRealm } = challenge
   if (!URL.canParse(realm) || (url.startsWith('https:') && !realm.startsWith('https:')))
     throw new RegistryError(
       `${new URL(url).host} asks for the login to be sent to '${realm}', which is not an https URL`,
       "no credentials were sent; check the registry's token service settings",
       { isGeneral: true },
     )
-  const scopes = [...new Set(scope.split(' ').filter(Boolean))]
-  let request: RegistryRequest
-  if (login?.username === REFRESH_TOKEN_USER) {
-    const form = {
-      grant_type: 'refresh_token',
-      refresh_token: login.password,
-      client_id: 'runbook',
-      service,
-      scope: scopes.join(' '),
-    }
-    const headers = { 'content-type': 'application/x-www-form-urlencoded' }
-    request = { method: 'POST', at: realm, headers, body: new URLSearchParams(form).toString() }
-  } else {
-    const tokenUrl = new URL(realm)
-    if (service !== '') tokenUrl.searchParams.set('service', service)
-    for (const scopeName of scopes) tokenUrl.searchParams.append('scope', scopeName)
-    if (login) tokenUrl.searchParams.set('account', login.username)
-    const authorization = formatBasicLogin(login)
-    request = {
-      method: 'GET',
-      at: tokenUrl.href,
-      headers: authorization === undefined ? {} : { authorization },
-    }
-  }
-  const reply = await connection.call(request)
+  const reply = await connection.call(buildTokenRequest(challenge, login))
   const text = await reply.body.text()
   const token = reply.status === 200 ? parseTokenResponse(text, clock.now()) : undefined
   if (token !== undefined) return token
@@ -234,21 +212,35 @@ async function fetchToken(
   )
 }
 
-function parseTokenResponse(text: string, nowMs: number): Token | undefined {
-  try {
-    const response = JSON.parse(text) as {
-      readonly token?: string
-      readonly access_token?: string
-      readonly expires_in?: number
+function buildTokenRequest({ realm, service, scope }: Challenge, login: Login): RegistryRequest {
+  const scopes = [...new Set(scope.split(' ').filter(Boolean))]
+  if (login?.username === REFRESH_TOKEN_USER) {
+    const form = {
+      grant_type: 'refresh_token',
+      refresh_token: login.password,
+      client_id: 'runbook',
+      service,
+      scope: scopes.join(' '),
     }
-    const token = response.token ?? response.access_token
-    if (typeof token !== 'string' || token === '') return undefined
-    const seconds = Math.max(MIN_TOKEN_SECONDS, response.expires_in ?? 0)
-    // Treat the token as expired after 90% of its lifetime, so that it cannot expire in transit.
-    return { text: token, untilMs: nowMs + seconds * 1000 * 0.9 }
-  } catch {
-    return undefined
+    const headers = { 'content-type': 'application/x-www-form-urlencoded' }
+    return { method: 'POST', at: realm, headers, body: new URLSearchParams(form).toString() }
   }
+  const tokenUrl = new URL(realm)
+  if (service !== '') tokenUrl.searchParams.set('service', service)
+  for (const scopeName of scopes) tokenUrl.searchParams.append('scope', scopeName)
+  if (login) tokenUrl.searchParams.set('account', login.username)
+  const authorization = formatBasicLogin(login)
+  return { method: 'GET', at: tokenUrl.href, headers: authorization === undefined ? {} : { authorization } }
+}
+
+function parseTokenResponse(text: string, nowMs: number): Token | undefined {
+  const response = objectOrEmpty(parseJson(text))
+  const token = response['token'] ?? response['access_token']
+  if (typeof token !== 'string' || token === '') return undefined
+  const lifetime = response['expires_in']
+  const seconds = Math.max(MIN_TOKEN_SECONDS, typeof lifetime === 'object' ? 0 : Number(lifetime ?? 0))
+  // Treat the token as expired after 90% of its lifetime, so that it cannot expire in transit.
+  return { text: token, untilMs: nowMs + seconds * 1000 * 0.9 }
 }
 
 function createLoginRejectedError(
@@ -258,7 +250,8 @@ function createLoginRejectedError(
   path = '',
 ): RegistryError {
   const isAnonymous = login === undefined && token === undefined
-  const subject = login ? `the login of '${login.username}'` : isAnonymous ? 'anonymous access' : 'the token'
+  const credential = login ? `the login of '${login.username}'` : 'the token'
+  const subject = isAnonymous ? 'anonymous access' : credential
   const loginHelp =
     members.length > 0
       ? "add a user to the registry's playbook"
@@ -277,11 +270,7 @@ function createLoginRejectedError(
 export function extractErrorMessage(body: string): string {
   try {
     const { errors } = JSON.parse(body) as {
-      readonly errors?: readonly {
-        readonly code?: string
-        readonly message?: string
-        readonly detail?: unknown
-      }[]
+      readonly errors?: readonly { readonly code?: string; readonly message?: string }[]
     }
     const [first] = errors ?? []
     if (first?.code !== undefined)

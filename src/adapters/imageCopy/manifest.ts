@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { getProperty, stringOrEmpty } from '../../os/text.ts'
+import { getProperty, parseJson, stringOrEmpty } from '../../os/text.ts'
 import { isObject } from '../../plan/check.ts'
 import type { Json } from '../../plan/step.ts'
 
@@ -65,6 +65,11 @@ export function computeManifestDigest(bytes: Buffer, algorithm = 'sha256'): stri
     .digest('hex')}`
 }
 
+export function hasDigest({ bytes }: Manifest, digest: string): boolean {
+  const algorithm = findAlgorithm(digest)
+  return algorithm === undefined || computeManifestDigest(bytes, algorithm) === digest
+}
+
 function stripSchema1ManifestSignatures(bytes: Buffer): Buffer | undefined {
   const manifest = parseJsonObject(bytes)
   if (manifest?.['schemaVersion'] !== 1) return undefined
@@ -100,30 +105,24 @@ export function listManifestParts({ bytes }: Pick<Manifest, 'bytes'>): Parts | u
   const schema1Layers = asArray(fsLayers)?.map(layer => ({
     digest: (layer as { readonly blobSum?: unknown }).blobSum,
   }))
-  const lists = [asArray(manifests), asArray(layers), asArray(blobs), schema1Layers]
-  if (lists.some(list => list === undefined)) return undefined
-  const [childManifests = [], ...blobLists] =
-    lists[0]?.length && isBuildCache({ bytes }) ? [[], ...lists] : lists
-  const found = {
-    manifests: parseManifestDescriptors(childManifests),
-    blobs: parseManifestDescriptors([
-      ...(config === undefined ? [] : [config]),
-      ...blobLists.flatMap(list => list ?? []),
-    ]),
-  }
+  const indexEntries = asArray(manifests)
+  const blobLists = [asArray(layers), asArray(blobs), schema1Layers]
+  if (indexEntries === undefined || blobLists.includes(undefined)) return undefined
+  const areEntriesBlobs = indexEntries.length > 0 && isBuildCache({ bytes })
+  const childManifests = parseManifestDescriptors(areEntriesBlobs ? [] : indexEntries)
+  const allBlobs = parseManifestDescriptors([
+    ...(config === undefined ? [] : [config]),
+    ...(areEntriesBlobs ? indexEntries : []),
+    ...blobLists.flatMap(list => list ?? []),
+  ])
+  if (childManifests === undefined || allBlobs === undefined) return undefined
   const [subject] = parseManifestDescriptors([document['subject']]) ?? []
-  return found.manifests === undefined || found.blobs === undefined
-    ? undefined
-    : { manifests: found.manifests, blobs: found.blobs, ...(subject && { subject: subject.digest }) }
+  return { manifests: childManifests, blobs: allBlobs, ...(subject && { subject: subject.digest }) }
 }
 
 export function parseJsonObject(bytes: Buffer): { readonly [member: string]: unknown } | undefined {
-  try {
-    const value: unknown = JSON.parse(bytes.toString('utf8'))
-    return isObject(value) ? { ...value } : undefined
-  } catch {
-    return undefined
-  }
+  const value = parseJson(bytes.toString('utf8'))
+  return isObject(value) ? value : undefined
 }
 
 function asArray(value: unknown): readonly unknown[] | undefined {

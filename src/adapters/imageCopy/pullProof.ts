@@ -2,16 +2,11 @@
  * Proves that clients can pull an image from the target, by asking as they do. Lists prove nothing: Harbor and DTR answer them
  * from a database, which outlives the storage.
  */
+import { getOrCompute } from '../../plan/cached.ts'
 import { getNamespace, type RepositoryPair } from '../../products/repositoryNames.ts'
-import type { Pass } from './lastPush.ts'
+import type { CopyPass } from './lastPush.ts'
 import { formatPullScope } from './login.ts'
-import {
-  computeManifestDigest,
-  findAlgorithm,
-  listManifestParts,
-  type Manifest,
-  type ManifestPart,
-} from './manifest.ts'
+import { hasDigest, listManifestParts, type Manifest, type ManifestPart } from './manifest.ts'
 import type { Registry } from './registry.ts'
 import { hasStatus } from './requests.ts'
 
@@ -40,15 +35,14 @@ export function createPullProof({
   source,
   target,
   ledger,
-}: Pick<Pass, 'request' | 'source' | 'target' | 'ledger'>): PullProof {
+}: Pick<CopyPass, 'request' | 'source' | 'target' | 'ledger'>): PullProof {
   /** Answers by 'REPOSITORY@DIGEST'. A lost layer is asked for again, because it may have been uploaded since. */
   const layerAnswers = new Map<string, Promise<boolean>>()
   const samples = new Map<string, Promise<boolean>>()
 
   const servesLayer: PullProof['servesLayer'] = async (names, layer) => {
     const key = `${names.target}@${layer.digest}`
-    const answer = layerAnswers.get(key) ?? canReadLayer(target, names.target, layer)
-    layerAnswers.set(key, answer)
+    const answer = getOrCompute(layerAnswers, key, () => canReadLayer(target, names.target, layer))
     if (!(await answer.catch(() => false))) layerAnswers.delete(key)
     return answer
   }
@@ -87,16 +81,10 @@ export function createPullProof({
     async servesListedImage(names, reference, digest) {
       if (request.isSwitch && !ledger.isVerified(names, reference, digest))
         return isWhole(names, reference, digest)
-      const sample = samples.get(names.target) ?? trySample(names, reference, digest)
-      samples.set(names.target, sample)
+      const sample = getOrCompute(samples, names.target, () => trySample(names, reference, digest))
       return (await sample) || isWhole(names, reference, digest)
     },
   }
-}
-
-function hasDigest({ bytes }: Manifest, digest: string): boolean {
-  const algorithm = findAlgorithm(digest)
-  return algorithm === undefined || computeManifestDigest(bytes, algorithm) === digest
 }
 
 /**

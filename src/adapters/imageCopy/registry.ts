@@ -113,10 +113,8 @@ async function openRegistry(
     async hasBlob(repository, digest) {
       const call = { method: 'HEAD', at: `/v2/${repository}/blobs/${digest}` } as const
       // The redirect is not followed, because an object store may have signed its URL for GET only.
-      return (
-        (await discardBody(request(formatPullScope(repository), call, [200, 302, 307, 403, 404]))).status <
-        400
-      )
+      const reply = await discardBody(request(formatPullScope(repository), call, [200, 302, 307, 403, 404]))
+      return reply.status < 400
     },
     blob: (repository, digest) => downloadBlob(request, host, repository, digest),
     request,
@@ -212,23 +210,21 @@ function createManifestApi(
       return (index && listManifestParts(index))?.manifests.map(child => child.digest) ?? []
     },
     async put(repository, reference, { bytes, type, digest }) {
+      const isOftenRejected = getManifestRejectionAdvice({ bytes }) !== undefined || isBuildCache({ bytes })
       const call: RegistryRequest = {
         method: 'PUT',
         at: `/v2/${repository}/manifests/${reference}`,
         headers: { 'content-type': type },
         body: bytes,
-        // If the manifest has a format that registries often reject, stop retrying after 2 seconds. Docker Registry 2
-        // rejects such a manifest with status 500, which looks like a temporary error.
-        ...((getManifestRejectionAdvice({ bytes }) !== undefined || isBuildCache({ bytes })) && {
-          waitMs: 2000,
-        }),
+        // Docker Registry 2 rejects such a manifest with status 500, which looks like a temporary error.
+        ...(isOftenRejected && { waitMs: 2000 }),
       }
       const reply = await request(formatPushScope(repository), call, [201])
       await reply.body.dump()
-      const now = reply.headers.get('docker-content-digest') ?? digest
-      if (now !== digest && now !== computeManifestDigest(bytes, findAlgorithm(now)))
+      const stored = reply.headers.get('docker-content-digest') ?? digest
+      if (stored !== digest && stored !== computeManifestDigest(bytes, findAlgorithm(stored)))
         throw new RegistryError(
-          `the digest of ${repository} ${reference} changed from ${digest} to ${now}`,
+          `the digest of ${repository} ${reference} changed from ${digest} to ${stored}`,
           'the target registry converted the manifest, so it cannot store this image unchanged',
         )
     },

@@ -162,3 +162,10 @@ export async function* listEntries(
 export function hasStatus(error: unknown, ...statuses: readonly number[]): error is RegistryError {
   return error instanceof RegistryError && error.status !== undefined && statuses.includes(error.status)
 }
+
+export function fallBackOnStatus<T>(statuses: readonly number[], fallback: T): (error: unknown) => T {
+  return error => {
+    if (hasStatus(error, ...statuses)) return fallback
+    throw error
+  }
+}

@@ -15,7 +15,7 @@ import {
   type SkippedImage,
 } from '../../run/images.ts'
 import type { Registry } from './registry.ts'
-import { hasStatus } from './requests.ts'
+import { fallBackOnStatus } from './requests.ts'
 
 const MAX_LISTED_PROBLEMS = 5
 const MAX_EXAMPLES = 3
@@ -36,7 +36,8 @@ export async function selectRepositories(
   if (exactNames === undefined) {
     for await (const name of source.repositories.list(namespace => unlisted.add(namespace))) names.add(name)
     if (request.reverse)
-      for (const namespace of await listHiddenNamespaces(source, target, request)) unlisted.add(namespace)
+      for (const namespace of await listMigratedNamespacesHiddenFromLogin(source, target, request))
+        unlisted.add(namespace)
   }
   const stranded = [...unlisted].flatMap(namespace =>
     listSelectedPatterns(namespace, request).map(image => ({
@@ -69,25 +70,26 @@ export async function selectRepositories(
   return { pairs, stranded }
 }
 
-/** Lists the namespaces to which the old registry's repositories were copied, and that the new registry hides from this login. */
-async function listHiddenNamespaces(
+async function listMigratedNamespacesHiddenFromLogin(
   newRegistry: Registry,
   oldRegistry: Registry,
-  request: OpenImageCopy,
+  newToOldCopy: OpenImageCopy,
 ): Promise<readonly string[]> {
-  const { hidesNamespace } = newRegistry.repositories
-  if (hidesNamespace === undefined) return []
-  const { reverse: _, ...forward } = request
+  const { isNamespaceHiddenFromLogin } = newRegistry.repositories
+  if (isNamespaceHiddenFromLogin === undefined) return []
+  const { reverse: _isNewToOld, ...oldToNewCopy } = newToOldCopy
   const oldNames: string[] = []
   for await (const name of oldRegistry.repositories.list()) oldNames.push(name)
-  const namespaces = pairRepositories(oldNames, forward).pairs.map(({ target }) => getNamespace(target))
+  const { pairs } = pairRepositories(oldNames, oldToNewCopy)
+  const newNamespaces = new Set(pairs.map(({ target }) => getNamespace(target)))
   const hidden: string[] = []
-  for (const namespace of new Set(namespaces)) if (await hidesNamespace(namespace)) hidden.push(namespace)
+  for (const namespace of newNamespaces)
+    if (await isNamespaceHiddenFromLogin(namespace)) hidden.push(namespace)
   return hidden
 }
 
 /** Returns the path of the URL after `--from`, or of that after `--to` on the way back. The last renaming rule holds it. */
-function getPath({ map }: OpenImageCopy, registry: 'old' | 'new'): string | undefined {
+function findPathOfRegistryUrl({ map }: OpenImageCopy, registry: 'old' | 'new'): string | undefined {
   return /^(.+)\/\*$/.exec(map?.at(-1)?.split('=')[registry === 'old' ? 0 : 1] ?? '')?.[1]
 }
 
@@ -103,7 +105,7 @@ function requireListedRepositories(names: readonly string[], source: Registry, r
       `${source.host} lists no repository for ${describeLogin(request)}`,
       `use a login that may list them, or name them: --only team/app,team/web${request.reverse ? "; to go back without any image: --except '*'" : ''}`,
     )
-  const path = getPath(request, request.reverse ? 'new' : 'old')
+  const path = findPathOfRegistryUrl(request, request.reverse ? 'new' : 'old')
   if (path !== undefined) requireRepositoryBelow(path, names, source)
 }
 
@@ -126,7 +128,7 @@ async function requireImagesForEachPattern(
     if (!(await hasAnyImage(pairRepositories(names, alone).pairs, source, alone))) unmatched.push(pattern)
   }
   if (unmatched.length === 0) return
-  const path = getPath(request, 'old')
+  const path = findPathOfRegistryUrl(request, 'old')
   throw new EmptySelectionError(
     `--only ${unmatched.map(pattern => `'${pattern}'`).join(', ')} ${unmatched.length === 1 ? 'matches' : 'match'} no image in ${source.host}`,
     `give the repositories' full names in the old registry${path === undefined ? '' : `, which begin with '${path}/'`}, and check what ${describeLogin(request)} may pull`,
@@ -154,14 +156,11 @@ async function requirePathInOldRegistry(
   old: Registry,
   request: OpenImageCopy,
 ): Promise<void> {
-  const path = getPath(request, 'old')
+  const path = findPathOfRegistryUrl(request, 'old')
   if (path === undefined) return
   const below = pairs.filter(({ target }) => matchesAny([`${path}/*`], target))
   for (const { target } of below) {
-    const tags = await old.tags(target).catch((error: unknown) => {
-      if (hasStatus(error, 401, 403)) return undefined
-      throw error
-    })
+    const tags = await old.tags(target).catch(fallBackOnStatus([401, 403], undefined))
     if (tags !== undefined && tags.size > 0) return
   }
   // With exact names the user has spelled the path a second time, and the registry may not list its repositories.

@@ -2,16 +2,17 @@
  * A cache, a mirror or a second name of the source answers every read as the source does, so equal digests do not prove that
  * the target stores an image. The proofs here still hold when the source is gone.
  */
+import { getOrCompute } from '../../plan/cached.ts'
 import { getNamespace, type RepositoryPair } from '../../products/repositoryNames.ts'
 import { RegistryError } from '../../run/images.ts'
-import { isManaged, type Pass } from './lastPush.ts'
+import { isManagedByRunbook, type CopyPass } from './lastPush.ts'
 import type { ListedRepository } from './listRepository.ts'
 import { withProbeBlob } from './probeBlob.ts'
 import { hasStatus } from './requests.ts'
 
 /** Creates the function that says why the target's repository is no store of its own, if so. It probes a namespace once. */
 export function createStorageCheck(
-  pass: Pass,
+  pass: CopyPass,
 ): (repository: ListedRepository) => Promise<string | undefined> {
   const { request, source, target, ledger } = pass
   const probes = new Map<string, Promise<string | undefined>>()
@@ -27,17 +28,15 @@ export function createStorageCheck(
     const needsProof = request.isSwitch
       ? inTarget !== undefined && inTarget.tags.size > 0
       : tags.some(tag => inTarget?.tags.has(tag) === true && !ledger.hasPushed(names, tag))
-    if (isOwnStore || !needsProof || !pass.mayProbe) return undefined
-    const probe = probes.get(namespace) ?? probeStorage(names, pass)
-    probes.set(namespace, probe)
-    return probe
+    if (isOwnStore || !needsProof || !pass.maySendTestPush) return undefined
+    return getOrCompute(probes, namespace, () => probeStorage(names, pass))
   }
 }
 
 /** Checks that the target takes a push, and that the push does not show in the source. */
 async function probeStorage(
   names: RepositoryPair,
-  { request, source, target }: Pass,
+  { request, source, target }: CopyPass,
 ): Promise<string | undefined> {
   const isInSource = (digest: string): Promise<boolean> => source.hasBlob(names.source, digest)
   try {
@@ -64,11 +63,11 @@ export async function requireStoredImage(
   names: RepositoryPair,
   reference: string,
   digest: string,
-  { request, source, target, ledger, look }: Pass,
+  { request, source, target, ledger, isDryRun }: CopyPass,
 ): Promise<void> {
-  const mayFetch = target.repositories.vendor === 'other' && !isManaged(request.into)
-  if (!request.isSwitch || request.reverse || look || !mayFetch || ledger.hasPushed(names, reference, digest))
-    return
+  const mayFetchFromSource = target.repositories.vendor === 'other' && !isManagedByRunbook(request.into)
+  const isCutover = request.isSwitch && !request.reverse
+  if (!isCutover || isDryRun || !mayFetchFromSource || ledger.hasPushed(names, reference, digest)) return
   const manifest = await source.manifest(names.source, digest)
   if (manifest === null) return
   await target.put(names.target, digest, manifest).catch((error: unknown) => {

@@ -2,11 +2,10 @@ import type { RepositoryPair } from '../../products/repositoryNames.ts'
 import { RegistryError } from '../../run/images.ts'
 import { cacheByKey, forEachConcurrently } from './concurrency.ts'
 import { IncompleteImageError } from './download.ts'
-import type { Pass } from './lastPush.ts'
+import type { CopyPass } from './lastPush.ts'
 import {
   getManifestRejectionAdvice,
-  computeManifestDigest,
-  findAlgorithm,
+  hasDigest,
   isBuildCache,
   type ManifestPart,
   listManifestParts,
@@ -52,7 +51,7 @@ export interface ImageTransfer {
  * @param wasEmpty tells whether the target's repository had no tags when it was listed, and gets none from clients
  */
 export function createImageTransfer(
-  { request, source, target, proof }: Pick<Pass, 'request' | 'source' | 'target' | 'proof'>,
+  { request, source, target, proof }: Pick<CopyPass, 'request' | 'source' | 'target' | 'proof'>,
   onSubject: (names: RepositoryPair, digest: string) => void,
   wasEmpty: (names: RepositoryPair) => boolean,
 ): ImageTransfer {
@@ -150,8 +149,7 @@ export function createImageTransfer(
     const manifest = await source.manifest(names.source, digest)
     if (manifest === null)
       throw new IncompleteImageError(`${source.host} does not have its manifest ${digest}`)
-    const algorithm = findAlgorithm(digest)
-    if (algorithm !== undefined && computeManifestDigest(manifest.bytes, algorithm) !== digest)
+    if (!hasDigest(manifest, digest))
       throw new IncompleteImageError(
         `${source.host} returns a corrupt manifest for ${digest}: its checksum differs`,
       )

@@ -34,10 +34,7 @@ interface Session {
   readonly minChunkBytes: number
 }
 
-/**
- * Creates the functions that upload blobs to a registry.
- * @param chunkBytes if given, blobs are uploaded in chunks of this size; otherwise each blob is sent in one request
- */
+/** @param chunkBytes if given, blobs are uploaded in chunks of this size; otherwise each blob is sent in one request */
 export function createUploadApi(request: CheckedRequest, url: string, chunkBytes?: number): UploadApi {
   let acceptsChunks = chunkBytes !== undefined
   let maxBodyBytes = chunkBytes ?? MIN_CHUNK_BYTES
@@ -74,11 +71,8 @@ export function createUploadApi(request: CheckedRequest, url: string, chunkBytes
     async mount(repository, digest, from) {
       try {
         const scope = `${formatPushScope(repository)} ${formatPullScope(from)}`
-        const session = await startUpload(
-          repository,
-          `?mount=${digest}&from=${encodeURIComponent(from)}`,
-          scope,
-        )
+        const query = `?mount=${digest}&from=${encodeURIComponent(from)}`
+        const session = await startUpload(repository, query, scope)
         if (session.status === 201) return true
         await cancelUpload(session)
       } catch (error) {
@@ -88,10 +82,8 @@ export function createUploadApi(request: CheckedRequest, url: string, chunkBytes
     },
     async upload(repository, digest, body, bytes) {
       const [algorithm = ''] = digest.split(':')
-      const session = await startUpload(
-        repository,
-        algorithm === 'sha256' ? '' : `?digest-algorithm=${algorithm}`,
-      )
+      const query = algorithm === 'sha256' ? '' : `?digest-algorithm=${algorithm}`
+      const session = await startUpload(repository, query)
       const size = Math.max(maxBodyBytes, session.minChunkBytes)
       const isSmall = bytes !== undefined && bytes <= size
       const isChunked = acceptsChunks && !isSmall
@@ -140,11 +132,8 @@ async function sendChunk(
     const body = chunk.subarray(start - offset)
     try {
       const call = { method: 'PATCH', at, headers, body, ...UPLOAD_OPTIONS } as const
-      session.location = resolveNextUploadUrl(
-        await discardBody(request(scope, call, [201, 202, 204])),
-        at,
-        url,
-      )
+      const reply = await discardBody(request(scope, call, [201, 202, 204]))
+      session.location = resolveNextUploadUrl(reply, at, url)
       return
     } catch (error) {
       if (attemptsLeft === 0 || !(error instanceof RegistryError)) throw error

@@ -12,7 +12,7 @@ export interface RepositoryApi {
    */
   readonly list: (onUnlisted?: (namespace: string) => void) => AsyncIterable<string>
   /** True if a namespace may exist although `list` has not shown it to this login. */
-  readonly hidesNamespace?: (namespace: string) => Promise<boolean>
+  readonly isNamespaceHiddenFromLogin?: (namespace: string) => Promise<boolean>
   /**
    * Returns false if the repository is known to be missing. Ask this before reading from a repository: DTR and Harbor answer
    * such a read with a misleading 401 if the repository is missing.

@@ -1,12 +1,12 @@
 /** Keeps a copy from showing an image to more people than the source does. */
 import { formatOldName, getNamespace, matchesAny } from '../../products/repositoryNames.ts'
 import type { OpenImageRegistry } from '../../run/images.ts'
-import type { Pass } from './lastPush.ts'
+import type { CopyPass } from './lastPush.ts'
 import type { ListedRepository } from './listRepository.ts'
 import { formatPullScope } from './login.ts'
 import { withProbeBlob } from './probeBlob.ts'
 import type { Registry } from './registry.ts'
-import { discardBody, hasStatus } from './requests.ts'
+import { discardBody, fallBackOnStatus } from './requests.ts'
 import { createUploadApi } from './upload.ts'
 
 const MAX_LISTED_MEMBERS = 10
@@ -20,7 +20,10 @@ const hasLogin = ({ login, token, helper }: OpenImageRegistry): boolean =>
  * Says why nothing may be pushed to a repository, if it is private in the source and public in the target. Warns of a wider
  * audience that is no reason to refuse.
  */
-export async function checkVisibility(repository: ListedRepository, pass: Pass): Promise<string | undefined> {
+export async function checkVisibility(
+  repository: ListedRepository,
+  pass: CopyPass,
+): Promise<string | undefined> {
   const { names, inTarget } = repository
   const { request, source, target } = pass
   const oldName = formatOldName(names, request)
@@ -54,7 +57,7 @@ export async function checkVisibility(repository: ListedRepository, pass: Pass):
 /** True if two repositories are one that was migrated, and not just namesakes: the ledger says so, or they agree on a tag. */
 async function wasMigrated(
   { names, inSource, inTarget }: ListedRepository,
-  { source, target, ledger }: Pass,
+  { source, target, ledger }: CopyPass,
 ): Promise<boolean> {
   const oldTags = [...(inTarget?.tags ?? [])]
   if (ledger.hasRepository(names) || oldTags.some(tag => ledger.get(names, tag) !== undefined)) return true
@@ -71,68 +74,51 @@ async function isPublic(registry: Registry, repository: string): Promise<boolean
   return settings?.isPublic ?? canAnybodyRead(registry, repository, 'tags/list')
 }
 
-async function canAnybodyRead(
-  registry: Registry,
-  repository: string,
-  path: string,
-): Promise<boolean | undefined> {
+function canAnybodyRead(registry: Registry, repository: string, path: string): Promise<boolean | undefined> {
   const call = { method: 'GET', at: `/v2/${repository}/${path}` } as const
-  try {
-    const { status } = await discardBody(
-      registry.requestAnonymously(formatPullScope(repository), call, [200, 404]),
-    )
-    return status === 200 ? true : undefined
-  } catch (error) {
-    if (hasStatus(error, ...LOGIN_REFUSALS)) return false
-    throw error
-  }
+  return discardBody(registry.requestAnonymously(formatPullScope(repository), call, [200, 404]))
+    .then(({ status }) => (status === 200 ? true : undefined))
+    .catch(fallBackOnStatus(LOGIN_REFUSALS, false))
 }
 
 /** Tests whether a client without a login could pull from a repository that has no image yet. */
 async function probeIfRepositoryIsPublic(
   repository: string,
-  { target, look: isDryRun }: Pass,
+  { target, isDryRun }: CopyPass,
 ): Promise<boolean> {
   // The test push creates the repository, which a comparison must not do.
   if (isDryRun) return false
   await target.repositories.prepare(repository)
   const isBlobPublic = (digest: string) => canAnybodyRead(target, repository, `blobs/${digest}`)
-  try {
-    return (await withProbeBlob(target, repository, isBlobPublic)) === true
-  } catch (error) {
-    // The images' own pushes will be refused too, and are then named one by one.
-    if (hasStatus(error, 403, 404, 405)) return false
-    throw error
-  }
+  // The images' own pushes will be refused too, and are then named one by one.
+  const ifPushIsRefused = fallBackOnStatus([403, 404, 405], false)
+  return (await withProbeBlob(target, repository, isBlobPublic).catch(ifPushIsRefused)) === true
 }
 
 async function acceptsAnonymousPushes(
   repository: string,
-  { request, target, mayProbe }: Pass,
+  { request, target, maySendTestPush }: CopyPass,
 ): Promise<boolean> {
-  if (!hasLogin(request.into)) return true
-  const isKnownVendor = target.repositories.vendor !== 'other'
-  if (!mayProbe || isKnownVendor) return false
-  const uploads = createUploadApi(target.requestAnonymously, request.into.url)
-  return uploads.acceptsPushes(repository).catch((error: unknown) => {
-    if (hasStatus(error, ...LOGIN_REFUSALS)) return false
-    throw error
-  })
+  const copyItselfPushesAnonymously = !hasLogin(request.into)
+  if (copyItselfPushesAnonymously) return true
+  const vendorAlwaysRequiresLogin = target.repositories.vendor !== 'other'
+  if (vendorAlwaysRequiresLogin || !maySendTestPush) return false
+  const anonymousUploads = createUploadApi(target.requestAnonymously, request.into.url)
+  return anonymousUploads.acceptsPushes(repository).catch(fallBackOnStatus(LOGIN_REFUSALS, false))
 }
 
-async function warnOfMembers(repository: string, { request, target }: Pass): Promise<void> {
+async function warnOfMembers(repository: string, { request, target }: CopyPass): Promise<void> {
   const members = (await target.repositories.listReaders?.(repository)) ?? []
   const others = members.filter(name => name !== request.into.login?.username)
   if (others.length === 0) return
-  const more =
-    others.length > MAX_LISTED_MEMBERS ? ` and ${String(others.length - MAX_LISTED_MEMBERS)} more` : ''
+  const more = others.length > MAX_LISTED_MEMBERS ? ` and ${others.length - MAX_LISTED_MEMBERS} more` : ''
   target.warnings.add(
     `project ${getNamespace(repository)} exists in ${target.host}, and its members can pull the private images that are copied there: ${others.slice(0, MAX_LISTED_MEMBERS).join(', ')}${more}`,
   )
 }
 
 /** Warns of the target's replication rules that pass images on, or that fetch them from the source again. */
-export async function warnOfReplications({ source, target }: Pass): Promise<void> {
+export async function warnOfReplications({ source, target }: CopyPass): Promise<void> {
   for (const { name, direction, url } of (await target.repositories.listReplications?.()) ?? []) {
     const host = URL.canParse(url) ? new URL(url).host : url
     const rule = `the replication rule '${name}' of ${target.host}`

@@ -33,10 +33,8 @@ export function readSecretCommand(text: string, { env, folder }: SecretSources):
   if (error) {
     const code = (error as NodeJS.ErrnoException).code ?? ''
     if (code === 'ENOENT') return { error: `there is no program '${program}' on this machine` }
-    return {
-      error:
-        code === 'ETIMEDOUT' ? `'${program}' gave no answer within 60 s` : `'${program}' failed (${code})`,
-    }
+    if (code === 'ETIMEDOUT') return { error: `'${program}' gave no answer within 60 s` }
+    return { error: `'${program}' failed (${code})` }
   }
   const lastError = stderr.trim().split('\n').at(-1) ?? ''
   if (status !== 0)

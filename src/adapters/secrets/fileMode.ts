@@ -11,13 +11,18 @@ export function findSecretFilePermissionProblem(
 ): string | undefined {
   const mode = statSync(path).mode & 0o777
   if ((mode & 0o077) === 0) return undefined
-  try {
-    // Test for a read-only mount by setting the mode that the file already has. On such a mount, this fails with EROFS.
-    chmod(path, mode)
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'EROFS') return undefined
-  }
+  if (isOnReadOnlyMount(path, mode, chmod)) return undefined
   return `${path} is accessible to other users (mode ${mode.toString(8).padStart(4, '0')}); restrict it with chmod 0600`
+}
+
+function isOnReadOnlyMount(path: string, currentMode: number, chmod: typeof chmodSync): boolean {
+  const attemptHarmlessWrite = (): void => chmod(path, currentMode)
+  try {
+    attemptHarmlessWrite()
+    return false
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EROFS'
+  }
 }
 
 export function describeReadError(path: string, error: unknown): string {

@@ -1,6 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import { readFileSync, statSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
+import { visitNestedObjects } from '../../plan/collections.ts'
 import { toUtf8 } from '../../plan/encoding.ts'
 import { BINARY_MARK, EXACT_FILE } from '../../plan/exactFile.ts'
 import { noteResolvedSecret } from '../../run/redact.ts'
@@ -15,14 +16,9 @@ import type { SecretSources, SecretResult } from './sources.ts'
 /** Returns all `{secret: …}` references nested in a value, sorted and without duplicates. */
 export function listSecretReferences(value: unknown): readonly string[] {
   const references = new Set<string>()
-  const visit = (node: unknown): void => {
-    if (Array.isArray(node)) node.forEach(visit)
-    else if (typeof node === 'object' && node !== null) {
-      if ('secret' in node && typeof node.secret === 'string') references.add(node.secret)
-      Object.values(node).forEach(visit)
-    }
-  }
-  visit(value)
+  visitNestedObjects(value, node => {
+    if ('secret' in node && typeof node.secret === 'string') references.add(node.secret)
+  })
   return [...references].sort()
 }
 
@@ -54,16 +50,16 @@ export async function readSecretsToMask(
   references: readonly string[],
   sources: SecretSources,
 ): Promise<readonly string[]> {
-  const unread: string[] = []
+  const unreadable: string[] = []
   for (const reference of references) {
     try {
       await fetchSecrets([reference], sources)
     } catch (error) {
       if (!(error instanceof CommandError)) throw error
-      unread.push(reference)
+      unreadable.push(reference)
     }
   }
-  return unread
+  return unreadable
 }
 
 /**
@@ -113,11 +109,10 @@ function readSecret(reference: string, { env, folder }: SecretSources): SecretRe
     if (value === undefined) return { error: `the environment variable ${target} is not set` }
     return value === '' ? { error: `the environment variable ${target} is empty` } : { value }
   }
-  if (kind === 'file' || kind === 'bytes')
-    return readSecretFile(
-      isAbsolute(target) ? target : join(folder, target),
-      reference.startsWith(EXACT_FILE),
-    )
+  if (kind === 'file' || kind === 'bytes') {
+    const path = isAbsolute(target) ? target : join(folder, target)
+    return readSecretFile(path, reference.startsWith(EXACT_FILE))
+  }
   if (kind === 'cmd') return readSecretCommand(target, { env, folder })
   if (kind === 'prompt') return promptForSecret(target, env)
   if (reference.startsWith('age:'))

@@ -17,8 +17,8 @@ const TAG_BYTES = 16
 const MAX_HEADER_BYTES = 256 * 1024
 
 export interface StreamCipher {
-  sealed(bytes: Bytes): Bytes
-  opened(bytes: Bytes): Bytes
+  encrypt(bytes: Bytes): Bytes
+  decrypt(bytes: Bytes): Bytes
 }
 
 /**
@@ -32,7 +32,7 @@ export function createAgeCipher(
   secret: (reference: string) => string,
 ): StreamCipher {
   return {
-    async *sealed(bytes) {
+    async *encrypt(bytes) {
       const { header, fileKey } = await createHeader(recipients)
       const nonce = randomBytes(NONCE_BYTES)
       yield Buffer.concat([header, nonce])
@@ -43,7 +43,7 @@ export function createAgeCipher(
         await reader.close()
       }
     },
-    async *opened(bytes) {
+    async *decrypt(bytes) {
       const { Decrypter } = await import('age-encryption')
       const decrypter = new Decrypter()
       const keys = secret(identity.secret)

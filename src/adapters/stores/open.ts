@@ -28,10 +28,8 @@ export interface OpenStoreOptions {
 export function openStore(declared: StoreAddress, options: OpenStoreOptions): Store {
   const sandbox = requireSameSandbox(options.folder)
   const store = sandbox === undefined ? declared : moveIntoSandbox(declared, options.folder, sandbox)
-  const { secret } = options
   const raw = openRawStore(store, options)
-  const seal = store.age && createAgeCipher(store.age.recipients, store.age.identity, secret)
-  const get = (name: string): Bytes => (seal ? seal.opened(raw.get(name)) : raw.get(name))
+  const cipher = store.age && createAgeCipher(store.age.recipients, store.age.identity, options.secret)
   return {
     async put(name, bytes, expected) {
       const hash = createSha256()
@@ -44,11 +42,11 @@ export function openStore(declared: StoreAddress, options: OpenStoreOptions): St
         }
       })()
       // Do not encrypt a backup's metadata and checksums: they hold no secrets, and listing must work without the key.
-      await raw.put(name, seal && !isStoredUnencrypted(name) ? seal.sealed(counted) : counted, expected)
+      await raw.put(name, cipher && !isStoredUnencrypted(name) ? cipher.encrypt(counted) : counted, expected)
       return { bytes: size, sha256: await hash.digest() }
     },
     discardUnfinished: async name => raw.discardUnfinished?.(name),
-    get: name => (isStoredUnencrypted(name) ? raw.get(name) : get(name)),
+    get: name => (cipher && !isStoredUnencrypted(name) ? cipher.decrypt(raw.get(name)) : raw.get(name)),
     opened: decryptOpenPgp,
     text: (name, mayBlock) => raw.text(name, mayBlock),
     folders: async () => [...(await raw.folders())].sort(),

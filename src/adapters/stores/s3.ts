@@ -151,10 +151,8 @@ async function uploadInParts(
     }
     // S3 can respond with status 200 and then report an error in the body.
     if (!requireSuccess(completed, failure).text.includes('<Error>')) return
-    throw createS3Error(
-      failure,
-      readXmlElement(completed.text, 'Message') ?? 'the parts were not put together',
-    )
+    const reason = readXmlElement(completed.text, 'Message') ?? 'the parts were not put together'
+    throw createS3Error(failure, reason)
   } catch (error) {
     await ask({ method: 'DELETE', url: uploadUrl }).catch(() => undefined)
     throw error
@@ -167,16 +165,13 @@ async function* downloadObject({ open, clock }: S3Client, url: string, name: str
   let offset = 0
   let etag: string | undefined
   for (let interruptions = 0; ;) {
-    const headers =
-      offset === 0
-        ? {}
-        : { Range: `bytes=${String(offset)}-`, ...(etag !== undefined && { 'If-Match': etag }) }
-    const response = await open({ method: 'GET', url, headers })
+    const remainingRange = { Range: `bytes=${offset}-`, ...(etag !== undefined && { 'If-Match': etag }) }
+    const response = await open({ method: 'GET', url, headers: offset === 0 ? {} : remainingRange })
     if (!response.ok) {
-      const answer = await readWholeResponse(response)
-      if (readXmlElement(answer.text, 'Code') === 'NoSuchKey')
+      const text = await response.text().catch(() => '')
+      if (readXmlElement(text, 'Code') === 'NoSuchKey')
         throw new DamagedFileError(`${failure}: 404 NoSuchKey`, 'put the file back, or take another set')
-      requireSuccess({ ...answer, mayBeDone: false }, failure)
+      requireSuccess({ status: response.status, headers: response.headers, text, mayBeDone: false }, failure)
     }
     if (offset > 0 && response.status !== 206)
       throw createS3Error(failure, 'it broke off, and the store gives no ranges')
@@ -206,10 +201,6 @@ export function partSize(index: number, expected = 0): number {
   const planned = Math.max(MIN_PART_BYTES, Math.ceil(encryptedBytes / PLANNED_PARTS / MIB) * MIB)
   const doublings = Math.max(0, Math.ceil((index + 1 - PLANNED_PARTS) / PARTS_PER_DOUBLING))
   return Math.min(MAX_PART_BYTES, planned * 2 ** doublings)
-}
-
-async function readWholeResponse(response: Response): Promise<Omit<S3Answer, 'mayBeDone'>> {
-  return { status: response.status, headers: response.headers, text: await response.text().catch(() => '') }
 }
 
 function requireSuccess(response: S3Answer, failure: string): S3Answer {

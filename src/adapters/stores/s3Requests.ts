@@ -125,12 +125,9 @@ export function createS3Client({ env = {}, clock = createSteadyClock(), ca, ...a
       }
     }
     const waitMs = hasAnswered ? WAIT_MS : FIRST_WAIT_MS
+    const policy = { isRepeatable: true, waitMs, hasTransientError }
     try {
-      const answer = await sendWithRetries(
-        clock,
-        { isRepeatable: true, waitMs, isPassing: isTransientError },
-        trackedAttempt,
-      )
+      const answer = await sendWithRetries(clock, policy, trackedAttempt)
       hasAnswered ||= answer.status < 400
       return Object.assign(answer, { mayBeDone })
     } catch (error) {
@@ -164,7 +161,7 @@ function listPieces(body: S3Request['body'] = []): readonly Uint8Array[] {
   return typeof body === 'string' ? [Buffer.from(body)] : body
 }
 
-function isTransientError(answer: object): boolean {
+function hasTransientError(answer: object): boolean {
   return 'text' in answer && typeof answer.text === 'string' && TRANSIENT_ERROR.test(answer.text)
 }
 

@@ -14,8 +14,8 @@ export async function requireWorkingDecryptionKey(
   if (getSandbox() !== undefined) return
   const cipher = createAgeCipher(recipients, identity, secret)
   try {
-    const ciphertext = await buffer(cipher.sealed(Readable.from([Uint8Array.of(0)])))
-    await buffer(cipher.opened(Readable.from([ciphertext])))
+    const ciphertext = await buffer(cipher.encrypt(Readable.from([Uint8Array.of(0)])))
+    await buffer(cipher.decrypt(Readable.from([ciphertext])))
   } catch (error) {
     if (error instanceof CommandError || !(error instanceof Error)) throw error
     throw new CommandError(

@@ -16,7 +16,7 @@ export const SANDBOX_STATE = '.runbook-sandbox'
 const LOCAL_PROGRAMS = ['git', 'gpg', 'ssh-keygen']
 
 let sealedFolder: string | undefined
-let isExempt = false
+let mayReachNetworkAndPrograms = false
 
 /** Returns the sandbox that contains a folder. Either of its two marks is enough. */
 export function findSandbox(start: string): string | undefined {
@@ -64,11 +64,11 @@ export function sealProcess(folder: string): void {
 
 /** Lets one synchronous action through the wall: for the sandbox's own server, and for the user's pager. */
 export function bypassSeal<T>(action: () => T): T {
-  isExempt = true
+  mayReachNetworkAndPrograms = true
   try {
     return action()
   } finally {
-    isExempt = false
+    mayReachNetworkAndPrograms = false
   }
 }
 
@@ -76,7 +76,7 @@ export function bypassSeal<T>(action: () => T): T {
 function guardMethod(owner: object, name: string, describe: (argument: unknown) => string | undefined): void {
   const original = Reflect.get(owner, name) as (...args: unknown[]) => unknown
   Reflect.set(owner, name, function (this: unknown, ...args: unknown[]) {
-    const action = isExempt ? undefined : describe(args[0])
+    const action = mayReachNetworkAndPrograms ? undefined : describe(args[0])
     if (action === undefined) return original.apply(this, args)
     // End the process, because the caller would take an error for a network fault and try again.
     process.stderr.write(
@@ -96,12 +96,13 @@ function describeProgram(program: unknown): string | undefined {
 }
 
 /** Calls `use` with the path of a sandbox's control socket. The path is relative, as it may have only about 100 bytes. */
-export function withControlSocket<T>(folder: string, use: (path: string) => T): T {
-  const before = process.cwd()
-  process.chdir(folder)
+export function withControlSocket<T>(sandboxFolder: string, use: (path: string) => T): T {
+  const relativePathWithinLengthLimit = join(SANDBOX_STATE, 'server.sock')
+  const previousFolder = process.cwd()
+  process.chdir(sandboxFolder)
   try {
-    return bypassSeal(() => use(join(SANDBOX_STATE, 'server.sock')))
+    return bypassSeal(() => use(relativePathWithinLengthLimit))
   } finally {
-    process.chdir(before)
+    process.chdir(previousFolder)
   }
 }

@@ -27,28 +27,27 @@ export const COMMANDS_WITH_SET_FLAG = [
   ...['plan', 'run', 'stop', 'check'].map(word => `drill ${word}`),
 ]
 
-interface SetValues {
+interface SetFlags {
   /** The playbook's path as typed on the command line. */
-  readonly named: string
-  readonly set: readonly string[]
+  readonly typedPath: string
+  readonly assignments: readonly string[]
 }
 
 /** The `--set` values by playbook path. They come from the command line, a saved plan or a stored run. */
-const setValuesByPath = new Map<string, SetValues>()
+const setFlagsByAbsolutePath = new Map<string, SetFlags>()
 
 /** Stores a playbook's `--set` values, for loading the playbook again and for suggested commands. */
-export function rememberSetValues(path: string, named: string, assignments: readonly string[] = []): void {
-  if (assignments.length > 0) setValuesByPath.set(path, { named, set: assignments })
+export function rememberSetValues(path: string, typed: string, assignments: readonly string[] = []): void {
+  if (assignments.length > 0) setFlagsByAbsolutePath.set(path, { typedPath: typed, assignments })
 }
 
-/** Returns the `--set` values of a playbook, given by its absolute path or as it was typed. */
-export function getSetValues(file: string): readonly string[] {
-  const values =
-    setValuesByPath.get(file) ?? [...setValuesByPath.values()].find(({ named }) => named === file)
-  return values?.set ?? []
+export function getSetValues(playbookPath: string): readonly string[] {
+  const byAbsolutePath = setFlagsByAbsolutePath.get(playbookPath)
+  const byTypedPath = [...setFlagsByAbsolutePath.values()].find(flags => flags.typedPath === playbookPath)
+  return (byAbsolutePath ?? byTypedPath)?.assignments ?? []
 }
 
 /** Forgets all values. Only tests need that, since many of them run in one process. */
 export function forgetSetValues(): void {
-  setValuesByPath.clear()
+  setFlagsByAbsolutePath.clear()
 }

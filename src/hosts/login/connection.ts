@@ -112,7 +112,7 @@ async function logIn(
 
     enterPhase(tunnel === undefined ? 'connect' : 'banner')
     if (tunnel === undefined) socket.once('connect', () => enterPhase('banner'))
-    const hurry = (seconds = options.tcpTimeoutSeconds ?? Infinity): void => {
+    const shortenTcpTimeout = (seconds = options.tcpTimeoutSeconds ?? Infinity): void => {
       if (phase !== 'connect' || seconds >= connectTimeoutSeconds) return
       clearTimeout(timer)
       const giveUp = () =>
@@ -120,8 +120,8 @@ async function logIn(
       // A busy process sees its timers before its sockets.
       timer = setTimeout(() => setImmediate(giveUp), seconds * 1000)
     }
-    if (net.isIP(route.address)) hurry()
-    else socket.once('lookup', () => hurry())
+    if (net.isIP(route.address)) shortenTcpTimeout()
+    else socket.once('lookup', () => shortenTcpTimeout())
     client.on('handshake', () => {
       if (phase === 'banner') enterPhase('auth')
     })

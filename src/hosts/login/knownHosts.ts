@@ -141,13 +141,10 @@ export function matchesWildcard(pattern: string, text: string): boolean {
   let lastStarIndex = -1
   let starMatchEnd = 0
   while (textIndex < text.length) {
-    if (patternIndex < pattern.length && pattern[patternIndex] === '*') {
+    if (pattern[patternIndex] === '*') {
       lastStarIndex = patternIndex++
       starMatchEnd = textIndex
-    } else if (
-      patternIndex < pattern.length &&
-      (pattern[patternIndex] === '?' || pattern[patternIndex] === text[textIndex])
-    ) {
+    } else if (pattern[patternIndex] === '?' || pattern[patternIndex] === text[textIndex]) {
       patternIndex++
       textIndex++
     } else if (lastStarIndex >= 0) {

@@ -42,10 +42,11 @@ export async function openControlMaster(
   const logFile = privateFolder.file('l')
   const unsetFields = options.open?.[host.name] ?? []
   const user = (unsetFields.includes('user') ? config?.user : undefined) ?? host.user
+  const hostWithUser = { ...host, user }
   const where = `${host.name} (${user}@${config?.hostname ?? host.address}, by ssh)`
   const sudoPassword = typeof host.sudo === 'object' ? await options.secret(host.sudo.secret) : undefined
   const extraArgs = ['-S', controlSocket, '-v', '-E', logFile]
-  const { code, late, stderr } = await startMasterProcess(program, host, user, options, context, extraArgs)
+  const { code, late, stderr } = await startMasterProcess(program, hostWithUser, options, context, extraArgs)
   const logText = readLogOrEmpty(logFile)
   const seconds = options.connectTimeoutSeconds
   if (code !== 0)
@@ -73,7 +74,7 @@ export async function openControlMaster(
 
   const shell = (): Promise<Shell> => {
     const channel = spawnAsStream(program, [...sessionArgs, '-T', 'master', buildShellCommand(host.sudo)])
-    return openShellOnChannel(channel, { ...host, user }, sudoPassword, options, stderr => {
+    return openShellOnChannel(channel, hostWithUser, sudoPassword, options, stderr => {
       if (/refused by peer|open failed/i.test(stderr)) return new ChannelRefused(stderr)
       if (!isAlive()) closed = true
       return new ShellLost(false, closed ? '' : stderr)
@@ -98,7 +99,6 @@ export async function openControlMaster(
 async function startMasterProcess(
   program: string,
   host: Host,
-  user: string,
   options: SshOptions,
   context: MasterContext,
   extraArgs: readonly string[],
@@ -118,13 +118,13 @@ async function startMasterProcess(
   const askpass = await privateFolder.asking(async prompt => {
     clearTimeout(timer)
     try {
-      return await answerSshPrompt(prompt, host, user, options, config)
+      return await answerSshPrompt(prompt, host, options, config)
     } finally {
       restartTimer()
     }
   })
   restartTimer()
-  const args = [...buildMasterArgs(host, user, options, context), ...extraArgs, '-N', '-f']
+  const args = [...buildMasterArgs(host, options, context), ...extraArgs, '-N', '-f']
   const address = stripIpv6Brackets(host.address)
   // A file, because a master in the background would keep a pipe open.
   const stderrFile = privateFolder.file('e')
@@ -185,7 +185,6 @@ async function openShellOnChannel(
 
 function buildMasterArgs(
   host: Host,
-  user: string,
   options: SshOptions,
   { privateFolder, home, config, through }: MasterContext,
 ): string[] {
@@ -196,7 +195,7 @@ function buildMasterArgs(
   const args = [
     ...(options.openssh?.file === undefined ? [] : ['-F', options.openssh.file]),
     '-l',
-    user,
+    host.user,
     ...(unsetFields.includes('port') ? [] : ['-p', String(host.port)]),
     ...set('ControlMaster', 'yes'),
     ...set('ControlPersist', String(PERSIST_SECONDS)),
@@ -233,7 +232,6 @@ function buildMasterArgs(
 async function answerSshPrompt(
   prompt: string,
   host: Host,
-  user: string,
   options: SshOptions,
   config: SshConfig | undefined,
 ): Promise<string | undefined> {
@@ -241,7 +239,8 @@ async function answerSshPrompt(
   if (keyFile !== undefined) return options.passphrase?.(keyFile)
   if (!/password/i.test(prompt) || host.password === undefined) return undefined
   const names = [host.address, config?.hostname, config?.hostKeyAlias].filter(name => name !== undefined)
-  const isForThisHost = names.some(name => prompt.toLowerCase().includes(`${user}@${name}`.toLowerCase()))
+  const logins = names.map(name => `${host.user}@${name}`.toLowerCase())
+  const isForThisHost = logins.some(login => prompt.toLowerCase().includes(login))
   const hasProxy = config?.proxyJump !== undefined || config?.proxyCommand !== undefined
   const mayBeForJumpHost = hasProxy || /\S+@\S+/.test(prompt)
   if (!isForThisHost && mayBeForJumpHost) return undefined

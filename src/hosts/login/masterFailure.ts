@@ -30,9 +30,7 @@ export function explainMasterFailure(exit: MasterExit): Unreachable {
   const notice = listMessageLines(stderr).join(' ')
   const errorText = lines.join(' ')
   const lastLines = lines.slice(-3).join('; ')
-  if (
-    /REMOTE HOST IDENTIFICATION HAS CHANGED|Host key verification failed|host key is known/i.test(errorText)
-  )
+  if (UNTRUSTED_HOST_KEY.test(errorText))
     return unreachable('hostkey', describeHostKeyProblem(errorText, log), suggestFixForHostKey(errorText))
   if (/marked as revoked|REVOKED HOST KEY/i.test(errorText))
     return unreachable('hostkey', lastLines, REVOKED_KEY_HELP)
@@ -71,6 +69,8 @@ function listMessageLines(output: string): readonly string[] {
 }
 
 const VERBOSE_LINE = /^(debug\d:|OpenSSH_|@@|Authenticated to |Transferred: |Bytes per second: )/
+const UNTRUSTED_HOST_KEY =
+  /REMOTE HOST IDENTIFICATION HAS CHANGED|Host key verification failed|host key is known/i
 const KEY_ERROR_LINE = /^(Load key|Load certificate|Permissions|sign_and_send_pubkey)/
 const REVOKED_KEY_HELP = 'Do not connect to this host until its revoked SSH host key has been replaced.'
 const INSTALL_SSH_HELP = 'Install an OpenSSH client, or take "transport: openssh" out of the playbook.'

@@ -57,17 +57,17 @@ export async function resolveRoute(host: Host, options: SshOptions, home: string
   const unusable: string[] = []
   const expand = (text: string): string[] => {
     const expanded = expandTokens(text, tokens)
-    if (expanded === undefined) unusable.push(`${text}: it contains an unsupported % token; ${USE_OPENSSH}`)
-    return expanded === undefined
-      ? []
-      : [expanded.replaceAll(/\$\{(\w+)\}/g, (_, name: string) => process.env[name] ?? '')]
+    const readVariable = (_: string, name: string): string => process.env[name] ?? ''
+    if (expanded !== undefined) return [expanded.replaceAll(/\$\{(\w+)\}/g, readVariable)]
+    unusable.push(`${text}: it contains an unsupported % token; ${USE_OPENSSH}`)
+    return []
   }
   const identities =
     host.identityFile !== undefined
       ? [{ file: host.identityFile, wanted: true }]
       : (config?.identityFiles ?? DEFAULT_KEYS).flatMap(expand).map(file => ({ file, wanted: false }))
-  for (const file of host.identityFile === undefined ? (config?.certificateFiles ?? []) : [])
-    unusable.push(describeUnusableCertificate(file))
+  if (host.identityFile === undefined && config !== undefined)
+    unusable.push(...config.certificateFiles.map(describeUnusableCertificate))
   const proxy = resolveProxy(host, config, tokens)
   return {
     address,

@@ -149,10 +149,7 @@ export function createSshConfigReader(
   }
 }
 
-/**
- * Runs `ssh -G` on the given configuration text.
- * The text is piped in instead of saved to a temporary file, because there may be no writable folder.
- */
+/** The text is piped in instead of saved to a temporary file, because there may be no writable folder. */
 function querySshSettingsFromConfigText(
   sshProgram: string,
   configText: string,
@@ -206,18 +203,15 @@ export function parseSshConfig(text: string, originalHost: string): SshConfig {
     bindInterface === undefined
       ? undefined
       : findInterfaceAddress(bindInterface, family === 'inet6' ? 'IPv6' : 'IPv4')
-  const unsupportedSettings = [
-    ...(bindInterface !== undefined && interfaceAddress === undefined
-      ? [`BindInterface ${bindInterface}`]
-      : []),
-    ...['RevokedHostKeys', 'KnownHostsCommand'].flatMap(name => {
-      const value = firstValue(name.toLowerCase())
-      return value === undefined ? [] : [`${name} ${value}`]
-    }),
-    ...(firstValue('proxyusefdpass') === 'yes' && firstValue('proxycommand') !== undefined
-      ? ['ProxyUseFdpass yes']
-      : []),
-  ]
+  const unsupportedSettings: string[] = []
+  if (bindInterface !== undefined && interfaceAddress === undefined)
+    unsupportedSettings.push(`BindInterface ${bindInterface}`)
+  for (const name of ['RevokedHostKeys', 'KnownHostsCommand']) {
+    const value = firstValue(name.toLowerCase())
+    if (value !== undefined) unsupportedSettings.push(`${name} ${value}`)
+  }
+  if (firstValue('proxyusefdpass') === 'yes' && firstValue('proxycommand') !== undefined)
+    unsupportedSettings.push('ProxyUseFdpass yes')
   const optional = {
     user: firstValue('user'),
     // Keep the value 'none' for IdentityAgent, because it disables the ssh-agent rather than meaning "unset".

@@ -82,16 +82,22 @@ export function buildBatchCalls(
   ]
 }
 
+/** The names of the host's shell functions for checks. */
+const CHECK_CALLS = { runCommand: 'glance', testPathExists: 'there', inspectPath: 'see' } as const
+const NO_TIMEOUT = 0
+
 function encodeCheckAsRemoteCall(role: CheckRole, { line, check }: BatchCheck): BatchCall {
   const pathQuery = parsePathQueryCommand(line.argv)
-  const resultPatterns = { holds: check.holds, known: check.known }
+  const { holds, known, quick: returnsImmediately } = check
+  const resultPatterns = { holds, known }
   if (pathQuery === undefined) {
-    const timeoutSeconds = check.quick ? 0 : CHECK_TIMEOUT_SECONDS
-    return { call: 'glance', role, seconds: timeoutSeconds, ...resultPatterns, line }
+    const timeoutSeconds = returnsImmediately ? NO_TIMEOUT : CHECK_TIMEOUT_SECONDS
+    return { call: CHECK_CALLS.runCommand, role, seconds: timeoutSeconds, ...resultPatterns, line }
   }
-  const { asks: queryKind, path } = pathQuery
-  if (queryKind === 'there') return { call: 'there', role, path }
-  return { call: 'see', role, asks: queryKind, ...resultPatterns, path }
+  const { asks: wantedDetails, path } = pathQuery
+  const wantsOnlyExistence = wantedDetails === 'there'
+  if (wantsOnlyExistence) return { call: CHECK_CALLS.testPathExists, role, path }
+  return { call: CHECK_CALLS.inspectPath, role, asks: wantedDetails, ...resultPatterns, path }
 }
 
 function toEffectCall(effect: BatchEffect): BatchCall {

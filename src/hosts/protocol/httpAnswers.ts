@@ -1,6 +1,6 @@
 import type { Exit } from '../../plan/exit.ts'
 import type { HttpResponse } from '../../plan/shortcut.ts'
-import { getOrCompute } from '../../plan/cached.ts'
+import { groupByKey } from '../../plan/collections.ts'
 import type { CommandLine } from '../commandLine.ts'
 
 /** Timeout of a curl call that combines several queries, for every `URLS_PER_TIMEOUT`. After a timeout, each query runs separately. */
@@ -20,12 +20,9 @@ export interface CombinedCurlRequest {
 
 /** Combines HTTP queries to the same server, with the same credentials, into one curl call. */
 export function combineHttpQueries(lines: readonly CommandLine[]): readonly CombinedCurlRequest[] {
-  const groups = new Map<string, CommandLine[]>()
-  for (const line of lines) {
-    if (line.shortcut === undefined) continue
-    const key = JSON.stringify([line.shortcut.curl, line.stdin, getCurlEnv(line)])
-    getOrCompute(groups, key, () => []).push(line)
-  }
+  const httpQueries = lines.filter(line => line.shortcut !== undefined)
+  const formatKey = (line: CommandLine) => JSON.stringify([line.shortcut?.curl, line.stdin, getCurlEnv(line)])
+  const groups = groupByKey(httpQueries, formatKey)
   const worthwhile = [...groups.values()].filter(
     members => members.length >= (members[0]?.shortcut?.fewestQueries ?? 1),
   )
@@ -39,31 +36,31 @@ export function combineHttpQueries(lines: readonly CommandLine[]): readonly Comb
       ...['--write-out', `${END_MARK}%{url_effective}\n`, ...urls],
     ]
     const seconds = SHORTCUT_SECONDS * Math.max(1, Math.ceil(urls.length / URLS_PER_TIMEOUT))
-    return {
-      line: { argv, env: getCurlEnv(first), ...(stdin !== undefined && { stdin }) },
-      urls,
-      members,
-      seconds,
-    }
+    const line = { argv, env: getCurlEnv(first), ...(stdin !== undefined && { stdin }) }
+    return { line, urls, members, seconds }
   })
 }
 
-const getCurlEnv = ({ shortcut, env }: CommandLine): CommandLine['env'] => (shortcut?.ignoresEnv ? {} : env)
+const getCurlEnv = ({ shortcut: httpQuery, env }: CommandLine): CommandLine['env'] =>
+  httpQuery?.ignoresEnv ? {} : env
 
 /** Splits the output of a multi-URL curl call into a result per query. An unanswered query gets undefined. */
 export function splitCurlOutputIntoQueryResults(
   { members: queries }: CombinedCurlRequest,
   exit: Exit,
 ): readonly (Exit | undefined)[] {
-  const preface = exit.stdout.slice(0, Math.max(0, exit.stdout.search(/^HTTP\//m)))
+  const firstResponseOffset = Math.max(0, exit.stdout.search(/^HTTP\//m))
+  const textBeforeResponses = exit.stdout.slice(0, firstResponseOffset)
   // Require an empty stderr as well as exit code 0. With several URLs, curl's exit code reflects only the last URL.
   const hasSucceeded = exit.code === 0 && exit.stderr === ''
-  const responses = hasSucceeded ? parseCurlResponses(exit.stdout.slice(preface.length)) : undefined
-  const findResponse = (url: string) => responses?.find(response => response.url === url)
+  const allResponses = hasSucceeded ? parseCurlResponses(exit.stdout.slice(firstResponseOffset)) : undefined
+  const findResponse = (url: string) => allResponses?.find(response => response.url === url)
   return queries.map(({ shortcut: httpQuery, env }) => {
     if (!httpQuery) return undefined
-    const answers = httpQuery.urls.length === 0 ? responses : httpQuery.urls.map(findResponse)
-    if (answers?.every(answer => answer !== undefined)) return httpQuery.toExit(answers, { preface, env })
+    const areUrlsKnownOnlyOnHost = httpQuery.urls.length === 0
+    const responses = areUrlsKnownOnlyOnHost ? allResponses : httpQuery.urls.map(findResponse)
+    if (responses?.every(response => response !== undefined))
+      return httpQuery.toExit(responses, { preface: textBeforeResponses, env })
     return httpQuery.toExitWithoutResponses?.(exit.stdout)
   })
 }

@@ -69,13 +69,17 @@ export async function runLongPollIfEnoughShells(
   timeoutMs: number,
 ): Promise<'ended' | 'expired' | 'failed'> {
   return link.use(async (shell, pool) => {
-    // Skip long polling if the SSH server allows only a few shells, because the poll would block one of them.
-    if (pool.limit() < MAX_SHELLS) return 'failed'
-    const call = { call: 'joint', id: 0, seconds: ceilToSeconds(timeoutMs), line } as const
-    const [exitCode] = (await sendAndAwaitResponse(shell, [call], 0, timeoutMs + RESPONSE_GRACE_MS)).status
+    const serverAllowsTooFewShellsToBlockOne = pool.limit() < MAX_SHELLS
+    if (serverAllowsTooFewShellsToBlockOne) return 'failed'
+    const call = buildTimeLimitedCall(line, ceilToSeconds(timeoutMs))
+    const [exitCode] = (await sendAndAwaitResponse(shell, call, timeoutMs + RESPONSE_GRACE_MS)).status
     if (exitCode === '0') return 'ended'
     return exitCode === String(TIMED_OUT) ? 'expired' : 'failed'
   })
+}
+
+function buildTimeLimitedCall(line: CommandLine, seconds: number): ProbeCall {
+  return { call: 'joint', id: 0, seconds, line }
 }
 
 function buildCall(call: 'probe' | 'fallback', line: CommandLine, timeoutMs: number): ProbeCall {
@@ -90,7 +94,7 @@ function buildCombinedCurlCallWithFallbacks(request: CombinedCurlRequest, timeou
   return {
     lines: request.members,
     calls: [
-      { call: 'joint', id: 0, seconds: request.seconds, line: request.line },
+      buildTimeLimitedCall(request.line, request.seconds),
       ...request.members.map(line => buildCall('fallback', line, timeoutMs)),
     ],
     split: ([combinedExit, ...fallbackExits]) =>

@@ -23,7 +23,7 @@ export async function hostMayHaveRebootedSince(shell: Shell, sent: Timestamp): P
   const elapsedMs = Math.max(now.wallMs - sent.wallMs, now.awakeMs - sent.awakeMs)
   const line = { argv: ['cat', '/proc/uptime'], env: {} }
   const call = { call: 'probe', id: 0, seconds: 10, line } as const
-  const { out } = await sendAndAwaitResponse(shell, [call], 0, RESPONSE_GRACE_MS)
+  const { out } = await sendAndAwaitResponse(shell, call, RESPONSE_GRACE_MS)
   const uptimeMs = Number.parseFloat(out.toString()) * 1000
   return Number.isNaN(uptimeMs) || uptimeMs < elapsedMs
 }

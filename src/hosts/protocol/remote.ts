@@ -6,7 +6,7 @@ import { type AgentCall, BLOCK_BYTES, DATA_BYTES, fenceCalls } from './calls.ts'
 import { createOutputBuffer } from './collect.ts'
 import type { HostLink } from './link.ts'
 import { runLongPollIfEnoughShells, runProbes } from './probes.ts'
-import { sendAndAwaitResponse, RESPONSE_GRACE_MS } from './request.ts'
+import { type AnsweredCall, sendAndAwaitResponse, RESPONSE_GRACE_MS } from './request.ts'
 import { runJob } from './runJob.ts'
 import { sendBatch } from './sendBatch.ts'
 import { streamOutput } from './streamOutput.ts'
@@ -29,11 +29,8 @@ export function createRemoteSession(
     batch: batch => sendBatch(link, batch, host),
     // A lock request is safe to resend after a lost connection, because the host never grants the same request twice.
     async lease(action) {
-      const { out, err, code, wasResent } = await sendCallOnSharedShell(link, {
-        call: 'lease',
-        id: 0,
-        act: action,
-      })
+      const call = { call: 'lease', id: 0, act: action } as const
+      const { out, err, code, wasResent } = await sendCallOnSharedShell(link, call)
       const status = parseLease(out.toString('utf8'), code === 0 ? undefined : err.trim())
       return wasResent ? { ...status, again: true } : status
     },
@@ -47,7 +44,7 @@ export function createRemoteSession(
       link.use(async shell => {
         const call = { call: 'read', id: 0, path, from, blocks } as const
         const timeoutMs = transferTimeoutMs(blocks * BLOCK_BYTES)
-        const { out, status } = await sendAndAwaitResponse(shell, [call], 0, timeoutMs)
+        const { out, status } = await sendAndAwaitResponse(shell, call, timeoutMs)
         const [code = '1', size = '0'] = status
         return code === '0' ? { bytes: out, size: Number(size) } : undefined
       }),
@@ -55,8 +52,9 @@ export function createRemoteSession(
     attach: (argv, streams) => attachToCommand(link, argv, streams),
     take: (path, from, bytes, mode, fence) =>
       link.use(async shell => {
-        const calls: AgentCall[] = [...fenceCalls(fence), { call: 'take', id: 1, path, from, bytes, mode }]
-        const { err, status } = await sendAndAwaitResponse(shell, calls, 1, transferTimeoutMs(bytes.length))
+        const call = { call: 'take', id: 1, path, from, bytes, mode } as const
+        const timeoutMs = transferTimeoutMs(bytes.length)
+        const { err, status } = await sendAndAwaitResponse(shell, call, timeoutMs, fence)
         const code = Number(status[0] ?? 1)
         if (code === FENCED_CODE) throw new Fenced(host)
         return { code, stdout: '', stderr: err }
@@ -98,12 +96,12 @@ async function writeRemoteFile(
 }
 
 /** Sends a remote call that the host answers immediately, and which can therefore share a shell with other calls. */
-async function sendCallOnSharedShell(link: HostLink, call: AgentCall) {
+async function sendCallOnSharedShell(link: HostLink, call: AnsweredCall) {
   const canShareShell = true
   let sendCount = 0
   return link.use(async shell => {
     sendCount += 1
-    const { out, err, status } = await sendAndAwaitResponse(shell, [call], 0, RESPONSE_GRACE_MS)
+    const { out, err, status } = await sendAndAwaitResponse(shell, call, RESPONSE_GRACE_MS)
     return { out, err, code: Number(status[0] ?? 1), wasResent: sendCount > 1 }
   }, canShareShell)
 }

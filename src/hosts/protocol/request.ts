@@ -1,9 +1,12 @@
-import type { AgentCall } from './calls.ts'
+import type { Fence } from '../agent/lease.ts'
+import { type AgentCall, fenceCalls } from './calls.ts'
 import { createOutputBuffer } from './collect.ts'
 import { type Shell, ShellLost, type OutputSink } from './shell.ts'
 
 /** Extra time to wait for a response, beyond the timeout that the host enforces. */
 export const RESPONSE_GRACE_MS = 20_000
+
+export type AnsweredCall = Extract<AgentCall, { readonly id: number }>
 
 export interface CallResponse {
   readonly out: Buffer
@@ -14,9 +17,9 @@ export interface CallResponse {
 
 export async function sendAndAwaitResponse(
   shell: Shell,
-  calls: readonly AgentCall[],
-  awaitedCallId: number,
+  call: AnsweredCall,
   timeoutMs: number,
+  fence?: Fence,
 ): Promise<CallResponse> {
   const out: Uint8Array[] = []
   const err = createOutputBuffer()
@@ -25,9 +28,10 @@ export async function sendAndAwaitResponse(
     if (stream === 'out') out.push(Uint8Array.from(bytes))
     else err.add(bytes)
   }
-  const outcome = await shell.ask(calls, [awaitedCallId], collectOutput, timeoutMs, statusByCallId)
+  const calls = [...fenceCalls(fence), call]
+  const outcome = await shell.ask(calls, [call.id], collectOutput, timeoutMs, statusByCallId)
   if (outcome === 'late') throw responseTimeoutError(shell)
-  return { out: Buffer.concat(out), err: err.text(), status: statusByCallId.get(awaitedCallId) ?? [] }
+  return { out: Buffer.concat(out), err: err.text(), status: statusByCallId.get(call.id) ?? [] }
 }
 
 export function responseTimeoutError(shell: Shell): ShellLost {

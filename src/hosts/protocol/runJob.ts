@@ -47,6 +47,9 @@ interface TrackedJob {
 /** Starts a named job on the host, or attaches to the existing job, and polls until the job ends. */
 export async function runJob(target: JobHost, line: CommandLine, options: ExecOptions): Promise<Exit> {
   const seconds = String(ceilToSeconds(options.timeoutMs))
+  const timeoutNote = options.renewsTimeout
+    ? `stopped, since it has moved hardly any data for ${seconds} s`
+    : `stopped after ${seconds} s, its time limit`
   const output = createJobOutput(options.onLine)
   const { finish } = output
   const job: TrackedJob = { line, options, output, isStarted: options.attachOnly === true, pollCount: 0 }
@@ -60,15 +63,7 @@ export async function runJob(target: JobHost, line: CommandLine, options: ExecOp
       case 'rc':
         return finish(Number(code))
       case 'late':
-        return {
-          ...finish(
-            TIMED_OUT,
-            options.renewsTimeout
-              ? `stopped, since it has moved hardly any data for ${seconds} s`
-              : `stopped after ${seconds} s, its time limit`,
-          ),
-          timedOut: true,
-        }
+        return { ...finish(TIMED_OUT, timeoutNote), timedOut: true }
       case 'aborted':
         return {
           ...finish(undefined, await readJobAbortReason(target, options.job)),
@@ -114,15 +109,13 @@ async function pollJob(
   const isFirst = job.pollCount === 0
   let startError = ''
   const status = await link.use(async (shell, pool, progress) => {
-    if (
-      !isStarted &&
-      job.firstSentAt !== undefined &&
-      (await hostMayHaveRebootedSince(shell, job.firstSentAt))
-    )
-      return ['restarted']
+    const unconfirmedSince = isStarted ? undefined : job.firstSentAt
+    if (unconfirmedSince && (await hostMayHaveRebootedSince(shell, unconfirmedSince))) return ['restarted']
     job.firstSentAt ??= currentTimestamp()
+    const isShortOfShells = pool.limit() < 3
+    const usualWaitSeconds = isShortOfShells ? 2 : 10
     // When reattaching to a job, do not wait on the first poll, which only has to find out whether the job exists.
-    const waitSeconds = options.attachOnly && isFirst ? 0 : pool.limit() < 3 ? 2 : 10
+    const waitSeconds = options.attachOnly && isFirst ? 0 : usualWaitSeconds
     const delays = [
       ...(isFirst ? FIRST_POLL_SECONDS : []),
       ...Array.from({ length: waitSeconds / POLL_SECONDS }, () => POLL_SECONDS),

@@ -30,9 +30,7 @@ export class ShellLost extends Error {
 }
 
 /** Collects the status that the host prints at the end of each remote call, starting with the exit code. */
-export interface CallResults {
-  set(id: number, words: readonly string[]): unknown
-}
+type CallResults = Map<number, readonly string[]>
 
 /** Receives a host's reports on a running batch: progress events, and the output that follows each event. */
 export interface BatchReceiver {
@@ -52,7 +50,7 @@ export interface Shell {
     ends: CallResults,
   ): Promise<'done' | 'late'>
   /** Sends a batch in one message and waits until the batch has ended. @throws ShellLost */
-  tell(calls: readonly AgentCall[], teller: BatchReceiver, limitMs: number): Promise<'done' | 'late'>
+  tell(calls: readonly AgentCall[], receiver: BatchReceiver, limitMs: number): Promise<'done' | 'late'>
   /** True once the remote shell has answered the `hello` call. */
   readonly greeted: () => boolean
   readonly closed: () => boolean
@@ -71,7 +69,7 @@ interface PendingMessage {
   readonly missing: Readonly<Record<Stream, Set<number | 'batch'>>>
   readonly ends: CallResults
   readonly sink: OutputSink
-  readonly teller?: BatchReceiver
+  readonly receiver?: BatchReceiver
   /** Bytes to send on stdin when a call starts, by call id. */
   readonly raw: ReadonlyMap<number, Uint8Array | Pick<ByteSource, 'read'>>
   readonly settle: (result: 'done' | 'late' | Error) => void
@@ -117,7 +115,7 @@ export function openShell(
       for (const piece of pieces) {
         const message = currentMessage(stream)
         if ('bytes' in piece) {
-          if (current === 'told') message?.teller?.hear(piece.bytes)
+          if (current === 'told') message?.receiver?.hear(piece.bytes)
           else if (current !== undefined) message?.sink(current, stream, piece.bytes)
           else noise = (noise + Buffer.from(piece.bytes).toString('utf8')).slice(-MAX_NOISE_CHARS)
           continue
@@ -130,7 +128,7 @@ export function openShell(
           const isOver = id === 'over'
           current = isOver ? undefined : 'told'
           if (isOver) endCallAndSettle(message, stream, 'batch')
-          else message?.teller?.tell([id, ...rest])
+          else message?.receiver?.tell([id, ...rest])
         } else if (word === 'b') {
           current = Number(id)
           const raw = stream === 'out' ? message?.raw.get(current) : undefined
@@ -211,9 +209,9 @@ export function openShell(
       const missing = { out: new Set(wanted), err: new Set(wanted) }
       return sendMessage(calls, { missing, ends, sink }, limitMs)
     },
-    tell: (calls, teller, limitMs) => {
+    tell: (calls, receiver, limitMs) => {
       const missing = { out: new Set(['batch'] as const), err: new Set<number>() }
-      return sendMessage(calls, { missing, ends: new Map(), sink: () => undefined, teller }, limitMs)
+      return sendMessage(calls, { missing, ends: new Map(), sink: () => undefined, receiver }, limitMs)
     },
     greeted: () => greeted,
     closed: () => isClosed,

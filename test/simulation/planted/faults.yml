@@ -195,7 +195,7 @@
 - name: on the way back, --prefer-old and --prefer-new are swapped and the wrong image wins the tag
   area: cutover
   blind: true
-  right: "return prefersOld === (request.reverse === true) ? 'target' : 'source'"
+  right: 'return prefersOld ? oldSide : newSide'
   wrong: "return prefersOld ? 'source' : 'target'"
   test: migrateLastPush.test.ts
   title: where both have moved a tag

@@ -157,19 +157,19 @@ describe('with age', () => {
   it.each([10, 100_000])('a file is not damaged if its host is lost after %i bytes', async count => {
     const key = await generateIdentity()
     const cipher = createAgeCipher([await identityToRecipient(key)], { secret: 'key' }, () => key)
-    const sealed = await all(cipher.sealed(of(randomBytes(200_000))))
+    const sealed = await all(cipher.encrypt(of(randomBytes(200_000))))
     const lost = new Error('the connection was lost')
     async function* breakOff(): Bytes {
       yield* of(sealed.subarray(0, count))
       throw lost
     }
-    await expect(all(cipher.opened(breakOff()))).rejects.toBe(lost)
+    await expect(all(cipher.decrypt(breakOff()))).rejects.toBe(lost)
   })
 
   it('refuses an empty last chunk after a full one, as the specification demands', async () => {
     const identity = await generateIdentity()
     const cipher = createAgeCipher([await identityToRecipient(identity)], { secret: 'key' }, () => identity)
-    const start = (await all(cipher.sealed(of()))).subarray(0, -16)
+    const start = (await all(cipher.encrypt(of()))).subarray(0, -16)
     const decrypter = new Decrypter()
     decrypter.addIdentity(identity)
     const fileKey = await decrypter.decryptHeader(start.subarray(0, -16))
@@ -181,7 +181,7 @@ describe('with age', () => {
       return Buffer.concat([chunk.update(Buffer.alloc(bytes)), chunk.final(), chunk.getAuthTag()])
     }
     const openWithLast = (bytes: number) =>
-      all(cipher.opened(of(start, seal('0000', 65_536), seal('0101', bytes))))
+      all(cipher.decrypt(of(start, seal('0000', 65_536), seal('0101', bytes))))
     expect(await openWithLast(1)).toHaveLength(65_537)
     await expect(openWithLast(0)).rejects.toBeInstanceOf(DamagedFileError)
   })
