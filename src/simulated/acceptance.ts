@@ -1,5 +1,6 @@
-import { createHash } from 'node:crypto'
 import { exit } from '../os/exit.ts'
+import { parseScriptCall } from '../os/scriptCall.ts'
+import { sha256Hex } from '../plan/canonical.ts'
 import type { Exit } from '../plan/exit.ts'
 import { normalizeHostName } from '../products/dtr/settings.ts'
 import type { Simulation, Simulator } from '../simulator/simulation.ts'
@@ -7,7 +8,7 @@ import { listUpServers } from './balancer/simulator.ts'
 import { daemonError, daemonUnreachable } from './docker/errors.ts'
 import { isAdminLogin, connectionRefusedExit } from './dtr/api.ts'
 import { dtrCanReachUcp } from './dtr/trust.ts'
-import { findRunningBalancer, getSimulatedBalancer } from './state/balancer.ts'
+import { findRunningBalancer, listBalancerHosts } from './state/balancer.ts'
 import { isEngineUp, readEngineState, findSwarmOfHost } from './state/docker.ts'
 import {
   simulateDtrHealthCheck,
@@ -17,12 +18,11 @@ import {
   getSimulatedDtr,
 } from './state/dtr.ts'
 import { isStoreFull } from './state/registry.ts'
-import { getStoredLicense, getSimulatedUcp } from './state/ucp.ts'
+import { getStoredLicense, getSimulatedUcp, isUcpAdmin } from './state/ucp.ts'
 
 /** Simulates the scripts of DTR's end-to-end test, which create a repository, push an image and pull it. */
 export const acceptanceSimulator: Simulator = (line, host, simulation) => {
-  const [program, flag, , scriptName = '', ...args] = line.argv
-  if (program !== 'sh' || flag !== '-c') return undefined
+  const { name: scriptName, args = [] } = parseScriptCall(line) ?? {}
   const stdin = line.stdin ?? ''
   if (scriptName === 'runbook-acceptance-repository')
     return simulateCreateRepository(simulation, host, args, stdin)
@@ -53,9 +53,7 @@ function simulateCreateRepository(
 
 /** Returns a replica that a load balancer reports as up, or any healthy replica if no load balancer exists. */
 function findReplicaIdThatServesClients(simulation: Simulation, dtr: SimulatedDtr): string | undefined {
-  const balancers = Object.keys(simulation.hosts).filter(
-    host => getSimulatedBalancer(simulation, host) !== undefined,
-  )
+  const balancers = listBalancerHosts(simulation)
   const replicas = Object.entries(dtr.members)
   if (balancers.length === 0)
     return replicas.find(
@@ -89,9 +87,7 @@ function simulatePush(
     return loginError('dial tcp: connect: connection refused')
   if (!simulation.hosts[host]?.files[`/etc/docker/certs.d/${registry}/ca.crt`])
     return loginError('x509: certificate signed by unknown authority')
-  const passwordSha256 = createHash('sha256').update(password).digest('hex')
-  if (user !== ucp.adminUsername || passwordSha256 !== ucp.adminPasswordSha256)
-    return loginError('unauthorized: authentication required')
+  if (!isUcpAdmin(ucp, user, password)) return loginError('unauthorized: authentication required')
   const image = `${registry}/${name}:${tag}`
   const output = `Login Succeeded\nThe push refers to repository [${registry}/${name}]\n`
   if (!dtr.repositories.includes(name))
@@ -102,7 +98,7 @@ function simulatePush(
   if (dtr.readOnly === true) return exit(1, output, 'denied: the registry is read-only\n')
   if (isStoreFull(simulation, getBlobStoreId(simulation, dtr, replicaId)))
     return exit(1, output, 'received unexpected HTTP status: 500 Internal Server Error\n')
-  const digest = `sha256:${createHash('sha256').update(image).digest('hex')}`
+  const digest = `sha256:${sha256Hex(image)}`
   dtr.tags[`${name}:${tag}`] = { digest, stores: [getBlobStoreId(simulation, dtr, replicaId)] }
   return exit(0, `${output}${tag}: digest: ${digest} size: 525\n`)
 }
@@ -147,7 +143,8 @@ function simulatePullThroughBalancer(
   const pull = simulatePull(simulation, replica.host, pullArgs, curlConfig)
   if (actions === 'pull' || !pull.stdout.startsWith('digest')) return pull
   const isFull = isStoreFull(simulation, getBlobStoreId(simulation, dtr, replicaId))
-  return { ...pull, stdout: `${pull.stdout}push ${dtr.readOnly === true ? 405 : isFull ? 500 : 201}\n` }
+  const statusIfWritable = isFull ? 500 : 201
+  return { ...pull, stdout: `${pull.stdout}push ${dtr.readOnly === true ? 405 : statusIfWritable}\n` }
 }
 
 /** Simulates a tag lookup, which succeeds even on a replica that lacks the image's blobs. */

@@ -7,19 +7,19 @@ import { HAND_OVER_SCRIPT_NAME } from '../products/customServices/handOver.ts'
 import type { Simulator } from '../simulator/simulation.ts'
 import { getServiceKeys } from './state/customServices.ts'
 import {
-  keepsRoster,
-  listRoster,
+  hasMembershipCommands,
+  listMemberAddresses,
   listRunningHosts,
   listServingHosts,
-  parseGroup,
+  parseCluster,
 } from './state/serviceCluster.ts'
 
 export const customServicesSimulator: Simulator = (line, host, simulation) => {
   const { name: script = '', args = [] } = parseScriptCall(line) ?? {}
   if (![ASK_SCRIPT_NAME, HAND_OVER_SCRIPT_NAME, CLIENT_SCRIPT_NAME].includes(script)) return undefined
   const [, key, service = '', json = ''] = args
-  const group = parseGroup(service, json)
-  const serving = listServingHosts(simulation, group)
+  const cluster = parseCluster(service, json)
+  const serving = listServingHosts(simulation, cluster)
   if (script === CLIENT_SCRIPT_NAME) {
     const [keys, wanted = ''] = [getServiceKeys(simulation, service), line.env['KEY']]
     if (!serving.includes(host)) return exit(1)
@@ -35,12 +35,12 @@ export const customServicesSimulator: Simulator = (line, host, simulation) => {
     simulation.shared[`leader of ${service}`] = successor
     return exit(0)
   }
-  const states = group.units.map(unit => getOsState(simulation, host).services[unit])
+  const states = cluster.units.map(unit => getOsState(simulation, host).services[unit])
   if (!states.every(state => state?.active))
     return exit(0, states.includes(undefined) ? 'absent\n' : 'stopped\n')
   if (key === 'members.list') {
-    const roster = listRoster(simulation, group)
-    const listed = keepsRoster(group) ? roster : listRunningHosts(simulation, group, roster)
+    const members = listMemberAddresses(simulation, cluster)
+    const listed = hasMembershipCommands(cluster) ? members : listRunningHosts(simulation, cluster, members)
     return exit(0, `${listed.join('\n')}\nrunning 0\n`)
   }
   const passes = key === 'leader' ? leader === host : serving.includes(host)

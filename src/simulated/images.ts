@@ -1,8 +1,8 @@
 import { exit } from '../os/exit.ts'
+import { parseScriptCall } from '../os/scriptCall.ts'
 import type { Exit } from '../plan/exit.ts'
 import type { Simulation, Simulator, PendingCommand } from '../simulator/simulation.ts'
-import { daemonUnreachable } from './docker/errors.ts'
-import { commandNotFound } from './docker/simulator.ts'
+import { daemonUnreachable, commandNotFound, rejectUnlessEngineIsUp } from './docker/errors.ts'
 import { isEngineUp, ensureEngineState, getEngineVersion, readEngineState } from './state/docker.ts'
 
 /** Typical time to pull all images of a release over a fast connection. */
@@ -10,8 +10,8 @@ const PULL_TAKES_MS = 60_000
 const LOAD_TAKES_MS = 30_000
 
 export const imagesSimulator: Simulator = (line, host, simulation) => {
-  const [program, flag, , scriptName, image = '', archive = ''] = line.argv
-  if (program !== 'sh' || flag !== '-c' || !scriptName?.startsWith('runbook-images-')) return undefined
+  const { name: scriptName, args: [image = '', archive = ''] = [] } = parseScriptCall(line) ?? {}
+  if (!scriptName?.startsWith('runbook-images-')) return undefined
   if (scriptName === 'runbook-images-listed') {
     const images = readEngineState(simulation, host).images?.[image]
     if (images === undefined) return exit(3)
@@ -20,8 +20,8 @@ export const imagesSimulator: Simulator = (line, host, simulation) => {
       ? exit(0, `listed=${images.length}\n${images.map(() => 'there\n').join('')}`)
       : daemonUnreachable(`listed=${images.length}\n`)
   }
-  if (getEngineVersion(simulation, host) === undefined) return commandNotFound('docker')
-  if (!isEngineUp(simulation, host)) return daemonUnreachable()
+  const engineError = rejectUnlessEngineIsUp(simulation, host)
+  if (engineError) return engineError
   if (scriptName === 'runbook-images-load') return simulateDockerLoad(simulation, host, image, archive)
   if (scriptName !== 'runbook-images-pull') return undefined
   return {

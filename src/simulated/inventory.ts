@@ -1,7 +1,6 @@
 import { exit } from '../os/exit.ts'
 import { parseScriptCall } from '../os/scriptCall.ts'
 import { INVENTORY_FORMAT, SAMPLE_TAGS, TEST_REPOSITORY } from '../products/inventory/script.ts'
-import { registryPaths } from '../products/registry/paths.ts'
 import type { Simulator, Simulation } from '../simulator/simulation.ts'
 import { isAdminLogin } from './dtr/api.ts'
 import { dtrCanReachUcp } from './dtr/trust.ts'
@@ -11,11 +10,15 @@ import {
   getSimulatedDtr,
   simulateDtrHealthCheck,
 } from './state/dtr.ts'
-import { getFilesLoadedByRegistry, resolveStorageName, simulateRegistryHttpStatus } from './state/registry.ts'
+import { resolveStorageName, simulateRegistryHttpStatus, getLoadedRegistryConfig } from './state/registry.ts'
 import { getSimulatedStore, listSimulatedImages } from './state/storage.ts'
 
-/** The lines of an inventory by tag, or the HTTP status with which the registry refuses to list them. */
-type Listing = readonly (readonly [tag: string, line: string])[] | number
+type TagLines = readonly (readonly [tag: string, line: string])[]
+/** The number is the HTTP status with which a registry refuses to list its tags; 0 if it does not answer. */
+type TagsOrHttpError = TagLines | number
+
+const END_OF_FULL_LIST = 'end'
+const END_OF_SAMPLE = 'sampled'
 
 /** Simulates the scripts that list and pull the tags of a registry, and that read the note of a loss. */
 export const inventorySimulator: Simulator = (line, host, simulation) => {
@@ -25,30 +28,33 @@ export const inventorySimulator: Simulator = (line, host, simulation) => {
   if (name !== 'runbook-inventory') return undefined
   const [catalog, url = '', , , , extent, repository, file] = args
   const port = Number(url.slice(url.lastIndexOf(':') + 1))
-  const listing =
+  const tagsOrHttpError =
     catalog === 'dtr'
       ? listDtrTags(simulation, host, port, line.stdin ?? '')
       : listStoredTags(simulation, host, port)
-  const isWanted = (tag: string): boolean => extent !== 'repository' || tag.startsWith(`${repository}:`)
-  const wanted = typeof listing === 'number' ? listing : listing.filter(([tag]) => isWanted(tag))
-  const text = [INVENTORY_FORMAT, ...formatListing(wanted, extent === 'sample'), ''].join('\n')
+  const isWanted = ([tag]: TagLines[number]) => extent !== 'repository' || tag.startsWith(`${repository}:`)
+  const lines =
+    typeof tagsOrHttpError === 'number'
+      ? [`unlisted ${String(tagsOrHttpError).padStart(3, '0')}`]
+      : formatTagInventory(tagsOrHttpError.filter(isWanted), extent === 'sample')
+  const text = [INVENTORY_FORMAT, ...lines, ''].join('\n')
   if (!file) return exit(0, text)
   Object.assign(simulation.hosts[host]?.files ?? {}, { [file]: { content: text, mode: '0600' } })
   return exit(0)
 }
 
-function formatListing(listing: Listing, isSample: boolean): readonly string[] {
-  if (typeof listing === 'number') return [`unlisted ${String(listing).padStart(3, '0')}`]
-  const lines = listing
+function formatTagInventory(tagLines: TagLines, isSample: boolean): readonly string[] {
+  const lines = tagLines
     .filter(([tag]) => !new RegExp(TEST_REPOSITORY).test(tag.slice(0, tag.lastIndexOf(':'))))
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
     .map(([, line]) => line)
-  if (!isSample || lines.length === 0) return [...lines, 'end']
-  const step = Math.ceil(lines.length / SAMPLE_TAGS)
-  return [...lines.toReversed().filter((_, i) => i % step === 0), 'sampled']
+  if (!isSample || lines.length === 0) return [...lines, END_OF_FULL_LIST]
+  const stride = Math.ceil(lines.length / SAMPLE_TAGS)
+  const evenSampleFromLastTag = lines.toReversed().filter((_, i) => i % stride === 0)
+  return [...evenSampleFromLastTag, END_OF_SAMPLE]
 }
 
-function listDtrTags(simulation: Simulation, host: string, port: number, login: string): Listing {
+function listDtrTags(simulation: Simulation, host: string, port: number, login: string): TagsOrHttpError {
   const dtr = getSimulatedDtr(simulation)
   const id = findRunningReplicaIdOnPort(simulation, host, port)
   const ping = simulateDtrHealthCheck(simulation, host, port)
@@ -62,10 +68,10 @@ function listDtrTags(simulation: Simulation, host: string, port: number, login: 
   ])
 }
 
-function listStoredTags(simulation: Simulation, host: string, port: number): Listing {
+function listStoredTags(simulation: Simulation, host: string, port: number): TagsOrHttpError {
   const status = simulateRegistryHttpStatus(simulation, host, port)
   if (status !== 200 && status !== 401) return status
-  const config = getFilesLoadedByRegistry(simulation, host)?.[registryPaths.config] ?? ''
+  const config = getLoadedRegistryConfig(simulation, host) ?? ''
   const store = getSimulatedStore(simulation, resolveStorageName(simulation, host, config))
   return listSimulatedImages(store).map(([tag, digest]) => [tag, `ok ${tag} ${digest}`])
 }

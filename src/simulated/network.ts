@@ -11,11 +11,8 @@ export const simulateNetwork: InstantSimulator = ({ argv }, host, simulation) =>
   const [program] = argv
   if (program === 'curl' && argv.at(-1) === 'runbook-step') {
     const url = new URL(argv[1] ?? '')
-    const status = simulateHttpStatus(
-      url,
-      findSimulatedHostByAddress(url.hostname, host, simulation),
-      simulation,
-    )
+    const server = findSimulatedHostByAddress(url.hostname, host, simulation)
+    const status = simulateHttpStatus(url, server, simulation)
     if (status !== undefined) return exit(0, String(status))
     return exit(7, '000', `curl: (7) Failed to connect to ${url.host}: Connection refused\n`)
   }
@@ -48,11 +45,8 @@ function listPortsOfActiveSystemdUnits(host: string, simulation: Simulation): re
   const balancer = findRunningBalancer(simulation, host)
   const loaded = balancer && { [balancerPrograms[balancer.kind].paths.config]: { content: balancer.config } }
   return Object.entries({ ...simulation.hosts[host]?.files, ...loaded }).flatMap(([path, { content }]) => {
-    const unit = (
-      UNIT_FILE.exec(path) ??
-      UNIT_DEFAULTS_FILE.exec(path) ??
-      SERVER_SETTINGS_FILE.exec(path)
-    )?.[1]
+    const [, unit] =
+      UNIT_FILE.exec(path) ?? UNIT_DEFAULTS_FILE.exec(path) ?? SERVER_SETTINGS_FILE.exec(path) ?? []
     if (unit === undefined || services[unit]?.active !== true) return []
     const commandLines = content.match(/^((ExecStart|ARGS)=|\s*(listen|bind) ).*$/gm) ?? []
     return commandLines.flatMap(line => line.match(PORT_NUMBER) ?? []).map(Number)

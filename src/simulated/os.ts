@@ -1,19 +1,18 @@
-import { createHash } from 'node:crypto'
 import { getOsState, type OsState } from '../os/bareHost.ts'
 import { exit, exitWithLines } from '../os/exit.ts'
+import { parseScriptCall } from '../os/scriptCall.ts'
 import { RESTART_SCRIPT_NAME, START_SCRIPT_NAME } from '../os/unitScripts.ts'
+import { sha256Hex } from '../plan/canonical.ts'
 import type { Exit } from '../plan/exit.ts'
 import type { Simulation, Simulator } from '../simulator/simulation.ts'
 import { simulateEngineStop } from './state/docker.ts'
-
-/** Simulated clocks start on 2024-01-01. */
-const SIMULATION_START_MS = 1_704_067_200_000
+import { hostUnixTime } from './state/dtr.ts'
 
 /** Simulates operating system commands: fact probes, package managers, systemctl and directory creation. */
 export const osSimulator: Simulator = (line, host, simulation, within) => {
   const [program, ...args] = line.argv
   const os = getOsState(simulation, host)
-  const scriptName = program === 'sh' && args[0] === '-c' ? (args[2] ?? '') : ''
+  const scriptName = parseScriptCall(line)?.name
   if (scriptName === 'runbook-os-machine') return exit(0, formatMachineQueryOutput(os))
   if (scriptName === 'runbook-os-cgroups') return exit(0, 'v1\n')
   if (scriptName === 'runbook-os-packaging') return exit(0, `${os.packaging ?? ''}end\n`)
@@ -41,8 +40,7 @@ export const osSimulator: Simulator = (line, host, simulation, within) => {
       ? exit(1, '', `dpkg-query: no packages found matching ${scriptArg}\n`)
       : exit(0, `ii |${version}\n`)
   }
-  if (program === 'date' && args[0] === '+%s')
-    return exit(0, `${Math.floor((SIMULATION_START_MS + simulation.clockMs + os.skewMs) / 1000)}\n`)
+  if (program === 'date' && args[0] === '+%s') return exit(0, `${hostUnixTime(simulation, host)}\n`)
   if (program === 'df') {
     const total = 209_715_200
     const free = os.freeDiskMb * 1024
@@ -88,10 +86,7 @@ function formatMachineQueryOutput(os: OsState): string {
 function simulateStat(simulation: Simulation, host: string, path: string): Exit {
   const files = simulation.hosts[host]?.files ?? {}
   const file = files[path]
-  if (file) {
-    const sha256 = createHash('sha256').update(file.content).digest('hex')
-    return exit(0, `regular file|${Number(file.mode)}\n${sha256}  -\n`)
-  }
+  if (file) return exit(0, `regular file|${Number(file.mode)}\n${sha256Hex(file.content)}  -\n`)
   const folder = `${path.replace(/\/$/, '')}/`
   if (files[folder]) return exit(0, `directory|${Number(files[folder].mode)}\n`)
   return exit(1, '', `stat: cannot stat '${path}': No such file or directory\n`)
@@ -171,11 +166,8 @@ function simulateSystemctl(
       return exit(1, '', `${name}.service is not active, cannot reload.\n`)
   }
   const printsState = /^(status|cat|is-.*|list-.*)?$/.test(verb)
-  return exit(
-    0,
-    '',
-    printsState ? `systemctl: not modelled: the output of systemctl ${args.join(' ')}\n` : '',
-  )
+  if (!printsState) return exit(0)
+  return exit(0, '', `systemctl: not modelled: the output of systemctl ${args.join(' ')}\n`)
 }
 
 function simulatePackageManager(

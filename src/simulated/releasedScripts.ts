@@ -12,8 +12,7 @@ import type { SimulatedSwarm } from './state/docker.ts'
 
 const listNames = (words = ''): readonly string[] => words.match(/(?<![^ ])[^ =]+/g) ?? []
 
-/** Returns the command as today's simulator takes it. */
-export function withTodaysInput(
+export function withInputOfCurrentScripts(
   line: CommandLine,
   swarm: SimulatedSwarm,
   ask: Parameters<Simulator>[3],

@@ -11,36 +11,36 @@ import {
 } from '../products/customServices/identity.ts'
 import type { Simulator, Simulation } from '../simulator/simulation.ts'
 import {
-  getClusterKey,
-  getLossKey,
-  type Group,
-  listRoster,
+  getClusterIdKey,
+  getDataLostKey,
+  type Cluster,
+  listMemberAddresses,
   listServingHosts,
-  parseGroup,
+  parseCluster,
   readClusterId,
   readStoredId,
-  setRoster,
+  setMembers,
 } from './state/serviceCluster.ts'
 
 export const serviceClusterSimulator: Simulator = (line, host, simulation) => {
   const { name: script = '', args = [] } = parseScriptCall(line) ?? {}
   if (script === IDENTITY_SCRIPT_NAME || script === NOTE_SCRIPT_NAME) {
-    const [, name = '', group = '', expectedId] = args
-    return simulateReadingOrSavingClusterId(simulation, host, parseGroup(name, group), expectedId)
+    const [, name = '', json = '', expectedId] = args
+    return simulateReadingOrSavingClusterId(simulation, host, parseCluster(name, json), expectedId)
   }
   if (!script.startsWith(CLUSTER_SCRIPT_PREFIX)) return undefined
   const [name = '', , , json = '', , word = '', ...positions] = args
-  const group = parseGroup(name, json)
+  const cluster = parseCluster(name, json)
   const { files = {}, state = {} } = simulation.hosts[host] ?? {}
   const { address, services } = getOsState(simulation, host)
   const setActive = (active: boolean): void => {
-    for (const unit of group.units) Object.assign(services[unit] ?? {}, { active })
+    for (const unit of cluster.units) Object.assign(services[unit] ?? {}, { active })
   }
   switch (script.slice(CLUSTER_SCRIPT_PREFIX.length)) {
     case 'measure': {
-      const isHealthy = listServingHosts(simulation, group).includes(host)
-      const position =
-        readStoredId(simulation, host, group) === undefined ? 'empty' : JSON.stringify(state['position'] ?? 0)
+      const isHealthy = listServingHosts(simulation, cluster).includes(host)
+      const hasData = readStoredId(simulation, host, cluster) !== undefined
+      const position = hasData ? JSON.stringify(state['position'] ?? 0) : 'empty'
       files[getPositionPath(name)] = { content: isHealthy ? 'healthy' : position, mode: '0644' }
       setActive(isHealthy)
       break
@@ -54,14 +54,13 @@ export const serviceClusterSimulator: Simulator = (line, host, simulation) => {
       break
     }
     case 'add':
-      if (word === '-') setRoster(simulation, group, [...listRoster(simulation, group), address])
+      if (word === '-')
+        setMembers(simulation, cluster, [...listMemberAddresses(simulation, cluster), address])
       break
-    case 'remove':
-      setRoster(
-        simulation,
-        group,
-        listRoster(simulation, group).filter(one => one !== word),
-      )
+    case 'remove': {
+      const remaining = listMemberAddresses(simulation, cluster).filter(member => member !== word)
+      setMembers(simulation, cluster, remaining)
+    }
   }
   return exit(0)
 }
@@ -70,12 +69,12 @@ export const serviceClusterSimulator: Simulator = (line, host, simulation) => {
 function simulateReadingOrSavingClusterId(
   simulation: Simulation,
   host: string,
-  group: Group,
+  cluster: Cluster,
   expectedId?: string,
 ) {
   const { files = {}, state = {} } = simulation.hosts[host] ?? {}
-  const id = readClusterId(simulation, host, group)
-  const path = `${NOTES_DIR}/${group.name}`
+  const id = readClusterId(simulation, host, cluster)
+  const path = `${NOTES_DIR}/${cluster.name}`
   const isOnlyReading = expectedId === undefined
   if (isOnlyReading) return exit(0, `${id ?? NO_ID}\n${files[path]?.content ?? ''}`)
   if (id !== Number(expectedId)) return exit(1, '', 'this member belongs to another cluster\n')
@@ -83,9 +82,9 @@ function simulateReadingOrSavingClusterId(
   const savedAtSeconds = id
   files[path] = { content: `${id} ${savedAtSeconds}\n`, mode: '0644' }
   // A query must change nothing, so the simulated service stores what it has become only now.
-  const units = group.units.join(' ')
-  Object.assign(state, { [getClusterKey(units)]: id, [getLossKey(units)]: false })
-  simulation.shared[getClusterKey(units)] = id
-  setRoster(simulation, group, listRoster(simulation, group))
+  const units = cluster.units.join(' ')
+  Object.assign(state, { [getClusterIdKey(units)]: id, [getDataLostKey(units)]: false })
+  simulation.shared[getClusterIdKey(units)] = id
+  setMembers(simulation, cluster, listMemberAddresses(simulation, cluster))
   return exit(0)
 }

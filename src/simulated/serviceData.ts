@@ -4,33 +4,41 @@ import { exit } from '../os/exit.ts'
 import { parseScriptCall } from '../os/scriptCall.ts'
 import { DATA_SCRIPT_PREFIX, RESTORES_DIR } from '../products/customServices/data.ts'
 import type { Simulator } from '../simulator/simulation.ts'
-import { EMPTIED, getKeysSetAside, getServiceKeys, setServiceData } from './state/customServices.ts'
-import { getClusterKey } from './state/serviceCluster.ts'
+import {
+  WIPED_FOLDERS_KEY,
+  getKeysSetAside,
+  getServiceKeys,
+  wipeOrRestoreServiceData,
+} from './state/customServices.ts'
+import { getClusterIdKey } from './state/serviceCluster.ts'
 import { packTextTar, unpackTextTar } from './state/textTar.ts'
+
+const unpackKeys = (tar: string): string[] => JSON.parse(unpackTextTar(tar)?.['keys'] ?? '[]') as string[]
 
 export const serviceDataSimulator: Simulator = (line, host, simulation) => {
   const { name: script = '', args = [] } = parseScriptCall(line) ?? {}
   const { files, state } = simulation.hosts[host] ?? {}
   if (!script.startsWith(DATA_SCRIPT_PREFIX) || !files || !state) return undefined
   const [name = '', folder = '', units = '', id = '', file = '', command, live] = args
-  const notePath = `${RESTORES_DIR}/${name}`
+  const progressPath = `${RESTORES_DIR}/${name}`
   const keys = getServiceKeys(simulation, name)
-  const note = (stage: string) => {
-    files[notePath] = { content: `${id} ${stage}\n`, mode: '0644' }
+  const recordRestoreProgress = (progress: string) => {
+    files[progressPath] = { content: `${id} ${progress}\n`, mode: '0644' }
     return exit(0)
   }
   const setAside = (): void => {
-    setServiceData(simulation, host, folder, units, false)
-    for (const key of [getClusterKey(units), `founder of ${name}`]) Reflect.deleteProperty(state, key)
+    wipeOrRestoreServiceData(simulation, host, folder, units, false)
+    for (const key of [getClusterIdKey(units), `founder of ${name}`]) Reflect.deleteProperty(state, key)
     const kept = getKeysSetAside(simulation, name)
     kept.push(...keys.filter(key => !kept.includes(key)))
   }
   switch (script.slice(DATA_SCRIPT_PREFIX.length)) {
     case 'look': {
       const unit = getOsState(simulation, host).services[units.split(' ')[0] ?? '']
-      const isEmptied = (state[EMPTIED] as { [folder: string]: boolean } | undefined)?.[folder] === true
+      const isEmptied =
+        (state[WIPED_FOLDERS_KEY] as { [folder: string]: boolean } | undefined)?.[folder] === true
       const isFilled = folder === '' || (unit !== undefined && (unit.active || !isEmptied))
-      return exit(0, `${isFilled ? 'filled' : 'empty'}\n${files[notePath]?.content ?? ''}`)
+      return exit(0, `${isFilled ? 'filled' : 'empty'}\n${files[progressPath]?.content ?? ''}`)
     }
     case 'copy':
       return exit(0, packTextTar({ keys: JSON.stringify(keys) }), 'count 1\n')
@@ -38,7 +46,7 @@ export const serviceDataSimulator: Simulator = (line, host, simulation) => {
       return exit(0, packTextTar({ keys: JSON.stringify(keys) }), command ? 'count 1\n' : '')
     case 'clear':
       if (folder !== '') setAside()
-      return note('cleared')
+      return recordRestoreProgress('cleared')
     case 'empty':
       setAside()
       return exit(0)
@@ -46,23 +54,19 @@ export const serviceDataSimulator: Simulator = (line, host, simulation) => {
       if (folder !== '' && !live) setAside()
       if (!live) Reflect.deleteProperty(simulation.shared, `members of ${name}`)
       if (!files[file]) return exit(1, '', `${file} is gone\n`)
-      keys.splice(
-        0,
-        Infinity,
-        ...(JSON.parse(unpackTextTar(files[file].content)?.['keys'] ?? '[]') as string[]),
-      )
+      keys.splice(0, Infinity, ...unpackKeys(files[file].content))
       Reflect.deleteProperty(files, file)
-      return note('loaded')
+      return recordRestoreProgress('loaded')
     case 'try':
       return exit(0, `passed 1 service ${name}: ${keys.length} rows\n`)
     case 'discard':
       Reflect.deleteProperty(files, `${id}/tmp/dump`)
       return exit(0)
     case 'start':
-      setServiceData(simulation, host, folder, units, true)
+      wipeOrRestoreServiceData(simulation, host, folder, units, true)
       return exit(0)
     case 'finish':
-      return note('done')
+      return recordRestoreProgress('done')
     default:
       return exit(0)
   }

@@ -8,7 +8,7 @@ import { findPin } from '../products/stacks/pin.ts'
 import { OUTDATED_CODE } from '../products/stacks/scripts.ts'
 import type { Simulation } from '../simulator/simulation.ts'
 import { listTasks, updateService } from './stackTasks.ts'
-import type { SimulatedSwarm } from './state/docker.ts'
+import { type SimulatedSwarm, ensureStackState } from './state/docker.ts'
 import type { SimulatedService } from './state/stacks.ts'
 
 const versions = new WeakMap<ServiceSpec, number>()
@@ -23,13 +23,13 @@ export function findService({ stacks = {} }: SimulatedSwarm, name = ''): Simulat
 }
 
 /** Splits lines at their first blanks, since a spec may have more. */
-export function splitLines(text: string, count: number): readonly (readonly string[])[] {
+export function splitLinesIntoFields(text: string, count: number): readonly (readonly string[])[] {
   const lines = text.split('\n').filter(Boolean)
   return lines.map(line => line.split(' ')).map(words => [...words.splice(0, count - 1), words.join(' ')])
 }
 
-export function sendRequests(lines: string, swarm: SimulatedSwarm, simulation: Simulation): Exit {
-  for (const [verb, name = '', version, text = ''] of splitLines(lines, 4)) {
+export function applyServiceRequests(lines: string, swarm: SimulatedSwarm, simulation: Simulation): Exit {
+  for (const [verb, name = '', version, text = ''] of splitLinesIntoFields(lines, 4)) {
     const old = findService(swarm, name)
     if (verb === 'remove')
       for (const { services } of Object.values(swarm.stacks ?? {})) Reflect.deleteProperty(services, name)
@@ -37,10 +37,7 @@ export function sendRequests(lines: string, swarm: SimulatedSwarm, simulation: S
     if (version !== String(old ? getVersion(old).Index : '-'))
       return exit(OUTDATED_CODE, '', `Error response from daemon: ${name}: update out of sequence\n`)
     const spec = JSON.parse(text) as ServiceSpec
-    const { services } = ((swarm.stacks ??= {})[spec.Labels?.[STACK_LABEL] ?? ''] ??= {
-      services: {},
-      objects: {},
-    })
+    const { services } = ensureStackState(swarm, spec.Labels?.[STACK_LABEL])
     // A task stays on its node when its pin is taken off.
     const [task] = old && findPin(old.spec) ? listTasks(old, swarm, simulation) : []
     const firstOn = findPin(spec) ?? swarm.nodes[task?.NodeID ?? '']?.hostname ?? old?.firstOn

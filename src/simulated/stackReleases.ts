@@ -4,16 +4,16 @@ import type { ServiceSpec } from '../products/stacks/compose/spec.ts'
 import { RETAINED_RELEASES, RUN_LABEL } from '../products/stacks/scripts.ts'
 import type { SimulatedStack } from './state/stacks.ts'
 
-type Record = NonNullable<SimulatedStack['records']>[string]
+type ReleaseRecord = NonNullable<SimulatedStack['records']>[string]
 
-const findLastNumber = ({ records = {} }: SimulatedStack): number =>
+const findLastReleaseNumber = ({ records = {} }: SimulatedStack): number =>
   Math.max(0, ...Object.keys(records).map(suffix => Number.parseInt(suffix, 10)))
 const hasRecordOfRun = ({ records = {} }: SimulatedStack, run: string): boolean =>
   Object.values(records).some(record => record.run === run)
 
-export function beginRelease(stack: SimulatedStack, record: Record, spared: number): void {
+export function beginRelease(stack: SimulatedStack, record: ReleaseRecord, spared: number): void {
   if (hasRecordOfRun(stack, record.run)) return
-  const next = findLastNumber(stack) + 1
+  const next = findLastReleaseNumber(stack) + 1
   const retained = Object.entries(stack.records ?? {}).filter(([suffix]) => {
     const number = Number.parseInt(suffix, 10)
     return next - number < RETAINED_RELEASES || number === spared
@@ -21,36 +21,51 @@ export function beginRelease(stack: SimulatedStack, record: Record, spared: numb
   stack.records = { ...Object.fromEntries(retained), [next]: record }
 }
 
-export function endRelease(
-  stack: SimulatedStack,
-  outcome: 'done' | 'failed' | 'undone',
-  record: Record,
-): void {
-  const { records } = stack
-  const countRecords = (prefix: string) =>
-    Object.keys(records ?? {}).filter(key => key.startsWith(prefix)).length
-  let last = findLastNumber(stack)
-  while (outcome !== 'failed' && countRecords(`${last}_started`) !== countRecords(`${last}_ran`)) last -= 1
-  if (!records || records[`${last}_undone`]) return
-  if (records[`${last}_done`] && !(outcome === 'undone' && hasRecordOfRun(stack, record.run))) return
-  records[`${last}_${outcome}`] ??= record
+function findLastDeployedReleaseNumber(stack: SimulatedStack): number {
+  const recordNames = Object.keys(stack.records ?? {})
+  const countCommands = (release: number, state: 'started' | 'ran'): number =>
+    recordNames.filter(name => name.startsWith(`${release}_${state}`)).length
+  const isBlockedByUnfinishedCommand = (release: number): boolean =>
+    countCommands(release, 'started') !== countCommands(release, 'ran')
+  let release = findLastReleaseNumber(stack)
+  while (isBlockedByUnfinishedCommand(release)) release -= 1
+  return release
 }
 
-/** Starts a command once in a run, and returns why it has not succeeded. @param record has the command as its text */
-export function runCommandOnce(
+export function recordReleaseOutcome(
   stack: SimulatedStack,
-  index: string,
-  record: Record,
-  fails: boolean,
-): string | undefined {
-  const [records, last] = [(stack.records ??= {}), findLastNumber(stack)]
-  if (records[`${last}_ran${index}`]) return undefined
-  if (records[`${last}_started${index}`])
-    return 'was started earlier in this run, and only a new apply starts it again'
-  records[`${last}_started${index}`] = record
-  if (fails) return 'has failed: task: non-zero exit (1)'
-  records[`${last}_ran${index}`] = { ...record, text: '' }
-  return undefined
+  outcome: 'done' | 'failed' | 'undone',
+  record: ReleaseRecord,
+): void {
+  const { records } = stack
+  if (!records) return
+  const impliesDeployment = outcome !== 'failed'
+  const release = impliesDeployment ? findLastDeployedReleaseNumber(stack) : findLastReleaseNumber(stack)
+  const isAlreadyUndone = `${release}_undone` in records
+  const isAlreadyDone = `${release}_done` in records
+  const runUndoesItsOwnRelease = outcome === 'undone' && hasRecordOfRun(stack, record.run)
+  const isOutcomeFinal = isAlreadyUndone || (isAlreadyDone && !runUndoesItsOwnRelease)
+  if (!isOutcomeFinal) records[`${release}_${outcome}`] ??= record
+}
+
+/** @param record has the command as its text */
+export function runBeforeReleaseCommandOnce(
+  stack: SimulatedStack,
+  commandIndex: string,
+  record: ReleaseRecord,
+  commandFails: boolean,
+): { readonly failure?: string } {
+  const records = (stack.records ??= {})
+  const release = findLastReleaseNumber(stack)
+  const startedMarker = `${release}_started${commandIndex}`
+  const succeededMarker = `${release}_ran${commandIndex}`
+  if (records[succeededMarker]) return {}
+  if (records[startedMarker])
+    return { failure: 'was started earlier in this run, and only a new apply starts it again' }
+  records[startedMarker] = record
+  if (commandFails) return { failure: 'has failed: task: non-zero exit (1)' }
+  records[succeededMarker] = { ...record, text: '' }
+  return {}
 }
 
 export function listRecordConfigs(name: string, { records = {} }: SimulatedStack) {
@@ -62,6 +77,10 @@ export function listRecordConfigs(name: string, { records = {} }: SimulatedStack
       Data: gzipSync(text).toString('base64'),
     },
   }))
+}
+
+export function findConfigOfDoneRelease(name: string, stack: SimulatedStack, release: string) {
+  return listRecordConfigs(name, stack).find(({ Spec }) => Spec.Name.endsWith(`_release_${release}_done`))
 }
 
 export function readRetainedSpecs({ records }: SimulatedStack, release = ''): readonly ServiceSpec[] {

@@ -26,7 +26,7 @@ const isSame = (a: object, b: object): boolean => canonicalJson(a) === canonical
  * True if only the service's own labels, its `UpdateConfig` or its placement change, and the tasks' nodes still fit. A swarm then restarts none
  * (swarmkit's `IsTaskDirty`).
  */
-function keepsTasks(old: SimulatedService, spec: ServiceSpec, simulation: Simulation): boolean {
+function updateRestartsNoTask(old: SimulatedService, spec: ServiceSpec, simulation: Simulation): boolean {
   const Placement = spec.TaskTemplate.Placement ?? {}
   const placed = { ...old.spec, TaskTemplate: { ...old.spec.TaskTemplate, Placement } }
   const ignored = { Labels: {}, UpdateConfig: {} }
@@ -53,7 +53,7 @@ export function updateService(
   const isRepeat = isSame(old.spec, spec)
   if (isRepeat && old.kept === undefined)
     return { spec, changedMs: old.changedMs ?? 0, ...(old.endedOn && { endedOn: old.endedOn }) }
-  if (keepsTasks(old, spec, simulation)) return { spec, changedMs: old.changedMs ?? 0 }
+  if (updateRestartsNoTask(old, spec, simulation)) return { spec, changedMs: old.changedMs ?? 0 }
   const { FailureAction = 'pause', Order, Parallelism = 1 } = spec.UpdateConfig ?? {}
   const behaviour = getBehaviour(spec, simulation)
   const isEnding = behaviour in ERRORS || behaviour === 'ending'

@@ -15,28 +15,29 @@ import { mayFinish } from '../products/stacks/judge.ts'
 import { END_OF_SAVED, OWNER_LABEL } from '../products/stacks/scripts.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from '../steps/kinds/simulatedState.ts'
 import type { Simulator, SimulatedHost, Simulation } from '../simulator/simulation.ts'
-import { daemonUnreachable } from './docker/errors.ts'
-import { commandNotFound } from './docker/simulator.ts'
+import { rejectUnlessEngineIsUp } from './docker/errors.ts'
 import { rejectUnlessActiveManager } from './docker/swarm.ts'
-import { withTodaysInput } from './releasedScripts.ts'
-import { getVersion, sendRequests, splitLines } from './serviceRequests.ts'
+import { withInputOfCurrentScripts } from './releasedScripts.ts'
+import { getVersion, applyServiceRequests, splitLinesIntoFields } from './serviceRequests.ts'
 import {
   beginRelease,
-  endRelease,
+  recordReleaseOutcome,
   listRecordConfigs,
   readRetainedSpecs,
-  runCommandOnce,
+  runBeforeReleaseCommandOnce,
+  findConfigOfDoneRelease,
 } from './stackReleases.ts'
 import { getImages, listTasks, updateService } from './stackTasks.ts'
 import {
   findSwarmOfHost,
   getEngineVersion,
   getSwarms,
-  isEngineUp,
   isNodeUp,
   type SimulatedSwarm,
+  ensureStackState,
 } from './state/docker.ts'
 import type { SimulatedService, SimulatedStack } from './state/stacks.ts'
+import { deleteKeysWhere } from './state/ucp.ts'
 
 interface Call extends Pick<CommandLine, 'stdin' | 'env'> {
   readonly args: readonly string[]
@@ -49,8 +50,8 @@ interface Call extends Pick<CommandLine, 'stdin' | 'env'> {
 export const stacksSimulator: Simulator = (line, host, simulation, within) => {
   const { name = '', args = [] } = parseScriptCall(line) ?? {}
   if (!name.startsWith('runbook-stack-')) return undefined
-  if (getEngineVersion(simulation, host) === undefined) return commandNotFound('docker')
-  if (!isEngineUp(simulation, host)) return daemonUnreachable()
+  const engineError = rejectUnlessEngineIsUp(simulation, host)
+  if (engineError) return engineError
   if (name === 'runbook-stack-images')
     return exitWithLines(
       args
@@ -61,14 +62,12 @@ export const stacksSimulator: Simulator = (line, host, simulation, within) => {
   const rejection = rejectUnlessActiveManager(host, simulation)
   if (rejection || !swarm) return rejection
   const files = simulation.hosts[host]?.files ?? {}
-  const call = { ...withTodaysInput(line, swarm, within), args, host, files, swarm, simulation }
+  const call = { ...withInputOfCurrentScripts(line, swarm, within), args, host, files, swarm, simulation }
   return scripts[name.replace('runbook-stack-', '')]?.(call)
 }
 
 const readStackState = ({ stacks }: SimulatedSwarm, name = ''): SimulatedStack =>
   stacks?.[name] ?? { services: {}, objects: {} }
-const ensureStackState = (swarm: SimulatedSwarm, name = ''): SimulatedStack =>
-  ((swarm.stacks ??= {})[name] ??= readStackState(swarm, name))
 const readLabel = (args: readonly string[], label: string): string =>
   args.find(arg => arg.startsWith(`--label=${label}=`))?.split('=')[2] ?? ''
 
@@ -78,14 +77,14 @@ function lookUpImage(simulation: Simulation, image: string): string {
   return known.includes(':') ? JSON.stringify({ Descriptor: { digest: known } }) : 'local'
 }
 
-function collectNetworks({ stacks = {}, sharedNetworks }: SimulatedSwarm) {
+function listNetworks({ stacks = {}, sharedNetworks }: SimulatedSwarm) {
   const groups = [sharedNetworks, ...Object.values(stacks).map(({ networks }) => networks)]
   return groups
     .flatMap(group => Object.entries(group ?? {}))
     .map(([Name, network]) => ({ ...network, Id: Name, Name }))
 }
 
-const listNetworks = (swarm: SimulatedSwarm): string => JSON.stringify(collectNetworks(swarm))
+const formatNetworks = (swarm: SimulatedSwarm): string => JSON.stringify(listNetworks(swarm))
 
 /**
  * A simulated swarm has every external secret and config but those in `shared.absentObjects`. Hosts that stand for real ones
@@ -94,19 +93,22 @@ const listNetworks = (swarm: SimulatedSwarm): string => JSON.stringify(collectNe
 function hasExternalObject(object: string, { swarm, simulation: { shared } }: Call): boolean {
   const [kind, name = ''] = object.split(' ')
   if (kind !== 'network') return !((shared['absentObjects'] ?? []) as readonly string[]).includes(object)
-  const isUsed = listServices(Object.values(swarm.stacks ?? {})).includes(`"Target":"${name}"`)
-  return (
-    collectNetworks(swarm).some(({ Name }) => Name === name) ||
-    (isUsed && shared['hasUnknownLabels'] === true)
-  )
+  if (listNetworks(swarm).some(({ Name }) => Name === name)) return true
+  const { hasUnknownLabels: mayHaveHandMadeNetworks } = shared
+  const networkAttachmentJson = `"Target":"${name}"`
+  const isUsedByService = formatServices(Object.values(swarm.stacks ?? {})).includes(networkAttachmentJson)
+  return mayHaveHandMadeNetworks === true && isUsedByService
 }
 
-const listServices = (stacks: readonly SimulatedStack[]): string =>
+const formatServices = (stacks: readonly SimulatedStack[]): string =>
   JSON.stringify(
     stacks.flatMap(({ services }) => Object.values(services).map(({ spec }) => ({ Spec: spec }))),
   )
 
-const send = ({ stdin = '', swarm, simulation }: Call): Exit => sendRequests(stdin, swarm, simulation)
+const recordFailedRelease = (stack: SimulatedStack, text: string, { clockMs }: Simulation): void =>
+  recordReleaseOutcome(stack, 'failed', { text, run: '', createdMs: clockMs })
+
+const send = ({ stdin = '', swarm, simulation }: Call): Exit => applyServiceRequests(stdin, swarm, simulation)
 
 const scripts: { readonly [name: string]: (call: Call) => Exit } = {
   owned: ({ swarm, args: [playbook] }) => {
@@ -120,8 +122,8 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
   services: ({ swarm, env, args: [stack, ...variables] }) => {
     const { objects } = readStackState(swarm, stack)
     return exitWithLines([
-      listServices([readStackState(swarm, stack)]),
-      ...[listNetworks(swarm), '{}', '{}'],
+      formatServices([readStackState(swarm, stack)]),
+      ...[formatNetworks(swarm), '{}', '{}'],
       ...Object.entries(objects).map(([name, { id, content }]) =>
         id === undefined
           ? name
@@ -133,8 +135,10 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
     ])
   },
   tasks: describeTasks,
-  specs: call => exit(0, `${printSavedSpecs(call)}\n${END_OF_SAVED}\n${describeTasks(call, true).stdout}`),
-  all: ({ swarm }) => exitWithLines([listServices(Object.values(swarm.stacks ?? {})), listNetworks(swarm)]),
+  specs: call =>
+    exit(0, `${formatSpecsToRollBackTo(call)}\n${END_OF_SAVED}\n${describeTasks(call, true).stdout}`),
+  all: ({ swarm }) =>
+    exitWithLines([formatServices(Object.values(swarm.stacks ?? {})), formatNetworks(swarm)]),
   nodes: ({ swarm }) => {
     const nodes = Object.entries(swarm.nodes).map(([ID, { hostname, role, availability, labels }]) => ({
       ID,
@@ -149,23 +153,20 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
     objects[`config ${args[0] ?? ''}`] = { playbook: readLabel(args, OWNER_LABEL) }
     return exit(0)
   },
-  secret: createSecret,
+  secret: simulateSecretRotation,
   deploy: deployStack,
   command: runReleaseCommand,
   report: ({ swarm, simulation, stdin = '', args: [stack] }) => {
     if (stdin.trim() === '') return exit(0)
     const text = stdin.replace(/^\S+ /, '')
-    endRelease(readStackState(swarm, stack), 'failed', { text, run: '', createdMs: simulation.clockMs })
+    recordFailedRelease(readStackState(swarm, stack), text, simulation)
     return exit(1, '', text)
   },
   releases: ({ swarm, args: [stack = ''] }) =>
     exitWithLines([JSON.stringify(listRecordConfigs(stack, readStackState(swarm, stack)))]),
   begin: ({ swarm, simulation, stdin = '', args: [stack, run = '', spared] }) => {
-    beginRelease(
-      ensureStackState(swarm, stack),
-      { text: stdin, run, createdMs: simulation.clockMs },
-      Number(spared),
-    )
+    const record = { text: stdin, run, createdMs: simulation.clockMs }
+    beginRelease(ensureStackState(swarm, stack), record, Number(spared))
     return exit(0)
   },
   kept: describeRetainedRelease,
@@ -188,7 +189,7 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
     const text = Object.values(stack.services)
       .map(({ spec }) => canonicalJson(spec))
       .join('\n')
-    endRelease(stack, 'done', { text, run, createdMs: simulation.clockMs })
+    recordReleaseOutcome(stack, 'done', { text, run, createdMs: simulation.clockMs })
     const state = getMutableSimulatedHostState(simulation, host)
     state.undo = mapValues(state.undo ?? {}, ({ unfinished, ...record }, name) =>
       dirname(name) === dirname(note) || !unfinished ? record : { ...record, unfinished },
@@ -200,24 +201,20 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
   pin: send,
   'own-config': send,
   revive: ({ swarm, simulation, stdin = '' }) => {
-    const names = splitLines(stdin, 3).map(([, name = '']) => name)
+    const names = splitLinesIntoFields(stdin, 3).map(([, name = '']) => name)
     for (const { services } of Object.values(swarm.stacks ?? {}))
       for (const [name, { spec }] of Object.entries(services))
         if (names.includes(name)) services[name] = updateService(undefined, spec, simulation)
     return exit(0)
   },
   undo: call => {
-    const {
-      swarm,
-      simulation,
-      host,
-      args: [note = '', name = ''],
-    } = call
-    const { text: saved, run = '' } = readSimulatedHostState(simulation, host).undo?.[note] ?? {}
+    const { swarm, simulation, host } = call
+    const [undoPath = '', name = ''] = call.args
+    const { text: saved, run = '' } = readSimulatedHostState(simulation, host).undo?.[undoPath] ?? {}
     if (saved === '{}') Reflect.deleteProperty(swarm.stacks ?? {}, name)
     else if (saved !== undefined) {
       const stack = ensureStackState(swarm, name)
-      endRelease(stack, 'undone', { text: '', run, createdMs: simulation.clockMs })
+      recordReleaseOutcome(stack, 'undone', { text: '', run, createdMs: simulation.clockMs })
       stack.deployedMs = simulation.clockMs
     }
     return send(call)
@@ -225,8 +222,7 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
   'drop-note': call => {
     const sent = send(call)
     const { undo = {} } = getMutableSimulatedHostState(call.simulation, call.host)
-    for (const name of Object.keys(undo))
-      if (sent.code === 0 && dirname(name) === dirname(call.args[0] ?? '')) Reflect.deleteProperty(undo, name)
+    if (sent.code === 0) deleteKeysWhere(undo, path => dirname(path) === dirname(call.args[0] ?? ''))
     return sent
   },
 }
@@ -254,17 +250,17 @@ function describeTasks(
   ])
 }
 
-function printSavedSpecs({
-  swarm,
-  simulation,
-  host,
-  args: [stackName = '', , , undoPath = '', release],
-}: Call): string {
-  const records = release ? listRecordConfigs(stackName, readStackState(swarm, stackName)) : []
-  const { text = '{}' } = readSimulatedHostState(simulation, host).undo?.[undoPath] ?? {}
-  const doneRecords = records.filter(({ Spec }) => Spec.Name.endsWith(`_release_${release}_done`))
-  const specsForUndo = Object.values(JSON.parse(text) as ServiceSpec[])
-  return [...doneRecords, ...specsForUndo].map(saved => JSON.stringify(saved)).join('\n')
+const TASKS_QUERY_ARG_COUNT = 3
+
+function formatSpecsToRollBackTo({ swarm, simulation, host, args }: Call): string {
+  const [stackName = ''] = args
+  const [undoPath = '', targetRelease] = args.slice(TASKS_QUERY_ARG_COUNT)
+  const stack = readStackState(swarm, stackName)
+  const releaseRecord = targetRelease && findConfigOfDoneRelease(stackName, stack, targetRelease)
+  const { text: undoJson = '{}' } = readSimulatedHostState(simulation, host).undo?.[undoPath] ?? {}
+  const specsBeforeDeploy = Object.values(JSON.parse(undoJson) as ServiceSpec[])
+  const rollbackSources = releaseRecord ? [releaseRecord, ...specsBeforeDeploy] : specsBeforeDeploy
+  return rollbackSources.map(source => JSON.stringify(source)).join('\n')
 }
 
 /** A simulated swarm has whatever a stack declares as external, so only runbook's own secrets and configs can be gone. */
@@ -280,27 +276,20 @@ function describeRetainedRelease({ swarm, args: [name = '', release = ''] }: Cal
       ...Configs.map(one => one.ConfigName),
     ])
     .filter(object => !/_(v\d+|[\da-f]{8})$/.test(object))
-  const record = listRecordConfigs(name, stack).find(({ Spec }) =>
-    Spec.Name.endsWith(`_release_${release}_done`),
-  )
+  const record = findConfigOfDoneRelease(name, stack, release)
   return exitWithLines([
-    listServices([stack]),
+    formatServices([stack]),
     ...[networks, {}, {}, record ?? { message: 'config not found' }].map(answer => JSON.stringify(answer)),
     ...Object.keys(stack.objects),
     ...external,
   ])
 }
 
-function saveSpecsForUndo({
-  simulation,
-  host,
-  env,
-  stdin = '',
-  args: [undoPath = '', , run = ''],
-}: Call): Exit {
+function saveSpecsForUndo({ simulation, host, env, stdin = '', args }: Call): Exit {
+  const [undoPath = '', , run = ''] = args
   const state = getMutableSimulatedHostState(simulation, host)
   const specs = Object.fromEntries(
-    splitLines(stdin, 2).map(([name = '', spec = '']) => [name, JSON.parse(spec) as ServiceSpec]),
+    splitLinesIntoFields(stdin, 2).map(([name = '', spec = '']) => [name, JSON.parse(spec) as ServiceSpec]),
   )
   const records = Object.entries(state.undo ?? {})
   const isOfStack = (path: string): boolean => dirname(path) === dirname(undoPath)
@@ -314,25 +303,25 @@ function saveSpecsForUndo({
   return exit(0)
 }
 
-function createSecret({ swarm, env, files, args }: Call): Exit {
-  const [stack, id = '', base = '', composePath = '', key = ''] = args
-  const { objects } = ensureStackState(swarm, stack)
+function simulateSecretRotation({ swarm, env, files, args }: Call): Exit {
+  const [stackName, id = '', baseName = '', composePath = '', nameInCompose = ''] = args
+  const { objects } = ensureStackState(swarm, stackName)
   const content = digest([env[`SECRET_${id}`] ?? ''])
   const versionNames = Object.keys(objects).filter(name => objects[name]?.id === id)
-  const prefix = `secret ${base}_v`
+  const prefix = `secret ${baseName}_v`
   const versionNumbers = Object.keys(objects).map(name => Number(name.replace(prefix, '')) || 0)
   const nextVersion = Math.max(0, ...versionNumbers) + 1
   const current = versionNames.find(name => objects[name]?.content === content) ?? `${prefix}${nextVersion}`
   objects[current] = { playbook: readLabel(args, OWNER_LABEL), id, content }
+  const secretName = current.replace('secret ', '')
   const composeFile = files[composePath]
-  if (composeFile)
-    composeFile.content += `  "${key}": { external: { name: "${current.replace('secret ', '')}" } }\n`
-  else for (const name of versionNames) if (name !== current) Reflect.deleteProperty(objects, name)
+  const isUsedByNoService = composeFile === undefined
+  if (isUsedByNoService) deleteKeysWhere(objects, name => versionNames.includes(name) && name !== current)
+  else composeFile.content += `  "${nameInCompose}": { external: { name: "${secretName}" } }\n`
   return exit(0)
 }
 
-/** Reads the Compose files on the host, as the `docker stack deploy` of a call does. */
-function readDeployedFiles({ env, files, args, host, simulation }: Call) {
+function readDeployedComposeFiles({ env, files, args, host, simulation }: Call) {
   const paths = args.flatMap(arg => /^--compose-file=(.*)/.exec(arg)?.[1] ?? [])
   const [name = '', directory] = [args.at(-1), dirname(paths[0] ?? '')]
   const variables = Object.entries(env).flatMap(([key, value]) =>
@@ -348,36 +337,36 @@ function readDeployedFiles({ env, files, args, host, simulation }: Call) {
   })
 }
 
-const refuseFiles = (problems: readonly ComposeProblem[]): Exit =>
+const rejectInvalidComposeFiles = (problems: readonly ComposeProblem[]): Exit =>
   exit(1, '', problems.map(({ message }) => `${message}\n`).join(''))
 
 function runReleaseCommand(call: Call): Exit {
-  const [{ swarm, simulation }, reading] = [call, readDeployedFiles(call)]
-  if ('problems' in reading) return refuseFiles(reading.problems)
+  const [{ swarm, simulation }, reading] = [call, readDeployedComposeFiles(call)]
+  if ('problems' in reading) return rejectInvalidComposeFiles(reading.problems)
   const [name, run = '', index = '', service, command] = call.args
   const stack = ensureStackState(swarm, name)
   const images = reading.stack.services.map(({ spec }) => spec.TaskTemplate.ContainerSpec.Image)
   const fails = images.some(image => getImages(simulation)[image] === 'failing command')
   const record = { text: `${service}: ${command}`, run, createdMs: simulation.clockMs }
-  const failure = runCommandOnce(stack, index, record, fails)
+  const { failure } = runBeforeReleaseCommandOnce(stack, index, record, fails)
   if (failure === undefined) return exit(0)
   const text = `the command of service ${service} ${failure}`
-  endRelease(stack, 'failed', { ...record, text })
+  recordReleaseOutcome(stack, 'failed', { ...record, text })
   return exit(1, '', `runbook: ${text}. Nothing was released\n`)
 }
 
 function refuseMissingNetwork({ swarm, args, simulation }: Call, { networks }: Stack): Exit | undefined {
-  const present = [...BUILT_IN_NETWORKS, ...collectNetworks(swarm).map(({ Name }) => Name)]
+  const present = [...BUILT_IN_NETWORKS, ...listNetworks(swarm).map(({ Name }) => Name)]
   const missing = networks.find(({ name, external }) => external && !present.includes(name))
   if (!missing || simulation.shared['knowsAllNetworks'] !== true) return undefined
   const text = `network "${missing.name}" is declared as external, but could not be found. You need to create a swarm-scoped network before the stack is deployed`
-  endRelease(readStackState(swarm, args.at(-1)), 'failed', { text, run: '', createdMs: simulation.clockMs })
+  recordFailedRelease(readStackState(swarm, args.at(-1)), text, simulation)
   return exit(1, `${text}\n`)
 }
 
 function deployStack(call: Call): Exit {
-  const [{ swarm, args, simulation }, reading] = [call, readDeployedFiles(call)]
-  if ('problems' in reading) return refuseFiles(reading.problems)
+  const [{ swarm, args, simulation }, reading] = [call, readDeployedComposeFiles(call)]
+  if ('problems' in reading) return rejectInvalidComposeFiles(reading.problems)
   const refusal = refuseMissingNetwork(call, reading.stack)
   if (refusal) return refusal
   const specs = reading.stack.services.map(({ spec }) => {

@@ -3,16 +3,16 @@ import type { Exit } from '../plan/exit.ts'
 import type { Simulation, Simulator } from '../simulator/simulation.ts'
 import {
   updateStorageHost,
-  setSimulatedStore,
   getSimulatedHostStorage,
   type SimulatedStore,
   getSimulatedStore,
   listSimulatedImages,
+  setStoreFiles,
 } from './state/storage.ts'
 
 const MOUNT_FAILED = 32
 const NO_NFS_CLIENT =
-  'mount: /mnt: bad option; for several filesystems (e.g. nfs, cifs) you might need a /sbin/mount.<type> helper program.'
+  'mount: /mnt: bad option; for several filesystems (e.g. nfs, cifs) you might need a /sbin/mount.<type> helper program.\n'
 
 export const storageSimulator: Simulator = (line, host, simulation) => {
   const [, , , scriptName, ...args] = line.argv
@@ -31,7 +31,7 @@ export const storageSimulator: Simulator = (line, host, simulation) => {
   }
   if (scriptName === 'runbook-storage-path') return simulateMarkerFileScriptOnPath(args, host, simulation)
   if (scriptName === 'runbook-storage-nfs') return simulateMarkerFileScriptOnNfs(args, host, simulation)
-  if (scriptName === 'runbook-storage-remains') return simulateRemainsScript(args, host, simulation)
+  if (scriptName === 'runbook-storage-remains') return simulateListingNfsLeftovers(args, host, simulation)
   if (scriptName === 'runbook-storage-s3') return simulateS3Script(args, line.stdin ?? '', host, simulation)
   return undefined
 }
@@ -54,20 +54,21 @@ function simulateMarkerFileScriptOnNfs(
 ): Exit {
   const { nfs, cutOff, ownDisk: isUnshared } = getSimulatedHostStorage(simulation, host)
   const storeName = `nfs://${server}${path}${isUnshared ? `@${host}` : ''}`
-  if (!nfs) return failed(MOUNT_FAILED, NO_NFS_CLIENT)
+  if (!nfs) return exit(MOUNT_FAILED, '', NO_NFS_CLIENT)
   if (cutOff || getSimulatedStore(simulation, storeName).down === true)
-    return failed(MOUNT_FAILED, 'mount.nfs: Connection refused')
+    return exit(MOUNT_FAILED, '', 'mount.nfs: Connection refused\n')
   if (mode !== 'write') return simulateListMarkerFiles(getSimulatedStore(simulation, storeName), cluster)
   const result = simulateWriteMarkerFile(simulation, storeName, cluster, writerHost, content)
   return { ...result, stdout: `Export list for ${server}:\n${path} *\n` }
 }
 
-function simulateRemainsScript(args: readonly string[], host: string, simulation: Simulation): Exit {
+function simulateListingNfsLeftovers(args: readonly string[], host: string, simulation: Simulation): Exit {
   const [server = '', path = ''] = args
-  const listing = simulateMarkerFileScriptOnNfs(['read', ...args], host, simulation)
-  if (listing.code !== 0) return listing
+  const markerListing = simulateMarkerFileScriptOnNfs(['read', ...args], host, simulation)
+  if (markerListing.code !== 0) return markerListing
+  const hasMarkerFiles = markerListing.stdout.startsWith('mark ')
   const hasImages = listSimulatedImages(getSimulatedStore(simulation, `nfs://${server}${path}`)).length > 0
-  return exit(0, `${listing.stdout.startsWith('mark ') ? 'markers\n' : ''}${hasImages ? 'images\n' : ''}`)
+  return exit(0, `${hasMarkerFiles ? 'markers\n' : ''}${hasImages ? 'images\n' : ''}`)
 }
 
 function simulateS3Script(
@@ -81,12 +82,12 @@ function simulateS3Script(
   const { cutOff, ownDisk: isUnshared } = getSimulatedHostStorage(simulation, host)
   if (cutOff || store.down === true) {
     const server = url.replace(/^https?:\/\/([^/:]+).*/, '$1')
-    return failed(7, `curl: (7) Failed to connect to ${server} port 443: Connection refused`)
+    return exit(7, '', `curl: (7) Failed to connect to ${server} port 443: Connection refused\n`)
   }
   // A simulated S3 store without configured keys accepts any keys, so the simulation does not need real secrets.
   if ((store.key ?? key) !== key || (store.secret ?? secret) !== secret) {
     const error = '<?xml version="1.0" encoding="UTF-8"?><Error><Code>SignatureDoesNotMatch</Code></Error>'
-    return failed(22, `${error}\n403`)
+    return exit(22, '', `${error}\n403\n`)
   }
   const name = isUnshared ? `${url}@${host}` : url
   if (mode === 'images')
@@ -107,11 +108,8 @@ function simulateWriteMarkerFile(
   writerHost: string,
   content: string,
 ): Exit {
-  const store = getSimulatedStore(simulation, storeName)
-  setSimulatedStore(simulation, storeName, {
-    ...store,
-    files: { ...store.files, [`.runbook-${cluster}.${writerHost}`]: content },
-  })
+  const { files } = getSimulatedStore(simulation, storeName)
+  setStoreFiles(simulation, storeName, { ...files, [`.runbook-${cluster}.${writerHost}`]: content })
   return exit(0, '')
 }
 
@@ -126,5 +124,3 @@ function simulateListMarkerFiles(store: SimulatedStore, cluster: string): Exit {
   })
   return exit(0, `${ownMarkerLines.join('')}${otherClusterLines.join('')}end\n`)
 }
-
-const failed = (code: number, stderr: string): Exit => ({ code, stdout: '', stderr: `${stderr}\n` })

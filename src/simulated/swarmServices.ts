@@ -3,12 +3,11 @@ import { exitWithLines } from '../os/exit.ts'
 import { parseScriptCall } from '../os/scriptCall.ts'
 import { BROKEN_MARK, BROKEN_WARNING } from '../products/maintenance/nodeOutage.ts'
 import type { Simulator } from '../simulator/simulation.ts'
-import { daemonUnreachable } from './docker/errors.ts'
-import { commandNotFound } from './docker/simulator.ts'
+import { rejectUnlessEngineIsUp } from './docker/errors.ts'
 import { rejectUnlessActiveManager } from './docker/swarm.ts'
 import { getVersion } from './serviceRequests.ts'
 import { listTasks } from './stackTasks.ts'
-import { findNodeOfHost, findSwarmOfHost, getEngineVersion, isEngineUp, isNodeUp } from './state/docker.ts'
+import { findNodeOfHost, findSwarmOfHost, isNodeUp } from './state/docker.ts'
 
 const NOTE = '/var/lib/runbook/outage'
 
@@ -22,8 +21,8 @@ export const swarmServicesSimulator: Simulator = (line, host, simulation) => {
     return exitWithLines(broken.map(service => `warning[RB1253] service ${service} ${BROKEN_WARNING}`))
   }
   if (name !== 'runbook-swarm-services' && name !== 'runbook-swarm-node-tasks') return undefined
-  if (getEngineVersion(simulation, host) === undefined) return commandNotFound('docker')
-  if (!isEngineUp(simulation, host)) return daemonUnreachable()
+  const engineError = rejectUnlessEngineIsUp(simulation, host)
+  if (engineError) return engineError
   const swarm = findSwarmOfHost(simulation, host)?.swarm
   const services = Object.values(swarm?.stacks ?? {}).flatMap(stack => Object.values(stack.services))
   const tasks = swarm ? services.flatMap(service => listTasks(service, swarm, simulation)) : []

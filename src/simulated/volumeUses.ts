@@ -51,7 +51,7 @@ export function findVolume(simulation: Simulation, host: string, name: string): 
   return mountByTask && newVolume(mountByTask.bornMs)
 }
 
-export function createUsedVolumes(simulation: Simulation): void {
+export function persistVolumesMountedByTasks(simulation: Simulation): void {
   for (const { host, name, bornMs } of listVolumeUses(simulation))
     ensureEngineState(simulation, host).volumes[name] ??= newVolume(bornMs)
 }
@@ -63,7 +63,8 @@ export function openVolumeAsClient(
 ): { [path: string]: string } | undefined {
   const servingTask = listVolumeUses(simulation).find(task => task.name === name && task.isServing)
   if (!servingTask) return undefined
-  createUsedVolumes(simulation)
-  servingTask.service.firstOn = servingTask.host
-  return findVolume(simulation, servingTask.host, name)?.files
+  persistVolumesMountedByTasks(simulation)
+  const { service, host: hostWithData } = servingTask
+  service.firstOn = hostWithData
+  return findVolume(simulation, hostWithData, name)?.files
 }

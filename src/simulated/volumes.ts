@@ -7,23 +7,21 @@ import type { Exit } from '../plan/exit.ts'
 import { NO_STACK } from '../products/volumes/declared.ts'
 import { VOLUME_RECORD_LABEL } from '../products/volumes/scripts.ts'
 import type { Simulator, Simulation } from '../simulator/simulation.ts'
-import { daemonUnreachable } from './docker/errors.ts'
-import { commandNotFound } from './docker/simulator.ts'
+import { rejectUnlessEngineIsUp } from './docker/errors.ts'
 import { rejectUnlessActiveManager } from './docker/swarm.ts'
-import { withTodaysInput } from './releasedScripts.ts'
-import { findService, getVersion, sendRequests } from './serviceRequests.ts'
+import { withInputOfCurrentScripts } from './releasedScripts.ts'
+import { findService, getVersion, applyServiceRequests } from './serviceRequests.ts'
 import { listTasks } from './stackTasks.ts'
 import {
   ensureEngineState,
   findSwarmOfHost,
-  getEngineVersion,
-  isEngineUp,
   isNodeUp,
   readEngineState,
   type SimulatedSwarm,
+  ensureStackState,
 } from './state/docker.ts'
 import { packTextTar, unpackTextTar } from './state/textTar.ts'
-import { createUsedVolumes, findVolume, listVolumeUses, newVolume } from './volumeUses.ts'
+import { persistVolumesMountedByTasks, findVolume, listVolumeUses, newVolume } from './volumeUses.ts'
 
 interface Call extends Pick<CommandLine, 'stdin' | 'env'> {
   readonly args: readonly string[]
@@ -34,15 +32,15 @@ interface Call extends Pick<CommandLine, 'stdin' | 'env'> {
 export const volumesSimulator: Simulator = (line, host, simulation, within) => {
   const { name = '', args = [] } = parseScriptCall(line) ?? {}
   if (!name.startsWith('runbook-volume-')) return undefined
-  if (getEngineVersion(simulation, host) === undefined) return commandNotFound('docker')
-  if (!isEngineUp(simulation, host)) return daemonUnreachable()
+  const engineError = rejectUnlessEngineIsUp(simulation, host)
+  if (engineError) return engineError
   const [script, call] = [name.replace('runbook-volume-', ''), { ...line, args, host, simulation }]
   const onNode = nodeScripts[script]
   if (onNode) return onNode(call)
   const swarm = findSwarmOfHost(simulation, host)?.swarm
   const rejection = rejectUnlessActiveManager(host, simulation)
   if (rejection || !swarm) return rejection
-  return managerScripts[script]?.({ ...call, ...withTodaysInput(line, swarm, within) }, swarm)
+  return managerScripts[script]?.({ ...call, ...withInputOfCurrentScripts(line, swarm, within) }, swarm)
 }
 
 const fail = (text: string): Exit => exit(3, '', `runbook: ${text}\n`)
@@ -69,7 +67,7 @@ function fillVolume(
   return exit(0, unit ? `${name ?? ''}: ${countIn(files, unit)} ${unit}, as in the backup\n` : '')
 }
 
-function writeVerdictIfTrial({ simulation, host, args }: Call, unit = '', result: Exit): Exit {
+function writeVerdictIfRestoreTrial({ simulation, host, args }: Call, unit = '', result: Exit): Exit {
   const [stagingVolume = '', archive = '', , partName = ''] = args
   const volume = findVolume(simulation, host, stagingVolume)
   const hostFiles = simulation.hosts[host]?.files ?? {}
@@ -80,16 +78,13 @@ function writeVerdictIfTrial({ simulation, host, args }: Call, unit = '', result
   return result
 }
 
-function recordRowCountResult(
-  { simulation, host, args: [name = ''] }: Call,
-  hasExpectedCount: boolean,
-): void {
-  const volume = readEngineState(simulation, host).volumes[name]
-  if (hasExpectedCount) delete volume?.isUncounted
+function setRowCountVerified({ simulation, host, args: [volumeName = ''] }: Call, isVerified: boolean): void {
+  const volume = readEngineState(simulation, host).volumes[volumeName]
+  if (isVerified) delete volume?.isUncounted
   else if (volume) volume.isUncounted = true
 }
 
-function discardTrial({ simulation, host, args: [staging = '', archive = ''] }: Call): Exit {
+function discardRestoreTrial({ simulation, host, args: [staging = '', archive = ''] }: Call): Exit {
   Reflect.deleteProperty(ensureEngineState(simulation, host).volumes, staging)
   for (const path of [archive, `${archive}.verdict`])
     Reflect.deleteProperty(simulation.hosts[host]?.files ?? {}, path)
@@ -122,12 +117,9 @@ const nodeScripts: { readonly [name: string]: (call: Call) => Exit } = {
     const [name = '', service, , count, inventory] = call.args
     const { files } = (isInUse(call, name) && findVolume(call.simulation, call.host, name)) || {}
     if (!files) return fail(`no task of service ${service ?? ''} runs with volume ${name} on this host`)
-    recordRowCountResult(call, true)
-    return exit(
-      0,
-      `${JSON.stringify(files)}\n`,
-      count || inventory ? `count ${countIn(files, 'rows')}\n` : '',
-    )
+    setRowCountVerified(call, true)
+    const countLine = count || inventory ? `count ${countIn(files, 'rows')}\n` : ''
+    return exit(0, `${JSON.stringify(files)}\n`, countLine)
   },
   // Simulated images have no VOLUME.
   anonymous: () => exit(0),
@@ -142,7 +134,7 @@ const nodeScripts: { readonly [name: string]: (call: Call) => Exit } = {
       ? [countIn(files, 'rows'), counted]
       : [JSON.stringify(files).length + 1, 'bytes when dumped']
     const result = `${found} ${unit} in service ${service}`
-    recordRowCountResult(call, found * 2 >= Number(expected))
+    setRowCountVerified(call, found * 2 >= Number(expected))
     if (found * 2 < Number(expected)) return fail(`${partName} has ${result}, and the backup had ${expected}`)
     return exit(0, `${partName}: ${result.replace(/^(1 \w+)s in/, '$1 in')}; the backup had ${expected}\n`)
   },
@@ -151,8 +143,8 @@ const nodeScripts: { readonly [name: string]: (call: Call) => Exit } = {
   configure: () => exit(0),
   bar: () => exit(0),
   room: () => exit(0),
-  begin: discardTrial,
-  discard: discardTrial,
+  begin: discardRestoreTrial,
+  discard: discardRestoreTrial,
   verdict: ({ simulation, host, args: [, archive = ''] }) =>
     exit(0, simulation.hosts[host]?.files[`${archive}.verdict`]?.content ?? ''),
   prepare: ({ simulation, host, args: [staging = ''] }) => {
@@ -160,14 +152,14 @@ const nodeScripts: { readonly [name: string]: (call: Call) => Exit } = {
     return exit(0)
   },
   unpack: call =>
-    writeVerdictIfTrial(call, call.args[4], fillVolume(call, unpackTextTar, call.args[4] ?? 'files')),
+    writeVerdictIfRestoreTrial(call, call.args[4], fillVolume(call, unpackTextTar, call.args[4] ?? 'files')),
   beside: call => {
     const [volume = '', , path = ''] = call.args
     const result = fillVolume(call, unpackTextTar)
     return result.code === 0 ? exit(0, `${path} is now in volume ${volume}\n`) : result
   },
   load: call => fillVolume(call, text => JSON.parse(text)),
-  check: call => writeVerdictIfTrial(call, call.args[7], exit(0)),
+  check: call => writeVerdictIfRestoreTrial(call, call.args[7], exit(0)),
   swap: call => {
     const { simulation, host } = call
     const [name = '', staging = '', , copyId = ''] = call.args
@@ -184,10 +176,11 @@ const nodeScripts: { readonly [name: string]: (call: Call) => Exit } = {
   },
 }
 
-function changeServices({ simulation, args, stdin = '' }: Call, swarm: SimulatedSwarm): Exit {
-  for (const name of args) delete findService(swarm, name)?.hasLoader
-  createUsedVolumes(simulation)
-  return sendRequests(stdin, swarm, simulation)
+function removeDumpLoadersAndUpdateServices(call: Call, swarm: SimulatedSwarm): Exit {
+  const { simulation, args: serviceNames, stdin: updateRequests = '' } = call
+  for (const name of serviceNames) delete findService(swarm, name)?.hasLoader
+  persistVolumesMountedByTasks(simulation)
+  return applyServiceRequests(updateRequests, swarm, simulation)
 }
 
 const managerScripts: { readonly [name: string]: (call: Call, swarm: SimulatedSwarm) => Exit } = {
@@ -221,33 +214,29 @@ const managerScripts: { readonly [name: string]: (call: Call, swarm: SimulatedSw
     exit(0, `${managerScripts['uses']?.({ ...call, args: call.args.slice(1) }, swarm).stdout}loader\n`),
   record: ({ simulation, stdin = '' }, swarm) => {
     const stacks = (swarm.stacks ??= {})
-    createUsedVolumes(simulation)
-    for (const [name = '', stackName = '', host = '', born, ...rest] of stdin
-      .split('\n')
-      .map(line => line.split(' '))) {
+    persistVolumesMountedByTasks(simulation)
+    const records = stdin.split('\n').map(line => line.split(' '))
+    for (const [name = '', stackName = '', host = '', bornSeconds, ...rest] of records) {
       for (const { homes: volumeHosts = {} } of [swarm, ...Object.values(stacks)])
         Reflect.deleteProperty(volumeHosts, name)
-      const owner =
-        stackName === NO_STACK ? swarm : stackName && (stacks[stackName] ??= { services: {}, objects: {} })
+      const owner = stackName === NO_STACK ? swarm : stackName && ensureStackState(swarm, stackName)
       const hostRecord = {
         host,
         rest: rest.join(' '),
         createdMs: simulation.clockMs,
-        ...(born && { bornMs: Number(born) * 1000 }),
+        ...(bornSeconds && { bornMs: Number(bornSeconds) * 1000 }),
       }
       if (owner) (owner.homes ??= {})[name] = hostRecord
     }
     return exit(0)
   },
-  hold: changeServices,
-  start: changeServices,
-  release: changeServices,
+  hold: removeDumpLoadersAndUpdateServices,
+  start: removeDumpLoadersAndUpdateServices,
+  release: removeDumpLoadersAndUpdateServices,
   rehome: (call, swarm) => {
-    const held = changeServices(call, swarm)
-    return (
-      (held.code === 0 && managerScripts['record']?.({ ...call, stdin: call.env['RECORD'] ?? '' }, swarm)) ||
-      held
-    )
+    const update = removeDumpLoadersAndUpdateServices(call, swarm)
+    if (update.code !== 0) return update
+    return managerScripts['record']?.({ ...call, stdin: call.env['RECORD'] ?? '' }, swarm) ?? update
   },
   report: ({ stdin = '' }) => (stdin.trim() === '' ? exit(0) : exit(1, '', stdin.replace(/^\S+ /, ''))),
   loader: ({ args: [name] }, swarm) => {

@@ -1,14 +1,15 @@
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
+import { mapValues } from '../../plan/collections.ts'
 import type { Exit } from '../../plan/exit.ts'
 import { NO_NODES_ERROR } from '../../products/dtr/messages.ts'
 import type { Simulation } from '../../simulator/simulation.ts'
-import { fatalExit, findReasonReplicaIsUnusable } from '../dtr/replica.ts'
+import { explainWhyReplicaIsUnusable } from '../dtr/replica.ts'
 import { findNodeOfHost, findSwarmOfHost, type SimulatedSwarm } from '../state/docker.ts'
 import { type SimulatedDtr, getSimulatedDtr } from '../state/dtr.ts'
 import { packTextTar } from '../state/textTar.ts'
-import { readTomlSetting, getSimulatedUcp } from '../state/ucp.ts'
-import { sha256 } from '../ucp/bootstrapper.ts'
+import { readTomlSetting, getSimulatedUcp, isUcpAdmin, splitImageTag } from '../state/ucp.ts'
+import { fatalExit } from '../ucp/logText.ts'
 
 export interface SwarmState {
   readonly id: string
@@ -83,17 +84,14 @@ export function buildDtrArchive(
   const dtr = getSimulatedDtr(simulation)
   const ucp = getSimulatedUcp(simulation)
   if (!dtr) return fatalExit(`Replica ${id} was not found`)
-  const refusal = findReasonReplicaIsUnusable(simulation, dtr, id, image)
+  const refusal = explainWhyReplicaIsUnusable(simulation, dtr, id, image)
   if (refusal !== undefined) return fatalExit(refusal)
-  if (
-    env['UCP_USERNAME'] !== ucp?.adminUsername ||
-    sha256(env['UCP_PASSWORD'] ?? '') !== ucp?.adminPasswordSha256
-  )
+  if (!ucp || !isUcpAdmin(ucp, env['UCP_USERNAME'], env['UCP_PASSWORD'] ?? ''))
     return fatalExit('Failed to authenticate with UCP: unauthorized')
   if (readTomlSetting(ucp.toml, 'scheduling_configuration', 'enable_admin_ucp_scheduling') !== 'true')
     return fatalExit(NO_NODES_ERROR)
   const { externalHost, repositories, tags, storage, ca } = dtr
-  const version = image.slice(image.lastIndexOf(':') + 1)
+  const [, version] = splitImageTag(image)
   const state: DtrState = { version, externalHost, repositories, tags, storage, ca }
   const root = `dtr-backup-v${version}-online/rethink`
   return packTextTar({
@@ -125,12 +123,7 @@ export function writeConfigArchive(
   const files = simulation.hosts[host]?.files ?? {}
   const playbook = files[`${folder}/papers/playbook.yml`]?.content ?? ''
   Reflect.deleteProperty(files, `${folder}/papers/playbook.yml`)
-  const entries = Object.entries({ 'playbook.yml': playbook, ...otherFiles })
-  const asciiEntries = entries.map(([name, text]) => [name, text.replaceAll(/[^\n -~]/g, '?')] as const)
-  return simulateFileWrite(
-    simulation,
-    host,
-    `${folder}/papers.tar`,
-    packTextTar(Object.fromEntries(asciiEntries)),
-  )
+  const toAscii = (text: string): string => text.replaceAll(/[^\n -~]/g, '?')
+  const archive = packTextTar(mapValues({ 'playbook.yml': playbook, ...otherFiles }, toAscii))
+  return simulateFileWrite(simulation, host, `${folder}/papers.tar`, archive)
 }

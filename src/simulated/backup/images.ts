@@ -12,10 +12,8 @@ export function archiveSimulatedImages(
   folder: string,
 ): string {
   if (replicaId === '') {
-    const images = listSimulatedImages(
-      getSimulatedStore(simulation, resolveFolderStore(simulation, host, folder)),
-    )
-    return packTextTar({ state: JSON.stringify(Object.fromEntries(images)) })
+    const folderStore = getSimulatedStore(simulation, resolveFolderStore(simulation, host, folder))
+    return packTextTar({ state: JSON.stringify(Object.fromEntries(listSimulatedImages(folderStore))) })
   }
   const dtr = getSimulatedDtr(simulation)
   const store = dtr ? getBlobStoreId(simulation, dtr, replicaId) : ''

@@ -3,13 +3,12 @@ import type { Exit } from '../../plan/exit.ts'
 import { registryPaths } from '../../products/registry/paths.ts'
 import type { Simulation, PendingCommand } from '../../simulator/simulation.ts'
 import { resolveFolderStore } from '../state/registry.ts'
-import { setSimulatedStore, getSimulatedStore, listSimulatedImages } from '../state/storage.ts'
+import { getSimulatedStore, listSimulatedImages, setStoreFiles } from '../state/storage.ts'
 import { unpackTextTar } from '../state/textTar.ts'
 import { writeConfigArchive, simulateFileWrite } from './archives.ts'
 import { archiveSimulatedImages } from './images.ts'
 
-/** Simulates the backup and restore scripts of the open-source registry. Returns undefined for other scripts. */
-export function simulateRegistryBackupScript(
+export function simulateOpenRegistryBackupOrRestore(
   scriptName: string,
   args: readonly string[],
   host: string,
@@ -32,10 +31,8 @@ export function simulateRegistryBackupScript(
   }
   if (scriptName === 'runbook-backup-stored') {
     const [storageFolder = '', backupName = '', countsTests] = args
-    const storedFiles = getSimulatedStore(
-      simulation,
-      resolveFolderStore(simulation, host, storageFolder),
-    ).files
+    const storeName = resolveFolderStore(simulation, host, storageFolder)
+    const storedFiles = getSimulatedStore(simulation, storeName).files
     if (storedFiles[`.runbook-restore-${backupName}`] !== undefined) return exit(0, 'restored\n')
     const isBegun = (name: string): boolean =>
       name.startsWith(`.runbook-restore-${backupName}`) && name.endsWith('.begun')
@@ -53,24 +50,17 @@ export function simulateRegistryBackupScript(
     const repository = args[3]
     if (repository !== undefined) {
       const tags = Object.entries(restored).filter(([tag]) => tag.startsWith(`${repository}:`))
-      setSimulatedStore(simulation, name, {
-        ...store,
-        files: { ...Object.fromEntries(tags), ...store.files },
-      })
+      setStoreFiles(simulation, name, { ...Object.fromEntries(tags), ...store.files })
       Reflect.deleteProperty(files, `${folder}/images.tar`)
       return exit(0)
     }
     const firstHalf = Object.fromEntries(Object.entries(restored).filter((_, i) => i % 2 === 1))
-    setSimulatedStore(simulation, name, {
-      ...store,
-      files: { ...firstHalf, ...store.files, [`${marker}.begun`]: '' },
-    })
+    setStoreFiles(simulation, name, { ...firstHalf, ...store.files, [`${marker}.begun`]: '' })
     return {
       tookMs: 30_000,
       finish(later) {
-        const current = getSimulatedStore(later, name)
-        const { [`${marker}.begun`]: _, ...others } = current.files
-        setSimulatedStore(later, name, { ...current, files: { ...restored, ...others, [marker]: '' } })
+        const { [`${marker}.begun`]: _, ...others } = getSimulatedStore(later, name).files
+        setStoreFiles(later, name, { ...restored, ...others, [marker]: '' })
         Reflect.deleteProperty(later.hosts[host]?.files ?? {}, `${folder}/images.tar`)
         return exit(0)
       },

@@ -88,12 +88,8 @@ function simulateScript(
       return saveOutput('folder', ['sh', '-c', '', 'runbook-volume-copy', ...args])
     case 'save-images': {
       const [replicaId = '', folder = ''] = rest
-      return simulateFileWrite(
-        simulation,
-        host,
-        first,
-        save('images', archiveSimulatedImages(simulation, host, replicaId, folder)),
-      )
+      const archive = archiveSimulatedImages(simulation, host, replicaId, folder)
+      return simulateFileWrite(simulation, host, first, save('images', archive))
     }
     case 'fetch-file':
       return fetchTo(first)

@@ -1,5 +1,6 @@
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
+import { sha256Hex } from '../../plan/canonical.ts'
 import type { Exit } from '../../plan/exit.ts'
 import { FINISHING_MARKER, RESTORING_MARKER } from '../../products/backupSets/scripts.ts'
 import type { Simulation, MutableJson, PendingCommand } from '../../simulator/simulation.ts'
@@ -8,13 +9,13 @@ import {
   ensureEngineState,
   isNodeUp,
   findSwarmOfHost,
-  type SimulatedSwarm,
   createRunningContainer,
+  getSwarms,
 } from '../state/docker.ts'
 import { unpackTextTar } from '../state/textTar.ts'
-import { splitImageTag, type SimulatedUcp } from '../state/ucp.ts'
-import { listSimulatedUcpContainers, sha256 } from '../ucp/bootstrapper.ts'
-import { nameConflictMessage, formatLogLine } from '../ucp/logText.ts'
+import { splitImageTag, type SimulatedUcp, deleteKeysWhere } from '../state/ucp.ts'
+import { listSimulatedUcpContainers } from '../ucp/bootstrapper.ts'
+import { nameConflictMessage, formatLogLine, fatalExit } from '../ucp/logText.ts'
 import type { SwarmState } from './archives.ts'
 
 function readJsonFromTar(simulation: Simulation, host: string, path: string, entryPattern: RegExp): unknown {
@@ -64,10 +65,8 @@ export function simulateSwarmRestore(
           // The time of the record itself differs between equal runs, so the earliest possible one stands in.
           if (bornMs !== undefined) Object.assign(home, { bornMs, createdMs: bornMs })
         }
-        const swarms = (laterSimulation.shared['swarms'] ??= {}) as unknown as {
-          [id: string]: SimulatedSwarm
-        }
-        swarms[state.id] = swarm
+        laterSimulation.shared['swarms'] ??= {}
+        getSwarms(laterSimulation)[state.id] = swarm
         engine.swarm = state.id
         engine.node = state.node
         const hostFiles = laterSimulation.hosts[host]?.files ?? {}
@@ -111,12 +110,9 @@ export function simulateRemovingStaleUcpState(host: string, simulation: Simulati
   for (const [id, node] of Object.entries(swarm.nodes))
     if (!isNodeUp(simulation, node)) Reflect.deleteProperty(swarm.nodes, id)
   const engine = ensureEngineState(simulation, host)
-  for (const name of Object.keys(engine.containers))
-    if (/^(ucp-|k8s_)/.test(name)) Reflect.deleteProperty(engine.containers, name)
-  for (const name of Object.keys(engine.volumes))
-    if (name.startsWith('ucp-')) Reflect.deleteProperty(engine.volumes, name)
-  for (const name of Object.keys(swarm.configs))
-    if (name.startsWith('com.docker.ucp.')) Reflect.deleteProperty(swarm.configs, name)
+  deleteKeysWhere(engine.containers, name => /^(ucp-|k8s_)/.test(name))
+  deleteKeysWhere(engine.volumes, name => name.startsWith('ucp-'))
+  deleteKeysWhere(swarm.configs, name => name.startsWith('com.docker.ucp.'))
   return exit(0)
 }
 
@@ -130,44 +126,38 @@ export function simulateUcpRestore(
   const imageIndex = command.findIndex(word => /(^|\/)ucp:\d/.test(word))
   const image = command[imageIndex] ?? ''
   const [repository, version] = splitImageTag(image)
-  const fatal = (message: string): Exit => exit(1, '', `${formatLogLine('fatal', message)}\n`)
-  if (command[imageIndex + 1] !== 'restore') return fatal(`unknown command ${command[imageIndex + 1] ?? ''}`)
+  if (command[imageIndex + 1] !== 'restore')
+    return fatalExit(`unknown command ${command[imageIndex + 1] ?? ''}`)
   if (command.some(word => ['-t', '-it', '--tty'].includes(word)))
     return exit(1, '', 'the input device is not a TTY\n')
-  if (!command.slice(0, imageIndex).includes('-i')) return fatal('unable to read the backup: no input')
+  if (!command.slice(0, imageIndex).includes('-i')) return fatalExit('unable to read the backup: no input')
   const engine = ensureEngineState(simulation, host)
   if (engine.containers['ucp']) return exit(125, '', nameConflictMessage())
   const membership = findSwarmOfHost(simulation, host)
-  if (!membership) return fatal('not modelled: a restore that makes a swarm')
+  if (!membership) return fatalExit('not modelled: a restore that makes a swarm')
   // The UCP of managers that were given up runs in their own swarm, where the installer does not look.
   const runsInFormerSwarm = Object.keys(simulation.hosts).some(name =>
     findSwarmOfHost(simulation, name)?.id.startsWith(`${membership.id}-as-it-was`),
   )
   if (membership.swarm.agents.length > 0 || (simulation.shared['ucp'] !== undefined && !runsInFormerSwarm))
-    return fatal('UCP is already installed on this cluster: uninstall it first')
+    return fatalExit('UCP is already installed on this cluster: uninstall it first')
   const state = readJsonFromTar(simulation, host, file, /etcd\.backup\.db$/) as SimulatedUcp | undefined
-  if (state === undefined) return fatal('unable to parse the backup file')
+  if (state === undefined) return fatalExit('unable to parse the backup file')
   if (majorMinorOf(state.version) !== majorMinorOf(version))
-    return fatal(`the backup is of ${state.version}, this is ${version}`)
+    return fatalExit(`the backup is of ${state.version}, this is ${version}`)
   engine.containers['ucp'] = createRunningContainer(simulation, image)
   return {
     tookMs: 120_000,
     finish(laterSimulation) {
       Reflect.deleteProperty(ensureEngineState(laterSimulation, host).containers, 'ucp')
       const swarm = findSwarmOfHost(laterSimulation, host)
-      if (!swarm) return fatal('the swarm is gone')
+      if (!swarm) return fatalExit('the swarm is gone')
       const restored: SimulatedUcp = { ...structuredClone(state), swarm: swarm.id, version, repository }
       laterSimulation.shared['ucp'] = restored as unknown as MutableJson
-      swarm.swarm.agents.push(
-        ...listSimulatedUcpContainers(
-          repository.replace(/\/ucp$/, ''),
-          version,
-          laterSimulation.clockMs - 60_000,
-        ),
-      )
+      swarm.swarm.agents.push(...listSimulatedUcpContainers(image, laterSimulation.clockMs - 60_000))
       swarm.swarm.configs['com.docker.ucp.config-1'] = restored.toml
       Reflect.deleteProperty(laterSimulation.hosts[host]?.files ?? {}, file)
-      const stderr = `${formatLogLine('info', 'Cluster successfully restored')} ${sha256(swarm.id).slice(0, 8)}\n`
+      const stderr = `${formatLogLine('info', 'Cluster successfully restored')} ${sha256Hex(swarm.id).slice(0, 8)}\n`
       return exit(0, '', stderr)
     },
   }

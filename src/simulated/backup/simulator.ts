@@ -2,21 +2,22 @@ import type { CommandLine } from '../../hosts/commandLine.ts'
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
 import { parseScriptCall } from '../../os/scriptCall.ts'
+import { sha256Hex } from '../../plan/canonical.ts'
 import type { Exit } from '../../plan/exit.ts'
 import type { Simulation, Simulator, PendingCommand } from '../../simulator/simulation.ts'
-import { simulateReadNodeKey } from '../docker/nodeKey.ts'
-import { commandNotFound } from '../docker/simulator.ts'
-import {
-  isEngineUp,
-  ensureEngineState,
-  simulateEngineStop,
-  readEngineState,
-  findSwarmOfHost,
-} from '../state/docker.ts'
+import { commandNotFound } from '../docker/errors.ts'
+import { simulateDockerServiceStop } from '../docker/forceNewCluster.ts'
+import { simulatePrintingUnlockKeyAndNodeKey } from '../docker/nodeKey.ts'
+import { isEngineUp, ensureEngineState, readEngineState, findSwarmOfHost } from '../state/docker.ts'
 import { getBlobStoreId, hostUnixTime, getSimulatedDtr, type SimulatedDtr } from '../state/dtr.ts'
 import { unpackTextTar } from '../state/textTar.ts'
-import { findControllerOnHost, getStoredLicense, getSimulatedUcp } from '../state/ucp.ts'
-import { sha256 } from '../ucp/bootstrapper.ts'
+import {
+  findControllerOnHost,
+  getStoredLicense,
+  getSimulatedUcp,
+  isUcpAdmin,
+  deleteKeysWhere,
+} from '../state/ucp.ts'
 import {
   buildDtrArchive,
   buildSwarmArchive,
@@ -25,7 +26,7 @@ import {
   simulateFileWrite,
 } from './archives.ts'
 import { archiveSimulatedImages } from './images.ts'
-import { simulateRegistryBackupScript } from './openRegistry.ts'
+import { simulateOpenRegistryBackupOrRestore } from './openRegistry.ts'
 import {
   readArchivedSwarm,
   simulatePlainSwarmRestore,
@@ -40,7 +41,7 @@ export const backupSimulator: Simulator = (line, host, simulation) => {
   if (!simulation.hosts[host] || !/^runbook-(backup|restore|store)-/.test(scriptName)) return undefined
   return (
     simulateFileScript(scriptName, args, host, simulation) ??
-    simulateRegistryBackupScript(scriptName, args, host, simulation) ??
+    simulateOpenRegistryBackupOrRestore(scriptName, args, host, simulation) ??
     simulateDockerScript(scriptName, args, line, host, simulation)
   )
 }
@@ -67,8 +68,7 @@ function simulateFileScript(
       Reflect.deleteProperty(files, `${folder}/${file}`)
       return exit(0)
     case 'runbook-backup-discard':
-      for (const path of Object.keys(files))
-        if (path.startsWith(`${folder}/`)) Reflect.deleteProperty(files, path)
+      deleteKeysWhere(files, path => path.startsWith(`${folder}/`))
       return exit(0)
     case 'runbook-backup-sets':
       return simulateListBackupSets(folder, simulation, host)
@@ -129,15 +129,12 @@ function simulateDockerScript(
       return simulateUcpApiBackup(args, line.stdin ?? '', host, simulation)
     case 'runbook-backup-printed':
       return simulateStreamedBackup(line, args, host, simulation)
-    case 'runbook-backup-images':
-      return simulateFileWrite(
-        simulation,
-        host,
-        `${folder}/images.tar`,
-        archiveSimulatedImages(simulation, host, subject, ''),
-      )
+    case 'runbook-backup-images': {
+      const archive = archiveSimulatedImages(simulation, host, subject, '')
+      return simulateFileWrite(simulation, host, `${folder}/images.tar`, archive)
+    }
     case 'runbook-restore-node-key':
-      return simulateReadNodeKey(readArchivedSwarm(folder, host, simulation)?.swarm)
+      return simulatePrintingUnlockKeyAndNodeKey(readArchivedSwarm(folder, host, simulation)?.swarm)
     case 'runbook-restore-swarm':
       return simulateSwarmRestore(folder, subject, line.stdin, host, simulation)
     case 'runbook-restore-plain-swarm':
@@ -205,7 +202,7 @@ function simulateConfigBackup(folder: string, ucpPort: string, simulation: Simul
   if (!membership || (hasUcp && !controller)) return exit(7, '', 'curl: (7) Failed to connect to 127.0.0.1\n')
   const license = getStoredLicense(membership.swarm)
   return writeConfigArchive(simulation, host, folder, {
-    'swarm-ca.pem': `-----BEGIN CERTIFICATE-----\n${sha256(membership.id)}\n-----END CERTIFICATE-----\n`,
+    'swarm-ca.pem': `-----BEGIN CERTIFICATE-----\n${sha256Hex(membership.id)}\n-----END CERTIFICATE-----\n`,
     ...(controller && { 'ucp-ca.pem': controller.ucp.ca }),
     ...(license !== undefined && { 'license.lic': license }),
   })
@@ -216,9 +213,7 @@ const ENGINE_DOWNTIME_MS = 15_000
 function simulateSwarmBackup(folder: string, host: string, simulation: Simulation): Exit | PendingCommand {
   const archive = buildSwarmArchive(simulation, host)
   if (archive === undefined) return exit(3, '', 'runbook: there is no /var/lib/docker/swarm\n')
-  const dockerService = getOsState(simulation, host).services['docker']
-  simulateEngineStop(simulation, host)
-  if (dockerService) dockerService.active = false
+  simulateDockerServiceStop(host, simulation)
   const startEngine = (laterSimulation: Simulation): void => {
     const stoppedService = getOsState(laterSimulation, host).services['docker']
     if (stoppedService) stoppedService.active = true
@@ -246,7 +241,7 @@ function simulateUcpApiBackup(
     return exit(7, '', `curl: (7) Failed to connect to 127.0.0.1 port ${port}: Connection refused\n`)
   const [login = '', request = ''] = stdin.split('\n')
   const { username, password } = JSON.parse(login) as { username: string; password: string }
-  if (username !== controller.ucp.adminUsername || sha256(password) !== controller.ucp.adminPasswordSha256)
+  if (!isUcpAdmin(controller.ucp, username, password))
     return exit(22, '', 'UCP refused the login of its administrator\n')
   if (!controller.healthy) return exit(22, '', 'curl: (22) The requested URL returned error: 500\n')
   const options = JSON.parse(request) as { noPassphrase?: boolean; hostPath?: string; fileName?: string }
@@ -279,11 +274,12 @@ function simulateStreamedBackup(
     return exit(1, '', 'the input device is not a TTY\n')
   if (command[command.indexOf('--log-driver') + 1] !== 'none')
     return exit(1, '', 'not modelled: a log driver that keeps the stream\n')
-  const archive = /(^|\/)dtr:/.test(image)
+  const isDtr = /(^|\/)dtr:/.test(image)
+  if (!isDtr && flag('--id') !== getSimulatedUcp(simulation)?.swarm)
+    return exit(1, '', 'level=fatal msg="the instance id does not match the one of this cluster"\n')
+  const archive = isDtr
     ? buildDtrArchive(simulation, image, flag('--existing-replica-id'), line.env)
-    : flag('--id') === getSimulatedUcp(simulation)?.swarm
-      ? buildUcpArchive(simulation)
-      : exit(1, '', 'level=fatal msg="the instance id does not match the one of this cluster"\n')
+    : buildUcpArchive(simulation)
   if (typeof archive !== 'string') return archive
   if (/(^|\/)ucp:/.test(image) && ensureEngineState(simulation, host).containers['ucp']) {
     const stderr =

@@ -2,7 +2,6 @@ import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
 import { cacheByText } from '../../plan/cached.ts'
 import type { Exit } from '../../plan/exit.ts'
-import { registryPaths } from '../../products/registry/paths.ts'
 import type { Simulation } from '../../simulator/simulation.ts'
 import {
   getSimulatedBalancer,
@@ -11,7 +10,7 @@ import {
   setSimulatedBalancer,
 } from '../state/balancer.ts'
 import { simulateDtrHealthCheck } from '../state/dtr.ts'
-import { simulateRegistryHttpStatus, getFilesLoadedByRegistry } from '../state/registry.ts'
+import { getLoadedRegistryConfig, isRegistryServing } from '../state/registry.ts'
 import { findControllerOnHost } from '../state/ucp.ts'
 
 /** Time after a reload until HAProxy's health checks have found out whether a server is up (`inter 1s fall 2 rise 2`). */
@@ -67,10 +66,8 @@ const parseHaproxyServersByPool = cacheByText(
         /^\s+server (\S+) (\S+:(\d+))(?: check port (\d+))?/.exec(line) ?? []
       if (pool === '' || host === undefined) continue
       const checksOverTls = line.includes(' check-ssl')
-      pools[pool] = [
-        ...(pools[pool] ?? []),
-        { host, port: Number(checkPort ?? port), endpoint, checksOverTls },
-      ]
+      const servers = (pools[pool] ??= [])
+      servers.push({ host, port: Number(checkPort ?? port), endpoint, checksOverTls })
     }
     return pools
   },
@@ -99,11 +96,8 @@ function passesHealthCheck(
 ) {
   if (pool.startsWith('dtr')) return simulateDtrHealthCheck(simulation, host, port)?.code === 200
   if (pool !== 'registry') return findControllerOnHost(simulation, host)?.healthy === true
-  const usesTls = /^ +tls:/m.test(getFilesLoadedByRegistry(simulation, host)?.[registryPaths.config] ?? '')
-  return (
-    [200, 401].includes(simulateRegistryHttpStatus(simulation, host, port)) &&
-    (checksOverTls ?? usesTls) === usesTls
-  )
+  const usesTls = /^ +tls:/m.test(getLoadedRegistryConfig(simulation, host) ?? '')
+  return isRegistryServing(simulation, host, port) && (checksOverTls ?? usesTls) === usesTls
 }
 
 /** Imitates `show info;show stat` of HAProxy 2.6 (see test/support/fixtures/haproxy), without most columns after `status`. */

@@ -43,10 +43,8 @@ export const sharedAddressSimulator: Simulator = (line, host, simulation) => {
     return { tookMs: 4_000, finish: laterSimulation => simulateKeepalivedActivation(laterSimulation, host) }
   if (scriptName === 'runbook-address-gone') {
     for (const path of Object.values(keepalivedPaths)) Reflect.deleteProperty(files, path)
-    Object.assign(getOsState(simulation, host).services['keepalived'] ?? {}, {
-      active: false,
-      enabled: false,
-    })
+    const { keepalived } = getOsState(simulation, host).services
+    if (keepalived) Object.assign(keepalived, { active: false, enabled: false })
     setSimulatedKeepalived(simulation, host, undefined)
     return exit(0)
   }

@@ -4,7 +4,7 @@ import { parseScriptCall } from '../../os/scriptCall.ts'
 import type { Exit } from '../../plan/exit.ts'
 import { stripIpv6Brackets } from '../../products/balancer/pools.ts'
 import { type ProgramName, programNames, balancerPrograms } from '../../products/balancer/programs.ts'
-import type { Simulation, Simulator } from '../../simulator/simulation.ts'
+import type { Simulation, Simulator, PendingCommand } from '../../simulator/simulation.ts'
 import {
   findRunningBalancer,
   getSimulatedBalancer,
@@ -18,7 +18,6 @@ const programSimulators: Readonly<Record<ProgramName, ProgramSimulator>> = {
   haproxy: haproxySimulator,
   nginx: {
     renderStatusPage: config => `${/return 200 "(runbook [0-9a-f]{16})/.exec(config)?.[1] ?? ''}\n${config}`,
-    listUpServers: null,
   },
 }
 
@@ -120,10 +119,7 @@ function simulateExternalBalancerCommand(
   return exit(0)
 }
 
-function simulateBalancerPackageInstall(
-  packageLists: readonly string[],
-  host: string,
-): ReturnType<Simulator> {
+function simulateBalancerPackageInstall(packageLists: readonly string[], host: string): PendingCommand {
   // The arguments hold one package list per Linux distribution. Simulated hosts use Debian's list, which comes first.
   const debianPackages = packageLists.slice(0, packageLists.length / 2).flatMap(list => list.split(' '))
   return {

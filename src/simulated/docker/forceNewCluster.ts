@@ -15,8 +15,9 @@ import {
   getSwarms,
   listServiceNames,
 } from '../state/docker.ts'
+import { getSimulatedUcp } from '../state/ucp.ts'
 import { daemonError } from './errors.ts'
-import { refuseEncryptedNodeKey, simulateReadNodeKey } from './nodeKey.ts'
+import { refuseEncryptedNodeKey, simulatePrintingUnlockKeyAndNodeKey } from './nodeKey.ts'
 import { simulateSwarmCommand } from './swarm.ts'
 
 const NOT_A_MANAGER = 'This node is not a swarm manager.'
@@ -31,7 +32,7 @@ export function simulateSwarmRecoveryScript(
 ): Exit | PendingCommand | undefined {
   if (scriptName === 'runbook-docker-refound') return simulateForceNewCluster(stdin, host, simulation)
   if (scriptName === 'runbook-docker-node-key')
-    return simulateReadNodeKey(findSwarmOfHost(simulation, host)?.swarm, stdin)
+    return simulatePrintingUnlockKeyAndNodeKey(findSwarmOfHost(simulation, host)?.swarm, stdin)
   if (scriptName === 'runbook-docker-forget') return simulateRemoveDeadNodes(args[0] ?? '', host, simulation)
   if (scriptName === 'runbook-docker-leave-any')
     return ensureEngineState(simulation, host).swarm
@@ -44,7 +45,7 @@ export function simulateSwarmRecoveryScript(
   return undefined
 }
 
-export function simulateStopDockerScript(host: string, simulation: Simulation): Exit {
+export function simulateDockerServiceStop(host: string, simulation: Simulation): Exit {
   const dockerService = getOsState(simulation, host).services['docker']
   simulateEngineStop(simulation, host)
   if (dockerService) dockerService.active = false
@@ -88,9 +89,7 @@ function splitOffOldManagers(simulation: Simulation, host: string, id: string, s
   // Docker keeps listing the dropped managers in the new swarm, as workers that are down.
   for (const [nodeId, node] of Object.entries(swarm.nodes))
     if (nodeId !== survivorId && node.role === 'manager') node.role = 'worker'
-  const ucp = simulation.shared['ucp'] as
-    | { swarm?: string; stale?: { etcd: boolean; auth: boolean } }
-    | undefined
+  const ucp = getSimulatedUcp(simulation)
   if (ucp?.swarm === id) ucp.stale = { etcd: true, auth: true }
 }
 
@@ -106,7 +105,7 @@ export function simulateLeaveStaleSwarm(host: string, simulation: Simulation): E
   return exit(0)
 }
 
-function findSwarmIfManagerWithQuorum(
+export function findSwarmIfManagerWithQuorum(
   simulation: Simulation,
   host: string,
 ): ReturnType<typeof findSwarmOfHost> {

@@ -4,18 +4,25 @@ import type { Exit } from '../../plan/exit.ts'
 import type { SimulatedSwarm } from '../state/docker.ts'
 
 /** Returns the key that a command was given. A secret that a sandbox or a rehearsal has made up stands for the right one. */
-export function readGivenUnlockKey({ unlockKey }: SimulatedSwarm, stdin: string): string | undefined {
+export function resolveGivenUnlockKey({ unlockKey }: SimulatedSwarm, stdin: string): string | undefined {
   return /^(Made-up-|pretended )/.test(stdin) ? unlockKey : stdin.trim()
 }
 
 /** Simulates readNodeKey.sh. The key file is really encrypted with the swarm's unlock key, but has no Raft keys. */
-export function simulateReadNodeKey(swarm: SimulatedSwarm | undefined, stdin?: string): Exit {
+export function simulatePrintingUnlockKeyAndNodeKey(
+  swarm: SimulatedSwarm | undefined,
+  unlockKeyOnStdin?: string,
+): Exit {
   if (swarm?.unlockKey === undefined) return exit(0)
-  const passphrase = Buffer.from(swarm.unlockKey.replace('SWMKEY-1-', ''), 'base64')
+  const keyStoredInBackup = swarm.unlockKey
+  const unlockKeyLine = resolveGivenUnlockKey(swarm, unlockKeyOnStdin ?? keyStoredInBackup) ?? ''
+  return exit(0, `${unlockKeyLine}\n${generateEncryptedNodeKeyFile(swarm.unlockKey)}`)
+}
+
+function generateEncryptedNodeKeyFile(unlockKey: string): string {
+  const passphrase = Buffer.from(unlockKey.replace('SWMKEY-1-', ''), 'base64')
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
-  const file = privateKey.export({ type: 'pkcs8', format: 'pem', cipher: 'aes-256-cbc', passphrase })
-  const givenKey = readGivenUnlockKey(swarm, stdin ?? swarm.unlockKey)
-  return exit(0, `${givenKey ?? ''}\n${String(file)}`)
+  return String(privateKey.export({ type: 'pkcs8', format: 'pem', cipher: 'aes-256-cbc', passphrase }))
 }
 
 /** Returns the failure of `--force-new-cluster` on a manager with autolock, unless the script got the decrypted key file. */

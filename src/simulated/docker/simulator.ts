@@ -18,8 +18,8 @@ import {
 } from '../state/docker.ts'
 import { getSimulatedDtr } from '../state/dtr.ts'
 import { getLastDatabaseWriteSeconds } from '../state/dtrWrites.ts'
-import { daemonError, daemonUnreachable } from './errors.ts'
-import { simulateStopDockerScript, simulateSwarmRecoveryScript } from './forceNewCluster.ts'
+import { daemonError, daemonUnreachable, commandNotFound } from './errors.ts'
+import { simulateDockerServiceStop, simulateSwarmRecoveryScript } from './forceNewCluster.ts'
 import { isOutputModelled, printRows, reportOutputNotModelled } from './output.ts'
 import {
   simulateCancelJoin,
@@ -29,10 +29,6 @@ import {
   simulateSwarmUnlock,
   EMPTY_SWARM_INFO,
 } from './swarm.ts'
-
-export function commandNotFound(program: string): Exit {
-  return exit(127, '', `sh: 1: ${program}: not found\n`)
-}
 
 const UCP_OR_DTR_CONTAINER = /^(ucp-controller|dtr-[a-z-]+-[0-9a-f]{12})$/
 const CHECKSUM_COLUMN_WIDTH = 66
@@ -87,7 +83,7 @@ const simulateDockerScript: Simulator = ({ argv, env, stdin }, host, simulation,
   if (scriptName === INSTALL_SCRIPT_NAME) return simulatePackageInstall(args, host, simulation, runNested)
   if (scriptName === DEBIAN_INSTALL_SCRIPT_NAME)
     return runNested?.({ argv: ['sh', '-c', '', 'runbook-apt', ...args.slice(2)], env })
-  if (scriptName === 'runbook-docker-halt') return simulateStopDockerScript(host, simulation)
+  if (scriptName === 'runbook-docker-halt') return simulateDockerServiceStop(host, simulation)
   if (getEngineVersion(simulation, host) === undefined) return commandNotFound('docker')
   if (scriptName === 'runbook-docker-give-up-join') return simulateCancelJoin(host, simulation)
   if (!isEngineUp(simulation, host)) return daemonUnreachable()
@@ -143,11 +139,8 @@ function simulatePackageInstall(
   const names = availablePackages.filter(name =>
     paths.some(path => path.slice(folder.length + 1).startsWith(name)),
   )
-  const argv =
-    packageManager !== 'apt'
-      ? ['yum', 'install', ...names]
-      : ['sh', '-c', '', 'runbook-apt', 'install', ...names]
-  return runNested?.({ argv, env: {} })
+  const installer = packageManager === 'apt' ? ['sh', '-c', '', 'runbook-apt'] : ['yum']
+  return runNested?.({ argv: [...installer, 'install', ...names], env: {} })
 }
 
 function unlockSwarmAfterCommand(
@@ -237,8 +230,8 @@ function simulateDockerInspect(simulation: Simulation, host: string, args: reado
   if (!container) return exit(1, '\n', `Error: No such container: ${name}\n`)
   if (!args.includes('--format')) return reportOutputNotModelled(args)
   const format = args[args.indexOf('--format') + 1] ?? ''
-  const status =
-    container.exitCode !== null ? 'exited' : container.startsMs > simulation.clockMs ? 'created' : 'running'
+  const statusBeforeExit = container.startsMs > simulation.clockMs ? 'created' : 'running'
+  const status = container.exitCode === null ? statusBeforeExit : 'exited'
   const text = format
     .replaceAll('{{json .State.Status}}', JSON.stringify(status))
     .replaceAll('{{json .Config.Image}}', JSON.stringify(container.image))

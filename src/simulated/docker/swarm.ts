@@ -22,7 +22,7 @@ import {
 } from '../state/docker.ts'
 import { daemonError } from './errors.ts'
 import { printRows } from './output.ts'
-import { readGivenUnlockKey } from './nodeKey.ts'
+import { resolveGivenUnlockKey } from './nodeKey.ts'
 
 const NO_LEADER =
   "rpc error: code = Unknown desc = The swarm does not have a leader. It's possible that too few managers are online. Make sure more than half of the managers are online."
@@ -107,12 +107,8 @@ export function simulateSwarmCommand(
   if (noun === 'swarm' && verb === 'init') return simulateSwarmInit(args, host, simulation)
   if (noun === 'swarm' && verb === 'unlock') return simulateSwarmUnlock(stdin ?? '', host, simulation)
   const swarm = findSwarmOfHost(simulation, host)?.swarm
-  const printNames = (names: readonly string[]): Exit =>
-    printRows(
-      args,
-      names.map(Name => ({ Name })),
-      ['Name'],
-    )
+  const toRow = (Name: string) => ({ Name })
+  const printNames = (names: readonly string[]): Exit => printRows(args, names.map(toRow), ['Name'])
   if (noun === 'network' && verb === 'ls') return printNames(['bridge', ...(swarm?.networks ?? [])])
   const createsNetwork = noun === 'network' && verb === 'create'
   if (!createsNetwork && !['swarm', 'node', 'config', 'service'].includes(noun ?? '')) return undefined
@@ -301,7 +297,7 @@ export function simulateSwarmUnlock(key: string, host: string, simulation: Simul
   if (!membership) return exit(1, '', 'Error: This node is not part of a swarm\n')
   if (readEngineState(simulation, host).halted?.state !== 'locked')
     return exit(1, '', 'Error: swarm is not locked\n')
-  if (readGivenUnlockKey(membership.swarm, key) !== membership.swarm.unlockKey)
+  if (resolveGivenUnlockKey(membership.swarm, key) !== membership.swarm.unlockKey)
     return daemonError('swarm could not be unlocked: invalid key provided')
   delete ensureEngineState(simulation, host).halted
   return exit(0)

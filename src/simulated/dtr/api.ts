@@ -6,7 +6,6 @@ import type { Exit } from '../../plan/exit.ts'
 import type { Simulation, MutableJson } from '../../simulator/simulation.ts'
 import {
   hasMajority,
-  isReplicaRunning,
   simulateDtrHealthCheck,
   findRunningReplicaIdOnPort,
   getLastHealthReportMs,
@@ -14,9 +13,9 @@ import {
   type SimulatedDtr,
   getSimulatedDtr,
   getReplicaHealthError,
+  listStoppedReplicaIds,
 } from '../state/dtr.ts'
-import { getSimulatedUcp } from '../state/ucp.ts'
-import { sha256 } from '../ucp/bootstrapper.ts'
+import { getSimulatedUcp, isUcpAdmin } from '../state/ucp.ts'
 import { dtrCanReachUcp, dtrTrustsUcpCertificate } from './trust.ts'
 
 interface ApiResponse {
@@ -40,7 +39,7 @@ export function isAdminLogin(simulation: Simulation, curlConfig: string): boolea
   const login = /^user = (".*")$/m.exec(curlConfig)?.[1]
   if (!ucp || login === undefined || !dtrTrustsUcpCertificate(simulation)) return false
   const [username, ...passwordParts] = (JSON.parse(login) as string).split(':')
-  return username === ucp.adminUsername && sha256(passwordParts.join(':')) === ucp.adminPasswordSha256
+  return isUcpAdmin(ucp, username, passwordParts.join(':'))
 }
 
 /** Simulates a request to the API of the DTR replica on this host. Returns undefined if nothing listens on the port. */
@@ -49,8 +48,8 @@ export function simulateApiRequest(
   host: string,
   port: number,
   curlConfig: string,
-  method: string,
   path: string,
+  method = 'GET',
 ): ApiResponse | undefined {
   const dtr = getSimulatedDtr(simulation)
   const ping = simulateDtrHealthCheck(simulation, host, port)
@@ -78,9 +77,8 @@ export function simulateApiRequest(
   }
   if (method === 'GET' && path === '/api/v0/admin/settings/registry')
     return { code: 200, body: JSON.stringify({ storage: renderStorageSettings(dtr) }) }
-  if (method === 'GET' && path.startsWith('/api/v0/repositories?')) {
+  if (method === 'GET' && path.startsWith('/api/v0/repositories?'))
     return { code: 200, body: JSON.stringify({ repositories: dtr.repositories.map(name => ({ name })) }) }
-  }
   if (method === 'PUT' && path === '/api/v0/admin/settings/registry/simple')
     return simulateSetStorageRequest(dtr, parseCurlData(curlConfig))
   if (method === 'PUT' && path === '/api/v0/admin/settings/registry')
@@ -101,8 +99,8 @@ function parseCurlData(config: string): string {
 /** Builds the simulated cluster status in the format of DTR 2.7, as recorded in the test fixtures. */
 function renderClusterStatus(simulation: Simulation, dtr: SimulatedDtr): string {
   const ids = Object.keys(dtr.members)
-  const up = ids.filter(id => isReplicaRunning(simulation, id, dtr.members[id]?.host ?? ''))
-  const down = ids.filter(id => !up.includes(id))
+  const down = listStoppedReplicaIds(simulation, dtr)
+  const up = ids.filter(id => !down.includes(id))
   const health = (id: string): string => {
     const reportedMs = getLastHealthReportMs(simulation, dtr, id)
     if (reportedMs === undefined) return `Replica reported health too long ago: ${formatSimulatedTime(0)}`

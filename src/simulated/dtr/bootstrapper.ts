@@ -22,24 +22,23 @@ import {
   findHostByHostname,
   createRunningContainer,
 } from '../state/docker.ts'
-import { type SimulatedDtr, getSimulatedDtr } from '../state/dtr.ts'
+import { type SimulatedDtr, getSimulatedDtr, listStoppedReplicaIds } from '../state/dtr.ts'
 import { unpackTextTar } from '../state/textTar.ts'
 import { getStoredLicense, readTomlSetting, getSimulatedUcp, splitImageTag } from '../state/ucp.ts'
+import { fatalExit, formatLog } from '../ucp/logText.ts'
 import { simulateReconfigure, simulateRemoval, simulateUpgrade } from './changes.ts'
 import { parseFlags, findUnknownFlag } from './flags.ts'
 import { simulateEmergencyRepair } from './repair.ts'
 import {
   readMountOptions,
   createNfsVolume,
-  formatLog,
-  fatalExit,
-  createReplicaContainers,
+  runReplicaContainers,
   COMMAND_DURATION_MS,
-  findReasonReplicaIsUnusable,
+  explainWhyReplicaIsUnusable,
   removeExitedInstallerContainer,
-  listStoppedReplicaIds,
   parseStorageFlags,
-  simulateStart,
+  simulateReplicaStart,
+  removeContainersAndVolumes,
 } from './replica.ts'
 import { isUcpReachable, isUcpTrusted, ucpEndpointFromFlags } from './trust.ts'
 
@@ -47,7 +46,7 @@ import { isUcpReachable, isUcpTrusted, ucpEndpointFromFlags } from './trust.ts'
 const markerPath = (id: string): string => `/run/runbook-dtr-${id}`
 
 /** Simulates the script around a DTR install or join, which cleans up after an interrupted run first. */
-export function simulateRunScript(
+export function simulateGuardedInstallOrJoin(
   line: CommandLine,
   host: string,
   simulation: Simulation,
@@ -60,26 +59,19 @@ export function simulateRunScript(
   )
   const hasMarker = files[markerPath(id)] !== undefined
   if (leftovers.length > 0 && !hasMarker) {
-    return exit(
-      3,
-      '',
-      `runbook: parts of replica ${id} are on this host, and no interrupted run explains them:\n  ${leftovers.join('\n  ')}\n`,
-    )
+    const problem = `parts of replica ${id} are on this host, and no interrupted run explains them`
+    return exit(3, '', `runbook: ${problem}:\n  ${leftovers.join('\n  ')}\n`)
   }
   const members = Object.keys(getSimulatedDtr(simulation)?.members ?? {})
   if (scriptName !== 'runbook-dtr-join' && members.join() === id && leftovers.includes(`dtr-nginx-${id}`))
-    return simulateStart(id, host, simulation, true)
-  for (const name of leftovers) {
-    Reflect.deleteProperty(engine.containers, name)
-    Reflect.deleteProperty(engine.volumes, name)
-  }
+    return simulateReplicaStart(id, host, simulation, true)
+  removeContainersAndVolumes(engine, name => leftovers.includes(name))
   removeExitedInstallerContainer(simulation, host)
   files[markerPath(id)] = { content: '', mode: '0644' }
-  return simulateMarkedRun(line, host, simulation)
+  return simulateInstallerAndClearMarker(line, host, simulation)
 }
 
-/** Simulates a run of DTR's installer that deletes the replica's marker file if it succeeds. */
-export function simulateMarkedRun(
+export function simulateInstallerAndClearMarker(
   line: CommandLine,
   host: string,
   simulation: Simulation,
@@ -135,12 +127,8 @@ export function simulateBootstrapper(
     return fatalExit('x509: certificate signed by unknown authority')
   if (readTomlSetting(ucp.toml, 'scheduling_configuration', 'enable_admin_ucp_scheduling') !== 'true')
     return fatalExit(NO_NODES_ERROR)
-  if (
-    Object.keys(simulation.hosts).some(
-      name => readEngineState(simulation, name).containers['dtr-phase2'] !== undefined,
-    )
-  )
-    return fatalExit(nameConflictError(image))
+  const hasInstallerContainer = (name: string) => 'dtr-phase2' in readEngineState(simulation, name).containers
+  if (Object.keys(simulation.hosts).some(hasInstallerContainer)) return fatalExit(nameConflictError(image))
   if (verb === 'remove' || verb === 'destroy') return simulateRemoval(verb, image, flag, simulation)
   if (verb === 'emergency-repair') return simulateEmergencyRepair(image, flags, simulation)
   if (verb === 'upgrade') return simulateUpgrade(image, flag, simulation)
@@ -189,7 +177,7 @@ function simulateNewReplica(
     const members = getSimulatedDtr(current)?.members ?? {}
     const member = { host, httpPort, httpsPort, joinedMs: current.clockMs }
     const fault = consumeInjectedFault(current, host)
-    createReplicaContainers(current, host, id, image, version, fault === 'half' ? 5 : undefined)
+    runReplicaContainers(current, host, id, image, version, fault === 'half' ? 5 : undefined)
     if (fault !== undefined && fault !== 'unregistered') {
       if (containers['dtr-phase2']) containers['dtr-phase2'].exitCode = 1
       if (fault === 'half' || fault === 'bare') members[id] = { ...member, bare: true }
@@ -230,7 +218,7 @@ function simulateDtrJoinPrechecks(
   if (!dtr?.members[existingId]) return fatalExit(`Replica ${existingId} was not found`)
   if (dtr.members[newId]) return fatalExit(`Replica ${newId} already exists`)
   const stoppedIds = listStoppedReplicaIds(simulation, dtr)
-  const error = findReasonReplicaIsUnusable(simulation, dtr, existingId, image)
+  const error = explainWhyReplicaIsUnusable(simulation, dtr, existingId, image)
   if (error !== undefined && !stoppedIds.includes(existingId)) return fatalExit(error)
   if (stoppedIds.length > 0) return fatalExit(formatUnhealthyReplicasError(stoppedIds), phaseTwoError(image))
   return undefined
@@ -267,11 +255,8 @@ function simulateRestore(
         const { repositories = [], tags = {}, ca } = backup
         Object.assign(dtr, { repositories, tags, ...(ca !== undefined && { ca }) })
         // Object store settings come from the backup, because DTR's `restore` command has no flag for them.
-        if (
-          backup.storage !== undefined &&
-          (storageFlags.length === 0 || flag('--dtr-use-default-storage') !== '')
-        )
-          dtr.storage = backup.storage
+        const usesDefaultStorage = storageFlags.length === 0 || flag('--dtr-use-default-storage') !== ''
+        if (usesDefaultStorage && backup.storage !== undefined) dtr.storage = backup.storage
       }
       return result
     },
@@ -290,9 +275,7 @@ function createRegistryState(
     image,
     externalHost: flag('--dtr-external-url').replace(/^https:\/\//, ''),
     members: { [id]: member },
-    ...(flag('--dtr-cert') === ''
-      ? {}
-      : { webCertificate: flag('--dtr-cert'), webAuthority: flag('--dtr-ca') }),
+    ...(flag('--dtr-cert') !== '' && { webCertificate: flag('--dtr-cert'), webAuthority: flag('--dtr-ca') }),
     ...ucpEndpointFromFlags(flag),
     storage: parseStorageFlags(flag),
     repositories: [],

@@ -4,20 +4,19 @@ import { formatUnhealthyReplicasError } from '../../products/dtr/messages.ts'
 import { findDtrUpgradePath } from '../../products/dtr/upgradePath.ts'
 import type { Simulation, PendingCommand } from '../../simulator/simulation.ts'
 import { ensureEngineState } from '../state/docker.ts'
-import { isReplicaRunning, getSimulatedDtr } from '../state/dtr.ts'
-import { readTomlSetting, getSimulatedUcp, splitImageTag, deleteKeysWhere } from '../state/ucp.ts'
+import { isReplicaRunning, getSimulatedDtr, listStoppedReplicaIds } from '../state/dtr.ts'
+import { readTomlSetting, getSimulatedUcp, splitImageTag } from '../state/ucp.ts'
+import { fatalExit, successExit } from '../ucp/logText.ts'
 import { recordFormerMember } from './repair.ts'
 import {
   readMountOptions,
   createNfsVolume,
-  fatalExit,
-  createReplicaContainers,
+  runReplicaContainers,
   COMMAND_DURATION_MS,
-  findReasonReplicaIsUnusable,
+  explainWhyReplicaIsUnusable,
   replicaVersionLabel,
-  listStoppedReplicaIds,
   parseStorageFlags,
-  successExit,
+  removeContainersAndVolumes,
 } from './replica.ts'
 import { ucpEndpointFromFlags } from './trust.ts'
 
@@ -33,7 +32,7 @@ export function simulateRemoval(
   if (verb === 'remove') {
     const existingId = flag('--existing-replica-id')
     if (!dtr?.members[id]) return fatalExit(`Replica ${id} was not found`)
-    const error = findReasonReplicaIsUnusable(simulation, dtr, existingId, image)
+    const error = explainWhyReplicaIsUnusable(simulation, dtr, existingId, image)
     if (error !== undefined) return fatalExit(error)
     if (existingId === id) return fatalExit('The existing replica and the replica to remove are the same')
     const stoppedIds = listStoppedReplicaIds(simulation, dtr)
@@ -44,11 +43,8 @@ export function simulateRemoval(
   return {
     tookMs: COMMAND_DURATION_MS[verb],
     finish: current => {
-      for (const host of Object.keys(current.hosts).filter(name => current.hosts[name]?.up)) {
-        const { containers, volumes } = ensureEngineState(current, host)
-        deleteKeysWhere(containers, belongsToReplica)
-        deleteKeysWhere(volumes, belongsToReplica)
-      }
+      for (const host of Object.keys(current.hosts).filter(name => current.hosts[name]?.up))
+        removeContainersAndVolumes(ensureEngineState(current, host), belongsToReplica)
       recordFormerMember(current, id)
       if (verb === 'remove') Reflect.deleteProperty(getSimulatedDtr(current)?.members ?? {}, id)
       const heading = `Beginning Docker Trusted Registry replica ${verb}`
@@ -91,7 +87,7 @@ export function simulateUpgrade(
         members.some(([id, { host }]) => replicaVersionLabel(current, id, host).startsWith('2.5.'))
       )
         updatedDtr.linkedMs = current.clockMs + BLOB_RELINK_MS
-      for (const [id, { host }] of members) createReplicaContainers(current, host, id, image, targetVersion)
+      for (const [id, { host }] of members) runReplicaContainers(current, host, id, image, targetVersion)
       updatedDtr.version = targetVersion
       updatedDtr.image = image
       return successExit(`Beginning Docker Trusted Registry upgrade to ${targetVersion}`)
@@ -110,7 +106,7 @@ export function simulateReconfigure(
   const id = flag('--existing-replica-id')
   const dtr = getSimulatedDtr(simulation)
   if (!dtr) return fatalExit(`Replica ${id} was not found`)
-  const error = findReasonReplicaIsUnusable(simulation, dtr, id, image)
+  const error = explainWhyReplicaIsUnusable(simulation, dtr, id, image)
   if (error !== undefined) return fatalExit(error)
   if (flag('--dtr-cert') !== '' && env['DTR_KEY'] === undefined && env['MSR_KEY'] === undefined)
     return fatalExit('dtr-key: cannot prompt for a value, the input device is not a TTY')
@@ -144,7 +140,7 @@ export function simulateReconfigure(
       }
       for (const [memberId, { host }] of Object.entries(updatedDtr.members)) {
         if (!isReplicaRunning(current, memberId, host)) continue
-        createReplicaContainers(current, host, memberId, image, replicaVersionLabel(current, memberId, host))
+        runReplicaContainers(current, host, memberId, image, replicaVersionLabel(current, memberId, host))
       }
       return successExit('Starting phase1 reconfigure')
     },

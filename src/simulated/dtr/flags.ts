@@ -53,8 +53,7 @@ const FLAGS_BY_COMMAND: { readonly [verb: string]: string } = {
   upgrade: 'existing-replica-id',
   'emergency-repair': 'existing-replica-id overlay-subnet prune yes',
 }
-/** Additional flags that DTR 2.8 and later accept. */
-const FLAGS_SINCE_2_8: { readonly [verb: string]: string } = {
+const ADDED_FLAGS_SINCE_2_8: { readonly [verb: string]: string } = {
   remove: 'force',
   restore: 'async-nfs client-cert-auth-ca',
   upgrade: 'max-wait',
@@ -66,7 +65,7 @@ export function findUnknownFlag(
   flags: ReadonlyMap<string, string>,
 ): string | undefined {
   const versionFlags = [
-    ...(isVersionAtLeast(version, '2.8.0') ? [`nocolor ${FLAGS_SINCE_2_8[verb] ?? ''}`] : []),
+    ...(isVersionAtLeast(version, '2.8.0') ? [`nocolor ${ADDED_FLAGS_SINCE_2_8[verb] ?? ''}`] : []),
     ...(isVersionAtLeast(version, '2.9.0') && verb === 'install' ? ['custom-ca-cert-bundle'] : []),
     ...(version.startsWith('2.6.') && verb === 'upgrade' ? ['no-image-check'] : []),
   ].join(' ')

@@ -9,12 +9,12 @@ import {
   getLastDatabaseWriteSeconds,
 } from '../state/dtrWrites.ts'
 import { splitImageTag, deleteKeysWhere } from '../state/ucp.ts'
+import { fatalExit, successExit } from '../ucp/logText.ts'
 import {
-  fatalExit,
-  createReplicaContainers,
+  runReplicaContainers,
   COMMAND_DURATION_MS,
   replicaVersionLabel,
-  successExit,
+  removeContainersAndVolumes,
 } from './replica.ts'
 
 /** Simulates DTR's `emergency-repair`, which drops all replicas but one. Only `--prune` deletes their volumes. */
@@ -50,7 +50,7 @@ export function simulateEmergencyRepair(
       }
       for (const otherId of Object.keys(repairedDtr.members))
         if (otherId !== id) recordFormerMember(current, otherId)
-      createReplicaContainers(current, survivor.host, id, image, installerVersion)
+      runReplicaContainers(current, survivor.host, id, image, installerVersion)
       Reflect.deleteProperty(survivor, 'downFromMs')
       Reflect.deleteProperty(survivor, 'unwrittenFromMs')
       Object.assign(repairedDtr, { members: { [id]: survivor }, version: installerVersion, image })
@@ -79,9 +79,7 @@ export function simulateReadLastDatabaseWriteTime(simulation: Simulation, host: 
 }
 
 export function simulateReplicaWipe(simulation: Simulation, host: string, id: string): Exit {
-  const { containers, volumes } = ensureEngineState(simulation, host)
   const belongsToReplica = (name: string): boolean => new RegExp(`^dtr-[a-z-]+-${id}$`).test(name)
-  deleteKeysWhere(containers, belongsToReplica)
-  deleteKeysWhere(volumes, belongsToReplica)
+  removeContainersAndVolumes(ensureEngineState(simulation, host), belongsToReplica)
   return exit(0)
 }

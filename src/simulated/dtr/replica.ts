@@ -1,6 +1,6 @@
 import { exit } from '../../os/exit.ts'
 import type { Exit } from '../../plan/exit.ts'
-import { COMPONENTS, type LogMessage } from '../../products/dtr/messages.ts'
+import { COMPONENTS } from '../../products/dtr/messages.ts'
 import { parseNfsUrl } from '../../products/storage/target.ts'
 import type { PendingCommand, Simulation } from '../../simulator/simulation.ts'
 import {
@@ -9,10 +9,10 @@ import {
   type EngineState,
   ensureEngineState,
   readEngineState,
+  restartContainer,
 } from '../state/docker.ts'
 import { getSimulatedDtr, hasMajority, isReplicaRunning, type SimulatedDtr } from '../state/dtr.ts'
-import { splitImageTag } from '../state/ucp.ts'
-import { formatLogLine } from '../ucp/logText.ts'
+import { splitImageTag, deleteKeysWhere } from '../state/ucp.ts'
 
 /** How long each command of DTR's installer takes in a simulation. Real installs and joins took 100 to 183 s. */
 export const COMMAND_DURATION_MS = {
@@ -26,8 +26,7 @@ export const COMMAND_DURATION_MS = {
   'emergency-repair': 60_000,
 } as const
 
-/** Creates a DTR replica's containers on a simulated host, all running immediately. */
-export function createReplicaContainers(
+export function runReplicaContainers(
   simulation: Simulation,
   host: string,
   id: string,
@@ -48,7 +47,7 @@ export function createReplicaContainers(
 }
 
 /** `docker start` leaves a running container alone, and `docker restart` does not. */
-export function simulateStart(
+export function simulateReplicaStart(
   id: string,
   host: string,
   simulation: Simulation,
@@ -66,12 +65,7 @@ export function simulateStart(
     finish: current => {
       for (const [name] of replicaContainers) {
         const container = ensureEngineState(current, host).containers[name]
-        if (container && (restarts || container.exitCode !== null))
-          Object.assign(container, {
-            exitCode: null,
-            startsMs: current.clockMs,
-            healthyMs: container.healthyMs === null ? null : current.clockMs + 20_000,
-          })
+        if (container && (restarts || container.exitCode !== null)) restartContainer(container, current)
       }
       const member = getSimulatedDtr(current)?.members[id]
       delete member?.downFromMs
@@ -81,7 +75,7 @@ export function simulateStart(
   }
 }
 
-export function findReasonReplicaIsUnusable(
+export function explainWhyReplicaIsUnusable(
   simulation: Simulation,
   dtr: SimulatedDtr,
   id: string,
@@ -117,13 +111,14 @@ export function readMountOptions(simulation: Simulation, dtr: SimulatedDtr | und
   return (volume?.options['o'] ?? '').replace(/^addr=[^,]*,?/, '')
 }
 
+export function removeContainersAndVolumes(engine: EngineState, matches: (name: string) => boolean): void {
+  deleteKeysWhere(engine.containers, matches)
+  deleteKeysWhere(engine.volumes, matches)
+}
+
 export function removeExitedInstallerContainer(simulation: Simulation, host: string): void {
   const { containers } = ensureEngineState(simulation, host)
   if (containers['dtr-phase2']?.exitCode !== null) delete containers['dtr-phase2']
-}
-
-export function listStoppedReplicaIds(simulation: Simulation, { members }: SimulatedDtr): readonly string[] {
-  return Object.keys(members).filter(id => !isReplicaRunning(simulation, id, members[id]?.host ?? ''))
 }
 
 export function parseStorageFlags(flag: (name: string) => string): SimulatedDtr['storage'] {
@@ -131,16 +126,4 @@ export function parseStorageFlags(flag: (name: string) => string): SimulatedDtr[
   const path = flag('--dtr-storage-volume')
   if (url !== '') return { kind: 'nfs', url }
   return path !== '' ? { kind: 'path', path } : { kind: 'local' }
-}
-
-export function fatalExit(...messages: readonly string[]): Exit {
-  return exit(1, '', formatLog(messages.map((text): LogMessage => ['fatal', text])))
-}
-
-export function successExit(...messages: readonly string[]): Exit {
-  return exit(0, '', formatLog(messages.map((text): LogMessage => ['info', text])))
-}
-
-export function formatLog(messages: readonly LogMessage[]): string {
-  return messages.map(([level, text]) => `${formatLogLine(level, text)}\n`).join('')
 }

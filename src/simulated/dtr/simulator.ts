@@ -1,16 +1,15 @@
 import type { CommandLine } from '../../hosts/commandLine.ts'
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
+import { parseScriptCall } from '../../os/scriptCall.ts'
 import type { Exit } from '../../plan/exit.ts'
 import { SETTINGS_PATHS } from '../../products/dtr/shortcuts.ts'
 import type { Simulation, Simulator, PendingCommand } from '../../simulator/simulation.ts'
-import { daemonUnreachable } from '../docker/errors.ts'
-import { commandNotFound, formatContainerStatus } from '../docker/simulator.ts'
+import { commandNotFound, rejectUnlessEngineIsUp } from '../docker/errors.ts'
+import { formatContainerStatus } from '../docker/simulator.ts'
 import {
   listContainersOnHost,
-  isEngineUp,
   ensureEngineState,
-  getEngineVersion,
   readEngineState,
   type SimulatedContainer,
 } from '../state/docker.ts'
@@ -20,13 +19,20 @@ import {
   formatSimulatedTime,
   getSimulatedDtr,
   hostUnixTime,
-  noteStoppedReplica,
+  recordReplicaStopTime,
 } from '../state/dtr.ts'
-import { deleteKeysWhere } from '../state/ucp.ts'
 import { connectionRefusedExit, simulateApiRequest, httpErrorExit } from './api.ts'
-import { simulateBootstrapper, simulateMarkedRun, simulateRunScript } from './bootstrapper.ts'
+import {
+  simulateBootstrapper,
+  simulateInstallerAndClearMarker,
+  simulateGuardedInstallOrJoin,
+} from './bootstrapper.ts'
 import { simulateReadLastDatabaseWriteTime, simulateReplicaWipe } from './repair.ts'
-import { removeExitedInstallerContainer, simulateStart } from './replica.ts'
+import {
+  removeExitedInstallerContainer,
+  simulateReplicaStart,
+  removeContainersAndVolumes,
+} from './replica.ts'
 import {
   simulateStorageComparison,
   simulateStorageMove,
@@ -40,11 +46,9 @@ export const dtrSimulator: Simulator = (line, host, simulation) => {
   if (program === 'docker' && args.includes('run') && args.some(word => /(^|\/)dtr:\d/.test(word)))
     return simulateBootstrapper(line, simulation)
   if (program === 'curl') return simulateCurl(args, line.stdin ?? '', host, simulation)
-  if (program !== 'sh' || args[0] !== '-c') return undefined
-  const scriptName = args[2] ?? ''
-  return scriptName.startsWith('runbook-dtr-')
-    ? simulateScript(scriptName, args.slice(3), line, host, simulation)
-    : undefined
+  const script = parseScriptCall(line)
+  if (!script?.name.startsWith('runbook-dtr-')) return undefined
+  return simulateScript(script.name, script.args, line, host, simulation)
 }
 
 const API_SCRIPTS = ['cluster', 'unknown', 'settings', 'keep', 'images', 'storekey', 'api'].map(
@@ -76,8 +80,8 @@ function simulateScript(
     const expiry = getSimulatedDtr(simulation)?.certificateEnds ?? 'Jan  1 00:00:00 2031 GMT'
     return exit(0, `notAfter=${expiry}\nnames=DNS:dtr.example.com\nend=1\n`)
   }
-  if (getEngineVersion(simulation, host) === undefined) return commandNotFound('docker')
-  if (!isEngineUp(simulation, host)) return daemonUnreachable()
+  const engineError = rejectUnlessEngineIsUp(simulation, host)
+  if (engineError) return engineError
   switch (scriptName) {
     case 'runbook-dtr-replica':
       return simulateReplicaListing(host, simulation)
@@ -97,13 +101,10 @@ function simulateScript(
       return simulateStorageMove(args, host, simulation)
     case 'runbook-dtr-refusing': {
       const isRunning = findRunningReplicaIdOnPort(simulation, host, Number(args[1])) !== undefined
-      return isRunning && getSimulatedDtr(simulation)?.readOnly
-        ? exit(0)
-        : exit(
-            1,
-            '',
-            'runbook: two minutes after DTR was made read-only, a push does not get status 405 here\n',
-          )
+      if (isRunning && getSimulatedDtr(simulation)?.readOnly) return exit(0)
+      const stderr =
+        'runbook: two minutes after DTR was made read-only, a push does not get status 405 here\n'
+      return exit(1, '', stderr)
     }
     case 'runbook-dtr-ports':
       return simulatePortListing(host, simulation)
@@ -116,9 +117,9 @@ function simulateScript(
     case 'runbook-dtr-install':
     case 'runbook-dtr-restore':
     case 'runbook-dtr-join':
-      return simulateRunScript(line, host, simulation)
+      return simulateGuardedInstallOrJoin(line, host, simulation)
     case 'runbook-dtr-finish':
-      return simulateMarkedRun(line, host, simulation)
+      return simulateInstallerAndClearMarker(line, host, simulation)
     case 'runbook-dtr-clear': {
       const { containers } = ensureEngineState(simulation, host)
       const helper = containers['dtr-phase2']
@@ -142,17 +143,11 @@ function simulateScript(
         ? simulateBootstrapper({ ...line, argv: args.slice(2) }, simulation)
         : notMemberResult
     }
-    case 'runbook-dtr-login':
-      return simulateApiRequest(
-        simulation,
-        host,
-        Number(args[0]),
-        stdin,
-        'GET',
-        '/api/v0/meta/cluster_status',
-      )?.code === 200
-        ? exit(0)
-        : dtrSimulator({ ...line, argv: args.slice(1) }, host, simulation)
+    case 'runbook-dtr-login': {
+      const [port, ...command] = args
+      const status = simulateApiRequest(simulation, host, Number(port), stdin, '/api/v0/meta/cluster_status')
+      return status?.code === 200 ? exit(0) : dtrSimulator({ ...line, argv: command }, host, simulation)
+    }
     case 'runbook-dtr-prefer': {
       const [url = '', results = '', ...command] = args
       const balanced = command.with(command.indexOf('--ucp-url') + 1, url)
@@ -167,9 +162,9 @@ function simulateScript(
       return 'finish' in result ? result : { ...result, code: 0 }
     }
     case 'runbook-dtr-start':
-      return simulateStart(args[0] ?? '', host, simulation)
+      return simulateReplicaStart(args[0] ?? '', host, simulation)
     case 'runbook-dtr-restart':
-      return simulateStart(args[0] ?? '', host, simulation, true)
+      return simulateReplicaStart(args[0] ?? '', host, simulation, true)
   }
   return undefined
 }
@@ -190,13 +185,12 @@ function simulateReplicaListing(host: string, simulation: Simulation): Exit {
 }
 
 function simulateRemoveDtrContainersAndVolumes(host: string, simulation: Simulation): Exit {
-  const { containers, volumes } = ensureEngineState(simulation, host)
-  if (containers['dtr-phase2']?.exitCode === null)
+  const engine = ensureEngineState(simulation, host)
+  if (engine.containers['dtr-phase2']?.exitCode === null)
     return exit(3, '', 'runbook: dtr-phase2 runs: a bootstrapper is at work\n')
   const isDtrResource = (name: string): boolean => /^dtr-([a-z-]+-[0-9a-f]{12}|phase2)$/.test(name)
-  noteStoppedReplica(simulation, host)
-  deleteKeysWhere(containers, isDtrResource)
-  deleteKeysWhere(volumes, isDtrResource)
+  recordReplicaStopTime(simulation, host)
+  removeContainersAndVolumes(engine, isDtrResource)
   const hasReplicaElsewhere = Object.keys(simulation.hosts).some(name =>
     Object.keys(readEngineState(simulation, name).containers).some(container =>
       container.startsWith('dtr-rethinkdb-'),
@@ -237,14 +231,14 @@ function simulateApiScript(
 ): Exit {
   if (scriptName === 'runbook-dtr-api') {
     const [method = '', port = '', path = '', successCodes = ''] = args
-    const response = simulateApiRequest(simulation, host, Number(port), stdin, method, path)
+    const response = simulateApiRequest(simulation, host, Number(port), stdin, path, method)
     if (!response) return connectionRefusedExit(Number(port))
     return successCodes.split(' ').includes(String(response.code)) ? exit(0) : httpErrorExit(response)
   }
   if (scriptName === 'runbook-dtr-images') return simulateImageCheck(args, stdin, host, simulation)
   const [portText, replicaId = ''] = args
   const port = Number(portText)
-  const get = (path: string, login = stdin) => simulateApiRequest(simulation, host, port, login, 'GET', path)
+  const get = (path: string, login = stdin) => simulateApiRequest(simulation, host, port, login, path)
   if (scriptName === 'runbook-dtr-storekey') {
     const [wantedKey = '', ...loginLines] = stdin.split('\n')
     const response = get('/api/v0/admin/settings/registry', loginLines.join('\n'))
@@ -280,11 +274,11 @@ function simulateCurl(
   const port = Number(portText)
   if (path === '/api/v0/meta/features') {
     if (!getOsState(simulation, host).curl) return commandNotFound('curl')
-    const response = simulateApiRequest(simulation, host, port, stdin, 'GET', path)
+    const response = simulateApiRequest(simulation, host, port, stdin, path)
     return response ? exit(0, `${response.body}\n${response.code}\n`) : connectionRefusedExit(port)
   }
   if (path.startsWith('/api/v0/jobs?')) {
-    const response = simulateApiRequest(simulation, host, port, stdin, 'GET', path)
+    const response = simulateApiRequest(simulation, host, port, stdin, path)
     return response ? exit(0, response.body) : connectionRefusedExit(port)
   }
   if (!['/_ping', '/ca'].includes(path) || args.includes('runbook-ucp')) return undefined

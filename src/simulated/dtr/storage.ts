@@ -50,11 +50,12 @@ export function simulateStorageMove(
   const target = { kind: kind === 'folder' ? 'path' : kind, url, path: place, bucket }
   const [from, to] = [getBlobStoreId(simulation, dtr, id), getBlobStoreId(simulation, dtr, id, target)]
   const images = Object.values(dtr.tags).filter(({ stores }) => stores.includes(from))
-  const due = images.filter(({ stores }) => !stores.includes(to))
-  if (extent === undefined) return exit(0, `files=${images.length} missing=${due.length} moved=0 extra=0\n`)
+  const uncopied = images.filter(({ stores }) => !stores.includes(to))
+  if (extent === undefined)
+    return exit(0, `files=${images.length} missing=${uncopied.length} moved=0 extra=0\n`)
   if (images.length === 0) return exit(1, '', `runbook: ${from} shows no files: is it mounted?\n`)
-  for (const { stores } of due) stores.push(to)
-  return exit(0, `copied ${due.length} of ${images.length} files\n`)
+  for (const { stores } of uncopied) stores.push(to)
+  return exit(0, `copied ${uncopied.length} of ${images.length} files\n`)
 }
 
 /** Simulates the script that checks whether one image of each DTR repository has all its layers in storage. */
@@ -64,22 +65,12 @@ export function simulateImageCheck(
   host: string,
   simulation: Simulation,
 ): Exit {
-  const response = simulateApiRequest(
-    simulation,
-    host,
-    Number(port),
-    curlLogin,
-    'GET',
-    '/api/v0/repositories?',
-  )
+  const response = simulateApiRequest(simulation, host, Number(port), curlLogin, '/api/v0/repositories?')
   const dtr = getSimulatedDtr(simulation)
   if (!response || !dtr) return connectionRefusedExit(Number(port))
   if (response.code !== 200) return exit(22, '', `${response.body}\n`)
-  const blobStoreId = getBlobStoreId(
-    simulation,
-    dtr,
-    findRunningReplicaIdOnPort(simulation, host, Number(port)) ?? '',
-  )
+  const replicaId = findRunningReplicaIdOnPort(simulation, host, Number(port)) ?? ''
+  const blobStoreId = getBlobStoreId(simulation, dtr, replicaId)
   const lines = dtr.repositories.slice(0, Number(maxRepositories)).flatMap(name => {
     const [tag, image] = Object.entries(dtr.tags).find(([tag]) => tag.startsWith(`${name}:`)) ?? []
     return image ? [`"${tag}":${image.stores.includes(blobStoreId)}`] : []
@@ -97,14 +88,8 @@ export function simulateStorageSwitch(
   const [curlLogin = '', storageJson = ''] = stdin.split('\n')
   const body = JSON.stringify({ keep_metadata: true, storage: JSON.parse(storageJson) as object })
   const config = `${curlLogin}\ndata = ${JSON.stringify(body)}\n`
-  const response = simulateApiRequest(
-    simulation,
-    host,
-    port,
-    config,
-    'PUT',
-    '/api/v0/admin/settings/registry',
-  )
+  const path = '/api/v0/admin/settings/registry'
+  const response = simulateApiRequest(simulation, host, port, config, path, 'PUT')
   if (!response) return connectionRefusedExit(port)
   return response.code < 300 ? exit(0) : httpErrorExit(response)
 }

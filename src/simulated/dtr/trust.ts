@@ -7,9 +7,10 @@ import { listServersBehindUcpPort } from '../balancer/simulator.ts'
 import { type SimulatedDtr, getSimulatedDtr } from '../state/dtr.ts'
 import { getServedCa, findControllerOnHost, getSimulatedUcp, listCertificateNames } from '../state/ucp.ts'
 
-/** The managers that answer at a URL of UCP. `isBalanced`: the URL is no manager's own. */
+/** The managers that answer at a URL of UCP. */
 interface UcpEndpoint {
-  readonly isBalanced: boolean
+  /** The URL's host name, unless it is a manager's own. */
+  readonly balancerName?: string
   /** Undefined if nothing listens. */
   readonly managers: readonly string[] | undefined
 }
@@ -20,22 +21,23 @@ function resolveUcpUrl(simulation: Simulation, url: string): UcpEndpoint {
   const host = findHostWithAddress(simulation, getHostname(url))
   const servers = listServersBehindUcpPort(simulation, port, host)
   if (host !== undefined && servers === undefined)
-    return { isBalanced: false, managers: findControllerOnHost(simulation, host) && [host] }
+    return { managers: findControllerOnHost(simulation, host) && [host] }
   const managers = servers
     ?.map(server => findHostWithAddress(simulation, server) ?? server)
     .filter(manager => findControllerOnHost(simulation, manager)?.healthy === true)
-  return { isBalanced: true, managers }
+  return { balancerName: getHostname(url), managers }
 }
 
-/** Returns the CAs with which a client can verify the managers at a URL: undefined for one whose certificate lacks the name. */
-function listCasAtUrl(simulation: Simulation, url: string): readonly (string | undefined)[] {
+function findCaThatVerifiesManager(
+  simulation: Simulation,
+  manager: string,
+  balancerName?: string,
+): string | undefined {
   const ucp = getSimulatedUcp(simulation)
-  const { isBalanced, managers = [] } = resolveUcpUrl(simulation, url)
-  const hasName = (manager: string): boolean =>
-    listCertificateNames(simulation, manager).some(name => name.toLowerCase() === getHostname(url))
-  return managers.map(manager =>
-    ucp && (!isBalanced || hasName(manager)) ? getServedCa(ucp, manager).trim() : undefined,
-  )
+  const certifiedNames = listCertificateNames(simulation, manager).map(name => name.toLowerCase())
+  const certificateLacksBalancerName = balancerName !== undefined && !certifiedNames.includes(balancerName)
+  if (!ucp || certificateLacksBalancerName) return undefined
+  return getServedCa(ucp, manager).trim()
 }
 
 export function isUcpReachable(simulation: Simulation, url: string): boolean {
@@ -44,7 +46,8 @@ export function isUcpReachable(simulation: Simulation, url: string): boolean {
 
 /** True if `ca` verifies every manager that answers at the URL. That none answers is no certificate problem. */
 export function isUcpTrusted(simulation: Simulation, url: string, ca: string): boolean {
-  return listCasAtUrl(simulation, url).every(served => served === ca.trim())
+  const { balancerName, managers = [] } = resolveUcpUrl(simulation, url)
+  return managers.every(manager => findCaThatVerifiesManager(simulation, manager, balancerName) === ca.trim())
 }
 
 /** Extracts the UCP URL and CA from the flags of DTR's installer. DTR stores both to verify logins. */
@@ -59,28 +62,29 @@ export function dtrTrustsUcpCertificate(simulation: Simulation): boolean {
   return !ucpEndpoint || isUcpTrusted(simulation, ucpEndpoint.url, ucpEndpoint.ca)
 }
 
-/** False while no manager answers at the address where DTR checks logins, or `host` cannot get there. */
-export function dtrCanReachUcp(simulation: Simulation, host?: string): boolean {
-  const url = getSimulatedDtr(simulation)?.asks?.url
-  if (url === undefined) return true
-  const isBlocked = host !== undefined && getObstacle(simulation, host) !== undefined
-  return isUcpReachable(simulation, url) && !(isBlocked && resolveUcpUrl(simulation, url).isBalanced)
+/** False while no manager answers at the address where DTR checks logins, or `replicaHost` cannot get there. */
+export function dtrCanReachUcp(simulation: Simulation, replicaHost?: string): boolean {
+  const { asks: configuredUcp } = getSimulatedDtr(simulation) ?? {}
+  if (!configuredUcp) return true
+  const { balancerName, managers = [] } = resolveUcpUrl(simulation, configuredUcp.url)
+  const goesThroughBalancer = balancerName !== undefined && replicaHost !== undefined
+  if (goesThroughBalancer && findFaultOnRouteToBalancer(simulation, replicaHost) !== undefined) return false
+  return managers.length > 0
 }
 
 /** Simulates the script that tries UCP's balanced name from a host. */
 export function simulateRouteTest(simulation: Simulation, host: string, address: string): Exit {
-  const url = `https://${address}`
-  const obstacle = getObstacle(simulation, host)
-  if (obstacle !== undefined) return exit(0, `${obstacle}\n`)
-  if (resolveUcpUrl(simulation, url).managers === undefined) return exit(0, 'unreachable\n')
-  const cas = listCasAtUrl(simulation, url)
-  if (cas.length === 0) return exit(0, 'unhealthy\n')
-  const ca = cas.find(served => served !== undefined)
+  const fault = findFaultOnRouteToBalancer(simulation, host)
+  if (fault !== undefined) return exit(0, `${fault}\n`)
+  const { balancerName, managers } = resolveUcpUrl(simulation, `https://${address}`)
+  if (managers === undefined) return exit(0, 'unreachable\n')
+  if (managers.length === 0) return exit(0, 'unhealthy\n')
+  const [ca] = managers.flatMap(manager => findCaThatVerifiesManager(simulation, manager, balancerName) ?? [])
   return exit(0, ca === undefined ? 'untrusted\n' : `open\n${ca}\n`)
 }
 
 /** Returns what a test has put between a host and UCP's balanced name, such as 'unresolved'. */
-function getObstacle(simulation: Simulation, host: string): string | undefined {
+function findFaultOnRouteToBalancer(simulation: Simulation, host: string): string | undefined {
   const obstacle = simulation.hosts[host]?.state['ucpNameObstacle']
   return typeof obstacle === 'string' ? obstacle : undefined
 }

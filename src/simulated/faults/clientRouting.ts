@@ -1,6 +1,6 @@
 import type { Simulation } from '../../simulator/simulation.ts'
 import { listUpServers } from '../balancer/simulator.ts'
-import { findRunningBalancer, hasBrokenHealthChecks, getSimulatedBalancer } from '../state/balancer.ts'
+import { findRunningBalancer, hasBrokenHealthChecks, listBalancerHosts } from '../state/balancer.ts'
 import { listBalancersReachableByClients } from '../state/sharedAddress.ts'
 
 /** Simulated duration of a request that no server answers. */
@@ -13,9 +13,7 @@ export function pickBalancerBackend(
   pool: string,
   healthyHosts: readonly string[],
 ): string | undefined {
-  const balancers = Object.keys(simulation.hosts).filter(
-    host => getSimulatedBalancer(simulation, host) !== undefined,
-  )
+  const balancers = listBalancerHosts(simulation)
   if (balancers.length === 0) return healthyHosts[0]
   for (const balancer of listBalancersReachableByClients(simulation, balancers)) {
     if (!findRunningBalancer(simulation, balancer) || hasBrokenHealthChecks(simulation, balancer)) continue

@@ -1,12 +1,17 @@
-import { createHash } from 'node:crypto'
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
 import { CURL_CANNOT_CONNECT } from '../../os/text.ts'
+import { sha256Hex } from '../../plan/canonical.ts'
 import type { Exit } from '../../plan/exit.ts'
 import { normalizeHostName } from '../../products/dtr/settings.ts'
 import type { Simulation, PendingCommand } from '../../simulator/simulation.ts'
 import { isAdminLogin } from '../dtr/api.ts'
-import { simulateDtrHealthCheck, getBlobStoreId, getSimulatedDtr, noteRunningReplicas } from '../state/dtr.ts'
+import {
+  simulateDtrHealthCheck,
+  getBlobStoreId,
+  getSimulatedDtr,
+  clearStopTimesOfRunningReplicas,
+} from '../state/dtr.ts'
 import { CLIENT_TIMEOUT_MS, pickBalancerBackend, REQUEST_MS } from './clientRouting.ts'
 
 /** With less free disk space than this, the simulated registry rejects pushes. */
@@ -49,9 +54,9 @@ function answerCanaryRequest(
     case 'push': {
       const replicaHost = dtr.members[replicaId]?.host ?? ''
       if (getOsState(simulation, replicaHost).freeDiskMb < FULL_BELOW_MB) return exit(22, '', 'status 500\n')
-      const pushedDigest = `sha256:${createHash('sha256').update(`${repository}:${target}`).digest('hex')}`
+      const pushedDigest = `sha256:${sha256Hex(`${repository}:${target}`)}`
       dtr.tags[`${repository}:${target}`] = { digest: pushedDigest, stores: [storeId] }
-      noteRunningReplicas(simulation)
+      clearStopTimesOfRunningReplicas(simulation)
       return exit(0, `digest ${pushedDigest}\n`)
     }
     case 'pull': {

@@ -1,15 +1,10 @@
-import { createHash } from 'node:crypto'
 import { exit } from '../../os/exit.ts'
 import { CURL_CANNOT_CONNECT } from '../../os/text.ts'
+import { sha256Hex } from '../../plan/canonical.ts'
 import type { Exit } from '../../plan/exit.ts'
-import { registryPaths } from '../../products/registry/paths.ts'
 import type { Simulation, PendingCommand } from '../../simulator/simulation.ts'
-import {
-  simulateRegistryHttpStatus,
-  getFilesLoadedByRegistry,
-  resolveStorageName,
-} from '../state/registry.ts'
-import { setSimulatedStore, getSimulatedStore } from '../state/storage.ts'
+import { resolveStorageName, getLoadedRegistryConfig, isRegistryServing } from '../state/registry.ts'
+import { getSimulatedStore, setStoreFiles } from '../state/storage.ts'
 import { CLIENT_TIMEOUT_MS, pickBalancerBackend, REQUEST_MS } from './clientRouting.ts'
 
 export function simulateRegistryCanary(
@@ -34,7 +29,7 @@ function answerCanaryRequest(
   if (verb === 'prepare') return exit(0)
   const registryHost = findServingRegistryHost(simulation)
   if (registryHost === undefined) return exit(7, '', `curl: (7) Failed to connect to ${registry}\n`)
-  const registryConfig = getFilesLoadedByRegistry(simulation, registryHost)?.[registryPaths.config] ?? ''
+  const registryConfig = getLoadedRegistryConfig(simulation, registryHost) ?? ''
   if (registryConfig.includes('\nauth:\n') && !curlConfig.startsWith('user = '))
     return exit(22, '', 'status 401\n')
   const storeName = resolveStorageName(simulation, registryHost, registryConfig)
@@ -42,8 +37,8 @@ function answerCanaryRequest(
   const markerTag = `${repository.split('/')[0] ?? ''}/${target}:made`
   const push = (tag: string): Exit => {
     if (registryConfig.includes('readonly: { enabled: true }')) return exit(22, '', 'status 405\n')
-    const pushedDigest = `sha256:${createHash('sha256').update(tag).digest('hex')}`
-    setSimulatedStore(simulation, storeName, { ...store, files: { ...store.files, [tag]: pushedDigest } })
+    const pushedDigest = `sha256:${sha256Hex(tag)}`
+    setStoreFiles(simulation, storeName, { ...store.files, [tag]: pushedDigest })
     return exit(0, `digest ${pushedDigest}\n`)
   }
   const reportPresence = (exists: boolean): Exit =>
@@ -67,11 +62,9 @@ function answerCanaryRequest(
 
 function findServingRegistryHost(simulation: Simulation): string | undefined {
   const isHealthy = (host: string): boolean => {
-    const registryConfig = getFilesLoadedByRegistry(simulation, host)?.[registryPaths.config] ?? ''
+    const registryConfig = getLoadedRegistryConfig(simulation, host) ?? ''
     const [, port] = /^ {2}addr: ':(\d+)'$/m.exec(registryConfig) ?? []
-    return (
-      port !== undefined && [200, 401].includes(simulateRegistryHttpStatus(simulation, host, Number(port)))
-    )
+    return port !== undefined && isRegistryServing(simulation, host, Number(port))
   }
   return pickBalancerBackend(simulation, 'registry', Object.keys(simulation.hosts).filter(isHealthy))
 }

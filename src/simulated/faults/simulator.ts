@@ -1,21 +1,23 @@
 import { getOsState } from '../../os/bareHost.ts'
 import { exit, exitWithLines } from '../../os/exit.ts'
+import { parseScriptCall } from '../../os/scriptCall.ts'
 import type { Exit } from '../../plan/exit.ts'
 import { programNames } from '../../products/balancer/programs.ts'
 import type { Simulation, Simulator, MutableJson, PendingCommand } from '../../simulator/simulation.ts'
+import { simulateDockerServiceStop } from '../docker/forceNewCluster.ts'
 import {
   isEngineUp,
   ensureEngineState,
-  simulateEngineStop,
   isNodeUp,
   findNodeOfHost,
   readEngineState,
+  restartContainer,
 } from '../state/docker.ts'
-import { noteRunningReplicas, noteStoppedReplica } from '../state/dtr.ts'
-import { setServiceData } from '../state/customServices.ts'
+import { clearStopTimesOfRunningReplicas, recordReplicaStopTime } from '../state/dtr.ts'
+import { wipeOrRestoreServiceData } from '../state/customServices.ts'
 import { resolveFolderStore } from '../state/registry.ts'
 import { updateSharedIpHeldSinceTimes } from '../state/sharedAddress.ts'
-import { updateStorageHost, setSimulatedStore, getSimulatedStore } from '../state/storage.ts'
+import { updateStorageHost, setSimulatedStore, getSimulatedStore, setStoreFiles } from '../state/storage.ts'
 import { getSimulatedUcp } from '../state/ucp.ts'
 import { simulateUrlCanary } from '../stacks.ts'
 import { simulateDtrCanary } from './dtrCanary.ts'
@@ -37,9 +39,8 @@ interface SimulatedFault {
 
 /** Simulates the commands of a failure drill. The timers that undo faults run on simulated time, even while runbook is disconnected. */
 export const drillSimulator: Simulator = (line, host, simulation) => {
-  const [program, flag, , scriptName = '', ...args] = line.argv
+  const { name: scriptName, args = [] } = parseScriptCall(line) ?? {}
   undoExpiredFaults(simulation)
-  if (program !== 'sh' || flag !== '-c') return undefined
   if (scriptName === 'runbook-drill-canary')
     return simulateDtrCanary(simulation, host, args, line.stdin ?? '')
   if (scriptName === 'runbook-drill-client')
@@ -94,22 +95,19 @@ function simulateInjectScript(
   if (earlierFault) return exit(4, '', `runbook: fault ${id} was undone already\n`)
   if (!simulation.hosts[host]) return exit(1)
   return finishAfter(1_000, laterSimulation => {
-    const kept = injectFault(laterSimulation, host, kind, faultArgs)
+    const undoStateOrError = injectFault(laterSimulation, host, kind, faultArgs)
     updateSharedIpHeldSinceTimes(laterSimulation)
-    if (typeof kept === 'string') return exit(4, '', `runbook: ${kept}\n`)
+    if (typeof undoStateOrError === 'string') return exit(4, '', `runbook: ${undoStateOrError}\n`)
     const fault: SimulatedFault = {
       kind,
       state: 'on',
       undoMs: laterSimulation.clockMs + Number(seconds) * 1000,
-      kept,
+      kept: undoStateOrError,
     }
     withoutFaults.delete(laterSimulation.hosts)
     const state = laterSimulation.hosts[host]?.state
-    if (state)
-      state['drill'] = {
-        ...(getHostFaults(laterSimulation, host) as object),
-        [id]: fault,
-      } as unknown as MutableJson
+    const faults = { ...getHostFaults(laterSimulation, host), [id]: fault }
+    if (state) state['drill'] = faults as unknown as MutableJson
     return exit(0)
   })
 }
@@ -154,13 +152,10 @@ function injectFault(
       recordWhenHostStoppedResponding(simulation, host)
       return stopped.map(([name]) => name)
     }
-    case 'stop-engine': {
-      const { docker } = os.services
-      simulateEngineStop(simulation, host)
-      if (docker) docker.active = false
+    case 'stop-engine':
+      simulateDockerServiceStop(host, simulation)
       recordWhenHostStoppedResponding(simulation, host)
       return []
-    }
     case 'stop-balancer': {
       const units = programNames.filter(name => os.services[name]?.active === true)
       if (units.length === 0) return 'no balancer runs here'
@@ -174,7 +169,7 @@ function injectFault(
       return [args[0] ?? '']
     }
     case 'lose-service':
-      setServiceData(simulation, host, args[0] ?? '', args[1] ?? '', false)
+      wipeOrRestoreServiceData(simulation, host, args[0] ?? '', args[1] ?? '', false)
       return [...args]
     case 'partition':
       setHostNetworkPartitioned(simulation, host, true)
@@ -242,17 +237,16 @@ function removeImagesAndReturnUndoState(simulation: Simulation, host: string, fo
 }
 
 /** Ends a drill's fault without restarting services, for a host that was declared lost. Returns true if the services stay off. */
-function keepServicesOff(simulation: Simulation, host: string, { kind, kept }: SimulatedFault): boolean {
+function keepServicesOffOnLostHost(simulation: Simulation, host: string, fault: SimulatedFault): boolean {
   const { docker } = getOsState(simulation, host).services
   const { swarm, containers } = readEngineState(simulation, host)
-  switch (kind) {
+  const isExitedContainer = (name: MutableJson): boolean =>
+    typeof name === 'string' && typeof containers[name]?.exitCode === 'number'
+  switch (fault.kind) {
     case 'stop-engine':
       return docker?.active === false
     case 'stop-containers':
-      return (
-        Array.isArray(kept) &&
-        kept.some(name => typeof name === 'string' && (containers[name]?.exitCode ?? null) !== null)
-      )
+      return Array.isArray(fault.kept) && fault.kept.some(isExitedContainer)
     case 'lose-data':
       return swarm === null && Object.keys(containers).length === 0
     case 'partition':
@@ -270,7 +264,7 @@ function keepServicesOff(simulation: Simulation, host: string, { kind, kept }: S
 function undoFault(simulation: Simulation, host: string, fault: SimulatedFault, by: string): void {
   const os = getOsState(simulation, host)
   const saved = Array.isArray(fault.kept) ? fault.kept : []
-  if (fault.givenUp && keepServicesOff(simulation, host, fault)) {
+  if (fault.givenUp && keepServicesOffOnLostHost(simulation, host, fault)) {
     Object.assign(fault, { state: 'undone', by, off: true })
     return
   }
@@ -290,7 +284,7 @@ function undoFault(simulation: Simulation, host: string, fault: SimulatedFault, 
       for (const name of saved.map(String)) Object.assign(os.services[name] ?? {}, { active: true })
       break
     case 'lose-service':
-      setServiceData(simulation, host, saved[0] as string, saved[1] as string, true)
+      wipeOrRestoreServiceData(simulation, host, saved[0] as string, saved[1] as string, true)
       break
     case 'partition':
       setHostNetworkPartitioned(simulation, host, false)
@@ -320,10 +314,7 @@ function undoFault(simulation: Simulation, host: string, fault: SimulatedFault, 
       const store = getSimulatedStore(simulation, name)
       // Do not overwrite images that were restored from a backup since the fault.
       if (Object.keys(store.files).some(path => path.startsWith('.runbook-restore-'))) break
-      setSimulatedStore(simulation, name, {
-        ...store,
-        files: { ...(saved[1] as typeof store.files), ...store.files },
-      })
+      setStoreFiles(simulation, name, { ...(saved[1] as typeof store.files), ...store.files })
       break
     }
     case 'expire-certificate': {
@@ -344,11 +335,10 @@ function setHostNetworkPartitioned(simulation: Simulation, host: string, isParti
   else Reflect.deleteProperty(state, 'cutOff')
 }
 
-/** Records the time at which the host's swarm node and DTR replicas stopped responding. */
 export function recordWhenHostStoppedResponding(simulation: Simulation, host: string): void {
   const swarmNode = findNodeOfHost(simulation, host)
   if (swarmNode && !isNodeUp(simulation, swarmNode.node)) swarmNode.node.silentMs = simulation.clockMs
-  noteStoppedReplica(simulation, host)
+  recordReplicaStopTime(simulation, host)
 }
 
 /** Starts the named containers if they have exited. Without names, simulates a Docker restart, which restarts all running containers. */
@@ -360,12 +350,9 @@ export function simulateContainerRestart(
   for (const [name, container] of Object.entries(readEngineState(simulation, host).containers)) {
     const isRunning = container.exitCode === null
     const shouldRestart = names === undefined ? isRunning : !isRunning && names.has(name)
-    if (!shouldRestart) continue
-    container.exitCode = null
-    container.startsMs = simulation.clockMs
-    if (container.healthyMs !== null) container.healthyMs = simulation.clockMs + 20_000
+    if (shouldRestart) restartContainer(container, simulation)
   }
   const swarmNode = findNodeOfHost(simulation, host)
   if (swarmNode) Reflect.deleteProperty(swarmNode.node, 'silentMs')
-  noteRunningReplicas(simulation)
+  clearStopTimesOfRunningReplicas(simulation)
 }

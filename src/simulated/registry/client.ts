@@ -4,7 +4,7 @@ import type { Exit } from '../../plan/exit.ts'
 import { registryPaths } from '../../products/registry/paths.ts'
 import type { Simulation } from '../../simulator/simulation.ts'
 import { listUpServers } from '../balancer/simulator.ts'
-import { findRunningBalancer, getSimulatedBalancer } from '../state/balancer.ts'
+import { findRunningBalancer, listBalancerHosts } from '../state/balancer.ts'
 import { isStoreFull, NO_SPACE, getFilesLoadedByRegistry, resolveStorageName } from '../state/registry.ts'
 import { listBalancersReachableByClients } from '../state/sharedAddress.ts'
 import { getSimulatedStore, listSimulatedImages } from '../state/storage.ts'
@@ -15,9 +15,9 @@ export function simulateClient(
   from: string,
   [url = '', , manifest = '', , push]: readonly string[],
 ): Exit {
-  const members = (
-    url.includes('//127.0.0.1:') ? [from] : listRegistryHostsReachableByClients(simulation, url)
-  ).flatMap(host => {
+  const isLocalRequest = url.includes('//127.0.0.1:')
+  const registryHosts = isLocalRequest ? [from] : listRegistryHostsReachableByClients(simulation, url)
+  const members = registryHosts.flatMap(host => {
     const { [registryPaths.config]: config, [registryPaths.secrets]: secrets = '' } =
       getFilesLoadedByRegistry(simulation, host) ?? {}
     if (config === undefined) return []
@@ -45,7 +45,7 @@ function listRegistryHostsReachableByClients(simulation: Simulation, url: string
   const balancersWithHealthChecks = hosts.filter(
     host => listUpServers(simulation, host, 'registry') !== undefined,
   )
-  const balancers = hosts.filter(host => getSimulatedBalancer(simulation, host))
+  const balancers = listBalancerHosts(simulation)
   // NGINX has no health checks, so a client that reaches NGINX may be sent to any server in its configuration.
   // Count only the load balancers that clients reach, since a former one may still be running HAProxy.
   const addressed = hosts.filter(host => url.includes(`//${getOsState(simulation, host).address}:`))

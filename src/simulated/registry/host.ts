@@ -5,7 +5,7 @@ import { registryPaths, REGISTRY_UNIT } from '../../products/registry/paths.ts'
 import { getMutableSimulatedHostState, readSimulatedHostState } from '../../steps/kinds/simulatedState.ts'
 import type { Simulation } from '../../simulator/simulation.ts'
 import { isStoreFull, resolveFolderStore } from '../state/registry.ts'
-import { setSimulatedStore, getSimulatedStore } from '../state/storage.ts'
+import { getSimulatedStore, setStoreFiles } from '../state/storage.ts'
 
 /** Simulates the scripts that prepare a registry host: its user account, storage folder, NFS mount and marker files. */
 export function simulateHostScript(
@@ -57,16 +57,15 @@ export function simulateHostScript(
       Reflect.deleteProperty(getMutableSimulatedHostState(simulation, host).mounts, registryPaths.shared)
       return exit(0)
     }
-    case 'belongs':
-      const stdout = readManagedFile(simulation, host)?.startsWith(`# Written by runbook for ${arg}. `)
-        ? 'yes\n'
-        : 'no\n'
-      return exit(0, stdout)
+    case 'belongs': {
+      const text = readRegistryFileWithOwnerHeader(simulation, host)
+      return exit(0, text?.startsWith(`# Written by runbook for ${arg}. `) ? 'yes\n' : 'no\n')
+    }
     case 'unmark': {
       const slash = arg.lastIndexOf('/')
       const name = resolveFolderStore(simulation, host, arg.slice(0, slash))
       const { [arg.slice(slash + 1)]: _marker, ...others } = getSimulatedStore(simulation, name).files
-      setSimulatedStore(simulation, name, { ...getSimulatedStore(simulation, name), files: others })
+      setStoreFiles(simulation, name, others)
       return exit(0)
     }
     default:
@@ -85,8 +84,10 @@ function findUser(simulation: Simulation, host: string, uid: string) {
 }
 
 /** Returns the file whose first line names the registry's playbook: the unit, or the configuration of a registry that runs without one. */
-export function readManagedFile(simulation: Simulation, host: string): string | undefined {
+export function readRegistryFileWithOwnerHeader(simulation: Simulation, host: string): string | undefined {
   const files = simulation.hosts[host]?.files ?? {}
-  const isRunning = getOsState(simulation, host).services[REGISTRY_UNIT]?.active === true
-  return (files[registryPaths.unit] ?? (isRunning ? files[registryPaths.config] : undefined))?.content
+  const runbookUnit = files[registryPaths.unit]
+  if (runbookUnit) return runbookUnit.content
+  const runsWithoutRunbookUnit = getOsState(simulation, host).services[REGISTRY_UNIT]?.active === true
+  return runsWithoutRunbookUnit ? files[registryPaths.config]?.content : undefined
 }

@@ -1,7 +1,7 @@
-import { createHash } from 'node:crypto'
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
-import { parseScriptCall } from '../../os/scriptCall.ts'
+import { parseScriptCall, simulateComparison } from '../../os/scriptCall.ts'
+import { sha256Hex } from '../../plan/canonical.ts'
 import type { Exit } from '../../plan/exit.ts'
 import { coversVersion } from '../../plan/version.ts'
 import { digestOf } from '../../products/registry/image.ts'
@@ -19,10 +19,12 @@ import {
   getFilesLoadedByRegistry,
   resolveFolderStore,
   resolveStorageName,
+  getLoadedRegistryConfig,
+  isRegistryServing,
 } from '../state/registry.ts'
-import { setSimulatedStore, getSimulatedHostStorage, getSimulatedStore } from '../state/storage.ts'
+import { getSimulatedHostStorage, getSimulatedStore, setStoreFiles } from '../state/storage.ts'
 import { simulateClient } from './client.ts'
-import { hasAccount, readManagedFile, simulateHostScript } from './host.ts'
+import { hasAccount, readRegistryFileWithOwnerHeader, simulateHostScript } from './host.ts'
 import { simulateStorageComparison, simulateStorageCopy } from './storageChange.ts'
 
 /** Exit code with which the registry's query scripts report that the thing queried does not exist. */
@@ -98,7 +100,7 @@ function padVersion(version: string): string {
 
 /** The simulator has no unreferenced image layers, so its garbage collector never finds anything to delete. */
 function simulateGarbageCollection(simulation: Simulation, host: string, verb: string): Exit {
-  const config = getFilesLoadedByRegistry(simulation, host)?.[registryPaths.config]
+  const config = getLoadedRegistryConfig(simulation, host)
   if (config === undefined) {
     const stderr = 'configuration error: open /run/docker-registry/config.yml: no such file or directory\n'
     return exit(1, '', stderr)
@@ -127,7 +129,7 @@ function simulateRegistryServiceStart(simulation: Simulation, host: string): Exi
 
 function simulateRegistryRemoval(simulation: Simulation, host: string, clusterName: string): Exit {
   const simulatedHost = simulation.hosts[host]
-  const unit = readManagedFile(simulation, host)
+  const unit = readRegistryFileWithOwnerHeader(simulation, host)
   if (!simulatedHost || unit === undefined) return exit(0)
   if (!unit.startsWith(`# Written by runbook for ${clusterName}. `)) {
     const stderr = `runbook: the registry on this host is not that of ${clusterName}, and stays as it is\n`
@@ -210,22 +212,18 @@ function simulateUsersScript(
   [path = '', ...names]: readonly string[],
   stdin: string,
 ): Exit {
-  const digest = createHash('sha256')
-    .update(`${names.join(' ')}\n${stdin}`)
-    .digest('hex')
+  const digest = sha256Hex(`${names.join(' ')}\n${stdin}`)
   const list = names.map(name => `${name}:${digest}\n`).join('')
   const files = simulation.hosts[host]?.files ?? {}
   if (verb === 'set-users') {
     files[path] = { content: list, mode: '0600' }
     return exit(0)
   }
-  const existing = files[path]
-  return exit(0, existing === undefined ? 'none\n' : existing.content === list ? 'same\n' : 'other\n')
+  return simulateComparison(files[path]?.content, list)
 }
 
 function getConfigIfServing(simulation: Simulation, host: string, port: number): string | undefined {
-  const isServing = [200, 401].includes(simulateRegistryHttpStatus(simulation, host, port))
-  return isServing ? getFilesLoadedByRegistry(simulation, host)?.[registryPaths.config] : undefined
+  return isRegistryServing(simulation, host, port) ? getLoadedRegistryConfig(simulation, host) : undefined
 }
 
 function simulateTestImagePull(simulation: Simulation, host: string, args: readonly string[]): Exit {
@@ -244,9 +242,6 @@ function simulateTestImagePush(simulation: Simulation, host: string, args: reado
   const store = getSimulatedStore(simulation, storeName)
   if (config.includes('readonly: { enabled: true }')) return exit(22, '', 'Method not allowed\n405\n')
   if (isStoreFull(simulation, storeName)) return exit(22, '', `${NO_SPACE}\n500\n`)
-  setSimulatedStore(simulation, storeName, {
-    ...store,
-    files: { ...store.files, [digestOf(manifest)]: 'image' },
-  })
+  setStoreFiles(simulation, storeName, { ...store.files, [digestOf(manifest)]: 'image' })
   return exit(0)
 }

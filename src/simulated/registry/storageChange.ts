@@ -4,31 +4,45 @@ import { registryPaths } from '../../products/registry/paths.ts'
 import type { Simulation } from '../../simulator/simulation.ts'
 import {
   FILLER,
-  getFilesLoadedByRegistry,
   isStoreFull,
   resolveFolderStore,
   resolveStorageName,
+  getLoadedRegistryConfig,
 } from '../state/registry.ts'
 import {
   getSimulatedHostStorage,
   getSimulatedStore,
   listSimulatedImages,
-  setSimulatedStore,
+  setStoreFiles,
 } from '../state/storage.ts'
 
-/** Returns the names of the old and the new store, or the script's failure if the host cannot read one. */
-function findStores(simulation: Simulation, host: string, [kind, place = '']: readonly string[]) {
-  const config = getFilesLoadedByRegistry(simulation, host)?.[registryPaths.config]
-  const { nfs, cutOff, ownDisk } = getSimulatedHostStorage(simulation, host)
-  const from =
-    config === undefined
-      ? resolveFolderStore(simulation, host, registryPaths.shared)
-      : resolveStorageName(simulation, host, config)
-  const url = `${kind === 'nfs' ? `nfs://${place.replace(':/', '/')}` : place}${ownDisk ? `@${host}` : ''}`
-  const to = kind === 'folder' ? resolveFolderStore(simulation, host, place) : url
-  if (kind === 'nfs' && !nfs) return exit(1, '', `runbook: ${place} cannot be mounted\n`)
-  const down = [from, to].find(name => cutOff || getSimulatedStore(simulation, name).down === true)
-  return down === undefined ? { from, to } : exit(1, '', `runbook: ${down} cannot be read\n`)
+function resolveStoreInUse(simulation: Simulation, host: string): string {
+  const config = getLoadedRegistryConfig(simulation, host)
+  const isRegistryStopped = config === undefined
+  if (isRegistryStopped) return resolveFolderStore(simulation, host, registryPaths.shared)
+  return resolveStorageName(simulation, host, config)
+}
+
+function resolveCopyTargetStore(simulation: Simulation, host: string, args: readonly string[]): string {
+  const [storageKind, location = ''] = args
+  if (storageKind === 'folder') return resolveFolderStore(simulation, host, location)
+  const url = storageKind === 'nfs' ? `nfs://${location.replace(':/', '/')}` : location
+  const { ownDisk: isPrivateToHost } = getSimulatedHostStorage(simulation, host)
+  return isPrivateToHost ? `${url}@${host}` : url
+}
+
+function rejectUnreadableSourceOrTarget(
+  simulation: Simulation,
+  host: string,
+  args: readonly string[],
+): Exit | undefined {
+  const [targetKind, targetLocation = ''] = args
+  const { nfs: hasNfsClient, cutOff: isCutOff } = getSimulatedHostStorage(simulation, host)
+  if (targetKind === 'nfs' && !hasNfsClient)
+    return exit(1, '', `runbook: ${targetLocation} cannot be mounted\n`)
+  const stores = [resolveStoreInUse(simulation, host), resolveCopyTargetStore(simulation, host, args)]
+  const unreadable = stores.find(name => isCutOff || getSimulatedStore(simulation, name).down === true)
+  return unreadable === undefined ? undefined : exit(1, '', `runbook: ${unreadable} cannot be read\n`)
 }
 
 function listImageFiles(simulation: Simulation, store: string) {
@@ -41,28 +55,28 @@ export function simulateStorageComparison(
   host: string,
   args: readonly string[],
 ): Exit {
-  const stores = findStores(simulation, host, args)
-  if ('code' in stores) return stores
-  const files = new Map(listImageFiles(simulation, stores.from))
-  const target = getSimulatedStore(simulation, stores.to)
-  const due = [...files].filter(([name, content]) => target.files[name] !== content)
-  const moved = due.filter(([name]) => name in target.files).length
+  const rejection = rejectUnreadableSourceOrTarget(simulation, host, args)
+  if (rejection) return rejection
+  const files = new Map(listImageFiles(simulation, resolveStoreInUse(simulation, host)))
+  const target = getSimulatedStore(simulation, resolveCopyTargetStore(simulation, host, args))
+  const toCopy = [...files].filter(([name, content]) => target.files[name] !== content)
+  const moved = toCopy.filter(([name]) => name in target.files).length
   const extra = listSimulatedImages(target).filter(([tag]) => !files.has(tag)).length
-  return exit(0, `files=${files.size} missing=${due.length - moved} moved=${moved} extra=${extra}\n`)
+  return exit(0, `files=${files.size} missing=${toCopy.length - moved} moved=${moved} extra=${extra}\n`)
 }
 
 /** Simulates the copy. A simulated image is its tag alone, so there are no layers to copy ahead. */
 export function simulateStorageCopy(simulation: Simulation, host: string, args: readonly string[]): Exit {
-  const stores = findStores(simulation, host, args)
-  if ('code' in stores) return stores
-  const files = listImageFiles(simulation, stores.from)
-  if (files.length === 0) return exit(1, '', `runbook: ${stores.from} shows no files: is it mounted?\n`)
-  if (isStoreFull(simulation, stores.to)) return exit(1, '', 'cp: No space left on device\n')
-  const target = getSimulatedStore(simulation, stores.to)
-  const due = args.at(-1) === 'all' ? files.filter(([name, content]) => target.files[name] !== content) : []
-  setSimulatedStore(simulation, stores.to, {
-    ...target,
-    files: { ...target.files, ...Object.fromEntries(due) },
-  })
-  return exit(0, `copied ${due.length} of ${files.length} files\n`)
+  const rejection = rejectUnreadableSourceOrTarget(simulation, host, args)
+  if (rejection) return rejection
+  const sourceName = resolveStoreInUse(simulation, host)
+  const targetName = resolveCopyTargetStore(simulation, host, args)
+  const files = listImageFiles(simulation, sourceName)
+  if (files.length === 0) return exit(1, '', `runbook: ${sourceName} shows no files: is it mounted?\n`)
+  if (isStoreFull(simulation, targetName)) return exit(1, '', 'cp: No space left on device\n')
+  const target = getSimulatedStore(simulation, targetName)
+  const toCopy =
+    args.at(-1) === 'all' ? files.filter(([name, content]) => target.files[name] !== content) : []
+  setStoreFiles(simulation, targetName, { ...target.files, ...Object.fromEntries(toCopy) })
+  return exit(0, `copied ${toCopy.length} of ${files.length} files\n`)
 }

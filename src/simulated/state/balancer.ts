@@ -22,8 +22,8 @@ export interface ProgramSimulator {
   ): Exit | undefined
   /** Returns the load balancer's local status page, or undefined if this configuration has none. */
   renderStatusPage(config: string): string | undefined
-  /** Returns the servers of a pool that pass their health checks. Null for NGINX, which has no health checks. */
-  readonly listUpServers: ((simulation: Simulation, host: string, pool: string) => readonly string[]) | null
+  /** Returns the servers of a pool that pass their health checks. Absent for NGINX, which has no health checks. */
+  listUpServers?(simulation: Simulation, host: string, pool: string): readonly string[]
 }
 
 export function isProgramRunning(simulation: Simulation, host: string, program: ProgramName): boolean {
@@ -39,6 +39,10 @@ export function findRunningBalancer(simulation: Simulation, host: string): Simul
 
 export function getSimulatedBalancer(simulation: Simulation, host: string): SimulatedBalancer | undefined {
   return simulation.hosts[host]?.state['loadBalancer'] as unknown as SimulatedBalancer | undefined
+}
+
+export function listBalancerHosts(simulation: Simulation): readonly string[] {
+  return Object.keys(simulation.hosts).filter(host => getSimulatedBalancer(simulation, host))
 }
 
 export function setSimulatedBalancer(

@@ -1,9 +1,9 @@
 import { getOsState } from '../../os/bareHost.ts'
 import type { Simulation } from '../../simulator/simulation.ts'
-import { getLossKey } from './serviceCluster.ts'
+import { getDataLostKey } from './serviceCluster.ts'
 
 /** The key of a host's state that says which data folders are empty. */
-export const EMPTIED = 'emptied folders'
+export const WIPED_FOLDERS_KEY = 'emptied folders'
 
 /** Returns the keys that a drill's client has written, for the caller to change. All members share them. */
 export function getServiceKeys({ shared }: Simulation, service: string): string[] {
@@ -15,17 +15,18 @@ export function getKeysSetAside({ shared }: Simulation, service: string): string
   return (shared[`keys set aside of ${service}`] ??= []) as string[]
 }
 
-/** Stops or starts the units, and says whether the folder has data from now on. */
-export function setServiceData(
+export function wipeOrRestoreServiceData(
   simulation: Simulation,
   host: string,
-  folder: string,
+  dataFolder: string,
   units: string,
   hasData: boolean,
 ): void {
+  const unitsCanRun = hasData
+  const isWiped = !hasData
   for (const unit of units.split(' '))
-    Object.assign(getOsState(simulation, host).services[unit] ?? {}, { active: hasData })
-  const { state = {} } = simulation.hosts[host] ?? {}
-  state[getLossKey(units)] = !hasData
-  state[EMPTIED] = { ...(state[EMPTIED] as object), [folder]: !hasData }
+    Object.assign(getOsState(simulation, host).services[unit] ?? {}, { active: unitsCanRun })
+  const { state: hostState = {} } = simulation.hosts[host] ?? {}
+  hostState[getDataLostKey(units)] = isWiped
+  hostState[WIPED_FOLDERS_KEY] = { ...(hostState[WIPED_FOLDERS_KEY] as object), [dataFolder]: isWiped }
 }

@@ -20,6 +20,12 @@ export function createRunningContainer(simulation: Simulation, image: string): S
   return { image, startsMs: simulation.clockMs, healthyMs: null, exitCode: null, labels: {} }
 }
 
+export function restartContainer(container: SimulatedContainer, { clockMs }: Simulation): void {
+  container.exitCode = null
+  container.startsMs = clockMs
+  if (container.healthyMs !== null) container.healthyMs = clockMs + 20_000
+}
+
 /** State of a simulated Docker Engine, stored in the host's `state.docker`. */
 export interface EngineState {
   /** Id of the swarm that this Docker Engine belongs to, or null if it is in no swarm. */
@@ -128,6 +134,10 @@ export function getSwarms(simulation: Simulation): { [id: string]: SimulatedSwar
   return (simulation.shared['swarms'] ?? {}) as unknown as { [id: string]: SimulatedSwarm }
 }
 
+export function ensureStackState(swarm: SimulatedSwarm, name = ''): SimulatedStack {
+  return ((swarm.stacks ??= {})[name] ??= { services: {}, objects: {} })
+}
+
 export function listServiceNames({ services = [], stacks = {} }: SimulatedSwarm): readonly string[] {
   return [...services, ...Object.values(stacks).flatMap(stack => Object.keys(stack.services))]
 }
@@ -174,10 +184,8 @@ export function simulateEngineStop(simulation: Simulation, host: string): void {
   const engine = ensureEngineState(simulation, host)
   if (hasAutolock && ownNode?.role === 'manager')
     engine.halted ??= { state: 'locked', said: SWARM_LOCKED_MESSAGE }
-  endTasksOnNode(
-    findSwarmOfHost(simulation, host)?.swarm.stacks ?? {},
-    findNodeOfHost(simulation, host)?.id ?? '',
-  )
+  const { stacks = {} } = findSwarmOfHost(simulation, host)?.swarm ?? {}
+  endTasksOnNode(stacks, findNodeOfHost(simulation, host)?.id ?? '')
   if (ownNode?.availability !== 'drain') return
   for (const container of Object.values(engine.containers))
     if ('com.docker.dtr.replica' in container.labels) container.exitCode ??= FAILED_TO_START
@@ -279,8 +287,8 @@ export function listContainersOnHost(
   const isJustDemoted =
     node.demotedMs !== undefined && simulation.clockMs < node.demotedMs + RECONCILED_AFTER_MS
   const agentContainers: { [name: string]: SimulatedContainer } = {}
-  for (const { name, image, role, labelled, sinceMs, afterMs, healthyAfterMs } of swarm.agents) {
-    const matchesLabel = labelled === undefined || labelled.name in node.labels === labelled.is
+  for (const { name, image, role, labelled: labelRule, sinceMs, afterMs, healthyAfterMs } of swarm.agents) {
+    const matchesLabel = !labelRule || Object.hasOwn(node.labels, labelRule.name) === labelRule.is
     const matchesRole = role === node.role || (role === 'manager' && isJustDemoted)
     const scheduledMs = Math.max(sinceMs, node.joinedMs)
     const startsMs = scheduledMs + afterMs

@@ -65,11 +65,12 @@ export function isReplicaRunning(simulation: Simulation, id: string, host: strin
   })
 }
 
+export function listStoppedReplicaIds(simulation: Simulation, { members }: SimulatedDtr): readonly string[] {
+  return Object.keys(members).filter(id => !isReplicaRunning(simulation, id, members[id]?.host ?? ''))
+}
+
 export function hasMajority(simulation: Simulation, dtr: SimulatedDtr): boolean {
-  const members = Object.entries(dtr.members)
-  return (
-    members.filter(([id, { host }]) => isReplicaRunning(simulation, id, host)).length > members.length / 2
-  )
+  return listStoppedReplicaIds(simulation, dtr).length < Object.keys(dtr.members).length / 2
 }
 
 /** Returns the simulated time at which a DTR replica finishes starting; undefined if it is not running. */
@@ -179,14 +180,12 @@ export function hostUnixTime(simulation: Simulation, host: string): number {
   return Math.floor((SIMULATION_EPOCH_MS + simulation.clockMs + getOsState(simulation, host).skewMs) / 1000)
 }
 
-/** Notes that the replica on a host stops now, unless it has stopped before. */
-export function noteStoppedReplica(simulation: Simulation, host: string): void {
+export function recordReplicaStopTime(simulation: Simulation, host: string): void {
   for (const member of Object.values(getSimulatedDtr(simulation)?.members ?? {}))
     if (member.host === host) member.downFromMs ??= simulation.clockMs
 }
 
-/** Forgets when the replicas that run again had stopped. */
-export function noteRunningReplicas(simulation: Simulation): void {
+export function clearStopTimesOfRunningReplicas(simulation: Simulation): void {
   for (const [id, member] of Object.entries(getSimulatedDtr(simulation)?.members ?? {}))
     if (isReplicaRunning(simulation, id, member.host)) delete member.downFromMs
 }

@@ -1,6 +1,6 @@
 import type { Simulation } from '../../simulator/simulation.ts'
 import { readEngineState } from './docker.ts'
-import { getSimulatedDtr, hostUnixTime, isReplicaRunning, type SimulatedDtrMember } from './dtr.ts'
+import { getSimulatedDtr, hostUnixTime, type SimulatedDtrMember, listStoppedReplicaIds } from './dtr.ts'
 
 /** An emergency repair needs only a replica's volumes, so it also works on a replica that the others have removed. */
 export function findCurrentOrFormerMember(
@@ -25,10 +25,7 @@ export function getLastDatabaseWriteMs(simulation: Simulation, id: string): numb
   if (!dtr || !member) return 0
   const { unwrittenFromMs: presetLastWriteMs } = member
   if (presetLastWriteMs !== undefined) return presetLastWriteMs
-  const stoppedIds = Object.entries(dtr.members).flatMap(([other, { host }]) =>
-    isReplicaRunning(simulation, other, host) ? [] : other,
-  )
-  const stopTimesMs = stoppedIds
+  const stopTimesMs = listStoppedReplicaIds(simulation, dtr)
     .map(stoppedId => dtr.members[stoppedId]?.downFromMs ?? 0)
     .sort((a, b) => a - b)
   const memberCount = Object.keys(dtr.members).length

@@ -25,6 +25,10 @@ export function getFilesLoadedByRegistry(simulation: Simulation, host: string): 
   return runsInContainer && !isEngineUp(simulation, host) ? undefined : loaded
 }
 
+export function getLoadedRegistryConfig(simulation: Simulation, host: string): string | undefined {
+  return getFilesLoadedByRegistry(simulation, host)?.[registryPaths.config]
+}
+
 /** Simulates a start of the registry, which loads the files named in its systemd unit. */
 export function simulateRegistryLoadingFiles(simulation: Simulation, host: string): void {
   const simulatedHost = simulation.hosts[host]
@@ -85,12 +89,16 @@ export function resolveFolderStore(simulation: Simulation, host: string, folder:
 
 /** Returns the HTTP status of the simulated registry's API root, or 0 if nothing listens on the port. */
 export function simulateRegistryHttpStatus(simulation: Simulation, host: string, port: number): number {
-  const config = getFilesLoadedByRegistry(simulation, host)?.[registryPaths.config]
+  const config = getLoadedRegistryConfig(simulation, host)
   if (config === undefined || !config.includes(`\n  addr: ':${port}'\n`)) return 0
   const store = resolveStorageName(simulation, host, config)
   if (getSimulatedHostStorage(simulation, host).cutOff || getSimulatedStore(simulation, store).down === true)
     return 503
   return config.includes('\nauth:\n') ? 401 : 200
+}
+
+export function isRegistryServing(simulation: Simulation, host: string, port: number): boolean {
+  return [200, 401].includes(simulateRegistryHttpStatus(simulation, host, port))
 }
 
 /** The error response of registry 2.8.2 to a push when its disk is full. */

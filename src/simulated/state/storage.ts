@@ -29,6 +29,10 @@ export function setSimulatedStore(simulation: Simulation, name: string, store: S
   }
 }
 
+export function setStoreFiles(simulation: Simulation, name: string, files: SimulatedStore['files']): void {
+  setSimulatedStore(simulation, name, { ...getSimulatedStore(simulation, name), files })
+}
+
 export function getSimulatedHostStorage(simulation: Simulation, host: string): StorageHost {
   const stored = asObject(simulation.hosts[host]?.state.storage)
   const defaults = { nfs: false, curl: '7.88.1', cutOff: false, ownDisk: false }

@@ -1,3 +1,4 @@
+import { sha256Hex } from '../../plan/canonical.ts'
 import type { Simulation } from '../../simulator/simulation.ts'
 import {
   listContainersOnHost,
@@ -54,6 +55,10 @@ export function getSimulatedUcp(simulation: Simulation): SimulatedUcp | undefine
   return simulation.shared['ucp'] as unknown as SimulatedUcp | undefined
 }
 
+export function isUcpAdmin(ucp: SimulatedUcp, username: string | undefined, password: string): boolean {
+  return username === ucp.adminUsername && sha256Hex(password) === ucp.adminPasswordSha256
+}
+
 /** Returns the state of the host's UCP controller, or undefined if no controller is running there. */
 export function findControllerOnHost(
   simulation: Simulation,
@@ -72,11 +77,8 @@ export function findControllerOnHost(
     (controller.healthyMs === null || controller.healthyMs <= simulation.clockMs) &&
     readEngineState(simulation, host).halted === undefined
   const responds = hasStarted && !isEngineTooNewForUcp(ucp.version, getEngineVersion(simulation, host))
-  return {
-    ucp,
-    healthy:
-      responds && seesLeader(simulation, swarm.swarm, host) && (isInFormerSwarm || ucp.stale === undefined),
-  }
+  const hasHealthyDatabases = isInFormerSwarm || ucp.stale === undefined
+  return { ucp, healthy: responds && seesLeader(simulation, swarm.swarm, host) && hasHealthyDatabases }
 }
 
 /** Returns the names in a manager's certificate: those given at installation, and those in its node's label. */

@@ -1,7 +1,7 @@
-import { createHash } from 'node:crypto'
 import type { CommandLine } from '../../hosts/commandLine.ts'
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
+import { sha256Hex } from '../../plan/canonical.ts'
 import type { Exit } from '../../plan/exit.ts'
 import { CERTIFICATE_VOLUME, LICENSE_PATH } from '../../products/ucp/commands.ts'
 import type { Simulation, PendingCommand } from '../../simulator/simulation.ts'
@@ -23,10 +23,11 @@ import {
   type SimulatedUcp,
 } from '../state/ucp.ts'
 import { findUpgradeBlocker } from '../state/ucpReleases.ts'
-import { nameConflictMessage, formatInstallLog, formatLogLine } from './logText.ts'
+import { nameConflictMessage, formatInstallLog, fatalExit, successExit } from './logText.ts'
 
 /** A UCP install takes about a minute when the images are already pulled. */
 const INSTALL_TAKES_MS = 60_000
+const ONE_TIME_INSTALL_FAULT_KEY = 'ucpTrouble'
 
 /** The swarm node label that stops UCP from upgrading a worker until the label is removed. */
 export const UPGRADE_HOLD_LABEL = 'com.docker.ucp.upgrade-hold'
@@ -42,7 +43,9 @@ export function simulateBootstrapper(
   const args = line.argv.slice(1)
   const image = args[commandIndex - 1] ?? ''
   const command = args[commandIndex]
-  if (command === 'upgrade') return simulateUpgrade(line, commandIndex, host, simulation)
+  const flags = parseFlags(args.slice(commandIndex + 1))
+  const password = line.env['UCP_ADMIN_PASSWORD'] ?? ''
+  if (command === 'upgrade') return simulateUpgrade(image, flags, password, host, simulation)
   if (command !== 'install') return undefined
   if (!args.includes('/var/run/docker.sock:/var/run/docker.sock')) {
     return fatalExit('unable to connect to the Docker engine: is /var/run/docker.sock mounted?')
@@ -51,28 +54,24 @@ export function simulateBootstrapper(
   if (engine.containers['ucp']) return exit(125, '', nameConflictMessage())
   if (args.includes('--tty') || args.includes('-t') || args.includes('-it'))
     return exit(1, '', 'the input device is not a TTY\n')
-  const flags = parseFlags(args.slice(commandIndex + 1))
-  const password = line.env['UCP_ADMIN_PASSWORD'] ?? ''
   if (password.length < 8) return fatalExit('Your admin password must be at least 8 characters long')
   if (getSimulatedUcp(simulation)) return fatalExit('UCP is already installed on this cluster')
-  if (
-    flags.has('--external-server-cert') &&
-    !readEngineState(simulation, host).volumes[CERTIFICATE_VOLUME]?.files['key.pem']
-  ) {
+  if (flags.has('--external-server-cert') && !engine.volumes[CERTIFICATE_VOLUME]?.files['key.pem'])
     return fatalExit(`unable to find the external server certificate in volume ${CERTIFICATE_VOLUME}`)
-  }
   if (findNodeOfHost(simulation, host)?.node.role === 'worker')
     return fatalExit('this node is a worker of a swarm: UCP is installed on a manager')
   if (isImageMissingWithPullDisabled(flags, image, host, simulation))
     return fatalExit(`images of ${image} are missing on this node`)
   engine.containers['ucp'] = createRunningContainer(simulation, image)
   // A test can make the simulated installer exit with an error before UCP is fully deployed.
-  const failsEarly = simulation.shared['ucpTrouble'] === 'leaves'
-  const finish = failsEarly ? failInstallEarly : finishInstall
+  const failsEarly = simulation.shared[ONE_TIME_INSTALL_FAULT_KEY] === 'leaves'
   return {
     tookMs: failsEarly ? 5_000 : INSTALL_TAKES_MS,
     goesOn: true,
-    finish: laterSimulation => finish(laterSimulation, host, image, flags, line),
+    finish: laterSimulation => {
+      const result = finishInstall(laterSimulation, host, image, flags, line)
+      return failsEarly ? failInstallerWhileAgentsStillDeploy(laterSimulation, host, image) : result
+    },
   }
 }
 
@@ -83,10 +82,6 @@ function isImageMissingWithPullDisabled(
   simulation: Simulation,
 ): boolean {
   return flags.get('--pull')?.[0] === 'never' && !readEngineState(simulation, host).images?.[image]
-}
-
-export function fatalExit(message: string): Exit {
-  return exit(1, '', `${formatLogLine('fatal', message)}\n`)
 }
 
 function parseFlags(args: readonly string[]): Flags {
@@ -101,22 +96,12 @@ function parseFlags(args: readonly string[]): Flags {
   return valuesByFlag
 }
 
-/** Simulates that UCP's installer fails early while UCP's agents continue the deployment. */
-function failInstallEarly(
-  simulation: Simulation,
-  host: string,
-  image: string,
-  flags: Flags,
-  line: CommandLine,
-): Exit {
-  Reflect.deleteProperty(simulation.shared, 'ucpTrouble')
-  finishInstall(simulation, host, image, flags, line)
-  for (const agent of findSwarmOfHost(simulation, host)?.swarm.agents ?? [])
-    agent.sinceMs = simulation.clockMs + 60_000
-  ensureEngineState(simulation, host).containers['ucp-manager-agent.1'] = createRunningContainer(
-    simulation,
-    image.replace(/ucp:/, 'ucp-agent:'),
-  )
+function failInstallerWhileAgentsStillDeploy(simulation: Simulation, host: string, image: string): Exit {
+  Reflect.deleteProperty(simulation.shared, ONE_TIME_INSTALL_FAULT_KEY)
+  const postponedStartMs = simulation.clockMs + 60_000
+  for (const agent of findSwarmOfHost(simulation, host)?.swarm.agents ?? []) agent.sinceMs = postponedStartMs
+  const deployingAgent = createRunningContainer(simulation, image.replace(/ucp:/, 'ucp-agent:'))
+  ensureEngineState(simulation, host).containers['ucp-manager-agent.1'] = deployingAgent
   return fatalExit('lost contact with the engine')
 }
 
@@ -142,7 +127,7 @@ function finishInstall(
     repository,
     controllerPort: port,
     adminUsername: line.env['UCP_ADMIN_USER'] ?? 'admin',
-    adminPasswordSha256: sha256(line.env['UCP_ADMIN_PASSWORD'] ?? ''),
+    adminPasswordSha256: sha256Hex(line.env['UCP_ADMIN_PASSWORD'] ?? ''),
     sans: [...(flags.get('--san') ?? [])],
     podCidr,
     toml: `[auth]\n  default_new_user_role = "restrictedcontrol"\n\n[scheduling_configuration]\n  default_node_orchestrator = "swarm"\n\n[cluster_config]\n  controller_port = ${port}\n  pod_cidr = "${podCidr}"\n`,
@@ -151,9 +136,7 @@ function finishInstall(
   const external = ensureEngineState(simulation, host).volumes[CERTIFICATE_VOLUME]?.files
   if (flags.has('--external-server-cert') && external) ucp.external = { ...external }
   simulation.shared['ucp'] = ucp as unknown as NonNullable<Simulation['shared'][string]>
-  swarm.agents.push(
-    ...listSimulatedUcpContainers(repository.replace(/\/ucp$/, ''), version, simulation.clockMs),
-  )
+  swarm.agents.push(...listSimulatedUcpContainers(image, simulation.clockMs))
   swarm.configs['com.docker.ucp.config-1'] = ucp.toml
   const license = line.argv.some(word => word.endsWith(':/config/docker_subscription.lic'))
     ? simulation.hosts[host]?.files[LICENSE_PATH]?.content
@@ -179,17 +162,18 @@ function finishInstall(
 
 /** Lists the containers that the simulated UCP runs on managers and workers, with their start-up delays. */
 export function listSimulatedUcpContainers(
-  repository: string,
-  version: string,
+  installerImage: string,
   sinceMs: number,
 ): readonly SimulatedGlobalService[] {
+  const [repository, version] = splitImageTag(installerImage)
+  const namespace = repository.replace(/\/ucp$/, '')
   const container = (
     role: 'manager' | 'worker',
     name: string,
     afterMs: number,
     healthyAfterMs: number | null,
   ): SimulatedGlobalService => {
-    const image = `${repository}/${getUcpImageNameForContainer(name)}:${version}`
+    const image = `${namespace}/${getUcpImageNameForContainer(name)}:${version}`
     return { role, name, image, afterMs, healthyAfterMs, sinceMs }
   }
   return [
@@ -212,32 +196,25 @@ function getUcpImageNameForContainer(container: string): string {
   return container === 'ucp-proxy' ? 'ucp-agent' : container
 }
 
-export function sha256(text: string): string {
-  return createHash('sha256').update(text).digest('hex')
-}
-
 const UPGRADE_TAKES_MS = 240_000
 
 function simulateUpgrade(
-  line: CommandLine,
-  commandIndex: number,
+  image: string,
+  flags: Flags,
+  password: string,
   host: string,
   simulation: Simulation,
 ): Exit | PendingCommand {
-  const args = line.argv.slice(1)
-  const image = args[commandIndex - 1] ?? ''
   const engine = ensureEngineState(simulation, host)
   if (engine.containers['ucp']) return exit(125, '', nameConflictMessage())
   const ucp = getSimulatedUcp(simulation)
   if (!ucp) return fatalExit('UCP is not installed on this cluster')
   if (findNodeOfHost(simulation, host)?.node.role !== 'manager')
     return fatalExit('this command must be run on a manager')
-  const flags = parseFlags(args.slice(commandIndex + 1))
   if (flags.get('--id')?.[0] !== ucp.swarm)
     return fatalExit('the instance id does not match the one of this cluster')
   const [, version] = splitImageTag(image)
-  const password = line.env['UCP_ADMIN_PASSWORD'] ?? ''
-  if (sha256(password) !== ucp.adminPasswordSha256)
+  if (sha256Hex(password) !== ucp.adminPasswordSha256)
     return fatalExit('unauthorized: invalid administrator credentials')
   const minor = (text: string): number => Number(text.split('.')[1])
   if (minor(version) < minor(ucp.version))
@@ -276,11 +253,7 @@ function finishUpgrade(simulation: Simulation, host: string, image: string, hold
   const [repository, version] = splitImageTag(image)
   ucp.version = version
   ucp.repository = repository
-  const upgradedAgents = listSimulatedUcpContainers(
-    repository.replace(/\/ucp$/, ''),
-    version,
-    simulation.clockMs - INSTALL_TAKES_MS,
-  )
+  const upgradedAgents = listSimulatedUcpContainers(image, simulation.clockMs - INSTALL_TAKES_MS)
   const labelled = (agent: SimulatedGlobalService, is: boolean): SimulatedGlobalService => ({
     ...agent,
     labelled: { name: UPGRADE_HOLD_LABEL, is },
@@ -298,5 +271,5 @@ function finishUpgrade(simulation: Simulation, host: string, image: string, hold
         ...heldAgents.map(agent => labelled(agent, true)),
       ]
     : [...upgradedAgents]
-  return exit(0, '', `${formatLogLine('info', `Upgrade to ${version} complete`)}\n`)
+  return successExit(`Upgrade to ${version} complete`)
 }

@@ -1,34 +1,33 @@
 import { exit } from '../../os/exit.ts'
+import { parseScriptCall } from '../../os/scriptCall.ts'
+import { sha256Hex } from '../../plan/canonical.ts'
 import type { Exit } from '../../plan/exit.ts'
 import { CERTIFICATE_VOLUME } from '../../products/ucp/commands.ts'
 import type { Simulation, Simulator } from '../../simulator/simulation.ts'
-import { commandNotFound } from '../docker/simulator.ts'
+import { commandNotFound } from '../docker/errors.ts'
 import { listContainersOnHost, isEngineUp, ensureEngineState, readEngineState } from '../state/docker.ts'
 import { findControllerOnHost, getSimulatedUcp, deleteKeysWhere } from '../state/ucp.ts'
-import { sha256 } from './bootstrapper.ts'
 
 /** Simulates replacing UCP's certificate. A controller serves the files that it loaded at its last start. */
 export const customCertificateSimulator: Simulator = (line, host, simulation) => {
   const [program, ...args] = line.argv
-  const scriptName = program === 'sh' && args[0] === '-c' ? (args[2] ?? '') : ''
-  if (scriptName === 'runbook-ucp-owncertificate')
-    return simulateCertificateRead(simulation, host, args[3] ?? '')
+  const { name: scriptName, args: [scriptArg = ''] = [] } = parseScriptCall(line) ?? {}
+  if (scriptName === 'runbook-ucp-owncertificate') return simulateCertificateRead(simulation, host, scriptArg)
   if (scriptName === 'runbook-ucp-certificate-keep')
-    return simulateCertificateBackup(simulation, host, args[3] ?? '')
+    return simulateCertificateBackup(simulation, host, scriptArg)
   if (scriptName === 'runbook-ucp-certificate-back')
-    return simulateCertificateRestore(simulation, host, args[3] ?? '')
+    return simulateCertificateRestore(simulation, host, scriptArg)
   if (program === 'docker' && args[0] === 'restart' && args.at(-1) === 'ucp-controller')
     return simulateControllerRestart(simulation, host)
   return undefined
 }
 
+type PemFiles = { readonly [name: string]: string }
+
 const CERTIFICATE_FILES = ['ca.pem', 'cert.pem', 'key.pem']
 
 /** Returns a simulated UCP manager's certificate files. A manager without its own files uses those from UCP's installation. */
-function getCertificateFiles(
-  simulation: Simulation,
-  host: string,
-): { readonly [name: string]: string } | undefined {
+function getCertificateFiles(simulation: Simulation, host: string): PemFiles | undefined {
   const files = readEngineState(simulation, host).volumes[CERTIFICATE_VOLUME]?.files
   if (files !== undefined) return files
   return findControllerOnHost(simulation, host) === undefined
@@ -36,7 +35,7 @@ function getCertificateFiles(
     : getInitialCertificateFiles(simulation)
 }
 
-function getInitialCertificateFiles(simulation: Simulation): { readonly [name: string]: string } {
+function getInitialCertificateFiles(simulation: Simulation): PemFiles {
   const ucp = getSimulatedUcp(simulation)
   return (
     ucp?.external ?? {
@@ -53,16 +52,16 @@ function simulateCertificateRead(simulation: Simulation, host: string, port: str
   if (!files) return exit(1, '\n', `Error: No such volume: ${CERTIFICATE_VOLUME}\n`)
   const controller = findControllerOnHost(simulation, host)
   const servedDigest =
-    controller?.ucp.served?.[host] ?? sha256(getInitialCertificateFiles(simulation)['cert.pem'] ?? '')
+    controller?.ucp.served?.[host] ?? sha256Hex(getInitialCertificateFiles(simulation)['cert.pem'] ?? '')
   const isListening = controller !== undefined && String(controller.ucp.controllerPort) === port
-  const servesStoredFile = sha256(files['cert.pem'] ?? '') === servedDigest ? 'yes' : 'no'
+  const servesStoredFile = sha256Hex(files['cert.pem'] ?? '') === servedDigest ? 'yes' : 'no'
   const servedLine = `served=${isListening ? servesStoredFile : 'none'}`
   return exit(0, [...formatCertificateDigests(files), servedLine, 'end=1\n'].join('\n'))
 }
 
-export function formatCertificateDigests(files: { readonly [name: string]: string }): readonly string[] {
+export function formatCertificateDigests(files: PemFiles): readonly string[] {
   const digestLines = ['ca.pem', 'cert.pem'].flatMap(name =>
-    files[name] === undefined ? [] : [`${name}=${sha256(files[name])}`],
+    files[name] === undefined ? [] : [`${name}=${sha256Hex(files[name])}`],
   )
   return files['key.pem'] ? [...digestLines, 'key.pem=yes'] : digestLines
 }
@@ -97,7 +96,7 @@ function simulateControllerRestart(simulation: Simulation, host: string): Exit {
   if (!ucp || !listContainersOnHost(simulation, host)['ucp-controller'])
     return exit(1, '', 'Error response from daemon: No such container: ucp-controller\n')
   const files = getCertificateFiles(simulation, host)
-  ucp.served = { ...ucp.served, [host]: sha256(files?.['cert.pem'] ?? '') }
+  ucp.served = { ...ucp.served, [host]: sha256Hex(files?.['cert.pem'] ?? '') }
   ucp.servedCa = { ...ucp.servedCa, [host]: files?.['ca.pem'] ?? '' }
   return exit(0, 'ucp-controller\n')
 }

@@ -1,3 +1,7 @@
+import { exit } from '../../os/exit.ts'
+import type { Exit } from '../../plan/exit.ts'
+import type { LogMessage } from '../../products/dtr/messages.ts'
+
 /** Values shown in the simulated log of UCP's installer. The log's texts come from real runs of UCP 2.x. */
 export interface InstallLogValues {
   readonly version: string
@@ -39,9 +43,19 @@ export function buildInstallLogLines(values: InstallLogValues): readonly (readon
 }
 
 export function formatInstallLog(values: InstallLogValues): string {
-  return buildInstallLogLines(values)
-    .map(([level, message]) => `${formatLogLine(level, message)}\n`)
-    .join('')
+  return formatLog(buildInstallLogLines(values))
+}
+
+export function fatalExit(...messages: readonly string[]): Exit {
+  return exit(1, '', formatLog(messages.map((text): LogMessage => ['fatal', text])))
+}
+
+export function successExit(...messages: readonly string[]): Exit {
+  return exit(0, '', formatLog(messages.map((text): LogMessage => ['info', text])))
+}
+
+export function formatLog(messages: readonly LogMessage[]): string {
+  return messages.map(([level, text]) => `${formatLogLine(level, text)}\n`).join('')
 }
 
 /** Formats a log line in logrus key-value format, which UCP uses without a terminal. */

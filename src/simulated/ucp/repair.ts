@@ -1,22 +1,15 @@
 import { exit } from '../../os/exit.ts'
 import type { Exit } from '../../plan/exit.ts'
 import type { Simulation, PendingCommand } from '../../simulator/simulation.ts'
-import { simulateLeaveStaleSwarm } from '../docker/forceNewCluster.ts'
-import { commandNotFound } from '../docker/simulator.ts'
-import {
-  listContainersOnHost,
-  isEngineUp,
-  hasQuorum,
-  findNodeOfHost,
-  findSwarmOfHost,
-} from '../state/docker.ts'
+import { commandNotFound } from '../docker/errors.ts'
+import { simulateLeaveStaleSwarm, findSwarmIfManagerWithQuorum } from '../docker/forceNewCluster.ts'
+import { listContainersOnHost, isEngineUp, hasQuorum, findSwarmOfHost } from '../state/docker.ts'
 import { getSimulatedUcp } from '../state/ucp.ts'
 
 const ETCD_TAKES_MS = 30_000
 const AUTH_TAKES_MS = 20_000
 
-/** Simulates the scripts that repair UCP's databases. Returns undefined for any other script. */
-export function simulateRepairScript(
+export function simulateUcpRepairScript(
   name: string,
   host: string,
   simulation: Simulation,
@@ -29,12 +22,7 @@ export function simulateRepairScript(
     const leaveResult = simulateLeaveStaleSwarm(host, simulation)
     return leaveResult.stdout === '' ? removeUcpLeftovers(simulation, host) : leaveResult
   }
-  const membership = findSwarmOfHost(simulation, host)
-  if (
-    !membership ||
-    findNodeOfHost(simulation, host)?.node.role !== 'manager' ||
-    !hasQuorum(simulation, membership.swarm)
-  )
+  if (!findSwarmIfManagerWithQuorum(simulation, host))
     return exit(1, '', 'Error response from daemon: The swarm does not have a leader.\n')
   const repairDatabase = (database: 'etcd' | 'auth', tookMs: number): PendingCommand => ({
     tookMs,

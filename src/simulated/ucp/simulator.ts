@@ -1,11 +1,12 @@
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
+import { parseScriptCall } from '../../os/scriptCall.ts'
 import type { Exit } from '../../plan/exit.ts'
 import { REGISTRIES_SECTION } from '../../products/dtr/registration.ts'
 import { CERTIFICATE_VOLUME } from '../../products/ucp/commands.ts'
 import { extractSignedLicense } from '../../products/ucp/license.ts'
 import type { Simulation, Simulator } from '../../simulator/simulation.ts'
-import { commandNotFound } from '../docker/simulator.ts'
+import { commandNotFound } from '../docker/errors.ts'
 import {
   listContainersOnHost,
   isEngineUp,
@@ -26,10 +27,11 @@ import {
   readTomlSetting,
   getSimulatedUcp,
   withTomlSetting,
+  isUcpAdmin,
 } from '../state/ucp.ts'
-import { simulateBootstrapper, UPGRADE_HOLD_LABEL, sha256 } from './bootstrapper.ts'
+import { simulateBootstrapper, UPGRADE_HOLD_LABEL } from './bootstrapper.ts'
 import { customCertificateSimulator, formatCertificateDigests } from './customCertificate.ts'
-import { simulateEtcdHealth, simulateRepairScript } from './repair.ts'
+import { simulateEtcdHealth, simulateUcpRepairScript } from './repair.ts'
 import { simulateUninstall } from './uninstall.ts'
 
 export const ucpSimulator: Simulator = (line, host, simulation) => {
@@ -39,7 +41,7 @@ export const ucpSimulator: Simulator = (line, host, simulation) => {
     return simulateUninstall(args.slice(imageIndex + 2), host, simulation)
   if (program === 'docker' && imageIndex > 0 && args.includes('run'))
     return simulateBootstrapper(line, imageIndex + 1, host, simulation)
-  const scriptName = program === 'sh' && args[0] === '-c' ? (args[2] ?? '') : ''
+  const scriptName = parseScriptCall(line)?.name ?? ''
   const certificate = customCertificateSimulator(line, host, simulation)
   if (certificate !== undefined) return certificate
   if (scriptName === 'runbook-ucp-etcd-health') return simulateEtcdHealth(host, simulation)
@@ -57,7 +59,7 @@ export const ucpSimulator: Simulator = (line, host, simulation) => {
     return exit(0, `running=${running.length}\nend=1\n`)
   }
   if (scriptName === 'runbook-ucp-sweep') return simulateUcpCleanup(simulation, host)
-  const repaired = simulateRepairScript(scriptName, host, simulation, simulateUcpCleanup)
+  const repaired = simulateUcpRepairScript(scriptName, host, simulation, simulateUcpCleanup)
   if (repaired) return repaired
   if (scriptName === 'runbook-ucp-release') return simulateRemoveUpgradeHold(args[3] ?? '', host, simulation)
   if (scriptName === 'runbook-ucp-certificate-put') {
@@ -78,11 +80,9 @@ export const ucpSimulator: Simulator = (line, host, simulation) => {
   if (scriptName === 'runbook-ucp-front') {
     if (!isEngineUp(simulation, host)) return commandNotFound('docker')
     const controller = listContainersOnHost(simulation, host)['ucp-controller']
-    const port =
-      controller?.exitCode === null
-        ? `0.0.0.0:${getSimulatedUcp(simulation)?.controllerPort ?? 443}->8443/tcp`
-        : ''
-    return exit(0, `${controller ? `ucp-controller|${port}\n` : ''}end\n`)
+    const publishedPort = getSimulatedUcp(simulation)?.controllerPort ?? 443
+    const ports = controller?.exitCode === null ? `0.0.0.0:${publishedPort}->8443/tcp` : ''
+    return exit(0, `${controller ? `ucp-controller|${ports}\n` : ''}end\n`)
   }
   if (scriptName === 'runbook-ucp-license') return simulateLicenseRead(simulation, host)
   if (scriptName.startsWith('runbook-ucp-'))
@@ -98,7 +98,8 @@ function simulateCurlToUcp(args: readonly string[], host: string, simulation: Si
   if (!controller || String(controller.ucp.controllerPort) !== (url.port || '443'))
     return connectionRefused(url.port)
   const isHeadRequest = args.includes('--head') || args.includes('-I')
-  if (url.pathname === '/_ping') return exit(0, isHeadRequest ? '404' : controller.healthy ? '200' : '500')
+  const healthStatus = controller.healthy ? '200' : '500'
+  if (url.pathname === '/_ping') return exit(0, isHeadRequest ? '404' : healthStatus)
   if (url.pathname === '/ca') return exit(0, getServedCa(controller.ucp, host))
   return exit(22, '', 'curl: (22) The requested URL returned error: 404\n')
 }
@@ -119,9 +120,8 @@ function simulateAdminScript(
   if (!controller || String(controller.ucp.controllerPort) !== port) return connectionRefused(port)
   const [login = '', ...licenseLines] = stdin.split('\n')
   const { username, password } = JSON.parse(login) as { username: string; password: string }
-  if (username !== controller.ucp.adminUsername || sha256(password) !== controller.ucp.adminPasswordSha256) {
+  if (!isUcpAdmin(controller.ucp, username, password))
     return exit(22, '', 'UCP refused the login of its administrator\n')
-  }
   if (scriptName === 'runbook-ucp-config-get') {
     const pods = readTomlSetting(controller.ucp.toml, 'cluster_config', 'pod_cidr')
     const dtr = getSimulatedDtr(simulation)

@@ -9,8 +9,7 @@ import {
   createRunningContainer,
 } from '../state/docker.ts'
 import { getSimulatedUcp, deleteKeysWhere } from '../state/ucp.ts'
-import { fatalExit } from './bootstrapper.ts'
-import { nameConflictMessage, formatLogLine } from './logText.ts'
+import { nameConflictMessage, fatalExit, successExit } from './logText.ts'
 
 const TAKES_MS = 60_000
 
@@ -50,5 +49,5 @@ function finishSimulatedUcpUninstall(simulation: Simulation, host: string, purge
     deleteKeysWhere(volumes, volume => volume.startsWith('ucp-') && volume !== CERTIFICATE_VOLUME)
   }
   Reflect.deleteProperty(simulation.shared, 'ucp')
-  return exit(0, '', `${formatLogLine('info', 'UCP has been removed from this cluster successfully.')}\n`)
+  return successExit('UCP has been removed from this cluster successfully.')
 }

@@ -3,8 +3,8 @@ import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import type { Connect } from '../../../src/hosts/session.ts'
 import { powerOff, stopService } from '../../../src/simulated/faults/damage.ts'
-import { getServiceKeys, setServiceData } from '../../../src/simulated/state/customServices.ts'
-import { getClusterKey } from '../../../src/simulated/state/serviceCluster.ts'
+import { getServiceKeys, wipeOrRestoreServiceData } from '../../../src/simulated/state/customServices.ts'
+import { getClusterIdKey } from '../../../src/simulated/state/serviceCluster.ts'
 import { getOsState } from '../../../src/os/bareHost.ts'
 import { exit } from '../../../src/os/exit.ts'
 import { parseScriptCall } from '../../../src/os/scriptCall.ts'
@@ -101,7 +101,7 @@ async function openSite(keys: string, open = operateInstalled) {
     type,
     typeLine: site.type,
     edit: (text: string) => writeFileSync(join(site.folder, 'site.yml'), text),
-    empty: (host: string) => setServiceData(site.simulation, host, '/var/lib/db', 'db', false),
+    empty: (host: string) => wipeOrRestoreServiceData(site.simulation, host, '/var/lib/db', 'db', false),
     stop: (...hosts: string[]) => hosts.forEach(host => stopService(site.simulation, host, 'db')),
     getSetting: (host: string) => getHost(host).files['/etc/db.conf']?.content,
   }
@@ -178,7 +178,7 @@ describe('the client of a service', () => {
 describe('members that disagree', () => {
   it('are named in the first line, restart nothing, and give the backup from the noted side', async () => {
     const { type, getHost, events, empty } = await openSite(COLD)
-    getHost('n1').state[getClusterKey('db')] = 7
+    getHost('n1').state[getClusterIdKey('db')] = 7
     expect(await type('status', 20)).toMatch(
       /^site: DOWN. Nobody can rely on db, which is split into 2 clusters: n1 \| n2, n3.*To keep that, on n1 /,
     )
@@ -205,7 +205,7 @@ describe('members that disagree', () => {
   it('with the note have lost their data, although all are healthy and agree', async () => {
     const { type, getHost } = await openSite('')
     await type('backup create --yes', 0)
-    for (const host of FIRST_THREE) getHost(host).state[getClusterKey('db')] = 7
+    for (const host of FIRST_THREE) getHost(host).state[getClusterIdKey('db')] = 7
     expect(await type('status', 20)).toMatch(/DATA LOST.*another cluster than the one that was applied/)
     await type('backup create --yes', 12)
     await type('restore --yes-name site', 0)

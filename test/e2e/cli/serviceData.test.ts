@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { powerOff, stopService } from '../../../src/simulated/faults/damage.ts'
-import { getServiceKeys, setServiceData } from '../../../src/simulated/state/customServices.ts'
+import { getServiceKeys, wipeOrRestoreServiceData } from '../../../src/simulated/state/customServices.ts'
 import { operateInstalled } from './operated.ts'
 
 const OFFLINE = '{ dump: kv-dump, load: kv-load, count: kv-count, folder: /var/lib/kv }'
@@ -26,7 +26,8 @@ async function openBackedUp(data = OFFLINE) {
   const backup = await type('backup create --yes')
   expect(backup.code, backup.text).toBe(0)
   keys.push('new')
-  const empty = (host: string): void => setServiceData(site.simulation, host, '/var/lib/kv', 'kv', false)
+  const empty = (host: string): void =>
+    wipeOrRestoreServiceData(site.simulation, host, '/var/lib/kv', 'kv', false)
   return { ...site, typeLine: site.type, type, keys, backup, empty }
 }
 

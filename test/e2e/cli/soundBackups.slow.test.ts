@@ -5,7 +5,7 @@ import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { stopService } from '../../../src/simulated/faults/damage.ts'
 import { readEngineState } from '../../../src/simulated/state/docker.ts'
-import { getServiceKeys, setServiceData } from '../../../src/simulated/state/customServices.ts'
+import { getServiceKeys, wipeOrRestoreServiceData } from '../../../src/simulated/state/customServices.ts'
 import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import { operateInstalled } from './operated.ts'
 
@@ -250,6 +250,6 @@ it('names the member that still has the data of a service before the backup', as
   expect((await run('status')).text).toMatch(
     /data on e1 may be newer.*Otherwise `runbook restore .* backup set first/,
   )
-  setServiceData(simulation, 'e1', '/var/lib/kv', 'kv', false)
+  wipeOrRestoreServiceData(simulation, 'e1', '/var/lib/kv', 'kv', false)
   expect((await run('status')).text).not.toContain('may be newer')
 })

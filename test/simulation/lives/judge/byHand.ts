@@ -1,4 +1,4 @@
-import { sha256 } from '../../../../src/simulated/ucp/bootstrapper.ts'
+import { sha256Hex } from '../../../../src/plan/canonical.ts'
 import { getSimulatedUcp } from '../../../../src/simulated/state/ucp.ts'
 import { forceLeave, hasTwoSwarms } from './copies.ts'
 import {
@@ -111,7 +111,7 @@ export function answerByHand(site: Site, text: string): string | undefined {
 /** Gives UCP's administrator the password that the playbook refers to. Returns false if there is nothing to change. */
 export function setAdminPassword({ simulation, env }: Site): boolean {
   const ucp = getSimulatedUcp(simulation)
-  const hash = sha256(env['UCP_ADMIN_PASSWORD'] ?? '')
+  const hash = sha256Hex(env['UCP_ADMIN_PASSWORD'] ?? '')
   if (!ucp || ucp.adminPasswordSha256 === hash) return false
   ucp.adminPasswordSha256 = hash
   return true

@@ -8,7 +8,7 @@ import { getSwarms } from '../../../../src/simulated/state/docker.ts'
 import {
   getBlobStoreId,
   getSimulatedDtr,
-  noteRunningReplicas,
+  clearStopTimesOfRunningReplicas,
   simulateDtrHealthCheck,
 } from '../../../../src/simulated/state/dtr.ts'
 import {
@@ -67,7 +67,7 @@ function listHealthyReplicas({ simulation, env }: Site): readonly Server[] {
       hasImage: tag => dtr.tags[tag]?.stores.includes(store) === true,
       storeImage(tag) {
         dtr.tags[tag] = { digest: digestOf(tag), stores: [store] }
-        noteRunningReplicas(simulation)
+        clearStopTimesOfRunningReplicas(simulation)
       },
     }
   })

@@ -17,7 +17,7 @@ import {
   resolveStorageName,
   simulateRegistryHttpStatus,
 } from '../../../../src/simulated/state/registry.ts'
-import { sha256 } from '../../../../src/simulated/ucp/bootstrapper.ts'
+import { sha256Hex } from '../../../../src/plan/canonical.ts'
 import { getSimulatedUcp, readTomlSetting } from '../../../../src/simulated/state/ucp.ts'
 import { readSimulatedHostState } from '../../../../src/steps/kinds/simulatedState.ts'
 import { findWorkingSwarm, isBackupFresh, listCompleteBackups } from './data.ts'
@@ -94,7 +94,7 @@ const listensOn = ({ balancers }: Cluster, port: number | undefined): boolean =>
 const hasUsers: Check = ({ registry, members, env }) => {
   const users = Object.entries(registry?.users ?? {}).sort()
   const passwords = users.map(([, reference]) => `${env[reference.replace('env:', '')]}\n`)
-  const digest = sha256(`${users.map(([name]) => name).join(' ')}\n${passwords.join('')}`)
+  const digest = sha256Hex(`${users.map(([name]) => name).join(' ')}\n${passwords.join('')}`)
   const expected = users.map(([name]) => `${name}:${digest}\n`).join('')
   return members.every(({ loaded }) => loaded[registryPaths.users] === expected)
 }
@@ -110,7 +110,7 @@ const hasShop: Check = ({ stacks, runningSwarm, env }) => {
   return (
     !stacks?.shop ||
     (web?.Image === `nginx:${stacks.shop.variables.TAG}` &&
-      secret?.content === sha256(JSON.stringify([env['SHOP_API_TOKEN']])))
+      secret?.content === sha256Hex(JSON.stringify([env['SHOP_API_TOKEN']])))
   )
 }
 
@@ -159,7 +159,7 @@ const checks = {
       ([key, value]) => readTomlSetting(runningUcp?.toml ?? '', 'auth', key) === JSON.stringify(value),
     ),
   UCP_ADMIN_PASSWORD: ({ ucp, runningUcp, env }) =>
-    !ucp || runningUcp?.adminPasswordSha256 === sha256(env['UCP_ADMIN_PASSWORD'] ?? ''),
+    !ucp || runningUcp?.adminPasswordSha256 === sha256Hex(env['UCP_ADMIN_PASSWORD'] ?? ''),
 
   'dtr.version': ({ dtr, runningDtr }) => dtr?.version === runningDtr?.version,
   'dtr.replicas': ({ replicas, hasRole }) =>

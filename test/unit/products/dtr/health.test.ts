@@ -8,7 +8,7 @@ import {
   getSimulatedHostStorage,
   getSimulatedStore,
 } from '../../../../src/simulated/state/storage.ts'
-import { sha256 } from '../../../../src/simulated/ucp/bootstrapper.ts'
+import { sha256Hex } from '../../../../src/plan/canonical.ts'
 import { getSimulatedUcp } from '../../../../src/simulated/state/ucp.ts'
 import { type Margin, computeQuorumMargins } from '../../../../src/plan/quorum.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
@@ -123,7 +123,7 @@ it.each<[string, (simulation: Simulation) => void]>([
 it('does not call a majority lost that it could not ask for', async () => {
   const output = await after(simulation => {
     const ucp = getSimulatedUcp(simulation)
-    if (ucp) ucp.adminPasswordSha256 = sha256('changed in UCP meanwhile')
+    if (ucp) ucp.adminPasswordSha256 = sha256Hex('changed in UCP meanwhile')
   })
   expect(output).toMatchObject({ state: 'unknown', verdict: ['could not tell'] })
   expect(output.recipe).not.toContain('dtr-majority-loss')
