@@ -56,7 +56,7 @@ export function needsHumanAnswer(phase: Phase, mode: Drill['mode']): boolean {
   )
 }
 
-const placeholderValues: { readonly [type: string]: Json } = {
+const placeholderValues: { readonly [type in AnswerType]: Json } = {
   integer: 0,
   number: 0,
   string: '',
@@ -70,7 +70,7 @@ export function buildSimulatedOperatorAnswers(drill: Drill): Answers {
       .filter(phase => needsHumanAnswer(phase, 'rehearse'))
       .map(phase => {
         const answer =
-          phase.kind === 'manual' ? mapValues(phase.expect, type => placeholderValues[type] ?? '') : true
+          phase.kind === 'manual' ? mapValues(phase.expect, type => placeholderValues[type]) : true
         return [phase.id, { by: 'the plan', answer, afterSeconds: phase.plannedSeconds ?? 60 }]
       }),
   )
@@ -88,9 +88,10 @@ export function requireAnswers(drill: Drill, answers: Answers, io: Io, extra: re
   const missing = requiredIds.filter(id => !answers.has(id))
   for (const phase of drill.phases) {
     const prepared = answers.get(phase.id)
-    const problem = prepared === undefined ? undefined : describeAnswerTypeMismatch(phase, prepared.answer)
+    if (prepared === undefined) continue
+    const problem = describeAnswerTypeMismatch(phase, prepared.answer)
     if (problem !== undefined) throw new CommandError('invalid', `the answer to '${phase.id}' ${problem}`)
-    const exclusionMessage = prepared === undefined ? undefined : checkExcludedPerson(drill, prepared.by)
+    const exclusionMessage = explainWhyPersonMayNotAnswer(drill, prepared.by)
     if (exclusionMessage !== undefined) throw new CommandError('refused', exclusionMessage)
   }
   if (missing.length === 0 || io.interactive) return
@@ -150,7 +151,7 @@ async function promptForName(phase: Phase, drill: Drill, io: Io): Promise<string
   const proposed = proposeAnswerer(phase, drill)
   for (;;) {
     const name = (await promptLine(`who is answering? [${escapeToOneLine(proposed)}] `, io)) || proposed
-    const exclusionMessage = checkExcludedPerson(drill, name)
+    const exclusionMessage = explainWhyPersonMayNotAnswer(drill, name)
     if (exclusionMessage === undefined) return name
     io.err(`${exclusionMessage}\n`)
   }
@@ -168,7 +169,7 @@ async function promptForValue(label: string, type: AnswerType, io: Io): Promise<
   }
 }
 
-function checkExcludedPerson({ excluded: excludedPeople }: Drill, by: string): string | undefined {
+function explainWhyPersonMayNotAnswer({ excluded: excludedPeople }: Drill, by: string): string | undefined {
   return excludedPeople.includes(by) ? `${by} may not help in this drill (roles.excluded)` : undefined
 }
 

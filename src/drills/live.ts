@@ -1,4 +1,4 @@
-import { exits, CommandError } from '../adapters/terminal/exit.ts'
+import { type ExitName, CommandError } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../adapters/terminal/seconds.ts'
 import { getClusterSpec } from '../compile/clusterSpec.ts'
@@ -47,6 +47,7 @@ export async function runDrillWithLocks(
   io: Io,
 ): Promise<DrillOutcome> {
   const { playbook, drill } = job.validDrill
+  const isFirstStart = job.past.length === 0
   const backupSpec = doesDrillUseBackups(drill) ? playbook.topology.backup : undefined
   const {
     runtime: base,
@@ -60,7 +61,7 @@ export async function runDrillWithLocks(
   }
   try {
     const unreachable = [...observation.unreachable.keys()]
-    if (unreachable.length > 0 && job.past.length === 0)
+    if (unreachable.length > 0 && isFirstStart)
       throw new CommandError(
         'unreachable',
         `${unreachable.join(', ')} cannot be reached`,
@@ -69,14 +70,14 @@ export async function runDrillWithLocks(
     // A missing unlock key must show before the fault is injected.
     const { managers = [], unlockKey } = getClusterSpec(playbook.topology) ?? {}
     const hasAutolock = managers.some(host => getSwarmField(observation.facts, host, 'autolock'))
-    if (job.past.length === 0 && unlockKey && hasAutolock && wouldLoseQuorum(drill, managers))
+    if (isFirstStart && unlockKey && hasAutolock && wouldLoseQuorum(drill, managers))
       runtime.secret(unlockKey.secret)
     // Refuse to start a drill if the registry has lost its images. The drill pushes test images, so the registry would no
     // longer look empty and `runbook status` would stop reporting the loss.
     // While the playbook names another storage, a loss may go unseen. Then the lack of test images has to do as a sign.
     const mayBeWiped = findPossiblyWipedRegistry(playbook.topology, observation.facts) !== undefined
     const losses = observation.findings.filter(finding => mayBeWiped && means(finding, 'dataElsewhere'))
-    if (job.past.length === 0)
+    if (isFirstStart)
       requireNoErrorFindings({
         findings: observation.losses?.length ? observation.losses.map(loss => loss.finding) : losses,
       })
@@ -104,7 +105,7 @@ export async function runDrillWithLocks(
       )
     }, HEARTBEAT_MS)
     heartbeat.unref()
-    let code: number = exits.bug
+    let exitName: ExitName = 'bug'
     try {
       job.onHeld()
       const signal = AbortSignal.any([job.signal, lockLost.signal])
@@ -113,15 +114,14 @@ export async function runDrillWithLocks(
         runtime,
         wrapSessionsWithLockCheck(sessions, lock.lease),
       )
-      code = outcome === 'done' ? exits.ok : exits.failed
+      exitName = outcome === 'done' ? 'ok' : 'failed'
       return outcome
     } catch (error) {
-      if (error instanceof CommandError) code = exits[error.exit]
+      if (error instanceof CommandError) exitName = error.exit
       throw error
     } finally {
       clearInterval(heartbeat)
-      const result = Object.entries(exits).find(([, number]) => number === code)?.[0] ?? String(code)
-      await unlockHosts(lock, 'released', `drill ${drill.name}: ${result}`, io)
+      await unlockHosts(lock, 'released', `drill ${drill.name}: ${exitName}`, io)
     }
   } finally {
     await sessions.closeAll()

@@ -10,7 +10,7 @@ import { buildFaultSteps, buildUndoFaultStep } from '../procedures/faults/faults
 import { checkHealthyMembersStay } from '../procedures/recover/healthyMembers.ts'
 import { findRecipeByName } from '../procedures/recover/recipes.ts'
 import { productsForRestore } from '../procedures/restore/products.ts'
-import { monotonicMs, type Sessions, type Runtime } from '../run/runtime.ts'
+import { monotonicMs } from '../run/runtime.ts'
 import { chooseStartRecipe } from '../workflow/apply/startClusterThenRun.ts'
 import {
   failOnStoreError,
@@ -58,8 +58,7 @@ export async function buildPhasePlan(
   drill: Drill,
   drillId: string,
   phase: Phase,
-  runtime: Runtime,
-  sessions: Sessions,
+  connection: Connection,
 ): Promise<PhasePlan> {
   const { topology } = playbook
   if (phase.kind === 'fault') {
@@ -73,12 +72,11 @@ export async function buildPhasePlan(
     return { plan, observed: { facts: new Map(), refs: listPlanQueries(plan) }, faults }
   }
   const planWith = (subject: string, involved: readonly Product[]) =>
-    observeAndPlan(playbook, phase, subject, involved, runtime, sessions)
+    observeAndPlan(playbook, phase, subject, involved, connection)
   if (phase.kind === 'backup') return planWith('the backup', createBackupProducts(playbook, drillId))
   if (phase.kind !== 'recover' && phase.kind !== 'failback')
     throw new Error(`the phase ${phase.id} has no plan`)
   const { recipe, hosts: lost } = phase
-  const connection = { runtime, sessions }
   const planRecovery = async (involved: readonly Product[]): Promise<PhasePlan> =>
     withAbandonedHostsOff(await planWith(`the recipe ${recipe}`, involved), playbook, connection)
   const recipeProducts = findRecipeByName(recipe)?.products(lost) ?? products
@@ -111,15 +109,8 @@ export async function buildStagePlan({ repair, say }: Stage, context: StatusCont
       ...(repair.volumes && { only: { volumes: repair.volumes } }),
     })
   }
-  const { runtime, sessions } = connection
-  const planned = await observeAndPlan(
-    playbook,
-    phase,
-    `the stage '${say}'`,
-    await chooseProducts(),
-    runtime,
-    sessions,
-  )
+  const involved = await chooseProducts()
+  const planned = await observeAndPlan(playbook, phase, `the stage '${say}'`, involved, connection)
   const [violation] = checkHealthyMembersStay(planned.plan, planned.observed.facts, playbook.topology)
   if (violation) throw new Error(`${violation.code} ${violation.message}`)
   return withAbandonedHostsOff(planned, playbook, connection)
@@ -152,8 +143,7 @@ async function observeAndPlan(
   phase: Phase,
   subject: string,
   involved: readonly Product[],
-  runtime: Runtime,
-  sessions: Sessions,
+  { runtime, sessions }: Connection,
 ): Promise<PhasePlan> {
   const lost = phase.kind === 'recover' || phase.kind === 'failback' ? phase.hosts : []
   const observe = async (): Promise<Observation> =>

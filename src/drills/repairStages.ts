@@ -34,12 +34,8 @@ export async function findNextStage(
   const { clock } = connection.runtime
   const deadlineMs = monotonicMs(clock) + PATIENCE_MS
   for (;;) {
-    const context = await observeCluster(
-      playbook,
-      await observeAgain(playbook, connection, io),
-      connection,
-      io,
-    )
+    const observation = await observeAgain(playbook, connection, io)
+    const context = await observeCluster(playbook, observation, connection, io)
     const report = await reportStatus(context, { ownRun: drillId })
     const stage = listStages(report).find(one => !attempts.has(identifyAttempt(one, report)))
     if (stage) {

@@ -1,7 +1,7 @@
-import { createHash } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import type { Io } from '../adapters/terminal/io.ts'
+import { sha256Hex } from '../plan/canonical.ts'
 import { escapeStringsDeep, escapeInvisibleInJson } from '../plan/visible.ts'
 import type { Event } from '../run/event.ts'
 import { type DrillFolder, listDrillIds, readSavedDrill, type SavedDrill } from './folder.ts'
@@ -33,9 +33,7 @@ function withVisibleCharacters(render: ReportRenderer): ReportRenderer {
 
 /** Builds the report of a saved drill, with a reference to the previous run of the same drill. */
 export function buildSavedDrillReport({ at: location, record, journal }: SavedDrill): DrillReport {
-  const journalSha256 = createHash('sha256')
-    .update(readFileSync(location.journal).subarray(0, journal.bytes))
-    .digest('hex')
+  const journalSha256 = sha256Hex(readFileSync(location.journal).subarray(0, journal.bytes))
   const earlierIds = listDrillIds(dirname(location.folder)).filter(
     id => id < location.id && parseDrillName(id) === parseDrillName(location.id),
   )

@@ -17,26 +17,21 @@ import { createSimulatedStore } from '../simulator/store.ts'
 import { createSimulatedHosts, createSimulationSetup } from '../workflow/plans/rehearsal.ts'
 import type { ValidPlaybook } from '../workflow/observe/load.ts'
 import { type Answers, getAnswer } from './answers.ts'
-import type { PhasePlan } from './engine/context.ts'
+import type { DrillContext, PhasePlan } from './engine/context.ts'
 import { runDrill } from './engine/runDrill.ts'
-import type { GroupCounts } from './engine/watch.ts'
 import { listQuorumsToMonitor } from './file/quorums.ts'
 import type { ValidDrill } from './load.ts'
 import { buildPhasePlan, buildStagePlan, buildUndoFaultsPlan, openBackupsOfDrill } from './phasePlan.ts'
 import { findNextStage } from './repairStages.ts'
 
 /** Input for one uninterrupted stretch of a drill, from its start or resume point until it ends or stops. */
-export interface DrillSegment {
+export interface DrillSegment extends Pick<
+  DrillContext,
+  'id' | 'past' | 'emit' | 'signal' | 'allVoters' | 'continued'
+> {
   readonly validDrill: ValidDrill
-  readonly id: string
   readonly answers: Answers
-  readonly past: readonly Event[]
-  readonly emit: (event: Event) => void
-  readonly signal: AbortSignal
   readonly io: Io
-  readonly allVoters?: GroupCounts
-  /** Hosts that no other run has locked since this drill last locked them. */
-  readonly continued?: ReadonlySet<HostName>
   /** Returns the saved plan of a phase that has already started. */
   readonly readPhasePlan: (phase: string) => Plan | undefined
   readonly savePhasePlan: (phase: string, planned: PhasePlan) => void
@@ -67,8 +62,20 @@ export async function runDrillSegment(
     const found = await findNextStage(playbook, search, { runtime, sessions, ...backupStore }, io)
     return found && buildStagePlan(found.stage, found.context, phase)
   }
+  const resumeOrBuildPlan = async (phase: Phase, name: string): Promise<PhasePlan | undefined> => {
+    const savedPlan = readPhasePlan(name)
+    const hasStarted = job.past.some(event => event.kind === 'run-started' && event.run === `${id}.${name}`)
+    const buildPlan = () => buildPhasePlan(playbook, drill, id, phase, { runtime, sessions })
+    // A drill phase that has already started continues with its saved plan, even if the hosts have changed since.
+    if (hasStarted && savedPlan !== undefined) {
+      const observed = { facts: new Map(), refs: listPlanQueries(savedPlan) }
+      return { plan: savedPlan, observed, faults: phase.kind === 'fault' ? (await buildPlan()).faults : [] }
+    }
+    const isFirstStage = name === phase.id
+    return isRepairPhase(phase) ? planStage(phase, phase.hosts, isFirstStage) : buildPlan()
+  }
   return runDrill({
-    id,
+    ...job,
     drill,
     identity,
     by: localUserName(),
@@ -78,31 +85,15 @@ export async function runDrillSegment(
     urlCanary: url === undefined ? undefined : buildUrlCanary(url, from),
     clientCanary: buildClientCanary(playbook.topology, drill.canaries),
     quorums: listQuorumsToMonitor(playbook.topology),
-    allVoters: job.allVoters,
-    past: job.past,
-    emit: job.emit,
-    signal: job.signal,
-    ...(job.continued && { continued: job.continued }),
     width: MAX_PARALLEL_STEPS,
     watchSeconds: WATCH_SECONDS[time],
     maxSleepMs: MAX_SLEEP_MS[time],
-    planOf: async (phase: Phase, name: string): Promise<PhasePlan | undefined> => {
-      const savedPlan = readPhasePlan(name)
-      const hasStarted = job.past.some(event => event.kind === 'run-started' && event.run === `${id}.${name}`)
-      const buildPlan = () => buildPhasePlan(playbook, drill, id, phase, runtime, sessions)
-      // A drill phase that has already started continues with its saved plan, even if the hosts have changed since.
-      const planned =
-        hasStarted && savedPlan !== undefined
-          ? {
-              plan: savedPlan,
-              observed: { facts: new Map(), refs: listPlanQueries(savedPlan) },
-              faults: phase.kind === 'fault' ? (await buildPlan()).faults : [],
-            }
-          : await (isRepairPhase(phase) ? planStage(phase, phase.hosts, name === phase.id) : buildPlan())
+    planOf: async (phase, name) => {
+      const planned = await resumeOrBuildPlan(phase, name)
       if (planned) savePhasePlan(name, planned)
       return planned
     },
-    undoPlan: (faults, by) => buildUndoFaultsPlan(playbook, faults, by),
+    undoPlan: faults => buildUndoFaultsPlan(playbook, faults, 'drill'),
     answer: phase => getAnswer(phase, drill, job.answers, io),
     isBusinessHours: () => (drill.mode === 'rehearse' ? null : isBusinessHours(new Date(io.clock.now()))),
   })
@@ -112,7 +103,6 @@ function isBusinessHours(now: Date): boolean {
   return now.getDay() >= 1 && now.getDay() <= 5 && now.getHours() >= 9 && now.getHours() < 17
 }
 
-/** Builds the environment for a drill on simulated hosts, in virtual time. */
 export function createSimulatedRuntime(
   playbook: ValidPlaybook,
   simulation: Simulation,

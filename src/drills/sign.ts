@@ -1,8 +1,8 @@
-import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { exits, CommandError } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
+import { sha256Hex } from '../plan/canonical.ts'
 import { signText } from '../workflow/approvals/approvals.ts'
 import { runSshKeygen } from '../workflow/approvals/sshKeygen.ts'
 import type { DrillFolder } from './folder.ts'
@@ -60,9 +60,6 @@ export function verifyReport(drill: DrillFolder, allowedSignersFile: string, io:
 
 function buildChecksumManifest({ folder }: DrillFolder): string {
   const fileNames = readdirSync(folder).filter(name => !name.startsWith(MANIFEST))
-  const lines = fileNames.sort().map(name => {
-    const content = readFileSync(join(folder, name))
-    return `${createHash('sha256').update(content).digest('hex')}  ${name}\n`
-  })
+  const lines = fileNames.sort().map(name => `${sha256Hex(readFileSync(join(folder, name)))}  ${name}\n`)
   return lines.join('')
 }

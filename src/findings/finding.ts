@@ -41,9 +41,11 @@ export function selectFindingsFor(
   operations: readonly BlockedCommand[],
   findings: readonly Finding[],
 ): readonly Finding[] {
+  const isRestoreOrRecovery = operations.includes('restore') || operations.includes('recover')
   return findings.filter(({ code, severity }) => {
-    const concernedByDefault: readonly BlockedCommand[] = severity === 'error' ? [] : ['restore', 'recover']
-    const concernedOperations = getFindingDoc(code).blocks ?? concernedByDefault
-    return operations.some(operation => concernedOperations.includes(operation))
+    const affectedOperations = getFindingDoc(code).blocks
+    if (affectedOperations) return operations.some(operation => affectedOperations.includes(operation))
+    const isHarmlessToShow = severity !== 'error'
+    return isRestoreOrRecovery && isHarmlessToShow
   })
 }

@@ -95,7 +95,7 @@ export async function watchWorkers(
     try {
       lock ??= await holdWorkerLock(url, workerId)
       if ((await readBackendPid(lock.connection)) !== lock.backendPid) throw sharedSessionsError()
-      await checkOtherWorkers(lock.connection, workerId, missedPolls, DBOS, log)
+      await takeOverFromDeadWorkers(lock.connection, workerId, missedPolls, DBOS, log)
     } catch (error) {
       if (error instanceof CommandError || isPermanentFailure(error)) throw error
       // The database is unreachable, which the workflow engine already logs. Close the connection so that it is reopened.
@@ -106,8 +106,8 @@ export async function watchWorkers(
   }
 }
 
-/** Takes over the workflows of dead workers. `missedPolls` counts how often in a row each worker's lock was free. */
-async function checkOtherWorkers(
+/** `missedPolls` counts how often in a row each worker's lock was free. */
+async function takeOverFromDeadWorkers(
   connection: Database,
   workerId: string,
   missedPolls: Map<string, number>,

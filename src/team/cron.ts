@@ -30,6 +30,11 @@ const NICKNAMES = new Map([
   ['@midnight', '0 0 * * *'],
   ['@hourly', '0 * * * *'],
 ])
+const LAST_DAY_SYNTAX = /^l(?:-(0?[1-9]|[12]\d|30))?$/
+const LAST_WORKDAY_SYNTAX = 'lw'
+const NEAREST_WORKDAY_SYNTAX = /^(\d\d?)w$/
+const [SUNDAY, SATURDAY] = [0, 6]
+const LEAP_YEAR = 2000
 const DAY_MS = 86_400_000
 /** The longest wait for a day that exists: 29 February on a given weekday. */
 const MAX_WAIT_MS = 40 * 366 * DAY_MS
@@ -44,11 +49,11 @@ export function parseCron(expression: string): NextDueTime {
   if (fields.length !== 5 && fields.length !== 6)
     throw new Error(`expected 5 or 6 fields but got ${fields.length}`)
   const [second = '', minute = '', hour = '', day = '', month = '', weekday = ''] = ['0', ...fields].slice(-6)
-  const [seconds, minutes] = [listValues(second, SECOND), listValues(minute, MINUTE)]
-  const timesMs = listValues(hour, HOUR).flatMap(h =>
+  const [seconds, minutes] = [expandCronField(second, SECOND), expandCronField(minute, MINUTE)]
+  const timesMs = expandCronField(hour, HOUR).flatMap(h =>
     minutes.flatMap(m => seconds.map(s => (h * 3600 + m * 60 + s) * 1000)),
   )
-  const isDueOn = parseDates(day, month, weekday)
+  const isDueOn = parseCronDateFields(day, month, weekday)
   return afterMs => {
     for (let dayMs = afterMs - (afterMs % DAY_MS); dayMs < afterMs + MAX_WAIT_MS; dayMs += DAY_MS) {
       const timeMs = isDueOn(new Date(dayMs)) ? timesMs.find(ms => dayMs + ms > afterMs) : undefined
@@ -60,53 +65,69 @@ export function parseCron(expression: string): NextDueTime {
 
 type DateTest = (date: Date) => boolean
 
-function parseDates(day: string, month: string, weekday: string): DateTest {
-  const months = listValues(month, MONTH)
-  const days = day.replace(/^\?$/, '*').split(',').map(parseDay)
-  const weekdays = replaceNames(weekday.replace(/^\?$/, '*'), WEEKDAY).split(',').map(parseWeekday)
-  const longestMonth = Math.max(...months.map(number => countDays(new Date(Date.UTC(2000, number - 1)))))
-  if (!/[lw]/.test(day) && Math.min(...listValues(day.replace('?', '*'), DAY)) > longestMonth)
-    throw new Error(`month ${month} has no day ${day}`)
+function parseCronDateFields(day: string, month: string, weekday: string): DateTest {
+  const months = expandCronField(month, MONTH)
+  const dayTests = splitCronList(day, DAY).map(parseCronDayOfMonth)
+  const weekdayTests = splitCronList(weekday, WEEKDAY).map(parseCronWeekday)
+  if (isCronDayBeyondEndOfAllMonths(day, months)) throw new Error(`month ${month} has no day ${day}`)
   // As in crontab(5), either is enough if both the day and the weekday are given.
-  const needsBoth = /^[*?]/.test(day) || /^[*?]/.test(weekday)
+  const isDayOrWeekdayWildcard = /^[*?]/.test(day) || /^[*?]/.test(weekday)
   return date => {
-    const [isDay, isWeekday] = [days, weekdays].map(tests => tests.some(test => test(date)))
+    const matchesMonth = months.includes(date.getUTCMonth() + 1)
+    const matchesDay = dayTests.some(test => test(date))
+    const matchesWeekday = weekdayTests.some(test => test(date))
     return (
-      months.includes(date.getUTCMonth() + 1) &&
-      (needsBoth ? isDay && isWeekday : isDay || isWeekday) === true
+      matchesMonth && (isDayOrWeekdayWildcard ? matchesDay && matchesWeekday : matchesDay || matchesWeekday)
     )
   }
 }
 
+const splitCronList = (list: string, field: Field): readonly string[] =>
+  list === '?' ? ['*'] : replaceNamesWithNumbers(list, field).split(',')
+
+function isCronDayBeyondEndOfAllMonths(day: string, months: readonly number[]): boolean {
+  const usesLastDayOrWorkdaySyntax = /[lw]/.test(day)
+  if (usesLastDayOrWorkdaySyntax) return false
+  const earliestDay = Math.min(...expandCronField(day.replace('?', '*'), DAY))
+  return months.every(month => earliestDay > countDaysInMonth(new Date(Date.UTC(LEAP_YEAR, month - 1))))
+}
+
 /** `L` is the last day of the month, `L-3` three days before, and `15W` the day from Monday to Friday nearest to the 15th. */
-function parseDay(item: string): DateTest {
-  const [fromEnd, before = '0'] = /^l(?:-(0?[1-9]|[12]\d|30))?$/.exec(item) ?? []
-  if (fromEnd) return date => date.getUTCDate() === countDays(date) - Number(before)
-  const [, near] = /^(l|\d\d?)w$/.exec(item) ?? []
-  const days = near === 'l' ? [] : listValues(near ?? item, DAY)
-  if (near === undefined) return date => days.includes(date.getUTCDate())
-  return date => {
-    const [day, last] = [date.getUTCDate(), countDays(date)]
-    const target = days[0] ?? last
-    const weekday = (date.getUTCDay() + 35 + target - day) % 7
-    const shift = weekday === 6 ? (target === 1 ? 2 : -1) : weekday === 0 ? (target === last ? -2 : 1) : 0
-    return target <= last && day === target + shift
-  }
+function parseCronDayOfMonth(item: string): DateTest {
+  const [lastDayMatch, daysBeforeLast = '0'] = LAST_DAY_SYNTAX.exec(item) ?? []
+  if (lastDayMatch) return date => date.getUTCDate() === countDaysInMonth(date) - Number(daysBeforeLast)
+  if (item === LAST_WORKDAY_SYNTAX) return date => isNearestWorkdayInMonth(date, countDaysInMonth(date))
+  const [workdayMatch, targetDay] = NEAREST_WORKDAY_SYNTAX.exec(item) ?? []
+  const days = expandCronField(targetDay ?? item, DAY)
+  if (workdayMatch) return date => days.some(day => isNearestWorkdayInMonth(date, day))
+  return date => days.includes(date.getUTCDate())
+}
+
+function isNearestWorkdayInMonth(date: Date, targetDay: number): boolean {
+  const [day, lastDay] = [date.getUTCDate(), countDaysInMonth(date)]
+  if (targetDay > lastDay) return false
+  const targetWeekday = new Date(Date.UTC(date.getUTCFullYear(), date.getUTCMonth(), targetDay)).getUTCDay()
+  if (targetWeekday !== SATURDAY && targetWeekday !== SUNDAY) return day === targetDay
+  const saturday = targetWeekday === SATURDAY ? targetDay : targetDay - 1
+  const [friday, monday] = [saturday - 1, saturday + 2]
+  if (targetWeekday === SATURDAY) return day === (friday >= 1 ? friday : monday)
+  return day === (monday <= lastDay ? monday : friday)
 }
 
 /** `5L` is the last Friday of the month, and `5#2` the second. */
-function parseWeekday(item: string): DateTest {
-  const [, single, which] = /^(\d)(l|#[1-5])$/.exec(item) ?? []
-  const weekdays = listValues(single ?? item, WEEKDAY).map(value => value % 7)
-  const isInWeek: DateTest = date =>
-    which === 'l' ? date.getUTCDate() + 7 > countDays(date) : which === `#${Math.ceil(date.getUTCDate() / 7)}`
-  return date => weekdays.includes(date.getUTCDay()) && (which === undefined || isInWeek(date))
+function parseCronWeekday(item: string): DateTest {
+  const [, weekday, lastOrNth] = /^(\d)(l|#[1-5])$/.exec(item) ?? []
+  const weekdays = expandCronField(weekday ?? item, WEEKDAY).map(value => value % 7)
+  const matchesWeekday: DateTest = date => weekdays.includes(date.getUTCDay())
+  if (lastOrNth === undefined) return matchesWeekday
+  if (lastOrNth === 'l') return date => matchesWeekday(date) && date.getUTCDate() + 7 > countDaysInMonth(date)
+  return date => matchesWeekday(date) && lastOrNth === `#${Math.ceil(date.getUTCDate() / 7)}`
 }
 
-const countDays = (date: Date): number =>
+const countDaysInMonth = (date: Date): number =>
   new Date(Date.UTC(date.getUTCFullYear(), date.getUTCMonth() + 1, 0)).getUTCDate()
 
-function replaceNames(text: string, { min, names }: Field): string {
+function replaceNamesWithNumbers(text: string, { min, names }: Field): string {
   return (names?.split(' ') ?? []).reduce(
     (replaced, name, i) => replaced.replaceAll(name, `${min + i}`).replaceAll(name.slice(0, 3), `${min + i}`),
     text,
@@ -114,13 +135,13 @@ function replaceNames(text: string, { min, names }: Field): string {
 }
 
 /** Expands a list of numbers, names and ranges with steps, in ascending order. */
-function listValues(list: string, field: Field): readonly number[] {
+function expandCronField(list: string, field: Field): readonly number[] {
   const { title, min, max } = field
   const size = max - min + 1
   // Sunday is also 7.
   const highest = field === WEEKDAY ? 7 : max
   const values = new Set<number>()
-  for (const item of replaceNames(list, field).replaceAll('*', `${min}-${max}`).split(',')) {
+  for (const item of replaceNamesWithNumbers(list, field).replaceAll('*', `${min}-${max}`).split(',')) {
     const [, from, to = from, step = '1'] = /^(\d+)(?:-(\d+)(?:\/(0*[1-9]\d*))?)?$/.exec(item) ?? []
     const [first, last] = [Number(from), Number(to)]
     const wraps = last < first

@@ -1,8 +1,8 @@
-import { createHash } from 'node:crypto'
 import { join } from 'node:path'
 import { fetchSecrets } from '../adapters/secrets/secrets.ts'
 import { CommandError } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
+import { sha256Hex } from '../plan/canonical.ts'
 import { readLocalPostgresUrl, startLocalPostgres } from './postgres.ts'
 import { TEAM_DIR } from './stages.ts'
 
@@ -14,7 +14,13 @@ const DATABASE_VARIABLE = 'RUNBOOK_TEAM_DATABASE'
  * @throws CommandError if there is no database, or if the flag contains a password
  */
 export async function resolveDatabaseUrl(databaseFlag: string | undefined, io: Io): Promise<string> {
-  return (await configuredDatabaseUrl(databaseFlag, io)) ?? requireLocalDatabaseUrl(io)
+  const url = (await configuredDatabaseUrl(databaseFlag, io)) ?? readLocalPostgresUrl(localPostgresFolder(io))
+  if (url !== undefined) return url
+  throw new CommandError(
+    'usage',
+    'no team database is set up for this folder',
+    `create one with runbook team start, or name an existing database with --database env:NAME, or in ${DATABASE_VARIABLE}`,
+  )
 }
 
 export async function resolveOrStartDatabase(databaseFlag: string | undefined, io: Io): Promise<string> {
@@ -30,17 +36,7 @@ export async function resolveOrStartDatabase(databaseFlag: string | undefined, i
 /** Returns PostgreSQL's data folder. Root gets a system folder, because the postgres user cannot enter root's home. */
 function localPostgresFolder({ cwd }: Io): string {
   if (process.getuid?.() !== 0) return join(cwd, TEAM_DIR, 'postgres')
-  return join('/var/lib/runbook-team', createHash('sha256').update(cwd).digest('hex').slice(0, 16))
-}
-
-function requireLocalDatabaseUrl(io: Io): string {
-  const url = readLocalPostgresUrl(localPostgresFolder(io))
-  if (url !== undefined) return url
-  throw new CommandError(
-    'usage',
-    'no team database is set up for this folder',
-    `create one with runbook team start, or name an existing database with --database env:NAME, or in ${DATABASE_VARIABLE}`,
-  )
+  return join('/var/lib/runbook-team', sha256Hex(cwd).slice(0, 16))
 }
 
 async function configuredDatabaseUrl(databaseFlag: string | undefined, io: Io): Promise<string | undefined> {

@@ -27,16 +27,12 @@ export function buildChangeNotice(event: ChangeEvent): Notice {
   const planText = plan === undefined ? '' : renderShortPlan(plan)
   const show = `runbook team show ${change}`
   if (event.kind === 'ended') {
-    const { code } = event
-    const ending =
-      code === exits.ok
-        ? ({ event: 'done', subject: `${name} is applied` } as const)
-        : event.isDropped
-          ? ({ event: 'dropped', subject: `${name} ended without being applied` } as const)
-          : ({ event: 'failed', subject: `${name} failed with exit code ${code}` } as const)
+    const { code, isDropped } = event
+    const [kind, ending] = describeChangeEnding(code, isDropped)
     // The plan's last line is about planning, and would deny the run.
     const endedPlan = planText.replace(/,\s+nothing\s+was\s+changed$/m, '')
-    return { id: `${change} ended`, ...ending, change, code, body: joinParagraphs(output, endedPlan, show) }
+    const body = joinParagraphs(output, endedPlan, show)
+    return { id: `${change} ended`, event: kind, subject: `${name} ${ending}`, change, code, body }
   }
   const { digest, voided } = event
   const commands = `${show}\nrunbook team approve ${change} --digest ${digest.slice(0, 12)}`
@@ -51,6 +47,11 @@ export function buildChangeNotice(event: ChangeEvent): Notice {
     body: joinParagraphs(reason, output, planText, commands),
     change,
   }
+}
+
+function describeChangeEnding(code: number, isDropped: boolean): readonly [Notice['event'], string] {
+  if (code === exits.ok) return ['done', 'is applied']
+  return isDropped ? ['dropped', 'ended without being applied'] : ['failed', `failed with exit code ${code}`]
 }
 
 export function buildScheduleNotice(

@@ -32,11 +32,9 @@ export async function sendDueNotices(
   log: (text: string) => void,
 ): Promise<void> {
   if (targets.size === 0) return
-  for (
-    let claimed = await claimNextDueNotice(database);
-    claimed;
-    claimed = await claimNextDueNotice(database)
-  ) {
+  for (;;) {
+    const claimed = await claimNextDueNotice(database)
+    if (!claimed) return
     const { notice, tries, sentTo } = claimed
     const problems: string[] = []
     for (const [name, send] of targets) {

@@ -1,8 +1,9 @@
 import { randomBytes } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
 import type { DBOSClient } from '@dbos-inc/dbos-sdk'
 import { exits, CommandError } from '../adapters/terminal/exit.ts'
 import { countLiveWorkers } from './alive.ts'
-import type { StageResult, ChangeMessage, PlanResult, ChangeRequest } from './change.ts'
+import type { Approval, StageResult, ChangeMessage, PlanResult, ChangeRequest } from './change.ts'
 import { createDatabasePool, type Database, databaseUnreachableError, loadDbos } from './dbos.ts'
 import { DBOS_APPLICATION, workflowNames, lastFinishedRunQuery } from './names.ts'
 import type { ScheduleResult } from './noticeTexts.ts'
@@ -61,7 +62,7 @@ export class TeamClient {
     const { DBOSClient } = loadDbos()
     const database = createDatabasePool(url)
     // Ask the database directly first, because the workflow engine (DBOS) would wait forever for one that is down.
-    await requireSetUp(database.query('SELECT 1'), () => database.end())
+    await requireInitializedDatabase(database.query('SELECT 1'), () => database.end())
     const ignoreLog = (): void => undefined
     const silent = { info: ignoreLog, debug: ignoreLog, warn: ignoreLog, error: ignoreLog }
     const client = await DBOSClient.create({
@@ -70,7 +71,7 @@ export class TeamClient {
       logger: silent,
     })
     const team = new TeamClient(client, database)
-    await requireSetUp(client.listWorkflows({ limit: 1 }), () => team.close())
+    await requireInitializedDatabase(client.listWorkflows({ limit: 1 }), () => team.close())
     return team
   }
 
@@ -173,15 +174,8 @@ export class TeamClient {
     const result = getResultIfFinished(workflow)
     // Ignore approvals that arrived after the worker's last signature check, because they are not verified yet.
     const lastCheckIndex = steps.findLastIndex(({ name }) => name === workflowNames.approvals)
-    const counted = steps.slice(0, lastCheckIndex)
-    const approvals = counted.flatMap(({ output }, i) => {
-      const message = output as ChangeMessage | null | undefined
-      const isLast = !counted
-        .slice(i + 1)
-        .some(later => isSameApproval(later.output as ChangeMessage | null | undefined, message))
-      return message?.kind === 'approval' && isLast ? [{ by: message.by, digest: message.digest }] : []
-    })
-    const stage = result === undefined ? deriveChangeStage(workflow, steps) : 'over'
+    const approvals = listDistinctApprovals(steps.slice(0, lastCheckIndex))
+    const stage = result === undefined ? deriveStageOfUnfinishedChange(workflow, steps) : 'over'
     return {
       id: workflow.workflowID,
       cluster: workflow.queuePartitionKey ?? '',
@@ -206,20 +200,27 @@ export class TeamClient {
   }
 }
 
-function deriveChangeStage({ status }: StoredWorkflow, steps: readonly StoredStep[]): ChangeStage {
-  const lastStep = steps.findLast(({ name }) => Object.values<string>(workflowNames).includes(name))
-  if (lastStep === undefined) return status === 'ENQUEUED' ? 'waiting' : 'planning'
-  const isReplanning = lastStep.name === workflowNames.apply
-  if (isReplanning) return 'planning'
-  const isFullyApproved = lastStep.name === workflowNames.approvals && !lastStep.output
-  return isFullyApproved ? 'applying' : 'to approve'
+function deriveStageOfUnfinishedChange(
+  { status }: StoredWorkflow,
+  steps: readonly StoredStep[],
+): ChangeStage {
+  const lastFinishedStep = steps.findLast(({ name }) => Object.values<string>(workflowNames).includes(name))
+  if (lastFinishedStep === undefined) return status === 'ENQUEUED' ? 'waiting' : 'planning'
+  const didApplyFindPlanOutdated = lastFinishedStep.name === workflowNames.apply
+  if (didApplyFindPlanOutdated) return 'planning'
+  if (lastFinishedStep.name !== workflowNames.approvals) return 'to approve'
+  const missingApprovals = lastFinishedStep.output
+  return missingApprovals ? 'to approve' : 'applying'
 }
 
 type StoredWorkflow = Awaited<ReturnType<DBOSClient['listWorkflows']>>[number]
 type StoredStep = NonNullable<Awaited<ReturnType<DBOSClient['listWorkflowSteps']>>>[number]
 
 /** Awaits a first query. If it fails, closes the connections and says whether the database is down or not set up. */
-async function requireSetUp(query: Promise<unknown>, close: () => Promise<void>): Promise<void> {
+async function requireInitializedDatabase(
+  query: Promise<unknown>,
+  close: () => Promise<void>,
+): Promise<void> {
   try {
     await query
   } catch (error) {
@@ -233,8 +234,12 @@ async function requireSetUp(query: Promise<unknown>, close: () => Promise<void>)
   }
 }
 
-function isSameApproval(a: ChangeMessage | null | undefined, b: ChangeMessage | null | undefined): boolean {
-  return a?.kind === 'approval' && b?.kind === 'approval' && a.by === b.by && a.digest === b.digest
+function listDistinctApprovals(steps: readonly StoredStep[]): TeamChange['approvals'] {
+  return steps
+    .map(({ output }) => output as ChangeMessage | null | undefined)
+    .filter((message): message is Approval => message?.kind === 'approval')
+    .map(({ by, digest }) => ({ by, digest }))
+    .filter((approval, i, all) => all.findLastIndex(other => isDeepStrictEqual(other, approval)) === i)
 }
 
 function lastStepOutput(steps: readonly StoredStep[], name: string): unknown {

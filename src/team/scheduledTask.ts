@@ -40,13 +40,11 @@ async function runTask(
   folder: string,
   io: Io,
 ): Promise<ScheduleResult> {
+  const spawnRunbook = (...args: readonly string[]) => spawnRunbookRetryingReadOnly(args, io.cwd)
   switch (task) {
     case 'drift': {
       const path = join(folder, 'plan.json')
-      const child = await spawnRunbookRetryingReadOnly(
-        ['plan', target, '--detailed-exitcode', `--out=${path}`],
-        io.cwd,
-      )
+      const child = await spawnRunbook('plan', target, '--detailed-exitcode', `--out=${path}`)
       if (!existsSync(path)) return toScheduleResult(child)
       const plan = readFileSync(path, 'utf8')
       return {
@@ -59,18 +57,12 @@ async function runTask(
     }
     case 'readiness': {
       const dirFlag = `--drills-dir=${folder}`
-      const child = await spawnRunbookRetryingReadOnly(
-        ['drill', 'run', target, '--mode=readiness', '--yes', dirFlag],
-        io.cwd,
-      )
-      const { out } = await spawnRunbookRetryingReadOnly(
-        ['drill', 'report', '--format=json', dirFlag],
-        io.cwd,
-      )
+      const child = await spawnRunbook('drill', 'run', target, '--mode=readiness', '--yes', dirFlag)
+      const { out } = await spawnRunbook('drill', 'report', '--format=json', dirFlag)
       return toScheduleResult(child, listUnmetDrillPreconditions(out))
     }
     case 'drills': {
-      const child = await spawnRunbookRetryingReadOnly(['drill', 'check', target], io.cwd)
+      const child = await spawnRunbook('drill', 'check', target)
       const overdueLines = [...child.out.matchAll(/^(\S+): .*OVERDUE$/gm)]
       const problems = overdueLines.map(([, drill = '']) => `${drill} is overdue`)
       return toScheduleResult(child, problems)

@@ -30,7 +30,7 @@ export interface Schedule {
 
 export type TellSettings = Exclude<NonNullable<TeamFile['tell']>, readonly string[]>
 
-interface Commit {
+export interface Commit {
   readonly hash: string
   readonly atSeconds: number
 }

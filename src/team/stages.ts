@@ -170,21 +170,17 @@ export async function runOrResume(command: ResumableCommand, io: Pick<Io, 'cwd'>
     const isBegun = run !== undefined || host !== undefined
     const args = buildStartResumeOrAbandonArgs(command, run, host)
     const result = await spawnRunbookRetryingReadOnly([...args, dir], io.cwd)
-    const isAbandoned = args[0] === 'abandon' && result.code === exits.ok
-    const isWaiting =
-      result.code === exits.locked && performance.now() - startMs < (isBegun ? OWN_RUN_WAIT_MS : LOCK_WAIT_MS)
     if (result.isKilled) kills += 1
+    const isPlanStale = result.code === exits.stale
     // A dead worker's child process may have started this same run a moment ago. If so, loop again and resume that run.
-    if (
-      result.code === exits.stale &&
-      !isBegun &&
-      findNewestRunDeletingIncomplete(command.runsDir)?.isBegun === true
-    )
-      continue
-    if (isAbandoned || (result.isKilled && kills < MAX_KILLS)) continue
+    if (isPlanStale && !isBegun && findNewestRunDeletingIncomplete(command.runsDir)?.isBegun) continue
+    const wasEmptyRunAbandoned = args[0] === 'abandon' && result.code === exits.ok
+    if (wasEmptyRunAbandoned || (result.isKilled && kills < MAX_KILLS)) continue
     // The exit code 'stale' (plan is outdated) makes the worker plan again automatically. That is unsafe once a run has
     // begun to change hosts, so report 'failed' instead.
-    if (!isWaiting) return isBegun && result.code === exits.stale ? { ...result, code: exits.failed } : result
+    if (isPlanStale && isBegun) return { ...result, code: exits.failed }
+    const maxLockWaitMs = isBegun ? OWN_RUN_WAIT_MS : LOCK_WAIT_MS
+    if (result.code !== exits.locked || performance.now() - startMs >= maxLockWaitMs) return result
     await sleep(RETRY_DELAY_MS)
   }
 }

@@ -1,11 +1,11 @@
 import type { Database, Dbos } from './dbos.ts'
-import { type Schedule, type SettingsSource, TEAM_FILE } from './settings.ts'
+import { type Commit, type Schedule, type SettingsSource, TEAM_FILE } from './settings.ts'
 import { readRowsIfTableExists } from './tables.ts'
 
 /** The schedules shared by all workers, as stored in the database. */
 export interface Timetable {
   /** The commit that the schedules come from. Absent as long as team.yml is not committed. */
-  readonly commit?: { readonly hash: string; readonly atSeconds: number }
+  readonly commit?: Commit
   readonly schedules: readonly StoredSchedule[]
 }
 
@@ -62,35 +62,36 @@ export function mergeTimetable(
   source: SettingsSource,
   nowMs: number,
 ): { readonly timetable: Timetable; readonly remarks: readonly string[] } {
-  const adopt = (schedule: Schedule): StoredSchedule => ({
+  const withStartTime = (schedule: Schedule): StoredSchedule => ({
     ...schedule,
     sinceMs: findIdenticalSchedule(stored.schedules, schedule)?.sinceMs ?? nowMs,
   })
-  const decides =
+  const hasNewestCommit =
     'commit' in source && (stored.commit === undefined || source.isSameOrNewerThan(stored.commit))
-  const commit = decides ? source.commit : stored.commit
+  const commit = hasNewestCommit ? source.commit : stored.commit
   const storedCommitted = stored.schedules.filter(({ folder }) => stored.commit && folder === undefined)
-  const committed = decides ? offered.map(adopt) : storedCommitted
-  const local =
-    'commit' in source ? source.local : commit ? undefined : { folder: source.folder, schedules: offered }
+  const committed = hasNewestCommit ? offered.map(withStartTime) : storedCommitted
+  const wholeLocalFile =
+    'folder' in source && !commit ? { folder: source.folder, schedules: offered } : undefined
+  const local = 'commit' in source ? source.local : wholeLocalFile
   const localSchedules =
-    local?.schedules.map(schedule => ({ ...adopt(schedule), folder: local.folder })) ?? []
-  const foreign = stored.schedules.filter(
+    local?.schedules.map(schedule => ({ ...withStartTime(schedule), folder: local.folder })) ?? []
+  const ofOtherWorkers = stored.schedules.filter(
     schedule =>
       commit?.hash === stored.commit?.hash &&
       !storedCommitted.includes(schedule) &&
       (local === undefined || schedule.folder !== local.folder),
   )
-  const schedules = [...committed, ...localSchedules, ...foreign].filter(
+  const schedules = [...committed, ...localSchedules, ...ofOtherWorkers].filter(
     ({ name }, i, all) => all.findIndex(other => other.name === name) === i,
   )
   const removed = stored.schedules.filter(({ name }) => !schedules.some(other => other.name === name))
-  const staying = foreign.filter(schedule => schedules.includes(schedule))
-  const isSame =
+  const staying = ofOtherWorkers.filter(schedule => schedules.includes(schedule))
+  const matchesCommitted =
     offered.length === committed.length &&
     offered.every(schedule => findIdenticalSchedule(committed, schedule))
   const remarks: string[] = []
-  if (commit && !isSame) {
+  if (commit && !matchesCommitted) {
     const advice = 'commit' in source ? 'this checkout is older: update it with git pull' : 'commit it'
     remarks.push(
       `the schedules of commit ${commit.hash.slice(0, 12)} stay (${listNames(committed)}), not those of this ${TEAM_FILE}; ${advice}`,

@@ -1,30 +1,12 @@
-import type { Canaries, CanaryRequest, CanaryResult, ClientCanary, Drill, Service } from '../../plan/drill.ts'
+import type { CanaryRequest, CanaryResult, Service } from '../../plan/drill.ts'
 import { Fenced } from '../../hosts/agent/lease.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import { resolveCommandPlaceholders } from '../../run/bind.ts'
-import type { DrillEvent } from '../../run/drillEvent.ts'
+import type { DrillContext, PhaseContext } from './context.ts'
 import type { DrillState } from './state.ts'
-import type { Sessions, Runtime } from '../../run/runtime.ts'
 
 /** Context for the test clients ("canaries") that use the registry and an application throughout a drill. */
-export interface CanaryContext {
-  readonly id: string
-  readonly drill: Drill
-  /** Undefined on a cluster without a registry. */
-  readonly canaries: Canaries | undefined
-  readonly urlCanary: CanaryRequest | undefined
-  readonly clientCanary?: ClientCanary | undefined
-  readonly runtime: Runtime
-  readonly sessions: Sessions
-  readonly record: (event: DrillEvent) => void
-  readonly maxSleepMs: number
-}
-
-export interface RunningCanaries {
-  /** Digest of the image that the test client pulls. Undefined until the first push succeeds. */
-  readonly digest: () => string | undefined
-  readonly stop: () => Promise<void>
-}
+export type CanaryContext = DrillContext & Pick<PhaseContext, 'record'>
 
 /**
  * Sends one test request to the registry. Returns undefined if the result is unknown, for example because the host that
@@ -32,37 +14,38 @@ export interface RunningCanaries {
  * @param job unique name for a write request, which keeps a resumed drill from writing twice
  */
 export async function runCanaryOnce(
-  line: CanaryRequest,
+  request: CanaryRequest,
   { runtime, sessions }: Pick<CanaryContext, 'runtime' | 'sessions'>,
   job?: string,
 ): Promise<CanaryResult | undefined> {
   try {
-    const session = await sessions.to(line.host)
-    const bound = await resolveCommandPlaceholders(line.command, runtime, () => Promise.resolve(undefined))
-    const timeoutMs = line.timeoutSeconds * 1000
+    const session = await sessions.to(request.host)
+    const bound = await resolveCommandPlaceholders(request.command, runtime, () => Promise.resolve(undefined))
+    const timeoutMs = request.timeoutSeconds * 1000
     const exit =
       job === undefined
         ? (await session.probe([bound], { timeoutMs }))[0]
         : await session.exec(bound, { job, timeoutMs, onLine: () => undefined })
     return exit?.code === undefined
       ? undefined
-      : line.read({ ...exit, stderr: runtime.redact.text(exit.stderr) })
+      : request.read({ ...exit, stderr: runtime.redact.text(exit.stderr) })
   } catch (error) {
     if (error instanceof Unreachable || error instanceof Fenced) return undefined
     throw error
   }
 }
 
-/** Starts one loop of test requests per service. Unexpected errors are passed to `fail`. */
+/** Starts one loop of test requests per service, and returns the function that stops them. Unexpected errors go to `fail`. */
 export function startCanaries(
   context: CanaryContext,
   before: DrillState,
   fail: (error: unknown) => void,
-): RunningCanaries {
+): () => Promise<void> {
   const { id, drill, canaries, urlCanary, runtime, record, maxSleepMs } = context
   const { clock } = runtime
   let stopped = false
   const isStopped = (): boolean => stopped
+  // The test client pulls the image of the first push that succeeded.
   let digest = before.written.find(write => write.service === 'push')?.digest
   const buildRequest = (service: Service, tag: string): CanaryRequest | undefined => {
     if (service === 'url') return urlCanary
@@ -77,10 +60,10 @@ export function startCanaries(
       const startedMs = clock.now()
       const tag = `drill-${id}-${seq}`.toLowerCase()
       const isWrite = ['push', 'metadata', 'write'].includes(service)
-      const line = buildRequest(service, tag)
-      if (line !== undefined) {
+      const request = buildRequest(service, tag)
+      if (request !== undefined) {
         const writeJob = isWrite ? `${id}.canary-${service}.${seq}` : undefined
-        const result = await runCanaryOnce(line, context, writeJob)
+        const result = await runCanaryOnce(request, context, writeJob)
         if (isStopped()) return
         if (service === 'push' && result?.ok === true) digest ??= result.digest
         record({
@@ -108,11 +91,8 @@ export function startCanaries(
     const intervalSeconds = everySeconds[service]
     return intervalSeconds === undefined ? [] : [loop(service, intervalSeconds).catch(fail)]
   })
-  return {
-    digest: () => digest,
-    stop: async () => {
-      stopped = true
-      await Promise.all(loops)
-    },
+  return async () => {
+    stopped = true
+    await Promise.all(loops)
   }
 }

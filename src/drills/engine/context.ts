@@ -13,7 +13,6 @@ export interface PhasePlan {
   readonly faults: readonly { readonly step: StepId; readonly fault: string; readonly host: HostName }[]
 }
 
-/** A person's reply to a question asked during a drill. */
 export interface Answer {
   readonly by: string
   readonly answer: Json
@@ -32,6 +31,7 @@ export interface DrillContext {
   readonly by: string
   readonly runtime: Runtime
   readonly sessions: Sessions
+  /** Undefined on a cluster without a registry. */
   readonly canaries: Canaries | undefined
   readonly urlCanary: CanaryRequest | undefined
   readonly clientCanary?: ClientCanary | undefined
@@ -53,7 +53,7 @@ export interface DrillContext {
    * @throws Error if no plan can be made, for example if the recovery does not fit the state of the hosts
    */
   readonly planOf: (phase: Phase, name: string) => Promise<PhasePlan | undefined>
-  readonly undoPlan: (faults: readonly ActiveFault[], by: string) => Plan
+  readonly undoPlan: (faults: readonly ActiveFault[]) => Plan
   /** @throws Unanswered */
   readonly answer: (phase: Phase) => Promise<Answer>
   readonly isBusinessHours: () => boolean | null

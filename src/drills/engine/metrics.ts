@@ -1,5 +1,6 @@
 import { countSuccessesNeeded, type Drill, drillServices, type Service } from '../../plan/drill.ts'
 import type { Event } from '../../run/event.ts'
+import { type EventOfKind, filterByKind, secondsBetween } from './state.ts'
 
 /** Downtime of one service during a drill. */
 export interface ServiceMetrics {
@@ -78,10 +79,7 @@ export function computeDrillMetrics(events: readonly Event[], drill: Drill): Dri
   })
   const { fullAt, short } = faultAt === undefined ? {} : findRedundancyRestoredTime(events, faultAt)
   const recoveryTimes = services.flatMap(metrics => metrics.backAt ?? [])
-  const lastRecoveredAt =
-    recoveryTimes.length === 0
-      ? undefined
-      : recoveryTimes.reduce((a, b) => (Date.parse(a) > Date.parse(b) ? a : b))
+  const lastRecoveredAt = recoveryTimes.sort((a, b) => Date.parse(a) - Date.parse(b)).at(-1)
   const dataRpoSeconds = secondsBetweenIfOrdered(findBackupTimeOfRestoredData(events), faultAt)
   const hasBroken = services.some(metrics => metrics.firstFailedAt !== undefined)
   return {
@@ -98,11 +96,11 @@ export function computeDrillMetrics(events: readonly Event[], drill: Drill): Dri
       computeDataLoss(events, 'write', 'data', faultAt),
     ].filter(loss => loss.before + loss.after > 0),
     ...(dataRpoSeconds !== null && { dataRpoSeconds }),
-    detectionSeconds: secondsBetween(faultAt, detectedAt),
-    decisionSeconds: secondsBetween(detectedAt, declaredAt),
+    detectionSeconds: secondsBetweenIfKnown(faultAt, detectedAt),
+    decisionSeconds: secondsBetweenIfKnown(detectedAt, declaredAt),
     workSeconds: secondsBetweenIfOrdered(recoveryAt, hasBroken ? lastRecoveredAt : fullAt),
     withoutSpareSeconds: secondsBetweenIfOrdered(hasBroken ? lastRecoveredAt : faultAt, fullAt),
-    redundancySeconds: secondsBetween(faultAt, fullAt),
+    redundancySeconds: secondsBetweenIfKnown(faultAt, fullAt),
     ...(short && { short }),
   }
 }
@@ -131,14 +129,10 @@ function findBackupTimeOfRestoredData(events: readonly Event[]): string | undefi
   return events.find(event => event.kind === 'step-started' && event.step.includes('backup.data@'))?.at
 }
 
-interface CanaryAttempt {
-  readonly startedAt: string
-  readonly at: string
-  readonly ok: boolean | null
-}
+type CanaryAttempt = EventOfKind<'canary'>
 
 function listAttempts(events: readonly Event[], service: Service): readonly CanaryAttempt[] {
-  return events.flatMap(event => (event.kind === 'canary' && event.service === service ? [event] : []))
+  return filterByKind(events, 'canary').filter(attempt => attempt.service === service)
 }
 
 function computeServiceMetrics(
@@ -186,7 +180,7 @@ function computeServiceMetrics(
     ...counts,
     firstFailedAt: failed.at,
     ...(backAt !== undefined && { backAt }),
-    rtoSeconds: backAt === undefined ? null : secondsBetween(faultAt, backAt),
+    rtoSeconds: secondsBetweenIfKnown(faultAt, backAt),
     outageSeconds: sumOutageSeconds(afterFault),
   }
 }
@@ -228,11 +222,11 @@ function findRedundancyRestoredTime(
   events: readonly Event[],
   faultAt: string,
 ): { readonly fullAt?: string; readonly short?: true } {
-  const snapshots = events.flatMap(event => (event.kind === 'quorums' ? [event] : []))
+  const snapshots = filterByKind(events, 'quorums')
   const baseline =
     snapshots.findLast(snapshot => Date.parse(snapshot.at) < Date.parse(faultAt)) ?? snapshots[0]
   if (!baseline) return {}
-  const areAllMembersUp = (snapshot: (typeof snapshots)[number]): boolean =>
+  const areAllMembersUp = (snapshot: EventOfKind<'quorums'>): boolean =>
     Object.entries(baseline.groups).every(
       ([name, { members }]) => (snapshot.groups[name]?.up ?? 0) >= members,
     )
@@ -249,15 +243,10 @@ function computeDataLoss(
   of: DataLossMetrics['of'],
   faultAt: string | undefined,
 ): DataLossMetrics {
-  const isPresentByTag = new Map(
-    events.flatMap(event =>
-      event.kind === 'found' && event.service === service ? [[event.tag, event.there] as const] : [],
-    ),
-  )
-  const written = events.flatMap(event =>
-    event.kind === 'canary' && event.service === service && event.ok === true && event.tag !== undefined
-      ? [{ tag: event.tag, at: event.at }]
-      : [],
+  const checks = filterByKind(events, 'found').filter(check => check.service === service)
+  const isPresentByTag = new Map(checks.map(({ tag, there }) => [tag, there]))
+  const written = listAttempts(events, service).flatMap(({ ok, tag, at }) =>
+    ok === true && tag !== undefined ? [{ tag, at }] : [],
   )
   const before =
     faultAt === undefined ? written : written.filter(write => Date.parse(write.at) <= Date.parse(faultAt))
@@ -272,16 +261,16 @@ function computeDataLoss(
     return { ...counts, rpoSeconds: null }
   const lastSurvivingWrite = before[firstMissingIndex - 1]
   return lastSurvivingWrite === undefined
-    ? { ...counts, rpoSeconds: secondsBetween(before[0]?.at, faultAt), atLeast: true }
-    : { ...counts, rpoSeconds: secondsBetween(lastSurvivingWrite.at, faultAt) }
+    ? { ...counts, rpoSeconds: secondsBetweenIfKnown(before[0]?.at, faultAt), atLeast: true }
+    : { ...counts, rpoSeconds: secondsBetweenIfKnown(lastSurvivingWrite.at, faultAt) }
 }
 
-function secondsBetween(from: string | undefined, to: string | undefined): number | null {
-  return from === undefined || to === undefined ? null : (Date.parse(to) - Date.parse(from)) / 1000
+function secondsBetweenIfKnown(from: string | undefined, to: string | undefined): number | null {
+  return from === undefined || to === undefined ? null : secondsBetween(from, to)
 }
 
 function secondsBetweenIfOrdered(from: string | undefined, to: string | undefined): number | null {
-  const seconds = secondsBetween(from, to)
+  const seconds = secondsBetweenIfKnown(from, to)
   return seconds !== null && seconds < 0 ? null : seconds
 }
 
@@ -296,35 +285,41 @@ export interface ObjectiveResult {
 /** Compares the measurements with the drill's objectives. An objective without a measurement is neither met nor missed. */
 export function evaluateObjectives(figures: DrillMetrics, { objectives }: Drill): readonly ObjectiveResult[] {
   const { rtoSeconds, redundancySeconds, rpoSeconds, detectSeconds } = objectives
-  const verdict = (
-    objective: string,
-    targetSeconds: number,
-    seconds: number | null,
-    failed = false,
-  ): ObjectiveResult => ({
-    objective,
-    targetSeconds,
-    seconds,
-    met: seconds === null ? (failed ? false : null) : seconds <= targetSeconds,
-  })
   return [
     ...Object.entries(rtoSeconds).map(([service, target]) => {
       const hasFailed = figures.services.some(
         entry => entry.service === service && entry.firstFailedAt !== undefined,
       )
-      return verdict(`RTO ${service}`, target, getRtoSeconds(figures, service), hasFailed)
+      return judgeObjective(`RTO ${service}`, target, getRtoSeconds(figures, service), hasFailed)
     }),
     ...(redundancySeconds === undefined
       ? []
-      : [verdict('RTO redundancy', redundancySeconds, figures.redundancySeconds, figures.short)]),
+      : [judgeObjective('RTO redundancy', redundancySeconds, figures.redundancySeconds, figures.short)]),
     ...Object.entries(rpoSeconds).map(([of, target]) => {
-      const result = verdict(`RPO ${of}`, target, getRpoSeconds(figures, of))
+      const result = judgeObjective(`RPO ${of}`, target, getRpoSeconds(figures, of))
       // The seconds count only writes from before the first fault. A service with a target of 0 may lose no later one either.
       const hasLostAny = figures.losses.some(loss => loss.of === 'data' && loss.lost.length > 0)
       return of === 'data' && target === 0 && hasLostAny ? { ...result, met: false } : result
     }),
-    ...(detectSeconds === undefined ? [] : [verdict('detection', detectSeconds, figures.detectionSeconds)]),
+    ...(detectSeconds === undefined
+      ? []
+      : [judgeObjective('detection', detectSeconds, figures.detectionSeconds)]),
   ]
+}
+
+function judgeObjective(
+  objective: string,
+  targetSeconds: number,
+  seconds: number | null,
+  isMissedIfUnmeasured = false,
+): ObjectiveResult {
+  const metIfUnmeasured = isMissedIfUnmeasured ? false : null
+  return {
+    objective,
+    targetSeconds,
+    seconds,
+    met: seconds === null ? metIfUnmeasured : seconds <= targetSeconds,
+  }
 }
 
 export function getRtoSeconds({ services }: DrillMetrics, service: string): number | null {

@@ -137,12 +137,10 @@ async function executePhasePlan(
     },
   })
   if (runState.outcome === 'done') return
-  await recordPossiblyActiveFaults(
-    planned.faults.filter(({ step }) =>
-      ['failed', 'in-doubt'].includes(runState.steps.get(step)?.state ?? ''),
-    ),
-    context,
+  const unconfirmedFaults = planned.faults.filter(({ step }) =>
+    ['failed', 'in-doubt'].includes(runState.steps.get(step)?.state ?? ''),
   )
+  await recordPossiblyActiveFaults(unconfirmedFaults, context)
   const [step, failed] = [...runState.steps].find(([, stepState]) => stepState.failure) ?? []
   const reason = failed?.failure === undefined ? '' : `: ${step ?? ''}: ${failed.failure.why}`
   throw new PhaseEnd(
@@ -188,7 +186,7 @@ export async function undoActiveFaults(
 ): Promise<void> {
   const { runtime, sessions } = setup
   const faults = state().faults.filter(active => isSelected(active.host))
-  const plan = setup.undoPlan(faults, 'drill')
+  const plan = setup.undoPlan(faults)
   const refs = listPlanQueries(plan)
   const { facts } = await readFactsFromHosts(refs, runtime, sessions)
   const run = `${setup.id}.undo-${name}.${runtime.clock.now()}`

@@ -1,6 +1,6 @@
 import type { Drill, Phase } from '../../plan/drill.ts'
 import { type DrillOutcome, isDrillEvent } from '../../run/drillEvent.ts'
-import { type CanaryContext, type RunningCanaries, startCanaries, runCanaryOnce } from './canaries.ts'
+import { type CanaryContext, startCanaries, runCanaryOnce } from './canaries.ts'
 import { verifyCanaryWrites } from './verifyWrites.ts'
 import { runPhase, undoActiveFaults } from './phase.ts'
 import {
@@ -13,7 +13,7 @@ import {
 } from './context.ts'
 import { DrillRecorder } from './recorder.ts'
 import { computeDrillState, filterEventsOfRun } from './state.ts'
-import { createDrillMonitor, formatAbortRule } from './watch.ts'
+import { createDrillMonitor, type DrillMonitor, formatAbortRule } from './watch.ts'
 import type { Event } from '../../run/event.ts'
 import { isObject } from '../../plan/check.ts'
 
@@ -23,7 +23,7 @@ import { isObject } from '../../plan/check.ts'
  * @throws any error that the event listener `emit` throws
  */
 export async function runDrill(setup: DrillContext): Promise<DrillOutcome> {
-  const { drill, id, runtime, sessions, identity, past, by } = setup
+  const { drill, id, runtime, identity, past, by } = setup
   const recorder = new DrillRecorder(setup)
   const { events, record, emit, state, fail } = recorder
   const before = state()
@@ -33,24 +33,14 @@ export async function runDrill(setup: DrillContext): Promise<DrillOutcome> {
   const startedMs = before.startedAt === undefined ? runtime.clock.now() : Date.parse(before.startedAt)
   const signal = AbortSignal.any([setup.signal, recorder.signal])
   const context: PhaseContext = { setup, events, record, emit, state, signal, monitor }
-  const canaryContext = {
-    id,
-    drill,
-    canaries: setup.canaries,
-    urlCanary: setup.urlCanary,
-    clientCanary: setup.clientCanary,
-    runtime,
-    sessions,
-    record,
-    maxSleepMs: setup.maxSleepMs,
-  }
+  const canaryContext = { ...setup, record }
   const backgroundChecks: Promise<void>[] = []
   let isOver = false
-  let canaries: RunningCanaries | undefined
+  let stopCanaries: (() => Promise<void>) | undefined
   let ending: { readonly outcome: DrillOutcome; readonly detail?: string } = { outcome: 'done' }
   try {
     await prepareCanariesWithRetry(canaryContext, before.next.pull)
-    canaries = startCanaries(canaryContext, before, fail)
+    stopCanaries = startCanaries(canaryContext, before, fail)
     backgroundChecks.push(enforceAbortRules(context, recorder, startedMs, () => isOver).catch(fail))
     if (before.done.size === 0 && !hasStartedInjectingFault(setup))
       await checkPreconditions(context, recorder)
@@ -58,14 +48,14 @@ export async function runDrill(setup: DrillContext): Promise<DrillOutcome> {
       if (state().done.has(phase.id)) continue
       await runPhaseAndRecordOutcome(phase, context, recorder)
       // Check the cluster in the background, because waiting for dead hosts would delay the recovery.
-      backgroundChecks.push(monitor.refresh().then(() => undefined, fail))
+      backgroundChecks.push(monitor.refresh().catch(fail))
       if (phase.checkpoint !== undefined)
         record({ kind: 'checkpoint', phase: phase.id, name: phase.checkpoint })
     }
     if (state().faults.length > 0) await undoActiveFaults(context, 'end')
     await monitor.refresh()
     // Stop the drill's test clients before checking for lost data, so that no test write is missed.
-    await canaries.stop()
+    await stopCanaries()
     await verifyCanaryWrites(canaryContext, state())
   } catch (error) {
     if (!isPhaseEndError(error)) throw error
@@ -78,7 +68,7 @@ export async function runDrill(setup: DrillContext): Promise<DrillOutcome> {
       await undoActiveFaults({ ...context, signal: setup.signal }, 'abort')
   } finally {
     isOver = true
-    await canaries?.stop()
+    await stopCanaries?.()
     await Promise.all(backgroundChecks)
   }
   if (recorder.fatal) throw recorder.fatal.error
@@ -92,16 +82,11 @@ const isPhaseEndError = (error: unknown): error is PhaseEnd | Unanswered =>
 const getPhaseOutcome = (error: PhaseEnd | Unanswered) =>
   error instanceof PhaseEnd ? error.outcome : 'stopped'
 
-function attachDrillMonitor(
-  { drill, quorums, runtime, sessions, past }: DrillContext,
-  recorder: DrillRecorder,
-) {
-  const groupsBefore = past.find(event => event.kind === 'quorums')?.groups
-  const monitor = createDrillMonitor({
-    ...{ drill, quorums, runtime, sessions, record: recorder.record },
-    faults: () => recorder.state().faults,
-    ...(groupsBefore && { before: groupsBefore }),
-  })
+function attachDrillMonitor(setup: DrillContext, recorder: DrillRecorder) {
+  const { past } = setup
+  const before = past.find(event => event.kind === 'quorums')?.groups
+  const faults = () => recorder.state().faults
+  const monitor = createDrillMonitor({ ...setup, record: recorder.record, faults, before })
   // When resuming, replay earlier events so that the monitor knows about faults and failures so far.
   for (const event of past) if (isDrillEvent(event)) monitor.trackEvent(event, Date.parse(event.at))
   recorder.monitor = monitor
@@ -195,23 +180,8 @@ async function checkPreconditions(
         return (await servicesAreGood())
           ? [true, 'every service could be used']
           : [false, 'a service fails before anything is broken']
-      case 'quorums-full': {
-        const counts = monitor.memberCounts()
-        const areAllUp = Object.values(counts).every(group => group.up === group.members)
-        // After a member was removed, the others are all up, and yet the drill's fault may cost the majority.
-        const shortages = setup.quorums
-          .filter(({ name, voters }) => (counts[name]?.members ?? Infinity) < voters.length)
-          .map(({ name, voters }) => `; ${name} should have ${voters.length} members`)
-        const unnamedDown = Object.entries(setup.allVoters ?? {})
-          .filter(([name, { up, members }]) => up < members && members > (counts[name]?.members ?? Infinity))
-          .map(
-            ([name, { up, members }]) =>
-              `; ${name} ${up}/${members} with those that the playbook does not name`,
-          )
-        const problems = [...shortages, ...unnamedDown].join('')
-        const isFull = monitor.areAllMembersUp() && areAllUp && problems === ''
-        return [isFull, formatQuorumMemberCounts(counts) + problems]
-      }
+      case 'quorums-full':
+        return checkQuorumsAreFull(setup, monitor)
       case 'business-hours':
         return [setup.isBusinessHours(), 'Monday to Friday, 9 to 17 here']
       default:
@@ -232,6 +202,22 @@ async function checkPreconditions(
   }
   // Always wait for the registry's services to work, so that the drill's measurements start from a healthy state.
   await servicesAreGood()
+}
+
+function checkQuorumsAreFull({ quorums, allVoters = {} }: DrillContext, monitor: DrillMonitor): GuardResult {
+  const counts = monitor.memberCounts()
+  const countMembers = (quorum: string): number => counts[quorum]?.members ?? Infinity
+  const areAllUp = Object.values(counts).every(group => group.up === group.members)
+  // After a member was removed, the others are all up, and yet the drill's fault may cost the majority.
+  const shortages = quorums
+    .filter(({ name, voters }) => countMembers(name) < voters.length)
+    .map(({ name, voters }) => `; ${name} should have ${voters.length} members`)
+  const downOutsidePlaybook = Object.entries(allVoters)
+    .filter(([name, { up, members }]) => up < members && members > countMembers(name))
+    .map(([name, { up, members }]) => `; ${name} ${up}/${members} with those that the playbook does not name`)
+  const problems = [...shortages, ...downOutsidePlaybook].join('')
+  const isFull = monitor.areAllMembersUp() && areAllUp && problems === ''
+  return [isFull, formatQuorumMemberCounts(counts) + problems]
 }
 
 async function confirmOnCallInformed({ drill, answer: askOperator }: DrillContext): Promise<GuardResult> {

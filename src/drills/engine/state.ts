@@ -8,7 +8,6 @@ export interface CanaryWrite {
   readonly service: Service
   readonly tag: string
   readonly digest: string
-  readonly at: string
 }
 
 export interface ActiveFault {
@@ -66,7 +65,7 @@ export function computeDrillState(events: readonly Event[]): DrillState {
       case 'canary':
         next[event.service] = Math.max(next[event.service], event.seq + 1)
         if (event.ok === true && event.tag !== undefined)
-          written.push({ service: event.service, tag: event.tag, digest: event.digest ?? '', at: event.at })
+          written.push({ service: event.service, tag: event.tag, digest: event.digest ?? '' })
         break
       case 'found':
         found.add(`${event.service} ${event.tag}`)
@@ -85,6 +84,19 @@ export function computeDrillState(events: readonly Event[]): DrillState {
     ...(startedAt !== undefined && { startedAt }),
     ...(ended !== undefined && { ended }),
   }
+}
+
+export type EventOfKind<K extends Event['kind']> = Extract<Event, { kind: K }>
+
+export function filterByKind<K extends Event['kind']>(
+  events: readonly Event[],
+  kind: K,
+): readonly EventOfKind<K>[] {
+  return events.filter((event): event is EventOfKind<K> => event.kind === kind)
+}
+
+export function secondsBetween(from: string, to: string): number {
+  return (Date.parse(to) - Date.parse(from)) / 1000
 }
 
 /** Returns the events that belong to one run id. A drill's journal holds several runs, one for each phase. */

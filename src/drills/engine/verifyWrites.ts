@@ -1,7 +1,11 @@
+import type { CanaryResult } from '../../plan/drill.ts'
 import { type CanaryContext, runCanaryOnce } from './canaries.ts'
 import type { DrillState } from './state.ts'
 
 const MAX_PARALLEL_CHECKS = 4
+
+const isConclusive = (result: CanaryResult | undefined): boolean =>
+  result?.ok === true || result?.detail === 'absent'
 
 /** Checks which of the drill's test writes still exist, skipping those that were already checked. */
 export async function verifyCanaryWrites(
@@ -18,10 +22,9 @@ export async function verifyCanaryWrites(
       if (!request) continue
       let result = await runCanaryOnce(request, context)
       // Retry twice after an error, but not after a definite "absent" from the registry.
-      for (let retry = 0; retry < 2 && result?.ok !== true && result?.detail !== 'absent'; retry += 1)
+      for (let retry = 0; retry < 2 && !isConclusive(result); retry += 1)
         result = await runCanaryOnce(request, context)
-      const there = result?.ok === true ? true : result?.detail === 'absent' ? false : null
-      record({ kind: 'found', service, tag, there })
+      record({ kind: 'found', service, tag, there: isConclusive(result) ? result?.ok === true : null })
     }
   }
   await Promise.all(Array.from({ length: MAX_PARALLEL_CHECKS }, checkQueued))

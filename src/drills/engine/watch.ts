@@ -1,3 +1,4 @@
+import { mapValues } from '../../plan/collections.ts'
 import { factKey, type Facts } from '../../plan/fact.ts'
 import { type AbortRule, countSuccessesNeeded, type Drill, type Service } from '../../plan/drill.ts'
 import { countNeededMembers, computeQuorumMargins } from '../../plan/quorum.ts'
@@ -15,7 +16,7 @@ export interface GroupCounts {
 /** Tracks the health of services and quorums during a drill, and how long each problem has lasted. */
 export interface DrillMonitor {
   /** Asks the hosts which quorum members are up and which faults are active. Keeps the old counts if none answers. */
-  readonly refresh: () => Promise<GroupCounts>
+  readonly refresh: () => Promise<void>
   readonly memberCounts: () => GroupCounts
   readonly trackEvent: (event: DrillEvent, nowMs: number) => void
   /** True if every service has had enough consecutive successes since the last fault. */
@@ -38,7 +39,7 @@ export interface MonitorContext {
   readonly record: (event: DrillEvent) => void
   readonly faults: () => readonly ActiveFault[]
   /** Number of members of each quorum before the first fault. Only given when a drill is resumed. */
-  readonly before?: GroupCounts
+  readonly before: GroupCounts | undefined
 }
 
 const FAULTS_FACT = 'drill.faults'
@@ -91,12 +92,14 @@ export function createDrillMonitor(context: MonitorContext): DrillMonitor {
       // If no host answered, the number of live quorum members is unknown rather than zero, so keep the previous
       // counts.
       if (refs.some(ref => facts.has(factKey(ref)))) {
-        currentCounts = countGroups(quorums, facts)
+        currentCounts = mapValues(computeQuorumMargins(quorums, facts), ({ up, members }) => ({
+          up,
+          members,
+        }))
         baseline ??= currentCounts
         record({ kind: 'quorums', groups: currentCounts })
       }
       for (const active of activeFaults) recordUndoIfFaultIsUndone(active, facts, record)
-      return currentCounts
     },
     memberCounts: () => currentCounts,
     trackEvent(event, nowMs) {
@@ -169,11 +172,6 @@ function createProblemTracker({ phases }: Drill) {
     },
     first: () => first,
   }
-}
-
-function countGroups(quorums: readonly Quorum[], facts: Facts): GroupCounts {
-  const margins = Object.entries(computeQuorumMargins(quorums, facts))
-  return Object.fromEntries(margins.map(([name, { up, members }]) => [name, { up, members }]))
 }
 
 function recordUndoIfFaultIsUndone(

@@ -21,6 +21,9 @@ function listFaultsWithPaths(phases: readonly Phase[]) {
   )
 }
 
+export const listHostsWithFaults = (phases: readonly Phase[]): readonly string[] =>
+  listFaultsWithPaths(phases).flatMap(({ hosts }) => hosts)
+
 /** Reports each `lose-service` fault on a host that has no data folder of that service. */
 export function checkServiceFaults(topology: Topology, phases: readonly Phase[]): readonly Finding[] {
   const services = listCustomServices(topology)
@@ -40,17 +43,16 @@ export function checkServiceFaults(topology: Topology, phases: readonly Phase[])
 export function resolveServiceClient(
   { canaries = {} }: DrillFile,
   topology: Topology,
-  phases: readonly Phase[],
+  faultyHosts: readonly string[],
 ): Client {
   if (canaries.service === undefined) return { findings: [] }
   const servicesWithClient = listCustomServices(topology).filter(
     ({ members }) => members[0]?.commands['client.read'] !== undefined,
   )
   const { name, members = [] } = servicesWithClient.find(({ name }) => name === canaries.service) ?? {}
-  const struckHosts = listFaultsWithPaths(phases).flatMap(({ hosts }) => hosts)
   const member =
     members.find(({ host }) => host === canaries.from) ??
-    members.find(({ host }) => !struckHosts.includes(host)) ??
+    members.find(({ host }) => !faultyHosts.includes(host)) ??
     members[0]
   if (name === undefined || !member) {
     const knownNames = servicesWithClient.map(service => service.name)

@@ -9,7 +9,6 @@ const synonyms: { readonly [quorum: string]: string } = {
   'DTR database': 'rethinkdb rethink db replicas registry',
 }
 
-/** Lists the groups whose members a drill counts. */
 export function listQuorumsToMonitor(topology: Topology): readonly Quorum[] {
   const declared = products.filter(product => product.wanted(topology))
   return [

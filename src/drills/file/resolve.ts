@@ -12,12 +12,12 @@ import {
 import { suggestName } from '../../plan/nearest.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { DrillFile, Fault, Hosts } from '../../playbook/generated/drill.gen.ts'
+import type { Path } from '../../playbook/placed.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { checkServiceFaults, resolveServiceClient } from './customServices.ts'
+import { checkServiceFaults, listHostsWithFaults, resolveServiceClient } from './customServices.ts'
 import { listQuorumsToMonitor, matchQuorumNames } from './quorums.ts'
 import { listEndpoints } from '../../procedures/catalog/endpoints.ts'
 
-type Path = readonly (string | number)[]
 type PhaseFile = DrillFile['phases'][number]
 type ReportFinding = (code: Code, path: Path, message: string, help: string) => void
 type SelectHosts = (selector: Hosts | undefined, path: Path) => readonly HostName[]
@@ -48,29 +48,24 @@ export function resolveDrill(
     if (selector === undefined) return []
     checkSelectorNames(selector, path, topology, report)
     const selected = selectMatchingHosts(selector, topology)
-    if (selected.length === 0 && !findings.some(finding => finding.path.join('.').startsWith(path.join('.'))))
-      report(
-        'RB0953',
-        path,
-        selector.host !== undefined &&
-          selector.role !== undefined &&
-          !getOwn(topology.roles, selector.role)?.includes(selector.host)
-          ? `no host matches this selection: ${selector.host} does not have the role '${selector.role}'`
-          : 'no host matches this selection',
-        'name a host, or a role and a site that have hosts in common',
-      )
+    const isReported = findings.some(finding => finding.path.join('.').startsWith(path.join('.')))
+    if (selected.length === 0 && !isReported) {
+      const help = 'name a host, or a role and a site that have hosts in common'
+      report('RB0953', path, describeEmptyHostSelection(selector, topology), help)
+    }
     return selected
   }
   const phases = resolvePhases(file, selectHosts, recipes, report)
   const { canaries = {}, objectives = {}, guards = {}, roles = {} } = file
-  const client = resolveServiceClient(file, topology, phases)
+  const faultyHosts = listHostsWithFaults(phases)
+  const client = resolveServiceClient(file, topology, faultyHosts)
   findings.push(...checkServiceFaults(topology, phases), ...client.findings)
   const hasRegistry = listEndpoints(topology).some(({ testClients }) => testClients?.includes('pull'))
   const hasHttpClients = hasRegistry || canaries.url !== undefined
   const clientHost =
     canaries.from ??
     (hasHttpClients ? undefined : client.service?.host) ??
-    chooseTestClientHost(topology, phases)
+    chooseTestClientHost(topology, faultyHosts)
   if (!Object.hasOwn(topology.hosts, clientHost))
     report(
       'RB0950',
@@ -78,12 +73,7 @@ export function resolveDrill(
       `'${clientHost}' is not a host of ${topology.name}`,
       suggestName(clientHost, Object.keys(topology.hosts), 'hosts'),
     )
-  if (
-    (hasHttpClients || !client.service) &&
-    phases.some(
-      phase => phase.kind === 'fault' && phase.faults.some(fault => fault.hosts.includes(clientHost)),
-    )
-  )
+  if ((hasHttpClients || !client.service) && faultyHosts.includes(clientHost))
     report(
       'RB0956',
       ['canaries'],
@@ -187,12 +177,8 @@ function checkServicesAreTested(
       ? "set 'canaries.metadata' to an interval, such as 60s"
       : 'remove it, since the cluster has no registry'
     const clientHelp = `set 'canaries.service' to a service with 'client.${service}'`
-    const help =
-      service === 'url'
-        ? "set 'canaries.url'"
-        : service === 'read' || service === 'write'
-          ? clientHelp
-          : registryHelp
+    const otherHelp = service === 'url' ? "set 'canaries.url'" : registryHelp
+    const help = service === 'read' || service === 'write' ? clientHelp : otherHelp
     report('RB0949', path, `the drill does not test ${service}, so ${effect}`, help)
   }
   for (const [i, { canary }] of (guards?.abortWhen ?? []).entries())
@@ -222,6 +208,11 @@ function checkSelectorNames(selector: Hosts, path: Path, topology: Topology, rep
   reportIfUnknown('RB0952', 'site', 'site', selector.site, sites)
 }
 
+function describeEmptyHostSelection({ host, role }: Hosts, { roles }: Topology): string {
+  const lacksRole = host !== undefined && role !== undefined && !getOwn(roles, role)?.includes(host)
+  return `no host matches this selection${lacksRole ? `: ${host} does not have the role '${role}'` : ''}`
+}
+
 function selectMatchingHosts(
   { host, hosts = [], role, site, last: lastCount }: Hosts,
   topology: Topology,
@@ -247,18 +238,15 @@ function parseDurations(texts: Partial<Record<string, string>>): Record<string, 
 /** Picks the host that sends a drill's test requests, preferring a host that the drill does not break. */
 function chooseTestClientHost(
   { ucp, docker, registry, hosts }: Topology,
-  phases: readonly Phase[],
+  faultyHosts: readonly HostName[],
 ): HostName {
-  const faultyHosts = new Set(
-    phases.flatMap(phase => (phase.kind === 'fault' ? phase.faults.flatMap(fault => fault.hosts) : [])),
-  )
   const candidates = [
     ...(ucp?.workers ?? []),
     ...docker.hosts,
     ...(registry?.hosts ?? []),
     ...Object.keys(hosts),
   ]
-  return candidates.find(host => !faultyHosts.has(host)) ?? candidates[0] ?? ''
+  return candidates.find(host => !faultyHosts.includes(host)) ?? candidates[0] ?? ''
 }
 
 function resolvePhases(

@@ -1,5 +1,6 @@
 import type { Service } from '../../plan/drill.ts'
 import type { Event } from '../../run/event.ts'
+import { filterByKind, secondsBetween } from '../engine/state.ts'
 import { pickDrillConditions } from './content.ts'
 import type { DrillReport, ReportPhase } from './report.ts'
 
@@ -16,7 +17,7 @@ export function renderChaosToolkitJournal(report: DrillReport, events: readonly 
   const undoActivity = ({ fault, host }: DrillReport['faults'][number]) =>
     activity('action', `undo ${fault} on ${host}`)
   const serviceProbe = (service: Service) => ({ ...activity('probe', service), tolerance: true })
-  const tries = events.flatMap(event => (event.kind === 'canary' && event.ok !== null ? [event] : []))
+  const tries = filterByKind(events, 'canary').filter(({ ok }) => ok !== null)
   const services = [...new Set(tries.map(attempt => attempt.service))]
   /** Builds Chaos Toolkit's "steady state" from the last test request to each service that had a definite result. */
   const buildSteadyState = (attempts: typeof tries) => {
@@ -95,5 +96,5 @@ const chaosStatuses = {
 } as const satisfies { readonly [outcome in DrillReport['outcome']]: string }
 
 function buildTimeSpan(start: string, end: string) {
-  return { start, end, duration: (Date.parse(end) - Date.parse(start)) / 1000 }
+  return { start, end, duration: secondsBetween(start, end) }
 }

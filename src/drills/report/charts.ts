@@ -1,6 +1,7 @@
 import { drillServices } from '../../plan/drill.ts'
 import type { Event } from '../../run/event.ts'
-import { type DrillReport, filterByKind } from './report.ts'
+import { filterByKind } from '../engine/state.ts'
+import type { DrillReport } from './report.ts'
 import { listMilestones } from './content.ts'
 import { escapeMarkup } from '../../views/markup.ts'
 import { buildPicture } from '../../views/picture.ts'

@@ -22,7 +22,6 @@ export function formatDrillHeadline({ mode, title }: DrillReport): string {
   return `${headlinePrefixes[mode] ?? ''}${title}`
 }
 
-/** Says in a few sentences when a drill ran, who ran it, and on what. */
 export function describeDrillCircumstances(report: DrillReport): string {
   const { startedAt, endedAt, by, overview, setting, tool } = report
   const duration = formatDuration((Date.parse(endedAt) - Date.parse(startedAt)) / 1000)
@@ -43,17 +42,6 @@ export function describeDrillResult(report: DrillReport): string {
     : 'completed; an objective could not be measured'
 }
 
-const milestoneMeanings = [
-  'fault',
-  'first failed request',
-  'noticed',
-  'declared',
-  'recovery began',
-  'every service back',
-  'full redundancy',
-  'failback done',
-]
-
 /** Lists the milestones that a drill reached, such as T0 (fault injected) and T2 (fault noticed). */
 export function listMilestones({ figures }: DrillReport) {
   const firstFailed = figures.services.flatMap(service => service.firstFailedAt ?? []).sort()[0]
@@ -61,12 +49,19 @@ export function listMilestones({ figures }: DrillReport) {
     .flatMap(service => service.backAt ?? [])
     .sort()
     .at(-1)
-  const { faultAt, detectedAt, declaredAt, recoveryAt, fullAt, failbackAt } = figures
-  const times = [faultAt, firstFailed, detectedAt, declaredAt, recoveryAt, lastBack, fullAt, failbackAt]
-  return milestoneMeanings.flatMap((what, i) => {
-    const at = times[i]
-    return at === undefined ? [] : [{ name: `T${i}`, what, at }]
-  })
+  const timesByMeaning = {
+    fault: figures.faultAt,
+    'first failed request': firstFailed,
+    noticed: figures.detectedAt,
+    declared: figures.declaredAt,
+    'recovery began': figures.recoveryAt,
+    'every service back': lastBack,
+    'full redundancy': figures.fullAt,
+    'failback done': figures.failbackAt,
+  }
+  return Object.entries(timesByMeaning).flatMap(([what, at], i) =>
+    at === undefined ? [] : [{ name: `T${i}`, what, at }],
+  )
 }
 
 function countWrites({ of }: DataLossMetrics, count: number): string {

@@ -81,6 +81,8 @@ ${body.join('\n')}
 /** Renders a drill report as CSV, with a header row and one data row. Unknown values are left empty. */
 export function renderDrillCsv(report: DrillReport): string {
   const { id, name, mode, outcome, passed, startedAt, endedAt, by, figures } = report
+  const isTested = (wanted: string): boolean => figures.services.some(({ service }) => service === wanted)
+  const dataRpoSeconds = getRpoSeconds(figures, 'data')
   const columns = {
     ...{ id, name, mode, outcome, passed, started: startedAt, ended: endedAt, by },
     rto_pull_s: getRtoSeconds(figures, 'pull'),
@@ -95,17 +97,12 @@ export function renderDrillCsv(report: DrillReport): string {
     work_s: figures.workSeconds,
     file_sha256: report.file,
     journal_sha256: report.journal,
-    ...(figures.services.some(({ service }) => service === 'url') && {
-      rto_url_s: getRtoSeconds(figures, 'url'),
-    }),
-    ...(figures.services.some(({ service }) => service === 'read') && {
+    ...(isTested('url') && { rto_url_s: getRtoSeconds(figures, 'url') }),
+    ...(isTested('read') && {
       rto_read_s: getRtoSeconds(figures, 'read'),
       rto_write_s: getRtoSeconds(figures, 'write'),
     }),
-    ...((figures.services.some(({ service }) => service === 'read') ||
-      getRpoSeconds(figures, 'data') !== null) && {
-      rpo_data_s: getRpoSeconds(figures, 'data'),
-    }),
+    ...((isTested('read') || dataRpoSeconds !== null) && { rpo_data_s: dataRpoSeconds }),
     simulated: report.simulated,
     setting: report.setting,
     detected_by: report.detectedBy ?? null,

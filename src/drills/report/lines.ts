@@ -1,10 +1,11 @@
 import { escapeToOneLine } from '../../plan/visible.ts'
 import type { Event } from '../../run/event.ts'
 import { formatQuorumMemberCounts } from '../engine/context.ts'
+import { secondsBetween } from '../engine/state.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { listFailureDetails, describeFailure, getFailureOutputTail } from '../../views/failure.ts'
 import { pluralize, formatDuration } from '../../views/layout.ts'
-import { nameDetector } from './phrases.ts'
+import { formatGuardResult, nameDetector } from './phrases.ts'
 
 /** Returns a listener that logs one line per drill event. Test requests are logged only when a service's status changes. */
 export function createDrillLogger(write: (text: string) => void): (event: Event) => void {
@@ -18,15 +19,13 @@ export function createDrillLogger(write: (text: string) => void): (event: Event)
       case 'drill-started':
         return log(`drill ${event.drill} ${event.resumed ? 'resumes' : 'begins'} (${event.mode})`)
       case 'guard':
-        return log(
-          `guard ${event.guard}: ${event.ok === null ? 'unknown' : event.ok ? 'ok' : 'NO'} (${event.detail})`,
-        )
+        return log(`guard ${event.guard}: ${formatGuardResult(event.ok)} (${event.detail})`)
       case 'phase-started':
         phaseStartedAt = event.at
         return log(`== ${event.phase}: ${event.title}`)
       case 'phase-ended':
         return log(
-          `== ${event.phase} ${event.outcome} (${formatDuration((Date.parse(event.at) - Date.parse(phaseStartedAt)) / 1000)})${event.detail === undefined ? '' : `: ${event.detail}`}`,
+          `== ${event.phase} ${event.outcome} (${formatDuration(secondsBetween(phaseStartedAt, event.at))})${event.detail === undefined ? '' : `: ${event.detail}`}`,
         )
       case 'checkpoint':
         return log(`-- checkpoint: ${event.name}`)

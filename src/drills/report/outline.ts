@@ -1,4 +1,4 @@
-import { formatSeconds, nameDetector } from './phrases.ts'
+import { formatGuardResult, formatSeconds, nameDetector } from './phrases.ts'
 import type { DrillReport, ReportPhase } from './report.ts'
 import { buildMetricRows, formatMeasurement, formatObjectiveStatus, listMilestones } from './content.ts'
 import { formatDuration } from '../../views/layout.ts'
@@ -45,11 +45,7 @@ export function buildDrillOutline(report: DrillReport): readonly Section[] {
     before,
     groups.after[name] ?? 'not known',
   ])
-  const guards = report.guards.map(({ guard, ok, detail }) => [
-    guard,
-    ok === null ? 'unknown' : ok ? 'ok' : 'NO',
-    detail,
-  ])
+  const guards = report.guards.map(({ guard, ok, detail }) => [guard, formatGuardResult(ok), detail])
   const earlier = shortcomings?.map(({ what, owner, due }) => [what, owner, due])
   const controls = report.controls.map(control => [control, 'this report is supporting evidence'])
   const sections = [

@@ -6,6 +6,11 @@ export function formatSeconds(seconds: number | null | undefined): string {
   return seconds < 1 ? `${seconds} s` : formatDuration(seconds)
 }
 
+export function formatGuardResult(ok: boolean | null): string {
+  if (ok === null) return 'unknown'
+  return ok ? 'ok' : 'NO'
+}
+
 const modeDescriptions: { readonly [mode in Drill['mode']]: string } = {
   tabletop: 'tabletop: no host was touched',
   readiness: 'readiness check: nothing was broken',

@@ -1,12 +1,24 @@
+import { mapValues } from '../../plan/collections.ts'
 import { type Drill, type FaultSpec, nameStage, type Phase } from '../../plan/drill.ts'
 import { cannotBeUndone } from '../../plan/reversible.ts'
 import type { Plan, Step } from '../../plan/step.ts'
 import { escapeStringsDeep } from '../../plan/visible.ts'
 import type { Event } from '../../run/event.ts'
 import { computeDrillMetrics, type DrillMetrics } from '../engine/metrics.ts'
+import { filterByKind, secondsBetween } from '../engine/state.ts'
 import { explainSeveralFaults, formatSeconds } from './phrases.ts'
-import { filterEventsOfPhase, filterByKind } from './report.ts'
+import { filterEventsOfPhase, type PhaseSummary } from './report.ts'
 import { pluralize, formatDuration, type Style, alignColumns } from '../../views/layout.ts'
+
+interface PhasePreview extends PhaseSummary {
+  readonly seconds: number | null
+  readonly words: readonly string[]
+  readonly steps: readonly (Pick<Step, 'id' | 'host' | 'title'> & { readonly runs: boolean })[]
+  /** For each quorum, how many members are up at the end of the drill phase, and the fewest up during the phase. */
+  readonly groups: {
+    readonly [name: string]: { readonly lowest: number; readonly up: number; readonly members: number }
+  }
+}
 
 /** Preview of a drill, based on a run on simulated hosts. */
 export interface DrillPlanReport {
@@ -17,25 +29,7 @@ export interface DrillPlanReport {
   readonly actions: number
   readonly checkpoints: number
   readonly plannedSeconds: number
-  readonly phases: readonly {
-    readonly id: string
-    readonly kind: Phase['kind']
-    readonly title: string
-    readonly seconds: number | null
-    readonly plannedSeconds?: number
-    readonly checkpoint?: string
-    readonly words: readonly string[]
-    readonly steps: readonly {
-      readonly id: string
-      readonly host: string
-      readonly title: string
-      readonly runs: boolean
-    }[]
-    /** For each quorum, how many members are up at the end of the drill phase, and the fewest up during the phase. */
-    readonly groups: {
-      readonly [name: string]: { readonly lowest: number; readonly up: number; readonly members: number }
-    }
-  }[]
+  readonly phases: readonly PhasePreview[]
   readonly noReturn?: { readonly phase: string; readonly why: string }
   readonly expected: DrillMetrics
   /** The reason why the simulated run did not finish, if it did not. */
@@ -50,7 +44,7 @@ export function buildDrillPlanReport(
   plans: ReadonlyMap<string, Plan>,
 ): DrillPlanReport {
   const ended = filterByKind(events, 'drill-ended').at(-1)
-  const phases = drill.phases.map((phase): DrillPlanReport['phases'][number] => {
+  const phases = drill.phases.map((phase): PhasePreview => {
     const phaseEvents = filterEventsOfPhase(events, phase.id)
     const started = filterByKind(phaseEvents, 'phase-started')[0]
     const end = filterByKind(phaseEvents, 'phase-ended').at(-1)
@@ -64,7 +58,7 @@ export function buildDrillPlanReport(
       id: phase.id,
       kind: phase.kind,
       title: phase.title,
-      seconds: started && end ? (Date.parse(end.at) - Date.parse(started.at)) / 1000 : null,
+      seconds: started && end ? secondsBetween(started.at, end.at) : null,
       ...(phase.plannedSeconds !== undefined && { plannedSeconds: phase.plannedSeconds }),
       ...(phase.checkpoint !== undefined && { checkpoint: phase.checkpoint }),
       words: describePhase(phase),
@@ -74,12 +68,10 @@ export function buildDrillPlanReport(
         title,
         runs: !unchangedSteps.has(id),
       })),
-      groups: Object.fromEntries(
-        Object.entries(last).map(([name, { up, members }]) => {
-          const lowest = Math.min(up, ...snapshots.flatMap(snapshot => snapshot.groups[name]?.up ?? []))
-          return [name, { lowest, up, members }]
-        }),
-      ),
+      groups: mapValues(last, ({ up, members }, name) => {
+        const lowest = Math.min(up, ...snapshots.flatMap(snapshot => snapshot.groups[name]?.up ?? []))
+        return { lowest, up, members }
+      }),
     }
   })
   const noReturn = findPointOfNoReturn(drill, plans, phases)
@@ -128,7 +120,7 @@ function adviseOnStop({ phases }: Drill, events: readonly Event[]): string {
 function findPointOfNoReturn(
   { phases }: Drill,
   plans: ReadonlyMap<string, Plan>,
-  simulated: DrillPlanReport['phases'],
+  simulated: readonly PhasePreview[],
 ): DrillPlanReport['noReturn'] {
   for (const phase of phases) {
     if (phase.kind === 'declare' && phase.pointOfNoReturn)

@@ -2,6 +2,7 @@ import type { ClusterOverview } from '../../plan/clusterOverview.ts'
 import { mapValues } from '../../plan/collections.ts'
 import {
   type Drill,
+  type DrillIdentity,
   type DrillRecords,
   isRepairPhase,
   type Phase,
@@ -14,6 +15,7 @@ import {
   type ObjectiveResult,
   evaluateObjectives,
 } from '../engine/metrics.ts'
+import { type EventOfKind, filterByKind, secondsBetween } from '../engine/state.ts'
 import type { Event } from '../../run/event.ts'
 import { describeDrillSetting, explainSeveralFaults, formatSeconds, nameDetector } from './phrases.ts'
 
@@ -21,7 +23,7 @@ export interface DrillSource {
   readonly id: string
   readonly tool: string
   readonly drill: Drill
-  readonly identity: { readonly file: Digest; readonly playbook: Digest }
+  readonly identity: DrillIdentity
   readonly commit?: string
   readonly hosts: { readonly [name: string]: Host }
   readonly overview?: ClusterOverview
@@ -31,15 +33,12 @@ export interface DrillSource {
   readonly note?: string
 }
 
-export interface ReportPhase {
-  readonly id: string
-  readonly kind: Phase['kind']
-  readonly title: string
+export type PhaseSummary = Pick<Phase, 'id' | 'kind' | 'title' | 'plannedSeconds' | 'checkpoint'>
+
+export interface ReportPhase extends PhaseSummary {
   readonly outcome: 'done' | 'failed' | 'stopped' | 'not executed'
   readonly startedAt?: string
   readonly seconds?: number
-  readonly plannedSeconds?: number
-  readonly checkpoint?: string
   readonly detail?: string
   readonly by?: string
   readonly answer?: Json
@@ -53,7 +52,7 @@ export interface ReportPhase {
 }
 
 /** The data behind all report formats. Within format version 1, fields may only be added. */
-export interface DrillReport extends DrillRecords {
+export interface DrillReport extends DrillRecords, DrillIdentity {
   readonly format: 'runbook.drill-report/1'
   readonly id: string
   readonly tool: string
@@ -74,8 +73,6 @@ export interface DrillReport extends DrillRecords {
   readonly startedAt: string
   readonly endedAt: string
   readonly by: string
-  readonly file: Digest
-  readonly playbook: Digest
   readonly journal: Digest
   readonly commit?: string
   readonly previous?: string
@@ -102,15 +99,6 @@ export interface DrillReport extends DrillRecords {
   readonly findings: readonly string[]
   readonly hosts: { readonly [name: string]: { readonly roles: readonly string[]; readonly site?: string } }
   readonly overview?: ClusterOverview
-}
-
-type EventOfKind<K extends Event['kind']> = Extract<Event, { kind: K }>
-
-export function filterByKind<K extends Event['kind']>(
-  events: readonly Event[],
-  kind: K,
-): readonly EventOfKind<K>[] {
-  return events.filter((event): event is EventOfKind<K> => event.kind === kind)
 }
 
 /** Builds a drill's report from its recorded events, so the same report can be rebuilt later from the journal. */
@@ -186,10 +174,6 @@ function formatUpCountsByQuorum(groups: EventOfKind<'quorums'>['groups'] | undef
   return mapValues(groups ?? {}, ({ up, members }) => `${up}/${members}`)
 }
 
-function secondsBetween(from: string, to: string): number {
-  return (Date.parse(to) - Date.parse(from)) / 1000
-}
-
 function buildPhaseReport(phase: Phase, events: readonly Event[]): ReportPhase {
   const { id, kind, title, plannedSeconds, checkpoint } = phase
   const started = filterByKind(events, 'phase-started').find(event => event.phase === id)
@@ -202,9 +186,10 @@ function buildPhaseReport(phase: Phase, events: readonly Event[]): ReportPhase {
     filterByKind(phaseEvents, 'manual').at(-1) ??
     filterByKind(phaseEvents, 'declared').at(-1) ??
     filterByKind(phaseEvents, 'detected').at(-1)
-  const plans = filterByKind(phaseEvents, 'planned').slice(isRepairPhase(phase) ? 0 : -1)
+  const allPlans = filterByKind(phaseEvents, 'planned')
+  const plans = isRepairPhase(phase) ? allPlans : allPlans.slice(-1)
   const planned = [...new Map(plans.flatMap(({ steps }) => steps).map(one => [one.step, one])).values()]
-  const passed = filterByKind(events, 'checkpoint').some(event => event.phase === id)
+  const reachedCheckpoint = filterByKind(events, 'checkpoint').some(event => event.phase === id)
   return {
     id,
     kind,
@@ -213,7 +198,7 @@ function buildPhaseReport(phase: Phase, events: readonly Event[]): ReportPhase {
     ...(started && { startedAt: started.at }),
     ...(started && ended && { seconds: secondsBetween(started.at, ended.at) }),
     ...(plannedSeconds !== undefined && { plannedSeconds }),
-    ...(checkpoint !== undefined && passed && { checkpoint }),
+    ...(checkpoint !== undefined && reachedCheckpoint && { checkpoint }),
     ...(ended?.detail !== undefined && { detail: ended.detail }),
     ...(reply && { by: reply.by, answer: reply.kind === 'manual' ? reply.answer : reply.detail }),
     steps: planned.map(({ step, host, title: name }) => {
@@ -221,8 +206,8 @@ function buildPhaseReport(phase: Phase, events: readonly Event[]): ReportPhase {
       const done = filterByKind(phaseEvents, 'step-done').findLast(event => event.step === step)
       const failed = filterByKind(phaseEvents, 'step-failed').findLast(event => event.step === step)
       const doneState = done?.how === 'already' ? 'held already' : 'executed'
-      const undoneState = failed ? 'failed' : 'not executed'
-      const state = done ? doneState : undoneState
+      const unfinishedState = failed ? 'failed' : 'not executed'
+      const state = done ? doneState : unfinishedState
       const end = done ?? failed
       return {
         id: step,
@@ -253,21 +238,19 @@ function summarizeInjectedFaults(
     ({ phase, outcome }) =>
       outcome === 'done' && phases.some(({ id, kind }) => id === phase && kind === 'recover'),
   )
-  return filterByKind(events, 'fault')
-    .filter(event => event.state === 'on')
-    .map(({ fault, host, at }) => {
-      const undoEvent = filterByKind(events, 'fault').find(
-        event => event.fault === fault && event.state === 'undone',
-      )
-      const recoveredAt = recoveries.find(recovery => recovery.at > at)?.at
-      const wasUndoneBeforeRecovery =
-        undoEvent?.by !== 'drill' && undoEvent !== undefined && undoEvent.at < (recoveredAt ?? '')
-      return {
-        ...{ fault, host, on: at },
-        ...(undoEvent && { undone: undoEvent.at, by: undoEvent.by }),
-        ...(wasUndoneBeforeRecovery && { early: true }),
-      }
-    })
+  const faultEvents = filterByKind(events, 'fault')
+  const injections = faultEvents.filter(event => event.state === 'on')
+  return injections.map(({ fault, host, at }) => {
+    const undoEvent = faultEvents.find(event => event.fault === fault && event.state === 'undone')
+    const recoveredAt = recoveries.find(recovery => recovery.at > at)?.at
+    const wasUndoneBeforeRecovery =
+      undoEvent?.by !== 'drill' && undoEvent !== undefined && undoEvent.at < (recoveredAt ?? '')
+    return {
+      ...{ fault, host, on: at },
+      ...(undoEvent && { undone: undoEvent.at, by: undoEvent.by }),
+      ...(wasUndoneBeforeRecovery && { early: true }),
+    }
+  })
 }
 
 function listFindings(
@@ -297,10 +280,10 @@ function listFindings(
       findings.push(
         `phase ${id} took ${formatSeconds(seconds)}; the plan allowed ${formatSeconds(plannedSeconds)}`,
       )
-  for (const { fault, host, undone: undoEvent, by, early } of faults) {
+  for (const { fault, host, undone: undoneAt, by, early } of faults) {
     const subject = `the fault ${fault} on ${host}`
     const undoneBy = by === 'timer' ? 'its timer' : 'a person'
-    if (undoEvent === undefined) findings.push(`${subject} may still be active`)
+    if (undoneAt === undefined) findings.push(`${subject} may still be active`)
     else if (early) findings.push(`${subject} was undone by ${undoneBy} before the recovery had ended`)
   }
   for (const [i, event] of events.entries()) {

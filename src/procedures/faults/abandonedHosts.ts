@@ -56,7 +56,7 @@ export function keepAbandonedHostsOff(
     const ops = abandoned.map(({ fault, host }) =>
       execOp(['sh', '-c', giveUpScript, 'runbook-drill-give-up', fault], 60, host),
     )
-    return { ...step, run: [...step.run.slice(0, insertAt), ...ops, ...step.run.slice(insertAt)] }
+    return { ...step, run: step.run.toSpliced(insertAt, 0, ...ops) }
   })
   return { ...plan, steps }
 }

@@ -111,17 +111,14 @@ function describeChange(change: ChangeDetails): Entry {
   const { id, stage, code, plan, digest = '' } = change
   const isWaiting = stage === 'to approve'
   const isFailed = code !== undefined && code !== exits.ok && code !== exits.unanswered
+  const progress = isFailed ? `failed with exit code ${code}` : describeChangeStage(change)
   const saved = plan === undefined ? undefined : readSavedPlan(plan)
   const render = (commands: boolean): string =>
     saved === undefined ? '' : renderPlanText(getPlanReport(saved), plainStyle, { commands })
   return {
     anchor: id,
     title: `${change.cluster}: ${change.file}`,
-    state: isWaiting
-      ? 'waits for approval'
-      : isFailed
-        ? `failed with exit code ${code}`
-        : describeChangeStage(change),
+    state: isWaiting ? 'waits for approval' : progress,
     tone: isFailed ? 'bad' : code === exits.ok ? 'good' : isWaiting ? 'warn' : 'plain',
     facts: [
       ['Change', id],
@@ -200,15 +197,8 @@ function describeDrills(drillsDir: string, warn: (text: string) => void): readon
     })
 }
 
-function describeSchedule({
-  name,
-  at,
-  does,
-  file,
-  wrong,
-  said: output = '',
-  endedAt,
-}: ScheduleStatus): Entry {
+function describeSchedule(schedule: ScheduleStatus): Entry {
+  const { name, at, does, file, wrong, said: output = '', endedAt } = schedule
   const result = wrong?.length ? `${wrong.length} to investigate` : 'all is well'
   return {
     anchor: `schedule-${name}`,

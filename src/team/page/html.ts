@@ -40,14 +40,8 @@ ${parts.join('\n')}
   return renderHtmlPage('runbook team', STYLE, body, CONTENT_POLICY)
 }
 
-function renderEntry({
-  anchor,
-  title,
-  state,
-  tone: cssClass,
-  facts: properties,
-  texts: collapsibleTexts,
-}: Entry): string {
+function renderEntry(entry: Entry): string {
+  const { anchor, title, state, tone: cssClass, facts: properties, texts: collapsibleTexts } = entry
   const definitionItems = properties
     .filter(([, value]) => value !== '')
     .map(([label, value]) => `<dt>${escapeText(label)}</dt><dd>${escapeText(value)}</dd>`)

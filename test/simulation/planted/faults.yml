@@ -947,8 +947,8 @@
 - name: a drill counts a test write that could not be checked as still there
   area: status
   blind: true
-  right: "const there = result?.ok === true ? true : result?.detail === 'absent' ? false : null"
-  wrong: const there = result?.ok === true || result?.detail !== 'absent'
+  right: "there: isConclusive(result) ? result?.ok === true : null"
+  wrong: "there: isConclusive(result) ? result?.ok === true : true"
   test: verifyWrites.test.ts
   title: a test write is recorded as there
 
