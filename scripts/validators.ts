@@ -5,7 +5,7 @@ import { Ajv2020 } from 'ajv/dist/2020.js'
 import standalone from 'ajv/dist/standalone/index.js'
 import { build } from 'esbuild'
 import type { JSONSchema } from 'json-schema-to-typescript'
-import { SHORT_LISTS, SHORT_MAPS } from '../src/playbook/shortForms.ts'
+import { LISTS_ALLOWING_BARE_ITEM, IMPLIED_KEY_BY_SCHEMA } from '../src/playbook/shortForms.ts'
 import { storedSchemas } from './storedSchemas.ts'
 import { buildValidatorHeader, VALIDATOR_PATHS } from './updateValidators.mjs'
 
@@ -63,7 +63,7 @@ function withoutShortForms(text: string): JSONSchema {
     readonly required: string[]
     readonly $defs: { readonly [name: string]: JSONSchema }
   }
-  for (const place of [...Object.keys(SHORT_MAPS), ...SHORT_LISTS]) {
+  for (const place of [...Object.keys(IMPLIED_KEY_BY_SCHEMA), ...LISTS_ALLOWING_BARE_ITEM]) {
     const [name = '', key] = place.split('.')
     const node = key === undefined ? schema.$defs[name] : schema.$defs[name]?.properties?.[key]
     if (!Array.isArray(node?.type)) throw new Error(`the schema does not allow the short form of ${place}`)

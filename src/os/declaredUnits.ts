@@ -17,16 +17,19 @@ export function listDeclaredUnits(
   return services.flatMap(({ hosts, units, packages }) => {
     if (!hosts.includes(host)) return []
     const actions = listActionsOn(host, steps)
-    const installed = actions
+    const installedPackages = actions
       .flatMap(action => (action.kind === 'package' ? action.names : []))
-      .map(name => name.replace(/=.*/, ''))
+      .map(nameAndVersion => nameAndVersion.replace(/=.*/, ''))
       .filter(name => matchesAnyName(packages, name))
-    return units.flatMap((unit): DeclaredUnit | [] => {
-      if (actions.some(action => 'path' in action && action.path.endsWith(`/${unit}.service`))) return []
-      const name =
-        installed.find(one => one.startsWith(unit)) ?? (units.length === 1 ? installed[0] : undefined)
-      return { unit, ...(name !== undefined && { package: name }) }
-    })
+    const packageOfOnlyUnit = units.length === 1 ? installedPackages[0] : undefined
+    const isWrittenByStep = (unit: string): boolean =>
+      actions.some(action => 'path' in action && action.path.endsWith(`/${unit}.service`))
+    return units
+      .filter(unit => !isWrittenByStep(unit))
+      .map(unit => {
+        const packageName = installedPackages.find(name => name.startsWith(unit)) ?? packageOfOnlyUnit
+        return { unit, ...(packageName !== undefined && { package: packageName }) }
+      })
   })
 }
 

@@ -70,5 +70,6 @@ export function isProgramMissing(exit: Exit, program: string): boolean {
 }
 
 export function formatJsonValue(value: Json | undefined): string {
-  return value === undefined ? '' : typeof value === 'string' ? value : JSON.stringify(value)
+  if (value === undefined) return ''
+  return typeof value === 'string' ? value : JSON.stringify(value)
 }

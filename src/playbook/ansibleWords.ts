@@ -1,3 +1,5 @@
+import { getOwn } from '../plan/collections.ts'
+
 /** Help text for each Ansible play or task keyword, naming the runbook equivalent. */
 const ANSIBLE_KEY_HELP: { readonly [key: string]: string } = {
   apt: "write 'package'",
@@ -56,14 +58,12 @@ export function suggestStateForAnsibleWord(
   ansibleState: string,
   choices: readonly string[],
 ): string | undefined {
-  const equivalent = Object.hasOwn(ANSIBLE_STATES, ansibleState)
-    ? ANSIBLE_STATES[ansibleState]?.find(state => choices.includes(state))
-    : undefined
+  const equivalent = getOwn(ANSIBLE_STATES, ansibleState)?.find(state => choices.includes(state))
   return equivalent === undefined ? undefined : `that is Ansible's word; write '${equivalent}'`
 }
 
 export function helpForAnsibleKey(key: string): string | undefined {
-  const help = Object.hasOwn(ANSIBLE_KEY_HELP, key) ? ANSIBLE_KEY_HELP[key] : undefined
+  const help = getOwn(ANSIBLE_KEY_HELP, key)
   return help === undefined ? undefined : `that is Ansible's word; ${help}`
 }
 

@@ -1,6 +1,6 @@
 import { getFileAt, joinUnlessAbsolute, type PlaybookFiles } from './bases.ts'
 import type { ReadLocal } from './localFile.ts'
-import { type LocatedNode, type Path, withItems, withMembers } from './placed.ts'
+import { type LocatedNode, mapMembers, type Path, withItems } from './placed.ts'
 import { findSchemaAt } from './schemaAt.ts'
 
 /** Keys whose value is a path relative to the playbook, as patterns of key paths without the indexes of lists. */
@@ -26,12 +26,7 @@ export function rebasePaths(root: LocatedNode, files: PlaybookFiles, read: ReadL
         node,
         items.map((item, i) => visit(item, [...path, i])),
       )
-    if (members !== undefined) {
-      const visited = [...members].map(
-        ([name, member]) => [name, { ...member, node: visit(member.node, [...path, name]) }] as const,
-      )
-      return withMembers(node, new Map(visited))
-    }
+    if (members !== undefined) return mapMembers(node, (member, name) => visit(member, [...path, name]))
     const { folder } = getFileAt(files, node.range)
     if (typeof value !== 'string' || value === '' || folder === '.') return node
     const keys = path.filter(key => typeof key === 'string').join('.')
@@ -39,10 +34,8 @@ export function rebasePaths(root: LocatedNode, files: PlaybookFiles, read: ReadL
     const isSecret = findSchemaAt(path, root.value)?.pattern?.startsWith('^(env:') === true
     const rebase = (reference: string): string => rebaseSecret(reference, folder, read)
     const rebaseExpression = (expression: string): string => expression.replaceAll(SECRET_ARGUMENT, rebase)
-    return {
-      ...node,
-      value: isSecret ? rebase(value) : value.replaceAll(/\$\{\{.*?\}\}/gs, rebaseExpression),
-    }
+    const rebased = isSecret ? rebase(value) : value.replaceAll(/\$\{\{.*?\}\}/gs, rebaseExpression)
+    return { ...node, value: rebased }
   }
   return visit(root, [])
 }

@@ -57,14 +57,16 @@ export function convertYamlDocument(document: Document, text: string, lines: Lin
       report('RB0110', { start, end: range.start }, `unknown tag ${node.tag}`, help)
     }
     ancestors.add(node)
-    const result = isMap(node)
-      ? convertMap(node.items as Pair<Node, Node | null>[], range, depth)
-      : isSeq(node)
-        ? convertList(node.items as (Node | null)[], range, depth)
-        : convertScalar(node, range, text, report)
+    const result = convertByType(node, range, depth)
     ancestors.delete(node)
     converted.set(node, result)
     return result
+  }
+
+  function convertByType(node: Node, range: Range, depth: number): Converted {
+    if (isMap(node)) return convertMap(node.items as Pair<Node, Node | null>[], range, depth)
+    if (isSeq(node)) return convertList(node.items as (Node | null)[], range, depth)
+    return convertScalar(node, range, text, report)
   }
 
   function expandAlias(name: string, range: Range, depth: number): Converted {
@@ -93,11 +95,8 @@ export function convertYamlDocument(document: Document, text: string, lines: Lin
 
   function convertList(items: (Node | null)[], range: Range, depth: number): Converted {
     const children = items.map(item => visit(item, range, depth + 1))
-    const placed = {
-      value: children.map(child => child.placed.value),
-      range,
-      items: children.map(child => child.placed),
-    }
+    const nodes = children.map(child => child.placed)
+    const placed = { value: nodes.map(node => node.value), range, items: nodes }
     return { placed, size: children.reduce((sum, child) => sum + child.size, 1) }
   }
 
@@ -158,9 +157,9 @@ function convertScalar(node: Node, range: Range, text: string, report: Report): 
     const help = `quote it ('${written}') when the zero belongs to it; write ${String(value)} when it does not`
     report('RB0114', range, `${written} is read as the number ${String(value)}`, help)
   }
-  // Catch numbers that lose digits when parsed, such as the version 1.10 or the commit hash 12345e1.
-  const isOther = String(value) !== written && !/^[-+]?0(?:[ox]|\d+$)/.test(written)
-  if (isPlain && typeof value === 'number' && isOther) {
+  // Examples are the version 1.10 and the commit hash 12345e1.
+  const losesDigits = String(value) !== written && !/^[-+]?0(?:[ox]|\d+$)/.test(written)
+  if (isPlain && typeof value === 'number' && losesDigits) {
     const help = `quote it ('${written}') when each digit counts; write ${String(value)} when not`
     report('RB0114', range, `${written} is read as the number ${String(value)}`, help)
   }
@@ -169,13 +168,9 @@ function convertScalar(node: Node, range: Range, text: string, report: Report): 
     report('RB0115', range, `${written} is a string in YAML 1.2, not a boolean`, help)
   }
   if (typeof value === 'string' && value.includes('\0')) {
+    const message = 'this text contains a NUL character, which no command, path or name can carry'
     const help = `delete it ("\\0"); a file with such content is sent as it is by 'file.source'`
-    report(
-      'RB0119',
-      range,
-      'this text contains a NUL character, which no command, path or name can carry',
-      help,
-    )
+    report('RB0119', range, message, help)
   }
   return leafNode(value, range)
 }

@@ -39,10 +39,8 @@ export function createDiagnostic(
 ): Diagnostic {
   const { line, column } = offsetToPosition(origin.lines, range.start)
   const text = getLineText(origin.source, origin.lines, line)
-  const endColumn = Math.min(
-    Math.max(column + range.end - range.start, column + 1),
-    Math.max(text.length + 1, column + 1),
-  )
+  const endColumnWithinLine = Math.min(column + range.end - range.start, text.length + 1)
+  const endColumn = Math.max(endColumnWithinLine, column + 1)
   const { code, severity, message, help } = problem
   const shown =
     code === PLAINTEXT_SECRET_CODE

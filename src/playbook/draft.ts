@@ -62,7 +62,6 @@ function setYamlFlowStyleOnChildMaps(node: unknown): void {
 
 const MAX_FLOW_LENGTH = 90
 
-/** Formats each step's action as one-line YAML, as in `file: { path: … }`, if it is short enough. */
 function setYamlFlowStyleOnShortStepActions(steps: unknown): void {
   if (!isSeq(steps)) return
   for (const step of steps.items) {

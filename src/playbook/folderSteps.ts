@@ -1,4 +1,5 @@
-import { createHash } from 'node:crypto'
+import { sha256Hex } from '../plan/canonical.ts'
+import { groupByKey } from '../plan/collections.ts'
 import type { TreeEntry } from './localFile.ts'
 import type { Path } from './placed.ts'
 import type { ReportFinding } from './problem.ts'
@@ -41,25 +42,20 @@ export function expandFolderCopy(
     ...(more.group !== undefined && { group: more.group }),
   }
   const names = appendHashToNamesWithCollidingSlugs(tree.map(entry => entry.name))
+  const placement = { hosts, ...(before !== undefined && { before }), ...(after !== undefined && { after }) }
   const inherited = {
-    hosts,
-    ...(before !== undefined && { before }),
-    ...(after !== undefined && { after }),
+    ...placement,
     ...(risk !== undefined && { risk }),
     ...(retries !== undefined && { retries }),
   }
-  const toFileAction = ({ name: entryName, kind, target = '', runs }: TreeEntry): FileKeys => {
+  const folderMode = mode !== undefined && { mode: addExecuteWhereReadable(mode) }
+  const toFileAction = ({ name: entryName, kind, target = '', runs: isExecutable }: TreeEntry): FileKeys => {
     const destination = `${to.replace(/\/+$/, '')}/${entryName}`
     if (kind === 'link') return { path: destination, state: 'link', target }
     const common = { path: destination, ...owners }
-    if (kind === 'folder')
-      return {
-        ...common,
-        state: 'directory',
-        ...(mode !== undefined && { mode: addExecuteWhereReadable(mode) }),
-      }
+    if (kind === 'folder') return { ...common, state: 'directory', ...folderMode }
     const localFile = `${source.replace(/\/+$/, '')}/${entryName}`
-    return { ...common, source: localFile, mode: mode ?? (runs ? '0755' : '0644') }
+    return { ...common, source: localFile, mode: mode ?? (isExecutable ? '0755' : '0644') }
   }
   const steps = tree.slice(0, MAX_FILES).map((entry, i): StepSpec => ({
     name: `${name} ${names[i] ?? ''}`,
@@ -73,9 +69,7 @@ export function expandFolderCopy(
   }
   return {
     name,
-    hosts,
-    ...(before !== undefined && { before }),
-    ...(after !== undefined && { after }),
+    ...placement,
     ...(when !== undefined && { when }),
     ...(forEach !== undefined && { forEach }),
     actions: [],
@@ -95,11 +89,7 @@ function appendHashToNamesWithCollidingSlugs(names: readonly string[]): readonly
       .toLowerCase()
       .replaceAll(/[^\p{L}\p{M}\p{N}]+/gu, '-')
       .replaceAll(/^-|-$/g, '')
-  const counts = new Map<string, number>()
-  for (const name of names) counts.set(slugify(name), (counts.get(slugify(name)) ?? 0) + 1)
-  return names.map(name =>
-    slugify(name) === '' || (counts.get(slugify(name)) ?? 0) > 1
-      ? `${name} (${createHash('sha256').update(name).digest('hex').slice(0, 6)})`
-      : name,
-  )
+  const namesBySlug = groupByKey(names, slugify)
+  const isUniqueSlug = (slug: string): boolean => slug !== '' && namesBySlug.get(slug)?.length === 1
+  return names.map(name => (isUniqueSlug(slugify(name)) ? name : `${name} (${sha256Hex(name).slice(0, 6)})`))
 }

@@ -16,11 +16,11 @@ import { firstSentence, MINIMAL_PLAYBOOK } from './shape.ts'
 type JsonMap = { readonly [key: string]: Json }
 
 /** Hosts by name, each with the keys that a host has in a playbook. */
-export type ListedHosts = { readonly [name: HostName]: JsonMap }
+export type InventoryHosts = { readonly [name: HostName]: JsonMap }
 
 /** The part of another tool's file that a playbook uses. The rest may hold secrets, so no message quotes the file. */
 export interface HostsFile {
-  readonly groups: { readonly [name: string]: ListedHosts }
+  readonly groups: { readonly [name: string]: InventoryHosts }
   readonly warnings: readonly UnlocatedProblem[]
   /** A document in the file's format that has these hosts and nothing else. */
   readonly withoutSecrets: Json
@@ -49,7 +49,7 @@ const HOST_KEYS: { readonly [key: string]: readonly [string, ...string[]] } = {
 export function readHostsFile(section: HostsFrom, read: ReadLocal): HostsFile {
   const { file, outputs, groups, address } = section
   if (outputs !== undefined && groups === undefined)
-    return readOutputs(parseDocument(file, 'tofu output -json', read), outputs, section)
+    return readTerraformOutputs(parseDocument(file, 'tofu output -json', read), outputs, section)
   if (groups !== undefined && address !== undefined)
     throw new HostsFileError(
       'RB0123',
@@ -57,7 +57,7 @@ export function readHostsFile(section: HostsFrom, read: ReadLocal): HostsFile {
       "set 'ansible_host' in the inventory",
     )
   if (groups !== undefined && outputs === undefined)
-    return readGroups(parseDocument(file, 'ansible-inventory --list', read), groups, file)
+    return readAnsibleGroups(parseDocument(file, 'ansible-inventory --list', read), groups, file)
   const help = "write 'outputs' for a file of Terraform or OpenTofu, or 'groups' for one of Ansible"
   throw new HostsFileError('RB0123', "'hostsFrom' needs either 'outputs' or 'groups'", help)
 }
@@ -66,23 +66,18 @@ function parseDocument(file: string, command: string, read: ReadLocal): JsonMap 
   const help = `write it with \`${command} > ${file}\`, and check that this command succeeds`
   const content = read(file)
   if (typeof content === 'string') {
-    const cut = `keep only what 'hostsFrom' names, as in \`${command} | jq -c '{${command.startsWith('tofu') ? '' : '_meta, '}NAME}' > ${file}\``
-    throw new HostsFileError(
-      'RB0204',
-      `file '${file}' ${describeReadFailure(content)}`,
-      content === 'too big' ? cut : help,
-    )
+    const jqKeys = command.startsWith('tofu') ? 'NAME' : '_meta, NAME'
+    const trimHelp = `keep only what 'hostsFrom' names, as in \`${command} | jq -c '{${jqKeys}}' > ${file}\``
+    const message = `file '${file}' ${describeReadFailure(content)}`
+    throw new HostsFileError('RB0204', message, content === 'too big' ? trimHelp : help)
   }
   const text = decodeText(content).trim()
   const document = text === '' ? {} : tryParseJson(text)
   const hasTextBeforeJson = text.indexOf('{') > 0
   if (document === undefined && (hasTextBeforeJson || hasTextAroundJson(text))) {
     const message = `file '${file}' has other text ${hasTextBeforeJson ? 'before' : 'beside'} its JSON, such as a warning`
-    throw new HostsFileError(
-      'RB0132',
-      message,
-      `write only the standard output into it: \`${command} > ${file}\``,
-    )
+    const redirectHelp = `write only the standard output into it: \`${command} > ${file}\``
+    throw new HostsFileError('RB0132', message, redirectHelp)
   }
   if (!isObject(document))
     throw new HostsFileError('RB0132', `file '${file}' is cut off, or is not a JSON object`, help)
@@ -111,9 +106,9 @@ function createKeyError(file: string, key: string, fault: string, help: string):
 
 const NO_HOSTS_HELP = "write the file again, or delete the name from 'hostsFrom' if it is meant to be empty"
 
-function readOutputs(document: JsonMap, names: readonly string[], section: HostsFrom): HostsFile {
+function readTerraformOutputs(document: JsonMap, names: readonly string[], section: HostsFrom): HostsFile {
   const { file, address: addressKey } = section
-  const readOutput = (name: string): ListedHosts => {
+  const readOutput = (name: string): InventoryHosts => {
     const output = getOwn(document, name)
     if (output === undefined)
       throw createKeyError(file, name, 'is missing', suggestName(name, Object.keys(document), 'outputs'))
@@ -124,13 +119,10 @@ function readOutputs(document: JsonMap, names: readonly string[], section: Hosts
       throw createKeyError(file, name, 'is marked as sensitive', help)
     }
     const entries = splitOutputIntoHosts(output['value'])
-    if (entries === undefined)
-      throw createKeyError(
-        file,
-        name,
-        'is neither a map of hosts, nor IP addresses or DNS names',
-        suggestOutput(name),
-      )
+    if (entries === undefined) {
+      const fault = 'is neither a map of hosts, nor IP addresses or DNS names'
+      throw createKeyError(file, name, fault, suggestOutput(name))
+    }
     if (entries.length === 0) throw createKeyError(file, name, 'has no host', NO_HOSTS_HELP)
     return Object.fromEntries(entries.map(entry => readOutputHost(entry, name, section)))
   }
@@ -209,14 +201,14 @@ function suggestOutput(name: string): string {
   return `add this block, with your resource and its attributes, and name it in 'outputs': output "${name}_hosts" { value = { for h in RESOURCE : h.NAME => h.ADDRESS } }`
 }
 
-function readGroups(document: JsonMap, names: readonly string[], file: string): HostsFile {
+function readAnsibleGroups(document: JsonMap, names: readonly string[], file: string): HostsFile {
   const hostvars = asMap(document['_meta'])['hostvars']
   // With `--export`, variables stay with their groups, and Ansible's precedence would have to be worked out.
   if (!isObject(hostvars) || Object.values(document).some(group => 'vars' in asMap(group))) {
     const message = `file '${file}' does not have all variables under '_meta.hostvars'`
     throw new HostsFileError('RB0132', message, 'write it with `ansible-inventory --list`, without --export')
   }
-  const readGroup = (name: string): ListedHosts => {
+  const readGroup = (name: string): InventoryHosts => {
     const hosts = listHostsOfGroup(document, name)
     if (hosts.length > 0)
       return Object.fromEntries(
@@ -233,7 +225,7 @@ function readGroups(document: JsonMap, names: readonly string[], file: string): 
     Object.fromEntries(
       Object.entries(host).map(([key, value]) => [
         HOST_KEYS[key]?.at(-1) ?? key,
-        isTemplate(value) ? { __ansible_unsafe: value } : value,
+        isJinjaTemplate(value) ? { __ansible_unsafe: value } : value,
       ]),
     )
   return {
@@ -248,7 +240,7 @@ function readGroups(document: JsonMap, names: readonly string[], file: string): 
 
 function listHostsOfGroup(document: JsonMap, name: string): readonly HostName[] {
   const list = (group: string, key: 'hosts' | 'children'): readonly string[] =>
-    [asMap(getOwn(document, group))[key]].flat().flatMap(item => unwrapText(item) ?? [])
+    [asMap(getOwn(document, group))[key]].flat().flatMap(item => unwrapAnsibleText(item) ?? [])
   const family = new Set([name])
   for (const group of family) for (const child of list(group, 'children')) family.add(child)
   return [...family].flatMap(group => list(group, 'hosts'))
@@ -258,7 +250,7 @@ function readAnsibleHost(name: HostName, variables: JsonMap, file: string): Json
   const findVariable = (key: string): string | undefined =>
     HOST_KEYS[key]?.find(variable => (variables[variable] ?? '') !== '')
   const locate = (variable?: string): string => ['_meta.hostvars', name, variable ?? []].flat().join('.')
-  const connection = unwrapText(variables['ansible_connection']) ?? 'ssh'
+  const connection = unwrapAnsibleText(variables['ansible_connection']) ?? 'ssh'
   if (!/^(ansible\.\w+\.)?(ssh|smart|paramiko(_ssh)?)$/.test(connection))
     throw createKeyError(file, locate('ansible_connection'), 'is not ssh', 'name a group without this host')
   const host: { [key: string]: Json } = { address: name }
@@ -266,32 +258,32 @@ function readAnsibleHost(name: HostName, variables: JsonMap, file: string): Json
     const variable = findVariable(key)
     const value = variable === undefined ? undefined : variables[variable]
     if (value === undefined) continue
-    if (isTemplate(value) || '__ansible_vault' in asMap(value)) {
+    if (isJinjaTemplate(value) || '__ansible_vault' in asMap(value)) {
       const help = '`ansible-inventory` neither evaluates nor decrypts it: write the plain value'
       throw createKeyError(file, locate(variable), 'is a template or is encrypted', help)
     }
-    host[key] = unwrapText(value) ?? value
+    host[key] = unwrapAnsibleText(value) ?? value
   }
   return checkHost(name, host, file, key => locate(key && findVariable(key)))
 }
 
-function isTemplate(value: Json): boolean {
+function isJinjaTemplate(value: Json): boolean {
   return typeof value === 'string' && /\{[{%#]/.test(value)
 }
 
 /** Returns a text, also one that Ansible has marked as not to be evaluated. */
-function unwrapText(value: Json | undefined): string | undefined {
+function unwrapAnsibleText(value: Json | undefined): string | undefined {
   const text = isObject(value) ? value['__ansible_unsafe'] : value
   return typeof text === 'string' ? text : undefined
 }
 
 function warnOfProxyOptions(
-  hosts: ListedHosts,
+  hosts: InventoryHosts,
   hostvars: JsonMap,
   file: string,
 ): readonly UnlocatedProblem[] {
   const isProxyOption = ([variable, value]: [string, Json]): boolean =>
-    /^ansible_ssh_\w*args$/.test(variable) && /proxy|(^|\s)-[JF]/i.test(unwrapText(value) ?? '')
+    /^ansible_ssh_\w*args$/.test(variable) && /proxy|(^|\s)-[JF]/i.test(unwrapAnsibleText(value) ?? '')
   const hasProxy = (name: HostName): boolean =>
     Object.entries(asMap(getOwn(hostvars, name))).some(isProxyOption)
   const names = Object.keys(hosts).filter(name => hosts[name]?.['jump'] === undefined && hasProxy(name))
@@ -311,21 +303,23 @@ function checkHost(name: HostName, given: JsonMap, file: string, locate: (key?: 
   if (unknownKey !== undefined)
     throw createKeyError(file, locate(unknownKey), 'is an unknown key', suggestName(unknownKey, keys, 'keys'))
   // Both tools turn numbers into texts, and texts into numbers.
-  const entries = Object.entries(given).flatMap(([key, value]): readonly (readonly [string, Json])[] => {
-    if (typeof value !== 'string' && typeof value !== 'number') return value === null ? [] : [[key, value]]
-    return [[key, key === 'port' && /^\d+$/.test(String(value)) ? Number(value) : String(value)]]
-  })
-  const host = Object.fromEntries(entries)
+  const coerce = (value: Json, key: string): Json => {
+    if (typeof value !== 'string' && typeof value !== 'number') return value
+    return key === 'port' && /^\d+$/.test(String(value)) ? Number(value) : String(value)
+  }
+  const nonNullEntries = Object.entries(given).filter(([, value]) => value !== null)
+  const host = mapValues(Object.fromEntries(nonNullEntries), coerce)
   const [error] = validate({ ...MINIMAL_PLAYBOOK, hosts: { [name]: host } }) ? [] : (validate.errors ?? [])
   const { address } = host
-  if (error === undefined && typeof address === 'string' && address !== name && isSurelyToken(address))
+  const isAddressSecret = typeof address === 'string' && address !== name && isSurelyToken(address)
+  if (error === undefined && isAddressSecret)
     throw createKeyError(file, locate('address'), 'looks like a token or a password', TOKEN_HELP)
   if (error === undefined) return host
   if (error.propertyName !== undefined) {
     const help = findKeyNamingRule(['hosts'])?.form ?? ''
     throw createKeyError(file, locate(), 'is not a valid name for a host', help)
   }
-  const [, , , key = 'address'] = error.instancePath.split('/')
+  const [_root, _hosts, _name, key = 'address'] = error.instancePath.split('/')
   const expected = firstSentence(playbookSchema.$defs['host']?.properties?.[key]?.description ?? '')
   throw createKeyError(file, locate(key), describeRefusedValue(host[key]), `expected: ${expected}`)
 }
@@ -350,11 +344,9 @@ function isSurelyToken(text: string): boolean {
 
 function warnOfTokens(groups: HostsFile['groups'], file: string): readonly UnlocatedProblem[] {
   const hosts = Object.values(groups).flatMap(group => Object.entries(group))
-  const names = hosts
-    .filter(
-      ([name, { address }]) => typeof address === 'string' && address !== name && looksLikeToken(address),
-    )
-    .map(([name]) => name)
+  const hasTokenAsAddress = ([name, { address }]: [HostName, JsonMap]): boolean =>
+    typeof address === 'string' && address !== name && looksLikeToken(address)
+  const names = hosts.filter(hasTokenAsAddress).map(([name]) => name)
   if (names.length === 0) return []
   const message = `in '${file}', the address of ${[...new Set(names)].join(', ')} looks like a token or a password`
   return [{ code: 'RB0135', message, help: TOKEN_HELP }]

@@ -1,16 +1,15 @@
 import { canonicalJson } from '../plan/canonical.ts'
-import { isObject } from '../plan/check.ts'
 import { getOwn, mapValues } from '../plan/collections.ts'
-import type { HostName, Json } from '../plan/step.ts'
+import type { HostName } from '../plan/step.ts'
 import validate from './generated/validate.gen.js'
-import { type HostsFile, HostsFileError, type ListedHosts, readHostsFile } from './hostsFile.ts'
+import { type HostsFile, HostsFileError, type InventoryHosts, readHostsFile } from './hostsFile.ts'
 import type { ReadLocal } from './localFile.ts'
 import {
   findHighlightRangeForKeyPath,
   getNodeAt,
   type LocatedNode,
-  type Range,
   setMember,
+  toNodeAtRange,
   withItems,
   withMembers,
 } from './placed.ts'
@@ -29,7 +28,7 @@ export const MEMBER_LISTS = [
   ['loadBalancer', 'hosts'],
 ] as const
 
-export interface WithListedHosts {
+export interface WithInventoryHosts {
   /** Absent if the playbook or the file cannot be read. */
   readonly root?: LocatedNode
   readonly problems: readonly Problem[]
@@ -41,11 +40,11 @@ export interface WithListedHosts {
  * Writes the hosts of `hostsFrom` into a playbook, and replaces groups by their hosts, so that nothing else has to know the file.
  * Added nodes get the position of the file's name, or that of the group's name.
  */
-export function addListedHosts(
+export function addInventoryHosts(
   root: LocatedNode | undefined,
   source: string,
   read: ReadLocal,
-): WithListedHosts {
+): WithInventoryHosts {
   if (root === undefined) return { problems: [] }
   const section = getNodeAt(root, ['hostsFrom'])
   if (section === undefined) return { root, problems: [] }
@@ -56,9 +55,9 @@ export function addListedHosts(
   const range = findHighlightRangeForKeyPath(root, ['hostsFrom', 'file'])
   try {
     const { groups, warnings, withoutSecrets } = readHostsFile(playbook.hostsFrom, read)
-    const withHosts = addHosts(root, locate(mergeGroups(groups, root, file), range))
+    const withHosts = appendInventoryHosts(root, toNodeAtRange(mergeGroups(groups, root, file), range))
     return {
-      root: MEMBER_LISTS.reduce((node, path) => expandGroups(node, path, groups), withHosts),
+      root: MEMBER_LISTS.reduce((node, path) => replaceGroupsByHosts(node, path, groups), withHosts),
       problems: warnings.map(warning => ({ ...warning, range })),
       hostsFile: { name: file, withoutSecrets: `${JSON.stringify(withoutSecrets, undefined, 2)}\n` },
     }
@@ -69,15 +68,15 @@ export function addListedHosts(
 }
 
 /** Returns all hosts of the file, each with its groups as its roles. @throws HostsFileError if a name has two meanings */
-function mergeGroups(groups: HostsFile['groups'], root: LocatedNode, file: string): ListedHosts {
-  const isTyped = (name: string): boolean => getNodeAt(root, ['hosts', name]) !== undefined
+function mergeGroups(groups: HostsFile['groups'], root: LocatedNode, file: string): InventoryHosts {
+  const isHandwrittenHost = (name: string): boolean => getNodeAt(root, ['hosts', name]) !== undefined
   const refuse = (fault: string, help: string): never => {
     throw new HostsFileError('RB0246', `in '${file}', ${fault}`, help)
   }
-  const hosts = new Map<HostName, ListedHosts[string]>()
+  const hosts = new Map<HostName, InventoryHosts[string]>()
   for (const [group, members] of Object.entries(groups))
     for (const [name, host] of Object.entries(members)) {
-      if (isTyped(name))
+      if (isHandwrittenHost(name))
         refuse(`'${group}' has the host '${name}', which is under 'hosts' too`, 'delete one of the two')
       if (canonicalJson(hosts.get(name) ?? host) !== canonicalJson(host))
         refuse(
@@ -86,26 +85,30 @@ function mergeGroups(groups: HostsFile['groups'], root: LocatedNode, file: strin
         )
       hosts.set(name, host)
     }
-  for (const [group, members] of Object.entries(groups))
-    if ((isTyped(group) || hosts.has(group)) && Object.keys(members).join() !== group)
+  for (const [group, members] of Object.entries(groups)) {
+    const isNamedAfterOnlyMember = Object.keys(members).join() === group
+    if ((isHandwrittenHost(group) || hosts.has(group)) && !isNamedAfterOnlyMember)
       refuse(`'${group}' has the name of a host`, 'rename one of the two')
+  }
   const reserved = [...BUILT_IN_ROLES, 'all', ...(root.members?.has('registry') ? ['registry'] : [])]
   const roles = Object.entries(groups).filter(([group]) => !reserved.includes(group))
   return mapValues(Object.fromEntries(hosts), (host, name) => ({
     ...host,
-    roles: roles.flatMap(([group, members]) => (Object.hasOwn(members, name) ? [group] : [])),
+    roles: roles.filter(([, members]) => Object.hasOwn(members, name)).map(([group]) => group),
   }))
 }
 
-function addHosts(root: LocatedNode, listed: LocatedNode): LocatedNode {
-  const typed = getNodeAt(root, ['hosts'])
-  if (typed === undefined || typed.value === null) return setMember(root, 'hosts', listed)
+function appendInventoryHosts(playbook: LocatedNode, inventoryHosts: LocatedNode): LocatedNode {
+  const handwrittenHosts = getNodeAt(playbook, ['hosts'])
+  if (handwrittenHosts === undefined || handwrittenHosts.value === null)
+    return setMember(playbook, 'hosts', inventoryHosts)
   // The schema reports a section of another type.
-  if (typed.members === undefined) return root
-  return setMember(root, 'hosts', withMembers(typed, new Map([...typed.members, ...(listed.members ?? [])])))
+  if (handwrittenHosts.members === undefined) return playbook
+  const allHosts = new Map([...handwrittenHosts.members, ...(inventoryHosts.members ?? [])])
+  return setMember(playbook, 'hosts', withMembers(handwrittenHosts, allHosts))
 }
 
-function expandGroups(
+function replaceGroupsByHosts(
   root: LocatedNode,
   [sectionName, key]: (typeof MEMBER_LISTS)[number],
   groups: HostsFile['groups'],
@@ -120,18 +123,8 @@ function expandGroups(
     // Sort the names, because a dynamic inventory may list them in another order each time.
     const hosts = Object.keys(members)
       .sort()
-      .map(name => locate(name, nameNode.range))
+      .map(name => toNodeAtRange(name, nameNode.range))
     return nameNode === item ? hosts : hosts.map(host => setMember(item, 'host', host))
   })
   return setMember(root, sectionName, setMember(section, key, withItems(list, items)))
-}
-
-/** Gives a value, and all values within it, one position. */
-function locate(value: Json, range: Range): LocatedNode {
-  if (Array.isArray(value)) return { value, range, items: value.map(item => locate(item as Json, range)) }
-  if (!isObject(value)) return { value, range }
-  const members = Object.entries(value).map(
-    ([name, member]) => [name, { key: range, node: locate(member, range) }] as const,
-  )
-  return { value, range, members: new Map(members) }
 }

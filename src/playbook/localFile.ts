@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer'
-import { createHash } from 'node:crypto'
+import { sha256Hex } from '../plan/canonical.ts'
 import { toUtf8 } from '../plan/encoding.ts'
 import type { UnlocatedProblem } from './problem.ts'
 
@@ -47,11 +47,7 @@ export function inspectLocalFile(
   const bytes = kind === 'text' && isUtf8(content) ? Buffer.from(content) : toUtf8(content)
   const text = bytes.toString('latin1')
   const signed = kind === 'license' ? extractSignedLicense(text) : undefined
-  const pinned = {
-    file,
-    sha256: createHash('sha256').update(bytes).digest('hex'),
-    ...(signed !== undefined && { signed }),
-  }
+  const pinned = { file, sha256: sha256Hex(bytes), ...(signed !== undefined && { signed }) }
   return { pinned, problem: findContentProblem(text, file, kind) }
 }
 

@@ -1,7 +1,6 @@
 import type { ReadLocal } from './localFile.ts'
 
-/** Maximum number of files that one name pattern may match. */
-const MAX_FILES = 1000
+const MAX_MATCHES_PER_TEMPLATE = 1000
 
 /** Lists the local files that match a path template, treating each `${{ … }}` expression as a wildcard. */
 export function findFilesMatchingPathTemplate(
@@ -13,17 +12,16 @@ export function findFilesMatchingPathTemplate(
   let matches: readonly string[] = ['']
   for (const [i, part] of parts.entries()) {
     const pattern = new RegExp(`^${part.split('\0').map(escapeRegExp).join('[^/]+')}$`, 's')
-    const isLast = i === parts.length - 1
+    const separator = i === parts.length - 1 ? '' : '/'
+    const isBeforeFirstWildcard = !parts.slice(0, i + 1).some(segment => segment.includes('\0'))
     matches = matches.flatMap(folder => {
-      // Path segments before the first wildcard are taken as they are. If one does not exist, a later error names the missing
-      // file.
-      if (!parts.slice(0, i + 1).some(segment => segment.includes('\0')))
-        return [`${folder}${part}${isLast ? '' : '/'}`]
+      // If a literal segment does not exist, a later error names the missing file.
+      if (isBeforeFirstWildcard) return [`${folder}${part}${separator}`]
       const names = list?.(folder === '' ? '.' : folder) ?? []
-      return names.filter(entry => pattern.test(entry)).map(entry => `${folder}${entry}${isLast ? '' : '/'}`)
+      return names.filter(entry => pattern.test(entry)).map(entry => `${folder}${entry}${separator}`)
     })
   }
-  return matches.slice(0, MAX_FILES)
+  return matches.slice(0, MAX_MATCHES_PER_TEMPLATE)
 }
 
 /**

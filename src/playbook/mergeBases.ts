@@ -5,12 +5,12 @@ import { joinUnlessAbsolute, type PlaybookFile, type PlaybookFiles } from './bas
 import type { ReadLocal } from './localFile.ts'
 import { findKeyRange, getNodeAt, type LocatedNode, type Path, setMember, withMembers } from './placed.ts'
 import type { Problem } from './problem.ts'
-import { findSchemaAt } from './schemaAt.ts'
+import { findSchemaAt, type SchemaNode } from './schemaAt.ts'
 import { expandShortForms } from './shortForms.ts'
 import { parseYaml } from './yaml.ts'
 
-/** Sections that say which cluster is meant, or which of its machines. They are never inherited. */
-const OWN_SECTIONS = ['name', 'hosts', 'hostsFrom', 'absent']
+/** Sections that say which cluster is meant, or which of its machines. */
+const NEVER_INHERITED_SECTIONS = ['name', 'hosts', 'hostsFrom', 'absent']
 
 /** Merges a playbook with its bases. There is no result if a file is broken, or if the playbook lacks its name or hosts. */
 export function mergeBases(
@@ -28,7 +28,7 @@ export function mergeBases(
   }))
   if (problems.length > 0) return { problems }
   const merged = files.reduceRight<LocatedNode>(
-    (inherited, next) => mergeFile(inherited, next, read),
+    (inherited, next) => overrideBaseWithFile(inherited, next, read),
     withMembers(own, new Map()),
   )
   // The playbook's own keys come first, since an error about the whole playbook points at the first key.
@@ -45,28 +45,33 @@ export function listMissingOwnSections({ members }: LocatedNode): readonly strin
   return [...(members?.has('name') ? [] : ['name']), ...(hasHosts ? [] : ['hosts'])]
 }
 
-function mergeFile(base: LocatedNode, { root, folder }: PlaybookFile, read: ReadLocal): LocatedNode {
+function overrideBaseWithFile(base: LocatedNode, file: PlaybookFile, read: ReadLocal): LocatedNode {
+  const { root, folder } = file
   if (root === undefined) return base
-  // A section that the file sets to null is left for the merge to remove.
-  const inherited = withoutMembers(
-    base,
-    OWN_SECTIONS.filter(name => getNodeAt(root, [name])?.value !== null),
-  )
+  const inherited = withoutNeverInheritedSections(base, root)
+  const overrides = withoutMembers(expandShortForms(root), ['extends'])
+  const inheritedVars = getNodeAt(inherited, ['vars'])
+  if (inheritedVars?.members === undefined) return mergeNodes(inherited, overrides, [])
   // `vars` wins over `varsFiles`, but a base's `vars` must not win over the files of its environment.
-  const vars = getNodeAt(inherited, ['vars'])
-  const visible = vars?.members
-    ? setMember(inherited, 'vars', withoutMembers(vars, listNamesInVarsFiles(root, folder, read)))
-    : inherited
-  return mergeNodes(visible, withoutMembers(expandShortForms(root), ['extends']), [])
+  const namesOverriddenByVarsFiles = listNamesInVarsFiles(root, folder, read)
+  const remainingVars = withoutMembers(inheritedVars, namesOverriddenByVarsFiles)
+  return mergeNodes(setMember(inherited, 'vars', remainingVars), overrides, [])
+}
+
+function withoutNeverInheritedSections(base: LocatedNode, extendingFile: LocatedNode): LocatedNode {
+  const willMergeRemove = (section: string): boolean => getNodeAt(extendingFile, [section])?.value === null
+  const sectionsToRemoveNow = NEVER_INHERITED_SECTIONS.filter(section => !willMergeRemove(section))
+  return withoutMembers(base, sectionsToRemoveNow)
 }
 
 function mergeNodes(base: LocatedNode | undefined, own: LocatedNode, path: Path): LocatedNode {
-  if (base?.members === undefined || own.members === undefined || isOtherKind(base, own, path)) return own
+  if (base?.members === undefined || own.members === undefined) return own
+  if (choosesOtherVariantThanBase(base, own, path)) return own
   const members = new Map(base.members)
   for (const [name, { key, node }] of own.members) {
     // A key without any value is null too, but is more likely an oversight. Under `vars`, null asks for `--set`.
-    const hasText = node.range.end > node.range.start && node.range.start !== key.start
-    const isRemoval = node.value === null && hasText && !path.includes('vars')
+    const isWrittenOut = node.range.end > node.range.start && node.range.start !== key.start
+    const isRemoval = node.value === null && isWrittenOut && !path.includes('vars')
     if (isRemoval && members.has(name)) members.delete(name)
     else members.set(name, { key, node: mergeNodes(members.get(name)?.node, node, [...path, name]) })
   }
@@ -74,16 +79,18 @@ function mergeNodes(base: LocatedNode | undefined, own: LocatedNode, path: Path)
 }
 
 /** True for two maps that exclude each other, such as storage on NFS and in S3, or two stores for backups. */
-function isOtherKind(base: LocatedNode, own: LocatedNode, path: Path): boolean {
-  const findSchema = ({ value }: LocatedNode) =>
-    findSchemaAt(
-      path,
-      path.reduceRight((inner, key) => ({ [key]: inner }), value),
-    )
-  const schema = findSchema(base)
-  const [ownKey] = own.members?.keys() ?? []
-  if (schema?.maxProperties === 1) return own.members?.size === 1 && !base.members?.has(ownKey ?? '')
-  return [base, own].every(({ members }) => members?.has('kind')) && schema !== findSchema(own)
+function choosesOtherVariantThanBase(base: LocatedNode, override: LocatedNode, path: Path): boolean {
+  const baseSchema = findSchemaOfSection(base, path)
+  const isVariantChosenBySingleKey = baseSchema?.maxProperties === 1
+  const [chosenKey = ''] = override.members?.keys() ?? []
+  if (isVariantChosenBySingleKey) return override.members?.size === 1 && !base.members?.has(chosenKey)
+  const isVariantChosenByKind = [base, override].every(({ members }) => members?.has('kind'))
+  return isVariantChosenByKind && baseSchema !== findSchemaOfSection(override, path)
+}
+
+function findSchemaOfSection(section: LocatedNode, path: Path): SchemaNode | undefined {
+  const playbookWithOnlyThisSection = path.reduceRight((inner, key) => ({ [key]: inner }), section.value)
+  return findSchemaAt(path, playbookWithOnlyThisSection)
 }
 
 function listNamesInVarsFiles(root: LocatedNode, folder: string, read: ReadLocal): readonly string[] {

@@ -52,6 +52,25 @@ export function withMembers(map: LocatedNode, members: NonNullable<LocatedNode['
   return { ...map, members, value }
 }
 
+export function mapMembers(
+  map: LocatedNode,
+  convert: (node: LocatedNode, name: string) => LocatedNode,
+): LocatedNode {
+  const members = new Map(map.members)
+  for (const [name, { key, node }] of members) members.set(name, { key, node: convert(node, name) })
+  return withMembers(map, members)
+}
+
+/** Gives a value, and all values within it, one position. */
+export function toNodeAtRange(value: unknown, range: Range): LocatedNode {
+  if (Array.isArray(value)) return { value, range, items: value.map(item => toNodeAtRange(item, range)) }
+  if (typeof value !== 'object' || value === null) return { value, range }
+  const members = Object.entries(value).map(
+    ([name, member]) => [name, { key: range, node: toNodeAtRange(member, range) }] as const,
+  )
+  return { value, range, members: new Map(members) }
+}
+
 export function withItems(list: LocatedNode, items: readonly LocatedNode[]): LocatedNode {
   return { ...list, items, value: items.map(({ value }) => value) }
 }

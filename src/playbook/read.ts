@@ -34,7 +34,7 @@ import {
   sortDiagnostics,
 } from './diagnostic.ts'
 import type { Playbook } from './generated/schema.gen.ts'
-import { addListedHosts, type WithListedHosts } from './hostsFrom.ts'
+import { addInventoryHosts, type WithInventoryHosts } from './hostsFrom.ts'
 import type { ReadLocal, TreeEntry } from './localFile.ts'
 import { mergeBases } from './mergeBases.ts'
 import { type LocatedNode, type Range, findHighlightRangeForKeyPath } from './placed.ts'
@@ -66,7 +66,7 @@ export interface LoadedPlaybook {
   readonly gitSources?: readonly GitSource[]
   /** Paths of the files that the playbook extends, the nearest first. Absent if it has syntax or schema errors. */
   readonly bases?: readonly string[]
-  readonly hostsFile?: WithListedHosts['hostsFile']
+  readonly hostsFile?: WithInventoryHosts['hostsFile']
   /** The playbook as written, merged with its bases, with long forms and all hosts. Present only if there are no errors. */
   readonly written?: Playbook
   /** Adds this playbook's line numbers to errors and warnings that are found later, such as during planning. */
@@ -84,16 +84,13 @@ export function loadPlaybook(
   setOptions: readonly string[] = [],
 ): LoadedPlaybook {
   const text = readText(path)
-  if (typeof text !== 'string') {
-    const loaded: LoadedPlaybook = {
+  if (typeof text !== 'string')
+    return withRecheckDisabled({
       file: path,
       source: '',
       diagnostics: [createFileDiagnostic(path, { severity: 'error', ...text })],
       locateFindings: findings => findings.map(finding => createFileDiagnostic(path, finding)),
-      recheckWithRules: () => loaded,
-    }
-    return loaded
-  }
+    })
   return readPlaybook(text, path, createLocalFileReader(dirname(path)), rules, setOptions)
 }
 
@@ -110,7 +107,7 @@ export function readPlaybook(
   const { root: written, problems: fromMerge } = brokenChain
     ? { problems: [brokenChain] }
     : mergeBases(files, read)
-  const { root, hostsFile, problems: fromHostsFile } = addListedHosts(written, joinedSource, read)
+  const { root, hostsFile, problems: fromHostsFile } = addInventoryHosts(written, joinedSource, read)
   const shape = root === undefined ? { problems: [] } : validatePlaybookAgainstSchema(root, joinedSource)
   const overlaps =
     root === undefined ? [] : [...checkOwnIdentity(root, files), ...checkInheritedAddresses(root, files)]
@@ -127,23 +124,11 @@ export function readPlaybook(
     locateInFiles(files, findHighlightRangeForKeyPath(root ?? written ?? EMPTY_NODE, finding.path), finding)
   if (shape.playbook === undefined) {
     const locateFindings = (findings: readonly Finding[]) => sortDiagnostics(findings.map(locateInPlaybook))
-    const diagnostics = sortDiagnostics(placed)
-    const loaded: LoadedPlaybook = {
-      file,
-      source,
-      diagnostics,
-      locateFindings,
-      recheckWithRules: () => loaded,
-    }
-    return loaded
+    return withRecheckDisabled({ file, source, diagnostics: sortDiagnostics(placed), locateFindings })
   }
   const { playbook } = shape
   const sources = new Sources(file, read, playbook.bundle)
-  const { topology, findings, placeOf } = resolvePlaybook(playbook, {
-    read,
-    sources,
-    given: setOptions,
-  })
+  const { topology, findings, placeOf } = resolvePlaybook(playbook, { read, sources, given: setOptions })
   const locateFindings = (laterFindings: readonly Finding[]) =>
     sortDiagnostics(
       laterFindings.map(finding => {
@@ -182,6 +167,11 @@ export function readPlaybook(
   return recheckWithRules(rules)
 }
 
+function withRecheckDisabled(unreadable: Omit<LoadedPlaybook, 'recheckWithRules'>): LoadedPlaybook {
+  const loaded: LoadedPlaybook = { ...unreadable, recheckWithRules: () => loaded }
+  return loaded
+}
+
 /** Converts a diagnostic to the form that plans store. The line number moves into the message. */
 function toFinding({ code, severity, message, help, file, line }: Diagnostic): Finding {
   const messageWithLine = `${basename(file)}:${line}: ${message}`
@@ -205,36 +195,29 @@ export function createLocalFileReader(directory: string): ReadLocal {
   return Object.assign(read, {
     hash: (name: string) => hashFile(resolvePath(name)),
     size: (name: string) => getFileSize(resolvePath(name)),
-    list: (folder: string) => listFolder(resolvePath(folder)),
-    tree: (folder: string) => listFolderTree(resolvePath(folder)),
+    list: (folder: string) => undefinedOnError(() => readdirSync(resolvePath(folder)).sort()) ?? [],
+    // No partial list after an error, because files missing from it would be taken for deleted.
+    tree: (folder: string) => undefinedOnError(() => listFolderTreeExceptGit(resolvePath(folder))),
   })
 }
 
-function getFileSize(path: string): number | undefined {
+function undefinedOnError<Result>(action: () => Result): Result | undefined {
   try {
-    const stat = statSync(path)
-    return stat.isFile() ? stat.size : undefined
+    return action()
   } catch {
     return undefined
   }
 }
 
-function listFolder(folder: string): readonly string[] {
-  try {
-    return readdirSync(folder).sort()
-  } catch {
-    return []
-  }
+function getFileSize(path: string): number | undefined {
+  const stat = undefinedOnError(() => statSync(path))
+  return stat?.isFile() ? stat.size : undefined
 }
 
 /** Maximum number of folder entries to list. One more than the 1000 allowed, so that too many can be detected. */
 const MAX_ENTRIES = 1001
 
-/**
- * Lists a folder recursively, except `.git`.
- * Returns undefined on any error, because files missing from a partial list would be taken for deleted.
- */
-function listFolderTree(folder: string): readonly TreeEntry[] | undefined {
+function listFolderTreeExceptGit(folder: string): readonly TreeEntry[] {
   const tree: TreeEntry[] = []
   const visit = (subfolder: string): void => {
     const entries = readdirSync(join(folder, subfolder), { withFileTypes: true })
@@ -249,21 +232,14 @@ function listFolderTree(folder: string): readonly TreeEntry[] | undefined {
       else tree.push({ name, kind: 'file', ...((statSync(path).mode & 0o100) !== 0 && { runs: true }) })
     }
   }
-  try {
-    visit('')
-    return tree
-  } catch {
-    return undefined
-  }
+  visit('')
+  return tree
 }
 
 /** Playbooks may not read files under `.git`, where CI systems store access tokens that a plan could then print. */
 function isInsideGitFolder(path: string): boolean {
-  try {
-    return realpathSync(path).toLowerCase().split(sep).includes('.git')
-  } catch {
-    return false
-  }
+  const realPath = undefinedOnError(() => realpathSync(path)) ?? ''
+  return realPath.toLowerCase().split(sep).includes('.git')
 }
 
 /** Maximum size of a file to upload. Hosts must be able to hash it within 30 seconds. */
@@ -293,12 +269,13 @@ function hashFile(path: string): { readonly sha256: string; readonly bytes: numb
 
 export function readText(
   path: string,
-  example = 'check the path; `runbook new` writes a first playbook',
+  helpIfMissing = 'check the path; `runbook new` writes a first playbook',
 ): string | UnlocatedProblem {
   const content = readFileBytes(path, playbookBytesMax)
   if (!(content instanceof Uint8Array)) {
     const { why, detail } = content
-    if (why === 'missing') return { code: 'RB0101', message: `there is no file '${path}'`, help: example }
+    if (why === 'missing')
+      return { code: 'RB0101', message: `there is no file '${path}'`, help: helpIfMissing }
     if (why === 'too big')
       return {
         code: 'RB0103',

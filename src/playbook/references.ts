@@ -22,7 +22,7 @@ function listHostReferences(playbook: Playbook): readonly HostReference[] {
     ...(dtr?.replicas ?? []).map(({ host }, i) => ({ path: ['dtr', 'replicas', i, 'host'], host })),
     ...list(registry?.hosts, 'registry', 'hosts'),
     ...(balancer?.kind === 'external'
-      ? [{ path: ['loadBalancer', 'host'], host: balancer.host }]
+      ? single(balancer.host, 'loadBalancer', 'host')
       : list(balancer?.hosts, 'loadBalancer', 'hosts')),
     ...single(backup?.to.host?.name, 'backup', 'to', 'host', 'name'),
     ...single(backup?.swarmHost, 'backup', 'swarmHost'),
@@ -38,11 +38,11 @@ export function validateHostReferences(playbook: Playbook, report: ReportFinding
   const groupNames = playbook.hostsFrom?.outputs ?? playbook.hostsFrom?.groups ?? []
   for (const { host, path } of references) {
     if (Object.hasOwn(playbook.hosts, host)) continue
-    const listed = references.filter(other => isSameList(other.path, path)).map(other => other.host)
+    const listed = references.filter(other => areInSameHostList(other.path, path)).map(other => other.host)
     const names = listed.length > 0 ? [...hostNames, ...groupNames] : hostNames
     report('RB0201', path, `no host '${host}' under 'hosts'`, suggestHost(host, names, listed))
   }
-  reportDuplicateHosts(playbook, report)
+  reportDuplicateHosts(references, report)
   reportWorkerRoleConflicts(playbook, report)
   validateSwarmSection(playbook, report)
   reportMembersListedAsAbsent(playbook, references, report)
@@ -52,9 +52,9 @@ export function validateHostReferences(playbook: Playbook, report: ReportFinding
 }
 
 /** True if both paths lead into one list of hosts. The managers, workers and replicas of a cluster count as one list. */
-function isSameList(...paths: readonly Path[]): boolean {
+function areInSameHostList(...paths: readonly Path[]): boolean {
   const [one, other] = paths.map(([section]) => (section === 'dtr' ? 'ucp' : section))
-  return one === other && paths.every(path => typeof path[2] === 'number')
+  return one === other && paths.every(([_section, _list, index]) => typeof index === 'number')
 }
 
 /** Says what to do about an unknown host. Names that are `listed` beside it already cannot be what was meant. */
@@ -66,20 +66,15 @@ export function suggestHost(host: string, names: readonly string[], listed: read
   return findClosestMatch(host, free) === undefined ? `${add}, ${suggestion}` : `${suggestion} If not, ${add}`
 }
 
-function reportDuplicateHosts(playbook: Playbook, report: ReportFinding): void {
-  const { ucp, swarm, registry, loadBalancer: balancer } = playbook
-  const hostLists: [Path, readonly string[]][] = [
-    [['ucp', 'managers'], ucp?.managers ?? []],
-    [['ucp', 'workers'], ucp?.workers ?? []],
-    [['swarm', 'managers'], swarm?.managers ?? []],
-    [['swarm', 'workers'], swarm?.workers ?? []],
-    [['registry', 'hosts'], registry?.hosts ?? []],
-    [['loadBalancer', 'hosts'], balancer === undefined || balancer.kind === 'external' ? [] : balancer.hosts],
-  ]
-  for (const [path, hosts] of hostLists)
-    for (const [i, host] of hosts.entries())
-      if (hosts.indexOf(host) < i)
-        report('RB0206', [...path, i], `host '${host}' appears twice in this list`, 'delete one of the two')
+function reportDuplicateHosts(references: readonly HostReference[], report: ReportFinding): void {
+  const listItems = references.filter(({ path }) => typeof path.at(-1) === 'number')
+  const seen = new Set<string>()
+  for (const { host, path } of listItems) {
+    const listAndHost = `${path.slice(0, -1).join('.')} ${host}`
+    if (seen.has(listAndHost))
+      report('RB0206', path, `host '${host}' appears twice in this list`, 'delete one of the two')
+    seen.add(listAndHost)
+  }
 }
 
 const MIN_HIGHLY_AVAILABLE_REPLICAS = 3
@@ -136,13 +131,10 @@ function reportMembersListedAsAbsent(
 function reportInvalidJumpHosts({ hosts }: Playbook, report: ReportFinding): void {
   for (const [name, { jump }] of Object.entries(hosts)) {
     const path = ['hosts', name, 'jump']
-    if (jump !== undefined && !Object.hasOwn(hosts, jump))
-      report(
-        'RB0202',
-        path,
-        `the jump host '${jump}' is not defined`,
-        suggestHost(jump, Object.keys(hosts), [name]),
-      )
+    if (jump !== undefined && !Object.hasOwn(hosts, jump)) {
+      const help = suggestHost(jump, Object.keys(hosts), [name])
+      report('RB0202', path, `the jump host '${jump}' is not defined`, help)
+    }
     const cycle = findJumpCycle(name, hosts)
     if (cycle === undefined) continue
     const message = `the jump hosts of '${name}' form a cycle: ${cycle.join(' → ')}`

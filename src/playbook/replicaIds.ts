@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto'
+import { sha256Hex } from '../plan/canonical.ts'
 import type { HostName } from '../plan/step.ts'
 
 /** Returns each DTR replica's id. Unless the playbook sets one, it is a hash of the playbook name and the host name. */
@@ -13,15 +13,11 @@ export function assignReplicaIds(
     ids.set(host, id)
     taken.add(id)
   }
-  for (const host of [...new Set(replicas.map(replica => replica.host))].sort()) {
-    if (ids.has(host)) continue
-    for (let attempt = 0; ; attempt++) {
-      const id = createHash('sha256').update(`${playbook}\0${host}\0${attempt}`).digest('hex').slice(0, 12)
-      if (taken.has(id)) continue
-      ids.set(host, id)
+  for (const host of replicas.map(replica => replica.host).sort())
+    for (let attempt = 0; !ids.has(host); attempt++) {
+      const id = sha256Hex(`${playbook}\0${host}\0${attempt}`).slice(0, 12)
+      if (!taken.has(id)) ids.set(host, id)
       taken.add(id)
-      break
     }
-  }
   return ids
 }

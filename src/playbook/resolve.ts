@@ -1,6 +1,7 @@
 import { type Finding, createFinding } from '../findings/finding.ts'
+import { mapValues } from '../plan/collections.ts'
 import type { Host, HostName, Json } from '../plan/step.ts'
-import type { FactSpec as WrittenFact, Playbook, SshDefaults } from './generated/schema.gen.ts'
+import type { FactSpec as WrittenFact, Playbook } from './generated/schema.gen.ts'
 import { type LocalFileKind, inspectLocalFile, type LocalFile } from './localFile.ts'
 import { withoutNfsNegativeCache } from './nfsOptions.ts'
 import type { Path } from './placed.ts'
@@ -51,11 +52,7 @@ export function resolvePlaybook(
     if (problem !== undefined) report(problem.code, path, problem.message, problem.help)
     return pinned
   }
-  const ssh = playbook.ssh ?? {}
-  const loadBalancer =
-    playbook.loadBalancer === undefined
-      ? undefined
-      : buildLoadBalancerSpec(playbook.loadBalancer, playbook.hosts)
+  const loadBalancer = playbook.loadBalancer && buildLoadBalancerSpec(playbook.loadBalancer, playbook.hosts)
   const roles = resolveRoles(playbook)
   const ucp = resolveUcp(playbook, roles, loadBalancer, pin, report)
   const swarm = buildSwarmSpec(playbook, roles)
@@ -73,10 +70,10 @@ export function resolvePlaybook(
     hosts: Object.fromEntries(
       Object.keys(playbook.hosts)
         .sort()
-        .map(name => [name, resolveHost(name, playbook, ssh, roles, report)]),
+        .map(name => [name, resolveHost(name, playbook, roles, report)]),
     ),
     roles,
-    ssh: buildSshSpec(playbook, ssh),
+    ssh: buildSshSpec(playbook),
     docker: resolveDocker(playbook, roles, pin),
     ...(ucp !== undefined && { ucp }),
     ...(swarm !== undefined && { swarm }),
@@ -100,9 +97,7 @@ export function resolvePlaybook(
     ...(playbook.support !== undefined && { support: resolveSupport(playbook.support, report) }),
     ...(vars !== undefined && { vars }),
     ...(hostVars !== undefined && { hostVars }),
-    ...(facts !== undefined && {
-      facts: Object.fromEntries(Object.entries(facts).map(([name, fact]) => [name, buildFactSpec(fact)])),
-    }),
+    ...(facts !== undefined && { facts: mapValues(facts, buildFactSpec) }),
     ...(steps !== undefined && { steps: customSteps }),
     ...(services.length > 0 && { services }),
   }
@@ -143,10 +138,10 @@ function resolveRoles({ hosts, ucp, swarm, dtr, registry, loadBalancer }: Playbo
 
 const DEFAULT_CONNECT_SECONDS = 15
 
-function buildSshSpec(playbook: Playbook, ssh: SshDefaults): SshSpec {
+function buildSshSpec({ hosts, ssh = {} }: Playbook): SshSpec {
   const unsetKeysByHost = new Map<HostName, ('user' | 'port')[]>()
-  for (const name of Object.keys(playbook.hosts).sort()) {
-    const settings = { ...ssh, ...playbook.hosts[name] }
+  for (const name of Object.keys(hosts).sort()) {
+    const settings = { ...ssh, ...hosts[name] }
     const unsetKeys = (['user', 'port'] as const).filter(key => settings[key] === undefined)
     if (unsetKeys.length > 0) unsetKeysByHost.set(name, unsetKeys)
   }
@@ -160,14 +155,9 @@ function buildSshSpec(playbook: Playbook, ssh: SshDefaults): SshSpec {
   }
 }
 
-function resolveHost(
-  name: HostName,
-  playbook: Playbook,
-  ssh: SshDefaults,
-  roles: Roles,
-  report: ReportFinding,
-): Host {
-  const host = playbook.hosts[name] ?? { address: '' }
+function resolveHost(name: HostName, playbook: Playbook, roles: Roles, report: ReportFinding): Host {
+  const { hosts, ssh = {} } = playbook
+  const host = hosts[name] ?? { address: '' }
   const password = host.password ?? ssh.password
   const identityFile = host.identityFile ?? ssh.identityFile
   const mode = host.sudo ?? ssh.sudo ?? 'none'

@@ -1,3 +1,4 @@
+import { mapValues } from '../plan/collections.ts'
 import type { StoreAddress } from '../plan/step.ts'
 import type { BackupSection, BackupTarget, Bucket, ResticSection } from './generated/schema.gen.ts'
 import type { ReadLocal } from './localFile.ts'
@@ -39,7 +40,7 @@ function buildResticSpec(section: ResticSection, spool: string, read: ReadLocal)
   return {
     repository: isSecretReference ? { secret: repository } : repository,
     password: { secret: password },
-    env: Object.fromEntries(Object.entries(env).map(([name, secret]) => [name, { secret }])),
+    env: mapValues(env, secret => ({ secret })),
     options,
     mayDelete: prune,
     folder: `${spool}/.restic`,

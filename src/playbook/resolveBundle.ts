@@ -16,19 +16,17 @@ export interface BundleList {
 
 /** Reads the manifest of an offline bundle. A missing or truncated file is an error only if a step needs that file. */
 export function resolveBundle(folder: string, read: ReadLocal, store?: StoreAddress): BundleSpec {
-  const name = `${folder.replace(/\/+$/, '')}/${BUNDLE_LIST}`
+  const inBundle = (file: string): string => `${folder.replace(/\/+$/, '')}/${file}`
+  const name = inBundle(BUNDLE_LIST)
   const location = { folder, ...(store && { store }) }
   const emptyBundle = { ...location, archives: [], packages: [] }
   const content = read(name)
-  if (typeof content === 'string')
-    return {
-      ...emptyBundle,
-      unusable: `${name} ${content === 'missing' ? 'is not there' : 'cannot be read'}`,
-    }
+  if (content === 'missing') return { ...emptyBundle, unusable: `${name} is not there` }
+  if (typeof content === 'string') return { ...emptyBundle, unusable: `${name} cannot be read` }
   const list = parseBundleManifest(decodeText(content))
   if (list === undefined) return { ...emptyBundle, unusable: `${name} is no list of \`runbook bundle\`` }
   const checkSize = <Entry extends BundledFile>(entry: Entry): Entry => {
-    const file = `${folder.replace(/\/+$/, '')}/${entry.file}`
+    const file = inBundle(entry.file)
     const bytes = read.size?.(file)
     const located = { ...entry, file }
     if (bytes === undefined) return store ? located : { ...located, wrong: 'is not there' }
@@ -47,12 +45,9 @@ export function parseBundleManifest(text: string): BundleList | undefined {
   }
   if (!isObject(list) || list['format'] !== 'runbook.bundle/1') return undefined
   const { archives, packages } = list
-  const isValid =
-    Array.isArray(archives) &&
-    archives.every(isBundledImageArchive) &&
-    Array.isArray(packages) &&
-    packages.every(isPackage)
-  return isValid ? { format: 'runbook.bundle/1', archives, packages } : undefined
+  if (!Array.isArray(archives) || !archives.every(isBundledImageArchive)) return undefined
+  if (!Array.isArray(packages) || !packages.every(isPackage)) return undefined
+  return { format: 'runbook.bundle/1', archives, packages }
 }
 
 /** True for a valid manifest entry whose path stays inside the bundle folder. */

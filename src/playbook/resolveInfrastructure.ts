@@ -58,27 +58,26 @@ export function buildLoadBalancerSpec(
       : buildVirtualIpSpec(section.address, section.hosts, hosts)
   // Listen on `::` if the virtual IP is IPv6, because the load balancer's default wildcard covers only IPv4.
   const wildcardBind = address?.ip.includes(':') ? '::' : '*'
-  const resolve = (
+  const resolveFrontend = (
     frontend: DtrFrontendSpec,
-    sparePort: number,
-    others: readonly (DtrFrontendSpec | undefined)[],
+    fallbackPort: number,
+    ...prioritized: readonly (DtrFrontendSpec | undefined)[]
   ): Frontend => {
     const { name, bind = wildcardBind, servedBy } = frontend
-    const isHttpsTaken = others.some(
-      other =>
-        other !== undefined &&
-        (other.port ?? 443) === 443 &&
-        (section.kind === 'external' ? other.name === name : (other.bind ?? wildcardBind) === bind),
+    const sharesAddress = (other: DtrFrontendSpec): boolean =>
+      section.kind === 'external' ? other.name === name : (other.bind ?? wildcardBind) === bind
+    const isHttpsTaken = prioritized.some(
+      other => other && (other.port ?? 443) === 443 && sharesAddress(other),
     )
-    const port = frontend.port ?? (isHttpsTaken ? sparePort : 443)
+    const port = frontend.port ?? (isHttpsTaken ? fallbackPort : 443)
     return { bind, name, port, ...(servedBy && { servedBy }) }
   }
   // A registry's port is part of the name of every image, so UCP makes way.
   const { ucp, dtr, registry } = section
   const frontends = {
-    ...(ucp !== undefined && { ucp: resolve(ucp, 8443, [dtr, registry]) }),
-    ...(dtr !== undefined && { dtr: resolve(dtr, 443, []) }),
-    ...(registry !== undefined && { registry: resolve(registry, 5000, [dtr]) }),
+    ...(ucp !== undefined && { ucp: resolveFrontend(ucp, 8443, dtr, registry) }),
+    ...(dtr !== undefined && { dtr: resolveFrontend(dtr, 443) }),
+    ...(registry !== undefined && { registry: resolveFrontend(registry, 5000, dtr) }),
   }
   if (section.kind !== 'external')
     return { kind: section.kind, hosts: section.hosts, ...(address && { address }), ...frontends }

@@ -33,9 +33,9 @@ export function resolveStacks(
     })
     const files = loaded.length === stack.files.length ? loaded : []
     const folder = dirname(stack.files[0] ?? '')
-    const named = files.map(({ text }) => listNamedPaths(text, variables))
-    const envFiles = [...new Set(named.flatMap(([paths = []]) => paths))]
-    const given = Object.entries(stack.variables ?? {}).flatMap(([key, text]) => {
+    const envAndConfigPathsByFile = files.map(({ text }) => listNamedPaths(text, variables))
+    const envFiles = [...new Set(envAndConfigPathsByFile.flatMap(([envPaths = []]) => envPaths))]
+    const setOptionsByVariable = Object.entries(stack.variables ?? {}).flatMap(([key, text]) => {
       const used = [...text.matchAll(/\$\{\{\s*vars\.(\w+)\s*\}\}/g)].map(([, one]) => one)
       const usedAssignments = assignments.filter(assignment => used.includes(assignment.split('=')[0]))
       return usedAssignments.length > 0 ? [[key, usedAssignments] as const] : []
@@ -49,7 +49,7 @@ export function resolveStacks(
       name,
       files,
       namedFiles: Object.fromEntries(
-        named.flat(2).map((path): [string, NamedFile] => {
+        envAndConfigPathsByFile.flat(2).map((path): [string, NamedFile] => {
           const kind = envFiles.includes(path) ? 'env' : 'config'
           const file = readTextFile(isAbsolute(path) ? path : join(folder, path), read, kind)
           return [path, 'text' in file ? file : { unusable: file.message }]
@@ -61,7 +61,7 @@ export function resolveStacks(
       secrets: mapValues(stack.secrets ?? {}, toReference),
       logins: mapValues(stack.logins ?? {}, login => ({ ...login, password: toReference(login.password) })),
       timeoutSeconds: stack.timeoutSeconds ?? 900,
-      ...(given.length > 0 && { given: Object.fromEntries(given) }),
+      ...(setOptionsByVariable.length > 0 && { given: Object.fromEntries(setOptionsByVariable) }),
       ...(stack.beforeRelease && { beforeRelease }),
       ...(stack.volumes && { volumes: stack.volumes }),
       ...(stack.keep && { keep: stack.keep }),

@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer'
+import { getOwn } from '../plan/collections.ts'
 import { toUtf8 } from '../plan/encoding.ts'
 import { MAX_STEPS, STEPS_PER_INCLUDE } from '../plan/limits.ts'
 import { findClosestMatch } from '../plan/nearest.ts'
@@ -54,8 +55,8 @@ export function createStepContext(
   }
   const copy = (file: string, path: Path): LocalFile => {
     const content = read(file)
-    const isSent = typeof content === 'string' ? content === 'too big' : !isUtf8(content)
-    const sum = isSent ? read.hash?.(file) : undefined
+    const isLargeOrBinary = typeof content === 'string' ? content === 'too big' : !isUtf8(content)
+    const sum = isLargeOrBinary ? read.hash?.(file) : undefined
     return sum === undefined ? text(file, path).pinned : { file, ...sum }
   }
   const warnAboutCrlf: StepContext['warnAboutCrlf'] = (file, path, isForLinux) => {
@@ -67,11 +68,8 @@ export function createStepContext(
     report('RB0219', path, message, 'save it with LF line ends')
   }
   const listMatchingFiles: StepContext['listMatchingFiles'] = name => {
-    const values = [
-      playbook,
-      sources.listContents(),
-      given.map(assignment => assignment.replace(/^.*?=/, '')),
-    ]
+    const setOptionValues = given.map(assignment => assignment.replace(/^.*?=/, ''))
+    const values = [playbook, sources.listContents(), setOptionValues]
     // Guess which files the path can refer to, by putting each of the playbook's strings in place of its `${{ … }}` expression.
     // Leave out files that must not be copied, such as private keys.
     const named = findExistingFilesByFillingPathTemplate(name, values, read).filter(
@@ -171,19 +169,20 @@ function resolveStep(
   const groupHosts = new Set(inherited.hosts)
   const hosts = wanted.filter(host => groupHosts.has(host))
   context.services.push(...resolveServices(used?.services, path, hosts, context))
-  const here = { ...(before !== undefined && { before }), ...(after !== undefined && { after }), hosts }
-  const { literalActions: written, expressionActions: whole } = splitLiteralAndExpressionActions(step)
-  for (const { kind, keys } of whole)
+  const placement = { ...(before !== undefined && { before }), ...(after !== undefined && { after }), hosts }
+  const { literalActions, expressionActions } = splitLiteralAndExpressionActions(step)
+  for (const { kind, keys } of expressionActions)
     if (!WHOLE_EXPRESSION.test(keys)) {
       const message = `'${formatKeyPath([...path, kind])}' should be a map, but is a string`
       const example = formatInlineYaml(findSchemaAt(['steps', 0, kind], {})?.examples?.[0])
       context.report('RB0121', [...path, kind], message, `write its keys out, as in ${example}`)
     }
   const files = resolveFilesRelativeTo(inherited.within.at(-1), context)
-  const folder = written.file?.source === undefined ? undefined : files.tree(written.file.source)
+  const { file } = literalActions
+  const folder = file?.source === undefined ? undefined : files.tree(file.source)
   const base: Omit<StepSpec, 'actions'> = {
     name,
-    ...here,
+    ...placement,
     ...(when !== undefined && { when }),
     ...(forEach !== undefined && { forEach }),
     ...(risk !== undefined && { risk }),
@@ -194,15 +193,15 @@ function resolveStep(
   }
   const isPlainFile = uses !== undefined && (before ?? after ?? atOnce ?? mayFail ?? drain) === undefined
   const mayFollowServices = isPlainFile && inherited.mayFollowServices !== false
-  const inner = { ...inherited, ...here, group: name, within, mayFollowServices }
+  const inner = { ...inherited, ...placement, group: name, within, mayFollowServices }
   const cleanup = resolveCleanupSteps(step, path, inner, context)
-  const hasSingleAction = Object.keys(written).filter(isActionKey).length === 1
-  if (folder !== undefined && written.file !== undefined && hasSingleAction)
-    return expandFolderCopy({ ...base, actions: [] }, written.file, folder, path, files, context.report)
+  const hasSingleAction = Object.keys(literalActions).filter(isActionKey).length === 1
+  if (folder !== undefined && file !== undefined && hasSingleAction)
+    return expandFolderCopy({ ...base, actions: [] }, file, folder, path, files, context.report)
   return {
     ...base,
-    actions: resolveStepActions(written, path, files),
-    ...(whole.length > 0 && { whole }),
+    actions: resolveStepActions(literalActions, path, files),
+    ...(expressionActions.length > 0 && { whole: expressionActions }),
     ...(steps !== undefined && {
       steps: [
         ...steps.map((child, i) => resolveStep(child, [...path, 'steps', i], inner, context)),
@@ -298,7 +297,7 @@ function expandHostsAndRoles(
 ): readonly HostName[] {
   const hosts = hostsAndRoles.flatMap((name, i) => {
     if (hostNames.includes(name)) return [name]
-    const roleHosts = Object.hasOwn(roles, name) ? roles[name] : undefined
+    const roleHosts = getOwn(roles, name)
     if (roleHosts !== undefined) return roleHosts
     const validNames = [...hostNames, ...Object.keys(roles)]
     const help = suggestHost(name, validNames, hostsAndRoles)

@@ -1,3 +1,4 @@
+import { getOwn } from '../plan/collections.ts'
 import { suggestName } from '../plan/nearest.ts'
 import type { ReportFinding } from './problem.ts'
 import type { SupportOverride, SupportedProduct } from './topology.ts'
@@ -20,7 +21,7 @@ export function resolveSupport(
   return Object.entries(dates).flatMap(([key, ends]) => {
     const path = ['support', key]
     const [, name = '', line] = /^([a-z]+) +(\d+(?:\.\d+)?)(?:\.x)?$/i.exec(key.trim()) ?? []
-    const product = Object.hasOwn(products, name.toLowerCase()) ? products[name.toLowerCase()] : undefined
+    const product = getOwn(products, name.toLowerCase())
     if (product === undefined || line === undefined) {
       const productNames = Object.keys(products).map(productName => productName.toUpperCase())
       const help =

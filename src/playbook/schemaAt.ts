@@ -46,18 +46,18 @@ export function findSchemaAt(
   let node: SchemaNode | undefined = rootSchema
   let value = data
   for (const step of path) {
-    if (typeof step === 'number') node = resolveSchemaRef(node?.items, rootSchema)
-    else {
-      const additional: boolean | SchemaNode | undefined = node?.additionalProperties
-      node = resolveSchemaRef(
-        node?.properties?.[step] ?? (typeof additional === 'object' ? additional : undefined),
-        rootSchema,
-      )
-    }
+    node = resolveSchemaRef(findChildSchema(node, step), rootSchema)
     value = getPropertyIfObject(value, step)
     node = selectSchemaVariantByKind(node, value)
   }
   return node
+}
+
+/** Returns the schema of a list's item or of a map's member. It may be a reference. */
+export function findChildSchema(node: SchemaNode | undefined, key: string | number): SchemaNode | undefined {
+  if (typeof key === 'number') return node?.items
+  const { properties, additionalProperties: others } = node ?? {}
+  return properties?.[key] ?? (typeof others === 'object' ? others : undefined)
 }
 
 export function listAllowedKindValues(section: SchemaNode | undefined): readonly string[] {

@@ -59,28 +59,29 @@ export function checkOwnIdentity(merged: LocatedNode, files: PlaybookFiles): rea
     if (name !== undefined && name === getText(root, 'name'))
       problems.push(report(['name'], `'${name}' is also the name`, 'give each environment its own name'))
     const help = 'give each environment its own machines; only a jump host outside the cluster may be shared'
-    const basePort = bases.slice(i).map(one => one.root && getText(one.root, 'ssh', 'port'))
-    const baseMachines = listMachines(root, basePort.find(Boolean))
-    for (const [host, machine] of listMachines(merged, getText(merged, 'ssh', 'port'))) {
-      const [twin] = baseMachines.find(([, other]) => other === machine) ?? []
+    const portsAlongChain = bases.slice(i).map(one => one.root && getText(one.root, 'ssh', 'port'))
+    const baseRoutes = listSshRoutes(root, portsAlongChain.find(Boolean))
+    for (const { host, route } of listSshRoutes(merged, getText(merged, 'ssh', 'port'))) {
+      const twin = baseRoutes.find(other => other.route === route)?.host
       if (twin !== undefined && !isOnlyJumpHost(merged, host))
         problems.push(report(['hosts', host, 'address'], `'${host}' has the address of host '${twin}'`, help))
     }
-    const shared = listHostGroups(own).find(group => listHostGroups(base).includes(group))
-    if (shared !== undefined) problems.push(report(['hostsFrom'], "'hostsFrom' names the hosts", help))
+    const sharesGroup = listInventoryGroupIds(own).some(id => listInventoryGroupIds(base).includes(id))
+    if (sharesGroup) problems.push(report(['hostsFrom'], "'hostsFrom' names the hosts", help))
     return problems
   })
 }
 
-/** Lists each host with the route that identifies its machine. */
-function listMachines(root: LocatedNode, defaultPort = '22'): readonly (readonly [string, string])[] {
-  const getAddress = (name = ''): string | undefined =>
-    (getText(root, 'hosts', name, 'address') ?? getText(root, 'hosts', name))?.toLowerCase()
-  const getJump = (name: string): string | undefined => getText(root, 'hosts', name, 'jump')
-  const getPort = (name: string): string => getText(root, 'hosts', name, 'port') ?? defaultPort
-  return listHostNames(root)
-    .filter(name => getAddress(name) !== undefined)
-    .map(name => [name, [getAddress(getJump(name)), getAddress(name), getPort(name)].join(' ')])
+/** Two hosts with the same route are the same machine. */
+function listSshRoutes(root: LocatedNode, defaultPort = '22'): readonly { host: string; route: string }[] {
+  const getAddress = (host = ''): string | undefined =>
+    (getText(root, 'hosts', host, 'address') ?? getText(root, 'hosts', host))?.toLowerCase()
+  const hostsWithAddress = listHostNames(root).filter(host => getAddress(host) !== undefined)
+  return hostsWithAddress.map(host => {
+    const jumpAddress = getAddress(getText(root, 'hosts', host, 'jump'))
+    const port = getText(root, 'hosts', host, 'port') ?? defaultPort
+    return { host, route: [jumpAddress, getAddress(host), port].join(' ') }
+  })
 }
 
 /** True for a host through which others are reached, and which is no member of the cluster. */
@@ -95,13 +96,13 @@ function listHostNames(root: LocatedNode): readonly string[] {
   return [...(getNodeAt(root, ['hosts'])?.members?.keys() ?? [])]
 }
 
-/** Lists the outputs or groups of `hostsFrom`, each with the whole path of its file. */
-function listHostGroups({ root, file }: PlaybookFile): readonly string[] {
-  const section = root && getNodeAt(root, ['hostsFrom'])
-  if (section === undefined) return []
-  const path = resolve(dirname(file), getText(section, 'file') ?? '')
-  const groups = getNodeAt(section, ['outputs']) ?? getNodeAt(section, ['groups'])
-  return (groups?.items ?? []).map(group => `${path} ${getText(group)}`)
+function listInventoryGroupIds({ root, file }: PlaybookFile): readonly string[] {
+  const hostsFrom = root && getNodeAt(root, ['hostsFrom'])
+  if (hostsFrom === undefined) return []
+  const inventoryPath = resolve(dirname(file), getText(hostsFrom, 'file') ?? '')
+  const toIdUniqueAcrossFiles = (group: LocatedNode): string => `${inventoryPath} ${getText(group)}`
+  const groups = getNodeAt(hostsFrom, ['outputs']) ?? getNodeAt(hostsFrom, ['groups'])
+  return (groups?.items ?? []).map(toIdUniqueAcrossFiles)
 }
 
 function getText(root: LocatedNode, ...path: Path): string | undefined {

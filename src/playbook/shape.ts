@@ -1,4 +1,4 @@
-import { getOrCompute } from '../plan/cached.ts'
+import { groupByKey } from '../plan/collections.ts'
 import { helpForAnsibleList, helpForAnsibleKey } from './ansibleWords.ts'
 import { PLAINTEXT_SECRET_CODE } from './diagnostic.ts'
 import { formatInlineYaml } from './inlineYaml.ts'
@@ -21,6 +21,7 @@ import { expandShortForms } from './shortForms.ts'
 import {
   allowsText,
   describeValueType,
+  type InvalidValue,
   suggestChoice,
   suggestFixForWrongType,
   describeSchemaType,
@@ -77,10 +78,10 @@ export function describeSchemaErrors(
   source: string,
   fileKind: FileKind = playbookKind,
 ): { readonly problems: readonly Problem[]; readonly hasValidTypes: boolean } {
+  const describe = (error: SchemaProblem): Problem =>
+    describeSchemaError(error, collectSchemaErrorDetails(error, root, source, fileKind), fileKind)
   return {
-    problems: dropRedundantErrors(errors)
-      .slice(0, problemsMax)
-      .map(error => describeSchemaError(error, root, source, fileKind)),
+    problems: dropRedundantErrors(errors).slice(0, problemsMax).map(describe),
     hasValidTypes: errors.every(error => TYPE_PRESERVING_KEYWORDS.has(error.keyword)),
   }
 }
@@ -111,41 +112,29 @@ function declaresNothingToInstall(playbook: unknown): boolean {
 
 /** Keeps one schema error per mistake. For example, a misspelt key is not also reported as a missing key. */
 function dropRedundantErrors(errors: readonly SchemaProblem[]): readonly SchemaProblem[] {
-  const unknownKeysByPath = new Map<string, string[]>()
-  const pathsWithoutKind = new Set<string>()
-  const mistypedPaths = new Set<string>()
-  for (const error of errors) {
-    if (error.keyword === 'additionalProperties')
-      getOrCompute(unknownKeysByPath, error.instancePath, () => []).push(
-        String(error.params['additionalProperty']),
-      )
-    if (error.keyword === 'required' && error.params['missingProperty'] === 'kind')
-      pathsWithoutKind.add(error.instancePath)
-    if (error.keyword === 'type') mistypedPaths.add(error.instancePath)
-  }
-  const dependent = errors.find(candidate => candidate.keyword === 'dependentRequired')
+  const ofKeyword = (wanted: string) => errors.filter(({ keyword }) => keyword === wanted)
+  const getPath = ({ instancePath }: SchemaProblem): string => instancePath
+  const unknownKeyErrorsByPath = groupByKey(ofKeyword('additionalProperties'), getPath)
+  const missingKindErrors = ofKeyword('required').filter(({ params }) => params['missingProperty'] === 'kind')
+  const pathsWithoutKind = new Set(missingKindErrors.map(getPath))
+  const mistypedPaths = new Set(ofKeyword('type').map(getPath))
+  const [firstDependencyError] = ofKeyword('dependentRequired')
+  const isMissingKeyMisspelt = ({ instancePath, params }: SchemaProblem): boolean =>
+    (unknownKeyErrorsByPath.get(instancePath) ?? [])
+      .map(error => String(error.params['additionalProperty']))
+      .some(key => findClosestMatch(key, [String(params['missingProperty'])]) !== undefined)
   return errors.filter(error => {
     if (error.keyword === 'propertyNames') return false
-    if (error.keyword !== 'type' && mistypedPaths.has(error.instancePath)) return false
+    if (mistypedPaths.has(error.instancePath)) return error.keyword === 'type'
     if (error.keyword === 'discriminator') return !pathsWithoutKind.has(error.instancePath)
-    if (error.keyword === 'dependentRequired') {
-      if (dependent !== error) return false
-    } else if (error.keyword !== 'required') return true
-    const missing = String(error.params['missingProperty'])
-    return !(unknownKeysByPath.get(error.instancePath) ?? []).some(
-      key => findClosestMatch(key, [missing]) !== undefined,
-    )
+    if (error.keyword === 'dependentRequired')
+      return error === firstDependencyError && !isMissingKeyMisspelt(error)
+    return error.keyword === 'required' ? !isMissingKeyMisspelt(error) : true
   })
 }
 
-function describeSchemaError(
-  error: SchemaProblem,
-  root: LocatedNode,
-  source: string,
-  fileKind: FileKind,
-): Problem {
-  const invalidValue = collectSchemaErrorDetails(error, root, source, fileKind)
-  const { path, schema, subject, value, range, sourceText, exampleHint } = invalidValue
+function describeSchemaError(error: SchemaProblem, invalidValue: InvalidValue, fileKind: FileKind): Problem {
+  const { root, path, schema, subject, value, range } = invalidValue
   switch (error.keyword) {
     case 'additionalProperties': {
       const key = String(error.params['additionalProperty'])
@@ -169,25 +158,8 @@ function describeSchemaError(
         range,
       }
     }
-    case 'type': {
-      const isScalar = typeof value === 'number' || typeof value === 'boolean'
-      if (isScalar && schema?.pattern?.startsWith(secretPattern) === true)
-        return createPlaintextSecretProblem(subject, exampleHint, range)
-      const wanted = String(error.params['type'])
-      // Quotes do not help a number such as the version 3.7, whose text would have an invalid format.
-      const isBadText = isScalar && !allowsText(schema, sourceText)
-      return {
-        code: 'RB0121',
-        message: `${subject} should be ${describeSchemaType(wanted)}, but is ${describeValueType(value)}`,
-        help: schema?.enum
-          ? suggestChoice(isScalar ? sourceText : '', schema.enum.map(String))
-          : isBadText
-            ? describeFormat(invalidValue)
-            : (helpForAnsibleList(path, value) ??
-              suggestFixForWrongType(wanted, invalidValue, fileKind.schema)),
-        range: shortenHighlightOfLongCollection(range, value),
-      }
-    }
+    case 'type':
+      return describeTypeError(String(error.params['type']), invalidValue, fileKind.schema)
     case 'discriminator':
     case 'enum': {
       const isTag = error.keyword === 'discriminator'
@@ -215,16 +187,23 @@ function describeSchemaError(
   }
 }
 
-/** A value that failed schema validation, with the details needed to build its error message. */
-interface InvalidValue {
-  readonly root: LocatedNode
-  readonly path: Path
-  readonly schema: ReturnType<typeof findSchemaAt>
-  readonly subject: string
-  readonly value: unknown
-  readonly range: Range
-  readonly sourceText: string
-  readonly exampleHint: string
+function describeTypeError(wantedType: string, invalidValue: InvalidValue, rootSchema: Schema): Problem {
+  const { path, schema, subject, value, range, sourceText } = invalidValue
+  const isScalar = typeof value === 'number' || typeof value === 'boolean'
+  const wantsSecretReference = schema?.pattern?.startsWith(secretPattern) === true
+  if (isScalar && wantsSecretReference) return createPlaintextSecretProblem(invalidValue)
+  const suggestFix = (): string => {
+    if (schema?.enum) return suggestChoice(isScalar ? sourceText : '', schema.enum.map(String))
+    // Quotes do not help a number such as the version 3.7, whose text would have an invalid format.
+    if (isScalar && !allowsText(schema, sourceText)) return describeFormat(invalidValue)
+    return helpForAnsibleList(path, value) ?? suggestFixForWrongType(wantedType, invalidValue, rootSchema)
+  }
+  return {
+    code: 'RB0121',
+    message: `${subject} should be ${describeSchemaType(wantedType)}, but is ${describeValueType(value)}`,
+    help: suggestFix(),
+    range: shortenHighlightOfLongCollection(range, value),
+  }
 }
 
 function collectSchemaErrorDetails(
@@ -263,7 +242,7 @@ function describeConstraintError(error: SchemaProblem, invalidValue: InvalidValu
         }
       }
       if (String(error.params['pattern']).startsWith(secretPattern))
-        return createPlaintextSecretProblem(subject, exampleHint, range)
+        return createPlaintextSecretProblem(invalidValue)
       return {
         code: 'RB0125',
         message: `${subject} has an invalid format: '${sourceText.replace(/^(['"])(.*)\1$/, '$2')}'`,
@@ -315,7 +294,7 @@ function describeFormat({ schema, value, exampleHint }: InvalidValue): string {
   return `${firstSentence(schema?.description ?? '')}${exampleHint}`.trim()
 }
 
-function createPlaintextSecretProblem(subject: string, exampleHint: string, range: Range): Problem {
+function createPlaintextSecretProblem({ subject, exampleHint, range }: InvalidValue): Problem {
   return {
     code: PLAINTEXT_SECRET_CODE,
     message: `${subject} must be a reference to a secret, not the secret itself`,
@@ -356,16 +335,13 @@ export function firstSentence(text: string): string {
 
 /** Converts a JSON pointer into a path, using the data to distinguish array indexes from keys. */
 function parseJsonPointer(pointer: string, root: LocatedNode): Path {
-  let node: LocatedNode | undefined = root
-  return pointer
-    .split('/')
-    .slice(1)
-    .map(segment => {
-      const key = segment.replaceAll('~1', '/').replaceAll('~0', '~')
-      const isIndex = node?.items !== undefined
-      node = isIndex ? node?.items?.[Number(key)] : node?.members?.get(key)?.node
-      return isIndex ? Number(key) : key
-    })
+  const path: (string | number)[] = []
+  for (const segment of pointer.split('/').slice(1)) {
+    const key = segment.replaceAll('~1', '/').replaceAll('~0', '~')
+    const isInList = getNodeAt(root, path)?.items !== undefined
+    path.push(isInList ? Number(key) : key)
+  }
+  return path
 }
 
 /** Formats a path such as 'dtr.replicas[1].host'. */

@@ -1,8 +1,8 @@
-import { type LocatedNode, withItems, withMembers } from './placed.ts'
-import { playbookSchema, resolveSchemaRef, type SchemaNode } from './schemaAt.ts'
+import { type LocatedNode, mapMembers, withItems } from './placed.ts'
+import { findChildSchema, playbookSchema, resolveSchemaRef, type SchemaNode } from './schemaAt.ts'
 
 /** Definitions of the schema whose map may be written as the value of one key: `m1: 192.0.2.11`, `package: nginx`. */
-export const SHORT_MAPS: { readonly [definition: string]: string } = {
+export const IMPLIED_KEY_BY_SCHEMA: { readonly [definition: string]: string } = {
   host: 'address',
   replica: 'host',
   frontend: 'name',
@@ -18,7 +18,7 @@ export const SHORT_MAPS: { readonly [definition: string]: string } = {
 }
 
 /** Keys, after their definition, whose list may be written as its only item: `hosts: web`. */
-export const SHORT_LISTS = [
+export const LISTS_ALLOWING_BARE_ITEM = [
   ...['host.roles', 'step.hosts', 'step.onChange', 'packageAction.names'],
   ...['ownService.hosts', 'ownService.unit', 'ownService.packages'],
 ]
@@ -36,35 +36,34 @@ export function expandShortForms(
   place = '',
 ): LocatedNode {
   const name = schema.$ref?.replace('#/$defs/', '') ?? place
-  const { properties, additionalProperties, items, oneOf } = resolveSchemaRef(schema) ?? {}
+  const resolvedSchema = resolveSchemaRef(schema)
+  const { items, oneOf } = resolvedSchema ?? {}
   if (oneOf !== undefined) return oneOf.reduce((node, variant) => expandShortForms(node, variant), written)
-  const node = wrapShortForm(written, name)
+  const node = wrapShorthandInListOrMap(written, name)
   if (node.items !== undefined && items !== undefined) {
     const expanded = node.items.map(item => expandShortForms(item, items))
     return withItems(node, expanded)
   }
   if (node.members === undefined) return node
-  const others = typeof additionalProperties === 'object' ? additionalProperties : undefined
-  const members = [...node.members].map(([key, member]) => {
-    const child = properties?.[key] ?? others
-    return [
-      key,
-      child ? { ...member, node: expandShortForms(member.node, child, `${name}.${key}`) } : member,
-    ] as const
+  return mapMembers(node, (member, key) => {
+    const memberSchema = findChildSchema(resolvedSchema, key)
+    return memberSchema ? expandShortForms(member, memberSchema, `${name}.${key}`) : member
   })
-  return withMembers(node, new Map(members))
 }
 
-function wrapShortForm(node: LocatedNode, schemaName: string): LocatedNode {
+function wrapShorthandInListOrMap(node: LocatedNode, schemaName: string): LocatedNode {
   const { value, range } = node
-  const isText = typeof value === 'string'
-  if (SHORT_LISTS.includes(schemaName)) return isText ? { range, value: [value], items: [node] } : node
-  const key = SHORT_MAPS[schemaName]
-  if (key === undefined) return node
-  const isListForKey = Array.isArray(value) && SHORT_LISTS.includes(`${schemaName}.${key}`)
-  if (!isText && !isListForKey) return node
-  const isComputedAction = isText && schemaName.endsWith('Action') && WHOLE_EXPRESSION.test(value)
-  const isAnsibleSyntax = isText && key.startsWith('name') && ANSIBLE_ARGUMENTS.test(value)
-  if (isComputedAction || isAnsibleSyntax) return node
-  return { range, value: { [key]: value }, members: new Map([[key, { key: range, node }]]) }
+  if (LISTS_ALLOWING_BARE_ITEM.includes(schemaName))
+    return typeof value === 'string' ? { range, value: [value], items: [node] } : node
+  const impliedKey = IMPLIED_KEY_BY_SCHEMA[schemaName]
+  if (impliedKey === undefined || !isValueOfImpliedKey(value, schemaName, impliedKey)) return node
+  return { range, value: { [impliedKey]: value }, members: new Map([[impliedKey, { key: range, node }]]) }
+}
+
+function isValueOfImpliedKey(value: unknown, schemaName: string, impliedKey: string): boolean {
+  if (Array.isArray(value)) return LISTS_ALLOWING_BARE_ITEM.includes(`${schemaName}.${impliedKey}`)
+  if (typeof value !== 'string') return false
+  const isExpressionForWholeAction = schemaName.endsWith('Action') && WHOLE_EXPRESSION.test(value)
+  const isAnsibleKeyValueSyntax = ['name', 'names'].includes(impliedKey) && ANSIBLE_ARGUMENTS.test(value)
+  return !isExpressionForWholeAction && !isAnsibleKeyValueSyntax
 }

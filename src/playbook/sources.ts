@@ -7,7 +7,7 @@ import { type Lines, findLineStarts } from './lines.ts'
 import { type ReadLocal, inspectLocalFile } from './localFile.ts'
 import { findFilesMatchingPathTemplate } from './matchingFiles.ts'
 import type { Path, LocatedNode } from './placed.ts'
-import type { ReportFinding, UnlocatedProblem } from './problem.ts'
+import type { Problem, ReportFinding, UnlocatedProblem } from './problem.ts'
 import { type GitSource, locateCheckout } from './stepLock.ts'
 import { parseYaml, EMPTY_FILE_CODE } from './yaml.ts'
 
@@ -98,16 +98,18 @@ export class Sources {
     return nearest && { path: path.slice(nearest.at.length), source: nearest.source }
   }
 
+  addProblem(origin: Omit<Source, 'root'>, problem: Problem): void {
+    const { severity } = getFindingDoc(problem.code)
+    this.diagnostics.push(createDiagnostic(origin, problem.range, { ...problem, severity }))
+  }
+
   #parse(name: string): Source | undefined {
     const content = this.#read(name)
     if (typeof content === 'string') return undefined
     const source = decodeText(content)
     const at = { file: join(dirname(this.#playbook), name), source, lines: findLineStarts(source) }
     const { root, problems } = parseYaml(source)
-    for (const problem of problems.filter(({ code }) => code !== EMPTY_FILE_CODE))
-      this.diagnostics.push(
-        createDiagnostic(at, problem.range, { ...problem, severity: getFindingDoc(problem.code).severity }),
-      )
+    for (const problem of problems) if (problem.code !== EMPTY_FILE_CODE) this.addProblem(at, problem)
     return root && { ...at, root }
   }
 }

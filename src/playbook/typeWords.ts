@@ -1,7 +1,8 @@
 import { suggestName } from '../plan/nearest.ts'
 import { suggestStateForAnsibleWord } from './ansibleWords.ts'
+import type { LocatedNode, Path, Range } from './placed.ts'
 import { resolveSchemaRef, type Schema, type SchemaNode } from './schemaAt.ts'
-import { SHORT_MAPS } from './shortForms.ts'
+import { IMPLIED_KEY_BY_SCHEMA } from './shortForms.ts'
 
 const YES = /^(true|yes|on|y)$/i
 const NO = /^(false|no|off|n)$/i
@@ -11,9 +12,9 @@ const CHOICES_FOR_YES = ['nopasswd', 'strict', 'present', 'running', 'mounted', 
 const CHOICES_FOR_NO = ['none', 'accept-new', 'absent', 'stopped']
 
 export function suggestChoice(written: string, choices: readonly string[]): string {
-  const meant = YES.test(written) ? CHOICES_FOR_YES : NO.test(written) ? CHOICES_FOR_NO : []
-  const likely = meant.find(choice => choices.includes(choice))
-  if (likely !== undefined) return `did you mean '${likely}'? It may be: ${choices.join(', ')}`
+  const isBoolean = YES.test(written) || NO.test(written)
+  const likely = (YES.test(written) ? CHOICES_FOR_YES : CHOICES_FOR_NO).find(word => choices.includes(word))
+  if (isBoolean && likely !== undefined) return `did you mean '${likely}'? It may be: ${choices.join(', ')}`
   return suggestStateForAnsibleWord(written, choices) ?? suggestName(written, choices, 'it may be')
 }
 
@@ -28,7 +29,7 @@ export function allowsText(
 /** Says how to correct a value's type. The same value is offered in another form only if the schema allows that form. */
 export function suggestFixForWrongType(
   expectedType: string,
-  { value, schema = {}, sourceText, exampleHint }: WrongValue,
+  { value, schema = {}, sourceText, exampleHint }: InvalidValue,
   rootSchema: Schema,
 ): string {
   if (value === null) return `give it a value${exampleHint}, or delete the key`
@@ -37,33 +38,35 @@ export function suggestFixForWrongType(
   const { minimum = -Infinity, maximum = Infinity, items } = schema
   if (typeof value === 'string') {
     if (expectedType === 'boolean' && (YES.test(value) || NO.test(value))) return `write ${YES.test(value)}`
-    if (
-      expectedType === 'integer' &&
-      /^\d+$/.test(value) &&
-      Number(value) >= minimum &&
-      Number(value) <= maximum
-    )
-      return `write it without quotes: ${value}`
-    if (expectedType === 'array' && value.split(/, */).every(item => allowsItem(items, item, rootSchema)))
-      return `make it a list: [${value}]`
+    const isIntegerInRange = /^\d+$/.test(value) && Number(value) >= minimum && Number(value) <= maximum
+    if (expectedType === 'integer' && isIntegerInRange) return `write it without quotes: ${value}`
+    const fitsInList = (item: string): boolean => canSuggestAsListItem(item, items, rootSchema)
+    if (expectedType === 'array' && value.split(/, */).every(fitsInList)) return `make it a list: [${value}]`
   }
   const range = `${minimum > -Infinity ? ` from ${minimum}` : ''}${maximum < Infinity ? ` to ${maximum}` : ''}`
   return `write ${describeSchemaType(expectedType)}${range}${exampleHint}`
 }
 
-interface WrongValue {
-  readonly value: unknown
+/** A value that failed schema validation, with the details needed to build its error message. */
+export interface InvalidValue {
+  readonly root: LocatedNode
+  readonly path: Path
   readonly schema: SchemaNode | undefined
+  readonly subject: string
+  readonly value: unknown
+  readonly range: Range
   readonly sourceText: string
   readonly exampleHint: string
 }
 
-function allowsItem(items: SchemaNode | undefined, text: string, rootSchema: Schema): boolean {
-  // Words with spaces between them would become one item, where several are likely to be meant.
-  if (/\s/.test(text)) return false
-  const item = resolveSchemaRef(items, rootSchema)
-  const isShortForm = Object.hasOwn(SHORT_MAPS, items?.$ref?.replace('#/$defs/', '') ?? '')
-  return isShortForm || ((item?.type?.includes('string') ?? true) && allowsText(item, text))
+function canSuggestAsListItem(text: string, itemSchema: SchemaNode | undefined, rootSchema: Schema): boolean {
+  const isLikelySeveralItems = /\s/.test(text)
+  if (isLikelySeveralItems) return false
+  const schemaName = itemSchema?.$ref?.replace('#/$defs/', '') ?? ''
+  const acceptsTextInPlaceOfMap = Object.hasOwn(IMPLIED_KEY_BY_SCHEMA, schemaName)
+  const resolvedSchema = resolveSchemaRef(itemSchema, rootSchema)
+  const acceptsStrings = resolvedSchema?.type?.includes('string') ?? true
+  return acceptsTextInPlaceOfMap || (acceptsStrings && allowsText(resolvedSchema, text))
 }
 
 /** Translates a JSON Schema type for messages, for example 'array' to 'a list'. */

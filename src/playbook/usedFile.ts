@@ -1,10 +1,9 @@
 import { basename, dirname, join } from 'node:path'
-import { getFindingDoc, type Code } from '../findings/registry.ts'
+import type { Code } from '../findings/registry.ts'
 import { suggestName } from '../plan/nearest.ts'
 import type { NamedValues } from '../plan/valuesByFile.ts'
-import { createDiagnostic } from './diagnostic.ts'
 import type { CustomServices, CustomStep } from './generated/schema.gen.ts'
-import { findKeyRange, type Path } from './placed.ts'
+import type { Path } from './placed.ts'
 import type { LocalFileAccess } from './resolveActions.ts'
 import { describeSchemaErrors, MINIMAL_PLAYBOOK } from './shape.ts'
 import { expandShortForms } from './shortForms.ts'
@@ -76,23 +75,17 @@ function validateStepFile(
 ): (VariableSection & Pick<UsedFile, 'steps' | 'services'>) | undefined {
   const root = expandShortForms(source.root)
   const value = root.value as VariableSection & Partial<Pick<UsedFile, 'steps' | 'services'>>
-  const report = (code: Code, message: string, help: string, range = { start: 0, end: 1 }): void => {
-    sources.diagnostics.push(
-      createDiagnostic(source, range, { code, severity: getFindingDoc(code).severity, message, help }),
-    )
-  }
+  const report = (code: Code, message: string, help: string, range = { start: 0, end: 1 }): void =>
+    sources.addProblem(source, { code, message, help, range })
   if (root.members === undefined || !Array.isArray(value.steps)) {
     report('RB0123', "a file that is used has 'steps', and maybe 'vars'", "write its steps under 'steps:'")
     return undefined
   }
-  for (const [key] of root.members)
-    if (!STEP_FILE_KEYS.includes(key))
-      report(
-        'RB0122',
-        `unknown key '${key}' in ${file}`,
-        suggestName(key, STEP_FILE_KEYS, 'keys here'),
-        findKeyRange(root, [], key),
-      )
+  for (const [name, { key: keyRange }] of root.members) {
+    if (STEP_FILE_KEYS.includes(name)) continue
+    const help = suggestName(name, STEP_FILE_KEYS, 'keys here')
+    report('RB0122', `unknown key '${name}' in ${file}`, help, keyRange)
+  }
   const { vars = {}, varsFiles = [], steps, services = {} } = value
   const content = { vars, varsFiles, steps, services }
   if (validate({ ...MINIMAL_PLAYBOOK, ...content })) return content

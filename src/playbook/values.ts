@@ -57,27 +57,27 @@ export function resolveValues(playbook: Playbook, context: VariableContext): Val
   const overrides = parseSetFlagOverrides(layers, context)
   const vars = mergeLayers([{ values: overrides, path: [] }, ...layers.common])
   const hostVars: { [host: HostName]: NamedValues } = {}
-  const ofRole = Object.keys(layers.roles).map(role => ({
+  const rolesWithValues = Object.entries(layers.roles).map(([role, roleLayers]) => ({
     role,
     hosts: new Set(getOwn(roles, role)),
-    values: mergeLayers(getOwn(layers.roles, role) ?? []),
+    values: mergeLayers(roleLayers),
   }))
   for (const host of Object.keys(playbook.hosts).sort()) {
     const hostLayers = getOwn(layers.hosts, host) ?? []
-    const ofRoles = ofRole.filter(({ hosts }) => hosts.has(host))
-    if (hostLayers.length + ofRoles.length === 0) continue
+    const hostRoles = rolesWithValues.filter(({ hosts }) => hosts.has(host))
+    if (hostLayers.length + hostRoles.length === 0) continue
     const hostValues = mergeLayers(hostLayers)
-    checkRoleConflicts(host, { ...overrides, ...hostValues }, ofRoles, context)
-    const all = overlayValues(mergeLayers(ofRoles.map(({ values }) => ({ values, path: [] }))), hostValues)
+    checkRoleConflicts(host, { ...overrides, ...hostValues }, hostRoles, context)
+    const all = overlayValues(mergeLayers(hostRoles.map(({ values }) => ({ values, path: [] }))), hostValues)
     const remaining = Object.entries(all).filter(([name]) => !Object.hasOwn(overrides, name))
     if (remaining.length > 0)
       hostVars[host] = addFallbacksToHostDependentVariables(Object.fromEntries(remaining), vars)
   }
   const missing = checkMissingValues(vars, hostVars, playbook, context)
-  const hasNone = layers.common.length === 0 && Object.keys(overrides).length === 0
+  const hasCommonVars = layers.common.length > 0 || Object.keys(overrides).length > 0
   return {
     // Fill missing variables with empty strings to avoid follow-up errors.
-    ...(!hasNone && { vars: { ...vars, ...Object.fromEntries(missing.map(name => [name, ''])) } }),
+    ...(hasCommonVars && { vars: { ...vars, ...Object.fromEntries(missing.map(name => [name, ''])) } }),
     ...(Object.keys(hostVars).length > 0 && { hostVars }),
     placeOf: path => locateVariable(layers, roles, path),
   }
@@ -93,11 +93,11 @@ function reportIfRoleHasNoHosts(name: string, { hosts }: Playbook, { roles, repo
 function checkRoleConflicts(
   host: HostName,
   overriding: NamedValues,
-  ofRoles: readonly { readonly role: string; readonly values: NamedValues }[],
+  hostRoles: readonly { readonly role: string; readonly values: NamedValues }[],
   { report }: VariableContext,
 ): void {
   const first = new Map<string, { readonly role: string; readonly value: Json }>()
-  for (const { role, values } of ofRoles)
+  for (const { role, values } of hostRoles)
     for (const [name, value] of Object.entries(values)) {
       const before = first.get(name)
       if (before === undefined) first.set(name, { role, value })
@@ -122,10 +122,9 @@ function checkMissingValues(
   { hosts }: Playbook,
   { report }: VariableContext,
 ): readonly string[] {
-  const names = Object.keys(hosts)
-  const missing = Object.keys(vars).filter(
-    name => vars[name] === null && !names.every(host => (hostVars[host]?.[name] ?? null) !== null),
-  )
+  const isUnsetOnSomeHost = (name: string): boolean =>
+    Object.keys(hosts).some(host => (hostVars[host]?.[name] ?? null) === null)
+  const missing = Object.keys(vars).filter(name => vars[name] === null && isUnsetOnSomeHost(name))
   for (const name of missing) {
     const help = `write it here, or give it with --set ${name}=VALUE`
     report('RB0222', ['vars', name], `'${name}' has no value`, help)
@@ -143,9 +142,7 @@ function parseSetFlagOverrides(layers: Layers, { given, report }: VariableContex
   for (const assignment of given) {
     const separator = assignment.indexOf('=')
     const [name, text] = [assignment.slice(0, separator), assignment.slice(separator + 1)]
-    const existing = allLayers.flatMap(layer =>
-      Object.hasOwn(layer.values, name) ? [layer.values[name]] : [],
-    )
+    const existing = allLayers.map(layer => getOwn(layer.values, name)).filter(value => value !== undefined)
     if (existing.length === 0) {
       const variableNames = [...new Set(allLayers.flatMap(layer => Object.keys(layer.values)))]
       const help = `${suggestName(name, variableNames, 'vars')}${variableNames.length === 0 ? ': write it under vars first' : ''}`

@@ -1,3 +1,4 @@
+import { getOwn } from '../plan/collections.ts'
 import type { Path } from './placed.ts'
 import type { ReportFinding } from './problem.ts'
 import type { Source, Sources } from './sources.ts'
@@ -75,13 +76,8 @@ function loadPerHostVariableFiles(
   }))
   const variables = new Set(loadedFiles.flatMap(({ values }) => Object.keys(values)))
   const valueChoices = [...variables].map(name => {
-    const valueByFile = Object.fromEntries(
-      loadedFiles.map(({ file, values }) => [
-        file,
-        Object.hasOwn(values, name) ? (values[name] ?? null) : null,
-      ]),
-    )
-    return [name, wrapFileChoice({ names: pathTemplates, files: valueByFile })] as const
+    const valueByFile = loadedFiles.map(({ file, values }) => [file, getOwn(values, name) ?? null] as const)
+    return [name, wrapFileChoice({ names: pathTemplates, files: Object.fromEntries(valueByFile) })] as const
   })
   return [{ values: Object.fromEntries(valueChoices), path }]
 }

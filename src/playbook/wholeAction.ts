@@ -1,9 +1,9 @@
 import type { Code } from '../findings/registry.ts'
 import type { Json } from '../plan/step.ts'
-import type { Path, LocatedNode } from './placed.ts'
+import { type Path, toNodeAtRange } from './placed.ts'
 import { type Actions, resolveStepActions, type LocalFileAccess } from './resolveActions.ts'
 import { describeSchemaErrors, MINIMAL_PLAYBOOK } from './shape.ts'
-import { expandShortForms, SHORT_MAPS } from './shortForms.ts'
+import { expandShortForms, IMPLIED_KEY_BY_SCHEMA } from './shortForms.ts'
 import type { ActionSpec, WholeAction } from './steps.ts'
 import validate from './generated/validate.gen.js'
 
@@ -19,14 +19,13 @@ const nowhere = { start: 0, end: 0 }
 
 /** Returns the key that a computed text or list stands for. A text is run as a script only under an explicit `shell`. */
 export function findShortKey(kind: WholeAction['kind']): string | undefined {
-  return kind === 'command' ? undefined : SHORT_MAPS[`${kind}Action`]
+  return kind === 'command' ? undefined : IMPLIED_KEY_BY_SCHEMA[`${kind}Action`]
 }
 
 /** Validates an action computed from an expression against the playbook schema, and applies its defaults. */
 export function parseComputedAction(kind: WholeAction['kind'], keys: Json): ActionSpec | ActionError {
-  const root = expandShortForms(
-    toPositionlessNode({ ...MINIMAL_PLAYBOOK, steps: [{ name: 'x', [kind]: keys }] }),
-  )
+  const playbook = { ...MINIMAL_PLAYBOOK, steps: [{ name: 'x', [kind]: keys }] }
+  const root = expandShortForms(toNodeAtRange(playbook, nowhere))
   const { value } = root
   if (!validate(value)) {
     const [error] = validate.errors ?? []
@@ -34,10 +33,8 @@ export function parseComputedAction(kind: WholeAction['kind'], keys: Json): Acti
     if (error === undefined || problem === undefined)
       throw new Error('the schema refuses, and does not say why')
     const key = error.params['additionalProperty']
-    const path = error.instancePath
-      .split('/')
-      .slice(4)
-      .map(word => (/^\d+$/.test(word) ? Number(word) : word))
+    const [_root, _steps, _index, _kind, ...segmentsInAction] = error.instancePath.split('/')
+    const path = segmentsInAction.map(word => (/^\d+$/.test(word) ? Number(word) : word))
     const message = problem.message.replace(`steps[0].${kind}`, kind)
     const { code, help } = problem
     return { code, path: typeof key === 'string' ? [...path, key] : path, message, help }
@@ -60,13 +57,4 @@ export function parseComputedAction(kind: WholeAction['kind'], keys: Json): Acti
   }
   const [action] = resolveStepActions(value.steps?.[0] as Actions, [], noFiles)
   return failure ?? action ?? { code: 'RB0901', path: [], message: '', help: '' }
-}
-
-function toPositionlessNode(value: unknown): LocatedNode {
-  if (Array.isArray(value)) return { value, range: nowhere, items: value.map(toPositionlessNode) }
-  if (typeof value !== 'object' || value === null) return { value, range: nowhere }
-  const members = Object.entries(value).map(
-    ([name, member]) => [name, { key: nowhere, node: toPositionlessNode(member) }] as const,
-  )
-  return { value, range: nowhere, members: new Map(members) }
 }

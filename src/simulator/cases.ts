@@ -5,7 +5,7 @@ import type { TimeoutFault } from './timeouts.ts'
 import { findSecretLeaks } from './leaks.ts'
 import type { SimulationSetup } from './simulateRun.ts'
 import type { Rehearsal } from './rehearse.ts'
-import { type FaultCase, createTrials } from './trials.ts'
+import { type FaultCase, createFaultCaseRunner } from './trials.ts'
 
 const allFaultKinds = [...faultKinds, 'timed-out'] as const
 
@@ -45,10 +45,11 @@ export async function simulateFaultCases(
   selectCases: (callCount: number) => readonly FaultCase[],
   onCase?: () => void,
 ): Promise<CaseSummary> {
-  const { whole, simulate } = await createTrials(plan, setup, {})
-  const cases = selectCases(whole.calls.count)
+  const { faultFreeRun, simulate } = await createFaultCaseRunner(plan, setup, {})
+  const { calls, secrets } = faultFreeRun
+  const cases = selectCases(calls.count)
   const [stuck, diverged]: [string[], string[]] = [[], []]
-  const leaking = new Set(findSecretLeaks(whole.secrets, [], [canonicalJson(plan)]).map(() => 'the plan'))
+  const leaking = new Set(findSecretLeaks(secrets, [], [canonicalJson(plan)]).map(() => 'the plan'))
   let inDoubt = 0
   for (const faults of cases) {
     onCase?.()
@@ -58,5 +59,5 @@ export async function simulateFaultCases(
     else if (end.kind === 'stuck') stuck.push(`${describeFaults(faults)}: stuck at ${end.step}: ${end.why}`)
     else if (end.kind === 'needs-operator') inDoubt += 1
   }
-  return { calls: whole.calls.count, cases: cases.length, inDoubt, stuck, diverged, leaks: [...leaking] }
+  return { calls: calls.count, cases: cases.length, inDoubt, stuck, diverged, leaks: [...leaking] }
 }

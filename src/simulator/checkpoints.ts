@@ -63,9 +63,9 @@ export function hashIdleState(plan: Plan, state: IdleState): string {
     return [[id, step.state, attempt, ended, open, touched, sent, previousInBatch]]
   })
   return createHash('sha256')
-    .update(replaceJsonTimestampsWithAgeOrRank(JSON.stringify([hosts, simulation.shared]), nowMs))
+    .update(withTimestampsComparableAcrossRuns(JSON.stringify([hosts, simulation.shared]), nowMs))
     .update(JSON.stringify([steps, [...secrets].sort()]))
-    .update(cache ? serializePassedChecksAndQuorumHealth(plan, run, cache) : '')
+    .update(cache ? fingerprintFactsThatSteerScheduler(plan, run, cache) : '')
     .digest('base64')
 }
 
@@ -74,16 +74,15 @@ function asResumed(run: Run): Run {
   return applyEvent(run, { kind: 'run-started', at: '', run: id, plan, name: '', steps: 0, resumed: true })
 }
 
-/** Serializes what the scheduler knows: which steps' success checks pass, and which quorum members are up. */
-function serializePassedChecksAndQuorumHealth(plan: Plan, run: Run, cache: FactCache): string {
+function fingerprintFactsThatSteerScheduler(plan: Plan, run: Run, cache: FactCache): string {
   const cachedFacts = cache.latest()
-  const goalsMet = plan.steps
-    .filter(({ id }) => run.steps.get(id)?.state !== 'done')
-    .flatMap(({ goal }) =>
-      goal.map(check => Number(checkHolds(check, cachedFacts) && cache.isFresh([check]))),
-    )
-  const voters = plan.quorums.flatMap(quorum => quorum.voters.flatMap(({ member, up }) => [member, up]))
-  return JSON.stringify([goalsMet.join(''), voters.map(ref => cachedFacts.get(factKey(ref)) ?? 'unknown')])
+  const unfinishedSteps = plan.steps.filter(({ id }) => run.steps.get(id)?.state !== 'done')
+  const goalMetBits = unfinishedSteps
+    .flatMap(({ goal }) => goal)
+    .map(check => Number(checkHolds(check, cachedFacts) && cache.isFresh([check])))
+  const voterQueries = plan.quorums.flatMap(({ voters }) => voters.flatMap(({ member, up }) => [member, up]))
+  const quorumHealth = voterQueries.map(query => cachedFacts.get(factKey(query)) ?? 'unknown')
+  return JSON.stringify([goalMetBits.join(''), quorumHealth])
 }
 
 const JOB_NAME = /^[^.]+\.(.+)\.(\d+)\.\d+$/
@@ -98,26 +97,23 @@ function isJobOfCurrentOrFutureAttempt(job: string, run: Run): boolean {
 }
 
 /** Matches timestamp properties in JSON. Their names end in `Ms`. Durations such as `afterMs` are excluded. */
-const TIMESTAMP_MEMBER = /(?<!fter)Ms":(\d+)/g
+const TIMESTAMP_KEY_SUFFIX_AND_VALUE = /(FromMs|(?<!fter)Ms)":(\d+)/g
+const EXACT_AGE_KEY_SUFFIX = 'FromMs'
 
-/**
- * Rewrites the timestamps in a simulated state, so that states from different times can be compared.
- * A recent timestamp is replaced by its age, and an old one by its position in chronological order.
- */
-function replaceJsonTimestampsWithAgeOrRank(json: string, nowMs: number): string {
-  const isOld = (timestampMs: number, matchIndex: number): boolean =>
-    timestampMs <= nowMs - SETTLED_MS && !json.endsWith('From', matchIndex)
+/** Replaces a recent timestamp by its age, and an old one by its position in chronological order. */
+function withTimestampsComparableAcrossRuns(json: string, nowMs: number): string {
+  const isTooOldForAgeToMatter = (keySuffix: string, timestampMs: number): boolean =>
+    timestampMs <= nowMs - SETTLED_MS && keySuffix !== EXACT_AGE_KEY_SUFFIX
   const oldTimestamps = new Set<number>()
-  for (const { 1: digits, index } of json.matchAll(TIMESTAMP_MEMBER))
-    if (isOld(Number(digits), index)) oldTimestamps.add(Number(digits))
-  const ranks = new Map(
-    [...oldTimestamps].sort((a, b) => a - b).map((timestampMs, rank) => [timestampMs, rank]),
-  )
-  return json.replace(TIMESTAMP_MEMBER, (_, digits: string, index: number) => {
+  for (const [, keySuffix = '', digits] of json.matchAll(TIMESTAMP_KEY_SUFFIX_AND_VALUE))
+    if (isTooOldForAgeToMatter(keySuffix, Number(digits))) oldTimestamps.add(Number(digits))
+  const oldestFirst = [...oldTimestamps].sort((a, b) => a - b)
+  const ranks = new Map(oldestFirst.map((timestampMs, rank) => [timestampMs, rank]))
+  return json.replace(TIMESTAMP_KEY_SUFFIX_AND_VALUE, (_, keySuffix: string, digits: string) => {
     const timestampMs = Number(digits)
-    const relativeTime = isOld(timestampMs, index)
+    const rankOrAge = isTooOldForAgeToMatter(keySuffix, timestampMs)
       ? `${String(ranks.get(timestampMs))}th`
       : `${nowMs - timestampMs} ago`
-    return `Ms":"${relativeTime}"`
+    return `${keySuffix}":"${rankOrAge}"`
   })
 }

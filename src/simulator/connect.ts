@@ -36,6 +36,7 @@ export const TIMEOUT_RESULT: Exit = {
   timedOut: true,
 }
 const unknownResult = (detail: string): Exit => ({ code: undefined, stdout: '', stderr: detail })
+export const PROBE_TIMEOUT_RESULT = unknownResult('the question was not answered in time')
 
 function createCommandRunner(simulation: Simulation, simulators: readonly Simulator[], clock: VirtualClock) {
   const simulateCommand = (line: CommandLine, name: HostName): Exit | PendingCommand | undefined => {
@@ -89,7 +90,7 @@ export function connectSimulator(
 
   const snapshot = (): string => JSON.stringify([simulation.hosts, simulation.shared])
 
-  const hostOf = (name: HostName): SimulatedHost => {
+  const requireHostUp = (name: HostName): SimulatedHost => {
     const host = simulation.hosts[name]
     if (host?.up) return host
     const help = 'see whether the host is switched on, or leave it out'
@@ -125,13 +126,11 @@ export function connectSimulator(
           queriesSinceSnapshot = []
         }
         guard()
-        return exits.map(exit =>
-          exit.timedOut ? unknownResult('the question was not answered in time') : exit,
-        )
+        return exits.map(exit => (exit.timedOut ? PROBE_TIMEOUT_RESULT : exit))
       },
       exec,
       async write(path, content, mode, fence) {
-        const host = hostOf(name)
+        const host = requireHostUp(name)
         await Promise.resolve()
         assertLeaseCurrent(host, fence)
         const date = options.datesFiles && { writtenMs: clock.now() }
@@ -139,7 +138,7 @@ export function connectSimulator(
         return { code: 0, stdout: '', stderr: '' }
       },
       async read(path, from, blocks) {
-        const file = hostOf(name).files[path]
+        const file = requireHostUp(name).files[path]
         await Promise.resolve()
         if (file === undefined) return undefined
         const whole = Buffer.from(file.content)
@@ -147,14 +146,14 @@ export function connectSimulator(
         return { bytes: whole.subarray(at, at + blocks * BLOCK_BYTES), size: whole.length }
       },
       async stream(line, output, timeoutMs) {
-        hostOf(name)
+        requireHostUp(name)
         options.heard?.(name, line, 'exec')
         const exit = await run(line, name, timeoutMs)
         output.write(exit.stdout)
         return { ...exit, stdout: '' }
       },
       async take(path, from, bytes, mode, fence) {
-        const host = hostOf(name)
+        const host = requireHostUp(name)
         const parts: Uint8Array[] = []
         if (bytes instanceof Uint8Array) parts.push(bytes)
         else for await (const part of bytes.read()) parts.push(part)
@@ -165,10 +164,10 @@ export function connectSimulator(
       },
       batch: batch => runBatchSequentially(session, batch),
       lease: act => runAsync(() => lease(act)),
-      runStore: act => runAsync(() => applyRunStoreAction(ensureLeaseState(hostOf(name)), act)),
+      runStore: act => runAsync(() => applyRunStoreAction(ensureLeaseState(requireHostUp(name)), act)),
       audit: lines =>
         runAsync(() => {
-          const { audit } = ensureLeaseState(hostOf(name))
+          const { audit } = ensureLeaseState(requireHostUp(name))
           const lastLines = audit.slice(-lines)
           return lastLines.map(line => `${line}\n`).join('')
         }),
@@ -176,7 +175,7 @@ export function connectSimulator(
     }
 
     function lease(act: LeaseAction): LeaseStatus {
-      const host = hostOf(name)
+      const host = requireHostUp(name)
       // Reading the lock must not change the simulated host, so use a temporary lock state if the host has none.
       const leaseState = act.verb === 'look' ? (host.custody ?? emptyLeaseState()) : ensureLeaseState(host)
       return applyLeaseAction(leaseState, act, uptimeSeconds(name))
@@ -190,7 +189,7 @@ export function connectSimulator(
       line: CommandLine,
       { job, timeoutMs, onLine, attachOnly, fence }: ExecOptions,
     ): Promise<Exit> {
-      const host = hostOf(name)
+      const host = requireHostUp(name)
       const key = `${name} ${job}`
       const existingJob = host.jobs[job] as unknown as { exit?: Exit } | undefined
       let ended: Promise<Exit>
@@ -218,7 +217,7 @@ export function connectSimulator(
       return exit
     }
     return new Promise(resolve => {
-      hostOf(name)
+      requireHostUp(name)
       resolve(session)
     })
   }

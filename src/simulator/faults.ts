@@ -33,42 +33,35 @@ const silentListener: Batch['listener'] = {
 
 /** Wraps `connect` so that remote calls are counted and the call selected by `fault` fails. */
 export function injectFault(connect: Connect, calls: CallCounter, fault?: Fault): Connect {
-  const callWithFault = async <T>(
-    host: string,
-    call: () => Promise<T>,
-    failed: T,
-    probe = false,
-  ): Promise<T> => {
-    if (calls.dead) throw new ControllerKilled()
-    if (probe) calls.probes.add(calls.count)
-    const faultKind = calls.count++ === fault?.at ? fault.kind : undefined
-    const lost = (): Unreachable =>
-      new Unreachable(host, 'lost', `the connection to ${host} was lost`, RESUME_HELP)
-    switch (faultKind) {
-      case undefined:
-        return call()
-      case 'refused':
-        throw lost()
-      case 'reply-lost':
-        await call()
-        throw lost()
-      case 'exit-1':
-        return failed
-      case 'killed-before':
-        calls.dead = true
-        throw new ControllerKilled()
-      case 'killed-after':
-        // Simulate a crash just after sending: runbook is dead, but the host still runs the command.
-        void call().catch(() => undefined)
-        calls.dead = true
-        throw new ControllerKilled()
-    }
-  }
   return async host => {
     const session = await connect(host)
     const failed = { code: 1, stdout: '', stderr: 'injected failure' }
-    const inject = <T>(call: () => Promise<T>, failedResult: T, isQuery = false): Promise<T> =>
-      callWithFault(host.name, call, failedResult, isQuery)
+    const inject = async <T>(call: () => Promise<T>, failedResult: T, isQuery = false): Promise<T> => {
+      if (calls.dead) throw new ControllerKilled()
+      if (isQuery) calls.probes.add(calls.count)
+      const faultKind = calls.count++ === fault?.at ? fault.kind : undefined
+      const lost = (): Unreachable =>
+        new Unreachable(host.name, 'lost', `the connection to ${host.name} was lost`, RESUME_HELP)
+      switch (faultKind) {
+        case undefined:
+          return call()
+        case 'refused':
+          throw lost()
+        case 'reply-lost':
+          await call()
+          throw lost()
+        case 'exit-1':
+          return failedResult
+        case 'killed-before':
+          calls.dead = true
+          throw new ControllerKilled()
+        case 'killed-after':
+          // Simulate a crash just after sending: runbook is dead, but the host still runs the command.
+          void call().catch(() => undefined)
+          calls.dead = true
+          throw new ControllerKilled()
+      }
+    }
     const wrapSession = (isOutsideBatch: boolean): Session => ({
       // Do not count a query inside a batch as read-only, because the rest of the batch changes the host.
       probe(lines, options) {

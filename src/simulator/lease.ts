@@ -28,18 +28,16 @@ export function applyLeaseAction(
 ): LeaseStatus {
   const { leases, audit } = leaseState
   const newest = leases.at(-1)
-  const isFree = newest === undefined || newest.ended !== undefined
-  if (action.verb === 'take') {
-    if (action.over === leases.length) {
-      leases.push({ nonce: action.nonce, record: action.record, beatSeconds: uptimeSeconds })
-      if (action.audit !== '') audit.push(action.audit)
-    }
-  } else if (action.verb !== 'look' && !isFree && action.epoch === leases.length) {
-    if (action.verb === 'beat') newest.beatSeconds = uptimeSeconds
-    else {
-      newest.ended = action.record
-      if (action.audit !== '') audit.push(action.audit)
-    }
+  const epoch = leases.length
+  const isHeld = newest !== undefined && newest.ended === undefined
+  if (action.verb === 'take' && action.over === epoch) {
+    leases.push({ nonce: action.nonce, record: action.record, beatSeconds: uptimeSeconds })
+    if (action.audit !== '') audit.push(action.audit)
+  }
+  if (action.verb === 'beat' && isHeld && action.epoch === epoch) newest.beatSeconds = uptimeSeconds
+  if (action.verb === 'end' && isHeld && action.epoch === epoch) {
+    newest.ended = action.record
+    if (action.audit !== '') audit.push(action.audit)
   }
   const current = leases.at(-1)
   const ageSeconds = uptimeSeconds - (current?.beatSeconds ?? uptimeSeconds)
@@ -72,7 +70,8 @@ export function applyRunStoreAction(
     return new Uint8Array()
   }
   const before = kept[action.path] ?? ''
-  kept[action.path] =
-    before.length === action.offset ? before + Buffer.from(action.bytes).toString('latin1') : before
-  return Buffer.from(`${String(kept[action.path]?.length ?? 0)}\n`)
+  const isAppend = action.offset === before.length
+  const after = isAppend ? before + Buffer.from(action.bytes).toString('latin1') : before
+  kept[action.path] = after
+  return Buffer.from(`${after.length}\n`)
 }

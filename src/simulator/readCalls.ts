@@ -84,6 +84,7 @@ function parseCall(text: string): AgentCall {
   }
   const jobName = (index: number): string => decodeURIComponent(word(index))
   const commandFrom = (index: number): CommandLine => decodeCommandLine(words.slice(index))
+  const query = () => ({ id: number(0), seconds: number(1), line: commandFrom(2) })
   const role = (): CheckRole => parseCheckRole(word(0))
   const patterns = () => ({ holds: word(2), known: [word(3), word(4)] as const })
   switch (name) {
@@ -92,12 +93,11 @@ function parseCall(text: string): AgentCall {
       return { call: 'hello', nonce: word(0), env, ...(probeGuard !== undefined && { probeGuard }) }
     }
     case 'rb_probe':
+      return { call: 'probe', ...query() }
     case 'rb_joint':
+      return { call: 'joint', ...query() }
     case 'rb_fallback':
-      return {
-        call: name === 'rb_probe' ? 'probe' : name === 'rb_joint' ? 'joint' : 'fallback',
-        ...{ id: number(0), seconds: number(1), line: decodeCommandLine(words.slice(2)) },
-      }
+      return { call: 'fallback', ...query() }
     case 'rb_paths':
       return { call: 'paths', id: number(0), seconds: number(1), files: number(2), paths: words.slice(3) }
     case 'rb_job':

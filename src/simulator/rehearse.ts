@@ -14,7 +14,7 @@ import type { Simulation } from './simulation.ts'
 import { type Fault, faultKinds, canonicalizeFaultOnReadOnlyCall } from './faults.ts'
 import { findSecretLeaks } from './leaks.ts'
 import type { SimulatedRun, SimulationSetup } from './simulateRun.ts'
-import { createTrials } from './trials.ts'
+import { createFaultCaseRunner } from './trials.ts'
 
 export interface Rehearsal {
   readonly calls: number
@@ -44,26 +44,24 @@ export async function rehearse(
   shouldPlay: (fault: Fault, calls: number) => boolean = () => true,
   onCase?: () => void,
 ): Promise<Rehearsal> {
-  const { whole, simulate } = await createTrials(plan, setup, { guardProbes: true })
+  const { faultFreeRun, simulate } = await createFaultCaseRunner(plan, setup, { guardProbes: true })
   const stuck: { fault: Fault; step: StepId; why: string }[] = []
   const diverged: { fault: Fault; where: string }[] = []
-  const leaking = new Set(whole.leaks)
-  if (findSecretLeaks(whole.secrets, [], [canonicalJson(plan)]).length > 0) leaking.add('the plan')
+  const leaking = new Set(faultFreeRun.leaks)
+  if (findSecretLeaks(faultFreeRun.secrets, [], [canonicalJson(plan)]).length > 0) leaking.add('the plan')
   let cases = 0
   let played = 0
   let inDoubt = 0
-  const isWanted = (fault: Fault): boolean => shouldPlay(fault, whole.calls.count)
-  for (let at = 0; at < whole.calls.count; at++) {
+  const callCount = faultFreeRun.calls.count
+  const isWanted = (fault: Fault): boolean => shouldPlay(fault, callCount)
+  for (let at = 0; at < callCount; at++) {
     for (const kind of faultKinds) {
       const fault = { at, kind }
       if (!isWanted(fault)) continue
       cases += 1
       onCase?.()
-      if (
-        canonicalizeFaultOnReadOnlyCall(fault, whole.calls) !== fault &&
-        isWanted(canonicalizeFaultOnReadOnlyCall(fault, whole.calls))
-      )
-        continue
+      const equivalentFault = canonicalizeFaultOnReadOnlyCall(fault, faultFreeRun.calls)
+      if (equivalentFault !== fault && isWanted(equivalentFault)) continue
       played += 1
       const { end, leaks } = await simulate([fault])
       for (const leak of leaks) leaking.add(leak)
@@ -72,17 +70,17 @@ export async function rehearse(
       else if (end.kind === 'needs-operator') inDoubt += 1
     }
   }
-  const counts = { calls: whole.calls.count, cases, played, stuck, diverged, inDoubt, leaks: [...leaking] }
-  return { ...counts, ...(await compareWithPreview(plan, setup, whole)) }
+  const counts = { calls: callCount, cases, played, stuck, diverged, inDoubt, leaks: [...leaking] }
+  return { ...counts, ...(await compareWithPreview(plan, setup, faultFreeRun)) }
 }
 
 async function compareWithPreview(
   plan: Plan,
   setup: SimulationSetup,
-  whole: SimulatedRun,
+  faultFreeRun: SimulatedRun,
 ): Promise<Pick<Rehearsal, 'unfaithful' | 'unplanned'>> {
   const { facts: before } = await observeSimulatedFacts(plan, setup, setup.simulation)
-  const { facts: after } = await observeSimulatedFacts(plan, setup, whole.simulation)
+  const { facts: after } = await observeSimulatedFacts(plan, setup, faultFreeRun.simulation)
   const goalChecks = new Map<string, Check>()
   // Skip steps with a temporary effect, such as draining a host, because a later step or a cleanup reverses that effect.
   const lasting = plan.steps.filter(
@@ -94,7 +92,7 @@ async function compareWithPreview(
   const unfaithful = [...goalChecks.values()].filter(check => !checkHolds(check, after)).map(showCheck)
   const forecasts = new Map(forecastPlan(plan, before).map(forecast => [forecast.step, forecast.will]))
   const unplanned = plan.steps.flatMap(({ id, run }) => {
-    const ran = whole.events.flatMap(event =>
+    const ran = faultFreeRun.events.flatMap(event =>
       event.kind === 'op-started' && event.step === id ? [event.shown] : [],
     )
     // Expect a step's commands to have run if the plan predicted so. For a conditional step, expect them only if any did run.

@@ -1,5 +1,4 @@
 import type ssh2 from 'ssh2'
-import type { CommandLine } from '../hosts/commandLine.ts'
 import type { Exit } from '../plan/exit.ts'
 import type { Host, HostName } from '../plan/step.ts'
 import { type Fence, Fenced, FENCED_CODE, formatLease } from '../hosts/agent/lease.ts'
@@ -30,6 +29,7 @@ export interface Job {
 
 /** All hosts share one process. After this many calls the others get a turn, or their shells would seem not to start. */
 const CALLS_PER_TURN = 16
+const SUCCESS_STATUS: Reply['status'] = ['0']
 
 /** Simulates, on one SSH channel, the remote shell and the shell functions that runbook defines in it. */
 export function serveShell(
@@ -43,7 +43,8 @@ export function serveShell(
   const decoder = new TextDecoder()
   const parseCalls = createStreamingRemoteCallParser()
   const batch = createBatchInterpreter()
-  let expected = typeof host.sudo === 'object' ? undefined : BASE_SCRIPT
+  let awaitsSudoPassword = typeof host.sudo === 'object'
+  let awaitedPrelude = BASE_SCRIPT
   let text = ''
   let nonce = ''
   let isClosed = false
@@ -95,14 +96,14 @@ export function serveShell(
       case 'job': {
         const callFence = consumeFence()
         if (jobs.get(call.name)?.exit !== undefined || !jobs.has(call.name))
-          jobs.set(call.name, startJob(session, call.name, call.line, call.seconds, callFence))
-        return { status: ['0'] }
+          jobs.set(call.name, startJob(session, call, callFence))
+        return { status: SUCCESS_STATUS }
       }
       case 'follow':
         return replyWithJobOutputAndStatus(call, jobs)
       case 'open':
         file = { path: call.path, mode: call.mode, parts: [] }
-        return { status: ['0'] }
+        return { status: SUCCESS_STATUS }
       case 'data':
         file?.parts.push(call.bytes)
         return undefined
@@ -158,7 +159,7 @@ export function serveShell(
       return
     }
     text += decoder.decode(chunk, { stream: true })
-    if (expected === undefined) {
+    if (awaitsSudoPassword) {
       const end = text.indexOf('\n')
       if (end === -1) return
       const password = text.slice(0, end)
@@ -167,16 +168,16 @@ export function serveShell(
         channel.stderr.write(`Sorry, try again.\n${SUDO_MARKERS.prompt}`)
         return
       }
-      expected = BASE_SCRIPT
+      awaitsSudoPassword = false
       channel.write(`${SUDO_MARKERS.ready}\n`)
     }
-    if (expected !== '') {
-      const length = Math.min(expected.length, text.length)
-      if (!text.startsWith(expected.slice(0, length))) {
+    if (awaitedPrelude !== '') {
+      const length = Math.min(awaitedPrelude.length, text.length)
+      if (!text.startsWith(awaitedPrelude.slice(0, length))) {
         stop('this is not the prelude of this version')
         return
       }
-      expected = expected.slice(length)
+      awaitedPrelude = awaitedPrelude.slice(length)
       text = text.slice(length)
     }
     try {
@@ -199,7 +200,7 @@ export function serveShell(
     }
   })
   for (const event of ['close', 'error']) channel.on(event, () => (isClosed = true))
-  if (expected === undefined) channel.stderr.write(SUDO_MARKERS.prompt)
+  if (awaitsSudoPassword) channel.stderr.write(SUDO_MARKERS.prompt)
 }
 
 interface Reply {
@@ -222,13 +223,13 @@ async function replyToStatelessCall(
     case 'probe': {
       // Report a year of uptime, so that the client rules out a reboot and resends commands after a lost connection.
       if (call.line.argv.join(' ') === 'cat /proc/uptime')
-        return { stdout: '31536000.00 0.00\n', status: ['0'] }
+        return { stdout: '31536000.00 0.00\n', status: SUCCESS_STATUS }
       const [exit] = await session.probe([call.line], { timeoutMs: (call.seconds || 30) * 1000 })
       if (exit === undefined) throw new Error('no answer')
       return { ...exit, status: [String(exit.code ?? 137)] }
     }
     case 'paths':
-      return replyToPathQueries(call, session)
+      return simulateStatAndSha256sumOfPaths(call, session)
     case 'lease': {
       const lease = await session.lease?.(call.act)
       if (lease === undefined) return { status: ['1'] }
@@ -239,10 +240,10 @@ async function replyToStatelessCall(
       }
     }
     case 'audit':
-      return { stdout: (await session.audit?.(call.lines)) ?? '', status: ['0'] }
+      return { stdout: (await session.audit?.(call.lines)) ?? '', status: SUCCESS_STATUS }
     case 'keep': {
       const stdout = await session.runStore?.(call.act)
-      return stdout === undefined ? { status: ['1'] } : { stdout, status: ['0'] }
+      return stdout === undefined ? { status: ['1'] } : { stdout, status: SUCCESS_STATUS }
     }
     case 'read': {
       const chunk = await session.read?.(call.path, call.from, call.blocks)
@@ -252,24 +253,24 @@ async function replyToStatelessCall(
 }
 
 /** `sha256sum` prints a dash as the name of its standard input. */
-const STDIN_FILE_NAME = /-$/
+const DASH_FOR_STDIN = /-$/
 
-async function replyToPathQueries(call: CallOf<'paths'>, session: Session): Promise<Reply> {
-  const { paths, files: checksumCount, seconds } = call
-  const commands = paths.map((path, i) => ({
-    argv: buildPathProbe(i < checksumCount ? 'file' : 'path', path),
-    env: {},
-  }))
+async function simulateStatAndSha256sumOfPaths(call: CallOf<'paths'>, session: Session): Promise<Reply> {
+  const { paths, files: leadingPathsToHash, seconds } = call
+  const commands = paths.map((path, i) => {
+    const needsChecksum = i < leadingPathsToHash
+    return { argv: buildPathProbe(needsChecksum ? 'file' : 'path', path), env: {} }
+  })
   const exits = await session.probe(commands, { timeoutMs: seconds * 1000 })
-  const reply = { stdout: '', stderr: '', status: ['0'] }
+  const output = { stdout: '', stderr: '' }
   for (const [i, { code, stdout, stderr }] of exits.entries()) {
-    const [stat = '', checksum = ''] = stdout.split('\n')
     const path = paths[i] ?? ''
-    const checksumLine = checksum.replace(STDIN_FILE_NAME, `${path}\n`)
-    if (code === 0) reply.stdout += `${stat}|${path}\n${checksumLine}`
-    else reply.stderr += stderr
+    const [statFields = '', sha256sumOfStdin = ''] = stdout.split('\n')
+    const sha256sumOfPath = sha256sumOfStdin.replace(DASH_FOR_STDIN, `${path}\n`)
+    if (code === 0) output.stdout += `${statFields}|${path}\n${sha256sumOfPath}`
+    else output.stderr += stderr
   }
-  return reply
+  return { ...output, status: SUCCESS_STATUS }
 }
 
 async function awaitFileWriteAndBuildReply(pendingWrite: Promise<Exit> | undefined): Promise<Reply> {
@@ -296,30 +297,24 @@ async function replyWithJobOutputAndStatus(call: CallOf<'follow'>, jobs: Map<str
 }
 
 async function startOrReuseJobAndAwaitExit(
-  { name, line, seconds }: CallOf<'effect'>,
+  call: CallOf<'effect'>,
   fence: Fence | undefined,
   session: Session,
   jobs: Map<string, Job>,
 ): Promise<Exit> {
-  const job = jobs.get(name) ?? startJob(session, name, line, seconds, fence)
-  jobs.set(name, job)
+  const job = jobs.get(call.name) ?? startJob(session, call, fence)
+  jobs.set(call.name, job)
   await job.done
-  if (job.error instanceof Fenced) jobs.delete(name)
+  if (job.error instanceof Fenced) jobs.delete(call.name)
   if (job.error !== undefined) throw job.error
   return job.exit ?? { code: undefined, stdout: '', stderr: '' }
 }
 
 /** Starts a job. Output is sent only after the job ends, because streamed lines may differ from the final output. */
-function startJob(
-  session: Session,
-  name: string,
-  line: CommandLine,
-  seconds: number,
-  fence: Fence | undefined,
-): Job {
-  const running = session.exec(line, {
-    job: name,
-    timeoutMs: seconds * 1000,
+function startJob(session: Session, call: CallOf<'job' | 'effect'>, fence: Fence | undefined): Job {
+  const running = session.exec(call.line, {
+    job: call.name,
+    timeoutMs: call.seconds * 1000,
     onLine: () => undefined,
     ...(fence && { fence }),
   })

@@ -118,7 +118,7 @@ export async function simulateFromCheckpoint(
   const events: Event[] = []
   const refs = from?.asked ?? listPlanQueries(plan)
   let run: Run | undefined
-  const executePart = async (calls: CallCounter, part: number): Promise<Run> => {
+  const executeRunOrResume = async (calls: CallCounter, part: number): Promise<Run> => {
     const fault = faults[part]
     const faultyConnect =
       fault?.kind === 'timed-out' ? injectTimeout(connect, calls, fault) : injectFault(connect, calls, fault)
@@ -156,35 +156,27 @@ export async function simulateFromCheckpoint(
     }
     return executePlan(plan, { ...runtime, connect: faultyConnect }, options)
   }
-  const uncounted = (): CallCounter => ({ count: 0, probes: new Set(), dead: false })
-  const calls = { ...uncounted(), count: from?.calls ?? 0 }
+  const createCallCounter = (): CallCounter => ({ count: 0, probes: new Set(), dead: false })
+  const calls = { ...createCallCounter(), count: from?.calls ?? 0 }
   let part = 0
   for (; ; part++) {
     run = undefined
-    let isKnown = false
+    let isOutcomeKnown = false
     try {
-      run = await executePart(part === 0 ? calls : uncounted(), part)
+      run = await executeRunOrResume(part === 0 ? calls : createCallCounter(), part)
     } catch (error) {
-      isKnown = error instanceof OutcomeAlreadyKnown
-      if (!isKnown && !(error instanceof ControllerKilled)) throw error
+      isOutcomeKnown = error instanceof OutcomeAlreadyKnown
+      if (!isOutcomeKnown && !(error instanceof ControllerKilled)) throw error
     }
     // Replaying the journal must produce the same step states as the live run.
     if (run && serializeSteps(run) !== serializeSteps(replayEvents(plan, events, from?.run)))
       throw new Error('the journal read back is another run')
-    if (isKnown || run?.outcome === 'done' || part === faults.length) break
+    if (isOutcomeKnown || run?.outcome === 'done' || part === faults.length) break
   }
   if (!run) throw new Error('the run was killed without a fault')
   const argv = [...receivedCommands].map(line => line.argv.join(' '))
-  return {
-    simulation,
-    events,
-    run,
-    calls,
-    argv,
-    secrets,
-    leaks: findSecretLeaks(secrets, events, argv),
-    part,
-  }
+  const leaks = findSecretLeaks(secrets, events, argv)
+  return { simulation, events, run, calls, argv, secrets, leaks, part }
 }
 
 function replayEvents(plan: Plan, events: readonly Event[], initialState?: Run): Run {

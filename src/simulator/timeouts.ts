@@ -1,18 +1,11 @@
 import type { Connect, Session } from '../hosts/session.ts'
-import type { Exit } from '../plan/exit.ts'
 import type { CallCounter } from './faults.ts'
-import { TIMEOUT_RESULT } from './connect.ts'
+import { PROBE_TIMEOUT_RESULT, TIMEOUT_RESULT } from './connect.ts'
 
 /** A fault that makes the remote call with index `at` time out. */
 export interface TimeoutFault {
   readonly at: number
   readonly kind: 'timed-out'
-}
-
-const probeTimeoutResult: Exit = {
-  code: undefined,
-  stdout: '',
-  stderr: 'the question was not answered in time',
 }
 
 /**
@@ -26,7 +19,7 @@ export function injectTimeout(connect: Connect, calls: CallCounter, fault: Timeo
     return {
       async probe(lines, options) {
         calls.probes.add(calls.count)
-        return isDue() ? lines.map(() => probeTimeoutResult) : session.probe(lines, options)
+        return isDue() ? lines.map(() => PROBE_TIMEOUT_RESULT) : session.probe(lines, options)
       },
       async exec(line, options) {
         if (!isDue()) return session.exec(line, options)

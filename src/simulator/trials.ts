@@ -16,9 +16,8 @@ import { hashIdleState, type Checkpoint, createSimulationCheckpoint } from './ch
 /** The faults of one test case. The first fault hits the initial run, and the second hits the resume. */
 export type FaultCase = readonly (Fault | TimeoutFault)[]
 
-export interface Trials {
-  /** The run without any injected fault. */
-  readonly whole: SimulatedRun
+export interface FaultCaseRunner {
+  readonly faultFreeRun: SimulatedRun
   /** Simulates a run with the given faults, starting at the last checkpoint before the first fault. */
   readonly simulate: (
     faults: FaultCase,
@@ -38,15 +37,15 @@ const MAX_CHECKPOINTS = 256
 export class UndisturbedRunError extends Error {}
 
 /** Runs the plan without faults and records checkpoints for the fault cases. Throws if that run fails. */
-export async function createTrials(
+export async function createFaultCaseRunner(
   plan: Plan,
   setup: SimulationSetup,
   options: SimulatorOptions,
-): Promise<Trials> {
+): Promise<FaultCaseRunner> {
   const refs = listPlanQueries(plan)
   let checkpoints: Checkpoint[] = []
   const faultFreeHashes: string[] = []
-  const whole = await simulateFromCheckpoint(plan, setup, options, [], {
+  const faultFreeRun = await simulateFromCheckpoint(plan, setup, options, [], {
     atRest(state, { calls }) {
       const { knowledge: cache } = state
       if (cache) checkpoints.push(createSimulationCheckpoint({ ...state, knowledge: cache }, calls, refs))
@@ -55,16 +54,17 @@ export async function createTrials(
       return false
     },
   })
-  if (whole.run.outcome !== 'done') {
-    const { step, why } = findWhereAndWhyRunStopped(whole)
-    throw new UndisturbedRunError(`the undisturbed run ended ${String(whole.run.outcome)} at ${step}: ${why}`)
+  if (faultFreeRun.run.outcome !== 'done') {
+    const { step, why } = findWhereAndWhyRunStopped(faultFreeRun)
+    throw new UndisturbedRunError(
+      `the undisturbed run ended ${String(faultFreeRun.run.outcome)} at ${step}: ${why}`,
+    )
   }
-  const expectedState = serializeSimulationWithoutJobsAndTimestamps(whole.simulation)
-  const outcomes = new Map<string, KnownOutcome>(
-    faultFreeHashes.map(stateHash => [stateHash, { end: { kind: 'recovered' }, secrets: whole.secrets }]),
-  )
+  const expectedState = serializeSimulationWithoutJobsAndTimestamps(faultFreeRun.simulation)
+  const recovered: KnownOutcome = { end: { kind: 'recovered' }, secrets: faultFreeRun.secrets }
+  const outcomes = new Map(faultFreeHashes.map(stateHash => [stateHash, recovered]))
   return {
-    whole,
+    faultFreeRun,
     async simulate(faults) {
       const at = faults[0]?.at ?? 0
       const from = checkpoints.findLast(checkpoint => checkpoint.calls <= at)
@@ -95,13 +95,13 @@ export async function createTrials(
       // This test skipped the start and the end of the run, because earlier tests had already simulated them.
       // A secret from one part could leak in another, so search across the parts too.
       const secretsOfSkippedEnd = [...secrets].filter(secret => !result.secrets.has(secret))
-      const newSecrets = [...secrets].filter(secret => !whole.secrets.has(secret))
+      const newSecrets = [...secrets].filter(secret => !faultFreeRun.secrets.has(secret))
       return {
         end,
         leaks: [
           ...result.leaks,
           ...findSecretLeaks(secretsOfSkippedEnd, result.events, result.argv),
-          ...findSecretLeaks(newSecrets, whole.events, whole.argv),
+          ...findSecretLeaks(newSecrets, faultFreeRun.events, faultFreeRun.argv),
         ],
       }
     },

@@ -16,7 +16,7 @@ import {
   simulateFromCheckpoint,
   type SimulationSetup,
 } from '../../../src/simulator/simulateRun.ts'
-import { createTrials } from '../../../src/simulator/trials.ts'
+import { createFaultCaseRunner } from '../../../src/simulator/trials.ts'
 import type { Plan } from '../../../src/plan/step.ts'
 import { example } from '../../simulation/sweep/examples.ts'
 import { join, short, toySimulator, toyPlan, toySetup } from '../../support/toy.ts'
@@ -29,14 +29,16 @@ async function compared(
   setup: SimulationSetup,
   isWanted: (fault: Fault) => boolean = () => true,
 ) {
-  const trials = await createTrials(plan, setup, {})
-  const final = serializeSimulationWithoutJobsAndTimestamps(trials.whole.simulation)
-  const faults = Array.from({ length: trials.whole.calls.count }, (_, at) => at)
+  const trials = await createFaultCaseRunner(plan, setup, {})
+  const final = serializeSimulationWithoutJobsAndTimestamps(trials.faultFreeRun.simulation)
+  const faults = Array.from({ length: trials.faultFreeRun.calls.count }, (_, at) => at)
     .flatMap(at => faultKinds.map((kind): Fault => ({ at, kind })))
-    .filter(fault => isWanted(fault) && canonicalizeFaultOnReadOnlyCall(fault, trials.whole.calls) === fault)
+    .filter(
+      fault => isWanted(fault) && canonicalizeFaultOnReadOnlyCall(fault, trials.faultFreeRun.calls) === fault,
+    )
   const ends: { [kind: string]: number } = {}
   /** A leak is told once: what follows from a rest was looked through when it was played. */
-  const told = new Set(trials.whole.leaks)
+  const told = new Set(trials.faultFreeRun.leaks)
   const unlike: unknown[] = []
   for (const fault of faults) {
     const short = await trials.simulate([fault])
