@@ -3,10 +3,10 @@ import { digest } from '../plan/canonical.ts'
 import { filterStepsKeepingDependencies } from '../plan/dependencies.ts'
 import type { Facts } from '../plan/fact.ts'
 import { MAJORITY_LOSS_CODE } from '../plan/majority.ts'
-import { comesFromPlaybook, keepsProducts } from '../plan/only.ts'
+import { comesFromPlaybook, selectsUntaggedBuiltInSteps } from '../plan/only.ts'
 import { sortByDependencies } from '../plan/order.ts'
 import { listPlanQueries, uniqueQueries } from '../plan/refs.ts'
-import { rateDeletions } from '../plan/reversible.ts'
+import { withIrreversibleRiskIfDeleting } from '../plan/reversible.ts'
 import type { Digest, FactRef, Plan, Step, StepId } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { downgradeAcceptedFindings, findAcceptance } from './accept.ts'
@@ -40,8 +40,10 @@ export function compileSteps(topology: Topology, products: readonly Product[], f
     )
   const ordered = sortByDependencies(steps)
   const { only } = topology
-  const selected = keepsProducts(only) ? ordered : filterStepsKeepingDependencies(ordered, comesFromPlaybook)
-  return { quorums, steps: selected.map(rateDeletions) }
+  const selected = selectsUntaggedBuiltInSteps(only)
+    ? ordered
+    : filterStepsKeepingDependencies(ordered, comesFromPlaybook)
+  return { quorums, steps: selected.map(withIrreversibleRiskIfDeleting) }
 }
 
 /** Adds the hosts and the digests of the inputs. Planning takes several rounds, and only the last one needs these. */

@@ -54,11 +54,11 @@ export interface Member {
   /** Operations that pass the lead on, if the member has it when it is about to go down. */
   readonly handOver?: readonly Op[]
   /** True if the member is down, and its group works without it. A step that starts it comes first, and waits for `up`. */
-  readonly isMissed?: boolean
+  readonly isDownInLiveGroup?: boolean
   /** True if an edit of its declaration would explain why the member fails its checks. A repair then leaves it alone. */
-  readonly mayBeEdited?: boolean
+  readonly mayFailDueToEdit?: boolean
   /** The built-in steps that found the group or change its members, in order. They come before custom steps start any member. */
-  readonly openingSteps?: readonly StepId[]
+  readonly membershipStepIds?: readonly StepId[]
   /** Says why the member's state is not understood. No other member may go down before a step has brought this one back. */
   readonly doubt?: { readonly text: string; readonly help: string }
 }

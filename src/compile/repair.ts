@@ -53,7 +53,7 @@ const AUTOMATIC_REPAIR_VERBS = ['converge', 'recover', 'restore']
 const VERBS_THAT_SPARE_HEALTHY_MEMBERS = [...AUTOMATIC_REPAIR_VERBS, 'backup', 'collect']
 
 /** True if `runbook repair` carries the repair out. The others change more than what is broken, or nothing. */
-export function isStage(repair: Repair): boolean {
+export function isRunByRepairCommand(repair: Repair): boolean {
   const endsUnfinishedRun = repair.verb === 'windUp'
   if (!endsUnfinishedRun) return AUTOMATIC_REPAIR_VERBS.includes(repair.verb)
   const { command, by: verbOfUnfinishedRun } = repair

@@ -2,7 +2,7 @@ import type { Facts } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { readBalancerServerStates } from '../products/balancer/facts.ts'
-import { findStoppedBalancers } from '../products/balancer/managed.ts'
+import { listBalancersThatOnlyNeedStart } from '../products/balancer/managed.ts'
 import { listPools } from '../products/balancer/pools.ts'
 import { balancerStatus } from '../products/balancer/status.ts'
 import { isBalancedNameDown } from '../products/balancer/ucpRoute.ts'
@@ -30,7 +30,7 @@ function hasMissingOrDrainedBackends(topology: Topology, facts: Facts): boolean 
 
 /** Returns the stopped balancers that keep DTR's replicas from reaching UCP. */
 export function findBalancersToStart(topology: Topology, facts: Facts): readonly HostName[] {
-  return isBalancedNameDown(topology, facts) ? findStoppedBalancers(topology, facts) : []
+  return isBalancedNameDown(topology, facts) ? listBalancersThatOnlyNeedStart(topology, facts) : []
 }
 
 /**

@@ -148,7 +148,10 @@ function findSharedAddressOnlyInRecord({ loadBalancer: recorded }: Topology, pla
   return { ip, routerId, balancersToAsk: hasUnverifiableInterface ? [] : recorded.hosts }
 }
 
-export function listContradictionQueries(recorded: Topology, written: Topology): readonly FactRef[] {
+export function listQueriesToTellWhichTopologyRuns(
+  recorded: Topology,
+  written: Topology,
+): readonly FactRef[] {
   const settings = [
     ...listSettingsOnlyInFirst(recorded, written),
     ...listSettingsOnlyInFirst(written, recorded),
@@ -180,7 +183,7 @@ export interface Contradiction {
  * Lists the signs that a candidate is not what runs: a healthy member lacks one of its settings, or has the alternative's instead.
  * Settings in which the two agree are not looked at, since the choice makes no difference there.
  */
-export function listContradictions(
+export function listEvidenceAgainstTopology(
   candidate: Topology,
   alternative: Topology,
   facts: Facts,
@@ -202,7 +205,7 @@ export function listContradictions(
 }
 
 /** Says so if a recorded topology has a shared address that neither the playbook nor a balancer confirms. */
-export function doubtSharedAddress(
+export function listEvidenceAgainstSharedAddress(
   recorded: Topology,
   written: Topology,
   facts: Facts,

@@ -12,7 +12,7 @@ import {
   type CustomService,
   type ServiceMember,
 } from '../products/customServices/declared.ts'
-import { buildHealthyCheck, healthQuery, listReplyQueries } from '../products/customServices/facts.ts'
+import { buildHealthyCheck, healthQuery, listCommandResultQueries } from '../products/customServices/facts.ts'
 import { NO_ID } from '../products/customServices/identity.ts'
 import { buildListedCheck, listNameAndAddress } from '../products/customServices/roster.ts'
 import type { Diagnosis } from './diagnosis.ts'
@@ -86,7 +86,7 @@ export function diagnoseCustomService(service: CustomService, facts: Facts): Cus
 }
 
 export function listLeaders(service: CustomService, facts: Facts): readonly string[] {
-  return listReplyQueries(service, 'leader').flatMap(query =>
+  return listCommandResultQueries(service, 'leader').flatMap(query =>
     lookUpAnswer(query, facts)?.passes ? query.host : [],
   )
 }
@@ -97,7 +97,7 @@ export function listLeaders(service: CustomService, facts: Facts): readonly stri
  */
 export function doFollowersServeClients(service: CustomService, facts: Facts): boolean {
   const leaders = service.members.length > 1 ? listLeaders(service, facts) : []
-  const servingNonLeaders = listReplyQueries(service, 'client.read').filter(
+  const servingNonLeaders = listCommandResultQueries(service, 'client.read').filter(
     query => lookUpAnswer(query, facts)?.passes === true && !leaders.includes(query.host),
   )
   const undetectedLeaderCount = mayHaveUnnamedLeader(service) ? 1 : 0
@@ -222,7 +222,7 @@ export function hasDeadFormerMember({ topology, facts }: RecoveryContext): boole
 /** True if all members of a service are healthy, and none serves a client. */
 export function isClientLockedOut({ topology, facts }: RecoveryContext): boolean {
   return listCustomServices(topology).some(service => {
-    const replies = listReplyQueries(service, 'client.read').flatMap(
+    const replies = listCommandResultQueries(service, 'client.read').flatMap(
       query => lookUpAnswer(query, facts) ?? [],
     )
     const isRefused = replies.length > 0 && replies.every(({ passes }) => passes === false)

@@ -5,7 +5,12 @@ import type { Facts } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { listBackedUpServices, nameServiceData } from '../products/customServices/data.ts'
-import { getVolumePath, isBackedUp, nameVolumeData, type Volume } from '../products/volumes/declared.ts'
+import {
+  getVolumePlaybookPath,
+  isBackedUp,
+  nameVolumeData,
+  type Volume,
+} from '../products/volumes/declared.ts'
 import { listSwarmIds } from './backupFreshness.ts'
 import { isActiveNode } from './hosts.ts'
 import { describeSurvivors, explainMissingServiceData } from './customServices.ts'
@@ -50,7 +55,7 @@ export function listMissingData(
   const deployed = readVolumeUses(topology, facts)?.services ?? {}
   const describeVolume = ({ volume, host, why }: MissingVolume): MissingData => ({
     part: nameVolumeData(volume),
-    path: getVolumePath(volume),
+    path: getVolumePlaybookPath(volume),
     code: DATA_LOST,
     symptom: `${nameVolumeData(volume)} ${why}`,
     needsStore: host !== undefined && isBackedUp(volume.decision),

@@ -4,7 +4,7 @@ import { type Facts, lookUpAnswer, factKey } from '../plan/fact.ts'
 import type { Check, HostName, FactRef, Json } from '../plan/step.ts'
 import { swarmNodesQuery } from '../products/docker/swarmFacts.ts'
 import { dtrReplicaQuery, dtrHelperContainerQuery } from '../products/dtr/queries.ts'
-import { getHalt, wasGivenUp } from './hosts.ts'
+import { getHaltReason, wasGivenUp } from './hosts.ts'
 import { isMissingFromNodeList } from './swarmNodes.ts'
 
 const HELP = '`runbook status` names the next command'
@@ -12,8 +12,12 @@ const HELP = '`runbook status` names the next command'
 const describeRemovedNode = (host: HostName): string =>
   `the swarm has gone on without ${host}, which has to join it again; ${HELP}`
 
-export function findSwarmDeadEnd({ host, is: expected }: Check, facts: Facts): string | undefined {
-  if (getHalt(facts, host) === 'locked') return `${host} stays locked until it gets the swarm's key; ${HELP}`
+export function explainWhySwarmCheckCannotPass(
+  { host, is: expected }: Check,
+  facts: Facts,
+): string | undefined {
+  if (getHaltReason(facts, host) === 'locked')
+    return `${host} stays locked until it gets the swarm's key; ${HELP}`
   const expectsLeader = matchesSubset({ quorum: true }, expected)
   return expectsLeader && wasGivenUp(facts, host) ? describeRemovedNode(host) : undefined
 }
@@ -36,7 +40,7 @@ function listInstalledReplicaIds(hosts: readonly HostName[], facts: Facts): read
   )
 }
 
-export function findDtrClusterDeadEnd(
+export function explainWhyDtrMembersCheckCannotPass(
   check: Check,
   facts: Facts,
   hosts: readonly HostName[],
@@ -57,7 +61,7 @@ export function findDtrClusterDeadEnd(
   return removedId && `DTR has gone on without replica ${removedId}, which has to join it again; ${HELP}`
 }
 
-export function findDtrReplicaDeadEnd(
+export function explainWhyDtrReplicaWillNeverServe(
   { host, is: expected }: Check,
   facts: Facts,
   hosts: readonly HostName[],

@@ -10,7 +10,7 @@ import { isStorageFull } from '../products/registry/client.ts'
 import { type BackupFlaw, listBackupFlaws, rateNewestBackup } from './backupFreshness.ts'
 import { diagnoseBalancers, findBalancersToStart } from './balancer.ts'
 import type { Diagnosis } from './diagnosis.ts'
-import { diagnoseHost, getHalt } from './hosts.ts'
+import { diagnoseHost, getHaltReason } from './hosts.ts'
 import {
   listRemovedManagers,
   listRemovedWorkersStillConnected,
@@ -24,7 +24,7 @@ import {
   countPossibleDtrMembers,
   needsNewManagerCluster,
   listLockedManagers,
-  listWorkersToSetUp,
+  listDownWorkersThatOnlyNeedSetUp,
 } from './lostMembers.ts'
 import { findNodesToRemove, listDeadUnlistedNodes } from './nodesToRemove.ts'
 import {
@@ -158,12 +158,12 @@ function diagnoseNodes(context: RecoveryContext): Diagnosis['nodes'] {
   const removedNodes = [...listRemovedManagers(context), ...listRemovedWorkersStillConnected(context)]
   return {
     areLocked: listLockedManagers(context).length > 0,
-    inError: halted.filter(host => getHalt(facts, host) === 'error'),
-    areReconnecting: halted.some(host => getHalt(facts, host) === 'pending'),
+    inError: halted.filter(host => getHaltReason(facts, host) === 'error'),
+    areReconnecting: halted.some(host => getHaltReason(facts, host) === 'pending'),
     isSiteLost: isSiteLost(context),
     isManagerLost: hasRebuiltManager || listLostManagers(context).length > 0,
     isWorkerSilent: getClusterSpec(topology)?.workers.some(host => context.lost.includes(host)) === true,
-    isWorkerDown: listWorkersToSetUp(context).length > 0,
+    isWorkerDown: listDownWorkersThatOnlyNeedSetUp(context).length > 0,
     isReplicaHostLost: listLostReplicaHosts(context).length > 0,
     areRemovedBack: removedNodes.length > 0,
   }

@@ -182,7 +182,7 @@ function classifyDtrReplicaState(
   reported: MemberStatus,
 ): MemberState {
   if (host !== undefined && isEngineStopped(facts, host))
-    return mayHaveReplicaAtRest(facts, host) ? 'stopped' : 'ghost'
+    return mayHaveReplicaOnStoppedEngine(facts, host) ? 'stopped' : 'ghost'
   const lacksContainersOrTables = onHost?.half || reported.copies === false
   if (lacksContainersOrTables) return 'half'
   const hasContainers = onHost !== undefined && onHost.containers > 0
@@ -210,7 +210,7 @@ export function findUnlistedInstalledReplicas(
 }
 
 /** True if the host's Docker Engine is stopped, unless its disk shows that it has no container of DTR. */
-export function mayHaveReplicaAtRest(facts: Facts, host: HostName): boolean {
+export function mayHaveReplicaOnStoppedEngine(facts: Facts, host: HostName): boolean {
   const state = diagnoseHost(facts, host)
   const names = 'containers' in state ? Object.keys(state.containers) : undefined
   return state.engine === 'stopped' && (names?.some(name => name.startsWith('dtr-')) ?? true)

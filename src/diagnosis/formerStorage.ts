@@ -5,7 +5,7 @@ import { type Facts, lookUpAnswer } from '../plan/fact.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { nameStorage } from '../products/backupSets/backupSet.ts'
 import { exportRemainsQuery } from '../products/storage/facts.ts'
-import { findNewestLossNote } from './imageLoss.ts'
+import { findNewestImageLossNote } from './imageLoss.ts'
 
 /** Time that `status` gives the mount, since the server may be gone for good. */
 const MOUNT_SECONDS = 2
@@ -13,7 +13,7 @@ const MOUNT_SECONDS = 2
 const COPY_MISSING_FILES = 'cp -an OLD/docker NEW/; mv OLD/docker OLD/docker.copied'
 
 function findStorageReplacedByRestore(topology: Topology, facts: Facts): string | undefined {
-  const { formerStorage } = findNewestLossNote(topology, facts) ?? {}
+  const { formerStorage } = findNewestImageLossNote(topology, facts) ?? {}
   const isInUseAgain = formerStorage === nameStorage(topology.storage)
   const isLossOfItsImagesAccepted = isAccepted(topology, 'RB0560')
   return isInUseAgain || isLossOfItsImagesAccepted ? undefined : formerStorage

@@ -25,7 +25,7 @@ import { diagnoseSwarm } from './swarm.ts'
 import { isMissingFromNodeList } from './swarmNodes.ts'
 
 export function findGivenUpHostsAtRest(topology: Topology, facts: Facts): readonly HostName[] {
-  const replicaHosts = findDroppedReplicasAtRest(topology, facts).map(({ host }) => host)
+  const replicaHosts = listStoppedReplicasDroppedByDtr(topology, facts).map(({ host }) => host)
   return [...new Set([...listStoppedManagersDroppedBySwarm(topology, facts), ...replicaHosts])]
 }
 
@@ -69,7 +69,10 @@ export function findNewerManagerListOnDisk(
   return undefined
 }
 
-export function findDroppedReplicasAtRest(topology: Topology, facts: Facts): readonly LeftoverReplica[] {
+export function listStoppedReplicasDroppedByDtr(
+  topology: Topology,
+  facts: Facts,
+): readonly LeftoverReplica[] {
   const dtrTopology = asDtrTopology(topology)
   const atRest = diagnoseSwarm(topology, facts).asleep.flatMap(({ host, containers }) =>
     listReplicaIds(containers).map(id => ({ id, host })),
@@ -118,7 +121,7 @@ export function findSupersededReplicaHosts(topology: Topology, facts: Facts): re
  * Finds the stopped hosts whose replicas have missed writes of a majority that is stopped too. Only that majority can tell,
  * once it runs, whether DTR has dropped them.
  */
-export function findLaggingReplicaHosts(topology: Topology, facts: Facts): readonly HostName[] {
+export function listLaggingDtrWorkersToStartLast(topology: Topology, facts: Facts): readonly HostName[] {
   const { replicas = [] } = topology.dtr ?? {}
   const { asleep: stoppedNodes, quorum } = diagnoseSwarm(topology, facts)
   const isSwarmAlreadyUp = quorum === 'held'

@@ -60,7 +60,7 @@ export function isEngineStopped(facts: Facts, host: HostName): boolean {
   return diagnoseHost(facts, host).engine === 'stopped'
 }
 
-export function getHalt(facts: Facts, host: HostName): Halt | undefined {
+export function getHaltReason(facts: Facts, host: HostName): Halt | undefined {
   const state = diagnoseHost(facts, host)
   return state.is === 'halted' ? state.why : undefined
 }
@@ -69,7 +69,7 @@ export function getHalt(facts: Facts, host: HostName): Halt | undefined {
 export function hasManagerState(facts: Facts, host: HostName): boolean {
   const state = diagnoseHost(facts, host)
   const isStoppedManager = state.is === 'asleep' && state.role === 'manager'
-  return state.runsAsManager || getHalt(facts, host) === 'locked' || isStoppedManager
+  return state.runsAsManager || getHaltReason(facts, host) === 'locked' || isStoppedManager
 }
 
 export function wasGivenUp(facts: Facts, host: HostName): boolean {

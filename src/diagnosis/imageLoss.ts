@@ -9,7 +9,7 @@ import type { RegistrySpec, Topology } from '../playbook/topology.ts'
 import { buildImageIntactCheck } from '../products/acceptance/converge.ts'
 import { asDtrTopology, type DtrTopology } from '../products/dtr/queries.ts'
 import type { Comparison, ListedTag } from '../products/inventory/inventory.ts'
-import { type ImageLoss, listLossNoteQueries, type LossNote } from '../products/inventory/lossNote.ts'
+import { type ImageLoss, listLostImagesNoteQueries, type LossNote } from '../products/inventory/lossNote.ts'
 import { getStorageFolder } from '../products/registry/config.ts'
 import { buildSeesTestImageCheck } from '../products/registry/facts.ts'
 import { planNfsMount } from '../products/registry/mount.ts'
@@ -24,14 +24,14 @@ export function acceptsLostImages(topology: Topology): boolean {
   return isAccepted(topology, IMAGES_LOST) || isAccepted(topology, 'RB1120')
 }
 
-export function findNewestLossNote(topology: Topology, facts: Facts): LossNote | undefined {
-  const notes = listLossNoteQueries(topology).flatMap(query => lookUpAnswer(query, facts) ?? [])
+export function findNewestImageLossNote(topology: Topology, facts: Facts): LossNote | undefined {
+  const notes = listLostImagesNoteQueries(topology).flatMap(query => lookUpAnswer(query, facts) ?? [])
   return notes.sort((a, b) => b.revision - a.revision || Number(!a.loss) - Number(!b.loss))[0]
 }
 
 /** Returns the loss that the hosts have a note of, unless it has ended or was that of another DTR. */
-export function findNotedLoss(topology: Topology, facts: Facts): ImageLoss | undefined {
-  const { loss } = findNewestLossNote(topology, facts) ?? {}
+export function findRecordedImageLoss(topology: Topology, facts: Facts): ImageLoss | undefined {
+  const { loss } = findNewestImageLossNote(topology, facts) ?? {}
   return loss?.swarm === undefined || listSwarmIds(topology, facts).includes(loss.swarm) ? loss : undefined
 }
 
@@ -39,7 +39,7 @@ export function findNotedLoss(topology: Topology, facts: Facts): ImageLoss | und
  * True if a comparison of all tags shows that a loss is over. DTR's database lists the tags whose layers are gone. The open
  * registry forgets them with its storage, so only the tags of a backup can show that they are back.
  */
-export function isProvedWhole(
+export function provesNoImageIsLost(
   { dtr }: Topology,
   { missing, unchecked, otherBroken: unpullableNewerTags }: Comparison,
   tagsOfBackup: readonly ListedTag[] | undefined,
@@ -49,9 +49,9 @@ export function isProvedWhole(
   return wouldLostTagsShow && missing.length + unchecked.length + unpullableNewerTags.length === 0
 }
 
-/** Lists the queries for `findNotedLoss` and `describeWipe`. A registry that gives its test image needs only the notes. */
+/** Lists the queries for `findRecordedImageLoss` and `describeSignOfRegistryWipe`. A registry that gives its test image needs only the notes. */
 export function listImageLossQueries(topology: Topology, facts: Facts): readonly FactRef[] {
-  const recordedLossQueries = listLossNoteQueries(topology)
+  const recordedLossQueries = listLostImagesNoteQueries(topology)
   const openRegistry = topology.dtr ? undefined : findPossiblyWipedRegistry(topology, facts)
   if (!openRegistry) return recordedLossQueries
   const isReadableOnlyByApi = getStorageFolder(topology.storage) === undefined
@@ -66,7 +66,7 @@ export function listImageLossQueries(topology: Topology, facts: Facts): readonly
 }
 
 /** Describes a storage that has lost runbook's test images. Images that clients have pushed since do not hide that. */
-export function describeWipe(topology: Topology, facts: Facts): string | undefined {
+export function describeSignOfRegistryWipe(topology: Topology, facts: Facts): string | undefined {
   const dtrTopology = asDtrTopology(topology)
   const registry = findPossiblyWipedRegistry(topology, facts)
   const isWiped = dtrTopology

@@ -12,15 +12,15 @@ import { getSwarmField } from '../products/docker/engineState.ts'
 import { registryMemberQuery, buildSeesTestImageCheck } from '../products/registry/facts.ts'
 import { registryStepKinds } from '../products/registry/kinds.ts'
 import { planNfsMount, findOutdatedNfsExport } from '../products/registry/mount.ts'
-import { listEarlierMembers } from '../products/registry/newMembers.ts'
+import { listOldMembersKnownOnlyToBalancers } from '../products/registry/newMembers.ts'
 import { exportRemainsQuery, storageMarkersQuery } from '../products/storage/facts.ts'
 import { toDirectlyAccessibleStorage } from '../products/storage/target.ts'
 import { ucpNodeQuery } from '../products/ucp/facts.ts'
 import { listSwarmIds } from './backupFreshness.ts'
 import { isDtrGone, findDtrMembership } from './dtrMembers.ts'
 import { isStoppedAndEmpty } from './hosts.ts'
-import { holdsNoSwarmState, isOrphanedNode } from './orphans.ts'
-import { findOutlivedManagers, findManagersOlderThanBackup } from './outdatedManagers.ts'
+import { lacksManagerState, isOrphanedNode } from './orphans.ts'
+import { findStaleManagersAndSuccessors, findManagersOlderThanBackup } from './outdatedManagers.ts'
 import {
   findReplicasOlderThanBackup,
   listDownReplicasReplaceableByBackup,
@@ -63,7 +63,7 @@ export function findLosses({ topology, facts, lost }: RecoveryContext): readonly
 }
 
 /** Returns the extra host queries needed to detect that the registry's data was lost. Empty if the registry is healthy. */
-export function listLossQueries(topology: Topology, facts: Facts): readonly FactRef[] {
+export function listQueriesToDetectRegistryLoss(topology: Topology, facts: Facts): readonly FactRef[] {
   const dtrAgeQueries = listReplicaAgeQueries(listDownReplicasReplaceableByBackup(topology, facts))
   const registry = findPossiblyWipedRegistry(topology, facts)
   if (!registry) return dtrAgeQueries
@@ -98,7 +98,7 @@ function findLostSwarmToRestore(
   const isGone = managers.every(host =>
     getSwarmField(facts, host, 'nodeId')
       ? isOrphanedNode(topology, facts, host)
-      : holdsNoSwarmState(topology, facts, host),
+      : lacksManagerState(topology, facts, host),
   )
   if (managers.length === 0 || !isGone) return undefined
   return {
@@ -113,7 +113,7 @@ function findLostSwarmToRestore(
 }
 
 function findSwarmPossiblyOlderThanBackup(topology: Topology, facts: Facts): Loss | undefined {
-  const managers = findOutlivedManagers(topology, facts)
+  const managers = findStaleManagersAndSuccessors(topology, facts)
   const areOnlyStaleManagersLeft = managers?.remaining.length === 0
   if (!areOnlyStaleManagersLeft) return undefined
   const section = getClusterSectionName(topology)
@@ -257,6 +257,7 @@ function classifyStorage(
   if (remains && lookUpAnswer(remains, facts)?.isEmpty) return 'empty'
   // Every apply leaves marker files in the registry's storage, so a storage without any has been wiped.
   if (markerCounts.length > 0) return markerCounts.every(count => count === 0) ? 'empty' : undefined
-  if (!isUninstalled || listEarlierMembers(topology, registry, facts).length > 0) return undefined
+  if (!isUninstalled || listOldMembersKnownOnlyToBalancers(topology, registry, facts).length > 0)
+    return undefined
   return folders.some(({ images }) => images === null) ? 'unseen' : undefined
 }

@@ -8,12 +8,12 @@ import { dtrReplicaQuery } from '../products/dtr/queries.ts'
 import { type ObservedMember, findDtrMembership } from './dtrMembers.ts'
 import { diagnoseRegistry } from './dtrVerdict.ts'
 import {
-  findDroppedReplicasAtRest,
+  listStoppedReplicasDroppedByDtr,
   findSupersededReplicaHosts,
   listStoppedManagersDroppedBySwarm,
 } from './givenUpAtRest.ts'
-import { reportsNoSwarm, diagnoseHost, wasGivenUp, getHalt, isEngineStopped } from './hosts.ts'
-import { isOrphanedNode, listPeers } from './orphans.ts'
+import { reportsNoSwarm, diagnoseHost, wasGivenUp, getHaltReason, isEngineStopped } from './hosts.ts'
+import { isOrphanedNode, listKnownManagers } from './orphans.ts'
 import type { RecoveryContext } from './recoveryContext.ts'
 import { findSoleManagerWhileAnotherIsDown } from './survivingManager.ts'
 import { diagnoseSwarm } from './swarm.ts'
@@ -32,7 +32,7 @@ export function countPossibleDtrMembers({ topology, facts }: RecoveryContext): n
   const withContainers = installed.filter(replica => replica.containers > 0)
   const replicas = [...(dtr?.replicas ?? []), ...withContainers]
   const hosts = new Set(replicas.map(replica => replica.host))
-  for (const { host } of findDroppedReplicasAtRest(topology, facts)) hosts.delete(host)
+  for (const { host } of listStoppedReplicasDroppedByDtr(topology, facts)) hosts.delete(host)
   for (const host of findSupersededReplicaHosts(topology, facts)) hosts.delete(host)
   const nodes = ucp ? listSwarmNodes(ucp, facts) : []
   return [...hosts].filter(host => !isMissingFromNodeList(nodes, host)).length
@@ -93,7 +93,7 @@ export function listLostReplicaHosts({ topology, facts, lost }: RecoveryContext)
 }
 
 /** Returns the workers without a replica that the swarm lists as down, and whose host is empty or has its engine stopped. */
-export function listWorkersToSetUp(context: RecoveryContext): readonly HostName[] {
+export function listDownWorkersThatOnlyNeedSetUp(context: RecoveryContext): readonly HostName[] {
   const { topology, facts } = context
   // A worker may still follow managers that were given up, so `site-rejoin` starts it.
   const needsSiteRejoinInstead = listRemovedManagers(context).some(host => !reportsNoSwarm(facts, host))
@@ -116,7 +116,7 @@ function listNodesMissingFromSwarm({ topology, facts, lost }: RecoveryContext, r
     wasGivenUp(facts, host) ||
     listStoppedManagersDroppedBySwarm(topology, facts).includes(host)
   const isStuck = (host: HostName): boolean =>
-    getHalt(facts, host) !== undefined || diagnoseHost(facts, host).is === 'joining'
+    getHaltReason(facts, host) !== undefined || diagnoseHost(facts, host).is === 'joining'
   return spec[role].filter(host => !lost.includes(host) && isRemoved(host) && !isStuck(host))
 }
 
@@ -125,16 +125,18 @@ export function listRemovedManagers(context: RecoveryContext): readonly HostName
 }
 
 /** True if the host follows one of the playbook's managers, or only hosts of the playbook that are no managers any more. */
-export function isConnectedToPlaybookManager(topology: Topology, host: HostName, facts: Facts): boolean {
+export function isOrWasNodeOfPlaybookSwarm(topology: Topology, host: HostName, facts: Facts): boolean {
   const followsWipedManagers = isOrphanedNode(topology, facts, host)
   const managers = listClusterManagers(topology)
-  return followsWipedManagers || listPeers(topology, facts, host).some(peer => managers.includes(peer))
+  return (
+    followsWipedManagers || listKnownManagers(topology, facts, host).some(peer => managers.includes(peer))
+  )
 }
 
 export function listRemovedWorkersStillConnected(context: RecoveryContext): readonly HostName[] {
   const { topology, facts } = context
   return listNodesMissingFromSwarm(context, 'workers').filter(host =>
-    isConnectedToPlaybookManager(topology, host, facts),
+    isOrWasNodeOfPlaybookSwarm(topology, host, facts),
   )
 }
 

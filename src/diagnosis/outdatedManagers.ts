@@ -5,7 +5,7 @@ import type { Topology } from '../playbook/topology.ts'
 import type { BackupSet } from '../products/backupSets/backupSet.ts'
 import { getSwarmField } from '../products/docker/engineState.ts'
 import { diagnoseHost } from './hosts.ts'
-import { holdsNoSwarmState } from './orphans.ts'
+import { lacksManagerState } from './orphans.ts'
 import { namePeer } from './peers.ts'
 import { findSurvivingManagers } from './survivingManager.ts'
 import { diagnoseSwarm } from './swarm.ts'
@@ -14,7 +14,7 @@ import { diagnoseSwarm } from './swarm.ts'
  * Tells whether the swarm once went on without every manager of the playbook that runs now. If so, returns these managers,
  * those that the swarm went on with, and the ones among the latter that may still have their state.
  */
-export function findOutlivedManagers(topology: Topology, facts: Facts) {
+export function findStaleManagersAndSuccessors(topology: Topology, facts: Facts) {
   const running = findSurvivingManagers({ topology, facts, lost: [] })
   const successorsPerManager = running
     .map(host => diagnoseHost(facts, host))
@@ -23,7 +23,7 @@ export function findOutlivedManagers(topology: Topology, facts: Facts) {
   if (!wereAllRemovedFromSwarm) return undefined
   const successors = [...new Set(successorsPerManager.flat())].map(peer => namePeer(topology, peer))
   const mayHaveNewerState = (host: HostName) =>
-    !holdsNoSwarmState(topology, facts, host) && !running.includes(host)
+    !lacksManagerState(topology, facts, host) && !running.includes(host)
   return { running, successors, remaining: successors.filter(mayHaveNewerState) }
 }
 
@@ -34,7 +34,7 @@ export function listDroppedManagers(topology: Topology, facts: Facts): readonly 
   const listedManagers = nodes.filter(({ role }) => role === 'manager').map(({ hostname }) => hostname)
   return listClusterManagers(topology).filter(
     host =>
-      !voters.includes(host) && !listedManagers.includes(host) && !holdsNoSwarmState(topology, facts, host),
+      !voters.includes(host) && !listedManagers.includes(host) && !lacksManagerState(topology, facts, host),
   )
 }
 
@@ -46,12 +46,12 @@ export function findManagersOlderThanBackup(
 ): readonly HostName[] {
   const { withoutManagers: removedBeforeBackup = [], clusterId } = swarm
   const { running: staleManagers = [], remaining: newerManagers } =
-    findOutlivedManagers(topology, facts) ?? {}
+    findStaleManagersAndSuccessors(topology, facts) ?? {}
   const predatesBackup = (host: HostName): boolean =>
     removedBeforeBackup.includes(host) && (getSwarmField(facts, host, 'clusterId') ?? clusterId) === clusterId
   const isBackupNewestState = newerManagers?.length === 0 && staleManagers.every(predatesBackup)
   if (!isBackupNewestState) return []
   return listClusterManagers(topology).filter(
-    host => predatesBackup(host) && !holdsNoSwarmState(topology, facts, host),
+    host => predatesBackup(host) && !lacksManagerState(topology, facts, host),
   )
 }

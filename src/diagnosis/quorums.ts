@@ -20,9 +20,9 @@ import { buildNodeByNameCheck } from '../products/swarm/checks.ts'
 import { ucpPingQuery } from '../products/ucp/facts.ts'
 import { readDtrMembership } from './dtrMembers.ts'
 import { diagnoseRegistry } from './dtrVerdict.ts'
-import { diagnoseHost, getHalt } from './hosts.ts'
+import { diagnoseHost, getHaltReason } from './hosts.ts'
 import { findUnlistedVoters } from './nodesToRemove.ts'
-import { holdsNoSwarmState } from './orphans.ts'
+import { lacksManagerState } from './orphans.ts'
 import { pickPrimaryManager } from './primaryManager.ts'
 import { chooseSurvivingManager } from './survivingManager.ts'
 import { diagnoseSwarm } from './swarm.ts'
@@ -62,7 +62,7 @@ function buildManagerQuorum(
   // Without a leader nobody lists the members that were declared lost or rebuilt, but the group still waits for them.
   const survivor = quorum === 'lost' ? chooseSurvivingManager({ topology, facts, lost: [] }) : undefined
   const gone = voters.flatMap((host): readonly Voter[] =>
-    survivor !== undefined && (!topology.hosts[host] || holdsNoSwarmState(topology, facts, host))
+    survivor !== undefined && (!topology.hosts[host] || lacksManagerState(topology, facts, host))
       ? [{ name: `${host} as it was`, member: askSurvivor(survivor, false), up: askSurvivor(survivor, true) }]
       : [],
   )
@@ -74,7 +74,7 @@ export function getSwarmQuorums(topology: Topology, facts: Facts): readonly Quor
   if (!getClusterSpec(topology)?.managers.length) return []
   const check = (host: HostName, expected: Json): Check => ({ ...swarmQuery(host), is: expected })
   const askManagerAboutItself = (host: HostName): VoterChecks => {
-    const cannotReportItsRole = getHalt(facts, host) !== undefined
+    const cannotReportItsRole = getHaltReason(facts, host) !== undefined
     const alwaysCountsAsMember = check(host, {})
     if (cannotReportItsRole) return { member: alwaysCountsAsMember, up: check(host, { state: 'active' }) }
     return { member: check(host, { manager: true }), up: check(host, { state: 'active', quorum: true }) }

@@ -131,7 +131,10 @@ export function findAgreedRecord(copies: RecordCopies): ClusterRecord | undefine
   }
 }
 
-export function isGivenUpByOneHost(copies: RecordCopies, agreedRecord: ClusterRecord): boolean {
+export function areRemovedHostsInOneRecordCopyOnly(
+  copies: RecordCopies,
+  agreedRecord: ClusterRecord,
+): boolean {
   const { givenUp: removedHosts = [] } = agreedRecord
   const records = listUsableCopies(copies)
   const confirming = records.filter(
@@ -141,7 +144,7 @@ export function isGivenUpByOneHost(copies: RecordCopies, agreedRecord: ClusterRe
 }
 
 /** True if the only copy that is left has these sections, and does not count since other hosts answer. */
-export function isRecordedByOneHost(copies: RecordCopies, sections: ClusterSections): boolean {
+export function matchesSoleUnconfirmedRecordCopy(copies: RecordCopies, sections: ClusterSections): boolean {
   const agreedRecord = findAgreedRecord(copies)
   const confirmedPlaybookVersion = agreedRecord?.applied ?? agreedRecord?.begun
   const [soleCopy, ...otherCopies] = listUsableCopies(copies)

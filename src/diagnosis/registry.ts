@@ -61,7 +61,10 @@ export function listStorageMarkerQueries(topology: Topology) {
 }
 
 /** Lists the hosts whose marker any member sees in the storage. Undefined if none could look into it. */
-export function findHostsWithMarker(topology: Topology, facts: Facts): readonly HostName[] | undefined {
+export function findHostsWithStorageMarker(
+  topology: Topology,
+  facts: Facts,
+): readonly HostName[] | undefined {
   const listings = listStorageMarkerQueries(topology)
     .map(query => lookUpAnswer(query, facts))
     .filter(listing => !!listing && 'marks' in listing)
@@ -72,7 +75,7 @@ export function findHostsWithMarker(topology: Topology, facts: Facts): readonly 
 export function withoutNeverInstalledRegistryHosts(topology: Topology, facts: Facts): Topology {
   const { registry } = topology
   if (!registry) return topology
-  const hostsThatUsedStorage = findHostsWithMarker(topology, facts) ?? []
+  const hostsThatUsedStorage = findHostsWithStorageMarker(topology, facts) ?? []
   const mayBeMember = (host: HostName): boolean => {
     if (hostsThatUsedStorage.includes(host)) return true
     const installation = lookUpAnswer(registryMemberQuery(registry, host), facts)

@@ -35,7 +35,7 @@ const VERBS_PLANNABLE_FROM_ANY_STATE = ['apply', 'backup']
 /** A command with a longer time limit installs or copies something, and may outlive its run. */
 const SHORT_COMMAND_SECONDS = 600
 
-export function explainWhyRestIsOutdated(
+export function explainWhyRunShouldNotResume(
   remainingRun: RestOfRun,
   newPlan: NewPlan | undefined,
   diagnosis: Diagnosis,

@@ -35,7 +35,7 @@ export function listClashQueries({ registry }: Topology): readonly FactRef[] {
 }
 
 /** Lists the keys in which serving members of the open registry differ so much that no new member could serve beside them. */
-export function listClashingRegistryKeys(topology: Topology, facts: Facts): readonly string[] {
+export function listEditsThatBlockNewRegistryHosts(topology: Topology, facts: Facts): readonly string[] {
   const { registry } = topology
   const members = registry ? listRegistryHostsInRestartOrder(topology, registry, facts) : []
   // Once a member has the playbook's settings, the others are behind, which is damage.
@@ -50,7 +50,7 @@ export function listClashingRegistryKeys(topology: Topology, facts: Facts): read
 }
 
 /** Asks the serving members of the open registry for their export, if none of them has the playbook's storage. */
-export function listRegistryMountQueries(topology: Topology, facts: Facts): readonly FactRef[] {
+export function listQueriesForFormerNfsExport(topology: Topology, facts: Facts): readonly FactRef[] {
   const { registry } = topology
   const members = registry ? listRegistryHostsInRestartOrder(topology, registry, facts) : []
   const inService = members.filter(({ state }) => state === 'serving' || state === 'done')
@@ -66,7 +66,7 @@ function isNfsLocation(storage: string): boolean {
 
 /** Returns the export that all those members serve, as a playbook would write it. */
 export function findStorageOfRegistry(topology: Topology, facts: Facts): object | undefined {
-  const mounts = listRegistryMountQueries(topology, facts).map(query => lookUpAnswer(query, facts))
+  const mounts = listQueriesForFormerNfsExport(topology, facts).map(query => lookUpAnswer(query, facts))
   const sources = new Set(mounts.map(mount => getProperty(getProperty(mount, 'now'), 'source')))
   const [source] = sources
   if (sources.size !== 1 || typeof source !== 'string') return undefined

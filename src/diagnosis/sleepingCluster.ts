@@ -13,9 +13,9 @@ import {
   listLastKnownPeers,
   listStoppedManagersDroppedBySwarm,
 } from './givenUpAtRest.ts'
-import { findManagersWithQuorum, getHalt, isEngineStopped, isStoppedAndEmpty } from './hosts.ts'
+import { findManagersWithQuorum, getHaltReason, isEngineStopped, isStoppedAndEmpty } from './hosts.ts'
 import { assessDtr, countPossibleDtrMembers } from './lostMembers.ts'
-import { holdsNoSwarmState } from './orphans.ts'
+import { lacksManagerState } from './orphans.ts'
 import { findOutdatedEngineHosts } from './outdatedEngines.ts'
 import type { RecoveryContext } from './recoveryContext.ts'
 import { withoutLostHosts } from './remainingTopology.ts'
@@ -65,7 +65,7 @@ export function findEnginesToStart(topology: Topology, facts: Facts): readonly S
   // The restore of a swarm must see the volumes of the workers that have outlived it.
   const mayHideVolumes =
     listTrackedVolumes(topology).some(({ decision }) => isBackedUp(decision)) &&
-    spec.managers.every(host => holdsNoSwarmState(topology, facts, host))
+    spec.managers.every(host => lacksManagerState(topology, facts, host))
   if (swarm.withLeader.length === 0)
     return mayHideVolumes || stoppedHosts.some(one => one.manager || !one.readable) ? stoppedHosts : []
   // The backup before an upgrade or a replica's removal needs all voters, and no other step starts a manager that has left the playbook.
@@ -91,7 +91,7 @@ export function findEnginesToStart(topology: Topology, facts: Facts): readonly S
   const isSiteBack = spec.managers.some(
     host =>
       isEngineStopped(facts, host) &&
-      !holdsNoSwarmState(topology, facts, host) &&
+      !lacksManagerState(topology, facts, host) &&
       !swarm.voters.includes(host),
   )
   if (!isSiteBack && swarmHostnames.length > 0 && strayWorkers.length > 0) return strayWorkers
@@ -172,8 +172,8 @@ export function canElectLeader({ topology, facts, lost }: RecoveryContext): bool
   const voters = managers.filter(
     host =>
       !lost.includes(host) &&
-      !holdsNoSwarmState(topology, facts, host) &&
-      getHalt(facts, host) !== 'locked' &&
+      !lacksManagerState(topology, facts, host) &&
+      getHaltReason(facts, host) !== 'locked' &&
       (known.length > 0 || topology.docker.hosts.includes(host)),
   )
   const hasMajority = (group: readonly HostName[]): boolean =>

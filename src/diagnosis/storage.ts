@@ -22,7 +22,7 @@ export function listHostsRefusedByStorage({ topology, facts, lost }: RecoveryCon
     topology.storage.kind === 'nfs' && lookUpAnswer(storageToolsQuery(host), facts)?.nfs !== true
   const possiblyQueriedTopologies = [topology, remainingTopology]
   const isRefused = (host: HostName): boolean =>
-    possiblyQueriedTopologies.some(queried => lacksSharedFiles(queried, facts, host))
+    possiblyQueriedTopologies.some(queried => hasFailedToReadSharedStorage(queried, facts, host))
   return replicaHosts(remainingTopology).filter(host => isRefused(host) && !lacksClient(host))
 }
 
@@ -33,7 +33,7 @@ export function sharedFilesQuery(topology: Topology, host: HostName) {
 }
 
 /** True if the host has tried to read DTR's shared files, and failed. Its replica cannot be healthy until that is mended. */
-export function lacksSharedFiles(topology: Topology, facts: Facts, host: HostName): boolean {
+export function hasFailedToReadSharedStorage(topology: Topology, facts: Facts, host: HostName): boolean {
   const query = sharedFilesQuery(topology, host)
   return query !== undefined && lookUpAnswer(query, facts)?.unreadable !== undefined
 }

@@ -11,8 +11,14 @@ import {
   listUnassignedHostsToSearchForDtr,
 } from '../products/docker/stoppedEngine.ts'
 import { swarmNodesQuery } from '../products/docker/swarmFacts.ts'
-import { diagnoseHost, getHalt, findManagersWithQuorum, hasManagerState, reportsNoSwarm } from './hosts.ts'
-import { holdsNoSwarmState, isOrphanedNode, listPeers } from './orphans.ts'
+import {
+  diagnoseHost,
+  getHaltReason,
+  findManagersWithQuorum,
+  hasManagerState,
+  reportsNoSwarm,
+} from './hosts.ts'
+import { lacksManagerState, isOrphanedNode, listKnownManagers } from './orphans.ts'
 import { pickPrimaryManager } from './primaryManager.ts'
 import { listSwarmNodes, isMissingFromNodeList } from './swarmNodes.ts'
 
@@ -73,16 +79,16 @@ function buildSwarmState(topology: Topology, facts: Facts): SwarmState {
   const withLeader = findManagersWithQuorum(managers, facts)
   const managerWitness = managers.find(host => stateOf(host).runsAsManager && stateOf(host).is !== 'givenUp')
   const witness = managerWitness ?? members.find(host => stateOf(host).is === 'worker')
-  const voters = witness === undefined ? [] : listPeers(topology, facts, witness)
+  const voters = witness === undefined ? [] : listKnownManagers(topology, facts, witness)
 
   const liveNodes = nodes.filter(node => classifyNodeState(node) !== 'down')
   const isMissingFrom = (live: readonly Node[]) => (host: HostName) =>
-    nodes.length > 0 && !getHalt(facts, host) && !live.some(({ hostname }) => hostname === host)
+    nodes.length > 0 && !getHaltReason(facts, host) && !live.some(({ hostname }) => hostname === host)
   // Without a leader, only a locked host shows that it is outside: just managers are locked, and a running one knows the others.
   const isCountedOn = (host: HostName): boolean =>
     nodes.length > 0
       ? nodes.some(({ hostname }) => hostname === host)
-      : getHalt(facts, host) !== 'locked' || managerWitness === undefined || voters.includes(host)
+      : getHaltReason(facts, host) !== 'locked' || managerWitness === undefined || voters.includes(host)
   // A host that cannot compare its list of managers with the others is judged by theirs. Nobody can look into a locked one.
   const isNoLongerVoter = (host: HostName): boolean =>
     voters.length > 0 &&
@@ -90,8 +96,8 @@ function buildSwarmState(topology: Topology, facts: Facts): SwarmState {
     stateOf(host).engine !== 'unknown' &&
     !stateOf(host).seesLeader &&
     !['joining', 'waiting'].includes(stateOf(host).is) &&
-    getHalt(facts, host) !== 'locked' &&
-    !holdsNoSwarmState(topology, facts, host)
+    getHaltReason(facts, host) !== 'locked' &&
+    !lacksManagerState(topology, facts, host)
   return {
     quorum: withLeader.length > 0 ? 'held' : classifyLeaderlessManagers(managers, facts),
     withLeader,
@@ -104,9 +110,9 @@ function buildSwarmState(topology: Topology, facts: Facts): SwarmState {
     ),
     asleep: listSleepingHosts(topology, facts),
     locked: [...new Set([...managers, ...voters])].filter(
-      host => getHalt(facts, host) === 'locked' && isCountedOn(host),
+      host => getHaltReason(facts, host) === 'locked' && isCountedOn(host),
     ),
-    halted: members.filter(host => getHalt(facts, host) && isCountedOn(host)),
+    halted: members.filter(host => getHaltReason(facts, host) && isCountedOn(host)),
     foreign: spec ? findForeignNodes(members, pickPrimaryManager(spec, facts), facts) : [],
     orphans: members.filter(host => isOrphanedNode(topology, facts, host)),
   }

@@ -7,7 +7,7 @@ import type { Topology } from '../playbook/topology.ts'
 import { describeFullDataRoot } from '../products/docker/dataRoot.ts'
 import { engineQuery } from '../products/docker/engineState.ts'
 import { classifyNodeState } from '../products/docker/nodeState.ts'
-import { getHalt, diagnoseHost } from './hosts.ts'
+import { getHaltReason, diagnoseHost } from './hosts.ts'
 import { diagnoseSwarm } from './swarm.ts'
 
 type Verdict = Pick<ProductHealth, 'state' | 'verdict'>
@@ -50,8 +50,10 @@ export function assessSwarm(topology: Topology, facts: Facts): Verdict {
   const nodes = listNamedNodes(topology, facts)
   const otherManagers = nodes.flatMap(node => (node.role === 'manager' ? node.hostname : []))
   const isNodeOut =
-    [...managers, ...workers, ...otherManagers].some(host => getHalt(facts, host)) ||
-    nodes.some(node => classifyNodeState(node) === 'down' && getHalt(facts, node.hostname) === undefined)
+    [...managers, ...workers, ...otherManagers].some(host => getHaltReason(facts, host)) ||
+    nodes.some(
+      node => classifyNodeState(node) === 'down' && getHaltReason(facts, node.hostname) === undefined,
+    )
   const isEngineDown = topology.docker.hosts.some(host =>
     ['none', 'stopped'].includes(diagnoseHost(facts, host).engine),
   )
@@ -84,9 +86,9 @@ export function listAdviceForSwarmOutages(
   hosts: readonly HostName[],
   section: 'ucp' | 'swarm' = 'ucp',
 ): readonly string[] {
-  const locked = hosts.filter(host => getHalt(facts, host) === 'locked')
-  const broken = hosts.filter(host => getHalt(facts, host) === 'error')
-  const pending = hosts.filter(host => getHalt(facts, host) === 'pending')
+  const locked = hosts.filter(host => getHaltReason(facts, host) === 'locked')
+  const broken = hosts.filter(host => getHaltReason(facts, host) === 'error')
+  const pending = hosts.filter(host => getHaltReason(facts, host) === 'pending')
   const unlockAdvice = `the swarm is locked on ${locked.join(', ')}: \`runbook recover ${section}-locked FILE\`, or type \`docker swarm unlock\` there`
   return [
     ...(locked.length > 0 ? [unlockAdvice] : []),

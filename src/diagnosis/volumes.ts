@@ -8,13 +8,18 @@ import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { classifyNodeState } from '../products/docker/nodeState.ts'
 import { findDumpCommands } from '../products/volumes/databases.ts'
-import { getVolumePath, isBackedUp, listTrackedVolumes, type Volume } from '../products/volumes/declared.ts'
+import {
+  getVolumePlaybookPath,
+  isBackedUp,
+  listTrackedVolumes,
+  type Volume,
+} from '../products/volumes/declared.ts'
 import {
   anonymousQuery,
   volumeCopiesQuery,
   type Copy,
   type VolumeHostRecord,
-  usesQuery,
+  volumeUsageQuery,
 } from '../products/volumes/facts.ts'
 import { nameMount } from '../products/volumes/folders.ts'
 import { wasGivenUp } from './hosts.ts'
@@ -62,7 +67,7 @@ const COULD_NOT_TELL = undefined
 /** Returns the answer of whichever manager was asked, unless the swarm has gone on without it. */
 export function readVolumeUses(topology: Topology, facts: Facts) {
   const managers = listClusterManagers(topology).filter(host => !wasGivenUp(facts, host))
-  const answers = managers.map(host => lookUpAnswer(usesQuery(topology, host), facts))
+  const answers = managers.map(host => lookUpAnswer(volumeUsageQuery(topology, host), facts))
   const uses = answers.find(Boolean)
   if (uses) return uses
   const hasNoSwarm = answers.includes(NO_SWARM) || areManagersEmpty(topology, facts)
@@ -159,7 +164,7 @@ export function warnOfFormerCopies(topology: Topology, facts: Facts): readonly F
       const path = Mounts.find(mount => nameMount(mount) === volume.name)?.Target ?? ''
       const message = `${host} ${copy ? 'still has' : 'may still have'} the former volume ${volume.name}, the only copy of what was written after the restored backup`
       const help = `before you wipe ${host}, open that copy there with \`docker run --network none -v ${volume.name}:${path} ${Image}\`, and carry the later data over. Then remove the copy or the node`
-      return createFinding(FORMER_COPY, getVolumePath(volume), message, help)
+      return createFinding(FORMER_COPY, getVolumePlaybookPath(volume), message, help)
     }),
   )
 }

@@ -16,7 +16,7 @@ import type { DrillOutcome } from '../run/drillEvent.ts'
 import { wrapSessionsWithLockCheck } from '../run/lease.ts'
 import { lockHosts, unlockHosts } from '../workflow/runs/lock.ts'
 import { indexFactDefinitions } from '../workflow/observe/connect.ts'
-import { noteLossBeforeRun } from '../workflow/observe/knownLoss.ts'
+import { recordImageLossBeforeRun } from '../workflow/observe/knownLoss.ts'
 import { readHosts, requireNoErrorFindings } from '../workflow/observe/readHosts.ts'
 import { doesDrillUseBackups } from './load.ts'
 import { type DrillSegment, runDrillSegment } from './runSegment.ts'
@@ -82,7 +82,7 @@ export async function runDrillWithLocks(
         findings: observation.losses?.length ? observation.losses.map(loss => loss.finding) : losses,
       })
     if (observation.knownLoss)
-      await noteLossBeforeRun(playbook.topology, observation.knownLoss, { runtime, sessions }, io)
+      await recordImageLossBeforeRun(playbook.topology, observation.knownLoss, { runtime, sessions }, io)
     const plan = compilePlan(playbook.topology, playbook.digest, products, observation.facts)
     const allVoters = computeQuorumMargins(plan.quorums, observation.facts)
     const scope = usedHosts(playbook.topology).filter(host => !unreachable.includes(host))

@@ -11,10 +11,10 @@ import { checkHealthyMembersStay } from '../procedures/recover/healthyMembers.ts
 import { findRecipeByName } from '../procedures/recover/recipes.ts'
 import { productsForRestore } from '../procedures/restore/products.ts'
 import { monotonicMs } from '../run/runtime.ts'
-import { chooseStartRecipe } from '../workflow/apply/startClusterThenRun.ts'
+import { chooseRecipeToStartStoppedCluster } from '../workflow/apply/startClusterThenRun.ts'
 import {
   failOnStoreError,
-  createBackupProducts,
+  createProductsThatPlanBackup,
   requireBackupSpec,
   verifyBackupForRestore,
 } from '../workflow/backups/backups.ts'
@@ -73,7 +73,7 @@ export async function buildPhasePlan(
   }
   const planWith = (subject: string, involved: readonly Product[]) =>
     observeAndPlan(playbook, phase, subject, involved, connection)
-  if (phase.kind === 'backup') return planWith('the backup', createBackupProducts(playbook, drillId))
+  if (phase.kind === 'backup') return planWith('the backup', createProductsThatPlanBackup(playbook, drillId))
   if (phase.kind !== 'recover' && phase.kind !== 'failback')
     throw new Error(`the phase ${phase.id} has no plan`)
   const { recipe, hosts: lost } = phase
@@ -100,7 +100,8 @@ export async function buildStagePlan({ repair, say }: Stage, context: StatusCont
     if (repair.verb === 'recover') return findRecipeByName(repair.recipe)?.products(lost) ?? []
     if (repair.verb !== 'restore')
       return (
-        chooseStartRecipe({ topology: playbook.topology, facts, lost })?.products(lost) ?? productsForConverge
+        chooseRecipeToStartStoppedCluster({ topology: playbook.topology, facts, lost })?.products(lost) ??
+        productsForConverge
       )
     const source = await verifyBackupForRestore(openBackupsOfDrill(playbook, connection), repair.set)
     return productsForRestore({

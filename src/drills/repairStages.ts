@@ -3,7 +3,7 @@ import type { HostName } from '../plan/step.ts'
 import { monotonicMs } from '../run/runtime.ts'
 import type { Connection } from '../workflow/observe/hostSessions.ts'
 import type { ValidPlaybook } from '../workflow/observe/load.ts'
-import { identifyAttempt, isSettled, listStages, type Stage } from '../workflow/repair/stages.ts'
+import { identifyAttempt, isSettled, listRepairStages, type Stage } from '../workflow/repair/stages.ts'
 import { observeAgain, observeCluster, type StatusContext } from '../workflow/status/observeCluster.ts'
 import { reportStatus } from '../workflow/status/statusReport.ts'
 
@@ -37,7 +37,7 @@ export async function findNextStage(
     const observation = await observeAgain(playbook, connection, io)
     const context = await observeCluster(playbook, observation, connection, io)
     const report = await reportStatus(context, { ownRun: drillId })
-    const stage = listStages(report).find(one => !attempts.has(identifyAttempt(one, report)))
+    const stage = listRepairStages(report).find(one => !attempts.has(identifyAttempt(one, report)))
     if (stage) {
       attempts.add(identifyAttempt(stage, report))
       return { stage, context }

@@ -25,7 +25,7 @@ export function signDrillFiles(drill: DrillFolder, key: string, io: Io): number 
   return exits.ok
 }
 
-export function verifyReport(drill: DrillFolder, allowedSignersFile: string, io: Io): number {
+export function verifyDrillSignature(drill: DrillFolder, allowedSignersFile: string, io: Io): number {
   const [manifest, signaturePath] = [join(drill.folder, MANIFEST), join(drill.folder, `${MANIFEST}.sig`)]
   if (!existsSync(manifest) || !existsSync(signaturePath))
     throw new CommandError(

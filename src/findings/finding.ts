@@ -37,7 +37,7 @@ export function withoutFollowingErrors(findings: readonly Finding[]): readonly F
 }
 
 /** Keeps those findings of `apply` that concern other work too. Without a list on its doc, a finding may only warn of it. */
-export function selectFindingsFor(
+export function selectApplyFindingsRelevantTo(
   operations: readonly BlockedCommand[],
   findings: readonly Finding[],
 ): readonly Finding[] {

@@ -52,12 +52,12 @@ export interface Fact<Answer extends Json = Json> {
   /** True if a failing precondition on this fact shows work that a step may have left running, and that ends by itself. */
   readonly showsWork?: true
   /** True if a step that ends by waiting for this fact is not done before that wait has passed, even if its goal holds. */
-  readonly provesStep?: true
+  readonly verifiesStepSuccess?: true
   /** True if the answer can be wrong for some seconds after a change elsewhere. A failing precondition then gets time to pass. */
   readonly lags?: true
   probe(args: Json | undefined): Probe
   /** Lets the queries to one host share commands. Returns for each the arguments of a query whose output answers it too. */
-  widenQueries?(allArgs: readonly Json[]): readonly Json[]
+  combineQueryArgs?(allArgs: readonly Json[]): readonly Json[]
   /**
    * Parses the command's output. An implementation that shortens the output must first pass it through `masked`,
    * which hides secrets. A secret that has been cut in half would no longer be recognized.

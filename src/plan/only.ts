@@ -7,7 +7,7 @@ export function comesFromPlaybook({ kind }: Pick<Step, 'kind'>): boolean {
 }
 
 /** True if a selection keeps the steps of products, which have neither names nor tags in the playbook. */
-export function keepsProducts({
+export function selectsUntaggedBuiltInSteps({
   steps,
   tags = ['all'],
   skippedTags = [],

@@ -27,7 +27,7 @@ export function listDeletions({ run }: Pick<Step, 'run'>): readonly string[] {
 }
 
 /** Every plan's steps pass through here. */
-export function rateDeletions(step: Step): Step {
+export function withIrreversibleRiskIfDeleting(step: Step): Step {
   if (step.risk === 'irreversible' || listDeletions(step).length === 0) return step
   // A step has one risk, so `interrupts` keeps the former one.
   const reminderOfInterruption = step.risk === 'interrupts' && { interrupts: step.interrupts ?? [] }

@@ -47,7 +47,7 @@ function mayRemoveHostFromSwarm(step: Step, host: HostName, { roles }: Topology,
 }
 
 /** Lists those of the lost hosts that a recovery's steps remove from the swarm or from DTR. */
-export function listHostsRemovedBy(
+export function listLostHostsRemovedBySteps(
   steps: readonly Step[],
   lostHosts: readonly HostName[],
   topology: Topology,

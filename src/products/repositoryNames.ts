@@ -108,7 +108,7 @@ export function listNamedDigests(names: RepositoryPair, selection: Selection): r
 }
 
 /** True if `--only` selects nothing of a repository but single images. */
-export function isLimitedToDigests(names: RepositoryPair, selection: Selection): boolean {
+export function isSelectedOnlyByImageDigest(names: RepositoryPair, selection: Selection): boolean {
   const { only: repositoryOrDigestPatterns } = selection
   if (repositoryOrDigestPatterns === undefined) return false
   const isWholeRepositorySelected = matchesAny(repositoryOrDigestPatterns, formatOldName(names, selection))
@@ -118,7 +118,7 @@ export function isLimitedToDigests(names: RepositoryPair, selection: Selection):
 export function isTagExcludedFromCopy(names: RepositoryPair, tag: string, selection: Selection): boolean {
   if (matchesAny(selection.except, formatOldTagName(names, tag, selection))) return true
   return (
-    isLimitedToDigests(names, selection) &&
+    isSelectedOnlyByImageDigest(names, selection) &&
     !listNamedDigests(names, selection).includes(findTagSubject(tag) ?? '')
   )
 }
@@ -157,7 +157,7 @@ export function pairRepositories(
 }
 
 /** Lists patterns of old names, such as 'team/*', for whatever the selection may include of one namespace in the source. */
-export function listSelectedPatterns(namespace: string, selection: Selection): readonly string[] {
+export function listOldNamePatternsToCopy(namespace: string, selection: Selection): readonly string[] {
   const { map: renameRules = [], only = ['*'], except, reverse } = selection
   const wholeNamespace = `${namespace}/*`
   const partsWithOwnRule = renameRules

@@ -122,8 +122,8 @@ function combineQueriesPerFact(queries: readonly FactRef[], runtime: Runtime): R
   const queryToRunByRequested = new Map(queries.map(query => [query, query]))
   for (const [factName, requested] of groupByKey(queries, query => query.fact)) {
     const fact = runtime.facts.get(factName)
-    if (fact?.widenQueries === undefined) continue
-    const combinedArgsPerQuery = fact.widenQueries(requested.map(({ args }) => args ?? null))
+    if (fact?.combineQueryArgs === undefined) continue
+    const combinedArgsPerQuery = fact.combineQueryArgs(requested.map(({ args }) => args ?? null))
     for (const [i, query] of requested.entries())
       queryToRunByRequested.set(query, { ...query, args: combinedArgsPerQuery[i] ?? null })
   }

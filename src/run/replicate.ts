@@ -28,7 +28,7 @@ export function decodeJournalCopy(encoded: Buffer): Buffer {
 const UPLOAD_CHUNK_BYTES = 262_144
 const END_OF_INDENTED_JSON = '\n}\n'
 
-export function isPartlyUploaded(json: Buffer): boolean {
+export function wasJsonUploadCutOffBetweenChunks(json: Buffer): boolean {
   const endsAtChunkBoundary = json.length % UPLOAD_CHUNK_BYTES === 0
   const isCompleteJson = json.subarray(-END_OF_INDENTED_JSON.length).toString() === END_OF_INDENTED_JSON
   return endsAtChunkBoundary && !isCompleteJson

@@ -136,7 +136,7 @@ function mustRestartAfterCleanup({ inDoubt, goal, run }: Step, { reopened, open 
 function findFinalVerification({ run: ops }: Step, { runtime }: StepContext): WaitOp | undefined {
   const lastActionIndex = ops.findLastIndex(op => !isWait(op))
   const waitsAfterLastAction = ops.slice(lastActionIndex + 1).filter(isWait)
-  const verifiesSuccess = ({ fact }: Check): boolean => runtime.facts.get(fact)?.provesStep === true
+  const verifiesSuccess = ({ fact }: Check): boolean => runtime.facts.get(fact)?.verifiesStepSuccess === true
   return waitsAfterLastAction.findLast(({ await: checks }) => checks.some(verifiesSuccess))
 }
 

@@ -57,7 +57,7 @@ export interface Runtime {
   readonly redact: Redact
   readonly reportBadFile?: ReportBadFile
   /** Reads secrets that a host may print, so that they are masked. Returns the references that cannot be read. */
-  readonly readSecretsToMask?: (references: readonly string[]) => Promise<readonly string[]>
+  readonly maskSecretsAndListUnreadable?: (references: readonly string[]) => Promise<readonly string[]>
   /** True if a command that ended with these lines has changed nothing, and may succeed a moment later. */
   readonly isTransientError?: (lastLines: readonly string[]) => boolean
   /** Opens a backup store. Required for backup and restore steps. @throws StoreError if the store is unusable */

@@ -1,6 +1,11 @@
 import { factKey } from '../plan/fact.ts'
 import { PENDING_MARKERS_FACT } from '../plan/markers.ts'
-import { getUndoId, isKeptByRollback, rateDeletions, stopsRollback } from '../plan/reversible.ts'
+import {
+  getUndoId,
+  isKeptByRollback,
+  withIrreversibleRiskIfDeleting,
+  stopsRollback,
+} from '../plan/reversible.ts'
 import type { HostName, Plan, Step, StepId } from '../plan/step.ts'
 import type { Event } from './event.ts'
 import type { Run } from './fold.ts'
@@ -65,7 +70,10 @@ export function planRollback(plan: Plan, run: Run, events: readonly Event[]): Ro
     }
   })
   const noReturn = touched[irreversibleIndex]
-  return { plan: { ...plan, steps: steps.map(rateDeletions) }, ...(noReturn && { noReturn }) }
+  return {
+    plan: { ...plan, steps: steps.map(withIrreversibleRiskIfDeleting) },
+    ...(noReturn && { noReturn }),
+  }
 }
 
 /**

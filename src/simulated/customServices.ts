@@ -2,7 +2,7 @@
 import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/exit.ts'
 import { parseScriptCall } from '../os/scriptCall.ts'
-import { ASK_SCRIPT_NAME, CLIENT_SCRIPT_NAME } from '../products/customServices/facts.ts'
+import { SERVICE_PROBE_SCRIPT_NAME, CLIENT_SCRIPT_NAME } from '../products/customServices/facts.ts'
 import { HAND_OVER_SCRIPT_NAME } from '../products/customServices/handOver.ts'
 import type { Simulator } from '../simulator/simulation.ts'
 import { getServiceKeys } from './state/customServices.ts'
@@ -16,7 +16,8 @@ import {
 
 export const customServicesSimulator: Simulator = (line, host, simulation) => {
   const { name: script = '', args = [] } = parseScriptCall(line) ?? {}
-  if (![ASK_SCRIPT_NAME, HAND_OVER_SCRIPT_NAME, CLIENT_SCRIPT_NAME].includes(script)) return undefined
+  if (![SERVICE_PROBE_SCRIPT_NAME, HAND_OVER_SCRIPT_NAME, CLIENT_SCRIPT_NAME].includes(script))
+    return undefined
   const [, key, service = '', json = ''] = args
   const cluster = parseCluster(service, json)
   const serving = listServingHosts(simulation, cluster)

@@ -6,7 +6,7 @@ import { CLUSTER_SCRIPT_PREFIX, getPositionPath } from '../products/customServic
 import {
   IDENTITY_SCRIPT_NAME,
   NO_ID,
-  NOTE_SCRIPT_NAME,
+  RECORD_CLUSTER_ID_SCRIPT_NAME,
   NOTES_DIR,
 } from '../products/customServices/identity.ts'
 import type { Simulator, Simulation } from '../simulator/simulation.ts'
@@ -24,7 +24,7 @@ import {
 
 export const serviceClusterSimulator: Simulator = (line, host, simulation) => {
   const { name: script = '', args = [] } = parseScriptCall(line) ?? {}
-  if (script === IDENTITY_SCRIPT_NAME || script === NOTE_SCRIPT_NAME) {
+  if (script === IDENTITY_SCRIPT_NAME || script === RECORD_CLUSTER_ID_SCRIPT_NAME) {
     const [, name = '', json = '', expectedId] = args
     return simulateReadingOrSavingClusterId(simulation, host, parseCluster(name, json), expectedId)
   }

@@ -57,7 +57,7 @@ export function persistVolumesMountedByTasks(simulation: Simulation): void {
 }
 
 /** Returns the files of a volume as its service sees them, or undefined if no task serves with it. The task then stays on its node. */
-export function openVolumeAsClient(
+export function getVolumeFilesAndKeepTaskOnNode(
   simulation: Simulation,
   name: string,
 ): { [path: string]: string } | undefined {

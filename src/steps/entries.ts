@@ -52,7 +52,7 @@ export function locateStep({ cleanup }: StepSpec, groupPath: KeyPath, index: num
 }
 
 /** Returns the group that a step cleans up, if the step stands under `rescue` or `always` at any depth. */
-export function findCleanedGroup({ spec, groups }: Pick<StepEntry, 'spec' | 'groups'>) {
+export function findGroupOwningRescueOrAlways({ spec, groups }: Pick<StepEntry, 'spec' | 'groups'>) {
   const outermostFirst = [...groups, spec]
   const cleanupStepIndex = outermostFirst.findIndex(({ cleanup }) => cleanup !== undefined)
   const rescueOrAlways = outermostFirst[cleanupStepIndex]?.cleanup?.part

@@ -1,7 +1,12 @@
 /** Decides which of the playbook's custom steps `--only`, `--tags` and `--skip-tags` select. Tags work as in Ansible. */
 import type { StepSpec } from '../playbook/steps.ts'
 import type { SelectedScope } from '../playbook/topology.ts'
-import { findCleanedGroup, isNamedWithinScopeOf, listStepEntries, type StepEntry } from './entries.ts'
+import {
+  findGroupOwningRescueOrAlways,
+  isNamedWithinScopeOf,
+  listStepEntries,
+  type StepEntry,
+} from './entries.ts'
 
 type Selection = Pick<SelectedScope, 'steps' | 'tags' | 'skippedTags'>
 
@@ -28,7 +33,7 @@ export function selectSteps(specs: readonly StepSpec[], selection: Selection = {
     if (skippedTags.some(skipsStep)) continue
     const isNamed = names === undefined || [...groups, spec].some(({ name }) => names.includes(name))
     const isTagged = tags.includes('always') || wanted.some(tag => hasTag(tags, tag))
-    const groupToCleanUp = findCleanedGroup(entry)?.group
+    const groupToCleanUp = findGroupOwningRescueOrAlways(entry)?.group
     const namesSelectedStep = (name: string): boolean =>
       selected.some(other => isNamedWithinScopeOf(other, name, entry))
     const isCleanupOrHandlerOfSelected = (): boolean =>

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { fetchSecrets } from '../adapters/secrets/secrets.ts'
+import { fetchAndMaskSecrets } from '../adapters/secrets/secrets.ts'
 import { CommandError } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
 import { sha256Hex } from '../plan/canonical.ts'
@@ -46,7 +46,7 @@ async function configuredDatabaseUrl(databaseFlag: string | undefined, io: Io): 
   const isUrl = /^postgres(ql)?:\/\//.test(reference)
   const url = isUrl
     ? reference
-    : (await fetchSecrets([reference], { env: io.env, folder: io.cwd }))(reference)
+    : (await fetchAndMaskSecrets([reference], { env: io.env, folder: io.cwd }))(reference)
   if (!URL.canParse(url) || !/^postgres(ql)?:$/.test(new URL(url).protocol))
     throw new CommandError(
       'usage',

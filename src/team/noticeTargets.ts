@@ -1,5 +1,5 @@
 import { createProxyFetch } from '../adapters/http/proxy.ts'
-import { fetchSecrets } from '../adapters/secrets/secrets.ts'
+import { fetchAndMaskSecrets } from '../adapters/secrets/secrets.ts'
 import { CommandError } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
 import { escapeForDisplay, escapeToOneLine } from '../plan/visible.ts'
@@ -46,7 +46,7 @@ export async function openNoticeTargets(
 }
 
 async function readSecretUrl(reference: string, scheme: string, { env, cwd }: TargetIo): Promise<string> {
-  const url = (await fetchSecrets([reference], { env, folder: cwd }))(reference)
+  const url = (await fetchAndMaskSecrets([reference], { env, folder: cwd }))(reference)
   if (URL.canParse(url) && [`${scheme}:`, `${scheme}s:`].includes(new URL(url).protocol)) return url
   throw new CommandError(
     'invalid',

@@ -75,7 +75,7 @@ export function summarizePreexistingFindings({ findings }: PlanReport): string {
 
 const collapseIntoCount = (placed: PlacedFinding): PlacedFinding => ({ ...placed, inherited: true })
 
-export function markFindingsWithCodes(report: PlanReport, knownCodes: readonly string[]): PlanReport {
+export function collapseNotesAndKnownWarnings(report: PlanReport, knownCodes: readonly string[]): PlanReport {
   const isNoteOrKnown = ({ finding }: PlacedFinding): boolean =>
     finding.severity === 'note' || knownCodes.includes(finding.code)
   const findings = report.findings.map(placed => (isNoteOrKnown(placed) ? collapseIntoCount(placed) : placed))

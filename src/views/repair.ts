@@ -1,7 +1,13 @@
 /** The lines of `runbook repair` before, between and after the plans of its stages. */
 import { escapeStringsDeep } from '../plan/visible.ts'
 import { type Style, wrapText } from './layout.ts'
-import { type Advice, chooseAdvice, isExplainCommand, isManualTask, type StatusReport } from './status.ts'
+import {
+  type Advice,
+  chooseAdviceToShow,
+  isExplainCommand,
+  isManualTask,
+  type StatusReport,
+} from './status.ts'
 import { formatCause, formatVerdict, renderShortStatus } from './statusScreen.ts'
 
 type Stage = Pick<Advice, 'say' | 'givesUp'>
@@ -65,7 +71,7 @@ export function renderRepairEnd(
 ): string {
   const tasks = raw.advice.filter(({ isRepair }) => !isRepair)
   // Once a host is given up, or while clients are refused, the way on without it matters as much as the wait for it.
-  const otherWays = chooseAdvice(tasks).filter(
+  const otherWays = chooseAdviceToShow(tasks).filter(
     (one, i) => i > 0 && (hasGivenUpHosts || raw.verdict === 'down') && !hasCommand(one),
   )
   const advice = [...reduceToMostUrgentAdvice(tasks), ...otherWays]

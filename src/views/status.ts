@@ -139,7 +139,7 @@ export function isManualTask({ next: commands, givesUp: hostsToDeclareLost }: Ad
 }
 
 /** Picks the one thing to do. If that is no command, what follows it is shown too. */
-export function chooseAdvice([mostUrgent, ...lessUrgent]: readonly Advice[]): readonly Advice[] {
+export function chooseAdviceToShow([mostUrgent, ...lessUrgent]: readonly Advice[]): readonly Advice[] {
   if (!mostUrgent) return []
   const { next: commandsToType } = mostUrgent
   if (commandsToType.length > 0) return [mostUrgent]

@@ -13,7 +13,7 @@ import {
   wrapText,
 } from './layout.ts'
 import { joinFirstNames } from './lists.ts'
-import { type Advice, type Cause, chooseAdvice, isExplainCommand, type StatusReport } from './status.ts'
+import { type Advice, type Cause, chooseAdviceToShow, isExplainCommand, type StatusReport } from './status.ts'
 import { renderStatusTables } from './statusTables.ts'
 
 export interface ScreenOptions {
@@ -353,7 +353,7 @@ function renderAdvice(raw: StatusReport, options: ScreenOptions, columns: number
   const { verdict, unreachable } = raw
   const advice = raw.advice.map(one => ({ ...escapeStringsDeep(one), say: one.say }))
   const { command, verbose, mayWatch } = options
-  const chosen = chooseAdvice(advice)
+  const chosen = chooseAdviceToShow(advice)
   const isWaiting = Object.keys(unreachable).length > 0
   const lines = chosen.flatMap((one, i) => {
     const sentence = capitalize(`${i === 0 && !one.givesUp ? '' : chooseLeadIn(one, isWaiting)}${one.say}`)
@@ -380,7 +380,7 @@ const toRepairCommand = (statusCommand: string) => statusCommand.replace('runboo
 
 function appendRepairHintToManualTasks(lines: readonly string[], report: StatusReport, command: string) {
   const { verdict, run: unfinishedRun } = report
-  const shownAdvice = chooseAdvice(report.advice)
+  const shownAdvice = chooseAdviceToShow(report.advice)
   if (verdict === 'ok' || unfinishedRun || shownAdvice.length === 0) return lines
   if (shownAdvice.some(advice => tellsHowToGoOn(advice, verdict))) return lines
   const relabelDocsAsFurtherReading = (line: string) => line.replace(/^next:(?= runbook explain )/, 'more:')

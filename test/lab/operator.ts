@@ -1,4 +1,4 @@
-import { chooseAdvice, type StatusReport } from '../../src/views/status.ts'
+import { chooseAdviceToShow, type StatusReport } from '../../src/views/status.ts'
 import type { Site } from './shipped.ts'
 
 /** The operator stops following advice after so many commands. */
@@ -43,7 +43,7 @@ export async function typeCommand(site: Site, command: string): Promise<Typed> {
 
 async function adviseByHand(site: Site): Promise<readonly string[]> {
   const { advice } = JSON.parse((await site.run(['status', site.file, '--json'])).out) as StatusReport
-  return chooseAdvice(advice).flatMap(({ next }) => next)
+  return chooseAdviceToShow(advice).flatMap(({ next }) => next)
 }
 
 /**

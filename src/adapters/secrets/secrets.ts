@@ -27,7 +27,7 @@ export function listSecretReferences(value: unknown): readonly string[] {
  * Every secret that is read is masked from then on.
  * @param possible secrets that may turn out to be needed. They are read, and missed, only when they are looked up
  */
-export async function fetchSecrets(
+export async function fetchAndMaskSecrets(
   references: readonly string[],
   sources: SecretSources,
   possible: readonly string[] = [],
@@ -46,14 +46,14 @@ export async function fetchSecrets(
 }
 
 /** Reads secrets only so that they are masked. Returns the references of those that cannot be read. */
-export async function readSecretsToMask(
+export async function maskSecretsAndListUnreadable(
   references: readonly string[],
   sources: SecretSources,
 ): Promise<readonly string[]> {
   const unreadable: string[] = []
   for (const reference of references) {
     try {
-      await fetchSecrets([reference], sources)
+      await fetchAndMaskSecrets([reference], sources)
     } catch (error) {
       if (!(error instanceof CommandError)) throw error
       unreadable.push(reference)

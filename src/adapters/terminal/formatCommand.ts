@@ -1,6 +1,6 @@
 import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
 import { quote } from '../../plan/quote.ts'
-import { COMMANDS_WITH_SET_FLAG, getSetValues } from './setValues.ts'
+import { COMMANDS_WITH_SET_FLAG, getSetFlagAssignments } from './setValues.ts'
 
 /** Spells an option as it is typed: 'mayFail' as '--may-fail', and 'o' as '-o'. */
 export const formatFlagName = (option: string): string =>
@@ -12,7 +12,7 @@ export function formatCommand(command: AdvisedCommand): string {
   const operands = [subject, file].filter(operand => operand !== undefined).map(operand => quote(operand))
   const takesSetFlag = COMMANDS_WITH_SET_FLAG.some(name => `${verb} `.startsWith(`${name} `))
   const setValues =
-    takesSetFlag && !omitsSet && file !== undefined ? [...getSetValues(file), ...assignments] : []
+    takesSetFlag && !omitsSet && file !== undefined ? [...getSetFlagAssignments(file), ...assignments] : []
   const words = ['runbook', verb, ...operands, ...setValues.map(value => `--set ${quote(value)}`)]
   for (const [name, value] of Object.entries(flags)) {
     if (value === undefined || value === false || String(value) === '') continue

@@ -63,7 +63,7 @@ export function sealProcess(folder: string): void {
 }
 
 /** Lets one synchronous action through the wall: for the sandbox's own server, and for the user's pager. */
-export function bypassSeal<T>(action: () => T): T {
+export function runWithoutSandboxIsolation<T>(action: () => T): T {
   mayReachNetworkAndPrograms = true
   try {
     return action()
@@ -96,12 +96,12 @@ function describeProgram(program: unknown): string | undefined {
 }
 
 /** Calls `use` with the path of a sandbox's control socket. The path is relative, as it may have only about 100 bytes. */
-export function withControlSocket<T>(sandboxFolder: string, use: (path: string) => T): T {
+export function withShortControlSocketPath<T>(sandboxFolder: string, use: (path: string) => T): T {
   const relativePathWithinLengthLimit = join(SANDBOX_STATE, 'server.sock')
   const previousFolder = process.cwd()
   process.chdir(sandboxFolder)
   try {
-    return bypassSeal(() => use(relativePathWithinLengthLimit))
+    return runWithoutSandboxIsolation(() => use(relativePathWithinLengthLimit))
   } finally {
     process.chdir(previousFolder)
   }

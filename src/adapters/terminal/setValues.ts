@@ -41,7 +41,7 @@ export function rememberSetValues(path: string, typed: string, assignments: read
   if (assignments.length > 0) setFlagsByAbsolutePath.set(path, { typedPath: typed, assignments })
 }
 
-export function getSetValues(playbookPath: string): readonly string[] {
+export function getSetFlagAssignments(playbookPath: string): readonly string[] {
   const byAbsolutePath = setFlagsByAbsolutePath.get(playbookPath)
   const byTypedPath = [...setFlagsByAbsolutePath.values()].find(flags => flags.typedPath === playbookPath)
   return (byAbsolutePath ?? byTypedPath)?.assignments ?? []

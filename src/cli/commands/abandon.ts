@@ -3,7 +3,7 @@ import { exits } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
-import { describeCleanup, describeTrialLeftovers } from '../../workflow/runs/describeCleanup.ts'
+import { describeCleanup, adviseCleanupOfRestoreTrial } from '../../workflow/runs/describeCleanup.ts'
 import { loadOrFetchRun } from '../../workflow/runs/fetchRun.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
 import { replayJournal } from '../../workflow/runs/openCommands.ts'
@@ -34,7 +34,7 @@ export async function abandon(args: AbandonArgs, io: Io): Promise<number> {
   )
   if (plan.steps.some(({ cleanup }) => cleanup)) {
     const run = replayJournal(storedRun)
-    for (const line of [...describeCleanup(plan, run), ...describeTrialLeftovers(plan, run)])
+    for (const line of [...describeCleanup(plan, run), ...adviseCleanupOfRestoreTrial(plan, run)])
       io.err(`${line}\n`)
   }
   for (const failure of unreachable)

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { resolve } from 'node:path'
-import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
+import { fetchAndMaskSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
 import {
   type BackupSummary,
   listBackupSummaries,
@@ -31,15 +31,15 @@ import {
   type OpenBackups,
   openBackups,
   failOnStoreError,
-  createBackupProducts,
+  createProductsThatPlanBackup,
   requireBackupSpec,
   findBackupProblems,
   rememberCheck,
 } from '../../workflow/backups/backups.ts'
-import { noteFailedBackup } from '../../workflow/backups/hostRecords.ts'
+import { recordFailedBackupOnHosts } from '../../workflow/backups/hostRecords.ts'
 import { discardUnfinishedFiles } from '../../workflow/backups/prune.ts'
 import { findSnapshotProblems } from '../../workflow/backups/restic.ts'
-import { findDeadBackup } from '../../workflow/runs/deadBackup.ts'
+import { findDeadBackupSafeToTakeOver } from '../../workflow/runs/deadBackup.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/observe/load.ts'
 import { type TrialArgs, trialRestoreBackupSet, trialRestoreNewBackupSet } from './backupTrial.ts'
 
@@ -82,7 +82,7 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
   const request: PlanRequest = {
     playbook,
     introduce: () => wrapText(advice ?? '', io.outStyle.columns, '  ').join('\n'),
-    products: createBackupProducts(playbook, backupName, hasLogin),
+    products: createProductsThatPlanBackup(playbook, backupName, hasLogin),
     by: { verb: 'backup', set: backupName },
     // Skip unreachable hosts that the backup does not need, so that one dead worker node cannot block the backup.
     skipsUnneededHosts: true,
@@ -96,10 +96,11 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
   // Nobody reads the refusal of a backup at night, so `status` has to tell.
   const noteRefusal = async (code: number): Promise<void> => {
     if (args.yes && !args.dryRun && REFUSAL_EXIT_CODES.includes(code))
-      await noteFailedBackup(playbook, backupName, false, io)
+      await recordFailedBackupOnHosts(playbook, backupName, false, io)
   }
   const attempt = planAndRun(request, args, io).catch(async (error: unknown) => {
-    const dead = isNew && findDeadBackup(error, playbook.topology, resolve(io.cwd, args.runsDir))
+    const dead =
+      isNew && findDeadBackupSafeToTakeOver(error, playbook.topology, resolve(io.cwd, args.runsDir))
     if (!dead || !BACKUP_NAME.test(dead.set)) throw error
     io.err(`run ${dead.run} has died, and left nothing stopped; this backup takes its place\n`)
     // The store may lack the room for both the killed upload and the new one.
@@ -107,14 +108,16 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
       await tryOptionalStoreWork(args.file, io, async ({ store }) =>
         discardUnfinishedFiles(store, await readBackupSummary(store, dead.set)),
       )
-    const products = createBackupProducts(playbook, backupName, hasLogin, dead.set)
+    const products = createProductsThatPlanBackup(playbook, backupName, hasLogin, dead.set)
     return planAndRun({ ...request, products }, { ...args, continues: [dead.run] }, io)
   })
   const { code, steps } = await attempt.catch(async (error: unknown) => {
     if (error instanceof CommandError) await noteRefusal(exits[error.exit])
     throw error
   })
-  await (code === exits.failed ? noteFailedBackup(playbook, backupName, true, io) : noteRefusal(code))
+  await (code === exits.failed
+    ? recordFailedBackupOnHosts(playbook, backupName, true, io)
+    : noteRefusal(code))
   if (code !== exits.ok || args.dryRun) return code
   if (isNew && steps === 0)
     throw createBackupNameTakenError(backupName, 'was made before, according to the hosts')
@@ -153,7 +156,7 @@ async function adviseOnLastBackup(backups: OpenBackups): Promise<string> {
 async function hasRegistryLogin({ topology: { registry }, folder }: ValidPlaybook, io: Io): Promise<boolean> {
   const references = listSecretReferences(registry && chooseTestAccount(registry))
   try {
-    await fetchSecrets(references, { env: io.env, folder })
+    await fetchAndMaskSecrets(references, { env: io.env, folder })
     return true
   } catch (error) {
     if (!(error instanceof CommandError) || error.exit !== 'unanswered') throw error

@@ -8,7 +8,7 @@ import { listTriableServices, nameServiceData } from '../../products/customServi
 import { listTrackedVolumes, nameVolumeData } from '../../products/volumes/declared.ts'
 import { planAndRun, requireRunnable } from '../../workflow/apply/planAndRun.ts'
 import type { PlanRequest, RunArgs } from '../../workflow/apply/planRequest.ts'
-import { describeUntried } from '../../workflow/backups/afterTrial.ts'
+import { describePartsWithoutRestoreTrial } from '../../workflow/backups/afterTrial.ts'
 import {
   describeRestoreSource,
   findNamedOrBestBackup,
@@ -45,7 +45,7 @@ export async function trialRestoreBackupSet(args: TrialArgs, io: Io): Promise<nu
     ...chosen.services.filter(name => !restorable.services.includes(name)).map(name => `service ${name}`),
   ]
   if (isEmpty(chosen) || missing.length > 0) {
-    io.err(describeUntried(playbook.topology, source.set, []))
+    io.err(describePartsWithoutRestoreTrial(playbook.topology, source.set, []))
     const help = `${formatCommand({ verb: 'backup list', file: args.file })} shows what each set has`
     throw new CommandError(
       'refused',
@@ -81,7 +81,7 @@ async function trialRestoreIfPlaybookAsks(args: TrialArgs, io: Io): Promise<numb
   const restorable = listRestorableData(playbook, source)
   if (!isEmpty(restorable))
     return planAndRunTrialRestore(playbook, source, restorable, { ...args, yes: true }, io)
-  io.err(describeUntried(playbook.topology, source.set, []))
+  io.err(describePartsWithoutRestoreTrial(playbook.topology, source.set, []))
   return exits.ok
 }
 

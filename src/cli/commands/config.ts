@@ -3,9 +3,9 @@ import { exits } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { formatPlaybook } from '../../playbook/formatPlaybook.ts'
 import {
-  listEnvironments,
-  readLineage,
-  replaceBaseByEnvironments,
+  listRunnablePlaybooksBasedOn,
+  readExtendsChainOfPlaybook,
+  expandAbstractBaseToRunnablePlaybooks,
 } from '../../workflow/observe/environments.ts'
 import { loadValidPlaybook } from '../../workflow/observe/load.ts'
 
@@ -26,9 +26,9 @@ export async function config(
 /** The given file comes first and keeps its spelling, by which a pull request's comment is found again. */
 function listPlaybooksExtendingSameBase(file: string, cwd: string): readonly string[] {
   const path = resolve(cwd, file)
-  const outermostBase = readLineage(path).bases.at(-1) ?? path
-  const environments = listEnvironments(relative(cwd, outermostBase), cwd)
+  const outermostBase = readExtendsChainOfPlaybook(path).bases.at(-1) ?? path
+  const environments = listRunnablePlaybooksBasedOn(relative(cwd, outermostBase), cwd)
   const otherEnvironments = environments.filter(other => resolve(cwd, other) !== path)
-  const isEnvironmentItself = replaceBaseByEnvironments(file, cwd).includes(file)
+  const isEnvironmentItself = expandAbstractBaseToRunnablePlaybooks(file, cwd).includes(file)
   return isEnvironmentItself ? [file, ...otherEnvironments] : otherEnvironments
 }

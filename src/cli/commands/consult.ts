@@ -1,7 +1,7 @@
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { explainWhyRestIsOutdated } from '../../diagnosis/restOfRun.ts'
+import { explainWhyRunShouldNotResume } from '../../diagnosis/restOfRun.ts'
 import { type ConsultRemedies, getRunAddress } from '../../workflow/runs/outdated.ts'
 import { loadValidPlaybook } from '../../workflow/observe/load.ts'
 import { createDryRunReplanner } from './replan.ts'
@@ -19,7 +19,7 @@ export function createRemedyConsultant(io: Io): ConsultRemedies {
       return inspectCluster(await loadValidPlaybook(file, quiet), quiet, async context => {
         if (rest) {
           const { newPlan } = await createDryRunReplanner(io)(run)
-          if (explainWhyRestIsOutdated(rest, newPlan, context.diagnosis) === undefined) return undefined
+          if (explainWhyRunShouldNotResume(rest, newPlan, context.diagnosis) === undefined) return undefined
         }
         const report = await reportStatus(context, { ownRun: run.at.id })
         // The same plan would only fail again.

@@ -18,7 +18,7 @@ import {
   buildSavedDrillReport,
   writeDrillReports,
 } from '../../drills/reports.ts'
-import { signDrillFiles, verifyReport } from '../../drills/sign.ts'
+import { signDrillFiles, verifyDrillSignature } from '../../drills/sign.ts'
 import { signDsseEnvelope, buildInTotoStatement } from '../../drills/statement.ts'
 import { drillModes } from '../../plan/drill.ts'
 import { escapeToOneLine } from '../../plan/visible.ts'
@@ -95,7 +95,7 @@ export function drillReportCommand(args: DrillReportArgs, io: Io): number {
       '--out cannot be combined with --sign or --verify',
       'they work on the files in the folder of the drill',
     )
-  if (args.verify !== undefined) return verifyReport(savedDrill.at, args.verify, io)
+  if (args.verify !== undefined) return verifyDrillSignature(savedDrill.at, args.verify, io)
   if (args.sign) {
     if (args.key === undefined)
       throw new CommandError('usage', 'name the SSH key to sign with: --key ~/.ssh/id_ed25519')

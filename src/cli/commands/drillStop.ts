@@ -1,5 +1,5 @@
 import { resolve } from 'node:path'
-import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
+import { fetchAndMaskSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
 import { exits } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
@@ -26,7 +26,7 @@ export async function drillStop(args: { readonly file: string }, io: Io): Promis
     parsedDrill.file === undefined ? args.file : resolve(io.cwd, args.file, '..', parsedDrill.file.cluster)
   const validPlaybook = await loadValidPlaybook(playbook, io)
   const { topology, folder } = validPlaybook
-  const secret = await fetchSecrets(listSecretReferences([topology.hosts]), { env: io.env, folder })
+  const secret = await fetchAndMaskSecrets(listSecretReferences([topology.hosts]), { env: io.env, folder })
   const runtime = connectRuntime({
     ...{ hosts: topology.hosts, ssh: topology.ssh, folder, secret, io },
     products: [...products, drillProduct],

@@ -17,7 +17,7 @@ import { sanitizeOutput } from '../../views/clean.ts'
 import { lockHosts, identifyLocalUserAndProcess, unlockHosts } from '../../workflow/runs/lock.ts'
 import { maskPlaybookSecrets, openHostSessions } from '../../workflow/observe/hostSessions.ts'
 import { loadValidPlaybook } from '../../workflow/observe/load.ts'
-import { listStackTerms } from '../../workflow/observe/onlyStacks.ts'
+import { mapStackAndServiceNamesToSelections } from '../../workflow/observe/onlyStacks.ts'
 import { requireConfirmation } from './confirm.ts'
 import { findRunningTask, runInTask } from './execInService.ts'
 
@@ -104,7 +104,7 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
 /** Lists the services of the stacks. A host or role of the same name comes first. */
 function listServices(topology: Topology): readonly string[] {
   const isTaken = (name: string) => Object.hasOwn(topology.hosts, name) || Object.hasOwn(topology.roles, name)
-  return [...listStackTerms(topology)]
+  return [...mapStackAndServiceNamesToSelections(topology)]
     .filter(([name, { services }]) => services && !isTaken(name))
     .map(([name]) => name)
 }

@@ -12,7 +12,12 @@ import {
 } from '../../import/ansible/inventory.ts'
 import type { VarsFiles, VarsFolder } from '../../import/ansible/precedence.ts'
 import { NO_SETTINGS, reportSettings } from '../../import/ansible/settings.ts'
-import { createVaultNote, isEncrypted, parseVaultNames, VAULT_KEY } from '../../import/ansible/vaultFiles.ts'
+import {
+  createVaultNote,
+  isEncrypted,
+  parseVaultNames,
+  ENCRYPTED_FILE_KEY,
+} from '../../import/ansible/vaultFiles.ts'
 import { readYamlInventory } from '../../import/ansible/yamlInventory.ts'
 import { parseVarsFile } from '../../import/ansible/yamlValues.ts'
 import type { ImportResult } from '../../import/launchpad.ts'
@@ -166,7 +171,7 @@ export function createExampleInventoryWithVars(
     .filter(path => JSON.stringify(readText(path)).includes('$ANSIBLE_VAULT'))
     .slice(0, 1)
     .map(path => relative(cwd, path))
-    .map(file => new Map([[VAULT_KEY, { value: createVaultNote(file), file, line: 1 }]]))
+    .map(file => new Map([[ENCRYPTED_FILE_KEY, { value: createVaultNote(file), file, line: 1 }]]))
   return {
     ...withVarsFilesReader(inventory, inventoryFolders, encrypted),
     unread: unread.map(path => relative(cwd, path)),

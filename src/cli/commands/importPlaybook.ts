@@ -7,7 +7,7 @@ import {
   type ImportedPlays,
   type PlayImportOptions,
 } from '../../import/ansible/convert/plays.ts'
-import { type NamedGroups, takeLocalHost } from '../../import/ansible/exampleInventory.ts'
+import { type NamedGroups, addControlNodeAsPlaceholderHost } from '../../import/ansible/exampleInventory.ts'
 import { importInventory } from '../../import/ansible/importInventory.ts'
 import { type Settings, NO_SETTINGS, parseSettings, getSetting } from '../../import/ansible/settings.ts'
 import type { PlaybookFiles, FoundFile } from '../../import/ansible/task.ts'
@@ -74,7 +74,7 @@ export function importAnsiblePlaybook(
     const read = sources
       ? { ...readInventoryWithVars([sources].flat(), io.cwd), unread: [] }
       : createExampleInventoryWithVars(groups, inventoryFolders, io.cwd)
-    const localHost = isLocal ? takeLocalHost(read.inventory, !sources) : undefined
+    const localHost = isLocal ? addControlNodeAsPlaceholderHost(read.inventory, !sources) : undefined
     const file = [sources ?? []].flat()[0]
     const result = importPlays(text, {
       name: playbookNameFromPath(path),

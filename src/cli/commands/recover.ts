@@ -15,7 +15,7 @@ import {
   recipes,
   listRecoveryRecipesForTopology,
 } from '../../procedures/recover/recipes.ts'
-import { listHostsRemovedBy } from '../../procedures/removals.ts'
+import { listLostHostsRemovedBySteps } from '../../procedures/removals.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import { renderRecipeList } from '../../views/recipes.ts'
 import { renderShortStatus } from '../../views/statusScreen.ts'
@@ -187,7 +187,12 @@ async function runRecipe(recipe: Recipe, file: string, args: RecoverArgs, io: Io
   }
   let givenUp: readonly string[] = []
   const onPlan = (report: PlanReport): void => {
-    givenUp = listHostsRemovedBy(report.plan.steps, playbook.without, playbook.topology, report.facts)
+    givenUp = listLostHostsRemovedBySteps(
+      report.plan.steps,
+      playbook.without,
+      playbook.topology,
+      report.facts,
+    )
     args.onPlan?.(report)
   }
   const { code, steps } = await planAndRun(request, { ...args, onPlan }, io)

@@ -21,12 +21,12 @@ import {
 import { converge } from '../../workflow/repair/converge.ts'
 import {
   identifyAttempt,
-  identifySetback,
+  identifyFailedStage,
   isRepaired,
   isSettled,
   listForeseenStages,
-  listStages,
-  MOST_STAGES,
+  listRepairStages,
+  MAX_REPAIR_STAGES,
   type Stage,
 } from '../../workflow/repair/stages.ts'
 import { connectToPlaybookHosts, loadOrFetchRun } from '../../workflow/runs/fetchRun.ts'
@@ -103,7 +103,7 @@ export async function repair(args: RepairArgs, io: Io): Promise<number> {
     // An abandoned run ends with 'unreachable' if a host is silent, and has freed the others.
     const isAbandoned = stage.repair.verb === 'windUp' && code === exits.unreachable
     if (code !== exits.ok && !isAbandoned)
-      progress.exitCodeByFailedStage.set(identifySetback(stage, status.report), code)
+      progress.exitCodeByFailedStage.set(identifyFailedStage(stage, status.report), code)
     status = await pollStatusUntil(({ report }) => isSettled(report), SETTLE_MS, written, io)
   }
 }
@@ -111,10 +111,10 @@ export async function repair(args: RepairArgs, io: Io): Promise<number> {
 /** Chooses the most urgent stage that has neither failed nor been tried in vain. After one "no" to a loss, no other is asked for. */
 function chooseNextRepairStage(report: StatusReport, progress: RepairProgress): Stage | undefined {
   const { attemptedStages, exitCodeByFailedStage, consent, declinedLossError } = progress
-  if (attemptedStages.size >= MOST_STAGES) return undefined
-  return listStages(report).find(stage => {
+  if (attemptedStages.size >= MAX_REPAIR_STAGES) return undefined
+  return listRepairStages(report).find(stage => {
     const wasTriedInSameState = attemptedStages.has(identifyAttempt(stage, report))
-    if (wasTriedInSameState || exitCodeByFailedStage.has(identifySetback(stage, report))) return false
+    if (wasTriedInSameState || exitCodeByFailedStage.has(identifyFailedStage(stage, report))) return false
     const wouldAskAgainAfterUserSaidNo = declinedLossError !== undefined && needsConsentToLoss(stage, consent)
     return !wouldAskAgainAfterUserSaidNo
   })
@@ -128,7 +128,7 @@ function reportRepairOutcome(
 ): number {
   const { attemptedStages, exitCodeByFailedStage, consent, declinedLossError } = progress
   const lastFailureExitCode = [...exitCodeByFailedStage.values()].at(-1)
-  const hasWorkLeftAfterFailure = lastFailureExitCode !== undefined && listStages(report).length > 0
+  const hasWorkLeftAfterFailure = lastFailureExitCode !== undefined && listRepairStages(report).length > 0
   const isDone = isRepaired(report, consent.givenUp) && !hasWorkLeftAfterFailure
   if (args.output === 'json') io.out(renderStatusJson(report))
   if (declinedLossError && !isDone) throw declinedLossError

@@ -14,12 +14,12 @@ import type { DisplayFlags } from '../../workflow/runs/display.ts'
 import { loadOrFetchRun } from '../../workflow/runs/fetchRun.ts'
 import { confirmFetchedWork } from '../../workflow/runs/fetchedWork.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
-import { explainLostData, noteLossBeforeResume } from '../../workflow/runs/lostData.ts'
+import { explainLostData, recordRegistryWipeBeforeResume } from '../../workflow/runs/lostData.ts'
 import { listUnfinishedSteps, replayJournal } from '../../workflow/runs/openCommands.ts'
 import {
   findMovedBranches,
   hasPlaybookChanged,
-  createClusterAdviser,
+  createFailedRunAdviser,
   createNextCommandSuggesterForFailedRun,
   describeEdit,
   adviseApply,
@@ -93,7 +93,7 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
     await unlockAndThrowUnlessResumable(storedRun, hostEvidence, io)
     const answering =
       args.answer === undefined ? runtime : answerOpenQuestions(runtime, storedRun, args.answer, io)
-    await noteLossBeforeResume(storedRun, { runtime, sessions }, io)
+    await recordRegistryWipeBeforeResume(storedRun, { runtime, sessions }, io)
     markAbandoned(at, false)
     const changes = [
       ...(isEdited ? [describeEdit(storedRun)] : []),
@@ -126,7 +126,7 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
           isOutdated: changes.length > 0,
           tryNewPlan: createDryRunReplanner(io),
         }),
-        remedy: createClusterAdviser(storedRun, createRemedyConsultant(io)),
+        remedy: createFailedRunAdviser(storedRun, createRemedyConsultant(io)),
       },
       io,
       lockedHosts: listHostsToLock(plan),

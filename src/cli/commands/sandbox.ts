@@ -10,7 +10,7 @@ import { pluralize } from '../../views/layout.ts'
 import { stopServer } from '../../workflow/sandbox/control.ts'
 import type { BreakablePart } from '../../workflow/sandbox/machines.ts'
 import { readState, writeState } from '../../workflow/sandbox/state.ts'
-import { readLineage } from '../../workflow/observe/environments.ts'
+import { readExtendsChainOfPlaybook } from '../../workflow/observe/environments.ts'
 import { enterSandbox } from '../sandbox/io.ts'
 
 const FOLDER = 'sandbox'
@@ -48,7 +48,9 @@ export async function sandboxUp(
   }
   const sandbox = openSandbox(io)
   const path = join(sandbox.folder, sandbox.settings.playbook)
-  const copy = [path, ...readLineage(path).bases].map(file => relative(io.cwd, file)).join(' or ')
+  const copy = [path, ...readExtendsChainOfPlaybook(path).bases]
+    .map(file => relative(io.cwd, file))
+    .join(' or ')
   io.err(`the sandbox reads only its own copy of the playbook: edit ${copy}, not the original\n`)
   return sandboxStatus({ isBare: args.bare && settings === undefined }, io)
 }

@@ -11,7 +11,11 @@ import { formatDiagnosticCounts, renderDiagnostics } from '../../playbook/render
 import type { Topology } from '../../playbook/topology.ts'
 import { pluralize } from '../../views/layout.ts'
 import { describeDeclaredSupportEnds } from '../../workflow/status/support.ts'
-import { listYamlFiles, readLineage, replaceBaseByEnvironments } from '../../workflow/observe/environments.ts'
+import {
+  listYamlFiles,
+  readExtendsChainOfPlaybook,
+  expandAbstractBaseToRunnablePlaybooks,
+} from '../../workflow/observe/environments.ts'
 import { checkPlaybook } from '../../workflow/observe/load.ts'
 
 interface CheckedFile {
@@ -49,7 +53,7 @@ export async function validate(
 
 /** A base without a name or hosts is checked as a part of each playbook that extends it, unless that is named anyway. */
 function listFilesToCheck(file: string, named: readonly string[], io: Io): readonly string[] {
-  const environments = replaceBaseByEnvironments(file, io.cwd)
+  const environments = expandAbstractBaseToRunnablePlaybooks(file, io.cwd)
   if (environments.includes(file)) return [file]
   io.err(`${file} is a base, and is checked as a part of ${environments.join(', ')}\n`)
   return environments.filter(one => !named.some(other => resolve(io.cwd, other) === resolve(io.cwd, one)))
@@ -64,7 +68,7 @@ async function checkFile(file: string, io: Io): Promise<CheckedFile> {
 function renderResult({ file, diagnostics, topology }: CheckedFile, io: Io): string {
   if (diagnostics.length > 0) {
     // A problem in a base may concern only one of its environments.
-    const hasBase = readLineage(resolve(io.cwd, file)).bases.length > 0
+    const hasBase = readExtendsChainOfPlaybook(resolve(io.cwd, file)).bases.length > 0
     return renderDiagnostics(diagnostics, io.coloured.out) + (hasBase ? ` in ${file} and its base` : '')
   }
   const hosts = topology ? `, ${pluralize(Object.keys(topology.hosts).length, 'host')}` : ''

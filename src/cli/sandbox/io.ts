@@ -7,7 +7,7 @@ import { loadChildProcess } from '../../adapters/terminal/nodeModules.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { describeVersion } from '../../adapters/terminal/package.ts'
-import { bypassSeal, sealProcess } from '../../adapters/terminal/sandbox.ts'
+import { runWithoutSandboxIsolation, sealProcess } from '../../adapters/terminal/sandbox.ts'
 import { createSteadyClock } from '../../adapters/terminal/steadyClock.ts'
 import { type Connect, Unreachable } from '../../hosts/session.ts'
 import type { Step } from '../../plan/step.ts'
@@ -91,14 +91,15 @@ export function enterSandbox(folder: string, io: Io): SandboxIo {
       ...way,
       ...{ host: () => undefined, secret: () => '', agent: false, knownHostsFiles: [] },
       ...{ connectTimeoutSeconds: 60, reconnectSeconds: 0 },
-      dial: () => bypassSeal(() => new Socket().setNoDelay().connect(way.host.port, '127.0.0.1')),
+      dial: () =>
+        runWithoutSandboxIsolation(() => new Socket().setNoDelay().connect(way.host.port, '127.0.0.1')),
     })({ ...way.host, name: host.name })
   }
 
   const { page } = io
   return {
     ...io,
-    ...(page && { page: text => bypassSeal(() => page(text)) }),
+    ...(page && { page: text => runWithoutSandboxIsolation(() => page(text)) }),
     clock,
     callServer,
     question: (text, signal) => count('questions', io.question(text, signal)),
@@ -130,7 +131,7 @@ async function connectToUpToDateServer(folder: string, syncClock: CommandCalls['
 
 async function startServer(folder: string): Promise<Socket> {
   const program = isSea() ? [] : [...process.execArgv, process.argv[1] ?? '']
-  const child = bypassSeal(() =>
+  const child = runWithoutSandboxIsolation(() =>
     loadChildProcess().spawn(process.execPath, [...program, 'sandbox', 'serve'], {
       cwd: folder,
       detached: true,

@@ -17,7 +17,7 @@ import { executePlan } from '../../run/execute.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { monotonicMs } from '../../run/runtime.ts'
 import { isObject } from '../../plan/check.ts'
-import { MOST_STAGES } from '../../workflow/repair/stages.ts'
+import { MAX_REPAIR_STAGES } from '../../workflow/repair/stages.ts'
 
 const SOAK_POLL_MS = 1_000
 
@@ -86,7 +86,7 @@ async function waitForAnswer(phase: Phase, { setup, signal }: PhaseContext): Pro
 /** Runs the plan of a phase, or those of all stages of a repair. */
 async function executeStages(phase: Phase, context: PhaseContext): Promise<void> {
   const { setup, signal } = context
-  for (let stage = 1; stage <= (isRepairPhase(phase) ? MOST_STAGES : 1); stage++) {
+  for (let stage = 1; stage <= (isRepairPhase(phase) ? MAX_REPAIR_STAGES : 1); stage++) {
     const name = nameStage(phase, stage)
     const planned = await setup.planOf(phase, name).catch((error: unknown) => {
       if (!(error instanceof Error)) throw error

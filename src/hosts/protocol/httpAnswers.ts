@@ -60,8 +60,8 @@ export function splitCurlOutputIntoQueryResults(
     const areUrlsKnownOnlyOnHost = httpQuery.urls.length === 0
     const responses = areUrlsKnownOnlyOnHost ? allResponses : httpQuery.urls.map(findResponse)
     if (responses?.every(response => response !== undefined))
-      return httpQuery.toExit(responses, { preface: textBeforeResponses, env })
-    return httpQuery.toExitWithoutResponses?.(exit.stdout)
+      return httpQuery.convertResponsesToExit(responses, { preface: textBeforeResponses, env })
+    return httpQuery.convertPlainOutputToExit?.(exit.stdout)
   })
 }
 

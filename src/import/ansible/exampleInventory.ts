@@ -33,7 +33,7 @@ export function createExampleInventory(groups: NamedGroups, isHost: (name: strin
 }
 
 /** Returns the host that stands for the machine on which Ansible is started, and adds one if the inventory has none. */
-export function takeLocalHost(inventory: Inventory, isMadeUpInventory: boolean): string {
+export function addControlNodeAsPlaceholderHost(inventory: Inventory, isMadeUpInventory: boolean): string {
   const isLocal = (name: string): boolean =>
     isLocalName(name) || inventory.hosts.get(name)?.get('ansible_connection')?.value === 'local'
   const hostNames = [...inventory.hosts.keys()]

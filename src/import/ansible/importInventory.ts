@@ -25,7 +25,7 @@ import {
 } from './precedence.ts'
 import { hideUrlPasswords } from './secretValues.ts'
 import { type Settings, getDefaultLogin } from './settings.ts'
-import { findOverridingVault, VAULT_KEY, type VaultNames } from './vaultFiles.ts'
+import { findOverridingVault, ENCRYPTED_FILE_KEY, type VaultNames } from './vaultFiles.ts'
 import { ENCRYPTED_VALUE } from './yamlValues.ts'
 
 type VariableMap = { [name: string]: Json }
@@ -85,7 +85,7 @@ export function importInventory(
       return undefined
     }
     const vault = vaultByPlainValue.get(variable)
-    if (key === VAULT_KEY || vault !== undefined) {
+    if (key === ENCRYPTED_FILE_KEY || vault !== undefined) {
       const why =
         vault === undefined
           ? `${variable.file ?? ''} is encrypted, and is not opened`
@@ -174,7 +174,7 @@ function listPlainValuesThatVaultMayOverride(
   const winningValues = mergeLayers(layers)
   const variables = layers.flatMap(layer => [...layer])
   return variables.flatMap(([name, variable]): readonly ValueWithVault[] => {
-    const isItselfEncrypted = name === VAULT_KEY || variable.value === ENCRYPTED_VALUE
+    const isItselfEncrypted = name === ENCRYPTED_FILE_KEY || variable.value === ENCRYPTED_VALUE
     if (isItselfEncrypted) return []
     const encryptedFile = mayBeInVault(name) ? findOverridingVault(winningValues, name) : undefined
     if (encryptedFile !== undefined) return [[variable, `the encrypted ${encryptedFile}`]]

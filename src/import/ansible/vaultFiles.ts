@@ -4,7 +4,7 @@
  */
 import type { VariableMap } from './samples.ts'
 
-export const VAULT_KEY = '*'
+export const ENCRYPTED_FILE_KEY = '*'
 
 type VaultNote = { readonly file: string; readonly overridable: readonly string[] }
 
@@ -15,7 +15,8 @@ export const isEncrypted = (text: string | undefined): boolean => text?.startsWi
 
 export const createVaultNote = (file: string): VaultNote => ({ file, overridable: [] })
 
-const findEncryptedFileMarker = (variables: VariableMap) => variables[VAULT_KEY] as VaultNote | undefined
+const findEncryptedFileMarker = (variables: VariableMap) =>
+  variables[ENCRYPTED_FILE_KEY] as VaultNote | undefined
 
 /** Parses `--vault-vars`: names with `*` as a wildcard. Without the flag, an encrypted file may set every variable. */
 export function parseVaultNames(flag = '*'): VaultNames {
@@ -33,7 +34,11 @@ export function mergeVariables(...layers: readonly VariableMap[]): VariableMap {
     const lowerNamesBelowVault = upperVault ? Object.keys(lower) : topVault.overridable
     const stillBelowVault = lowerNamesBelowVault.filter(name => !Object.hasOwn(upper, name))
     const namesVaultMayOverride = [...stillBelowVault, ...(upperVault?.overridable ?? [])]
-    return { ...lower, ...upper, [VAULT_KEY]: { file: topVault.file, overridable: namesVaultMayOverride } }
+    return {
+      ...lower,
+      ...upper,
+      [ENCRYPTED_FILE_KEY]: { file: topVault.file, overridable: namesVaultMayOverride },
+    }
   }, {})
 }
 

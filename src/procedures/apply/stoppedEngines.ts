@@ -1,7 +1,7 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { LeftoverReplica } from '../../diagnosis/dtrMembers.ts'
 import {
-  findDroppedReplicasAtRest,
+  listStoppedReplicasDroppedByDtr,
   listStoppedManagersDroppedBySwarm,
 } from '../../diagnosis/givenUpAtRest.ts'
 import { diagnoseHost, reportsNoSwarm } from '../../diagnosis/hosts.ts'
@@ -32,9 +32,9 @@ export function checkStoppedEngines(topology: Topology, facts: Facts): readonly 
 }
 
 /** Reports the hosts on which `apply` would start a manager or a replica that was given up. */
-export function checkGivenUpHostsAtRest(topology: Topology, facts: Facts): readonly Finding[] {
+export function checkNoStoppedHostWouldReviveOldState(topology: Topology, facts: Facts): readonly Finding[] {
   const willApplyDeleteOldReplicas = mayDeleteDroppedReplicas(topology, facts)
-  const oldReplicas = willApplyDeleteOldReplicas ? [] : findDroppedReplicasAtRest(topology, facts)
+  const oldReplicas = willApplyDeleteOldReplicas ? [] : listStoppedReplicasDroppedByDtr(topology, facts)
   const oldManagers = listStoppedManagersDroppedBySwarm(topology, facts)
   const hostsWithOldState = [...oldManagers, ...oldReplicas.map(({ host }) => host)]
   const hosts = topology.docker.hosts.filter(host => hostsWithOldState.includes(host))

@@ -54,7 +54,7 @@ function findFolderStorageBeforeEdit(topology: Topology, facts: Facts): StorageS
 }
 
 /** Gives a backup the storage that the members serve while an edit waits. Returns the same object if none does. */
-export function withServedStorage(topology: Topology, facts: Facts): Topology {
+export function withStorageStillInUse(topology: Topology, facts: Facts): Topology {
   const { backup } = topology
   const folderStillInUse = findFolderStorageBeforeEdit(topology, facts)
   if (!folderStillInUse || !backup) return topology

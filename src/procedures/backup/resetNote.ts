@@ -25,7 +25,7 @@ export const noteResetInBackupRecords: StepPlanner = ({ topology, after }) =>
   }))
 
 /** True if the cluster was reset after this backup set was made. A restore of the set writes a record without the note. */
-export function wasResetSince(topology: Topology, facts: Facts, backupName: string): boolean {
+export function wasClusterResetSinceBackup(topology: Topology, facts: Facts, backupName: string): boolean {
   const records = listBackupRecordQueries(topology)
     .flatMap(query => lookUpAnswer(query, facts) ?? [])
     .filter(record => record.set === backupName)

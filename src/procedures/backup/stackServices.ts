@@ -5,7 +5,7 @@ import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { FactRef, HostName, Op, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getSwarmField } from '../../products/docker/engineState.ts'
-import { buildChangeOp } from '../../products/stacks/changes.ts'
+import { buildStackUpdateOp } from '../../products/stacks/changes.ts'
 import { reviveScript } from '../../products/stacks/scripts.ts'
 import { tasksQuery } from '../../products/stacks/tasks.ts'
 import { buildWaitStep } from '../../products/stacks/wait.ts'
@@ -53,7 +53,7 @@ export function planEngineStop(topology: Topology, facts: Facts, manager: HostNa
       const names = fragile.filter(({ isRevived }) => isRevived).map(({ name }) => `${spec.name}_${name}`)
       if (names.length === 0) return []
       const query = tasksQuery(spec.name, manager)
-      return buildChangeOp(query, { change: 'revive', names }, { script: reviveScript })
+      return buildStackUpdateOp(query, { change: 'revive', names }, { script: reviveScript })
     }),
     waits: stacks.flatMap(({ spec, fragile }) => {
       const names = fragile.filter(({ ready }) => ready).map(({ name }) => name)

@@ -13,9 +13,9 @@ import { copyScript, snapshotScript } from '../../products/volumes/copyScripts.t
 import { findDumpCommands, findServer } from '../../products/volumes/databases.ts'
 import { dumpScript } from '../../products/volumes/dumpScripts.ts'
 import {
-  findDumpingUser,
-  getRecordOwner,
-  getVolumePath,
+  findDumpingService,
+  getStackOwningVolumeRecord,
+  getVolumePlaybookPath,
   isBackedUp,
   listDumpSecrets,
   nameVolumeData,
@@ -23,9 +23,9 @@ import {
 } from '../../products/volumes/declared.ts'
 import {
   type Copy,
-  formatFormerHosts,
+  formatFormerHostsOfVolumeRecord,
   type VolumeHostRecord,
-  usesQuery,
+  volumeUsageQuery,
 } from '../../products/volumes/facts.ts'
 import { toPlainName } from '../../products/volumes/folders.ts'
 import {
@@ -86,7 +86,12 @@ function chooseSource(topology: Topology, facts: Facts, located: Located): Sourc
   const { volume, runsOn, record } = located
   const refuse = (why: string): Finding => {
     const message = `volume ${volume.name} cannot be backed up: ${why}`
-    return createFinding('RB1445', getVolumePath(volume), message, '`runbook status FILE` says what to do')
+    return createFinding(
+      'RB1445',
+      getVolumePlaybookPath(volume),
+      message,
+      '`runbook status FILE` says what to do',
+    )
   }
   const isDump = findDumpCommands(volume.decision) !== undefined
   if (located.is === 'unknown') return refuse('no manager says where it lies')
@@ -142,7 +147,7 @@ function buildCaptureCommand(volume: Volume, service: string): Command {
 function buildVolumeStep(topology: Topology, target: BackupDestination, source: Source): Step {
   const { volume } = source
   const { dump, database } = volume.decision ?? {}
-  const service = findDumpingUser(volume)?.spec.Name ?? ''
+  const service = findDumpingService(volume)?.spec.Name ?? ''
   const part = buildManifestEntry(source)
   const isPlainCopy = part.how === 'copy' && !database
   const command = buildCaptureCommand(volume, service)
@@ -165,7 +170,7 @@ function buildRecordStep(topology: Topology, manager: HostName, sources: readonl
   if (due.length === 0) return []
   const lines = due.map(
     ({ volume, host, copy, record }) =>
-      `${volume.name} ${getRecordOwner(volume)} ${host} ${copy.born} ${copy.isFilled ? 'filled' : 'empty'}${formatFormerHosts(record?.formerHosts)}\n`,
+      `${volume.name} ${getStackOwningVolumeRecord(volume)} ${host} ${copy.born} ${copy.isFilled ? 'filled' : 'empty'}${formatFormerHostsOfVolumeRecord(record?.formerHosts)}\n`,
   )
   const volumeHosts = due.map(
     ({ volume, host, copy }) =>
@@ -181,7 +186,7 @@ function buildRecordStep(topology: Topology, manager: HostName, sources: readonl
       host: manager,
       needs: [],
       run: lines.map(line => buildRecordOp(manager, line)),
-      goal: [{ ...usesQuery(topology, manager), is: { volumes: Object.fromEntries(volumeHosts) } }],
+      goal: [{ ...volumeUsageQuery(topology, manager), is: { volumes: Object.fromEntries(volumeHosts) } }],
       withinSeconds: 10,
       takes: { p50Seconds: 1, p90Seconds: 30 },
     },

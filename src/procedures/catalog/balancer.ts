@@ -3,7 +3,10 @@ import { deliveryFact } from '../../products/balancer/addressDelivery.ts'
 import { sharedAddressFacts } from '../../products/balancer/addressFacts.ts'
 import { listSharedAddressQueries, hasSharedAddress } from '../../products/balancer/addressSteps.ts'
 import { queriesForUnchosenBalancerPrograms, balancerFacts } from '../../products/balancer/facts.ts'
-import { listAddressHolderQueries, listKeepalivedQueries } from '../../products/balancer/formerBalancers.ts'
+import {
+  listQueriesToFindSharedIpHolder,
+  listKeepalivedQueries,
+} from '../../products/balancer/formerBalancers.ts'
 import {
   listBalancerDowntimeQueries,
   listBalancerEndpoints,
@@ -34,7 +37,7 @@ export const loadBalancer: Product = {
       ...(hasSharedAddress(spec) ? listSharedAddressQueries(spec) : []),
     ]
   },
-  listFindingQueries: listAddressHolderQueries,
+  listFindingQueries: listQueriesToFindSharedIpHolder,
   planners: { converge: convergeBalancer },
   quorums: () => [],
   listMembers: listBalancerMembers,

@@ -11,7 +11,7 @@ import {
   buildHealthyCheck,
   healthFact,
   healthQuery,
-  listReplyQueries,
+  listCommandResultQueries,
   commandResultFact,
 } from '../../products/customServices/facts.ts'
 import { identityFact, identityQuery } from '../../products/customServices/identity.ts'
@@ -32,8 +32,8 @@ function listServiceQueries(topology: Topology, service: CustomService, facts: F
   const { former = [] } = diagnoseMembership(service, facts) ?? {}
   const needsData = listBackedUpServices(topology).includes(service) || hasCommand(service, 'members.add')
   return [
-    ...listReplyQueries(service, 'leader'),
-    ...listReplyQueries(service, 'client.read'),
+    ...listCommandResultQueries(service, 'leader'),
+    ...listCommandResultQueries(service, 'client.read'),
     ...former.flatMap(({ running }) => running ?? []),
     ...service.members.flatMap(member => [
       healthQuery(service, member),

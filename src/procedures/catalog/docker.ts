@@ -1,5 +1,5 @@
 import type { Product, StatusRow } from '../../compile/product.ts'
-import { findSwarmDeadEnd } from '../../diagnosis/deadEnds.ts'
+import { explainWhySwarmCheckCannotPass } from '../../diagnosis/deadEnds.ts'
 import { isEngineStopped } from '../../diagnosis/hosts.ts'
 import { findOutdatedEngineHosts } from '../../diagnosis/outdatedEngines.ts'
 import { getSwarmQuorums } from '../../diagnosis/quorums.ts'
@@ -24,7 +24,7 @@ import { convergeEngines, ensureEnginesRunning } from '../apply/docker/converge.
 import { checkEngines } from '../apply/docker/findings.ts'
 import { listEngineMembers } from '../apply/docker/members.ts'
 import { listWorkloadQueries } from '../apply/stacks/serviceCare.ts'
-import { checkGivenUpHostsAtRest, checkStoppedEngines } from '../apply/stoppedEngines.ts'
+import { checkNoStoppedHostWouldReviveOldState, checkStoppedEngines } from '../apply/stoppedEngines.ts'
 import { checkFormerManagers, listQueriesToDetectFormerManagers } from '../apply/swarm/formerManagers.ts'
 import {
   buildGivenUpSpareHostRows,
@@ -38,7 +38,9 @@ export const docker: Product = {
   name: 'docker',
   wanted: topology => topology.docker.hosts.length > 0,
   facts: [
-    ...dockerFacts.map(fact => (fact === swarmStateFact ? { ...fact, findDeadEnd: findSwarmDeadEnd } : fact)),
+    ...dockerFacts.map(fact =>
+      fact === swarmStateFact ? { ...fact, findDeadEnd: explainWhySwarmCheckCannotPass } : fact,
+    ),
     raftSnapshotFact,
     nodeCountFact,
     swarmObjectsFact,
@@ -72,7 +74,7 @@ export const docker: Product = {
     ...checkEngines(topology, facts),
     ...checkUpgradeKeepsQuorum(topology, facts),
     ...checkStoppedEngines(topology, facts),
-    ...checkGivenUpHostsAtRest(topology, facts),
+    ...checkNoStoppedHostWouldReviveOldState(topology, facts),
     ...checkFormerManagers(topology, facts),
     ...checkOnlyGivenUpManagersRun(topology, facts),
     ...checkGivenUpSpareHosts(topology, facts),

@@ -1,7 +1,7 @@
 import type { Product } from '../../compile/product.ts'
 import {
-  findDtrReplicaDeadEnd,
-  findDtrClusterDeadEnd,
+  explainWhyDtrReplicaWillNeverServe,
+  explainWhyDtrMembersCheckCannotPass,
   listDtrCauseQueries,
 } from '../../diagnosis/deadEnds.ts'
 import { getDtrQuorums } from '../../diagnosis/quorums.ts'
@@ -26,7 +26,7 @@ import { registrationFact } from '../../products/dtr/registration.ts'
 import { checkDtrSpec } from '../../products/dtr/rules.ts'
 import { serviceImagesFact } from '../../products/dtr/serviceImages.ts'
 import { storeKeyFact } from '../../products/dtr/storeKey.ts'
-import { convergeDtr, recoverDtr } from '../apply/dtr/converge.ts'
+import { convergeDtr, planDtrRecoveryThenUndrainJoinedHosts } from '../apply/dtr/converge.ts'
 import { listDtrQueries, listDtrFindings } from '../apply/dtr/findings.ts'
 import { dtrStatus } from '../status/dtr.ts'
 import { assessDtrHealth, listDtrStatusQueries } from '../status/dtrHealth.ts'
@@ -34,8 +34,10 @@ import { listDtrDataItems, listDtrEndpoints, listDtrProblems } from '../status/d
 
 function withDiagnosisThatEndsHopelessWaits(fact: Fact): Fact {
   const listCauseQueries = listDtrCauseQueries
-  if (fact.name === pingFact.name) return { ...fact, findDeadEnd: findDtrReplicaDeadEnd, listCauseQueries }
-  if (fact.name === clusterFact.name) return { ...fact, findDeadEnd: findDtrClusterDeadEnd, listCauseQueries }
+  if (fact.name === pingFact.name)
+    return { ...fact, findDeadEnd: explainWhyDtrReplicaWillNeverServe, listCauseQueries }
+  if (fact.name === clusterFact.name)
+    return { ...fact, findDeadEnd: explainWhyDtrMembersCheckCannotPass, listCauseQueries }
   return fact
 }
 
@@ -62,7 +64,7 @@ export const dtr: Product = {
     routeCaFact,
   ],
   listPlanningQueries: listDtrQueries,
-  planners: { converge: convergeDtr, present: context => recoverDtr(context) },
+  planners: { converge: convergeDtr, present: context => planDtrRecoveryThenUndrainJoinedHosts(context) },
   quorums: getDtrQuorums,
   serves: listDtrEndpoints,
   holds: listDtrDataItems,

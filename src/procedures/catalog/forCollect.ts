@@ -2,7 +2,7 @@ import { isRefusal } from '../../compile/accept.ts'
 import { disableProduct } from '../../compile/idle.ts'
 import type { Context, Product } from '../../compile/product.ts'
 import {
-  belongsQuery,
+  hasPlaybookRegistryQuery,
   listFormerRegistryQueries,
   listStorageMarkerFileQueries,
   reportHostsBlockingGarbageCollection,
@@ -21,7 +21,7 @@ export const collectProducts: readonly Product[] = products.map(product => {
         ...product.listPlanningQueries(topology),
         ...listStorageMarkerFileQueries(topology),
         ...listGarbageQueries(topology),
-        ...(topology.registry?.hosts ?? []).map(host => belongsQuery(topology, host)),
+        ...(topology.registry?.hosts ?? []).map(host => hasPlaybookRegistryQuery(topology, host)),
       ],
       listFindingQueries: listFormerRegistryQueries,
       planners: { converge: planGarbageCollection },

@@ -11,21 +11,21 @@ import { sortByDependencies } from '../../plan/order.ts'
 import type { HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { engineQuery } from '../../products/docker/engineState.ts'
-import { listManagersUnsafeToBalance } from '../../products/dtr/loginAddress.ts'
+import { listManagersThatWouldBreakLoginsIfPooled } from '../../products/dtr/loginAddress.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
 import { registryMemberQuery } from '../../products/registry/facts.ts'
-import { listMembersLeftBehind } from '../../products/registry/rollout.ts'
+import { listMembersThatWouldBreakUploads } from '../../products/registry/rollout.ts'
 import { removeEngineVersionChecks } from '../apply/docker/anyVersion.ts'
 import { willChangeCertificate } from '../apply/dtr/weakPoint.ts'
-import { awaitsCommand } from '../apply/stacks/beforeRelease.ts'
+import { awaitsBeforeReleaseCommand } from '../apply/stacks/beforeRelease.ts'
 import { observeStacks, type ServiceObservation } from '../apply/stacks/observation.ts'
-import { observeServices } from '../apply/stacks/returning.ts'
-import { listEditedStacks, wouldMoveData } from '../apply/stacks/rollout.ts'
+import { compareServicesWithBaseline } from '../apply/stacks/returning.ts'
+import { listStacksNeedingNewRelease, wouldMoveAwayFromItsVolume } from '../apply/stacks/rollout.ts'
 import { listWorkersToPromote } from '../apply/ucp/promote.ts'
 import { findReachable } from '../customSteps/place.ts'
 import { classifyChange } from './changingKinds.ts'
 import { products } from './products.ts'
-import { spareNodesWithData } from './spareNodes.ts'
+import { withoutDrainOrUpgradeOfDataNodes } from './spareNodes.ts'
 
 const listMembers = cacheByPair((topology: Topology, facts: Facts) =>
   products.flatMap(product => product.listMembers?.(topology, facts) ?? []),
@@ -33,7 +33,7 @@ const listMembers = cacheByPair((topology: Topology, facts: Facts) =>
 
 /** Lists the hosts with a member that is seen to be down, out of service, closed to pushes, or in no swarm. */
 export const listBrokenHosts = cacheByPair((topology: Topology, facts: Facts): readonly HostName[] => {
-  const members = listMembers(topology, facts).filter(({ mayBeEdited }) => !mayBeEdited)
+  const members = listMembers(topology, facts).filter(({ mayFailDueToEdit }) => !mayFailDueToEdit)
   const broken = members.filter(({ running, up = [], inService = [] }) =>
     [running, ...up, ...inService].some(check => facts.has(factKey(check)) && !checkHolds(check, facts)),
   )
@@ -51,11 +51,11 @@ function wouldChangeWorkingService({ progress, difference }: ServiceObservation)
 
 function listStacksThatRepairMustNotDeploy(topology: Topology, facts: Facts): readonly string[] {
   const riskyToDeploy = (topology.stacks ?? []).filter(spec => {
-    const { services } = observeServices(topology, facts, spec)
-    return services.some(service => wouldMoveData(service) || wouldChangeWorkingService(service))
+    const { services } = compareServicesWithBaseline(topology, facts, spec)
+    return services.some(service => wouldMoveAwayFromItsVolume(service) || wouldChangeWorkingService(service))
   })
-  const editedInPlaybook = listEditedStacks(topology, facts)
-  const withPendingHook = observeStacks(topology, facts).filter(awaitsCommand)
+  const editedInPlaybook = listStacksNeedingNewRelease(topology, facts)
+  const withPendingHook = observeStacks(topology, facts).filter(awaitsBeforeReleaseCommand)
   const withNewRelease = [...editedInPlaybook, ...withPendingHook].map(({ spec }) => spec)
   return [...riskyToDeploy, ...withNewRelease].map(({ name }) => name)
 }
@@ -77,8 +77,11 @@ export function spareHealthyMembers(
     if (step.kind === 'dtr.balanceLogins') return !!dtrTopology && willChangeCertificate(dtrTopology, facts)
     // DTR's logins fail at a manager with another CA. Only `apply` moves them off the balancers before it adds one.
     if (step.kind === 'loadBalancer.configure' && !brokenHosts.includes(step.host))
-      return !!dtrTopology && listManagersUnsafeToBalance(dtrTopology, facts).length > 0
-    if (step.kind === 'registry.member' && listMembersLeftBehind(topology, facts).includes(step.host))
+      return !!dtrTopology && listManagersThatWouldBreakLoginsIfPooled(dtrTopology, facts).length > 0
+    if (
+      step.kind === 'registry.member' &&
+      listMembersThatWouldBreakUploads(topology, facts).includes(step.host)
+    )
       return false
     if (step.kind === 'ucp.joinManager')
       return workersToPromote.some(({ hostname }) => hostname === step.host)
@@ -86,7 +89,7 @@ export function spareHealthyMembers(
     if (reaches === 'all managers') return true
     if (step.kind.startsWith('service.') && !brokenHosts.includes(step.host))
       return listMembers(topology, facts).some(
-        ({ mayBeEdited, group }) => mayBeEdited && step.id.endsWith(`:${group?.name}`),
+        ({ mayFailDueToEdit, group }) => mayFailDueToEdit && step.id.endsWith(`:${group?.name}`),
       )
     if (step.kind.startsWith('stack.')) return sparedStacks.some(name => step.id.endsWith(`:${name}`))
     return (reaches === 'its host' || comesFromPlaybook(step)) && !brokenHosts.includes(step.host)
@@ -115,23 +118,25 @@ function withoutReleaseCommands(topology: Topology): Topology {
   return { ...topology, stacks: topology.stacks.map(stack => ({ ...stack, beforeRelease: {} })) }
 }
 
-export const productsForConverge: readonly Product[] = products.map(spareNodesWithData).map(product => {
-  const { place, planners } = product
-  const adapt = (context: Context): Context => ({
-    ...context,
-    topology: withoutReleaseCommands(context.topology),
-    facts: withEnginesAsWanted(context.topology, context.facts),
+export const productsForConverge: readonly Product[] = products
+  .map(withoutDrainOrUpgradeOfDataNodes)
+  .map(product => {
+    const { place, planners } = product
+    const adapt = (context: Context): Context => ({
+      ...context,
+      topology: withoutReleaseCommands(context.topology),
+      facts: withEnginesAsWanted(context.topology, context.facts),
+    })
+    return {
+      ...product,
+      planners: {
+        converge: context =>
+          spareHealthyMembers(context, planners.converge(adapt(context))).map(removeEngineVersionChecks),
+      },
+      findings: (topology, facts) => product.findings(topology, withEnginesAsWanted(topology, facts)),
+      ...(place && {
+        place: (context, ofProducts) =>
+          spareHealthyMembers(context, sortByDependencies(place(context, ofProducts))),
+      }),
+    }
   })
-  return {
-    ...product,
-    planners: {
-      converge: context =>
-        spareHealthyMembers(context, planners.converge(adapt(context))).map(removeEngineVersionChecks),
-    },
-    findings: (topology, facts) => product.findings(topology, withEnginesAsWanted(topology, facts)),
-    ...(place && {
-      place: (context, ofProducts) =>
-        spareHealthyMembers(context, sortByDependencies(place(context, ofProducts))),
-    }),
-  }
-})

@@ -1,9 +1,12 @@
 import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
 import { checkFormerStorage, listFormerStorageQueries } from '../../diagnosis/formerStorage.ts'
-import { inventoryFacts, listSampleQueries } from '../../products/inventory/facts.ts'
-import { listLossNoteQueries, lossNoteFact } from '../../products/inventory/lossNote.ts'
-import { buildSampleRows, checkSample } from '../../products/inventory/status.ts'
+import { inventoryFacts, listImageSampleQueries } from '../../products/inventory/facts.ts'
+import { listLostImagesNoteQueries, lostImagesNoteFact } from '../../products/inventory/lossNote.ts'
+import {
+  buildImageSamplePullStatusRows,
+  checkSampledImagesCanBePulled,
+} from '../../products/inventory/status.ts'
 import { listImageDataItems } from '../status/registryEndpoint.ts'
 
 /** The users' own images in DTR or the open registry, of which `status` pulls a few. */
@@ -11,14 +14,17 @@ export const inventory: Product = {
   ...emptyProduct,
   name: 'inventory',
   wanted: ({ dtr, registry }) => (dtr ?? registry) !== undefined,
-  facts: [...inventoryFacts, lossNoteFact],
-  listPlanningQueries: listLossNoteQueries,
+  facts: [...inventoryFacts, lostImagesNoteFact],
+  listPlanningQueries: listLostImagesNoteQueries,
   listStatusQueries: (topology, facts) => [
-    ...listSampleQueries(topology, facts),
+    ...listImageSampleQueries(topology, facts),
     ...listFormerStorageQueries(topology, facts),
   ],
-  listExpectedStatusQueries: topology => listSampleQueries(topology, new Map()),
+  listExpectedStatusQueries: topology => listImageSampleQueries(topology, new Map()),
   holds: listImageDataItems,
-  status: buildSampleRows,
-  findings: (topology, facts) => [...checkSample(topology, facts), ...checkFormerStorage(topology, facts)],
+  status: buildImageSamplePullStatusRows,
+  findings: (topology, facts) => [
+    ...checkSampledImagesCanBePulled(topology, facts),
+    ...checkFormerStorage(topology, facts),
+  ],
 }

@@ -8,7 +8,7 @@ import {
 } from '../../products/registry/containerRules.ts'
 import { registryMemberQuery, registryFacts } from '../../products/registry/facts.ts'
 import {
-  belongsQuery,
+  hasPlaybookRegistryQuery,
   belongsFact,
   listHostsToRemoveRegistryFrom,
   reportFormerRegistryHostsLeftRunning,
@@ -51,7 +51,7 @@ export const registry: Product = {
         listenerQuery(host, spec.port),
         accountQuery(host, spec.uid),
       ]),
-      ...listHostsToRemoveRegistryFrom(topology).map(host => belongsQuery(topology, host)),
+      ...listHostsToRemoveRegistryFrom(topology).map(host => hasPlaybookRegistryQuery(topology, host)),
       ...listQueriesForPreinstalledEngines(topology),
       ...listUpstreamQueries(topology),
     ]

@@ -6,7 +6,7 @@ import type { HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 
 /** Leaves it to `apply`, which has the guards for that, to drain or upgrade a node that still has a service's data. */
-export function spareNodesWithData(product: Product): Product {
+export function withoutDrainOrUpgradeOfDataNodes(product: Product): Product {
   const converge = (context: Context) => {
     const hosts = listActiveNodesWithVolumeData(context)
     const steps = product.planners.converge({ ...context, topology: withoutDrains(context.topology, hosts) })

@@ -7,7 +7,7 @@ import { imagesFact } from '../../products/stacks/images.ts'
 import { retainedReleaseFact } from '../../products/stacks/retainedRelease.ts'
 import { stackStepKinds } from '../../products/stacks/kinds.ts'
 import { nodesFact } from '../../products/stacks/nodes.ts'
-import { otherValuesFact, releasesFact } from '../../products/stacks/releases.ts'
+import { overwrittenVariablesFact, releasesFact } from '../../products/stacks/releases.ts'
 import { checkStacks } from '../../products/stacks/rules.ts'
 import { formerStacksFact, servicesFact } from '../../products/stacks/liveStack.ts'
 import { tasksFact, readyFact, releaseFact, buildReadyCheck } from '../../products/stacks/tasks.ts'
@@ -15,7 +15,7 @@ import { convergeStacks } from '../apply/stacks/converge.ts'
 import { listStackFindings, warnOfUnselectedSteps } from '../apply/stacks/findings.ts'
 import { listStackQueries } from '../apply/stacks/queries.ts'
 import { observeStacks } from '../apply/stacks/observation.ts'
-import { withPinsFirst, withRecordOfVolumes } from '../apply/volumes/converge.ts'
+import { withVolumeNodePinsBeforeDeploy, withRecordOfVolumes } from '../apply/volumes/converge.ts'
 import { withDatabaseEffects } from '../apply/volumes/databaseRelease.ts'
 import { withPins } from '../apply/volumes/pins.ts'
 import { buildStackStatusRows, listStackEndpoints, listStackProblems } from '../status/stacks.ts'
@@ -36,12 +36,14 @@ export const stacks: Product = {
     absentFact,
     allServicesFact,
     releasesFact,
-    otherValuesFact,
+    overwrittenVariablesFact,
     retainedReleaseFact,
     stackRequestsFact,
   ],
   listPlanningQueries: listStackQueries,
-  planners: { converge: withPinsFirst(withRecordOfVolumes(withDatabaseEffects(convergeStacks))) },
+  planners: {
+    converge: withVolumeNodePinsBeforeDeploy(withRecordOfVolumes(withDatabaseEffects(convergeStacks))),
+  },
   serves: listStackEndpoints,
   listProblems: listStackProblems,
   healthy: topology =>

@@ -5,10 +5,10 @@ import { volumeRequestsFact } from '../../products/volumes/changes.ts'
 import {
   anonymousFact,
   copiesFact,
-  dumperFact,
+  dumpingServiceFact,
   heldFact,
   straysFact,
-  usesFact,
+  volumeUsageFact,
 } from '../../products/volumes/facts.ts'
 import { volumeStepKinds } from '../../products/volumes/kinds.ts'
 import { checkVolumeDecisions } from '../../products/volumes/rules.ts'
@@ -24,7 +24,15 @@ export const volumes: Product = {
   ...emptyProduct,
   name: 'volumes',
   wanted: topology => topology.stacks !== undefined,
-  facts: [copiesFact, anonymousFact, usesFact, straysFact, heldFact, dumperFact, volumeRequestsFact],
+  facts: [
+    copiesFact,
+    anonymousFact,
+    volumeUsageFact,
+    straysFact,
+    heldFact,
+    dumpingServiceFact,
+    volumeRequestsFact,
+  ],
   listPlanningQueries: (topology, facts) => [
     ...listVolumeQueries(topology, facts),
     ...listAnonymousQueries(topology),

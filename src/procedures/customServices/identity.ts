@@ -15,7 +15,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { hasCommand, type CustomService, type ServiceMember } from '../../products/customServices/declared.ts'
 import { buildHealthyCheck } from '../../products/customServices/facts.ts'
 import {
-  buildNoteOp,
+  buildRecordClusterIdOp,
   identityQuery,
   listHasIdChecks,
   readIdAtRunTime,
@@ -35,7 +35,7 @@ export function planRecordingClusterId(
   // A healthy member may still be fetching the data that has the id.
   const awaited = new Set(id === undefined ? [referenceMember, member] : [member])
   const hasId = [...awaited].flatMap(one => listHasIdChecks(service, one))
-  const recordId = buildNoteOp(service, member, id ?? readIdAtRunTime(service, referenceMember))
+  const recordId = buildRecordClusterIdOp(service, member, id ?? readIdAtRunTime(service, referenceMember))
   const step = buildServiceStep(service, member.host, {
     kind: 'service.note',
     title: `Note on ${member.host} which cluster ${service.name} is`,

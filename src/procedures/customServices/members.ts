@@ -21,7 +21,7 @@ import {
   commandResultQuery,
   describeHealth,
   healthQuery,
-  listReplyQueries,
+  listCommandResultQueries,
 } from '../../products/customServices/facts.ts'
 import { buildHandOverOps } from '../../products/customServices/handOver.ts'
 import { identityQuery, listHasIdChecks, NO_ID } from '../../products/customServices/identity.ts'
@@ -32,12 +32,12 @@ import { listReturnChecks } from './returnChecks.ts'
 
 export function listServiceMembers(topology: Topology, facts: Facts): readonly Member[] {
   return listCustomServices(topology).flatMap(service => {
-    const openingSteps = idsOf(planMembershipStepsBeforeStart(topology, service, facts))
+    const membershipStepIds = idsOf(planMembershipStepsBeforeStart(topology, service, facts))
     const failingDueToEdit = listHostsThatMayFailDueToPlaybookEdit(topology, service, facts)
     return describeMembers(service, facts).map(member => ({
       ...member,
-      openingSteps,
-      mayBeEdited: failingDueToEdit.includes(member.host),
+      membershipStepIds,
+      mayFailDueToEdit: failingDueToEdit.includes(member.host),
     }))
   })
 }
@@ -88,7 +88,8 @@ export function describeMembers(service: CustomService, facts: Facts): readonly 
       isLeader: leaders.includes(member.host),
       handOver: hasQuorum ? buildHandOverOps(service, member) : [],
       // A member can become healthy on its own once another one is healthy.
-      isMissed: state.up > 0 && (isDown || explainWhyClientsAreRefused(service, member, facts) !== undefined),
+      isDownInLiveGroup:
+        state.up > 0 && (isDown || explainWhyClientsAreRefused(service, member, facts) !== undefined),
       ...(doubt && { doubt }),
     }))
   })
@@ -111,7 +112,7 @@ export function explainInconclusiveCommand(
   const hasClusterId = listHasIdChecks(service, member).every(check => checkHolds(check, facts))
   if (!hasClusterId && !isClusterIdYetToBeCreated(service, member, facts))
     return "could not tell its cluster: 'identity' fails, or prints nothing"
-  const leaderQuery = listReplyQueries(service, 'leader').find(({ host }) => host === member.host)
+  const leaderQuery = listCommandResultQueries(service, 'leader').find(({ host }) => host === member.host)
   const reply = leaderQuery && lookUpAnswer(leaderQuery, facts)
   return reply?.passes === null ? `could not tell whether it leads: 'leader' ${reply.why ?? ''}` : undefined
 }

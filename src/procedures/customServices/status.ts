@@ -13,7 +13,7 @@ import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listBackedUpServices, nameServiceData } from '../../products/customServices/data.ts'
 import { listCustomServices, type CustomService } from '../../products/customServices/declared.ts'
-import { describeHealth, healthQuery, listReplyQueries } from '../../products/customServices/facts.ts'
+import { describeHealth, healthQuery, listCommandResultQueries } from '../../products/customServices/facts.ts'
 import { explainWhyClientsAreRefused, explainInconclusiveCommand } from './members.ts'
 
 export function listServiceEndpoints(topology: Topology): readonly ClientEndpoint[] {
@@ -39,7 +39,7 @@ function judgeService(service: CustomService, facts: Facts): Service {
   if (is === 'lost') return { state: 'down', detail: of === 1 ? 'not healthy' : 'no quorum', members }
   const leaders = listLeaders(service, facts)
   const lead = leaders.length > 0 ? `, led by ${leaders.join(' and ')}` : ''
-  const replies = listReplyQueries(service, 'client.read').map(query => lookUpAnswer(query, facts))
+  const replies = listCommandResultQueries(service, 'client.read').map(query => lookUpAnswer(query, facts))
   if (replies.length === 0)
     return { state: 'served', detail: `${of === 1 ? 'healthy' : 'has its quorum'}${lead}`, members }
   if (replies.some(reply => reply?.passes)) return { state: 'served', detail: `answers${lead}`, members }
@@ -124,7 +124,7 @@ function findQuorumOrClientProblem(service: CustomService, facts: Facts): Proble
       text: `${name} has lost its quorum: ${up} of ${members} members are healthy, and it needs ${needed}${advice}`,
     }
   const isExpectedToServe = up >= needed
-  const replies = listReplyQueries(service, 'client.read').map(query => lookUpAnswer(query, facts))
+  const replies = listCommandResultQueries(service, 'client.read').map(query => lookUpAnswer(query, facts))
   if (!isExpectedToServe || replies.some(reply => reply?.passes)) return undefined
   const readError = replies.find(reply => reply?.why)?.why
   return readError ? { text: `${name} is healthy, but 'client.read' ${readError}` } : undefined

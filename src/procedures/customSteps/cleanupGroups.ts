@@ -1,6 +1,6 @@
 import { getOrCompute } from '../../plan/cached.ts'
 import type { StepSpec } from '../../playbook/steps.ts'
-import { findCleanedGroup } from '../../steps/entries.ts'
+import { findGroupOwningRescueOrAlways } from '../../steps/entries.ts'
 import type { ExpandedEntry } from './expansion.ts'
 
 /**
@@ -17,7 +17,7 @@ export function attachCleanupGroups(expanded: readonly ExpandedEntry[]): readonl
       const key = JSON.stringify([path.slice(0, 2 * lineage.length), items.slice(0, loopCount)])
       return getOrCompute(names, key, () => `${slug}/${lineage.length}`)
     }
-    const cleaned = findCleanedGroup(entry)
+    const cleaned = findGroupOwningRescueOrAlways(entry)
     const within = groups
       .filter(group => group !== cleaned?.group && group.steps?.at(-1)?.cleanup)
       .map(nameGroup)

@@ -19,7 +19,7 @@ import {
   isPoolMember,
 } from '../../products/balancer/drain.ts'
 import { haproxyFact } from '../../products/balancer/haproxy.ts'
-import { type StepEntry, findCleanedGroup } from '../../steps/entries.ts'
+import { type StepEntry, findGroupOwningRescueOrAlways } from '../../steps/entries.ts'
 import { StepError, UndecidedError } from '../../steps/errors.ts'
 import { serverStateCheck, buildSetServerStateOp, balancerFact } from '../../steps/kinds/haproxyDrain.ts'
 import type { HostContext } from '../../steps/kinds/stepKind.ts'
@@ -186,7 +186,7 @@ function warnIfGroupLacksDrain({ spec, path, groups }: StepEntry, topology: Topo
 
 function listStepsThatChangeHost(entries: readonly ExpandedEntry[], host: HostName): readonly Step[] {
   return entries
-    .filter(entry => findCleanedGroup(entry)?.part !== 'rescue')
+    .filter(entry => findGroupOwningRescueOrAlways(entry)?.part !== 'rescue')
     .flatMap(({ steps }) => steps)
     .filter(step => step.host === host && !PASSIVE_KINDS.includes(step.kind))
 }

@@ -21,7 +21,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { isBootSetting } from '../../steps/kinds/service.ts'
 import {
   listInterruptedServices,
-  type ServiceCare,
+  type ServiceEvacuation,
   withTasksMovedFirst,
 } from '../apply/stacks/serviceCare.ts'
 import type { ExpandedEntry } from './expansion.ts'
@@ -80,7 +80,7 @@ export function takeMembersDownOneAtATime(
     return [{ step, disruptions, expectedCluster, mayRun: () => mayRun(step) }]
   })
   const outages = findOutages(disrupting)
-  const evacuations = new Map<Outage, ServiceCare>()
+  const evacuations = new Map<Outage, ServiceEvacuation>()
   const serviceFindings: Finding[] = []
   for (const outage of outages) {
     const evacuation = planEvacuationIfEngineGoesDown(outage, topology, facts)
@@ -135,7 +135,7 @@ export function takeMembersDownOneAtATime(
     const waits = planWaits(outage, others, returned, carriesUnlockKey, sendsClients)
     const doubts = entry && outage.mayRun() ? reportDoubtfulPeers(outage, returned, entry) : []
     for (const member of outage.members)
-      if (member.isMissed && last && outage.mayRun()) returned.add(identifyMember(member))
+      if (member.isDownInLiveGroup && last && outage.mayRun()) returned.add(identifyMember(member))
     for (const { withOwnSecret: { wrap } = {} } of carriesUnlockKey ? outage.members : [])
       if (wrap)
         update(first.id, ({ run, undo }) => ({
@@ -189,7 +189,9 @@ function describeRestartOrder(group: NonNullable<Member['group']>, outage: Outag
   if (!group.isSetUpByCustomSteps) return ', one at a time'
   const peers = listPeersByGroup(outage).find(one => one.group.name === group.name)?.all ?? []
   const { facts } = outage.expectedCluster
-  const isGroupInService = peers.some(peer => peer.isMissed === true || checkHolds(peer.running, facts))
+  const isGroupInService = peers.some(
+    peer => peer.isDownInLiveGroup === true || checkHolds(peer.running, facts),
+  )
   if (!isGroupInService) return ''
   const leader = [...peers, ...outage.members].find(
     member => member.group?.name === group.name && member.isLeader,
@@ -208,7 +210,8 @@ function reportDoubtfulPeers(
   { path, name }: ExpandedEntry,
 ): readonly Finding[] {
   return listPeersByGroup(outage).flatMap(({ group, all }) => {
-    if ([...outage.members].some(member => member.group?.name === group.name && member.isMissed)) return []
+    if ([...outage.members].some(member => member.group?.name === group.name && member.isDownInLiveGroup))
+      return []
     const { doubt } = all.find(peer => peer.doubt && !returned.has(identifyMember(peer))) ?? {}
     if (!doubt) return []
     const message = `'${name}' takes a member of ${group.name} down, but ${doubt.text}`
@@ -337,7 +340,7 @@ function planWaits(
   if (isQuorumLost) return { before: [], after: [] }
   const stayingPeers = peers.flatMap(({ staying }) => staying)
   const comingBack = [
-    ...[...outage.members].filter(({ isMissed }) => isMissed),
+    ...[...outage.members].filter(({ isDownInLiveGroup }) => isDownInLiveGroup),
     ...stayingPeers.filter(peer => returned.has(identifyMember(peer))),
   ]
   const expected = factsAfterChecksPass(
@@ -376,8 +379,8 @@ function addReturn(
 ): Partial<Step> {
   const { id, kind, run, undo, takes } = step
   const isFirstStep = id === first.id
-  const upChecks = [...members].flatMap(({ up = [], isMissed }) => {
-    if (isMissed) return up
+  const upChecks = [...members].flatMap(({ up = [], isDownInLiveGroup }) => {
+    if (isDownInLiveGroup) return up
     return up.filter(check => !isFirstStep && checkHolds(check, expectedCluster.facts))
   })
   // The rollback of a restart leaves a stopped unit stopped. A member that the run has made fail must come back, though.

@@ -14,7 +14,7 @@ export function moveMembershipStepsBeforeStarts(
   members: readonly Member[],
   facts: Facts,
 ): readonly Step[] {
-  const withMembershipSteps = members.filter(({ openingSteps = [] }) => openingSteps.length > 0)
+  const withMembershipSteps = members.filter(({ membershipStepIds = [] }) => membershipStepIds.length > 0)
   const groups = [...groupByKey(withMembershipSteps, ({ group }) => group?.name ?? '').values()]
   return groups.reduce(
     (reordered, group) => moveMembershipStepsOfGroup(reordered, expanded, group, facts),
@@ -29,7 +29,7 @@ function moveMembershipStepsOfGroup(
   members: readonly Member[],
   facts: Facts,
 ): readonly Step[] {
-  const membershipSteps = members[0]?.openingSteps ?? []
+  const membershipSteps = members[0]?.membershipStepIds ?? []
   const [first = '', last = ''] = [membershipSteps[0], membershipSteps.at(-1)]
   const needsById = new Map(steps.map(({ id, needs }) => [id, needs]))
   const getNeeds = (id: StepId): readonly StepId[] => needsById.get(id) ?? []
@@ -61,7 +61,7 @@ export function createLookupOfEarlierMembershipSteps(
   steps: readonly Step[],
   members: readonly Member[],
 ): (id: StepId) => readonly StepId[] {
-  const membershipSteps = new Set(members.flatMap(({ openingSteps = [] }) => openingSteps))
+  const membershipSteps = new Set(members.flatMap(({ membershipStepIds = [] }) => membershipStepIds))
   const withLaterSteps = [...membershipSteps].map(membershipStep => ({
     membershipStep,
     laterSteps: findReachable([membershipStep], indexDirectDependents(steps)),

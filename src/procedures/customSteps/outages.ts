@@ -86,13 +86,13 @@ export function findOutages(steps: readonly DisruptingStep[]): readonly Outage[]
 function findEffectOnMember(
   disruption: Disruption,
   step: DisruptingStep,
-  { host, livesOn, running, isMissed }: Member,
+  { host, livesOn, running, isDownInLiveGroup }: Member,
   steps: readonly DisruptingStep[],
   expected: Facts,
 ): UnitEffect | undefined {
   const effect = findEffectOnMemberUnit(disruption, livesOn, expected)
   if (!contradictsExpectedJson(running.is, expected.get(factKey(running)))) return effect
-  if (!isMissed || (effect !== 'start' && effect !== 'restart') || !step.mayRun()) return undefined
+  if (!isDownInLiveGroup || (effect !== 'start' && effect !== 'restart') || !step.mayRun()) return undefined
   // A new member is often started before its settings are written, and can join only after the restart that follows them.
   const restartsMember = (later: DisruptingStep): boolean =>
     later.step.host === host &&
@@ -115,10 +115,10 @@ export function listStartsOfStoppedPeers(
 ): readonly Step[] {
   const groups = [...members].flatMap(member => member.group ?? [])
   const ownGroupNames = groups.filter(group => group.isSetUpByCustomSteps).map(group => group.name)
-  const isStoppedPeer = ({ host, group, running, isMissed }: Member): boolean =>
+  const isStoppedPeer = ({ host, group, running, isDownInLiveGroup }: Member): boolean =>
     host !== first.host &&
     ownGroupNames.includes(group?.name ?? '') &&
-    !isMissed &&
+    !isDownInLiveGroup &&
     contradictsExpectedJson(running.is, expected.get(factKey(running)))
   const starts = steps.filter(({ step, disruptions, mayRun }) => {
     const stoppedPeers = membersByHost.get(step.host)?.filter(isStoppedPeer) ?? []

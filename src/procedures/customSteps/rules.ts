@@ -16,7 +16,7 @@ import {
   listGroupEntries,
   groupsInSameFile,
   listActions,
-  findCleanedGroup,
+  findGroupOwningRescueOrAlways,
 } from '../../steps/entries.ts'
 import { StepError, type KeyPath } from '../../steps/errors.ts'
 import { warnIfBranchCommitIsUnknown } from '../../steps/kinds/git.ts'
@@ -95,7 +95,7 @@ function checkStepConflicts({ selectedEntries: expanded, undecided }: Expansion)
   const unconditional = expanded.filter(
     entry =>
       !undecidedPaths.has(pathKey(entry.path)) &&
-      findCleanedGroup(entry) === undefined &&
+      findGroupOwningRescueOrAlways(entry) === undefined &&
       entry.steps.every(({ onlyFor, given }) => !onlyFor && !given),
   )
   const conflicts = [

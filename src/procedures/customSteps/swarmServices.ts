@@ -6,10 +6,10 @@ import type { FactRef, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { ENGINE, listEngineMembers } from '../apply/docker/members.ts'
 import {
-  buildCareOps,
+  buildEvacuationOps,
   listWorkloadQueries,
-  planServiceCare,
-  type ServiceCare,
+  planServiceEvacuation,
+  type ServiceEvacuation,
 } from '../apply/stacks/serviceCare.ts'
 import type { ExpandedEntry } from './expansion.ts'
 import { listHostsThatMayGoDown, type Outage } from './outages.ts'
@@ -28,11 +28,11 @@ export function planEvacuationIfEngineGoesDown(outage: Outage, topology: Topolog
   const takesDockerEngineDown = [...outage.members].some(({ livesOn }) => livesOn === ENGINE)
   if (!takesDockerEngineDown) return undefined
   const forecastFactsIfOutageHappens = () => (outage.mayRun() ? outage.expectedCluster.facts : undefined)
-  return planServiceCare(outage.first.host, topology, facts, forecastFactsIfOutageHappens)
+  return planServiceEvacuation(outage.first.host, topology, facts, forecastFactsIfOutageHappens)
 }
 
 export function warnOfUnawaitedServices(
-  evacuation: ServiceCare | 'unknown' | undefined,
+  evacuation: ServiceEvacuation | 'unknown' | undefined,
   { path, name }: ExpandedEntry,
 ): readonly Finding[] {
   const messages =
@@ -71,7 +71,7 @@ export function placeServicesStep(last: Step, next: Step | undefined, steps: rea
 
 /** The node's services with a volume might wait for `laterStep` in vain. */
 export function skipWaitForServicesWithVolume(
-  evacuation: ServiceCare,
+  evacuation: ServiceEvacuation,
   restart: ExpandedEntry,
   laterStep: Step,
 ) {
@@ -88,9 +88,9 @@ export function skipWaitForServicesWithVolume(
 }
 
 /** Builds the step after an outage. It is a step of its own, since a resume passes over a reboot that has happened. */
-export function buildServicesStep(last: Step, follows: readonly Step[], evacuation: ServiceCare): Step {
+export function buildServicesStep(last: Step, follows: readonly Step[], evacuation: ServiceEvacuation): Step {
   const { id, host, section, mayFail } = last
-  const { query, bringBack } = buildCareOps(evacuation)
+  const { query, bringBack } = buildEvacuationOps(evacuation)
   // The step is no part of a group whose cleanup comes before it.
   const within = last.within?.filter(group => !follows.some(({ cleanup }) => cleanup?.group === group)) ?? []
   return {

@@ -9,7 +9,9 @@ export type ListAncestors = (id: StepId) => ReadonlySet<StepId>
 /** Returns a number that is lower for members whose turn comes earlier. */
 export function rankMembers(members: Iterable<Member>): number {
   const all = [...members]
-  return all.some(({ isMissed }) => isMissed) ? -1 : all.filter(({ isLeader }) => isLeader).length
+  return all.some(({ isDownInLiveGroup }) => isDownInLiveGroup)
+    ? -1
+    : all.filter(({ isLeader }) => isLeader).length
 }
 
 const isSetUpByCustomSteps = ({ members }: Outage): boolean =>

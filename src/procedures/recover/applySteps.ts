@@ -1,6 +1,6 @@
-import { findDroppedReplicasAtRest, findGivenUpHostsAtRest } from '../../diagnosis/givenUpAtRest.ts'
+import { listStoppedReplicasDroppedByDtr, findGivenUpHostsAtRest } from '../../diagnosis/givenUpAtRest.ts'
 import { withRunningUcpVersion, withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
-import { selectFindingsFor } from '../../findings/finding.ts'
+import { selectApplyFindingsRelevantTo } from '../../findings/finding.ts'
 import type { BlockedCommand } from '../../findings/doc.ts'
 import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
 import { lookUpAnswer, type Facts, isFact } from '../../plan/fact.ts'
@@ -10,7 +10,7 @@ import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { swarmNodesQuery } from '../../products/docker/swarmFacts.ts'
 import { MANAGER_JOIN_KINDS } from '../apply/swarm/join.ts'
-import { withoutMove } from '../apply/storage/move.ts'
+import { withoutImageMove } from '../apply/storage/move.ts'
 import { products } from '../catalog/products.ts'
 import type { RecipePart } from './defineRecipe.ts'
 
@@ -30,7 +30,7 @@ function markLostNodesDown(facts: Facts, lostHosts: readonly HostName[]): Facts 
 /** Leaves dropped replicas on stopped engines to `site-rejoin`. */
 function withoutDroppedReplicas(topology: Topology, facts: Facts): Topology {
   const { dtr } = topology
-  const dropped = findDroppedReplicasAtRest(topology, facts).map(({ id }) => id)
+  const dropped = listStoppedReplicasDroppedByDtr(topology, facts).map(({ id }) => id)
   if (!dtr || dropped.length === 0) return topology
   return { ...topology, dtr: { ...dtr, replicas: dtr.replicas.filter(({ id }) => !dropped.includes(id)) } }
 }
@@ -41,7 +41,8 @@ export function reuseApplySteps(
   lostHosts: readonly HostName[],
   adjustTopology: (topology: Topology, facts: Facts) => Topology = topology => topology,
 ): readonly RecipePart[] {
-  const withoutLost = (topology: Topology): Topology => withoutLostHosts(withoutMove(topology), lostHosts)
+  const withoutLost = (topology: Topology): Topology =>
+    withoutLostHosts(withoutImageMove(topology), lostHosts)
   const effectiveTopology = (topology: Topology, facts: Facts): Topology =>
     adjustTopology(withoutDroppedReplicas(withRunningUcpVersion(withoutLost(topology), facts), facts), facts)
   return products.flatMap((product): RecipePart | [] => {
@@ -70,7 +71,10 @@ export function reuseApplySteps(
       findings: (topology, facts) => {
         if (!isWanted(topology)) return []
         const currentFacts = markLostNodesDown(facts, lostHosts)
-        return selectFindingsFor(work, product.findings(effectiveTopology(topology, facts), currentFacts))
+        return selectApplyFindingsRelevantTo(
+          work,
+          product.findings(effectiveTopology(topology, facts), currentFacts),
+        )
       },
     }
   })

@@ -6,13 +6,13 @@ import type { Check, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import {
   listServersInBalancers,
-  listServersLeftInCharge,
+  listFormerServersServingAlone,
   readBalancerServerStates,
 } from '../../products/balancer/facts.ts'
 import type { Pool } from '../../products/balancer/pool.ts'
 import { listPools, MIGRATED_POOL } from '../../products/balancer/pools.ts'
 import {
-  getBalancedAddress,
+  getUcpBalancerAddress,
   isBalancedNameDown,
   listRouteOpenChecks,
 } from '../../products/balancer/ucpRoute.ts'
@@ -20,16 +20,16 @@ import {
   findDangerToLoginAddress,
   listManagerCas,
   listManagerCaQueries,
-  listManagersUnsafeToBalance,
+  listManagersThatWouldBreakLoginsIfPooled,
   loginAddressQuery,
-  readLoginAddress,
+  readUcpAddressUsedForDtrLogins,
 } from '../../products/dtr/loginAddress.ts'
 import { asDtrTopology, buildPingHealthyCheck } from '../../products/dtr/queries.ts'
 import { getUrlScheme, registryMemberQuery } from '../../products/registry/facts.ts'
-import { listEarlierMembers } from '../../products/registry/newMembers.ts'
+import { listOldMembersKnownOnlyToBalancers } from '../../products/registry/newMembers.ts'
 import { endpointQuery, runningQuery } from '../../products/registry/running.ts'
 import { buildUcpHealthyCheck } from '../../products/ucp/cluster.ts'
-import { withoutMove } from '../apply/storage/move.ts'
+import { withoutImageMove } from '../apply/storage/move.ts'
 import { balancerKinds, reuseApplySteps } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
 import type { Recipe } from './recipe.ts'
@@ -83,7 +83,7 @@ function withWhollyLostPoolsKept(topology: Topology, lostHosts: readonly HostNam
   const hostsToKeep = whollyLostPools.flat()
   if (!loadBalancer || loadBalancer.kind === 'external' || hostsToKeep.length === 0) return topology
   const hostsToDrop = lostHosts.filter(host => !hostsToKeep.includes(host))
-  const topologyForConfigFile = withoutLostHosts(withoutMove(topology), hostsToDrop)
+  const topologyForConfigFile = withoutLostHosts(withoutImageMove(topology), hostsToDrop)
   return { ...topology, loadBalancer: { ...loadBalancer, configuredFrom: topologyForConfigFile } }
 }
 
@@ -128,10 +128,10 @@ function explainWhyClientsWouldBeCutOff(topology: Topology, facts: Facts): strin
     listServingChecks(topology, pool).some(check => checkHolds(check, facts))
   const unservedPools = listPools(topology).filter(pool => !hasServingMember(pool))
   const formerMembers = unservedPools.flatMap(pool =>
-    listServersLeftInCharge(topology, facts, pool, listDownMembers(topology, facts, pool)),
+    listFormerServersServingAlone(topology, facts, pool, listDownMembers(topology, facts, pool)),
   )
   if (registry && unservedPools.some(pool => pool.product === 'registry')) {
-    const earlierMembers = listEarlierMembers(topology, registry, facts)
+    const earlierMembers = listOldMembersKnownOnlyToBalancers(topology, registry, facts)
     formerMembers.unshift(...earlierMembers.filter(host => !registry.hosts.includes(host)))
   }
   if (formerMembers.length === 0) return undefined
@@ -183,13 +183,13 @@ function listQueriesOnDtrLoginsThroughBalancer(topology: Topology, facts: Facts)
 /** `apply` moves DTR's logins off the balancers before such a change, and this recipe does not. */
 function explainWhyLoginsWouldFail(topology: Topology, facts: Facts): string | undefined {
   const dtrTopology = asDtrTopology(topology)
-  const loginAddress = dtrTopology && readLoginAddress(dtrTopology, facts)
+  const loginAddress = dtrTopology && readUcpAddressUsedForDtrLogins(dtrTopology, facts)
   const bypassesBalancers = loginAddress?.manager !== undefined
   if (!dtrTopology || !loginAddress || bypassesBalancers) return undefined
-  const isAddressChanged = loginAddress.at !== getBalancedAddress(topology)
+  const isAddressChanged = loginAddress.at !== getUcpBalancerAddress(topology)
   if (isAddressChanged && findDangerToLoginAddress(dtrTopology, facts) === 'closes')
     return `DTR checks logins at ${loginAddress.at}, and the balancers would close that port`
-  const addedManagers = listManagersUnsafeToBalance(dtrTopology, facts)
+  const addedManagers = listManagersThatWouldBreakLoginsIfPooled(dtrTopology, facts)
   if (addedManagers.length === 0) return undefined
   return `the balancers would send DTR's logins to ${addedManagers.join(', ')} too, but the managers have different CAs, and DTR trusts only one`
 }

@@ -3,7 +3,7 @@ import type { StepPlanner, Product } from '../../compile/product.ts'
 import type { HostName } from '../../plan/step.ts'
 import { removeEngineVersionChecks } from '../apply/docker/anyVersion.ts'
 import { products } from '../catalog/products.ts'
-import { spareNodesWithData } from '../catalog/spareNodes.ts'
+import { withoutDrainOrUpgradeOfDataNodes } from '../catalog/spareNodes.ts'
 import type { Recipe } from './recipe.ts'
 
 /** The steps and checks that one product contributes to a recovery procedure. */
@@ -37,7 +37,7 @@ function plugRecoveryIntoProducts(
     const part = parts.find(({ productName }) => productName === product.name)
     if (!part) return disableProduct(product)
     const isLastPart = product.name === last
-    return spareNodesWithData({
+    return withoutDrainOrUpgradeOfDataNodes({
       ...disableProduct(product),
       wanted: () => true,
       listPlanningQueries: part.listQueries ?? (() => []),

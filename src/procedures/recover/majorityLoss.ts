@@ -1,14 +1,14 @@
 import type { StepPlanner } from '../../compile/product.ts'
 import { usedHosts } from '../../compile/usedHosts.ts'
-import { findUnlistedInstalledReplicas, mayHaveReplicaAtRest } from '../../diagnosis/dtrMembers.ts'
+import { findUnlistedInstalledReplicas, mayHaveReplicaOnStoppedEngine } from '../../diagnosis/dtrMembers.ts'
 import { findSupersededReplicaHosts } from '../../diagnosis/givenUpAtRest.ts'
 import { isEngineStopped, reportsNoSwarm } from '../../diagnosis/hosts.ts'
 import { getSwarmHealth, assessDtr, countPossibleDtrMembers } from '../../diagnosis/lostMembers.ts'
 import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
-import { lacksSharedFiles, sharedFilesQuery } from '../../diagnosis/storage.ts'
+import { hasFailedToReadSharedStorage, sharedFilesQuery } from '../../diagnosis/storage.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
-import { type Finding, createFinding, selectFindingsFor } from '../../findings/finding.ts'
+import { type Finding, createFinding, selectApplyFindingsRelevantTo } from '../../findings/finding.ts'
 import type { BlockedCommand } from '../../findings/doc.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
 import { lookUpAnswer, isBeforeFirstQuery } from '../../plan/fact.ts'
@@ -33,7 +33,7 @@ import {
   buildEmergencyRepairStep,
   buildRepairAndLoginSteps,
 } from '../apply/dtr/repair.ts'
-import { findOtherMountedExport } from '../apply/dtr/storageFindings.ts'
+import { findMountedNfsExportNotInPlaybook } from '../apply/dtr/storageFindings.ts'
 import { buildVerifyClusterStep } from '../apply/dtr/verify.ts'
 import { dtr } from '../catalog/dtr.ts'
 import { reuseApplySteps } from './applySteps.ts'
@@ -74,7 +74,10 @@ export function planDtrRepair(lostHosts: readonly HostName[]): StepPlanner {
     const clearing = hostsWithHelper.map(host => buildRemoveHelperStep(context, { host }, []))
     // No replica becomes healthy without its storage, and `storage-loss` needs the database. `status` names what is left to do.
     // Nothing is known of a storage that the playbook no longer names.
-    if (lacksSharedFiles(topology, facts, survivor.host) || findOtherMountedExport(dtrTopology, facts))
+    if (
+      hasFailedToReadSharedStorage(topology, facts, survivor.host) ||
+      findMountedNfsExportNotInPlaybook(dtrTopology, facts)
+    )
       return chainSteps(after, [...clearing, buildDatabaseRepairStep(context, [])])
     return chainSteps(after, [
       ...clearing,
@@ -111,7 +114,7 @@ export function buildDtrRepairPart(
       return asDtrTopology(remainingTopology) ? dtr.quorums(remainingTopology, facts) : []
     },
     findings: (topology, facts) =>
-      selectFindingsFor(
+      selectApplyFindingsRelevantTo(
         ['repairDtr', ...moreWork],
         listDtrFindings(withoutLostHosts(topology, lostHosts), facts),
       ),
@@ -129,7 +132,8 @@ function listHostsToStartForDtrQuorum(context: RecoveryContext): readonly HostNa
   const nodes = listSwarmNodes(dtrTopology.ucp, facts).map(({ hostname }) => hostname)
   const inSwarm = replicas.filter(({ host }) => nodes.length === 0 || nodes.includes(host))
   const startable = inSwarm.filter(
-    replica => getReplicaRunState(replica, facts) === 'stopped' || mayHaveReplicaAtRest(facts, replica.host),
+    replica =>
+      getReplicaRunState(replica, facts) === 'stopped' || mayHaveReplicaOnStoppedEngine(facts, replica.host),
   )
   const wouldHaveQuorum = running.length + startable.length > replicaCount / 2
   return wouldHaveQuorum ? startable.map(({ host }) => host) : []

@@ -1,7 +1,7 @@
 import type { RecipeName } from '../../diagnosis/recipeName.ts'
 import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
 import {
-  findHostsWithMarker,
+  findHostsWithStorageMarker,
   groupRegistryHostsByState,
   listStorageMarkerQueries,
   diagnoseOpenRegistry,
@@ -100,7 +100,7 @@ function listDrainedOrIncompatibleHosts(topology: Topology, facts: Facts): reado
 /** A member's unit does not start without its marker in a shared folder. This recipe writes none, as the storage may be the wrong one. */
 function explainWhyMembersWouldNotStart({ topology, facts, lost }: RecoveryContext): string | undefined {
   const remaining = withoutLostHosts(topology, lost)
-  const marked = findHostsWithMarker(remaining, facts)
+  const marked = findHostsWithStorageMarker(remaining, facts)
   if (!marked || getStorageFolder(topology.storage) === undefined) return undefined
   const unmarked = listDrainedOrIncompatibleHosts(remaining, facts).filter(host => !marked.includes(host))
   if (unmarked.length === 0) return undefined

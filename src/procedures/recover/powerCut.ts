@@ -1,6 +1,9 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { StepPlanner } from '../../compile/product.ts'
-import { findLaggingReplicaHosts, listHostsRecordedAsGivenUp } from '../../diagnosis/givenUpAtRest.ts'
+import {
+  listLaggingDtrWorkersToStartLast,
+  listHostsRecordedAsGivenUp,
+} from '../../diagnosis/givenUpAtRest.ts'
 import { isEngineStopped, diagnoseHost } from '../../diagnosis/hosts.ts'
 import { countPossibleDtrMembers } from '../../diagnosis/lostMembers.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
@@ -157,7 +160,7 @@ function treatGivenUpReplicasAsLost(
   return context => {
     const { topology, facts } = context
     const removedByRecovery = listHostsRecordedAsGivenUp(topology, facts)
-    const hostsThatMissedWrites = findLaggingReplicaHosts(topology, facts)
+    const hostsThatMissedWrites = listLaggingDtrWorkersToStartLast(topology, facts)
     const alsoLost = hostsThatMissedWrites.filter(host => removedByRecovery.includes(host))
     const planWithoutThem = createPlanner([...lostHosts, ...alsoLost])
     return planWithoutThem(context)

@@ -6,11 +6,11 @@ import {
   wasGivenUp,
   isActiveNode,
   diagnoseHost,
-  getHalt,
+  getHaltReason,
   isEngineStopped,
 } from '../../diagnosis/hosts.ts'
 import { getSwarmHealth, listLockedManagers } from '../../diagnosis/lostMembers.ts'
-import { holdsNoSwarmState } from '../../diagnosis/orphans.ts'
+import { lacksManagerState } from '../../diagnosis/orphans.ts'
 import { isWorkerOf } from '../../diagnosis/peers.ts'
 import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
@@ -32,7 +32,7 @@ import { ucpNodeQuery } from '../../products/ucp/facts.ts'
 import {
   type SurvivingManager,
   buildRejoinManagerStep,
-  buildRemoveLostManagersStep,
+  buildRemoveLostNodesStep,
   buildWaitForWorkersStep,
   buildForceNewClusterStep,
 } from '../apply/swarm/forceNewCluster.ts'
@@ -86,12 +86,12 @@ export function planNewManagerCluster(lostHosts: readonly HostName[]): StepPlann
     const isInSwarm = (candidate: HostName): boolean =>
       isActiveNode(facts, candidate) ||
       ['waiting', 'joining'].includes(diagnoseHost(facts, candidate).is) ||
-      getHalt(facts, candidate) === 'pending'
+      getHaltReason(facts, candidate) === 'pending'
     // Managers that run a second swarm are left to site-rejoin, which first compares the content of the two swarms.
     const isInSecondSwarm = (manager: HostName): boolean =>
       wasGivenUp(facts, manager) && !wasGivenUp(facts, host) && diagnoseHost(facts, manager).seesLeader
     // Nobody can look into a locked swarm, so only a person may clear one (RB0840).
-    const isLocked = (manager: HostName): boolean => getHalt(facts, manager) === 'locked'
+    const isLocked = (manager: HostName): boolean => getHaltReason(facts, manager) === 'locked'
     const others = spec.managers
       .filter(manager => manager !== host && !isInSecondSwarm(manager) && !isLocked(manager))
       .sort((a, b) => Number(isInSwarm(b)) - Number(isInSwarm(a)))
@@ -102,7 +102,7 @@ export function planNewManagerCluster(lostHosts: readonly HostName[]): StepPlann
     return chainSteps(after, [
       buildForceNewClusterStep(survivor, [], findDecryptedNodeKey(topology, facts, host)),
       ...(databases ? [buildRebuildEtcdStep(databases, []), buildRepairAuthStoreStep(databases, [])] : []),
-      ...(gone.length > 0 ? [buildRemoveLostManagersStep(survivor, gone, [])] : []),
+      ...(gone.length > 0 ? [buildRemoveLostNodesStep(survivor, gone, [])] : []),
       ...(workers.length > 0 ? [buildWaitForWorkersStep(survivor, workers, [])] : []),
       ...others.map(manager => buildRejoinManagerStep(survivor, manager, [])),
     ])
@@ -179,7 +179,7 @@ export function checkNewClusterPreconditions(
     host =>
       !lost.includes(host) &&
       isEngineStopped(context.facts, host) &&
-      !holdsNoSwarmState(topology, context.facts, host),
+      !lacksManagerState(topology, context.facts, host),
   )
   const running = voters.filter(
     host => !lost.includes(host) && diagnoseHost(context.facts, host).runsAsManager,

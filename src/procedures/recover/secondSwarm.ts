@@ -1,6 +1,6 @@
 import { getClusterSectionName } from '../../compile/clusterSpec.ts'
 import { diagnoseHost, type HostState } from '../../diagnosis/hosts.ts'
-import { holdsNoSwarmState, listPeers } from '../../diagnosis/orphans.ts'
+import { lacksManagerState, listKnownManagers } from '../../diagnosis/orphans.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
@@ -17,7 +17,7 @@ export function listManagersOfOwnSwarm(
   const agrees = ({ seesLeader, peers }: HostState): boolean =>
     seesLeader && peers.join() === hostState.peers.join()
   return hostState.seesLeader
-    ? listPeers(topology, facts, host).filter(peer => agrees(diagnoseHost(facts, peer)))
+    ? listKnownManagers(topology, facts, host).filter(peer => agrees(diagnoseHost(facts, peer)))
     : []
 }
 
@@ -30,7 +30,7 @@ export function checkStateOfGivenUpManagers(
 ): readonly Finding[] {
   const path = [getClusterSectionName(topology), 'managers']
   const findings = givenUp.flatMap((host): readonly Finding[] => {
-    if (holdsNoSwarmState(topology, facts, host)) return []
+    if (lacksManagerState(topology, facts, host)) return []
     const secondSwarm = listManagersOfOwnSwarm(topology, facts, host)
     const obstacle =
       secondSwarm.length > 0 && explainWhySecondSwarmCannotBeDissolved(facts, primary, host, secondSwarm)

@@ -11,8 +11,8 @@ import { isBeforeFirstQuery } from '../../plan/fact.ts'
 import type { HostName, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
-import { recoverDtr } from '../apply/dtr/converge.ts'
-import { buildRemoveLostManagersStep } from '../apply/swarm/forceNewCluster.ts'
+import { planDtrRecoveryThenUndrainJoinedHosts } from '../apply/dtr/converge.ts'
+import { buildRemoveLostNodesStep } from '../apply/swarm/forceNewCluster.ts'
 import { convergeUcp } from '../apply/ucp/converge.ts'
 import { dtrMembershipKinds } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
@@ -66,7 +66,9 @@ function planDtrRecovery(lostHosts: readonly HostName[]): StepPlanner {
     const withoutHealthWait = dtrMembershipKinds.filter(kind => kind !== 'dtr.whole')
     // No replica becomes healthy without its storage, which another recipe repairs.
     const kinds = isDtrStorageFailing(recovery) ? withoutHealthWait : dtrMembershipKinds
-    return asDtrTopology(topology) ? filterStepsByKind(recoverDtr({ ...context, topology }), kinds) : []
+    return asDtrTopology(topology)
+      ? filterStepsByKind(planDtrRecoveryThenUndrainJoinedHosts({ ...context, topology }), kinds)
+      : []
   }
 }
 
@@ -78,7 +80,7 @@ function planRemovalOfLostReplicaNodes(context: RecoveryContext, needs: readonly
   if (!remaining.ucp || lostReplicaHosts.length === 0) return []
   const managerOfNewCluster = needsNewManagerCluster(context) ? chooseSurvivingManager(context) : undefined
   const manager = managerOfNewCluster ?? pickPrimaryManager(remaining.ucp, facts)
-  const step = buildRemoveLostManagersStep({ topology: remaining, host: manager }, lostReplicaHosts, needs)
+  const step = buildRemoveLostNodesStep({ topology: remaining, host: manager }, lostReplicaHosts, needs)
   return [{ ...step, id: `${step.id}:replicas`, section: 'Hosts of the lost replicas' }]
 }
 

@@ -1,13 +1,13 @@
 import { getClusterSectionName, getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { StepPlanner } from '../../compile/product.ts'
-import { findDroppedReplicasAtRest } from '../../diagnosis/givenUpAtRest.ts'
+import { listStoppedReplicasDroppedByDtr } from '../../diagnosis/givenUpAtRest.ts'
 import { wasGivenUp, diagnoseHost } from '../../diagnosis/hosts.ts'
 import {
   getSwarmHealth,
   assessDtr,
   listUnhealthyUnlistedReplicas,
   listRemovedManagers,
-  isConnectedToPlaybookManager,
+  isOrWasNodeOfPlaybookSwarm,
   listRemovedWorkersStillConnected,
   listReplicaHostsMissingFromDtr,
 } from '../../diagnosis/lostMembers.ts'
@@ -25,7 +25,7 @@ import { buildStopEngineOp, swarmObjectsQuery } from '../../products/docker/forc
 import { isBackedUp } from '../../products/volumes/declared.ts'
 import { ensureEnginesRunning } from '../apply/docker/converge.ts'
 import { deleteDroppedReplicasAtStart } from '../apply/docker/droppedReplicas.ts'
-import { recoverDtr } from '../apply/dtr/converge.ts'
+import { planDtrRecoveryThenUndrainJoinedHosts } from '../apply/dtr/converge.ts'
 import { convergeSwarm } from '../apply/swarm/converge.ts'
 import { buildRemoveDeadNodeSteps } from '../apply/swarm/depart.ts'
 import { buildLeaveStaleSwarmOp, buildRejoinManagerStep } from '../apply/swarm/forceNewCluster.ts'
@@ -56,7 +56,7 @@ function planEngineStartsOfReturningHosts(lost: readonly HostName[]): StepPlanne
 /** Returns the hosts whose replicas seem to be dropped. They are deleted only once DTR's list of members confirms that. */
 function listHostsOfPossiblyDroppedReplicas(topology: Topology, facts: Facts): readonly HostName[] {
   const isListed = assessDtr({ topology, facts, lost: [] })?.membership.database === 'listed'
-  return isListed ? [] : findDroppedReplicasAtRest(topology, facts).map(({ host }) => host)
+  return isListed ? [] : listStoppedReplicasDroppedByDtr(topology, facts).map(({ host }) => host)
 }
 
 /** Lists the plain workers that only `restore` may let join, since a service would start there with an empty volume. */
@@ -125,8 +125,8 @@ function planNodeRejoin(lost: readonly HostName[]): StepPlanner {
  */
 function withLeaveOldSwarmFirst(joinStep: Step, topology: Topology, facts: Facts): Step {
   const wasInThisSwarm =
-    isConnectedToPlaybookManager(topology, joinStep.host, facts) ||
-    findDroppedReplicasAtRest(topology, facts).some(({ host }) => host === joinStep.host)
+    isOrWasNodeOfPlaybookSwarm(topology, joinStep.host, facts) ||
+    listStoppedReplicasDroppedByDtr(topology, facts).some(({ host }) => host === joinStep.host)
   const isNoWorker: Check = { fact: 'docker.swarm', host: joinStep.host, is: { worker: false } }
   const otherChecks = joinStep.requires.filter(
     ({ fact, host }) => fact !== isNoWorker.fact || host !== joinStep.host,
@@ -155,7 +155,10 @@ function planReplicaRejoin(lostHosts: readonly HostName[]): StepPlanner {
     const replicasThatBlockJoins = listUnhealthyUnlistedReplicas(remainingCluster)
     if (replicasThatBlockJoins.length > 0) return []
     const wipesOldReplicaData = true
-    return filterStepsByKind(recoverDtr({ ...context, topology }, wipesOldReplicaData), dtrMembershipKinds)
+    return filterStepsByKind(
+      planDtrRecoveryThenUndrainJoinedHosts({ ...context, topology }, wipesOldReplicaData),
+      dtrMembershipKinds,
+    )
   }
 }
 

@@ -1,4 +1,4 @@
-import { listWorkersToSetUp } from '../../diagnosis/lostMembers.ts'
+import { listDownWorkersThatOnlyNeedSetUp } from '../../diagnosis/lostMembers.ts'
 import { findNodesToRemove } from '../../diagnosis/nodesToRemove.ts'
 import { locateVolumes } from '../../diagnosis/volumes.ts'
 import { hostSetupKinds, reuseApplySteps } from './applySteps.ts'
@@ -19,7 +19,8 @@ export const workerLoss: Recipe = defineRecoveryRecipe({
   applies: context => {
     const { topology, facts } = context
     const refuse = (reason: string) => refuseRecovery('worker-loss', reason)
-    if (listWorkersToSetUp(context).length === 0) return refuse('no worker that answers is stopped or empty')
+    if (listDownWorkersThatOnlyNeedSetUp(context).length === 0)
+      return refuse('no worker that answers is stopped or empty')
     if (findNodesToRemove(topology, facts).some(({ manager }) => manager))
       return refuse('a manager has to be removed first')
     const lost = locateVolumes(topology, facts).find(({ is }) => is === 'lost')

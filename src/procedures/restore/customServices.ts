@@ -21,7 +21,7 @@ import {
 } from '../../products/customServices/data.ts'
 import { hasCommand, type CustomService, type ServiceMember } from '../../products/customServices/declared.ts'
 import { buildHealthyCheck, healthQuery } from '../../products/customServices/facts.ts'
-import { buildNoteOp, readIdAtRunTime } from '../../products/customServices/identity.ts'
+import { buildRecordClusterIdOp, readIdAtRunTime } from '../../products/customServices/identity.ts'
 import { customServices } from '../catalog/customServices.ts'
 import { buildServiceStep } from '../customServices/steps.ts'
 import { buildFetchDataOp, splitOffDownload } from './download.ts'
@@ -192,7 +192,7 @@ function buildSteps(service: CustomService, part: StoredDataPart, facts: Facts, 
       awaitHealth,
       ...(count === undefined ? [] : [run('count', lead, count, String(part.count))]),
       ...(hasCommand(service, 'identity')
-        ? members.map(member => buildNoteOp(service, member, readIdAtRunTime(service, lead)))
+        ? members.map(member => buildRecordClusterIdOp(service, member, readIdAtRunTime(service, lead)))
         : []),
       ...members.map(member => run('finish', member, id)),
     ],

@@ -1,10 +1,10 @@
 import type { Context } from '../../compile/product.ts'
-import { findNotedLoss } from '../../diagnosis/imageLoss.ts'
+import { findRecordedImageLoss } from '../../diagnosis/imageLoss.ts'
 import { scriptOp } from '../../os/scriptCall.ts'
 import type { Step, StepId } from '../../plan/step.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
 import { MARK_IMAGES_RESTORED, RESTORE_IMAGES } from '../../products/backupSets/scripts.ts'
-import { getSample } from '../../products/inventory/facts.ts'
+import { findImageSample } from '../../products/inventory/facts.ts'
 import { listBrokenTags } from '../../products/inventory/inventory.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
 import { buildFetchImagesOps } from './download.ts'
@@ -38,8 +38,8 @@ export function buildRestoreImageSteps(
   const storageArgs = [id, topology.storage.kind === 'path' ? topology.storage.path : '']
   // The note of an earlier restore says nothing of files that were lost since.
   const isDamaged =
-    listBrokenTags({ tags: getSample(topology, facts)?.tags ?? [] }).length > 0 ||
-    findNotedLoss(topology, facts) !== undefined
+    listBrokenTags({ tags: findImageSample(topology, facts)?.tags ?? [] }).length > 0 ||
+    findRecordedImageLoss(topology, facts) !== undefined
   return [
     {
       ...imageRestoreDefaults,

@@ -8,11 +8,11 @@ import type { StoredDataPart } from '../../products/backupSets/backupSet.ts'
 import { buildJsonBody } from '../../products/docker/api.ts'
 import { getRegistryName } from '../../products/stacks/images.ts'
 import { readRequests } from '../../products/volumes/changes.ts'
-import { buildComparisonEnv } from '../../products/volumes/compareWithLive.ts'
+import { buildEnvToCompareRestoreWithLive } from '../../products/volumes/compareWithLive.ts'
 import { unpackScript } from '../../products/volumes/copyScripts.ts'
 import { type DumpCommands, findDumpCommands, findServer } from '../../products/volumes/databases.ts'
 import {
-  findDumpingUser,
+  findDumpingService,
   listVolumes,
   type Volume,
   type VolumeUser,
@@ -67,9 +67,9 @@ export function findCommandsToLoadDump(
   return { ...commands, expected: String(commands.count === NO_COUNT_COMMAND ? bytes : count) }
 }
 
-export function canFill(volume: Volume, part: StoredDataPart): boolean {
+export function canRestoreVolumeFromPart(volume: Volume, part: StoredDataPart): boolean {
   if (part.how === 'copy') return true
-  return findCommandsToLoadDump(volume, part) !== undefined && findDumpingUser(volume) !== undefined
+  return findCommandsToLoadDump(volume, part) !== undefined && findDumpingService(volume) !== undefined
 }
 
 export function explainWhyDumpCannotBeLoaded(volume: Volume, backedUp: StoredDataPart): string {
@@ -142,9 +142,9 @@ export function buildFillOps(
   const hasCustomDump = part.how === 'dump' && part.database === undefined
   const comparing = {
     ...long,
-    ...(isTrial && { env: buildComparisonEnv(volume.name, source.keptAt, hasCustomDump) }),
+    ...(isTrial && { env: buildEnvToCompareRestoreWithLive(volume.name, source.keptAt, hasCustomDump) }),
   }
-  const [user, loading] = [findDumpingUser(volume), findCommandsToLoadDump(volume, part)]
+  const [user, loading] = [findDumpingService(volume), findCommandsToLoadDump(volume, part)]
   if (!user || !loading) {
     const changed = part.warnings?.includes(CHANGED_DURING_COPY) ? 'changed' : ''
     const args = [staging, archive, String(part.count), part.name, part.unit, changed]

@@ -1,5 +1,5 @@
 import { getClusterSectionName, getClusterSpec } from '../../compile/clusterSpec.ts'
-import { diagnoseHost, getHalt, isActiveNode, isEngineStopped } from '../../diagnosis/hosts.ts'
+import { diagnoseHost, getHaltReason, isActiveNode, isEngineStopped } from '../../diagnosis/hosts.ts'
 import { isFromPresentManager } from '../../diagnosis/soundBackups.ts'
 import { listAdviceForSwarmOutages } from '../../diagnosis/swarmHealth.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
@@ -13,8 +13,8 @@ import { swarmQuery } from '../../products/docker/swarmFacts.ts'
 import { classifyVersionChange } from '../../products/docker/versions.ts'
 import { dtrReplicaQuery } from '../../products/dtr/queries.ts'
 import { ucpNodeQuery } from '../../products/ucp/facts.ts'
-import { findNodesToClear } from './leaveLostSwarm.ts'
-import { hasDtrSurvived, hasUcpSurvived, isSwarmKeptForVolumes } from './scope.ts'
+import { listNodesThatMustLeaveLostSwarm } from './leaveLostSwarm.ts'
+import { hasDtrSurvived, hasUcpSurvived, mustRestoreVolumesIntoRunningSwarm } from './scope.ts'
 import type { RestoreSource } from './steps.ts'
 
 export function listRestoreQueries(topology: Topology): readonly FactRef[] {
@@ -41,7 +41,7 @@ export function checkSwarmRestore(
 }
 
 function doesRestoreKeepRunningCluster(topology: Topology, facts: Facts, backupSet: BackupSet): boolean {
-  if (isSwarmKeptForVolumes(topology, facts, backupSet)) return true
+  if (mustRestoreVolumesIntoRunningSwarm(topology, facts, backupSet)) return true
   if (backupSet.dtr === undefined) return false
   const isOnlyDtrLost =
     hasUcpSurvived(topology, facts, backupSet) && !hasDtrSurvived(topology, facts, backupSet)
@@ -155,7 +155,7 @@ function checkRunningCluster(topology: Topology, backupSet: BackupSet, facts: Fa
     const help = `run \`runbook apply\` to rejoin ${backupSet.swarm.host} to the running swarm; \`runbook recover\` shows what is lost`
     return [{ ...createFinding('RB0534', path, message, help), host: backupSet.swarm.host }]
   }
-  const cleared = findNodesToClear(topology, backupSet, facts)
+  const cleared = listNodesThatMustLeaveLostSwarm(topology, backupSet, facts)
   return spec.managers.flatMap(host => {
     if (isInBackedUpSwarm(host) || cleared.includes(host)) return []
     const findings: Finding[] = []
@@ -166,7 +166,7 @@ function checkRunningCluster(topology: Topology, backupSet: BackupSet, facts: Fa
       if (survivors.length === 0 && host !== backupSet.swarm.host)
         findings.push(...reportUnresponsiveManager(host, facts))
     } else if (is !== 'empty') {
-      const state = getHalt(facts, host) ?? (isActiveNode(facts, host) ? 'active' : 'pending')
+      const state = getHaltReason(facts, host) ?? (isActiveNode(facts, host) ? 'active' : 'pending')
       const message = `${host} is in a swarm (${state}), so a restore would create a second swarm`
       const help =
         listAdviceForSwarmOutages(facts, [host], getClusterSectionName(topology))[0] ??

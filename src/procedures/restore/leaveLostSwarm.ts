@@ -1,6 +1,6 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { diagnoseHost } from '../../diagnosis/hosts.ts'
-import { holdsNoSwarmState } from '../../diagnosis/orphans.ts'
+import { lacksManagerState } from '../../diagnosis/orphans.ts'
 import { diagnoseSwarm } from '../../diagnosis/swarm.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { type Facts, isFact } from '../../plan/fact.ts'
@@ -18,14 +18,14 @@ export function isWorkerOfBackedUpManager(host: HostName, backupSet: BackupSet, 
 }
 
 /** Returns the nodes of the lost swarm that cannot take their place in the restored one, and so must leave and join again. */
-export function findNodesToClear(
+export function listNodesThatMustLeaveLostSwarm(
   topology: Topology,
   backupSet: BackupSet,
   facts: Facts,
 ): readonly HostName[] {
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
   if (!backupSet.parts.includes('swarm')) return []
-  const isSwarmLost = managers.every(host => holdsNoSwarmState(topology, facts, host))
+  const isSwarmLost = managers.every(host => lacksManagerState(topology, facts, host))
   if (!isSwarmLost) return []
   const { orphans: stillInLostSwarm } = diagnoseSwarm(topology, facts)
   const isStoppedSwarmNode = (host: HostName) => diagnoseHost(facts, host).is === 'asleep'

@@ -1,7 +1,11 @@
 import { isAccepted } from '../../compile/accept.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { Context, StepPlanner } from '../../compile/product.ts'
-import { describeWipe, findNotedLoss, listImageLossQueries } from '../../diagnosis/imageLoss.ts'
+import {
+  describeSignOfRegistryWipe,
+  findRecordedImageLoss,
+  listImageLossQueries,
+} from '../../diagnosis/imageLoss.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { scriptOp } from '../../os/scriptCall.ts'
 import { checkHolds } from '../../plan/check.ts'
@@ -143,7 +147,8 @@ function buildImageRestoreStep(
   const imagesQuery = storedImagesQuery(topology, source.set.set)
   if (images?.kind !== 'copy' || imageFolder === undefined || !imagesQuery || !registry) return undefined
   const stored = lookUpAnswer(imagesQuery, facts)
-  const isLossKnown = (findNotedLoss(topology, facts) ?? describeWipe(topology, facts)) !== undefined
+  const isLossKnown =
+    (findRecordedImageLoss(topology, facts) ?? describeSignOfRegistryWipe(topology, facts)) !== undefined
   // A registry that has outlived the swarm beside it is left alone, and so is one that got this set and has lost nothing since.
   const isTopUp =
     stored === 'some'

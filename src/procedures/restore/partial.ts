@@ -14,7 +14,7 @@ import { getStorageFolder } from '../../products/registry/config.ts'
 import { registryMemberQuery } from '../../products/registry/facts.ts'
 import { runningQuery } from '../../products/registry/running.ts'
 import { unpackBesideScript } from '../../products/volumes/copyScripts.ts'
-import { getVolumePath, nameVolumeData } from '../../products/volumes/declared.ts'
+import { getVolumePlaybookPath, nameVolumeData } from '../../products/volumes/declared.ts'
 import { copiesFact } from '../../products/volumes/facts.ts'
 import { toPlainName } from '../../products/volumes/folders.ts'
 import { volumeScriptOp } from '../../products/volumes/ops.ts'
@@ -138,7 +138,7 @@ function planPathRestore(
   const { volume } = located
   const refusal = `${path} of volume ${volume.name} cannot be restored`
   const refuse = (why: string, help: string): Finding =>
-    createFinding('RB1446', getVolumePath(volume), `${refusal}: ${why}`, help)
+    createFinding('RB1446', getVolumePlaybookPath(volume), `${refusal}: ${why}`, help)
   const part = data.find(({ name }) => name === nameVolumeData(volume))
   if (!part) return refuse(`set ${backupSet.set} does not have it`, SEE_OTHER_SETS)
   if (part.how === 'dump')

@@ -5,7 +5,7 @@ import { isActiveNode } from '../../diagnosis/hosts.ts'
 import { findOutdatedEngineHosts } from '../../diagnosis/outdatedEngines.ts'
 import { findReplicasOlderThanBackup, listReplicaAgeQueries } from '../../diagnosis/outdatedReplicas.ts'
 import { withRunningUcpVersion } from '../../diagnosis/remainingTopology.ts'
-import { createFinding, type Finding, selectFindingsFor, means } from '../../findings/finding.ts'
+import { createFinding, type Finding, selectApplyFindingsRelevantTo, means } from '../../findings/finding.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
@@ -17,14 +17,14 @@ import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { asDtrTopology, chooseContactReplica, getReplicaRunState } from '../../products/dtr/queries.ts'
 import { listSampleQueriesOfAllHosts } from '../../products/inventory/facts.ts'
 import { buildSeesTestImageCheck } from '../../products/registry/facts.ts'
-import { hasOtherSettings, listRegistryHostsInRestartOrder } from '../../products/registry/rollout.ts'
+import { hasOutdatedFilesOrUsers, listRegistryHostsInRestartOrder } from '../../products/registry/rollout.ts'
 import { buildHostSeesMarkerFilesCheck } from '../../products/storage/facts.ts'
 import { toDirectlyAccessibleStorage } from '../../products/storage/target.ts'
 import { ucpNodeQuery } from '../../products/ucp/facts.ts'
 import { removeEngineVersionChecks } from '../apply/docker/anyVersion.ts'
 import { buildPushTestImageOp } from '../apply/registry/member.ts'
 import { observeStacks } from '../apply/stacks/observation.ts'
-import { withoutMove } from '../apply/storage/move.ts'
+import { withoutImageMove } from '../apply/storage/move.ts'
 import { withResticSetup } from '../backup/restic.ts'
 import { acceptance } from '../catalog/acceptance.ts'
 import { backup } from '../catalog/backup.ts'
@@ -35,7 +35,7 @@ import { dtrLogins } from '../catalog/dtrLogins.ts'
 import { spareHealthyMembers, withEnginesAsWanted } from '../catalog/forConverge.ts'
 import { inventory } from '../catalog/inventory.ts'
 import { products } from '../catalog/products.ts'
-import { spareNodesWithData } from '../catalog/spareNodes.ts'
+import { withoutDrainOrUpgradeOfDataNodes } from '../catalog/spareNodes.ts'
 import { registry } from '../catalog/registry.ts'
 import { stacks } from '../catalog/stacks.ts'
 import { swarm as swarmProduct } from '../catalog/swarm.ts'
@@ -44,7 +44,7 @@ import { volumes } from '../catalog/volumes.ts'
 import { buildRestoreImageSteps } from './dtrImages.ts'
 import { forecastVoteLossOfDemotedManager } from './endOfVote.ts'
 import { checkNoNewerSwarmIsLeftOut, checkSwarmRestore, listRestoreQueries } from './findings.ts'
-import { findNodesToClear, isWorkerOfBackedUpManager } from './leaveLostSwarm.ts'
+import { listNodesThatMustLeaveLostSwarm, isWorkerOfBackedUpManager } from './leaveLostSwarm.ts'
 import { planWithoutWaitingForStoppedWorkers } from './managersFirst.ts'
 import { listImageRestoreQueries, checkRegistryRestore, withImageRestoreStep } from './openImages.ts'
 import { createPartialRestore } from './partial.ts'
@@ -108,7 +108,7 @@ function adaptProductsToRestoreScope(source: RestoreSource): readonly Product[] 
     )
   const wholeRestore = withServiceRestore(products, source)
     .map(withOnlyRestoreFindings)
-    .map(spareNodesWithData)
+    .map(withoutDrainOrUpgradeOfDataNodes)
     .map(product => ADAPTERS.get(product.name)?.(product, source) ?? product)
     .map(product => leaveOutOutdatedManagers(product, source.set))
   if (!isPartOfRepair) return wholeRestore
@@ -169,7 +169,7 @@ function adaptRegistryToRestore(product: Product, source: RestoreSource): Produc
   const isRegistryInBackup = source.set.registry !== undefined
   const plan = isRegistryInBackup ? withImageRestoreStep(source, planInstall) : planInstall
   return withPlanner(product, context => {
-    const steps = plan({ ...context, topology: withoutMove(context.topology) })
+    const steps = plan({ ...context, topology: withoutImageMove(context.topology) })
     return postponeRestartsOfServingMembers(context, source, steps)
   })
 }
@@ -215,7 +215,7 @@ function withOnlyRestoreFindings(product: Product): Product {
   return {
     ...product,
     findings: (topology, facts) =>
-      selectFindingsFor(['restore'], product.findings(withoutMove(topology), facts)),
+      selectApplyFindingsRelevantTo(['restore'], product.findings(withoutImageMove(topology), facts)),
   }
 }
 
@@ -327,7 +327,9 @@ function postponeRestartsOfServingMembers(
   const mustChange = serving.some(one => one.oldStorage !== undefined || (one.hasOldSecret && isOneOut))
   const mustKeepSettings = hasOldEndpoint ? mustPostponeBalancers(context) : isPartOfRepair && !mustChange
   if (!mustKeepSettings) return steps
-  const kept = serving.filter(({ host }) => hasOldEndpoint || hasOtherSettings(topology, spec, facts, host))
+  const kept = serving.filter(
+    ({ host }) => hasOldEndpoint || hasOutdatedFilesOrUsers(topology, spec, facts, host),
+  )
   const findKept = ({ kind, host }: Step) => kind === 'registry.member' && kept.find(one => one.host === host)
   // A member that has yet to get the test account takes no push.
   const refusesLogin = ({ host }: Step): boolean =>
@@ -384,7 +386,7 @@ function isClusterFindingResolvedByRestore(
     means(finding, 'nodeOfOtherCluster') &&
     host !== undefined &&
     (isWorkerOfBackedUpManager(host, backupSet, facts) ||
-      findNodesToClear(topology, backupSet, facts).includes(host))
+      listNodesThatMustLeaveLostSwarm(topology, backupSet, facts).includes(host))
   )
 }
 

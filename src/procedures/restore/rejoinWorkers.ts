@@ -5,7 +5,7 @@ import { reportsNoSwarm } from '../../diagnosis/hosts.ts'
 import { findNodesToRemove } from '../../diagnosis/nodesToRemove.ts'
 import { withRunningUcpVersion } from '../../diagnosis/remainingTopology.ts'
 import { listMissingVolumes } from '../../diagnosis/volumes.ts'
-import { type Finding, selectFindingsFor } from '../../findings/finding.ts'
+import { type Finding, selectApplyFindingsRelevantTo } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -56,7 +56,9 @@ export function checkRejoin(
 ): readonly Finding[] {
   if (workers.length === 0) return []
   const findings = listProductsThatSetUpNode(topology).flatMap(product => product.findings(topology, facts))
-  return selectFindingsFor(['restore'], findings).filter(({ host = '' }) => workers.includes(host))
+  return selectApplyFindingsRelevantTo(['restore'], findings).filter(({ host = '' }) =>
+    workers.includes(host),
+  )
 }
 
 /** Builds the steps of `apply` that set these workers up, and remove their old entries from the swarm. */

@@ -12,7 +12,7 @@ import { asDtrTopology } from '../../products/dtr/queries.ts'
 import { buildRestoreImageSteps } from './dtrImages.ts'
 import {
   buildLeaveLostSwarmStep,
-  findNodesToClear,
+  listNodesThatMustLeaveLostSwarm,
   isWorkerOfBackedUpManager,
   leaveLostSwarmBeforeJoining,
 } from './leaveLostSwarm.ts'
@@ -84,7 +84,7 @@ export const replaceClusterInstall: StepReplacer = ({ topology, facts }, source,
   const survivingWorkers = (getClusterSpec(topology)?.workers ?? []).filter(
     host => stoppedWorkers.includes(host) || isWorkerOfBackedUpManager(host, source.set, facts),
   )
-  const leaves = findNodesToClear(topology, source.set, facts).map(host =>
+  const leaves = listNodesThatMustLeaveLostSwarm(topology, source.set, facts).map(host =>
     buildLeaveLostSwarmStep(topology, host, step.needs),
   )
   const needs = [...step.needs, ...leaves.map(({ id }) => id)]

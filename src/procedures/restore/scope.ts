@@ -1,5 +1,5 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
-import { mayHaveReplicaAtRest, readDtrMembership } from '../../diagnosis/dtrMembers.ts'
+import { mayHaveReplicaOnStoppedEngine, readDtrMembership } from '../../diagnosis/dtrMembers.ts'
 import { diagnoseHost } from '../../diagnosis/hosts.ts'
 import { findReplicasOlderThanBackup } from '../../diagnosis/outdatedReplicas.ts'
 import { diagnoseSwarm } from '../../diagnosis/swarm.ts'
@@ -25,7 +25,11 @@ export function hasUcpSurvived({ ucp }: Topology, facts: Facts, backupSet: Backu
 }
 
 /** True if the restore is for a volume, in a swarm that works without the manager or the UCP of the backup, or was made anew. */
-export function isSwarmKeptForVolumes(topology: Topology, facts: Facts, backupSet: BackupSet): boolean {
+export function mustRestoreVolumesIntoRunningSwarm(
+  topology: Topology,
+  facts: Facts,
+  backupSet: BackupSet,
+): boolean {
   const { managers = [] } = getClusterSpec(topology) ?? {}
   const workingManagers = managers.filter(host => diagnoseHost(facts, host).seesLeader)
   const { host: backedUpManager, clusterId } = backupSet.swarm
@@ -39,7 +43,7 @@ export function isSwarmKeptForVolumes(topology: Topology, facts: Facts, backupSe
 }
 
 export const hasClusterSurvived = (topology: Topology, facts: Facts, backupSet: BackupSet): boolean =>
-  hasUcpSurvived(topology, facts, backupSet) || isSwarmKeptForVolumes(topology, facts, backupSet)
+  hasUcpSurvived(topology, facts, backupSet) || mustRestoreVolumesIntoRunningSwarm(topology, facts, backupSet)
 
 /** True if a host has a DTR replica that the restore must keep. */
 export function hasDtrSurvived(topology: Topology, facts: Facts, backupSet: BackupSet): boolean {
@@ -78,7 +82,8 @@ export function mustPostponeDtr(topology: Topology, facts: Facts, backupSet: Bac
 export function describeCommandsAfterRestore(topology: Topology, facts: Facts): string {
   const replicas = topology.dtr?.replicas ?? []
   const survivors = replicas.filter(
-    replica => !!lookUpAnswer(dtrReplicaQuery(replica), facts) || mayHaveReplicaAtRest(facts, replica.host),
+    replica =>
+      !!lookUpAnswer(dtrReplicaQuery(replica), facts) || mayHaveReplicaOnStoppedEngine(facts, replica.host),
   )
   const lacksQuorum = survivors.length > 0 && survivors.length * 2 <= replicas.length
   const shortage = lacksQuorum ? `DTR has only ${survivors.length} of ${replicas.length} replicas. ` : ''

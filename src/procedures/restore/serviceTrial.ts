@@ -11,7 +11,7 @@ import type { StoredDataPart } from '../../products/backupSets/backupSet.ts'
 import { listTriableServices, nameServiceData } from '../../products/customServices/data.ts'
 import type { CustomService, ServiceMember } from '../../products/customServices/declared.ts'
 import { healthQuery } from '../../products/customServices/facts.ts'
-import { buildTrialOp } from '../../products/customServices/trial.ts'
+import { buildServiceRestoreTrialOp } from '../../products/customServices/trial.ts'
 import { customServices } from '../catalog/customServices.ts'
 import { buildServiceStep } from '../customServices/steps.ts'
 import { buildFetchDataOp } from './download.ts'
@@ -66,9 +66,9 @@ function buildSteps(
       title: `Restore ${describeDataPart(part)} on trial, beside the live one`,
       notes: [`started by: ${trial}`, `loaded by: ${load}`],
       run: [
-        buildTrialOp('prepare', service, member, scratch, megabytes),
+        buildServiceRestoreTrialOp('prepare', service, member, scratch, megabytes),
         buildFetchDataOp(source, part, `${scratch}/tmp/dump`),
-        buildTrialOp('try', service, member, scratch, ...trialArgs),
+        buildServiceRestoreTrialOp('try', service, member, scratch, ...trialArgs),
       ],
       within: [group],
       takes: { p50Seconds: 30, p90Seconds: 1800 },
@@ -77,7 +77,7 @@ function buildSteps(
       ...common,
       kind: 'service.discard',
       title: `Remove the trial's copy of ${part.name}`,
-      run: [buildTrialOp('discard', service, member, scratch)],
+      run: [buildServiceRestoreTrialOp('discard', service, member, scratch)],
       cleanup: { group, part: 'always' },
     }),
   ]

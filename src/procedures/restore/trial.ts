@@ -13,8 +13,8 @@ import { describeDataPart } from '../../products/backupSets/assessment.ts'
 import { swarmNodesQuery, swarmQuery } from '../../products/docker/swarmFacts.ts'
 import { nodesQuery } from '../../products/stacks/nodes.ts'
 import {
-  findDumpingUser,
-  getVolumePath,
+  findDumpingService,
+  getVolumePlaybookPath,
   listDumpSecrets,
   nameVolumeData,
 } from '../../products/volumes/declared.ts'
@@ -35,7 +35,7 @@ import { products } from '../catalog/products.ts'
 import { volumes } from '../catalog/volumes.ts'
 import {
   buildFillOps,
-  canFill,
+  canRestoreVolumeFromPart,
   explainWhyDumpCannotBeLoaded,
   type VolumeRestore,
   listDiskSpaceArgs,
@@ -105,11 +105,11 @@ function checkTrialRestoreCanRun(
   { volume, part }: VolumeRestore,
 ): Finding | [] {
   const refuse = (why: string, help: string) =>
-    createFinding('RB1462', getVolumePath(volume), `${part.name} cannot be tried: ${why}`, help)
-  if (!canFill(volume, part))
+    createFinding('RB1462', getVolumePlaybookPath(volume), `${part.name} cannot be tried: ${why}`, help)
+  if (!canRestoreVolumeFromPart(volume, part))
     return refuse(explainWhyDumpCannotBeLoaded(volume, part), HELP_TO_WRITE_LOAD_COMMAND)
   if (part.how === 'copy') return []
-  const service = findDumpingUser(volume)?.spec.Name ?? ''
+  const service = findDumpingService(volume)?.spec.Name ?? ''
   const isDeployed = readVolumeUses(topology, facts)?.services?.[service]
   const why = `no manager shows service ${service}, which loads its dump`
   return isDeployed ? [] : refuse(why, '`runbook status FILE` says what to do')
@@ -124,7 +124,7 @@ function buildTrialSteps(
   const { volume, part, host, staging, archive } = volumeRestore
   const manager = pickStackManager(topology, facts)
   const isDump = part.how === 'dump'
-  const service = findDumpingUser(volume)?.spec.Name ?? ''
+  const service = findDumpingService(volume)?.spec.Name ?? ''
   const removeLoader = isDump ? [volumeScriptOp(manager, removeLoaderScript, 'unload', [service])] : []
   const group = `trial ${volume.name}`
   const common = {

@@ -8,13 +8,17 @@ import type { HostName, Op, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { describeDataPart } from '../../products/backupSets/assessment.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
-import { findDumpingUser, getRecordOwner, listDumpSecrets } from '../../products/volumes/declared.ts'
+import {
+  findDumpingService,
+  getStackOwningVolumeRecord,
+  listDumpSecrets,
+} from '../../products/volumes/declared.ts'
 import { countScript } from '../../products/volumes/dumpScripts.ts'
 import {
   copiesFact,
-  dumperQuery,
-  formatFormerHosts,
-  usesQuery,
+  dumpingServiceReplicasQuery,
+  formatFormerHostsOfVolumeRecord,
+  volumeUsageQuery,
   volumeCopiesQuery,
 } from '../../products/volumes/facts.ts'
 import { toPlainName } from '../../products/volumes/folders.ts'
@@ -195,9 +199,9 @@ function buildRestoreStep(
   const isReplacing = findCopy(topology, facts, volume, host)?.isFilled === true
   const isHomeUnseen = 'host' in located && findCopy(topology, facts, volume, located.host) === undefined
   const formerHosts = [...(located.record?.formerHosts ?? []), ...(isHomeUnseen ? [located.host] : [])]
-  const former = formatFormerHosts(formerHosts.filter(other => other !== host))
+  const former = formatFormerHostsOfVolumeRecord(formerHosts.filter(other => other !== host))
   const rehome = buildMoveToVolumeHostOp(manager, listServicesToHold([target]), {
-    join: [`${name} ${getRecordOwner(volume)} ${host} `, born, ` ${state} ${restore}${former}\n`],
+    join: [`${name} ${getStackOwningVolumeRecord(volume)} ${host} `, born, ` ${state} ${restore}${former}\n`],
   })
   const step: Step = {
     ...stepDefaults,
@@ -230,7 +234,7 @@ function buildRestoreStep(
       volumeScriptOp(host, swapScript, 'swap', [name, staging, stack.name, copyId], LONG_TIMEOUT),
       rehome,
     ],
-    goal: [{ ...usesQuery(topology, manager), is: { volumes: { [name]: { home: { restore } } } } }],
+    goal: [{ ...volumeUsageQuery(topology, manager), is: { volumes: { [name]: { home: { restore } } } } }],
     withinSeconds: 10,
     takes: { p50Seconds: 60, p90Seconds: 1800 },
     ...(part.how === 'dump' && { mayPrint: listDumpSecrets(topology, volume) }),
@@ -257,13 +261,13 @@ function buildCountStep(
   manager: HostName,
   { volume, part, host }: VolumeTarget,
 ): Step | [] {
-  const user = findDumpingUser(volume)
+  const user = findDumpingService(volume)
   const loading = findCommandsToLoadDump(volume, part)
   if (!loading || !user) return []
   const { expected, dump, count, unit } = loading
   const timeout = String(user.stack.timeoutSeconds)
   const args = [volume.name, user.spec.Name, expected, part.name, dump, count, timeout, unit]
-  const env = { REPLICAS: { fact: dumperQuery(topology, manager, volume), pick: 'replicas' } }
+  const env = { REPLICAS: { fact: dumpingServiceReplicasQuery(topology, manager, volume), pick: 'replicas' } }
   return {
     ...stepDefaults,
     id: `volume.count@${host}:${volume.name}`,

@@ -16,15 +16,19 @@ import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { StoredDataPart } from '../../products/backupSets/backupSet.ts'
 import { nodesQuery } from '../../products/stacks/nodes.ts'
-import { findDumpingUser, getVolumePath, nameVolumeData } from '../../products/volumes/declared.ts'
+import { findDumpingService, getVolumePlaybookPath, nameVolumeData } from '../../products/volumes/declared.ts'
 import { nameMount } from '../../products/volumes/folders.ts'
 import { listServicesToHold } from '../../products/volumes/ops.ts'
 import { listPlannedNodes } from '../apply/stacks/placement.ts'
 import { pickStackManager } from '../apply/stacks/observation.ts'
 import { checkServicesCanStop } from '../backup/anonymousVolumes.ts'
-import { adviseOtherNode } from '../apply/volumes/otherNode.ts'
+import { adviseConstraintForWorkingNode } from '../apply/volumes/otherNode.ts'
 import { fitsNode } from '../apply/volumes/placement.ts'
-import { canFill, explainWhyDumpCannotBeLoaded, HELP_TO_WRITE_LOAD_COMMAND } from './fillVolume.ts'
+import {
+  canRestoreVolumeFromPart,
+  explainWhyDumpCannotBeLoaded,
+  HELP_TO_WRITE_LOAD_COMMAND,
+} from './fillVolume.ts'
 import { listWipedWorkersSafeToRejoin } from './rejoinWorkers.ts'
 import { type RestoreSource, SEE_OTHER_SETS } from './steps.ts'
 
@@ -64,7 +68,7 @@ export function chooseVolumeTargets(topology: Topology, facts: Facts, source: Re
     if (choice === undefined) continue
     if ('why' in choice) {
       const message = `volume ${volume.name} cannot be restored: ${choice.why}`
-      findings.push(createFinding('RB1446', getVolumePath(volume), message, choice.help))
+      findings.push(createFinding('RB1446', getVolumePlaybookPath(volume), message, choice.help))
     } else targets.push(choice)
   }
   findings.push(
@@ -99,10 +103,10 @@ function chooseTarget(
       why: `${survivor} has newer data, but is no active node that meets the constraints of its services`,
       help: `make ${survivor} such a node until the restore is done. To go on without that data, remove the volume there`,
     }
-  if (!canFill(volume, part))
+  if (!canRestoreVolumeFromPart(volume, part))
     return { why: explainWhyDumpCannotBeLoaded(volume, part), help: HELP_TO_WRITE_LOAD_COMMAND }
   const deployed = readVolumeUses(topology, facts)?.services
-  const dumper = findDumpingUser(volume)?.spec.Name ?? ''
+  const dumper = findDumpingService(volume)?.spec.Name ?? ''
   if (part.how === 'dump' && only && deployed && !deployed[dumper])
     return {
       why: `service ${dumper}, which loads its dump, is not deployed`,
@@ -142,7 +146,7 @@ function explainWhyNoNodeCanTakeVolume(
   const helpToChoose = `choose one of ${eligibleHosts.join(', ')}, or change the constraints in the Compose file`
   if (eligibleHosts.length > 0) return { why, help: helpToChoose }
   const generalHelp = 'change the constraints in the Compose file, or bring a node that meets them'
-  return { why, help: adviseOtherNode(topology, facts, volume) ?? generalHelp }
+  return { why, help: adviseConstraintForWorkingNode(topology, facts, volume) ?? generalHelp }
 }
 
 function explainWhyServiceWouldLackOtherVolume(
@@ -168,7 +172,7 @@ function explainWhyServiceWouldLackOtherVolume(
 /** Refuses to load a dump through a mount inside of its volume's folder. The loading copy of the service may only read that mount. */
 function checkMountsNestedInRestoredVolume({ volume, part }: VolumeTarget): readonly Finding[] {
   if (part.how !== 'dump') return []
-  const mounts = findDumpingUser(volume)?.spec.TaskTemplate.ContainerSpec.Mounts ?? []
+  const mounts = findDumpingService(volume)?.spec.TaskTemplate.ContainerSpec.Mounts ?? []
   const mountPoint = mounts.find(mount => nameMount(mount) === volume.name)?.Target
   const pathPrefix = mountPoint?.replace(/\/?$/, '/')
   const otherNamedMounts = mounts.filter(mount => ![volume.name, ''].includes(nameMount(mount)))
@@ -177,7 +181,7 @@ function checkMountsNestedInRestoredVolume({ volume, part }: VolumeTarget): read
   return nested.map(({ Source = '', Target = '' }) => {
     const dumpLoadMayFail = `the load of volume ${volume.name} may have to write to ${Source}, which is mounted inside of it at ${Target} and is read-only meanwhile`
     const help = `if the load does not write to ${Target}, accept RB1451`
-    return createFinding('RB1451', getVolumePath(volume), dumpLoadMayFail, help)
+    return createFinding('RB1451', getVolumePlaybookPath(volume), dumpLoadMayFail, help)
   })
 }
 

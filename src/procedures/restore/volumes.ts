@@ -15,7 +15,7 @@ import { allServicesQuery } from '../../products/stacks/allServices.ts'
 import { nodesQuery } from '../../products/stacks/nodes.ts'
 import { tasksQuery } from '../../products/stacks/tasks.ts'
 import { buildWaitStep } from '../../products/stacks/wait.ts'
-import { getVolumePath } from '../../products/volumes/declared.ts'
+import { getVolumePlaybookPath } from '../../products/volumes/declared.ts'
 import { isFolder } from '../../products/volumes/folders.ts'
 import { buildHeldLabel, volumeScriptOp } from '../../products/volumes/ops.ts'
 import { barScript } from '../../products/volumes/scripts.ts'
@@ -150,7 +150,7 @@ function checkRedeployedServicesReachVolumes(topology: Topology, facts: Facts): 
     if (!service || !isVolumeIntact) return []
     const message = `the restore would start service ${service.key} without volume ${located.volume.name}, which lies on ${located.host}`
     const help = `give the service the constraint \`node.hostname == ${located.host}\` until the restore is done`
-    return createFinding('RB1446', getVolumePath(located.volume), message, help)
+    return createFinding('RB1446', getVolumePlaybookPath(located.volume), message, help)
   })
 }
 

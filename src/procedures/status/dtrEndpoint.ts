@@ -6,9 +6,9 @@ import { diagnoseHost } from '../../diagnosis/hosts.ts'
 import { getDtrQuorums } from '../../diagnosis/quorums.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
-import { explainClientPushFailure, getClientTest } from '../../products/acceptance/clientTest.ts'
+import { explainClientPushFailure, getClientPullTestResult } from '../../products/acceptance/clientTest.ts'
 import { hasOrWillGetLicense, registryName } from '../../products/acceptance/converge.ts'
-import { isFrontOpen } from '../../products/balancer/front.ts'
+import { doBalancersForwardToProduct } from '../../products/balancer/front.ts'
 import { asDtrTopology, dtrPingQuery, type DtrTopology } from '../../products/dtr/queries.ts'
 import { findReplicasWithStorageErrors } from '../../products/dtr/withoutStorage.ts'
 import { countMembers, hasLeader, NOT_INSTALLED } from './swarmEndpoint.ts'
@@ -46,7 +46,7 @@ function judgeByClientTest(
   { database }: DtrMembership,
   name: string,
 ): Service | undefined {
-  const test = getClientTest(topology, facts)
+  const test = getClientPullTestResult(topology, facts)
   // A name or certificate that only the asking host does not know, and a wrong password in the playbook, keep no client out.
   if (!test || test.isLocal || database === 'refused') return undefined
   if (test.pulled === 'failed') return NO_REQUEST_WORKS
@@ -66,7 +66,7 @@ function inferFromReplicas({ topology, dtr }: DtrTopology, facts: Facts, members
     return ping?.code === 0 ? undefined : ping?.healthy
   }
   const health = dtr.replicas.map(isHealthy)
-  const isOpen = isFrontOpen(topology, facts, 'dtr')
+  const isOpen = doBalancersForwardToProduct(topology, facts, 'dtr')
   // After a cutover, DTR's name leads to another registry.
   const isReplaced = topology.loadBalancer?.dtr?.servedBy !== undefined
   const hasFailed =

@@ -11,7 +11,7 @@ import type { FactRef } from '../../plan/step.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { explainClientPullFailure, explainClientPushFailure } from '../../products/acceptance/clientTest.ts'
-import { isFrontOpen } from '../../products/balancer/front.ts'
+import { doBalancersForwardToProduct } from '../../products/balancer/front.ts'
 import {
   healthReportsQuery,
   dtrWebCertificateQuery,
@@ -50,7 +50,10 @@ export function assessDtrHealth(topology: Topology, facts: Facts): ProductHealth
     explainBrokenImages(topology, facts) ??
     explainClientPushFailure(topology, facts)
   const allows = ALLOWED_OPERATIONS[verdict]
-  if (verdict === 'healthy' && (failure !== undefined || isFrontOpen(topology, facts, 'dtr') === false))
+  if (
+    verdict === 'healthy' &&
+    (failure !== undefined || doBalancersForwardToProduct(topology, facts, 'dtr') === false)
+  )
     return { ...common, state: 'degraded', verdict: [VERDICT_LABELS.degraded], allows }
   const labels = [
     VERDICT_LABELS[verdict],

@@ -4,7 +4,7 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
-import { buildSampleRows } from '../../products/inventory/status.ts'
+import { buildImageSamplePullStatusRows } from '../../products/inventory/status.ts'
 import { buildPushPullStatusRows } from '../../products/registry/client.ts'
 import { buildRestartFinishedCheck } from '../../products/registry/desiredState.ts'
 import { registryMemberQuery, getUrlScheme } from '../../products/registry/facts.ts'
@@ -54,7 +54,10 @@ export function registryHealth(topology: Topology, facts: Facts): ProductHealth 
   const members = registry.hosts.map(host => lookUpAnswer(registryMemberQuery(registry, host), facts))
   const versions = [...new Set(members.flatMap(member => member?.version ?? []))].sort(compareVersions)
   const common = { product: 'registry', versions, wanted: registry.version }
-  const rows = [...buildRegistryStatusRows(topology, facts), ...buildSampleRows(topology, facts)]
+  const rows = [
+    ...buildRegistryStatusRows(topology, facts),
+    ...buildImageSamplePullStatusRows(topology, facts),
+  ]
   const allRowsAre = (state: StatusRow['state']): boolean => rows.every(row => row.state === state)
   if (allRowsAre('ok')) return { ...common, state: 'healthy', verdict: ['healthy'] }
   if (allRowsAre('absent')) return { ...common, state: 'absent', verdict: ['not installed'] }

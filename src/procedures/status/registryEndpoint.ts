@@ -5,10 +5,10 @@ import { diagnoseOpenRegistry } from '../../diagnosis/registry.ts'
 import { isDtrStorageFailing } from '../../diagnosis/storage.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { isFrontOpen } from '../../products/balancer/front.ts'
-import { getSample } from '../../products/inventory/facts.ts'
+import { doBalancersForwardToProduct } from '../../products/balancer/front.ts'
+import { findImageSample } from '../../products/inventory/facts.ts'
 import { listBrokenTags } from '../../products/inventory/inventory.ts'
-import { listClientResults, saysNothingOfClients } from '../../products/registry/client.ts'
+import { listClientResults, isPullFailureSpecificToTest } from '../../products/registry/client.ts'
 import { registryMemberQuery } from '../../products/registry/facts.ts'
 import { describeStorage, storageStatus } from '../../products/storage/status.ts'
 import { describeRefusedPushes, NO_REQUEST_WORKS, buildRegistryClientEndpoint } from './dtrEndpoint.ts'
@@ -33,11 +33,11 @@ export function listRegistryEndpoints(topology: Topology): readonly ClientEndpoi
     if (pulled.some(({ push }) => push === undefined))
       return { state: 'served', detail: 'pulls work', members }
     if (pulled.length > 0) return { ...describeRefusedPushes(name), members }
-    const answered = results.filter(saysNothingOfClients)
+    const answered = results.filter(isPullFailureSpecificToTest)
     if (answered.some(({ push = 'ok' }) => push === 'ok'))
       return { state: 'served', detail: 'answers; no pull tried', members }
     if (answered.length > 0) return { ...describeRefusedPushes(name), detail: 'pushes fail', members }
-    const isDown = results.length > 0 || isFrontOpen(topology, facts, 'registry') === false
+    const isDown = results.length > 0 || doBalancersForwardToProduct(topology, facts, 'registry') === false
     return { ...(isDown ? NO_REQUEST_WORKS : { state: 'unknown', detail: 'could not tell' }), members }
   }
   return [buildRegistryClientEndpoint(name, judge)]
@@ -69,7 +69,7 @@ export function listImageDataItems(topology: Topology): readonly DataItem[] {
   const isOnlyMirror = !topology.dtr && topology.registry?.mirrorOf
   if (isOnlyMirror) return []
   const judge: DataItem['judge'] = facts => {
-    const tags = getSample(topology, facts)?.tags
+    const tags = findImageSample(topology, facts)?.tags
     if (!tags) return 'unknown'
     if (tags.length === 0) return 'absent'
     return listBrokenTags({ tags }).length > 0 && !acceptsLostImages(topology) ? 'lost' : 'there'

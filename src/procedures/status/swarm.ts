@@ -1,5 +1,5 @@
 import type { StatusRow } from '../../compile/product.ts'
-import { diagnoseHost, getHalt } from '../../diagnosis/hosts.ts'
+import { diagnoseHost, getHaltReason } from '../../diagnosis/hosts.ts'
 import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
 import { lookUpAnswer, type Facts, type TypedQuery } from '../../plan/fact.ts'
 import type { HostName, Json } from '../../plan/step.ts'
@@ -37,7 +37,7 @@ export function lookUpAnswerUnlessSwarmDown<Answer extends Json>(
   query: TypedQuery<Answer>,
   facts: Facts,
 ): Answer | null | undefined {
-  return getHalt(facts, query.host) ? undefined : lookUpAnswer(query, facts)
+  return getHaltReason(facts, query.host) ? undefined : lookUpAnswer(query, facts)
 }
 
 /** @param refineReadyRow adds to the row of a node that the swarm lists as ready */
@@ -49,7 +49,7 @@ export function buildNodeStatusRow(
   wantedAvailability: NodeSpec['availability'] = 'active',
   refineReadyRow = (row: StatusRow): StatusRow => row,
 ): StatusRow {
-  const outage = getHalt(facts, host)
+  const outage = getHaltReason(facts, host)
   if (outage) return { item, host, state: 'degraded', detail: swarmOutageLabels[outage] }
   const nodes = lookUpAnswerUnlessSwarmDown(swarmNodesQuery(primaryManager), facts)
   const matching = nodes?.filter(node => node.hostname === host) ?? []

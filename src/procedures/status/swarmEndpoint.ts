@@ -8,7 +8,12 @@ import type {
   Problem,
   Service,
 } from '../../compile/endpoint.ts'
-import { diagnoseHost, findManagersWithQuorum, getHalt, hasManagerState } from '../../diagnosis/hosts.ts'
+import {
+  diagnoseHost,
+  findManagersWithQuorum,
+  getHaltReason,
+  hasManagerState,
+} from '../../diagnosis/hosts.ts'
 import { listDeadUnlistedNodes } from '../../diagnosis/nodesToRemove.ts'
 import { getSwarmQuorums, getUcpQuorums } from '../../diagnosis/quorums.ts'
 import { diagnoseSwarm, isSwarmStateOnAnyHost } from '../../diagnosis/swarm.ts'
@@ -18,9 +23,9 @@ import { factQuery, type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import { countQuorum, isMajorityLost } from '../../plan/quorum.ts'
 import type { HostName, Quorum } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { isFrontOpen } from '../../products/balancer/front.ts'
+import { doBalancersForwardToProduct } from '../../products/balancer/front.ts'
 import {
-  findBlockedReplicas,
+  listReplicasCutOffFromUcpBalancer,
   isBalancedNameDown,
   listRouteOpenChecks,
 } from '../../products/balancer/ucpRoute.ts'
@@ -81,7 +86,8 @@ export function listUcpEndpoints(topology: Topology): readonly ClientEndpoint[] 
     const members = countMembers('manager', quorums, facts)
     const pings = ucp.managers.map(host => lookUpAnswer(ucpPingQuery(ucp, host), facts))
     const isHealthy = pings.some(ping => ping?.healthy)
-    const isOpen = isFrontOpen(topology, facts, 'ucp') ?? canReplicasReachUcpBalancer(topology, facts)
+    const isOpen =
+      doBalancersForwardToProduct(topology, facts, 'ucp') ?? canReplicasReachUcpBalancer(topology, facts)
     if (hasLeader(topology, facts) === false || (!isHealthy && !pings.includes(undefined)))
       return { state: 'down', detail: 'is not healthy', ...members }
     if (isOpen === false) return { state: 'down', detail: 'cannot be reached', ...members }
@@ -95,7 +101,7 @@ export function listUcpEndpoints(topology: Topology): readonly ClientEndpoint[] 
 function canReplicasReachUcpBalancer(topology: Topology, facts: Facts): boolean | undefined {
   if (isBalancedNameDown(topology, facts)) return false
   const answered = listRouteOpenChecks(topology).filter(check => lookUpAnswer(check, facts) !== undefined)
-  const unblockedCount = answered.length - findBlockedReplicas(topology, facts).length
+  const unblockedCount = answered.length - listReplicasCutOffFromUcpBalancer(topology, facts).length
   return unblockedCount > 0 ? true : undefined
 }
 
@@ -117,7 +123,7 @@ export function listNodeProblems(topology: Topology, facts: Facts): readonly Pro
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
   const describeNode = (host: HostName): string | undefined => {
     const { is, engine } = diagnoseHost(facts, host)
-    const halt = getHalt(facts, host)
+    const halt = getHaltReason(facts, host)
     const wasMember = swarm.nodes.some(({ hostname }) => hostname === host)
     const hadReplica = topology.roles['dtr']?.includes(host)
     if (engine === 'none' && wasMember)

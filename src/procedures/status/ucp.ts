@@ -1,5 +1,5 @@
 import type { StatusRow } from '../../compile/product.ts'
-import { getHalt } from '../../diagnosis/hosts.ts'
+import { getHaltReason } from '../../diagnosis/hosts.ts'
 import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
@@ -29,7 +29,7 @@ function buildManagerStatusRow(ucp: UcpSpec, host: HostName, facts: Facts): Stat
   const node = lookUpAnswer(ucpNodeQuery(host), facts)
   const ping = lookUpAnswer(ucpPingQuery(ucp, host), facts)
   if (node === undefined) return { ...row, state: 'unknown', detail: 'could not be determined' }
-  const swarmOutage = getHalt(facts, host)
+  const swarmOutage = getHaltReason(facts, host)
   if (swarmOutage) return { ...row, state: 'degraded', detail: swarmOutageLabels[swarmOutage] }
   if (node === null) return { ...row, state: 'absent', detail: 'UCP is not installed' }
   const { version } = node

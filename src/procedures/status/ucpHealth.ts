@@ -1,5 +1,5 @@
 import type { ProductHealth } from '../../compile/product.ts'
-import { getHalt } from '../../diagnosis/hosts.ts'
+import { getHaltReason } from '../../diagnosis/hosts.ts'
 import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
 import { getUcpQuorums } from '../../diagnosis/quorums.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
@@ -17,7 +17,7 @@ export function assessUcpHealth(topology: Topology, facts: Facts): ProductHealth
   const versions = [...new Set(nodes.flatMap(node => node?.version ?? []))].sort(compareVersions)
   const common = { product: 'UCP', versions, wanted: ucp.version }
   const withUcp = ucp.managers.filter((_, i) => nodes[i])
-  const isAnyHalted = ucp.managers.some(host => getHalt(facts, host))
+  const isAnyHalted = ucp.managers.some(host => getHaltReason(facts, host))
   const unknown = { ...common, state: 'unknown', verdict: ['could not tell'] } as const
   if (withUcp.length === 0) {
     const isCertain = ucp.managers.every((_, i) => nodes[i] === null) && !isAnyHalted

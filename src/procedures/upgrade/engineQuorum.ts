@@ -1,6 +1,6 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
-import { findManagersWithQuorum, getHalt } from '../../diagnosis/hosts.ts'
+import { findManagersWithQuorum, getHaltReason } from '../../diagnosis/hosts.ts'
 import { isOrphanedNode } from '../../diagnosis/orphans.ts'
 import { findOutdatedEngineHosts } from '../../diagnosis/outdatedEngines.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
@@ -56,7 +56,7 @@ function findGroupWithUnknownMembers(
 ): { readonly group: string; readonly host: HostName } | undefined {
   const managers = getClusterSpec(topology)?.managers ?? []
   const needsLeader = (host: HostName): boolean =>
-    getHalt(facts, host)
+    getHaltReason(facts, host)
       ? managers.includes(host)
       : Boolean(getSwarmField(facts, host, 'nodeId')) && !isOrphanedNode(topology, facts, host)
   const outdatedNode = findManagersWithQuorum(managers, facts).length === 0 && outdatedHosts.find(needsLeader)
@@ -85,6 +85,6 @@ function listSwarmQuorumMembers(topology: Topology, facts: Facts): readonly Vote
     .filter(node => node.role === 'manager')
     .map(node => ({
       host: node.hostname,
-      isUp: classifyNodeState(node) === 'up' && getHalt(facts, node.hostname) === undefined,
+      isUp: classifyNodeState(node) === 'up' && getHaltReason(facts, node.hostname) === undefined,
     }))
 }

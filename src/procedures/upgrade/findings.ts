@@ -1,5 +1,5 @@
 import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
-import { isEngineStopped, getHalt } from '../../diagnosis/hosts.ts'
+import { isEngineStopped, getHaltReason } from '../../diagnosis/hosts.ts'
 import { getUcpVersion } from '../../diagnosis/ucpNodes.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
@@ -52,7 +52,9 @@ function listUnhealthyMembers(topology: Topology, facts: Facts): readonly string
   if (!ucp) return []
   const nodes = [...ucp.managers, ...ucp.workers]
   const installed = nodes.filter(host => getUcpVersion(host, facts) !== undefined)
-  const stopped = nodes.filter(host => isEngineStopped(facts, host) || getHalt(facts, host) !== undefined)
+  const stopped = nodes.filter(
+    host => isEngineStopped(facts, host) || getHaltReason(facts, host) !== undefined,
+  )
   const hasMixedUcpVersions = new Set(installed.map(host => getUcpVersion(host, facts))).size > 1
   const unhealthyManagers = ucp.managers
     .filter(host => installed.includes(host) && !stopped.includes(host))

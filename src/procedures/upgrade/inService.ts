@@ -5,7 +5,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import {
   enableHostOps,
   buildInServiceChecks,
-  buildUndrainedConfigChecks,
+  buildConfigRestoredAfterDrainChecks,
   putBackIntoBalancers,
 } from '../../products/balancer/drain.ts'
 import { listPools } from '../../products/balancer/pools.ts'
@@ -44,7 +44,7 @@ export function buildBackInLoadBalancerChecks(
   if (drainedProducts.length === 0) return []
   return [
     ...buildInServiceChecks(topology, facts, host, drainedProducts),
-    ...buildUndrainedConfigChecks(topology, facts),
+    ...buildConfigRestoredAfterDrainChecks(topology, facts),
   ]
 }
 

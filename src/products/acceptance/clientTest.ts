@@ -92,7 +92,7 @@ export function buildClientPullQuery(
 }
 
 /** Returns what the test client got. Without a licence, no step has set its host up, so a failure of that host is no result. */
-export function getClientTest(topology: Topology, facts: Facts): PullResult | undefined {
+export function getClientPullTestResult(topology: Topology, facts: Facts): PullResult | undefined {
   const query = buildClientPullQuery(topology, facts)
   const result = (query && lookUpAnswer(query, facts)) ?? undefined
   const isFaultOfClientHost = result?.isLocal
@@ -102,7 +102,7 @@ export function getClientTest(topology: Topology, facts: Facts): PullResult | un
 
 /** Returns why a client's pull fails; undefined if the pull works or was not tried. */
 export function explainClientPullFailure(topology: Topology, facts: Facts): string | undefined {
-  return getClientTest(topology, facts)?.why
+  return getClientPullTestResult(topology, facts)?.why
 }
 
 export function listClientProblems(topology: Topology, facts: Facts): readonly Problem[] {
@@ -117,7 +117,7 @@ export function listClientProblems(topology: Topology, facts: Facts): readonly P
  * If no test push was made, the answer is inferred from DTR's settings and storage.
  */
 export function explainClientPushFailure(topology: Topology, facts: Facts): string | undefined {
-  const [dtrTopology, clientTest] = [asDtrTopology(topology), getClientTest(topology, facts)]
+  const [dtrTopology, clientTest] = [asDtrTopology(topology), getClientPullTestResult(topology, facts)]
   if (!dtrTopology || !clientTest) return undefined
   if (clientTest.pulled === 'failed') return clientTest.why
   const { push: pushStatus } = clientTest

@@ -7,7 +7,7 @@ import {
   listBrokenTags,
   listUncheckedTags,
   nameSomeTags,
-  type Unlisted,
+  type InventoryFailure,
 } from '../inventory/inventory.ts'
 import type { StoredDataPart } from './backupSet.ts'
 
@@ -49,7 +49,7 @@ interface EarlierBackup {
  * @param earlierBackup the newest set of the same registry that is not marked. Tags that were broken in it count as known.
  */
 export function assessInventory(
-  inventory: Inventory | Unlisted | undefined,
+  inventory: Inventory | InventoryFailure | undefined,
   earlierBackup: EarlierBackup | undefined,
 ): { readonly assessment: Assessment; readonly examples?: string } {
   const format = 'runbook.assessment/1'

@@ -55,7 +55,7 @@ const CLOUDS_WITHOUT_VRRP: readonly (readonly [RegExp, string])[] = [
 const CLOUDS_THAT_MAY_BLOCK_VRRP =
   /Hetzner|DigitalOcean|OpenStack|OracleCloud|Alibaba|Tencent|Huawei ?Cloud|Scaleway|Linode|Akamai|Vultr|Exoscale|UpCloud/i
 
-export function findUndeliveredAddress(spec: SharedAddressSpec, facts: Facts): readonly Finding[] {
+export function checkNetworkLetsSharedIpMove(spec: SharedAddressSpec, facts: Facts): readonly Finding[] {
   const { ip } = spec.address
   const path = ['loadBalancer', 'address']
   const cutOff = listBalancersCutOffFromSharedIp(spec, facts)

@@ -276,7 +276,7 @@ export function buildBalancerConfigChecksForDtr(topology: Topology, facts: Facts
  * NGINX reports no server states, and is drained by loading another configuration. Returns checks that each NGINX which has
  * the playbook's configuration now has it again.
  */
-export function buildUndrainedConfigChecks(topology: Topology, facts: Facts): readonly Check[] {
+export function buildConfigRestoredAfterDrainChecks(topology: Topology, facts: Facts): readonly Check[] {
   const spec = findManagedBalancer(topology)
   const drainsByEditingConfig = spec !== undefined && !balancerPrograms[spec.kind].runtime
   if (!drainsByEditingConfig) return []

@@ -21,7 +21,7 @@ function listKeepalivedQueriesForAllHosts(topology: Topology): readonly FactRef[
 }
 
 /** Asks all hosts if the shared address is in use, but by none of the balancers: a former one may have it. */
-export function listAddressHolderQueries(topology: Topology, facts: Facts): readonly FactRef[] {
+export function listQueriesToFindSharedIpHolder(topology: Topology, facts: Facts): readonly FactRef[] {
   const spec = findManagedBalancer(topology)
   if (!spec?.address) return []
   const { address, hosts: balancers } = spec

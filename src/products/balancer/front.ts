@@ -21,7 +21,11 @@ function isRunning({ kind }: ManagedSpec, host: HostName, facts: Facts): boolean
  * Tells whether the balancers send a product's clients to a server; undefined if that could not be told.
  * It is true without a balancer of runbook's own, since nothing that runbook sees is then in the clients' way.
  */
-export function isFrontOpen(topology: Topology, facts: Facts, product: Pool['product']): boolean | undefined {
+export function doBalancersForwardToProduct(
+  topology: Topology,
+  facts: Facts,
+  product: Pool['product'],
+): boolean | undefined {
   const spec = findManagedBalancer(topology)
   const pool = listPools(topology).find(one => one.product === product && isMainPool(one))
   const isReachedWithoutOurBalancer = !spec || !pool

@@ -11,7 +11,7 @@ import { addSharedAddressSteps } from './addressSteps.ts'
 import {
   balancerQuery,
   findRunningProgramToReplace,
-  listServersLeftInCharge,
+  listFormerServersServingAlone,
   serversInStateCheck,
   readServerStates,
 } from './facts.ts'
@@ -47,7 +47,10 @@ export function listStoppedBalancerQueries({ loadBalancer: spec }: Topology): re
 }
 
 /** Returns the balancers that answer, but on which the balancer program does not run. With a shared address, keepalived must be set up there. */
-export function findStoppedBalancers({ loadBalancer: spec }: Topology, facts: Facts): readonly HostName[] {
+export function listBalancersThatOnlyNeedStart(
+  { loadBalancer: spec }: Topology,
+  facts: Facts,
+): readonly HostName[] {
   if (!spec || spec.kind === 'external') return []
   return spec.hosts.filter(host => {
     const isProgramStopped = lookUpAnswer(balancerQuery(spec.kind, host), facts) === null
@@ -134,7 +137,7 @@ function configureBalancerStep(context: Context, spec: ManagedSpec, host: HostNa
   // A balancer that DTR's logins need is started ahead of this step, and then finds its servers by itself.
   const startsEarlier =
     isBalancedNameDown(context.topology, context.facts) &&
-    findStoppedBalancers(context.topology, context.facts).includes(host)
+    listBalancersThatOnlyNeedStart(context.topology, context.facts).includes(host)
   const hosts = startsEarlier ? [host] : listBackendHostsNotUp(runtime, context.facts, host, awaitedPools)
   const replaced = findRunningProgramToReplace(spec, context.facts, host)
   return {
@@ -170,7 +173,7 @@ function undrainBeforeFormerServersLeaveOps(
 ): readonly Op[] {
   const states = readServerStates(runtime, balancer, facts)
   const poolsAboutToLoseAllServers = listPools(topology).filter(
-    pool => listServersLeftInCharge(topology, facts, pool).length > 0,
+    pool => listFormerServersServingAlone(topology, facts, pool).length > 0,
   )
   const drainedSuccessors = poolsAboutToLoseAllServers.flatMap(({ name, servers }) =>
     servers.filter(({ host }) => states?.[name]?.[host] === 'drain').map(({ host }) => `${name}/${host}`),

@@ -33,7 +33,11 @@ export function listPortListenerQueries(topology: Topology, spec: ManagedSpec): 
   return spec.hosts.flatMap(host => ports.map(({ port }) => listenerQuery(host, port)))
 }
 
-export function findTakenPorts(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
+export function checkBalancerPortsAreFree(
+  topology: Topology,
+  spec: ManagedSpec,
+  facts: Facts,
+): readonly Finding[] {
   const { description } = renderBalancerConfig(topology, spec)
   return spec.hosts.flatMap(host => {
     const running = lookUpAnswer(balancerQuery(spec.kind, host), facts)

@@ -60,7 +60,7 @@ export function normalizeUcpAddress(address: string): string {
 }
 
 /** Returns the name and port at which the playbook's balancer serves UCP, such as 'ucp.example.com:8443'. */
-export function getBalancedAddress({ loadBalancer }: Topology): string | undefined {
+export function getUcpBalancerAddress({ loadBalancer }: Topology): string | undefined {
   const frontend = loadBalancer?.ucp
   return frontend && normalizeUcpAddress(formatEndpoint(frontend.name, frontend.port))
 }
@@ -71,18 +71,18 @@ export function routeQuery(address: string, { host }: Pick<ReplicaSpec, 'host'>)
 
 /** Returns a check for each replica that it can use UCP's balanced name; none if there is no such name. */
 export function listRouteOpenChecks(topology: Topology): readonly Check[] {
-  const address = getBalancedAddress(topology)
+  const address = getUcpBalancerAddress(topology)
   if (address === undefined) return []
   const replicas = topology.dtr?.replicas ?? []
   return replicas.map(replica => ({ ...routeQuery(address, replica), is: { open: true } }))
 }
 
 /** Returns the replicas that are known to be unable to use UCP's balanced name. */
-export function findBlockedReplicas(
+export function listReplicasCutOffFromUcpBalancer(
   topology: Topology,
   facts: Facts,
 ): readonly { readonly host: string; readonly obstacle: Obstacle }[] {
-  const address = getBalancedAddress(topology)
+  const address = getUcpBalancerAddress(topology)
   if (address === undefined) return []
   return (topology.dtr?.replicas ?? []).flatMap(({ host }) => {
     const result = lookUpAnswer(routeQuery(address, { host }), facts)?.result
@@ -92,7 +92,7 @@ export function findBlockedReplicas(
 
 /** True if a replica finds nothing listening at UCP's balanced name. */
 export function isBalancedNameDown(topology: Topology, facts: Facts): boolean {
-  return findBlockedReplicas(topology, facts).some(({ obstacle }) => obstacle === 'unreachable')
+  return listReplicasCutOffFromUcpBalancer(topology, facts).some(({ obstacle }) => obstacle === 'unreachable')
 }
 
 /** True for an obstacle that no step of a plan removes. */

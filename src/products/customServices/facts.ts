@@ -10,7 +10,7 @@ import type { ServiceCommand } from '../../playbook/customServices.ts'
 import { hasCommand, type CustomService, type ServiceMember } from './declared.ts'
 
 export const COMMAND_TIMEOUT_SECONDS = 10
-export const ASK_SCRIPT_NAME = 'runbook-service-ask'
+export const SERVICE_PROBE_SCRIPT_NAME = 'runbook-service-ask'
 export const CLIENT_SCRIPT_NAME = 'runbook-service-client'
 
 const PROBE_SCRIPT = embedScript('products/customServices/ask.sh', { COMMAND_TIMEOUT_SECONDS })
@@ -67,7 +67,10 @@ export function wrapUserCommandInProbeScript(queryArgs: Json | undefined): Comma
   const scriptArgs = ['command', 'key', 'service', 'group'].map(name => requireStringArg(queryArgs, name))
   const units = requireStringArg(queryArgs, 'units').split(' ')
   const env = getProperty(queryArgs, 'env') as Command['env']
-  return { ...scriptCommand(PROBE_SCRIPT, ASK_SCRIPT_NAME, [...scriptArgs, ...units]), ...(env && { env }) }
+  return {
+    ...scriptCommand(PROBE_SCRIPT, SERVICE_PROBE_SCRIPT_NAME, [...scriptArgs, ...units]),
+    ...(env && { env }),
+  }
 }
 
 /** Lists the commands that were run for these answers, for the plan to show. */
@@ -101,7 +104,7 @@ export const healthFact: Fact<Health> = {
   scope: 'cluster',
   subject: (args, host) => `${requireStringArg(args, 'service')} on ${host}`,
   reason: explainHealth,
-  provesStep: true,
+  verifiesStepSuccess: true,
   findDeadEnd(check, facts) {
     const health = lookUpAnswer<Health>(check, facts)
     if (health === undefined) return undefined
@@ -131,7 +134,7 @@ export const commandResultFact: Fact<CommandResult> = {
   scope: 'cluster',
   subject: (args, host) => `a client of ${requireStringArg(args, 'service')} on ${host}`,
   reason: explainFailedClientRead,
-  provesStep: true,
+  verifiesStepSuccess: true,
   findDeadEnd(check, facts) {
     const reply = lookUpAnswer<CommandResult>(check, facts)
     return reply?.passes === null && reply.why !== TIMEOUT_REASON
@@ -198,7 +201,7 @@ export function buildLeaderServesCheck(service: CustomService, member: ServiceMe
   return { ...factQuery(commandResultFact, member.host, { ...args, command }), is: { passes: true } }
 }
 
-export function listReplyQueries(service: CustomService, commandName: 'leader' | 'client.read') {
+export function listCommandResultQueries(service: CustomService, commandName: 'leader' | 'client.read') {
   return service.members
     .filter(member => member.commands[commandName] !== undefined)
     .map(member => commandResultQuery(service, member, commandName))

@@ -9,7 +9,7 @@ import { getUserCommandArgs, COMMAND_TIMEOUT_SECONDS } from './facts.ts'
 /** Folder with one file for each service. The file has the digest of the identity, and the time of the note. */
 export const NOTES_DIR = '/var/lib/runbook/services'
 export const IDENTITY_SCRIPT_NAME = 'runbook-service-identity'
-export const NOTE_SCRIPT_NAME = 'runbook-service-note'
+export const RECORD_CLUSTER_ID_SCRIPT_NAME = 'runbook-service-note'
 
 /** Stands for the id of a member that has no data. */
 export const NO_ID = 'none'
@@ -57,7 +57,7 @@ export const identityFact: Fact<Identity> = {
     identity?.hasId === false
       ? `'identity' fails on ${host}, or prints nothing`
       : `the member on ${host} belongs to another cluster than the others`,
-  provesStep: true,
+  verifiesStepSuccess: true,
   probe: args => buildIdCommand(IDENTITY_SCRIPT, IDENTITY_SCRIPT_NAME, args),
   parse({ code, stdout }, args, _masked, report) {
     const [id = '', notedId, seconds] = stdout.trim().split(/\s+/)
@@ -84,8 +84,8 @@ export function readIdAtRunTime(service: CustomService, member: ServiceMember): 
   return { fact: identityQuery(service, member), pick: 'id' }
 }
 
-export function buildNoteOp(service: CustomService, member: ServiceMember, clusterId: Value): Op {
+export function buildRecordClusterIdOp(service: CustomService, member: ServiceMember, clusterId: Value): Op {
   const args = getUserCommandArgs(service, member, 'identity')
-  const exec = buildIdCommand(RECORD_CLUSTER_ID_SCRIPT, NOTE_SCRIPT_NAME, args, clusterId)
+  const exec = buildIdCommand(RECORD_CLUSTER_ID_SCRIPT, RECORD_CLUSTER_ID_SCRIPT_NAME, args, clusterId)
   return { exec, on: member.host, timeoutSeconds: 3 * COMMAND_TIMEOUT_SECONDS }
 }

@@ -40,7 +40,7 @@ echo "failed 0 service $1"`,
   discard: 'rm -rf "$4"',
 }
 
-export function buildTrialOp(
+export function buildServiceRestoreTrialOp(
   phase: keyof typeof SCRIPTS,
   service: CustomService,
   member: ServiceMember,

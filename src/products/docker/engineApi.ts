@@ -36,7 +36,7 @@ export function createEngineApiShortcut(
   return {
     curl: ENGINE_CURL,
     urls: paths.map(path => `http://localhost${path}`),
-    toExit(responses) {
+    convertResponsesToExit(responses) {
       if (!responses.every(isFromKnownEngine)) return undefined
       const failed = responses.find(({ status }) => status !== 200)
       if (failed) return toDockerCliError(failed)
@@ -60,7 +60,7 @@ export function createEngineApiShortcut(
 export const versionShortcut: Shortcut = {
   curl: ENGINE_CURL,
   urls: ['http://localhost/_ping'],
-  toExit([ping]) {
+  convertResponsesToExit([ping]) {
     if (ping?.status !== 200 || ping.body !== 'OK' || !isFromKnownEngine(ping)) return undefined
     const cliOutput = JSON.stringify({ Server: { Version: readEngineVersion(ping) } })
     return { code: 0, stdout: `${cliOutput}\n`, stderr: '' }

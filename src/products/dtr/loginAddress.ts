@@ -5,8 +5,8 @@ import type { Check, HostName } from '../../plan/step.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
 import { listServersInBalancers } from '../balancer/facts.ts'
 import {
-  findBlockedReplicas,
-  getBalancedAddress,
+  listReplicasCutOffFromUcpBalancer,
+  getUcpBalancerAddress,
   isDnsObstacle,
   normalizeUcpAddress,
 } from '../balancer/ucpRoute.ts'
@@ -38,13 +38,13 @@ export const loginAddressFact: Fact<{
 }
 
 export function loginAddressQuery(dtrTopology: DtrTopology, replica: ReplicaSpec) {
-  const wanted = getBalancedAddress(dtrTopology.topology) ?? ''
+  const wanted = getUcpBalancerAddress(dtrTopology.topology) ?? ''
   return factQuery(loginAddressFact, replica.host, { ...adminQueryArgs(dtrTopology, replica), wanted })
 }
 
 /** Returns what a `reconfigure` through one manager leaves behind: DTR keeps the address that its installer was given. */
 export function forecastLoginsBypassingUcpBalancer(dtrTopology: DtrTopology): readonly Check[] {
-  if (getBalancedAddress(dtrTopology.topology) === undefined) return []
+  if (getUcpBalancerAddress(dtrTopology.topology) === undefined) return []
   const notAtBalancer = { elsewhere: true }
   const { replicas } = dtrTopology.dtr
   return replicas.map(replica => ({ ...loginAddressQuery(dtrTopology, replica), is: notAtBalancer }))
@@ -57,7 +57,10 @@ export interface LoginAddress {
 }
 
 /** Returns where DTR checks logins: null if it answers without saying so, undefined if no replica could be asked. */
-export function readLoginAddress(dtrTopology: DtrTopology, facts: Facts): LoginAddress | null | undefined {
+export function readUcpAddressUsedForDtrLogins(
+  dtrTopology: DtrTopology,
+  facts: Facts,
+): LoginAddress | null | undefined {
   const { topology, ucp, dtr } = dtrTopology
   const answers = dtr.replicas.map(replica => lookUpAnswer(loginAddressQuery(dtrTopology, replica), facts))
   const workingAnswer = answers.find(answer => answer?.works === true)
@@ -66,18 +69,18 @@ export function readLoginAddress(dtrTopology: DtrTopology, facts: Facts): LoginA
   if (reportedAddress === null) return null
   const hasReportedAddress = (host: string): boolean =>
     [new URL(buildManagerUrl(topology, ucp, host)).host, host].includes(reportedAddress)
-  const mayBeFormerManager = reportedAddress !== getBalancedAddress(topology)
+  const mayBeFormerManager = reportedAddress !== getUcpBalancerAddress(topology)
   const candidates = mayBeFormerManager ? Object.keys(topology.hosts) : ucp.managers
   return { at: reportedAddress, manager: candidates.find(hasReportedAddress) }
 }
 
 export function findBalancerAddressUsedForLogins(dtrTopology: DtrTopology, facts: Facts): string | undefined {
-  const current = readLoginAddress(dtrTopology, facts)
+  const current = readUcpAddressUsedForDtrLogins(dtrTopology, facts)
   return current?.manager === undefined ? current?.at : undefined
 }
 
 export function isUcpBalancerMissingFromDns({ topology }: DtrTopology, facts: Facts): boolean {
-  return findBlockedReplicas(topology, facts).some(({ obstacle }) => isDnsObstacle(obstacle))
+  return listReplicasCutOffFromUcpBalancer(topology, facts).some(({ obstacle }) => isDnsObstacle(obstacle))
 }
 
 export function listManagerCaQueries({ ucp }: DtrTopology) {
@@ -91,7 +94,10 @@ export function listManagerCas(dtrTopology: DtrTopology, facts: Facts): readonly
 }
 
 /** Lists the managers that the balancers lack, if DTR checks logins there and the managers' CAs differ. DTR trusts only one. */
-export function listManagersUnsafeToBalance(dtrTopology: DtrTopology, facts: Facts): readonly HostName[] {
+export function listManagersThatWouldBreakLoginsIfPooled(
+  dtrTopology: DtrTopology,
+  facts: Facts,
+): readonly HostName[] {
   if (findBalancerAddressUsedForLogins(dtrTopology, facts) === undefined) return []
   const doesDtrTrustAllManagers = listManagerCas(dtrTopology, facts).length <= 1
   if (doesDtrTrustAllManagers) return []
@@ -133,8 +139,8 @@ export function findDangerToLoginAddress(
   const { topology, dtr } = dtrTopology
   const addressInUse = findBalancerAddressUsedForLogins(dtrTopology, facts)
   if (addressInUse === undefined) return undefined
-  if (addressInUse === getBalancedAddress(topology)) {
-    const blocked = findBlockedReplicas(topology, facts)
+  if (addressInUse === getUcpBalancerAddress(topology)) {
+    const blocked = listReplicasCutOffFromUcpBalancer(topology, facts)
     const isCutOffFromSomeReplicas =
       blocked.length < dtr.replicas.length && blocked.some(({ obstacle }) => obstacle === 'unreachable')
     const isUnusable = isCutOffFromSomeReplicas || isUcpBalancerMissingFromDns(dtrTopology, facts)

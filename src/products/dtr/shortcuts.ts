@@ -67,7 +67,7 @@ function buildDtrApiShortcut(
     curl: ['curl', '--insecure', '--config', '-'],
     urls: paths.map(path => `https://127.0.0.1:${port}${path}`),
     fewestQueries: 2,
-    toExit(responses) {
+    convertResponsesToExit(responses) {
       const stdout = formatStdout(responses)
       return stdout === undefined ? undefined : { code: 0, stdout, stderr: '' }
     },

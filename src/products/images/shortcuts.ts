@@ -20,7 +20,7 @@ export function inspectListedImagesViaApi(installerImage: string): Shortcut {
   return {
     curl: ['sh', '-c', INSPECT_LISTED_IMAGES, 'runbook-images-api', installerImage],
     urls: [],
-    toExit(responses) {
+    convertResponsesToExit(responses) {
       if (!responses.every(response => isFromKnownEngine(response) && [200, 404].includes(response.status)))
         return undefined
       const missing = responses

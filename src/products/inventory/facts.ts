@@ -19,7 +19,12 @@ import {
   registryMemberQuery,
 } from '../registry/facts.ts'
 import { runningQuery } from '../registry/running.ts'
-import { type Inventory, parseInventory, type Unlisted, parseSampleOfImagePulls } from './inventory.ts'
+import {
+  type Inventory,
+  parseInventory,
+  type InventoryFailure,
+  parseSampleOfImagePulls,
+} from './inventory.ts'
 import { inventoryScript } from './script.ts'
 
 /** A host that runs the registry, with the address and login by which it reaches its own replica. */
@@ -80,7 +85,7 @@ export function buildInventoryCommand(args: Json | undefined, extent: string, ou
   return { ...command, stdin: buildCurlLoginFromArgs(args) }
 }
 
-const sampleFact: Fact<Inventory | Unlisted> = {
+const sampleFact: Fact<Inventory | InventoryFailure> = {
   name: 'inventory.sample',
   about:
     "A few of the users' own tags, pulled from the registry on this host, args {catalog, url, name, username, password, realm, service}: {tags: [{tag, digest, fault}], isWhole}, or {unlisted: why, isDenied}. A pull reads the manifests and the first byte of every layer.",
@@ -90,7 +95,7 @@ const sampleFact: Fact<Inventory | Unlisted> = {
   parse: ({ code, stdout }) => (code === 0 ? parseSampleOfImagePulls(stdout) : undefined),
 }
 
-const pageFact: Fact<Inventory | Unlisted> = {
+const pageFact: Fact<Inventory | InventoryFailure> = {
   name: 'inventory.page',
   about:
     'The same as inventory.sample for some thousand tags, from the repositories behind args {after}. With {more: repository}, another page follows. With args {repository}, only its tags. With args {folder, uid}, most layers are looked for in that storage.',
@@ -108,22 +113,24 @@ export function inventoryPageQuery({ host, args }: RegistryAccess, after: string
 }
 
 /** Returns the query for a few of the users' images, or none if no host serves the registry. */
-export function listSampleQueries(
+export function listImageSampleQueries(
   topology: Topology,
   facts: Facts,
-): readonly TypedQuery<Inventory | Unlisted>[] {
+): readonly TypedQuery<Inventory | InventoryFailure>[] {
   return listRegistryAccesses(topology, facts)
     .slice(0, 1)
     .map(({ host, args }) => factQuery(sampleFact, host, args))
 }
 
 /** Returns the sample of the users' images. Undefined if it was not taken. */
-export function getSample(topology: Topology, facts: Facts): Inventory | Unlisted | undefined {
-  const [query] = listSampleQueries(topology, facts)
+export function findImageSample(topology: Topology, facts: Facts): Inventory | InventoryFailure | undefined {
+  const [query] = listImageSampleQueries(topology, facts)
   return (query && lookUpAnswer(query, facts)) ?? undefined
 }
 
 /** Lists the sample query for every host, for a plan that must name its queries before it knows which host serves. */
-export function listSampleQueriesOfAllHosts(topology: Topology): readonly TypedQuery<Inventory | Unlisted>[] {
+export function listSampleQueriesOfAllHosts(
+  topology: Topology,
+): readonly TypedQuery<Inventory | InventoryFailure>[] {
   return listRegistryAccesses(topology, new Map()).map(({ host, args }) => factQuery(sampleFact, host, args))
 }

@@ -22,7 +22,7 @@ export type Inventory = {
 }
 
 /** The reason why a registry did not list its images. `isDenied` is true if it works, but the login lacks the right. */
-export type Unlisted = {
+export type InventoryFailure = {
   readonly unlisted: string
   readonly isDenied: boolean
   readonly tags?: never
@@ -30,7 +30,7 @@ export type Unlisted = {
 }
 
 /** Parses the output of the inventory script. Returns undefined if the text is incomplete or something else. */
-export function parseInventory(text: string): Inventory | Unlisted | undefined {
+export function parseInventory(text: string): Inventory | InventoryFailure | undefined {
   const [format, ...lines] = text.trimEnd().split('\n')
   const [ending = '', detail = ''] = lines.pop()?.split(' ') ?? []
   if (format !== INVENTORY_FORMAT) return undefined
@@ -47,7 +47,7 @@ export function parseInventory(text: string): Inventory | Unlisted | undefined {
 }
 
 /** Parses a sample, whose requests have short timeouts. A sample with unchecked tags and no broken one gives no verdict. */
-export function parseSampleOfImagePulls(text: string): Inventory | Unlisted | undefined {
+export function parseSampleOfImagePulls(text: string): Inventory | InventoryFailure | undefined {
   const inventory = parseInventory(text)
   if (!inventory?.tags) return inventory
   const timedOutCount = listUncheckedTags(inventory).length
@@ -127,7 +127,7 @@ export function formatTagShare(part: number, total: number): string {
 }
 
 /** Says what an inventory has shown of its sound tags, and how, if that was not by pulls alone. */
-export function describeProof(usesStorage: boolean): {
+export function describeHowTagsWereVerified(usesStorage: boolean): {
   readonly claim: string
   readonly method: readonly string[]
 } {

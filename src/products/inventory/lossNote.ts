@@ -36,7 +36,7 @@ export function getLossNotePath(cluster: string): string {
   return `/var/lib/runbook/lost-images.${cluster}.json`
 }
 
-export const lossNoteFact: Fact<LossNote> = {
+export const lostImagesNoteFact: Fact<LossNote> = {
   name: 'inventory.loss',
   about:
     'The note of lost images that this host keeps for the playbook args {name}: null, or {revision, loss: {since, symptom}}. Without `loss`, the loss has ended.',
@@ -54,8 +54,8 @@ export const lossNoteFact: Fact<LossNote> = {
   },
 }
 
-export function listLossNoteQueries(topology: Topology) {
+export function listLostImagesNoteQueries(topology: Topology) {
   const isMirrorWithNoImagesToLose = topology.registry?.mirrorOf && !topology.dtr
   const registryHosts = isMirrorWithNoImagesToLose ? [] : replicaHosts(topology)
-  return registryHosts.map(host => factQuery(lossNoteFact, host, { name: topology.name }))
+  return registryHosts.map(host => factQuery(lostImagesNoteFact, host, { name: topology.name }))
 }

@@ -4,13 +4,13 @@ import { IMAGES_LOST } from '../../findings/backups.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { getSample, listSampleQueries } from './facts.ts'
+import { findImageSample, listImageSampleQueries } from './facts.ts'
 import { formatTagShare, listBrokenTags, nameSomeTags } from './inventory.ts'
 
 export const SAMPLE_ITEM = 'own images'
 
 function describeFailedSamplePulls(topology: Topology, facts: Facts): string | undefined {
-  const { tags = [] } = getSample(topology, facts) ?? {}
+  const { tags = [] } = findImageSample(topology, facts) ?? {}
   const broken = listBrokenTags({ tags })
   if (broken.length === 0) return undefined
   return `${formatTagShare(broken.length, tags.length)} that were tried cannot be pulled: ${nameSomeTags(broken)}`
@@ -18,11 +18,11 @@ function describeFailedSamplePulls(topology: Topology, facts: Facts): string | u
 
 /** Returns why the users' own images cannot be pulled. Undefined if they can, or if the playbook accepts it. */
 export function explainBrokenImages(topology: Topology, facts: Facts): string | undefined {
-  return checkSample(topology, facts).find(finding => isRefusal(topology, finding))?.message
+  return checkSampledImagesCanBePulled(topology, facts).find(finding => isRefusal(topology, finding))?.message
 }
 
-export function checkSample(topology: Topology, facts: Facts): readonly Finding[] {
-  const reason = getSample(topology, facts)?.unlisted
+export function checkSampledImagesCanBePulled(topology: Topology, facts: Facts): readonly Finding[] {
+  const reason = findImageSample(topology, facts)?.unlisted
   if (reason !== undefined)
     return [createFinding('RB1124', [], `your own images were not checked: ${reason}`)]
   const message = describeFailedSamplePulls(topology, facts)
@@ -32,9 +32,9 @@ export function checkSample(topology: Topology, facts: Facts): readonly Finding[
   return [createFinding(IMAGES_LOST, ['storage'], message, help)]
 }
 
-export function buildSampleRows(topology: Topology, facts: Facts): readonly StatusRow[] {
-  const [query] = listSampleQueries(topology, facts)
-  const triedCount = getSample(topology, facts)?.tags?.length
+export function buildImageSamplePullStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
+  const [query] = listImageSampleQueries(topology, facts)
+  const triedCount = findImageSample(topology, facts)?.tags?.length
   if (!query || triedCount === undefined) return []
   const allOfThem = formatTagShare(triedCount, triedCount)
   const detailIfNoneBroken = triedCount === 0 ? 'none found' : `${allOfThem} that were tried can be pulled`

@@ -289,7 +289,7 @@ function queryLinesAtRunTime(change: OutageChange | 'note', manager: HostName, a
   return { fact: factQuery(outageRequestsFact, manager, { ...args, change }), pick: 'lines' }
 }
 
-export function buildOutageOp(change: OutageChange, manager: HostName, args: OutageArgs): Op {
+export function updateServicesForNodeOutageOp(change: OutageChange, manager: HostName, args: OutageArgs): Op {
   const serviceUpdates = queryLinesAtRunTime(change, manager, args)
   const restartFailedTasksOp = stackScriptOp(reviveScript, 'revive', [], { stdin: serviceUpdates })
   const updateConstraintsOp = stackScriptOp(sendScript, 'pin', [], { stdin: serviceUpdates })
@@ -299,13 +299,13 @@ export function buildOutageOp(change: OutageChange, manager: HostName, args: Out
 }
 
 /** Builds the op that notes on the node which services are broken by now, for example by an earlier step. */
-export function buildNoteOp(manager: HostName, args: OutageArgs): Op {
+export function recordAlreadyBrokenServicesOp(manager: HostName, args: OutageArgs): Op {
   const servicesBrokenBeforeOutage = queryLinesAtRunTime('note', manager, args)
   const saveListOnNode = scriptCommand(SAVE_BROKEN_SERVICES_SCRIPT, 'runbook-swarm-note-broken', [])
   return { exec: { ...saveListOnNode, stdin: servicesBrokenBeforeOutage }, timeoutSeconds: 60 }
 }
 
-export function isOutageOp(op: Op): boolean {
+export function isSwarmTaskMoveOp(op: Op): boolean {
   const stdin = 'exec' in op ? op.exec.stdin : undefined
   return typeof stdin === 'object' && 'fact' in stdin && stdin.fact.fact === outageRequestsFact.name
 }

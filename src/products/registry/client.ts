@@ -169,7 +169,7 @@ export function listClientResults(topology: Topology, facts: Facts): readonly Cl
 }
 
 /** True if the registry has answered, and the pull has failed for a reason that concerns only the test. */
-export function saysNothingOfClients({ pull }: ClientResult): boolean {
+export function isPullFailureSpecificToTest({ pull }: ClientResult): boolean {
   return [NO_TEST_IMAGE, LOGIN_REFUSED, ONLY_ANSWERS].some(reason => pull.startsWith(reason))
 }
 

@@ -29,13 +29,13 @@ export function findFormerRegistryHosts(topology: Topology, facts: Facts): reado
 export function listFormerRegistryQueries(topology: Topology, facts: Facts): readonly TypedQuery<boolean>[] {
   return findFormerRegistryHosts(topology, facts)
     .filter(host => Object.hasOwn(topology.hosts, host))
-    .map(host => belongsQuery(topology, host))
+    .map(host => hasPlaybookRegistryQuery(topology, host))
 }
 
 /** Reports hosts removed from `registry.hosts` as errors, since they might still accept pushes during garbage collection. */
 export function reportHostsBlockingGarbageCollection(topology: Topology, facts: Facts): readonly Finding[] {
   const findings = findFormerRegistryHosts(topology, facts)
-    .filter(host => lookUpAnswer(belongsQuery(topology, host), facts) !== false)
+    .filter(host => lookUpAnswer(hasPlaybookRegistryQuery(topology, host), facts) !== false)
     .map(host => reportFormerRegistryHost(topology, host, 'RB1052', 'error'))
   return [...findings, ...reportUnreadableStorageMarkers(topology, facts)]
 }
@@ -90,6 +90,6 @@ export const belongsFact: Fact<boolean> = {
   parse: ({ code, stdout }) => (code === 0 && /^(yes|no)\n$/.test(stdout) ? stdout === 'yes\n' : undefined),
 }
 
-export function belongsQuery({ name }: Topology, host: HostName): TypedQuery<boolean> {
+export function hasPlaybookRegistryQuery({ name }: Topology, host: HostName): TypedQuery<boolean> {
   return factQuery(belongsFact, host, { name })
 }

@@ -4,7 +4,7 @@ import { getProperty, requireStringArg } from '../../os/text.ts'
 import { factQuery, type Fact, type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { registryMemberQuery } from './facts.ts'
-import { belongsQuery } from './formerMembers.ts'
+import { hasPlaybookRegistryQuery } from './formerMembers.ts'
 import { loadedCopyPath, registryPaths, REGISTRY_UNIT } from './paths.ts'
 
 /** Time limit of the collector's dry run. It ends before the limit of a query, so that nothing goes on running on the host. */
@@ -76,7 +76,7 @@ function isRegistryRemoved(topology: Topology, facts: Facts): boolean {
   const { registry } = topology
   return !!registry?.hosts.every(
     host =>
-      lookUpAnswer(belongsQuery(topology, host), facts) === false &&
+      lookUpAnswer(hasPlaybookRegistryQuery(topology, host), facts) === false &&
       lookUpAnswer(registryMemberQuery(registry, host), facts)?.serves !== true,
   )
 }

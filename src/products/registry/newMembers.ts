@@ -13,7 +13,7 @@ import { runningQuery } from './running.ts'
  * If no member that answers is running, none can tell which folder or export has the images. Lists the other members
  * that the balancers remember: their markers identify that storage.
  */
-export function listEarlierMembers(
+export function listOldMembersKnownOnlyToBalancers(
   topology: Topology,
   spec: RegistrySpec,
   facts: Facts,
@@ -34,7 +34,7 @@ function findOldMemberThatUsedThisStorage(
   const storage = toDirectlyAccessibleStorage(topology.storage)
   const seesFileWrittenBy = (newMember: HostName, oldMember: HostName) =>
     storage && checkHolds(buildHostSeesMarkerFilesCheck(topology, storage, newMember, [oldMember]), facts)
-  return listEarlierMembers(topology, spec, facts).find(oldMember =>
+  return listOldMembersKnownOnlyToBalancers(topology, spec, facts).find(oldMember =>
     spec.hosts.some(newMember => seesFileWrittenBy(newMember, oldMember)),
   )
 }
@@ -48,19 +48,20 @@ export function buildSameStorageChecks(
 ): readonly Check[] {
   const storage = toDirectlyAccessibleStorage(topology.storage)
   const oldMember =
-    findOldMemberThatUsedThisStorage(topology, spec, facts) ?? listEarlierMembers(topology, spec, facts)[0]
+    findOldMemberThatUsedThisStorage(topology, spec, facts) ??
+    listOldMembersKnownOnlyToBalancers(topology, spec, facts)[0]
   const userAcceptsOtherStorage = isAccepted(topology, 'RB1057')
   if (!storage || oldMember === undefined || userAcceptsOtherStorage) return []
   const seesFileWrittenByOldMember = buildHostSeesMarkerFilesCheck(topology, storage, host, [oldMember])
   return [seesFileWrittenByOldMember]
 }
 
-export function findImagesOnEarlierMembers(
+export function checkNewMembersUseOldStorage(
   topology: Topology,
   spec: RegistrySpec,
   facts: Facts,
 ): readonly Finding[] {
-  const earlier = listEarlierMembers(topology, spec, facts)
+  const earlier = listOldMembersKnownOnlyToBalancers(topology, spec, facts)
   const target = toDirectlyAccessibleStorage(topology.storage)
   if (!target || earlier.length === 0) return []
   const readers = spec.hosts.filter(host => {

@@ -3,7 +3,7 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { buildInServiceChecks } from '../balancer/drain.ts'
-import { listServersLeftInCharge, readBalancerServerStates } from '../balancer/facts.ts'
+import { listFormerServersServingAlone, readBalancerServerStates } from '../balancer/facts.ts'
 import { balancerPrograms } from '../balancer/programs.ts'
 import { type Endpoint, registryPools } from '../balancer/registryPools.ts'
 import { type BalancerOps, planDrainAroundRestart, NO_OPS, type PoolState } from '../balancer/rolling.ts'
@@ -88,7 +88,7 @@ export function hasIncompatibleSettings(spec: RegistrySpec, member: MemberState)
  * Lists the members that would break uploads if a repair left them in service: those that are incompatible with a member
  * that has the playbook's settings, or whose secret differs from that of a member that returns. None moves to another port.
  */
-export function listMembersLeftBehind(topology: Topology, facts: Facts): readonly HostName[] {
+export function listMembersThatWouldBreakUploads(topology: Topology, facts: Facts): readonly HostName[] {
   const { registry: spec } = topology
   if (!spec) return []
   const members = listRegistryHostsInRestartOrder(topology, spec, facts)
@@ -104,7 +104,12 @@ export function listMembersLeftBehind(topology: Topology, facts: Facts): readonl
 }
 
 /** True if a member's files or users differ from the playbook's. */
-export function hasOtherSettings(topology: Topology, spec: RegistrySpec, facts: Facts, host: HostName) {
+export function hasOutdatedFilesOrUsers(
+  topology: Topology,
+  spec: RegistrySpec,
+  facts: Facts,
+  host: HostName,
+) {
   const ofUsers = spec.users ? [buildUsersMatchCheck(host, spec.users)] : []
   return [...ofUsers, ...buildMemberFileChecks(topology, spec, host)].some(check => !checkHolds(check, facts))
 }
@@ -139,7 +144,7 @@ export function isRegistryRolloutUnfinished(topology: Topology, facts: Facts): b
  * After the first restart, it also drains the waiting hosts that are down, or whose old settings clash with the new ones.
  * @param order all registry hosts in restart order; empty if they all have the same settings
  */
-export function balancerOpsFor(
+export function planBalancerOpsForMemberRestart(
   topology: Topology,
   spec: RegistrySpec,
   facts: Facts,
@@ -182,12 +187,12 @@ export function balancerOpsFor(
 }
 
 /** Lists the former members that alone serve clients. The balancers drop them before the first new member gets clients. */
-export function listFormerMembersInCharge(topology: Topology, facts: Facts): readonly string[] {
+export function listFormerMembersServingAlone(topology: Topology, facts: Facts): readonly string[] {
   const { registry } = topology
   const [pool] = registryPools(topology)
   if (!registry || !pool) return []
   const notServing = registry.hosts.filter(host => lookUpAnswer(runningQuery(registry, host), facts) === null)
-  return listServersLeftInCharge(topology, facts, pool, notServing)
+  return listFormerServersServingAlone(topology, facts, pool, notServing)
 }
 
 /** Returns checks that another registry host serves clients while `host` restarts. Empty if no other host can. */

@@ -49,6 +49,10 @@ export function readStorageChange(
 }
 
 /** Builds the check that the new storage has all that `host` has in the old one. */
-export function buildCopiedCheck(target: DirectStorage, host: HostName, hasSwitched: boolean): Check {
+export function buildNewStorageHasAllImagesCheck(
+  target: DirectStorage,
+  host: HostName,
+  hasSwitched: boolean,
+): Check {
   return { ...comparisonQuery(target, host), is: { missing: 0, ...(!hasSwitched && { moved: 0 }) } }
 }

@@ -251,7 +251,7 @@ interface ScriptCall extends Pick<Command, 'env'> {
 }
 
 /** Builds the op whose script gets the lines of a change. @param tasksQuery selects the services to judge */
-export function buildChangeOp(tasksQuery: FactRef, request: StackChange, call: ScriptCall): Op {
+export function buildStackUpdateOp(tasksQuery: FactRef, request: StackChange, call: ScriptCall): Op {
   const { script, name = request.change, args = [], ...input } = call
   const query = factQuery(stackRequestsFact, tasksQuery.host, { ...(tasksQuery.args as object), ...request })
   const serviceUpdatesComputedAtRunTime = { fact: query, pick: 'lines' }

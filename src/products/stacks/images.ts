@@ -48,7 +48,7 @@ export const imagesFact: Fact<Lookups> = {
     const env = Object.values(logins).map((login, i) => [`LOGIN_${i}`, buildJsonBody(login)] as const)
     return { ...scriptCommand(imagesScript, 'runbook-stack-images', pairs), env: Object.fromEntries(env) }
   },
-  widenQueries: allArgs => assignLookupsToSharedBatches(allArgs as readonly ImagesArgs[]),
+  combineQueryArgs: allArgs => assignLookupsToSharedBatches(allArgs as readonly ImagesArgs[]),
   parse(exit, args, masked = text => text) {
     if (isProgramMissing(exit, 'docker')) return null
     const [digests, problems]: [Record<string, string>, Record<string, string>] = [{}, {}]

@@ -136,7 +136,7 @@ export function releasesQuery(stack: string, manager: HostName) {
   return factQuery(releasesFact, manager, { stack })
 }
 
-export const otherValuesFact: Fact<readonly string[]> = {
+export const overwrittenVariablesFact: Fact<readonly string[]> = {
   name: 'stack.otherValues',
   about: 'Those of the variables in args {stack, values} for which the present release has another value.',
   scope: 'cluster',

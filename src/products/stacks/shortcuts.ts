@@ -26,13 +26,16 @@ const MIN_QUERIES_WORTH_BATCHING = 8
 const CURL_HTTP_ERROR = 22
 const EXACT_FILE_SALT_PREFIX = 'x'
 
-function replaceScriptByBatchedApiCalls(paths: readonly string[], toOutput: Shortcut['toExit']): Shortcut {
+function replaceScriptByBatchedApiCalls(
+  paths: readonly string[],
+  toOutput: Shortcut['convertResponsesToExit'],
+): Shortcut {
   return {
     curl: ['sh', '-c', SHARED_CURL, 'runbook-stacks-api'],
     urls: paths.map(path => `http://localhost/${path}`),
     fewestQueries: MIN_QUERIES_WORTH_BATCHING,
     ignoresEnv: true,
-    toExit: toOutput,
+    convertResponsesToExit: toOutput,
   }
 }
 

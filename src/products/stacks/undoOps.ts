@@ -1,6 +1,6 @@
 // The first and the last op of a release's undo. They belong together: the last gives back the `UpdateConfig` that the first suspends.
 import type { FactRef, Op, Plan, Step } from '../../plan/step.ts'
-import { buildChangeOp } from './changes.ts'
+import { buildStackUpdateOp } from './changes.ts'
 import { getStackFolder } from './declared.ts'
 import { tasksQuery } from './tasks.ts'
 import { dropNoteScript, undoScript } from './undoScripts.ts'
@@ -13,13 +13,13 @@ export function buildUndoOp(
   scaled: readonly string[],
 ): Op {
   const call = { script: undoScript, args: [undoRecord, stack, getStackFolder(stack)] }
-  return buildChangeOp(tasks, { change: 'undo', note: undoRecord, scaled }, call)
+  return buildStackUpdateOp(tasks, { change: 'undo', note: undoRecord, scaled }, call)
 }
 
 export function buildFinishUndoOp(servicesToJudge: FactRef, undoRecord: string): Op {
   const restoreUpdateConfig = { change: 'own-config' } as const
   const deleteUndoRecord = { script: dropNoteScript, name: 'drop-note', args: [undoRecord] }
-  return buildChangeOp(servicesToJudge, restoreUpdateConfig, deleteUndoRecord)
+  return buildStackUpdateOp(servicesToJudge, restoreUpdateConfig, deleteUndoRecord)
 }
 
 /**

@@ -1,7 +1,7 @@
 import { stepDefaults } from '../../os/steps.ts'
 import type { Op, Step } from '../../plan/step.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
-import { buildChangeOp } from './changes.ts'
+import { buildStackUpdateOp } from './changes.ts'
 import { stackScriptOp } from './deployOps.ts'
 import { reportScript, sendScript } from './scripts.ts'
 import { buildReadyCheck, type tasksQuery } from './tasks.ts'
@@ -30,7 +30,7 @@ export function buildSettleOp({ timeoutSeconds }: StackSpec, query: TasksQuery):
 
 /** Waits until a release's tasks run or cannot, and then finishes the updates that are jammed. */
 export function buildFinishStuckUpdatesOps(spec: StackSpec, query: TasksQuery): readonly Op[] {
-  return [buildSettleOp(spec, query), buildChangeOp(query, { change: 'unjam' }, { script: sendScript })]
+  return [buildSettleOp(spec, query), buildStackUpdateOp(query, { change: 'unjam' }, { script: sendScript })]
 }
 
 /** Waits until a release's tasks run or a service has failed, and then fails with that task's error and last lines. */

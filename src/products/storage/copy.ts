@@ -81,7 +81,7 @@ export function buildStorageCommand(
 }
 
 /** Returns why the scripts cannot copy between two kinds of storage, or undefined if they can. */
-export function findCopyObstacle(
+export function explainWhyStorageCannotBeCopied(
   old: 'folder' | 'bucket' | 'other',
   target: DirectStorage | undefined,
 ): string | undefined {

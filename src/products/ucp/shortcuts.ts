@@ -69,12 +69,12 @@ export function readUcpConfigSectionViaApi(port: string, section: string): Short
     curl: ['sh', '-c', CURL_AS_ADMIN_SCRIPT, 'runbook-ucp-api', port, '-H', 'Accept: application/toml'],
     urls: [`https://127.0.0.1:${port}/api/ucp/config-toml`],
     fewestQueries: 2,
-    toExit: ([response]) =>
+    convertResponsesToExit: ([response]) =>
       response?.status === 200
         ? { code: 0, stdout: extractSectionAndPodCidr(response.body, section), stderr: '' }
         : undefined,
     // A failed login fails all queries at once. Repeating it could lock the account, and a UCP without quorum is slow to answer.
-    toExitWithoutResponses: stdout =>
+    convertPlainOutputToExit: stdout =>
       stdout === `${LOGIN_REFUSED}\n` || stdout.startsWith(LOGIN_ERROR)
         ? { code: curlHttpErrorCode, stdout: '', stderr: stdout }
         : undefined,

@@ -20,7 +20,11 @@ export const SERVER_CONSTANTS = {
 }
 
 /** Returns the variables of compareDatabase.sh and compareEmptyCopy.sh. @param backupTime in RFC 3339 format */
-export function buildComparisonEnv(volume: string, backupTime: string | undefined, isServerUnknown: boolean) {
+export function buildEnvToCompareRestoreWithLive(
+  volume: string,
+  backupTime: string | undefined,
+  isServerUnknown: boolean,
+) {
   const allCountCommands = RECOGNIZED_SERVERS.map(([name, { commands }]) => [`COUNT_${name}`, commands.count])
   const backupSeconds = Math.floor(Date.parse(backupTime ?? '') / 1000)
   const comparableUntilSeconds = Number.isNaN(backupSeconds) ? 0 : backupSeconds + FRESH_SECONDS

@@ -96,7 +96,7 @@ export const isBackedUp = (decision: VolumeDecision | undefined): boolean =>
 export const NO_STACK = '-'
 
 /** Returns the stack whose removal takes a volume's record along. The record of data that is backed up stays, as the data does. */
-export function getRecordOwner({ decision, stack }: Volume): string {
+export function getStackOwningVolumeRecord({ decision, stack }: Volume): string {
   const mustRecordOutliveStack = isBackedUp(decision)
   return mustRecordOutliveStack ? NO_STACK : stack.name
 }
@@ -111,7 +111,7 @@ export function listTrackedVolumes(topology: Topology): readonly Volume[] {
 }
 
 /** Returns the service in whose container the volume is dumped and loaded. */
-export function findDumpingUser({ users, decision, stack }: Volume): VolumeUser | undefined {
+export function findDumpingService({ users, decision, stack }: Volume): VolumeUser | undefined {
   const replicated = users.filter(service => service.stack === stack && service.spec.Mode.Replicated)
   const chosenKey = decision?.service
   const candidates = chosenKey === undefined ? replicated : replicated.filter(({ key }) => key === chosenKey)
@@ -121,10 +121,10 @@ export function findDumpingUser({ users, decision, stack }: Volume): VolumeUser 
 /** Returns the name by which `status` and backup sets know the volume's data. */
 export const nameVolumeData = ({ name }: Volume): string => `volume ${name}`
 
-export const getVolumePath = ({ stack, key, decision: playbookEntry }: Volume): readonly string[] =>
+export const getVolumePlaybookPath = ({ stack, key, decision: playbookEntry }: Volume): readonly string[] =>
   playbookEntry ? ['stacks', stack.name, 'volumes', key] : ['stacks', stack.name]
 
 /** Lists the references of the secrets that a volume's `dump`, `load` and `count` can read in their container. */
 export function listDumpSecrets(topology: Topology, volume: Volume): readonly string[] {
-  return listStackSecrets(topology, findDumpingUser(volume)?.stack ?? volume.stack)
+  return listStackSecrets(topology, findDumpingService(volume)?.stack ?? volume.stack)
 }

@@ -13,7 +13,12 @@ import type { Service, Task } from '../stacks/judge.ts'
 import { parseApiLines } from '../stacks/liveStack.ts'
 import type { ApiNode } from '../stacks/nodes.ts'
 import { formatListPath, listTaskPaths, printAnswersShortcut } from '../stacks/shortcuts.ts'
-import { findDumpingUser, getRecordOwner, listTrackedVolumes, type Volume } from './declared.ts'
+import {
+  findDumpingService,
+  getStackOwningVolumeRecord,
+  listTrackedVolumes,
+  type Volume,
+} from './declared.ts'
 import { mayHoldData, nameMount } from './folders.ts'
 import { listLoaderMounts, type LoaderVolumes } from './loaderMounts.ts'
 import { anonymousScript, copiesScript, HELD_LABEL, VOLUME_RECORD_LABEL, usesScript } from './scripts.ts'
@@ -111,7 +116,7 @@ export type VolumeHostRecord = {
 }
 
 /** Formats the end of a record's line, which `parseHostRecord` reads. */
-export const formatFormerHosts = (hosts: readonly HostName[] = []): string =>
+export const formatFormerHostsOfVolumeRecord = (hosts: readonly HostName[] = []): string =>
   hosts.map(host => ` former=${host}`).join('')
 
 type VolumeUses = {
@@ -197,7 +202,7 @@ export function readConstraintsAndMounts({ TaskTemplate: { Placement, ContainerS
   return { constraints: Placement?.Constraints ?? [], mounts: Object.fromEntries(mounts) }
 }
 
-export const usesFact: Fact<VolumeUses> = {
+export const volumeUsageFact: Fact<VolumeUses> = {
   name: 'volume.uses',
   subject: () => "the swarm's record of the volumes",
   about:
@@ -239,14 +244,14 @@ export const usesFact: Fact<VolumeUses> = {
 function buildVolumeUsageArgs(topology: Topology): VolumeUsageArgs {
   const volumes = listTrackedVolumes(topology)
   return {
-    volumes: Object.fromEntries(volumes.map(volume => [volume.name, getRecordOwner(volume)])),
+    volumes: Object.fromEntries(volumes.map(volume => [volume.name, getStackOwningVolumeRecord(volume)])),
     stacks: [...new Set(volumes.flatMap(({ users }) => users.map(({ stack }) => stack.name)))],
   }
 }
 
-export function usesQuery(topology: Topology, manager: HostName) {
+export function volumeUsageQuery(topology: Topology, manager: HostName) {
   const args = getOrCompute(usageArgsCache, topology, () => buildVolumeUsageArgs(topology))
-  return factQuery(usesFact, manager, args)
+  return factQuery(volumeUsageFact, manager, args)
 }
 
 export const straysFact: Fact<readonly string[]> = {
@@ -255,9 +260,9 @@ export const straysFact: Fact<readonly string[]> = {
   about:
     'A sentence for each volume that is in use, but not on its node, with the args of `volume.uses` and {homes: {name: host}}; null on a host that is no manager.',
   scope: 'cluster',
-  probe: args => usesFact.probe(args),
+  probe: args => volumeUsageFact.probe(args),
   parse(exit, args) {
-    const uses = usesFact.parse(exit, args)
+    const uses = volumeUsageFact.parse(exit, args)
     if (!uses) return uses
     return Object.entries((args as { readonly homes: Texts }).homes).flatMap(([name, volumeHost]) => {
       const { runsOn = [] } = uses.volumes[name] ?? {}
@@ -279,7 +284,7 @@ export const heldFact: Fact<{ readonly isStopped: boolean; readonly isReleased: 
   about:
     'Whether runbook has stopped these services, with the args of `volume.uses` and {services}: null on a host that is no manager, or {isStopped, isReleased}. A service that does not exist is both.',
   scope: 'cluster',
-  probe: args => usesFact.probe(args),
+  probe: args => volumeUsageFact.probe(args),
   parse(exit, args) {
     const swarm = parseRecordsServicesAndTasks(exit, args)
     if (!swarm) return swarm
@@ -298,14 +303,14 @@ export function heldQuery(topology: Topology, manager: HostName, services: reado
 type DumperArgs = VolumeUsageArgs & LoaderVolumes & { readonly service: string }
 
 /** Both members are for scripts. Only the journals of earlier versions ask for `mounts`. */
-export const dumperFact: Fact<{ readonly replicas: string; readonly mounts: string }> = {
+export const dumpingServiceFact: Fact<{ readonly replicas: string; readonly mounts: string }> = {
   name: 'volume.dumper',
   subject: args => `service ${(args as DumperArgs).service}`,
   about:
     "The deployed service that loads a volume's dump, with the args of `volume.uses` and {service, volume, staging, disposable}: null if there is none, or {replicas, mounts}. mounts: those of its loading copy, as JSON.",
   scope: 'cluster',
   volatile: true,
-  probe: args => usesFact.probe(args),
+  probe: args => volumeUsageFact.probe(args),
   parse(exit, args) {
     const swarm = parseRecordsServicesAndTasks(exit, args)
     if (!swarm) return swarm
@@ -316,8 +321,12 @@ export const dumperFact: Fact<{ readonly replicas: string; readonly mounts: stri
   },
 }
 
-export function dumperQuery(topology: Topology, manager: HostName, volume: Volume) {
-  const service = findDumpingUser(volume)?.spec.Name ?? ''
+export function dumpingServiceReplicasQuery(topology: Topology, manager: HostName, volume: Volume) {
+  const service = findDumpingService(volume)?.spec.Name ?? ''
   const unusedLegacyArgs = { volume: volume.name, staging: '', disposable: [] }
-  return factQuery(dumperFact, manager, { ...buildVolumeUsageArgs(topology), service, ...unusedLegacyArgs })
+  return factQuery(dumpingServiceFact, manager, {
+    ...buildVolumeUsageArgs(topology),
+    service,
+    ...unusedLegacyArgs,
+  })
 }

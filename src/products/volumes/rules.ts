@@ -3,7 +3,7 @@ import { suggestName } from '../../plan/nearest.ts'
 import type { VolumeDecision } from '../../playbook/stacks.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { checkStacks } from '../stacks/rules.ts'
-import { findDumpingUser, isBackedUp, isDatabaseServer, listVolumes, type Volume } from './declared.ts'
+import { findDumpingService, isBackedUp, isDatabaseServer, listVolumes, type Volume } from './declared.ts'
 
 const KINDS = ['database', 'copy', 'dump', 'elsewhere', 'disposable'] as const
 /** The keys that make sense only beside another. */
@@ -60,7 +60,7 @@ function findBackupObstacle(volume: Volume): Violation | undefined {
   if (isBackedUp(decision) && whyNotLocal)
     return [`${whyNotLocal}, so it cannot be backed up`, "write 'elsewhere' or 'disposable'"]
   const isDumped = decision?.dump !== undefined || isDatabaseServer(decision?.database)
-  if (!isDumped || findDumpingUser(volume)) return undefined
+  if (!isDumped || findDumpingService(volume)) return undefined
   return [
     'needs one replicated service in which to run its dump',
     `name it under 'service': ${users.map(({ key }) => key).join(', ')}`,

@@ -38,7 +38,7 @@ export const systemUpFact: Fact<{ readonly up: boolean; readonly state: string }
   about: 'Whether the system has started completely, and is not going down: {up, state}, as systemd says.',
   scope: 'host',
   reason: answer => (answer === null ? undefined : `systemd says that the system is '${answer.state}'`),
-  provesStep: true,
+  verifiesStepSuccess: true,
   probe: () => ({ argv: ['systemctl', 'is-system-running'] }),
   parse({ code, stdout }) {
     const state = stdout.trim()

@@ -1,4 +1,4 @@
-import { fetchSecrets } from '../../adapters/secrets/secrets.ts'
+import { fetchAndMaskSecrets } from '../../adapters/secrets/secrets.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { listAdviceForSwarmOutages } from '../../diagnosis/swarmHealth.ts'
@@ -197,11 +197,11 @@ async function tryReadAdminPassword(
   io: Io,
 ): Promise<{ readonly secret: (reference: string) => string; readonly why?: string }> {
   try {
-    return { secret: await fetchSecrets([admin.password.secret], { env: io.env, folder }) }
+    return { secret: await fetchAndMaskSecrets([admin.password.secret], { env: io.env, folder }) }
   } catch (error) {
     if (!(error instanceof CommandError)) throw error
     const loginSkipReason = `the login was skipped, because ${admin.password.secret} could not be read`
-    return { secret: await fetchSecrets([], { env: io.env, folder }), why: loginSkipReason }
+    return { secret: await fetchAndMaskSecrets([], { env: io.env, folder }), why: loginSkipReason }
   }
 }
 

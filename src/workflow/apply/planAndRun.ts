@@ -7,7 +7,7 @@ import { RETIRE_NODE } from '../../diagnosis/remedies.ts'
 import { means } from '../../findings/finding.ts'
 import { quote } from '../../plan/quote.ts'
 import { serializeSavedPlan } from '../../plan/saved.ts'
-import { markFindingsWithCodes } from '../../views/findings.ts'
+import { collapseNotesAndKnownWarnings } from '../../views/findings.ts'
 import { renderStageHeader } from '../../views/text.ts'
 import { readCurrentFiles } from '../plans/currentFiles.ts'
 import { getPlanReport, renderPlan, savePlanOrSnapshot, buildSavedPlan } from '../plans/planFile.ts'
@@ -18,7 +18,7 @@ import { requireNoRunningCommands } from '../runs/runningCommands.ts'
 import type { Planned } from '../observe/appliedPlaybook.ts'
 import { excludeUnneededUnreachable } from '../observe/excludeHosts.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
-import { excludeTolerableUnreachable, listSkippedUnreachable } from '../observe/mayFail.ts'
+import { excludeUnreachableHostsThatMayFail, listSkippedUnreachable } from '../observe/mayFail.ts'
 import { formatOnlyFlagValueForHosts } from '../observe/onlyFlag.ts'
 import { type HostsRead, readHosts, requireReachable } from '../observe/readHosts.ts'
 import { warnOfUnseenCluster } from '../observe/unseen.ts'
@@ -88,7 +88,7 @@ async function readRequiredHosts(request: PlanRequest, args: RunArgs, io: Io): P
     const observation =
       request.skipsUnneededHosts === true
         ? excludeUnneededUnreachable(hosts.observation)
-        : excludeTolerableUnreachable(hosts.observation)
+        : excludeUnreachableHostsThatMayFail(hosts.observation)
     const replacedRun = loadReplacedRun(resolve(io.cwd, args.runsDir), args.continues)
     if (replacedRun) await requireNoRunningCommands(replacedRun, hosts.sessions)
     if (optionalHosts)
@@ -132,7 +132,7 @@ async function printAndSavePlan({ request, args, hosts, saved, report, io }: Pla
   if (request.introduce) show(request.introduce(report, hosts.observation))
   if (args.dryRun && args.output === 'json') io.out(await renderPlan(saved, 'json', io.outStyle))
   else if (args.stage && !args.commands && !args.verbose) {
-    const markedReport = markFindingsWithCodes(report, args.stage.knownCodes)
+    const markedReport = collapseNotesAndKnownWarnings(report, args.stage.knownCodes)
     const style = args.output === 'json' ? io.errStyle : io.outStyle
     const findings = markedReport.findings.filter(({ finding }) => !means(finding, 'hostsLeftOut'))
     if (args.dryRun) show(renderPlanBeforeRun(markedReport, args, io))

@@ -1,5 +1,5 @@
 /** The guards between showing a plan and asking for its approval. Each throws before anything is changed. */
-import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
+import { fetchAndMaskSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
 import { requireWorkingDecryptionKey } from '../../adapters/stores/tryIdentity.ts'
 import { countPendingSteps } from '../../adapters/terminal/consent.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
@@ -86,7 +86,7 @@ async function requireReadableBackups({ request, hosts, report, args, io }: Plan
   if (age === undefined || !makesBackup) return
   try {
     const secret = dryRun
-      ? await fetchSecrets([age.identity.secret], { env: io.env, folder })
+      ? await fetchAndMaskSecrets([age.identity.secret], { env: io.env, folder })
       : hosts.runtime.secret
     await requireWorkingDecryptionKey(age, secret)
   } catch (error) {

@@ -5,7 +5,7 @@ import { withoutSecretFacts } from '../../compile/compile.ts'
 import { concludeRun, suggestCommandInSummary } from '../runs/conclude.ts'
 import { releaseRun } from '../runs/lock.ts'
 import {
-  createClusterAdviser,
+  createFailedRunAdviser,
   createNextCommandSuggesterForFailedRun,
   listPinnedBranches,
 } from '../runs/outdated.ts'
@@ -20,7 +20,7 @@ import {
 import { lockAndRun, type NewJob } from '../runs/lockAndRun.ts'
 import { listHostsToLock } from '../runs/runLocked.ts'
 import { planRecording } from '../runs/updateRecord.ts'
-import { isLossNoted, noteLossUnlessOutdated } from '../observe/knownLoss.ts'
+import { isImageLossRecorded, recordImageLossUnlessOutdated } from '../observe/knownLoss.ts'
 import { warnOfNewAnonymousVolumes } from './afterDeployment.ts'
 
 import { getPurpose, type PlannedRun } from './planRequest.ts'
@@ -95,7 +95,7 @@ function buildJob(planned: PlannedRun, run: StartedRun): NewJob {
       done: suggestCommandInSummary(origin, plan),
       resume: `runbook resume ${formatRunArgument(at, io.cwd)}`,
       failed: createNextCommandSuggesterForFailedRun(run, io.cwd),
-      remedy: createClusterAdviser(run, request.consultRemedies),
+      remedy: createFailedRunAdviser(run, request.consultRemedies),
     },
     recording: planRecording(request.playbook, getPurpose(request), observation, at.id, io),
     beforeSteps: () => recordImageLossOnHosts(planned),
@@ -109,8 +109,8 @@ async function recordImageLossOnHosts({ request, hosts, report, io }: PlannedRun
   if (!registryImageLoss) return
   // A run without changes holds no lock, so it leaves missing copies of the note to the next one.
   const runsWithoutLock = countPendingSteps(report) === 0
-  if (runsWithoutLock && isLossNoted(topology, registryImageLoss)) return
-  await noteLossUnlessOutdated(topology, registryImageLoss, hosts, io)
+  if (runsWithoutLock && isImageLossRecorded(topology, registryImageLoss)) return
+  await recordImageLossUnlessOutdated(topology, registryImageLoss, hosts, io)
 }
 
 /** Returns the final exit code. An interrupted run keeps its own. */

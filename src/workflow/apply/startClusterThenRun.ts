@@ -2,7 +2,7 @@ import { exits } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { Product } from '../../compile/product.ts'
 import { findBalancersToStart } from '../../diagnosis/balancer.ts'
-import { findLaggingReplicaHosts } from '../../diagnosis/givenUpAtRest.ts'
+import { listLaggingDtrWorkersToStartLast } from '../../diagnosis/givenUpAtRest.ts'
 import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
 import { findEnginesToStart } from '../../diagnosis/sleepingCluster.ts'
 import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
@@ -55,14 +55,14 @@ function withCustomStepsBeforeEngineStart(product: Product): Product {
 }
 
 /** Returns the recipe that must start the cluster before the plan of `apply` can be trusted, if any. */
-export function chooseStartRecipe(context: RecoveryContext): Recipe | undefined {
+export function chooseRecipeToStartStoppedCluster(context: RecoveryContext): Recipe | undefined {
   const { topology, facts } = context
   // DTR lists its replicas only after a login, which needs the balancer.
   const mayStoppedBalancerBlockDtrLogin = findBalancersToStart(topology, facts).length > 0
   const recoveryRecipes = mayStoppedBalancerBlockDtrLogin ? [powerCut, loginLoss] : [powerCut]
   const recipe = recoveryRecipes.find(candidate => isRecipeApplicable(candidate, context))
   // The next plan starts these hosts, unless DTR turns out to have dropped their replicas.
-  const hostsToStartLater = findLaggingReplicaHosts(topology, facts)
+  const hostsToStartLater = listLaggingDtrWorkersToStartLast(topology, facts)
   if (!recipe) return undefined
   return {
     ...recipe,
@@ -88,7 +88,7 @@ export async function startClusterThenRun(
     const mayStart =
       starts === 0 || (starts < MAX_START_PLANS && findEnginesToStart(topology, observation.facts).length > 0)
     chosen.startRecipe = mayStart
-      ? chooseStartRecipe({ topology, facts: observation.facts, lost })
+      ? chooseRecipeToStartStoppedCluster({ topology, facts: observation.facts, lost })
       : undefined
     // Errors that show only once the cluster has started may need another stage, so a repair diagnoses it again.
     const isRefused = observation.findings.some(({ severity }) => severity === 'error')

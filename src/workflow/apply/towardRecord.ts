@@ -2,7 +2,7 @@ import { usedHosts } from '../../compile/usedHosts.ts'
 import { means } from '../../findings/finding.ts'
 import { listInvolvedHosts } from '../../plan/namedHosts.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
-import { withServedStorage } from '../../procedures/backup/openRegistry.ts'
+import { withStorageStillInUse } from '../../procedures/backup/openRegistry.ts'
 import { chooseBaseline, type Planned } from '../observe/appliedPlaybook.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import type { Purpose } from '../observe/readHosts.ts'
@@ -36,7 +36,7 @@ export async function planTowardBaseline(
   const chosen = await chooseBaseline(playbook, hosts.observation, hosts)
   const baseline =
     purpose === 'backup'
-      ? { ...chosen, topology: withServedStorage(chosen.topology, hosts.observation.facts) }
+      ? { ...chosen, topology: withStorageStillInUse(chosen.topology, hosts.observation.facts) }
       : chosen
   if (baseline.topology === playbook.topology) {
     const findings = baseline.findings?.filter(finding => !playbook.findings?.includes(finding)) ?? []

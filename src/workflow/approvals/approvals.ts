@@ -10,7 +10,7 @@ import { reachesRisk } from '../../plan/risk.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import type { Digest } from '../../plan/step.ts'
 import { listPendingSteps } from '../../views/overview.ts'
-import { readLineage } from '../observe/environments.ts'
+import { readExtendsChainOfPlaybook } from '../observe/environments.ts'
 import { getPlanReport, readFileTextIfSavedPlan } from '../plans/planFile.ts'
 import {
   type ApprovalRules,
@@ -201,7 +201,9 @@ export function findRequiredApprovals(
  * never applied in place of the environment's own, since a pull request could then choose its rules by `extends`.
  */
 function hasRulesBeside(playbook: string): boolean {
-  return [playbook, ...readLineage(playbook).bases].some(file => existsSync(join(dirname(file), RULES_FILE)))
+  return [playbook, ...readExtendsChainOfPlaybook(playbook).bases].some(file =>
+    existsSync(join(dirname(file), RULES_FILE)),
+  )
 }
 
 export function requireApprovals(args: ApprovalArgs, playbook: string, currentPlan: SavedPlan, io: Io): void {

@@ -12,7 +12,7 @@ import { describeDataPart, listCaveats } from '../../products/backupSets/assessm
 import { MAX_NAMED_PARTS } from '../../products/backupSets/backupSet.ts'
 import { findStorageArgs } from '../../products/inventory/facts.ts'
 import {
-  describeProof,
+  describeHowTagsWereVerified,
   formatTagShare,
   listUncheckedTags,
   nameSomeTags,
@@ -146,7 +146,7 @@ async function reportTagsAndJudgeIfMayPrune(
     return inventory.isDenied && !isMarked(created)
   }
   const { tags = 0, unchecked = 0 } = created.assessment ?? {}
-  const { claim, method } = describeProof(findStorageArgs(playbook.topology) !== undefined)
+  const { claim, method } = describeHowTagsWereVerified(findStorageArgs(playbook.topology) !== undefined)
   const result = `set ${created.name}: ${formatTagShare(tags, inventory.tags.length)} ${claim}`
   io.err(`${[result, ...method].join('\n')}\n`)
   if (unchecked > 0)

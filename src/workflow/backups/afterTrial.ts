@@ -40,7 +40,8 @@ export async function concludeTrial(
     await rememberTrials(backups, backupName, trials, io)
     io.err(describePasses(results))
     const { set: backupSet } = await failOnStoreError(readBackupSummary(backups.store, backupName))
-    if (backupSet) io.err(describeUntried(backups.playbook.topology, backupSet, [...results.keys()]))
+    if (backupSet)
+      io.err(describePartsWithoutRestoreTrial(backups.playbook.topology, backupSet, [...results.keys()]))
   })
   const failures = [...results].flatMap(([part, { failure }]) =>
     failure ? describeFailedTrial(part, failure) : [],
@@ -116,7 +117,7 @@ const adviseExampleDrill = (name: string): string =>
   `the drill ${name}.yml of \`runbook examples\` restores it`
 
 /** Names the parts of a backup set that a trial leaves out, each with the way to prove it. */
-export function describeUntried(
+export function describePartsWithoutRestoreTrial(
   topology: Topology,
   { parts, data = [], registry }: BackupSet,
   tried: readonly string[],

@@ -1,7 +1,7 @@
 import { text as readText } from 'node:stream/consumers'
 import { listBackupSummaries, type BackupSummary } from '../../adapters/stores/backupSets.ts'
 import { isAccepted } from '../../compile/accept.ts'
-import { acceptsLostImages, isProvedWhole } from '../../diagnosis/imageLoss.ts'
+import { acceptsLostImages, provesNoImageIsLost } from '../../diagnosis/imageLoss.ts'
 import { areOfSameRegistry, listMarks } from '../../diagnosis/soundBackups.ts'
 import { DATA_LOST } from '../../findings/volumes.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -18,7 +18,7 @@ import {
   type Inventory,
   listPullableTags,
   parseInventory,
-  type Unlisted,
+  type InventoryFailure,
 } from '../../products/inventory/inventory.ts'
 import { ignoreStoreError, type Store, StoreError, streamText } from '../../run/store.ts'
 
@@ -26,7 +26,7 @@ import { ignoreStoreError, type Store, StoreError, streamText } from '../../run/
 export async function readInventory(
   store: Store,
   { name, set: backupSet }: Pick<BackupSummary, 'name' | 'set'>,
-): Promise<Inventory | Unlisted | undefined> {
+): Promise<Inventory | InventoryFailure | undefined> {
   if (backupSet?.inventory !== true) return undefined
   const inventory = parseInventory(await readText(store.get(`${name}/${INVENTORY_FILE}`)))
   if (inventory !== undefined) return inventory
@@ -113,7 +113,10 @@ async function assessBackup(
     inventory?.tags !== undefined && (earlierBackup !== undefined || lastSoundBackup === undefined)
   const lacksProof =
     followsLoss &&
-    !(isComparable && isProvedWhole(topology, compareInventories(expectedTags, inventory.tags), expectedTags))
+    !(
+      isComparable &&
+      provesNoImageIsLost(topology, compareInventories(expectedTags, inventory.tags), expectedTags)
+    )
   const lossMark = lacksProof && { marked: 'it was made after a loss of images' }
   const showsLoss = lacksProof || assessment.marked !== undefined
   const keepsTags =

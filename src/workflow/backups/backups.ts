@@ -1,5 +1,5 @@
 import { basename } from 'node:path'
-import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
+import { fetchAndMaskSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
 import { openStore } from '../../adapters/stores/open.ts'
 import { type BackupSummary, readBackupSummary, parseChecksumFile } from '../../adapters/stores/backupSets.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
@@ -65,7 +65,7 @@ export async function openBackups(file: string, io: Io): Promise<OpenBackups> {
   const { hosts, ssh } = topology
   const storeHosts = 'host' in spec.store ? [hosts] : []
   const references = listSecretReferences([storeHosts, spec.store, spec.passphrase])
-  const secret = await fetchSecrets(references, { env: io.env, folder })
+  const secret = await fetchAndMaskSecrets(references, { env: io.env, folder })
   const runtime = connectRuntime({ hosts, ssh, folder, products, secret, may: 'change', io })
   const sessions = openSessions(hosts, runtime.connect)
   const { reportBadFile } = runtime
@@ -113,7 +113,7 @@ export function requireBackupSpec({ topology, file }: Pick<ValidPlaybook, 'topol
   )
 }
 
-export function createBackupProducts(
+export function createProductsThatPlanBackup(
   { topology }: ValidPlaybook,
   backupName: string,
   hasRegistryLogin = true,

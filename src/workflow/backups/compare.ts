@@ -3,7 +3,7 @@ import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { isAccepted } from '../../compile/accept.ts'
-import { acceptsLostImages, isProvedWhole } from '../../diagnosis/imageLoss.ts'
+import { acceptsLostImages, provesNoImageIsLost } from '../../diagnosis/imageLoss.ts'
 import { listCompleteBackupsBestFirst } from '../../diagnosis/soundBackups.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { type BackupSet, nameStorage } from '../../products/backupSets/backupSet.ts'
@@ -16,14 +16,14 @@ import {
 import {
   compareInventories,
   type Comparison,
-  describeProof,
+  describeHowTagsWereVerified,
   formatCount,
   formatTagShare,
   type Inventory,
   listBrokenTags,
   type ListedTag,
   nameSomeTags,
-  type Unlisted,
+  type InventoryFailure,
 } from '../../products/inventory/inventory.ts'
 import { runningQuery } from '../../products/registry/running.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
@@ -82,7 +82,7 @@ export function pullRegistryTags<Result>(
   playbook: ValidPlaybook,
   options: { readonly isAfterRestore: boolean; readonly extraQueryArgs: RegistryAccess['args'] | undefined },
   io: Io,
-  judge: (inventory: Inventory | Unlisted, connection: Connection) => Result | Promise<Result>,
+  judge: (inventory: Inventory | InventoryFailure, connection: Connection) => Result | Promise<Result>,
 ): Promise<Result> {
   const { topology, without } = playbook
   const accesses = listRegistryAccesses(topology, new Map()).filter(({ host }) => !without.includes(host))
@@ -100,7 +100,7 @@ export function pullRegistryTags<Result>(
 
 async function requireAllTagsAndSummarize(
   playbook: ValidPlaybook,
-  actual: Inventory | Unlisted,
+  actual: Inventory | InventoryFailure,
   restoredBackup: string | undefined,
   connection: Connection,
   io: Io,
@@ -126,7 +126,9 @@ async function requireAllTagsAndSummarize(
   const { missing, unchecked, otherBroken } = comparison
   const basis =
     backupSet && expected.tags ? `compared with set ${backupSet.set}` : "by the registry's own list"
-  const { claim, method } = describeProof(restoredBackup !== undefined && !!findStorageArgs(topology))
+  const { claim, method } = describeHowTagsWereVerified(
+    restoredBackup !== undefined && !!findStorageArgs(topology),
+  )
   const result = `${formatTagShare(comparison.expected - missing.length - unchecked.length, comparison.expected)} ${claim} (${basis})`
   const isEmpty = actual.tags.length === 0
   // Without an inventory, an empty registry is right only if the backup set has brought its own copy of the images.
@@ -139,7 +141,7 @@ async function requireAllTagsAndSummarize(
     const endsLoss =
       knownLoss.loss !== undefined &&
       expected.isBest === true &&
-      (restoredBackup !== undefined || isProvedWhole(topology, comparison, expected.tags))
+      (restoredBackup !== undefined || provesNoImageIsLost(topology, comparison, expected.tags))
     if (endsLoss) await writeImageLossRecord(topology, knownLoss.facts, undefined, connection, io)
     const ending = endsLoss
       ? ['images that were pushed between that backup and the loss are not in the set']
@@ -244,8 +246,8 @@ async function readBackupToCompareWith(
 async function pullAllTagsWithRetries(
   accesses: readonly RegistryAccess[],
   connection: Connection,
-): Promise<Inventory | Unlisted> {
-  let refusal: Unlisted | undefined
+): Promise<Inventory | InventoryFailure> {
+  let refusal: InventoryFailure | undefined
   for (let attempt = 0; attempt < LIST_ATTEMPTS && accesses.length > 0 && !refusal?.isDenied; attempt++) {
     if (attempt > 0) await connection.runtime.clock.sleep(LIST_RETRY_MS)
     for (const access of accesses) {

@@ -90,7 +90,7 @@ export function recordRestoreTrialsOnHosts(
  * A resume that completes the backup set overwrites this record.
  * @param hasBegun false if the backup has changed no host. Then only hosts that know of an earlier one are told.
  */
-export function noteFailedBackup(
+export function recordFailedBackupOnHosts(
   playbook: ValidPlaybook,
   backupName: string,
   hasBegun: boolean,

@@ -12,7 +12,7 @@ import {
   SWARM_FILES,
   withSwarmOf,
 } from '../../diagnosis/soundBackups.ts'
-import { canFill } from '../../procedures/restore/fillVolume.ts'
+import { canRestoreVolumeFromPart } from '../../procedures/restore/fillVolume.ts'
 import type { RestoreSource } from '../../procedures/restore/steps.ts'
 import type { StoredDataPart } from '../../products/backupSets/backupSet.ts'
 import { listVolumes, nameVolumeData } from '../../products/volumes/declared.ts'
@@ -57,7 +57,7 @@ export async function withDataOfLaterBackups(
     const copy = later?.data.find(({ name }) => name === part.name)
     const volume = listVolumes(topology).find(one => nameVolumeData(one) === part.name)
     // The playbook may no longer have the commands that load the later dump.
-    const isLoadable = later && copy && (!volume || canFill(volume, copy))
+    const isLoadable = later && copy && (!volume || canRestoreVolumeFromPart(volume, copy))
     const isUsable = isLoadable && (await canUse(later, part.name, file => isFileNeeded(later, file, wanted)))
     data.push(isUsable ? { ...copy, laterSet: later.name } : part)
   }
@@ -113,7 +113,7 @@ function createLaterCopyVerifier(backups: OpenBackups, { log, trustsArchives, re
 }
 
 /** Names the open registry's newest backup set, if that is marked and not the restored one. A restore only adds tags, so it can follow. */
-export async function findLaterImageBackup(
+export async function findNewerImageBackupSkippedForDataLoss(
   file: string,
   restoredName: string,
   io: Io,

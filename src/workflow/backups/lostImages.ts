@@ -4,14 +4,14 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { listSwarmIds } from '../../diagnosis/backupFreshness.ts'
 import type { DataState } from '../../diagnosis/diagnosis.ts'
-import { acceptsLostImages, isProvedWhole } from '../../diagnosis/imageLoss.ts'
+import { acceptsLostImages, provesNoImageIsLost } from '../../diagnosis/imageLoss.ts'
 import { listCompleteBackupsBestFirst } from '../../diagnosis/soundBackups.ts'
 import { IMAGES_LOST } from '../../findings/backups.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { describeImageLoss } from '../../procedures/backup/lossFindings.ts'
-import { wasResetSince } from '../../procedures/backup/resetNote.ts'
+import { wasClusterResetSinceBackup } from '../../procedures/backup/resetNote.ts'
 import { findSnapshotRestore } from '../../procedures/restore/steps.ts'
 import {
   isSetName,
@@ -19,7 +19,7 @@ import {
   substituteBackupName,
   type BackupSet,
 } from '../../products/backupSets/backupSet.ts'
-import { getSample, listRegistryAccesses } from '../../products/inventory/facts.ts'
+import { findImageSample, listRegistryAccesses } from '../../products/inventory/facts.ts'
 import {
   compareInventories,
   type Comparison,
@@ -77,7 +77,7 @@ export async function findLostImages(
   const comparison =
     loss && broken?.length === 0 ? await compareAllTags(topology, facts, tagsOfBackup, connection) : undefined
   const isBackupUnread = source !== undefined && tagsOfBackup === undefined
-  if (loss && comparison && !isBackupUnread && isProvedWhole(topology, comparison, tagsOfBackup))
+  if (loss && comparison && !isBackupUnread && provesNoImageIsLost(topology, comparison, tagsOfBackup))
     return reportImagesPullableAfterLoss(loss, source)
 
   const symptom =
@@ -97,7 +97,7 @@ export async function findLostImages(
 
 /** Reads the signs of a loss that the playbook does not accept. `broken` is undefined if no sample could be taken. */
 function collectEvidenceOfImageLoss(topology: Topology, facts: Facts, knownLoss: ImageLoss | undefined) {
-  const sample = getSample(topology, facts)
+  const sample = findImageSample(topology, facts)
   const isLossAccepted = acceptsLostImages(topology)
   const hasNoTagsAtAll = sample?.tags?.length === 0 && sample.isWhole === true
   return {
@@ -204,7 +204,7 @@ function listSoundBackupsOfRunningRegistry(
     // A reset removes DTR's tags, but leaves the open registry's images in its storage.
     if (!topology.dtr) return Boolean(backupSet?.registry)
     const isOfRunningDtr = backupSet?.dtr && swarmIds.includes(backupSet.swarm.clusterId)
-    return isOfRunningDtr && !wasResetSince(topology, facts, name)
+    return isOfRunningDtr && !wasClusterResetSinceBackup(topology, facts, name)
   })
 }
 

@@ -1,7 +1,7 @@
 import type { Io } from '../../adapters/terminal/io.ts'
 import { lookUpAnswer } from '../../plan/fact.ts'
 import { inventoryPageQuery, type RegistryAccess } from '../../products/inventory/facts.ts'
-import type { Inventory, Unlisted } from '../../products/inventory/inventory.ts'
+import type { Inventory, InventoryFailure } from '../../products/inventory/inventory.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { type Connection, disconnectAfter, openHostSessions } from '../observe/hostSessions.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
@@ -23,7 +23,7 @@ export async function withHostsAfterRun<Result>(
 export async function pullAllTags(
   access: RegistryAccess,
   { runtime, sessions }: Connection,
-): Promise<Inventory | Unlisted | undefined> {
+): Promise<Inventory | InventoryFailure | undefined> {
   const pages: Inventory[] = []
   for (let cursor: string | undefined = ''; cursor !== undefined; cursor = pages.at(-1)?.more) {
     const query = inventoryPageQuery(access, cursor)

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { createReadStream, createWriteStream, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { pipeline } from 'node:stream/promises'
-import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
+import { fetchAndMaskSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
 import { openStore } from '../../adapters/stores/open.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
@@ -81,7 +81,7 @@ export async function openBucket(
 }
 
 async function openBundleStore(store: StoreAddress, folder: string, { env }: Pick<Io, 'env'>) {
-  const secret = await fetchSecrets(listSecretReferences([store]), { env, folder })
+  const secret = await fetchAndMaskSecrets(listSecretReferences([store]), { env, folder })
   const sessions = openSessions({}, () => Promise.reject(new Error('an S3 store needs no SSH connection')))
   return openStore(store, { folder, secret, sessions, env })
 }

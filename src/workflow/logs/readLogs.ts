@@ -5,7 +5,7 @@ import { buildLogsCommand, type LogLine, type LogSource, parseLogs } from '../..
 import { REGISTRY_UNIT } from '../../products/registry/paths.ts'
 import { STACK_LABEL } from '../../products/stacks/compose/spec.ts'
 import type { Sessions } from '../../run/runtime.ts'
-import { listStackTerms } from '../observe/onlyStacks.ts'
+import { mapStackAndServiceNamesToSelections } from '../observe/onlyStacks.ts'
 
 export interface LogTarget {
   readonly source: LogSource
@@ -28,7 +28,7 @@ export function listLogTargets(topology: Topology): ReadonlyMap<string, LogTarge
     ...Object.entries(logsByProduct).flatMap(([name, [source, hosts = []]]) =>
       hosts.length > 0 ? [[name, { source, hosts }] as const] : [],
     ),
-    ...[...listStackTerms(topology)].map(([name, { services }]) => {
+    ...[...mapStackAndServiceNamesToSelections(topology)].map(([name, { services }]) => {
       const filter = `label=${services ? 'com.docker.swarm.service.name' : STACK_LABEL}=${name}`
       return [name, { source: { filter }, hosts: docker.hosts }] as const
     }),

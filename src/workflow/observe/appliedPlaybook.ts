@@ -15,7 +15,7 @@ import {
   listRecordQueries,
   readRecordCopies,
 } from '../../diagnosis/record.ts'
-import { listClashingRegistryKeys, listClashQueries } from '../../diagnosis/runningValues.ts'
+import { listEditsThatBlockNewRegistryHosts, listClashQueries } from '../../diagnosis/runningValues.ts'
 import { findManagersAwaitingNewCa } from '../../diagnosis/ucpNodes.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { checkHolds } from '../../plan/check.ts'
@@ -24,9 +24,9 @@ import { compareVersions } from '../../plan/version.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { needsStorageMigration } from '../../procedures/apply/dtr/changes.ts'
-import { findSettingsOfHealthyDtr } from '../../procedures/apply/dtr/storageFindings.ts'
+import { findSettingsOfStorageThatDtrUses } from '../../procedures/apply/dtr/storageFindings.ts'
 import { observeStacks } from '../../procedures/apply/stacks/observation.ts'
-import { listEditedStacks } from '../../procedures/apply/stacks/rollout.ts'
+import { listStacksNeedingNewRelease } from '../../procedures/apply/stacks/rollout.ts'
 import { listWorkersToPromote } from '../../procedures/apply/ucp/promote.ts'
 import { buildCertificateServedCheck } from '../../products/ucp/customCertificate.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
@@ -70,20 +70,20 @@ export async function chooseBaseline(
   const { contradiction, ...recorded } = await chooseUncontradictedBaseline(written, record ?? {}, witness)
   const { sections, effective, topology } = await withRunningValues(written, recorded, facts, witness)
 
-  const settings = findSettingsOfHealthyDtr(asWritten, facts)
+  const settings = findSettingsOfStorageThatDtrUses(asWritten, facts)
   const listStorageKey = ({ storage }: Topology) =>
     needsStorageMigration(storage, settings) ? ['storage'] : []
   const { ucpKeys, ...ofUcp } = leaveOutUcpEdits(topology, facts, record)
   const baselineFacts = topology === asWritten ? facts : await witness.read(listClashQueries(topology))
   const violatedKeys = [
     ...(isRecorded(record, cluster.sections) ? [] : listViolatedKeys(topology, witness.listAnswers())),
-    ...listClashingRegistryKeys(topology, baselineFacts),
+    ...listEditsThatBlockNewRegistryHosts(topology, baselineFacts),
     ...listStorageKey(topology),
   ]
   const leftOutKeys = [
     ...listEditedKeys(effective, cluster.sections),
     ...listStorageKey(asWritten),
-    ...listClashingRegistryKeys(asWritten, facts).filter(key => key === 'storage'),
+    ...listEditsThatBlockNewRegistryHosts(asWritten, facts).filter(key => key === 'storage'),
     ...ucpKeys,
     ...stackKeys,
     ...(listHealthyAbsentMembers(asWritten, facts).length > 0 ? ['absent'] : []),
@@ -123,7 +123,7 @@ export async function chooseBaseline(
 }
 
 function pinEditedStacksAndDropNewOnes(topology: Topology, facts: Facts, record: ClusterRecord | undefined) {
-  const edited = listEditedStacks(topology, facts)
+  const edited = listStacksNeedingNewRelease(topology, facts)
   const lastAppliedOrBegun = record?.begun ?? record?.applied
   const neverDeployed = observeStacks(topology, facts).filter(({ spec, releases, live }) => {
     const isNewInPlaybook = lastAppliedOrBegun?.stacks?.includes(spec.name) === false

@@ -9,16 +9,16 @@ import {
 } from '../../diagnosis/clusterSections.ts'
 import {
   type Contradiction,
-  doubtSharedAddress,
+  listEvidenceAgainstSharedAddress,
   isWiped,
-  listContradictionQueries,
-  listContradictions,
+  listQueriesToTellWhichTopologyRuns,
+  listEvidenceAgainstTopology,
 } from '../../diagnosis/contradictions.ts'
 import { type ClusterRecord, listEditedKeys } from '../../diagnosis/record.ts'
 import {
   findOtherReplicaPorts,
   findStorageOfRegistry,
-  listRegistryMountQueries,
+  listQueriesForFormerNfsExport,
   listRunningVersions,
 } from '../../diagnosis/runningValues.ts'
 import { checkHolds } from '../../plan/check.ts'
@@ -27,7 +27,7 @@ import type { FactRef, HostName } from '../../plan/step.ts'
 import { compareVersions } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { needsStorageMigration } from '../../procedures/apply/dtr/changes.ts'
-import { findSettingsOfHealthyDtr } from '../../procedures/apply/dtr/storageFindings.ts'
+import { findSettingsOfStorageThatDtrUses } from '../../procedures/apply/dtr/storageFindings.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import type { StorageSettings } from '../../products/dtr/settings.ts'
 import { buildNodeByNameCheck } from '../../products/swarm/checks.ts'
@@ -107,7 +107,8 @@ export function createWitness(
     for (const host of answers.unreachable.keys()) silent.add(host)
     return new Map(facts)
   }
-  const ask = (candidate: Topology, rival: Topology) => read(listContradictionQueries(candidate, rival))
+  const ask = (candidate: Topology, rival: Topology) =>
+    read(listQueriesToTellWhichTopologyRuns(candidate, rival))
   return {
     read,
     listAnswers: (): Facts => new Map(facts),
@@ -132,8 +133,8 @@ export function createWitness(
     async contradict(topology: Topology, rivals: readonly Topology[]) {
       const contradictions: Contradiction[] = []
       for (const rival of rivals.filter(one => one !== topology))
-        contradictions.push(...listContradictions(topology, rival, await ask(topology, rival)))
-      return [...contradictions, ...doubtSharedAddress(topology, written.topology, facts)]
+        contradictions.push(...listEvidenceAgainstTopology(topology, rival, await ask(topology, rival)))
+      return [...contradictions, ...listEvidenceAgainstSharedAddress(topology, written.topology, facts)]
     },
   }
 }
@@ -216,7 +217,7 @@ export async function withRunningValues(
   })
   const ports = findOtherReplicaPorts(candidate.topology, facts)
   const withValues = (sections: ClusterSections) => withReplicaPorts(ports, withVersions(sections))
-  const settings = findSettingsOfHealthyDtr(written.topology, facts)
+  const settings = findSettingsOfStorageThatDtrUses(written.topology, facts)
   const { kind, url, path }: StorageSettings = settings?.storage ?? { kind: '' }
   // An object store needs keys, which only the playbook can give.
   const hasMoved =
@@ -225,7 +226,7 @@ export async function withRunningValues(
     ? { kind, ...(kind === 'nfs' ? { url } : { path }) }
     : findStorageOfRegistry(
         candidate.topology,
-        await witness.read(listRegistryMountQueries(candidate.topology, facts)),
+        await witness.read(listQueriesForFormerNfsExport(candidate.topology, facts)),
       )
   if (versions.length + ports.size === 0 && !storage) return candidate
   const resolved = await overlayRecordOnPlaybook(written, withValues(candidate.effective), storage)

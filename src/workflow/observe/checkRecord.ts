@@ -11,7 +11,7 @@ import {
 } from '../../diagnosis/record.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
-import { listEditedStacks } from '../../procedures/apply/stacks/rollout.ts'
+import { listStacksNeedingNewRelease } from '../../procedures/apply/stacks/rollout.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { formatUtcTime } from '../../views/layout.ts'
 import { isCheckoutOlder } from './headCommit.ts'
@@ -59,7 +59,7 @@ function checkCommitIsNotOlder(
 ): readonly Finding[] {
   const { sections, commit } = playbookVersion
   if (!cluster || !commit) return []
-  const stackKeys = listEditedStacks(topology, facts).map(({ spec }) => `stacks.${spec.name}`)
+  const stackKeys = listStacksNeedingNewRelease(topology, facts).map(({ spec }) => `stacks.${spec.name}`)
   const edits = [...listEditedKeys(sections, cluster.sections), ...stackKeys]
   if (edits.length === 0 || !isCheckoutOlder(folder, commit)) return []
   const message = `this checkout is older than commit ${commit.id.slice(0, 8)}, which was applied ${describeRun(playbookVersion)}, and differs in ${edits.join(', ')}`

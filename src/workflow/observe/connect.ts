@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
-import { readSecretsToMask } from '../../adapters/secrets/secrets.ts'
+import { maskSecretsAndListUnreadable } from '../../adapters/secrets/secrets.ts'
 import { openStore } from '../../adapters/stores/open.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
@@ -61,7 +61,8 @@ export function connectRuntime(options: RuntimeOptions): Runtime {
     connect: may === 'look' ? connectReadOnly(connect) : connect,
     facts: indexFactDefinitions(products),
     secret,
-    readSecretsToMask: references => readSecretsToMask(references, { env: io.env, folder }),
+    maskSecretsAndListUnreadable: references =>
+      maskSecretsAndListUnreadable(references, { env: io.env, folder }),
     file: (file, sha256) => readFileIfChecksumMatches(pathOf(file), file, sha256),
     stream: range => streamFileRange({ ...range, file: pathOf(range.file) }),
     ask: (question, answer, cancel) => promptOperator(question, answer, io, cancel),

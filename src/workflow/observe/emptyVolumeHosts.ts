@@ -6,7 +6,7 @@ import { DATA_LOST } from '../../findings/volumes.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import { listVolumeQueries } from '../../procedures/apply/volumes/converge.ts'
-import { getVolumePath, isBackedUp, listTrackedVolumes } from '../../products/volumes/declared.ts'
+import { getVolumePlaybookPath, isBackedUp, listTrackedVolumes } from '../../products/volumes/declared.ts'
 import type { Connection } from './hostSessions.ts'
 import { readMissingFacts } from './knownLoss.ts'
 import type { ValidPlaybook } from './load.ts'
@@ -32,7 +32,7 @@ export async function checkWipedVolumeHostsAboutToJoin(
   const lost = listMissingVolumes(topology, facts).filter(({ host = '' }) => wiped.includes(host))
   const hasNoLeader = observation.plan.steps.some(({ kind }) => kind === 'docker.refound')
   if (lost.length === 0) return hasNoLeader ? warnOfUnlocatedVolumes(playbook, facts, wiped) : []
-  const paths = lost.map(({ volume }) => getVolumePath(volume).join())
+  const paths = lost.map(({ volume }) => getVolumePlaybookPath(volume).join())
   const withVolumeFacts = { ...observation, facts, findings: [] }
   const { findings } = await addLostDataItems(playbook, withVolumeFacts, connection, io)
   return findings.filter(({ path }) => paths.includes(path.join()))
@@ -50,6 +50,6 @@ function warnOfUnlocatedVolumes(
   const help = `recover with --without ${[...without, ...wiped].join(',')}; \`runbook status FILE\` then says what to restore`
   return unlocated.map(volume => {
     const message = `no node shows volume ${volume.name}. If it lay on ${wiped.join(' or ')}, its service starts empty when that host joins`
-    return { ...createFinding(DATA_LOST, getVolumePath(volume), message, help), severity: 'warning' }
+    return { ...createFinding(DATA_LOST, getVolumePlaybookPath(volume), message, help), severity: 'warning' }
   })
 }

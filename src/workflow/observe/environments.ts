@@ -14,7 +14,7 @@ interface ExtendsChain {
   readonly lacksNameOrHosts: boolean
 }
 
-export function readLineage(path: string): ExtendsChain {
+export function readExtendsChainOfPlaybook(path: string): ExtendsChain {
   const text = readText(path)
   if (typeof text !== 'string') return { path, bases: [], lacksNameOrHosts: false }
   const parseWithBases = (source: string) =>
@@ -35,25 +35,26 @@ function mentionsExtends(path: string): boolean {
 }
 
 /** Lists a file and the playbooks that extend it, without those that are only bases. Names are relative to `cwd`. */
-export function listEnvironments(file: string, cwd: string): readonly string[] {
+export function listRunnablePlaybooksBasedOn(file: string, cwd: string): readonly string[] {
   const path = resolve(cwd, file)
   const candidates = [cwd, dirname(path)].flatMap(folder => listYamlFiles(folder, cwd, SEARCH_DEPTH))
   const extendingPlaybooks = [...new Set(candidates)]
     .filter(mentionsExtends)
-    .map(readLineage)
+    .map(readExtendsChainOfPlaybook)
     .filter(({ bases }) => bases.includes(path))
   const isAbstractBase = (playbook: ExtendsChain): boolean =>
     playbook.lacksNameOrHosts && extendingPlaybooks.some(({ bases }) => bases.includes(playbook.path))
-  return [readLineage(path), ...extendingPlaybooks]
+  return [readExtendsChainOfPlaybook(path), ...extendingPlaybooks]
     .filter(playbook => !isAbstractBase(playbook))
     .map(playbook => (playbook.path === path ? file : relative(cwd, playbook.path)))
 }
 
 /** Returns the file itself, unless it lacks a name or hosts and other playbooks extend it. */
-export function replaceBaseByEnvironments(file: string, cwd: string): readonly string[] {
+export function expandAbstractBaseToRunnablePlaybooks(file: string, cwd: string): readonly string[] {
   const path = resolve(cwd, file)
-  const isIncompletePlaybook = readFileKind(path) !== 'drill' && readLineage(path).lacksNameOrHosts
-  return isIncompletePlaybook ? listEnvironments(file, cwd) : [file]
+  const isIncompletePlaybook =
+    readFileKind(path) !== 'drill' && readExtendsChainOfPlaybook(path).lacksNameOrHosts
+  return isIncompletePlaybook ? listRunnablePlaybooksBasedOn(file, cwd) : [file]
 }
 
 /** Lists the YAML files in and below a folder, except hidden ones and those in folders that this user may not read. */

@@ -7,7 +7,7 @@ import { listVolumesOnHosts } from '../../procedures/apply/volumes/otherNode.ts'
 import { createPartingFinding } from '../../procedures/apply/volumes/placement.ts'
 import { isRemoval } from '../../procedures/removals.ts'
 import { isBackedUp, listTrackedVolumes } from '../../products/volumes/declared.ts'
-import { usesQuery } from '../../products/volumes/facts.ts'
+import { volumeUsageQuery } from '../../products/volumes/facts.ts'
 import type { Connection } from './hostSessions.ts'
 import { readMissingFacts } from './knownLoss.ts'
 import type { ValidPlaybook } from './load.ts'
@@ -29,7 +29,7 @@ export async function warnOfVolumesOnRemovedNodes(
   if (hosts.length === 0) return []
   // A recovery's plan does not ask where the volumes lie, and only a manager with a leader can tell.
   const manager = getClusterSpec(topology)?.managers.find(host => diagnoseHost(facts, host).seesLeader)
-  const queries = isRecovery && manager !== undefined ? [usesQuery(topology, manager)] : []
+  const queries = isRecovery && manager !== undefined ? [volumeUsageQuery(topology, manager)] : []
   const answers = await readMissingFacts(queries, facts, without, connection)
   const warnings = listVolumesOnHosts(topology, answers, hosts).map(({ volume, host }): Finding => {
     const message = `the only live copy of volume ${volume.name} lies on ${host}, which this plan gives up`

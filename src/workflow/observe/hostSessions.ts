@@ -1,4 +1,4 @@
-import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
+import { fetchAndMaskSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { products } from '../../procedures/catalog/products.ts'
@@ -23,7 +23,7 @@ export async function openHostSessions(
   access: RuntimeOptions['may'] = 'change',
 ): Promise<Connection> {
   const references = listSecretReferences([hosts, extraSecretRefs])
-  const secret = await fetchSecrets(references, { env: io.env, folder })
+  const secret = await fetchAndMaskSecrets(references, { env: io.env, folder })
   const runtime = connectRuntime({ hosts, without, ssh, folder, products, secret, may: access, io })
   return { runtime, sessions: openSessions(hosts, runtime.connect) }
 }
@@ -44,6 +44,7 @@ export async function maskPlaybookSecrets(topology: Topology, runtime: Runtime):
   const ofStacks = (topology.stacks ?? []).flatMap(stack => listStackSecrets(topology, stack))
   const references = [...new Set([...listSecretReferences(topology), ...ofStacks])].sort()
   const mayAsk = (reference: string): boolean => /^(cmd|prompt):/.test(reference)
-  const unread = (await runtime.readSecretsToMask?.(references.filter(reference => !mayAsk(reference)))) ?? []
+  const unread =
+    (await runtime.maskSecretsAndListUnreadable?.(references.filter(reference => !mayAsk(reference)))) ?? []
   return references.filter(reference => mayAsk(reference) || unread.includes(reference))
 }

@@ -2,9 +2,9 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { listSwarmIds } from '../../diagnosis/backupFreshness.ts'
 import {
   acceptsLostImages,
-  describeWipe,
-  findNewestLossNote,
-  findNotedLoss,
+  describeSignOfRegistryWipe,
+  findNewestImageLossNote,
+  findRecordedImageLoss,
   listImageLossQueries,
 } from '../../diagnosis/imageLoss.ts'
 import { IMAGES_LOST } from '../../findings/backups.ts'
@@ -17,7 +17,7 @@ import { swarmQuery } from '../../products/docker/swarmFacts.ts'
 import {
   getLossNotePath,
   type ImageLoss,
-  listLossNoteQueries,
+  listLostImagesNoteQueries,
   LOSS_NOTE_FORMAT,
   type LossNote,
 } from '../../products/inventory/lossNote.ts'
@@ -49,7 +49,7 @@ export function readFactsAfresh(queries: readonly FactRef[], connection: Connect
   return readMissingFacts(queries, new Map(), [], connection)
 }
 
-export async function readKnownLoss(
+export async function readKnownImageLoss(
   topology: Topology,
   knownFacts: Facts,
   skippedHosts: readonly HostName[],
@@ -57,8 +57,8 @@ export async function readKnownLoss(
 ): Promise<KnownImageLoss> {
   const queries = listImageLossQueries(topology, knownFacts)
   const facts = await readMissingFacts(queries, knownFacts, skippedHosts, connection)
-  const recordedEarlier = { facts, loss: findNotedLoss(topology, facts) }
-  const signOfWipeNow = describeWipe(topology, facts)
+  const recordedEarlier = { facts, loss: findRecordedImageLoss(topology, facts) }
+  const signOfWipeNow = describeSignOfRegistryWipe(topology, facts)
   if (signOfWipeNow === undefined) return recordedEarlier
   return { facts, loss: buildDetectedImageLoss(topology, recordedEarlier, signOfWipeNow, connection) }
 }
@@ -70,9 +70,9 @@ export async function readRecordedImageLoss(
 ): Promise<KnownImageLoss> {
   const managersOfDtrSwarm = topology.dtr ? (topology.ucp?.managers ?? []) : []
   const queriesToMatchLossToSwarm = managersOfDtrSwarm.map(host => swarmQuery(host))
-  const queries = [...listLossNoteQueries(topology), ...queriesToMatchLossToSwarm]
+  const queries = [...listLostImagesNoteQueries(topology), ...queriesToMatchLossToSwarm]
   const facts = await readFactsAfresh(queries, connection)
-  return { facts, loss: findNotedLoss(topology, facts) }
+  return { facts, loss: findRecordedImageLoss(topology, facts) }
 }
 
 /** Describes a loss that was just seen. It keeps the date of one that is still open. */
@@ -91,7 +91,7 @@ export function buildDetectedImageLoss(
  * Brings the hosts' notes up to date before a run, which may push the test images anew and so hide a loss.
  * Ends the loss if the playbook accepts it.
  */
-export async function noteLossBeforeRun(
+export async function recordImageLossBeforeRun(
   topology: Topology,
   { loss, facts }: KnownImageLoss,
   connection: Connection,
@@ -107,26 +107,26 @@ export async function noteLossBeforeRun(
 }
 
 /** True if a run has nothing to add to the hosts' newest note. Some hosts may still lack a copy of it. */
-export function isLossNoted(topology: Topology, { loss, facts }: KnownImageLoss): boolean {
-  const noted = findNotedLoss(topology, facts)
+export function isImageLossRecorded(topology: Topology, { loss, facts }: KnownImageLoss): boolean {
+  const noted = findRecordedImageLoss(topology, facts)
   return !acceptsLostImages(topology) && canonicalJson(noted ?? null) === canonicalJson(loss ?? null)
 }
 
-/** Notes a loss like `noteLossBeforeRun`, unless another run has changed the notes while this one waited for the lock. */
-export async function noteLossUnlessOutdated(
+/** Notes a loss like `recordImageLossBeforeRun`, unless another run has changed the notes while this one waited for the lock. */
+export async function recordImageLossUnlessOutdated(
   topology: Topology,
   known: KnownImageLoss,
   connection: Connection,
   io: Io,
 ): Promise<void> {
   if (!known.loss) return
-  const queriesAnsweredBefore = listLossNoteQueries(topology).filter(
+  const queriesAnsweredBefore = listLostImagesNoteQueries(topology).filter(
     query => lookUpAnswer(query, known.facts) !== undefined,
   )
   const currentFacts = await readFactsAfresh(queriesAnsweredBefore, connection)
-  const getRecordRevision = (facts: Facts): number => findNewestLossNote(topology, facts)?.revision ?? 0
+  const getRecordRevision = (facts: Facts): number => findNewestImageLossNote(topology, facts)?.revision ?? 0
   const wasUpdatedByOtherRun = getRecordRevision(currentFacts) > getRecordRevision(known.facts)
-  if (!wasUpdatedByOtherRun) await noteLossBeforeRun(topology, known, connection, io)
+  if (!wasUpdatedByOtherRun) await recordImageLossBeforeRun(topology, known, connection, io)
 }
 
 /**
@@ -139,9 +139,9 @@ export async function writeImageLossRecord(
   loss: ImageLoss | undefined,
   connection: Connection,
   io: Io,
-  formerStorage = findNewestLossNote(topology, facts)?.formerStorage,
+  formerStorage = findNewestImageLossNote(topology, facts)?.formerStorage,
 ): Promise<void> {
-  const newestNote = findNewestLossNote(topology, facts)
+  const newestNote = findNewestImageLossNote(topology, facts)
   if (!newestNote && !loss && formerStorage === undefined) return
   const isUnchanged =
     canonicalJson(newestNote?.loss ?? null) === canonicalJson(loss ?? null) &&
@@ -153,7 +153,7 @@ export async function writeImageLossRecord(
     ...(loss && { loss }),
     ...(formerStorage !== undefined && { formerStorage }),
   }
-  const outdatedQueries = listLossNoteQueries(topology).filter(query => {
+  const outdatedQueries = listLostImagesNoteQueries(topology).filter(query => {
     const noteOfHost = lookUpAnswer(query, facts)
     return noteOfHost !== undefined && noteOfHost?.revision !== revision
   })

@@ -3,7 +3,7 @@ import { CommandError } from '../../adapters/terminal/exit.ts'
 import { insertPlaybookPath } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { getSandbox } from '../../adapters/terminal/sandbox.ts'
-import { rememberSetValues, getSetValues } from '../../adapters/terminal/setValues.ts'
+import { rememberSetValues, getSetFlagAssignments } from '../../adapters/terminal/setValues.ts'
 import { workingFolder } from '../../adapters/terminal/thisProcess.ts'
 import type { Edit } from '../../compile/repair.ts'
 import type { Finding } from '../../findings/finding.ts'
@@ -75,7 +75,7 @@ export async function loadValidPlaybook(
   only?: string,
 ): Promise<ValidPlaybook> {
   const path = resolve(io.cwd, file)
-  const set = io.set !== undefined && io.set.length > 0 ? io.set : getSetValues(path)
+  const set = io.set !== undefined && io.set.length > 0 ? io.set : getSetFlagAssignments(path)
   rememberSetValues(path, file, set)
   // TLS certificates are checked later, once the plan exists: a bad certificate matters only if the plan uses it.
   const loaded = await loadWithAllRules(rules =>
@@ -96,7 +96,10 @@ export async function loadValidPlaybook(
       ? { ...loaded.topology, ...additions }
       : loaded.topology
   if (hasErrors(diagnostics) || topology === undefined || digest === undefined || written === undefined) {
-    const environments = (await import('./environments.ts')).replaceBaseByEnvironments(file, io.cwd)
+    const environments = (await import('./environments.ts')).expandAbstractBaseToRunnablePlaybooks(
+      file,
+      io.cwd,
+    )
     if (!environments.includes(file))
       throw new CommandError(
         'invalid',

@@ -5,7 +5,7 @@ import { chooseRestoreOptions, listMissingData, type MissingData } from '../../d
 import { explainFailedTrial } from '../../diagnosis/soundBackups.ts'
 import { createFinding } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
-import { adviseOtherNode } from '../../procedures/apply/volumes/otherNode.ts'
+import { adviseConstraintForWorkingNode } from '../../procedures/apply/volumes/otherNode.ts'
 import type { Connection } from './hostSessions.ts'
 import type { ValidPlaybook } from './load.ts'
 import { listBackups, withLossFindingsFirst, withoutDamagedRestoreOption } from './restorable.ts'
@@ -54,7 +54,7 @@ function reportLoss(
 ): DataLossReport {
   const { part, path, code, symptom, volume, isUnseen, survivors, source, wanted, volumes } = loss
   const restore = `\`${formatCommand({ verb: 'restore', file, flags: { backup: source.name, volume: volumes } })}\``
-  const edit = isUnseen && volume && adviseOtherNode(topology, facts, volume)
+  const edit = isUnseen && volume && adviseConstraintForWorkingNode(topology, facts, volume)
   const help = survivors
     ? `${survivors}. Otherwise ${restore} goes back to the backup`
     : `${edit ? `${edit}; then ` : ''}${restore} brings it back`

@@ -18,7 +18,7 @@ export function applyMayFailFlag(playbook: ValidPlaybook, mayFail: number | unde
 }
 
 /** Applies only if `mayFail` allows all steps on the unreachable hosts to fail. */
-export function excludeTolerableUnreachable(observed: Observation): Observation {
+export function excludeUnreachableHostsThatMayFail(observed: Observation): Observation {
   const unreachable = [...observed.unreachable.keys()].sort()
   const stepsBoundToFail = observed.plan.steps.filter(step => {
     const onlyOrdersOtherSteps = step.barrier === true

@@ -2,7 +2,7 @@ import { CommandError } from '../../adapters/terminal/exit.ts'
 import { getOwn } from '../../plan/collections.ts'
 import { listInvolvedHosts } from '../../plan/namedHosts.ts'
 import { findClosestMatch, suggestName } from '../../plan/nearest.ts'
-import { keepsProducts, listMissingHosts } from '../../plan/only.ts'
+import { selectsUntaggedBuiltInSteps, listMissingHosts } from '../../plan/only.ts'
 import type { HostName, Plan } from '../../plan/step.ts'
 import type { StackSelection } from '../../playbook/stacks.ts'
 import type { StepSpec } from '../../playbook/steps.ts'
@@ -10,7 +10,7 @@ import type { SelectedScope, Topology } from '../../playbook/topology.ts'
 import { listStepEntries } from '../../steps/entries.ts'
 import { listTags, selectSteps, SPECIAL_TAGS } from '../../steps/selection.ts'
 import { resolveHostPattern } from './limitFlag.ts'
-import { listStackTerms, resolveStackTerm, selectStacks } from './onlyStacks.ts'
+import { mapStackAndServiceNamesToSelections, resolveStackTerm, selectStacks } from './onlyStacks.ts'
 
 /** The parsed `--only` flag: the selected hosts and steps, and the hosts that can be left out of the run. */
 export interface OnlySelection {
@@ -47,7 +47,7 @@ export async function parseOnlyFlag(text: string, topology: Topology): Promise<O
     ...(skippedTags.length > 0 && { skippedTags }),
   }
   const selected = selectSteps(topology.steps ?? [], selection)
-  const hasProducts = keepsProducts(selection)
+  const hasProducts = selectsUntaggedBuiltInSteps(selection)
   const stepHosts = new Set(hasProducts ? all : [...selected].flatMap(({ hosts }) => hosts))
   const wanted = all.filter(
     host => (named.size === 0 || named.has(host)) && limits.every(list => list.includes(host)),
@@ -222,7 +222,7 @@ function resolveOnlyTerm(word: string, topology: Topology): OnlyTerm {
   if (flag !== undefined) return { word, flag, value }
   const stack = resolveStackTerm(word, topology)
   if (stack !== undefined) return { word, stack }
-  const allNames = [...hostNames, ...names, ...listStackTerms(topology).keys()]
+  const allNames = [...hostNames, ...names, ...mapStackAndServiceNamesToSelections(topology).keys()]
   const candidates = kind === 'host' ? hostNames : kind === 'step' ? [...names] : allNames
   const subject =
     kind === 'host' ? 'no host and no role is' : kind === 'step' ? 'no step is' : 'nothing here is'

@@ -7,7 +7,7 @@ import type { StackSelection } from '../../playbook/stacks.ts'
 import type { SelectedScope, Topology } from '../../playbook/topology.ts'
 import { readDeclaredStack } from '../../products/stacks/declared.ts'
 
-export function listStackTerms(topology: Topology): ReadonlyMap<string, StackSelection> {
+export function mapStackAndServiceNamesToSelections(topology: Topology): ReadonlyMap<string, StackSelection> {
   const stacks = topology.stacks ?? []
   const singleServices = stacks.flatMap(stack =>
     readDeclaredStack(topology, stack).services.map(
@@ -21,7 +21,7 @@ export function listStackTerms(topology: Topology): ReadonlyMap<string, StackSel
 /** Resolves a term such as `shop@7`. The prefix `stack:` is for a name that a host, role or step has too. */
 export function resolveStackTerm(term: string, topology: Topology): StackSelection | undefined {
   const [, name = '', release] = /^(?:stack:)?(.*?)(?:@([1-9]\d*|previous))?$/.exec(term) ?? []
-  const selection = listStackTerms(topology).get(name)
+  const selection = mapStackAndServiceNamesToSelections(topology).get(name)
   if (selection === undefined || release === undefined) return selection
   if (selection.services)
     throw new CommandError(

@@ -1,4 +1,4 @@
-import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
+import { fetchAndMaskSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { insertPlaybookPath } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
@@ -8,7 +8,7 @@ import { listRecordHosts, listRecordQueries } from '../../diagnosis/record.ts'
 import type { PinnedHostKeys } from '../../hosts/login/pins.ts'
 import type { Unreachable } from '../../hosts/session.ts'
 import type { FactRef } from '../../plan/step.ts'
-import { listHostsRemovedBy } from '../../procedures/removals.ts'
+import { listLostHostsRemovedBySteps } from '../../procedures/removals.ts'
 import { openSessions, type Sessions, type Runtime } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { prefixWithHost } from '../../views/layout.ts'
@@ -19,7 +19,7 @@ import { excludeHosts } from './excludeHosts.ts'
 import { checkWipedVolumeHostsAboutToJoin } from './emptyVolumeHosts.ts'
 import { warnOfVolumesOnRemovedNodes } from './givenUpVolumes.ts'
 import type { Connection } from './hostSessions.ts'
-import { readKnownLoss } from './knownLoss.ts'
+import { readKnownImageLoss } from './knownLoss.ts'
 import { addLostDataItems } from './lostDataItems.ts'
 import type { ValidPlaybook } from './load.ts'
 import { addPlaybookFindings } from './playbookFindings.ts'
@@ -91,7 +91,7 @@ export async function readHosts(
   // Only the hosts' answers tell whether a step needs the unlock key.
   const unlockKey = access === 'change' && getClusterSpec(topology)?.unlockKey
   const secretsReadOnDemand = unlockKey ? [unlockKey.secret] : []
-  const secret = await fetchSecrets(secretReferences, { env: io.env, folder }, secretsReadOnDemand)
+  const secret = await fetchAndMaskSecrets(secretReferences, { env: io.env, folder }, secretsReadOnDemand)
   const isHurried = isUrgent && !playbook.hasOwnConnectTimeout
   const ssh = {
     ...topology.ssh,
@@ -141,7 +141,7 @@ export async function guardPlan(
   const { topology, without } = playbook
   const givenUp =
     purpose === 'recover'
-      ? listHostsRemovedBy(observation.plan.steps, without, topology, observation.facts)
+      ? listLostHostsRemovedBySteps(observation.plan.steps, without, topology, observation.facts)
       : []
   const safe = addSafetyFindings({ ...observation, givenUp }, without, topology, isApplyOrConverge)
   const skipped = [...without, ...observation.unreachable.keys()]
@@ -150,7 +150,7 @@ export async function guardPlan(
   const knownLoss =
     purpose === 'migrate' || purpose === 'start' || !hasAllProducts
       ? undefined
-      : await readKnownLoss(topology, observation.facts, skipped, connection)
+      : await readKnownImageLoss(topology, observation.facts, skipped, connection)
   const guarded = { ...addPlaybookFindings(safe, playbook, secret), ...(knownLoss && { knownLoss }) }
   const withLoss =
     hasAllProducts && MAY_HIDE_LOSS.includes(purpose)

@@ -1,4 +1,4 @@
-import { fetchSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
+import { fetchAndMaskSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
 import { openStore } from '../../adapters/stores/open.ts'
 import { type BackupSummary, listBackupSummaries } from '../../adapters/stores/backupSets.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
@@ -7,7 +7,12 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { downgradeAcceptedFindings, isRefusal, isAccepted } from '../../compile/accept.ts'
 import type { DataState } from '../../diagnosis/diagnosis.ts'
 import { acceptsLostImages } from '../../diagnosis/imageLoss.ts'
-import { type Loss, listLossQueries, findLosses, wouldHideLoss } from '../../diagnosis/loss.ts'
+import {
+  type Loss,
+  listQueriesToDetectRegistryLoss,
+  findLosses,
+  wouldHideLoss,
+} from '../../diagnosis/loss.ts'
 import {
   chooseBackupWithNewestTags,
   explainDamage,
@@ -29,7 +34,7 @@ import {
   warnOfInstallAfterReset,
   warnOfLostImages,
 } from '../../procedures/backup/lossFindings.ts'
-import { wasResetSince } from '../../procedures/backup/resetNote.ts'
+import { wasClusterResetSinceBackup } from '../../procedures/backup/resetNote.ts'
 import { checkPlaybookFitsBackup } from '../../procedures/restore/findings.ts'
 import { checkRestoreStorage } from '../../procedures/restore/storage.ts'
 import type { BackupSet } from '../../products/backupSets/backupSet.ts'
@@ -53,7 +58,7 @@ async function findLossThatPlanWouldHide(
   )
   if (topology.backup === undefined || runsElsewhere) return undefined
   const skipped = [...without, ...observation.unreachable.keys()]
-  const queries = listLossQueries(topology, observation.facts)
+  const queries = listQueriesToDetectRegistryLoss(topology, observation.facts)
   const knownFacts = observation.knownLoss?.facts ?? observation.facts
   const facts = await readMissingFacts(queries, knownFacts, skipped, connection)
   const losses = findLosses({ topology, facts, lost: without }).filter(loss =>
@@ -134,7 +139,7 @@ export async function listBackups(
     if (backupStore) return await listBackupSummaries(backupStore)
     // Listing backups decrypts nothing, so only the S3 credentials are read, not the decryption key.
     const references = listSecretReferences('s3' in address ? address.s3 : [])
-    const secret = await fetchSecrets(references, { env, folder })
+    const secret = await fetchAndMaskSecrets(references, { env, folder })
     return await listBackupSummaries(openStore(address, { folder, secret, sessions, env, reportBadFile }))
   } catch (error) {
     if (error instanceof CommandError && error.exit !== 'unanswered') throw error
@@ -202,7 +207,8 @@ function reportLossAndItsBackup(
     withoutDamagedRestoreOption({ data, source: newest, finding: report }, file),
   )
   const isUninstalled = loss.part === 'cluster' || listRegistryAccesses(topology, facts).length === 0
-  if (loss.part === 'dtr' || !isUninstalled || !wasResetSince(topology, facts, newest.name)) return restorable
+  if (loss.part === 'dtr' || !isUninstalled || !wasClusterResetSinceBackup(topology, facts, newest.name))
+    return restorable
   // A reset leaves the storage alone, so it does not explain an empty one. `apply` goes on, and `status` advises the backup.
   const finding = warnOfInstallAfterReset(loss, newest.name)
   return loss.isStorageEmptied ? { ...restorable, finding } : { finding, data: INTACT }

@@ -5,7 +5,7 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { means } from '../../findings/finding.ts'
 import type { HostName } from '../../plan/step.ts'
-import { listHostsRemovedBy } from '../../procedures/removals.ts'
+import { listLostHostsRemovedBySteps } from '../../procedures/removals.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { wrapText } from '../../views/layout.ts'
 import { listPendingSteps } from '../../views/overview.ts'
@@ -47,7 +47,12 @@ export async function requireConsent(
   if (report && countPendingSteps(report) === 0) return
   const removedHosts =
     report && stage.repair.verb === 'recover'
-      ? listHostsRemovedBy(listPendingSteps(report), report.plan.without?.hosts ?? [], topology, report.facts)
+      ? listLostHostsRemovedBySteps(
+          listPendingSteps(report),
+          report.plan.without?.hosts ?? [],
+          topology,
+          report.facts,
+        )
       : []
   const current = { ...stage, givesUp: [...(stage.givesUp ?? []), ...removedHosts] }
   const stages = !io.interactive && needsConsentToLoss(current, consent) ? [current, ...foreseen] : [current]

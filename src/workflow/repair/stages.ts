@@ -1,5 +1,5 @@
 /** Turns the advice of `status` into the stages of a repair, and decides which of them is next. */
-import { isStage, type Repair } from '../../compile/repair.ts'
+import { isRunByRepairCommand, type Repair } from '../../compile/repair.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Advice, StatusReport } from '../../views/status.ts'
 
@@ -8,12 +8,12 @@ export interface Stage extends Pick<Advice, 'say' | 'givesUp'> {
 }
 
 /** Most stages of one repair. The longest known way back has five. */
-export const MOST_STAGES = 12
+export const MAX_REPAIR_STAGES = 12
 
 /** Lists the stages that would be accepted now, most urgent first. */
-export function listStages(report: StatusReport): readonly Stage[] {
+export function listRepairStages(report: StatusReport): readonly Stage[] {
   const automaticRepairs = report.advice.flatMap(({ repair, ...advice }) => {
-    const canRunAutomatically = repair !== undefined && isStage(repair)
+    const canRunAutomatically = repair !== undefined && isRunByRepairCommand(repair)
     return canRunAutomatically ? { ...advice, repair } : []
   })
   return automaticRepairs.length > 0 ? automaticRepairs : planClosingOfUnfinishedApply(report)
@@ -22,7 +22,7 @@ export function listStages(report: StatusReport): readonly Stage[] {
 /** Lists the first stage, and the later ones that cost a host or data. Other recipes mostly have nothing left to do by then. */
 export function listForeseenStages(report: StatusReport): readonly Stage[] {
   const isCostly = ({ repair, givesUp }: Stage): boolean => repair.verb !== 'recover' || givesUp !== undefined
-  return listStages(report).filter((stage, i) => i === 0 || isCostly(stage))
+  return listRepairStages(report).filter((stage, i) => i === 0 || isCostly(stage))
 }
 
 /** Abandons an unfinished `apply`, whose rest may change healthy members. */
@@ -44,7 +44,7 @@ export function identifyAttempt({ repair }: Stage, { verdict, health, drift, run
 }
 
 /** Identifies a stage that has failed. A restore may be tried again once it has brought some data back. */
-export function identifySetback({ repair }: Stage, { data }: StatusReport): string {
+export function identifyFailedStage({ repair }: Stage, { data }: StatusReport): string {
   return JSON.stringify([repair, repair.verb === 'restore' && data.map(({ state }) => state)])
 }
 

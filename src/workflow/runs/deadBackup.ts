@@ -8,7 +8,7 @@ import { replayJournal } from './openCommands.ts'
 import { listRunIds, loadRun, type StoredRun } from './runFolder.ts'
 
 /** Returns the dead backup behind a refused lock, if its journal here shows that it has left nothing stopped. */
-export function findDeadBackup(error: unknown, { name, backup }: Topology, runsDir: string) {
+export function findDeadBackupSafeToTakeOver(error: unknown, { name, backup }: Topology, runsDir: string) {
   const { holder, state } = error instanceof HostLocked ? error.lease : {}
   if (holder?.name !== name || !listRunIds(runsDir).includes(holder.run)) return undefined
   const run = loadRun(runsDir, holder.run)

@@ -21,7 +21,7 @@ export function describeCleanup(rawPlan: Plan, run: Run): readonly string[] {
 }
 
 /** Names the commands that remove what an abandoned trial has left: its copy of a service, which goes on running, and its files. */
-export function describeTrialLeftovers(rawPlan: Plan, run: Run): readonly string[] {
+export function adviseCleanupOfRestoreTrial(rawPlan: Plan, run: Run): readonly string[] {
   const { steps } = findDueCleanup(escapePlanForDisplay(rawPlan), run)
   const discards = steps.filter(({ kind }) => kind === 'volume.discard')
   const scriptCalls = discards.flatMap(step => step.run).filter(op => 'exec' in op)

@@ -10,7 +10,11 @@ import { parseStored, type StoredKind } from '../../plan/stored.ts'
 import type { Event } from '../../run/event.ts'
 import { applyEvents, createRunState } from '../../run/fold.ts'
 import { readLeases } from '../../run/leaseState.ts'
-import { downloadRunFile, isPartlyUploaded, listRunsStoredOnHost } from '../../run/replicate.ts'
+import {
+  downloadRunFile,
+  wasJsonUploadCutOffBetweenChunks,
+  listRunsStoredOnHost,
+} from '../../run/replicate.ts'
 import type { Sessions } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { openHostSessions } from '../observe/hostSessions.ts'
@@ -96,7 +100,7 @@ function parseAndValidateRun(id: string, { plan: planFile, run: runFile, journal
   const parse = (part: string, kind: StoredKind, text: string): unknown => {
     const { content, problem } = parseStored(kind, text, MAX_RUN_CHARACTERS)
     if (problem === undefined) return content
-    if (part === 'plan' && isPartlyUploaded(planFile))
+    if (part === 'plan' && wasJsonUploadCutOffBetweenChunks(planFile))
       throw new IncompleteCopy('the upload of its plan has not finished')
     throw new Error(`its ${part} ${problem}`)
   }

@@ -5,7 +5,7 @@ import type { Step } from '../../plan/step.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { findDownloadedFile } from '../../products/backupSets/snapshot.ts'
 import type { Connection } from '../observe/hostSessions.ts'
-import { noteLossBeforeRun, readKnownLoss } from '../observe/knownLoss.ts'
+import { recordImageLossBeforeRun, readKnownImageLoss } from '../observe/knownLoss.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import { readHosts } from '../observe/readHosts.ts'
 import type { Observation } from '../observe/observation.ts'
@@ -60,15 +60,19 @@ export async function explainLostData(
 }
 
 /** Notes a wipe of the open-source registry's storage, whose test images the rest of the run may push anew. */
-export async function noteLossBeforeResume(run: StoredRun, connection: Connection, io: Io): Promise<void> {
+export async function recordRegistryWipeBeforeResume(
+  run: StoredRun,
+  connection: Connection,
+  io: Io,
+): Promise<void> {
   const mayRefillWipedRegistry = listUnfinishedSteps(run).some(({ kind }) => kind.startsWith('registry.'))
   const isMigrationToNewRegistry = run.origin.by?.verb === 'migrate'
   if (!mayRefillWipedRegistry || isMigrationToNewRegistry) return
   const playbook = await tryLoadPlaybookOfRun(run, io)
   if (!playbook) return
   const { topology, without: skippedHosts } = playbook
-  const imageLoss = await readKnownLoss(topology, new Map(), skippedHosts, connection)
-  await noteLossBeforeRun(topology, imageLoss, connection, io)
+  const imageLoss = await readKnownImageLoss(topology, new Map(), skippedHosts, connection)
+  await recordImageLossBeforeRun(topology, imageLoss, connection, io)
 }
 
 async function observeOnce(playbook: ValidPlaybook, io: Io): Promise<Observation> {

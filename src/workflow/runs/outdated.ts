@@ -221,7 +221,7 @@ export function createNextCommandSuggesterForFailedRun(
 }
 
 /** Returns a function that consults the remedies after a failure that has left a quorum in doubt, or nothing but `status` to type. */
-export function createClusterAdviser(startedRun: StartedRun, consultRemedies: ConsultRemedies | undefined) {
+export function createFailedRunAdviser(startedRun: StartedRun, consultRemedies: ConsultRemedies | undefined) {
   return async (report: RunReport): Promise<readonly string[] | undefined> => {
     const { run, quorums = {}, next: suggestedCommand } = report
     const isRollback = startedRun.plan.steps.some(isUndo)

@@ -301,7 +301,9 @@ async function maskPlanSecrets({ plan, runtime, io }: JournaledRun): Promise<Red
   const others = [...printable].filter(reference => !needed.includes(reference))
   // A run does not stop at a prompt for a secret that it does not need.
   const prompts = others.filter(reference => reference.startsWith('prompt:'))
-  const failed = await runtime.readSecretsToMask?.(others.filter(reference => !prompts.includes(reference)))
+  const failed = await runtime.maskSecretsAndListUnreadable?.(
+    others.filter(reference => !prompts.includes(reference)),
+  )
   const unread = [...(failed ?? []), ...prompts]
   if (unread.length === 0) return runtime.redact
   io.err(`${unread.join(', ')} cannot be read, and so not masked: what a dump or load prints is withheld\n`)

@@ -2,7 +2,7 @@
 import { connect, type Socket } from 'node:net'
 import { type ExitName, CommandError } from '../../adapters/terminal/exit.ts'
 import { loadReadline } from '../../adapters/terminal/nodeModules.ts'
-import { withControlSocket } from '../../adapters/terminal/sandbox.ts'
+import { withShortControlSocketPath } from '../../adapters/terminal/sandbox.ts'
 import { errorMessage } from '../../hosts/errors.ts'
 
 type Handlers = { readonly [name: string]: (argument: never) => unknown }
@@ -70,7 +70,7 @@ export function exchangeCalls<Remote extends Handlers>(socket: Socket, handlers:
 /** Connects to a sandbox's server. Returns undefined if none runs. */
 export function connectToServer(folder: string): Promise<Socket | undefined> {
   return new Promise(resolve => {
-    const socket = withControlSocket(folder, path => connect(path))
+    const socket = withShortControlSocketPath(folder, path => connect(path))
     socket.once('connect', () => resolve(socket)).once('error', () => resolve(undefined))
   })
 }

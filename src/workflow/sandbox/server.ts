@@ -6,7 +6,7 @@ import { createServer } from 'node:net'
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { describeVersion } from '../../adapters/terminal/package.ts'
-import { withControlSocket } from '../../adapters/terminal/sandbox.ts'
+import { withShortControlSocketPath } from '../../adapters/terminal/sandbox.ts'
 import { createSteadyClock } from '../../adapters/terminal/steadyClock.ts'
 import type { Connect } from '../../hosts/session.ts'
 import { resultWithinTimeout } from '../../hosts/timeout.ts'
@@ -70,7 +70,7 @@ export async function serveSandbox(
   let isAsking = false
   const findSocket = (): number | undefined => {
     try {
-      return withControlSocket(folder, path => statSync(path).ino)
+      return withShortControlSocketPath(folder, path => statSync(path).ino)
     } catch {
       return undefined
     }
@@ -92,7 +92,7 @@ export async function serveSandbox(
     commands.set(call, {})
     socket.on('close', () => commands.delete(call))
   }).unref()
-  withControlSocket(folder, path => {
+  withShortControlSocketPath(folder, path => {
     rmSync(path, { force: true })
     listener.listen(path)
   })
@@ -219,7 +219,7 @@ function createHandlers(
     /** Saves the state and removes the socket, on which the server ends. */
     stop() {
       save()
-      withControlSocket(folder, path => rmSync(path, { force: true }))
+      withShortControlSocketPath(folder, path => rmSync(path, { force: true }))
     },
   }
   const close = () => Promise.all([...servers.values()].map(async server => (await server).close()))

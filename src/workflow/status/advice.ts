@@ -1,5 +1,5 @@
 import { formatCommand, insertPlaybookPath } from '../../adapters/terminal/formatCommand.ts'
-import { type Edit, isStage } from '../../compile/repair.ts'
+import { type Edit, isRunByRepairCommand } from '../../compile/repair.ts'
 import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
 import type { RecipeName } from '../../diagnosis/recipeName.ts'
 import {
@@ -15,7 +15,10 @@ import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
 import { getOrCompute } from '../../plan/cached.ts'
 import { comesFromPlaybook } from '../../plan/only.ts'
 import type { HostName } from '../../plan/step.ts'
-import { adviseOtherNode, listVolumesOnHosts } from '../../procedures/apply/volumes/otherNode.ts'
+import {
+  adviseConstraintForWorkingNode,
+  listVolumesOnHosts,
+} from '../../procedures/apply/volumes/otherNode.ts'
 import { findApplicableRecoveryRecipes, findRecipeByName } from '../../procedures/recover/recipes.ts'
 import { groupBy } from '../../views/lists.ts'
 import type { Advice, ReportedFinding } from '../../views/status.ts'
@@ -198,7 +201,7 @@ function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, context: AdviceCon
     say: insertPlaybookPath([remedy.say(diagnosis), ...ofVolumes].join('. '), file),
     next: repair ? listCommandsOfRepair(repair, diagnosis, file, assignments).map(formatCommand) : [],
     ...(repair && { repair }),
-    ...(repair && isStage(repair) && { isRepair: true }),
+    ...(repair && isRunByRepairCommand(repair) && { isRepair: true }),
     ...(remedy.givesUp && hostsToGiveUp.length > 0 && { givesUp: hostsToGiveUp }),
   }
 }
@@ -227,7 +230,7 @@ function adviseOnFirstVolumeOfLostHosts(
   const volumesInBackup = data.is === 'lost' && 'set' in data.wayBack ? data.wayBack.volumes : undefined
   const isBackedUp = volumesInBackup?.includes(first.volume.name)
   if (!isBackedUp) return [`${locationSentence}, so keep that disk`]
-  const howToMoveVolume = adviseOtherNode(playbook.topology, facts, first.volume)
+  const howToMoveVolume = adviseConstraintForWorkingNode(playbook.topology, facts, first.volume)
   return [
     locationSentence,
     ...(howToMoveVolume ? [`To get it back, ${howToMoveVolume}`] : []),

@@ -9,7 +9,7 @@ import { groupBy } from '../../views/lists.ts'
 import {
   type Advice,
   type Cause,
-  chooseAdvice,
+  chooseAdviceToShow,
   type MachineReport,
   type ReportedFinding,
 } from '../../views/status.ts'
@@ -56,7 +56,7 @@ function chooseProblems(
   const errors = findings.filter(({ severity }) => severity === 'error')
   const losses = context.losses.map(({ finding }) => finding)
   const lossCodes: readonly string[] = [IMAGES_LOST, ...losses.map(({ code }) => code)]
-  const advisedCommands = chooseAdvice(advice).flatMap(({ next }) => next)
+  const advisedCommands = chooseAdviceToShow(advice).flatMap(({ next }) => next)
   const isAdvised = ({ code }: ReportedFinding) => advisedCommands.some(command => command.endsWith(code))
   const repeatsLoss = ({ text }: Problem) => losses.some(({ message }) => message.startsWith(text))
   const causes = [

@@ -12,7 +12,7 @@ import { findRecipeByName, doesRecipeFit } from '../../procedures/recover/recipe
 import { productsForRestore } from '../../procedures/restore/products.ts'
 import { isSetName } from '../../products/backupSets/backupSet.ts'
 import { isWaitOnlyStep } from '../../run/waitFor.ts'
-import { chooseStartRecipe } from '../apply/startClusterThenRun.ts'
+import { chooseRecipeToStartStoppedCluster } from '../apply/startClusterThenRun.ts'
 import { describeRestoreSource } from '../backups/backups.ts'
 import { indexFactDefinitions } from '../observe/connect.ts'
 import { excludeUnneededUnreachable } from '../observe/excludeHosts.ts'
@@ -44,7 +44,7 @@ export async function forecastRepair(repair: Repair, context: StatusContext): Pr
         const pruning = { ...context, playbook: pruningPlaybook }
         return judgePlan(await planAgain(pruning, products, 'apply', silent))
       }
-      const starter = chooseStartRecipe({ topology, facts: observation.facts, lost: silent })
+      const starter = chooseRecipeToStartStoppedCluster({ topology, facts: observation.facts, lost: silent })
       if (starter) return judgePlan(await planAgain(context, starter.products(silent), 'start', silent))
       const isPlanned = !isConverge && silent.length === 0
       const planned = isPlanned

@@ -2,7 +2,7 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { diagnose } from '../../diagnosis/diagnose.ts'
 import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
 import { findAgreedRecord, listRecordHosts, listRecordQueries } from '../../diagnosis/record.ts'
-import { listClashingRegistryKeys } from '../../diagnosis/runningValues.ts'
+import { listEditsThatBlockNewRegistryHosts } from '../../diagnosis/runningValues.ts'
 import type { Unreachable } from '../../hosts/session.ts'
 import { factKey } from '../../plan/fact.ts'
 import { forecastPlan } from '../../plan/forecast.ts'
@@ -104,7 +104,7 @@ export async function observeCluster(
   const isInstalling = record?.begun !== undefined && !record.applied
   // Only the baseline's own plan asks the members that an edit has dropped about their secret.
   const hasClash =
-    observation !== asWritten && listClashingRegistryKeys(topology, observation.facts).length > 0
+    observation !== asWritten && listEditsThatBlockNewRegistryHosts(topology, observation.facts).length > 0
   const diagnosis = diagnose(
     { topology, facts, lost: lostHosts },
     {

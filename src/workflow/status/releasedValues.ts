@@ -1,6 +1,6 @@
 // `status` plans with the values of the present releases, but a plain `apply` would deploy those of the playbook.
 import { getOwn } from '../../plan/collections.ts'
-import { listReleasedVariables } from '../../procedures/apply/stacks/preservedValues.ts'
+import { listVariablesThatApplyWouldReset } from '../../procedures/apply/stacks/preservedValues.ts'
 import { observeStacks } from '../../procedures/apply/stacks/observation.ts'
 import type { StatusContext } from './observeCluster.ts'
 
@@ -12,7 +12,7 @@ export function listSetFlagsToKeepDeployedValues({
   const assignments = new Set<string>()
   const stacks = observeStacks(playbook.topology, observation.facts)
   for (const { written: stack, present: release } of stacks)
-    for (const variable of listReleasedVariables(stack, release)) {
+    for (const variable of listVariablesThatApplyWouldReset(stack, release)) {
       const setFlagsOfRelease = getOwn(release?.given ?? {}, variable)
       const otherReleases = stacks.filter(other => other.written !== stack).map(({ present }) => present)
       const valuesInOtherStacks = otherReleases.flatMap(other => Object.values(other?.variables ?? {}))
@@ -31,6 +31,6 @@ export function couldApplyRevertDeployedValues({ playbook, observation }: Status
   return stacks.some(({ written: declaredStack, releases, present: deployedRelease }) => {
     const areReleasesUnknown = !releases
     if (areReleasesUnknown) return Object.keys(declaredStack.variables).length > 0
-    return listReleasedVariables(declaredStack, deployedRelease).length > 0
+    return listVariablesThatApplyWouldReset(declaredStack, deployedRelease).length > 0
   })
 }

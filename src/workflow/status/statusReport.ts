@@ -15,7 +15,7 @@ import { describeCaveat } from '../../products/backupSets/assessment.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import {
   type Advice,
-  chooseAdvice,
+  chooseAdviceToShow,
   getMachineState,
   type MachineReport,
   type OverdueDrill,
@@ -73,7 +73,7 @@ export async function reportStatus(
     runOrClusterAdvice.advice.length === 0 && verdict === 'ok'
       ? adviseDrill(overdue)
       : runOrClusterAdvice.advice
-  const adviceText = chooseAdvice(advice).map(quoteAdvice).join('; ')
+  const adviceText = chooseAdviceToShow(advice).map(quoteAdvice).join('; ')
   return {
     ...machines,
     ...runOrClusterAdvice,

@@ -6,10 +6,10 @@ import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { RUNS_DIR } from '../../adapters/terminal/options.ts'
-import { isStage } from '../../compile/repair.ts'
+import { isRunByRepairCommand } from '../../compile/repair.ts'
 import { lockableHosts } from '../../compile/usedHosts.ts'
 import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
-import { explainWhyRestIsOutdated } from '../../diagnosis/restOfRun.ts'
+import { explainWhyRunShouldNotResume } from '../../diagnosis/restOfRun.ts'
 import {
   adviseOnRun,
   judgeRun,
@@ -122,7 +122,7 @@ export async function readRunState(context: RunContext, io: Io): Promise<Unfinis
   const windUp = (command: AdvisedCommand | undefined): Omit<Advice, 'say'> => {
     if (!command) return { next: [] }
     const repair = { verb: 'windUp', command, by: evidence.by ?? 'apply' } as const
-    return { next: [formatCommand(command)], repair, ...(isStage(repair) && { isRepair: true }) }
+    return { next: [formatCommand(command)], repair, ...(isRunByRepairCommand(repair) && { isRepair: true }) }
   }
   const advice: Advice[] = [{ say: sanitizeOutput(say), ...windUp(adviseOnRun(state, address)) }]
   // The first sentence names `abandon` already, and a script that takes the first command must give up no run.
@@ -314,7 +314,7 @@ async function addVerdictOfNewPlan(
   const rest = getRestOfRun(run, replayJournal(run))
   return {
     ...evidence,
-    blocked: evidence.blocked ?? explainWhyRestIsOutdated(rest, replanned?.newPlan, context.diagnosis),
+    blocked: evidence.blocked ?? explainWhyRunShouldNotResume(rest, replanned?.newPlan, context.diagnosis),
     isNewPlanAccepted: replanned?.isAccepted,
   }
 }

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, expect, it } from 'vitest'
-import { fetchSecrets } from '../../../src/adapters/secrets/secrets.ts'
+import { fetchAndMaskSecrets } from '../../../src/adapters/secrets/secrets.ts'
 import { forgetKnownSecrets, maskKnownSecrets } from '../../../src/run/redact.ts'
 import { addRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import type { SimulationOptions } from '../../support/simulatedCluster.ts'
@@ -34,7 +34,7 @@ function readJournals(folder: string): string {
 }
 
 it('masks a secret because it was read', async () => {
-  await fetchSecrets(['env:HOOK'], { env: { HOOK: 'only-read-once' }, folder: '.' })
+  await fetchAndMaskSecrets(['env:HOOK'], { env: { HOOK: 'only-read-once' }, folder: '.' })
   expect(maskKnownSecrets('cannot reach only-read-once')).toBe('cannot reach ‹masked›')
 })
 

@@ -6,7 +6,7 @@ import { extractSetOptions } from '../../../src/cli/setOptions.ts'
 import { createBareSimulation } from '../../../src/os/bareHost.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../src/simulator/simulation.ts'
-import { chooseAdvice, type StatusReport } from '../../../src/views/status.ts'
+import { chooseAdviceToShow, type StatusReport } from '../../../src/views/status.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { connectSimulatedCluster, type SimulationOptions } from '../../support/simulatedCluster.ts'
 import { exits, CommandError } from '../../../src/adapters/terminal/exit.ts'
@@ -124,7 +124,7 @@ async function openSite(
       const { advice } = JSON.parse(
         (await site.type(`runbook status ${name}.yml --json`)).stdout,
       ) as StatusReport
-      return chooseAdvice(advice).flatMap(({ next }) => next)
+      return chooseAdviceToShow(advice).flatMap(({ next }) => next)
     },
     reinstall(hosts) {
       const bare = createBareSimulation(topology).hosts

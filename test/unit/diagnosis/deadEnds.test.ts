@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { findDtrReplicaDeadEnd } from '../../../src/diagnosis/deadEnds.ts'
+import { explainWhyDtrReplicaWillNeverServe } from '../../../src/diagnosis/deadEnds.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import { dtrHelperContainerQuery, dtrReplicaQuery } from '../../../src/products/dtr/queries.ts'
@@ -16,5 +16,5 @@ it.each<[string, Json, Json, boolean]>([
     [factKey(dtrReplicaQuery({ host })), replicas],
     [factKey(dtrHelperContainerQuery({ host })), helper],
   ])
-  expect(findDtrReplicaDeadEnd(serves, facts, []) !== undefined).toBe(isDeadEnd)
+  expect(explainWhyDtrReplicaWillNeverServe(serves, facts, []) !== undefined).toBe(isDeadEnd)
 })

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import type { Diagnosis } from '../../../src/diagnosis/diagnosis.ts'
-import { explainWhyRestIsOutdated, type RestOfRun } from '../../../src/diagnosis/restOfRun.ts'
+import { explainWhyRunShouldNotResume, type RestOfRun } from '../../../src/diagnosis/restOfRun.ts'
 import { stepDefaults } from '../../../src/os/steps.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Plan, Step } from '../../../src/plan/step.ts'
@@ -67,7 +67,7 @@ it.each<[string, Case, string]>([
   const plan = { steps: [...added, changed, installer], quorums: [] } as unknown as Plan
   const facts = new Map(plan.steps.flatMap(({ goal }) => goal.map(check => [factKey(check), false])))
   const healthy = { swarm: 'healthy', enginesToStart: [], data: { is: 'intact' }, isVolumeLost: false }
-  const why = explainWhyRestIsOutdated(rest, { plan, facts, refusal }, {
+  const why = explainWhyRunShouldNotResume(rest, { plan, facts, refusal }, {
     ...healthy,
     ...diagnosis,
   } as Diagnosis)

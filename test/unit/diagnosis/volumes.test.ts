@@ -6,7 +6,7 @@ import type { Json } from '../../../src/plan/step.ts'
 import {
   type Copy,
   type VolumeHostRecord,
-  usesQuery,
+  volumeUsageQuery,
   volumeCopiesQuery,
 } from '../../../src/products/volumes/facts.ts'
 import { example } from '../products/dtr/onSimulator.ts'
@@ -22,7 +22,7 @@ const restoredAt = (born: number) => ({ born, isRestored: true as const })
 
 function observe(home: VolumeHostRecord | null, copies: Copies, runsOn: readonly string[] = []) {
   const facts = new Map<string, Json>()
-  facts.set(factKey(usesQuery(topology, 'm1')), { volumes: { [name]: { home, runsOn } }, held: [] })
+  facts.set(factKey(volumeUsageQuery(topology, 'm1')), { volumes: { [name]: { home, runsOn } }, held: [] })
   for (const host of Object.keys(topology.hosts)) {
     const copy = copies[host]
     const key = factKey(volumeCopiesQuery(topology, host))

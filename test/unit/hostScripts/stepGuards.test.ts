@@ -4,7 +4,7 @@ import { showValue } from '../../../src/plan/show.ts'
 import type { Op } from '../../../src/plan/step.ts'
 import type { CustomService, ServiceMember } from '../../../src/products/customServices/declared.ts'
 import { buildHandOverOps } from '../../../src/products/customServices/handOver.ts'
-import { buildNoteOp, NOTES_DIR } from '../../../src/products/customServices/identity.ts'
+import { buildRecordClusterIdOp, NOTES_DIR } from '../../../src/products/customServices/identity.ts'
 import { draftAuthorizedKeys } from '../../../src/steps/kinds/authorizedKeys.ts'
 import { buildFetchOp } from '../../../src/steps/kinds/download.ts'
 import { EDIT_LINES_SCRIPT } from '../../../src/steps/kinds/editScript.ts'
@@ -118,7 +118,7 @@ tryCases('a hand-over', { hand_over: handOver, patient }, 'touch leads; stub sys
 })
 
 const clusterId = createHash('sha256').update('ours').digest('hex').slice(0, 12)
-tryCases("a member's identity", { note: toShell(buildNoteOp(service, member, clusterId)) }, '', {
+tryCases("a member's identity", { note: toShell(buildRecordClusterIdOp(service, member, clusterId)) }, '', {
   'is noted only if it is that of the others': `put cluster theirs; ends 1 note; gone ${NOTES_DIR}/db
 put cluster ours; note; grep -q ${clusterId} ${NOTES_DIR}/db`,
   'is not read from a command that fails': `stub cat 'echo ours; false'; ends 1 note; says 'fails on this member'`,

@@ -9,7 +9,7 @@ import { listCustomServices } from '../../../src/products/customServices/declare
 import {
   commandResultQuery,
   healthQuery,
-  listReplyQueries,
+  listCommandResultQueries,
 } from '../../../src/products/customServices/facts.ts'
 import { identityQuery } from '../../../src/products/customServices/identity.ts'
 import { checkCustomServices } from '../../../src/products/customServices/rules.ts'
@@ -44,7 +44,7 @@ function observe(first: { id?: Json; leader?: Json; client?: Json }) {
     facts.set(factKey(healthQuery(service, member)), { unit: 'running', healthy: true })
     facts.set(factKey(identityQuery(service, member)), id ?? { id: 'ours', hasId: true })
     facts.set(
-      factKey(listReplyQueries(service, 'leader')[i] ?? expect.unreachable()),
+      factKey(listCommandResultQueries(service, 'leader')[i] ?? expect.unreachable()),
       leader ?? { passes: false },
     )
     facts.set(factKey(commandResultQuery(service, member, 'client.read')), client ?? { passes: true })

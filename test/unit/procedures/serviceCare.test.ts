@@ -1,10 +1,13 @@
 import { expect, it } from 'vitest'
 import type { Step } from '../../../src/plan/step.ts'
-import { type ServiceCare, withTasksMovedFirst } from '../../../src/procedures/apply/stacks/serviceCare.ts'
+import {
+  type ServiceEvacuation,
+  withTasksMovedFirst,
+} from '../../../src/procedures/apply/stacks/serviceCare.ts'
 import { placeServicesStep } from '../../../src/procedures/customSteps/swarmServices.ts'
 
 it('a restart and its rollback begin once the tasks have left, and pins go once all tasks run', () => {
-  const care = { manager: 'm1', args: { stacks: ['shop'] }, moving: [] } as unknown as ServiceCare
+  const care = { manager: 'm1', args: { stacks: ['shop'] }, moving: [] } as unknown as ServiceEvacuation
   const step = {
     host: 'w1',
     run: [{ ask: 'restart' }],

@@ -5,7 +5,7 @@ import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import { parseIpBytes, isSameIp } from '../../../plan/ip.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
-import { findUndeliveredAddress } from '../../../products/balancer/addressDelivery.ts'
+import { checkNetworkLetsSharedIpMove } from '../../../products/balancer/addressDelivery.ts'
 import {
   keepalivedQuery,
   holdsAddressQuery,
@@ -27,7 +27,7 @@ export function checkSharedAddress(topology: Topology, spec: ManagedSpec, facts:
   if (parseIpBytes(spec.address.ip) === undefined) return []
   return [
     ...spec.hosts.flatMap(host => reportAddressConflictsOnHost(topology, spec, facts, host)),
-    ...findUndeliveredAddress(spec, facts),
+    ...checkNetworkLetsSharedIpMove(spec, facts),
     ...reportBalancersWithUnknownIp(spec, facts),
     ...reportNamesNotResolvingToAddress(spec, facts),
     ...reportFormerBalancers(topology, spec, facts),

@@ -10,7 +10,7 @@ import {
 } from '../../../products/balancer/haproxyReleases.ts'
 import { nginxFact } from '../../../products/balancer/nginx.ts'
 import { type ManagedSpec, MIGRATED_POOL, listPools } from '../../../products/balancer/pools.ts'
-import { findTakenPorts } from '../../../products/balancer/ports.ts'
+import { checkBalancerPortsAreFree } from '../../../products/balancer/ports.ts'
 import type { ServerStates } from '../../../products/balancer/program.ts'
 import type { ProgramName } from '../../../products/balancer/programs.ts'
 import { renderBalancerConfig } from '../../../products/balancer/renderConfig.ts'
@@ -28,7 +28,7 @@ export function checkBalancerState(topology: Topology, facts: Facts): readonly F
   if (spec === undefined || spec.kind === 'external') return []
   return [
     ...checkHandEditedConfigs(topology, spec, facts),
-    ...findTakenPorts(topology, spec, facts),
+    ...checkBalancerPortsAreFree(topology, spec, facts),
     ...checkSharedAddress(topology, spec, facts),
     ...CHECKS_BY_PROGRAM[spec.kind].flatMap(check => check(topology, spec, facts)),
     ...checkRegistryKeepsClients(topology, spec, facts),

@@ -1,5 +1,5 @@
 import type { StepPlanner } from '../../../compile/product.ts'
-import { isEngineStopped, getHalt } from '../../../diagnosis/hosts.ts'
+import { isEngineStopped, getHaltReason } from '../../../diagnosis/hosts.ts'
 import { findOutdatedEngineHosts } from '../../../diagnosis/outdatedEngines.ts'
 import { createSwarmUnlockWrapperForOps } from '../../../diagnosis/unlockKey.ts'
 import {
@@ -20,7 +20,7 @@ import { stoppedEngineQuery } from '../../../products/docker/stoppedEngine.ts'
 import { buildUpgradeEngineStep } from '../../upgrade/engine.ts'
 import { planInterleavedUpgrade } from '../../upgrade/interleaved.ts'
 import { planLoginsAheadOfJoins } from '../dtr/ucpTrustChange.ts'
-import { withServicesCaredFor } from '../stacks/serviceCare.ts'
+import { withServicesMovedDuringRestart } from '../stacks/serviceCare.ts'
 import { deleteDroppedReplicasAtStart, mayDeleteDroppedReplicas } from './droppedReplicas.ts'
 import { buildInterleavedUpgradeSteps } from './interleavedUpgrade.ts'
 
@@ -56,13 +56,13 @@ const planEngines: StepPlanner = context => {
   let upgradeNeeds = [...after, ...stoppedHosts.map(host => `docker.engine@${host}`)]
   // Do not upgrade a host whose swarm node is locked, failed or pending.
   // The upgrade restarts Docker, which would hide the original error from the operator.
-  const haltedHosts = outdatedHosts.filter(host => getHalt(facts, host))
+  const haltedHosts = outdatedHosts.filter(host => getHaltReason(facts, host))
   for (const host of outdatedHosts.filter(candidate => !haltedHosts.includes(candidate))) {
     const step = buildUpgradeEngineStep(topology, facts, host, upgradeNeeds)
     if (!step) continue
     const upgradeStep = isEngineStopped(facts, host)
       ? { ...step, requires: [...step.requires, buildCheckThatOnlyReadsDataFolder(host)] }
-      : withServicesCaredFor(step, topology, facts)
+      : withServicesMovedDuringRestart(step, topology, facts)
     upgrades.set(host, upgradeStep)
     upgradeNeeds = [step.id]
   }

@@ -1,5 +1,5 @@
 import { type LeftoverReplica, readDtrMembership } from '../../../diagnosis/dtrMembers.ts'
-import { findDroppedReplicasAtRest } from '../../../diagnosis/givenUpAtRest.ts'
+import { listStoppedReplicasDroppedByDtr } from '../../../diagnosis/givenUpAtRest.ts'
 import { findOutdatedEngineHosts } from '../../../diagnosis/outdatedEngines.ts'
 import { diagnoseSwarm } from '../../../diagnosis/swarm.ts'
 import type { Facts } from '../../../plan/fact.ts'
@@ -20,7 +20,7 @@ export function mayDeleteDroppedReplicas(topology: Topology, facts: Facts): bool
     readDtrMembership(dtrTopology, facts).database === 'listed' &&
     // An upgrade would start the engine by itself.
     !findOutdatedEngineHosts(topology, facts).includes(host)
-  return findDroppedReplicasAtRest(topology, facts).every(isDeletable)
+  return listStoppedReplicasDroppedByDtr(topology, facts).every(isDeletable)
 }
 
 /**
@@ -33,7 +33,7 @@ export function deleteDroppedReplicasAtStart(
   facts: Facts,
 ): readonly Step[] {
   const dtrTopology = asDtrTopology(topology)
-  const dropped = findDroppedReplicasAtRest(topology, facts)
+  const dropped = listStoppedReplicasDroppedByDtr(topology, facts)
   if (!dtrTopology || dropped.length === 0) return steps
   const { reportingReplica, leftovers } = readDtrMembership(dtrTopology, facts)
   if (!reportingReplica) return steps

@@ -1,4 +1,4 @@
-import { getHalt, isEngineStopped } from '../../../diagnosis/hosts.ts'
+import { getHaltReason, isEngineStopped } from '../../../diagnosis/hosts.ts'
 import { findOutdatedEngineHosts } from '../../../diagnosis/outdatedEngines.ts'
 import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
 import { digest } from '../../../plan/canonical.ts'
@@ -19,7 +19,7 @@ import { forecastFactsAfter, type InterleavedUpgrade } from '../../upgrade/inter
 import type { ComponentUpgrade } from '../../upgrade/order.ts'
 import { createDtrContext } from '../dtr/context.ts'
 import { planDtrUpgrade } from '../dtr/upgrade.ts'
-import { withServicesCaredFor } from '../stacks/serviceCare.ts'
+import { withServicesMovedDuringRestart } from '../stacks/serviceCare.ts'
 import { buildDisableContentTrustSteps } from '../ucp/settings.ts'
 import { buildUpgradeUcpSteps } from '../ucp/upgrade.ts'
 
@@ -69,12 +69,12 @@ function buildUpgradeEngineSteps(
   const intermediate = to === finalVersion ? undefined : through?.find(({ version }) => version === to)
   let needs = after
   return findOutdatedEngineHosts(topology, facts)
-    .filter(host => getHalt(facts, host) === undefined)
+    .filter(host => getHaltReason(facts, host) === undefined)
     .flatMap(host => {
       const step = buildUpgradeEngineStep(topology, facts, host, needs, intermediate)
       if (!step) return []
       needs = [step.id]
-      return isEngineStopped(facts, host) ? step : withServicesCaredFor(step, topology, facts)
+      return isEngineStopped(facts, host) ? step : withServicesMovedDuringRestart(step, topology, facts)
     })
 }
 

@@ -7,14 +7,14 @@ import type { Check, Step } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { listServersInBalancers } from '../../../products/balancer/facts.ts'
 import {
-  findBlockedReplicas,
-  getBalancedAddress,
+  listReplicasCutOffFromUcpBalancer,
+  getUcpBalancerAddress,
   listRouteOpenChecks,
 } from '../../../products/balancer/ucpRoute.ts'
 import { buildReconfigureCommand } from '../../../products/dtr/commands.ts'
 import {
   loginAddressQuery,
-  readLoginAddress,
+  readUcpAddressUsedForDtrLogins,
   willManagersDifferInCa,
   isUcpBalancerMissingFromDns,
 } from '../../../products/dtr/loginAddress.ts'
@@ -36,9 +36,9 @@ const ROUTE_WAIT_SECONDS = 60
 /** Plans the last `reconfigure`, after which DTR's logins outlast any one manager. All other runs of the installer use a manager directly. */
 export const planBalancedLogins: StepPlanner = ({ topology, facts, after }) => {
   const dtrTopology = asDtrTopology(topology)
-  const address = getBalancedAddress(topology)
+  const address = getUcpBalancerAddress(topology)
   if (!dtrTopology || address === undefined) return []
-  const current = readLoginAddress(dtrTopology, facts)
+  const current = readUcpAddressUsedForDtrLogins(dtrTopology, facts)
   const usesOtherBalancer = !!current && current.manager === undefined && current.at !== address
   if (dtrTopology.ucp.managers.length < 2 && !usesOtherBalancer) return []
   if (isUcpBalancerMissingFromDns(dtrTopology, facts)) return []
@@ -102,7 +102,7 @@ function showsEarlierDtr({ topology, dtr }: DtrTopology, facts: Facts): boolean 
 
 /** Returns the checks under which the step is skipped: the replicas cannot use the balanced name when its turn comes. */
 function listUcpBalancerStillUnusableChecks(dtrTopology: DtrTopology, facts: Facts): readonly Check[] {
-  const blocked = findBlockedReplicas(dtrTopology.topology, facts)
+  const blocked = listReplicasCutOffFromUcpBalancer(dtrTopology.topology, facts)
   const routes = listRouteOpenChecks(dtrTopology.topology)
   const blockedRoutes = routes.filter(({ host }) => blocked.some(replica => replica.host === host))
   // The forecast does not know that UCP's steps open the route, so it must not take a certificate that they replace for a reason to skip.

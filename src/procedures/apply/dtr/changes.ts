@@ -25,7 +25,7 @@ import { buildStorageLocationSettings } from '../../../products/dtr/storageLocat
 import { findDtrUpgradePath } from '../../../products/dtr/upgradePath.ts'
 import { findReplicasWithStorageErrors } from '../../../products/dtr/withoutStorage.ts'
 import type { UpgradePath } from '../../../products/hops.ts'
-import { findCopyObstacle } from '../../../products/storage/copy.ts'
+import { explainWhyStorageCannotBeCopied } from '../../../products/storage/copy.ts'
 import { type DirectStorage, toDirectlyAccessibleStorage } from '../../../products/storage/target.ts'
 import {
   willRemoveUcpManagerUsedForDtrLogins,
@@ -188,8 +188,8 @@ export function findMoveObstacle(
   if (settings?.empty) return 'the registry has no repository'
   if (oldKind === 'local' && members.length > 1) return 'each replica has images on its own disk'
   const target = toDirectlyAccessibleStorage(storage)
-  if (['local', 'path', 'nfs'].includes(oldKind)) return findCopyObstacle('folder', target)
-  return findCopyObstacle(oldKind === 's3' ? 'bucket' : 'other', target)
+  if (['local', 'path', 'nfs'].includes(oldKind)) return explainWhyStorageCannotBeCopied('folder', target)
+  return explainWhyStorageCannotBeCopied(oldKind === 's3' ? 'bucket' : 'other', target)
 }
 
 function isKnownAndDifferent(current: string | undefined, wanted: string): boolean {

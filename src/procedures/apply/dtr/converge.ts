@@ -1,6 +1,6 @@
 import type { Context, StepPlanner } from '../../../compile/product.ts'
 import { usedHosts } from '../../../compile/usedHosts.ts'
-import { mayHaveReplicaAtRest, type ObservedMember } from '../../../diagnosis/dtrMembers.ts'
+import { mayHaveReplicaOnStoppedEngine, type ObservedMember } from '../../../diagnosis/dtrMembers.ts'
 import { NO_UNDO } from '../../../os/steps.ts'
 import { checkHolds } from '../../../plan/check.ts'
 import { chainSteps } from '../../../plan/dependencies.ts'
@@ -42,7 +42,10 @@ const UNSEEN_MEMBER = {
 export const convergeDtr: StepPlanner = context => planDtrSteps(context, false)
 
 /** Plans DTR for a recovery. No balancer step follows there, so joined hosts are undrained: last, as NGINX gets all at once. */
-export function recoverDtr(context: Context, wipesLeftoverReplicas = false): readonly Step[] {
+export function planDtrRecoveryThenUndrainJoinedHosts(
+  context: Context,
+  wipesLeftoverReplicas = false,
+): readonly Step[] {
   const steps = [...planDtrSteps(context, wipesLeftoverReplicas)]
   for (const { host, goal } of steps.filter(({ kind }) => kind === 'dtr.join')) {
     const isUndrainPlanned = steps.some(step => step.kind === 'dtr.putBack' && step.host === host)
@@ -169,7 +172,7 @@ function mustStartOrWaitForReplica({ changes, facts }: DtrContext, replica: Repl
   if (willBeRecreated) return false
   // If DTR cannot list its replicas, any host whose Docker Engine is stopped may hold one.
   const areMembersUnknown = database !== 'listed' && installed.some(({ containers }) => containers > 0)
-  if (areMembersUnknown && mayHaveReplicaAtRest(facts, replica.host)) return true
+  if (areMembersUnknown && mayHaveReplicaOnStoppedEngine(facts, replica.host)) return true
   const runState = getReplicaRunState(replica, facts)
   if (runState === 'stopped' || member?.state === 'stopped') return true
   const doesDtrAnswerWithErrors = ['no-login', 'broken', 'refused'].includes(database)

@@ -4,7 +4,7 @@ import { lookUpAnswer } from '../../../plan/fact.ts'
 import type { Check, Op, Step, StepId, Value } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { planBalancerStart } from '../../../products/balancer/managed.ts'
-import { getBalancedAddress, routeQuery } from '../../../products/balancer/ucpRoute.ts'
+import { getUcpBalancerAddress, routeQuery } from '../../../products/balancer/ucpRoute.ts'
 import {
   buildReconfigureCommand,
   buildRemoveCommand,
@@ -108,7 +108,7 @@ export function withCurrentPort({ changes }: DtrContext, replica: ReplicaSpec): 
 
 /** Returns UCP's balanced address, unless a login there could fail on some managers only, which one request would not show. */
 function findUcpBalancerAddressSafeForLogins({ requested, facts }: DtrContext): string | undefined {
-  const address = getBalancedAddress(requested.topology)
+  const address = getUcpBalancerAddress(requested.topology)
   if (address === undefined) return undefined
   const mayDtrDistrustSomeManagers =
     willChangeCertificate(requested, facts) || willManagersDifferInCa(requested, facts)

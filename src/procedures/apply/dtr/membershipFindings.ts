@@ -1,4 +1,7 @@
-import { findUnlistedInstalledReplicas, mayHaveReplicaAtRest } from '../../../diagnosis/dtrMembers.ts'
+import {
+  findUnlistedInstalledReplicas,
+  mayHaveReplicaOnStoppedEngine,
+} from '../../../diagnosis/dtrMembers.ts'
 import { describeDtrHealthVerdict, ADVICE_BY_VERDICT, type Verdict } from '../../../diagnosis/dtrVerdict.ts'
 import { type Finding, createFinding } from '../../../findings/finding.ts'
 import { lookUpAnswer } from '../../../plan/fact.ts'
@@ -35,7 +38,8 @@ function checkLostMajority({ dtr, changes, facts }: ObservedDtr): readonly Findi
   const stoppedHosts = dtr.replicas
     .filter(
       replica =>
-        getReplicaRunState(replica, facts) === 'stopped' || mayHaveReplicaAtRest(facts, replica.host),
+        getReplicaRunState(replica, facts) === 'stopped' ||
+        mayHaveReplicaOnStoppedEngine(facts, replica.host),
     )
     .map(({ host }) => host)
   const volumeHosts = changes.membership.withVolumesOnly.map(({ host }) => host)

@@ -1,5 +1,5 @@
 import type { Op, Step, StepId, Check } from '../../../plan/step.ts'
-import { getBalancedAddress } from '../../../products/balancer/ucpRoute.ts'
+import { getUcpBalancerAddress } from '../../../products/balancer/ucpRoute.ts'
 import { buildEmergencyRepairCommand, installerOpDefaults } from '../../../products/dtr/commands.ts'
 import { dtrMajorityQuery, databaseWorksQuery } from '../../../products/dtr/lossFacts.ts'
 import {
@@ -31,7 +31,7 @@ export function buildRepairAndLoginSteps(context: DtrContext, needs: readonly St
   const { mayFollow: _skipIfManagersReturn, ...unconditionalStep } = skippableStep
   const goal = listSurvivorWorksChecks(context)
   const loginStep = { ...unconditionalStep, run: buildRestoreLoginOps(context), goal }
-  const mayLoginsRecoverViaBalancer = getBalancedAddress(context.topology) !== undefined
+  const mayLoginsRecoverViaBalancer = getUcpBalancerAddress(context.topology) !== undefined
   if (!mayLoginsRecoverViaBalancer)
     return [repairStep, { ...loginStep, withinSeconds: SURVIVOR_WAIT_SECONDS }]
   const skipIfLoginsRecover = { checks: goal, hosts: [survivor.host] }

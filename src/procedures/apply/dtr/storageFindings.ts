@@ -45,7 +45,7 @@ export function checkStorageSettings(observed: ObservedDtr): readonly Finding[] 
   const target = topology.storage
   const settings = lookUpAnswer(dtrSettingsQuery(observed, contactReplica), facts)
   if (!settings?.storage && !isImageCopyConfirmed(topology)) {
-    const other = findOtherMountedExport(observed, facts)
+    const other = findMountedNfsExportNotInPlaybook(observed, facts)
     return other ? [reportOtherStorage(other.storage, target, other.host)] : []
   }
   if (!settings?.storage || !needsStorageMigration(target, settings))
@@ -100,7 +100,7 @@ function checkImageMove(dtrTopology: DtrTopology, target: DirectStorage, facts: 
 }
 
 /** Returns the settings that tell DTR's storage, even while logins fail. A storage that fails counts only if its images are to move. */
-export function findSettingsOfHealthyDtr(topology: Topology, facts: Facts) {
+export function findSettingsOfStorageThatDtrUses(topology: Topology, facts: Facts) {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return undefined
   const hasWorkingStorage = (replica: ReplicaSpec) => {
@@ -112,11 +112,13 @@ export function findSettingsOfHealthyDtr(topology: Topology, facts: Facts) {
   const replicasToAsk = countsFailingStorageToo ? replicas : replicas.filter(hasWorkingStorage)
   if (replicasToAsk.length === 0) return undefined
   const apiAnswers = replicasToAsk.map(replica => lookUpAnswer(dtrSettingsQuery(dtrTopology, replica), facts))
-  return apiAnswers.find(settings => settings?.storage) ?? findOtherMountedExport(dtrTopology, facts)
+  return (
+    apiAnswers.find(settings => settings?.storage) ?? findMountedNfsExportNotInPlaybook(dtrTopology, facts)
+  )
 }
 
 /** Finds the export in the replicas' NFS volumes, if none has the playbook's. This works while DTR cannot report its settings. */
-export function findOtherMountedExport({ topology, dtr }: DtrTopology, facts: Facts) {
+export function findMountedNfsExportNotInPlaybook({ topology, dtr }: DtrTopology, facts: Facts) {
   const target = topology.storage
   if (target.kind !== 'nfs') return undefined
   const { server: wantedServer = '' } = parseNfsUrl(target.url) ?? {}

@@ -4,8 +4,8 @@ import { factQuery, type Facts, lookUpAnswer } from '../../../plan/fact.ts'
 import type { FactRef } from '../../../plan/step.ts'
 import { buildBalancerHealthChecks } from '../../../products/balancer/health.ts'
 import {
-  findBlockedReplicas,
-  getBalancedAddress,
+  listReplicasCutOffFromUcpBalancer,
+  getUcpBalancerAddress,
   isDnsObstacle,
   type Obstacle,
   OBSTACLES,
@@ -14,7 +14,7 @@ import {
 import {
   findDangerToLoginAddress,
   listManagerCaQueries,
-  readLoginAddress,
+  readUcpAddressUsedForDtrLogins,
   willManagersDifferInCa,
 } from '../../../products/dtr/loginAddress.ts'
 import type { DtrTopology } from '../../../products/dtr/queries.ts'
@@ -29,7 +29,7 @@ function listCaQueries(dtrTopology: DtrTopology, address: string) {
 }
 
 export function listWeakPointQueries(dtrTopology: DtrTopology): readonly FactRef[] {
-  const address = getBalancedAddress(dtrTopology.topology)
+  const address = getUcpBalancerAddress(dtrTopology.topology)
   return address === undefined ? [] : Object.values(listCaQueries(dtrTopology, address)).flat()
 }
 
@@ -66,8 +66,8 @@ const HELP_BY_OBSTACLE: { readonly [obstacle in Obstacle]: string } = {
 /** Warns if DTR's logins will depend on one manager, or on an address that the playbook does not know, after `apply`. */
 export function checkLoginWeakPoint(dtrTopology: DtrTopology, facts: Facts): readonly Finding[] {
   const { topology, ucp } = dtrTopology
-  const address = getBalancedAddress(topology)
-  const current = readLoginAddress(dtrTopology, facts)
+  const address = getUcpBalancerAddress(topology)
+  const current = readUcpAddressUsedForDtrLogins(dtrTopology, facts)
   const staysBalanced =
     !!current && current.manager === undefined && findDangerToLoginAddress(dtrTopology, facts) !== 'closes'
   if (staysBalanced && current.at === address) return []
@@ -100,7 +100,7 @@ function findWhyLoginsCannotUseBalancer(
       why: 'the playbook has no load balancer for UCP',
       help: `set 'loadBalancer.ucp' to a name that is in DNS${thenApply}`,
     }
-  if (readLoginAddress(dtrTopology, facts) === null)
+  if (readUcpAddressUsedForDtrLogins(dtrTopology, facts) === null)
     return {
       why: 'it does not say which address it uses',
       help: `run the DTR command \`reconfigure --ucp-url https://${address}\` by hand; see runbook explain RB1125`,
@@ -116,7 +116,9 @@ function findWhyLoginsCannotUseBalancer(
   const outlastsPlan = (obstacle: Obstacle): boolean =>
     isDnsObstacle(obstacle) ||
     (isBalancerReady && !(obstacle === 'untrusted' && willChangeCertificate(dtrTopology, facts)))
-  const blocked = findBlockedReplicas(topology, facts).filter(({ obstacle }) => outlastsPlan(obstacle))
+  const blocked = listReplicasCutOffFromUcpBalancer(topology, facts).filter(({ obstacle }) =>
+    outlastsPlan(obstacle),
+  )
   const obstacle = blocked[0]?.obstacle
   if (obstacle === undefined) return undefined
   const hosts = blocked.filter(replica => replica.obstacle === obstacle).map(({ host }) => host)

@@ -10,7 +10,7 @@ import { registryMemberQuery } from '../../../products/registry/facts.ts'
 import { collectInContainerScript, collectScript } from '../../../products/registry/garbage.ts'
 import { loadedCopyPath, registryPaths } from '../../../products/registry/paths.ts'
 import {
-  balancerOpsFor,
+  planBalancerOpsForMemberRestart,
   buildOtherMemberServingChecks,
   listRegistryHostsInRestartOrder,
 } from '../../../products/registry/rollout.ts'
@@ -100,10 +100,16 @@ export function refusePushesStep(
   const restart = (isReadOnly: boolean): Change => {
     if (ownRestart) return ownRestart(isReadOnly)
     const { path, mode, content } = buildRegistryConfigFile(topology, spec, isReadOnly)
-    return buildModeRestart(spec, host, isReadOnly, balancerOpsFor(topology, spec, facts, order, host), {
-      run: [{ write: path, content, mode }],
-      goal: [buildFileContentCheck({ path, mode }, content, host)],
-    })
+    return buildModeRestart(
+      spec,
+      host,
+      isReadOnly,
+      planBalancerOpsForMemberRestart(topology, spec, facts, order, host),
+      {
+        run: [{ write: path, content, mode }],
+        goal: [buildFileContentCheck({ path, mode }, content, host)],
+      },
+    )
   }
   const isOut = order.some(member => member.host === host && member.state === 'out')
   const otherMemberChecks = isOut ? [] : buildOtherMemberServingChecks(topology, spec, facts, order, host)

@@ -7,11 +7,11 @@ import type { RegistrySpec, Topology } from '../../../playbook/topology.ts'
 import { accountQuery } from '../../../products/registry/account.ts'
 import { registryMemberQuery, getUrlScheme, buildUsersMatchCheck } from '../../../products/registry/facts.ts'
 import { findOutdatedNfsExport } from '../../../products/registry/mount.ts'
-import { findImagesOnEarlierMembers } from '../../../products/registry/newMembers.ts'
+import { checkNewMembersUseOldStorage } from '../../../products/registry/newMembers.ts'
 import { registryPaths, REGISTRY_UNIT } from '../../../products/registry/paths.ts'
 import {
   hasIncompatibleSettings,
-  listFormerMembersInCharge,
+  listFormerMembersServingAlone,
   type MemberState,
   listRegistryHostsInRestartOrder,
 } from '../../../products/registry/rollout.ts'
@@ -32,7 +32,7 @@ export function listRegistryFindings(topology: Topology, facts: Facts): readonly
     ]),
     ...reportLossOfSchema1(spec, facts),
     ...checkNoImagesAreLeftBehind(topology, spec, facts, order),
-    ...findImagesOnEarlierMembers(topology, spec, facts),
+    ...checkNewMembersUseOldStorage(topology, spec, facts),
     ...warnOfInterruptions(topology, facts),
   ]
 }
@@ -114,7 +114,7 @@ function describeInterruptions(
 ): readonly string[] {
   const serving = order.filter(({ state }) => state === 'serving')
   const last = serving.at(-1)
-  const former = listFormerMembersInCharge(topology, facts)
+  const former = listFormerMembersServingAlone(topology, facts)
   if (last === undefined && former.length > 0)
     return [
       `clients are switched from ${former.join(', ')} to the new members: pushes and pulls may fail while the first one starts, about ${RESTART_SECONDS} s. To avoid that, keep ${former[0]} for one more apply`,

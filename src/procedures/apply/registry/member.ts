@@ -30,11 +30,11 @@ import { planNfsMount, findOutdatedNfsExport } from '../../../products/registry/
 import { buildSameStorageChecks } from '../../../products/registry/newMembers.ts'
 import { registryPaths } from '../../../products/registry/paths.ts'
 import {
-  balancerOpsFor,
+  planBalancerOpsForMemberRestart,
   buildOtherMemberServingChecks,
   hasIncompatibleSettings,
   leavesOldSecretOnFormerMembers,
-  listFormerMembersInCharge,
+  listFormerMembersServingAlone,
   type MemberState,
 } from '../../../products/registry/rollout.ts'
 import {
@@ -71,7 +71,7 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
   const { topology, facts } = context
   const { host, previous, order } = turn
   const current = order.find(member => member.host === host)
-  const balancers = balancerOpsFor(topology, spec, facts, order, host)
+  const balancers = planBalancerOpsForMemberRestart(topology, spec, facts, order, host)
   const isMirror = spec.mirrorOf !== undefined
   const seesPrevious =
     previous === undefined || isMirror ? [] : [buildSeesTestImageCheck(topology, spec, host, previous)]
@@ -105,7 +105,7 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
   const returnsIncompatible =
     previous === undefined &&
     order.some(one => (one.state === 'serving' || isAnySilent) && hasIncompatibleSettings(spec, one))
-  const takesOverClients = previous === undefined && listFormerMembersInCharge(topology, facts).length > 0
+  const takesOverClients = previous === undefined && listFormerMembersServingAlone(topology, facts).length > 0
   const needsBalancer =
     leavesOldSecretOnFormerMembers(topology, facts, order) || (changesEndpoint && current.state === 'serving')
   const mayInterrupt =

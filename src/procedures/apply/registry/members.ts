@@ -28,7 +28,7 @@ export function listRegistryMembers(topology: Topology, facts: Facts): readonly 
       livesOn,
       running: { ...registryMemberQuery(spec, host), is: { serves: true } },
       inService: buildInServiceChecks(topology, facts, host, ['registry']),
-      mayBeEdited: hostsAtOldEndpoint.includes(host),
+      mayFailDueToEdit: hostsAtOldEndpoint.includes(host),
     })),
   )
 }

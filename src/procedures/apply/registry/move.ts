@@ -5,16 +5,16 @@ import type { Change, Check, HostName, Step, StepId } from '../../../plan/step.t
 import type { RegistrySpec, Topology } from '../../../playbook/topology.ts'
 import { listServersInBalancers } from '../../../products/balancer/facts.ts'
 import { registryMemberQuery } from '../../../products/registry/facts.ts'
-import { balancerOpsFor, type MemberState } from '../../../products/registry/rollout.ts'
+import { planBalancerOpsForMemberRestart, type MemberState } from '../../../products/registry/rollout.ts'
 import { registryScriptOp } from '../../../products/registry/scripts.ts'
 import {
-  buildCopiedCheck,
+  buildNewStorageHasAllImagesCheck,
   getCopySource,
   getNewStorage,
   readStorageChange,
 } from '../../../products/registry/storageChange.ts'
 import { setModeScript } from '../../../products/registry/storageScripts.ts'
-import { findCopyObstacle } from '../../../products/storage/copy.ts'
+import { explainWhyStorageCannotBeCopied } from '../../../products/storage/copy.ts'
 import type { DirectStorage } from '../../../products/storage/target.ts'
 import { MOVE_GROUP, planStorageMove } from '../storage/move.ts'
 import { buildReadOnlyModeCheck, buildModeRestart, refusePushesStep } from './collect.ts'
@@ -36,7 +36,7 @@ export function explainWhyRegistryCannotMoveImages(
   const old = sources[0]?.oldStorage ?? ''
   const folderOrBucket = old.startsWith('bucket ') ? 'bucket' : 'folder'
   const oldKind = old.startsWith('container ') ? 'other' : folderOrBucket
-  const obstacle = findCopyObstacle(oldKind, getNewStorage(topology))
+  const obstacle = explainWhyStorageCannotBeCopied(oldKind, getNewStorage(topology))
   if (obstacle !== undefined) return obstacle
   if (hasSwitched) return 'a member runs on the new storage already, and a copy could undo pushes to it'
   const unready = order.filter(({ host, oldStorage }) => {
@@ -74,7 +74,8 @@ export function planImageMove(
   needs: readonly StepId[],
 ): readonly Step[] {
   // Members keep their settings meanwhile, so the balancers must not tell them apart as they do in the switch.
-  const balancersOf = (host: HostName) => balancerOpsFor(context.topology, spec, context.facts, [], host)
+  const balancersOf = (host: HostName) =>
+    planBalancerOpsForMemberRestart(context.topology, spec, context.facts, [], host)
   const restart = (host: HostName, isReadOnly: boolean): Change => {
     const run = [registryScriptOp(setModeScript, 'set-mode', [String(isReadOnly)])]
     const change = buildModeRestart(spec, host, isReadOnly, balancersOf(host), { run, goal: [] })
@@ -84,7 +85,7 @@ export function planImageMove(
     {
       ...move,
       source: getCopySource(spec),
-      copied: buildCopiedCheck(move.target, move.host, false),
+      copied: buildNewStorageHasAllImagesCheck(move.target, move.host, false),
       // The holds take turns by a lane, not by an order: a resume must begin with the one whose outcome is unknown.
       holds: order.map(({ host }) => ({
         ...refusePushesStep(context, spec, host, [], isReadOnly => restart(host, isReadOnly)),
@@ -115,5 +116,8 @@ export function buildCopyIsStillCurrentChecks(
   const hostsOnOldStorage = spec.hosts.filter(host => host !== firstHostOnNewStorage)
   const oldStorageGetsNoPushes = hostsOnOldStorage.map(host => buildReadOnlyModeCheck(spec, host, true))
   const mayNewStorageHaveNewerTags = false
-  return [...oldStorageGetsNoPushes, buildCopiedCheck(newStorage, copyingHost, mayNewStorageHaveNewerTags)]
+  return [
+    ...oldStorageGetsNoPushes,
+    buildNewStorageHasAllImagesCheck(newStorage, copyingHost, mayNewStorageHaveNewerTags),
+  ]
 }

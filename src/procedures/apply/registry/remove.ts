@@ -5,7 +5,7 @@ import type { HostName, Step } from '../../../plan/step.ts'
 import { takeOutOfBalancers } from '../../../products/balancer/drain.ts'
 import { getStorageFolder } from '../../../products/registry/config.ts'
 import {
-  belongsQuery,
+  hasPlaybookRegistryQuery,
   listHostsToRemoveRegistryFrom,
   findFormerRegistryHosts,
   listStorageMarkerFileQueries,
@@ -28,7 +28,7 @@ export const pruneMembers: StepPlanner = context => {
     query => lookUpAnswer(query, facts)?.unreadable !== undefined,
   )
   return listHostsToRemoveRegistryFrom(topology).flatMap(host => {
-    const hasRegistry = lookUpAnswer(belongsQuery(topology, host), facts)
+    const hasRegistry = lookUpAnswer(hasPlaybookRegistryQuery(topology, host), facts)
     const mayHaveMarker = hostsWithMarker.includes(host) || (hasRegistry === true && areMarkersUnread)
     const hasMarker = folder !== undefined && member !== undefined && mayHaveMarker
     // Leave the storage marker file of an unreachable host in place, since its registry may still be running.
@@ -38,7 +38,7 @@ export const pruneMembers: StepPlanner = context => {
     const stop = hasRegistry
       ? {
           run: [...takeOutOfBalancers(topology, facts, host, ['registry']), ...step.run],
-          goal: [...step.goal, { ...belongsQuery(topology, host), is: false }],
+          goal: [...step.goal, { ...hasPlaybookRegistryQuery(topology, host), is: false }],
         }
       : { run: [], goal: [] }
     if (!hasMarker) return [{ ...step, ...stop }]

@@ -7,7 +7,7 @@ import type { RegistrySpec, Topology } from '../../../playbook/topology.ts'
 import { planNfsMount } from '../../../products/registry/mount.ts'
 import { getDesiredStorageLocation, type MemberState } from '../../../products/registry/rollout.ts'
 import {
-  buildCopiedCheck,
+  buildNewStorageHasAllImagesCheck,
   comparisonQuery,
   getNewStorage,
   readStorageChange,
@@ -25,7 +25,7 @@ export function buildImagesAreCopiedChecks(
 ): readonly Check[] {
   const target = getNewStorage(topology)
   if (!target || isAccepted(topology, 'RB1057')) return []
-  return sources.map(({ host }) => buildCopiedCheck(target, host, hasSwitched))
+  return sources.map(({ host }) => buildNewStorageHasAllImagesCheck(target, host, hasSwitched))
 }
 
 export function checkNoImagesAreLeftBehind(
@@ -44,7 +44,7 @@ export function checkNoImagesAreLeftBehind(
     // An old storage without any file may be unmounted, and proves nothing. The new one must then show the member's marker.
     const isCopied =
       target !== undefined &&
-      checkHolds(buildCopiedCheck(target, host, hasSwitched), facts) &&
+      checkHolds(buildNewStorageHasAllImagesCheck(target, host, hasSwitched), facts) &&
       (!isOldEmpty || checkHolds(buildHostSeesMarkerFilesCheck(topology, target, host, [host]), facts))
     if (isCopied) return []
     const newStorage = planNfsMount(topology, host)?.source ?? getDesiredStorageLocation(topology, spec)

@@ -8,7 +8,7 @@ import type { Topology } from '../../../playbook/topology.ts'
 import { filterByName } from '../../../products/stacks/compose/spec.ts'
 import { buildDeployOps, stackScriptOp } from '../../../products/stacks/deployOps.ts'
 import { buildObjectsGoneCheck, formerStacksQuery } from '../../../products/stacks/liveStack.ts'
-import { otherValuesFact } from '../../../products/stacks/releases.ts'
+import { overwrittenVariablesFact } from '../../../products/stacks/releases.ts'
 import { RETAINED_RELEASES, removeScript, removeStacksScript } from '../../../products/stacks/scripts.ts'
 import { stackStepDefaults as defaults } from '../../../products/stacks/wait.ts'
 import { planBeforeRelease } from './beforeRelease.ts'
@@ -92,7 +92,7 @@ function listChecksAgainstOverwritingVariables(stack: StackObservation): readonl
   const values = filterByName(spec.variables, name => listPreservedVariables(spec).includes(name))
   const hasPlanSeenReleasedValues = Boolean(releases)
   if (hasPlanSeenReleasedValues || Object.keys(values).length === 0) return []
-  const variablesToBeOverwritten = factQuery(otherValuesFact, manager, { stack: spec.name, values })
+  const variablesToBeOverwritten = factQuery(overwrittenVariablesFact, manager, { stack: spec.name, values })
   return [{ ...variablesToBeOverwritten, is: [] }]
 }
 

@@ -20,7 +20,7 @@ export function listPreservedVariables(spec: StackSpec, currentRelease?: Release
 }
 
 /** Lists the variables whose values `status` takes as they are, and that an `apply` would take back. */
-export function listReleasedVariables(
+export function listVariablesThatApplyWouldReset(
   spec: StackSpec,
   currentRelease: Release | undefined,
 ): readonly string[] {
@@ -31,7 +31,7 @@ export function listReleasedVariables(
 }
 
 export function noteReleasedValues(spec: StackSpec, present: Release | undefined): readonly Finding[] {
-  return listReleasedVariables(spec, present).map(name => {
+  return listVariablesThatApplyWouldReset(spec, present).map(name => {
     const [deployed, written] = [present?.variables[name], spec.variables[name]]
     const message = `stack ${spec.name} runs with ${name}=${deployed ?? ''}, and the playbook has ${written ?? ''}`
     return createFinding('RB1334', ['stacks', spec.name, 'variables', name], message)

@@ -5,7 +5,7 @@ import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
 import type { FactRef } from '../../../plan/step.ts'
 import type { StackSpec } from '../../../playbook/stacks.ts'
 import type { Topology } from '../../../playbook/topology.ts'
-import { buildChangeOp } from '../../../products/stacks/changes.ts'
+import { buildStackUpdateOp } from '../../../products/stacks/changes.ts'
 import { getStackFolder, readDeclaredStack } from '../../../products/stacks/declared.ts'
 import { isJob } from '../../../products/stacks/judge.ts'
 import { withPin } from '../../../products/stacks/pin.ts'
@@ -88,7 +88,7 @@ export function planStackRollback(
     requires: [],
     goal: [{ ...query, is: { isDeployed: true } }],
     isGoalMet: answer.isDeployed,
-    ops: [buildChangeOp(tasksQuery(spec.name, manager), change, call)],
+    ops: [buildStackUpdateOp(tasksQuery(spec.name, manager), change, call)],
     values: {
       variables: release.variables,
       given: release.given,
@@ -103,7 +103,7 @@ function compareWithBaselineRelease(topology: Topology, facts: Facts, spec: Stac
 }
 
 /** Compares a stack's services with what counts for it: the release of a baseline, or else its files. */
-export function observeServices(topology: Topology, facts: Facts, spec: StackSpec) {
+export function compareServicesWithBaseline(topology: Topology, facts: Facts, spec: StackSpec) {
   const comparison = compareWithBaselineRelease(topology, facts, spec)
   if (comparison) return { live: comparison.before, tasks: comparison.tasks, services: comparison.services }
   const { live, tasks, services } = observeStack(topology, facts, spec)

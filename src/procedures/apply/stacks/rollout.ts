@@ -5,7 +5,7 @@ import type { Facts } from '../../../plan/fact.ts'
 import type { Change, Check, HostName, Op, Step, Value } from '../../../plan/step.ts'
 import type { StackSpec } from '../../../playbook/stacks.ts'
 import type { Topology } from '../../../playbook/topology.ts'
-import { buildChangeOp } from '../../../products/stacks/changes.ts'
+import { buildStackUpdateOp } from '../../../products/stacks/changes.ts'
 import { type ComparableService, getImageWithDigest } from '../../../products/stacks/comparable.ts'
 import { getTasksPerNode } from '../../../products/stacks/compose/placement.ts'
 import { startsFirst } from '../../../products/stacks/judge.ts'
@@ -67,7 +67,7 @@ export const fingerprintSpecs = (services: readonly ServiceObservation[]): strin
   digest(identifySpecs(services)).slice(0, 12)
 
 /** True if a service with a volume would get other constraints. A restore moves such a service without a release. */
-export function wouldMoveData({ before, wanted }: ServiceObservation): boolean {
+export function wouldMoveAwayFromItsVolume({ before, wanted }: ServiceObservation): boolean {
   if (!before) return false
   const [earlier, next] = [readConstraintsAndMounts(before.spec), readConstraintsAndMounts(wanted.spec)]
   const hasVolume = Object.keys(earlier.mounts).length > 0
@@ -75,14 +75,14 @@ export function wouldMoveData({ before, wanted }: ServiceObservation): boolean {
 }
 
 /** Lists the stacks that `apply` would release anew, because their files or variables were edited. */
-export function listEditedStacks(topology: Topology, facts: Facts): readonly StackObservation[] {
+export function listStacksNeedingNewRelease(topology: Topology, facts: Facts): readonly StackObservation[] {
   return observeStacks(topology, facts).filter(({ releases, present: currentRelease, live, services }) => {
     const hasDeployedServices = Object.keys(live?.services ?? {}).length > 0
     // The services differ from the files after a failed release too, and the way back from that is a rollback.
     const hasLastReleaseFailed = releases?.[0]?.outcome === 'failed'
     if (!currentRelease || !hasDeployedServices || hasLastReleaseFailed) return false
     const areFilesAsReleased = currentRelease.fingerprint === fingerprintSpecs(services)
-    if (areFilesAsReleased) return services.some(wouldMoveData)
+    if (areFilesAsReleased) return services.some(wouldMoveAwayFromItsVolume)
     // A release of selected services has only their images.
     const findReleasedImage = (name: string) =>
       releases?.map(({ images }) => getOwn(images, name)).find(Boolean)
@@ -130,14 +130,14 @@ export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
       : services.flatMap(describeUndo)),
     ...(restartsInUndo ? ['healthy tasks: fewer while those of the release are replaced'] : []),
     ...services
-      .filter(wouldMoveData)
+      .filter(wouldMoveAwayFromItsVolume)
       .map(({ name }) => `${name}: gets its earlier placement, and may start on a node without its volume`),
   ]
   const images = Object.fromEntries(services.map(({ name, wanted }) => [name, getImageWithDigest(wanted)]))
   const args = [undoRecord, spec.name, { run: 'id' }] as const
   const note = { change: 'note', ...(beforeRelease && { removed: beforeRelease.startedFirst }) } as const
   const buildSaveUndoRecordOp = (UNREADY: Value) =>
-    buildChangeOp(query, note, { script: noteScript, args, env: { UNREADY } })
+    buildStackUpdateOp(query, note, { script: noteScript, args, env: { UNREADY } })
   // The release before may have failed in a service that this one no longer has.
   const releasedTasks = spec.selected ? query : tasksQuery(spec.name, manager)
   const saveUndoRecordOp = buildSaveUndoRecordOp({ fact: releasedTasks, pick: 'unready' })
@@ -145,9 +145,9 @@ export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
   const beginOp = buildRecordNewReleaseOp(spec.name, { images, fingerprint, ...rollout.values })
   const finishOps = [
     ...buildReleaseWaitOps(spec, query),
-    buildChangeOp(query, { change: 'finish' }, { script: finishScript, args }),
+    buildStackUpdateOp(query, { change: 'finish' }, { script: finishScript, args }),
   ]
-  const restoreUpdateConfigOp = buildChangeOp(query, { change: 'own-config' }, { script: sendScript })
+  const restoreUpdateConfigOp = buildStackUpdateOp(query, { change: 'own-config' }, { script: sendScript })
   const mayJam = services.some(({ wanted }) => startsFirst(wanted.spec) || getTasksPerNode(wanted.spec))
   const unjamOps = mayJam ? [...buildFinishStuckUpdatesOps(spec, query), restoreUpdateConfigOp] : []
   const finished = buildReleaseCheck(query, { ready: true, isUnfinished: false })
@@ -174,10 +174,10 @@ export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
       ...(beforeRelease
         ? [...beforeRelease.questions, beginOp, ...beforeRelease.ops, saveUndoRecordOp]
         : [saveUndoRecordOp, beginOp]),
-      buildChangeOp(query, { change: 'revert' }, { script: sendScript }),
+      buildStackUpdateOp(query, { change: 'revert' }, { script: sendScript }),
       restoreUpdateConfigOp,
       ...rollout.ops,
-      buildChangeOp(query, { change: 'revive' }, { script: reviveScript }),
+      buildStackUpdateOp(query, { change: 'revive' }, { script: reviveScript }),
       ...(spec.stopped ? [] : [...unjamOps, ...finishOps]),
     ],
     goal: [

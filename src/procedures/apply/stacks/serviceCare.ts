@@ -5,8 +5,8 @@ import { factQuery, type Facts, isBeforeFirstQuery, lookUpAnswer } from '../../.
 import type { FactRef, HostName, Op, Step } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import {
-  buildNoteOp,
-  buildOutageOp,
+  recordAlreadyBrokenServicesOp,
+  updateServicesForNodeOutageOp,
   canMove,
   describeWorkload,
   type OutageArgs,
@@ -49,7 +49,7 @@ function listWorkloadsAfterDeployments(topology: Topology, facts: Facts) {
 }
 
 /** The services around one outage of a swarm node. */
-export interface ServiceCare {
+export interface ServiceEvacuation {
   /** The manager that is asked, and that changes the services. */
   readonly manager: HostName
   readonly args: OutageArgs
@@ -63,12 +63,12 @@ export interface ServiceCare {
  * Returns undefined for an outage that concerns no service, and 'unknown' if no manager has answered.
  * @param forecastFacts returns the facts at the time of the outage, or undefined if it does not happen
  */
-export function planServiceCare(
+export function planServiceEvacuation(
   host: HostName,
   topology: Topology,
   facts: Facts,
   forecastFacts: () => Facts | undefined,
-): ServiceCare | 'unknown' | undefined {
+): ServiceEvacuation | 'unknown' | undefined {
   const managers = listManagers(topology)
   if (managers.length === 0 || isBeforeFirstQuery(facts)) return undefined
   const workloads = listWorkloadsAfterDeployments(topology, facts)
@@ -112,7 +112,7 @@ export function planServiceCare(
 
 /** Names the services whose clients notice the outage. @param areMoved false if the plan has no place for the moves */
 export function listInterruptedServices(
-  { moving, stopping, args }: ServiceCare,
+  { moving, stopping, args }: ServiceEvacuation,
   areMoved: boolean,
 ): readonly string[] {
   const describeStop = ({ name, placement }: Workload): string =>
@@ -122,17 +122,18 @@ export function listInterruptedServices(
   return [...stopping.map(describeStop), ...withGap.map(({ name }) => `${name} while it moves`)]
 }
 
-export function buildCareOps({ manager, args, withinSeconds }: ServiceCare) {
+export function buildEvacuationOps({ manager, args, withinSeconds }: ServiceEvacuation) {
   const query = factQuery(outageFact, manager, args)
   const waitUntilNone = (list: 'short' | 'starting' | 'leaving'): Op => ({
     await: [{ ...query, is: { [list]: [] } }],
     withinSeconds,
   })
-  const change = (kind: OutageChange) => (args.stacks.length > 0 ? [buildOutageOp(kind, manager, args)] : [])
+  const change = (kind: OutageChange) =>
+    args.stacks.length > 0 ? [updateServicesForNodeOutageOp(kind, manager, args)] : []
   return {
     query,
     vacateNode: [
-      buildNoteOp(manager, args),
+      recordAlreadyBrokenServicesOp(manager, args),
       ...change('vacate'),
       waitUntilNone('leaving'),
       ...change('unstick'),
@@ -142,8 +143,12 @@ export function buildCareOps({ manager, args, withinSeconds }: ServiceCare) {
 }
 
 /** Extends the step that begins an outage. Its rollback is extended too, if that takes the node down and up once more. */
-export function withTasksMovedFirst(step: Step, evacuation: ServiceCare, undoRestartsNode: boolean): Step {
-  const { query, vacateNode, bringBack } = buildCareOps(evacuation)
+export function withTasksMovedFirst(
+  step: Step,
+  evacuation: ServiceEvacuation,
+  undoRestartsNode: boolean,
+): Step {
+  const { query, vacateNode, bringBack } = buildEvacuationOps(evacuation)
   const { run, undo, leaves: stateAfterStep = [], notes = [] } = step
   const names = evacuation.moving.map(({ name }) => name).join(', ')
   const nodeIsMissing = { ...query, is: { short: [`node ${step.host}`] } }
@@ -157,12 +162,12 @@ export function withTasksMovedFirst(step: Step, evacuation: ServiceCare, undoRes
 }
 
 /** Extends a step that restarts a running engine and waits for its node. */
-export function withServicesCaredFor(step: Step, topology: Topology, facts: Facts): Step {
+export function withServicesMovedDuringRestart(step: Step, topology: Topology, facts: Facts): Step {
   const getFactsAtRestart = () => facts
-  const evacuation = planServiceCare(step.host, topology, facts, getFactsAtRestart)
+  const evacuation = planServiceEvacuation(step.host, topology, facts, getFactsAtRestart)
   if (evacuation === undefined || evacuation === 'unknown') return step
   const [undoRestartsNode, areTasksMoved] = [false, true]
-  const { query, bringBack } = buildCareOps(evacuation)
+  const { query, bringBack } = buildEvacuationOps(evacuation)
   const { run, notes = [] } = withTasksMovedFirst(step, evacuation, undoRestartsNode)
   const stopping = listInterruptedServices(evacuation, areTasksMoved)
   const allTasksBackAndUnconstrained = { ...query, is: { short: [], constrained: [] } }

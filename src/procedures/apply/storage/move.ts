@@ -58,7 +58,7 @@ export function checkStorageMove(
 }
 
 /** Drops `moveImages`, for a restore or recovery: only `apply` moves images. */
-export function withoutMove(topology: Topology): Topology {
+export function withoutImageMove(topology: Topology): Topology {
   const drop = <Spec extends { readonly moveImages?: true }>({ moveImages: _, ...spec }: Spec) => spec
   const { dtr, registry } = topology
   if (dtr?.moveImages) return { ...topology, dtr: drop(dtr) }

@@ -24,7 +24,7 @@ import {
   buildSwarmInitOrJoinRequestFields,
 } from './join.ts'
 import { buildNetworkSteps } from './networks.ts'
-import { markIfAlreadyMember } from './returning.ts'
+import { withSkipIfNodeReconnectsByItself } from './returning.ts'
 import { buildDemoteToWorkerStep, indexCurrentSwarmNodesByHostname, buildPromoteWorkerStep } from './roles.ts'
 
 const MANAGERS = 'Swarm managers'
@@ -64,7 +64,7 @@ export const convergeSwarm: StepPlanner = ({ topology, facts, after }) => {
     ...buildNetworkSteps(swarm, primary, afterManagers),
   ]
     .map(step => (diagnoseHost(facts, step.host).is === 'joining' ? prependCancelOfStuckJoin(step) : step))
-    .map(step => markIfAlreadyMember(step, swarm, primary, facts))
+    .map(step => withSkipIfNodeReconnectsByItself(step, swarm, primary, facts))
 }
 
 /** Otherwise the planner would see the old labels and availability of a node that rejoins, and would not set them anew. */

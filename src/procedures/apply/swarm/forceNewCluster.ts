@@ -65,7 +65,7 @@ export function buildForceNewClusterStep(
   }
 }
 
-export function buildRemoveLostManagersStep(
+export function buildRemoveLostNodesStep(
   { topology, host }: SurvivingManager,
   lostManagers: readonly HostName[],
   needs: readonly StepId[],

@@ -1,7 +1,7 @@
 import { type ClusterSpec, getClusterSectionName, getClusterSpec } from '../../../compile/clusterSpec.ts'
-import { reportsNoSwarm, getHalt, diagnoseHost, hasManagerState } from '../../../diagnosis/hosts.ts'
+import { reportsNoSwarm, getHaltReason, diagnoseHost, hasManagerState } from '../../../diagnosis/hosts.ts'
 import { isInKeepNodes, findNodesToRemove } from '../../../diagnosis/nodesToRemove.ts'
-import { holdsNoSwarmState, listPeers } from '../../../diagnosis/orphans.ts'
+import { lacksManagerState, listKnownManagers } from '../../../diagnosis/orphans.ts'
 import { diagnoseSwarm, findForeignNodes } from '../../../diagnosis/swarm.ts'
 import { isLinuxNode } from '../../../diagnosis/swarmNodes.ts'
 import { getUcpVersion } from '../../../diagnosis/ucpNodes.ts'
@@ -26,7 +26,7 @@ export function checkForeignSwarms(
   const playbookHosts = [...spec.managers, ...spec.workers]
   // While the playbook's managers are locked or failed, runbook cannot tell which swarm is the right one, so report nothing.
   const isOwnSwarmUnknown =
-    reportsNoSwarm(facts, primaryManager) && spec.managers.some(host => getHalt(facts, host))
+    reportsNoSwarm(facts, primaryManager) && spec.managers.some(host => getHaltReason(facts, host))
   if (isOwnSwarmUnknown) return []
   const unlistedNodeFindings = checkUnlistedNodes(topology, spec, primaryManager, facts)
   return [
@@ -40,8 +40,8 @@ export function checkForeignSwarms(
 
 /** Keeps a new swarm from being started on a node that still waits for the managers of its old one. */
 function checkPrimaryIsNoStrandedNode(topology: Topology, host: HostName, facts: Facts): readonly Finding[] {
-  if (diagnoseHost(facts, host).is !== 'waiting' || !holdsNoSwarmState(topology, facts, host)) return []
-  const managers = listPeers(topology, facts, host)
+  if (diagnoseHost(facts, host).is !== 'waiting' || !lacksManagerState(topology, facts, host)) return []
+  const managers = listKnownManagers(topology, facts, host)
   const message = `host ${host} is still a node of a swarm whose managers (${managers.join(', ')}) do not answer it`
   const help =
     'bring these managers back. If they are gone for good, `runbook recover FILE` names the procedure to follow'
@@ -55,10 +55,10 @@ function createForeignSwarmFinding(
   facts: Facts,
 ): Finding {
   const managers = diagnoseHost(facts, host).peers
-  const peers = listPeers(topology, facts, host)
+  const peers = listKnownManagers(topology, facts, host)
   const wasInOwnSwarm = peers.some(peer => getClusterSpec(topology)?.managers.includes(peer))
   const isPrimaryOutsideSwarm = reportsNoSwarm(facts, primaryManager)
-  const halted = getHalt(facts, host)
+  const halted = getHaltReason(facts, host)
   const common = { code: 'RB0840', severity: 'error', path: ['hosts', host], host } as const
   if (wasInOwnSwarm && !isPrimaryOutsideSwarm && !halted)
     return {

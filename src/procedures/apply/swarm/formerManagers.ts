@@ -1,7 +1,7 @@
 import { getClusterSectionName, getClusterSpec } from '../../../compile/clusterSpec.ts'
 import { listSpareHosts } from '../../../compile/usedHosts.ts'
-import { wasGivenUp, diagnoseHost, getHalt, hasManagerState } from '../../../diagnosis/hosts.ts'
-import { holdsNoSwarmState } from '../../../diagnosis/orphans.ts'
+import { wasGivenUp, diagnoseHost, getHaltReason, hasManagerState } from '../../../diagnosis/hosts.ts'
+import { lacksManagerState } from '../../../diagnosis/orphans.ts'
 import { diagnoseSwarm } from '../../../diagnosis/swarm.ts'
 import type { Finding } from '../../../findings/finding.ts'
 import type { Facts } from '../../../plan/fact.ts'
@@ -28,10 +28,10 @@ export function checkFormerManagers(topology: Topology, facts: Facts): readonly 
   const { voters } = diagnoseSwarm(topology, facts)
   // Nobody can look into a locked manager, so the other nodes' list of managers has to tell.
   const isLockedAndDropped = (host: HostName): boolean =>
-    getHalt(facts, host) === 'locked' && voters.length > 0 && !voters.includes(host)
+    getHaltReason(facts, host) === 'locked' && voters.length > 0 && !voters.includes(host)
   // A manager that was removed from the swarm while switched off keeps its old swarm state, but does not count as a manager.
   const managesNothing = (host: HostName): boolean =>
-    holdsNoSwarmState(topology, facts, host) || wasGivenUp(facts, host) || isLockedAndDropped(host)
+    lacksManagerState(topology, facts, host) || wasGivenUp(facts, host) || isLockedAndDropped(host)
   if (!managers.every(managesNothing)) return []
   // Workers that manage a swarm with a leader are reported as RB0848.
   const others = [

@@ -2,8 +2,8 @@ import { isAccepted } from '../../../compile/accept.ts'
 import { getClusterSectionName } from '../../../compile/clusterSpec.ts'
 import type { StatusRow } from '../../../compile/product.ts'
 import { listSpareHosts } from '../../../compile/usedHosts.ts'
-import { listPeers } from '../../../diagnosis/orphans.ts'
-import { findOutlivedManagers } from '../../../diagnosis/outdatedManagers.ts'
+import { listKnownManagers } from '../../../diagnosis/orphans.ts'
+import { findStaleManagersAndSuccessors } from '../../../diagnosis/outdatedManagers.ts'
 import { diagnoseSwarm } from '../../../diagnosis/swarm.ts'
 import { type Finding, createFinding } from '../../../findings/finding.ts'
 import type { Facts } from '../../../plan/fact.ts'
@@ -15,7 +15,7 @@ function listGivenUpSpareHosts(topology: Topology, facts: Facts): readonly HostN
   const { quorum, voters, givenUp } = diagnoseSwarm(topology, facts)
   if (quorum !== 'held') return []
   const wasInThisSwarm = (host: HostName) =>
-    listPeers(topology, facts, host).some(peer => voters.includes(peer))
+    listKnownManagers(topology, facts, host).some(peer => voters.includes(peer))
   return listSpareHosts(topology).filter(
     host => !voters.includes(host) && givenUp.includes(host) && wasInThisSwarm(host),
   )
@@ -38,7 +38,7 @@ export function checkGivenUpSpareHosts(topology: Topology, facts: Facts): readon
 
 /** Reports that all running managers of the playbook were given up. This is an error while a later manager may still exist. */
 export function checkOnlyGivenUpManagersRun(topology: Topology, facts: Facts): readonly Finding[] {
-  const outlived = findOutlivedManagers(topology, facts)
+  const outlived = findStaleManagersAndSuccessors(topology, facts)
   if (!outlived) return []
   const { running, successors, remaining } = outlived
   const path = [getClusterSectionName(topology), 'managers']

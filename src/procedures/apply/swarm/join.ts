@@ -1,5 +1,5 @@
 import { type ClusterSpec, getClusterSectionName } from '../../../compile/clusterSpec.ts'
-import { findManagersWithQuorum, getHalt } from '../../../diagnosis/hosts.ts'
+import { findManagersWithQuorum, getHaltReason } from '../../../diagnosis/hosts.ts'
 import { stepDefaults, execOp } from '../../../os/steps.ts'
 import { type Facts, isFact } from '../../../plan/fact.ts'
 import { isIpAddress } from '../../../plan/ip.ts'
@@ -30,7 +30,7 @@ export function dropUnavailableNodesIfSafe<Spec extends ClusterSpec>(
   cluster: Spec,
   facts: Facts,
 ): Spec | undefined {
-  const isAvailable = (host: HostName): boolean => getHalt(facts, host) === undefined
+  const isAvailable = (host: HostName): boolean => getHaltReason(facts, host) === undefined
   const hasLeader = findManagersWithQuorum(cluster.managers, facts).length > 0
   if (!hasLeader && !cluster.managers.every(isAvailable)) return undefined
   return {

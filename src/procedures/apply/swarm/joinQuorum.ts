@@ -1,5 +1,5 @@
 import { type ClusterSpec, getClusterSectionName } from '../../../compile/clusterSpec.ts'
-import { getHalt } from '../../../diagnosis/hosts.ts'
+import { getHaltReason } from '../../../diagnosis/hosts.ts'
 import { findNodesToRemove } from '../../../diagnosis/nodesToRemove.ts'
 import { listAdviceForSwarmOutages } from '../../../diagnosis/swarmHealth.ts'
 import { listSwarmNodes } from '../../../diagnosis/swarmNodes.ts'
@@ -25,7 +25,9 @@ export function checkJoinKeepsQuorum(
     node => node.role === 'manager' && !deadIds.includes(node.id),
   )
   const voterNames = voters.map(node => node.hostname)
-  const joining = spec.managers.find(host => !voterNames.includes(host) && getHalt(facts, host) === undefined)
+  const joining = spec.managers.find(
+    host => !voterNames.includes(host) && getHaltReason(facts, host) === undefined,
+  )
   if (joining === undefined) return []
   // True if the plan will repair this stopped manager before the new manager joins.
   // Managers are handled in playbook order, so it must be listed earlier. It must also be reachable.
@@ -33,7 +35,7 @@ export function checkJoinKeepsQuorum(
   const isRestoredBeforeJoin = (name: HostName): boolean =>
     spec.managers.slice(0, spec.managers.indexOf(joining)).includes(name) &&
     lookUpAnswer(engineQuery(topology, name), facts) !== undefined &&
-    getHalt(facts, name) === undefined
+    getHaltReason(facts, name) === undefined
   const managersInState = (state: ReturnType<typeof classifyNodeState>): readonly HostName[] =>
     voters
       .filter(node => classifyNodeState(node) === state)
@@ -49,7 +51,7 @@ export function checkJoinKeepsQuorum(
       ? [`nobody can tell whether ${unknown.join(', ')} ${unknown.length === 1 ? 'is' : 'are'} up`]
       : []),
   ].join(' and ')
-  const offline = down.filter(name => getHalt(facts, name) === undefined)
+  const offline = down.filter(name => getHaltReason(facts, name) === undefined)
   const section = getClusterSectionName(topology)
   const advice = [...listAdviceForSwarmOutages(facts, down, section)]
   if (unknown.length > 0) advice.push('the node states should be known within a minute: try again then')

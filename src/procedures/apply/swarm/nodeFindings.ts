@@ -1,6 +1,6 @@
 import { type ClusterSpec, getClusterSectionName } from '../../../compile/clusterSpec.ts'
-import { findManagersWithQuorum, getHalt, diagnoseHost } from '../../../diagnosis/hosts.ts'
-import { holdsNoSwarmState } from '../../../diagnosis/orphans.ts'
+import { findManagersWithQuorum, getHaltReason, diagnoseHost } from '../../../diagnosis/hosts.ts'
+import { lacksManagerState } from '../../../diagnosis/orphans.ts'
 import { diagnoseSwarm } from '../../../diagnosis/swarm.ts'
 import { listSwarmNodes } from '../../../diagnosis/swarmNodes.ts'
 import { createFinding, type Finding } from '../../../findings/finding.ts'
@@ -12,7 +12,7 @@ import { getSwarmField } from '../../../products/docker/engineState.ts'
 /** Reports swarm nodes that are locked, failed or pending. No step replaces them, as they may hold the last copy of the cluster's data. */
 export function checkSwarmOutages(topology: Topology, facts: Facts): readonly Finding[] {
   return diagnoseSwarm(topology, facts).halted.flatMap((host): readonly Finding[] => {
-    const outage = getHalt(facts, host)
+    const outage = getHaltReason(facts, host)
     if (outage === undefined) return []
     const error = getSwarmField(facts, host, 'error')
     const errorSuffix = error ? `: ${error}` : ''
@@ -46,7 +46,7 @@ export function checkQuorumCanReturn(
   const hasSurvivor = spec.managers.some(host => diagnoseHost(facts, host).runsAsManager)
   if (!hasSurvivor || findManagersWithQuorum(spec.managers, facts).length > 0) return []
   const peers = diagnoseSwarm(topology, facts).voters
-  const rebuilt = peers.filter(host => holdsNoSwarmState(topology, facts, host))
+  const rebuilt = peers.filter(host => lacksManagerState(topology, facts, host))
   const silent = peers.filter(
     host => spec.managers.includes(host) && diagnoseHost(facts, host).engine === 'unknown',
   )
@@ -74,7 +74,7 @@ export function checkOneManagerRemains(
   facts: Facts,
 ): readonly Finding[] {
   const isManager = (host: HostName) => diagnoseHost(facts, host).runsAsManager
-  if (spec.managers.some(host => isManager(host) || getHalt(facts, host))) return []
+  if (spec.managers.some(host => isManager(host) || getHaltReason(facts, host))) return []
   const hasQuorum = (host: HostName): boolean => diagnoseHost(facts, host).seesLeader
   const demoted = topology.swarm?.workers.filter(hasQuorum) ?? []
   if (demoted.length > 0) {

@@ -1,5 +1,5 @@
 import type { ClusterSpec } from '../../../compile/clusterSpec.ts'
-import { diagnoseHost, getHalt, isActiveNode } from '../../../diagnosis/hosts.ts'
+import { diagnoseHost, getHaltReason, isActiveNode } from '../../../diagnosis/hosts.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
 import type { KindName } from '../../../plan/names.gen.ts'
 import type { HostName, Step } from '../../../plan/step.ts'
@@ -22,7 +22,7 @@ const SETTINGS_STEP_KINDS: readonly KindName[] = [
  * Marks a step as possibly unnecessary if its host may already be a swarm member. Such a host can rejoin by itself once
  * Docker runs and the swarm has a leader.
  */
-export function markIfAlreadyMember(
+export function withSkipIfNodeReconnectsByItself(
   step: Step,
   spec: ClusterSpec,
   primaryManager: HostName,
@@ -36,7 +36,7 @@ export function markIfAlreadyMember(
   const listed = lookUpAnswer(factQuery(swarmNodeFact, primaryManager, { name: host }), facts)
   // A restarted node stays pending until the swarm has a leader.
   const isReconnecting =
-    (is === 'waiting' || getHalt(facts, host) === 'pending') && getSwarmField(facts, host, 'nodeId')
+    (is === 'waiting' || getHaltReason(facts, host) === 'pending') && getSwarmField(facts, host, 'nodeId')
   const mayBeMember = listed !== null && (isActiveNode(facts, host) || isReconnecting || engine === 'stopped')
   const mayBeDone = SETTINGS_STEP_KINDS.includes(step.kind) ? engine === 'stopped' : mayBeMember
   if (!hasWantedUcp || !mayBeDone) return step

@@ -6,7 +6,10 @@ import { stepDefaults } from '../../../os/steps.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { HostName, Op, Step, StepId } from '../../../plan/step.ts'
 import type { CertificateSpec, Topology, UcpSpec } from '../../../playbook/topology.ts'
-import { findBlockedReplicas, listRouteOpenChecks } from '../../../products/balancer/ucpRoute.ts'
+import {
+  listReplicasCutOffFromUcpBalancer,
+  listRouteOpenChecks,
+} from '../../../products/balancer/ucpRoute.ts'
 import { engineRunningCheck } from '../../../products/docker/engine.ts'
 import { groupImagePullStepIdsByHost } from '../../../products/images/ownImages.ts'
 import {
@@ -38,7 +41,7 @@ import {
   dropUnavailableNodesIfSafe,
   MANAGER_JOIN_KINDS,
 } from '../swarm/join.ts'
-import { markIfAlreadyMember } from '../swarm/returning.ts'
+import { withSkipIfNodeReconnectsByItself } from '../swarm/returning.ts'
 import { joinByPromotion, listWorkersToPromote } from './promote.ts'
 import { buildReplaceCertificateSteps } from './recertify.ts'
 import {
@@ -136,7 +139,7 @@ export const convergeUcp: StepPlanner = ({ topology, facts: observed, after }) =
     .map(step => prependSweepOfLeftovers(step, ucp, facts))
     .map(step => forecastThatManagerRevivesUcpBalancer(step, topology, facts))
     .map(step => (diagnoseHost(facts, step.host).is === 'joining' ? prependCancelOfStuckJoin(step) : step))
-    .map(step => markIfAlreadyMember(step, ucp, primary, facts))
+    .map(step => withSkipIfNodeReconnectsByItself(step, ucp, primary, facts))
 }
 
 /** UCP's leftovers on a host that has left the swarm would keep the host at that version, now or at the next upgrade. */
@@ -153,7 +156,7 @@ function prependSweepOfLeftovers(step: Step, ucp: UcpSpec, facts: Facts): Step {
 }
 
 function forecastThatManagerRevivesUcpBalancer(step: Step, topology: Topology, facts: Facts): Step {
-  const blockedReplicas = findBlockedReplicas(topology, facts)
+  const blockedReplicas = listReplicasCutOffFromUcpBalancer(topology, facts)
   const hasBalancerNoHealthyManager = blockedReplicas.some(({ obstacle }) => obstacle === 'unhealthy')
   const addsManager = step.kind === 'ucp.install' || MANAGER_JOIN_KINDS.includes(step.kind)
   if (!hasBalancerNoHealthyManager || !addsManager) return step

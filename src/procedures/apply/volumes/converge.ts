@@ -6,8 +6,12 @@ import type { Facts } from '../../../plan/fact.ts'
 import type { FactRef, Step } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { stackStepDefaults } from '../../../products/stacks/wait.ts'
-import { getRecordOwner, isBackedUp, listTrackedVolumes } from '../../../products/volumes/declared.ts'
-import { volumeCopiesQuery, strayServicesQuery, usesQuery } from '../../../products/volumes/facts.ts'
+import {
+  getStackOwningVolumeRecord,
+  isBackedUp,
+  listTrackedVolumes,
+} from '../../../products/volumes/declared.ts'
+import { volumeCopiesQuery, strayServicesQuery, volumeUsageQuery } from '../../../products/volumes/facts.ts'
 import { buildRecordOp } from '../../../products/volumes/ops.ts'
 import { pickStackManager } from '../stacks/observation.ts'
 import { buildPinStepBeforeDeployments, buildPinStepAfterDeployments, withPins } from './pins.ts'
@@ -33,7 +37,7 @@ export function listVolumeQueries(topology: Topology, facts: Facts = new Map()):
   ]
   const asksOnlyManagers = topology.only?.stacks !== undefined
   const hostsToAsk = asksOnlyManagers ? [] : [...new Set(possibleVolumeHosts)]
-  return [usesQuery(topology, manager), ...hostsToAsk.map(host => volumeCopiesQuery(topology, host))]
+  return [volumeUsageQuery(topology, manager), ...hostsToAsk.map(host => volumeCopiesQuery(topology, host))]
 }
 
 /** Plans the end of a run: no service has left its data behind, unless the playbook accepts that. */
@@ -52,7 +56,7 @@ export const convergeVolumes: StepPlanner = ({ topology, facts, after }) => {
     kind: 'volume.forget',
     title: `Go on without the data of volume ${givenUp.join(', ')}`,
     run: [buildRecordOp(host, givenUp.map(name => `${name}\n`).join(''))],
-    goal: [{ ...usesQuery(topology, host), is: { volumes: withoutRecords } }],
+    goal: [{ ...volumeUsageQuery(topology, host), is: { volumes: withoutRecords } }],
   }
   const onVolumeHosts = { ...strayServicesQuery(topology, host, Object.fromEntries(volumeHosts)), is: [] }
   const check: Step = {
@@ -70,7 +74,7 @@ export const convergeVolumes: StepPlanner = ({ topology, facts, after }) => {
   ])
 }
 
-export function withPinsFirst(planDeployments: StepPlanner): StepPlanner {
+export function withVolumeNodePinsBeforeDeploy(planDeployments: StepPlanner): StepPlanner {
   return context => {
     const pinSteps = chainSteps(context.after, buildPinStepBeforeDeployments(context.topology, context.facts))
     const after = pinSteps.length > 0 ? pinSteps.map(({ id }) => id) : context.after
@@ -90,12 +94,16 @@ export function withRecordOfVolumes(planDeployments: StepPlanner): StepPlanner {
       ({ located, staysOn }) => staysOn && !located.record && located.runsOn.length === 0,
     )
     const unusedLines = unused.map(
-      ({ located: { volume }, staysOn }) => `${volume.name} ${getRecordOwner(volume)} ${staysOn}\n`,
+      ({ located: { volume }, staysOn }) =>
+        `${volume.name} ${getStackOwningVolumeRecord(volume)} ${staysOn}\n`,
     )
     return planDeployments({ ...context, topology: withPins(topology, facts) }).map(step => {
       // A resumed deployment is finished by the wait that follows it, which then has the deployment's undo.
       if (!isDue || !['stack.deploy', 'stack.wait'].includes(step.kind) || !step.undo) return step
-      const record = buildRecordOp(step.host, { fact: usesQuery(topology, step.host), pick: 'unrecorded' })
+      const record = buildRecordOp(step.host, {
+        fact: volumeUsageQuery(topology, step.host),
+        pick: 'unrecorded',
+      })
       const before = [record]
       if (unused.length > 0) before.push(buildRecordOp(step.host, unusedLines.join('')))
       // The first op begins the release, and the last one marks the release as finished.

@@ -11,8 +11,8 @@ import { toTexts } from '../../../products/stacks/compose/service.ts'
 import type { Texts } from '../../../products/stacks/compose/spec.ts'
 import { findServer, type Server } from '../../../products/volumes/databases.ts'
 import {
-  findDumpingUser,
-  getVolumePath,
+  findDumpingService,
+  getVolumePlaybookPath,
   listVolumes,
   type Volume,
 } from '../../../products/volumes/declared.ts'
@@ -62,7 +62,7 @@ function listEffectsThatRollbackCannotUndo(release: DatabaseRelease): readonly s
 function listDatabaseReleases(topology: Topology, facts: Facts): readonly DatabaseRelease[] {
   const stacks = [...observeStacks(topology, facts), ...listPlannedRollbacks(topology, facts)]
   return listVolumes(topology).flatMap(volume => {
-    const [server, user] = [findServer(volume.decision?.database), findDumpingUser(volume)]
+    const [server, user] = [findServer(volume.decision?.database), findDumpingService(volume)]
     const stack = stacks.find(({ spec }) => spec.name === volume.stack.name)
     const { before, wanted, progress } = stack?.services.find(({ name }) => name === user?.key) ?? {}
     const keepsVolume = before?.spec.TaskTemplate.ContainerSpec.Mounts?.some(
@@ -102,7 +102,7 @@ function checkVersion({ volume, server, name, wanted, lastImage }: DatabaseRelea
   if (step !== undefined && step < 0)
     help = `keep the newer version. Or apply, which may fail, and load a backup of the older version: ${restore} with --backup NAME`
   if (!isKnown) help = `name the version in the tag. If it is a later one, ${help}`
-  return [createFinding('RB1470', getVolumePath(volume), message, help)]
+  return [createFinding('RB1470', getVolumePlaybookPath(volume), message, help)]
 }
 
 function checkPasswords(release: DatabaseRelease): readonly Finding[] {
@@ -117,7 +117,7 @@ function checkPasswords(release: DatabaseRelease): readonly Finding[] {
       users.map(one => getOwn(variables, one)).find(Boolean) ?? (isUserInFile ? 'USER' : defaultUser)
     const message = `service ${name} gets another ${variable}, which the server reads only to set up an empty volume. It keeps the old password, and refuses clients with the new one`
     const help = `unless the server has the new password, run \`runbook exec ${name} -f FILE -- ${client.replace('USER', () => quote(user))}\` just before you apply, and enter: ${statement.replaceAll('USER', () => user)}`
-    return createFinding('RB1471', getVolumePath(volume), message, help)
+    return createFinding('RB1471', getVolumePlaybookPath(volume), message, help)
   })
 }
 

@@ -6,7 +6,7 @@ import type { HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { meetsConstraints } from '../../../products/stacks/compose/placement.ts'
 import { nodesQuery } from '../../../products/stacks/nodes.ts'
-import { findDumpingUser, type Volume } from '../../../products/volumes/declared.ts'
+import { findDumpingService, type Volume } from '../../../products/volumes/declared.ts'
 import { listPlannedNodes, takesTasks } from '../stacks/placement.ts'
 import { pickStackManager } from '../stacks/observation.ts'
 import { findHostWithData, fitsNode, sortWorkersFirst } from './placement.ts'
@@ -36,7 +36,7 @@ export function chooseTrialNode(
   volumeHost: HostName,
 ): HostName {
   const isAnswering = (host: HostName): boolean => findCopy(topology, facts, volume, host) !== undefined
-  const loader = volume.decision?.copy ? undefined : findDumpingUser(volume)
+  const loader = volume.decision?.copy ? undefined : findDumpingService(volume)
   const mounts = loader?.spec.TaskTemplate.ContainerSpec.Mounts?.filter(({ Source }) => Source) ?? []
   if (isAnswering(volumeHost) || mounts.length > 1) return volumeHost
   const nodes = lookUpAnswer(nodesQuery(pickStackManager(topology, facts)), facts) ?? []
@@ -50,7 +50,11 @@ export function chooseTrialNode(
 }
 
 /** Words the edit that lets a working node take a volume's services. Returns undefined if one can already, or none works. */
-export function adviseOtherNode(topology: Topology, facts: Facts, volume: Volume): string | undefined {
+export function adviseConstraintForWorkingNode(
+  topology: Topology,
+  facts: Facts,
+  volume: Volume,
+): string | undefined {
   const { users: services } = volume
   const nodes = listPlannedNodes(topology, facts, pickStackManager(topology, facts)) ?? []
   const workingNodes = nodes.filter(one => takesTasks(one) && isActiveNode(facts, one.name))

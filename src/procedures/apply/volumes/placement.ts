@@ -16,7 +16,7 @@ import { meetsConstraints, type PlacementNode } from '../../../products/stacks/c
 import type { ServiceSpec } from '../../../products/stacks/compose/spec.ts'
 import { namesNode } from '../../../products/stacks/pin.ts'
 import {
-  getVolumePath,
+  getVolumePlaybookPath,
   isBackedUp,
   type Volume,
   type VolumeUser,
@@ -106,7 +106,7 @@ export function forecastVolumes(topology: Topology, facts: Facts): readonly Volu
 
 /** Creates RB1442, which a playbook can accept for this volume or this host alone. */
 export function createPartingFinding(volume: Volume, host: HostName, message: string, help: string): Finding {
-  const finding = createFinding('RB1442', getVolumePath(volume), message, help)
+  const finding = createFinding('RB1442', getVolumePlaybookPath(volume), message, help)
   return { ...finding, data: { volume: volume.name, host } }
 }
 
@@ -131,7 +131,7 @@ function reportVolumeOnSilentFormerNode(topology: Topology, located: Located): F
 /** Reports data that is lost, or that its service has left behind and that the plan does not lead it back to. */
 function reportLostOrStrandedData(located: Located, mayMove: boolean): Finding | undefined {
   const { volume, runsOn } = located
-  const path = getVolumePath(volume)
+  const path = getVolumePlaybookPath(volume)
   // Only the backup store tells whether refusing the plan would help.
   if (located.is === 'lost') {
     const help = '`runbook status FILE` says whether a backup has it'
@@ -172,7 +172,7 @@ function reportVolumeReplacedByEmptyOne({ volume, is }: Located, uses: Uses): Fi
         isFolder(name) || isFolder(old)
           ? `copy the data to ${name} first, while no client writes`
           : `to keep the data, write \`name: ${old}\` under volumes.${volume.key} in the Compose file`
-      const finding = createFinding('RB1448', getVolumePath(volume), message, help)
+      const finding = createFinding('RB1448', getVolumePlaybookPath(volume), message, help)
       return isBackedUp(volume.decision) ? finding : { ...finding, severity: 'warning' }
     }
   return undefined
@@ -187,7 +187,12 @@ function reportStoppedServiceWithUnseenVolume(located: Located, uses: Uses): Fin
   const isMountedByTask = located.runsOn.length > 0
   if (!stoppedService || !isRecordedHostSilent || isMountedByTask) return undefined
   const message = `a backup or restore has stopped service ${stoppedService.key}, and this plan cannot see whether ${located.host} has volume ${volume.name}`
-  return createFinding('RB1449', getVolumePath(volume), message, '`runbook status FILE` says how to go on')
+  return createFinding(
+    'RB1449',
+    getVolumePlaybookPath(volume),
+    message,
+    '`runbook status FILE` says how to go on',
+  )
 }
 
 function explainWhyNodeEvictsTasks(node: PlannedNode, upgraded: readonly HostName[]): string | undefined {
@@ -258,7 +263,7 @@ function warnOfMove(
   const place = volumeHost ? `lies on ${volumeHost}${otherCopies}` : 'will lie on one node'
   return createFinding(
     'RB1441',
-    getVolumePath(volume),
+    getVolumePlaybookPath(volume),
     `volume ${volume.name} ${place}, and any restart may put service ${key} on a node without its data`,
     `${adviseConstraint(volumeHost ?? places[0] ?? '')}${volumeHost ? ', since its data lies there' : ''}; or declare the volume \`disposable\``,
   )

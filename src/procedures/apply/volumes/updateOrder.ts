@@ -1,7 +1,11 @@
 import { createFinding, type Finding } from '../../../findings/finding.ts'
 import type { Facts } from '../../../plan/fact.ts'
 import type { Topology } from '../../../playbook/topology.ts'
-import { getVolumePath, listTrackedVolumes, type VolumeUser } from '../../../products/volumes/declared.ts'
+import {
+  getVolumePlaybookPath,
+  listTrackedVolumes,
+  type VolumeUser,
+} from '../../../products/volumes/declared.ts'
 import { nameMount } from '../../../products/volumes/folders.ts'
 import { observeStacks } from '../stacks/observation.ts'
 
@@ -21,7 +25,7 @@ export function checkUpdateOrders(topology: Topology, facts: Facts): readonly Fi
       const update = wouldRestart(topology, facts, user) ? 'this update' : 'the next update'
       const message = `with start-first, ${update} of service ${user.key} may run two tasks that write to volume ${volume.name}, which corrupts a database`
       const help = `write \`order: stop-first\` in its ${startingFirst.join(' and ')}`
-      return createFinding('RB1454', getVolumePath(volume), message, help)
+      return createFinding('RB1454', getVolumePlaybookPath(volume), message, help)
     }),
   )
 }

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { armor, Encrypter, generateX25519Identity, identityToRecipient } from 'age-encryption'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { fetchSecrets } from '../../../../src/adapters/secrets/secrets.ts'
+import { fetchAndMaskSecrets } from '../../../../src/adapters/secrets/secrets.ts'
 
 let folder = ''
 let env: NodeJS.ProcessEnv = {}
@@ -47,14 +47,14 @@ beforeAll(async () => {
 afterAll(() => rmSync(folder, { recursive: true }))
 
 const read = (reference: string, more: NodeJS.ProcessEnv = {}) =>
-  fetchSecrets([reference], { env: { ...env, ...more }, folder })
+  fetchAndMaskSecrets([reference], { env: { ...env, ...more }, folder })
 
 describe('age:', () => {
   it('opens a file encrypted to several recipients with the identity of one', async () => {
     expect((await read('age:both.age'))('age:both.age')).toBe('Pa55-phrase')
   })
   it('opens a file that turns out to be needed, and misses one only when it is looked up', async () => {
-    const secret = await fetchSecrets([], { env, folder }, ['age:both.age', 'age:missing.age'])
+    const secret = await fetchAndMaskSecrets([], { env, folder }, ['age:both.age', 'age:missing.age'])
     expect(secret('age:both.age')).toBe('Pa55-phrase')
     expect(() => secret('age:missing.age')).toThrow('there is no file')
   })

@@ -22,7 +22,7 @@ import { SET_DATA_ROOT } from '../../../../src/products/docker/dataRoot.ts'
 import { READ_DATA_FOLDER_SCRIPT, stoppedEngineFact } from '../../../../src/products/docker/stoppedEngine.ts'
 import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
-import { chooseStartRecipe } from '../../../../src/workflow/apply/startClusterThenRun.ts'
+import { chooseRecipeToStartStoppedCluster } from '../../../../src/workflow/apply/startClusterThenRun.ts'
 import { type Built, built, errors, recovered } from './onSimulator.ts'
 
 let cluster: Built
@@ -59,7 +59,11 @@ async function run(simulation: Simulation, of: readonly Product[], topology?: To
 /** Runs the plans with which `apply` starts a stopped cluster, and returns the simulation and the refusals of its own plan. */
 async function startAsApply(simulation: Simulation): Promise<[Simulation, string]> {
   const observation = await cluster.observe(simulation, products)
-  const starter = chooseStartRecipe({ topology: cluster.topology, facts: observation.facts, lost: [] })
+  const starter = chooseRecipeToStartStoppedCluster({
+    topology: cluster.topology,
+    facts: observation.facts,
+    lost: [],
+  })
   if (!starter) return [simulation, errors(observation).join('\n')]
   const started = (await run(simulation, starter.products([]))).simulation
   return [started, errors(await cluster.observe(started, products)).join('\n')]

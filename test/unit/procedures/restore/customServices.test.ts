@@ -5,7 +5,7 @@ import { customServices } from '../../../../src/procedures/catalog/customService
 import { withServiceRestore } from '../../../../src/procedures/restore/customServices.ts'
 import { buildServiceTrial } from '../../../../src/procedures/restore/serviceTrial.ts'
 import { listBackedUpServices } from '../../../../src/products/customServices/data.ts'
-import { healthQuery, listReplyQueries } from '../../../../src/products/customServices/facts.ts'
+import { healthQuery, listCommandResultQueries } from '../../../../src/products/customServices/facts.ts'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import { example } from '../../products/dtr/onSimulator.ts'
 
@@ -23,7 +23,7 @@ function observe(members: string) {
     const health = states[i] === 'bare' ? null : { unit: 'running', healthy: true }
     if (states[i] !== 'silent') facts.set(factKey(healthQuery(service, member)), health)
   }
-  for (const [i, query] of listReplyQueries(service, 'leader').entries())
+  for (const [i, query] of listCommandResultQueries(service, 'leader').entries())
     facts.set(factKey(query), { passes: states[i] === 'leader' })
   return facts
 }

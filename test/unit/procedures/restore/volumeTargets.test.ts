@@ -6,7 +6,7 @@ import { buildVolumeRestoreSteps } from '../../../../src/procedures/restore/volu
 import { chooseVolumeTargets } from '../../../../src/procedures/restore/volumeTargets.ts'
 import { swarmQuery } from '../../../../src/products/docker/swarmFacts.ts'
 import { nodesQuery } from '../../../../src/products/stacks/nodes.ts'
-import { type Copy, usesQuery, volumeCopiesQuery } from '../../../../src/products/volumes/facts.ts'
+import { type Copy, volumeUsageQuery, volumeCopiesQuery } from '../../../../src/products/volumes/facts.ts'
 import { example } from '../../products/dtr/onSimulator.ts'
 
 /** How a restore differs from a whole one, in a working swarm whose volume is gone from w2. */
@@ -46,7 +46,7 @@ function observe({ copy, uses = recorded, drained, silent }: Given) {
       availability: hostname === drained ? 'drain' : 'active',
     }
   })
-  return facts.set(factKey(nodesQuery('m1')), nodes).set(factKey(usesQuery(topology, 'm1')), uses)
+  return facts.set(factKey(nodesQuery('m1')), nodes).set(factKey(volumeUsageQuery(topology, 'm1')), uses)
 }
 
 it.each<[string, string[], Given]>([

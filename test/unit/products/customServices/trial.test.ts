@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { CustomService, ServiceMember } from '../../../../src/products/customServices/declared.ts'
-import { buildTrialOp } from '../../../../src/products/customServices/trial.ts'
+import { buildServiceRestoreTrialOp } from '../../../../src/products/customServices/trial.ts'
 
 const canIsolate = spawnSync('unshare', ['-mnipf', '--mount-proc', 'ip', 'link']).status === 0
 if (!canIsolate) process.stderr.write('skipped: this user cannot make namespaces, or `ip` is missing\n')
@@ -19,7 +19,7 @@ function tryDump(dump: string, { trial = 'true', live = 'live', address = '198.5
   const service = { name: 'db', units: [] } as unknown as CustomService
   const member = { commands: { 'data.folder': folder }, env: { FOLDER: folder } } as unknown as ServiceMember
   const run = (script: 'prepare' | 'try' | 'discard', ...args: string[]) => {
-    const op = buildTrialOp(script, service, member, scratch, ...args)
+    const op = buildServiceRestoreTrialOp(script, service, member, scratch, ...args)
     const { argv, env } = 'exec' in op ? op.exec : expect.unreachable()
     const variables = { ...process.env, ...(env as Record<string, string>) }
     return spawnSync('sh', argv.slice(1) as string[], { env: variables, encoding: 'utf8' })

@@ -28,7 +28,7 @@ it.each<Fact>([volumeFact, containerFact])('$name takes the status of the API, w
     const headers = new Map([['server', 'Docker/29.5.2 (linux)']])
     const exit = fact
       .probe(args)
-      .shortcut?.toExit([{ url: '', status, headers, body: JSON.stringify({ message }) }], {
+      .shortcut?.convertResponsesToExit([{ url: '', status, headers, body: JSON.stringify({ message }) }], {
         preface: '',
         env: {},
       })

@@ -1,12 +1,12 @@
 import { gzipSync } from 'node:zlib'
 import { expect, it } from 'vitest'
-import { awaitsCommand } from '../../../../src/procedures/apply/stacks/beforeRelease.ts'
+import { awaitsBeforeReleaseCommand } from '../../../../src/procedures/apply/stacks/beforeRelease.ts'
 import type { StackObservation } from '../../../../src/procedures/apply/stacks/observation.ts'
 import { retainedReleaseFact } from '../../../../src/products/stacks/retainedRelease.ts'
 import {
   findPresentRelease,
   findPreviousRelease,
-  otherValuesFact,
+  overwrittenVariablesFact,
   releasesFact,
 } from '../../../../src/products/stacks/releases.ts'
 
@@ -53,7 +53,7 @@ it.each([
   ['done', 1, undefined],
 ])('after `%s`, read with exit code %i, the changed variables are %j', (history, code, names) => {
   const values = { TAG: 'v8', NEW: 'x' }
-  expect(otherValuesFact.parse({ ...printReleases(history), code }, { values })).toEqual(names)
+  expect(overwrittenVariablesFact.parse({ ...printReleases(history), code }, { values })).toEqual(names)
 })
 
 function service(Replicas: number, password: string, more = {}) {
@@ -95,5 +95,5 @@ it.each([
     services: [{ name: 'web', image: 'web:1' }],
     releases: [{ outcome: 'done', images: { web } }],
   }
-  expect(awaitsCommand(stack as unknown as StackObservation)).toBe(isAwaited)
+  expect(awaitsBeforeReleaseCommand(stack as unknown as StackObservation)).toBe(isAwaited)
 })

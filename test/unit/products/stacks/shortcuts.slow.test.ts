@@ -15,7 +15,7 @@ import { imagesFact } from '../../../../src/products/stacks/images.ts'
 import { servicesFact } from '../../../../src/products/stacks/liveStack.ts'
 import { releasesQuery } from '../../../../src/products/stacks/releases.ts'
 import { tasksQuery } from '../../../../src/products/stacks/tasks.ts'
-import { anonymousFact, copiesFact, usesFact } from '../../../../src/products/volumes/facts.ts'
+import { anonymousFact, copiesFact, volumeUsageFact } from '../../../../src/products/volumes/facts.ts'
 import { readFactsFromHosts } from '../../../../src/run/observe.ts'
 import { createRedact } from '../../../../src/run/redact.ts'
 import type { Runtime } from '../../../../src/run/runtime.ts'
@@ -115,7 +115,7 @@ function listQueries(stackCount: number): readonly FactRef[] {
       releasesQuery(stack, 'm'),
       factQuery(imagesFact, 'm', { images: [`${stack}/web:1`], logins: {} }),
     ]),
-    factQuery(usesFact, 'm', { volumes: {}, stacks }),
+    factQuery(volumeUsageFact, 'm', { volumes: {}, stacks }),
     factQuery(copiesFact, 'm', stacks),
     factQuery(anonymousFact, 'm', stacks),
   ]
@@ -129,10 +129,16 @@ async function ask(shell: readonly string[], queries: readonly FactRef[], withSh
   // The scripts read the host's state in the test's folder.
   const move = (words: readonly string[]) => words.map(word => word.replaceAll('/var/lib/runbook', host.dir))
   const relocate = ({ shortcut, ...line }: CommandLine): CommandLine => {
-    const toExit: NonNullable<typeof shortcut>['toExit'] = (responses, { env, preface }) =>
-      shortcut?.toExit(responses, { env, preface: preface.replaceAll(host.dir, '/var/lib/runbook') })
+    const convertResponsesToExit: NonNullable<typeof shortcut>['convertResponsesToExit'] = (
+      responses,
+      { env, preface },
+    ) =>
+      shortcut?.convertResponsesToExit(responses, {
+        env,
+        preface: preface.replaceAll(host.dir, '/var/lib/runbook'),
+      })
     const moved = withShortcuts &&
-      shortcut && { shortcut: { ...shortcut, curl: move(shortcut.curl), toExit } }
+      shortcut && { shortcut: { ...shortcut, curl: move(shortcut.curl), convertResponsesToExit } }
     return { ...line, argv: move(line.argv), ...moved }
   }
   const probe: Session['probe'] = async (lines, options) => {
@@ -196,7 +202,7 @@ it('stacks share a lookup only with the same registries and logins, and while it
   const many = Array.from({ length: 39 }, (_, i) => `app${i}`)
   const login = { 'docker.io': { username: 'u', password: 'p' } }
   const apart = [query(['a', 'slow.example/b']), query(['a'], login)]
-  expect(imagesFact.widenQueries?.([query(['a']), ...apart, query(['b']), query(many)])).toEqual([
+  expect(imagesFact.combineQueryArgs?.([query(['a']), ...apart, query(['b']), query(many)])).toEqual([
     query(['a', 'b']),
     ...apart,
     query(['a', 'b']),

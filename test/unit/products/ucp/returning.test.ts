@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { markIfAlreadyMember } from '../../../../src/procedures/apply/swarm/returning.ts'
+import { withSkipIfNodeReconnectsByItself } from '../../../../src/procedures/apply/swarm/returning.ts'
 import { factKey, type Facts } from '../../../../src/plan/fact.ts'
 import type { Json, Step } from '../../../../src/plan/step.ts'
 import { example } from '../dtr/onSimulator.ts'
@@ -27,7 +27,7 @@ const engine = factKey({ fact: 'docker.engine', host: 'm2', args: { wanted: dock
 const listed = factKey({ fact: 'docker.node', host: 'm1', args: { name: 'm2' } })
 const facts = (observed: { readonly [key: string]: Json }): Facts => new Map(Object.entries(observed))
 const hostsOf = (observed: { readonly [key: string]: Json }, step = join) =>
-  markIfAlreadyMember(step, ucp, 'm1', facts(observed)).mayFollow?.hosts
+  withSkipIfNodeReconnectsByItself(step, ucp, 'm1', facts(observed)).mayFollow?.hosts
 const off = { [engine]: { running: false } }
 const active = { state: 'active' }
 
@@ -50,7 +50,7 @@ describe('a host that may be in already', () => {
   })
   it('is waited for, and not joined, while the swarm lists its node as not ready', () => {
     const titleFor = (node: Json) =>
-      markIfAlreadyMember(
+      withSkipIfNodeReconnectsByItself(
         join,
         ucp,
         'm1',

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { exitWithLines } from '../../../../src/os/exit.ts'
-import { buildComparisonEnv } from '../../../../src/products/volumes/compareWithLive.ts'
-import { heldFact, usesFact } from '../../../../src/products/volumes/facts.ts'
+import { buildEnvToCompareRestoreWithLive } from '../../../../src/products/volumes/compareWithLive.ts'
+import { heldFact, volumeUsageFact } from '../../../../src/products/volumes/facts.ts'
 
 const ARGS = { stacks: ['shop'], volumes: { db: 'shop' }, services: ['shop_db'] }
 
@@ -30,7 +30,7 @@ it.each(['preparing', 'starting', 'running'])('a service is not stopped while a 
 
 it("the newer of a volume's two records counts, with all its former hosts", () => {
   const records = { 9: 'w1', 10: 'w3 5 filled id former=w1 former=w2' }
-  expect(usesFact.parse(describeSwarm({ records }), ARGS)?.volumes['db']?.home).toMatchObject({
+  expect(volumeUsageFact.parse(describeSwarm({ records }), ARGS)?.volumes['db']?.home).toMatchObject({
     host: 'w3',
     formerHosts: ['w1', 'w2'],
   })
@@ -40,5 +40,5 @@ it.each([
   ['1970-01-01T01:00:00Z', '7200'],
   [undefined, '0'],
 ])('a backup set of %s must have half of the live rows until second %s', (keptAt, until) => {
-  expect(buildComparisonEnv('db', keptAt, true).FRESH_UNTIL).toBe(until)
+  expect(buildEnvToCompareRestoreWithLive('db', keptAt, true).FRESH_UNTIL).toBe(until)
 })

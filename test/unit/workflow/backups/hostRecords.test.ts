@@ -6,7 +6,7 @@ import {
   clearLossMarksOfRestoredFiles,
   recordBackupFlawsOnHosts,
   recordBackupDamageOnHosts,
-  noteFailedBackup,
+  recordFailedBackupOnHosts,
   recordRestoreTrialsOnHosts,
 } from '../../../../src/workflow/backups/hostRecords.ts'
 import { withHostsAfterRun } from '../../../../src/workflow/backups/registryHosts.ts'
@@ -55,7 +55,9 @@ it.each([
   ['leaves an untouched host alone', [], false, []],
   ['does not overwrite the record of its set', [a, b], true, []],
 ])('a failed backup %s', async (_, records, hasBegun, written) => {
-  expect(await listWritten(records, io => noteFailedBackup(playbook, 'a', hasBegun, io))).toEqual(written)
+  expect(await listWritten(records, io => recordFailedBackupOnHosts(playbook, 'a', hasBegun, io))).toEqual(
+    written,
+  )
 })
 
 it('a trial replaces only the verdict on its own set and part', async () => {

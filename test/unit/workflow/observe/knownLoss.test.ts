@@ -1,19 +1,19 @@
 import { expect, it } from 'vitest'
-import { findNotedLoss } from '../../../../src/diagnosis/imageLoss.ts'
+import { findRecordedImageLoss } from '../../../../src/diagnosis/imageLoss.ts'
 import { factKey, factQuery } from '../../../../src/plan/fact.ts'
 import type { Json } from '../../../../src/plan/step.ts'
-import { lossNoteFact } from '../../../../src/products/inventory/lossNote.ts'
+import { lostImagesNoteFact } from '../../../../src/products/inventory/lossNote.ts'
 import { writeImageLossRecord } from '../../../../src/workflow/observe/knownLoss.ts'
 import { captureIo } from '../../../e2e/cli/captureIo.ts'
 import { example } from '../../products/dtr/onSimulator.ts'
 
 const topology = example('registry-ha')
 const loss = { since: '2026', symptom: 'wiped' }
-const keyOf = (host: string) => factKey(factQuery(lossNoteFact, host, { name: topology.name }))
+const keyOf = (host: string) => factKey(factQuery(lostImagesNoteFact, host, { name: topology.name }))
 const observe = (...notes: Json[]) => new Map(notes.map((note, i) => [keyOf(`r${i + 1}`), note] as const))
 
 it('keeps a loss open if another note of the same revision ends it', () => {
-  expect(findNotedLoss(topology, observe({ revision: 2 }, { revision: 2, loss }))).toEqual(loss)
+  expect(findRecordedImageLoss(topology, observe({ revision: 2 }, { revision: 2, loss }))).toEqual(loss)
 })
 
 it('ends a loss on the hosts whose note was read, and keeps the former storage', async () => {

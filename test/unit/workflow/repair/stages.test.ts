@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import type { Repair } from '../../../../src/compile/repair.ts'
 import type { StatusReport } from '../../../../src/views/status.ts'
-import { identifySetback, isRepaired, listStages } from '../../../../src/workflow/repair/stages.ts'
+import { identifyFailedStage, isRepaired, listRepairStages } from '../../../../src/workflow/repair/stages.ts'
 
 const report = (more: object) =>
   ({ verdict: 'at risk', unreachable: {}, advice: [], ...more }) as unknown as StatusReport
@@ -27,7 +27,7 @@ it.each([
   ['restore', 'resume', 'resumable', ['resume']],
   ['migrate', 'resume', 'resumable', []],
 ])('for a run of %s with the advice %s that is %s, a repair does %j', (by, advised, state, verbs) => {
-  const stages = listStages(report({ run: { id: '1', state }, ...advising(windUp(by, advised)) }))
+  const stages = listRepairStages(report({ run: { id: '1', state }, ...advising(windUp(by, advised)) }))
   expect(stages.map(({ repair }) => repair)).toEqual(verbs.map(verb => windUp(by, verb)))
 })
 
@@ -35,6 +35,6 @@ it.each<[Repair, number]>([
   [{ verb: 'restore', set: 'monday' }, 2],
   [{ verb: 'converge' }, 1],
 ])('once some data is back, a failed %j has %i tries', (repair, tries) => {
-  const identify = (state: string) => identifySetback({ say: '', repair }, report({ data: [{ state }] }))
+  const identify = (state: string) => identifyFailedStage({ say: '', repair }, report({ data: [{ state }] }))
   expect(new Set(['lost', 'present'].map(identify)).size).toBe(tries)
 })

@@ -4,7 +4,7 @@ import { afterAll, expect, it } from 'vitest'
 import { Unreachable } from '../../../../src/hosts/session.ts'
 import type { Step } from '../../../../src/plan/step.ts'
 import { openJournal } from '../../../../src/run/journal.ts'
-import { findDeadBackup } from '../../../../src/workflow/runs/deadBackup.ts'
+import { findDeadBackupSafeToTakeOver } from '../../../../src/workflow/runs/deadBackup.ts'
 import { HostLocked } from '../../../../src/workflow/runs/lock.ts'
 import { listOpenCommands, mayHaveStepsStillRunning } from '../../../../src/workflow/runs/openCommands.ts'
 import { createRunFolder, loadRun } from '../../../../src/workflow/runs/runFolder.ts'
@@ -42,7 +42,9 @@ it.each<[string, boolean, { steps?: Step[]; by?: object; name?: string; state?: 
   const { at } = storeRun(steps, [started, open], by)
   const holder = { name, run: at.id, plan: '', process: { table: 'elsewhere', pid: 1 } }
   const error = new HostLocked({ host: 'a', state, holder } as never)
-  expect(findDeadBackup(error, { name: 'toy', backup: {} } as never, runsDir) !== undefined).toBe(isTaken)
+  expect(
+    findDeadBackupSafeToTakeOver(error, { name: 'toy', backup: {} } as never, runsDir) !== undefined,
+  ).toBe(isTaken)
 })
 
 it('a repeated command is looked for under its latest job, on the host that it went to', () => {

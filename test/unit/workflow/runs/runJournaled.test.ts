@@ -113,7 +113,10 @@ it.each(['env:UNSET', 'prompt:Key'])('withholds the output of a step that may pr
       return bad(1)
     },
   })
-  const { runtime } = setting({ a: host }, { readSecretsToMask: unread => Promise.resolve(unread) })
+  const { runtime } = setting(
+    { a: host },
+    { maskSecretsAndListUnreadable: unread => Promise.resolve(unread) },
+  )
   const at = { id: 'run', folder, journal: join(folder, 'journal.jsonl') }
   const person = captureIo(folder)
   const plan = planOf({ ...joinStep('a', []), mayPrint: [reference] })
