@@ -142,10 +142,11 @@ function getResourceName(check: Check): string {
 function describeWantedState(check: Check, actual: Json | undefined, isShownAsDiff: boolean): string {
   const { is: wanted } = check
   if (wanted === null) return 'removed'
+  const specialDescription = isShownAsDiff ? undefined : describeKnownCheck(check, actual)
+  if (specialDescription !== undefined) return specialDescription
   const changedFields = isObject(wanted) ? listChangedFields(wanted, actual, isShownAsDiff) : []
   if (isShownAsDiff) return changedFields.join(', ')
-  const genericDescription = [...describeOptions(check), ...changedFields].join(', ') || 'present'
-  return describeKnownCheck(check, actual) ?? genericDescription
+  return [...describeOptions(check), ...changedFields].join(', ') || 'present'
 }
 
 function describeOptions(check: Check): readonly string[] {
