@@ -60,5 +60,5 @@ export interface Member {
   /** The built-in steps that found the group or change its members, in order. They come before custom steps start any member. */
   readonly membershipStepIds?: readonly StepId[]
   /** Says why the member's state is not understood. No other member may go down before a step has brought this one back. */
-  readonly doubt?: { readonly text: string; readonly help: string }
+  readonly unexplainedFault?: { readonly text: string; readonly help: string }
 }

@@ -21,6 +21,8 @@ export const stepDefaults = {
 /** An undo that does nothing, for a step that a rollback may skip. */
 export const NO_UNDO: Change = { run: [], goal: [], withinSeconds: 0 }
 
+export const skipStepIf = (check: Check): Pick<Step, 'onlyFor'> => ({ onlyFor: [check] })
+
 export function execOp(argv: Command['argv'], timeoutSeconds: number, on?: HostName): Op {
   return { exec: { argv }, ...(on !== undefined && { on }), timeoutSeconds }
 }

@@ -73,15 +73,21 @@ export function isNamedWithinScopeOf(
   name: string,
   referrer: Pick<StepEntry, 'groups'>,
 ): boolean {
-  const groupsAroundFile = referrer.groups.slice(0, referrer.groups.findLastIndex(includesFile) + 1)
+  const groupsAroundFile = listGroupsAroundInnermostFile(referrer.groups)
   const isInsideReferrersFile = groupsAroundFile.every((group, i) => candidate.groups[i] === group)
   if (!isInsideReferrersFile) return false
-  for (const stepOrGroup of [...candidate.groups, candidate.spec].slice(groupsAroundFile.length)) {
-    if (stepOrGroup.name === name) return true
-    const hidesInnerNames = includesFile(stepOrGroup)
-    if (hidesInnerNames) return false
-  }
-  return false
+  const groupsAndStepInFile = [...candidate.groups, candidate.spec].slice(groupsAroundFile.length)
+  const visibleToReferrer = withoutContentsOfIncludedFiles(groupsAndStepInFile)
+  return visibleToReferrer.some(stepOrGroup => stepOrGroup.name === name)
+}
+
+function listGroupsAroundInnermostFile(outermostFirst: readonly StepSpec[]): readonly StepSpec[] {
+  return outermostFirst.slice(0, outermostFirst.findLastIndex(includesFile) + 1)
+}
+
+function withoutContentsOfIncludedFiles(outermostFirst: readonly StepSpec[]): readonly StepSpec[] {
+  const firstIncludeIndex = outermostFirst.findIndex(includesFile)
+  return firstIncludeIndex < 0 ? outermostFirst : outermostFirst.slice(0, firstIncludeIndex + 1)
 }
 
 /** Returns a step's actions, including those that are written as a single `${{ … }}` expression. */

@@ -47,10 +47,10 @@ export const acceptance: Product = {
 
 /** Warns if the playbook has no licence, and all managers tell that the cluster has none either. */
 function checkLicense(topology: Topology, facts: Facts): readonly Finding[] {
-  const isTold = topology.ucp?.managers.every(
+  const haveAllManagersAnswered = topology.ucp?.managers.every(
     host => lookUpAnswer(buildLicenseStoredCheck(host), facts) !== undefined,
   )
-  if (!isTold || hasOrWillGetLicense({ topology, facts })) return []
+  if (!haveAllManagersAnswered || hasOrWillGetLicense({ topology, facts })) return []
   const message =
     'push and pull are not tested: DTR needs a licence to accept pushes, and neither the playbook nor the cluster has one'
   const help = topology.isInSandbox

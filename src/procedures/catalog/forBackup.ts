@@ -132,7 +132,8 @@ function describeManagerProblem(topology: Topology, facts: Facts, host: HostName
   const { is, seesLeader } = diagnoseHost(facts, host)
   if (is !== 'unknown' && !seesLeader) return `${host} sees no swarm leader`
   const ping = topology.ucp && lookUpAnswer(ucpPingQuery(topology.ucp, host), facts)
-  return ping === null || ping?.healthy === false ? `UCP on ${host} is not healthy` : undefined
+  const isNotListening = ping === null
+  return isNotListening || ping?.healthy === false ? `UCP on ${host} is not healthy` : undefined
 }
 
 function checkManagerHealth(topology: Topology, facts: Facts, backup: BackupContext): readonly Finding[] {
@@ -153,7 +154,8 @@ function describeReplicaProblem(replica: ReplicaSpec, facts: Facts): string | un
 }
 
 function checkReplicaHealth(topology: Topology, facts: Facts, backup: BackupContext): readonly Finding[] {
-  if (!backup.dtrSource || checkSwarmExists(topology, facts).length > 0) return []
+  const isSwarmMissing = checkSwarmExists(topology, facts).length > 0
+  if (!backup.dtrSource || isSwarmMissing) return []
   const { replica } = backup.dtrSource
   const metadataUploaded = buildArchiveUploadedCheck(replica.host, backup.folder, archiveFileName('dtr'))
   if (checkHolds(metadataUploaded, facts)) return []

@@ -6,7 +6,7 @@ import {
 } from '../../diagnosis/customServices.ts'
 import { diagnoseMembership } from '../../diagnosis/serviceRoster.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
-import { NO_UNDO } from '../../os/steps.ts'
+import { NO_UNDO, skipStepIf } from '../../os/steps.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
 import { type Facts, isBeforeFirstQuery } from '../../plan/fact.ts'
@@ -96,7 +96,7 @@ function planWaitForAnyMember(
     kind: 'service.answer',
     title: `Wait until one member of ${service.name} answers a client`,
     needs,
-    onlyFor: [likeliest],
+    ...skipStepIf(likeliest),
     run: [{ await: checks, anyOne: true, withinSeconds: service.withinSeconds }],
     goal: [],
     undo: NO_UNDO,

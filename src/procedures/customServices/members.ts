@@ -28,7 +28,7 @@ import { identityQuery, listHasIdChecks, NO_ID } from '../../products/customServ
 import { idsOf } from '../customSteps/place.ts'
 import { planColdStart } from './coldStart.ts'
 import { planMemberChanges } from './membership.ts'
-import { listReturnChecks } from './returnChecks.ts'
+import { listChecksThatMemberHasRejoined } from './returnChecks.ts'
 
 export function listServiceMembers(topology: Topology, facts: Facts): readonly Member[] {
   return listCustomServices(topology).flatMap(service => {
@@ -47,15 +47,13 @@ function listHostsThatMayFailDueToPlaybookEdit(topology: Topology, service: Cust
   const hosts = service.members.map(({ host }) => host)
   const answers = service.members.map(member => lookUpAnswer(healthQuery(service, member), facts))
   const isUnitMissingEverywhere = answers.every(health => health === null)
-  if (isUnitMissingEverywhere) {
-    // Only a restore installs a service with a backup on all members, and it asks first.
-    const isLeftToRestore = listBackedUpServices(topology).includes(service)
-    return isLeftToRestore ? [] : hosts
-  }
+  // Only a restore installs a service with a backup on all members, and it asks first.
+  const mayEditHaveRenamedUnit = isUnitMissingEverywhere && !listBackedUpServices(topology).includes(service)
+  if (mayEditHaveRenamedUnit) return hosts
   const runningHosts = hosts.filter((_, i) => answers[i]?.unit === 'running')
   const isQuorumRunning = runningHosts.length >= service.needed
-  const mayHealthCommandBeWrong = isQuorumRunning && !answers.some(health => health?.healthy)
-  return mayHealthCommandBeWrong ? runningHosts : []
+  const mayEditHaveBrokenHealthCheck = isQuorumRunning && !answers.some(health => health?.healthy)
+  return mayEditHaveBrokenHealthCheck ? runningHosts : []
 }
 
 export function planMembershipStepsBeforeStart(
@@ -76,21 +74,21 @@ export function describeMembers(service: CustomService, facts: Facts): readonly 
     const query = healthQuery(service, member)
     const health = lookUpAnswer(query, facts)
     const isDown = health !== undefined && health?.healthy !== true
-    const doubt = findUnexplainedFault(service, member, facts)
+    const unexplainedFault = findUnexplainedFault(service, member, facts)
     return units.map(unit => ({
       host: member.host,
       group: { name, needs, isSetUpByCustomSteps: true },
       livesOn: { unit, boundTo: [`${unit}@*`], packages },
       running: { ...query, is: { unit: 'running' } },
       down: [{ ...query, is: { healthy: false } }],
-      up: listReturnChecks(service, member, facts),
+      up: listChecksThatMemberHasRejoined(service, member, facts),
       returnSeconds: withinSeconds,
       isLeader: leaders.includes(member.host),
       handOver: hasQuorum ? buildHandOverOps(service, member) : [],
       // A member can become healthy on its own once another one is healthy.
       isDownInLiveGroup:
         state.up > 0 && (isDown || explainWhyClientsAreRefused(service, member, facts) !== undefined),
-      ...(doubt && { doubt }),
+      ...(unexplainedFault && { unexplainedFault }),
     }))
   })
 }
@@ -138,7 +136,11 @@ export function explainWhyClientsAreRefused(
     : undefined
 }
 
-function findUnexplainedFault(service: CustomService, member: ServiceMember, facts: Facts): Member['doubt'] {
+function findUnexplainedFault(
+  service: CustomService,
+  member: ServiceMember,
+  facts: Facts,
+): Member['unexplainedFault'] {
   const { host } = member
   const whyUnknown = explainInconclusiveCommand(service, member, facts)
   if (whyUnknown !== undefined)

@@ -3,7 +3,7 @@ import { buildServiceQuorum, explainMissingServiceData } from '../../diagnosis/c
 import { diagnoseMembership, type FormerMember } from '../../diagnosis/serviceRoster.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { serviceFact } from '../../os/facts.ts'
-import { execOp } from '../../os/steps.ts'
+import { execOp, skipStepIf } from '../../os/steps.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { factQuery, type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import { countNeededMembers, countQuorum } from '../../plan/quorum.ts'
@@ -15,7 +15,7 @@ import { buildHealthyCheck, healthQuery } from '../../products/customServices/fa
 import { buildHandOverOps } from '../../products/customServices/handOver.ts'
 import { listHasIdChecks } from '../../products/customServices/identity.ts'
 import { buildListedCheck, listNameAndAddress } from '../../products/customServices/roster.ts'
-import { listReturnChecks } from './returnChecks.ts'
+import { listChecksThatMemberHasRejoined } from './returnChecks.ts'
 import { buildServiceStep } from './steps.ts'
 
 /** A service may refuse a change of its members for some seconds after the last one, as etcd does. */
@@ -58,7 +58,10 @@ export function planMemberChanges({ prune }: Topology, service: CustomService, f
   }
   const removeLast = (member: FormerMember): Step => {
     const step = remove(member)
-    return { ...step, run: [...planHandOver(service, member, facts), ...step.run, awaitHealth] }
+    return {
+      ...step,
+      run: [...planLeadershipTransferBeforeRemoval(service, member, facts), ...step.run, awaitHealth],
+    }
   }
   const add = (member: ServiceMember): Step => buildAddStep(service, peer, member, facts)
   return {
@@ -75,7 +78,11 @@ export function planMemberChanges({ prune }: Topology, service: CustomService, f
   }
 }
 
-function planHandOver(service: CustomService, { host, running }: FormerMember, facts: Facts): readonly Op[] {
+function planLeadershipTransferBeforeRemoval(
+  service: CustomService,
+  { host, running }: FormerMember,
+  facts: Facts,
+): readonly Op[] {
   const leaving = service.otherHosts.find(other => other.host === host)
   if (!leaving || !running || !checkHolds(running, facts)) return []
   const withLeaving = { ...service, members: [...service.members, leaving] }
@@ -95,7 +102,7 @@ function buildAddStep(
     notes: [`by: ${member.commands['members.add'] ?? 'its settings'}`],
     run: [
       ...buildAddAndStartMemberOps(service, peer, member),
-      { await: listReturnChecks(service, member, facts), withinSeconds },
+      { await: listChecksThatMemberHasRejoined(service, member, facts), withinSeconds },
     ],
     goal: [
       buildListedCheck(service, peer, listNameAndAddress(member)),
@@ -117,7 +124,7 @@ function buildRemoveWipedMemberStep(
     title: `Remove ${member.host}, which has lost its data, from ${service.name}`,
     notes: [`by: ${peer.commands['members.remove'] ?? ''}`],
     // Its package may have started the member since the plan.
-    onlyFor: [buildHealthyCheck(service, member)],
+    ...skipStepIf(buildHealthyCheck(service, member)),
     run: [buildRemoveMemberOp(service, peer, listNameAndAddress(member))],
     goal: [buildListedCheck(service, peer, listNameAndAddress(member), isListed)],
     ...RETRIES,
@@ -161,11 +168,16 @@ function reportFormerMember(service: CustomService, { word: listedName, host }: 
   return createFinding('RB1429', service.path, message, help)
 }
 
-function refuseNewcomer(service: CustomService, { host }: ServiceMember, staying: readonly FormerMember[]) {
+function refuseNewcomer(
+  service: CustomService,
+  { host }: ServiceMember,
+  membersToPrune: readonly FormerMember[],
+) {
   const message = `${service.name} would have no quorum between the addition of ${host} and its start`
+  const namesToPrune = membersToPrune.map(({ host: knownHost, word: listedName }) => knownHost ?? listedName)
   const help =
-    staying.length > 0
-      ? `remove ${staying.map(one => one.host ?? one.word).join(', ')} first: \`runbook apply FILE --prune\``
+    namesToPrune.length > 0
+      ? `remove ${namesToPrune.join(', ')} first: \`runbook apply FILE --prune\``
       : `repair the other members first: \`runbook apply FILE --without ${host}\``
   return createFinding('RB1430', service.path, message, help)
 }

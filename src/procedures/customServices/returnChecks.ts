@@ -6,7 +6,7 @@ import { buildHealthyCheck, buildServesCheck } from '../../products/customServic
 import { identityQuery } from '../../products/customServices/identity.ts'
 
 /** Lists the checks that a member is back: it is healthy, belongs to the same cluster as before, and serves a client. */
-export function listReturnChecks(
+export function listChecksThatMemberHasRejoined(
   service: CustomService,
   member: ServiceMember,
   facts: Facts,

@@ -9,7 +9,7 @@ import { listActions, listStepEntries } from '../../steps/entries.ts'
 import { STEP_KINDS } from '../../steps/kinds/kindTable.ts'
 import type { StepKind } from '../../steps/kinds/stepKind.ts'
 import { expandSteps } from './expand.ts'
-import { forecastFirewall, forecastZone, listFirewallQueries } from './firewalls.ts'
+import { forecastFirewall, warnIfPortsOpenInWrongFirewalldZone, listFirewallQueries } from './firewalls.ts'
 import { listPendingSteps } from './pendingSteps.ts'
 
 export function listCaveatQueries(topology: Topology): readonly FactRef[] {
@@ -36,7 +36,7 @@ export function reportCaveats(topology: Topology, facts: Facts, steps: readonly 
       const context = { step, facts, listPendingSteps: () => listPendingOn(step.host) }
       return [
         ...(kind.forecast?.(action, context) ?? []),
-        ...forecastZone(topology, context),
+        ...warnIfPortsOpenInWrongFirewalldZone(topology, context),
         ...forecastFirewall(topology, context),
       ].map(({ code, message, help, isMinor }): Finding => ({
         ...createFinding(code, path, message, help, step.host),

@@ -29,7 +29,7 @@ export function listPlaybookStepCommands(step: Step): LabelledCommands {
   const labelAs = (label: string, all: readonly Command[]) => all.map(command => ({ label, command }))
   return [
     ...labelAs('a leader first hands over by', leaderHandOvers),
-    ...labelAs('validated by', extractFileValidationCommands(step, actionCommands)),
+    ...labelAs('validated by', listUserValidateCommands(step, actionCommands)),
     ...labelAs('$', listUserWrittenCommands(step, actionCommands)),
     ...labelAs('checked by', goalCommands),
   ]
@@ -48,31 +48,44 @@ function listOpsWithoutClusterSafeguards({ kind, run }: Step): Step['run'] {
 function listUserWrittenCommands(step: Step, commands: readonly Command[]): readonly Command[] {
   if (step.kind === 'steps.drain') return listUserDrainCommands(step)
   if (step.kind !== 'step.command') return []
-  const isBookkeeping = (command: Command): boolean => stripHandlerBookkeeping(command) === undefined
-  const userCommandLooksLikeBookkeeping = commands.every(isBookkeeping)
-  if (userCommandLooksLikeBookkeeping) return commands
-  const isWrappedInBookkeeping = isTriggeredByChange(step)
-  if (isWrappedInBookkeeping) return commands.flatMap(command => stripHandlerBookkeeping(command) ?? [])
-  return commands.filter(command => !isBookkeeping(command))
+  const userCommands = commands.filter(command => !onlyTracksPendingHandlers(command))
+  const wasUserCommandDroppedByMistake = userCommands.length === 0
+  if (wasUserCommandDroppedByMistake) return commands
+  return isTriggeredByChange(step) ? userCommands.map(unwrapHandlerCommand) : userCommands
 }
+
+const onlyTracksPendingHandlers = (command: Command): boolean =>
+  stripHandlerBookkeeping(command) === undefined
+
+const unwrapHandlerCommand = (command: Command): Command => stripHandlerBookkeeping(command) ?? command
 
 function isTriggeredByChange({ goal }: Step): boolean {
   return goal.some(({ fact }) => fact === PENDING_MARKERS_FACT)
 }
 
+/** Scripts are called as `sh -c TEXT NAME ARG…`. */
+const getScriptText = ({ argv }: Command) => argv[2]
+const getScriptName = ({ argv }: Command) => argv[3]
+
+/** The words of `sh -c TEXT NAME FILE`. */
 const VALIDATE_WRAPPER_ARG_COUNT = 5
 
-/** Extracts the user's `validate` commands, which follow the arguments of runbook's wrapper script. */
-function extractFileValidationCommands({ kind }: Step, commands: readonly Command[]): readonly Command[] {
+function listUserValidateCommands({ kind }: Step, commands: readonly Command[]): readonly Command[] {
   if (kind === 'step.command') return []
-  const getScript = ({ argv: [, , script] }: Command) => script
-  return commands.flatMap((dryRun, i) => {
-    const [, , , scriptName] = dryRun.argv
-    if (scriptName !== VALIDATE_SCRIPT_NAME) return []
-    const sameCallWithoutValidator = commands.slice(i + 1).find(edit => getScript(edit) === getScript(dryRun))
-    const argCountBeforeValidator = sameCallWithoutValidator?.argv.length ?? VALIDATE_WRAPPER_ARG_COUNT
-    return [{ argv: dryRun.argv.slice(argCountBeforeValidator) }]
+  return commands.flatMap((command, i) => {
+    const wrapsUserValidateCommand = getScriptName(command) === VALIDATE_SCRIPT_NAME
+    if (!wrapsUserValidateCommand) return []
+    const wrapperArgCount = countArgsBeforeValidateCommand(command, commands.slice(i + 1))
+    return [{ argv: command.argv.slice(wrapperArgCount) }]
   })
+}
+
+/** An edit is validated by a dry run, which has as many arguments as the real edit, followed by the user's command. */
+function countArgsBeforeValidateCommand(validation: Command, laterCommands: readonly Command[]): number {
+  const sameEditWithoutValidation = laterCommands.find(
+    edit => getScriptText(edit) === getScriptText(validation),
+  )
+  return sameEditWithoutValidation?.argv.length ?? VALIDATE_WRAPPER_ARG_COUNT
 }
 
 /** The kinds of check that are left out of a step's description, because they are internal or shown elsewhere in the plan. */

@@ -85,9 +85,8 @@ export function addDrainSteps(
 }
 
 function buildGroupSlug(group: StepSpec, outerGroups: readonly StepSpec[]): string {
-  return [...outerGroups.filter(({ uses }) => uses !== undefined), group]
-    .map(({ name }) => buildSlugs([name]).get(name) ?? '')
-    .join('.')
+  const fileIncludesAsNamespaces = outerGroups.filter(({ uses }) => uses !== undefined)
+  return [...fileIncludesAsNamespaces, group].map(({ name }) => buildSlugs([name]).get(name) ?? '').join('.')
 }
 
 function wrapGroupsInDrains(

@@ -102,7 +102,7 @@ export function expandSteps(topology: Topology, facts: Facts): Expansion {
     machines,
     readAvailableUpgrades(topology, facts),
     answers,
-    selectFactsForGitAndFolderCleanupSteps(topology, facts),
+    listAnswersNeededToBuildGitAndPruneSteps(topology, facts),
   ])
   const recent = expansionCache.get(topology) ?? []
   const cached = recent.find(entry => entry.inputsKey === inputsKey)
@@ -211,8 +211,10 @@ function toFinding(stepPath: KeyPath, error: StepError, help: string | undefined
   return createFinding(code, path, message, help)
 }
 
+const prunesFolder = (action: object): boolean => 'keep' in action
+
 function isPruneStep({ spec }: StepEntry): boolean {
-  return spec.actions.some(action => 'keep' in action)
+  return spec.actions.some(prunesFolder)
 }
 
 function createStepSlugLookup(instances: readonly StepInstance[]): (instance: StepInstance) => string {
@@ -228,16 +230,17 @@ function createStepSlugLookup(instances: readonly StepInstance[]): (instance: St
 /** The host queries whose results are needed to build a git step, or a step that deletes extra files from a folder. */
 const GIT_AND_PRUNE_FACTS: ReadonlySet<string> = new Set([branchFact.name, extraFilesFact.name])
 
-function selectFactsForGitAndFolderCleanupSteps(
+const getFactNameOfKey = (key: string): string => key.slice(0, key.indexOf('@'))
+
+function listAnswersNeededToBuildGitAndPruneSteps(
   { steps = [] }: Topology,
-  facts: Facts,
+  hostAnswers: Facts,
 ): readonly (readonly [string, Json])[] {
   const hasGitOrPruneStep = listStepEntries(steps).some(({ spec }) =>
-    listActions(spec).some(action => action.kind === 'git' || 'keep' in action),
+    listActions(spec).some(action => action.kind === 'git' || prunesFolder(action)),
   )
-  return hasGitOrPruneStep
-    ? [...facts].filter(([key]) => GIT_AND_PRUNE_FACTS.has(key.slice(0, key.indexOf('@'))))
-    : []
+  if (!hasGitOrPruneStep) return []
+  return [...hostAnswers].filter(([key]) => GIT_AND_PRUNE_FACTS.has(getFactNameOfKey(key)))
 }
 
 export function listQueriesNeededToBuildSteps(topology: Topology): readonly FactRef[] {
@@ -353,6 +356,9 @@ function buildAlwaysFailingCheck(host: HostName, slug: string, secrets: readonly
   return { fact: decidedFact.name, host, args, is: true }
 }
 
+/** The expected value of a check that only serves to have its query sent. */
+const ANY_ANSWER = {}
+
 /**
  * Builds a placeholder for a step that cannot be built until its host has been queried.
  * The placeholder lists the secrets that the real step may use, so that runbook loads them in advance.
@@ -375,7 +381,7 @@ function draftUndecidedStep(
     goal: [
       isDecided,
       ...buildPrefetchChecksForTargetFile(host, action),
-      ...(missingQuery === undefined ? [] : [{ ...missingQuery, is: {} }]),
+      ...(missingQuery === undefined ? [] : [{ ...missingQuery, is: ANY_ANSWER }]),
     ],
     run: draftUnresolvedOps(action, context, language),
     withinSeconds: 0,
@@ -387,5 +393,5 @@ function draftUndecidedStep(
 function buildPrefetchChecksForTargetFile(host: HostName, action: ActionSpec): readonly Check[] {
   const isFile = action.kind === 'template' || (action.kind === 'file' && action.state === 'file')
   if (!isFile || action.path.includes('${{')) return []
-  return [{ fact: fileFact.name, host, args: { path: action.path }, is: {} }]
+  return [{ fact: fileFact.name, host, args: { path: action.path }, is: ANY_ANSWER }]
 }

@@ -107,7 +107,10 @@ export function listFirewallQueries(topology: Topology): readonly FactRef[] {
 }
 
 /** Warns of a step that names no zone, and so opens its ports in another zone than that of the host's address. */
-export function forecastZone(topology: Topology, context: ForecastContext): readonly Caveat[] {
+export function warnIfPortsOpenInWrongFirewalldZone(
+  topology: Topology,
+  context: ForecastContext,
+): readonly Caveat[] {
   const { step, facts } = context
   const rules = listRules([step]).filter(({ isOpen, zone }) => isOpen && zone === undefined)
   const zones = rules.length > 0 && lookUpAnswer(zonesQuery(step.host), facts)

@@ -9,7 +9,7 @@ import { listStepEntries, listGroupEntries, isNamedWithinScopeOf } from '../../s
 import { StepError } from '../../steps/errors.ts'
 import { listFactQueries } from '../../steps/language/playbookFacts.ts'
 import type { ExpandedEntry } from './expansion.ts'
-import { findReachable, type Placement } from './place.ts'
+import { findReachable, idsOf, type Placement } from './place.ts'
 
 /** An entry of the playbook's `facts:` with the key `after`. Its command can run only once the named steps have finished. */
 interface RuntimeFact {
@@ -32,7 +32,8 @@ export function linkRuntimeFacts(
 ): Placement {
   if (Object.values(topology.facts ?? {}).every(({ after }) => after === undefined))
     return { steps: allSteps, findings: [] }
-  const runtimeFactsByKey = indexRuntimeFactsByKey(allSteps, expanded, products, topology)
+  const findStepsNamed = (name: string) => findStepsByNameProductOrKind(name, allSteps, expanded, products)
+  const runtimeFactsByKey = mapFactsToStepsThatMustRunFirst(topology, findStepsNamed)
   const byId = new Map(allSteps.map(step => [step.id, step]))
   const factsByStep = new Map<StepId, readonly RuntimeFact[]>()
   for (const step of allSteps) {
@@ -89,27 +90,27 @@ function reportUnknownAfterTargetsOfFacts(
   })
 }
 
-function indexRuntimeFactsByKey(
-  allSteps: readonly Step[],
-  expanded: readonly ExpandedEntry[],
-  products: readonly ProductSteps[],
+function mapFactsToStepsThatMustRunFirst(
   topology: Topology,
+  findStepsNamed: (name: string) => readonly Step[],
 ): ReadonlyMap<string, RuntimeFact> {
   const factsByKey = new Map<string, RuntimeFact>()
-  for (const [name, { after }] of Object.entries(topology.facts ?? {})) {
-    if (after === undefined) continue
-    const producers = findStepsByNameProductOrKind(after, allSteps, expanded, products)
-    for (const query of listFactQueries(topology).get(name)?.values() ?? [])
-      if (!(query instanceof StepError))
-        factsByKey.set(factKey(query), { name, after, steps: selectProducerIds(query.host, producers) })
+  for (const [name, { after: awaitedStepName }] of Object.entries(topology.facts ?? {})) {
+    if (awaitedStepName === undefined) continue
+    const awaitedSteps = findStepsNamed(awaitedStepName)
+    const queryByHost = listFactQueries(topology).get(name)
+    for (const query of queryByHost?.values() ?? []) {
+      if (query instanceof StepError) continue
+      const steps = listIdsOfStepsOnHostOrElseAll(query.host, awaitedSteps)
+      factsByKey.set(factKey(query), { name, after: awaitedStepName, steps })
+    }
   }
   return factsByKey
 }
 
-/** Returns the ids of the given steps that run on the host. If none runs there, returns the ids of all of them. */
-function selectProducerIds(host: HostName, producers: readonly Step[]): readonly StepId[] {
-  const onHost = producers.filter(step => step.host === host)
-  return (onHost.length > 0 ? onHost : producers).map(({ id }) => id)
+function listIdsOfStepsOnHostOrElseAll(host: HostName, steps: readonly Step[]): readonly StepId[] {
+  const onHost = steps.filter(step => step.host === host)
+  return idsOf(onHost.length > 0 ? onHost : steps)
 }
 
 function findStepsByNameProductOrKind(

@@ -8,6 +8,8 @@ import { applyEdit } from '../../steps/kinds/editFile.ts'
 import { compileLinePattern } from '../../steps/language/pattern.ts'
 import type { ExpandedEntry } from './expansion.ts'
 
+type FileEdit = Check['args']
+
 /** Reports edits that undo each other, or that change a file which another step overwrites. */
 export function checkLineConflicts(expanded: readonly ExpandedEntry[]): readonly Finding[] {
   const edits = expanded.flatMap(entry =>
@@ -38,7 +40,7 @@ export function checkLineConflicts(expanded: readonly ExpandedEntry[]): readonly
     }
     const other = editsByFile
       .get(place)
-      ?.find(edit => edit.entry !== entry && removesLineThatOtherEditWants(edit.check, check))
+      ?.find(edit => edit.entry !== entry && removesLineThatOtherEditWants(edit.check.args, check.args))
     if (other !== undefined) {
       const message = `'${other.entry.spec.name}' takes its line out of ${path} again: each apply would change the file twice`
       report(entry, message, "let 'match' of each find its own line alone")
@@ -63,7 +65,7 @@ export function checkLineConflicts(expanded: readonly ExpandedEntry[]): readonly
 }
 
 /** Applies the edits to an empty file repeatedly, and returns the indexes of the edits that keep changing it. */
-function listEditsThatNeverConverge(edits: readonly Check['args'][]): readonly number[] {
+function listEditsThatNeverConverge(edits: readonly FileEdit[]): readonly number[] {
   let text = ''
   const applyAllAndListChanged = (): readonly number[] =>
     edits.flatMap((args, i) => {
@@ -82,22 +84,28 @@ function listEditsThatNeverConverge(edits: readonly Check['args'][]): readonly n
   }
 }
 
-function editsPlainLine(args: Check['args']): boolean {
+function editsPlainLine(args: FileEdit): boolean {
   const keysOfReplacementsAndBlocks = ['with', 'begin', 'occurrence']
   return keysOfReplacementsAndBlocks.every(name => getProperty(args, name) === undefined)
 }
 
-function removesLineThatOtherEditWants({ args: edit }: Check, { args: otherEdit }: Check): boolean {
+function removesLineThatOtherEditWants(edit: FileEdit, otherEdit: FileEdit): boolean {
   if (!editsPlainLine(edit) || !editsPlainLine(otherEdit)) return false
   const wantedLine = requireStringArg(otherEdit, 'text')
-  const haveSame = (name: string): boolean =>
-    formatJsonValue(getProperty(edit, name)) === formatJsonValue(getProperty(otherEdit, name))
   const otherWantsOneLine = getProperty(otherEdit, 'state') !== 'absent' && !wantedLine.includes('\n')
-  const isInOtherSection = getProperty(edit, 'section') !== undefined && !haveSame('section')
-  if (!otherWantsOneLine || isInOtherSection) return false
+  return otherWantsOneLine && coversIniSectionOf(edit, otherEdit) && deletesOrOverwritesLine(edit, wantedLine)
+}
+
+function coversIniSectionOf(edit: FileEdit, otherEdit: FileEdit): boolean {
+  const section = getProperty(edit, 'section')
+  const coversWholeFile = section === undefined
+  return coversWholeFile || formatJsonValue(section) === formatJsonValue(getProperty(otherEdit, 'section'))
+}
+
+function deletesOrOverwritesLine(edit: FileEdit, line: string): boolean {
   const pattern = getProperty(edit, 'match')
-  const patternHitsWantedLine = typeof pattern === 'string' && compileLinePattern(pattern, [])(wantedLine)
-  const deletesWantedLine = haveSame('text') && getProperty(edit, 'state') === 'absent'
-  const overwritesWantedLine = !haveSame('text') && patternHitsWantedLine
-  return deletesWantedLine || overwritesWantedLine
+  const isHitByPattern = typeof pattern === 'string' && compileLinePattern(pattern, [])(line)
+  const isEditsOwnLine = formatJsonValue(getProperty(edit, 'text')) === line
+  const deletesItsOwnLine = getProperty(edit, 'state') === 'absent'
+  return isEditsOwnLine ? deletesItsOwnLine : isHitByPattern
 }

@@ -39,7 +39,8 @@ export function buildPendingHandlerMarkerName(
   host: HostName,
   playbook: string,
 ): MarkerName {
-  return `${playbook}/${slug}@${host}${isReboot(entry) ? '+boot' : ''}`
+  const suffixIfClearedByReboot = isReboot(entry) ? '+boot' : ''
+  return `${playbook}/${slug}@${host}${suffixIfClearedByReboot}`
 }
 
 function findEarlierStepsNamedInOnChange<Entry extends StepEntry>(

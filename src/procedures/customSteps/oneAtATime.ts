@@ -124,18 +124,26 @@ export function takeMembersDownOneAtATime(
   }
   // A playbook that drains hosts, by `drain` or by commands on the balancers, decides itself when they get clients again.
   const commandHosts = new Set(steps.filter(({ kind }) => kind === 'step.command').map(({ host }) => host))
-  const returned = new Set<string>()
+  const repairedByEarlierSteps = new Set<string>()
   const findings = ofGroups.flatMap(outage => {
     const { first, last } = outage
     const entry = entries.get(first.id)
     const isDrained = entry?.groups.some(({ drain = false }) => drain !== false) === true
-    const others = overlaps.get(outage) ?? []
+    const overlappingOutages = overlaps.get(outage) ?? []
     const carriesUnlockKey = canRestartCommandCarryUnlockKey(outage, entry)
     const sendsClients = ({ host }: Check): boolean => !isDrained && !commandHosts.has(host)
-    const waits = planWaits(outage, others, returned, carriesUnlockKey, sendsClients)
-    const doubts = entry && outage.mayRun() ? reportDoubtfulPeers(outage, returned, entry) : []
+    const waits = planWaits(
+      outage,
+      overlappingOutages,
+      repairedByEarlierSteps,
+      carriesUnlockKey,
+      sendsClients,
+    )
+    const refusals =
+      entry && outage.mayRun() ? refuseOutageWhileAPeerIsFaulty(outage, repairedByEarlierSteps, entry) : []
     for (const member of outage.members)
-      if (member.isDownInLiveGroup && last && outage.mayRun()) returned.add(identifyMember(member))
+      if (member.isDownInLiveGroup && last && outage.mayRun())
+        repairedByEarlierSteps.add(identifyMember(member))
     for (const { withOwnSecret: { wrap } = {} } of carriesUnlockKey ? outage.members : [])
       if (wrap)
         update(first.id, ({ run, undo }) => ({
@@ -151,7 +159,11 @@ export function takeMembersDownOneAtATime(
     if (last) update(last.id, step => addReturn(step, outage, waits.after))
     if (!entry) return []
     const lockedOut = carriesUnlockKey ? [] : reportAutolockWithoutKey(outage, entry).filter(outage.mayRun)
-    return [...reportGroupsLeftEmpty(outage, others, ofGroups, entry), ...lockedOut, ...doubts]
+    return [
+      ...warnIfLastServingMemberGoesDown(outage, overlappingOutages, ofGroups, entry),
+      ...lockedOut,
+      ...refusals,
+    ]
   })
   for (const [outage, evacuation] of evacuations) {
     const { first, last } = outage
@@ -200,22 +212,21 @@ function describeRestartOrder(group: NonNullable<Member['group']>, outage: Outag
   return `, one at a time, each healthy before the next${leaderNote}`
 }
 
-/**
- * Refuses to take a member down beside one whose state is not understood. That one may be the first victim of the same change.
- * @param returned the missed members that earlier steps bring back
- */
-function reportDoubtfulPeers(
+/** A peer whose fault is not understood may be the first victim of the same change. */
+function refuseOutageWhileAPeerIsFaulty(
   outage: Outage,
-  returned: ReadonlySet<string>,
+  repairedByEarlierSteps: ReadonlySet<string>,
   { path, name }: ExpandedEntry,
 ): readonly Finding[] {
-  return listPeersByGroup(outage).flatMap(({ group, all }) => {
-    if ([...outage.members].some(member => member.group?.name === group.name && member.isDownInLiveGroup))
-      return []
-    const { doubt } = all.find(peer => peer.doubt && !returned.has(identifyMember(peer))) ?? {}
-    if (!doubt) return []
-    const message = `'${name}' takes a member of ${group.name} down, but ${doubt.text}`
-    return createFinding('RB1423', path, message, doubt.help)
+  return listPeersByGroup(outage).flatMap(({ group, all: peers }) => {
+    const membersGoingDown = [...outage.members].filter(member => member.group?.name === group.name)
+    const isDownAnyway = membersGoingDown.some(member => member.isDownInLiveGroup)
+    if (isDownAnyway) return []
+    const unrepairedPeers = peers.filter(peer => !repairedByEarlierSteps.has(identifyMember(peer)))
+    const [peerFault] = unrepairedPeers.flatMap(peer => peer.unexplainedFault ?? [])
+    if (!peerFault) return []
+    const message = `'${name}' takes a member of ${group.name} down, but ${peerFault.text}`
+    return createFinding('RB1423', path, message, peerFault.help)
   })
 }
 
@@ -301,7 +312,8 @@ const countHosts = (members: readonly Member[]): number => new Set(members.map((
 
 /** True if a group has no quorum with this number of its hosts up. */
 function lacksQuorum({ needs = 0 }: NonNullable<Member['group']>, up: number, hosts: number): boolean {
-  return up < (needs === 'majority' ? countNeededMembers({}, hosts) : needs)
+  const majority = countNeededMembers({}, hosts)
+  return up < (needs === 'majority' ? majority : needs)
 }
 
 /**
@@ -328,12 +340,12 @@ function buildWaitForPeersNeededForQuorum(outage: Outage): readonly Op[] {
  */
 function planWaits(
   outage: Outage,
-  others: readonly Outage[],
-  returned: ReadonlySet<string>,
+  overlappingOutages: readonly Outage[],
+  repairedByEarlierSteps: ReadonlySet<string>,
   carriesUnlockKey: boolean,
   sendsClients: (inService: Check) => boolean,
 ): { readonly before: readonly Op[]; readonly after: readonly Op[] } {
-  const peers = listPeersByGroup(outage, others)
+  const peers = listPeersByGroup(outage, overlappingOutages)
   const isQuorumLost = peers.some(({ group, all, staying }) =>
     lacksQuorum(group, countHosts(staying) + 1, countHosts(all) + 1),
   )
@@ -341,13 +353,15 @@ function planWaits(
   const stayingPeers = peers.flatMap(({ staying }) => staying)
   const comingBack = [
     ...[...outage.members].filter(({ isDownInLiveGroup }) => isDownInLiveGroup),
-    ...stayingPeers.filter(peer => returned.has(identifyMember(peer))),
+    ...stayingPeers.filter(peer => repairedByEarlierSteps.has(identifyMember(peer))),
   ]
   const expected = factsAfterChecksPass(
     outage.expectedCluster.facts,
     comingBack.flatMap(({ running, up = [] }) => [running, ...up]),
   )
-  const downHosts = others.map(({ first }) => first.host).filter(host => host !== outage.first.host)
+  const downHosts = overlappingOutages
+    .map(({ first }) => first.host)
+    .filter(host => host !== outage.first.host)
   const waitUntil = (checks: readonly Check[], withinSeconds: number): readonly Op[] => {
     const passing = checks.filter(check => checkHolds(check, expected) && !downHosts.includes(check.host))
     return passing.length === 0 ? [] : [{ await: dropDuplicates(passing), withinSeconds }]
@@ -396,21 +410,23 @@ function addReturn(
   }
 }
 
-/** Warns at the outage that takes the last member of a group down. A group with a quorum is refused earlier, by RB0868. */
-function reportGroupsLeftEmpty(
+/** A group with a quorum is refused earlier, by RB0868. */
+function warnIfLastServingMemberGoesDown(
   outage: Outage,
-  others: readonly Outage[],
-  inOrder: readonly Outage[],
+  overlappingOutages: readonly Outage[],
+  outagesInOrder: readonly Outage[],
   { path, name }: ExpandedEntry,
 ): readonly Finding[] {
-  const earlier = others.filter(other => inOrder.indexOf(other) < inOrder.indexOf(outage))
-  return listPeersByGroup(outage, earlier)
-    .filter(({ group, all, staying }) => group.needs === undefined && all.length > 0 && staying.length === 0)
-    .map(({ group }) => {
-      const message = `after '${name}' all of ${group.name} are down at the same time, and no client is served`
-      const help = "write 'state: restarted', or start the unit again in a later step with the same hosts"
-      return createFinding('RB1251', path, message, help)
-    })
+  const beganEarlier = (other: Outage) => outagesInOrder.indexOf(other) < outagesInOrder.indexOf(outage)
+  const ongoingOutages = overlappingOutages.filter(beganEarlier)
+  return listPeersByGroup(outage, ongoingOutages).flatMap(({ group, all: peers, staying: peersStillUp }) => {
+    const isCoveredByQuorumCheck = group.needs !== undefined
+    const areAllPeersDown = peers.length > 0 && peersStillUp.length === 0
+    if (isCoveredByQuorumCheck || !areAllPeersDown) return []
+    const message = `after '${name}' all of ${group.name} are down at the same time, and no client is served`
+    const help = "write 'state: restarted', or start the unit again in a later step with the same hosts"
+    return createFinding('RB1251', path, message, help)
+  })
 }
 
 function dropDuplicates<Item extends Check | Op | Finding | string>(items: readonly Item[]): readonly Item[] {

@@ -33,7 +33,8 @@ function moveMembershipStepsOfGroup(
   const [first = '', last = ''] = [membershipSteps[0], membershipSteps.at(-1)]
   const needsById = new Map(steps.map(({ id, needs }) => [id, needs]))
   const getNeeds = (id: StepId): readonly StepId[] => needsById.get(id) ?? []
-  const listStarts = (member: Member) => listStartsOf(member, expanded).filter(id => needsById.has(id))
+  const listStarts = (member: Member) =>
+    listStepsThatStartMember(member, expanded).filter(id => needsById.has(id))
   const stepsBefore = findReachable([first], getNeeds)
   const starts = members.flatMap(listStarts).filter(id => stepsBefore.has(id))
   const down = members.filter(({ up = [] }) => !up.every(check => checkHolds(check, facts)))
@@ -49,7 +50,7 @@ function moveMembershipStepsOfGroup(
   })
 }
 
-function listStartsOf(member: Member, expanded: readonly ExpandedEntry[]): readonly StepId[] {
+function listStepsThatStartMember(member: Member, expanded: readonly ExpandedEntry[]): readonly StepId[] {
   return expanded.flatMap(({ steps, disruptions }) => {
     const onHost = steps.filter(({ host, cleanup }) => host === member.host && !cleanup).map(({ id }) => id)
     return onHost.filter(id => disruptions?.get(id)?.some(disruption => startsUnitOf(member, disruption)))

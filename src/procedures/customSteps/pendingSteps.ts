@@ -13,5 +13,6 @@ export function listPendingSteps(
   const steps = sortByDependencies(all)
   const from = { playbook: '', facts: '' }
   const forecasts = forecastPlan({ format: 'runbook.plan/1', name, from, hosts, quorums: [], steps }, facts)
-  return steps.filter((_, i) => forecasts[i]?.will !== 'hold')
+  const willGoalBeMetAlready = (i: number): boolean => forecasts[i]?.will === 'hold'
+  return steps.filter((_, i) => !willGoalBeMetAlready(i))
 }

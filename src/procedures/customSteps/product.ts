@@ -28,8 +28,8 @@ import {
 import { insertPlaybookSteps, type Placement } from './place.ts'
 import { checkStepsAgainstFacts, validatePlaybookSteps } from './rules.ts'
 import { listOutageQueries } from './swarmServices.ts'
-import { rankMembers } from './turns.ts'
-import { listUnselectedHandlers } from './unselectedHandlers.ts'
+import { rankForRollingRestartLowestFirst } from './turns.ts'
+import { listHandlersExcludedByOnlyFlag } from './unselectedHandlers.ts'
 
 /** Gives the playbook's `steps:` the same interface as the installers of Docker or UCP. Await `loadStepTools()` before use. */
 export function createPlaybookStepsProduct(products: readonly Product[]): Product {
@@ -67,7 +67,7 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
       // Do not do so with `--only`, because a step that was merely not selected would look removed.
       return topology.only === undefined ? [...steps, ...buildMarkerCleanupSteps(topology, facts)] : steps
     },
-    listUnselectedHandlers,
+    listUnselectedHandlers: listHandlersExcludedByOnlyFlag,
   }
 }
 
@@ -84,7 +84,8 @@ function insertUserStepsAmongBuiltInSteps(
   const members = products.flatMap(
     one => (one.followsCustomSteps && one.listMembers?.(topology, facts)) ?? [],
   )
-  const rank: RankHosts = hosts => rankMembers(members.filter(({ host }) => hosts.includes(host)))
+  const rank: RankHosts = hosts =>
+    rankForRollingRestartLowestFirst(members.filter(({ host }) => hosts.includes(host)))
   const { steps, findings } = insertPlaybookSteps(stepsByProduct, expanded, listStepKinds, rank)
   const reordered = moveMembershipStepsBeforeStarts(steps, expanded, members, facts)
   const linked = linkRuntimeFacts(reordered, expanded, stepsByProduct, topology, listStepKinds)

@@ -6,12 +6,14 @@ import type { Outage } from './outages.ts'
 
 export type ListAncestors = (id: StepId) => ReadonlySet<StepId>
 
-/** Returns a number that is lower for members whose turn comes earlier. */
-export function rankMembers(members: Iterable<Member>): number {
+const BEFORE_ALL_HEALTHY_HOSTS = -1
+
+export function rankForRollingRestartLowestFirst(members: Iterable<Member>): number {
   const all = [...members]
-  return all.some(({ isDownInLiveGroup }) => isDownInLiveGroup)
-    ? -1
-    : all.filter(({ isLeader }) => isLeader).length
+  const isDownAlready = all.some(({ isDownInLiveGroup }) => isDownInLiveGroup)
+  if (isDownAlready) return BEFORE_ALL_HEALTHY_HOSTS
+  const leaderElectionsCaused = all.filter(({ isLeader }) => isLeader).length
+  return leaderElectionsCaused
 }
 
 const isSetUpByCustomSteps = ({ members }: Outage): boolean =>
@@ -26,7 +28,7 @@ export function sortOutages(outages: readonly Outage[], listAncestors: ListAnces
   const hosts = outages.map(({ first }) => first.host)
   const waiting = outages
     .map(outage => {
-      const rank = rankMembers(outage.members)
+      const rank = rankForRollingRestartLowestFirst(outage.members)
       const ancestors = listAncestors(outage.first.id)
       const after = outages.filter(({ first }) => ancestors.has(first.id))
       return { outage, rank, position: rank > 0 ? 0 : hosts.indexOf(outage.first.host), after }

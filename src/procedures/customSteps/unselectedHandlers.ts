@@ -5,17 +5,23 @@ import { expandSteps } from './expand.ts'
 import { buildPendingHandlerMarkerName } from './onChange.ts'
 import { listPendingHandlerQueries } from './orphanedMarkers.ts'
 
-/** Lists the `onChange` steps that `--only` excludes. A step that is already pending has the id of the run that triggered it. */
-export function listUnselectedHandlers(topology: Topology, facts: Facts): readonly ChangeHandler[] {
-  const runIdByMarker = new Map(
-    listPendingHandlerQueries(topology).flatMap(query => Object.entries(lookUpAnswer(query, facts) ?? {})),
-  )
+export function listHandlersExcludedByOnlyFlag(topology: Topology, facts: Facts): readonly ChangeHandler[] {
+  const findTriggeringRunId = createLookupOfTriggeringRuns(topology, facts)
   const handlers = expandSteps(topology, facts).unselectedEntries.filter(({ spec }) => spec.onChange)
   return handlers.flatMap(entry =>
     entry.steps.map(({ host }) => {
-      const markerName = buildPendingHandlerMarkerName(entry, entry.slug, host, topology.name)
-      const since = runIdByMarker.get(markerName.slice(topology.name.length + 1))
-      return { owed: markerName, name: entry.name, host, ...(since !== undefined && { since }) }
+      const pendingMarker = buildPendingHandlerMarkerName(entry, entry.slug, host, topology.name)
+      const handler = { owed: pendingMarker, name: entry.name, host }
+      const pendingSinceRun = findTriggeringRunId(pendingMarker)
+      return pendingSinceRun === undefined ? handler : { ...handler, since: pendingSinceRun }
     }),
   )
+}
+
+function createLookupOfTriggeringRuns(topology: Topology, facts: Facts) {
+  const runIdByPendingMarker = new Map(
+    listPendingHandlerQueries(topology).flatMap(query => Object.entries(lookUpAnswer(query, facts) ?? {})),
+  )
+  const playbookFolder = `${topology.name}/`
+  return (markerPath: string) => runIdByPendingMarker.get(markerPath.slice(playbookFolder.length))
 }

@@ -19,7 +19,7 @@ export function listVolumeDataItems(topology: Topology): readonly DataItem[] {
   return listVolumes(topology).map(volume => ({
     name: nameVolumeData(volume),
     ...describeBackup(topology, volume),
-    judge: facts => (volume.isTracked ? judgeVolume(topology, facts, volume) : 'unknown'),
+    judge: facts => (volume.isTracked ? judgeWhetherVolumeHasItsData(topology, facts, volume) : 'unknown'),
   }))
 }
 
@@ -33,21 +33,30 @@ function describeBackup(
   return backup && isBackedUp(decision) ? { inBackup: 'copy', isDataPart: true } : { inBackup: 'no' }
 }
 
-function judgeVolume(topology: Topology, facts: Facts, volume: Volume): ReturnType<DataItem['judge']> {
-  const located = locateVolume(topology, facts, volume)
+function judgeWhetherVolumeHasItsData(
+  topology: Topology,
+  facts: Facts,
+  volume: Volume,
+): ReturnType<DataItem['judge']> {
+  const location = locateVolume(topology, facts, volume)
+  const isServiceCutOffFromData = location.is === 'lost' || location.is === 'stranded'
+  if (isServiceCutOffFromData) return 'lost'
   const copyCount = listHostsWithData(topology, facts, volume).length
-  if (located.is === 'lost' || located.is === 'stranded') return 'lost'
-  const isManagedElsewhere = !readVolumeUses(topology, facts) && isSwarmStateOnAnyHost(topology, facts)
+  const isSeenNowhere = location.is === 'none' && copyCount === 0
+  if (isSeenNowhere) return mayVolumesBeOutOfSight(topology, facts) ? 'unknown' : 'absent'
+  const isSeenOnItsHost = location.is === 'home' && Boolean(location.copy)
+  const swarmRecordsItsHost = Boolean(location.record)
+  const isClearWhichCopyIsReal = swarmRecordsItsHost || copyCount <= 1
+  return isSeenOnItsHost && isClearWhichCopyIsReal ? 'there' : 'unknown'
+}
+
+function mayVolumesBeOutOfSight(topology: Topology, facts: Facts): boolean {
+  const hasManagerListedVolumes = Boolean(readVolumeUses(topology, facts))
+  const mayUnseenManagerKnowThem = !hasManagerListedVolumes && isSwarmStateOnAnyHost(topology, facts)
   const isAnyEngineUnreadable = listNodeHosts(topology).some(host =>
     ['unknown', 'stopped'].includes(diagnoseHost(facts, host).engine),
   )
-  const isSeenNowhere = located.is === 'none' && copyCount === 0
-  if (isSeenNowhere && !isManagedElsewhere && !isAnyEngineUnreadable) return 'absent'
-  const isSeenOnItsHost = located.is === 'home' && !!located.copy
-  if (!isSeenOnItsHost) return 'unknown'
-  // Without a record, nothing tells which of two copies is the real one.
-  const isAmbiguous = !located.record && copyCount > 1
-  return isAmbiguous ? 'unknown' : 'there'
+  return mayUnseenManagerKnowThem || isAnyEngineUnreadable
 }
 
 export function listVolumeStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
@@ -65,7 +74,8 @@ export function listVolumeStatusRows(topology: Topology, facts: Facts): readonly
   const ofVolumeHosts = locateVolumes(topology, facts)
     .filter(located => 'copy' in located)
     .filter(
-      ({ volume }) => judgeVolume(topology, facts, volume) === 'there' && !uncounted.includes(volume.name),
+      ({ volume }) =>
+        judgeWhetherVolumeHasItsData(topology, facts, volume) === 'there' && !uncounted.includes(volume.name),
     )
     .map(({ volume, host }): StatusRow => ({
       item: nameVolumeData(volume),

@@ -42,17 +42,19 @@ export MEMBER="$2"
 run "$1" </dev/null >/dev/null || fail "'members.remove' of $name has failed"`,
 }
 
+const DISCARD_SIMULATOR_ARG = 'shift'
+
 function buildClusterScriptOp(
-  script: keyof typeof SCRIPTS,
+  scriptName: keyof typeof SCRIPTS,
   service: CustomService,
   member: ServiceMember,
-  ...args: readonly Value[]
+  ...scriptArgs: readonly Value[]
 ): Op {
-  const command = scriptCommand(
-    `${SHELL_FUNCTIONS}\nshift\n${SCRIPTS[script]}`,
-    CLUSTER_SCRIPT_PREFIX + script,
-    [...listServiceArgs(service, member), serializeClusterForSimulator(service), ...args],
-  )
+  const script = [SHELL_FUNCTIONS, DISCARD_SIMULATOR_ARG, SCRIPTS[scriptName]].join('\n')
+  const argsOfShellFunctions = listServiceArgs(service, member)
+  const simulatorArg = serializeClusterForSimulator(service)
+  const args = [...argsOfShellFunctions, simulatorArg, ...scriptArgs]
+  const command = scriptCommand(script, CLUSTER_SCRIPT_PREFIX + scriptName, args)
   // A script may stop a member and then run a command, and each may take its time.
   return { exec: { ...command, env: member.env }, on: member.host, timeoutSeconds: 2 * service.withinSeconds }
 }
@@ -102,9 +104,9 @@ export function buildAddAndStartMemberOps(
 export function buildRemoveMemberOp(
   service: CustomService,
   peer: ServiceMember,
-  sought: readonly string[],
+  namesOfLeavingMember: readonly string[],
 ): Op {
-  const nameIfStillListed = readNameInMemberList(service, peer, sought)
+  const nameIfStillListed = readNameInMemberList(service, peer, namesOfLeavingMember)
   const removeCommand = peer.commands['members.remove'] ?? ''
   return buildClusterScriptOp('remove', service, peer, removeCommand, nameIfStillListed)
 }

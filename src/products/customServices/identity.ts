@@ -41,10 +41,18 @@ type Identity = {
   readonly note?: { readonly id: string; readonly seconds: number }
 }
 
-function buildIdCommand(script: string, name: string, args: Json | undefined, ...more: Value[]): Command {
-  const scriptArgs = ['command', 'service', 'group'].map(key => requireStringArg(args, key))
-  const env = getProperty(args, 'env') as Command['env']
-  return { ...scriptCommand(script, name, [...scriptArgs, ...more]), ...(env && { env }) }
+function buildScriptCallThatReadsClusterId(
+  script: string,
+  scriptName: string,
+  queryArgs: Json | undefined,
+  ...extraArgs: Value[]
+): Command {
+  const userCommandThatPrintsId = requireStringArg(queryArgs, 'command')
+  const serviceName = requireStringArg(queryArgs, 'service')
+  const simulatorArg = requireStringArg(queryArgs, 'group')
+  const env = getProperty(queryArgs, 'env') as Command['env']
+  const args = [userCommandThatPrintsId, serviceName, simulatorArg, ...extraArgs]
+  return { ...scriptCommand(script, scriptName, args), ...(env && { env }) }
 }
 
 export const identityFact: Fact<Identity> = {
@@ -58,7 +66,7 @@ export const identityFact: Fact<Identity> = {
       ? `'identity' fails on ${host}, or prints nothing`
       : `the member on ${host} belongs to another cluster than the others`,
   verifiesStepSuccess: true,
-  probe: args => buildIdCommand(IDENTITY_SCRIPT, IDENTITY_SCRIPT_NAME, args),
+  probe: args => buildScriptCallThatReadsClusterId(IDENTITY_SCRIPT, IDENTITY_SCRIPT_NAME, args),
   parse({ code, stdout }, args, _masked, report) {
     const [id = '', notedId, seconds] = stdout.trim().split(/\s+/)
     if (code !== 0 || id === '') return undefined
@@ -86,6 +94,11 @@ export function readIdAtRunTime(service: CustomService, member: ServiceMember): 
 
 export function buildRecordClusterIdOp(service: CustomService, member: ServiceMember, clusterId: Value): Op {
   const args = getUserCommandArgs(service, member, 'identity')
-  const exec = buildIdCommand(RECORD_CLUSTER_ID_SCRIPT, RECORD_CLUSTER_ID_SCRIPT_NAME, args, clusterId)
+  const exec = buildScriptCallThatReadsClusterId(
+    RECORD_CLUSTER_ID_SCRIPT,
+    RECORD_CLUSTER_ID_SCRIPT_NAME,
+    args,
+    clusterId,
+  )
   return { exec, on: member.host, timeoutSeconds: 3 * COMMAND_TIMEOUT_SECONDS }
 }

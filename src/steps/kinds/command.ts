@@ -18,7 +18,7 @@ import { upgradesFact } from './availableUpgrades.ts'
 import { findDisruptionsInCommand } from './disruptions.ts'
 import { readAccountName, readPath, existsFact } from './paths.ts'
 import { rebootNeededFact } from './reboot.ts'
-import { buildGlobsToJudgeCommandOnHost } from './shellChecks.ts'
+import { buildHostSideTestOfExitCodeAndOutput } from './shellChecks.ts'
 import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 import { versionsFact } from './upgrade.ts'
 
@@ -49,7 +49,7 @@ export const commandFact: Fact = {
     const output = actual === wanted ? actual : masked(actual).slice(0, MAX_OUTPUT_CHARS)
     return { exit: result.code, ...(wanted !== undefined && { output }) }
   },
-  shellCheck: buildGlobsToJudgeCommandOnHost,
+  shellCheck: buildHostSideTestOfExitCodeAndOutput,
 }
 
 /** A command step without `goal`, `creates`, `unless` or `onChange` runs on every apply. */

@@ -25,7 +25,8 @@ const LIST_SCRIPT_NAME = 'runbook-owed-list'
 /** Parses `NAME RUN` lines. The last line must be `end`, which proves that the output is complete. */
 function parseRunIdsByName({ code, stdout }: Exit): { readonly [name: string]: string } | null | undefined {
   const lines = stdout.split('\n')
-  if (code !== 0 || lines.at(-2) !== 'end') return undefined
+  const isOutputComplete = code === 0 && lines.at(-2) === 'end'
+  if (!isOutputComplete) return undefined
   const markers = lines.slice(0, -2).map(line => line.split(' '))
   return markers.length === 0
     ? null

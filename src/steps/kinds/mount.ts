@@ -57,13 +57,13 @@ function parseMountTable(text: string, path: string): readonly MountEntry[] {
   return text
     .split('\n')
     .filter(line => !/^\s*(#|$)/.test(line))
-    .map(line => line.trim().split(/\s+/).map(decodeOctalEscapes))
+    .map(line => line.trim().split(/\s+/).map(unescapeWhitespaceInMountTable))
     .filter(([, mountPoint]) => mountPoint === path)
     .map(([source = '', , type = '', options = '']) => ({ source, type, options }))
 }
 
 /** Mount tables write whitespace and backslashes as octal escapes. */
-function decodeOctalEscapes(field: string): string {
+function unescapeWhitespaceInMountTable(field: string): string {
   return field.replaceAll(/\\(040|011|012|134)/g, (_, digits: string) =>
     String.fromCharCode(Number.parseInt(digits, 8)),
   )

@@ -178,11 +178,11 @@ export function expectedAttributes({ mode, owner, group }: FileTarget): { readon
 export function buildChownOps({ path, mode, owner, group }: FileTarget): readonly Op[] {
   if (owner === undefined && group === undefined) return []
   const ownership = group === undefined ? (owner ?? '') : `${owner ?? ''}:${group}`
-  return [
-    { exec: { argv: ['chown', ownership, path] }, timeoutSeconds: 30 },
-    // chown clears the setuid and setgid bits, so set the mode again.
-    ...(mode.startsWith('0') ? [] : [{ exec: { argv: ['chmod', mode, path] }, timeoutSeconds: 30 }]),
-  ]
+  const chown = { exec: { argv: ['chown', ownership, path] }, timeoutSeconds: 30 }
+  // chown clears the setuid and setgid bits, so set the mode again.
+  const restoreSpecialBits = { exec: { argv: ['chmod', mode, path] }, timeoutSeconds: 30 }
+  const hasSetuidSetgidOrStickyBit = !mode.startsWith('0')
+  return hasSetuidSetgidOrStickyBit ? [chown, restoreSpecialBits] : [chown]
 }
 
 export function buildFileContentCheck(target: FileTarget, content: Value, host: string): Check {

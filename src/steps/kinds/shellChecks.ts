@@ -68,23 +68,28 @@ function buildShellCheck(holds: string, known: readonly [string, string], isStat
 }
 
 /** Longer output gets no pattern, since the host may truncate it. runbook then compares the output itself. */
-const MAX_UNTRUNCATED_CHARS = 1_000
+const MAX_CHARS_THAT_HOST_CAN_COMPARE = 1_000
+const LEAVE_COMPARISON_TO_RUNBOOK = undefined
 
-export function buildGlobsToJudgeCommandOnHost(
+export function buildHostSideTestOfExitCodeAndOutput(
   args: Json | undefined,
   expected: Json,
 ): ShellCheck | undefined {
-  if (!isObject(expected)) return undefined
-  const { exit: exitCode, output, ...otherMembers } = expected
-  if (typeof exitCode !== 'number' || Object.keys(otherMembers).length > 0) return undefined
-  if (output === undefined) return passOnlyIfResultStartsWith(String(exitCode))
+  if (!isObject(expected)) return LEAVE_COMPARISON_TO_RUNBOOK
+  const { exit: exitCode, output, ...otherExpectations } = expected
+  if (typeof exitCode !== 'number' || Object.keys(otherExpectations).length > 0)
+    return LEAVE_COMPARISON_TO_RUNBOOK
+  if (output === undefined) return buildShellTestForResult(String(exitCode))
   const queryCapturesOutput = isObject(args) && 'output' in args
-  const fitsInGlob = typeof output === 'string' && output !== '' && output.length <= MAX_UNTRUNCATED_CHARS
-  const outputGlob = queryCapturesOutput && fitsInGlob ? escapeGlob(output) : undefined
-  return outputGlob === undefined ? undefined : passOnlyIfResultStartsWith(`${exitCode}|${outputGlob}`)
+  const isShortText =
+    typeof output === 'string' && output !== '' && output.length <= MAX_CHARS_THAT_HOST_CAN_COMPARE
+  const escapedOutput = queryCapturesOutput && isShortText ? escapeGlob(output) : undefined
+  if (escapedOutput === undefined) return LEAVE_COMPARISON_TO_RUNBOOK
+  return buildShellTestForResult(String(exitCode), escapedOutput)
 }
 
-function passOnlyIfResultStartsWith(exitCodeAndOutputGlob: string): ShellCheck {
+function buildShellTestForResult(...exitCodeAndOutput: readonly string[]): ShellCheck {
+  const passingResultGlob = [...exitCodeAndOutput, '*'].join('|')
   const failOnAnyOtherResult = ['[0-9]*|*', ''] as const
-  return { holds: `${exitCodeAndOutputGlob}|*`, known: failOnAnyOtherResult }
+  return { holds: passingResultGlob, known: failOnAnyOtherResult }
 }

@@ -79,7 +79,8 @@ const isInScope = ({ upgrade }: PackageSpec, { security }: AvailableUpgrade): bo
 
 /** @param name may end in an architecture, as in `libc6:i386` or `bash.x86_64` */
 function isNamed(name: string, names: readonly string[]): boolean {
-  return names.includes(name.replace(/[:.][a-z0-9_]+$/, '')) || names.includes(name)
+  const withoutArchitecture = name.replace(/[:.][a-z0-9_]+$/, '')
+  return names.includes(withoutArchitecture) || names.includes(name)
 }
 
 /** Upgrades to exactly the versions found during planning, so that apply installs what the reviewers saw. */

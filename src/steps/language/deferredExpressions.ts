@@ -90,7 +90,7 @@ export function snapshotInputs(
 function serializeConditionInputRejectingSecrets(value: Data): Json {
   if (isDeferred(value)) {
     const { value: factOrSecret } = value
-    // The entry of `facts:` is passed as JSON, so that a number or a list does not turn into a string.
+    // The whole entry of `facts:` is passed, as JSON, so that a number or a list does not turn into a string.
     if (typeof factOrSecret === 'object' && 'fact' in factOrSecret && isKnownOnlyAtRunTime(factOrSecret))
       return { fact: { ...factOrSecret.fact }, pick: 'json' }
     throw new StepError(

@@ -11,22 +11,28 @@ import type { Topology } from '../../playbook/topology.ts'
 import { LATER_FACT } from './data.ts'
 import { isPlanTimeQuery, listFactQueries, playbookFact, secretPlaybookFact } from './playbookFacts.ts'
 
-/** Lists the commands under the playbook's `facts:`: first those run during planning, then those that run during apply. */
 export function listFactCommands(plan: Plan, facts: Facts): ReturnType<StepDescriber['factCommands']> {
-  const queries: Omit<FactRef, 'fact'>[] = [...facts.keys()]
-    .filter(key => key.startsWith(`${playbookFact.name}@`))
-    .sort()
-    .map(key => {
-      const { host, question } = parseFactKey(key)
-      return { host, args: JSON.parse(question.slice(playbookFact.name.length)) as Json }
-    })
-  const playbookSteps = plan.steps.filter(comesFromPlaybook)
-  visitNestedObjects(playbookSteps, object => {
-    const isQuery =
-      'fact' in object && (object.fact === LATER_FACT || object.fact === secretPlaybookFact.name)
-    if (isQuery && 'host' in object) queries.push(object as FactRef)
-  })
+  const queries = [...listFactQueriesRunWhilePlanning(facts), ...listFactQueriesDeferredToApply(plan)]
   return queries.map(({ host, args }) => ({ host, command: playbookFact.probe(args) }))
+}
+
+function listFactQueriesRunWhilePlanning(answers: Facts): readonly FactRef[] {
+  const fact = playbookFact.name
+  const keys = [...answers.keys()].filter(key => key.startsWith(`${fact}@`))
+  return keys.sort().map(key => {
+    const { host, question: factNameAndArgs } = parseFactKey(key)
+    return { fact, host, args: JSON.parse(factNameAndArgs.slice(fact.length)) as Json }
+  })
+}
+
+function listFactQueriesDeferredToApply({ steps }: Plan): readonly FactRef[] {
+  const factsReadOnlyDuringApply: readonly unknown[] = [LATER_FACT, secretPlaybookFact.name]
+  const queries: FactRef[] = []
+  visitNestedObjects(steps.filter(comesFromPlaybook), object => {
+    const isQuery = 'fact' in object && 'host' in object
+    if (isQuery && factsReadOnlyDuringApply.includes(object.fact)) queries.push(object as FactRef)
+  })
+  return queries
 }
 
 /** Reports each command under the playbook's `facts:` that gave no result, although its host was reachable. */

@@ -93,11 +93,20 @@ export function roundNumber(value: unknown, precision: bigint, method: string): 
   if (getTypeNameOfValue(value) !== 'number' || precision < 0n || !/^(common|ceil|floor)$/.test(method))
     throw new Error(`cannot round ${printValue(value)} to ${precision} digits by '${method}'`)
   const [number, digits] = [Number(value), Number(precision)]
-  const scaled = number * 10 ** digits
-  if (method === 'ceil' || method === 'floor') return Math[method](scaled) / 10 ** digits
+  const scale = 10 ** digits
+  if (method === 'ceil' || method === 'floor') return Math[method](number * scale) / scale
   if (typeof value === 'bigint') return value
-  const isTie = Math.abs((number * 2 ** (digits + 1)) % 2) === 1
-  return isTie ? (2 * Math.round(scaled / 2)) / 10 ** digits : Number(number.toFixed(digits))
+  if (isExactlyHalfwayWhenRounded(number, digits)) return roundToEvenInteger(number * scale) / scale
+  return Number(number.toFixed(digits))
+}
+
+const roundToEvenInteger = (number: number): number => 2 * Math.round(number / 2)
+
+/** The only ties that a float can hold are odd multiples of 1/2, 1/4, 1/8 … for 0, 1, 2 … digits. Scaling by 2 is exact. */
+function isExactlyHalfwayWhenRounded(float: number, decimalDigits: number): boolean {
+  const scaledWithoutFloatError = float * 2 ** (decimalDigits + 1)
+  const isOddInteger = Math.abs(scaledWithoutFloatError % 2) === 1
+  return isOddInteger
 }
 
 export function compareValues(a: unknown, b: unknown): number {

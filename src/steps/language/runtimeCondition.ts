@@ -1,3 +1,4 @@
+import { skipStepIf } from '../../os/steps.ts'
 import { getProperty } from '../../os/text.ts'
 import { isObject } from '../../plan/check.ts'
 import type { Fact } from '../../plan/fact.ts'
@@ -13,15 +14,22 @@ function isRuntimeReference(value: unknown): value is RuntimeReference {
   return typeof pick === 'string' && fact?.fact === LATER_FACT
 }
 
-function splitJsonAroundRuntimeReferences(args: Json): Value {
-  const references: RuntimeReference[] = []
-  const text = JSON.stringify(args, (_, value: unknown) =>
-    isRuntimeReference(value) ? `\0${references.push(value) - 1}\0` : value,
-  )
-  const parts = text
-    .split(/"\\u0000(\d+)\\u0000"/)
-    .map((part, i) => (i % 2 === 0 ? part : references[Number(part)]))
-  return { join: parts.filter(part => part !== undefined) }
+/** A placeholder is an index between two NULs, which JSON prints in quotes and escaped. */
+const toPlaceholder = (index: number): string => `\0${index}\0`
+const PLACEHOLDER_IN_JSON = /"\\u0000(\d+)\\u0000"/
+
+function buildJsonTextWithGapsForRuntimeValues(json: Json): Value {
+  const runtimeValues: RuntimeReference[] = []
+  const textWithPlaceholders = JSON.stringify(json, (_, value: unknown) => {
+    if (!isRuntimeReference(value)) return value
+    runtimeValues.push(value)
+    return toPlaceholder(runtimeValues.length - 1)
+  })
+  const textsAndRuntimeValues = textWithPlaceholders.split(PLACEHOLDER_IN_JSON).map((piece, position) => {
+    const isIndexFromPlaceholder = position % 2 === 1
+    return isIndexFromPlaceholder ? runtimeValues[Number(piece)] : piece
+  })
+  return { join: textsAndRuntimeValues.filter(part => part !== undefined) }
 }
 
 /**
@@ -34,7 +42,10 @@ export const conditionFact: Fact = {
   about:
     'Whether all conditions hold that ask what is known only after a step, args {all: [{when, seen}]}: each with the values that it reads.',
   scope: 'cluster',
-  probe: args => ({ argv: ['cat'], stdin: splitJsonAroundRuntimeReferences(getProperty(args, 'all') ?? []) }),
+  probe: args => ({
+    argv: ['cat'],
+    stdin: buildJsonTextWithGapsForRuntimeValues(getProperty(args, 'all') ?? []),
+  }),
   parse({ code, stdout }) {
     if (code !== 0) return undefined
     const conditions = JSON.parse(stdout) as readonly DeferredCondition[]
@@ -51,13 +62,14 @@ export const conditionFact: Fact = {
 }
 
 export function addRuntimeConditions(step: Step, conditions: readonly DeferredCondition[]): Step {
-  const { host } = step
+  const conditionIsFalse = { fact: conditionFact.name, host: step.host, args: { all: conditions }, is: false }
+  return { ...step, ...skipStepIf(conditionIsFalse), ...describeConditionsForPlan(conditions) }
+}
+
+function describeConditionsForPlan(conditions: readonly DeferredCondition[]): Pick<Step, 'given'> {
+  const [firstDecidingQuery] = conditions.flatMap(({ seen: inputs }) => collectRuntimeFactQueries(inputs))
   const condition = conditions.map(({ when }) => when).join(' && ')
-  const [sampleQueryForOperator] = conditions.flatMap(({ seen: inputs }) => collectRuntimeFactQueries(inputs))
-  const shownInPlan = sampleQueryForOperator && { given: { condition, ask: sampleQueryForOperator } }
-  const conditionIsFalse = { fact: conditionFact.name, host, args: { all: conditions }, is: false }
-  const skipIfAllPass = [conditionIsFalse]
-  return { ...step, onlyFor: skipIfAllPass, ...shownInPlan }
+  return firstDecidingQuery ? { given: { condition, ask: firstDecidingQuery } } : {}
 }
 
 function collectRuntimeFactQueries(value: Json): readonly FactRef[] {

@@ -18,12 +18,18 @@ export function buildSlugs(allNames: readonly string[]): ReadonlyMap<string, str
 
 function buildAsciiSlugWithHashIfAmbiguous(name: string, collidesWithOtherName: boolean): string {
   const ascii = toAsciiSlug(name)
+  const isEmptyOrTaken = ascii === '' || collidesWithOtherName
   // Add a hash only where needed, so that existing step ids stay the same.
-  if (ascii !== '' && !collidesWithOtherName) return ascii
-  const unicode = toUnicodeSlug(name)
-  if (ascii === unicode || !/[\p{L}\p{N}]/u.test(unicode)) return ascii
-  const hash = createHash('sha256').update(unicode).digest('hex').slice(0, HASH_CHARS)
+  const canHashMakeUpForLostLetters = isEmptyOrTaken && losesLettersInAsciiSlug(name)
+  if (!canHashMakeUpForLostLetters) return ascii
+  const hash = createHash('sha256').update(toUnicodeSlug(name)).digest('hex').slice(0, HASH_CHARS)
   return ascii === '' ? hash : `${ascii.slice(0, MAX_SLUG_CHARS - HASH_CHARS - 1).replace(/-$/, '')}-${hash}`
+}
+
+function losesLettersInAsciiSlug(name: string): boolean {
+  const slugWithAllLetters = toUnicodeSlug(name)
+  const hasLetterOrDigit = /[\p{L}\p{N}]/u.test(slugWithAllLetters)
+  return hasLetterOrDigit && toAsciiSlug(name) !== slugWithAllLetters
 }
 
 function toAsciiSlug(name: string): string {

@@ -58,7 +58,7 @@ it.each([
   ['serves no client', { client: { passes: false } }, 'degraded'],
 ])('a healthy member that %s is not ok, and holds a restart back', (text, answers, state) => {
   const { member, row } = observe(answers)
-  expect([row?.state, member?.doubt?.text]).toEqual([state, expect.stringContaining(text)])
+  expect([row?.state, member?.unexplainedFault?.text]).toEqual([state, expect.stringContaining(text)])
 })
 
 it('a restarted member is back only in the cluster that it was in', () => {
