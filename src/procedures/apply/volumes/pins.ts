@@ -22,8 +22,8 @@ type Pin = ReturnType<typeof choosePins>[number]
 /** Without a record, a worker may have outlived its managers. And a task starts only where its bind mount's folder exists. */
 function listHostsToPinTo(topology: Topology, facts: Facts, located: Located): readonly HostName[] {
   const { volume } = located
-  const isIntactOnOneHost = located.is === 'home'
-  if (isIntactOnOneHost) return [located.host]
+  const isWhereItBelongs = located.is === 'home'
+  if (isWhereItBelongs) return [located.host]
   const isNewToSwarm = located.is === 'none'
   if (!isNewToSwarm) return []
   const withData = listHostsWithData(topology, facts, volume)

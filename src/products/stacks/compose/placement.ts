@@ -68,6 +68,7 @@ export function lacksSparePlace(spec: ServiceSpec, nodes: readonly PlacementNode
   return isGlobal || replicas >= listFittingNodes(spec, nodes).length * tasksPerNode
 }
 
+/** Returns undefined if the attribute is not known, as `node.ip` never is. A label that the node lacks is empty. */
 function findNodeAttribute(node: PlacementNode, constraintKey: string): string | undefined {
   const [, owner, label] = /^(node|engine)\.labels\.(.+)$/i.exec(constraintKey) ?? []
   if (label !== undefined) {
