@@ -105,7 +105,8 @@ export function requireAnswers(drill: Drill, answers: Answers, io: Io, extra: re
 export async function getAnswer(phase: Phase, drill: Drill, answers: Answers, io: Io): Promise<Answer> {
   const prepared = answers.get(phase.id)
   const isSimulated = drill.mode === 'rehearse'
-  if (prepared !== undefined) return isSimulated ? prepared : { by: prepared.by, answer: prepared.answer }
+  const withoutSimulatedDelay = ({ by, answer }: Answer): Answer => ({ by, answer })
+  if (prepared !== undefined) return isSimulated ? prepared : withoutSimulatedDelay(prepared)
   if (!io.interactive)
     throw new Unanswered(`the phase ${phase.id} needs an answer, but the terminal is not interactive`)
   const prompt =

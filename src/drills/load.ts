@@ -105,12 +105,18 @@ export async function withLastAppliedPlaybook(original: ValidDrill, io: Io): Pro
   const { mode, title } = original.drill
   const isSimulated = mode === 'rehearse' || mode === 'tabletop'
   if (isSimulated) return original
-  const playbook = await readBaseline(original.playbook, io)
-  const { file } = loadDrill(original.path)
-  if (playbook.topology === original.playbook.topology || !file) return original
-  const { drill: retargeted, findings } = resolveDrill(file, playbook.topology, recipeNames)
-  if (findings.some(({ severity }) => severity === 'error')) return original
-  const notes = playbook.findings?.filter(finding => !original.playbook.findings?.includes(finding)) ?? []
-  for (const { code, message } of notes) io.err(`note[${code}] ${message}\n`)
-  return { ...original, playbook, drill: { ...retargeted, mode, title } }
+  const lastApplied = await readBaseline(original.playbook, io)
+  const { file: drillFile } = loadDrill(original.path)
+  const isPlaybookUnedited = lastApplied.topology === original.playbook.topology
+  if (isPlaybookUnedited || !drillFile) return original
+  const { drill, findings } = resolveDrill(drillFile, lastApplied.topology, recipeNames)
+  const doesDrillNeedTheEdits = findings.some(({ severity }) => severity === 'error')
+  if (doesDrillNeedTheEdits) return original
+  printNotesOnIgnoredEdits(original.playbook, lastApplied, io)
+  return { ...original, playbook: lastApplied, drill: { ...drill, mode, title } }
+}
+
+function printNotesOnIgnoredEdits(edited: ValidPlaybook, lastApplied: ValidPlaybook, io: Io): void {
+  const newNotes = lastApplied.findings?.filter(finding => !edited.findings?.includes(finding)) ?? []
+  for (const { code, message } of newNotes) io.err(`note[${code}] ${message}\n`)
 }

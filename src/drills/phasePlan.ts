@@ -5,7 +5,10 @@ import { listPlanQueries } from '../plan/refs.ts'
 import type { Plan, Step } from '../plan/step.ts'
 import { productsForConverge } from '../procedures/catalog/forConverge.ts'
 import { products } from '../procedures/catalog/products.ts'
-import { keepAbandonedHostsOff, listAbandonedHosts } from '../procedures/faults/abandonedHosts.ts'
+import {
+  keepFailedOldMembersStopped,
+  listHostsLeftOutOfRebuiltCluster,
+} from '../procedures/faults/abandonedHosts.ts'
 import { buildFaultSteps, buildUndoFaultStep } from '../procedures/faults/faults.ts'
 import { checkHealthyMembersStay } from '../procedures/recover/healthyMembers.ts'
 import { findRecipeByName } from '../procedures/recover/recipes.ts'
@@ -78,7 +81,7 @@ export async function buildPhasePlan(
     throw new Error(`the phase ${phase.id} has no plan`)
   const { recipe, hosts: lost } = phase
   const planRecovery = async (involved: readonly Product[]): Promise<PhasePlan> =>
-    withAbandonedHostsOff(await planWith(`the recipe ${recipe}`, involved), playbook, connection)
+    withSplitBrainPrevented(await planWith(`the recipe ${recipe}`, involved), playbook, connection)
   const recipeProducts = findRecipeByName(recipe)?.products(lost) ?? products
   if (findRecipeByName(recipe)?.restores !== true) return planRecovery(recipeProducts)
   // Plan the recovery once without a backup, as a quick check: planning fails if the cluster does not need a restore. Only
@@ -114,7 +117,7 @@ export async function buildStagePlan({ repair, say }: Stage, context: StatusCont
   const planned = await observeAndPlan(playbook, phase, `the stage '${say}'`, involved, connection)
   const [violation] = checkHealthyMembersStay(planned.plan, planned.observed.facts, playbook.topology)
   if (violation) throw new Error(`${violation.code} ${violation.message}`)
-  return withAbandonedHostsOff(planned, playbook, connection)
+  return withSplitBrainPrevented(planned, playbook, connection)
 }
 
 export function openBackupsOfDrill(playbook: ValidPlaybook, { runtime, sessions }: Connection) {
@@ -124,15 +127,15 @@ export function openBackupsOfDrill(playbook: ValidPlaybook, { runtime, sessions 
   return { store, spec, secret: runtime.secret, playbook }
 }
 
-async function withAbandonedHostsOff(
+async function withSplitBrainPrevented(
   planned: PhasePlan,
   { topology }: ValidPlaybook,
   { runtime, sessions }: Connection,
 ): Promise<PhasePlan> {
-  const abandonedHosts = listAbandonedHosts(planned.plan, topology)
-  const { facts } = await readHostFaults(abandonedHosts, runtime, sessions)
-  const faults = listActiveFaults(facts, abandonedHosts)
-  return { ...planned, plan: keepAbandonedHostsOff(planned.plan, topology, faults) }
+  const oldMembers = listHostsLeftOutOfRebuiltCluster(planned.plan, topology)
+  const { facts } = await readHostFaults(oldMembers, runtime, sessions)
+  const injectedFaults = listActiveFaults(facts, oldMembers)
+  return { ...planned, plan: keepFailedOldMembersStopped(planned.plan, topology, injectedFaults) }
 }
 
 const STALE_STATE_TIMEOUT_MS = 120_000

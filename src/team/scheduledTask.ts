@@ -29,8 +29,8 @@ export async function runScheduledTask(
   }
   const folder = ensureWorkflowFolder('schedules', id, io.cwd)
   const result = await runTask(taskKind, target, folder, io)
-  // Keep the folder of a failed backup, so that an operator can resume the backup.
-  if (taskKind !== 'backup' || result.code === exits.ok) rmSync(folder, { recursive: true, force: true })
+  const isNeededToResumeBackup = taskKind === 'backup' && result.code !== exits.ok
+  if (!isNeededToResumeBackup) rmSync(folder, { recursive: true, force: true })
   return result
 }
 

@@ -13,7 +13,7 @@ import {
 } from './context.ts'
 import { DrillRecorder } from './recorder.ts'
 import { computeDrillState, filterEventsOfRun } from './state.ts'
-import { createDrillMonitor, type DrillMonitor, formatAbortRule } from './watch.ts'
+import { createDrillMonitor, type DrillMonitor, formatAbortRule, type GroupCounts } from './watch.ts'
 import type { Event } from '../../run/event.ts'
 import { isObject } from '../../plan/check.ts'
 
@@ -204,20 +204,28 @@ async function checkPreconditions(
   await servicesAreGood()
 }
 
-function checkQuorumsAreFull({ quorums, allVoters = {} }: DrillContext, monitor: DrillMonitor): GuardResult {
+function checkQuorumsAreFull(setup: DrillContext, monitor: DrillMonitor): GuardResult {
   const counts = monitor.memberCounts()
-  const countMembers = (quorum: string): number => counts[quorum]?.members ?? Infinity
-  const areAllUp = Object.values(counts).every(group => group.up === group.members)
-  // After a member was removed, the others are all up, and yet the drill's fault may cost the majority.
-  const shortages = quorums
-    .filter(({ name, voters }) => countMembers(name) < voters.length)
-    .map(({ name, voters }) => `; ${name} should have ${voters.length} members`)
-  const downOutsidePlaybook = Object.entries(allVoters)
-    .filter(([name, { up, members }]) => up < members && members > countMembers(name))
-    .map(([name, { up, members }]) => `; ${name} ${up}/${members} with those that the playbook does not name`)
-  const problems = [...shortages, ...downOutsidePlaybook].join('')
-  const isFull = monitor.areAllMembersUp() && areAllUp && problems === ''
-  return [isFull, formatQuorumMemberCounts(counts) + problems]
+  const isEveryMemberUp = Object.values(counts).every(({ up, members }) => up === members)
+  const problems = describeMissingVoters(setup, counts)
+  const isFull = isEveryMemberUp && problems.length === 0 && monitor.areAsManyUpAsAtStart()
+  return [isFull, [formatQuorumMemberCounts(counts), ...problems].join('; ')]
+}
+
+/** After a member was removed, the others are all up, and yet the drill's fault may cost the majority. */
+function describeMissingVoters(setup: DrillContext, monitored: GroupCounts): readonly string[] {
+  const { quorums: declared, allVoters: includingUndeclared = {} } = setup
+  const hasFewerMembersThan = (quorum: string, expected: number): boolean => {
+    const members = monitored[quorum]?.members
+    return members !== undefined && members < expected
+  }
+  const smallerThanDeclared = declared
+    .filter(({ name, voters }) => hasFewerMembersThan(name, voters.length))
+    .map(({ name, voters }) => `${name} should have ${voters.length} members`)
+  const downOutsidePlaybook = Object.entries(includingUndeclared)
+    .filter(([name, { up, members }]) => up < members && hasFewerMembersThan(name, members))
+    .map(([name, { up, members }]) => `${name} ${up}/${members} with those that the playbook does not name`)
+  return [...smallerThanDeclared, ...downOutsidePlaybook]
 }
 
 async function confirmOnCallInformed({ drill, answer: askOperator }: DrillContext): Promise<GuardResult> {

@@ -21,7 +21,7 @@ export interface DrillMonitor {
   readonly trackEvent: (event: DrillEvent, nowMs: number) => void
   /** True if every service has had enough consecutive successes since the last fault. */
   readonly servicesAreGood: () => boolean
-  readonly areAllMembersUp: () => boolean
+  readonly areAsManyUpAsAtStart: () => boolean
   readonly groupsHaveMajority: () => boolean
   /** Returns an abort rule whose quorum has too few members up right now. */
   readonly findViolatedQuorumRule: () => AbortRule | undefined
@@ -115,8 +115,7 @@ export function createDrillMonitor(context: MonitorContext): DrillMonitor {
       }
     },
     servicesAreGood: services.areGood,
-    areAllMembersUp: () => {
-      // True only if every quorum has as many members up as it had before the drill.
+    areAsManyUpAsAtStart: () => {
       const groups = Object.entries(baseline ?? {})
       return (
         groups.length > 0 &&

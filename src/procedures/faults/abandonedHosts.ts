@@ -9,31 +9,34 @@ const listDtrHosts = ({ dtr }: Topology) => dtr?.replicas.map(replica => replica
 
 /**
  * The kinds of steps that rebuild a cluster from one surviving member.
- * Such a step can run several commands; the one that does the rebuilding has `marker` among its arguments.
+ * Such a step can run several commands; the one that does the rebuilding has `argOfRebuildCommand` among its arguments.
  */
-const newClusterSteps: Record<string, { marker: string; listMembers: typeof listManagers }> = {
-  'docker.refound': { marker: 'runbook-docker-refound', listMembers: listManagers },
-  'restore.swarm': { marker: 'runbook-restore-swarm', listMembers: listManagers },
-  'dtr.repair': { marker: 'emergency-repair', listMembers: listDtrHosts },
-  'restore.dtr': { marker: 'runbook-dtr-restore', listMembers: listDtrHosts },
+const clusterRebuildsByStepKind: Record<
+  string,
+  { argOfRebuildCommand: string; listOldMembers: typeof listManagers }
+> = {
+  'docker.refound': { argOfRebuildCommand: 'runbook-docker-refound', listOldMembers: listManagers },
+  'restore.swarm': { argOfRebuildCommand: 'runbook-restore-swarm', listOldMembers: listManagers },
+  'dtr.repair': { argOfRebuildCommand: 'emergency-repair', listOldMembers: listDtrHosts },
+  'restore.dtr': { argOfRebuildCommand: 'runbook-dtr-restore', listOldMembers: listDtrHosts },
 }
 
 /** True if the step rebuilds a cluster from one member. Once such a step has started, the old members must stay switched off. */
 export function startsNewCluster(step: StepId): boolean {
   // A journal's events have only the id. The id of these steps is KIND@HOST.
-  return Object.hasOwn(newClusterSteps, step.split('@')[0] ?? step)
+  return Object.hasOwn(clusterRebuildsByStepKind, step.split('@')[0] ?? step)
 }
 
 /**
  * Lists the hosts that a recovery plan treats as lost, because it rebuilds the cluster without them.
  * When a failure drill ends, the services on these hosts must stay stopped.
  */
-export function listAbandonedHosts({ steps }: Plan, topology: Topology): readonly HostName[] {
+export function listHostsLeftOutOfRebuiltCluster({ steps }: Plan, topology: Topology): readonly HostName[] {
   return [...new Set(steps.flatMap(step => listOtherMembers(step, topology)))]
 }
 
 function listOtherMembers({ kind, host }: Step, topology: Topology): readonly HostName[] {
-  return newClusterSteps[kind]?.listMembers(topology).filter(member => member !== host) ?? []
+  return clusterRebuildsByStepKind[kind]?.listOldMembers(topology).filter(member => member !== host) ?? []
 }
 
 /**
@@ -41,7 +44,7 @@ function listOtherMembers({ kind, host }: Step, topology: Topology): readonly Ho
  * A drill normally restarts those hosts when it ends. But the recovery rebuilds the cluster without them, so they could come back
  * as a second cluster (split brain).
  */
-export function keepAbandonedHostsOff(
+export function keepFailedOldMembersStopped(
   plan: Plan,
   topology: Topology,
   faults: readonly { readonly fault: string; readonly host: HostName }[],
@@ -50,8 +53,8 @@ export function keepAbandonedHostsOff(
     const others = listOtherMembers(step, topology)
     const abandoned = faults.filter(({ host }) => others.includes(host))
     if (abandoned.length === 0) return step
-    const marker = newClusterSteps[step.kind]?.marker ?? ''
-    const rebuildIndex = step.run.findIndex(op => 'exec' in op && op.exec.argv.includes(marker))
+    const argOfRebuildCommand = clusterRebuildsByStepKind[step.kind]?.argOfRebuildCommand ?? ''
+    const rebuildIndex = step.run.findIndex(op => 'exec' in op && op.exec.argv.includes(argOfRebuildCommand))
     const insertAt = Math.max(0, rebuildIndex)
     const ops = abandoned.map(({ fault, host }) =>
       execOp(['sh', '-c', giveUpScript, 'runbook-drill-give-up', fault], 60, host),

@@ -7,7 +7,7 @@ import { changeReplicas } from './comparable.ts'
 import { PIN, type ServiceSpec } from './compose/spec.ts'
 import { stackScriptOp } from './deployOps.ts'
 import type { Task } from './judge.ts'
-import { withLiveNodePin } from './pin.ts'
+import { withPinToSameNodeAs } from './pin.ts'
 import { type ApiConfig, splitSavedSpecs, unzipConfigData } from './releases.ts'
 import { COMMAND_SERVICE, END_OF_SAVED, specsScript, withRetryOnVersionConflict } from './scripts.ts'
 import {
@@ -34,7 +34,8 @@ export type StackChange = {
 
 interface CurrentStack {
   readonly services: ReadonlyMap<string, StoredService>
-  readonly tasks: readonly Task[]
+  /** Undefined unless the service needs a revert. */
+  readonly findHealthyTaskFromBeforeUpdate: (service: string) => Task | undefined
   readonly saved: readonly ServiceSpec[]
   readonly isReady: (name: string) => boolean
   /** The lists of `stack.tasks`, each service with what follows its `=`. */
@@ -72,12 +73,11 @@ function withSafeUpdateConfig(spec: ServiceSpec, mustStopFirst = true): ServiceS
 }
 
 /** Returns the spec that a service's healthy tasks run with, if it needs a revert. */
-function findLastHealthySpec({ Spec, PreviousSpec = Spec }: StoredService, { tasks, list }: CurrentStack) {
-  const healthyTaskIdByStalledService = list('reverts')
-  const healthyTaskId = healthyTaskIdByStalledService.get(Spec.Name)
-  const taskFromBeforeUpdate = tasks.find(({ ID }) => ID === healthyTaskId)
-  if (!taskFromBeforeUpdate) return undefined
-  return withLiveNodePin(Spec, { ...PreviousSpec, TaskTemplate: taskFromBeforeUpdate.Spec })
+function findLastHealthySpec({ Spec, PreviousSpec = Spec }: StoredService, stack: CurrentStack) {
+  const healthyTask = stack.findHealthyTaskFromBeforeUpdate(Spec.Name)
+  if (!healthyTask) return undefined
+  const specThatTaskStillRuns = { ...PreviousSpec, TaskTemplate: healthyTask.Spec }
+  return withPinToSameNodeAs(Spec, specThatTaskStillRuns)
 }
 
 /** Gives a saved spec the pin of the live service, and the replicas if an autoscaler sets them. */
@@ -87,17 +87,17 @@ function preserveLiveSettings(
   { scaled }: StackChange,
 ): ServiceSpec {
   const replicas = scaled?.includes(Spec.Name) ? Spec.Mode.Replicated?.Replicas : undefined
-  return withLiveNodePin(Spec, changeReplicas(saved, replicas))
+  return withPinToSameNodeAs(Spec, changeReplicas(saved, replicas))
 }
 
 /** Services with the label count too, since an attempt that met a newer version halfway may have changed them. */
 function requestWaitForUpdates({ services }: CurrentStack, updated: readonly string[]): readonly string[] {
   if (updated.length === 0) return []
   const mayStillBeUpdating = ({ Spec }: StoredService) => Spec.Labels?.[UPDATE_OVERRIDE_LABEL]
-  const toWaitRequest = (serviceName: string): string => `await ${serviceName}`
+  const toScriptInstruction = (serviceName: string): string => `await ${serviceName}`
   return [...services]
     .filter(([name, service]) => updated.includes(name) || mayStillBeUpdating(service))
-    .map(([name]) => toWaitRequest(name))
+    .map(([name]) => toScriptInstruction(name))
 }
 
 const formatWithoutUpdateConfig = (spec: ServiceSpec): string =>
@@ -235,7 +235,10 @@ export const stackRequestsFact: Fact<{ readonly lines: string }> = {
     const splitWord = (word: string) => [...word.split('='), ''].slice(0, 2) as [string, string]
     const now: CurrentStack = {
       services: new Map(services.map(service => [service.Spec.Name, service])),
-      tasks,
+      findHealthyTaskFromBeforeUpdate(service) {
+        const taskId = now.list('reverts').get(service)
+        return tasks.find(({ ID }) => ID === taskId)
+      },
       saved: splitSavedSpecs(saved, savedIn, report).map(parseSavedSpec),
       isReady: name => verdict.services[name.replace(`${change.stack}_`, '')]?.ready === true,
       list: member => new Map(verdict[member]?.match(/\S+/g)?.map(splitWord)),
@@ -250,11 +253,16 @@ interface ScriptCall extends Pick<Command, 'env'> {
   readonly args?: readonly Value[]
 }
 
+function computeApiRequestsAtRunTime({ host, args: stackSelector }: FactRef, change: StackChange): Value {
+  return {
+    fact: factQuery(stackRequestsFact, host, { ...(stackSelector as object), ...change }),
+    pick: 'lines',
+  }
+}
+
 /** Builds the op whose script gets the lines of a change. @param tasksQuery selects the services to judge */
 export function buildStackUpdateOp(tasksQuery: FactRef, request: StackChange, call: ScriptCall): Op {
   const { script, name = request.change, args = [], ...input } = call
-  const query = factQuery(stackRequestsFact, tasksQuery.host, { ...(tasksQuery.args as object), ...request })
-  const serviceUpdatesComputedAtRunTime = { fact: query, pick: 'lines' }
-  const sendUpdates = stackScriptOp(script, name, args, { ...input, stdin: serviceUpdatesComputedAtRunTime })
-  return withRetryOnVersionConflict(sendUpdates)
+  const stdin = computeApiRequestsAtRunTime(tasksQuery, request)
+  return withRetryOnVersionConflict(stackScriptOp(script, name, args, { ...input, stdin }))
 }

@@ -71,18 +71,22 @@ export function formatPlaceholder(variable: string): string {
 
 export const splitAtPlaceholders = (text: string): readonly string[] => text.split(/‹secret:\w+›/)
 
-const internedByFiles = new WeakMap<StackSpec['files'], Map<string, StackSpec>>()
-const internedBySpec = new WeakMap<StackSpec, StackSpec>()
-const variantsBySpec = new WeakMap<StackSpec, Map<string, StackSpec>>()
+const firstSpecsByFiles = new WeakMap<StackSpec['files'], Map<string, StackSpec>>()
+const cacheKeysBySpec = new WeakMap<StackSpec, StackSpec>()
 
-/** Returns the first spec that was seen with the same services. Plans copy specs, and what is read from them is cached by identity. */
-export function internSpecAsCacheKey(spec: StackSpec): StackSpec {
-  return getOrCompute(internedBySpec, spec, () => {
-    const { files, pins, keepsReleasedValues, release, ...settingsThatAffectParsing } = spec
-    const specsWithSameFiles = getOrCompute(internedByFiles, files, () => new Map())
-    return getOrCompute(specsWithSameFiles, JSON.stringify(settingsThatAffectParsing), () => spec)
-  })
+/** Plans copy specs, and what is read from them is cached by identity. */
+export function getKeyForParsedStackCaches(spec: StackSpec): StackSpec {
+  return getOrCompute(cacheKeysBySpec, spec, () => findFirstSpecThatParsesAlike(spec))
 }
+
+function findFirstSpecThatParsesAlike(spec: StackSpec): StackSpec {
+  const irrelevantToParsing = { pins: undefined, keepsReleasedValues: undefined, release: undefined }
+  const { files, ...settings } = { ...spec, ...irrelevantToParsing }
+  const firstSpecBySettings = getOrCompute(firstSpecsByFiles, files, () => new Map())
+  return getOrCompute(firstSpecBySettings, JSON.stringify(settings), () => spec)
+}
+
+const variantsBySpec = new WeakMap<StackSpec, Map<string, StackSpec>>()
 
 /** The readings of Compose files are cached by a spec's identity, so equal variants are one object. */
 export function internSpecVariant(spec: StackSpec, key: string, create: () => StackSpec): StackSpec {
@@ -109,7 +113,7 @@ export function readComposeFiles({ docker }: Topology, spec: StackSpec): ReturnT
       directory: getComposeFolder(spec.name),
       client,
     })
-  return getOrCompute(readingsBySpec, internSpecAsCacheKey(spec), () => {
+  return getOrCompute(readingsBySpec, getKeyForParsedStackCaches(spec), () => {
     const reading = readAsClient(spec.client ?? assumeClient(docker))
     if ('stack' in reading || spec.client !== undefined || !mayHaveLaterClient(docker)) return reading
     const latestReading = readAsClient(LATEST_CLIENT)
@@ -131,7 +135,7 @@ const stacksBySpec = new WeakMap<StackSpec, DeclaredStack>()
 
 /** @throws if Docker would refuse the Compose files, which the rules report first */
 export function readDeclaredStack(topology: Topology, spec: StackSpec): DeclaredStack {
-  return getOrCompute(stacksBySpec, internSpecAsCacheKey(spec), () => {
+  return getOrCompute(stacksBySpec, getKeyForParsedStackCaches(spec), () => {
     const wholeStack = findValidStack(topology, spec)
     if (!wholeStack) throw new Error(`the Compose files of stack ${spec.name} are not valid`)
     const { stack, ...selection } = selectServices(spec, wholeStack)
@@ -162,7 +166,7 @@ export function readDeclaredStack(topology: Topology, spec: StackSpec): Declared
       }),
       configs: [...configs.values()],
       external: listExternalObjects(topology, spec, stack),
-      receipt: spec.selected ? undefined : buildOwnershipMarkerSecret(spec),
+      receipt: spec.selected ? undefined : buildSecretToDetectChangedLogins(spec),
     }
   })
 }
@@ -174,10 +178,10 @@ export function listStackSecrets(topology: Topology, spec: StackSpec): readonly 
   return values.filter(value => typeof value === 'object' && 'secret' in value).map(({ secret }) => secret)
 }
 
-function buildOwnershipMarkerSecret(spec: StackSpec): ManagedObject {
-  const notInComposeFiles = ''
-  const changingWithLogins = { join: ['logins\n', listLogins(spec)] }
-  return { key: notInComposeFiles, name: `${spec.name}_runbook`, labels: {}, content: changingWithLogins }
+function buildSecretToDetectChangedLogins(stack: StackSpec): ManagedObject {
+  const noKeyInComposeFiles = ''
+  const registryLogins = { join: ['logins\n', listLogins(stack)] }
+  return { key: noKeyInComposeFiles, name: `${stack.name}_runbook`, labels: {}, content: registryLogins }
 }
 
 /** Lists the names of the secrets and configs, and the entries of the environments, that these services use. */

@@ -121,23 +121,31 @@ export function prepareDeployment(
   ]
   return {
     ops,
-    args: [renderShellToPassVariables(Object.keys(variables), declared), ...flags, spec.name],
+    args: [renderWrapperThatSetsVariables(Object.keys(variables), declared), ...flags, spec.name],
     env: { LOGINS: listLogins(spec), ...toVariablesEnv(variables) },
     receiptOps: declared.receipt ? [buildSecretOp(declared.receipt, '')] : [],
   }
 }
 
+/** The calling script sets this variable. */
+const PATH_OF_ENV_PROGRAM = '"$env"'
+const RUN_WRAPPED_COMMAND = 'exec "$@"'
+
+const prefixWrappedCommand = (...words: readonly string[]): string => `set -- ${words.join(' ')} "$@"`
+
 /**
  * Renders the shell code that runs Docker's client, `"$@"`, with the variables. Plain ones go through `env`, since a shell keeps
  * names such as UID for itself. Secret ones are exported, so that they stay out of argv.
  */
-function renderShellToPassVariables(names: readonly string[], { secretVariables }: DeclaredStack): string {
+function renderWrapperThatSetsVariables(
+  names: readonly string[],
+  { secretVariables }: DeclaredStack,
+): string {
   const assign = (name: string): string => `${name}="$RUNBOOK_VAR_${name}"`
-  const plainAssignments = names.filter(name => !Object.hasOwn(secretVariables, name)).map(assign)
-  const [envProgram, dockerCommand] = ['"$env"', '"$@"']
-  const wrapInEnvProgram = ['set --', envProgram, ...plainAssignments, dockerCommand].join(' ')
+  const plainNames = names.filter(name => !Object.hasOwn(secretVariables, name))
+  const passPlainVariables = prefixWrappedCommand(PATH_OF_ENV_PROGRAM, ...plainNames.map(assign))
   const exportSecretsOutsideArgv = Object.keys(secretVariables).map(name => `export ${assign(name)}`)
-  return [wrapInEnvProgram, ...exportSecretsOutsideArgv, `exec ${dockerCommand}`].join('; ')
+  return [passPlainVariables, ...exportSecretsOutsideArgv, RUN_WRAPPED_COMMAND].join('; ')
 }
 
 /**

@@ -67,7 +67,7 @@ export interface Verdict {
   /** True if all tasks have finished, or have run for a while. */
   readonly isSteady: boolean
   /** True if a task has crashed or the update is paused, so that waiting alone may not help. */
-  readonly isTroubled: boolean
+  readonly mayNotRecoverAlone: boolean
   /** True while older tasks serve and a new one is not healthy. Each further update would stop one more of the older ones. */
   readonly isStalled: boolean
   /** True while the swarm updates the service or rolls it back, and no new task has failed. */
@@ -209,7 +209,7 @@ export function judgeService(
     abandoned: isDone ? [] : abandoned,
     error: isDone ? undefined : taskWithError && describeEnd(spec, taskWithError),
     isSteady: isDone && slots.every(slot => hasPassedMonitorTime(service, slot, circumstances)),
-    isTroubled: !isDone && (isPaused || hasEndedTask || isJammed),
+    mayNotRecoverAlone: !isDone && (isPaused || hasEndedTask || isJammed),
     isStalled,
     isMoving,
     isJammed,

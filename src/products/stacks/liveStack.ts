@@ -20,7 +20,7 @@ import { type ApiNetwork, type NetworkSettings, readNetworkSettings } from './co
 import { compareValues } from './compose/service.ts'
 import { PIN, type ServiceSpec, STACK_LABEL, type Texts } from './compose/spec.ts'
 import {
-  internSpecAsCacheKey,
+  getKeyForParsedStackCaches,
   formatPlaceholder,
   identifyObject,
   isExactFile,
@@ -30,7 +30,7 @@ import {
 } from './declared.ts'
 import { findPin } from './pin.ts'
 import { ownedScript, servicesScript } from './scripts.ts'
-import { imitateServicesScriptByApi } from './shortcuts.ts'
+import { defineBatchableServicesQuery } from './shortcuts.ts'
 
 export type LiveStack = Json & {
   /** A secret with the wanted content is named without its generation. */
@@ -104,7 +104,7 @@ export const servicesFact: Fact<LiveStack> = {
         WANTED_SECRETS: lines.join('\n'),
         WANTED_CONFIGS: configs.join('\n'),
       },
-      shortcut: imitateServicesScriptByApi(stack, Object.keys(variables), { secrets: comparable, configs }),
+      shortcut: defineBatchableServicesQuery(stack, Object.keys(variables), { secrets: comparable, configs }),
     }
   },
   parse(exit, args) {
@@ -115,9 +115,10 @@ export const servicesFact: Fact<LiveStack> = {
 }
 
 /** Returns the networks' names by ID. The swarm's own `host` and `bridge` are in no list, but in the third and fourth line. */
-export function readNetworkNames(networks: readonly Json[], lines: readonly string[]): Texts {
-  const hostAndBridgeNetworks = lines.slice(2, 4).map(parseJson)
-  const allNetworks = [...networks, ...hostAndBridgeNetworks]
+export function readNetworkNames(listedNetworks: readonly Json[], apiResponses: readonly string[]): Texts {
+  const [_serviceList, _networkList, hostNetwork, bridgeNetwork] = apiResponses
+  const builtInNetworks = [hostNetwork, bridgeNetwork].flatMap(json => json ?? []).map(parseJson)
+  const allNetworks = [...listedNetworks, ...builtInNetworks]
   return Object.fromEntries(
     allNetworks.map(network => [getProperty(network, 'Id'), getProperty(network, 'Name')]),
   ) as Texts
@@ -249,7 +250,7 @@ function fitsTemplate(value: unknown, template: string): boolean {
 const argsCache = new WeakMap<StackSpec, ServicesArgs>()
 
 export function servicesQuery(topology: Topology, spec: StackSpec, manager: HostName): TypedQuery<LiveStack> {
-  const args = getOrCompute(argsCache, internSpecAsCacheKey(spec), () => {
+  const args = getOrCompute(argsCache, getKeyForParsedStackCaches(spec), () => {
     const { services, secrets, configs, receipt, marks, secretVariables } = readDeclaredStack(topology, spec)
     const placeholders = Object.keys(secretVariables).map(formatPlaceholder)
     const scaled = services.filter(({ name }) => spec.keep?.replicas?.includes(name))

@@ -27,7 +27,7 @@ export function withPin(spec: ServiceSpec, host: string | undefined): ServiceSpe
 }
 
 /** Returns the spec with the pin of the live one, if that has one. */
-export function withLiveNodePin(live: ServiceSpec, spec: ServiceSpec): ServiceSpec {
+export function withPinToSameNodeAs(live: ServiceSpec, spec: ServiceSpec): ServiceSpec {
   const host = findPin(live)
   return host === undefined ? spec : withPin(spec, host)
 }

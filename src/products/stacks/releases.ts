@@ -12,7 +12,7 @@ import type { Texts } from './compose/spec.ts'
 import { stackScriptOp } from './deployOps.ts'
 import { parseApiLines } from './liveStack.ts'
 import { beginScript, releasesScript, RUN_LABEL } from './scripts.ts'
-import { imitateReleasesScriptByApi } from './shortcuts.ts'
+import { defineBatchableReleasesQuery } from './shortcuts.ts'
 
 /** The images and variables that a release deploys. */
 export type ReleaseContent = {
@@ -126,7 +126,7 @@ export const releasesFact: Fact<readonly Release[]> = {
     const stack = requireStringArg(args, 'stack')
     return {
       ...scriptCommand(releasesScript, 'runbook-stack-releases', [stack]),
-      shortcut: imitateReleasesScriptByApi(stack),
+      shortcut: defineBatchableReleasesQuery(stack),
     }
   },
   parse: (exit, _args, _masked, report) => parseReleases(exit, report),

@@ -13,7 +13,7 @@ import { API, OWNER_LABEL, RELEASE_LABEL } from './scripts.ts'
  * Before the responses, prints what `tasksScript` reads on the host, for all stacks. The time comes first, so that a slow
  * request cannot make a task seem to have run longer.
  */
-const SHARED_CURL = `${API}
+const CURL_TO_DOCKER_SOCKET = `${API}
 ${UNDO_RECORD_FUNCTIONS}
 echo "now $(date +%s.%N)"
 for file in ${getStackFolder('*')}/deployed; do read -r time 2>/dev/null <"$file" && echo "$file $time"; done
@@ -26,16 +26,16 @@ const MIN_QUERIES_WORTH_BATCHING = 8
 const CURL_HTTP_ERROR = 22
 const EXACT_FILE_SALT_PREFIX = 'x'
 
-function replaceScriptByBatchedApiCalls(
-  paths: readonly string[],
-  toOutput: Shortcut['convertResponsesToExit'],
+function defineBatchableApiQuery(
+  apiPaths: readonly string[],
+  formatResponses: Shortcut['convertResponsesToExit'],
 ): Shortcut {
   return {
-    curl: ['sh', '-c', SHARED_CURL, 'runbook-stacks-api'],
-    urls: paths.map(path => `http://localhost/${path}`),
+    curl: ['sh', '-c', CURL_TO_DOCKER_SOCKET, 'runbook-stacks-api'],
+    urls: apiPaths.map(path => `http://localhost/${path}`),
     fewestQueries: MIN_QUERIES_WORTH_BATCHING,
     ignoresEnv: true,
-    convertResponsesToExit: toOutput,
+    convertResponsesToExit: formatResponses,
   }
 }
 
@@ -52,26 +52,33 @@ function toScriptOutput(responses: readonly HttpResponse[], lines: readonly stri
 
 /** Replaces a script that only prints the answers to these paths. */
 export function printAnswersShortcut(paths: readonly string[]): Shortcut {
-  return replaceScriptByBatchedApiCalls(paths, responses => toScriptOutput(responses))
+  return defineBatchableApiQuery(paths, responses => toScriptOutput(responses))
 }
 
-export function imitateReleasesScriptByApi(stack: string): Shortcut {
+export function defineBatchableReleasesQuery(stack: string): Shortcut {
   return printAnswersShortcut([formatListPath('configs', `${RELEASE_LABEL}=${stack}`)])
 }
 
-export function imitateTasksScriptByApi(stack: string, undoRecords: string): Shortcut {
-  return replaceScriptByBatchedApiCalls([...listTaskPaths(stack), 'nodes'], (responses, { preface }) => {
-    const hostStateLines = preface.split('\n')
-    const readHostState = (key: string): string =>
-      hostStateLines.find(line => line.startsWith(`${key} `))?.slice(key.length + 1) ?? ''
-    const timesLine = `${readHostState('now')} ${readHostState(`${getStackFolder(stack)}/deployed`)}`
-    const unfinishedLine = readHostState(undoRecords)
+export function defineBatchableTasksQuery(stack: string, undoFolder: string): Shortcut {
+  return defineBatchableApiQuery([...listTaskPaths(stack), 'nodes'], (responses, { preface }) => {
+    const { currentTime, deploymentTime, unfinishedFlag } = parseDeploymentState(preface, stack, undoFolder)
+    const deploymentState = [`${currentTime} ${deploymentTime}`, unfinishedFlag]
     const servicesAndTasks = responses.slice(0, 2)
-    const nodesLine = responses[2]?.body.trimEnd() ?? ''
     const hasGlobalService = servicesAndTasks.some(({ body }) => body.includes('"Mode":{"Global'))
-    const lines = hasGlobalService ? [timesLine, unfinishedLine, nodesLine] : [timesLine, unfinishedLine]
-    return toScriptOutput(servicesAndTasks, lines)
+    const nodesIfNeeded = hasGlobalService ? [responses[2]?.body.trimEnd() ?? ''] : []
+    return toScriptOutput(servicesAndTasks, [...deploymentState, ...nodesIfNeeded])
   })
+}
+
+function parseDeploymentState(keyValueLines: string, stack: string, undoFolder: string) {
+  const lines = keyValueLines.split('\n')
+  const readValue = (key: string): string =>
+    lines.find(line => line.startsWith(`${key} `))?.slice(key.length + 1) ?? ''
+  return {
+    currentTime: readValue('now'),
+    deploymentTime: readValue(`${getStackFolder(stack)}/deployed`),
+    unfinishedFlag: readValue(undoFolder),
+  }
 }
 
 interface WantedObjects {
@@ -80,7 +87,7 @@ interface WantedObjects {
 }
 
 /** Leaves a stack to the script if a secret or config may have to be adopted. */
-export function imitateServicesScriptByApi(
+export function defineBatchableServicesQuery(
   stack: string,
   variables: readonly string[],
   wanted: WantedObjects,
@@ -91,7 +98,7 @@ export function imitateServicesScriptByApi(
     ...['networks/host?scope=swarm', 'networks/bridge?scope=swarm'],
     ...[formatListPath('secrets', label), formatListPath('configs', label, OWNER_LABEL)],
   ]
-  return replaceScriptByBatchedApiCalls(paths, (responses, { env }) => {
+  return defineBatchableApiQuery(paths, (responses, { env }) => {
     const [answers, lists] = [responses.slice(0, 4), responses.slice(4)]
     const failed = lists.find(({ status }) => status !== 200)
     if (failed) {
@@ -100,14 +107,15 @@ export function imitateServicesScriptByApi(
     }
     const [secrets, configs] = lists.map(parseSpecs)
     if (!secrets || !configs) return undefined
-    const isUnmanaged = (name: string) => secrets.some(one => one.Name === name && !compareSecret(one, env))
+    const isUnmanaged = (name: string) =>
+      secrets.some(one => one.Name === name && !reportWhetherSecretChanged(one, env))
     const isMissing = (name: string) => !configs.some(({ Name }) => Name === name)
     const mayAdopt = wanted.secrets.some(({ name }) => isUnmanaged(name)) || wanted.configs.some(isMissing)
     if (mayAdopt) return undefined
     const encode = (name: string): string =>
       Buffer.from(asPrintenvOutput(env[`RUNBOOK_VAR_${name}`])).toString('base64')
     return toScriptOutput(answers, [
-      ...secrets.flatMap(secret => compareSecret(secret, env) ?? []),
+      ...secrets.flatMap(secret => reportWhetherSecretChanged(secret, env) ?? []),
       ...configs.map(({ Name }) => `config ${Name}`),
       ...variables.map(name => `variable ${name} ${encode(name)}`),
     ])
@@ -127,7 +135,7 @@ function parseSpecs({ body }: HttpResponse): readonly ObjectSpec[] | undefined {
 const asPrintenvOutput = (value: string | undefined): string => (value === undefined ? '' : `${value}\n`)
 
 /** Does what `list_secrets` does for one secret. Undefined if runbook has not created it. */
-function compareSecret({ Name, Labels = {} }: ObjectSpec, env: Texts): string | undefined {
+function reportWhetherSecretChanged({ Name, Labels = {} }: ObjectSpec, env: Texts): string | undefined {
   const { 'runbook.check': storedHash, 'runbook.id': id } = Labels
   if (storedHash === undefined || id === undefined) return undefined
   const salt = storedHash.replace(/:[^:]*$/, '')

@@ -23,7 +23,7 @@ import {
 import { parseApiLines } from './liveStack.ts'
 import { listUsableNodes } from './nodes.ts'
 import { tasksScript } from './scripts.ts'
-import { imitateTasksScriptByApi } from './shortcuts.ts'
+import { defineBatchableTasksQuery } from './shortcuts.ts'
 
 /** The progress of one service. Members that earlier versions did not save are optional. */
 export type Progress = {
@@ -100,7 +100,7 @@ export const tasksFact: Fact<StackTasks> = {
     const undoRecords = dirname(nameUndoRecord('stack', stack, null))
     return {
       ...scriptCommand(tasksScript, 'runbook-stack-tasks', [stack, getStackFolder(stack), undoRecords]),
-      shortcut: imitateTasksScriptByApi(stack, undoRecords),
+      shortcut: defineBatchableTasksQuery(stack, undoRecords),
     }
   },
   parse: parseStackTasks,
@@ -145,7 +145,7 @@ export const releaseFact: Fact<ReleaseState> = {
 
 const MISSING_SERVICE_VERDICT: Verdict = {
   ...{ state: 'failing', failure: { reason: 'is not there' }, wanted: 1, finished: 0, restarted: 0 },
-  ...{ running: [], older: [], live: [], abandoned: [], isSteady: false, isTroubled: true },
+  ...{ running: [], older: [], live: [], abandoned: [], isSteady: false, mayNotRecoverAlone: true },
   ...{ isStalled: false, isMoving: false, isJammed: false, mayJam: false },
 }
 
@@ -182,22 +182,29 @@ function parseStackTasks(exit: Exit, args: Json | undefined): Required<StackTask
 }
 
 function summarizeServices(services: readonly JudgedService[], isMarkedUnfinished: boolean) {
-  const failureOrRollback = findFirstFailure(services, one => one.rollback ?? findOwnFailure(one, services))
-  const failureOfPresentSpec = findFirstFailure(services, one => findOwnFailure(one, services))
-  const ready = services.every(isReady)
-  const hasSwarmRolledBack = services.some(({ rollback }) => rollback)
-  // Only a deployment clears the state of a rollback by the swarm, which a wait for the release would take for its failure.
-  const needsRedeployment = services.some(({ isTroubled }) => isTroubled) || (!ready && hasSwarmRolledBack)
-  const wouldStopHealthyTasks = services.some(isStalledByNewTasks)
+  const whyReleaseFailed = findFirstFailure(services, one => one.rollback ?? findOwnFailure(one, services))
+  const whyWaitingIsFutile = findFirstFailure(services, one => findOwnFailure(one, services))
+  const isOutcomeKnown = whyReleaseFailed !== undefined || services.every(({ isSteady }) => isSteady)
   return {
     services: Object.fromEntries(services.map(service => [service.name, toProgress(service)])),
-    ready,
-    settled: failureOrRollback !== undefined || services.every(({ isSteady }) => isSteady),
-    failure: failureOrRollback ? `${getTaskIdForLogs(failureOrRollback.task)} ${failureOrRollback.text}` : '',
-    obstacle: failureOfPresentSpec?.text ?? '',
-    mayRetry: needsRedeployment && !wouldStopHealthyTasks,
-    isUnfinished: isMarkedUnfinished && !hasSwarmRolledBack,
+    ready: services.every(isReady),
+    settled: isOutcomeKnown,
+    failure: whyReleaseFailed ? `${getTaskIdForLogs(whyReleaseFailed.task)} ${whyReleaseFailed.text}` : '',
+    obstacle: whyWaitingIsFutile?.text ?? '',
+    mayRetry: mayRedeploymentHelp(services),
+    isUnfinished: isMarkedUnfinished && !hasSwarmRolledBack(services),
   }
+}
+
+const hasSwarmRolledBack = (services: readonly Verdict[]): boolean =>
+  services.some(({ rollback }) => rollback)
+
+function mayRedeploymentHelp(services: readonly Verdict[]): boolean {
+  const wouldStopHealthyTasks = services.some(isStalledByNewTasks)
+  if (wouldStopHealthyTasks) return false
+  // Only a deployment clears the state of a rollback by the swarm, which a wait for the release would take for its failure.
+  const isStuckAfterRollback = hasSwarmRolledBack(services) && !services.every(isReady)
+  return isStuckAfterRollback || services.some(({ mayNotRecoverAlone }) => mayNotRecoverAlone)
 }
 
 function getTaskIdForLogs(task: Task | undefined): string {

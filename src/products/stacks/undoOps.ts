@@ -3,23 +3,27 @@ import type { FactRef, Op, Plan, Step } from '../../plan/step.ts'
 import { buildStackUpdateOp } from './changes.ts'
 import { getStackFolder } from './declared.ts'
 import { tasksQuery } from './tasks.ts'
-import { dropNoteScript, undoScript } from './undoScripts.ts'
+import { deleteUndoRecordScript, undoScript } from './undoScripts.ts'
 
-/** @param scaled the services whose replicas are left to an autoscaler */
-export function buildUndoOp(
-  tasks: FactRef,
-  undoRecord: string,
+export function buildRestoreSavedSpecsOp(
+  stackTasksQuery: FactRef,
+  savedSpecsPath: string,
   stack: string,
-  scaled: readonly string[],
+  autoscaledServices: readonly string[],
 ): Op {
-  const call = { script: undoScript, args: [undoRecord, stack, getStackFolder(stack)] }
-  return buildStackUpdateOp(tasks, { change: 'undo', note: undoRecord, scaled }, call)
+  const restoreSpecsExceptAutoscaledReplicas = {
+    change: 'undo',
+    note: savedSpecsPath,
+    scaled: autoscaledServices,
+  } as const
+  const call = { script: undoScript, args: [savedSpecsPath, stack, getStackFolder(stack)] }
+  return buildStackUpdateOp(stackTasksQuery, restoreSpecsExceptAutoscaledReplicas, call)
 }
 
-export function buildFinishUndoOp(servicesToJudge: FactRef, undoRecord: string): Op {
-  const restoreUpdateConfig = { change: 'own-config' } as const
-  const deleteUndoRecord = { script: dropNoteScript, name: 'drop-note', args: [undoRecord] }
-  return buildStackUpdateOp(servicesToJudge, restoreUpdateConfig, deleteUndoRecord)
+export function buildCleanUpAfterUndoOp(stackTasksQuery: FactRef, savedSpecsPath: string): Op {
+  const dropTemporaryUpdateConfig = { change: 'own-config' } as const
+  const deleteSavedSpecs = { script: deleteUndoRecordScript, name: 'drop-note', args: [savedSpecsPath] }
+  return buildStackUpdateOp(stackTasksQuery, dropTemporaryUpdateConfig, deleteSavedSpecs)
 }
 
 /**
@@ -35,9 +39,9 @@ function modernizeLegacyUndoStep(step: Step): Step {
   if (!legacyUndo) return step
   const { undoRecord, stack, autoscaled, savedTasksQuery } = legacyUndo
   const tasks = savedTasksQuery ?? tasksQuery(stack, step.host)
-  const newFirstOp = buildUndoOp(tasks, undoRecord, stack, autoscaled)
+  const newFirstOp = buildRestoreSavedSpecsOp(tasks, undoRecord, stack, autoscaled)
   const waitOps = step.run.slice(1, -1)
-  const newLastOp = buildFinishUndoOp(tasks, undoRecord)
+  const newLastOp = buildCleanUpAfterUndoOp(tasks, undoRecord)
   return { ...step, run: [newFirstOp, ...waitOps, newLastOp] }
 }
 

@@ -6,7 +6,7 @@ import { SEND_REQUESTS, STACK_CONSTANTS } from './scripts.ts'
 export const undoScript = embedScript('products/stacks/undo.sh', STACK_CONSTANTS)
 
 /** Argument: undo record. Sends the last requests of the undo, and drops the record. */
-export const dropNoteScript = `${SEND_REQUESTS}
+export const deleteUndoRecordScript = `${SEND_REQUESTS}
 ${UNDO_RECORD_FUNCTIONS}
 open_note "$1"
 send_requests

@@ -35,10 +35,7 @@ export function buildFinishStuckUpdatesOps(spec: StackSpec, query: TasksQuery): 
 
 /** Waits until a release's tasks run or a service has failed, and then fails with that task's error and last lines. */
 export function buildReleaseWaitOps(spec: StackSpec, query: TasksQuery): readonly Op[] {
-  return [
-    buildSettleOp(spec, query),
-    stackScriptOp(reportScript, 'report', [spec.name], {
-      stdin: { join: [{ fact: query, pick: 'failure' }, '\n'] },
-    }),
-  ]
+  const stdin = { join: [{ fact: query, pick: 'failure' }, '\n'] }
+  const failWithLogsOnError = stackScriptOp(reportScript, 'report', [spec.name], { stdin })
+  return [buildSettleOp(spec, query), failWithLogsOnError]
 }

@@ -21,7 +21,7 @@ import { listLoaderMounts, type LoaderVolumes } from './loaderMounts.ts'
 import { HELD_LABEL, userSpecsScript } from './scripts.ts'
 
 /** Placeholder for a pin's host. It stands for the node on which the service's task runs. */
-export const WHERE_IT_RUNS = '.'
+export const NODE_OF_RUNNING_TASK = '.'
 
 export type ServiceChange = { readonly stack: string; readonly service: string } & (
   | { readonly change: 'pin'; readonly host: HostName }
@@ -32,18 +32,23 @@ export type ServiceChange = { readonly stack: string; readonly service: string }
 )
 
 type ChangeOfKind<Kind> = Extract<ServiceChange, { change: Kind }>
+type StopRequest = ChangeOfKind<'hold'>
 
 const placeOn = (constraints: readonly string[]) => ({
   Placement: { Constraints: constraints.length > 0 ? constraints : null },
 })
 
-const readRestartLabel = ({ Labels }: ServiceSpec) => Labels?.[HELD_LABEL]?.split(' ') ?? []
+function readRestartLabel({ Labels }: ServiceSpec) {
+  const [savedReplicas, savedHost] = Labels?.[HELD_LABEL]?.split(' ') ?? []
+  return { savedReplicas, savedHost }
+}
 
 /** Returns undefined if the spec stays. */
 function applyServiceChange(spec: ServiceSpec, request: ServiceChange, runsOn: string | undefined) {
-  if (request.change === 'pin') return withPin(spec, request.host === WHERE_IT_RUNS ? runsOn : request.host)
+  if (request.change === 'pin')
+    return withPin(spec, request.host === NODE_OF_RUNNING_TASK ? runsOn : request.host)
   if (request.change === 'hold') return stopAndLabelForRestart(spec, request)
-  const [savedReplicas, savedHost] = readRestartLabel(spec)
+  const { savedReplicas, savedHost } = readRestartLabel(spec)
   if (savedHost === undefined) return undefined
   const pinned = withPin(spec, savedHost)
   if (request.change === 'start') return changeReplicas(pinned, Number(savedReplicas))
@@ -53,15 +58,21 @@ function applyServiceChange(spec: ServiceSpec, request: ServiceChange, runsOn: s
 }
 
 /** A stopped service has no pin, so that the swarm can place it anew. */
-function stopAndLabelForRestart(spec: ServiceSpec, { host, constraints }: ChangeOfKind<'hold'>): ServiceSpec {
-  const [savedReplicas, savedHost] = readRestartLabel(spec)
+function stopAndLabelForRestart(spec: ServiceSpec, request: StopRequest): ServiceSpec {
+  const replicasAfterRestart = readRestartLabel(spec).savedReplicas ?? spec.Mode.Replicated?.Replicas ?? 1
+  const Labels = { [HELD_LABEL]: `${replicasAfterRestart} ${chooseHostToRestartOn(spec, request)}` }
+  const newPlacement = request.constraints && { TaskTemplate: placeOn(request.constraints) }
+  const stoppedAndUnpinned = withPin(changeReplicas(spec, 0), undefined)
+  return applyPatch(stoppedAndUnpinned, { Labels, ...newPlacement })
+}
+
+function chooseHostToRestartOn(spec: ServiceSpec, request: StopRequest): HostName {
+  const { host: volumeHost, constraints: constraintsAfterMove } = request
+  const isAlreadyStopped = readRestartLabel(spec).savedHost !== undefined
+  if (isAlreadyStopped || constraintsAfterMove !== undefined) return volumeHost
   // A resumed restore stops its services again, of which some have moved with their volumes since the plan.
-  const isAlreadyStopped = savedHost !== undefined
-  const movesWithVolume = constraints !== undefined
-  const restartHost = isAlreadyStopped || movesWithVolume ? host : (findPin(spec) ?? host)
-  const Labels = { [HELD_LABEL]: `${savedReplicas ?? spec.Mode.Replicated?.Replicas ?? 1} ${restartHost}` }
-  const placement = constraints && { TaskTemplate: placeOn(constraints) }
-  return applyPatch(withPin(changeReplicas(spec, 0), undefined), { Labels, ...placement })
+  const hostItIsPinnedTo = findPin(spec)
+  return hostItIsPinnedTo ?? volumeHost
 }
 
 /** Returns the spec of a loader: a copy of the service that no client reaches. An isolated one has a network of its own name. */

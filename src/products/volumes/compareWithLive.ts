@@ -21,16 +21,18 @@ export const SERVER_CONSTANTS = {
 
 /** Returns the variables of compareDatabase.sh and compareEmptyCopy.sh. @param backupTime in RFC 3339 format */
 export function buildEnvToCompareRestoreWithLive(
-  volume: string,
+  liveVolume: string,
   backupTime: string | undefined,
-  isServerUnknown: boolean,
+  mustDetectDatabaseType: boolean,
 ) {
-  const allCountCommands = RECOGNIZED_SERVERS.map(([name, { commands }]) => [`COUNT_${name}`, commands.count])
+  const rowCountCommandByType: Record<string, string> = Object.fromEntries(
+    RECOGNIZED_SERVERS.map(([type, { commands }]) => [`COUNT_${type}`, commands.count] as const),
+  )
   const backupSeconds = Math.floor(Date.parse(backupTime ?? '') / 1000)
-  const comparableUntilSeconds = Number.isNaN(backupSeconds) ? 0 : backupSeconds + FRESH_SECONDS
+  const expectSimilarRowCountUntil = Number.isNaN(backupSeconds) ? 0 : backupSeconds + FRESH_SECONDS
   return {
-    LIVE: volume,
-    FRESH_UNTIL: String(comparableUntilSeconds),
-    ...(isServerUnknown && (Object.fromEntries(allCountCommands) as Record<string, string>)),
+    LIVE: liveVolume,
+    FRESH_UNTIL: String(expectSimilarRowCountUntil),
+    ...(mustDetectDatabaseType && rowCountCommandByType),
   }
 }

@@ -115,10 +115,6 @@ export type VolumeHostRecord = {
   readonly formerHosts?: readonly HostName[]
 }
 
-/** Formats the end of a record's line, which `parseHostRecord` reads. */
-export const formatFormerHostsOfVolumeRecord = (hosts: readonly HostName[] = []): string =>
-  hosts.map(host => ` former=${host}`).join('')
-
 type VolumeUses = {
   /** `runsOn`: the hosts on which a task runs or starts with the volume. */
   readonly volumes: {
@@ -171,15 +167,22 @@ function parseRecordsServicesAndTasks(exit: Exit, args: Json | undefined) {
   }
 }
 
+const FORMER_HOST_FIELD = ' former='
+
+/** Formats the end of a record's line, which `parseHostRecord` reads. */
+export const formatFormerHostsOfVolumeRecord = (hosts: readonly HostName[] = []): string =>
+  hosts.map(host => FORMER_HOST_FIELD + host).join('')
+
 /** Matches `HOST [BORN STATE [RESTORE]]`, and words that a later version may add. */
-const HOME_RECORD = /^(\w[\w.-]*)(?: (\d{1,15})(?: (\w+)(?: (\S+)(?: .*)?)?)?)?$/
+const VOLUME_HOST_RECORD = /^(\w[\w.-]*)(?: (\d{1,15})(?: (\w+)(?: (\S+)(?: .*)?)?)?)?$/
 const FORMER_HOSTS = /(?<= former=)\w[\w.-]*/g
 
 /** @throws Error if the record is bad, since a volume without one may be placed anywhere */
 function parseHostRecord({ CreatedAt, Spec }: ApiConfig, report?: ReportBadFile): VolumeHostRecord {
   const line = Buffer.from(Spec.Data, 'base64').toString().trim()
   const formerHosts = line.match(FORMER_HOSTS) ?? []
-  const [, host, born, state, restore] = HOME_RECORD.exec(line.split(' former=')[0] ?? '') ?? []
+  const [, host, volumeCreatedAt, state, restore] =
+    VOLUME_HOST_RECORD.exec(line.split(FORMER_HOST_FIELD)[0] ?? '') ?? []
   if (host === undefined) {
     report?.(`config ${Spec.Name}`, 'does not have the expected form')
     throw new Error(`config ${Spec.Name} is damaged`)
@@ -187,7 +190,7 @@ function parseHostRecord({ CreatedAt, Spec }: ApiConfig, report?: ReportBadFile)
   return {
     host,
     since: Math.floor(Date.parse(CreatedAt) / 1000),
-    ...(born !== undefined && { born: Number(born), wasFilled: state === 'filled' }),
+    ...(volumeCreatedAt !== undefined && { born: Number(volumeCreatedAt), wasFilled: state === 'filled' }),
     ...(restore !== undefined && { restore }),
     ...(formerHosts.length > 0 && { formerHosts }),
   }

@@ -48,24 +48,20 @@ export function buildHeldLabel({ spec, host }: ServiceToStop): Texts {
 
 function buildServiceChangeOp(
   manager: HostName,
-  scriptName: string,
   changes: readonly ServiceChange[],
-  newVolumeLocation?: Value,
+  { script, name, ...options }: Pick<Command, 'env'> & { readonly script: string; readonly name: string },
 ): Op {
-  const input = {
-    stdin: readRequests(manager, changes),
-    ...(newVolumeLocation && { env: { RECORD: newVolumeLocation } }),
-  }
-  const services = changes.map(({ service }) => service)
-  const script = newVolumeLocation ? rehomeScript : changeScript
-  return withRetryOnVersionConflict(volumeScriptOp(manager, script, scriptName, services, input))
+  const serviceNames = changes.map(({ service }) => service)
+  const stdin = readRequests(manager, changes)
+  const sendUpdates = volumeScriptOp(manager, script, name, serviceNames, { stdin, ...options })
+  return withRetryOnVersionConflict(sendUpdates)
 }
 
 const toStopChange = ({ stack, spec, host }: ServiceToStop) =>
   ({ change: 'hold', stack: stack.name, service: spec.Name, host }) as const
 
 export function buildHoldOp(manager: HostName, services: readonly ServiceToStop[]): Op {
-  return buildServiceChangeOp(manager, 'hold', services.map(toStopChange))
+  return buildServiceChangeOp(manager, services.map(toStopChange), { script: changeScript, name: 'hold' })
 }
 
 /** Records a volume's new host, and leads its stopped services there, with the constraints of the Compose files. */
@@ -74,11 +70,12 @@ export function buildMoveToVolumeHostOp(
   services: readonly ServiceToStop[],
   newVolumeLocation: Value,
 ): Op {
-  const changes = services.map(service => ({
+  const keepStoppedAndMove = services.map(service => ({
     ...toStopChange(service),
     constraints: service.spec.TaskTemplate.Placement?.Constraints ?? [],
   }))
-  return buildServiceChangeOp(manager, 'rehome', changes, newVolumeLocation)
+  const recordNewLocation = { script: rehomeScript, name: 'rehome', env: { RECORD: newVolumeLocation } }
+  return buildServiceChangeOp(manager, keepStoppedAndMove, recordNewLocation)
 }
 
 export function listReadyChecks(manager: HostName, services: readonly VolumeUser[]): readonly Check[] {
@@ -95,10 +92,8 @@ function buildStartWaitOps(manager: HostName, services: readonly VolumeUser[]): 
     const keys = own.map(({ key }) => key)
     const query = factQuery(tasksFact, manager, { stack, services: keys, isRestart: true })
     const stdin = { join: [{ fact: query, pick: 'failure' }, '\n'] }
-    return [
-      { await: [{ ...query, is: { settled: true } }], withinSeconds },
-      volumeScriptOp(manager, reportStartScript, 'report', [], { stdin }),
-    ]
+    const failWithLogsOnError = volumeScriptOp(manager, reportStartScript, 'report', [], { stdin })
+    return [{ await: [{ ...query, is: { settled: true } }], withinSeconds }, failWithLogsOnError]
   })
 }
 
@@ -147,8 +142,8 @@ export function pauseServices(topology: Topology, pause: Pause): readonly Step[]
   const buildOp = (change: 'start' | 'release', chosen = services): Op =>
     buildServiceChangeOp(
       manager,
-      change,
       chosen.map(({ stack, spec }) => ({ change, stack: stack.name, service: spec.Name })),
+      { script: changeScript, name: change },
     )
   const start: Step = {
     ...common,

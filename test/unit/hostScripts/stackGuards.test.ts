@@ -1,6 +1,6 @@
 import { BINARY_MARK } from '../../../src/plan/exactFile.ts'
 import * as scripts from '../../../src/products/stacks/scripts.ts'
-import { dropNoteScript, undoScript } from '../../../src/products/stacks/undoScripts.ts'
+import { deleteUndoRecordScript, undoScript } from '../../../src/products/stacks/undoScripts.ts'
 import { tryCases } from './shellCases.ts'
 
 const secrets = {
@@ -40,7 +40,7 @@ const releases = {
   finish: scripts.finishScript,
   revive: scripts.reviveScript,
   undo: undoScript,
-  drop: dropNoteScript,
+  drop: deleteUndoRecordScript,
   docker: 'echo "$*" >>calls',
   curl: `for url; do :; done; echo "$url" >>calls
 case $* in

@@ -1,5 +1,5 @@
 import * as scripts from '../../../src/products/stacks/scripts.ts'
-import { dropNoteScript, undoScript } from '../../../src/products/stacks/undoScripts.ts'
+import { deleteUndoRecordScript, undoScript } from '../../../src/products/stacks/undoScripts.ts'
 import { findProgram } from '../../support/programs.ts'
 import { script, tryWithEachFailure } from './failingPrograms.ts'
 
@@ -75,7 +75,7 @@ tryWithEachFailure("a stack's first release is undone", {
 })
 
 tryWithEachFailure('an undo record is dropped', {
-  command: withInput(dropNoteScript, 'shop/1'),
+  command: withInput(deleteUndoRecordScript, 'shop/1'),
   standIns,
   given: `put ${NOTES}/1/shop_web.json saved; put services/shop_web edited; put input 'update shop_web 7 own'`,
   done: `has services/shop_web own; [ ! -e ${NOTES} ]`,

@@ -46,7 +46,7 @@ export function planBeforeRelease(
   const doubts = due.flatMap(({ doubt }) => doubt || [])
   const dueServices = due.map(({ service }) => service)
   const startedFirst = services
-    .filter(service => !hasCommand(spec, service) && mustStartBeforeCommands(service, dueServices))
+    .filter(service => !hasCommand(spec, service) && mustStartBeforeReleaseHooks(service, dueServices))
     .map(({ name }) => name)
   const select = (selected: readonly string[]) => readDeclaredStack(topology, { ...spec, selected })
   const deployment = { pins, isPruning: false, unused: [], adoptedConfigs: live?.adoptedConfigs ?? {} }
@@ -118,7 +118,7 @@ export function awaitsBeforeReleaseCommand({ spec, services, releases }: StackOb
 }
 
 /** True for a new service that a command may need, such as its database. One with the command's own image may need the command. */
-function mustStartBeforeCommands(service: Service, servicesWithCommand: readonly Service[]): boolean {
+function mustStartBeforeReleaseHooks(service: Service, servicesWithCommand: readonly Service[]): boolean {
   const isNew = ({ before }: Service): boolean => before === undefined
   const mayItselfNeedCommand = servicesWithCommand.some(({ image }) => image === service.image)
   if (!isNew(service) || mayItselfNeedCommand) return false

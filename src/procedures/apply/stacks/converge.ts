@@ -12,7 +12,7 @@ import { overwrittenVariablesFact } from '../../../products/stacks/releases.ts'
 import { RETAINED_RELEASES, removeScript, removeStacksScript } from '../../../products/stacks/scripts.ts'
 import { stackStepDefaults as defaults } from '../../../products/stacks/wait.ts'
 import { planBeforeRelease } from './beforeRelease.ts'
-import { listPreservedVariables, mergeValues } from './preservedValues.ts'
+import { listPreservedVariables, collectVariablesOfNewRelease } from './preservedValues.ts'
 import { describeDeployment, describeService } from './notes.ts'
 import { planStackRollback } from './returning.ts'
 import { buildRolloutSteps, identifySpecs, type Rollout } from './rollout.ts'
@@ -77,12 +77,12 @@ function planDeployment(topology: Topology, stack: StackObservation): Rollout {
     ops: buildDeployOps(topology.name, spec, declared, {
       pins,
       isPruning,
-      unused: listRemovableObjects(stack),
+      unused: listRemovableSecretsAndConfigs(stack),
       adoptedConfigs: live?.adoptedConfigs ?? {},
       replicas,
       isOffline,
     }),
-    values: mergeValues(spec, declared, present),
+    values: collectVariablesOfNewRelease(spec, declared, present),
   }
 }
 
@@ -97,10 +97,17 @@ function listChecksAgainstOverwritingVariables(stack: StackObservation): readonl
 }
 
 /** Lists the old secrets and configs that no kept release has. Until a release has come up, the one before it needs its own. */
-function listRemovableObjects({ spec, live, tasks, releases }: StackObservation): readonly string[] {
-  if (!live || !releases || !tasks?.ready || spec.selected) return []
-  const needed = releases.slice(0, RETAINED_RELEASES - 1).flatMap(({ objects = [] }) => objects)
-  return live.unused.filter(object => !needed.includes(object))
+function listRemovableSecretsAndConfigs({
+  spec,
+  live,
+  tasks,
+  releases,
+}: StackObservation): readonly string[] {
+  const deploysOnlySomeServices = spec.selected !== undefined
+  if (!live || !releases || !tasks?.ready || deploysOnlySomeServices) return []
+  const retainedBesideNewRelease = releases.slice(0, RETAINED_RELEASES - 1)
+  const neededForRollback = retainedBesideNewRelease.flatMap(({ objects = [] }) => objects)
+  return live.unused.filter(object => !neededForRollback.includes(object))
 }
 
 function buildPruneStep({ spec, manager, queries, live }: StackObservation): readonly Step[] {

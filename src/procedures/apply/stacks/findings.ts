@@ -6,6 +6,7 @@ import type { Topology } from '../../../playbook/topology.ts'
 import { allServicesQuery } from '../../../products/stacks/allServices.ts'
 import { absentQuery } from '../../../products/stacks/external.ts'
 import { formerStacksQuery } from '../../../products/stacks/liveStack.ts'
+import type { Release } from '../../../products/stacks/releases.ts'
 import { listTemporaryConstraints } from '../../../products/maintenance/nodeOutage.ts'
 import { checkClient } from './client.ts'
 import { describeRiskOfRepeatedFailure } from './notes.ts'
@@ -101,20 +102,30 @@ export function listStackFindings(topology: Topology, facts: Facts): readonly Fi
 
 /** Warns of a deployment that takes a pipeline's value back, or that repeats a release which did not come up. */
 function checkAgainstEarlierReleases(stack: StackObservation): readonly Finding[] {
-  const { spec, declared, live, releases, present, services } = stack
+  const { spec, declared, present: currentRelease, services } = stack
   const changed = services.filter(({ difference }) => difference && difference.changes.length > 0)
   if (changed.length === 0) return []
-  const revertedOverrides = checkRevertedOverrides(spec, declared, present)
-  const same = releases?.find(({ fingerprint }) => fingerprint === fingerprintSpecs(services))
-  const hasComeUp = same?.objects !== undefined
-  const hasReplacedNoTask = same?.commands?.some(({ hasSucceeded }) => !hasSucceeded)
-  // A new content of a secret shows in no fingerprint.
-  if (!same || hasComeUp || hasReplacedNoTask || live?.missing.length !== 0) return revertedOverrides
-  const outcome = same.reason ? `failed (${same.reason})` : 'did not come up'
+  const revertedOverrides = checkRevertedOverrides(spec, declared, currentRelease)
+  const failed = findIdenticalFailedRelease(stack)
+  if (!failed) return revertedOverrides
+  const outcome = failed.reason ? `failed (${failed.reason})` : 'did not come up'
   const risks = changed.map(describeRiskOfRepeatedFailure).join('')
-  const message = `release ${same.number} of stack ${spec.name} had the same specs, and ${outcome}${risks}`
+  const message = `release ${failed.number} of stack ${spec.name} had the same specs, and ${outcome}${risks}`
   const help = 'go on only if the cause is mended'
   return [...revertedOverrides, createFinding('RB1330', ['stacks', spec.name], message, help)]
+}
+
+function findIdenticalFailedRelease({ live, releases, services }: StackObservation): Release | undefined {
+  const withSameSpecs = releases?.find(({ fingerprint }) => fingerprint === fingerprintSpecs(services))
+  // A new content of a secret shows in no fingerprint.
+  const areSecretsAndConfigsUnchanged = live?.missing.length === 0
+  if (!withSameSpecs || !areSecretsAndConfigsUnchanged) return undefined
+  return didServicesFailToComeUp(withSameSpecs) ? withSameSpecs : undefined
+}
+
+function didServicesFailToComeUp({ commands = [], objects: savedOnSuccess }: Release): boolean {
+  const gotAsFarAsDeploying = commands.every(({ hasSucceeded }) => hasSucceeded)
+  return gotAsFarAsDeploying && savedOnSuccess === undefined
 }
 
 export function checkTemporaryConstraints({ spec: { name }, live }: StackObservation): readonly Finding[] {

@@ -65,7 +65,10 @@ export function describeRiskOfRepeatedFailure(service: ServiceObservation): stri
   if (!difference?.restarts || !progress || startsFirst(wanted.spec)) return ''
   const healthy = progress.running + (progress.older ?? 0)
   const batchSize = difference.atOnce || Infinity
-  const countsLeft = new Set([1, 2].map(failedBatches => Math.max(0, healthy - failedBatches * batchSize)))
+  const batchesStoppedBeforeSwarmNotices = [1, 2]
+  const countsLeft = new Set(
+    batchesStoppedBeforeSwarmNotices.map(count => Math.max(0, healthy - count * batchSize)),
+  )
   return `; if it fails again, ${name} drops from ${healthy} healthy tasks to ${[...countsLeft].join(' or ')}`
 }
 

@@ -29,8 +29,10 @@ export type ServiceObservation = ReturnType<typeof forecastServiceUpdate>
 export function pickStackManager(topology: Topology, facts: Facts): HostName {
   const cluster = getClusterSpec(topology)
   if (cluster === undefined) return ''
-  const { stacks, hosts = [] } = topology.only ?? {}
-  const managers = stacks ? cluster.managers.filter(host => hosts.includes(host)) : cluster.managers
+  const { stacks: selectedStacks, hosts: contacted = [] } = topology.only ?? {}
+  const managers = selectedStacks
+    ? cluster.managers.filter(host => contacted.includes(host))
+    : cluster.managers
   return pickPrimaryManager({ ...cluster, managers }, facts)
 }
 

@@ -8,15 +8,22 @@ import { filterByName } from '../../../products/stacks/compose/spec.ts'
 import { type DeclaredStack, findValidStack, internSpecVariant } from '../../../products/stacks/declared.ts'
 import { isRollback, type Release, type ReleaseContent } from '../../../products/stacks/releases.ts'
 
+/** Only `status` and repairs count these, since to them a value from `--set` or from a rollback is no drift. */
+function listVariablesSetOutsidePlaybook(spec: StackSpec, release: Release | undefined): readonly string[] {
+  if (!spec.keepsReleasedValues || !release) return []
+  const { variables: allVariables, given: setOnCommandLine } = release
+  return Object.keys({ ...(isRollback(release) ? allVariables : setOnCommandLine) })
+}
+
+const hasValueFromPlaybook = (
+  { variables, given: setOnCommandLine = {} }: StackSpec,
+  name: string,
+): boolean => Object.hasOwn(variables, name) && !Object.hasOwn(setOnCommandLine, name)
+
 /** Lists the variables for which the present release's value counts. A value from `--set` comes first. */
 export function listPreservedVariables(spec: StackSpec, currentRelease?: Release): readonly string[] {
-  const { keep, given: setOnCommandLine = {}, variables } = spec
-  const names = [...(keep?.variables ?? [])]
-  if (spec.keepsReleasedValues && currentRelease) {
-    const overridesOfRelease = isRollback(currentRelease) ? currentRelease.variables : currentRelease.given
-    names.push(...Object.keys({ ...overridesOfRelease }))
-  }
-  return names.filter(name => Object.hasOwn(variables, name) && !Object.hasOwn(setOnCommandLine, name))
+  const names = [...(spec.keep?.variables ?? []), ...listVariablesSetOutsidePlaybook(spec, currentRelease)]
+  return names.filter(name => hasValueFromPlaybook(spec, name))
 }
 
 /** Lists the variables whose values `status` takes as they are, and that an `apply` would take back. */
@@ -24,10 +31,11 @@ export function listVariablesThatApplyWouldReset(
   spec: StackSpec,
   currentRelease: Release | undefined,
 ): readonly string[] {
-  const takenFromRelease = listPreservedVariables(spec, currentRelease)
-  return takenFromRelease
-    .filter(name => currentRelease?.variables[name] !== spec.variables[name])
-    .filter(name => !spec.keep?.variables?.includes(name))
+  return listVariablesSetOutsidePlaybook(spec, currentRelease).filter(name => {
+    const differsFromPlaybook = currentRelease?.variables[name] !== spec.variables[name]
+    const isProtectedFromReset = spec.keep?.variables?.includes(name)
+    return hasValueFromPlaybook(spec, name) && differsFromPlaybook && !isProtectedFromReset
+  })
 }
 
 export function noteReleasedValues(spec: StackSpec, present: Release | undefined): readonly Finding[] {
@@ -60,21 +68,22 @@ export function resolveStack(
 }
 
 /** Returns the values that a release records. Those that it does not change are carried over from the present release. */
-export function mergeValues(
+export function collectVariablesOfNewRelease(
   spec: StackSpec,
-  declared: DeclaredStack,
+  { variables: valuesBeingDeployed }: DeclaredStack,
   currentRelease: Release | undefined,
 ): Pick<ReleaseContent, 'variables' | 'given'> {
-  const previous = filterByName(currentRelease?.variables ?? {}, name => Object.hasOwn(spec.variables, name))
-  const variables = { ...previous, ...declared.variables }
-  const setFlagsByVariable = Object.keys(variables).flatMap(name => {
-    const keepsPreviousValue =
-      !Object.hasOwn(declared.variables, name) || listPreservedVariables(spec, currentRelease).includes(name)
-    const setFlags = keepsPreviousValue ? currentRelease?.given : spec.given
-    const assignments = getOwn(setFlags ?? {}, name)
-    return assignments ? [[name, assignments] as const] : []
+  const isStillInPlaybook = (name: string): boolean => Object.hasOwn(spec.variables, name)
+  const previousValues = filterByName(currentRelease?.variables ?? {}, isStillInPlaybook)
+  const variables = { ...previousValues, ...valuesBeingDeployed }
+  const keepsPreviousValue = (name: string): boolean =>
+    !Object.hasOwn(valuesBeingDeployed, name) || listPreservedVariables(spec, currentRelease).includes(name)
+  const commandLineFlagsByVariable = Object.keys(variables).flatMap(name => {
+    const originOfValue = keepsPreviousValue(name) ? currentRelease : spec
+    const commandLineFlags = getOwn(originOfValue?.given ?? {}, name)
+    return commandLineFlags ? [[name, commandLineFlags] as const] : []
   })
-  return { variables, given: Object.fromEntries(setFlagsByVariable) }
+  return { variables, given: Object.fromEntries(commandLineFlagsByVariable) }
 }
 
 /** Warns of each value that the present release got by `--set`, and that a deployment without it would take back. */

@@ -98,23 +98,33 @@ export function planStackRollback(
   }
 }
 
-function compareWithBaselineRelease(topology: Topology, facts: Facts, spec: StackSpec): Rollout | undefined {
-  return spec.release === undefined ? undefined : planStackRollback(topology, facts, spec, spec.release)
+/** A baseline freezes a stack at a stored release, which then counts in place of the edited Compose files. */
+function compareWithFrozenRelease(topology: Topology, facts: Facts, stack: StackSpec) {
+  const { release: frozenAt } = stack
+  if (frozenAt === undefined) return undefined
+  const wayBack = planStackRollback(topology, facts, stack, frozenAt)
+  return wayBack && { live: wayBack.before, tasks: wayBack.tasks, services: wayBack.services }
 }
 
-/** Compares a stack's services with what counts for it: the release of a baseline, or else its files. */
-export function compareServicesWithBaseline(topology: Topology, facts: Facts, spec: StackSpec) {
-  const comparison = compareWithBaselineRelease(topology, facts, spec)
-  if (comparison) return { live: comparison.before, tasks: comparison.tasks, services: comparison.services }
-  const { live, tasks, services } = observeStack(topology, facts, spec)
+function compareWithComposeFiles(topology: Topology, facts: Facts, stack: StackSpec) {
+  const { live, tasks, services } = observeStack(topology, facts, stack)
   return { live: live && live.services, tasks, services }
 }
 
+export function compareServicesWithBaseline(topology: Topology, facts: Facts, stack: StackSpec) {
+  return compareWithFrozenRelease(topology, facts, stack) ?? compareWithComposeFiles(topology, facts, stack)
+}
+
 export function listServicesAfterPlan(topology: Topology, facts: Facts, stack: StackSpec) {
-  const servicesOfBaseline = compareWithBaselineRelease(topology, facts, stack)?.services
-  if (servicesOfBaseline) return servicesOfBaseline.map(({ name, wanted }) => ({ name, spec: wanted.spec }))
+  const frozenServices = compareWithFrozenRelease(topology, facts, stack)?.services
+  if (frozenServices) return frozenServices.map(({ name, wanted }) => ({ name, spec: wanted.spec }))
+  return listComposeServicesPinnedToTheirData(topology, stack)
+}
+
+function listComposeServicesPinnedToTheirData(topology: Topology, stack: StackSpec) {
+  const { pins: nodeByService = {} } = stack
   const { services } = readDeclaredStack(topology, stack)
-  return services.map(({ name, spec }) => ({ name, spec: withPin(spec, getOwn(stack.pins ?? {}, name)) }))
+  return services.map(({ name, spec }) => ({ name, spec: withPin(spec, getOwn(nodeByService, name)) }))
 }
 
 export function listPlannedRollbacks(topology: Topology, facts: Facts): readonly Rollout[] {

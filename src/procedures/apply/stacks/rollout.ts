@@ -12,7 +12,7 @@ import { startsFirst } from '../../../products/stacks/judge.ts'
 import { buildRecordNewReleaseOp, type ReleaseContent } from '../../../products/stacks/releases.ts'
 import { finishScript, noteScript, reviveScript, sendScript } from '../../../products/stacks/scripts.ts'
 import { buildReleaseCheck, tasksQuery } from '../../../products/stacks/tasks.ts'
-import { buildFinishUndoOp, buildUndoOp } from '../../../products/stacks/undoOps.ts'
+import { buildCleanUpAfterUndoOp, buildRestoreSavedSpecsOp } from '../../../products/stacks/undoOps.ts'
 import {
   buildReleaseWaitOps,
   buildFinishStuckUpdatesOps,
@@ -216,10 +216,10 @@ function buildUndoOfRelease({ spec, manager, before }: Rollout, undoRecord: stri
   const hasUndoRecord = { fact: undoableFact.name, host: manager, args: { note: undoRecord } }
   return {
     run: [
-      buildUndoOp(query, undoRecord, spec.name, listScaledServices(spec)),
+      buildRestoreSavedSpecsOp(query, undoRecord, spec.name, listScaledServices(spec)),
       ...buildFinishStuckUpdatesOps(spec, query),
       ...buildReleaseWaitOps(spec, query),
-      buildFinishUndoOp(query, undoRecord),
+      buildCleanUpAfterUndoOp(query, undoRecord),
     ],
     goal: [{ ...hasUndoRecord, is: false }],
     withinSeconds: 5,

@@ -16,6 +16,7 @@ import {
   workloadsFact,
 } from '../../../products/maintenance/nodeOutage.ts'
 import { listFittingNodes } from '../../../products/stacks/compose/placement.ts'
+import type { ServiceSpec } from '../../../products/stacks/compose/spec.ts'
 import { findValidStack } from '../../../products/stacks/declared.ts'
 import { mayFinish } from '../../../products/stacks/judge.ts'
 import { nodesQuery } from '../../../products/stacks/nodes.ts'
@@ -32,18 +33,24 @@ export function listWorkloadQueries(topology: Topology): readonly FactRef[] {
   return listManagers(topology).flatMap(host => [factQuery(workloadsFact, host), nodesQuery(host)])
 }
 
-/** `hosts` is empty for a new service. */
-function listWorkloadsAfterDeployments(topology: Topology, facts: Facts) {
+function listDeployedWorkloads(topology: Topology, facts: Facts) {
   const answers = listManagers(topology).map(host => lookUpAnswer(factQuery(workloadsFact, host), facts))
-  const managesWholeSwarm = Boolean(topology.swarm)
-  const running = (answers.find(Boolean) ?? []).filter(({ stack }) => managesWholeSwarm || stack !== '')
+  const workloads = answers.find(Boolean) ?? []
+  const playbookCoversOnlyStacks = !topology.swarm
+  return playbookCoversOnlyStacks ? workloads.filter(({ stack }) => stack !== '') : workloads
+}
+
+const runsPermanently = (spec: ServiceSpec): boolean =>
+  !mayFinish(spec) && spec.Mode.Replicated?.Replicas !== 0
+
+function listWorkloadsAfterDeployments(topology: Topology, facts: Facts) {
+  const byName = new Map(listDeployedWorkloads(topology, facts).map(workload => [workload.name, workload]))
   const declared = (topology.stacks ?? []).flatMap(stack => findValidStack(topology, stack)?.services ?? [])
-  const byName = new Map(running.map(workload => [workload.name, workload]))
+  const notYetStarted = { hosts: [], problem: '' }
   for (const { spec } of declared) {
-    const willKeepTasks = !mayFinish(spec) && spec.Mode.Replicated?.Replicas !== 0
-    if (!byName.has(spec.Name) && !willKeepTasks) continue
-    const currentState = byName.get(spec.Name) ?? { hosts: [], problem: '' }
-    byName.set(spec.Name, { ...currentState, ...describeWorkload(spec) })
+    const deployed = byName.get(spec.Name)
+    if (deployed) byName.set(spec.Name, { ...deployed, ...describeWorkload(spec) })
+    else if (runsPermanently(spec)) byName.set(spec.Name, { ...notYetStarted, ...describeWorkload(spec) })
   }
   return [...byName.values()]
 }
@@ -110,16 +117,18 @@ export function planServiceEvacuation(
   }
 }
 
-/** Names the services whose clients notice the outage. @param areMoved false if the plan has no place for the moves */
+/** Names the services whose clients notice the outage. @param isNodeEvacuatedFirst false if the plan has no place for the moves */
 export function listInterruptedServices(
-  { moving, stopping, args }: ServiceEvacuation,
-  areMoved: boolean,
+  { moving: movable, stopping: tiedToNode, args }: ServiceEvacuation,
+  isNodeEvacuatedFirst: boolean,
 ): readonly string[] {
-  const describeStop = ({ name, placement }: Workload): string =>
-    placement.Mode.Global && areMoved ? `${name}, on one node at a time` : `${name} on ${args.node}`
-  if (!areMoved) return [...stopping, ...moving].map(describeStop)
-  const withGap = moving.filter(({ stopsAllToMove }) => stopsAllToMove)
-  return [...stopping.map(describeStop), ...withGap.map(({ name }) => `${name} while it moves`)]
+  const describeStop = ({ name }: Workload): string => `${name} on ${args.node}`
+  if (!isNodeEvacuatedFirst) return [...tiedToNode, ...movable].map(describeStop)
+  const stops = tiedToNode.map(service =>
+    service.placement.Mode.Global ? `${service.name}, on one node at a time` : describeStop(service),
+  )
+  const downWhileMoving = movable.filter(({ stopsAllToMove }) => stopsAllToMove)
+  return [...stops, ...downWhileMoving.map(({ name }) => `${name} while it moves`)]
 }
 
 export function buildEvacuationOps({ manager, args, withinSeconds }: ServiceEvacuation) {
@@ -166,10 +175,10 @@ export function withServicesMovedDuringRestart(step: Step, topology: Topology, f
   const getFactsAtRestart = () => facts
   const evacuation = planServiceEvacuation(step.host, topology, facts, getFactsAtRestart)
   if (evacuation === undefined || evacuation === 'unknown') return step
-  const [undoRestartsNode, areTasksMoved] = [false, true]
+  const [undoRestartsNode, isNodeEvacuatedFirst] = [false, true]
   const { query, bringBack } = buildEvacuationOps(evacuation)
   const { run, notes = [] } = withTasksMovedFirst(step, evacuation, undoRestartsNode)
-  const stopping = listInterruptedServices(evacuation, areTasksMoved)
+  const stopping = listInterruptedServices(evacuation, isNodeEvacuatedFirst)
   const allTasksBackAndUnconstrained = { ...query, is: { short: [], constrained: [] } }
   return {
     ...step,

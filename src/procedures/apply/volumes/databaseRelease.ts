@@ -34,7 +34,10 @@ interface DatabaseRelease {
 }
 
 export function checkDatabaseReleases(topology: Topology, facts: Facts): readonly Finding[] {
-  return listDatabaseReleases(topology, facts).flatMap(one => [...checkVersion(one), ...checkPasswords(one)])
+  return listDatabaseReleases(topology, facts).flatMap(one => [
+    ...warnOfMajorVersionChange(one),
+    ...warnOfPasswordChanges(one),
+  ])
 }
 
 /** Lets a deployment name what its rollback leaves in a database. */
@@ -51,8 +54,8 @@ export function withDatabaseEffects(planStacks: StepPlanner): StepPlanner {
 }
 
 function listEffectsThatRollbackCannotUndo(release: DatabaseRelease): readonly string[] {
-  const mayChangeMajorVersion = checkVersion(release).length > 0
-  const changesPassword = checkPasswords(release).length > 0
+  const mayChangeMajorVersion = warnOfMajorVersionChange(release).length > 0
+  const changesPassword = warnOfPasswordChanges(release).length > 0
   return [
     ...(mayChangeMajorVersion ? [`what another major version writes to volume ${release.volume.name}`] : []),
     ...(changesPassword ? [`a password that you set in ${release.name}`] : []),
@@ -85,7 +88,13 @@ function readMajorVersion(image: string, { versions }: Server): readonly number[
   return version?.split('.').slice(0, versions.majorParts).map(Number) ?? []
 }
 
-function checkVersion({ volume, server, name, wanted, lastImage }: DatabaseRelease): readonly Finding[] {
+function warnOfMajorVersionChange({
+  volume,
+  server,
+  name,
+  wanted,
+  lastImage,
+}: DatabaseRelease): readonly Finding[] {
   const image = getImageWithDigest(wanted)
   const [from, to] = [readMajorVersion(lastImage, server), readMajorVersion(image, server)]
   const isKnown = from.length > 0 && to.length > 0
@@ -105,7 +114,7 @@ function checkVersion({ volume, server, name, wanted, lastImage }: DatabaseRelea
   return [createFinding('RB1470', getVolumePlaybookPath(volume), message, help)]
 }
 
-function checkPasswords(release: DatabaseRelease): readonly Finding[] {
+function warnOfPasswordChanges(release: DatabaseRelease): readonly Finding[] {
   const { volume, server, name, variables, before, wanted } = release
   return server.accounts.flatMap(({ passwords, users, defaultUser, client, statement }) => {
     const names = passwords.flatMap(variable => [variable, `${variable}_FILE`])
@@ -122,12 +131,19 @@ function checkPasswords(release: DatabaseRelease): readonly Finding[] {
 }
 
 /** Equal results mean the same password. */
-function fingerprintPassword({ spec }: ComparableService, names: readonly string[], env: Texts): string {
+function fingerprintPassword({ spec }: ComparableService, variables: readonly string[], env: Texts): string {
   const { Env: hashedEnv, Secrets = [] } = spec.TaskTemplate.ContainerSpec
-  const passwordHashes = names.flatMap(name => getOwn(toTexts(hashedEnv), name) ?? [])
-  const passwordFiles = names.map(name => getOwn(env, name))
-  const passwordSecrets = Secrets.filter(({ File }) =>
-    passwordFiles.includes(posix.resolve('/run/secrets', File?.Name ?? '')),
-  )
-  return [...passwordHashes, ...passwordSecrets.map(({ SecretName }) => SecretName)].join(' ')
+  const hashesOfValues = variables.flatMap(name => getOwn(toTexts(hashedEnv), name) ?? [])
+  const secretsWithPassword = Secrets.filter(({ File }) => isSecretFileNamedBy(variables, env, File?.Name))
+  return [...hashesOfValues, ...secretsWithPassword.map(({ SecretName }) => SecretName)].join(' ')
+}
+
+/** True if a variable such as POSTGRES_PASSWORD_FILE has the path at which the secret is mounted. */
+function isSecretFileNamedBy(
+  variables: readonly string[],
+  env: Texts,
+  fileName: string | undefined,
+): boolean {
+  const mountPath = posix.resolve('/run/secrets', fileName ?? '')
+  return variables.some(name => getOwn(env, name) === mountPath)
 }

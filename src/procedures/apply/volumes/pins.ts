@@ -11,13 +11,16 @@ import { stackScriptOp } from '../../../products/stacks/deployOps.ts'
 import { namesNode } from '../../../products/stacks/pin.ts'
 import { sendScript, withRetryOnVersionConflict } from '../../../products/stacks/scripts.ts'
 import { stackStepDefaults } from '../../../products/stacks/wait.ts'
-import { readRequests, WHERE_IT_RUNS } from '../../../products/volumes/changes.ts'
+import { readRequests, NODE_OF_RUNNING_TASK } from '../../../products/volumes/changes.ts'
 import { isBackedUp } from '../../../products/volumes/declared.ts'
 import { isFolder } from '../../../products/volumes/folders.ts'
 import { observeStacks } from '../stacks/observation.ts'
 import { canBePinned, fitsNode, forecastVolumes, type Located } from './placement.ts'
 
 type Pin = ReturnType<typeof choosePins>[number]
+
+/** As the host of a change, it takes the service's pin away. */
+const UNPIN = ''
 
 /** Without a record, a worker may have outlived its managers. And a task starts only where its bind mount's folder exists. */
 function listHostsToPinTo(topology: Topology, facts: Facts, located: Located): readonly HostName[] {
@@ -74,13 +77,13 @@ export const withPins = cacheByPair((topology: Topology, facts: Facts): Topology
 
 export function buildPinStepBeforeDeployments(topology: Topology, facts: Facts): readonly Step[] {
   const pins = choosePins(topology, facts).filter(({ isEarly }) => isEarly)
-  return buildPinStep('early', pins, ({ host }) => host ?? '')
+  return buildPinStep('early', pins, ({ host }) => host ?? UNPIN)
 }
 
 /** For the services that were not ready, or had no node yet. */
 export function buildPinStepAfterDeployments(topology: Topology, facts: Facts): readonly Step[] {
   const pins = choosePins(topology, facts).filter(({ isLate }) => isLate)
-  return buildPinStep('late', pins, ({ host }) => host ?? WHERE_IT_RUNS)
+  return buildPinStep('late', pins, ({ host }) => host ?? NODE_OF_RUNNING_TASK)
 }
 
 function buildPinStep(name: string, pins: readonly Pin[], getHost: (pin: Pin) => HostName): readonly Step[] {
@@ -96,7 +99,7 @@ function buildPinStep(name: string, pins: readonly Pin[], getHost: (pin: Pin) =>
       ...stackStepDefaults,
       id: `stack.pin@${manager}:${name}`,
       kind: 'stack.pin',
-      title: `Without a restart, ${describePins(pins, getHost)}`,
+      title: `Without a restart, ${describePinChanges(pins, getHost)}`,
       host: manager,
       run: [withRetryOnVersionConflict(send)],
       goal: pins.map(pin => ({
@@ -112,19 +115,21 @@ function buildPinStep(name: string, pins: readonly Pin[], getHost: (pin: Pin) =>
 const MAX_NAMED_PINS = 5
 
 /** Many new pins are only counted. A service that loses its pin is always named. */
-function describePins(pins: readonly Pin[], getHost: (pin: Pin) => HostName): string {
+function describePinChanges(pins: readonly Pin[], getNewHost: (pin: Pin) => HostName): string {
+  const isBeingUnpinned = (pin: Pin): boolean => getNewHost(pin) === UNPIN
   const describe = (pin: Pin): string => {
-    const host = getHost(pin)
-    if (host === '') return `let ${pin.name} leave ${pin.live ?? ''}`
-    return `pin ${pin.name} to ${host === WHERE_IT_RUNS ? 'its node' : host}`
+    const { name: service, live: oldHost = '' } = pin
+    if (isBeingUnpinned(pin)) return `let ${service} leave ${oldHost}`
+    const newHost = getNewHost(pin)
+    return `pin ${service} to ${newHost === NODE_OF_RUNNING_TASK ? 'its node' : newHost}`
   }
-  const unpinned = pins.filter(pin => getHost(pin) === '')
+  const unpinned = pins.filter(isBeingUnpinned)
   const pinnedCount = pins.length - unpinned.length
   if (pinnedCount <= MAX_NAMED_PINS) return pins.map(describe).join(', ')
   return [`pin ${pinnedCount} services to the nodes with their data`, ...unpinned.map(describe)].join(', ')
 }
 
 function buildPinGoal(host: HostName): Json {
-  if (host === '') return null
-  return host === WHERE_IT_RUNS ? {} : { constraint: PIN + host }
+  if (host === UNPIN) return null
+  return host === NODE_OF_RUNNING_TASK ? {} : { constraint: PIN + host }
 }

@@ -37,7 +37,8 @@ export function compareServices(
   const [oldReplicas, newReplicas] = [old, next].map(spec => spec.Mode.Replicated?.Replicas)
   const staying = Math.min(tasks?.length ?? Infinity, oldReplicas ?? Infinity, newReplicas ?? Infinity)
   const known = tasks ?? [{ placement: old.TaskTemplate.Placement, node: {} }]
-  const dirty = changes.length === 0 || staying === 0 ? [] : known.map(task => wouldReplace(task, old, next))
+  const dirty =
+    changes.length === 0 || staying === 0 ? [] : known.map(task => wouldSwarmReplaceTask(task, old, next))
   const restarts = dirty.includes(true) || (dirty.includes(undefined) ? undefined : false)
   const { Parallelism: atOnce = 0, Order } = next.UpdateConfig ?? { Parallelism: 1 }
   const stopsAll = Order !== 'start-first' && (atOnce === 0 || atOnce >= staying) && !dirty.includes(false)
@@ -54,14 +55,21 @@ export function describeRestart({ restarts, atOnce, away }: ServiceDifference): 
 }
 
 /** Follows swarmkit's `IsTaskDirty`: a task whose placement alone differs stays if its node fits, even if the ports change too. */
-function wouldReplace(task: RunningTask, old: ServiceSpec, next: ServiceSpec): boolean | undefined {
-  const { Placement: newPlacement, ...template } = next.TaskTemplate
-  const changesMoreThanPlacement = !isSameJson({ ...old.TaskTemplate, Placement: undefined }, template)
-  if (changesMoreThanPlacement) return true
-  const specOfTask = normalizeSpec({ ...old, TaskTemplate: { ...template, Placement: task.placement ?? {} } })
-  const isTemplateUpToDate = isSameJson(specOfTask.TaskTemplate.Placement, newPlacement)
-  if (isTemplateUpToDate) return !isSameJson(old.EndpointSpec, next.EndpointSpec)
-  const mayStayOnNode = meetsConstraints(task.node, newPlacement?.Constraints)
-  const isNodeUnknown = mayStayOnNode === undefined
-  return isNodeUnknown ? undefined : !mayStayOnNode
+function wouldSwarmReplaceTask(task: RunningTask, old: ServiceSpec, next: ServiceSpec): boolean | undefined {
+  const withoutPlacement = ({ TaskTemplate }: ServiceSpec) => ({ ...TaskTemplate, Placement: undefined })
+  const changesTaskTemplate = !isSameJson(withoutPlacement(old), withoutPlacement(next))
+  if (changesTaskTemplate) return true
+  const { Placement: newPlacement } = next.TaskTemplate
+  const changesPlacement = !isSameJson(normalizePlacement(task.placement ?? {}, old), newPlacement)
+  if (changesPlacement) return violatesPlacement(task.node, newPlacement)
+  const changesPorts = !isSameJson(old.EndpointSpec, next.EndpointSpec)
+  return changesPorts
+}
+
+const normalizePlacement = (Placement: Placement, spec: ServiceSpec): Placement | undefined =>
+  normalizeSpec({ ...spec, TaskTemplate: { ...spec.TaskTemplate, Placement } }).TaskTemplate.Placement
+
+function violatesPlacement(node: PlacementNode, placement: Placement | undefined): boolean | undefined {
+  const fitsIfKnown = meetsConstraints(node, placement?.Constraints)
+  return fitsIfKnown === undefined ? undefined : !fitsIfKnown
 }

@@ -38,14 +38,14 @@ const TOO_DEEP = `yaml: document contains excessive nesting (over ${MAX_DEPTH} l
 const getParsedByClient = cacheByText(() => new Map<number, ParsedYaml>())
 
 /** Cached, because each round of a plan edits the file again. Callers must not change the result. */
-export function parseComposeYaml(text: string, client: number): ParsedYaml {
-  return getOrCompute(getParsedByClient(text), client, () => parseText(text, client))
+export function parseComposeYaml(text: string, dockerCliVersion: number): ParsedYaml {
+  return getOrCompute(getParsedByClient(text), dockerCliVersion, () => parseText(text, dockerCliVersion))
 }
 
-function parseText(text: string, client: number): ParsedYaml {
+function parseText(text: string, dockerCliVersion: number): ParsedYaml {
   try {
     // For go-yaml, a carriage return alone ends a line.
-    return parseLines(text.replaceAll(/\r(?!\n)/g, '\n'), client)
+    return parseLines(text.replaceAll(/\r(?!\n)/g, '\n'), dockerCliVersion)
   } catch (error) {
     // The parser is recursive, so very deep nesting overflows the stack.
     if (error instanceof RangeError) refuse(TOO_DEEP, 1)
@@ -58,7 +58,7 @@ function describeYamlError({ code, message, pos: [start] }: YAMLError, text: str
   return `yaml: ${hasHiddenSpace(text, start) ? HIDDEN_SPACE_HELP : message}`
 }
 
-function parseLines(text: string, client: number): ParsedYaml {
+function parseLines(text: string, dockerCliVersion: number): ParsedYaml {
   const lineCounter = new LineCounter()
   const options = { schema: 'failsafe', uniqueKeys: false, prettyErrors: false, lineCounter } as const
   const skipped = text.startsWith('\uFEFF') ? 1 : 0
@@ -105,19 +105,21 @@ function parseLines(text: string, client: number): ParsedYaml {
     if (isSeq(node)) return node.items.map((item, index) => convertChild(item, index))
     if (isScalar(node)) {
       const isPlain = node.type === 'PLAIN' && node.tag !== 'tag:yaml.org,2002:str'
-      return isPlain ? resolvePlain(String(node.value), client) : node.value
+      return isPlain ? resolveUnquotedScalar(String(node.value), dockerCliVersion) : node.value
     }
     if (!isMap(node)) return null
 
     const isMerge = (key: unknown): boolean => isScalar(key) && key.value === '<<'
     // In go-yaml 2, `<<` also overwrites the keys above it.
-    const pairs = node.items.toSorted((a, b) => (client < 28 ? 0 : +isMerge(b.key) - +isMerge(a.key)))
+    const pairs = node.items.toSorted((a, b) =>
+      dockerCliVersion < 28 ? 0 : +isMerge(b.key) - +isMerge(a.key),
+    )
     const [members, seen] = [new Map<string, unknown>(), new Map<unknown, number>()]
     for (const { key, value } of pairs) {
       const name = convert(key, path, depth + 1)
       if (typeof name !== 'string')
         refuse(`non-string key in ${path.join('.') || 'the top level'}: ${JSON.stringify(name)}`, lineOf(key))
-      if (client >= 28 && seen.has(name))
+      if (dockerCliVersion >= 28 && seen.has(name))
         refuse(`yaml: mapping key "${name}" already defined at line ${seen.get(name) ?? 0}`, lineOf(key))
       seen.set(name, lineOf(key))
       if (!isMerge(key)) members.set(name, convertChild(value, name, key))
@@ -143,11 +145,11 @@ function parseLines(text: string, client: number): ParsedYaml {
 const getRange = (node: unknown): readonly number[] => (isNode(node) ? node.range : undefined) ?? []
 
 /** Gives an unquoted value its type. `0440` is octal, and `22:22` is a text. */
-function resolvePlain(text: string, client: number): unknown {
+function resolveUnquotedScalar(text: string, dockerCliVersion: number): unknown {
   if (/^(|~|null|Null|NULL)$/.test(text)) return null
   if (/^(true|True|TRUE)$/.test(text)) return true
   if (/^(false|False|FALSE)$/.test(text)) return false
-  const readsYesAndNo = client < 28
+  const readsYesAndNo = dockerCliVersion < 28
   if (readsYesAndNo && /^(y|Y|yes|Yes|YES|on|On|ON)$/.test(text)) return true
   if (readsYesAndNo && /^(n|N|no|No|NO|off|Off|OFF)$/.test(text)) return false
   const [, sign, digits = ''] = /^([-+]?)([\d.][\w.+-]*)$/.exec(text) ?? []

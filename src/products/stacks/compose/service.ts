@@ -169,7 +169,7 @@ export const compareValues = <Value>(a: Value, b: Value): number => (a < b ? -1 
 
 /** Merges a later file's service into an earlier one's. Ports, volumes, secrets and configs are sorted even if only one has any. */
 export function mergeServices(base: Service, later: Service, client: number): Service {
-  const merged = mergeValues(base, later, client >= 23 ? ZERO_OVERRIDES : []) as Service
+  const merged = mergeLikeDockerCli(base, later, client >= 23 ? ZERO_OVERRIDES : []) as Service
   const mergeList = <Key extends 'ports' | 'volumes' | 'secrets' | 'configs'>(
     key: Key,
     keyOf: (item: Service[Key][number]) => unknown,
@@ -205,11 +205,13 @@ export function mergeServices(base: Service, later: Service, client: number): Se
 /** Keys at which a later file's 0 counts. Elsewhere 0, false and an empty text leave the earlier value. */
 const ZERO_OVERRIDES = ['replicas', 'parallelism', 'max_attempts', 'retries']
 
-function mergeValues(base: unknown, later: unknown, keysWhereZeroCounts: readonly string[]): unknown {
-  if (isList(later)) return later.length === 0 ? base : [...(isList(base) ? base : []), ...later]
-  if (base === undefined || base === null) return later
-  if (!isObject(base) || !isObject(later)) return later || base
+function mergeLikeDockerCli(base: unknown, override: unknown, keysAllowingZero: readonly string[]): unknown {
+  if (isList(override)) return override.length === 0 ? base : [...(isList(base) ? base : []), ...override]
+  if (base === undefined || base === null) return override
+  const isOverrideZeroOrEmpty = !override
+  if (isOverrideZeroOrEmpty) return base
+  if (!isObject(base) || !isObject(override)) return override
   const mergeMember = (value: unknown, key: string): unknown =>
-    keysWhereZeroCounts.includes(key) ? value : mergeValues(getOwn(base, key), value, keysWhereZeroCounts)
-  return { ...base, ...mapValues(later, mergeMember) }
+    keysAllowingZero.includes(key) ? value : mergeLikeDockerCli(getOwn(base, key), value, keysAllowingZero)
+  return { ...base, ...mapValues(override, mergeMember) }
 }

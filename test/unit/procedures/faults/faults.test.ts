@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
 import { compilePlan } from '../../../../src/compile/compile.ts'
 import {
-  keepAbandonedHostsOff,
-  listAbandonedHosts,
+  keepFailedOldMembersStopped,
+  listHostsLeftOutOfRebuiltCluster,
 } from '../../../../src/procedures/faults/abandonedHosts.ts'
 import { buildFaultSteps } from '../../../../src/procedures/faults/faults.ts'
 import { findRecipeByName } from '../../../../src/procedures/recover/recipes.ts'
@@ -12,8 +12,8 @@ it('keeps the lost managers of a swarm without UCP off once the swarm is rebuilt
   const topology = example('swarm-ha')
   const products = findRecipeByName('swarm-quorum-loss')?.products(['m2', 'm3']) ?? []
   const plan = compilePlan(topology, '', products, new Map())
-  expect(listAbandonedHosts(plan, topology)).toEqual(['m2', 'm3'])
-  const { steps } = keepAbandonedHostsOff(plan, topology, [{ fault: 'off', host: 'm2' }])
+  expect(listHostsLeftOutOfRebuiltCluster(plan, topology)).toEqual(['m2', 'm3'])
+  const { steps } = keepFailedOldMembersStopped(plan, topology, [{ fault: 'off', host: 'm2' }])
   expect(JSON.stringify(steps.find(({ kind }) => kind === 'docker.refound'))).toContain(
     'runbook-drill-give-up',
   )

@@ -40,7 +40,10 @@ it.each([
 })
 
 it('a pause that a finished task has caused is no failure', () => {
-  expect(judge(createSpec('none'), [ENDED], PAUSED)).toMatchObject({ state: 'finished', isTroubled: false })
+  expect(judge(createSpec('none'), [ENDED], PAUSED)).toMatchObject({
+    state: 'finished',
+    mayNotRecoverAlone: false,
+  })
 })
 
 it("only the tasks of a job's last iteration count, on whichever node they ran", () => {
