@@ -131,6 +131,7 @@ export function buildReplicaMinVersionChecks(
   ]
 }
 
+/** Returns a check that `replica` sees a healthy DTR cluster, optionally with exactly the given members. */
 export function buildClusterHealthyCheck(
   dtrTopology: DtrTopology,
   replica: ReplicaSpec,

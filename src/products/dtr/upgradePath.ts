@@ -13,6 +13,7 @@ const INTERMEDIATE_RELEASES: { readonly [line: string]: string } = {
   '2.9': '2.9.30',
 }
 
+/** Returns the DTR versions that an upgrade must install in turn, including the target. */
 export function findDtrUpgradePath(from: string, to: string, newest?: string): UpgradePath {
   return findUpgradePath({ lines: MINOR_VERSIONS, stations: INTERMEDIATE_RELEASES }, from, to, newest)
 }

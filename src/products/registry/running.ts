@@ -46,6 +46,7 @@ export const runningFact: Fact<RunningSettings> = {
   },
 }
 
+/** Returns each form in which a host may store the registry's secret. */
 function renderGrepPatternsToFindHttpSecret(secret: Value): Value {
   const quotedOnce = { json: secret }
   const quotedForYamlThenSystemd = { json: quotedOnce }

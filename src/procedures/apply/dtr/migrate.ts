@@ -172,7 +172,10 @@ function buildImagesStillIntactCheck(context: DtrContext, maySampleOtherImagesBy
   return { ...query, is: { images: Object.fromEntries(completeImages) } }
 }
 
-/** Builds one step per DTR replica to change the NFS mount options, because DTR cannot change them for all replicas at once. */
+/**
+ * Builds one step per DTR replica to change the NFS mount options, because DTR cannot change them for all replicas at once.
+ * Builds none for a version in which the change would erase every tag.
+ */
 export function planRemounts(context: DtrContext): readonly Step[] {
   const { storage } = context.topology
   if (storage.kind !== 'nfs' || !canMigrateStorage(context.dtr.version, storage)) return []
