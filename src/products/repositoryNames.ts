@@ -129,7 +129,8 @@ export function isDigestExcludedFromCopy(
   digest: string,
   selection: Selection,
 ): boolean {
-  return [digest, '*'].some(reference =>
+  const allTags = '*'
+  return [digest, allTags].some(reference =>
     matchesAny(selection.except, formatOldTagName(names, reference, selection)),
   )
 }
@@ -158,18 +159,26 @@ export function pairRepositories(
 
 /** Lists patterns of old names, such as 'team/*', for whatever the selection may include of one namespace in the source. */
 export function listOldNamePatternsToCopy(namespace: string, selection: Selection): readonly string[] {
-  const { map: renameRules = [], only = ['*'], except, reverse } = selection
-  const wholeNamespace = `${namespace}/*`
-  const partsWithOwnRule = renameRules
-    .map(rule => parseRenameRule(rule, reverse).source)
-    .filter(source => mayOverlap(source, wholeNamespace) && !matchesAny([source], wholeNamespace))
-  return [wholeNamespace, ...partsWithOwnRule].flatMap(source => {
+  return splitNamespaceByRenameRules(namespace, selection).flatMap(source => {
     const target = renameRepository(source, selection)
-    if (target === undefined) return []
-    const patternInOldRegistry = formatOldName({ source, target }, selection)
-    const isIncluded = only.some(wanted => mayOverlap(stripDigest(wanted), patternInOldRegistry))
-    return isIncluded && !matchesAny(except, patternInOldRegistry) ? [patternInOldRegistry] : []
+    const isSkippedByRenameRules = target === undefined
+    if (isSkippedByRenameRules) return []
+    const pattern = formatOldName({ source, target }, selection)
+    return mayPassOnlyAndExceptFlags(pattern, selection) ? [pattern] : []
   })
+}
+
+function splitNamespaceByRenameRules(namespace: string, selection: Selection): readonly string[] {
+  const { map: renameRules = [], reverse: isCopyingBack } = selection
+  const wholeNamespace = `${namespace}/*`
+  const renamesOnlySomeOfNamespace = (pattern: string): boolean =>
+    mayOverlap(pattern, wholeNamespace) && !matchesAny([pattern], wholeNamespace)
+  const sourcePatterns = renameRules.map(rule => parseRenameRule(rule, isCopyingBack).source)
+  return [wholeNamespace, ...sourcePatterns.filter(renamesOnlySomeOfNamespace)]
+}
+
+function mayPassOnlyAndExceptFlags(pattern: string, { only = ['*'], except }: Selection): boolean {
+  return only.some(wanted => mayOverlap(stripDigest(wanted), pattern)) && !matchesAny(except, pattern)
 }
 
 /** False if no name can match both patterns, judged by their text before the first wildcard. */

@@ -38,9 +38,8 @@ export function buildBackInLoadBalancerChecks(
   host: HostName,
   products: readonly BalancedProduct[],
 ): readonly Check[] {
-  const drainedProducts = products.filter(
-    product => putBackIntoBalancers(topology, facts, host, [product]).length > 0,
-  )
+  const listUndrainOps = (product: BalancedProduct) => putBackIntoBalancers(topology, facts, host, [product])
+  const drainedProducts = products.filter(product => listUndrainOps(product).length > 0)
   if (drainedProducts.length === 0) return []
   return [
     ...buildInServiceChecks(topology, facts, host, drainedProducts),

@@ -91,13 +91,16 @@ export function buildClientPullQuery(
   return factQuery(clientPullFact, clientHost, { ...imageArgs, port, actions })
 }
 
-/** Returns what the test client got. Without a licence, no step has set its host up, so a failure of that host is no result. */
+/** Without a licence, the acceptance test is not planned, and so no step has set its host up. */
+const isTestClientSetUp = (topology: Topology, facts: Facts): boolean =>
+  hasOrWillGetLicense({ topology, facts })
+
 export function getClientPullTestResult(topology: Topology, facts: Facts): PullResult | undefined {
   const query = buildClientPullQuery(topology, facts)
   const result = (query && lookUpAnswer(query, facts)) ?? undefined
-  const isFaultOfClientHost = result?.isLocal
-  const isDueToSkippedClientSetup = isFaultOfClientHost && !hasOrWillGetLicense({ topology, facts })
-  return isDueToSkippedClientSetup ? undefined : result
+  const isDnsOrTrustErrorOnClient = result?.isLocal
+  const saysNothingAboutRegistry = isDnsOrTrustErrorOnClient && !isTestClientSetUp(topology, facts)
+  return saysNothingAboutRegistry ? undefined : result
 }
 
 /** Returns why a client's pull fails; undefined if the pull works or was not tried. */

@@ -30,13 +30,16 @@ export function sharedAddressStatus(spec: SharedAddressSpec, facts: Facts): Stat
 }
 
 /** Reports a shared address that has left the playbook, but not the balancers. Clients may still use it. */
-export function leftoverAddressStatus({ hosts }: ManagedSpec, facts: Facts): readonly StatusRow[] {
-  const configs = hosts.flatMap(host => {
-    const config = lookUpAnswer(keepalivedQuery(host), facts)
-    return config?.ours ? { ...config, host } : []
+export function buildRowsForSharedIpRemovedFromPlaybook(
+  { hosts }: ManagedSpec,
+  facts: Facts,
+): readonly StatusRow[] {
+  const keepalivedSetups = hosts.flatMap(host => {
+    const { ours: isSetUpByRunbook, holds: hasIpNow, ip } = lookUpAnswer(keepalivedQuery(host), facts) ?? {}
+    return isSetUpByRunbook ? { host, ip, hasIpNow } : []
   })
-  const holder = configs.find(({ holds }) => holds)
-  const { ip } = holder ?? configs[0] ?? {}
+  const holder = keepalivedSetups.find(({ hasIpNow }) => hasIpNow)
+  const { ip } = holder ?? keepalivedSetups[0] ?? {}
   if (ip === undefined) return []
   const detail = `${holder?.host ?? 'no balancer'} has it; it has left the playbook, and apply --prune removes it`
   return [{ item: `load balancer: ${ip}`, state: holder ? 'ok' : 'degraded', detail }]

@@ -91,7 +91,8 @@ export function takeOutOfBalancers(
   const { runtime } = balancerPrograms[spec.kind]
   return spec.hosts.flatMap((balancerHost): readonly Op[] => {
     if (!runtime)
-      return isHostExpectedInBalancerPools(topology, spec, facts, balancerHost, host, products)
+      return isBalancerRunning(spec, balancerHost, facts) &&
+        mayHostBeInBalancerPools(topology, host, products)
         ? activateConfigOps(renderBalancerConfig(topology, spec, [host]), balancerHost)
         : []
     const servers = listPoolEntriesOfHost(runtime, facts, balancerHost, host, products)
@@ -119,7 +120,8 @@ export function putBackIntoBalancers(
   const { runtime } = balancerPrograms[spec.kind]
   return spec.hosts.flatMap((balancerHost): readonly Op[] => {
     if (!runtime)
-      return isHostExpectedInBalancerPools(topology, spec, facts, balancerHost, host, products)
+      return isBalancerRunning(spec, balancerHost, facts) &&
+        mayHostBeInBalancerPools(topology, host, products)
         ? activateConfigOps(renderBalancerConfig(topology, spec), balancerHost)
         : []
     const servers = listPoolEntriesOfHost(runtime, facts, balancerHost, host, products)
@@ -206,17 +208,19 @@ function listPoolEntriesOfHost(
 }
 
 /** NGINX does not report its servers, so guess from the playbook whether it sends clients to this host. */
-function isHostExpectedInBalancerPools(
+function mayHostBeInBalancerPools(
   topology: Topology,
-  spec: ManagedSpec,
-  facts: Facts,
-  balancerHost: HostName,
   host: HostName,
   products: readonly PoolProduct[],
 ): boolean {
-  if (!lookUpAnswer(balancerQuery(spec.kind, balancerHost), facts)) return false
-  if (products.every(product => product === 'dtr')) return topology.loadBalancer?.dtr !== undefined
+  const mayBeReplicaRemovedFromPlaybook = products.every(product => product === 'dtr')
+  const isDtrLoadBalanced = topology.loadBalancer?.dtr !== undefined
+  if (mayBeReplicaRemovedFromPlaybook) return isDtrLoadBalanced
   return listPoolsOfHost(topology, host).some(pool => products.includes(pool.product))
+}
+
+function isBalancerRunning({ kind }: ManagedSpec, balancerHost: HostName, facts: Facts): boolean {
+  return !!lookUpAnswer(balancerQuery(kind, balancerHost), facts)
 }
 
 function listExternalBalancerMemberships(
@@ -251,7 +255,7 @@ export function buildReloadAndEnableOps(topology: Topology, facts: Facts, host: 
   if (spec.kind === 'external') return enableHostOps(topology, host)
   const { runtime } = balancerPrograms[spec.kind]
   return spec.hosts.flatMap((balancerHost): readonly Op[] => {
-    if (!lookUpAnswer(balancerQuery(spec.kind, balancerHost), facts)) return []
+    if (!isBalancerRunning(spec, balancerHost, facts)) return []
     const reload = activateConfigOps(renderBalancerConfig(topology, spec), balancerHost)
     if (!runtime) return reload
     const hostPools = listPoolsOfHost(topology, host)
@@ -268,7 +272,7 @@ export function buildBalancerConfigChecksForDtr(topology: Topology, facts: Facts
   const spec = findManagedBalancer(topology)
   if (!spec?.dtr) return []
   return spec.hosts
-    .filter(balancerHost => lookUpAnswer(balancerQuery(spec.kind, balancerHost), facts))
+    .filter(balancerHost => isBalancerRunning(spec, balancerHost, facts))
     .flatMap(balancerHost => configLoadedChecks(balancerHost, renderBalancerConfig(topology, spec)))
 }
 

@@ -16,7 +16,7 @@ const externalMembersFact: Fact<{ readonly [host: HostName]: true }> = {
   scope: 'cluster',
   probe: args => {
     const { argv, product } = args as { readonly argv: readonly string[]; readonly product: string }
-    return { argv: wrapCommandWithBalancerLabels('list', product, '', argv) }
+    return { argv: labelUserCommandForExternalBalancer('list', product, '', argv) }
   },
   parse: exit => {
     if (exit.code !== 0) return undefined
@@ -120,15 +120,15 @@ export function serversInStateCheck(
   return { ...factQuery(runtime.fact, balancer), is: { servers } }
 }
 
-/** Wraps a command from the playbook with a label that identifies it in plans and simulations. The command runs unchanged. */
-function wrapCommandWithBalancerLabels(
+function labelUserCommandForExternalBalancer(
   verb: 'add' | 'remove' | 'list',
   product: string,
   member: string,
-  argv: readonly string[],
+  userCommand: readonly string[],
 ): readonly string[] {
-  const skipLabelsAndRun = 'shift 2; exec "$@"'
-  return ['sh', '-c', skipLabelsAndRun, `runbook-balancer-${verb}`, product, member, ...argv]
+  const labelsForPlanAndSimulator = [`runbook-balancer-${verb}`, product, member]
+  const runUserCommandUnchanged = 'shift 2; exec "$@"'
+  return ['sh', '-c', runUserCommandUnchanged, ...labelsForPlanAndSimulator, ...userCommand]
 }
 
 /** Extracts the user's own add or remove command from the wrapper that runbook put around it. Undefined for any other command. */
@@ -156,7 +156,7 @@ export function buildAddOrRemoveServerOp(
   server: Pick<Server, 'host' | 'address' | 'port'>,
 ): Op {
   const command = fillPlaceholders(spec[verb], { product, ...server })
-  return execOp(wrapCommandWithBalancerLabels(verb, product, server.host, command), 120)
+  return execOp(labelUserCommandForExternalBalancer(verb, product, server.host, command), 120)
 }
 
 export function externalMembersQuery({ host, list }: ExternalSpec, product: string) {

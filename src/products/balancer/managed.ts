@@ -38,7 +38,7 @@ export function planManagedBalancer(context: Context, spec: ManagedSpec): readon
   return addSharedAddressSteps(context, spec, steps)
 }
 
-export function listStoppedBalancerQueries({ loadBalancer: spec }: Topology): readonly FactRef[] {
+export function listQueriesToFindStoppedBalancers({ loadBalancer: spec }: Topology): readonly FactRef[] {
   if (!spec || spec.kind === 'external') return []
   return spec.hosts.flatMap(host => [
     ...programNames.map(name => balancerQuery(name, host)),
@@ -175,10 +175,10 @@ function undrainBeforeFormerServersLeaveOps(
   const poolsAboutToLoseAllServers = listPools(topology).filter(
     pool => listFormerServersServingAlone(topology, facts, pool).length > 0,
   )
-  const drainedSuccessors = poolsAboutToLoseAllServers.flatMap(({ name, servers }) =>
+  const drainedReplacementServers = poolsAboutToLoseAllServers.flatMap(({ name, servers }) =>
     servers.filter(({ host }) => states?.[name]?.[host] === 'drain').map(({ host }) => `${name}/${host}`),
   )
-  return drainedSuccessors.length > 0 ? [runtime.setState('ready', drainedSuccessors)] : []
+  return drainedReplacementServers.length > 0 ? [runtime.setState('ready', drainedReplacementServers)] : []
 }
 
 function listBackendHostsNotUp(

@@ -1,7 +1,7 @@
 import type { StatusRow } from '../../compile/product.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { leftoverAddressStatus, sharedAddressStatus } from './addressStatus.ts'
+import { buildRowsForSharedIpRemovedFromPlaybook, sharedAddressStatus } from './addressStatus.ts'
 import { hasSharedAddress } from './addressSteps.ts'
 import { balancerQuery, externalMembersQuery, readServerStates } from './facts.ts'
 import { isMainPool, listPools } from './pools.ts'
@@ -24,7 +24,7 @@ export function balancerStatus(topology: Topology, facts: Facts): readonly Statu
   }
   const address = hasSharedAddress(spec)
     ? [sharedAddressStatus(spec, facts)]
-    : leftoverAddressStatus(spec, facts)
+    : buildRowsForSharedIpRemovedFromPlaybook(spec, facts)
   const rows = spec.hosts.flatMap((host): readonly StatusRow[] => {
     const loadedConfig = lookUpAnswer(balancerQuery(spec.kind, host), facts)
     const row = { item: `load balancer: ${spec.kind}`, host }

@@ -42,12 +42,18 @@ export function loginAddressQuery(dtrTopology: DtrTopology, replica: ReplicaSpec
   return factQuery(loginAddressFact, replica.host, { ...adminQueryArgs(dtrTopology, replica), wanted })
 }
 
+export function buildLoginsUseUcpBalancerCheck(dtrTopology: DtrTopology, replica: ReplicaSpec): Check {
+  const isAtBalancer = { elsewhere: false }
+  return { ...loginAddressQuery(dtrTopology, replica), is: isAtBalancer }
+}
+
 /** Returns what a `reconfigure` through one manager leaves behind: DTR keeps the address that its installer was given. */
-export function forecastLoginsBypassingUcpBalancer(dtrTopology: DtrTopology): readonly Check[] {
-  if (getUcpBalancerAddress(dtrTopology.topology) === undefined) return []
-  const notAtBalancer = { elsewhere: true }
-  const { replicas } = dtrTopology.dtr
-  return replicas.map(replica => ({ ...loginAddressQuery(dtrTopology, replica), is: notAtBalancer }))
+export function listSideEffectsOfReconfigureOnLogins(dtrTopology: DtrTopology): readonly Check[] {
+  const hasUcpBalancer = getUcpBalancerAddress(dtrTopology.topology) !== undefined
+  if (!hasUcpBalancer) return []
+  const resetFromBalancerToOneManager = { elsewhere: true }
+  const loginAddresses = dtrTopology.dtr.replicas.map(replica => loginAddressQuery(dtrTopology, replica))
+  return loginAddresses.map(loginAddress => ({ ...loginAddress, is: resetFromBalancerToOneManager }))
 }
 
 export interface LoginAddress {
@@ -61,17 +67,22 @@ export function readUcpAddressUsedForDtrLogins(
   dtrTopology: DtrTopology,
   facts: Facts,
 ): LoginAddress | null | undefined {
-  const { topology, ucp, dtr } = dtrTopology
-  const answers = dtr.replicas.map(replica => lookUpAnswer(loginAddressQuery(dtrTopology, replica), facts))
-  const workingAnswer = answers.find(answer => answer?.works === true)
-  if (!workingAnswer) return undefined
-  const { at: reportedAddress } = workingAnswer
-  if (reportedAddress === null) return null
-  const hasReportedAddress = (host: string): boolean =>
-    [new URL(buildManagerUrl(topology, ucp, host)).host, host].includes(reportedAddress)
-  const mayBeFormerManager = reportedAddress !== getUcpBalancerAddress(topology)
-  const candidates = mayBeFormerManager ? Object.keys(topology.hosts) : ucp.managers
-  return { at: reportedAddress, manager: candidates.find(hasReportedAddress) }
+  const answerOfWorkingReplica = dtrTopology.dtr.replicas
+    .map(replica => lookUpAnswer(loginAddressQuery(dtrTopology, replica), facts))
+    .find(answer => answer?.works === true)
+  if (!answerOfWorkingReplica) return undefined
+  const address = answerOfWorkingReplica.at
+  const doesDtrHideAddress = address === null
+  if (doesDtrHideAddress) return null
+  return { at: address, manager: findManagerAtAddress(dtrTopology, address) }
+}
+
+function findManagerAtAddress({ topology, ucp }: DtrTopology, address: string): HostName | undefined {
+  const hasAddress = (host: HostName): boolean =>
+    [new URL(buildManagerUrl(topology, ucp, host)).host, host].includes(address)
+  const isMeantAsBalancerAddress = address === getUcpBalancerAddress(topology)
+  const hostsIncludingDemotedManagers = Object.keys(topology.hosts)
+  return (isMeantAsBalancerAddress ? ucp.managers : hostsIncludingDemotedManagers).find(hasAddress)
 }
 
 export function findBalancerAddressUsedForLogins(dtrTopology: DtrTopology, facts: Facts): string | undefined {
@@ -130,12 +141,12 @@ function isCustomCa(pem: string): boolean {
 /**
  * Tells how the plan endangers the balanced address at which DTR checks logins now:
  * - closes: the balancer will stop listening on that port, a replica cannot use the address, or managers with different CAs answer there
- * - renamed: only the name changes, and a new certificate may lack the old one
+ * - stays-open-under-new-name: a new certificate may lack the old name
  */
 export function findDangerToLoginAddress(
   dtrTopology: DtrTopology,
   facts: Facts,
-): 'closes' | 'renamed' | undefined {
+): 'closes' | 'stays-open-under-new-name' | undefined {
   const { topology, dtr } = dtrTopology
   const addressInUse = findBalancerAddressUsedForLogins(dtrTopology, facts)
   if (addressInUse === undefined) return undefined
@@ -148,5 +159,5 @@ export function findDangerToLoginAddress(
   }
   if (listServersInBalancers(topology, facts, 'ucp_https').length === 0) return undefined
   const port = Number(/:(\d+)$/.exec(addressInUse)?.[1] ?? 443)
-  return port === topology.loadBalancer?.ucp?.port ? 'renamed' : 'closes'
+  return port === topology.loadBalancer?.ucp?.port ? 'stays-open-under-new-name' : 'closes'
 }

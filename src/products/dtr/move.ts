@@ -31,7 +31,7 @@ export function queryMovedImages(dtrTopology: DtrTopology, replica: ReplicaSpec,
 
 export const awaitRefusalScript = embedScript('products/dtr/awaitRefusal.sh')
 
-export function buildAwaitRefusalCommand(dtrTopology: DtrTopology, replica: ReplicaSpec): Command {
+export function buildAwaitPushRefusalCommand(dtrTopology: DtrTopology, replica: ReplicaSpec): Command {
   const { host } = new URL(dtrTopology.dtr.externalUrl)
   return {
     argv: ['sh', '-c', awaitRefusalScript, 'runbook-dtr-refusing', host, String(replica.httpsPort)],

@@ -72,17 +72,21 @@ export function findStorageArgs({ backup, registry, dtr, storage }: Topology) {
   return backup?.restic && registry && !dtr && folder ? { folder, uid: String(registry.uid) } : undefined
 }
 
-export function buildInventoryCommand(args: Json | undefined, extent: string, outputFile?: string): Command {
+export function buildInventoryCommand(
+  args: Json | undefined,
+  whichTags: 'all' | 'sample' | 'page',
+  outputFile?: string,
+): Command {
   const getArg = (name: string): string => stringOrEmpty(getProperty(args, name))
   const registryAccess = ['catalog', 'url', 'name', 'realm', 'service'].map(getArg)
-  const [onlyRepository, previousPageEnd] = [getArg('repository'), getArg('after')]
-  const tagsToList = onlyRepository ? ['repository', onlyRepository] : [extent, previousPageEnd]
-  const layerStorage = getArg('folder') ? [getArg('folder'), getArg('uid')] : []
-  const hasOptionalArgs = outputFile !== undefined || layerStorage.length > 0
-  const optionalArgs = hasOptionalArgs ? [outputFile ?? '', ...layerStorage] : []
-  const scriptArgs = [...registryAccess, ...tagsToList, ...optionalArgs]
-  const command = scriptCommand(inventoryScript, 'runbook-inventory', scriptArgs)
-  return { ...command, stdin: buildCurlLoginFromArgs(args) }
+  const listingMode = getArg('repository') ? 'repository' : whichTags
+  const repositoryOrPageCursor = getArg('repository') || getArg('after')
+  const layerFolderAndOwner = getArg('folder') ? [getArg('folder'), getArg('uid')] : []
+  const hasOptionalArgs = outputFile !== undefined || layerFolderAndOwner.length > 0
+  const optionalArgs = hasOptionalArgs ? [outputFile ?? '', ...layerFolderAndOwner] : []
+  const scriptArgs = [...registryAccess, listingMode, repositoryOrPageCursor, ...optionalArgs]
+  const listAndVerifyTags = scriptCommand(inventoryScript, 'runbook-inventory', scriptArgs)
+  return { ...listAndVerifyTags, stdin: buildCurlLoginFromArgs(args) }
 }
 
 const sampleFact: Fact<Inventory | InventoryFailure> = {
@@ -132,5 +136,6 @@ export function findImageSample(topology: Topology, facts: Facts): Inventory | I
 export function listSampleQueriesOfAllHosts(
   topology: Topology,
 ): readonly TypedQuery<Inventory | InventoryFailure>[] {
-  return listRegistryAccesses(topology, new Map()).map(({ host, args }) => factQuery(sampleFact, host, args))
+  const noFactsYet: Facts = new Map()
+  return listRegistryAccesses(topology, noFactsYet).map(({ host, args }) => factQuery(sampleFact, host, args))
 }

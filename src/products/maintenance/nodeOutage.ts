@@ -6,7 +6,7 @@ import { isProgramMissing } from '../../os/text.ts'
 import { groupByKey } from '../../plan/collections.ts'
 import type { Exit } from '../../plan/exit.ts'
 import { type Fact, factQuery } from '../../plan/fact.ts'
-import type { HostName, Json, Op, Value } from '../../plan/step.ts'
+import type { FactRef, HostName, Json, Op, Value } from '../../plan/step.ts'
 import { filterParameter } from '../docker/engineApi.ts'
 import { countUnplacedTasks, listFittingNodes, type PlacementNode } from '../stacks/compose/placement.ts'
 import { compareValues } from '../stacks/compose/service.ts'
@@ -26,19 +26,22 @@ api http://localhost/services 'http://localhost/tasks?${filterParameter({ 'desir
   printf %s "$NODE_TASKS"`
 
 /** Begins each temporary constraint. A swarm ignores the case of keys, so this differs from a pin and from the user's own. */
-const TEMPORARY = 'NODE.hostname'
+const TEMPORARY_HOSTNAME_KEY = 'NODE.hostname'
 
-const keepOff = (node: HostName): string => `${TEMPORARY}!=${node}`
-const keepOn = (node: HostName): string => `${TEMPORARY}==${node}`
+const keepOff = (node: HostName): string => `${TEMPORARY_HOSTNAME_KEY}!=${node}`
+const keepOn = (node: HostName): string => `${TEMPORARY_HOSTNAME_KEY}==${node}`
 
 const listConstraints = ({ TaskTemplate }: ServiceSpec) => TaskTemplate.Placement?.Constraints ?? []
 
 export function listTemporaryConstraints(spec: ServiceSpec): readonly string[] {
-  return listConstraints(spec).filter(constraint => constraint.startsWith(TEMPORARY))
+  return listConstraints(spec).filter(constraint => constraint.startsWith(TEMPORARY_HOSTNAME_KEY))
 }
 
 function withTemporaryConstraints(spec: ServiceSpec, temporary: readonly string[]): ServiceSpec {
-  const Constraints = [...listConstraints(spec).filter(one => !one.startsWith(TEMPORARY)), ...temporary]
+  const Constraints = [
+    ...listConstraints(spec).filter(one => !one.startsWith(TEMPORARY_HOSTNAME_KEY)),
+    ...temporary,
+  ]
   return applyPatch(spec, { TaskTemplate: { Placement: { Constraints } } })
 }
 
@@ -104,13 +107,15 @@ docker ps --filter label=com.docker.swarm.task.id --format '{{.Label "com.docker
   parse: exit => (exit.code === 0 || isProgramMissing(exit, 'docker') ? { lines: exit.stdout } : undefined),
 }
 
+const readLinesAtRunTime = (query: FactRef): Value => ({ fact: query, pick: 'lines' })
+
 /** For some seconds after a reboot, the managers still list the node's old tasks as running. So the node is asked too. */
 function buildListServicesAndTasksCommand(args: Json | undefined) {
-  const { node: restartingNode } = (args ?? {}) as Partial<OutageArgs>
-  const tasksAsNodeSeesThem =
-    restartingNode === undefined ? '' : { fact: factQuery(nodeTasksFact, restartingNode), pick: 'lines' }
-  const askManagerCommand = scriptCommand(SWARM_SCRIPT, 'runbook-swarm-services', [])
-  return { ...askManagerCommand, env: { NODE_TASKS: tasksAsNodeSeesThem } }
+  const { node: rebootingNode } = (args ?? {}) as Partial<OutageArgs>
+  const askManagerWhoMayListDeadTasks = scriptCommand(SWARM_SCRIPT, 'runbook-swarm-services', [])
+  const tasksReallyRunningOnNode =
+    rebootingNode === undefined ? '' : readLinesAtRunTime(factQuery(nodeTasksFact, rebootingNode))
+  return { ...askManagerWhoMayListDeadTasks, env: { NODE_TASKS: tasksReallyRunningOnNode } }
 }
 
 /** Judges every service but the jobs. */
@@ -242,24 +247,40 @@ function chooseConstraintsForNodeOutage(
   return nodesWithoutData.map(({ hostname }) => keepOff(hostname))
 }
 
-const requestConstraints = ({ live }: JudgedService, constraints: readonly string[]): string =>
+const requestTemporaryConstraints = ({ live }: JudgedService, constraints: readonly string[]): string =>
   requestSpec(live, withTemporaryConstraints(live.Spec, constraints))
 
-/** The requests for one service of the playbook's stacks. */
+const requestDropOfTemporaryConstraints = (service: JudgedService): string =>
+  requestTemporaryConstraints(service, [])
+
+function requestConstraintsBeforeOutage(service: JudgedService, swarm: Swarm, node: HostName) {
+  // Any update would set a paused one going.
+  if (!service.hosts.includes(node) || service.isPaused) return []
+  const constraints = chooseConstraintsForNodeOutage(service, swarm, node)
+  return constraints.length === 0 ? [] : [requestTemporaryConstraints(service, constraints)]
+}
+
+function requestCancelOfStuckTaskMove(service: JudgedService) {
+  const printWarning = `say No other node has started ${service.workload.name}, so its tasks go down with this one`
+  return isStuck(service) ? [requestDropOfTemporaryConstraints(service), printWarning] : []
+}
+
+function requestRestartOfAbandonedTasks({ wasHealthy, hasAbandonedSlots, live }: JudgedService) {
+  if (!wasHealthy || !hasAbandonedSlots) return []
+  const updateThatMakesSwarmRetry = requestSpec(live, live.Spec)
+  return [updateThatMakesSwarmRetry]
+}
+
+function requestCleanupAfterOutage(service: JudgedService) {
+  return canDropConstraints(service) ? [requestDropOfTemporaryConstraints(service)] : []
+}
+
+/** The requests for one service of the playbook's stacks. Plans store the keys. */
 const REQUESTS_BY_CHANGE = {
-  /** Any update would set a paused one going. */
-  vacate(service: JudgedService, swarm: Swarm, node: HostName) {
-    if (!service.hosts.includes(node) || service.isPaused) return []
-    const constraints = chooseConstraintsForNodeOutage(service, swarm, node)
-    return constraints.length === 0 ? [] : [requestConstraints(service, constraints)]
-  },
-  unstick(service: JudgedService) {
-    const warning = `say No other node has started ${service.workload.name}, so its tasks go down with this one`
-    return isStuck(service) ? [requestConstraints(service, []), warning] : []
-  },
-  revive: (service: JudgedService) =>
-    service.wasHealthy && service.hasAbandonedSlots ? [requestSpec(service.live, service.live.Spec)] : [],
-  free: (service: JudgedService) => (canDropConstraints(service) ? [requestConstraints(service, [])] : []),
+  vacate: requestConstraintsBeforeOutage,
+  unstick: requestCancelOfStuckTaskMove,
+  revive: requestRestartOfAbandonedTasks,
+  free: requestCleanupAfterOutage,
 }
 
 export type OutageChange = keyof typeof REQUESTS_BY_CHANGE
@@ -285,12 +306,12 @@ export const outageRequestsFact: Fact<{ readonly lines: string }> = {
   },
 }
 
-function queryLinesAtRunTime(change: OutageChange | 'note', manager: HostName, args: OutageArgs): Value {
-  return { fact: factQuery(outageRequestsFact, manager, { ...args, change }), pick: 'lines' }
+function askManagerAtRunTime(change: OutageChange | 'note', manager: HostName, args: OutageArgs): Value {
+  return readLinesAtRunTime(factQuery(outageRequestsFact, manager, { ...args, change }))
 }
 
 export function updateServicesForNodeOutageOp(change: OutageChange, manager: HostName, args: OutageArgs): Op {
-  const serviceUpdates = queryLinesAtRunTime(change, manager, args)
+  const serviceUpdates = askManagerAtRunTime(change, manager, args)
   const restartFailedTasksOp = stackScriptOp(reviveScript, 'revive', [], { stdin: serviceUpdates })
   const updateConstraintsOp = stackScriptOp(sendScript, 'pin', [], { stdin: serviceUpdates })
   const retryOnVersionConflict = { outdatedCode: OUTDATED_CODE }
@@ -300,7 +321,7 @@ export function updateServicesForNodeOutageOp(change: OutageChange, manager: Hos
 
 /** Builds the op that notes on the node which services are broken by now, for example by an earlier step. */
 export function recordAlreadyBrokenServicesOp(manager: HostName, args: OutageArgs): Op {
-  const servicesBrokenBeforeOutage = queryLinesAtRunTime('note', manager, args)
+  const servicesBrokenBeforeOutage = askManagerAtRunTime('note', manager, args)
   const saveListOnNode = scriptCommand(SAVE_BROKEN_SERVICES_SCRIPT, 'runbook-swarm-note-broken', [])
   return { exec: { ...saveListOnNode, stdin: servicesBrokenBeforeOutage }, timeoutSeconds: 60 }
 }

@@ -7,7 +7,7 @@ import type { HostName } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { isWildcardBind } from '../balancer/bindAddress.ts'
 import { balancerQuery } from '../balancer/facts.ts'
-import { formatEndpoint, findManagedBalancer } from '../balancer/pools.ts'
+import { formatEndpoint, findManagedBalancer, type ManagedSpec } from '../balancer/pools.ts'
 import {
   registryMemberQuery,
   getUrlScheme,
@@ -134,17 +134,28 @@ export function listPushPullTestQueries(
 function listRegistryPingsWithoutLogin(topology: Topology, spec: RegistrySpec, facts: Facts) {
   const balancers = findManagedBalancer(topology)
   if (!balancers?.registry) return []
-  const isUninstalled = (host: HostName) => lookUpAnswer(registryMemberQuery(spec, host), facts) === null
-  if (spec.hosts.every(isUninstalled)) return []
-  const balancerStateOf = (host: HostName) => lookUpAnswer(balancerQuery(balancers.kind, host), facts)
-  const runningBalancer = balancers.hosts.find(balancerStateOf)
-  const stoppedBalancer = balancers.hosts.find(host => balancerStateOf(host) === null)
-  const reachableHost = runningBalancer ?? spec.hosts.find(isUninstalled) ?? stoppedBalancer
-  if (reachableHost === undefined) return []
+  const wipedMembers = spec.hosts.filter(
+    host => lookUpAnswer(registryMemberQuery(spec, host), facts) === null,
+  )
+  const mayMemberWithoutSshStillServe = wipedMembers.length < spec.hosts.length
+  if (!mayMemberWithoutSshStillServe) return []
+  const [clientHost] = listHostsWithSshBestClientFirst(balancers, wipedMembers, facts)
+  if (clientHost === undefined) return []
   const withoutPullOrPush = { manifest: '', config: '', push: 'no' }
   const args = { name: new URL(spec.externalUrl).host, ...withoutPullOrPush, anonymous: true }
-  const urls = listClientUrls(topology, spec, facts, reachableHost)
-  return urls.map(url => factQuery(clientFact, reachableHost, { url, ...args }))
+  const urls = listClientUrls(topology, spec, facts, clientHost)
+  return urls.map(url => factQuery(clientFact, clientHost, { url, ...args }))
+}
+
+function listHostsWithSshBestClientFirst(
+  balancers: ManagedSpec,
+  wipedMembers: readonly HostName[],
+  facts: Facts,
+): readonly HostName[] {
+  const getAnswerOverSsh = (host: HostName) => lookUpAnswer(balancerQuery(balancers.kind, host), facts)
+  const runningBalancers = balancers.hosts.filter(getAnswerOverSsh)
+  const stoppedBalancers = balancers.hosts.filter(host => getAnswerOverSsh(host) === null)
+  return [...runningBalancers, ...wipedMembers, ...stoppedBalancers]
 }
 
 export function buildPushPullStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {

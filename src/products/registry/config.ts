@@ -58,7 +58,8 @@ export function buildRegistryConfigFile(
   spec: RegistrySpec,
   isReadOnly = false,
 ): { readonly path: string; readonly mode: string; readonly content: Value } {
-  const mode = spec.image === undefined ? '0644' : '0600'
+  const holdsSecretsForContainer = spec.image !== undefined
+  const mode = holdsSecretsForContainer ? '0600' : '0644'
   return { path: registryPaths.config, mode, content: renderRegistryConfig(topology, spec, isReadOnly) }
 }
 
@@ -132,8 +133,14 @@ export function renderSecretsEnvFile({ storage }: Pick<Topology, 'storage'>, spe
       ([key, value]) => [`REGISTRY_STORAGE_${driver.name}_${key}`.toUpperCase(), value] as const,
     ),
   ]
-  const quoteTwice = (value: Secret): Value => ({ json: { json: value } })
-  return { join: variables.flatMap(([key, value]) => [`${key}=`, quoteTwice(value), '\n']) }
+  const quoteForRegistrysYamlParser = (value: Secret): Value => ({ json: value })
+  const quoteForSystemd = (value: Value): Value => ({ json: value })
+  const lines = variables.map(([key, value]) => [
+    `${key}=`,
+    quoteForSystemd(quoteForRegistrysYamlParser(value)),
+    '\n',
+  ])
+  return { join: lines.flat() }
 }
 
 /** Returns the host folder that holds the images, or undefined for an object store. */

@@ -43,8 +43,12 @@ export function buildRegistryReadyCheck(spec: RegistrySpec, host: HostName): Che
   }
 }
 
+export function unfinishedRestartMarkerQuery(host: HostName) {
+  return { fact: 'os.file', host, args: { path: registryPaths.unfinished } }
+}
+
 export function buildRestartFinishedCheck(host: HostName): Check {
-  return { fact: 'os.file', host, args: { path: registryPaths.unfinished }, is: null }
+  return { ...unfinishedRestartMarkerQuery(host), is: null }
 }
 
 /** Returns checks that one registry host matches the playbook. They ignore the load balancers and the other hosts. */

@@ -18,12 +18,19 @@ export function listOldMembersKnownOnlyToBalancers(
   spec: RegistrySpec,
   facts: Facts,
 ): readonly HostName[] {
-  const runningSettingsOf = (host: HostName) => lookUpAnswer(runningQuery(spec, host), facts)
-  const hasImagesInSharedFolder = ['nfs', 'path'].includes(topology.storage.kind) && !spec.mirrorOf
-  const canAskRunningMemberInstead = spec.hosts.some(runningSettingsOf)
-  if (!hasImagesInSharedFolder || canAskRunningMemberInstead) return []
-  const gaveNoAnswer = (host: HostName): boolean => runningSettingsOf(host) === undefined
-  return listServersInBalancers(topology, facts, 'registry').filter(gaveNoAnswer)
+  if (!mayNewMembersMountWrongStorage(topology, spec, facts)) return []
+  const membersInBalancerConfig = listServersInBalancers(topology, facts, 'registry')
+  const isUnreachableOrNotInPlaybook = (host: HostName): boolean =>
+    lookUpAnswer(runningQuery(spec, host), facts) === undefined
+  return membersInBalancerConfig.filter(isUnreachableOrNotInPlaybook)
+}
+
+function mayNewMembersMountWrongStorage({ storage }: Topology, spec: RegistrySpec, facts: Facts): boolean {
+  const keepsImagesOnSharedMount = ['nfs', 'path'].includes(storage.kind) && !spec.mirrorOf
+  const canRunningMemberConfirmStorage = spec.hosts.some(host =>
+    lookUpAnswer(runningQuery(spec, host), facts),
+  )
+  return keepsImagesOnSharedMount && !canRunningMemberConfirmStorage
 }
 
 function findOldMemberThatUsedThisStorage(

@@ -8,7 +8,12 @@ import { balancerPrograms } from '../balancer/programs.ts'
 import { type Endpoint, registryPools } from '../balancer/registryPools.ts'
 import { type BalancerOps, planDrainAroundRestart, NO_OPS, type PoolState } from '../balancer/rolling.ts'
 import { renderRegistryConfig } from './config.ts'
-import { buildMemberFileChecks, buildRestartFinishedCheck, buildRegistryHostChecks } from './desiredState.ts'
+import {
+  buildMemberFileChecks,
+  buildRestartFinishedCheck,
+  buildRegistryHostChecks,
+  unfinishedRestartMarkerQuery,
+} from './desiredState.ts'
 import { buildUsersMatchCheck, registryMemberQuery, getUrlScheme } from './facts.ts'
 import { findFormerRegistryHosts } from './formerMembers.ts'
 import { planNfsMount, findOutdatedNfsExport } from './mount.ts'
@@ -32,6 +37,11 @@ export interface MemberState {
   readonly oldStorage?: string
   readonly hasOldSecret: boolean
 }
+
+const isUpToDateAndServing = ({ state }: MemberState): boolean => state === 'done'
+const isOutOfService = ({ state }: MemberState): boolean => state === 'out'
+const hasOldSecretOnSameStorage = ({ hasOldSecret, oldStorage }: MemberState): boolean =>
+  hasOldSecret && oldStorage === undefined
 
 export function listRegistryHostsInRestartOrder(
   topology: Topology,
@@ -92,15 +102,20 @@ export function listMembersThatWouldBreakUploads(topology: Topology, facts: Fact
   const { registry: spec } = topology
   if (!spec) return []
   const members = listRegistryHostsInRestartOrder(topology, spec, facts)
-  const isUpdatedMemberServing = members.some(({ state }) => state === 'done')
-  const willStoppedMemberReturn = members.some(({ state }) => state === 'out')
-  const clashesWithPeers = (member: MemberState): boolean => {
-    const keepsItsPort = (member.oldEndpoint?.port ?? spec.port) === spec.port
-    if (isUpdatedMemberServing) return hasIncompatibleSettings(spec, member) && keepsItsPort
-    const differsOnlyInSecret = member.hasOldSecret && member.oldStorage === undefined && !member.oldEndpoint
-    return willStoppedMemberReturn && differsOnlyInSecret
-  }
-  return members.filter(clashesWithPeers).map(({ host }) => host)
+  return members.filter(member => mustRestartToShareUploads(spec, member, members)).map(({ host }) => host)
+}
+
+function mustRestartToShareUploads(
+  spec: RegistrySpec,
+  member: MemberState,
+  peers: readonly MemberState[],
+): boolean {
+  const canRestartWithoutPortChange = (member.oldEndpoint?.port ?? spec.port) === spec.port
+  if (peers.some(isUpToDateAndServing))
+    return hasIncompatibleSettings(spec, member) && canRestartWithoutPortChange
+  const willPeerReturnWithNewSecret = peers.some(isOutOfService)
+  const lacksOnlyNewSecret = hasOldSecretOnSameStorage(member) && !member.oldEndpoint
+  return willPeerReturnWithNewSecret && lacksOnlyNewSecret
 }
 
 /** True if a member's files or users differ from the playbook's. */
@@ -124,7 +139,7 @@ export function leavesOldSecretOnFormerMembers(
   facts: Facts,
   order: readonly MemberState[],
 ): boolean {
-  const changesSecret = order.some(member => member.hasOldSecret && member.oldStorage === undefined)
+  const changesSecret = order.some(hasOldSecretOnSameStorage)
   return changesSecret && findFormerRegistryHosts(topology, facts).length > 0
 }
 
@@ -132,10 +147,10 @@ export function leavesOldSecretOnFormerMembers(
 export function isRegistryRolloutUnfinished(topology: Topology, facts: Facts): boolean {
   const { registry: spec } = topology
   if (!spec) return false
-  const wasInterrupted = (host: HostName): boolean => !!lookUpAnswer(buildRestartFinishedCheck(host), facts)
-  const members = listRegistryHostsInRestartOrder(topology, spec, facts)
-  const outOfService = members.filter(({ state }) => state === 'out')
-  return outOfService.some(member => hasIncompatibleSettings(spec, member) || wasInterrupted(member.host))
+  const wasRestartInterrupted = ({ host }: MemberState): boolean =>
+    !!lookUpAnswer(unfinishedRestartMarkerQuery(host), facts)
+  const outOfService = listRegistryHostsInRestartOrder(topology, spec, facts).filter(isOutOfService)
+  return outOfService.some(member => hasIncompatibleSettings(spec, member) || wasRestartInterrupted(member))
 }
 
 /**
@@ -173,7 +188,7 @@ export function planBalancerOpsForMemberRestart(
     )
     const [pool] = registryPools(topology, endpoints)
     if (!pool) return undefined
-    const notYetAdded = waiting.filter(member => member.state === 'out' && isNew(member))
+    const notYetAdded = waiting.filter(member => isOutOfService(member) && isNew(member))
     const isSwitched = order.slice(0, count).some(({ state }) => drainsByConfig || state !== 'done')
     const drained = waiting.filter(
       member => hasIncompatibleSettings(spec, member) || (isChange && isOff(member)),
@@ -191,8 +206,9 @@ export function listFormerMembersServingAlone(topology: Topology, facts: Facts):
   const { registry } = topology
   const [pool] = registryPools(topology)
   if (!registry || !pool) return []
-  const notServing = registry.hosts.filter(host => lookUpAnswer(runningQuery(registry, host), facts) === null)
-  return listFormerServersServingAlone(topology, facts, pool, notServing)
+  const isStopped = (host: HostName): boolean => lookUpAnswer(runningQuery(registry, host), facts) === null
+  const playbookMembersUnableToTakeOver = registry.hosts.filter(isStopped)
+  return listFormerServersServingAlone(topology, facts, pool, playbookMembersUnableToTakeOver)
 }
 
 /** Returns checks that another registry host serves clients while `host` restarts. Empty if no other host can. */

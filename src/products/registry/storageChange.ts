@@ -54,5 +54,6 @@ export function buildNewStorageHasAllImagesCheck(
   host: HostName,
   hasSwitched: boolean,
 ): Check {
-  return { ...comparisonQuery(target, host), is: { missing: 0, ...(!hasSwitched && { moved: 0 }) } }
+  const noTagHasOtherDigest = { moved: 0 }
+  return { ...comparisonQuery(target, host), is: { missing: 0, ...(!hasSwitched && noTagHasOtherDigest) } }
 }

@@ -2,7 +2,7 @@ import { noMasking } from '../../os/text.ts'
 import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { Check, HostName, Json } from '../../plan/step.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
-import type { Topology } from '../../playbook/topology.ts'
+import type { StorageSpec, Topology } from '../../playbook/topology.ts'
 import { parseOtherClusters, parseMarkerFileListing, markerText } from './markers.ts'
 import { nfsRemainsScript } from './scripts.ts'
 import {
@@ -11,7 +11,6 @@ import {
   replicaHosts,
   toDirectlyAccessibleStorage,
   type DirectStorage,
-  parseNfsUrl,
 } from './target.ts'
 
 interface MarksArgs {
@@ -93,7 +92,7 @@ const bucketImagesFact: Fact<'some'> = {
 
 type RemainsArgs = MarksArgs & { readonly target: { readonly kind: 'nfs' }; readonly seconds?: number }
 
-const exportRemainsFact: Fact<{ readonly [sign in 'hasImages' | 'isEmpty' | 'showsMarkers']: boolean }> = {
+const exportContentsFact: Fact<{ readonly [sign in 'hasImages' | 'isEmpty' | 'showsMarkers']: boolean }> = {
   name: 'storage.earlier',
   subject: (_, host) => `an NFS export that is not mounted, seen from ${host}`,
   about:
@@ -117,27 +116,24 @@ export const storageFacts: readonly Fact[] = [
   markersFact,
   storageToolsFact,
   bucketImagesFact,
-  exportRemainsFact,
+  exportContentsFact,
 ]
 
-/**
- * Returns the query for what is left in an NFS export of the registry, by default the playbook's. Undefined if the storage is none.
- * @param seconds a shorter time limit for the mount
- */
-export function exportRemainsQuery(
-  { name, registry, storage }: Topology,
-  earlierUrl?: string,
-  seconds?: number,
-) {
-  const place = earlierUrl === undefined ? undefined : parseNfsUrl(earlierUrl)
-  const target =
-    earlierUrl === undefined
-      ? toDirectlyAccessibleStorage(storage)
-      : place && { kind: 'nfs', ...place, options: '' }
-  const host = registry?.hosts[0]
-  if (host === undefined || target?.kind !== 'nfs') return undefined
-  const args = { cluster: name, hosts: [], target: { ...target }, ...(seconds && { seconds }) }
-  return factQuery(exportRemainsFact, host, args)
+/** Returns the query for what is left in an NFS export of the registry, by default the playbook's. Undefined if the storage is none. */
+export function exportRemainsQuery(topology: Topology, formerNfsUrl?: string, mountTimeoutSeconds?: number) {
+  const storage: StorageSpec =
+    formerNfsUrl === undefined ? topology.storage : { kind: 'nfs', url: formerNfsUrl }
+  const nfsExport = toDirectlyAccessibleStorage(storage)
+  const mountingHost = topology.registry?.hosts[0]
+  if (mountingHost === undefined || nfsExport?.kind !== 'nfs') return undefined
+  const withoutReadingMarkerFiles = { hosts: [] }
+  const args = {
+    cluster: topology.name,
+    ...withoutReadingMarkerFiles,
+    target: { ...nfsExport },
+    ...(mountTimeoutSeconds && { seconds: mountTimeoutSeconds }),
+  }
+  return factQuery(exportContentsFact, mountingHost, args)
 }
 
 /** Returns the query for images in the open registry's bucket. Undefined if hosts cannot look into such a storage. */

@@ -59,7 +59,8 @@ export function listMarkerFilesCommand(
   cluster: string,
   hosts: readonly HostName[],
 ): Command {
-  return buildStorageAccessCommand('read', target, [cluster, ...(target.kind === 's3' ? hosts : [])])
+  const markersToFetchByName = target.kind === 's3' ? hosts : []
+  return buildStorageAccessCommand('read', target, [cluster, ...markersToFetchByName])
 }
 
 /** Builds the command that writes a host's marker file. With `isShared`, other clusters may use the same storage. */

@@ -1,4 +1,5 @@
-import type { Shortcut } from '../../plan/shortcut.ts'
+import type { Exit } from '../../plan/exit.ts'
+import type { HttpResponse, Shortcut } from '../../plan/shortcut.ts'
 import {
   containersPath,
   formatContainerNames,
@@ -63,22 +64,26 @@ export const licenseShortcut = createEngineApiShortcut([configsPath('com.docker.
 })
 
 /** Reads all requested sections of UCP's configuration with one login, because UCP limits the sessions per user. */
-export function readUcpConfigSectionViaApi(port: string, section: string): Shortcut {
-  const curlHttpErrorCode = 22
+export function readUcpConfigSectionInBatchedRequest(port: string, section: string): Shortcut {
+  const logInOnceThenCurl = ['sh', '-c', CURL_AS_ADMIN_SCRIPT, 'runbook-ucp-api', port]
+  const printSectionAsSlowScriptWould = ([response]: readonly HttpResponse[]): Exit | undefined => {
+    if (response?.status !== 200) return undefined
+    return { code: 0, stdout: extractSectionAndPodCidr(response.body, section), stderr: '' }
+  }
   return {
-    curl: ['sh', '-c', CURL_AS_ADMIN_SCRIPT, 'runbook-ucp-api', port, '-H', 'Accept: application/toml'],
+    curl: [...logInOnceThenCurl, '-H', 'Accept: application/toml'],
     urls: [`https://127.0.0.1:${port}/api/ucp/config-toml`],
     fewestQueries: 2,
-    convertResponsesToExit: ([response]) =>
-      response?.status === 200
-        ? { code: 0, stdout: extractSectionAndPodCidr(response.body, section), stderr: '' }
-        : undefined,
-    // A failed login fails all queries at once. Repeating it could lock the account, and a UCP without quorum is slow to answer.
-    convertPlainOutputToExit: stdout =>
-      stdout === `${LOGIN_REFUSED}\n` || stdout.startsWith(LOGIN_ERROR)
-        ? { code: curlHttpErrorCode, stdout: '', stderr: stdout }
-        : undefined,
+    convertResponsesToExit: printSectionAsSlowScriptWould,
+    convertPlainOutputToExit: failWithoutRetryIfLoginFailed,
   }
+}
+
+/** A failed login fails all queries at once. Repeating it could lock the account, and a UCP without quorum is slow to answer. */
+function failWithoutRetryIfLoginFailed(stdout: string): Exit | undefined {
+  const hasLoginFailed = stdout === `${LOGIN_REFUSED}\n` || stdout.startsWith(LOGIN_ERROR)
+  const curlHttpErrorCode = 22
+  return hasLoginFailed ? { code: curlHttpErrorCode, stdout: '', stderr: stdout } : undefined
 }
 
 function extractSectionAndPodCidr(toml: string, section: string): string {

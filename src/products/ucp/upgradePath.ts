@@ -29,7 +29,9 @@ export function findUcpUpgradePath(from: string, to: string, newestRunning?: str
 export function wouldDowngradeEtcd(from: string, to: string): boolean {
   const isBetween = (version: string, first: string, end: string): boolean =>
     isVersionAtLeast(version, first) && !isVersionAtLeast(version, end)
-  return isBetween(from, '3.4.12', '3.5.0') && isBetween(to, '3.5.0', '3.5.6')
+  const runsUcpWithNewerEtcd = isBetween(from, '3.4.12', '3.5.0')
+  const targetsUcpWithOlderEtcd = isBetween(to, '3.5.0', '3.5.6')
+  return runsUcpWithNewerEtcd && targetsUcpWithOlderEtcd
 }
 
 export function ucpSpecAtVersion(ucp: UcpSpec, version: string): UcpSpec {

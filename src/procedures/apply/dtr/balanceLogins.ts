@@ -3,16 +3,18 @@ import { usedHosts } from '../../../compile/usedHosts.ts'
 import { listBackupRecordQueries } from '../../../diagnosis/backupFreshness.ts'
 import { isEngineStopped } from '../../../diagnosis/hosts.ts'
 import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
-import type { Check, Step } from '../../../plan/step.ts'
+import type { Check, Json, Step } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { listServersInBalancers } from '../../../products/balancer/facts.ts'
 import {
   listReplicasCutOffFromUcpBalancer,
   getUcpBalancerAddress,
+  isBalancedNameDown,
   listRouteOpenChecks,
 } from '../../../products/balancer/ucpRoute.ts'
 import { buildReconfigureCommand } from '../../../products/dtr/commands.ts'
 import {
+  buildLoginsUseUcpBalancerCheck,
   loginAddressQuery,
   readUcpAddressUsedForDtrLogins,
   willManagersDifferInCa,
@@ -48,7 +50,7 @@ export const planBalancedLogins: StepPlanner = ({ topology, facts, after }) => {
   const { contactReplica, installer, changes } = context
   const { leaves: _, ...defaults } = reconfigureStepDefaults(context, after)
   const query = loginAddressQuery(dtrTopology, contactReplica)
-  const goal = [{ ...query, is: { elsewhere: false } }]
+  const goal = [buildLoginsUseUcpBalancerCheck(dtrTopology, contactReplica)]
   // The step does not wait for a login first, since the balancer may just have closed the address that DTR uses.
   const buildOps = (target: typeof installer) => [
     buildPullInstallerImageOp(context),
@@ -60,14 +62,15 @@ export const planBalancedLogins: StepPlanner = ({ topology, facts, after }) => {
   const isAddressHidden =
     lookUpAnswer(query, facts)?.works === false || isEngineStopped(facts, contactReplica.host)
   // After a reset or a loss, clients are waiting, and come back before this step.
-  const isFirstInstall = changes.membership.installed.length === 0 && !showsEarlierDtr(dtrTopology, facts)
+  const isFirstInstall =
+    changes.membership.installed.length === 0 && !hasTracesOfEarlierDtrInstall(dtrTopology, facts)
   const step: Step = {
     ...defaults,
     id: `dtr.balanceLogins@${contactReplica.host}`,
     kind: 'dtr.balanceLogins',
     title: `Make the registry check logins with UCP at ${address}, so that any manager may fail`,
     section: 'Logins to the registry',
-    onlyFor: listUcpBalancerStillUnusableChecks(dtrTopology, facts),
+    onlyFor: listReasonsToSkipSwitchToUcpBalancer(dtrTopology, facts),
     requires: [
       ...defaults.requires,
       ...listRouteOpenChecks(topology).map(check => ({ ...check, withinSeconds: ROUTE_WAIT_SECONDS })),
@@ -86,7 +89,7 @@ export const planBalancedLogins: StepPlanner = ({ topology, facts, after }) => {
 }
 
 /** True if the balancers still know DTR's replicas, the storage has their markers, or a manager remembers a backup of DTR. */
-function showsEarlierDtr({ topology, dtr }: DtrTopology, facts: Facts): boolean {
+function hasTracesOfEarlierDtrInstall({ topology, dtr }: DtrTopology, facts: Facts): boolean {
   const storage = toDirectlyAccessibleStorage(topology.storage)
   const seesMarkers = ({ host }: ReplicaSpec): boolean => {
     const answer = storage && lookUpAnswer(storageMarkersQuery(topology, storage, host), facts)
@@ -100,17 +103,23 @@ function showsEarlierDtr({ topology, dtr }: DtrTopology, facts: Facts): boolean 
   )
 }
 
-/** Returns the checks under which the step is skipped: the replicas cannot use the balanced name when its turn comes. */
-function listUcpBalancerStillUnusableChecks(dtrTopology: DtrTopology, facts: Facts): readonly Check[] {
-  const blocked = listReplicasCutOffFromUcpBalancer(dtrTopology.topology, facts)
-  const routes = listRouteOpenChecks(dtrTopology.topology)
-  const blockedRoutes = routes.filter(({ host }) => blocked.some(replica => replica.host === host))
+/** The step is skipped if the replicas cannot use the balanced name when its turn comes. */
+function listReasonsToSkipSwitchToUcpBalancer(dtrTopology: DtrTopology, facts: Facts): readonly Check[] {
+  const cutOffHosts = listReplicasCutOffFromUcpBalancer(dtrTopology.topology, facts).map(({ host }) => host)
+  const routesToBalancer = listRouteOpenChecks(dtrTopology.topology)
+  const routesFailingNow = routesToBalancer.filter(({ host }) => cutOffHosts.includes(host))
+  const routesToTestAtRunTime = routesFailingNow.length > 0 ? routesFailingNow : routesToBalancer
+  const failure = chooseRouteFailureThatJustifiesSkip(dtrTopology, facts)
+  return routesToTestAtRunTime.map(route => ({ ...route, is: failure }))
+}
+
+function chooseRouteFailureThatJustifiesSkip(dtrTopology: DtrTopology, facts: Facts): Json {
+  const anyFailure = { open: false }
   // The forecast does not know that UCP's steps open the route, so it must not take a certificate that they replace for a reason to skip.
+  const willPlanFixTlsErrors = willChangeCertificate(dtrTopology, facts)
+  if (!willPlanFixTlsErrors) return anyFailure
+  const networkFailure = { result: 'unreachable' }
   // The forecast does know that a balancer's step opens an unreachable route.
-  const isUnreachableNow = blocked.some(({ obstacle }) => obstacle === 'unreachable')
-  const closedForAnyReason = { open: false }
-  const closedByNetwork = { result: 'unreachable', ...(isUnreachableNow && closedForAnyReason) }
-  const willTlsErrorsBeFixed = willChangeCertificate(dtrTopology, facts)
-  const is = willTlsErrorsBeFixed ? closedByNetwork : closedForAnyReason
-  return (blockedRoutes.length > 0 ? blockedRoutes : routes).map(route => ({ ...route, is }))
+  const networkFailureUntilBalancerStarts = { ...networkFailure, open: false }
+  return isBalancedNameDown(dtrTopology.topology, facts) ? networkFailureUntilBalancerStarts : networkFailure
 }

@@ -9,7 +9,7 @@ import { clockFact } from '../../../os/facts.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
 import type { FactRef } from '../../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../../playbook/topology.ts'
-import { listStoppedBalancerQueries } from '../../../products/balancer/managed.ts'
+import { listQueriesToFindStoppedBalancers } from '../../../products/balancer/managed.ts'
 import { listRouteOpenChecks } from '../../../products/balancer/ucpRoute.ts'
 import { engineQuery } from '../../../products/docker/engineState.ts'
 import {
@@ -103,7 +103,7 @@ export function listDtrQueries(topology: Topology, facts?: Facts): readonly Fact
     ...loginManagers,
     ...listRegistrationQueries(dtrTopology),
     ...listRouteOpenChecks(topology),
-    ...(topology.loadBalancer?.ucp ? listStoppedBalancerQueries(topology) : []),
+    ...(topology.loadBalancer?.ucp ? listQueriesToFindStoppedBalancers(topology) : []),
     ...copies,
     ...mounts,
     ...keys,
@@ -157,9 +157,9 @@ function checkLostRegistryBackup({ topology, changes, facts }: ObservedDtr): rea
 
 /** Warns if DTR's web certificate matches the playbook but its CA does not. DTR cannot change the CA without the certificate. */
 function checkWebCertificateCa({ dtr: { certificates }, changes }: ObservedDtr): readonly Finding[] {
-  const { settings, changesCertificate } = changes
+  const { settings, changesCertificate: willReplaceCa } = changes
   const currentCaSha256 = settings?.authority
-  if (!certificates || changesCertificate || !currentCaSha256 || currentCaSha256 === certificates.ca.sha256)
+  if (!certificates || willReplaceCa || !currentCaSha256 || currentCaSha256 === certificates.ca.sha256)
     return []
   const message = `the CA certificate that the registry gives to clients differs from ${certificates.ca.file}`
   const help =

@@ -59,8 +59,10 @@ export function buildInstallFirstReplicaStep(context: DtrContext, needs: readonl
 
 /** The marker file counts besides the registration, because UCP may still list an earlier registry of the same name. */
 export function listInstallerFinishedChecks(context: DtrContext): readonly Check[] {
+  const markerOfUnfinishedInstall = interruptedRunQuery(context.contactReplica)
+  const markerIsGone = { ours: false }
   return [
     { ...registrationQuery(context, context.installer.manager), is: { registered: true } },
-    { ...interruptedRunQuery(context.contactReplica), is: { ours: false } },
+    { ...markerOfUnfinishedInstall, is: markerIsGone },
   ]
 }

@@ -1,7 +1,8 @@
 import type { Context } from '../../../compile/product.ts'
 import { findBalancersToStart } from '../../../diagnosis/balancer.ts'
+import { scriptCommand } from '../../../os/scriptCall.ts'
 import { lookUpAnswer } from '../../../plan/fact.ts'
-import type { Check, Op, Step, StepId, Value } from '../../../plan/step.ts'
+import type { Check, Command, FactRef, Op, Step, StepId, Value } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { planBalancerStart } from '../../../products/balancer/managed.ts'
 import { getUcpBalancerAddress, routeQuery } from '../../../products/balancer/ucpRoute.ts'
@@ -30,18 +31,23 @@ import { willChangeCertificate } from './weakPoint.ts'
 /** Time for DTR's logins to work after its replicas or their manager were restarted. */
 const LOGIN_SECONDS = 120
 /** Time for a balancer to notice a manager that earlier steps have made healthy. */
-const NOTICE_SECONDS = 15
+const BALANCER_NOTICES_MANAGER_SECONDS = 15
 
 /** Plans making failing logins work. A stopped balancer is started first, which usually spares DTR a restart. */
-export function planLoginRepair({ topology, facts, after }: Context, context: DtrContext): readonly Step[] {
-  const starts = planBalancerStart({ topology, facts, after }, findBalancersToStart(topology, facts))
-  const last = starts.at(-1)
+export function planLoginRepair({ topology, facts, after }: Context, dtr: DtrContext): readonly Step[] {
+  const balancerStarts = planBalancerStart({ topology, facts, after }, findBalancersToStart(topology, facts))
+  const lastStart = balancerStarts.at(-1)
   // A failing login may hang, and then the database's status cannot be read at all.
-  const loginCheck = { ...loginWorksQuery(context, context.contactReplica), is: { works: true } }
-  const step = buildFixLoginsStep(context, last ? [last.id] : after, loginCheck)
-  // Earlier steps have waited for all that the plan brings back. So the long wait comes after the repair, and none before it.
-  const run = [...step.run, { await: step.goal, withinSeconds: LOGIN_SECONDS }]
-  return [...starts, { ...step, run, withinSeconds: NOTICE_SECONDS }]
+  const loginWorks = { ...loginWorksQuery(dtr, dtr.contactReplica), is: { works: true } }
+  const fixLogins = buildFixLoginsStep(dtr, lastStart ? [lastStart.id] : after, loginWorks)
+  // Earlier steps have waited for all that the plan brings back.
+  return [...balancerStarts, withShortWaitForSelfRecovery(fixLogins, BALANCER_NOTICES_MANAGER_SECONDS)]
+}
+
+/** A step waits `withinSeconds` also before it runs, for what `mayFollow`. This keeps the long wait for after its ops. */
+export function withShortWaitForSelfRecovery(step: Step, secondsBeforeRepair: number): Step {
+  const fullWaitAfterRepair = { await: step.goal, withinSeconds: step.withinSeconds }
+  return { ...step, run: [...step.run, fullWaitAfterRepair], withinSeconds: secondsBeforeRepair }
 }
 
 /** Builds the step that makes failing logins work: it points DTR at UCP's balanced name if that works, else at a healthy manager. */
@@ -115,28 +121,33 @@ function findUcpBalancerAddressSafeForLogins({ requested, facts }: DtrContext): 
   return mayDtrDistrustSomeManagers || isUcpBalancerMissingFromDns(requested, facts) ? undefined : address
 }
 
-/** Returns the words before `reconfigure` that choose the balanced URL when the step runs, as earlier steps may bring UCP back. */
-function buildCommandPrefixToTryUcpBalancerFirst(context: DtrContext): readonly Value[] {
+/** The URL is chosen when the step runs, as earlier steps may bring UCP back. */
+function wrapInstallerToTryUcpBalancerFirst(context: DtrContext, installerCommand: Command): Command {
   const address = findUcpBalancerAddressSafeForLogins(context)
-  if (address === undefined) return []
+  if (address === undefined) return installerCommand
   const routesToBalancer = context.dtr.replicas
     .map(replica => routeQuery(address, replica))
     .filter(query => lookUpAnswer(query, context.facts) !== undefined)
-  if (routesToBalancer.length === 0) return []
-  const spaceSeparatedRouteStates = {
-    join: routesToBalancer.flatMap(fact => [{ fact, pick: 'result' }, ' ']),
-  }
-  const useUrlIfAllRoutesAreOpen = ['sh', '-c', preferBalancedUrlScript, 'runbook-dtr-prefer']
-  return [...useUrlIfAllRoutesAreOpen, `https://${address}`, spaceSeparatedRouteStates]
+  if (routesToBalancer.length === 0) return installerCommand
+  const ucpUrlIfAllRoutesAreOpen = `https://${address}`
+  const args = [
+    ucpUrlIfAllRoutesAreOpen,
+    readRouteStatesAtRunTime(routesToBalancer),
+    ...installerCommand.argv,
+  ]
+  return { ...installerCommand, ...scriptCommand(preferBalancedUrlScript, 'runbook-dtr-prefer', args) }
+}
+
+function readRouteStatesAtRunTime(routeQueries: readonly FactRef[]): Value {
+  const statesWithSpaces = routeQueries.flatMap(query => [{ fact: query, pick: 'result' }, ' '])
+  return { join: statesWithSpaces }
 }
 
 /** Gives DTR a working address of UCP, unless the replica already accepts the administrator's login. */
 export function buildReconfigureIfLoginFailsOp(context: DtrContext, replica: ReplicaSpec): Op {
-  const guard = [
-    ...[unlessLoginWorksScript, 'runbook-dtr-login', String(replica.httpsPort)],
-    ...buildCommandPrefixToTryUcpBalancerFirst(context),
-  ]
-  const command = buildReconfigureCommand(context.installer, replica, [])
+  const guard = [unlessLoginWorksScript, 'runbook-dtr-login', String(replica.httpsPort)]
+  const reconfigure = buildReconfigureCommand(context.installer, replica, [])
+  const command = wrapInstallerToTryUcpBalancerFirst(context, reconfigure)
   return buildReconfigureOp(context.installer, wrapCommandInScriptWithAdminLogin(context, guard, command))
 }
 

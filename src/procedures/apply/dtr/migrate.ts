@@ -13,7 +13,7 @@ import {
 import { imageIntegrityQuery } from '../../../products/dtr/images.ts'
 import { buildMountOptionsCheck } from '../../../products/dtr/mount.ts'
 import {
-  buildAwaitRefusalCommand,
+  buildAwaitPushRefusalCommand,
   getDtrStorageToCopyImagesFrom,
   queryMovedImages,
 } from '../../../products/dtr/move.ts'
@@ -83,7 +83,7 @@ function buildAwaitPushRefusalStep(context: DtrContext, replica: ReplicaSpec, cl
     section: DTR_SECTION,
     host: replica.host,
     needs: [closeId],
-    run: [{ exec: buildAwaitRefusalCommand(context, replica), timeoutSeconds: 240 }],
+    run: [{ exec: buildAwaitPushRefusalCommand(context, replica), timeoutSeconds: 240 }],
     goal: [],
     opaque: true,
     withinSeconds: 0,
@@ -109,7 +109,9 @@ function buildMigrateStorageStep(
     query && canCompareOldAndNewStorage(settings?.storage, lookUpAnswer(query, facts)) ? query : undefined
   const compareAll = copyQuery && compareAllFilesCommand(target, contactReplica)
   const isReadOnly = moved !== undefined || settings?.readOnly === true
-  const imagesIntact = buildImagesStillIntactCheck(context, moved !== undefined)
+  const imagesIntact = moved
+    ? buildImagesIntactAfterLongCopyCheck(context)
+    : buildImagesStillIntactCheck(context)
   const adminLogin = curlLoginConfig(ucp.adminUsername, ucp.adminPassword)
   const objectStoreJson = storageSectionJson(target)
   const switchOps = objectStoreJson
@@ -157,19 +159,23 @@ function buildMigrateStorageStep(
   }
 }
 
-/**
- * Returns a check that the sample images which had all their layers at planning time still have them.
- * @param maySampleOtherImagesByThen true if clients push for hours before the check
- */
-function buildImagesStillIntactCheck(context: DtrContext, maySampleOtherImagesByThen = false): Check {
+/** Returns a check that the sample images which had all their layers at planning time still have them. */
+function buildImagesStillIntactCheck(context: DtrContext): Check {
+  const query = imageIntegrityQuery(context, context.contactReplica)
+  const sample = lookUpAnswer(query, context.facts)
+  const completeImages = Object.entries(sample?.images ?? {}).filter(([, isComplete]) => isComplete === true)
+  return { ...query, is: { images: Object.fromEntries(completeImages) } }
+}
+
+/** Clients push for hours during the copy, so that other images may form the sample by its end. */
+function buildImagesIntactAfterLongCopyCheck(context: DtrContext): Check {
   const query = imageIntegrityQuery(context, context.contactReplica)
   const sample = lookUpAnswer(query, context.facts)
   // A busy DTR may not answer in time, which must neither change the plan nor leave nothing to check.
-  const areAllPresumedIntact = sample === undefined || sample?.whole
-  const anySampleIsIntact = { ...query, is: { whole: true } }
-  if (maySampleOtherImagesByThen && areAllPresumedIntact) return anySampleIsIntact
-  const completeImages = Object.entries(sample?.images ?? {}).filter(([, isComplete]) => isComplete === true)
-  return { ...query, is: { images: Object.fromEntries(completeImages) } }
+  const didSampleFailBeforeCopy = sample !== undefined && !sample?.whole
+  if (didSampleFailBeforeCopy) return buildImagesStillIntactCheck(context)
+  const everyImageOfFreshSampleIsIntact = { whole: true }
+  return { ...query, is: everyImageOfFreshSampleIsIntact }
 }
 
 /**

@@ -15,7 +15,7 @@ import {
   BOOTSTRAPPER_TIMEOUT_SECONDS,
   buildPortFlags,
 } from '../../../products/dtr/commands.ts'
-import { forecastLoginsBypassingUcpBalancer } from '../../../products/dtr/loginAddress.ts'
+import { listSideEffectsOfReconfigureOnLogins } from '../../../products/dtr/loginAddress.ts'
 import {
   dtrMemberQuery,
   dtrPingQuery,
@@ -98,7 +98,7 @@ export function planPortChanges(context: DtrContext): readonly Step[] {
     const flags = buildPortFlags(replica)
     // The step gives the balancers their whole configuration, so their own steps may have nothing left to do.
     const leaves = [
-      ...forecastLoginsBypassingUcpBalancer(context.requested),
+      ...listSideEffectsOfReconfigureOnLogins(context.requested),
       ...listRouteOpenChecks(topology),
     ]
     return {
@@ -130,7 +130,7 @@ export function reconfigureStepDefaults(
   context: DtrContext,
   needs: readonly StepId[],
 ): Omit<Step, 'id' | 'title' | 'run' | 'goal'> {
-  const leaves = forecastLoginsBypassingUcpBalancer(context.requested)
+  const leaves = listSideEffectsOfReconfigureOnLogins(context.requested)
   return {
     kind: 'dtr.reconfigure',
     section: DTR_SECTION,

@@ -28,12 +28,14 @@ export function planUcpRegistrationAfterInstall(
 /** Registers a running DTR that UCP does not list, unless another `reconfigure` of the plan does so. */
 export function planRegistration(context: DtrContext, needs: readonly StepId[]): readonly Step[] {
   const { changes, facts } = context
-  const isUnlisted = listRegistrationQueries(context).some(
+  const isUnknownToUcp = listRegistrationQueries(context).some(
     query => lookUpAnswer(query, facts)?.registered === false,
   )
-  const isPlanned =
+  const willOtherStepRegister =
     shouldRegisterWithUcpAfterInstall(context) || changes.changesHostName || changes.changesCertificate
-  return isUnlisted && !isPlanned ? [buildRegisterWithUcpStep(withTargetVersion(context), needs)] : []
+  return isUnknownToUcp && !willOtherStepRegister
+    ? [buildRegisterWithUcpStep(withTargetVersion(context), needs)]
+    : []
 }
 
 function shouldRegisterWithUcpAfterInstall({ changes, contactReplica, facts }: DtrContext): boolean {

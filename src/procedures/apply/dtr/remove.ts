@@ -132,9 +132,9 @@ function buildReplicaRemovedChecks(
   { id, host }: { readonly id: string; readonly host: string | undefined },
 ): readonly Check[] {
   if (host === undefined || topology.hosts[host] === undefined) return []
-  // Skip the check if Docker is stopped and the host has no role in the playbook, because runbook will not start Docker
-  // there.
-  if (!topology.docker.hosts.includes(host) && isEngineStopped(facts, host)) return []
+  // runbook does not start Docker on a host that has no role in the playbook.
+  const willEngineStayStopped = !topology.docker.hosts.includes(host) && isEngineStopped(facts, host)
+  if (willEngineStayStopped) return []
   const hasOtherReplica = changes.membership.installed.some(
     replica => replica.host === host && replica.id !== id,
   )

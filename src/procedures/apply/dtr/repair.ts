@@ -8,7 +8,7 @@ import {
   buildReplicaUpChecks,
 } from '../../../products/dtr/queries.ts'
 import { type DtrContext, buildReplicaUpChecksAllowingUpgrade } from './context.ts'
-import { buildReconfigureIfLoginFailsOp, buildFixLoginsStep } from './login.ts'
+import { buildReconfigureIfLoginFailsOp, buildFixLoginsStep, withShortWaitForSelfRecovery } from './login.ts'
 import {
   buildPullInstallerImageOp,
   BOOTSTRAPPER_LANE,
@@ -25,34 +25,34 @@ const LOGIN_RECOVERY_SECONDS = 20
  * A single step could not be retried if only the logins failed, because the repair refuses to run once DTR has a quorum again.
  */
 export function buildRepairAndLoginSteps(context: DtrContext, needs: readonly StepId[]): readonly Step[] {
-  const { contactReplica: survivor } = context
   const repairStep = buildDatabaseRepairStep(context, needs)
-  const skippableStep = buildFixLoginsStep(context, [repairStep.id])
-  const { mayFollow: _skipIfManagersReturn, ...unconditionalStep } = skippableStep
-  const goal = listSurvivorWorksChecks(context)
-  const loginStep = { ...unconditionalStep, run: buildRestoreLoginOps(context), goal }
+  return [repairStep, buildRestoreLoginsAfterRepairStep(context, [repairStep.id])]
+}
+
+const withoutSkipCondition = ({ mayFollow: _, ...step }: Step): Step => step
+
+function buildRestoreLoginsAfterRepairStep(context: DtrContext, needs: readonly StepId[]): Step {
+  const step: Step = {
+    ...withoutSkipCondition(buildFixLoginsStep(context, needs)),
+    run: buildRestoreLoginOps(context),
+    goal: listSurvivorWorksChecks(context),
+    withinSeconds: SURVIVOR_WAIT_SECONDS,
+  }
   const mayLoginsRecoverViaBalancer = getUcpBalancerAddress(context.topology) !== undefined
-  if (!mayLoginsRecoverViaBalancer)
-    return [repairStep, { ...loginStep, withinSeconds: SURVIVOR_WAIT_SECONDS }]
-  const skipIfLoginsRecover = { checks: goal, hosts: [survivor.host] }
-  const run = [...loginStep.run, { await: goal, withinSeconds: SURVIVOR_WAIT_SECONDS }]
-  return [
-    repairStep,
-    { ...loginStep, run, mayFollow: skipIfLoginsRecover, withinSeconds: LOGIN_RECOVERY_SECONDS },
-  ]
+  if (!mayLoginsRecoverViaBalancer) return step
+  const skipIfLoginsRecover = { mayFollow: { checks: step.goal, hosts: [context.contactReplica.host] } }
+  return withShortWaitForSelfRecovery({ ...step, ...skipIfLoginsRecover }, LOGIN_RECOVERY_SECONDS)
 }
 
 /** Runs DTR's emergency repair, and waits for nothing but the database. */
 export function buildDatabaseRepairStep(context: DtrContext, needs: readonly StepId[]): Step {
   const { contactReplica: survivor, installer } = context
-  return {
-    ...buildEmergencyRepairStep(context, needs),
-    run: buildEmergencyRepairOps(context),
-    goal: installer.dtr.replicas.map(replica => ({
-      ...dtrMajorityQuery(replica),
-      is: { seen: replica.id === survivor.id },
-    })),
-  }
+  const onlySurvivorSeesMajority = installer.dtr.replicas.map(replica => ({
+    ...dtrMajorityQuery(replica),
+    is: { seen: replica.id === survivor.id },
+  }))
+  const run = buildEmergencyRepairOps(context)
+  return { ...buildEmergencyRepairStep(context, needs), run, goal: onlySurvivorSeesMajority }
 }
 
 /** Rebuilds DTR from one surviving replica. The step refuses to run if DTR works again. */

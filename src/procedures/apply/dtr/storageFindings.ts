@@ -103,36 +103,47 @@ function checkImageMove(dtrTopology: DtrTopology, target: DirectStorage, facts: 
 export function findSettingsOfStorageThatDtrUses(topology: Topology, facts: Facts) {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return undefined
-  const hasWorkingStorage = (replica: ReplicaSpec) => {
-    const { database, healthy, error = '' } = lookUpAnswer(dtrPingQuery(replica), facts) ?? {}
-    const blamesLoginService = /authori[sz]ation|garant/i.test(error)
-    return database && (healthy === true || blamesLoginService)
-  }
-  const { replicas, moveImages: countsFailingStorageToo } = dtrTopology.dtr
-  const replicasToAsk = countsFailingStorageToo ? replicas : replicas.filter(hasWorkingStorage)
+  const { replicas, moveImages: mustKnowEvenFailingStorage } = dtrTopology.dtr
+  const replicasToAsk = mustKnowEvenFailingStorage
+    ? replicas
+    : replicas.filter(replica => reportsWorkingStorage(replica, facts))
   if (replicasToAsk.length === 0) return undefined
-  const apiAnswers = replicasToAsk.map(replica => lookUpAnswer(dtrSettingsQuery(dtrTopology, replica), facts))
-  return (
-    apiAnswers.find(settings => settings?.storage) ?? findMountedNfsExportNotInPlaybook(dtrTopology, facts)
-  )
+  const settingsFromApi = replicasToAsk
+    .map(replica => lookUpAnswer(dtrSettingsQuery(dtrTopology, replica), facts))
+    .find(settings => settings?.storage)
+  if (settingsFromApi) return settingsFromApi
+  const settingsInferredFromVolumes = findMountedNfsExportNotInPlaybook(dtrTopology, facts)
+  return settingsInferredFromVolumes
+}
+
+/** garant is DTR's token server. */
+const LOGIN_SERVICE_ERROR = /authori[sz]ation|garant/i
+
+function reportsWorkingStorage(replica: ReplicaSpec, facts: Facts): boolean {
+  const { database: isDatabaseUp, healthy, error = '' } = lookUpAnswer(dtrPingQuery(replica), facts) ?? {}
+  const failsOnlyAtLogins = LOGIN_SERVICE_ERROR.test(error)
+  return !!isDatabaseUp && (healthy === true || failsOnlyAtLogins)
 }
 
 /** Finds the export in the replicas' NFS volumes, if none has the playbook's. This works while DTR cannot report its settings. */
 export function findMountedNfsExportNotInPlaybook({ topology, dtr }: DtrTopology, facts: Facts) {
   const target = topology.storage
   if (target.kind !== 'nfs') return undefined
-  const { server: wantedServer = '' } = parseNfsUrl(target.url) ?? {}
   const mounts = dtr.replicas.flatMap(replica => {
     const url = lookUpAnswer(mountQuery(replica), facts)?.url
     if (url === undefined) return []
-    // A volume has the server's address, which cannot be compared with a name.
-    const areBothServersIps = isIpAddress(wantedServer) && isIpAddress(parseNfsUrl(url)?.server ?? '')
-    const urlIgnoringServer = url.replace(/\/\/[^/]+/, `//${wantedServer}`)
-    const storage = { kind: 'nfs', url: areBothServersIps ? url : urlIgnoringServer }
+    const storage = { kind: 'nfs', url: assumeSameServerIfNotComparable(url, target.url) }
     return [{ host: replica.host, storage }]
   })
   // A replica that was removed before a move of the storage still has the old export, so one match is enough.
   return mounts.some(({ storage }) => isSameStorageLocation(target, storage)) ? undefined : mounts[0]
+}
+
+/** A volume has the server's address, which cannot be compared with a name. */
+function assumeSameServerIfNotComparable(mountedUrl: string, playbookUrl: string): string {
+  const getServer = (url: string): string => parseNfsUrl(url)?.server ?? ''
+  const isComparableWithoutDns = isIpAddress(getServer(playbookUrl)) && isIpAddress(getServer(mountedUrl))
+  return isComparableWithoutDns ? mountedUrl : mountedUrl.replace(/\/\/[^/]+/, `//${getServer(playbookUrl)}`)
 }
 
 /** Reports DTR replicas whose removal would delete images that exist only on their local disk. */

@@ -5,7 +5,7 @@ import type { Check, HostName, Step } from '../../../plan/step.ts'
 import { buildReconfigureCommand } from '../../../products/dtr/commands.ts'
 import {
   findDangerToLoginAddress,
-  loginAddressQuery,
+  buildLoginsUseUcpBalancerCheck,
   willManagersDifferInCa,
   findBalancerAddressUsedForLogins,
 } from '../../../products/dtr/loginAddress.ts'
@@ -43,22 +43,25 @@ export const planLoginsAheadOfJoins: StepPlanner = ({ topology, facts, after }) 
   if (findDangerToLoginAddress(dtrTopology, facts) !== 'closes') return []
   const context = narrowToExistingReplicasAndPorts(createDtrContext(dtrTopology, facts))
   if (!context?.changes.membership.members.every(({ state }) => state === 'healthy')) return []
-  const step = { ...buildTemporaryBalancerBypassStep(context), needs: after }
+  const step = { ...buildInterimLoginsViaOneManagerStep(context), needs: after }
   if (!checkHolds(buildUcpHealthyCheck(context.ucp, context.installer.manager), facts)) return []
   return [{ ...step, id: `dtr.reconfigure@${step.host}:before-joins`, section: 'Logins to the registry' }]
 }
 
 /** Plans the steps that keep DTR's logins working while the balanced address that it uses goes away. */
-export function planLoginsAwayFromOldBalancerAddress(finalContext: DtrContext): readonly Step[] {
-  const addressChange = findDangerToLoginAddress(finalContext.requested, finalContext.facts)
-  const context = addressChange && narrowToExistingReplicasAndPorts(finalContext)
-  if (!context) return []
+export function planLoginsAwayFromOldBalancerAddress(context: DtrContext): readonly Step[] {
+  const danger = findDangerToLoginAddress(context.requested, context.facts)
+  if (!danger) return []
+  const runningDtr = narrowToExistingReplicasAndPorts(context)
+  if (!runningDtr) return []
   // UCP's steps come earlier, and may already have replaced the certificate or reloaded the balancer.
-  const repairLoginsIfBroken = buildFixLoginsStep(context, [])
-  const willOldAddressStayOpen = addressChange === 'renamed'
-  if (willOldAddressStayOpen) return [repairLoginsIfBroken]
-  const id = `dtr.reconfigure@${context.contactReplica.host}:no-balancer`
-  return [repairLoginsIfBroken, { ...buildTemporaryBalancerBypassStep(context), id, section: DTR_SECTION }]
+  const repairLoginsIfBroken = buildFixLoginsStep(runningDtr, [])
+  if (danger === 'stays-open-under-new-name') return [repairLoginsIfBroken]
+  const id = `dtr.reconfigure@${runningDtr.contactReplica.host}:no-balancer`
+  return [
+    repairLoginsIfBroken,
+    { ...buildInterimLoginsViaOneManagerStep(runningDtr), id, section: DTR_SECTION },
+  ]
 }
 
 /** Plans the steps that keep DTR's logins working while its UCP manager is removed or UCP changes its CA. They run after any upgrade. */
@@ -67,7 +70,7 @@ export function planUcpTrustChange(currentContext: DtrContext): readonly Step[] 
   const { caRotation, isLoginManagerLeaving } = context.changes
   const { certificates } = context.ucp
   if (!caRotation && !isLoginManagerLeaving) return []
-  if (!caRotation) return [{ ...buildTemporaryBalancerBypassStep(context), section: DTR_SECTION }]
+  if (!caRotation) return [{ ...buildInterimLoginsViaOneManagerStep(context), section: DTR_SECTION }]
   if ('why' in caRotation || !certificates) return []
   const { topology, ucp, facts } = context
   const { loginManager, needsDirectAddress, renewFirst, nextLoginManager } = caRotation
@@ -87,11 +90,11 @@ export function planUcpTrustChange(currentContext: DtrContext): readonly Step[] 
   return [...firstSteps, switchLogins(nextLoginManager, loginManager), renew(loginManager, nextLoginManager)]
 }
 
-function buildTemporaryBalancerBypassStep(context: DtrContext): Step {
+function buildInterimLoginsViaOneManagerStep(context: DtrContext): Step {
   const { requested, contactReplica, installer, facts } = context
-  const loginsUseBalancer = { ...loginAddressQuery(requested, contactReplica), is: { elsewhere: false } }
-  const loginsViaOneManager = buildSwitchLoginManagerStep(context, installer.manager)
-  return withSkipOnceChecksPass(loginsViaOneManager, [loginsUseBalancer], facts)
+  const step = buildSwitchLoginManagerStep(context, installer.manager)
+  const laterStepHasSwitchedBack = buildLoginsUseUcpBalancerCheck(requested, contactReplica)
+  return withSkipOnceChecksPass(step, [laterStepHasSwitchedBack], facts)
 }
 
 /** A switch of DTR's logins is needed only for a time, because the plan's last `reconfigure` reverses it. */
