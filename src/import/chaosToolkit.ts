@@ -138,7 +138,7 @@ function describeLeafOutcome({ path, pattern, value }: Leaf, configuration: unkn
       if (isHidden) return reportChanged('a phase in which a person does it, without the secret in its name')
       return reportCopied('a phase in which a person does it')
     case 'provider':
-      return reportDropped(`not called: ${suggestBuiltInFaultForProvider(value)}`)
+      return reportDropped(explainThatChaosActionIsManual(findDrillFaultLikeChaosAction(value)))
     case 'pauses.before':
     case 'pauses.after':
       return resolvePauseSeconds(value, configuration) === undefined
@@ -162,11 +162,16 @@ const faultsByKeyword: readonly (readonly [RegExp, string])[] = [
   [/timedatectl|clock|time_travel/, 'skew-clock'],
 ]
 
-function suggestBuiltInFaultForProvider(provider: unknown): string {
-  const jsonWithoutKeys = JSON.stringify(provider).replaceAll(/"[^"]*":/g, '')
-  const providerWords = jsonWithoutKeys.replaceAll(/[",[\]{}]+/g, ' ')
-  const [, similarFault] = faultsByKeyword.find(([keywords]) => keywords.test(providerWords)) ?? []
-  return similarFault === undefined
-    ? 'a person does it'
-    : `a person does it; a phase \`fault\` with \`do: ${similarFault}\` does the like, with its undo armed on the host`
+function findDrillFaultLikeChaosAction(actionProvider: unknown): string | undefined {
+  const jsonWithoutKeys = JSON.stringify(actionProvider).replaceAll(/"[^"]*":/g, '')
+  const programAndArguments = jsonWithoutKeys.replaceAll(/[",[\]{}]+/g, ' ')
+  const [, fault] = faultsByKeyword.find(([keywords]) => keywords.test(programAndArguments)) ?? []
+  return fault
+}
+
+function explainThatChaosActionIsManual(builtInAlternative: string | undefined): string {
+  const manualNotice = 'not called: a person does it'
+  if (builtInAlternative === undefined) return manualNotice
+  const howToAutomate = `a phase \`fault\` with \`do: ${builtInAlternative}\` does the like, with its undo armed on the host`
+  return `${manualNotice}; ${howToAutomate}`
 }

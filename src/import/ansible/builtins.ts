@@ -14,7 +14,7 @@ import {
 } from './celValue.ts'
 import { COUNTS, findFactCommand, INTERFACE, LISTS } from './factCommands.ts'
 import { toRoleName } from './importInventory.ts'
-import { readOnHost } from './otherHosts.ts'
+import { asEvaluatedOnHost } from './otherHosts.ts'
 import type { Scope } from './scope.ts'
 import { buildSystemName } from './systems.ts'
 import { UnsupportedError } from './unsupported.ts'
@@ -76,7 +76,7 @@ export function resolveBuiltin(name: string, scope: Scope): CelValue | undefined
         return translateAnsibleGroupsVariable(scope)
       },
       kind: 'map',
-      member: key => translateGroupsLookup(key, scope),
+      readField: key => translateHostsOfAnsibleGroup(key, scope),
     }
   if (name === 'hostvars')
     return createFieldOnlyValue(host =>
@@ -158,7 +158,7 @@ function resolveFact(name: string, scope: Scope): CelValue {
     }
     case 'ansible_facts':
       return createFieldOnlyValue(key => {
-        const fact = resolveKeyAtImportTime(key, scope)
+        const fact = evaluateKeyOnceAtImport(key, scope)
         return store.gathered.get(fact) ?? scope.resolve(`ansible_${fact.replace(/^ansible_/, '')}`)
       })
     case 'ansible_python': {
@@ -234,36 +234,42 @@ function noEquivalent(name: string): UnsupportedError {
 }
 
 /** Creates a value that cannot be used as a whole, such as Ansible's `hostvars`. Expressions can only read its fields. */
-export function createFieldOnlyValue(member: (key: CelValue) => CelValue): CelValue {
-  return { cel: '', member }
+export function createFieldOnlyValue(readField: (key: CelValue) => CelValue): CelValue {
+  return { cel: '', readField }
 }
 
 /** Creates such a value for a map that is never empty, and so true in a condition. */
-export function createFilledMap(member: (key: CelValue) => CelValue): CelValue {
-  return { ...createFieldOnlyValue(member), condition: 'true' }
+export function createFilledMap(readField: (key: CelValue) => CelValue): CelValue {
+  return { ...createFieldOnlyValue(readField), condition: 'true' }
 }
 
-export function requireLiteralKey({ constant, cel }: CelValue): string {
-  if (constant === undefined) throw new UnsupportedError(`the name of a fact or result is given by '${cel}'`)
-  return stringifyValue(constant)
+export function requireLiteralKey(key: CelValue): string {
+  if (key.constant === undefined) throw createComputedKeyError(key)
+  return stringifyValue(key.constant)
+}
+
+function createComputedKeyError({ cel }: CelValue): UnsupportedError {
+  return new UnsupportedError(`the name of a fact or result is given by '${cel}'`)
 }
 
 /** Returns a computed name, as in `ansible_facts[interface]`, if it is the same on all hosts. */
-function resolveKeyAtImportTime(key: CelValue, scope: Scope): string {
-  const isComputed = key.constant === undefined
-  const nameOnAllHosts = isComputed ? scope.findCommonValue(key.cel) : undefined
-  if (typeof nameOnAllHosts !== 'string') return requireLiteralKey(key)
-  scope.warnOfValueFrozenAtImport(`'${nameOnAllHosts}' is named`)
-  return nameOnAllHosts
+function evaluateKeyOnceAtImport(key: CelValue, scope: Scope): string {
+  if (key.constant !== undefined) return stringifyValue(key.constant)
+  const name = scope.evaluateIfSameEverywhere(key.cel)
+  if (typeof name !== 'string') throw createComputedKeyError(key)
+  scope.warn(`'${name}' is named by today's values, and does not follow a change of them`)
+  return name
 }
 
 /** Returns the expression for all groups. Unlike `roles`, it has Ansible's names and order, and empty groups. */
 function translateAnsibleGroupsVariable(scope: Scope): string {
   const { store } = scope.fields
   const hostsByGroup = [...store.groups].map(([group, hostsAtImport]): readonly [string, Json] => {
-    const cel = buildCelForOrderedGroupHosts(group, hostsAtImport, scope)
+    const cel = buildCelForGroupInAnsibleOrder(group, hostsAtImport, scope)
     if (cel.length <= MAX_EXPRESSION_CHARS) return [group, `\${{ ${cel} }}`]
-    scope.warnOfOtherOutcome(`'groups' has today's hosts of '${group}', and does not follow a change of them`)
+    scope.warnOutcomeMayDiffer(
+      `'groups' has today's hosts of '${group}', and does not follow a change of them`,
+    )
     return [group, hostsAtImport]
   })
   const playbookVariable = store.define('groups', Object.fromEntries(hostsByGroup))
@@ -271,20 +277,29 @@ function translateAnsibleGroupsVariable(scope: Scope): string {
 }
 
 /** Returns the expression for a group's hosts: those of the inventory in Ansible's order, then those added to the playbook. */
-function buildCelForOrderedGroupHosts(
+function buildCelForGroupInAnsibleOrder(
   group: string,
-  inventoryHosts: readonly string[],
+  ansibleHosts: readonly string[],
   scope: Scope,
 ): string {
-  const playbookHosts = buildCelForPlaybookHostsOfGroup(group)
+  const playbookHostsCel = buildCelForPlaybookHostsOfGroup(group)
   // Hosts that the import has left out, such as those without SSH, stay in their groups.
-  const unimportedHosts = inventoryHosts.filter(host => !scope.fields.store.inventory.has(host))
-  const isSortedLikePlaybook = inventoryHosts.join() === inventoryHosts.toSorted().join()
-  if (unimportedHosts.length === 0 && isSortedLikePlaybook) return playbookHosts
-  const unimportedTests = unimportedHosts.length > 0 ? [`one in ${createLiteral(unimportedHosts).cel}`] : []
-  const stillMemberTest = anyOf([`one in ${playbookHosts}`, ...unimportedTests])
-  const membersInInventoryOrder = `${createLiteral(inventoryHosts).cel}.filter(one, ${stillMemberTest})`
-  return `unique(${membersInInventoryOrder} + ${playbookHosts})`
+  const ansibleOnlyHosts = ansibleHosts.filter(host => !scope.fields.store.inventory.has(host))
+  const isAlphabeticalLikePlaybook = ansibleHosts.join() === ansibleHosts.toSorted().join()
+  if (ansibleOnlyHosts.length === 0 && isAlphabeticalLikePlaybook) return playbookHostsCel
+  const stillMembersCel = buildCelDroppingRemovedHosts(ansibleHosts, playbookHostsCel, ansibleOnlyHosts)
+  const withNewHostsAppended = `unique(${stillMembersCel} + ${playbookHostsCel})`
+  return withNewHostsAppended
+}
+
+function buildCelDroppingRemovedHosts(
+  hosts: readonly string[],
+  currentHostsCel: string,
+  alwaysKeptHosts: readonly string[],
+): string {
+  const isCurrentHost = `one in ${currentHostsCel}`
+  const isAlwaysKept = alwaysKeptHosts.length > 0 ? `one in ${createLiteral(alwaysKeptHosts).cel}` : 'false'
+  return `${createLiteral(hosts).cel}.filter(one, ${anyOf([isCurrentHost, isAlwaysKept])})`
 }
 
 function buildCelForPlaybookHostsOfGroup(group: string): string {
@@ -293,18 +308,30 @@ function buildCelForPlaybookHostsOfGroup(group: string): string {
   return `dyn(roles)[?"${toRoleName(group)}"].orValue([])`
 }
 
-function translateGroupsLookup(groupKey: CelValue, scope: Scope): CelValue {
-  const isLiteral = groupKey.constant !== undefined
-  const group = stringifyValue(groupKey.constant)
-  if (isLiteral && group !== 'all' && group !== 'ungrouped') scope.fields.store.recordUsedGroup(group)
-  const canUseRole = hasRoleWithSameHostsAsGroup(group, scope)
-  if (canUseRole && group === 'all') return { cel: buildCelForPlaybookHostsOfGroup(group), kind: 'list' }
-  const key = canUseRole && isLiteral ? createLiteral(toRoleName(group)) : requireOperand(groupKey)
-  const hostLists = canUseRole ? 'roles' : translateAnsibleGroupsVariable(scope)
-  return { cel: `${hostLists}[${key.cel}]`, kind: 'list', definedIf: `${asOperand(key)} in ${hostLists}` }
+function translateHostsOfAnsibleGroup(groupName: CelValue, scope: Scope): CelValue {
+  if (namesUserDefinedGroup(groupName)) scope.fields.store.recordUsedGroup(requireLiteralKey(groupName))
+  if (hasRoleWithSameHostsAsGroup(groupName, scope)) return lookUpHostsOfEquivalentRole(groupName)
+  const key = requireOperand(groupName)
+  return lookUpHostList(translateAnsibleGroupsVariable(scope), key)
 }
 
-function hasRoleWithSameHostsAsGroup(group: string, { fields: { store } }: Scope): boolean {
+function namesUserDefinedGroup({ constant: literalName }: CelValue): boolean {
+  return literalName !== undefined && literalName !== 'all' && literalName !== 'ungrouped'
+}
+
+function lookUpHostsOfEquivalentRole(groupName: CelValue): CelValue {
+  const { constant: literalName } = groupName
+  if (literalName === 'all') return { cel: buildCelForPlaybookHostsOfGroup('all'), kind: 'list' }
+  if (literalName === undefined) return lookUpHostList('roles', requireOperand(groupName))
+  return lookUpHostList('roles', createLiteral(toRoleName(stringifyValue(literalName))))
+}
+
+function lookUpHostList(mapCel: string, key: CelValue): CelValue {
+  return { cel: `${mapCel}[${key.cel}]`, kind: 'list', definedIf: `${asOperand(key)} in ${mapCel}` }
+}
+
+function hasRoleWithSameHostsAsGroup(groupName: CelValue, { fields: { store } }: Scope): boolean {
+  const group = stringifyValue(groupName.constant)
   const roleHosts = store.hosts.filter(
     ({ view }) => group === 'all' || view.roles.includes(toRoleName(group)),
   )
@@ -322,27 +349,31 @@ function translateAnsibleGroupNamesVariable(scope: Scope): CelValue {
 }
 
 /** Translates a value that `register` or `set_fact` has left on another host. */
-function translateHostvarSetByTask(host: CelValue, name: string, scope: Scope): CelValue {
-  const valueOnThisHost = scope.with({ params: {}, locals: new Map() }).resolve(name)
-  const [hostName, ...furtherHosts] = scope.listTexts(host.cel)
+function translateSetFactOfOtherHost(otherHost: CelValue, name: string, scope: Scope): CelValue {
+  const scopeOfHostVariablesOnly = scope.with({ params: {}, locals: new Map() })
+  const variable = scopeOfHostVariablesOnly.resolve(name)
+  const [hostName, ...furtherHosts] = scope.listTexts(otherHost.cel)
   if (hostName === undefined || furtherHosts.length > 0)
     throw new UnsupportedError(`'${name}' of several other hosts`)
-  if (host.constant === undefined) scope.warnOfValueFrozenAtImport(`'${name}' is taken from ${hostName}`)
-  const valueOnThatHost = readOnHost(valueOnThisHost, hostName, scope)
-  if (scope.sample(getDefinedCondition(valueOnThatHost)).every(({ value }) => value === false))
+  const isHostNameComputed = otherHost.constant === undefined
+  if (isHostNameComputed)
+    scope.warn(`'${name}' is taken from ${hostName} by today's values, and does not follow a change of them`)
+  const variableOfOtherHost = asEvaluatedOnHost(variable, hostName, scope)
+  const isNeverSetThere = scope.isAlwaysFalse(getDefinedCondition(variableOfOtherHost))
+  if (isNeverSetThere)
     throw new UnsupportedError(`'${name}' of ${hostName}, where the last task that sets it does not run`)
-  return valueOnThatHost
+  return variableOfOtherHost
 }
 
 function translateHostvarsLookup(host: CelValue, variableName: CelValue, scope: Scope): CelValue {
-  const name = resolveKeyAtImportTime(variableName, scope)
+  const name = evaluateKeyOnceAtImport(variableName, scope)
   if (host.cel === 'host.name') return scope.resolve(name)
   const otherHost = `hosts.filter(h, h.name == ${asOperand(requireOperand(host))})[0]`
   const builtin = EXPRESSIONS.get(name)
   if (builtin?.cel.startsWith('host.'))
     return { ...builtin, cel: builtin.cel.replace('host', () => otherHost) }
-  const { inventory, assigned, facts } = scope.fields.store
-  if (assigned.has(name)) return translateHostvarSetByTask(host, name, scope)
+  const { inventory, setByTasks, facts } = scope.fields.store
+  if (setByTasks.has(name)) return translateSetFactOfOtherHost(host, name, scope)
   const asked = translateShellFact(name, (fact, shell) => {
     const hosts = scope.listTexts(host.cel)
     if (hosts.length === 0 || hosts.some(other => !inventory.has(other)))

@@ -21,7 +21,7 @@ import { translateTest } from './jinjaTests.ts'
 import { translateCall } from './methods.ts'
 import { translateBinaryOperation } from './operators.ts'
 import type { Scope } from './scope.ts'
-import { SECRET_NOT_EMPTY } from './secretValues.ts'
+import { SECRET_ASSUMED_NOT_EMPTY } from './secretValues.ts'
 import { UnsupportedError } from './unsupported.ts'
 import { asList } from './variables.ts'
 
@@ -67,15 +67,16 @@ function removeMustachesFromCondition(condition: string, scope: Scope): string {
 /** Converts a value to a condition by Python's rules: false, 0, None and empty values are false. */
 export function toCelCondition(value: CelValue, scope?: Scope): string {
   if (value.condition !== undefined) return value.condition
-  if (value.whyMayBeEmpty !== undefined)
-    throw new UnsupportedError(`${value.whyMayBeEmpty}, and a condition cannot read a secret`)
+  if (value.whyTreatedAsSecret !== undefined)
+    throw new UnsupportedError(`${value.whyTreatedAsSecret}, and a condition cannot read a secret`)
   if (value.isSecret) {
-    scope?.warnOfOtherOutcome(SECRET_NOT_EMPTY)
+    scope?.warnOutcomeMayDiffer(SECRET_ASSUMED_NOT_EMPTY)
     return 'true'
   }
   const { cel, constant } = requireOperand(value)
   if (constant !== undefined && typeof constant !== 'object') return String(Boolean(constant))
-  return (scope?.kindOf(value) ?? value.kind) === 'truth' ? cel : `truthy(${cel})`
+  const isAlreadyBoolean = (scope?.kindOf(value) ?? value.kind) === 'truth'
+  return isAlreadyBoolean ? cel : `truthy(${cel})`
 }
 
 /** Converts a value to a string that CEL's string functions accept. */
@@ -165,7 +166,7 @@ function translateInlineIf(
 
 /** Translates Jinja's field access `a.b` or `a[b]` to CEL, with a test for whether the field exists. */
 export function translateMember(container: CelValue, key: CelValue, scope: Scope): CelValue {
-  if (container.member !== undefined) return container.member(key)
+  if (container.readField !== undefined) return container.readField(key)
   if (container.isSecret) throw new UnsupportedError('reading a field of a secret is not supported')
   const { constant } = key
   const of = asOperand(container)

@@ -26,10 +26,10 @@ export interface CelValue {
   readonly isSecret?: true
   /** For a text with a secret in it, which can only be printed: its parts. */
   readonly pieces?: readonly CelValue[]
-  /** For a secret that stands for an unknown setting: why nobody can tell whether the setting is empty or false. */
-  readonly whyMayBeEmpty?: string
+  /** Set for a setting that an encrypted file may override. Unlike a password, it may well be empty or false. */
+  readonly whyTreatedAsSecret?: string
   /** Translates `value.field` for objects that have no CEL equivalent, such as an Ansible task's registered result. */
-  readonly member?: (key: CelValue) => CelValue
+  readonly readField?: (key: CelValue) => CelValue
   /** Set for a variable that has no definition. Called with 'read' when its value is used, or 'test' for `is defined`. */
   readonly onUse?: (use: 'read' | 'test') => void
 }
@@ -201,7 +201,7 @@ export function requireOperand(value: CelValue): CelValue {
   if (value.mayBeOmitted) throw new UnsupportedError("'omit' must be the whole value")
   if (value.isSecret)
     throw new UnsupportedError(
-      `an expression computes with a secret${value.whyMayBeEmpty === undefined ? '' : `: ${value.whyMayBeEmpty}`}`,
+      `an expression computes with a secret${value.whyTreatedAsSecret === undefined ? '' : `: ${value.whyTreatedAsSecret}`}`,
     )
   return requireStandaloneValue(value)
 }

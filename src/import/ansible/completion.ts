@@ -41,9 +41,9 @@ export function completePlaybook(
     addTodo(`nobody sets it: write it here, or give it with --set ${name}=…`, ['vars', name])
   if (secrets.length > 0)
     addTodo(`secrets are read from the environment: ${[...new Set(secrets)].join(', ')}`)
-  if (store.overridable.size > 0)
+  if (store.namesTreatedAsSecret.size > 0)
     addTodo(
-      `an encrypted file may set ${[...store.overridable].join(', ')}, so no readable value is used in its place; if it sets only some variables, import again and name them, as in --vault-vars 'vault_*,db_password'`,
+      `an encrypted file may set ${[...store.namesTreatedAsSecret].join(', ')}, so no readable value is used in its place; if it sets only some variables, import again and name them, as in --vault-vars 'vault_*,db_password'`,
     )
   for (const [text, names] of report.differences)
     remarks.push({ path: ['steps'], text: `${text}: ${names.join(', ')}`, todo: true, isReported: true })

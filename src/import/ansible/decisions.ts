@@ -147,7 +147,7 @@ export const decideSetting = createDecisionLookup([
 ])
 
 /** Variables that say who runs a task. They are read wherever they are set. Of two names for one thing, the first wins. */
-export const USER_VARIABLES = {
+export const TASK_USER_VARIABLES = {
   login: ['ansible_ssh_user', 'ansible_user'],
   becomes: ['ansible_become'],
   user: ['ansible_sudo_user', 'ansible_become_user'],
@@ -181,7 +181,7 @@ const decideUnprefixed = createDecisionLookup([
   ],
 ])
 
-/** Variables that Ansible itself reads. Those that are 'used' count in the inventory; elsewhere only `USER_VARIABLES` do. */
+/** Variables that Ansible itself reads. Those that are 'used' count in the inventory; elsewhere only `TASK_USER_VARIABLES` do. */
 export const decideVariable: Decide = (name, value) =>
   name.startsWith('ansible_') ? decideUnprefixed(name.slice('ansible_'.length), value) : undefined
 
@@ -193,20 +193,22 @@ export function reportDecision(subject: string, { effect, reason }: Decision): O
 }
 
 export function reportAnsibleVariable(name: string, value: Json | undefined, inInventory: boolean): Outcome {
-  if (!inInventory && isConnectionVariable(name))
-    return reportDecision(`'${name}'`, leaveOut('only the inventory says how a host is reached'))
-  const decision = decideVariable(name, value) ?? leaveOut('runbook does not know this variable')
+  if (!inInventory && isHonouredOnlyInInventory(name))
+    return reportDecision(`'${name}'`, differsFromAnsible('only the inventory says how a host is reached'))
+  const decision = decideVariable(name, value) ?? differsFromAnsible('runbook does not know this variable')
   return reportDecision(`'${name}'`, decision)
 }
 
-export const leaveOut = (reason: string): Decision => ({ effect: 'differs', reason })
+export const differsFromAnsible = (reason: string): Decision => ({ effect: 'differs', reason })
 
-function isConnectionVariable(name: string): boolean {
-  return decideVariable(name)?.effect === 'used' && !isUserVariable(name)
+function isHonouredOnlyInInventory(name: string): boolean {
+  const isHonouredInInventory = decideVariable(name)?.effect === 'used'
+  const isHonouredInPlaysToo = isLoginOrBecomeVariable(name)
+  return isHonouredInInventory && !isHonouredInPlaysToo
 }
 
-export function isUserVariable(name: string): boolean {
-  return Object.values<readonly string[]>(USER_VARIABLES).some(names => names.includes(name))
+export function isLoginOrBecomeVariable(name: string): boolean {
+  return Object.values<readonly string[]>(TASK_USER_VARIABLES).some(names => names.includes(name))
 }
 
 export function parseBoolean(value: Json | undefined): boolean | undefined {

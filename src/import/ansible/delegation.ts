@@ -67,11 +67,11 @@ export function applyDelegateToAndRunOnce(
     if (!targets.includes(delegate)) throw new UnsupportedError(OUTSIDE_OF_PLAY)
     rejectValuesOfEachHost(steps, scope)
     if (!runsOnce || batches.length > 1)
-      scope.warnOfOtherOutcome(
+      scope.warnOutcomeMayDiffer(
         `the step runs once on ${delegate}, and the task once for each ${runsOnce ? 'batch' : 'host'}`,
       )
     else if (notifies)
-      scope.warnOfOtherOutcome('the handler follows on all hosts, and in Ansible on the first')
+      scope.warnOutcomeMayDiffer('the handler follows on all hosts, and in Ansible on the first')
   } else if (notifies)
     return steps.map(step => ({ ...step, when: allOf([selectHosts(hosts), step.when ?? 'true']) }))
   return steps.map(({ name = '', ...step }) => ({ name, hosts: [...hosts], ...step }))
@@ -90,6 +90,7 @@ function usesHostSpecificValues(stepsOrArgv: unknown, allHostsScope: Scope): boo
   const readsHostOrRendersTemplate = /\b(host|machine|facts)\.|"template":/.test(jsonWithoutLoginUser)
   const usedVariables = jsonWithoutLoginUser.match(/\bvars\.\??\w+/g) ?? []
   const isSameOnAllHosts = (variable: string): boolean =>
-    allHostsScope.findCommonValue(variable) !== undefined && allHostsScope.isKnownFromInventory(variable)
+    allHostsScope.evaluateIfSameEverywhere(variable) !== undefined &&
+    allHostsScope.isKnownFromInventory(variable)
   return readsHostOrRendersTemplate || !usedVariables.every(isSameOnAllHosts)
 }

@@ -156,12 +156,17 @@ function listLeafAndLoopSteps(steps: readonly CustomStep[]): readonly CustomStep
 
 /** `when`, and facts that stand unchanged in file content or command arguments, can be evaluated during the run. */
 function needsFactAtPlanTime(step: CustomStep, mentionsFact: (json: string) => boolean): boolean {
-  const { when: _evaluatedDuringRun, command, file, ...otherKeys } = step
-  const { unless: skipCheck, ...commandToRun } = typeof command === 'object' ? command : {}
-  const dropFactsFilledInDuringRun = (key: string, value: unknown): unknown => {
-    const isFilledInDuringRun = /^(content|env|stdin)$/.test(key) || (key === 'argv' && Array.isArray(value))
-    return isFilledInDuringRun ? JSON.stringify(value).replaceAll(/\$\{\{ facts\.\w+ \}\}/g, '') : value
-  }
-  const isNeededByAction = mentionsFact(JSON.stringify([commandToRun, file], dropFactsFilledInDuringRun))
-  return isNeededByAction || mentionsFact(JSON.stringify([skipCheck, otherKeys]))
+  const { when: _evaluatedDuringRun, command, file, ...otherSettings } = step
+  const { unless, ...commandToRun } = typeof command === 'object' ? command : {}
+  const fullyResolvedByPlan = JSON.stringify([unless, otherSettings])
+  const partlyResolvedByPlan = JSON.stringify([commandToRun, file], dropFactsFilledInDuringRun)
+  return mentionsFact(partlyResolvedByPlan) || mentionsFact(fullyResolvedByPlan)
+}
+
+const PLAIN_FACT_PLACEHOLDER = /\$\{\{ facts\.\w+ \}\}/g
+
+function dropFactsFilledInDuringRun(stepKey: string, value: unknown): unknown {
+  const isArgumentList = stepKey === 'argv' && Array.isArray(value)
+  const isFilledInDuringRun = isArgumentList || ['content', 'env', 'stdin'].includes(stepKey)
+  return isFilledInDuringRun ? JSON.stringify(value).replaceAll(PLAIN_FACT_PLACEHOLDER, '') : value
 }

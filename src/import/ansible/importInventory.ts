@@ -13,7 +13,7 @@ import {
   type Outcome,
   type ImportReportEntry,
 } from '../outcome.ts'
-import { reportAnsibleVariable, USER_VARIABLES } from './decisions.ts'
+import { reportAnsibleVariable, TASK_USER_VARIABLES } from './decisions.ts'
 import type { Inventory, InventoryValue, InventoryValues } from './inventory.ts'
 import { convertInventoryValue } from './inventoryValues.ts'
 import {
@@ -283,7 +283,7 @@ function convertConnection(host: string, variables: VariableMap, remarks: Remark
     todo(`'${name ?? ''}' is encrypted or computed, and is left out: write its value`)
     return undefined
   }
-  const user = readText(...USER_VARIABLES.login)
+  const user = readText(...TASK_USER_VARIABLES.login)
   const port = Number(readText('ansible_ssh_port', 'ansible_port') ?? 22)
   const isPort = Number.isInteger(port) && port > 0 && port <= MAX_PORT
   if (!isPort) todo(`its port is no number from 1 to ${MAX_PORT}, and is left out: write it`)

@@ -85,7 +85,7 @@ export function listCandidates(
     if (fileNames.length === 0)
       throw new UnsupportedError(`the name '${pattern}' depends on values that are not known yet`)
     return fileNames.flatMap(name => {
-      const when = constant === undefined ? buildFileNameEqualsCondition(cel, name) : 'true'
+      const when = constant === undefined ? buildConditionForIncludingFile(cel, name) : 'true'
       try {
         return [{ name, path: find(name), when }]
       } catch (error) {
@@ -104,14 +104,16 @@ export function listCandidates(
   return { files, isRequired }
 }
 
-const PREFIX_FACT_SUFFIX = /^(?:"([^"\\]*)" \+ )?string\((vars\.ansible_\w+)\)(?: \+ "([^"\\]*)")?$/
+const ONE_FACT_BETWEEN_TEXTS = /^(?:"([^"\\]*)" \+ )?string\((vars\.ansible_\w+)\)(?: \+ "([^"\\]*)")?$/
 
-/** Builds the condition under which a templated file name, such as `setup-{{ os }}.yml`, expands to `expandedName`. */
-function buildFileNameEqualsCondition(nameExpression: string, expandedName: string): string {
-  const [, prefix = '', fact, suffix = ''] = PREFIX_FACT_SUFFIX.exec(nameExpression) ?? []
-  if (fact === undefined) return `(${nameExpression}) == ${createLiteral(expandedName).cel}`
-  const valueOfFactInName = expandedName.slice(prefix.length, expandedName.length - suffix.length)
-  return `${fact} == ${createLiteral(valueOfFactInName).cel}`
+/** Builds the condition under which a templated file name, such as `setup-{{ os }}.yml`, expands to `fileName`. */
+function buildConditionForIncludingFile(templatedNameCel: string, fileName: string): string {
+  const [, textBefore = '', onlyFact, textAfter = ''] = ONE_FACT_BETWEEN_TEXTS.exec(templatedNameCel) ?? []
+  const wholeNameMatches = `(${templatedNameCel}) == ${createLiteral(fileName).cel}`
+  if (onlyFact === undefined) return wholeNameMatches
+  const valueOfFact = fileName.slice(textBefore.length, fileName.length - textAfter.length)
+  const shorterEquivalent = `${onlyFact} == ${createLiteral(valueOfFact).cel}`
+  return shorterEquivalent
 }
 
 function listNamePatterns(
@@ -162,7 +164,7 @@ export function includeVariables(
     const map = Object.hasOwn(loaded.values, ENCRYPTED_FILE_KEY) ? ENCRYPTED_VALUE : loaded.values
     return { ...loaded, values: { [stringifyValue(mapName)]: map } }
   })
-  store.included.push({ when, files, isRequired: candidates.isRequired })
+  store.varsIncludes.push({ when, files, isRequired: candidates.isRequired })
   return candidates
 }
 
@@ -190,21 +192,30 @@ function recordIfVarsFolderHasVaultFile(dir: Json | undefined, taskCondition: st
   if (vaultFile === undefined) return
   const unknownVariables = { [ENCRYPTED_FILE_KEY]: createVaultNote(vaultFile) }
   const alwaysLoadedFile = { when: 'true', name: vaultFile, values: unknownVariables }
-  store.included.push({ when: taskCondition, files: [alwaysLoadedFile], isRequired: true })
+  store.varsIncludes.push({ when: taskCondition, files: [alwaysLoadedFile], isRequired: true })
 }
 
 /** Loads one entry of an Ansible play's `vars_files`. If the entry is a list, the first existing file is used. */
 export function loadOrDeferVarsFile(entry: Json, scope: Scope): VariableMap {
-  const { files: playbookFiles, store, vars } = scope.fields
-  const candidates = listCandidates({ with_first_found: entry }, '{{ item }}', scope, name => {
-    const varsFile = playbookFiles.find(name, 'vars')
+  const candidates = listCandidatesOfVarsFilesEntry(entry, scope)
+  const [preferredFile] = candidates.files
+  const isChosenByAllHosts = preferredFile?.when === 'true'
+  if (isChosenByAllHosts) return loadVariablesUnlessEncrypted(preferredFile.path, scope)
+  deferChoiceOfVarsFileToEachHost(candidates, scope)
+  return {}
+}
+
+function listCandidatesOfVarsFilesEntry(entry: Json, scope: Scope): CandidateFiles {
+  const equivalentTask = { include_vars: '{{ item }}', with_first_found: entry }
+  return listCandidates(equivalentTask, equivalentTask.include_vars, scope, name => {
+    const varsFile = scope.fields.files.find(name, 'vars')
     if (varsFile === undefined) throw new MissingFileError(name)
     return varsFile.path
   })
-  const [firstFile] = candidates.files
-  const isSameOnAllHosts = firstFile?.when === 'true'
-  if (isSameOnAllHosts) return loadVariablesUnlessEncrypted(firstFile.path, scope)
+}
+
+function deferChoiceOfVarsFileToEachHost(candidates: CandidateFiles, scope: Scope): void {
+  const { store, vars } = scope.fields
   const files = loadCandidates(candidates, scope)
-  store.included.push({ when: 'true', files, isRequired: true, playVarsAtLoad: vars })
-  return {}
+  store.varsIncludes.push({ when: 'true', files, isRequired: true, playVarsAtLoad: vars })
 }

@@ -44,9 +44,9 @@ export function translateTest(subject: CelValue, name: string, call: CallArgumen
     subject.onUse?.('test')
     return name === 'defined' ? getDefinedCondition(subject) : negate(getDefinedCondition(subject))
   }
-  if (subject.member !== undefined && RESULT_TESTS.test(name)) {
+  if (subject.readField !== undefined && RESULT_TESTS.test(name)) {
     const key = name.startsWith('sk') ? 'skipped' : name.startsWith('c') ? 'changed' : 'failed'
-    const { cel } = subject.member(createLiteral(key))
+    const { cel } = subject.readField(createLiteral(key))
     return name.startsWith('su') ? negate(cel) : cel
   }
   const kinds = KINDS.get(name)

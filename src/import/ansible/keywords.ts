@@ -109,7 +109,7 @@ const SINGLE_VALUED = /^(become|become_user|delegate_to|ignore_errors|remote_use
 /** Applies Ansible's inheritable keywords, such as `become` and `environment`. `when` is handled separately. */
 export function inheritKeywords(task: VariableMap, inherited: InheritedContext): InheritedContext {
   const { scope } = inherited
-  noteKeywords(task, decideTaskKeyword, scope)
+  rejectOrWarnOfKeywords(task, decideTaskKeyword, scope)
   if (task['async'] !== undefined) {
     if (!/^[1-9]\d*$/.test(stringifyValue(task['poll'] ?? 1)))
       throw new UnsupportedError("'async' without waiting for the task")
@@ -122,7 +122,7 @@ export function inheritKeywords(task: VariableMap, inherited: InheritedContext):
   const user = target === undefined ? inherited.user : convertString(stringifyValue(target), scope)
   const becomes = evaluateBooleanKeyword(task, 'become', scope) ?? evaluateBooleanKeyword(task, 'sudo', scope)
   if (becomes === undefined && !inherited.becomes && task['sudo_user'] !== undefined)
-    scope.warnOfOtherOutcome(
+    scope.warnOutcomeMayDiffer(
       "'sudo_user' without 'sudo' changes no user here, and does in some versions of Ansible",
     )
   const env = convertEnvironment(task['environment'], scope)
@@ -150,7 +150,11 @@ export function inheritKeywords(task: VariableMap, inherited: InheritedContext):
 }
 
 /** Names the keywords that the conversion does not use. @throws UnsupportedError for one that rules the conversion out */
-export function noteKeywords(keywords: VariableMap, decide: typeof decideTaskKeyword, scope: Scope): void {
+export function rejectOrWarnOfKeywords(
+  keywords: VariableMap,
+  decide: typeof decideTaskKeyword,
+  scope: Scope,
+): void {
   for (const [key, value] of Object.entries(keywords)) {
     const decision = decide(key, value)
     if (decision?.effect === 'refused') throw new UnsupportedError(`'${key}': ${decision.reason}`)
@@ -170,11 +174,14 @@ export function evaluateKeywordAtImport(
   if (typeof given !== 'string' || !/\{[{%]/.test(given)) return given ?? undefined
   const { cel, constant } =
     translateIfSingleExpression(given, scope) ?? fromPlaybookValue(convertString(given, scope))
-  const valueOnAllHosts = scope.findCommonValue(cel)
+  const valueOnAllHosts = scope.evaluateIfSameEverywhere(cel)
   if (valueOnAllHosts === undefined || isObject(valueOnAllHosts))
     throw new UnsupportedError(`'${key}' that is given by an expression`)
   const dependsOnVariables = constant === undefined
-  if (dependsOnVariables) scope.warnOfValueFrozenAtImport(`'${key}' is ${stringifyValue(valueOnAllHosts)}`)
+  if (dependsOnVariables)
+    scope.warn(
+      `'${key}' is ${stringifyValue(valueOnAllHosts)} by today's values, and does not follow a change of them`,
+    )
   return valueOnAllHosts ?? undefined
 }
 
@@ -189,7 +196,7 @@ function evaluateBooleanKeyword(task: VariableMap, key: string, scope: Scope): b
 function readIgnoreErrors(task: VariableMap, scope: Scope): boolean | undefined {
   const value = fallBackIfUnsupported(null, () => evaluateBooleanKeyword(task, 'ignore_errors', scope))
   if (value !== null) return value
-  scope.warnOfOtherOutcome(
+  scope.warnOutcomeMayDiffer(
     "'ignore_errors' depends on the host or the run, and is left out: a failure stops the run",
   )
   return false
@@ -218,7 +225,7 @@ function convertEnvironment(value: Json | undefined, scope: Scope): InheritedCon
 function convertEnvironmentMapExpression(text: string, scope: Scope): InheritedContext['env'] {
   const { cel = 'null' } = translateIfSingleExpression(text, scope) ?? {}
   const keysIfMap = `kindOf(${cel}) == "map" ? dyn(items(${cel})) : null`
-  const namesOnAllHosts = scope.findCommonValue(keysIfMap)
+  const namesOnAllHosts = scope.evaluateIfSameEverywhere(keysIfMap)
   if (!Array.isArray(namesOnAllHosts))
     throw new UnsupportedError("'environment' must be a map with the same names on all hosts")
   scope.warn("names that are added to the map under 'environment' later are not passed on")
@@ -239,7 +246,7 @@ export function convertUntil(
 ): Pick<CustomStep, 'retries' | 'retryDelaySeconds'> {
   if (task['until'] === undefined) {
     if (task['retries'] !== undefined)
-      scope.warnOfOtherOutcome("'retries' without 'until' is left out, as by Ansible before 2.16")
+      scope.warnOutcomeMayDiffer("'retries' without 'until' is left out, as by Ansible before 2.16")
     return {}
   }
   if (!UNTIL_SUCCESS.test(asList(task['until']).map(stringifyValue).join(' and ')))
@@ -248,7 +255,7 @@ export function convertUntil(
     const value = evaluateKeywordAtImport(key, task[key], scope)
     if (value === undefined) return undefined
     if (!(Number(value) >= 0)) throw new UnsupportedError(`'${key}' is no number`)
-    if (Number(value) > LIMITS[key]) scope.warnOfOtherOutcome(`'${key}' is cut to ${LIMITS[key]}`)
+    if (Number(value) > LIMITS[key]) scope.warnOutcomeMayDiffer(`'${key}' is cut to ${LIMITS[key]}`)
     return Math.min(Math.ceil(Number(value)), LIMITS[key])
   })
   return omitUndefined({ retries, retryDelaySeconds })

@@ -138,7 +138,7 @@ class LiquidWriter {
           this.#ownLists[expression.is === 'list' && node.to.startsWith('[') ? 'add' : 'delete'](variable)
           if (!shared.has(node.name))
             scope = scope
-              .bind(variable, cel, false)
+              .bindToValue(variable, cel)
               .withLocal(node.name, { cel: variable, ...(isSecret && { isSecret }) })
           return writeLet(variable, cel)
         }
@@ -203,7 +203,7 @@ class LiquidWriter {
     const { cel } = translateLoopSource(node, scope)
     const before = new Set(this.#taken)
     const variable = this.#allocate(node.names.join('_'))
-    const inner = bindLoopNames(node.names, { cel: variable }, scope.bind(variable, cel, true))
+    const inner = bindLoopNames(node.names, { cel: variable }, scope.bindToEachItem(variable, cel))
     const body = this.writeScope(node.body, inner.withLocal('loop', createFieldOnlyValue(translateLoopField)))
     const otherwise = node.otherwise.length === 0 ? '' : `{% else %}${this.writeScope(node.otherwise, scope)}`
     // Release this loop's variable names, so that the next loop can reuse them.

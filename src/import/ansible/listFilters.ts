@@ -62,10 +62,19 @@ export function buildCelMapOrFilter(
   translateBody: (item: CelValue, scope: Scope) => string,
 ): CelValue {
   const items = `items(${requireOperand(list).cel})`
-  const itemVariable = `x${scope.fields.locals.size === 0 ? '' : scope.fields.locals.size}`
-  const item = { cel: itemVariable }
-  const itemScope = scope.bind(itemVariable, items, true).withLocal(` ${itemVariable}`, item)
-  return { cel: `${items}.${macro}(${itemVariable}, ${translateBody(item, itemScope)})`, kind: 'list' }
+  const itemVariable = chooseUnusedCelVariable(scope)
+  const itemScope = markCelVariableAsUsed(itemVariable, scope.bindToEachItem(itemVariable, items))
+  const body = translateBody({ cel: itemVariable }, itemScope)
+  return { cel: `${items}.${macro}(${itemVariable}, ${body})`, kind: 'list' }
+}
+
+function chooseUnusedCelVariable({ fields: { locals } }: Scope): string {
+  return locals.size === 0 ? 'x' : `x${locals.size}`
+}
+
+function markCelVariableAsUsed(variable: string, scope: Scope): Scope {
+  const nameThatJinjaCannotSpell = ` ${variable}`
+  return scope.withLocal(nameThatJinjaCannotSpell, { cel: variable })
 }
 
 function translateAttributePath(item: CelValue, attribute: CelValue | undefined, scope: Scope): CelValue {

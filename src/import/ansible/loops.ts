@@ -8,6 +8,7 @@ import {
   createCelTernary,
   createLiteral,
   fromPlaybookValue,
+  getDefinedCondition,
   replaceLoopItem,
   requireOperand,
   stringifyValue,
@@ -29,7 +30,7 @@ export interface Loop {
   /** CEL expression that is appended to the step name to tell loop iterations apart, such as 'item.port'. */
   readonly label?: string
   /** Rewrites an expression from outside the loop, in which `item` is that of an enclosing loop, for use within it. */
-  readonly renameOuterItem: (cel: string) => string
+  readonly unshadowOuterItem: (cel: string) => string
 }
 
 export function findLoopKey(task: VariableMap): string | undefined {
@@ -60,8 +61,11 @@ export function convertLoop(task: VariableMap, scope: Scope, guard: () => string
     condition === 'true'
       ? list
       : `\${{ ${createCelTernary(condition, fromPlaybookValue(list), createLiteral([])).cel} }}`
-  const renameOuterItem = (outer: string): string => (isNested ? replaceLoopItem(outer, 'item.outer') : outer)
-  const loopVars = rewriteOuterLoopVariables(scope, renameOuterItem)
+  const unshadowOuterItem = (outer: string): string =>
+    isNested ? replaceLoopItem(outer, 'item.outer') : outer
+  const loopVars = new Map<string, VariableValue>()
+  for (const [name, value] of listVariablesOfEnclosingLoops(scope))
+    loopVars.set(name, rewriteEachCelExpression(value, unshadowOuterItem))
   loopVars.set(stringifyValue(variable), { cel: isIndexed ? 'item.entry' : 'item' })
   if (indexVariable !== undefined)
     loopVars.set(stringifyValue(indexVariable), { cel: 'item.index', kind: 'number' })
@@ -69,8 +73,8 @@ export function convertLoop(task: VariableMap, scope: Scope, guard: () => string
   const itemLabel = isIndexed ? replaceLoopItem(chosen ?? 'label(item)', 'item.entry') : chosen
   return {
     forEach,
-    scope: scope.bind('item', cel, true).with({ loopVars }),
-    renameOuterItem,
+    scope: scope.bindToEachItem('item', cel).with({ loopVars }),
+    unshadowOuterItem,
     ...(itemLabel !== undefined && { label: itemLabel }),
   }
 }
@@ -84,21 +88,19 @@ function buildIndexedLoopItems(list: Json, isMap: boolean, isNested: boolean): s
   return `\${{ ${bindItemsToAll(`range(0, size(all)).map(at, ${indexedItem})`)} }}`
 }
 
-/** Returns the variables of the enclosing loops, and the values that were set from them, as an inner loop reads them. */
-function rewriteOuterLoopVariables(
-  { fields }: Scope,
-  renameOuterItem: Loop['renameOuterItem'],
-): Map<string, VariableValue> {
-  const setFromOuterItem = [...fields.store.assigned].filter(
-    ([, value]) => 'cel' in value && usesLoopItem(`${value.cel} ${value.definedIf ?? ''}`),
-  )
-  const rewriteForInnerLoop = (value: VariableValue): VariableValue => {
-    if ('whyUnusable' in value) return value
-    const { cel, definedIf, optional, condition } = value
-    return { ...value, ...mapValues(omitUndefined({ cel, definedIf, optional, condition }), renameOuterItem) }
-  }
-  const variables = [...setFromOuterItem, ...fields.loopVars]
-  return new Map(variables.map(([name, value]) => [name, rewriteForInnerLoop(value)]))
+function listVariablesOfEnclosingLoops(scope: Scope): readonly (readonly [string, VariableValue])[] {
+  const { store, loopVars } = scope.fields
+  const dependsOnLoopItem = (value: VariableValue): boolean =>
+    'cel' in value && [value.cel, getDefinedCondition(value)].some(usesLoopItem)
+  const setFactsFromLoopItem = [...store.setByTasks].filter(([, value]) => dependsOnLoopItem(value))
+  return [...setFactsFromLoopItem, ...loopVars]
+}
+
+function rewriteEachCelExpression(value: VariableValue, rewrite: (cel: string) => string): VariableValue {
+  if ('whyUnusable' in value) return value
+  const { cel, definedIf, optional, condition } = value
+  const celExpressions = omitUndefined({ cel, definedIf, optional, condition })
+  return { ...value, ...mapValues(celExpressions, rewrite) }
 }
 
 export function inheritIntoLoop(outer: InheritedContext, loop: Loop, outerWhen: string): InheritedContext {
@@ -107,7 +109,7 @@ export function inheritIntoLoop(outer: InheritedContext, loop: Loop, outerWhen: 
   const userOrEnvUsesOuterItem = /\bitem\b/.test(JSON.stringify([outer.user, outer.env]))
   if (userOrEnvUsesOuterItem)
     throw new UnsupportedError("a loop below 'become_user' or 'environment' that depends on an outer loop")
-  return { ...outer, scope: loop.scope, when: [() => loop.renameOuterItem(outerWhen)] }
+  return { ...outer, scope: loop.scope, when: [() => loop.unshadowOuterItem(outerWhen)] }
 }
 
 /**

@@ -21,8 +21,13 @@ import type { Scope } from './scope.ts'
 import { createSecret, isSecretVariable } from './secretValues.ts'
 import { convertValue, translateIfSingleExpression } from './strings.ts'
 import { UnsupportedError } from './unsupported.ts'
-import { type IncludedVariables, listIncludedLayers } from './variables.ts'
-import { createVaultSecret, describeVaultOverride, findVaultOverride, selectHosts } from './vaultOverrides.ts'
+import { type IncludedVariables, listVarsIncludesWeakestFirst } from './variables.ts'
+import {
+  replaceVaultVariableBySecret,
+  describeVaultOverride,
+  findVaultOverride,
+  selectHosts,
+} from './vaultOverrides.ts'
 
 /** Values longer than this are stored in a variable instead of being inlined into an expression. */
 const MAX_INLINE_CHARS = 60
@@ -41,11 +46,11 @@ export function translateVariableReference(name: string, scope: Scope): CelValue
   const localValue = locals.get(name) ?? loopVars.get(name)
   if (isParameter && selfReferences === 0 && localValue === undefined)
     return defineVariable(name, params[name] ?? null, scope)
-  const boundValue = localValue ?? store.assigned.get(name)
+  const boundValue = localValue ?? store.setByTasks.get(name)
   if (boundValue && 'whyUnusable' in boundValue)
     throw new UnsupportedError(`'${name}' ${boundValue.whyUnusable}`)
   return (
-    (boundValue && addFallbackForSkippedSetFact(name, boundValue, scope)) ??
+    (boundValue && updateFallbackOfConditionalSetFact(name, boundValue, scope)) ??
     resolveBuiltin(name, scope) ??
     resolveFromFiles(name, scope) ??
     translateUndefinedVariable(name, scope)
@@ -56,13 +61,13 @@ export function translateVariableReference(name: string, scope: Scope): CelValue
  * A `set_fact` task with a `when` sets its variable on some hosts only.
  * This gives the other hosts the value from an `include_vars` task or a role that comes later in the play.
  */
-function addFallbackForSkippedSetFact(name: string, valueOfSetFact: CelValue, scope: Scope): CelValue {
-  const setFact = scope.fields.store.conditionalSetFacts.get(valueOfSetFact)
-  if (setFact === undefined) return valueOfSetFact
-  const valueFromFiles = resolveFromFiles(name, scope)
-  const filesChangedSinceSetFact = valueFromFiles !== undefined && valueFromFiles.cel !== setFact.celFromFiles
-  if (!filesChangedSinceSetFact) return valueOfSetFact
-  return storeIfElseVariable(name, [[setFact.when, valueOfSetFact]], valueFromFiles, scope)
+function updateFallbackOfConditionalSetFact(name: string, value: CelValue, scope: Scope): CelValue {
+  const setFact = scope.fields.store.conditionalSetFacts.get(value)
+  if (setFact === undefined) return value
+  const valueIfSkipped = resolveFromFiles(name, scope)
+  const isUpToDate = valueIfSkipped === undefined || valueIfSkipped.cel === setFact.originalFallbackCel
+  if (isUpToDate) return value
+  return storeIfElseVariable(name, [[setFact.when, value]], valueIfSkipped, scope)
 }
 
 /** Records an Ansible `set_fact` assignment. Later tasks see the new value only on hosts where `when` holds. */
@@ -80,7 +85,7 @@ export function assignVariable(
   if (condition === 'false') return
   const converted = convertVariableValue(name, raw, scope)
   if (condition === 'true') {
-    store.assigned.set(name, storeAsPlaybookVariable(name, converted, scope))
+    store.setByTasks.set(name, storeAsPlaybookVariable(name, converted, scope))
     return
   }
   const branch: Branch = [condition, inlineOrSave(`${name}_new`, converted, scope)]
@@ -88,18 +93,18 @@ export function assignVariable(
   // which a playbook cannot express.
   const kept = current && hasOnlyFields(current) ? createRefusal(`${name} is a task's result here`) : current
   const choice = storeIfElseVariable(name, [branch], kept ?? UNDEFINED, scope)
-  const earlier = store.assigned.get(name)
+  const earlier = store.setByTasks.get(name)
   const earlierWhen =
     earlier && 'cel' in earlier ? (store.conditionalSetFacts.get(earlier)?.when ?? 'true') : 'false'
   if (earlierWhen !== 'true') {
-    const celFromFiles = resolveFromFiles(name, scope)?.cel
-    store.conditionalSetFacts.set(choice, { when: anyOf([earlierWhen, condition]), celFromFiles })
+    const originalFallbackCel = resolveFromFiles(name, scope)?.cel
+    store.conditionalSetFacts.set(choice, { when: anyOf([earlierWhen, condition]), originalFallbackCel })
   }
-  store.assigned.set(name, choice)
+  store.setByTasks.set(name, choice)
 }
 
 export function resolveCurrentVariableValue(name: string, scope: Scope): CelValue | undefined {
-  const isSetByTask = scope.fields.store.assigned.has(name)
+  const isSetByTask = scope.fields.store.setByTasks.has(name)
   if (!isSetByTask) return resolveFromFiles(name, scope)
   const scopeWithoutRoleParameters = scope.with({ params: {} })
   return scopeWithoutRoleParameters.resolve(name)
@@ -136,10 +141,10 @@ function storeAsPlaybookVariable(
 ): CelValue {
   const { store } = scope.fields
   const value = 'json' in converted ? fromPlaybookValue(converted.json) : converted
-  if (value.cel.includes('string(secret(')) return splitSecretTextForInlining(name, converted)
+  if (value.cel.includes('string(secret(')) return inlineSinceVariablesCannotHoldSecrets(name, converted)
   // Playbook variables cannot refer to a loop's `item` or to the result of a step, so values that do are inlined instead.
   if (usesLoopItem(value.cel) || store.facts.usesSavedResult(value.cel)) return value
-  if (value.isSecret || value.mayBeOmitted || value.member !== undefined) return value
+  if (value.isSecret || value.mayBeOmitted || value.readField !== undefined) return value
   const { definedIf } = value
   const cel =
     definedIf === undefined || value.optional === undefined ? value.cel : `${value.optional}.orValue(null)`
@@ -155,12 +160,15 @@ function storeAsPlaybookVariable(
 }
 
 /** A playbook variable cannot hold a secret within a longer text, so each use prints the pieces of that text. */
-function splitSecretTextForInlining(name: string, definition: JsonOrCel): CelValue {
-  if ('pieces' in definition) return definition
-  const text = 'json' in definition ? definition.json : undefined
-  const isSplittable = typeof text === 'string'
-  if (!isSplittable)
-    throw new UnsupportedError(`'${name}' has a secret within a longer text, which a variable cannot contain`)
+function inlineSinceVariablesCannotHoldSecrets(name: string, definition: JsonOrCel): CelValue {
+  const isReadyForInlining = 'pieces' in definition
+  if (isReadyForInlining) return definition
+  if ('json' in definition && typeof definition.json === 'string')
+    return splitTextAroundSecrets(definition.json)
+  throw new UnsupportedError(`'${name}' has a secret within a longer text, which a variable cannot contain`)
+}
+
+function splitTextAroundSecrets(text: string): CelValue {
   const pieces = splitExpressions(text, []).map((piece): CelValue => {
     if (typeof piece === 'string') return createLiteral(piece)
     const cel = piece.expression
@@ -206,14 +214,14 @@ function storeIfElseVariable(
 
 /** Resolves a variable that no task has set. Where an encrypted file may override it, the variable is a secret. */
 function resolveFromFiles(name: string, scope: Scope): CelValue | undefined {
-  const unencrypted = resolveIncludedOrDeclared(name, listIncludedLayers(name, scope), scope)
+  const unencrypted = resolveIncludedOrDeclared(name, listVarsIncludesWeakestFirst(name, scope), scope)
   const override = findVaultOverride(name, scope)
   if (override === undefined) return unencrypted
-  const secret = createVaultSecret(name, override, unencrypted, scope)
+  const secret = replaceVaultVariableBySecret(name, override, unencrypted, scope)
   const isAlwaysOverridden = override.when === 'true'
   if (isAlwaysOverridden) return secret
   const choice = storeIfElseVariable(name, [[override.when, secret]], unencrypted ?? UNDEFINED, scope)
-  return { ...choice, isSecret: true, whyMayBeEmpty: describeVaultOverride(name, override) }
+  return { ...choice, isSecret: true, whyTreatedAsSecret: describeVaultOverride(name, override) }
 }
 
 function resolveIncludedOrDeclared(
@@ -298,15 +306,13 @@ function isAlreadyInPlaybook(name: string, ansibleValue: Json, host: string, sco
 }
 
 function translateUndefinedVariable(name: string, { fields: { store, isUnconditional } }: Scope): CelValue {
-  const isOnlyDefinedOutOfScope = Object.hasOwn(store.playbookVars, name) || store.isOfInventory(name)
-  if (isOnlyDefinedOutOfScope) return { cel: `refuse("${name} is not defined here")`, definedIf: 'false' }
+  const isTakenByOtherPlayOrRole = Object.hasOwn(store.playbookVars, name) || store.isOfInventory(name)
+  if (isTakenByOtherPlayOrRole) return { cel: `refuse("${name} is not defined here")`, definedIf: 'false' }
   if (store.unsetSecrets.includes(name)) return createSecret(name)
-  if (!store.unsetVariables.has(name)) store.unsetVariables.set(name, 'optional')
-  const recordWhetherUserMustSetIt: CelValue['onUse'] = use => {
-    const isUnguardedRead = isUnconditional && store.unsetVariables.get(name) === 'optional'
-    if (use === 'test') store.unsetVariables.set(name, 'tested')
-    else if (isUnguardedRead) store.unsetVariables.set(name, 'needed')
+  store.offerAsOptionalInput(name)
+  const onUse = (use: 'read' | 'test'): void => {
+    if (use === 'test') store.markInputAsGuardedByIsDefined(name)
+    else if (isUnconditional) store.requireInputUnlessGuarded(name)
   }
-  const cel = `vars.${name}`
-  return { cel, definedIf: `has(${cel})`, optional: `vars.?${name}`, onUse: recordWhetherUserMustSetIt }
+  return { cel: `vars.${name}`, definedIf: `has(vars.${name})`, optional: `vars.?${name}`, onUse }
 }

@@ -18,7 +18,7 @@ import {
 import type { Expression } from './expression.ts'
 import { type Sample, dependsOnHostOs } from './samples.ts'
 import type { Scope } from './scope.ts'
-import { SECRET_NOT_EMPTY } from './secretValues.ts'
+import { SECRET_ASSUMED_NOT_EMPTY } from './secretValues.ts'
 import { UNSUPPORTED_SYSTEMS } from './systems.ts'
 import { UnsupportedError } from './unsupported.ts'
 
@@ -57,8 +57,8 @@ function translateAndOr(
 
 export function applyOperator(operator: string, left: CelValue, right: CelValue, scope: Scope): CelValue {
   if (operator === '==' || operator === '!=') return translateEquality(operator, left, right, scope)
-  if (operator === 'in' && right.member !== undefined)
-    return createCondition(getDefinedCondition(right.member(left)))
+  if (operator === 'in' && right.readField !== undefined)
+    return createCondition(getDefinedCondition(right.readField(left)))
   const [leftKind, rightKind] = [left, right].map(value => scope.kindOf(requireOperand(value)))
   const isFloat = leftKind === 'float' || rightKind === 'float' || operator === '/'
   const [a, b] = [left, right].map(value => (isFloat ? `double(${value.cel})` : asOperand(value)))
@@ -141,9 +141,9 @@ function alwaysNamesSupportedOs({ cel }: CelValue, scope: Scope): boolean {
 
 function translateEquality(operator: '==' | '!=', left: CelValue, right: CelValue, scope: Scope): CelValue {
   const constantResult = (areEqual: boolean): CelValue => createLiteral(areEqual === (operator === '=='))
-  const isSecretAssumedToBeSet = left.isSecret && left.whyMayBeEmpty === undefined
+  const isSecretAssumedToBeSet = left.isSecret && left.whyTreatedAsSecret === undefined
   if (isSecretAssumedToBeSet && (right.constant === '' || right.constant === null)) {
-    scope.warnOfOtherOutcome(SECRET_NOT_EMPTY)
+    scope.warnOutcomeMayDiffer(SECRET_ASSUMED_NOT_EMPTY)
     return constantResult(false)
   }
   const isMapOfFactsOrResult = hasOnlyFields(left) && left.condition === 'true'

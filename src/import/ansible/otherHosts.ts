@@ -5,7 +5,7 @@ import { UnsupportedError } from './unsupported.ts'
 const STRING_OR_REFERENCE = /"(?:[^"\\]|\\.)*"|(?<![\w.])(has\()?(vars|facts|host|machine)\.(\??)(\w+)(\))?/g
 
 /** Rewrites a value so that it is, on every host, what it is on the given one. Its facts are asked of that host. */
-export function readOnHost(value: CelValue, hostName: string, scope: Scope): CelValue {
+export function asEvaluatedOnHost(value: CelValue, hostName: string, scope: Scope): CelValue {
   const { store } = scope.fields
   const host = store.hosts.find(({ view }) => view.name === hostName)
   if (host === undefined)
@@ -29,12 +29,12 @@ export function readOnHost(value: CelValue, hostName: string, scope: Scope): Cel
       if (optional || (test && !end)) throw new UnsupportedError(`'${name}' of another host`)
       return test ? rewritten : rewritten + end
     })
-  const { cel, definedIf, condition, member, optional, ...rest } = value
+  const { cel, definedIf, condition, readField, optional, ...rest } = value
   return {
     ...rest,
     cel: rewrite(cel),
     ...(definedIf !== undefined && { definedIf: rewrite(definedIf) }),
     ...(condition !== undefined && { condition: rewrite(condition) }),
-    ...(member !== undefined && { member: key => readOnHost(member(key), hostName, scope) }),
+    ...(readField !== undefined && { readField: key => asEvaluatedOnHost(readField(key), hostName, scope) }),
   }
 }

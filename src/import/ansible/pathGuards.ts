@@ -11,11 +11,11 @@ interface PathGuard {
   readonly key: 'creates' | 'removes'
   readonly path: string
   /** True if the command visibly makes or removes the path. */
-  readonly isReachedByCommand: boolean
+  readonly commandVisiblyChangesPath: boolean
 }
 
 /** Placeholder for the path in a command line, so that its blanks do not split it. */
-const PATH_AS_ONE_WORD = '\0'
+const PATH_PLACEHOLDER = '\0'
 const REMOVING_PROGRAM = /^(\S*\/)?(mv|rm|rmdir|unlink)$/
 
 /**
@@ -29,15 +29,16 @@ export function convertPathGuards(steps: readonly CustomStep[], scope: Scope, re
   const leafSteps = allSteps.filter(step => step.steps === undefined)
   const stepsInLoops = new Set(listAllSteps(allSteps.filter(step => step.forEach !== undefined)))
   for (const [i, step] of leafSteps.entries()) {
-    const guard = findCreatesOrRemoves(step)
+    const guard = findCreatesOrRemovesGuard(step)
     const location = report.origins.get(step.name ?? '')
     if (guard === undefined || location === undefined || typeof step.command !== 'object') continue
-    const { key, path, isReachedByCommand } = guard
+    const { key, path, commandVisiblyChangesPath } = guard
     const paths = scope.listTextsOf(path)
     const isSamePath = (other: string | undefined): boolean =>
       other !== undefined && (other === path || scope.listTextsOf(other).some(text => paths.includes(text)))
     const isWrittenLater = leafSteps.slice(i + 1).some(later => isSamePath(findWrittenPath(later)))
-    if (isReachedByCommand && !isWrittenLater && (!stepsInLoops.has(step) || usesLoopItem(path))) continue
+    if (commandVisiblyChangesPath && !isWrittenLater && (!stepsInLoops.has(step) || usesLoopItem(path)))
+      continue
     const remark = (text: string): void => report.addDifference(location, step.name ?? '', text)
     const context = { name: 'path', scope, when: 'true', after: leafSteps[i - 1]?.name, remark }
     const existsCondition = stepsInLoops.has(step)
@@ -56,19 +57,29 @@ export function convertPathGuards(steps: readonly CustomStep[], scope: Scope, re
   }
 }
 
-function findCreatesOrRemoves({ command }: CustomStep): PathGuard | undefined {
+function findCreatesOrRemovesGuard({ command }: CustomStep): PathGuard | undefined {
   if (typeof command !== 'object') return undefined
   const { shell = '', argv = ['sh', '-c', shell], creates, unless } = command
-  const path = creates ?? findPathTestedForAbsence(unless?.argv?.join('\n') ?? '')
-  if (path === undefined) return undefined
-  const workingFolder = /^--chdir=(.*)/.exec(String(argv[1]))?.[1]
-  const line = argv.map(String).join(' ').replaceAll(path, PATH_AS_ONE_WORD)
-  const namesPath = (word: string) =>
-    word === PATH_AS_ONE_WORD || (workingFolder !== undefined && `${workingFolder}/${word}` === path)
-  const commandsWithPath = splitIntoCommands(line).filter(words => words.some(namesPath))
-  if (creates !== undefined) return { key: 'creates', path, isReachedByCommand: commandsWithPath.length > 0 }
-  const removesPath = commandsWithPath.flat().some(word => REMOVING_PROGRAM.test(word))
-  return { key: 'removes', path, isReachedByCommand: removesPath }
+  if (creates !== undefined) {
+    const mentionsPath = listCommandsNamingPath(argv, creates).length > 0
+    return { key: 'creates', path: creates, commandVisiblyChangesPath: mentionsPath }
+  }
+  const removes = findPathTestedForAbsence(unless?.argv?.join('\n') ?? '')
+  if (removes === undefined) return undefined
+  const wordsBesidePath = listCommandsNamingPath(argv, removes).flat()
+  const removesPath = wordsBesidePath.some(word => REMOVING_PROGRAM.test(word))
+  return { key: 'removes', path: removes, commandVisiblyChangesPath: removesPath }
+}
+
+function listCommandsNamingPath(argv: readonly unknown[], path: string): readonly (readonly string[])[] {
+  const envOption = String(argv[1])
+  const workingFolder = /^--chdir=(.*)/.exec(envOption)?.[1]
+  const isRelativeFormOfPath = (word: string) =>
+    workingFolder !== undefined && `${workingFolder}/${word}` === path
+  const line = argv.map(String).join(' ').replaceAll(path, PATH_PLACEHOLDER)
+  return splitIntoCommands(line).filter(
+    words => words.includes(PATH_PLACEHOLDER) || words.some(isRelativeFormOfPath),
+  )
 }
 
 /** No other argument than `removes` becomes the check `test ! -e PATH`. */
@@ -85,5 +96,5 @@ function findWrittenPath(step: CustomStep): string | undefined {
   if (typeof template === 'object') return template.path
   if (typeof file === 'object') return (file.content ?? file.source) === undefined ? undefined : file.path
   if (typeof permissions === 'object') return permissions.create === true ? permissions.path : undefined
-  return findCreatesOrRemoves(step)?.path
+  return findCreatesOrRemovesGuard(step)?.path
 }

@@ -1,8 +1,7 @@
 import { getOwn } from '../../plan/collections.ts'
 import { splitShellWords } from '../shellWords.ts'
 
-/** Programs that change nothing, whatever their arguments. */
-const READ_ONLY_PROGRAMS =
+const READ_ONLY_WITH_ANY_ARGUMENTS =
   /^(\[|a2query|arch|basename|cat|cmp|cut|debconf-show|df|diff|dirname|dpkg-query|du|echo|findmnt|free|[ef]?grep|getconf|getenforce|getent|getsebool|groups|head|id|ls|lsb_release|lsblk|lscpu|lsmod|netstat|nproc|pgrep|pidof|printenv|ps|pwd|readlink|realpath|selinuxenabled|sestatus|(md5|sha\d+)sum|stat|systemd-detect-virt|tail|test|tr|true|type|uname|uptime|wc|which|whoami)$/
 
 const RPM_LIST = /^(-q\t)?list\t(--)?installed\t(\w[\w.+*-]*\t)*$/
@@ -67,7 +66,7 @@ export function isReadOnlyCommand([path = '', ...words]: readonly string[]): boo
   if (/^(ba|da)?sh$/.test(program)) return firstArg === '-c' && isReadOnlyShellLine(secondArg)
   const name = path.replace(/^.*\//, '')
   const asksVersion = VERSION_QUERIES.some(([programs, word]) => programs.test(name) && word.test(firstArg))
-  if ((words.length === 1 && asksVersion) || READ_ONLY_PROGRAMS.test(program)) return true
+  if ((words.length === 1 && asksVersion) || READ_ONLY_WITH_ANY_ARGUMENTS.test(program)) return true
   const allowedArgs = getOwn(READ_ONLY_ARGUMENTS, program)
   if (allowedArgs === undefined || words.some(word => word.includes('\t'))) return false
   return allowedArgs.test(words.map(word => `${word}\t`).join(''))
@@ -80,13 +79,23 @@ const SIMPLE_COMMAND = /(?:[^'"\\|;&\n<>()`#]|\\[^]|'[^']*'|"(?:[^"\\`$]|\$(?!\(
 
 function isReadOnlyShellLine(line: string): boolean {
   const text = line.replaceAll(HARMLESS_REDIRECT, '')
-  if (/[^|;&\n]/.test(text.replaceAll(SIMPLE_COMMAND, ''))) return false
-  return (text.match(SIMPLE_COMMAND) ?? []).every(command => {
-    const words = splitShellWords(command)
-    // A shell variable could expand to any option, so allow variables only for programs that are read-only with all options.
-    const hasVariable = /\$[\w{]/.test(command.replaceAll(/'[^']*'|("[^"]*")/g, '$1'))
-    return (
-      words.length === 0 || (hasVariable ? READ_ONLY_PROGRAMS.test(words[0] ?? '') : isReadOnlyCommand(words))
-    )
-  })
+  const textBetweenCommands = text.replaceAll(SIMPLE_COMMAND, '')
+  const hasSyntaxOtherThanSeparators = /[^|;&\n]/.test(textBetweenCommands)
+  if (hasSyntaxOtherThanSeparators) return false
+  return (text.match(SIMPLE_COMMAND) ?? []).every(isReadOnlySimpleCommand)
+}
+
+function isReadOnlySimpleCommand(command: string): boolean {
+  const words = splitShellWords(command)
+  const [program] = words
+  if (program === undefined) return true
+  // A shell variable could expand to any option.
+  const hasUnknownArguments = expandsShellVariable(command)
+  return hasUnknownArguments ? READ_ONLY_WITH_ANY_ARGUMENTS.test(program) : isReadOnlyCommand(words)
+}
+
+function expandsShellVariable(command: string): boolean {
+  const singleQuotedOrCapturedDoubleQuoted = /'[^']*'|("[^"]*")/g
+  const withoutSingleQuotedTexts = command.replaceAll(singleQuotedOrCapturedDoubleQuoted, '$1')
+  return /\$[\w{]/.test(withoutSingleQuotedTexts)
 }

@@ -110,7 +110,7 @@ export function defineFallibleRead(context: ResultContext, testCommand: readonly
   const playIgnoresFailure = afterFailure === 'next task'
   const outputCondition = playIgnoresFailure ? negate(failedCondition) : 'true'
   if (afterFailure === 'rescue')
-    scope.warnOfOtherOutcome(
+    scope.warnOutcomeMayDiffer(
       "the task only reads and became a fact, so its failure does not lead to 'rescue'",
     )
   const defineOutputFact: FallibleRead['defineOutputFact'] = (argv, format, suffix) => {

@@ -101,18 +101,21 @@ export function withRoleAndDependencyVars(
   const scope = listDependencies(outer.fields.files.part(name, 'meta'), outer)
     .filter(dependency => !dependents.includes(dependency.name))
     .reduce((inner, dependency) => withRoleAndDependencyVars(dependency, inner, [...dependents, name]), outer)
-  return withVarsOfRoleAlone(role, scope)
+  return withRoleVarsExceptDependencies(role, scope)
 }
 
 /** Adds the variables of the current role on top of those of the roles that have led to it, but not of their dependencies. */
 export function withRoleChain(outer: Scope): Scope {
   const { roleChain = [] } = outer.fields
   const [callingRoles, currentRole] = [roleChain.slice(0, -1), roleChain.at(-1)]
-  const callersScope = callingRoles.reduce((scope, role) => withVarsOfRoleAlone(role, scope), outer)
+  const callersScope = callingRoles.reduce(
+    (scope, role) => withRoleVarsExceptDependencies(role, scope),
+    outer,
+  )
   return currentRole === undefined ? outer : withRoleAndDependencyVars(currentRole, callersScope)
 }
 
-function withVarsOfRoleAlone({ name, vars: entryVars = {} }: RoleWithVars, scope: Scope): Scope {
+function withRoleVarsExceptDependencies({ name, vars: entryVars = {} }: RoleWithVars, scope: Scope): Scope {
   const { files, defaults, vars, taskVars } = scope.fields
   const loadRoleFile = (part: 'defaults' | 'vars'): VariableMap => {
     const path = files.part(name, part)
@@ -132,16 +135,28 @@ function withVarsOfRoleAlone({ name, vars: entryVars = {} }: RoleWithVars, scope
  * Adds the parameters of an include or of an entry of `roles`. Those of a dynamic include win over those of a role, except that a
  * role passes its own on to a role that it includes.
  */
-export function withIncludeParameters({ module, args }: ModuleCall, task: VariableMap, scope: Scope): Scope {
-  const { paramsBySource: outer } = scope.fields
-  const { entry: roleListEntry } = args
-  const isDynamicInclude = !module.startsWith('import')
-  const isRoleCalledByTask = module.endsWith('role') && roleListEntry === undefined
-  const ownParams = isDynamicInclude ? asMap(task['vars']) : {}
-  const paramsPassedOnByCallingRole = isRoleCalledByTask ? outer.ofRole : {}
-  const ofRole = { ...outer.ofRole, ...asMap(asMap(roleListEntry)['params']) }
-  const ofInclude = { ...outer.ofInclude, ...ownParams, ...paramsPassedOnByCallingRole }
-  return scope.with({ paramsBySource: { ofRole, ofInclude }, params: { ...ofRole, ...ofInclude } })
+export function withIncludeParameters(call: ModuleCall, task: VariableMap, scope: Scope): Scope {
+  const caller = scope.fields.paramsBySource
+  const roleParams = { ...caller.roleParams, ...getParamsOfRoleListEntry(call) }
+  const includeParams = { ...caller.includeParams, ...getParamsPassedByTask(call, task, caller.roleParams) }
+  const paramsWithIncludesWinning = { ...roleParams, ...includeParams }
+  return scope.with({ paramsBySource: { roleParams, includeParams }, params: paramsWithIncludesWinning })
+}
+
+function getParamsOfRoleListEntry({ args: { entry: roleListEntry } }: ModuleCall): VariableMap {
+  return asMap(asMap(roleListEntry)['params'])
+}
+
+function getParamsPassedByTask(
+  { module, args }: ModuleCall,
+  task: VariableMap,
+  callingRoleParams: VariableMap,
+): VariableMap {
+  const isStaticImport = module.startsWith('import')
+  const varsOfInclude = isStaticImport ? {} : asMap(task['vars'])
+  const standsForRoleListEntry = args['entry'] !== undefined
+  const callsNestedRole = module.endsWith('role') && !standsForRoleListEntry
+  return callsNestedRole ? { ...varsOfInclude, ...callingRoleParams } : varsOfInclude
 }
 
 /** Registers the handlers of a role. They do not inherit the conditions under which the role is included. */

@@ -5,7 +5,13 @@ import type { Importance } from '../outcome.ts'
 import { type CelValue, getJsonKind, type ValueKind, fromPlaybookValue, stringifyValue } from './celValue.ts'
 import { translateVariableReference } from './names.ts'
 import type { RoleWithVars } from './roles.ts'
-import { type Sample, type SampleContext, type VariableMap, dependsOnHostOs } from './samples.ts'
+import {
+  type Sample,
+  type SampleContext,
+  type SampleHost,
+  type VariableMap,
+  dependsOnHostOs,
+} from './samples.ts'
 import type { PlaybookFiles } from './task.ts'
 import type { PlaybookVariables, VariableValue } from './variables.ts'
 
@@ -35,7 +41,7 @@ interface ScopeFields {
   readonly taskVars: VariableMap
   /** Parameters of a role or an include, which take precedence over `include_vars` and `set_fact`. */
   readonly params: VariableMap
-  readonly paramsBySource: { readonly ofRole: VariableMap; readonly ofInclude: VariableMap }
+  readonly paramsBySource: { readonly roleParams: VariableMap; readonly includeParams: VariableMap }
   readonly loopVars: ReadonlyMap<string, VariableValue>
   /** Local variables of a template or an expression. They are not visible in the definitions of other variables. */
   readonly locals: ReadonlyMap<string, CelValue>
@@ -61,7 +67,7 @@ export class Scope {
       vars: {},
       taskVars: {},
       params: {},
-      paramsBySource: { ofRole: {}, ofInclude: {} },
+      paramsBySource: { roleParams: {}, includeParams: {} },
       loopVars: new Map(),
       locals: new Map(),
       resolving: [],
@@ -87,12 +93,8 @@ export class Scope {
   }
 
   /** Warns of a difference that may change what runs where, as whom or with which values. */
-  warnOfOtherOutcome(text: string): void {
+  warnOutcomeMayDiffer(text: string): void {
     this.warn(text, 'differs')
-  }
-
-  warnOfValueFrozenAtImport(statement: string): void {
-    this.warn(`${statement} by today's values, and does not follow a change of them`)
   }
 
   /** Notes a difference that no ordinary host shows, such as one for a file that is a link. */
@@ -117,7 +119,7 @@ export class Scope {
   }
 
   /** Returns undefined if the expression has no value, or several. */
-  findCommonValue(cel: string): Json | undefined {
+  evaluateIfSameEverywhere(cel: string): Json | undefined {
     const [value, ...others] = this.listValues(cel)
     return others.length === 0 ? value : undefined
   }
@@ -153,6 +155,10 @@ export class Scope {
     return this.with({ situations: this.fields.store.hosts.map(host => ({ host, locals: {} })) })
   }
 
+  onHost(host: SampleHost): Scope {
+    return this.with({ situations: [{ host, locals: {} }] })
+  }
+
   /** Returns the expression's type. If it is not known statically, it is inferred from the inventory's values. */
   kindOf(value: CelValue): ValueKind | undefined {
     if (value.kind !== undefined || value.constant === null) return value.kind
@@ -169,6 +175,10 @@ export class Scope {
     return condition !== 'true' && this.sample(condition).some(({ value }) => value !== true)
   }
 
+  isAlwaysFalse(condition: string): boolean {
+    return this.sample(condition).every(({ value }) => value === false)
+  }
+
   /** Narrows the scope to the hosts and loop items that may satisfy the condition. If none does, all are kept. */
   assuming(condition: string): Scope {
     if (condition === 'true') return this
@@ -180,22 +190,29 @@ export class Scope {
     })
   }
 
-  /** Binds `variable` to the expression's value, or with `isLoop` to each item of the list in turn. */
-  bind(variable: string, cel: string, isLoop: boolean): Scope {
-    const samples = this.sample(cel)
-    const assign = ({ situation }: Sample, value: Json | undefined): SampleContext =>
-      value === undefined ? situation : { ...situation, locals: { ...situation.locals, [variable]: value } }
-    if (!isLoop) return this.with({ situations: samples.map(sample => assign(sample, sample.value)) })
-    const situations = samples.flatMap(sample =>
-      listLoopItems(sample.value).map(item => assign(sample, item)),
+  bindToValue(variable: string, cel: string): Scope {
+    const situations = this.sample(cel).map(({ situation, value }) =>
+      withLocalValue(situation, variable, value),
     )
-    return situations.length > 0
-      ? this.with({ situations: situations.slice(0, MAX_SITUATIONS) })
-      : this.with({
-          isUnconditional: false,
-          situations: this.fields.situations.map(situation => assign({ situation, value: null }, BLANK_ITEM)),
-        })
+    return this.with({ situations })
   }
+
+  bindToEachItem(variable: string, listCel: string): Scope {
+    const situations = this.sample(listCel).flatMap(({ situation, value }) =>
+      listLoopItems(value).map(item => withLocalValue(situation, variable, item)),
+    )
+    if (situations.length > 0) return this.with({ situations: situations.slice(0, MAX_SITUATIONS) })
+    const withDummyItem = this.fields.situations.map(situation =>
+      withLocalValue(situation, variable, BLANK_ITEM),
+    )
+    return this.with({ isUnconditional: false, situations: withDummyItem })
+  }
+}
+
+function withLocalValue(situation: SampleContext, variable: string, value: Json | undefined): SampleContext {
+  return value === undefined
+    ? situation
+    : { ...situation, locals: { ...situation.locals, [variable]: value } }
 }
 
 /** An empty list gets one dummy item with this key, so that the loop body's expressions can still be evaluated. */

@@ -7,7 +7,7 @@ import { ENCRYPTED_VALUE } from './yamlValues.ts'
 export const SECRET_NOT_COPIED =
   'a secret is not copied: name it where it is used, as in ${{ secret("env:NAME") }}'
 
-export const SECRET_NOT_EMPTY =
+export const SECRET_ASSUMED_NOT_EMPTY =
   'a condition cannot read a secret, so the secret counts as given and not empty: what is done without it is left out'
 
 /** Matches names of settings that concern a secret but are not secret themselves, such as `password_max_days`. */

@@ -26,8 +26,8 @@ export function setFacts(
   scope: Scope,
 ): void {
   const { cacheable, ...values } = args
-  const { assigned } = scope.fields.store
-  const before = new Map(assigned)
+  const { setByTasks } = scope.fields.store
+  const before = new Map(setByTasks)
   // Evaluate all values of a `set_fact` task against the variables from before the task, as Ansible does.
   const after = Object.entries(values).map(([name, raw]) => {
     if (!/^[A-Za-z_]\w*$/.test(name)) throw new UnsupportedError(`'${name}' as the name of a variable`)
@@ -44,13 +44,13 @@ export function setFacts(
     const truth = coerceTemplatedYesNo(name, raw, scope)
     if (truth === undefined) assignVariable(name, coerceLiteralYesNo(raw), when, scope, isDefault)
     else assignVariable(name, '{{ result }}', when, scope.withLocal('result', truth), isDefault)
-    const result = assigned.get(name)
+    const result = setByTasks.get(name)
     const old = before.get(name)
-    if (old === undefined) assigned.delete(name)
-    else assigned.set(name, old)
+    if (old === undefined) setByTasks.delete(name)
+    else setByTasks.set(name, old)
     return [name, result] as const
   })
-  for (const [name, value] of after) if (value !== undefined) assigned.set(name, value)
+  for (const [name, value] of after) if (value !== undefined) setByTasks.set(name, value)
 }
 
 /** Every item of a looped include works out its values for itself, so none can build on an earlier one. */
@@ -77,9 +77,11 @@ const UNLESS_DEFINED = /^notlookup\('(ansible\.builtin\.)?varnames','\^'[+~]item
 
 /** Handles `set_fact` that makes a variable of each key of a map that `include_vars` has loaded, unless the variable exists. */
 function spreadIncludedMap(task: VariableMap, enclosingCondition: string, scope: Scope): void {
-  const { included } = scope.fields.store
+  const { varsIncludes } = scope.fields.store
   const [, mapName = ''] = /^\{\{\s*(\w+)\s*\}\}$/.exec(stringifyValue(task['with_dict'])) ?? []
-  const layer = included.findLast(({ files }) => files.some(({ values }) => Object.hasOwn(values, mapName)))
+  const layer = varsIncludes.findLast(({ files }) =>
+    files.some(({ values }) => Object.hasOwn(values, mapName)),
+  )
   const when = asList(task['when']).map(stringifyValue).join().replaceAll(/\s/g, '').replaceAll('"', "'")
   if (layer === undefined || !UNLESS_DEFINED.test(when))
     throw new UnsupportedError("'set_fact' with names that are given by a loop")
@@ -93,7 +95,7 @@ function spreadIncludedMap(task: VariableMap, enclosingCondition: string, scope:
     ...file,
     values: Object.fromEntries(Object.entries(asMap(file.values[mapName])).filter(isUndefined)),
   }))
-  included.push({ ...layer, when: allOf([layer.when, enclosingCondition]), files })
+  varsIncludes.push({ ...layer, when: allOf([layer.when, enclosingCondition]), files })
 }
 
 /** Handles `set_fact` in a loop, which appends to a list, adds to a map, or keeps the value of the last item. */

@@ -1,5 +1,5 @@
 import type { ImportReportEntry } from '../outcome.ts'
-import { decideSetting, reportDecision, leaveOut } from './decisions.ts'
+import { decideSetting, reportDecision, differsFromAnsible } from './decisions.ts'
 import type { VariableMap } from './samples.ts'
 import { omitUndefined } from './task.ts'
 
@@ -58,7 +58,7 @@ export function getDefaultLogin(settings: Settings): VariableMap {
 
 export function reportSettings({ file, values }: Settings): readonly ImportReportEntry[] {
   return [...values].map(([name, { value, line }]) => {
-    const decision = decideSetting(name, value) ?? leaveOut('runbook does not know this setting')
+    const decision = decideSetting(name, value) ?? differsFromAnsible('runbook does not know this setting')
     // Settings without an effect are many, so those with the same reason share one text.
     const subject = decision.effect === 'none' ? 'the setting' : `'${name}'`
     return { file, line, at: name, ...reportDecision(subject, decision) }

@@ -84,12 +84,13 @@ export function checkedScript(task: TaskContext, change: string, check: string, 
 }
 
 /** Builds a step that makes planning fail with `message` (a CEL expression) on hosts where the condition holds. */
-export function createStepFailingIf(
+export function createStepRefusingPlanIf(
   condition: string,
   message: string,
 ): Pick<CustomStep, 'when' | 'command'> {
-  const when = allOf([condition, `refuse(${message})`])
-  return { when, command: { argv: ['false'], unless: { argv: ['false'] } } }
+  const throwWhileEvaluatingWhen = `refuse(${message})`
+  const placeholderThatNeverRuns = { argv: ['false'], unless: { argv: ['false'] } }
+  return { when: allOf([condition, throwWhileEvaluatingWhen]), command: placeholderThatNeverRuns }
 }
 
 /** Returns the argv that runs a shell script with `values` as its parameters $1, $2 and so on. */
@@ -114,8 +115,8 @@ export function omitUndefined<T extends object>(
 /** Makes a converter reject tasks that use `become_user` to run as someone other than root or the SSH login user. */
 export function rootOnly(convert: ModuleConverter): ModuleConverter {
   return (args, task) => {
-    if (task.user !== undefined && task.user !== LOGIN_USER)
-      throw new UnsupportedError('this task must run as root to be converted')
+    const becomesOtherUser = task.user !== undefined && task.user !== LOGIN_USER
+    if (becomesOtherUser) throw new UnsupportedError('this task must run as root to be converted')
     return convert(args, task)
   }
 }

@@ -1,20 +1,21 @@
 import { groupByKey } from '../../plan/collections.ts'
 import type { Json } from '../../plan/step.ts'
 import {
+  type CelValue,
   createCelTernary,
   createLiteral,
   fromPlaybookValue,
   stringifyValue,
   getDefinedCondition,
 } from './celValue.ts'
-import { parseBoolean, USER_VARIABLES } from './decisions.ts'
+import { parseBoolean, TASK_USER_VARIABLES } from './decisions.ts'
 import type { InheritedContext } from './keywords.ts'
 import { resolveCurrentVariableValue } from './names.ts'
 import type { SampleHost } from './samples.ts'
 import type { Scope } from './scope.ts'
 import { LOGIN_USER } from './task.ts'
 import { UnsupportedError } from './unsupported.ts'
-import { listIncludedLayers } from './variables.ts'
+import { listVarsIncludesWeakestFirst } from './variables.ts'
 import { selectHosts } from './vaultOverrides.ts'
 
 /**
@@ -30,13 +31,14 @@ export function findTaskUser(inherited: InheritedContext, delegate?: string): st
   )
   const users = hosts.map(host => {
     const becomes =
-      parseBoolean(evaluateUserVariable(USER_VARIABLES.becomes, host, scope)) ?? inherited.becomes
+      parseBoolean(evaluateLoginOrBecomeVariable(TASK_USER_VARIABLES.becomes, host, scope)) ??
+      inherited.becomes
     const login = findLogin(host, inherited)
     const isOwnLogin = login === undefined || login === LOGIN_USER || login === host.view.user
     if (!isOwnLogin)
       scope.warn(`Ansible logs in as ${login} here, and runbook as the host's own user, who needs sudo`)
     const target = becomes
-      ? (evaluateUserVariable(USER_VARIABLES.user, host, scope) ?? inherited.user ?? 'root')
+      ? (evaluateLoginOrBecomeVariable(TASK_USER_VARIABLES.user, host, scope) ?? inherited.user ?? 'root')
       : login
     const user = becomes || !isOwnLogin ? stringifyValue(target) : LOGIN_USER
     const isRoot =
@@ -56,9 +58,9 @@ export function findTaskUser(inherited: InheritedContext, delegate?: string): st
 
 /** Returns the user that Ansible logs in as, or undefined if that is whoever starts it. */
 export function findLogin(host: SampleHost, { scope, login }: InheritedContext): string | undefined {
-  const isSetOutsideInventory = USER_VARIABLES.login.some(name => isSetByPlayOrTask(name, scope))
+  const isSetOutsideInventory = TASK_USER_VARIABLES.login.some(name => isSetByPlayOrTask(name, scope))
   try {
-    const variable = evaluateUserVariable(USER_VARIABLES.login, host, scope)
+    const variable = evaluateLoginOrBecomeVariable(TASK_USER_VARIABLES.login, host, scope)
     return variable === undefined ? login : stringifyValue(variable)
   } catch (error) {
     // The user is asked to write a login that the inventory computes or encrypts into the host's entry.
@@ -70,23 +72,34 @@ export function findLogin(host: SampleHost, { scope, login }: InheritedContext):
 
 function isSetByPlayOrTask(name: string, scope: Scope): boolean {
   const { store, vars, params } = scope.fields
-  if (name in vars || name in params || store.assigned.has(name)) return true
-  return listIncludedLayers(name, scope).some(({ files }) => files.some(({ values }) => name in values))
+  if (name in vars || name in params || store.setByTasks.has(name)) return true
+  return listVarsIncludesWeakestFirst(name, scope).some(({ files }) =>
+    files.some(({ values }) => name in values),
+  )
 }
 
 /** Returns the value that the first of these variables has on a host today. */
-function evaluateUserVariable(aliases: readonly string[], host: SampleHost, scope: Scope): Json | undefined {
-  const scopeOfHost = scope.with({ situations: [{ host, locals: {} }] })
+function evaluateLoginOrBecomeVariable(
+  aliases: readonly string[],
+  host: SampleHost,
+  scope: Scope,
+): Json | undefined {
   for (const name of aliases) {
     const isParameter = Object.hasOwn(scope.fields.params, name)
     const variable = isParameter ? scope.resolve(name) : resolveCurrentVariableValue(name, scope)
     if (variable === undefined) continue
-    const nullIfUndefined = createCelTernary(getDefinedCondition(variable), variable, createLiteral(null))
-    const value = scopeOfHost.findCommonValue(nullIfUndefined.cel)
-    if (value === null || value === '') continue
+    const value = evaluateOnHostOrNullIfUnset(variable, host, scope)
+    const isUnset = value === null || value === ''
+    if (isUnset) continue
     if (value === undefined || typeof value === 'object')
       throw new UnsupportedError(`'${name}' is not known yet, so neither is the user that runs the task`)
     return value
   }
   return undefined
+}
+
+/** Returns undefined if the value cannot be told at import time. */
+function evaluateOnHostOrNullIfUnset(variable: CelValue, host: SampleHost, scope: Scope): Json | undefined {
+  const { cel } = createCelTernary(getDefinedCondition(variable), variable, createLiteral(null))
+  return scope.onHost(host).evaluateIfSameEverywhere(cel)
 }

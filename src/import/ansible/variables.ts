@@ -23,13 +23,15 @@ export interface IncludedVariables {
 }
 
 /** Lists the included files that may decide on a variable here, the weakest first: `include_vars` wins over `vars_files`. */
-export function listIncludedLayers(
-  name: string,
-  { fields: { store, vars } }: Scope,
+export function listVarsIncludesWeakestFirst(
+  variableName: string,
+  { fields: { store, vars: currentPlayVars } }: Scope,
 ): readonly IncludedVariables[] {
-  const isVarsFileStillInForce = ({ playVarsAtLoad }: IncludedVariables): boolean =>
-    playVarsAtLoad !== undefined && playVarsAtLoad[name] === vars[name]
-  return [...store.included.filter(isVarsFileStillInForce), ...store.included.filter(isFromIncludeVarsTask)]
+  const fromVarsFiles = store.varsIncludes.filter(include => !isFromIncludeVarsTask(include))
+  const fromIncludeVarsTasks = store.varsIncludes.filter(isFromIncludeVarsTask)
+  const wasOverriddenSinceLoad = ({ playVarsAtLoad }: IncludedVariables): boolean =>
+    playVarsAtLoad?.[variableName] !== currentPlayVars[variableName]
+  return [...fromVarsFiles.filter(include => !wasOverriddenSinceLoad(include)), ...fromIncludeVarsTasks]
 }
 
 export const isFromIncludeVarsTask = (layer: IncludedVariables): boolean => layer.playVarsAtLoad === undefined
@@ -37,7 +39,7 @@ export const isFromIncludeVarsTask = (layer: IncludedVariables): boolean => laye
 /** `whyUnusable` completes an error message that begins with the variable's name. */
 export type VariableValue = CelValue | { readonly whyUnusable: string }
 
-type ConditionalSetFact = { readonly when: string; readonly celFromFiles: string | undefined }
+type ConditionalSetFact = { readonly when: string; readonly originalFallbackCel: string | undefined }
 
 /** Holds the variables of the generated playbook, and the values that tasks have set so far. */
 export class PlaybookVariables {
@@ -55,9 +57,9 @@ export class PlaybookVariables {
   localHost: string | undefined
   /** For each entry of the current play's `vars_files` that could not be loaded, the reason. */
   readonly missingFiles: string[] = []
-  included: IncludedVariables[] = []
+  varsIncludes: IncludedVariables[] = []
   /** Variables set by Ansible's `set_fact` and `register`. */
-  assigned = new Map<string, VariableValue>()
+  setByTasks = new Map<string, VariableValue>()
   /** For each value of a `set_fact` task with a `when`: that condition, and what files gave the variable at the time. */
   readonly conditionalSetFacts = new WeakMap<CelValue, ConditionalSetFact>()
   /** Facts that modules such as `getent` have gathered, by their name under `ansible_facts`. */
@@ -70,7 +72,7 @@ export class PlaybookVariables {
   readonly undefinedOnSomeHosts = new Set<string>()
   mayBeInVault: VaultNames = () => true
   /** Variables that are used, and that an encrypted file may set. */
-  readonly overridable = new Set<string>()
+  readonly namesTreatedAsSecret = new Set<string>()
   /** Differences from Ansible that were found in the current task. */
   differences: { readonly text: string; readonly weight: Importance }[] = []
   readonly #importedInventory: ReadonlyMap<string, VariableMap>
@@ -107,6 +109,18 @@ export class PlaybookVariables {
 
   recordUsedGroup(name: string, size = 1): void {
     this.namedGroups.set(name, Math.max(size, this.namedGroups.get(name) ?? 0))
+  }
+
+  offerAsOptionalInput(name: string): void {
+    if (!this.unsetVariables.has(name)) this.unsetVariables.set(name, 'optional')
+  }
+
+  markInputAsGuardedByIsDefined(name: string): void {
+    this.unsetVariables.set(name, 'tested')
+  }
+
+  requireInputUnlessGuarded(name: string): void {
+    if (this.unsetVariables.get(name) === 'optional') this.unsetVariables.set(name, 'needed')
   }
 
   isOfInventory(name: string): boolean {

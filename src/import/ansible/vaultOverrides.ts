@@ -1,11 +1,11 @@
 import { isSecretName } from '../secrets.ts'
 import { allOf, anyOf, type CelValue, createLiteral, negate } from './celValue.ts'
-import { isUserVariable } from './decisions.ts'
+import { isLoginOrBecomeVariable } from './decisions.ts'
 import type { VariableMap } from './samples.ts'
 import type { Scope } from './scope.ts'
 import { createSecret } from './secretValues.ts'
 import { UnsupportedError } from './unsupported.ts'
-import { listIncludedLayers } from './variables.ts'
+import { listVarsIncludesWeakestFirst } from './variables.ts'
 import { findOverridingVault } from './vaultFiles.ts'
 
 /** The encrypted files that may override a variable, and the CEL condition under which one of them applies. */
@@ -17,7 +17,7 @@ export interface VaultOverride {
 /** Goes through Ansible's levels of precedence from the top, until a readable file sets the variable. */
 export function findVaultOverride(name: string, scope: Scope): VaultOverride | undefined {
   const { store, vars, defaults, play } = scope.fields
-  if (!store.mayBeInVault(name) || isUserVariable(name)) return undefined
+  if (!store.mayBeInVault(name) || isLoginOrBecomeVariable(name)) return undefined
   const files = new Set<string>()
   const conditions: string[] = []
   let isUnsettled = 'true'
@@ -30,7 +30,7 @@ export function findVaultOverride(name: string, scope: Scope): VaultOverride | u
       conditions.push(allOf([isUnsettled, when]))
     }
   }
-  for (const layer of listIncludedLayers(name, scope).toReversed()) {
+  for (const layer of listVarsIncludesWeakestFirst(name, scope).toReversed()) {
     const isSetByEachFile = layer.files.every(({ values }) => Object.hasOwn(values, name))
     if (layer.isRequired && isSetByEachFile) visit({ [name]: null }, layer.when)
     else
@@ -67,23 +67,24 @@ export function describeVaultOverride(name: string, { files }: VaultOverride): s
 
 /**
  * Returns the secret that the user gives in place of a variable that an encrypted file may set.
- * @param readable the value that the variable has if no encrypted file sets it
+ * @param plaintextValue the value that the variable has if no encrypted file sets it
  * @throws UnsupportedError if that value is not a text or a number, since a secret is always a text
  */
-export function createVaultSecret(
+export function replaceVaultVariableBySecret(
   name: string,
   override: VaultOverride,
-  readable: CelValue | undefined,
+  plaintextValue: CelValue | undefined,
   scope: Scope,
 ): CelValue {
   const { store } = scope.fields
-  store.overridable.add(name)
-  const whyMayBeEmpty = describeVaultOverride(name, override)
-  const kind = readable && scope.kindOf(readable)
+  store.namesTreatedAsSecret.add(name)
+  const whyTreatedAsSecret = describeVaultOverride(name, override)
+  const kind = plaintextValue && scope.kindOf(plaintextValue)
   if (kind === 'list' || kind === 'map' || kind === 'truth')
-    throw new UnsupportedError(`${whyMayBeEmpty}, and a secret can only be a text`)
-  scope.warnOfOtherOutcome(
-    `${whyMayBeEmpty}, so it is a secret to be given${override.files.length > 1 ? ', with one value for all hosts' : ''}`,
+    throw new UnsupportedError(`${whyTreatedAsSecret}, and a secret can only be a text`)
+  scope.warnOutcomeMayDiffer(
+    `${whyTreatedAsSecret}, so it is a secret to be given${override.files.length > 1 ? ', with one value for all hosts' : ''}`,
   )
-  return { ...createSecret(name), ...(!isSecretName(name) && { whyMayBeEmpty }) }
+  const isSecretAnyway = isSecretName(name)
+  return isSecretAnyway ? createSecret(name) : { ...createSecret(name), whyTreatedAsSecret }
 }

@@ -21,7 +21,7 @@ export function convertBlock(
     ...(task['rescue'] !== undefined && { isRescued: true }),
   })
   // The run ends after `rescue`, so later tasks see nothing of it.
-  const values = { assigned: new Map(store.assigned), included: [...store.included] }
+  const values = { setByTasks: new Map(store.setByTasks), varsIncludes: [...store.varsIncludes] }
   const [pending, lastStep] = [[...handlers.pending], conversion.lastStep]
   const rescue = convertCleanUp('rescue')
   Object.assign(store, values)
@@ -29,10 +29,10 @@ export function convertBlock(
   handlers.pending = pending
   const always = convertCleanUp('always')
   if (task['rescue'] !== undefined)
-    scope.warnOfOtherOutcome("after 'rescue' the run still fails, and Ansible goes on")
+    scope.warnOutcomeMayDiffer("after 'rescue' the run still fails, and Ansible goes on")
   if (rescue.length + always.length === 0) return steps
   if (inherited.cleansUp) {
-    scope.warnOfOtherOutcome("'rescue' and 'always' within one of these do not run after a failure")
+    scope.warnOutcomeMayDiffer("'rescue' and 'always' within one of these do not run after a failure")
     return [...steps, ...always]
   }
   return [{ name: report.takeName(title), steps: [...steps], rescue, always }]

@@ -15,7 +15,7 @@ import {
 } from '../keywords.ts'
 import { convertLoop, inheritIntoLoop, findLoopKey, type Loop } from '../loops.ts'
 import { MODULES } from '../modules/moduleTable.ts'
-import { readOnHost } from '../otherHosts.ts'
+import { asEvaluatedOnHost } from '../otherHosts.ts'
 import { readModuleResult } from '../readings.ts'
 import type { ImportReport } from '../report.ts'
 import { createTaskResult, definePathExistsFact, type ResultContext, SKIPPED_RESULT } from '../results.ts'
@@ -119,7 +119,7 @@ export function convertModuleCall(
     report.addUnneeded(location, title, why)
     if (register === undefined) return []
     conversion.registered.set(register, { steps: [], when: 'false' })
-    store.assigned.set(
+    store.setByTasks.set(
       register,
       why === undefined ? SKIPPED_RESULT : { whyUnusable: `is set by '${title}', which needs no step` },
     )
@@ -172,7 +172,7 @@ export function convertModuleCall(
   }
   const assignResult = (value: CelValue): void => {
     if (register !== undefined)
-      store.assigned.set(register, toRegisteredValueOfEachHost(value, inherited, placement))
+      store.setByTasks.set(register, toRegisteredValueOfEachHost(value, inherited, placement))
   }
   const context = createTaskContext(inherited, placement, result, causes !== undefined, conversion)
   const mayAddStep = placement.delegate === undefined && !usesTaskResult(when)
@@ -225,9 +225,9 @@ export function convertModuleCall(
       const name = stringifyValue(key.constant)
       if (name.startsWith('stdout') && STARTS_SWARM.test(line))
         throw new UnsupportedError(`'${register}' contains ${SWARM_SECRET}`)
-      return hasSucceeded && /^(failed|rc)$/.test(name) ? undefined : kept?.member?.(key)
+      return hasSucceeded && /^(failed|rc)$/.test(name) ? undefined : kept?.readField?.(key)
     }
-    assignResult(createFilledMap(key => choose(key) ?? plain.member?.(key) ?? plain))
+    assignResult(createFilledMap(key => choose(key) ?? plain.readField?.(key) ?? plain))
   }
   report.addTranslated(location, title, `steps.${title}`)
   conversion.lastStep = names.at(-1) ?? title
@@ -243,8 +243,8 @@ function toRegisteredValueOfEachHost(
   const firstHost = batches[0]?.[0]
   const sharesFirstHostsResult = runsOnce && firstHost !== undefined && batches.length === 1
   const isRunOnceIgnored = runsOnce && !sharesFirstHostsResult && delegate === undefined
-  if (isRunOnceIgnored) scope.warnOfOtherOutcome(RUN_ONCE_IGNORED)
-  const registered = sharesFirstHostsResult ? readOnHost(result, firstHost, scope) : result
+  if (isRunOnceIgnored) scope.warnOutcomeMayDiffer(RUN_ONCE_IGNORED)
+  const registered = sharesFirstHostsResult ? asEvaluatedOnHost(result, firstHost, scope) : result
   const playCoversAllHosts = hostsCondition === 'true'
   return playCoversAllHosts ? { ...registered } : { ...registered, definedIf: hostsCondition }
 }
@@ -299,15 +299,24 @@ function convertLoopAndCondition(
   whenTerms: readonly Json[],
   scope: Scope,
 ): { readonly loop: Loop | undefined; readonly when: string } {
-  const hasLoop = findLoopKey(task) !== undefined
-  const termsWithoutItem = hasLoop ? whenTerms.filter(term => !mentionsLoopVariable(term, task)) : []
-  const loopPrecondition = translatePlanTimeConditions(termsWithoutItem, scope)
-  if (loopPrecondition === 'false') return { loop: undefined, when: 'false' }
-  const isOuterUnknownAtPlanTime = /\bfacts\./.test(outerWhen)
-  const guardOfLoopList = isOuterUnknownAtPlanTime ? loopPrecondition : allOf([outerWhen, loopPrecondition])
-  const loop = convertLoop(task, scope.assuming(loopPrecondition), () => guardOfLoopList)
-  if (loop === undefined) return { loop, when: allOf([outerWhen, translateCondition(whenTerms, scope)]) }
-  return { loop, when: allOf([loop.renameOuterItem(outerWhen), translateCondition(whenTerms, loop.scope)]) }
+  const wholeLoopRuns = translateConditionsOfWholeLoop(task, whenTerms, scope)
+  if (wholeLoopRuns === 'false') return { loop: undefined, when: 'false' }
+  const evaluateListOnlyIf = () => allOf([orTrueIfUnknownAtPlanTime(outerWhen), wholeLoopRuns])
+  const loop = convertLoop(task, scope.assuming(wholeLoopRuns), evaluateListOnlyIf)
+  const inheritedCondition = loop?.unshadowOuterItem(outerWhen) ?? outerWhen
+  const ownCondition = translateCondition(whenTerms, loop?.scope ?? scope)
+  return { loop, when: allOf([inheritedCondition, ownCondition]) }
+}
+
+function translateConditionsOfWholeLoop(task: VariableMap, whenTerms: readonly Json[], scope: Scope): string {
+  if (findLoopKey(task) === undefined) return 'true'
+  const termsAlikeForAllItems = whenTerms.filter(term => !mentionsLoopVariable(term, task))
+  return translatePlanTimeConditions(termsAlikeForAllItems, scope)
+}
+
+function orTrueIfUnknownAtPlanTime(condition: string): string {
+  const readsFactOfHost = /\bfacts\./.test(condition)
+  return readsFactOfHost ? 'true' : condition
 }
 
 function mentionsLoopVariable(term: Json, { loop_control: control }: VariableMap): boolean {

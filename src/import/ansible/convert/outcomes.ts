@@ -61,12 +61,15 @@ export function readCommandOutput(
     context.scope.warn(
       'the command only reads and became a fact, so its failure does not stop the run by itself',
     )
-  const commandLine = mayFail ? mimicMissingProgramCode(call, argv) : argv
+  const commandLine = mayFail ? withAnsibleExitCodeIfProgramMissing(call, argv) : argv
   return applyFailedWhen(defineCommandFacts(result, runAs(user, commandLine), mayFail), task, result)
 }
 
 /** Makes a command end with the exit code that the module `command` reports for a missing program. */
-function mimicMissingProgramCode({ module }: ModuleCall, argv: readonly string[]): readonly string[] {
+function withAnsibleExitCodeIfProgramMissing(
+  { module }: ModuleCall,
+  argv: readonly string[],
+): readonly string[] {
   if (module !== 'command') return argv
   const programIndex = argv[0] === 'env' && argv[1]?.startsWith('--chdir=') ? 2 : 0
   const script = `command -v "$1" >/dev/null || exit ${MISSING_PROGRAM_CODE}; "$@"`
@@ -94,7 +97,7 @@ export function keepCommandOutput(
   const { shell = '', argv = shellScript(shell), user, ...rest } = converted.command
   if ((rest.creates ?? rest.unless) !== undefined || result.scope.fields.loopVars.size > 0) return undefined
   const mayFail = result.afterFailure !== undefined || task['failed_when'] !== undefined
-  const commandLine = mayFail ? mimicMissingProgramCode(call, argv) : argv
+  const commandLine = mayFail ? withAnsibleExitCodeIfProgramMissing(call, argv) : argv
   const wrap = (folder: string): void => {
     const { command } = finish({ command: { argv: saveResult(runAs(user, commandLine), folder), ...rest } })
     Object.assign(step, { command })
@@ -102,17 +105,20 @@ export function keepCommandOutput(
   return applyFailedWhen(defineSavedResultFacts(result, step.name ?? '', wrap), task, result)
 }
 
-export function applyFailedWhen(
-  value: CelValue,
-  task: VariableMap,
-  { name, scope, when }: ResultContext,
-): CelValue {
-  if (task['failed_when'] === undefined) return value
-  return createFieldOnlyValue(key => {
-    if (key.constant !== 'failed') return value.member?.(key) ?? value
-    const failureCondition = translateCondition(task['failed_when'], scope.withLocal(name, value))
-    return createCondition(allOf([when, failureCondition]))
+export function applyFailedWhen(taskResult: CelValue, task: VariableMap, context: ResultContext): CelValue {
+  if (task['failed_when'] === undefined) return taskResult
+  const { name: registerName, when: taskRuns, scope } = context
+  return withFieldReplaced(taskResult, 'failed', () => {
+    const failedWhenHolds = translateCondition(task['failed_when'], scope.withLocal(registerName, taskResult))
+    return createCondition(allOf([taskRuns, failedWhenHolds]))
   })
+}
+
+function withFieldReplaced(original: CelValue, fieldName: string, readReplacement: () => CelValue): CelValue {
+  const readOriginalField = (key: CelValue): CelValue => original.readField?.(key) ?? original
+  return createFieldOnlyValue(key =>
+    key.constant === fieldName ? readReplacement() : readOriginalField(key),
+  )
 }
 
 /** Applies `ignore_errors`, `failed_when` and `changed_when` to a step. */
@@ -139,7 +145,7 @@ export function applyFailureRules(
   if (!neverFails && failedWhen === undefined) return step
   if (!isCommandModule(call) || typeof command !== 'object') {
     if (!neverFails) throw new UnsupportedError("'failed_when' on a module that is no command")
-    scope.warnOfOtherOutcome('Ansible ignores a failure of this task, and here it stops the run')
+    scope.warnOutcomeMayDiffer('Ansible ignores a failure of this task, and here it stops the run')
     return step
   }
   if (!neverFails) {
@@ -166,7 +172,7 @@ function listSuccessExitCodes({ failed_when: condition, register }: VariableMap,
   const codes = Array.from({ length: MAX_EXIT_CODE + 1 }, (_, code) => code)
   const singleHostScope = scope.with({ situations: scope.fields.situations.slice(0, 1) })
   const exits = codes.filter(
-    code => singleHostScope.bind('rc', String(code), false).sample(cel)[0]?.value === false,
+    code => singleHostScope.bindToValue('rc', String(code)).sample(cel)[0]?.value === false,
   )
   if (exits.length === 0) throw unsupported
   return exits

@@ -6,13 +6,13 @@ import type { ImportReportEntry } from '../../outcome.ts'
 import { translateCondition } from '../cel.ts'
 import { stringifyValue } from '../celValue.ts'
 import { completePlaybook } from '../completion.ts'
-import { USER_VARIABLES, decidePlayKeyword, decideTaskKeyword } from '../decisions.ts'
+import { TASK_USER_VARIABLES, decidePlayKeyword, decideTaskKeyword } from '../decisions.ts'
 import type { NamedGroups } from '../exampleInventory.ts'
 import { Handlers } from '../handlers.ts'
 import { buildHostCondition, RUNS_LOCALLY } from '../hostPatterns.ts'
 import { stripRoleOrPlaybookFolder, MAX_INCLUDE_DEPTH } from '../includes.ts'
 import { type Inventory, listGroups } from '../inventory.ts'
-import { type InheritedContext, inheritKeywords, noteKeywords } from '../keywords.ts'
+import { type InheritedContext, inheritKeywords, rejectOrWarnOfKeywords } from '../keywords.ts'
 import { convertPathGuards } from '../pathGuards.ts'
 import { resolveVariablesByHost, type VarsFiles } from '../precedence.ts'
 import { ImportReport } from '../report.ts'
@@ -135,7 +135,8 @@ class PlayConverter {
     this.#store.unsetSecrets = options.unsetSecrets ?? []
     const defaultLogin = getDefaultLogin(options.settings ?? NO_SETTINGS)
     for (const [host, values] of this.#store.inventory)
-      if (USER_VARIABLES.login.some(key => key in defaultLogin || key in values)) this.#withLogin.add(host)
+      if (TASK_USER_VARIABLES.login.some(key => key in defaultLogin || key in values))
+        this.#withLogin.add(host)
     if (options.mayBeInVault) this.#store.mayBeInVault = options.mayBeInVault
     const report = new ImportReport()
     this.#conversion = {
@@ -223,7 +224,7 @@ class PlayConverter {
         ...missing,
         ...this.#convertTasks(location, { ...inherited, ...omitUndefined({ refusal }) }),
       ]
-      store.included = store.included.filter(isFromIncludeVarsTask)
+      store.varsIncludes = store.varsIncludes.filter(isFromIncludeVarsTask)
       const isSideBySide = part.batches?.some(batch => batch.length > 1) ?? group.atOnce !== 1
       const isLinear = !/^(free|host_pinned)$/.test(stringifyValue(play['strategy']))
       if (isSideBySide && isLinear && refusal === undefined && listAllSteps(steps).length > 1)
@@ -248,10 +249,10 @@ class PlayConverter {
       if (!(error instanceof UnsupportedError)) throw error
       store.differences = []
       this.#areLocal.push(error.message === RUNS_LOCALLY || error.message === NOT_OVER_SSH)
-      const [assigned, included] = [new Map(store.assigned), [...store.included]]
+      const [setByTasks, varsIncludes] = [new Map(store.setByTasks), [...store.varsIncludes]]
       const steps = convertPart({ group: {} }, error.message)
       // The values that a play sets on this machine are not those of the hosts.
-      if (error.message === RUNS_LOCALLY) Object.assign(store, { assigned, included })
+      if (error.message === RUNS_LOCALLY) Object.assign(store, { setByTasks, varsIncludes })
       return steps
     }
   }
@@ -286,7 +287,7 @@ class PlayConverter {
   ): InheritedContext {
     const targets = part.batches?.flat()
     const scope = buildPlayScope(location, play, this.#createScopeWithPlayVars(play, place), part)
-    noteKeywords(play, decidePlayKeyword, scope)
+    rejectOrWarnOfKeywords(play, decidePlayKeyword, scope)
     const around = [
       getDefaultKeywords(this.#options.settings ?? NO_SETTINGS),
       ...place.imports.toReversed(),

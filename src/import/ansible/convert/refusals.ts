@@ -63,7 +63,9 @@ export function refuseTask(
   // The task was not converted, so mark the variables that it sets as unusable for later tasks.
   // Exception: the variables of a `set_fact` with a condition stay usable, because hosts that skip it keep their old values.
   for (const variable of [...asList(register).map(stringifyValue), ...(step.when === undefined ? facts : [])])
-    scope.fields.store.assigned.set(variable, { whyUnusable: `is set by '${name}', which is not translated` })
+    scope.fields.store.setByTasks.set(variable, {
+      whyUnusable: `is set by '${name}', which is not translated`,
+    })
   return [step]
 }
 
@@ -72,9 +74,9 @@ function failsWithCurrentVars(condition: string, scope: Scope): boolean {
   const names = [...condition.matchAll(/\bvars\.(\w+)/g)].map(([, name = '']) => name)
   const readsUnsetVariable = names.some(name => scope.fields.store.unsetVariables.has(name))
   // A sample for an assumed system may fail only for lack of a fact that the real host will have.
-  const mayOnlyLackHostFact = (failure: Sample): boolean => dependsOnHostOs(failure) && !readsUnsetVariable
+  const failsOnRealHostToo = (failure: Sample): boolean => readsUnsetVariable || !dependsOnHostOs(failure)
   const failures = scope.sample(condition).filter(({ value }) => value === undefined)
-  return !failures.every(mayOnlyLackHostFact)
+  return failures.some(failsOnRealHostToo)
 }
 
 /** Names what concerns a task whether or not it can be converted: a section that does its work, and connection variables. */
@@ -89,8 +91,8 @@ export function noteSurroundings(
     report.addDifference(location, title, adviseReplacingTaskWithSection(section), 'section')
     if (!report.sections.has(section)) report.sections.set(section, situations[0]?.host.view.name)
   }
-  const included = store.included.flatMap(({ files }) => files.map(({ values }) => values))
-  const assigned = Object.fromEntries([...store.assigned.keys()].map(name => [name, null]))
+  const included = store.varsIncludes.flatMap(({ files }) => files.map(({ values }) => values))
+  const assigned = Object.fromEntries([...store.setByTasks.keys()].map(name => [name, null]))
   const layers = [defaults, vars, ...included, assigned, params]
   for (const [name, value] of layers.flatMap(layer => Object.entries(layer))) {
     const { text, weight } = reportAnsibleVariable(name, value, false)

@@ -204,7 +204,7 @@ export class TaskConverter {
     if (/^end_(host|play)$/.test(action) && scope.fields.loopVars.size === 0) {
       const when = allOf([outerWhen, translateCondition(task['when'], scope)])
       if (action === 'end_play' && when !== 'true')
-        scope.warnOfOtherOutcome(
+        scope.warnOutcomeMayDiffer(
           'each host asks for itself whether the play ends, and in Ansible the first host decides for all',
         )
       this.#hasEnded = anyOf([this.#hasEnded, when])
@@ -213,7 +213,7 @@ export class TaskConverter {
     }
     if (action !== 'flush_handlers') throw new UnsupportedError(`'meta: ${action}'`)
     if (outerWhen !== 'true' || task['when'] !== undefined)
-      scope.warnOfOtherOutcome(
+      scope.warnOutcomeMayDiffer(
         'handlers run at this place also where the condition of the task does not hold',
       )
     return this.flushHandlers()
@@ -260,13 +260,13 @@ export class TaskConverter {
       return []
     }
     const { store } = taskScope.fields
-    const before = new Map(store.assigned)
+    const before = new Map(store.setByTasks)
     const steps = module.endsWith('role')
       ? this.#convertRole(location, includeArgs, inherited)
       : this.#convertFiles(locatedTask, includeArgs, inherited)
-    if (loop !== undefined) markFactsSetInLoopAsUnusable(store.assigned, before)
+    if (loop !== undefined) markFactsSetInLoopAsUnusable(store.setByTasks, before)
     if (isNewStyleInclude && listAllSteps(steps).some(({ tags = [] }) => tags.length > outer.tags.length))
-      taskScope.warnOfOtherOutcome(
+      taskScope.warnOutcomeMayDiffer(
         'a tag of the include or of a task chooses the step, and Ansible asks both',
       )
     if (loop === undefined || steps.length === 0) return steps
@@ -315,7 +315,7 @@ export class TaskConverter {
     const isIncluded = scope.sample(allOf(when.map(translate => translate(scope)))).map(({ value }) => value)
     if (isIncluded.every(value => value === false)) return
     if (!isIncluded.includes(true))
-      scope.warnOfOtherOutcome(
+      scope.warnOutcomeMayDiffer(
         'later tasks see the variables of the roles that it imports, even if all hosts skip it',
       )
     this.#laterRoles = [...this.#laterRoles, ...added]

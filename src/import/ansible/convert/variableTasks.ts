@@ -7,7 +7,7 @@ import { type ModuleCall, type InheritedContext, inheritKeywords, withTaskVariab
 import { findLoopKey } from '../loops.ts'
 import type { ImportReport } from '../report.ts'
 import { setFactInLoop, setFacts } from '../setFact.ts'
-import { createStepFailingIf } from '../task.ts'
+import { createStepRefusingPlanIf } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
 import type { LocatedTask } from './moduleCall.ts'
 
@@ -27,7 +27,7 @@ export function convertSetFactOrIncludeVars(
     ...inherited,
     scope: withTaskVariables(task, inherited.scope),
   })
-  if (runsOnce) scope.warnOfOtherOutcome(RUN_ONCE_IGNORED)
+  if (runsOnce) scope.warnOutcomeMayDiffer(RUN_ONCE_IGNORED)
   const hostsCondition = allOf([inherited.hostsCondition, outerWhen])
   const when =
     call.module === 'set_fact' ? 'false' : allOf([hostsCondition, translateCondition(task['when'], scope)])
@@ -50,5 +50,5 @@ export function buildMissingFileGuardSteps(
   if (!isRequired || noFileMatches === 'false') return []
   const titleWithoutLoopKeyword = title.replaceAll(/\bitem\b/g, 'entry')
   const name = report.takeName(`${titleWithoutLoopKeyword} (file must exist)`)
-  return [{ name, ...createStepFailingIf(noFileMatches, '"no file was imported for this host"') }]
+  return [{ name, ...createStepRefusingPlanIf(noFileMatches, '"no file was imported for this host"') }]
 }

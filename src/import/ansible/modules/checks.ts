@@ -7,7 +7,7 @@ import {
   omitUndefined,
   type ModuleConverter,
   type ModuleTable,
-  createStepFailingIf,
+  createStepRefusingPlanIf,
 } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
 
@@ -25,7 +25,7 @@ const convertAssert: ModuleConverter = (args, { scope }) => {
   const message = readFailureMessageAsCel(args, `this does not hold: ${stringifyValue(that)}`)
   return holds === 'true'
     ? { unneeded: 'the assertion always holds' }
-    : createStepFailingIf(negate(holds), message)
+    : createStepRefusingPlanIf(negate(holds), message)
 }
 
 const convertFail: ModuleConverter = (args, { cleansUp }) => {
@@ -33,7 +33,7 @@ const convertFail: ModuleConverter = (args, { cleansUp }) => {
   // A cleanup may never run, so it fails in the run and does not refuse the plan.
   return cleansUp
     ? { command: { argv: ['false', `\${{ ${message} }}`] } }
-    : createStepFailingIf('true', message)
+    : createStepRefusingPlanIf('true', message)
 }
 
 function readSeconds(args: ModuleArgs, key: string): { readonly withinSeconds?: number } {

@@ -48,21 +48,33 @@ const DEFINE_SQL_FUNCTION = `case $PGHOST in '' | localhost) export PGHOST="\${S
 sql() { printf '%s\\n' "$QUERY" | psql -qAtXw -U "\${PGUSER:-postgres}" -v ON_ERROR_STOP=1 -v "name=$NAME" "$@"; }`
 
 /** Matches the variables in a query, such as `:'owner'`. The function `sql` sets `name` itself. */
-const PSQL_VARIABLE_NOT_YET_SET = /(?<=:')(?!name')\w+/g
+const PSQL_VARIABLE_EXCEPT_NAME = /(?<=:')(?!name')\w+/g
+
+/** The psql variable that ends each query, and its two values. */
+const TERMINATOR_VARIABLE = 'run'
+const PRINT_RESULT = ';'
+const EXECUTE_RESULT_AS_SQL = '\\gexec'
 
 const asIrreversible = (step: ConvertedStep): ConvertedStep => ({ risk: 'irreversible', ...step })
 
 /** Builds a PostgreSQL step. Each query returns the SQL statements that are still needed, and the step then executes them. */
-function createPsqlStep(queries: readonly string[], env: Environment, task: TaskContext): ConvertedStep {
-  const QUERY = queries.map(query => `${query} :run`).join('\n')
-  const variables = new Set(QUERY.match(PSQL_VARIABLE_NOT_YET_SET))
-  const setFromEnv = [...variables].map(name => `-v "${name}=$${name.toUpperCase()}"`)
-  const endEachQueryWith = (terminator: string) => ['sql', ...setFromEnv, `-v 'run=${terminator}'`].join(' ')
-  const printPendingSql = endEachQueryWith(';')
-  const executePendingSql = endEachQueryWith('\\gexec')
-  const nothingIsPending = `${DEFINE_SQL_FUNCTION}\nleft=$(${printPendingSql}) && [ -z "$left" ]`
-  const change = `${DEFINE_SQL_FUNCTION}\n${executePendingSql}`
-  return createScriptStep(change, nothingIsPending, { ...env, QUERY }, task)
+function createStepRunningGeneratedSql(
+  generators: readonly string[],
+  env: Environment,
+  task: TaskContext,
+): ConvertedStep {
+  const QUERY = generators.map(query => `${query} :${TERMINATOR_VARIABLE}`).join('\n')
+  const printGeneratedSql = buildPsqlCall(QUERY, PRINT_RESULT)
+  const executeGeneratedSql = buildPsqlCall(QUERY, EXECUTE_RESULT_AS_SQL)
+  const nothingIsLeftToDo = `${DEFINE_SQL_FUNCTION}\nleft=$(${printGeneratedSql}) && [ -z "$left" ]`
+  const change = `${DEFINE_SQL_FUNCTION}\n${executeGeneratedSql}`
+  return createScriptStep(change, nothingIsLeftToDo, { ...env, QUERY }, task)
+}
+
+function buildPsqlCall(query: string, terminator: string): string {
+  const variables = new Set(query.match(PSQL_VARIABLE_EXCEPT_NAME))
+  const setFromEnvironment = [...variables].map(name => `-v "${name}=$${name.toUpperCase()}"`)
+  return ['sql', ...setFromEnvironment, `-v '${TERMINATOR_VARIABLE}=${terminator}'`].join(' ')
 }
 
 const convertPostgresqlDatabase: ModuleConverter = (args, task) => {
@@ -75,14 +87,14 @@ const convertPostgresqlDatabase: ModuleConverter = (args, task) => {
   const login = { PGDATABASE: args.text('maintenance_db') ?? 'postgres', ...env }
   const existing = "FROM pg_database WHERE datname = :'name'"
   const drop = `SELECT format('DROP DATABASE %I', datname) ${existing}`
-  if (args.isStateAbsent()) return asIrreversible(createPsqlStep([drop], login, task))
+  if (args.isStateAbsent()) return asIrreversible(createStepRunningGeneratedSql([drop], login, task))
   const given = options.filter(key => Object.hasOwn(env, key.toUpperCase()))
   const clauses = given.map(
     key => `, ' ${key} ' || quote_${/owner|template/.test(key) ? 'ident' : 'literal'}(nullif(:'${key}', ''))`,
   )
   const create = `SELECT concat('CREATE DATABASE ', quote_ident(:'name')${clauses.join('')}) WHERE NOT EXISTS (SELECT ${existing})`
   const setOwner = `SELECT format('ALTER DATABASE %I OWNER TO %I', datname, :'owner') ${existing} AND :'owner' NOT IN ('', pg_get_userbyid(datdba))`
-  return createPsqlStep([create, ...(given.includes('owner') ? [setOwner] : [])], login, task)
+  return createStepRunningGeneratedSql([create, ...(given.includes('owner') ? [setOwner] : [])], login, task)
 }
 
 const SET_ROLE_FLAGS = `SELECT format('ALTER USER %I %s', rolname, flag) FROM pg_roles, regexp_split_to_table(upper(:'flags'), ',') AS flag
@@ -117,11 +129,11 @@ const convertPostgresqlUser: ModuleConverter = (args, task) => {
   })
   const existing = "FROM pg_roles WHERE rolname = :'name'"
   const drop = `SELECT format('DROP USER %I', rolname) ${existing}`
-  if (args.isStateAbsent()) return asIrreversible(createPsqlStep([drop], env, task))
+  if (args.isStateAbsent()) return asIrreversible(createStepRunningGeneratedSql([drop], env, task))
   if (task.scope.mayMatch(env['PRIV'] ?? '', /:/)) throw new UnsupportedError('privileges on tables')
   const create = `SELECT format('CREATE USER %I', :'name') WHERE NOT EXISTS (SELECT ${existing})`
   const updates = [...(env['FLAGS'] ? [SET_ROLE_FLAGS] : []), ...(env['PRIV'] ? [GRANT_ON_DATABASE] : [])]
-  const role = createPsqlStep([create, ...updates], env, task)
+  const role = createStepRunningGeneratedSql([create, ...updates], env, task)
   if (PASSWORD === undefined) return role
   task.scope.warn(
     'an empty password leaves the stored one as it is, and the check of a password needs python3 on the host',
@@ -138,9 +150,9 @@ const convertPostgresqlExtension: ModuleConverter = (args, task) => {
   const cascade = args.flag('cascade') === true ? ' CASCADE' : ''
   const existing = "FROM pg_extension WHERE extname = :'name'"
   const drop = `SELECT format('DROP EXTENSION %I${cascade}', extname) ${existing}`
-  if (args.isStateAbsent()) return asIrreversible(createPsqlStep([drop], env, task))
+  if (args.isStateAbsent()) return asIrreversible(createStepRunningGeneratedSql([drop], env, task))
   const create = `SELECT format('CREATE EXTENSION %I${cascade}', :'name') WHERE NOT EXISTS (SELECT ${existing})`
-  return createPsqlStep([create], env, task)
+  return createStepRunningGeneratedSql([create], env, task)
 }
 
 const MYSQL_LOGIN = {

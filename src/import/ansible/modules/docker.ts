@@ -115,11 +115,17 @@ const convertCompose: ModuleConverter = (args, task) => {
 
 /** Converts a list to one option for each item. A list from a variable stays an expression. */
 function readRepeatedOption(args: ModuleArgs, option: string, ...keys: readonly string[]): readonly string[] {
-  return (args.list(...keys) ?? []).map(item =>
-    item.includes('${{')
-      ? `\${{ flatten([${fromPlaybookValue(item).cel}], 1).map(value, "${option}=" + toText(value)) }}`
-      : `${option}=${item}`,
-  )
+  const items = args.list(...keys) ?? []
+  return items.map(item => {
+    const mayEvaluateToList = item.includes('${{')
+    return mayEvaluateToList ? buildExpressionRepeatingOption(option, item) : `${option}=${item}`
+  })
+}
+
+function buildExpressionRepeatingOption(option: string, valueOrList: string): string {
+  const alwaysAsList = `flatten([${fromPlaybookValue(valueOrList).cel}], 1)`
+  const oneOptionPerValue = `${alwaysAsList}.map(value, "${option}=" + toText(value))`
+  return `\${{ ${oneOptionPerValue} }}`
 }
 
 /** Shell script for the container $1 and the image $2. As in Ansible, a container of another image is replaced, and its volumes stay. */
@@ -169,7 +175,7 @@ const convertContainer: ModuleConverter = (args, task) => {
     ...Object.entries(readMap(args, 'labels', task)).map(([key, value]) => `--label=${key}=${value}`),
     ...Object.keys(env).map(key => `--env=${key}`),
   ]
-  task.scope.warnOfOtherOutcome(
+  task.scope.warnOutcomeMayDiffer(
     'a container of the same image keeps its settings, and Ansible replaces one that differs',
   )
   const argv = [...options, image, ...words.map(word => convertString(stringifyValue(word), task.scope))]

@@ -104,7 +104,7 @@ const convertCopy: ModuleConverter = (args, task) => {
   const text = task.scope.fields.files.read(source.path) ?? ''
   if (isEncrypted(text)) throw new UnsupportedError(`'${source.name}' is encrypted, and is not opened`)
   if (hasUrlPassword(text))
-    task.scope.warnOfOtherOutcome(
+    task.scope.warnOutcomeMayDiffer(
       `a URL in '${source.name}' contains a password, which plans show: write content: \${{ secret("file:${source.path}") }}`,
     )
   const path = resolveCopyDestination(destination, source.name, task)

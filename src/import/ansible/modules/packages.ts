@@ -1,7 +1,7 @@
 import { HAS_APT, RPM_TOOL } from '../../../os/rpm.ts'
 import { splitShellWords } from '../../shellWords.ts'
 import type { ModuleArgs } from '../args.ts'
-import { fromPlaybookValue, stringifyValue } from '../celValue.ts'
+import { fromPlaybookValue } from '../celValue.ts'
 import {
   type ConvertedStep,
   type ModuleConverter,
@@ -106,7 +106,7 @@ const createPackageConverter =
       if (names.length > 1) task.scope.warn('if one of the packages is missing, the others are upgraded')
       return [createPackageInstallCommand(names, recommends ?? deb === undefined, task), ...cleanUp]
     }
-    const condition = buildNonEmptyPackagesCondition(names, task)
+    const condition = skipStepIfPackageListIsEmpty(names, task)
     if (task.ignoresErrors && state === 'present' && mayBeApt) {
       task.scope.warn('the step is skipped while apt does not know one of the packages')
       const install = createPackageInstallCommand(names, recommends !== false, task, SKIP_UNKNOWN_PACKAGES)
@@ -151,14 +151,14 @@ function createPackageInstallCommand(
   names: readonly string[],
   installsRecommended: boolean,
   task: TaskContext,
-  startOfCheck = '',
+  scriptBeforeInstalledCheck = '',
 ): ConvertedStep {
   const apt = `DEBIAN_FRONTEND=noninteractive apt-get -qy -o Dpkg::Options::=--force-confold --no-remove${installsRecommended ? '' : ' --no-install-recommends'} install "$@"`
   const install = `${FETCH_PACKAGES}
 ${RPM_TOOL}
 install() { ${apt}; }
 if [ $ending = deb ]; then install "$@" || { apt-get -q update && install "$@"; }; else rpm_tool install "$@"; fi`
-  return checkedScript(task, install, startOfCheck + ARE_INSTALLED, names)
+  return checkedScript(task, install, scriptBeforeInstalledCheck + ARE_INSTALLED, names)
 }
 
 function createDpkgPurgeStep(names: readonly string[], task: TaskContext): ConvertedStep {
@@ -169,14 +169,16 @@ function createDpkgPurgeStep(names: readonly string[], task: TaskContext): Conve
 }
 
 /** Skips the step if the package list is empty. Ansible accepts an empty list, but a runbook step does not. */
-function buildNonEmptyPackagesCondition(
+function skipStepIfPackageListIsEmpty(
   packageNames: readonly string[],
   { scope }: TaskContext,
 ): Pick<ConvertedStep, 'when'> {
   const { cel } = fromPlaybookValue(packageNames)
-  const possibleLists = scope.listValues(cel).map(value => [value].flat(2).map(stringifyValue))
-  const mayBeEmpty = possibleLists.length === 0 || possibleLists.some(list => list.length === 0)
-  return mayBeEmpty && !/\bitem\b/.test(cel) ? { when: `size(flatten(${cel}, 1)) > 0` } : {}
+  const listsKnownAtImport = scope.listValues(cel).map(nestedList => [nestedList].flat(2))
+  const isNeverEmpty = listsKnownAtImport.length > 0 && listsKnownAtImport.every(list => list.length > 0)
+  const getsPackageFromLoop = /\bitem\b/.test(cel)
+  if (isNeverEmpty || getsPackageFromLoop) return {}
+  return { when: `size(flatten(${cel}, 1)) > 0` }
 }
 
 function createAptAutoremoveStep(shouldPurge: boolean, task: TaskContext): ConvertedStep {
