@@ -47,7 +47,8 @@ const SECRET_ARGUMENT = /(?<=\bsecret\(\s*(["'])).+?(?=\1\s*\))/g
 function rebaseSecret(reference: string, folder: string, read: ReadLocal): string {
   const rebase = (name: string): string => joinUnlessAbsolute(folder, name)
   if (!reference.startsWith('cmd:')) return reference.replace(/(?<=^(?:file|age):).+/s, rebase)
+  const isFileInFolder = (word: string): boolean => read.size?.(rebase(word)) !== undefined
   return reference.replaceAll(/(?<=[\s='"])[\w./-]+(?=[\s'"]|$)/g, word =>
-    read.size?.(rebase(word)) === undefined ? word : rebase(word),
+    isFileInFolder(word) ? rebase(word) : word,
   )
 }

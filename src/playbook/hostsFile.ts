@@ -118,7 +118,7 @@ function readTerraformOutputs(document: JsonMap, names: readonly string[], secti
       const help = 'plans show addresses and users: put them into an output that is not sensitive'
       throw createKeyError(file, name, 'is marked as sensitive', help)
     }
-    const entries = splitOutputIntoHosts(output['value'])
+    const entries = splitTerraformOutputIntoHosts(output['value'])
     if (entries === undefined) {
       const fault = 'is neither a map of hosts, nor IP addresses or DNS names'
       throw createKeyError(file, name, fault, suggestOutput(name))
@@ -144,7 +144,7 @@ interface OutputEntry {
 }
 
 /** Splits an output into its hosts. Returns undefined for a text that is no address, since that may be anything. */
-function splitOutputIntoHosts(output: Json): readonly OutputEntry[] | undefined {
+function splitTerraformOutputIntoHosts(output: Json): readonly OutputEntry[] | undefined {
   if (isObject(output)) return Object.entries(output).map(([key, value]) => ({ key, name: key, value }))
   const values = typeof output === 'string' ? (output.match(/[^\s,]+/g) ?? []) : [output].flat()
   const hasNonAddress = values.some(value => typeof value === 'string' && !isIpOrDnsName(value))

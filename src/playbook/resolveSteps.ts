@@ -255,7 +255,8 @@ function isMisspeltForEach(key: string): boolean {
 /** Reports a step without a name, unless `name` is merely misspelt, which gets its own error. */
 function reportMissingStepName(step: CustomStep, path: Path, { report }: StepContext): void {
   if (step.name !== undefined || step.uses !== undefined) return
-  if (Object.keys(step).some(key => findClosestMatch(key, ['name']) !== undefined)) return
+  const isReportedAsTypo = Object.keys(step).some(key => findClosestMatch(key, ['name']) !== undefined)
+  if (isReportedAsTypo) return
   const help = "add a 'name' that describes the step; it is shown in plans"
   report('RB0123', path, `'${formatKeyPath(path)}' has no 'name'`, help)
 }

@@ -55,15 +55,17 @@ function wrapShorthandInListOrMap(node: LocatedNode, schemaName: string): Locate
   const { value, range } = node
   if (LISTS_ALLOWING_BARE_ITEM.includes(schemaName))
     return typeof value === 'string' ? { range, value: [value], items: [node] } : node
-  const impliedKey = IMPLIED_KEY_BY_SCHEMA[schemaName]
-  if (impliedKey === undefined || !isValueOfImpliedKey(value, schemaName, impliedKey)) return node
-  return { range, value: { [impliedKey]: value }, members: new Map([[impliedKey, { key: range, node }]]) }
+  const omittedKey = IMPLIED_KEY_BY_SCHEMA[schemaName]
+  if (omittedKey === undefined || !isShorthandForMapWithOneKey(value, schemaName, omittedKey)) return node
+  return { range, value: { [omittedKey]: value }, members: new Map([[omittedKey, { key: range, node }]]) }
 }
 
-function isValueOfImpliedKey(value: unknown, schemaName: string, impliedKey: string): boolean {
-  if (Array.isArray(value)) return LISTS_ALLOWING_BARE_ITEM.includes(`${schemaName}.${impliedKey}`)
-  if (typeof value !== 'string') return false
-  const isExpressionForWholeAction = schemaName.endsWith('Action') && WHOLE_EXPRESSION.test(value)
-  const isAnsibleKeyValueSyntax = ['name', 'names'].includes(impliedKey) && ANSIBLE_ARGUMENTS.test(value)
-  return !isExpressionForWholeAction && !isAnsibleKeyValueSyntax
+function isShorthandForMapWithOneKey(yamlValue: unknown, schemaName: string, omittedKey: string): boolean {
+  if (Array.isArray(yamlValue)) return takesList(`${schemaName}.${omittedKey}`)
+  if (typeof yamlValue !== 'string') return false
+  const evaluatesToWholeMapLater = schemaName.endsWith('Action') && WHOLE_EXPRESSION.test(yamlValue)
+  const isAnsibleKeyValueSyntax = ['name', 'names'].includes(omittedKey) && ANSIBLE_ARGUMENTS.test(yamlValue)
+  return !evaluatesToWholeMapLater && !isAnsibleKeyValueSyntax
 }
+
+const takesList = (schemaKey: string): boolean => LISTS_ALLOWING_BARE_ITEM.includes(schemaKey)

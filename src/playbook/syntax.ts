@@ -41,7 +41,7 @@ export function findSyntaxProblems(document: Document, text: string, lines: Line
     reportedLines.add(line)
     if (error.code === 'NON_STRING_KEY')
       return [findUnquotedBraces(text, range) ?? createInvalidKeyProblem(range)]
-    const bare = extractDollarBraceExpressionAt(text, range)
+    const bare = findDollarExpressionThatNeedsQuotes(text, range)
     if (bare !== undefined) {
       const message = `invalid YAML: '${bare}' needs quotes, as it stands in brackets`
       return [{ code: 'RB0106', message, help: `write "${bare}"`, range }]
@@ -69,16 +69,19 @@ export function createInvalidKeyProblem(range: Range): Problem {
   }
 }
 
+const WORD_UP_TO_FINAL_DOLLAR = /[^\s,[{]*\$$/
+const BRACES_AND_REST_OF_WORD = /^(?:\{\{[^}\n]*\}\}|\{[^{}\n]*\})[^\s,\]}]*/
+const MAX_CHARS_TO_SEARCH = 200
+
 /** Finds an unquoted `${…}` inside YAML brackets, where the parser mistakes its brace for the start of a map. */
-function extractDollarBraceExpressionAt(text: string, { start }: Range): string | undefined {
-  const lineStart = text.lastIndexOf('\n', start - 1) + 1
-  const textThroughDollar = /[^\s,[{]*\$$/.exec(text.slice(lineStart, start))?.[0]
-  const bracesAndSuffix = /^(?:\{\{[^}\n]*\}\}|\{[^{}\n]*\})[^\s,\]}]*/.exec(
-    text.slice(start, start + 200),
-  )?.[0]
-  return textThroughDollar === undefined || bracesAndSuffix === undefined
-    ? undefined
-    : textThroughDollar + bracesAndSuffix
+function findDollarExpressionThatNeedsQuotes(yamlText: string, errorRange: Range): string | undefined {
+  const { start: braceOffset } = errorRange
+  const lineStart = yamlText.lastIndexOf('\n', braceOffset - 1) + 1
+  const [beforeBrace] = WORD_UP_TO_FINAL_DOLLAR.exec(yamlText.slice(lineStart, braceOffset)) ?? []
+  const [fromBrace] =
+    BRACES_AND_REST_OF_WORD.exec(yamlText.slice(braceOffset, braceOffset + MAX_CHARS_TO_SEARCH)) ?? []
+  if (beforeBrace === undefined || fromBrace === undefined) return undefined
+  return beforeBrace + fromBrace
 }
 
 /** Reports an unquoted Ansible-style `{{ … }}`, which YAML parses as a map used as a key. */

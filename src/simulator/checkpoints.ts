@@ -98,22 +98,28 @@ function isJobOfCurrentOrFutureAttempt(job: string, run: Run): boolean {
 
 /** Matches timestamp properties in JSON. Their names end in `Ms`. Durations such as `afterMs` are excluded. */
 const TIMESTAMP_KEY_SUFFIX_AND_VALUE = /(FromMs|(?<!fter)Ms)":(\d+)/g
-const EXACT_AGE_KEY_SUFFIX = 'FromMs'
 
 /** Replaces a recent timestamp by its age, and an old one by its position in chronological order. */
-function withTimestampsComparableAcrossRuns(json: string, nowMs: number): string {
-  const isTooOldForAgeToMatter = (keySuffix: string, timestampMs: number): boolean =>
-    timestampMs <= nowMs - SETTLED_MS && keySuffix !== EXACT_AGE_KEY_SUFFIX
-  const oldTimestamps = new Set<number>()
-  for (const [, keySuffix = '', digits] of json.matchAll(TIMESTAMP_KEY_SUFFIX_AND_VALUE))
-    if (isTooOldForAgeToMatter(keySuffix, Number(digits))) oldTimestamps.add(Number(digits))
-  const oldestFirst = [...oldTimestamps].sort((a, b) => a - b)
-  const ranks = new Map(oldestFirst.map((timestampMs, rank) => [timestampMs, rank]))
-  return json.replace(TIMESTAMP_KEY_SUFFIX_AND_VALUE, (_, keySuffix: string, digits: string) => {
+function withTimestampsComparableAcrossRuns(stateJson: string, nowMs: number): string {
+  const chronologicalRanks = rankTimestampsThatCountOnlyByOrder(stateJson, nowMs)
+  return stateJson.replace(TIMESTAMP_KEY_SUFFIX_AND_VALUE, (_, keySuffix: string, digits: string) => {
     const timestampMs = Number(digits)
-    const rankOrAge = isTooOldForAgeToMatter(keySuffix, timestampMs)
-      ? `${String(ranks.get(timestampMs))}th`
-      : `${nowMs - timestampMs} ago`
-    return `${keySuffix}":"${rankOrAge}"`
+    if (countsOnlyByOrder(keySuffix, timestampMs, nowMs))
+      return `${keySuffix}":"${String(chronologicalRanks.get(timestampMs))}th"`
+    return `${keySuffix}":"${nowMs - timestampMs} ago"`
   })
+}
+
+function rankTimestampsThatCountOnlyByOrder(stateJson: string, nowMs: number): ReadonlyMap<number, number> {
+  const timestamps = new Set<number>()
+  for (const [, keySuffix = '', digits] of stateJson.matchAll(TIMESTAMP_KEY_SUFFIX_AND_VALUE))
+    if (countsOnlyByOrder(keySuffix, Number(digits), nowMs)) timestamps.add(Number(digits))
+  const oldestFirst = [...timestamps].sort((a, b) => a - b)
+  return new Map(oldestFirst.map((timestampMs, rank) => [timestampMs, rank]))
+}
+
+function countsOnlyByOrder(keySuffix: string, timestampMs: number, nowMs: number): boolean {
+  const startsPeriodWhoseLengthMatters = keySuffix === 'FromMs'
+  const isLongAgo = timestampMs <= nowMs - SETTLED_MS
+  return isLongAgo && !startsPeriodWhoseLengthMatters
 }
