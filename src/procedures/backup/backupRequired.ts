@@ -100,10 +100,10 @@ export function adjustFindingToBackupState(finding: Finding, topology: Topology,
 
 /** Turns a "backup required" error on simulated hosts into a warning, since only real hosts know of backups. */
 export function deferBackupError(finding: Finding, topology: Topology, facts: Facts): Finding {
-  const endsWithBackup = topology.backup !== undefined && means(finding, 'backupRequired')
-  if (finding.severity !== 'error' || !endsWithBackup) return finding
-  const { summary } = describeNewestBackup(topology, facts)
-  const message = finding.message.replace(summary, 'apply will require a recent backup')
+  const demandsRecentBackup = topology.backup !== undefined && means(finding, 'backupRequired')
+  if (finding.severity !== 'error' || !demandsRecentBackup) return finding
+  const { summary: simulatedBackupAge } = describeNewestBackup(topology, facts)
+  const message = finding.message.replace(simulatedBackupAge, 'apply will require a recent backup')
   return { ...finding, severity: 'warning', message, help: 'run `runbook backup create FILE` before `apply`' }
 }
 
@@ -131,8 +131,9 @@ function isBackupBlockedByDeadManager(topology: Topology, facts: Facts): boolean
   const spec = getClusterSpec(topology)
   const managers = spec ? listSwarmNodes(spec, facts).filter(({ role }) => role === 'manager') : []
   const up = managers.filter(node => classifyNodeState(node) === 'up').length
+  const upWhileBackupStopsOne = up - 1
   return (
-    up - 1 <= managers.length / 2 &&
+    upWhileBackupStopsOne <= managers.length / 2 &&
     findNodesToRemove(topology, facts).some(({ manager, alive }) => manager && !alive)
   )
 }

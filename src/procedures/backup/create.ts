@@ -340,7 +340,8 @@ function buildBackUpImagesStep(
 function buildBackUpDtrImagesStep(backup: BackupContext, replica: ReplicaSpec): Step {
   const { storage } = backup.topology
   const storagePath = storage.kind === 'path' ? storage.path : ''
-  const storageArgs = [replica.id, storagePath, storage.kind === 'local' ? '' : 'shared']
+  const sharedStorageFlag = storage.kind === 'local' ? '' : 'shared'
+  const storageArgs = [replica.id, storagePath, sharedStorageFlag]
   const archive = scriptCommand(ARCHIVE_DTR_IMAGES, 'runbook-backup-images', [backup.folder, ...storageArgs])
   return buildBackUpImagesStep(backup, replica.host, archive, storageArgs)
 }

@@ -23,18 +23,19 @@ export function chainStages(after: readonly StepId[], stages: readonly Stage[]):
  * Lets copies on different nodes run at the same time. Each node's copies wait in one queue, which nodes beyond the limit share.
  * A stack begins only when all its queues are free, so no other stack's copy comes between two of its own.
  */
-export function queueCopiesByNode(copiesByStack: readonly (readonly Step[])[]): readonly Step[] {
-  const nodes = [...new Set(copiesByStack.flat().map(({ host }) => host))]
-  const findQueue = ({ host }: Step): number => nodes.indexOf(host) % MAX_CONCURRENT_COPIES
-  const lastByQueue = new Map<number, StepId>()
+export function queueVolumeBackupsByNode(backupsByStack: readonly (readonly Step[])[]): readonly Step[] {
+  const nodes = [...new Set(backupsByStack.flat().map(({ host }) => host))]
+  const queueOf = ({ host }: Step): number => nodes.indexOf(host) % MAX_CONCURRENT_COPIES
+  const lastInQueue = new Map<number, StepId>()
   const queued: Step[] = []
-  for (const copies of copiesByStack) {
-    const copiesOfEarlierStacks = [...new Set(copies.flatMap(copy => lastByQueue.get(findQueue(copy)) ?? []))]
-    for (const copy of copies) {
-      const previous = lastByQueue.get(findQueue(copy))
-      const followsCopyOfSameStack = previous !== undefined && !copiesOfEarlierStacks.includes(previous)
-      queued.push({ ...copy, needs: followsCopyOfSameStack ? [previous] : copiesOfEarlierStacks })
-      lastByQueue.set(findQueue(copy), copy.id)
+  for (const backups of backupsByStack) {
+    const mustEndBeforeStackStarts = [
+      ...new Set(backups.flatMap(step => lastInQueue.get(queueOf(step)) ?? [])),
+    ]
+    for (const [i, step] of backups.entries()) {
+      const aheadInSameQueue = backups.slice(0, i).findLast(other => queueOf(other) === queueOf(step))
+      queued.push({ ...step, needs: aheadInSameQueue ? [aheadInSameQueue.id] : mustEndBeforeStackStarts })
+      lastInQueue.set(queueOf(step), step.id)
     }
   }
   return queued

@@ -36,7 +36,7 @@ import {
 } from '../../products/volumes/ops.ts'
 import { checkServicesCanStop } from './anonymousVolumes.ts'
 import { buildCaptureStep, type DataBackup, type BackupDestination } from './data.ts'
-import { queueCopiesByNode } from './order.ts'
+import { queueVolumeBackupsByNode } from './order.ts'
 
 type Located = ReturnType<typeof locateVolumes>[number]
 
@@ -60,7 +60,7 @@ export function planVolumeBackup(topology: Topology, facts: Facts, target: Backu
     .map(located => chooseSource(topology, facts, located))
   const sources = choices.filter(choice => 'volume' in choice)
   const refusals = choices.filter(choice => 'code' in choice)
-  const buildStep = (source: Source): Step => buildVolumeStep(topology, target, source)
+  const buildStep = (source: Source): Step => buildBackUpVolumeStep(topology, target, source)
   const live = sources.filter(({ volume }) => !volume.decision?.stop)
   const liveCopies = [...groupByKey(live, ({ volume }) => volume.stack.name).values()].map(stackCopies =>
     stackCopies.map(buildStep),
@@ -77,7 +77,10 @@ export function planVolumeBackup(topology: Topology, facts: Facts, target: Backu
   })
   return {
     parts: sources.map(buildManifestEntry),
-    steps: [[...buildRecordStep(topology, manager, sources), ...queueCopiesByNode(liveCopies)], ...pauses],
+    steps: [
+      [...buildRecordStep(topology, manager, sources), ...queueVolumeBackupsByNode(liveCopies)],
+      ...pauses,
+    ],
     findings: [...refusals, ...checkServicesCanStop(topology, facts, listServicesToHold(stopping))],
   }
 }
@@ -144,20 +147,19 @@ function buildCaptureCommand(volume: Volume, service: string): Command {
   return scriptCommand(copyScript, 'runbook-volume-copy', listCopyArgs(volume))
 }
 
-function buildVolumeStep(topology: Topology, target: BackupDestination, source: Source): Step {
+function buildBackUpVolumeStep(topology: Topology, destination: BackupDestination, source: Source): Step {
   const { volume } = source
-  const { dump, database } = volume.decision ?? {}
+  const { dump: customDumpCommand, database } = volume.decision ?? {}
   const service = findDumpingService(volume)?.spec.Name ?? ''
-  const part = buildManifestEntry(source)
-  const isPlainCopy = part.how === 'copy' && !database
-  const command = buildCaptureCommand(volume, service)
-  return {
-    ...buildCaptureStep(target, part, command, isPlainCopy ? listCopyArgs(volume) : undefined),
-    ...(part.how === 'dump' && {
-      notes: [`in ${service}: ${dump ?? `all data and users of ${database ?? ''}`}`],
-      mayPrint: listDumpSecrets(topology, volume),
-    }),
-  }
+  const manifestEntry = buildManifestEntry(source)
+  const isDump = manifestEntry.how === 'dump'
+  const canResticReadFilesItself = !isDump && !database
+  const resticArgs = canResticReadFilesItself ? listCopyArgs(volume) : undefined
+  const step = buildCaptureStep(destination, manifestEntry, buildCaptureCommand(volume, service), resticArgs)
+  if (!isDump) return step
+  const whatIsDumped = customDumpCommand ?? `all data and users of ${database ?? ''}`
+  const secretsToMaskInOutput = listDumpSecrets(topology, volume)
+  return { ...step, notes: [`in ${service}: ${whatIsDumped}`], mayPrint: secretsToMaskInOutput }
 }
 
 const isRecorded = ({ host, copy, record }: Source): boolean =>

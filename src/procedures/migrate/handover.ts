@@ -164,13 +164,15 @@ export function buildReturnSteps(
 /** Lists the images that swarm services reference by digest and that must therefore be copied back to DTR. */
 function listServiceImagesToCopyBack(
   dtrTopology: DtrTopology,
-  { target, servers: takeoverServers }: Handover,
+  { target: newRegistry, servers }: Handover,
   facts: Facts,
 ): readonly string[] {
-  const queries = [
-    queryImagesUsedBySwarmServices(dtrTopology, target.url),
-    ...(takeoverServers ? [queryImagesUsedBySwarmServices(dtrTopology)] : []),
+  const hasTakenOverDtrHostName = servers !== undefined
+  const urlsOfNewRegistry = [
+    newRegistry.url,
+    ...(hasTakenOverDtrHostName ? [dtrTopology.dtr.externalUrl] : []),
   ]
+  const queries = urlsOfNewRegistry.map(url => queryImagesUsedBySwarmServices(dtrTopology, url))
   return [...new Set(queries.flatMap(query => lookUpAnswer(query, facts) ?? []))].sort()
 }
 

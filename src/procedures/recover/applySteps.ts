@@ -10,9 +10,9 @@ import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { swarmNodesQuery } from '../../products/docker/swarmFacts.ts'
 import { MANAGER_JOIN_KINDS } from '../apply/swarm/join.ts'
-import { withoutImageMove } from '../apply/storage/move.ts'
+import { withoutPendingStorageMove } from '../apply/storage/move.ts'
 import { products } from '../catalog/products.ts'
-import type { RecipePart } from './defineRecipe.ts'
+import type { ProductRecovery } from './defineRecipe.ts'
 
 /** Marks lost hosts as down in the swarm's node lists, because Docker still reports a dead node as ready for about 15 seconds. */
 function markLostNodesDown(facts: Facts, lostHosts: readonly HostName[]): Facts {
@@ -40,12 +40,12 @@ export function reuseApplySteps(
   kinds: { readonly [product: string]: readonly KindName[] },
   lostHosts: readonly HostName[],
   adjustTopology: (topology: Topology, facts: Facts) => Topology = topology => topology,
-): readonly RecipePart[] {
+): readonly ProductRecovery[] {
   const withoutLost = (topology: Topology): Topology =>
-    withoutLostHosts(withoutImageMove(topology), lostHosts)
+    withoutLostHosts(withoutPendingStorageMove(topology), lostHosts)
   const effectiveTopology = (topology: Topology, facts: Facts): Topology =>
     adjustTopology(withoutDroppedReplicas(withRunningUcpVersion(withoutLost(topology), facts), facts), facts)
-  return products.flatMap((product): RecipePart | [] => {
+  return products.flatMap((product): ProductRecovery | [] => {
     const allowedKinds = kinds[product.name]
     if (!allowedKinds) return []
     const work: BlockedCommand[] = ['recover']
@@ -92,7 +92,7 @@ export const balancerKinds = [
   'loadBalancer.address',
   'loadBalancer.add',
 ] as const
-export const dtrMembershipKinds = [
+export const replicaJoinAndRemovalKinds = [
   'dtr.clear',
   'dtr.start',
   'dtr.login',

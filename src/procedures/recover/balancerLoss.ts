@@ -3,7 +3,7 @@ import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { Check, HostName } from '../../plan/step.ts'
-import type { Topology } from '../../playbook/topology.ts'
+import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import {
   listServersInBalancers,
   listFormerServersServingAlone,
@@ -29,7 +29,7 @@ import { getUrlScheme, registryMemberQuery } from '../../products/registry/facts
 import { listOldMembersKnownOnlyToBalancers } from '../../products/registry/newMembers.ts'
 import { endpointQuery, runningQuery } from '../../products/registry/running.ts'
 import { buildUcpHealthyCheck } from '../../products/ucp/cluster.ts'
-import { withoutImageMove } from '../apply/storage/move.ts'
+import { withoutPendingStorageMove } from '../apply/storage/move.ts'
 import { balancerKinds, reuseApplySteps } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
 import type { Recipe } from './recipe.ts'
@@ -52,7 +52,7 @@ export const balancerLoss: Recipe = defineRecoveryRecipe({
     const cutOff =
       explainWhyClientsWouldBeCutOff(topology, facts) ??
       explainWhyPortWouldNotAnswer(topology, facts) ??
-      explainWhyReplicasWouldNotAnswer(topology, facts) ??
+      explainWhyDtrPortEditCutsOffClients(topology, facts) ??
       explainWhyLoginsWouldFail(topology, facts)
     if (cutOff !== undefined) return refuseRecovery('lb-loss', cutOff, ['loadBalancer'])
     if (state === 'broken') return []
@@ -62,13 +62,16 @@ export const balancerLoss: Recipe = defineRecoveryRecipe({
         : 'no load balancer reports its state'
     return refuseRecovery('lb-loss', reason, ['loadBalancer'])
   },
-  parts: lostHosts =>
-    reuseApplySteps({ os: [], loadBalancer: balancerKinds }, lostHosts, withDownServers).map(part => ({
-      ...part,
+  recoveryPerProduct: lostHosts =>
+    reuseApplySteps({ os: [], loadBalancer: balancerKinds }, lostHosts, withDownServers).map(recovery => ({
+      ...recovery,
       planner: context =>
-        part.planner({ ...context, topology: withWhollyLostPoolsKept(context.topology, lostHosts) }),
+        recovery.planner({
+          ...context,
+          topology: withDeadPoolsLeftInBalancerConfig(context.topology, lostHosts),
+        }),
       listQueries: (topology, facts = new Map()) => [
-        ...(part.listQueries?.(topology) ?? []),
+        ...(recovery.listQueries?.(topology) ?? []),
         ...listMemberQueries(topology),
         ...listQueriesOnDtrLoginsThroughBalancer(topology, facts),
       ],
@@ -76,24 +79,28 @@ export const balancerLoss: Recipe = defineRecoveryRecipe({
 })
 
 /** Keeps a pool in the configuration if all its servers are lost, so that clients are served as soon as one returns. */
-function withWhollyLostPoolsKept(topology: Topology, lostHosts: readonly HostName[]): Topology {
-  const { loadBalancer } = topology
+function withDeadPoolsLeftInBalancerConfig(topology: Topology, lostHosts: readonly HostName[]): Topology {
   const hostsByPool = listPools(topology).map(({ servers }) => servers.map(({ host }) => host))
-  const whollyLostPools = hostsByPool.filter(hosts => hosts.every(host => lostHosts.includes(host)))
-  const hostsToKeep = whollyLostPools.flat()
-  if (!loadBalancer || loadBalancer.kind === 'external' || hostsToKeep.length === 0) return topology
-  const hostsToDrop = lostHosts.filter(host => !hostsToKeep.includes(host))
-  const topologyForConfigFile = withoutLostHosts(withoutImageMove(topology), hostsToDrop)
-  return { ...topology, loadBalancer: { ...loadBalancer, configuredFrom: topologyForConfigFile } }
+  const hostsOfDeadPools = hostsByPool.filter(hosts => hosts.every(host => lostHosts.includes(host))).flat()
+  if (hostsOfDeadPools.length === 0) return topology
+  const otherLostHosts = lostHosts.filter(host => !hostsOfDeadPools.includes(host))
+  return withBalancerConfigOmitting(topology, otherLostHosts)
+}
+
+function withBalancerConfigOmitting(topology: Topology, omittedHosts: readonly HostName[]): Topology {
+  const { loadBalancer } = topology
+  if (!loadBalancer || loadBalancer.kind === 'external') return topology
+  const sourceOfConfigFile = withoutLostHosts(withoutPendingStorageMove(topology), omittedHosts)
+  return { ...topology, loadBalancer: { ...loadBalancer, configuredFrom: sourceOfConfigFile } }
 }
 
 /** Names the members that no balancer can bring up. DTR's replicas may be down only because they lack the balancer. */
 function withDownServers(topology: Topology, facts: Facts): Topology {
   const { loadBalancer } = topology
   if (!loadBalancer || loadBalancer.kind === 'external') return topology
-  const pools = listPools(topology).filter(
-    ({ product }) => product !== 'dtr' || !isBalancedNameDown(topology, facts),
-  )
+  const mayRecoverWithBalancer = ({ product }: Pool) =>
+    product === 'dtr' && isBalancedNameDown(topology, facts)
+  const pools = listPools(topology).filter(pool => !mayRecoverWithBalancer(pool))
   const downServers = Object.fromEntries(
     pools.map(pool => [pool.name, listDownMembers(topology, facts, pool)]),
   )
@@ -151,19 +158,22 @@ function explainWhyPortWouldNotAnswer({ registry }: Topology, facts: Facts): str
   return `no member answers ${scheme} on port ${port}, to which the balancers would send clients`
 }
 
-function explainWhyReplicasWouldNotAnswer({ dtr, loadBalancer }: Topology, facts: Facts): string | undefined {
-  if (!dtr || dtr.replicas.some(replica => checkHolds(buildPingHealthyCheck(replica), facts)))
-    return undefined
-  const views = readBalancerServerStates(loadBalancer, facts)
-  const moved = dtr.replicas.find(({ host, httpsPort }) =>
-    views.some(view => {
-      const port = view?.endpoints?.['dtr_https']?.[host]?.port ?? httpsPort
-      return port !== httpsPort && view?.servers['dtr_https']?.[host] === 'up'
-    }),
-  )
-  return (
-    moved && `no replica answers on its port in the playbook, and clients would be cut off from ${moved.host}`
-  )
+function explainWhyDtrPortEditCutsOffClients(
+  { dtr, loadBalancer }: Topology,
+  facts: Facts,
+): string | undefined {
+  const answersOnPlaybookPort = (replica: ReplicaSpec) => checkHolds(buildPingHealthyCheck(replica), facts)
+  if (!dtr || dtr.replicas.some(answersOnPlaybookPort)) return undefined
+  const balancers = readBalancerServerStates(loadBalancer, facts)
+  const servesOnFormerPort = ({ host, httpsPort: playbookPort }: ReplicaSpec) =>
+    balancers.some(balancer => {
+      const isUp = balancer?.servers['dtr_https']?.[host] === 'up'
+      const portInUse = balancer?.endpoints?.['dtr_https']?.[host]?.port
+      return isUp && typeof portInUse === 'number' && portInUse !== playbookPort
+    })
+  const replica = dtr.replicas.find(servesOnFormerPort)
+  if (!replica) return undefined
+  return `no replica answers on its port in the playbook, and clients would be cut off from ${replica.host}`
 }
 
 /** Asks where DTR checks logins only if they may be at stake, since that needs the administrator's password. */

@@ -7,7 +7,7 @@ import { withoutDrainOrUpgradeOfDataNodes } from '../catalog/spareNodes.ts'
 import type { Recipe } from './recipe.ts'
 
 /** The steps and checks that one product contributes to a recovery procedure. */
-export interface RecipePart {
+export interface ProductRecovery {
   readonly productName: string
   readonly planner: StepPlanner
   readonly listQueries?: Product['listPlanningQueries']
@@ -16,36 +16,36 @@ export interface RecipePart {
 }
 
 type RecipeDefinition = Omit<Recipe, 'products'> & {
-  readonly parts: (lostHosts: readonly HostName[]) => readonly RecipePart[]
+  readonly recoveryPerProduct: (lostHosts: readonly HostName[]) => readonly ProductRecovery[]
 }
 
-export function defineRecoveryRecipe({ parts: listPlannersByProduct, ...recipe }: RecipeDefinition): Recipe {
-  const { applies: checkPreconditions } = recipe
-  const listProductPlugins = (lostHosts: readonly HostName[]) =>
-    plugRecoveryIntoProducts(listPlannersByProduct(lostHosts), checkPreconditions, lostHosts)
-  return { ...recipe, products: listProductPlugins }
+export function defineRecoveryRecipe({ recoveryPerProduct, ...recipe }: RecipeDefinition): Recipe {
+  return {
+    ...recipe,
+    products: lostHosts => replaceInstallStepsByRecovery(recipe, recoveryPerProduct(lostHosts), lostHosts),
+  }
 }
 
-/** The recovery's preconditions must be checked only once, so only the last product in `parts` checks them. */
-function plugRecoveryIntoProducts(
-  parts: readonly RecipePart[],
-  checkPreconditions: Recipe['applies'],
+/** The recovery's preconditions must be checked only once, so only the last recovered product checks them. */
+function replaceInstallStepsByRecovery(
+  { applies: checkPreconditions }: Pick<Recipe, 'applies'>,
+  recoveries: readonly ProductRecovery[],
   lost: readonly HostName[],
 ): readonly Product[] {
-  const last = parts.at(-1)?.productName
+  const last = recoveries.at(-1)?.productName
   return products.map(product => {
-    const part = parts.find(({ productName }) => productName === product.name)
-    if (!part) return disableProduct(product)
-    const isLastPart = product.name === last
+    const recovery = recoveries.find(({ productName }) => productName === product.name)
+    if (!recovery) return disableProduct(product)
+    const isLastProduct = product.name === last
     return withoutDrainOrUpgradeOfDataNodes({
       ...disableProduct(product),
       wanted: () => true,
-      listPlanningQueries: part.listQueries ?? (() => []),
-      planners: { converge: context => part.planner(context).map(removeEngineVersionChecks) },
-      quorums: part.quorums ?? (() => []),
+      listPlanningQueries: recovery.listQueries ?? (() => []),
+      planners: { converge: context => recovery.planner(context).map(removeEngineVersionChecks) },
+      quorums: recovery.quorums ?? (() => []),
       findings: (topology, facts) => [
-        ...(part.findings?.(topology, facts) ?? []),
-        ...(isLastPart ? checkPreconditions({ topology, facts, lost }) : []),
+        ...(recovery.findings?.(topology, facts) ?? []),
+        ...(isLastProduct ? checkPreconditions({ topology, facts, lost }) : []),
       ],
     })
   })

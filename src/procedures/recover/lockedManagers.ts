@@ -65,12 +65,12 @@ function lockedManagersRecipe(section: ClusterSection): Recipe {
       if (listLockedManagers(context).length > 0) return []
       return refuseRecovery(name, 'no manager says that it is locked', [section, 'managers'])
     }),
-    parts: lostHosts =>
-      reuseApplySteps({ docker: [], [section]: [] }, lostHosts).map(part => ({
-        ...part,
+    recoveryPerProduct: lostHosts =>
+      reuseApplySteps({ docker: [], [section]: [] }, lostHosts).map(recovery => ({
+        ...recovery,
         // Unlocking harms nothing, and most other errors can be mended only afterwards.
         findings: () => [],
-        ...(part.productName === 'docker' && { planner: planUnlockManagers(lostHosts) }),
+        ...(recovery.productName === 'docker' && { planner: planUnlockManagers(lostHosts) }),
       })),
   })
 }

@@ -8,14 +8,14 @@ import { buildAdminSchedulingCheck } from '../../products/ucp/cluster.ts'
 import { createDtrContext } from '../apply/dtr/context.ts'
 import { planLoginRepair } from '../apply/dtr/login.ts'
 import { reuseApplySteps } from './applySteps.ts'
-import { type RecipePart, defineRecoveryRecipe } from './defineRecipe.ts'
-import { buildDtrRepairPart } from './majorityLoss.ts'
+import { type ProductRecovery, defineRecoveryRecipe } from './defineRecipe.ts'
+import { buildDtrRecovery } from './majorityLoss.ts'
 import type { Recipe } from './recipe.ts'
 import { formatHostList, refuseRecovery } from './refusals.ts'
 
 /** If DTR logins fail because the UCP manager that verifies them is down, plans giving DTR a working address of UCP. */
-export function buildDtrLoginRecoveryPart(lostHosts: readonly HostName[]): RecipePart {
-  const { listQueries } = buildDtrRepairPart(lostHosts)
+export function buildDtrLoginRecovery(lostHosts: readonly HostName[]): ProductRecovery {
+  const { listQueries } = buildDtrRecovery(lostHosts)
   return {
     productName: 'dtr',
     listQueries: topology => {
@@ -67,8 +67,8 @@ export const loginLoss: Recipe = defineRecoveryRecipe({
     const reason = `the engine of ${formatHostList(startable)} is off, and apply starts it`
     return refuseRecovery(name, reason, managersPath)
   },
-  parts: lostHosts => [
+  recoveryPerProduct: lostHosts => [
     ...reuseApplySteps({ os: [], docker: [], ucp: [] }, lostHosts),
-    { ...buildDtrRepairPart(lostHosts), ...buildDtrLoginRecoveryPart(lostHosts) },
+    { ...buildDtrRecovery(lostHosts), ...buildDtrLoginRecovery(lostHosts) },
   ],
 })

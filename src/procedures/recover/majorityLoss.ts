@@ -37,7 +37,7 @@ import { findMountedNfsExportNotInPlaybook } from '../apply/dtr/storageFindings.
 import { buildVerifyClusterStep } from '../apply/dtr/verify.ts'
 import { dtr } from '../catalog/dtr.ts'
 import { reuseApplySteps } from './applySteps.ts'
-import { type RecipePart, defineRecoveryRecipe } from './defineRecipe.ts'
+import { type ProductRecovery, defineRecoveryRecipe } from './defineRecipe.ts'
 import type { Recipe } from './recipe.ts'
 import { formatHostList, refuseRecovery } from './refusals.ts'
 import { isNewestSurvivorAmbiguous, rankSurvivorsByLastWrite, type Survivor } from './survivor.ts'
@@ -45,7 +45,7 @@ import { isNewestSurvivorAmbiguous, rankSurvivorsByLastWrite, type Survivor } fr
 const path = ['dtr', 'replicas']
 
 /** Plans DTR's emergency repair on the replica with the newest data, then rejoins the other replicas one at a time. */
-export function planDtrRepair(lostHosts: readonly HostName[]): StepPlanner {
+export function planDtrEmergencyRepair(lostHosts: readonly HostName[]): StepPlanner {
   return ({ topology, facts, after }) => {
     const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
     if (!dtrTopology) return []
@@ -88,13 +88,13 @@ export function planDtrRepair(lostHosts: readonly HostName[]): StepPlanner {
   }
 }
 
-export function buildDtrRepairPart(
+export function buildDtrRecovery(
   lostHosts: readonly HostName[],
   moreWork: readonly BlockedCommand[] = [],
-): RecipePart {
+): ProductRecovery {
   return {
     productName: 'dtr',
-    planner: planDtrRepair(lostHosts),
+    planner: planDtrEmergencyRepair(lostHosts),
     listQueries: (topology, facts) => {
       const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
       if (!dtrTopology) return []
@@ -238,8 +238,8 @@ export const majorityLoss: Recipe = defineRecoveryRecipe({
     }
     return checkRepairPreconditions(context, 'dtr-majority-loss')
   },
-  parts: lostHosts => [
+  recoveryPerProduct: lostHosts => [
     ...reuseApplySteps({ os: [], docker: [], ucp: [] }, lostHosts),
-    buildDtrRepairPart(lostHosts),
+    buildDtrRecovery(lostHosts),
   ],
 })

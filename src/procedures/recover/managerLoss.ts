@@ -4,7 +4,7 @@ import { findNodesToRemove } from '../../diagnosis/nodesToRemove.ts'
 import { checkSwarmOutages } from '../apply/swarm/nodeFindings.ts'
 import { reuseApplySteps, hostSetupKinds } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
-import { buildDtrLoginRecoveryPart } from './loginLoss.ts'
+import { buildDtrLoginRecovery } from './loginLoss.ts'
 import type { Recipe, ClusterSection } from './recipe.ts'
 import { formatHostList, refuseRecovery, onlyForClusterKind } from './refusals.ts'
 
@@ -42,9 +42,9 @@ function managerLossRecipe(section: ClusterSection): Recipe {
       const outages = checkSwarmOutages(context.topology, context.facts)
       return outages.length > 0 ? outages : refuseRecovery(name, 'every manager is there and reachable', path)
     }),
-    parts: lostHosts => [
+    recoveryPerProduct: lostHosts => [
       ...reuseApplySteps({ ...hostSetupKinds, [section]: stepKinds }, lostHosts),
-      ...(isUcp ? [buildDtrLoginRecoveryPart(lostHosts)] : []),
+      ...(isUcp ? [buildDtrLoginRecovery(lostHosts)] : []),
     ],
   })
 }

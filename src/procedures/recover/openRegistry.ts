@@ -22,7 +22,7 @@ import {
   listRegistryHostsInRestartOrder,
 } from '../../products/registry/rollout.ts'
 import { balancerKinds, reuseApplySteps, hostSetupKinds } from './applySteps.ts'
-import { type RecipePart, defineRecoveryRecipe } from './defineRecipe.ts'
+import { type ProductRecovery, defineRecoveryRecipe } from './defineRecipe.ts'
 import type { Recipe } from './recipe.ts'
 import { formatHostList, refuseRecovery, withWarningWhileStorageIsAway } from './refusals.ts'
 
@@ -39,22 +39,24 @@ function refuseRecoveryWithoutRegistryHosts({ topology }: RecoveryContext, recip
 function reuseApplyStepsOnUnhealthyMembers(
   kinds: { readonly storage: readonly KindName[]; readonly registry: readonly KindName[] },
   lost: readonly HostName[],
-): readonly RecipePart[] {
+): readonly ProductRecovery[] {
   // Include the host setup steps, because a registry in containers needs Docker Engine.
-  const parts = reuseApplySteps({ ...hostSetupKinds, ...kinds, loadBalancer: [] }, lost).map(part =>
-    part.productName === 'loadBalancer' ? withBalancerUpdateOnSchemeChange(part, lost) : part,
+  const recoveries = reuseApplySteps({ ...hostSetupKinds, ...kinds, loadBalancer: [] }, lost).map(recovery =>
+    recovery.productName === 'loadBalancer' ? withBalancerUpdateIfTlsIsSwitched(recovery, lost) : recovery,
   )
-  return parts.map(part => ({
-    ...part,
+  return recoveries.map(recovery => ({
+    ...recovery,
     listQueries: topology => [
-      ...(part.listQueries?.(topology) ?? []),
-      ...(part.productName === 'storage' ? listStorageMarkerQueries(withoutLostHosts(topology, lost)) : []),
+      ...(recovery.listQueries?.(topology) ?? []),
+      ...(recovery.productName === 'storage'
+        ? listStorageMarkerQueries(withoutLostHosts(topology, lost))
+        : []),
     ],
     planner: context => {
       const { topology, facts } = context
       const members = groupRegistryHostsByState({ topology, facts, lost })
-      const steps = part.planner(context)
-      if (part.productName !== 'registry' || !members || isBeforeFirstQuery(facts)) return steps
+      const steps = recovery.planner(context)
+      if (recovery.productName !== 'registry' || !members || isBeforeFirstQuery(facts)) return steps
       const unhealthy = [...members.uninstalled, ...members.unresponsive, ...members.withoutStorage]
       const needed = [
         ...unhealthy,
@@ -66,21 +68,25 @@ function reuseApplyStepsOnUnhealthyMembers(
 }
 
 /** Sets the balancers up if the members get another scheme. Otherwise their steps stay out, and so do the guards of those steps. */
-function withBalancerUpdateOnSchemeChange(idlePart: RecipePart, lost: readonly HostName[]): RecipePart {
-  const [updatingPart] = reuseApplySteps({ loadBalancer: balancerKinds }, lost)
-  const choose = (topology: Topology, facts: Facts): RecipePart =>
-    updatingPart && doBalancersNeedNewScheme(withoutLostHosts(topology, lost), facts)
-      ? updatingPart
-      : idlePart
+function withBalancerUpdateIfTlsIsSwitched(
+  keepBalancersAsTheyAre: ProductRecovery,
+  lost: readonly HostName[],
+): ProductRecovery {
+  const [reconfigureBalancers] = reuseApplySteps({ loadBalancer: balancerKinds }, lost)
+  if (!reconfigureBalancers) return keepBalancersAsTheyAre
+  const choose = (topology: Topology, facts: Facts): ProductRecovery =>
+    mustBalancersFollowTlsSwitch(withoutLostHosts(topology, lost), facts)
+      ? reconfigureBalancers
+      : keepBalancersAsTheyAre
   return {
-    ...idlePart,
+    ...keepBalancersAsTheyAre,
     planner: context => choose(context.topology, context.facts).planner(context),
     findings: (topology, facts) => choose(topology, facts).findings?.(topology, facts) ?? [],
   }
 }
 
 /** True if the members get another scheme than they have, and balancers are left that have to follow. */
-function doBalancersNeedNewScheme(topology: Topology, facts: Facts): boolean {
+function mustBalancersFollowTlsSwitch(topology: Topology, facts: Facts): boolean {
   const { registry, loadBalancer } = topology
   if (!registry || !loadBalancer) return false
   const hasBalancerHosts = 'hosts' in loadBalancer && loadBalancer.hosts.length > 0
@@ -150,7 +156,7 @@ export const memberLoss: Recipe = defineRecoveryRecipe({
     }
     return refuseRecovery(name, reasons[state], path)
   },
-  parts: lostHosts =>
+  recoveryPerProduct: lostHosts =>
     reuseApplyStepsOnUnhealthyMembers(
       { storage: ['storage.client'], registry: ['registry.mount', 'registry.install', 'registry.member'] },
       lostHosts,
@@ -178,7 +184,7 @@ export const openRegistryStorageLoss: Recipe = defineRecoveryRecipe({
       ? []
       : refuseRecovery(name, `${formatHostList(members.all)} report no storage failure`, ['storage'])
   },
-  parts: lostHosts =>
+  recoveryPerProduct: lostHosts =>
     withWarningWhileStorageIsAway(
       reuseApplyStepsOnUnhealthyMembers(
         {

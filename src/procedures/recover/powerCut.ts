@@ -29,7 +29,7 @@ import { listDtrQueries } from '../apply/dtr/findings.ts'
 import { buildStartContainersStep } from '../apply/dtr/start.ts'
 import { listVolumeQueries } from '../apply/volumes/converge.ts'
 import { reuseApplySteps } from './applySteps.ts'
-import { defineRecoveryRecipe, type RecipePart } from './defineRecipe.ts'
+import { defineRecoveryRecipe, type ProductRecovery } from './defineRecipe.ts'
 import type { Recipe } from './recipe.ts'
 import { refuseRecovery } from './refusals.ts'
 
@@ -168,7 +168,7 @@ function treatGivenUpReplicasAsLost(
 }
 
 /** With its quorums, the plan locks the managers, and so excludes other runs on the cluster. */
-function keepQuorumsIfSwarmHasLeader({ quorums }: RecipePart): NonNullable<RecipePart['quorums']> {
+function keepQuorumsIfSwarmHasLeader({ quorums }: ProductRecovery): NonNullable<ProductRecovery['quorums']> {
   return (topology, facts) =>
     quorums && diagnoseSwarm(topology, facts).quorum === 'held' ? quorums(topology, facts) : []
 }
@@ -211,12 +211,17 @@ export const powerCut: Recipe = defineRecoveryRecipe({
     isClusterAsleep(context)
       ? []
       : refuseRecovery('power-cut', 'no stopped engine or replica keeps the cluster from working'),
-  parts: lostHosts => [
-    ...reuseApplySteps({ os: [], docker: [], ucp: [], swarm: [] }, lostHosts).map(part => ({
-      ...part,
+  recoveryPerProduct: lostHosts => [
+    ...reuseApplySteps({ os: [], docker: [], ucp: [], swarm: [] }, lostHosts).map(recovery => ({
+      ...recovery,
       // Skip the preflight checks: they need a running cluster.
-      ...(part.productName !== 'os' && { findings: () => [], quorums: keepQuorumsIfSwarmHasLeader(part) }),
-      ...(part.productName === 'docker' && { planner: treatGivenUpReplicasAsLost(startEngines, lostHosts) }),
+      ...(recovery.productName !== 'os' && {
+        findings: () => [],
+        quorums: keepQuorumsIfSwarmHasLeader(recovery),
+      }),
+      ...(recovery.productName === 'docker' && {
+        planner: treatGivenUpReplicasAsLost(startEngines, lostHosts),
+      }),
     })),
     {
       productName: 'dtr',

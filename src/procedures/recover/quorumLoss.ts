@@ -45,8 +45,8 @@ import {
   buildRebuildEtcdStep,
 } from '../apply/ucp/repairDatabases.ts'
 import { reuseApplySteps } from './applySteps.ts'
-import { type RecipePart, defineRecoveryRecipe } from './defineRecipe.ts'
-import { buildDtrLoginRecoveryPart } from './loginLoss.ts'
+import { type ProductRecovery, defineRecoveryRecipe } from './defineRecipe.ts'
+import { buildDtrLoginRecovery } from './loginLoss.ts'
 import type { Recipe, ClusterSection } from './recipe.ts'
 import { formatHostList, refuseRecovery, onlyForClusterKind } from './refusals.ts'
 import { checkStateOfGivenUpManagers } from './secondSwarm.ts'
@@ -110,28 +110,30 @@ export function planNewManagerCluster(lostHosts: readonly HostName[]): StepPlann
 }
 
 /** Returns each product's steps for recovering a swarm without quorum. Stopped Docker Engines stay off until their turn to rejoin. */
-export function buildSwarmQuorumRecoveryParts(
+export function listSwarmQuorumRecoveries(
   lostHosts: readonly HostName[],
   section: ClusterSection = 'ucp',
-): readonly RecipePart[] {
-  const parts = reuseApplySteps({ os: [], docker: ['docker.install'], [section]: [] }, lostHosts)
+): readonly ProductRecovery[] {
+  const recoveries = reuseApplySteps({ os: [], docker: ['docker.install'], [section]: [] }, lostHosts)
   const noFindings = () => []
   // Starting a stopped engine helps only if its data folder holds a manager's state.
   const listDataFolderQueries = (topology: Topology) =>
     getClusterSpec(withoutLostHosts(topology, lostHosts))?.managers.map(stoppedEngineQuery) ?? []
-  return parts.map(part => {
-    if (part.productName === section)
+  return recoveries.map(recovery => {
+    if (recovery.productName === section)
       return {
-        ...part,
+        ...recovery,
         planner: planNewManagerCluster(lostHosts),
         findings: noFindings,
         listQueries: topology => [
-          ...(part.listQueries?.(topology) ?? []),
+          ...(recovery.listQueries?.(topology) ?? []),
           ...listDataFolderQueries(topology),
         ],
       }
     // Drop the diagnostics about the missing swarm leader, since that is what this recovery repairs.
-    return part.productName === 'os' && part.findings ? part : { ...part, findings: noFindings }
+    return recovery.productName === 'os' && recovery.findings
+      ? recovery
+      : { ...recovery, findings: noFindings }
   })
 }
 
@@ -226,7 +228,10 @@ export const quorumLoss: Recipe = defineRecoveryRecipe({
     'docker/docs ee/admin/disaster-recovery.md, engine/swarm/admin_guide.md; the repair in place: dockerpac/dr, 6 and 12 (public drill of UCP 3.2)',
   includes: ['ucp-manager-loss', 'dtr-login-loss'],
   applies: onlyForClusterKind('ucp', 'ucp-quorum-loss', checkNewClusterPreconditions),
-  parts: lostHosts => [...buildSwarmQuorumRecoveryParts(lostHosts), buildDtrLoginRecoveryPart(lostHosts)],
+  recoveryPerProduct: lostHosts => [
+    ...listSwarmQuorumRecoveries(lostHosts),
+    buildDtrLoginRecovery(lostHosts),
+  ],
 })
 
 export const swarmQuorumLoss: Recipe = defineRecoveryRecipe({
@@ -243,5 +248,5 @@ export const swarmQuorumLoss: Recipe = defineRecoveryRecipe({
   source: 'docker/docs engine/swarm/admin_guide.md',
   includes: ['swarm-manager-loss'],
   applies: onlyForClusterKind('swarm', 'swarm-quorum-loss', checkNewClusterPreconditions),
-  parts: lostHosts => buildSwarmQuorumRecoveryParts(lostHosts, 'swarm'),
+  recoveryPerProduct: lostHosts => listSwarmQuorumRecoveries(lostHosts, 'swarm'),
 })

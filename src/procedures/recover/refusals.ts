@@ -6,7 +6,7 @@ import { type Finding, createFinding } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import type { RecipePart } from './defineRecipe.ts'
+import type { ProductRecovery } from './defineRecipe.ts'
 import type { ClusterSection, Recipe } from './recipe.ts'
 
 /** Refuses to add DTR replicas while an interrupted upgrade has left mixed versions. `runbook apply` must finish the upgrade first. */
@@ -26,19 +26,22 @@ export function reportDtrJoinDuringUnfinishedUpgrade(context: RecoveryContext): 
   return [createFinding('RB0894', ['dtr', 'replicas'], message, help)]
 }
 
-/** Adds to a recipe's parts a warning while the storage refuses a host. `status` and `repair` do not choose the recipe then. */
-export function withWarningWhileStorageIsAway(parts: readonly RecipePart[], lost: readonly HostName[]) {
-  return parts.map((part): RecipePart => {
-    if (part.productName !== 'storage') return part
+/** Adds to a recipe a warning while the storage refuses a host. `status` and `repair` do not choose the recipe then. */
+export function withWarningWhileStorageIsAway(
+  recoveries: readonly ProductRecovery[],
+  lost: readonly HostName[],
+) {
+  return recoveries.map((recovery): ProductRecovery => {
+    if (recovery.productName !== 'storage') return recovery
     const findings = (topology: Topology, facts: Facts): readonly Finding[] => {
-      const ofStorage = part.findings?.(topology, facts) ?? []
+      const ofStorage = recovery.findings?.(topology, facts) ?? []
       const hosts = listHostsRefusedByStorage({ topology, facts, lost })
       if (hosts.length === 0) return ofStorage
       const message = `the storage still refuses ${formatHostList(hosts)}, so this recipe will fail at its first step`
       const help = 'repair the storage first (server, export, network), then repeat this command'
       return [...ofStorage, createFinding('RB1288', ['storage'], message, help)]
     }
-    return { ...part, findings }
+    return { ...recovery, findings }
   })
 }
 

@@ -11,7 +11,7 @@ import type { Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { findReplicasWithStorageErrors } from '../../products/dtr/withoutStorage.ts'
 import { checkSwarmOutages } from '../apply/swarm/nodeFindings.ts'
-import { reuseApplySteps, hostSetupKinds, dtrMembershipKinds } from './applySteps.ts'
+import { reuseApplySteps, hostSetupKinds, replicaJoinAndRemovalKinds } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
 import type { Recipe } from './recipe.ts'
 import { reportDtrJoinDuringUnfinishedUpgrade, formatHostList, refuseRecovery } from './refusals.ts'
@@ -80,9 +80,12 @@ export const replicaLoss: Recipe = defineRecoveryRecipe({
       ...refuseWhileUnlistedReplicaIsUnhealthy(name, context),
     ]
   },
-  parts: lostHosts =>
-    reuseApplySteps({ docker: ['docker.start'], dtr: dtrMembershipKinds }, lostHosts, (topology, facts) =>
-      markFailedReplicasForRemoval(withoutUnjoinedMembers({ topology, facts, lost: [] }), facts),
+  recoveryPerProduct: lostHosts =>
+    reuseApplySteps(
+      { docker: ['docker.start'], dtr: replicaJoinAndRemovalKinds },
+      lostHosts,
+      (topology, facts) =>
+        markFailedReplicasForRemoval(withoutUnjoinedMembers({ topology, facts, lost: [] }), facts),
     ),
 })
 
@@ -115,13 +118,13 @@ export const nodeLoss: Recipe = defineRecoveryRecipe({
       ...refuseWhileUnlistedReplicaIsUnhealthy(name, context),
     ]
   },
-  parts: lostHosts =>
+  recoveryPerProduct: lostHosts =>
     reuseApplySteps(
       {
         ...hostSetupKinds,
         ucp: ['ucp.demote', 'ucp.strike', 'ucp.joinWorker'],
         storage: ['storage.client'],
-        dtr: dtrMembershipKinds,
+        dtr: replicaJoinAndRemovalKinds,
       },
       lostHosts,
     ),

@@ -20,7 +20,7 @@ export const serviceLoss: Recipe = defineRecoveryRecipe({
     listBackedUpServices(topology).some(service => explainMissingServiceData(service, facts))
       ? []
       : refuseRecovery('service-loss', 'no service is known to have lost its data', ['services']),
-  parts: () => [
+  recoveryPerProduct: () => [
     {
       productName: customServices.name,
       planner: () => [],

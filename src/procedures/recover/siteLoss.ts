@@ -1,4 +1,4 @@
-import type { StepPlanner } from '../../compile/product.ts'
+import type { Context, StepPlanner } from '../../compile/product.ts'
 import { reportsNoSwarm } from '../../diagnosis/hosts.ts'
 import { assessDtr, needsNewManagerCluster } from '../../diagnosis/lostMembers.ts'
 import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
@@ -8,17 +8,17 @@ import { isDtrStorageFailing } from '../../diagnosis/storage.ts'
 import { chooseSurvivingManager } from '../../diagnosis/survivingManager.ts'
 import { filterStepsByKind } from '../../plan/dependencies.ts'
 import { isBeforeFirstQuery } from '../../plan/fact.ts'
-import type { HostName, StepId } from '../../plan/step.ts'
+import type { HostName, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
 import { planDtrRecoveryThenUndrainJoinedHosts } from '../apply/dtr/converge.ts'
 import { buildRemoveLostNodesStep } from '../apply/swarm/forceNewCluster.ts'
 import { convergeUcp } from '../apply/ucp/converge.ts'
-import { dtrMembershipKinds } from './applySteps.ts'
+import { replicaJoinAndRemovalKinds } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
-import { buildDtrRepairPart, planDtrRepair, checkRepairPreconditions } from './majorityLoss.ts'
+import { buildDtrRecovery, planDtrEmergencyRepair, checkRepairPreconditions } from './majorityLoss.ts'
 import {
-  buildSwarmQuorumRecoveryParts,
+  listSwarmQuorumRecoveries,
   planNewManagerCluster,
   checkNewClusterPreconditions,
 } from './quorumLoss.ts'
@@ -32,13 +32,17 @@ function mayDtrHaveLostQuorum(context: RecoveryContext): boolean {
 }
 
 /** Marks the lost hosts for removal from the cluster. Lost workers stay in the swarm, because they reconnect by themselves. */
-function withoutLostHostsLeavingWorkersInSwarm(topology: Topology, lostHosts: readonly HostName[]): Topology {
-  const remainingTopology = withoutLostHosts(topology, lostHosts)
-  const lostManagerHosts = topology.ucp?.managers.filter(host => lostHosts.includes(host)) ?? []
-  const { absent } = remainingTopology
-  if (absent === undefined) return remainingTopology
-  const nodesToRemove = [...(topology.absent?.nodes ?? []), ...lostManagerHosts]
-  return { ...remainingTopology, absent: { ...absent, nodes: nodesToRemove } }
+function withOnlyLostManagersToBeRemoved(topology: Topology, lostHosts: readonly HostName[]): Topology {
+  const remaining = withoutLostHosts(topology, lostHosts)
+  const { absent: removalOfAllLostHosts } = remaining
+  if (!removalOfAllLostHosts) return remaining
+  const nodesThatPlaybookRemoves = topology.absent?.nodes ?? []
+  const lostManagers = topology.ucp?.managers.filter(host => lostHosts.includes(host)) ?? []
+  const removalWithoutLostWorkers = {
+    ...removalOfAllLostHosts,
+    nodes: [...nodesThatPlaybookRemoves, ...lostManagers],
+  }
+  return { ...remaining, absent: removalWithoutLostWorkers }
 }
 
 function planManagerRecovery(lostHosts: readonly HostName[]): StepPlanner {
@@ -46,7 +50,7 @@ function planManagerRecovery(lostHosts: readonly HostName[]): StepPlanner {
     const recovery = { topology: context.topology, facts: context.facts, lost: lostHosts }
     const mayNeedNewCluster = isBeforeFirstQuery(context.facts) || needsNewManagerCluster(recovery)
     if (mayNeedNewCluster) return planNewManagerCluster(lostHosts)(context)
-    const topology = withoutLostHostsLeavingWorkersInSwarm(context.topology, lostHosts)
+    const topology = withOnlyLostManagersToBeRemoved(context.topology, lostHosts)
     const managerRemovalKinds = ['ucp.demote', 'ucp.strike'] as const
     return filterStepsByKind(convergeUcp({ ...context, topology }), managerRemovalKinds)
   }
@@ -56,20 +60,22 @@ function planDtrRecovery(lostHosts: readonly HostName[]): StepPlanner {
   return context => {
     const recovery = { topology: context.topology, facts: context.facts, lost: lostHosts }
     const cannotRuleOutQuorumLoss = isBeforeFirstQuery(context.facts) || mayDtrHaveLostQuorum(recovery)
-    if (cannotRuleOutQuorumLoss) return planDtrRepair(lostHosts)(context)
+    if (cannotRuleOutQuorumLoss) return planDtrEmergencyRepair(lostHosts)(context)
     const isNoReplicaLeft = assessDtr(recovery)?.diagnosis.verdict === 'none'
-    if (isNoReplicaLeft) return []
-    // A rebuilt host can take a replica only once `apply` has made it a node again.
-    const replicaHosts = context.topology.dtr?.replicas.map(({ host }) => host) ?? []
-    const hostsOutsideSwarm = replicaHosts.filter(host => reportsNoSwarm(context.facts, host))
-    const topology = withoutLostHosts(context.topology, [...lostHosts, ...hostsOutsideSwarm])
-    const withoutHealthWait = dtrMembershipKinds.filter(kind => kind !== 'dtr.whole')
-    // No replica becomes healthy without its storage, which another recipe repairs.
-    const kinds = isDtrStorageFailing(recovery) ? withoutHealthWait : dtrMembershipKinds
-    return asDtrTopology(topology)
-      ? filterStepsByKind(planDtrRecoveryThenUndrainJoinedHosts({ ...context, topology }), kinds)
-      : []
+    return isNoReplicaLeft ? [] : planDtrMembershipChanges(context, recovery)
   }
+}
+
+function planDtrMembershipChanges(context: Context, recovery: RecoveryContext): readonly Step[] {
+  // A rebuilt host can take a replica only once `apply` has made it a node again.
+  const replicaHosts = context.topology.dtr?.replicas.map(({ host }) => host) ?? []
+  const hostsOutsideSwarm = replicaHosts.filter(host => reportsNoSwarm(context.facts, host))
+  const topology = withoutLostHosts(context.topology, [...recovery.lost, ...hostsOutsideSwarm])
+  if (!asDtrTopology(topology)) return []
+  // No replica becomes healthy without its storage, which another recipe repairs.
+  const wouldWaitForHealthInVain = (kind: string) => kind === 'dtr.whole' && isDtrStorageFailing(recovery)
+  const wantedKinds = replicaJoinAndRemovalKinds.filter(kind => !wouldWaitForHealthInVain(kind))
+  return filterStepsByKind(planDtrRecoveryThenUndrainJoinedHosts({ ...context, topology }), wantedKinds)
 }
 
 /** Removes the nodes of the lost replica hosts last, when the swarm has seen that they are down. */
@@ -129,10 +135,10 @@ export const siteLoss: Recipe = defineRecoveryRecipe({
       (finding, i) => findings.findIndex(({ message }) => message === finding.message) === i,
     )
   },
-  parts: lostHosts => [
-    ...buildSwarmQuorumRecoveryParts(lostHosts).map(part =>
-      part.productName === 'ucp' ? { ...part, planner: planManagerRecovery(lostHosts) } : part,
+  recoveryPerProduct: lostHosts => [
+    ...listSwarmQuorumRecoveries(lostHosts).map(recovery =>
+      recovery.productName === 'ucp' ? { ...recovery, planner: planManagerRecovery(lostHosts) } : recovery,
     ),
-    { ...buildDtrRepairPart(lostHosts), planner: planLossOfReplicas(lostHosts) },
+    { ...buildDtrRecovery(lostHosts), planner: planLossOfReplicas(lostHosts) },
   ],
 })

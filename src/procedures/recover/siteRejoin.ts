@@ -32,9 +32,9 @@ import { buildLeaveStaleSwarmOp, buildRejoinManagerStep } from '../apply/swarm/f
 import { convergeUcp } from '../apply/ucp/converge.ts'
 import { listVolumeQueries } from '../apply/volumes/converge.ts'
 import { buildLeaveLostSwarmStep } from '../restore/leaveLostSwarm.ts'
-import { reuseApplySteps, hostSetupKinds, dtrMembershipKinds } from './applySteps.ts'
-import { defineRecoveryRecipe, type RecipePart } from './defineRecipe.ts'
-import { buildDtrRepairPart } from './majorityLoss.ts'
+import { reuseApplySteps, hostSetupKinds, replicaJoinAndRemovalKinds } from './applySteps.ts'
+import { defineRecoveryRecipe, type ProductRecovery } from './defineRecipe.ts'
+import { buildDtrRecovery } from './majorityLoss.ts'
 import type { Recipe } from './recipe.ts'
 import { reportDtrJoinDuringUnfinishedUpgrade, formatHostList, refuseRecovery } from './refusals.ts'
 import { checkStateOfGivenUpManagers, listManagersOfOwnSwarm } from './secondSwarm.ts'
@@ -132,9 +132,9 @@ function withLeaveOldSwarmFirst(joinStep: Step, topology: Topology, facts: Facts
     ({ fact, host }) => fact !== isNoWorker.fact || host !== joinStep.host,
   )
   // Leaving again would not bring the old swarm back, and would stop the tasks that the node has got since.
-  const { undo: _, ...finalJoin } = joinStep
+  const { undo: _, ...irreversibleJoin } = joinStep
   return {
-    ...finalJoin,
+    ...irreversibleJoin,
     title: `Remove the old swarm from ${joinStep.host}, and join it again`,
     requires: wasInThisSwarm ? otherChecks : [...otherChecks, isNoWorker],
     run: [buildLeaveStaleSwarmOp(topology), ...joinStep.run],
@@ -143,39 +143,42 @@ function withLeaveOldSwarmFirst(joinStep: Step, topology: Topology, facts: Facts
   }
 }
 
+const DTR_VERDICTS_WITH_QUORUM = ['healthy', 'degraded', 'ghost']
+
+function canDtrAcceptNewReplicas(topology: Topology, facts: Facts): boolean {
+  const cluster = { topology, facts, lost: [] }
+  const { verdict = 'none' } = assessDtr(cluster)?.diagnosis ?? {}
+  if (!DTR_VERDICTS_WITH_QUORUM.includes(verdict)) return false
+  const replicasThatBlockJoins = listUnhealthyUnlistedReplicas(cluster)
+  return replicasThatBlockJoins.length === 0
+}
+
 /** Wipes and joins the replicas that DTR no longer lists. A DTR that accepts no join is left to its own procedures. */
 function planReplicaRejoin(lostHosts: readonly HostName[]): StepPlanner {
   return context => {
     const topology = withoutLostHosts(context.topology, lostHosts)
-    const remainingCluster = { topology, facts: context.facts, lost: [] }
-    const { verdict = 'none' } = assessDtr(remainingCluster)?.diagnosis ?? {}
-    const onlyListsVanishedReplica = verdict === 'ghost'
-    const hasQuorum = verdict === 'healthy' || verdict === 'degraded' || onlyListsVanishedReplica
-    if (!hasQuorum) return []
-    const replicasThatBlockJoins = listUnhealthyUnlistedReplicas(remainingCluster)
-    if (replicasThatBlockJoins.length > 0) return []
+    if (!canDtrAcceptNewReplicas(topology, context.facts)) return []
     const wipesOldReplicaData = true
-    return filterStepsByKind(
-      planDtrRecoveryThenUndrainJoinedHosts({ ...context, topology }, wipesOldReplicaData),
-      dtrMembershipKinds,
-    )
+    const allDtrSteps = planDtrRecoveryThenUndrainJoinedHosts({ ...context, topology }, wipesOldReplicaData)
+    return filterStepsByKind(allDtrSteps, replicaJoinAndRemovalKinds)
   }
 }
 
-function adaptRecoveryPartToSiteRejoin(part: RecipePart, lost: readonly HostName[]): RecipePart {
+function adaptRecoveryToSiteRejoin(recovery: ProductRecovery, lost: readonly HostName[]): ProductRecovery {
   const planRejoin: StepPlanner = context =>
-    getClusterSectionName(context.topology) === part.productName ? planNodeRejoin(lost)(context) : []
-  if (part.productName === 'docker') return { ...part, planner: planEngineStartsOfReturningHosts(lost) }
-  if (part.productName !== 'ucp' && part.productName !== 'swarm') return part
+    getClusterSectionName(context.topology) === recovery.productName ? planNodeRejoin(lost)(context) : []
+  if (recovery.productName === 'docker')
+    return { ...recovery, planner: planEngineStartsOfReturningHosts(lost) }
+  if (recovery.productName !== 'ucp' && recovery.productName !== 'swarm') return recovery
   const getClusterSection = (topology: Topology) =>
-    getClusterSectionName(topology) === part.productName
+    getClusterSectionName(topology) === recovery.productName
       ? getClusterSpec(withoutLostHosts(topology, lost))
       : undefined
   return {
-    ...part,
+    ...recovery,
     planner: planRejoin,
     listQueries: (topology, facts) => [
-      ...(part.listQueries?.(topology) ?? []),
+      ...(recovery.listQueries?.(topology) ?? []),
       ...(getClusterSection(topology) ? listVolumeQueries(withoutLostHosts(topology, lost), facts) : []),
       ...(getClusterSection(topology)?.managers.map(swarmObjectsQuery) ?? []),
     ],
@@ -224,11 +227,14 @@ export const siteRejoin: Recipe = defineRecoveryRecipe({
     }
     return findings
   },
-  parts: lost => [
-    ...reuseApplySteps({ os: [], docker: hostSetupKinds.docker, ucp: [], swarm: [] }, lost).map(part =>
-      adaptRecoveryPartToSiteRejoin(part, lost),
+  recoveryPerProduct: lost => [
+    ...reuseApplySteps({ os: [], docker: hostSetupKinds.docker, ucp: [], swarm: [] }, lost).map(recovery =>
+      adaptRecoveryToSiteRejoin(recovery, lost),
     ),
-    ...reuseApplySteps({ storage: ['storage.client'] }, lost).map(part => ({ ...part, findings: () => [] })),
-    { ...buildDtrRepairPart(lost), planner: planReplicaRejoin(lost) },
+    ...reuseApplySteps({ storage: ['storage.client'] }, lost).map(recovery => ({
+      ...recovery,
+      findings: () => [],
+    })),
+    { ...buildDtrRecovery(lost), planner: planReplicaRejoin(lost) },
   ],
 })

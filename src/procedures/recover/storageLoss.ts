@@ -11,7 +11,7 @@ import { buildRestartReplicaStep } from '../apply/dtr/restart.ts'
 import { buildVerifyClusterStep } from '../apply/dtr/verify.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
-import { buildDtrRepairPart } from './majorityLoss.ts'
+import { buildDtrRecovery } from './majorityLoss.ts'
 import type { Recipe } from './recipe.ts'
 import { formatHostList, refuseRecovery, withWarningWhileStorageIsAway } from './refusals.ts'
 
@@ -65,7 +65,7 @@ export const storageLoss: Recipe = defineRecoveryRecipe({
     const hosts = remainingTopology.dtr?.replicas.map(({ host }) => host) ?? []
     return refuseRecovery('storage-loss', `${formatHostList(hosts)} report no storage failure`, ['storage'])
   },
-  parts: lostHosts => [
+  recoveryPerProduct: lostHosts => [
     ...withWarningWhileStorageIsAway(
       reuseApplySteps(
         { os: [], docker: [], ucp: [], storage: ['storage.client', 'storage.mark', 'storage.prove'] },
@@ -75,7 +75,7 @@ export const storageLoss: Recipe = defineRecoveryRecipe({
     ),
     // A test of the playbook's storage says nothing if DTR uses another one.
     {
-      ...buildDtrRepairPart(lostHosts, ['repairStorage']),
+      ...buildDtrRecovery(lostHosts, ['repairStorage']),
       planner: planRestartsOfUnhealthyReplicas(lostHosts),
     },
   ],

@@ -25,9 +25,10 @@ export function rankSurvivorsByLastWrite({ dtr }: DtrTopology, facts: Facts): re
 }
 
 /** True if it is unclear which DTR replica has the newest data: another one's last write is equally recent or unknown. */
-export function isNewestSurvivorAmbiguous([first, ...others]: readonly Survivor[]): boolean {
-  if (first === undefined) return false
+export function isNewestSurvivorAmbiguous(newestFirst: readonly Survivor[]): boolean {
+  const [newest, ...others] = newestFirst
+  if (newest === undefined) return false
   return others.some(
-    ({ writtenSeconds }) => writtenSeconds === undefined || writtenSeconds === first.writtenSeconds,
+    ({ writtenSeconds }) => writtenSeconds === undefined || writtenSeconds === newest.writtenSeconds,
   )
 }

@@ -8,7 +8,7 @@ import { asDtrTopology } from '../../products/dtr/queries.ts'
 import { checkSwarmOutages } from '../apply/swarm/nodeFindings.ts'
 import { reuseApplySteps } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
-import { buildDtrRepairPart } from './majorityLoss.ts'
+import { buildDtrRecovery } from './majorityLoss.ts'
 import type { Recipe, ClusterSection } from './recipe.ts'
 import { formatHostList, refuseRecovery, onlyForClusterKind } from './refusals.ts'
 import { rankSurvivorsByLastWrite } from './survivor.ts'
@@ -42,10 +42,10 @@ export const dtrTotalLoss: Recipe = defineRecoveryRecipe({
     const reason = `${formatHostList(survivorHosts)} have the database of a replica`
     return refuseRecovery('dtr-total-loss', reason, ['dtr'])
   },
-  parts: lostHosts => [
+  recoveryPerProduct: lostHosts => [
     ...reuseApplySteps({ os: [], docker: [], ucp: [] }, lostHosts),
     {
-      ...buildDtrRepairPart(lostHosts),
+      ...buildDtrRecovery(lostHosts),
       planner: () => [],
       findings: () => [],
     },
@@ -74,7 +74,7 @@ export const openRegistryTotalLoss: Recipe = defineRecoveryRecipe({
     const reason = `${imagesQuery.host} found images in the storage, or could not read it`
     return refuseRecovery(name, reason, ['storage'])
   },
-  parts: lostHosts => [
+  recoveryPerProduct: lostHosts => [
     {
       productName: 'backup',
       planner: () => [],
@@ -116,9 +116,9 @@ function totalLossRecipe(section: ClusterSection): Recipe {
       const reason = `${formatHostList(survivors)} still ${survivors.length === 1 ? 'is a manager' : 'are managers'}`
       return refuseRecovery(name, reason, [section, 'managers'])
     }),
-    parts: lostHosts =>
-      reuseApplySteps({ os: [], docker: [], [section]: [] }, lostHosts).map(part =>
-        part.productName === section ? { ...part, findings: () => [] } : part,
+    recoveryPerProduct: lostHosts =>
+      reuseApplySteps({ os: [], docker: [], [section]: [] }, lostHosts).map(recovery =>
+        recovery.productName === section ? { ...recovery, findings: () => [] } : recovery,
       ),
   })
 }

@@ -20,7 +20,7 @@ export const volumeLoss: Recipe = defineRecoveryRecipe({
     locateVolumes(topology, facts).some(({ is }) => is === 'lost')
       ? []
       : refuseRecovery('volume-loss', 'no volume is known to be lost', ['stacks']),
-  parts: lostHosts => [
+  recoveryPerProduct: lostHosts => [
     ...reuseApplySteps({ docker: [] }, lostHosts),
     { productName: 'volumes', planner: () => [], listQueries: listVolumeQueries },
   ],

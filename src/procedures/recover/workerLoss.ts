@@ -27,7 +27,7 @@ export const workerLoss: Recipe = defineRecoveryRecipe({
     return lost ? refuse(`volume ${lost.volume.name} is lost, and its service would start empty`) : []
   },
   // Hosts that are left out are not given up, and no node leaves the swarm unless its host was reinstalled.
-  parts: () =>
+  recoveryPerProduct: () =>
     reuseApplySteps(
       {
         ...hostSetupKinds,

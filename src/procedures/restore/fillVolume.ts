@@ -44,46 +44,48 @@ export interface VolumeRestore {
 
 const NO_COUNT_COMMAND = ''
 
-export const HELP_TO_WRITE_LOAD_COMMAND =
-  "write 'dump' and 'load' that suit this set. The playbook in its papers.tar has those that made it"
+function findCommandsThatMadeDump({ decision: playbookSettings }: Volume, { database }: StoredDataPart) {
+  if (database === playbookSettings?.database) return findDumpCommands(playbookSettings)
+  // A known database's load would put another dump into the wrong place.
+  const wasMadeByFormerCustomCommand = database === undefined
+  return wasMadeByFormerCustomCommand ? undefined : findDumpCommands({ database })
+}
 
-/** A known database's load would put another dump into the wrong place. */
-const isCustomDumpOfKnownDatabase = ({ decision: playbookSettings }: Volume, backedUp: StoredDataPart) =>
-  playbookSettings?.database !== undefined && backedUp.database === undefined
-
-/** `expected` is the count that the loaded data must have. A backup set is loaded and counted as it was made. */
-export function findCommandsToLoadDump(
+/** A backup set is loaded and counted as it was made. */
+export function findCommandsToLoadAndVerifyDump(
   volume: Volume,
   backedUp: StoredDataPart,
-): (DumpCommands & { readonly expected: string }) | undefined {
-  if (backedUp.how === 'copy' || isCustomDumpOfKnownDatabase(volume, backedUp)) return undefined
-  const { decision: playbookSettings } = volume
-  const { database, unit, count, bytes } = backedUp
-  const wasMadeWithOtherDatabase = database !== undefined && database !== playbookSettings?.database
-  const commands = findDumpCommands(wasMadeWithOtherDatabase ? { database } : playbookSettings)
+): (DumpCommands & { readonly expectedAmount: string }) | undefined {
+  const commands = backedUp.how === 'copy' ? undefined : findCommandsThatMadeDump(volume, backedUp)
   if (!commands) return undefined
-  const wasMeasuredBySize = unit === 'bytes'
-  if (wasMeasuredBySize) return { ...commands, count: NO_COUNT_COMMAND, expected: String(count) }
-  return { ...commands, expected: String(commands.count === NO_COUNT_COMMAND ? bytes : count) }
+  const { unit, count: amountAtBackup, bytes: dumpSize } = backedUp
+  const verifiedBySize = { ...commands, count: NO_COUNT_COMMAND }
+  if (unit === 'bytes') return { ...verifiedBySize, expectedAmount: String(amountAtBackup) }
+  const canCountRows = commands.count !== NO_COUNT_COMMAND
+  return { ...commands, expectedAmount: String(canCountRows ? amountAtBackup : dumpSize) }
 }
 
 export function canRestoreVolumeFromPart(volume: Volume, part: StoredDataPart): boolean {
   if (part.how === 'copy') return true
-  return findCommandsToLoadDump(volume, part) !== undefined && findDumpingService(volume) !== undefined
+  return (
+    findCommandsToLoadAndVerifyDump(volume, part) !== undefined && findDumpingService(volume) !== undefined
+  )
 }
 
-export function explainWhyDumpCannotBeLoaded(volume: Volume, backedUp: StoredDataPart): string {
-  const ifPlaybookLacksLoadCommand = 'the set has a dump of it'
-  return isCustomDumpOfKnownDatabase(volume, backedUp)
-    ? "the set has the output of a 'dump' command, which 'database' cannot load"
-    : ifPlaybookLacksLoadCommand
+export function explainMissingLoadCommand({ decision: playbookSettings }: Volume, backedUp: StoredDataPart) {
+  const help =
+    "write 'dump' and 'load' that suit this set. The playbook in its papers.tar has those that made it"
+  const hasSwitchedToBuiltInDump = backedUp.database === undefined && playbookSettings?.database !== undefined
+  if (!hasSwitchedToBuiltInDump) return { why: 'the set has a dump of it', help }
+  return { why: "the set has the output of a 'dump' command, which 'database' cannot load", help }
 }
 
 export function listDiskSpaceArgs({ volume, part, staging, archive }: VolumeRestore): readonly string[] {
   const archiveMegabytes = Math.ceil(part.bytes / 1024 ** 2)
-  const dataMegabytes = part.megabytes ?? (part.how === 'copy' ? archiveMegabytes : '')
-  const spoolMegabytes = part.snapshot?.kind === 'folder' ? 0 : archiveMegabytes
-  return [staging, archive, spoolMegabytes, volume.name, dataMegabytes].map(String)
+  const unknownSize = ''
+  const dataMegabytes = part.megabytes ?? (part.how === 'copy' ? archiveMegabytes : unknownSize)
+  const tempFileMegabytes = part.snapshot?.kind === 'folder' ? 0 : archiveMegabytes
+  return [staging, archive, tempFileMegabytes, volume.name, dataMegabytes].map(String)
 }
 
 const RESTORE_SCRIPTS = {
@@ -144,19 +146,19 @@ export function buildFillOps(
     ...long,
     ...(isTrial && { env: buildEnvToCompareRestoreWithLive(volume.name, source.keptAt, hasCustomDump) }),
   }
-  const [user, loading] = [findDumpingService(volume), findCommandsToLoadDump(volume, part)]
+  const [user, loading] = [findDumpingService(volume), findCommandsToLoadAndVerifyDump(volume, part)]
   if (!user || !loading) {
     const changed = part.warnings?.includes(CHANGED_DURING_COPY) ? 'changed' : ''
     const args = [staging, archive, String(part.count), part.name, part.unit, changed]
     return [fetch, volumeScriptOp(host, scripts.unpack, 'unpack', args, comparing)]
   }
   const start = buildStartLoaderOp(topology, manager, user, volumeRestore)
-  const { expected, dump, load, count, unit, ready, check, inventory } = loading
+  const { expectedAmount, dump, load, count, unit, ready, check, inventory } = loading
   // A load may take effect only with the next start. A restore by own commands leaves that start to the service itself.
   const isRestarted = isTrial ?? part.database !== undefined
   const restart = isRestarted ? 'restart' : ''
   const timeout = String(user.stack.timeoutSeconds)
-  const args = [staging, archive, expected, part.name, dump, load, count, unit, ready, timeout, restart]
+  const args = [staging, archive, expectedAmount, part.name, dump, load, count, unit, ready, timeout, restart]
   const { settings } = findServer(part.database) ?? {}
   const { renewLogin = '', versionFile = '' } = settings ?? {}
   const owner = findUserToChownVolumeTo(user, volumeRestore)

@@ -82,7 +82,7 @@ export function checkPlaybookFitsBackup(
     const help = 'use the playbook of the cluster that was backed up'
     findings.push(createFinding('RB0531', ['name'], message, help))
   }
-  if (restoresCluster) findings.push(...checkArchivedManager(topology, backupSet))
+  if (restoresCluster) findings.push(...checkBackedUpManagerIsInPlaybook(topology, backupSet))
   if (dtr && backupSet.dtr && !dtr.replicas.some(replica => replica.id === backupSet.dtr?.replicaId)) {
     const message = `the registry was archived from replica ${backupSet.dtr.replicaId} on ${backupSet.dtr.host}, which the playbook does not name`
     const help = `write {host: ${backupSet.dtr.host}, id: ${backupSet.dtr.replicaId}} among the replicas`
@@ -97,7 +97,7 @@ export function checkPlaybookFitsBackup(
   return [...findings, ...(restoresCluster ? checkEngineVersion(topology, backupSet, facts) : [])]
 }
 
-function checkArchivedManager(topology: Topology, backupSet: BackupSet): readonly Finding[] {
+function checkBackedUpManagerIsInPlaybook(topology: Topology, backupSet: BackupSet): readonly Finding[] {
   if (isFromPresentManager(topology, { set: backupSet })) return []
   const { host, address } = backupSet.swarm
   const currentAddress = topology.hosts[host]?.address
@@ -110,18 +110,20 @@ function checkArchivedManager(topology: Topology, backupSet: BackupSet): readonl
 }
 
 /** Refuses to replace a lost swarm by an older copy that the operator has not named: the later configs and secrets would be lost. */
-export function checkNoNewerSwarmIsLeftOut(
+export function checkRestoreSkipsNoNewerSwarmBackup(
   topology: Topology,
-  { set: backupSet, newerSwarmLeftOut }: RestoreSource,
+  { set: chosenBackup, newerSwarmLeftOut: unusableNewerBackup }: RestoreSource,
   facts: Facts,
 ): readonly Finding[] {
-  if (!newerSwarmLeftOut || doesRestoreKeepRunningCluster(topology, facts, backupSet)) return []
-  const isSwarmRunning = getSwarmField(facts, backupSet.swarm.host, 'clusterId') === backupSet.swarm.clusterId
-  if (isSwarmRunning) return []
-  return checkArchivedManager(topology, newerSwarmLeftOut).map(finding => ({
-    ...finding,
-    message: `set ${newerSwarmLeftOut.set} has the newest configs and secrets, but ${finding.message}`,
-    help: `${finding.help}. To lose those configs and secrets instead, add --backup ${backupSet.set}`,
+  if (!unusableNewerBackup || doesRestoreKeepRunningCluster(topology, facts, chosenBackup)) return []
+  const { set: chosenName, swarm } = chosenBackup
+  const isSwarmStillRunning = getSwarmField(facts, swarm.host, 'clusterId') === swarm.clusterId
+  if (isSwarmStillRunning) return []
+  const { set: newerName } = unusableNewerBackup
+  return checkBackedUpManagerIsInPlaybook(topology, unusableNewerBackup).map(whyUnusable => ({
+    ...whyUnusable,
+    message: `set ${newerName} has the newest configs and secrets, but ${whyUnusable.message}`,
+    help: `${whyUnusable.help}. To lose those configs and secrets instead, add --backup ${chosenName}`,
   }))
 }
 

@@ -7,19 +7,23 @@ import type { Topology } from '../../playbook/topology.ts'
 
 /** Returns the playbook's workers whose engines are off, and whose disks have them as workers of a swarm. */
 export function findStoppedWorkers(topology: Topology, facts: Facts): readonly HostName[] {
-  return diagnoseSwarm(topology, facts).asleep.flatMap(({ host, readable, manager }) =>
-    readable && !manager && getClusterSpec(topology)?.workers.includes(host) ? host : [],
-  )
+  const { asleep: stoppedNodes } = diagnoseSwarm(topology, facts)
+  const workersByDiskState = stoppedNodes.filter(({ readable, manager }) => readable && !manager)
+  return workersByDiskState
+    .map(({ host }) => host)
+    .filter(host => getClusterSpec(topology)?.workers.includes(host))
 }
 
 /** While a worker's engine starts, it waits 20 s for a manager for each container on an overlay network. */
 export function planWithoutWaitingForStoppedWorkers(context: Context, plan: StepPlanner): readonly Step[] {
+  const { topology, facts, after: prerequisites } = context
   const engineStartOf = (host: HostName) => `docker.engine@${host}`
-  const workerStarts = findStoppedWorkers(context.topology, context.facts).map(engineStartOf)
-  const prerequisitesOfAllSteps = context.after.filter(id => !workerStarts.includes(id))
-  return plan({ ...context, after: prerequisitesOfAllSteps }).map(step => {
-    const ownStart = engineStartOf(step.host)
-    const runsOnStartingWorker = workerStarts.includes(ownStart) && context.after.includes(ownStart)
-    return runsOnStartingWorker ? { ...step, needs: [...step.needs, ownStart] } : step
-  })
+  const workerStarts = findStoppedWorkers(topology, facts).map(engineStartOf)
+  const slowPrerequisites = prerequisites.filter(id => workerStarts.includes(id))
+  const otherPrerequisites = prerequisites.filter(id => !workerStarts.includes(id))
+  const waitOnlyForStartOfOwnHost = (step: Step): Step => {
+    const start = engineStartOf(step.host)
+    return slowPrerequisites.includes(start) ? { ...step, needs: [...step.needs, start] } : step
+  }
+  return plan({ ...context, after: otherPrerequisites }).map(waitOnlyForStartOfOwnHost)
 }

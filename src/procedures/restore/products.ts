@@ -24,7 +24,7 @@ import { ucpNodeQuery } from '../../products/ucp/facts.ts'
 import { removeEngineVersionChecks } from '../apply/docker/anyVersion.ts'
 import { buildPushTestImageOp } from '../apply/registry/member.ts'
 import { observeStacks } from '../apply/stacks/observation.ts'
-import { withoutImageMove } from '../apply/storage/move.ts'
+import { withoutPendingStorageMove } from '../apply/storage/move.ts'
 import { withResticSetup } from '../backup/restic.ts'
 import { acceptance } from '../catalog/acceptance.ts'
 import { backup } from '../catalog/backup.ts'
@@ -43,7 +43,7 @@ import { ucp as ucpProduct } from '../catalog/ucp.ts'
 import { volumes } from '../catalog/volumes.ts'
 import { buildRestoreImageSteps } from './dtrImages.ts'
 import { forecastVoteLossOfDemotedManager } from './endOfVote.ts'
-import { checkNoNewerSwarmIsLeftOut, checkSwarmRestore, listRestoreQueries } from './findings.ts'
+import { checkRestoreSkipsNoNewerSwarmBackup, checkSwarmRestore, listRestoreQueries } from './findings.ts'
 import { listNodesThatMustLeaveLostSwarm, isWorkerOfBackedUpManager } from './leaveLostSwarm.ts'
 import { planWithoutWaitingForStoppedWorkers } from './managersFirst.ts'
 import { listImageRestoreQueries, checkRegistryRestore, withImageRestoreStep } from './openImages.ts'
@@ -54,7 +54,12 @@ import {
   factsWithoutReplicas,
   leaveOutOutdatedManagers,
 } from './replaceOutdated.ts'
-import { describeCommandsAfterRestore, hasUcpSurvived, hasClusterSurvived, mustPostponeDtr } from './scope.ts'
+import {
+  describeCommandsAfterRestore,
+  hasUcpSurvived,
+  hasClusterSurvived,
+  mustDtrChangesWaitForUcp,
+} from './scope.ts'
 import { checkSnapshotCommand, reportSkippedSnapshot } from './snapshotFindings.ts'
 import {
   hasSnapshots,
@@ -79,8 +84,8 @@ const ADAPTERS = new Map<string, (product: Product, source: RestoreSource) => Pr
   [dtrProduct.name, adaptDtrToRestore],
   [registry.name, adaptRegistryToRestore],
   [loadBalancer.name, adaptBalancersToRestore],
-  [dtrLogins.name, adaptDtrLoginSwitchToRestore],
-  [acceptance.name, adaptTestImagePushToRestore],
+  [dtrLogins.name, adaptDtrLoginBalancingToRestore],
+  [acceptance.name, adaptRegistrySmokeTestToRestore],
   // Broken images are what a restore repairs, so they must not refuse it.
   [inventory.name, disableProduct],
   [stacks.name, adaptStacksToRestore],
@@ -107,7 +112,7 @@ function adaptProductsToRestoreScope(source: RestoreSource): readonly Product[] 
       product === volumes ? adaptVolumesToRestore(product, source) : disableProduct(product),
     )
   const wholeRestore = withServiceRestore(products, source)
-    .map(withOnlyRestoreFindings)
+    .map(withoutFindingsIrrelevantToRestore)
     .map(withoutDrainOrUpgradeOfDataNodes)
     .map(product => ADAPTERS.get(product.name)?.(product, source) ?? product)
     .map(product => leaveOutOutdatedManagers(product, source.set))
@@ -169,18 +174,18 @@ function adaptRegistryToRestore(product: Product, source: RestoreSource): Produc
   const isRegistryInBackup = source.set.registry !== undefined
   const plan = isRegistryInBackup ? withImageRestoreStep(source, planInstall) : planInstall
   return withPlanner(product, context => {
-    const steps = plan({ ...context, topology: withoutImageMove(context.topology) })
+    const steps = plan({ ...context, topology: withoutPendingStorageMove(context.topology) })
     return postponeRestartsOfServingMembers(context, source, steps)
   })
 }
 
-function adaptDtrLoginSwitchToRestore(product: Product, { set: backupSet }: RestoreSource): Product {
+function adaptDtrLoginBalancingToRestore(product: Product, { set: backupSet }: RestoreSource): Product {
+  const { converge: planPointingDtrAtUcpBalancer } = product.planners
   return withPlanner(product, context => {
-    if (mustPostponeDtr(context.topology, context.facts, backupSet)) return []
+    if (mustDtrChangesWaitForUcp(context.topology, context.facts, backupSet)) return []
     // Unlike in a first installation, clients are waiting, and are served before this step.
-    const warnThatDtrAlreadyHasClients = (step: Step): Step => ({ ...step, risk: 'interrupts' })
-    const stepsThatPointLoginsAtBalancer = product.planners.converge(context)
-    return stepsThatPointLoginsAtBalancer.map(warnThatDtrAlreadyHasClients)
+    const markAsInterruptingClients = (step: Step): Step => ({ ...step, risk: 'interrupts' })
+    return planPointingDtrAtUcpBalancer(context).map(markAsInterruptingClients)
   })
 }
 
@@ -200,7 +205,7 @@ function adaptBackupToRestore(product: Product, source: RestoreSource): Product 
     ],
     findings: (topology, facts) => [
       ...(source.set.parts.includes('swarm') ? checkSwarmRestore(topology, source.set, facts) : []),
-      ...checkNoNewerSwarmIsLeftOut(topology, source, facts),
+      ...checkRestoreSkipsNoNewerSwarmBackup(topology, source, facts),
       ...checkRestoreStorage(topology, source.set, facts),
       ...checkRegistryRestore(topology, facts, source),
       ...checkDtrSnapshot(topology, facts, source),
@@ -209,14 +214,15 @@ function adaptBackupToRestore(product: Product, source: RestoreSource): Product 
 }
 
 /** The playbook's custom steps run in a restore as they do in `apply`, so all their findings stay. */
-function withOnlyRestoreFindings(product: Product): Product {
-  const runsCustomSteps = product.place !== undefined
-  if (runsCustomSteps) return product
-  return {
-    ...product,
-    findings: (topology, facts) =>
-      selectApplyFindingsRelevantTo(['restore'], product.findings(withoutImageMove(topology), facts)),
+const runsExactlyAsInApply = ({ place: insertCustomSteps }: Product) => insertCustomSteps !== undefined
+
+function withoutFindingsIrrelevantToRestore(product: Product): Product {
+  if (runsExactlyAsInApply(product)) return product
+  const findings = (topology: Topology, facts: Facts) => {
+    const findingsOfApply = product.findings(withoutPendingStorageMove(topology), facts)
+    return selectApplyFindingsRelevantTo(['restore'], findingsOfApply)
   }
+  return { ...product, findings }
 }
 
 function withPlanner(product: Product, converge: StepPlanner): Product {
@@ -253,7 +259,7 @@ function adaptDtrToRestore(product: Product, source: RestoreSource): Product {
     ...withPlanner(product, context => {
       const { topology, facts, after } = context
       const outdated = findReplicasOlderThanBackup(topology, facts, source.set)
-      const steps = mustPostponeDtr(topology, facts, source.set)
+      const steps = mustDtrChangesWaitForUcp(topology, facts, source.set)
         ? []
         : restore({ topology, facts: factsWithoutReplicas(facts, outdated), after })
       return [
@@ -262,7 +268,7 @@ function adaptDtrToRestore(product: Product, source: RestoreSource): Product {
       ]
     }),
     findings(topology, facts) {
-      if (mustPostponeDtr(topology, facts, source.set)) {
+      if (mustDtrChangesWaitForUcp(topology, facts, source.set)) {
         const message = 'replicas of DTR have outlived UCP: they are kept, and this plan does not change them'
         return [createFinding('RB0551', ['dtr'], message, describeCommandsAfterRestore(topology, facts))]
       }
@@ -349,7 +355,7 @@ function postponeRestartsOfServingMembers(
 /** True if the balancers would wait for replicas that this restore does not start. */
 function wouldAwaitStoppedReplica({ topology, facts }: Context, { set: backupSet }: RestoreSource): boolean {
   return (
-    mustPostponeDtr(topology, facts, backupSet) &&
+    mustDtrChangesWaitForUcp(topology, facts, backupSet) &&
     topology.dtr?.replicas.some(replica => getReplicaRunState(replica, facts) !== 'running') === true
   )
 }
@@ -404,19 +410,20 @@ function checkDtrSnapshot(topology: Topology, facts: Facts, source: RestoreSourc
 }
 
 /** Lets the plan show a step as "only if still needed", because the restored backup may already contain its result. */
-function markAsPossiblyDoneByRestore(step: Step, { set: backupSet }: RestoreSource): Step {
+function withSkipIfBackupHasItsResult(step: Step, { set: backupSet }: RestoreSource): Step {
   return { ...step, mayFollow: { checks: step.goal, hosts: [backupSet.swarm.host] } }
 }
 
-function adaptTestImagePushToRestore(product: Product, source: RestoreSource): Product {
-  return withPlanner(product, context => {
+function adaptRegistrySmokeTestToRestore(smokeTest: Product, source: RestoreSource): Product {
+  const { converge: planPushOfTestImage } = smokeTest.planners
+  return withPlanner(smokeTest, context => {
     if (mayRegistryStayUnreachable(context, source)) return []
-    return product.planners.converge(context).map(step => markAsPossiblyDoneByRestore(step, source))
+    return planPushOfTestImage(context).map(step => withSkipIfBackupHasItsResult(step, source))
   })
 }
 
 const mayRegistryStayUnreachable = (context: Context, { set: backupSet }: RestoreSource): boolean =>
-  mustPostponeDtr(context.topology, context.facts, backupSet) || mustPostponeBalancers(context)
+  mustDtrChangesWaitForUcp(context.topology, context.facts, backupSet) || mustPostponeBalancers(context)
 
 /** Stacks come last, when the registry serves their images again. Their services come back with the swarm. */
 function adaptStacksToRestore(product: Product, source: RestoreSource): Product {
@@ -428,7 +435,7 @@ function adaptStacksToRestore(product: Product, source: RestoreSource): Product 
       source.set.parts.includes('swarm') && observeStacks(topology, facts).some(({ live }) => !live)
     return planStacksOfRestore(context, source).deployments.map((step): Step => {
       if (!isSwarmLost) return step
-      const marked = markAsPossiblyDoneByRestore({ ...step, notes }, source)
+      const marked = withSkipIfBackupHasItsResult({ ...step, notes }, source)
       if (step.kind !== 'stack.deploy') return marked
       return { ...marked, risk: 'interrupts', interrupts: ['the services that differ from the set'] }
     })

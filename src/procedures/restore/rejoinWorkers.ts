@@ -68,9 +68,10 @@ export function buildRejoinSteps(
 ): readonly Step[] {
   if (workers.length === 0) return []
   const context = { topology: withRunningUcpVersion(topology, facts), facts, after: [] }
-  const steps = listProductsThatSetUpNode(topology).flatMap(({ planners }) =>
-    (planners['present'] ?? planners.converge)(context),
-  )
+  const steps = listProductsThatSetUpNode(topology).flatMap(({ planners }) => {
+    const planWithoutUpgrades = planners['present'] ?? planners.converge
+    return planWithoutUpgrades(context)
+  })
   const oldNodes = findNodesToRemove(topology, facts).filter(({ name }) => workers.includes(name))
   const removesOldNode = (step: Step): boolean => oldNodes.some(node => step.id.endsWith(`:${node.id}`))
   return steps.filter(step => workers.includes(step.host) || removesOldNode(step))

@@ -9,7 +9,12 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { BackupSet } from '../../products/backupSets/backupSet.ts'
 import { getSwarmField } from '../../products/docker/engineState.ts'
-import { asDtrTopology, dtrReplicaQuery, interruptedRunQuery } from '../../products/dtr/queries.ts'
+import {
+  asDtrTopology,
+  type DtrTopology,
+  dtrReplicaQuery,
+  interruptedRunQuery,
+} from '../../products/dtr/queries.ts'
 import { nameVolumeData, type Volume } from '../../products/volumes/declared.ts'
 
 /** A restore brings back only the part that is lost. The other part may have changed in any way since the backup. */
@@ -63,19 +68,24 @@ export function hasDtrSurvived(topology: Topology, facts: Facts, backupSet: Back
 }
 
 /** True if DTR outlived UCP, but needs changes. These cannot be planned yet: without UCP, DTR does not list its members. */
-export function mustPostponeDtr(topology: Topology, facts: Facts, backupSet: BackupSet): boolean {
+export function mustDtrChangesWaitForUcp(topology: Topology, facts: Facts, backupSet: BackupSet): boolean {
   const dtrTopology = asDtrTopology(topology)
-  if (!dtrTopology || hasUcpSurvived(topology, facts, backupSet)) return false
-  if (!hasDtrSurvived(topology, facts, backupSet)) return false
-  const { replicas, version } = dtrTopology.dtr
+  if (!dtrTopology) return false
+  const hasDtrOutlivedUcp =
+    !hasUcpSurvived(topology, facts, backupSet) && hasDtrSurvived(topology, facts, backupSet)
+  return hasDtrOutlivedUcp && !doDtrReplicasMatchPlaybook(dtrTopology, facts)
+}
+
+function doDtrReplicasMatchPlaybook(dtrTopology: DtrTopology, facts: Facts): boolean {
+  const { replicas: wanted, version } = dtrTopology.dtr
   const { installed } = readDtrMembership(dtrTopology, facts)
-  const asDeclared = installed.filter(
+  const runningAsWanted = installed.filter(
     found =>
       found.running &&
       found.version === version &&
-      replicas.some(({ id, httpsPort }) => id === found.id && httpsPort === found.httpsPort),
+      wanted.some(({ id, httpsPort }) => id === found.id && httpsPort === found.httpsPort),
   )
-  return asDeclared.length !== replicas.length || asDeclared.length !== installed.length
+  return runningAsWanted.length === wanted.length && runningAsWanted.length === installed.length
 }
 
 /** Says what DTR needs after a restore that postpones it. */

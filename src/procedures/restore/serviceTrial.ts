@@ -21,7 +21,7 @@ export function buildServiceTrial(source: RestoreSource, names: readonly string[
   const planService = (service: CustomService, facts: Facts): readonly Step[] => {
     const part = source.data?.find(({ name }) => name === nameServiceData(service))
     if (!part || !names.includes(service.name)) return []
-    return buildSteps(service, chooseMember(service, facts), source, part)
+    return buildSteps(service, chooseMemberForRestoreTrial(service, facts), source, part)
   }
   return {
     ...disableProduct(customServices),
@@ -37,7 +37,7 @@ export function buildServiceTrial(source: RestoreSource, names: readonly string[
 }
 
 /** The trial needs the service's programs. It takes processor time and memory, so the leader is spared. */
-function chooseMember(service: CustomService, facts: Facts): ServiceMember {
+function chooseMemberForRestoreTrial(service: CustomService, facts: Facts): ServiceMember {
   const leaders = listLeaders(service, facts)
   const installed = service.members.filter(member => lookUpAnswer(healthQuery(service, member), facts))
   const followers = installed.filter(({ host }) => !leaders.includes(host))

@@ -102,14 +102,19 @@ export function restoreFolderOf({ spool, set: backupSet }: RestoreSource): strin
   return `${spool}/restore-${backupSet.set}`
 }
 
-const nameBackupOfSwarm = ({ set: backupSet }: RestoreSource): string =>
-  backupSet.swarm.laterSet ?? backupSet.set
+function nameBackupWithNewestSwarm({ set: manifest }: RestoreSource): string {
+  const { set: chosenBackupName, swarm } = manifest
+  const { laterSet: laterBackupWithIntactSwarm } = swarm
+  return laterBackupWithIntactSwarm ?? chosenBackupName
+}
 
 export function buildFetchArchiveOp(source: RestoreSource, part: PartName): Op {
   const file = archiveFileName(part)
-  const isOfSwarm = part === 'swarm' || part === 'papers'
+  const { set: chosenBackupName } = source.set
+  const hasSwarmStateOrItsUnlockKey = part === 'swarm' || part === 'papers'
+  const backupName = hasSwarmStateOrItsUnlockKey ? nameBackupWithNewestSwarm(source) : chosenBackupName
   return {
-    fetch: `${isOfSwarm ? nameBackupOfSwarm(source) : source.set.set}/${file}`,
+    fetch: `${backupName}/${file}`,
     to: `${restoreFolderOf(source)}/${file}`,
     mode: '0600',
     sha256: source.sha256[part] ?? '',
@@ -137,7 +142,7 @@ export function buildRestoreSwarmStep(
     ...stepDefaults,
     id: `restore.swarm@${host}`,
     kind: 'restore.swarm',
-    title: `Restore the swarm from set ${nameBackupOfSwarm(source)} on ${host}, its only manager for now`,
+    title: `Restore the swarm from set ${nameBackupWithNewestSwarm(source)} on ${host}, its only manager for now`,
     section: 'Restore',
     host,
     needs,

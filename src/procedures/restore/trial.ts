@@ -36,10 +36,9 @@ import { volumes } from '../catalog/volumes.ts'
 import {
   buildFillOps,
   canRestoreVolumeFromPart,
-  explainWhyDumpCannotBeLoaded,
+  explainMissingLoadCommand,
   type VolumeRestore,
   listDiskSpaceArgs,
-  HELP_TO_WRITE_LOAD_COMMAND,
 } from './fillVolume.ts'
 import { buildServiceTrial } from './serviceTrial.ts'
 import type { RestoreSource } from './steps.ts'
@@ -106,13 +105,15 @@ function checkTrialRestoreCanRun(
 ): Finding | [] {
   const refuse = (why: string, help: string) =>
     createFinding('RB1462', getVolumePlaybookPath(volume), `${part.name} cannot be tried: ${why}`, help)
-  if (!canRestoreVolumeFromPart(volume, part))
-    return refuse(explainWhyDumpCannotBeLoaded(volume, part), HELP_TO_WRITE_LOAD_COMMAND)
+  if (!canRestoreVolumeFromPart(volume, part)) {
+    const { why, help } = explainMissingLoadCommand(volume, part)
+    return refuse(why, help)
+  }
   if (part.how === 'copy') return []
   const service = findDumpingService(volume)?.spec.Name ?? ''
   const isDeployed = readVolumeUses(topology, facts)?.services?.[service]
-  const why = `no manager shows service ${service}, which loads its dump`
-  return isDeployed ? [] : refuse(why, '`runbook status FILE` says what to do')
+  const notDeployed = `no manager shows service ${service}, which loads its dump`
+  return isDeployed ? [] : refuse(notDeployed, '`runbook status FILE` says what to do')
 }
 
 function buildTrialSteps(

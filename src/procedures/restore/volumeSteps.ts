@@ -33,7 +33,12 @@ import {
 import { prepareScript, roomScript, setAsideScript, swapScript } from '../../products/volumes/scripts.ts'
 import { pickStackManager } from '../apply/stacks/observation.ts'
 import { splitOffDownload } from './download.ts'
-import { buildFillOps, type VolumeRestore, findCommandsToLoadDump, listDiskSpaceArgs } from './fillVolume.ts'
+import {
+  buildFillOps,
+  type VolumeRestore,
+  findCommandsToLoadAndVerifyDump,
+  listDiskSpaceArgs,
+} from './fillVolume.ts'
 import { LEFT_BEHIND, restoreFolderOf, type RestoreSource, SET_ASIDE } from './steps.ts'
 import { chooseVolumeTargets, isSwarmLost, type VolumeTarget } from './volumeTargets.ts'
 
@@ -77,7 +82,7 @@ export function buildVolumeRestoreSteps(
     const downloadsFirst = source.only !== undefined && measurable.includes(target)
     const step = buildRestoreStep(topology, facts, source, manager, target, downloadsFirst)
     return downloadsFirst
-      ? splitOffDownload(step, target.part.name, [buildClearStagingAreaOp(source, target)])
+      ? splitOffDownload(step, target.part.name, [buildClearStagingAndCheckSpaceOp(source, target)])
       : { load: step }
   })
   const steps = pauseServices(topology, {
@@ -127,18 +132,19 @@ function withAnonymousVolumesSetAside(
 }
 
 /** True if the target host has newer data than the backup set: the volume has moved there, or has moved away from there and is lost. */
-function hasNewerDataThanBackup(
-  topology: Topology,
-  facts: Facts,
-  { located, volume, part: backedUp, host, hasMovedHere: hasMovedHereSinceBackup }: VolumeTarget,
-): boolean {
+function hasNewerDataThanBackup(topology: Topology, facts: Facts, target: VolumeTarget): boolean {
+  const { located, hasMovedHere: hasMovedHereSinceBackup } = target
   if (hasMovedHereSinceBackup) return true
-  const copyOnHost = findCopy(topology, facts, volume, host)
-  const isLostOnItsCurrentHost = located.is === 'lost'
-  if (!isLostOnItsCurrentHost || !copyOnHost?.isFilled) return false
-  const hasSameCreationTime = backedUp.born === copyOnHost.born
-  const wasBackedUpFromThisCopy = backedUp.host === host && hasSameCreationTime
-  return wasBackedUpFromThisCopy
+  const isLatestCopyLost = located.is === 'lost'
+  return isLatestCopyLost && stillHasCopyThatWasBackedUp(topology, facts, target)
+}
+
+function stillHasCopyThatWasBackedUp(topology: Topology, facts: Facts, { volume, part, host }: VolumeTarget) {
+  const { host: originalHost, born: originalCreatedAt } = part
+  const copy = findCopy(topology, facts, volume, host)
+  if (host !== originalHost || !copy?.isFilled) return false
+  const { born: copyCreatedAt } = copy
+  return copyCreatedAt === originalCreatedAt
 }
 
 /** Until its volume is replaced, a service starts again where the old data lies. */
@@ -162,20 +168,26 @@ function identifyRestore({ set: backupSet }: RestoreSource, { located, volume, p
   return { restore, copyId: digest([restore, part.sha256, volume.decision?.load ?? '']).slice(0, 12) }
 }
 
+/** @param idOfFinishedCopy if a copy with this id is in place, the volume needs no more space */
+function listSpaceCheckArgs(source: RestoreSource, target: VolumeTarget, idOfFinishedCopy = '') {
+  return [...listDiskSpaceArgs(chooseStagingPaths(source, target)), idOfFinishedCopy]
+}
+
 /** The check is made while the services still run. */
 function buildDiskSpaceCheckOps(source: RestoreSource, targets: readonly VolumeTarget[]) {
-  const listArgs = (target: VolumeTarget) => {
-    const { copyId: idOfRestoredCopy } = identifyRestore(source, target)
-    return [...listDiskSpaceArgs(chooseStagingPaths(source, target)), idOfRestoredCopy]
-  }
+  const listArgs = (target: VolumeTarget) =>
+    listSpaceCheckArgs(source, target, identifyRestore(source, target).copyId)
   return [...groupByKey(targets, ({ host }) => host)].map(([host, targetsOnHost]) =>
     volumeScriptOp(host, roomScript, 'room', targetsOnHost.flatMap(listArgs), LONG_TIMEOUT),
   )
 }
 
-function buildClearStagingAreaOp(source: RestoreSource, target: VolumeTarget, keepsArchive = false): Op {
-  const noIdOfRestoredCopy = ''
-  const args = [...listDiskSpaceArgs(chooseStagingPaths(source, target)), noIdOfRestoredCopy]
+function buildClearStagingAndCheckSpaceOp(
+  source: RestoreSource,
+  target: VolumeTarget,
+  keepsArchive = false,
+): Op {
+  const args = listSpaceCheckArgs(source, target)
   const env = keepsArchive && { env: { KEEPS_ARCHIVE: '1' } }
   return volumeScriptOp(target.host, prepareScript, 'prepare', args, { ...LONG_TIMEOUT, ...env })
 }
@@ -227,7 +239,7 @@ function buildRestoreStep(
       // restic downloads a copied volume into the staging volume, which preparing would remove.
       ...(isDownloaded && part.snapshot?.kind === 'folder'
         ? []
-        : [buildClearStagingAreaOp(source, target, isDownloaded)]),
+        : [buildClearStagingAndCheckSpaceOp(source, target, isDownloaded)]),
       ...buildFillOps(topology, manager, source, volumeRestore),
       // Holding the services again removes the copy of the service that has loaded a dump.
       hold,
@@ -262,11 +274,11 @@ function buildCountStep(
   { volume, part, host }: VolumeTarget,
 ): Step | [] {
   const user = findDumpingService(volume)
-  const loading = findCommandsToLoadDump(volume, part)
+  const loading = findCommandsToLoadAndVerifyDump(volume, part)
   if (!loading || !user) return []
-  const { expected, dump, count, unit } = loading
+  const { expectedAmount, dump, count, unit } = loading
   const timeout = String(user.stack.timeoutSeconds)
-  const args = [volume.name, user.spec.Name, expected, part.name, dump, count, timeout, unit]
+  const args = [volume.name, user.spec.Name, expectedAmount, part.name, dump, count, timeout, unit]
   const env = { REPLICAS: { fact: dumpingServiceReplicasQuery(topology, manager, volume), pick: 'replicas' } }
   return {
     ...stepDefaults,

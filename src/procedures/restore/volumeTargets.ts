@@ -24,11 +24,7 @@ import { pickStackManager } from '../apply/stacks/observation.ts'
 import { checkServicesCanStop } from '../backup/anonymousVolumes.ts'
 import { adviseConstraintForWorkingNode } from '../apply/volumes/otherNode.ts'
 import { fitsNode } from '../apply/volumes/placement.ts'
-import {
-  canRestoreVolumeFromPart,
-  explainWhyDumpCannotBeLoaded,
-  HELP_TO_WRITE_LOAD_COMMAND,
-} from './fillVolume.ts'
+import { canRestoreVolumeFromPart, explainMissingLoadCommand } from './fillVolume.ts'
 import { listWipedWorkersSafeToRejoin } from './rejoinWorkers.ts'
 import { type RestoreSource, SEE_OTHER_SETS } from './steps.ts'
 
@@ -103,8 +99,7 @@ function chooseTarget(
       why: `${survivor} has newer data, but is no active node that meets the constraints of its services`,
       help: `make ${survivor} such a node until the restore is done. To go on without that data, remove the volume there`,
     }
-  if (!canRestoreVolumeFromPart(volume, part))
-    return { why: explainWhyDumpCannotBeLoaded(volume, part), help: HELP_TO_WRITE_LOAD_COMMAND }
+  if (!canRestoreVolumeFromPart(volume, part)) return explainMissingLoadCommand(volume, part)
   const deployed = readVolumeUses(topology, facts)?.services
   const dumper = findDumpingService(volume)?.spec.Name ?? ''
   if (part.how === 'dump' && only && deployed && !deployed[dumper])
@@ -185,22 +180,34 @@ function checkMountsNestedInRestoredVolume({ volume, part }: VolumeTarget): read
   })
 }
 
+/** A host that says that it has no copy gives null. */
+const cannotTellIfHostHasVolume = (topology: Topology, facts: Facts, { volume }: Located, host: HostName) =>
+  isEngineStopped(facts, host) || findCopy(topology, facts, volume, host) === undefined
+
 /** Finds a host that may have the volume and answers, but not about that: its engine is stopped, or hangs. */
 function findHostThatMayHideNewerData(
   topology: Topology,
   facts: Facts,
-  { volume }: Located,
+  located: Located,
   { host: hostAtBackupTime }: StoredDataPart,
   eligibleHosts: readonly HostName[],
 ): HostName | undefined {
   const isNewMachine = (host: HostName) => diagnoseHost(facts, host).is === 'empty'
   const mayHaveMovedTo = isSwarmLost(topology, facts) ? eligibleHosts.filter(host => !isNewMachine(host)) : []
-  const reachable = listAnsweringHosts(facts)
-  const cannotListVolumes = (host: HostName) =>
-    isEngineStopped(facts, host) || findCopy(topology, facts, volume, host) === undefined
-  return [hostAtBackupTime, ...mayHaveMovedTo]
-    .filter(host => topology.docker.hosts.includes(host) && reachable.has(host))
-    .find(cannotListVolumes)
+  const answeringHosts = listAnsweringHosts(facts)
+  const hasSurvived = (host: HostName) => topology.docker.hosts.includes(host) && answeringHosts.has(host)
+  const mayStillHaveVolume = [hostAtBackupTime, ...mayHaveMovedTo].filter(hasSurvived)
+  return mayStillHaveVolume.find(host => cannotTellIfHostHasVolume(topology, facts, located, host))
+}
+
+/** In seconds since 1970. The upload and the creation of a volume are timed by the clocks of different machines. */
+function estimateTimeOfBackup(
+  { born: volumeCreatedAt = 0 }: StoredDataPart,
+  { keptAt: uploadedAt }: RestoreSource,
+): number {
+  const laterThanAnyCopy = Infinity
+  if (uploadedAt === undefined) return laterThanAnyCopy
+  return Math.max(volumeCreatedAt, Date.parse(uploadedAt) / 1000 - CLOCK_SKEW_SECONDS)
 }
 
 /** Finds the host that has outlived the swarm with newer data than the backup set: the volume's host then, or where it has moved since. */
@@ -208,17 +215,17 @@ function findHostWithNewerDataThanBackup(
   topology: Topology,
   facts: Facts,
   { volume }: Located,
-  { host: hostAtBackupTime, born: createdAt }: StoredDataPart,
-  { only: requestedVolumes, keptAt: uploadedAt }: RestoreSource,
+  backedUp: StoredDataPart,
+  source: RestoreSource,
 ): HostName | undefined {
-  if (requestedVolumes || !isSwarmLost(topology, facts)) return undefined
-  const uploadedAtSeconds = uploadedAt === undefined ? Infinity : Date.parse(uploadedAt) / 1000
-  const earliestBackupTime = Math.max(createdAt ?? 0, uploadedAtSeconds - CLOCK_SKEW_SECONDS)
-  const movedSinceBackup = findCopyRestoredSince(topology, facts, volume, earliestBackupTime)
-  if (movedSinceBackup) return movedSinceBackup.host
-  const copy = findCopy(topology, facts, volume, hostAtBackupTime)
-  const stillHasOriginal = copy?.isFilled && createdAt !== undefined && continuesCopy(copy, createdAt)
-  return stillHasOriginal ? hostAtBackupTime : undefined
+  const restoresWholeLostSwarm = !source.only && isSwarmLost(topology, facts)
+  if (!restoresWholeLostSwarm) return undefined
+  const newerCopy = findCopyRestoredSince(topology, facts, volume, estimateTimeOfBackup(backedUp, source))
+  if (newerCopy) return newerCopy.host
+  const { host: originalHost, born: originalCreatedAt } = backedUp
+  const copy = findCopy(topology, facts, volume, originalHost)
+  if (!copy?.isFilled || originalCreatedAt === undefined) return undefined
+  return continuesCopy(copy, originalCreatedAt) ? originalHost : undefined
 }
 
 /** A restore of volumes alone lets a wiped worker join only if no present node can. */

@@ -13,14 +13,14 @@ export type Trial = {
   readonly warning?: string
 }
 
-export const isProof = (trial: Trial | undefined): boolean =>
-  trial !== undefined && trial.failure === undefined && trial.warning === undefined
+export const isProof = (result: Trial | undefined): boolean =>
+  result !== undefined && result.failure === undefined && result.warning === undefined
 
 /** By the name of the `DataPart`, such as 'volume shop_orders'. */
 export type Trials = { readonly [part: string]: Trial }
 
-export function formatTrials(parts: Trials): string {
-  return `${JSON.stringify({ format: 'runbook.trials/1', parts }, null, 2)}\n`
+export function formatTrials(resultByVolumeOrService: Trials): string {
+  return `${JSON.stringify({ format: 'runbook.trials/1', parts: resultByVolumeOrService }, null, 2)}\n`
 }
 
 export function describeFailedTrial(part: string, failure: string): string {

@@ -47,9 +47,10 @@ export function withSwarmUnlock(command: Command, unlockKey: Value): Command {
 
 /** Lets each command that reads no input unlock the swarm afterwards. */
 export function unlockAfterEachCommand(ops: readonly Op[], unlockKey: Value): readonly Op[] {
-  return ops.map(op =>
-    'exec' in op && op.exec.stdin === undefined
-      ? { ...op, exec: withSwarmUnlock(op.exec, unlockKey), timeoutSeconds: op.timeoutSeconds + 120 }
-      : op,
-  )
+  return ops.map(op => {
+    if (!('exec' in op)) return op
+    const isStdinFreeForUnlockKey = op.exec.stdin === undefined
+    if (!isStdinFreeForUnlockKey) return op
+    return { ...op, exec: withSwarmUnlock(op.exec, unlockKey), timeoutSeconds: op.timeoutSeconds + 120 }
+  })
 }

@@ -4,10 +4,12 @@ import type { Step } from '../../../plan/step.ts'
 
 /** Removes the Docker Engine version checks from a step. A recovery never upgrades Docker, so they might never pass. */
 export function removeEngineVersionChecks(step: Step): Step {
-  if (step.kind === 'docker.install') return step
+  const installsPlaybookVersion = step.kind === 'docker.install'
+  if (installsPlaybookVersion) return step
   return mapChecks(step, check => {
-    if (!isObject(check.is)) return check
-    const { asWanted: _, ...is } = check.is
-    return { ...check, is }
+    const { is: expectedState } = check
+    if (!isObject(expectedState)) return check
+    const { asWanted: _hasPlaybookDockerVersion, ...otherExpectations } = expectedState
+    return { ...check, is: otherExpectations }
   })
 }

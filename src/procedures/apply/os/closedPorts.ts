@@ -35,11 +35,13 @@ export function findOtherZone(
   topology: Topology,
   facts: Facts,
   host: HostName,
-  source?: string,
+  clientAddress?: string,
 ): string | undefined {
-  const zones = lookUpAnswer(zonesQuery(host), facts)
-  const zone = zones && findZone(zones, topology.hosts[host]?.address ?? host, source)
-  return zone && zone !== zones.routeZone ? zone : undefined
+  const firewalld = lookUpAnswer(zonesQuery(host), facts)
+  if (!firewalld) return undefined
+  const { routeZone: zoneOfDefaultRoute } = firewalld
+  const zone = findZone(firewalld, topology.hosts[host]?.address ?? host, clientAddress)
+  return zone && zone !== zoneOfDefaultRoute ? zone : undefined
 }
 
 /** True if a `firewall` step that names `stepZone`, or none, changes the rules for a connection to a host. */
@@ -47,14 +49,15 @@ export function isZoneOfConnection(
   topology: Topology,
   facts: Facts,
   host: HostName,
-  source: string | undefined,
-  stepZone: string | undefined,
+  clientAddress: string | undefined,
+  zoneOfRule: string | undefined,
 ): boolean {
-  const zones = lookUpAnswer(zonesQuery(host), facts)
-  if (!zones) return true
-  const fallbackZone = zones.routeZone
-  const connectionZone = findOtherZone(topology, facts, host, source) ?? fallbackZone
-  return (stepZone ?? fallbackZone) === connectionZone
+  const firewalld = lookUpAnswer(zonesQuery(host), facts)
+  const hasNoKnownZones = !firewalld
+  if (hasNoKnownZones) return true
+  const { routeZone: zoneOfDefaultRoute } = firewalld
+  const zoneOfClient = findOtherZone(topology, facts, host, clientAddress) ?? zoneOfDefaultRoute
+  return (zoneOfRule ?? zoneOfDefaultRoute) === zoneOfClient
 }
 
 export function formatFirewallAction(ports: readonly string[], zone: string | undefined): string {
@@ -64,12 +67,16 @@ export function formatFirewallAction(ports: readonly string[], zone: string | un
 type FirewallQuery = ReturnType<typeof listFirewallQueries>[number]
 
 /** Groups a host's closed ports by firewalld zone, with VRRP apart. Leaves out those that a `firewall` step of the playbook opens. */
-function listBlockedPortGroups(topology: Topology, facts: Facts, query: FirewallQuery) {
+function groupBlockedPortsByFirewallRule(topology: Topology, facts: Facts, query: FirewallQuery) {
   const { host } = query
-  const blocked = (lookUpAnswer(query, facts)?.closed ?? [])
-    .filter(port => !isPortOpenedByPlaybook(topology, facts, host, port))
-    .map(port => ({ ...port, zone: findOtherZone(topology, facts, host, port.from) }))
-  return [...groupByKey(blocked, ({ port, zone }) => `${port === 'vrrp'} ${zone}`).values()].map(group => {
+  const closed = lookUpAnswer(query, facts)?.closed ?? []
+  const stayingClosed = closed.filter(entry => !isPortOpenedByPlaybook(topology, facts, host, entry))
+  const blocked = stayingClosed.map(({ port, by, from: clientAddress }) => {
+    const zone = findOtherZone(topology, facts, host, clientAddress)
+    return { port, by, zone, kindOfRule: port === 'vrrp' ? 'protocol' : 'port' }
+  })
+  const openedByOneRule = groupByKey(blocked, ({ kindOfRule, zone }) => `${kindOfRule} ${zone}`)
+  return [...openedByOneRule.values()].map(group => {
     const { by = 'iptables', zone } = group[0] ?? {}
     return { host, by, zone, ports: mergePortRanges(group.map(({ port }) => port)) }
   })
@@ -78,7 +85,7 @@ function listBlockedPortGroups(topology: Topology, facts: Facts, query: Firewall
 /** Hosts with the same blocked ports are reported together. */
 export function checkPortsAreOpen(topology: Topology, facts: Facts): readonly Finding[] {
   const portGroups = listFirewallQueries(topology).flatMap(query =>
-    listBlockedPortGroups(topology, facts, query),
+    groupBlockedPortsByFirewallRule(topology, facts, query),
   )
   const alikeGroups = groupByKey(portGroups, ({ by, zone, ports }) => `${by} ${zone} ${ports.join()}`)
   return [...alikeGroups.values()].map(groups => {

@@ -24,7 +24,8 @@ export function buildImagesAreCopiedChecks(
   { sources, hasSwitched }: StorageChange,
 ): readonly Check[] {
   const target = getNewStorage(topology)
-  if (!target || isAccepted(topology, 'RB1057')) return []
+  const isImageLossAccepted = isAccepted(topology, 'RB1057')
+  if (!target || isImageLossAccepted) return []
   return sources.map(({ host }) => buildNewStorageHasAllImagesCheck(target, host, hasSwitched))
 }
 

@@ -50,15 +50,17 @@ export function checkStorageMove(
   target: DirectStorage,
   answer: Comparison | null | undefined,
 ): readonly Finding[] {
+  const readError = answer?.unreadable
   // An export may be unreadable only because the plan has yet to install the NFS client.
-  if (answer?.unreadable === undefined || target.kind === 'nfs') return []
-  const message = `${host} cannot move the images: ${answer.unreadable}`
+  const mayOnlyLackNfsClient = target.kind === 'nfs'
+  if (readError === undefined || mayOnlyLackNfsClient) return []
+  const message = `${host} cannot move the images: ${readError}`
   const help = `check the address, the keys and the network path from ${host}. A bucket needs curl 7.87 or later, and the right to list it`
   return [createFinding(code, ['storage'], message, help, host)]
 }
 
 /** Drops `moveImages`, for a restore or recovery: only `apply` moves images. */
-export function withoutImageMove(topology: Topology): Topology {
+export function withoutPendingStorageMove(topology: Topology): Topology {
   const drop = <Spec extends { readonly moveImages?: true }>({ moveImages: _, ...spec }: Spec) => spec
   const { dtr, registry } = topology
   if (dtr?.moveImages) return { ...topology, dtr: drop(dtr) }
@@ -84,12 +86,13 @@ function buildCopyStep({ host, source, target }: StorageMove, extent: 'layers' |
 }
 
 function buildLastCopyStep(move: StorageMove): Step {
+  const { held: pushesArePausedChecks, copied: storagesMatchCheck } = move
   const step = buildCopyStep(move, 'all')
   return {
     ...step,
     title: 'Copy the rest, and compare the two storages',
-    requires: move.held,
-    run: [...step.run, { await: [move.copied], withinSeconds: 10 }],
+    requires: pushesArePausedChecks,
+    run: [...step.run, { await: [storagesMatchCheck], withinSeconds: 10 }],
     // A copy that a resume finds finished may be older than the last push.
     retries: 1,
     takes: { p50Seconds: 20, p90Seconds: 600 },

@@ -164,13 +164,15 @@ function buildStepsToConfigureNodesAfterJoin(
     const host = joinStep.goal.find(({ fact }) => isFact(fact, 'docker.swarm'))?.host
     if (host === undefined || !settingsByHost[host]) return []
     const step = buildConfigureNodeStep(settingsByHost[host], host, primaryManager, [joinStep.id])
-    const needsNoJoin = existingNodes.has(host)
-    if (needsNoJoin) return [step]
-    // The join request already sets a new node's availability, so this step may turn out to be unnecessary.
-    const availabilityChecks = step.goal.filter(({ fact }) => isFact(fact, 'docker.node'))
-    const skipIfJoinHasSetAvailability = { checks: availabilityChecks, hosts: [host] }
-    return [{ ...step, mayFollow: skipIfJoinHasSetAvailability }]
+    const isNewNode = !existingNodes.has(host)
+    return [isNewNode ? withSkipIfJoinSetsAvailability(step, host) : step]
   })
+}
+
+/** The join request already sets a new node's availability, so this step may turn out to be unnecessary. */
+function withSkipIfJoinSetsAvailability(step: Step, host: HostName): Step {
+  const availabilityChecks = step.goal.filter(({ fact }) => isFact(fact, 'docker.node'))
+  return { ...step, mayFollow: { checks: availabilityChecks, hosts: [host] } }
 }
 
 function buildConfigureNodeStep(

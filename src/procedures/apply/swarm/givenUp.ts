@@ -10,30 +10,34 @@ import type { Facts } from '../../../plan/fact.ts'
 import type { HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 
+const OLD_SWARM_STILL_RUNS = 'RB0544'
+
 /** Lists the hosts without a role that still run as managers which this swarm has given up. */
-function listGivenUpSpareHosts(topology: Topology, facts: Facts): readonly HostName[] {
-  const { quorum, voters, givenUp } = diagnoseSwarm(topology, facts)
+function listRemovedManagersStillRunning(topology: Topology, facts: Facts): readonly HostName[] {
+  const { quorum, voters, givenUp: removedByRecovery } = diagnoseSwarm(topology, facts)
   if (quorum !== 'held') return []
   const wasInThisSwarm = (host: HostName) =>
     listKnownManagers(topology, facts, host).some(peer => voters.includes(peer))
-  return listSpareHosts(topology).filter(
-    host => !voters.includes(host) && givenUp.includes(host) && wasInThisSwarm(host),
+  const hostsWithoutRole = listSpareHosts(topology)
+  return hostsWithoutRole.filter(
+    host => !voters.includes(host) && removedByRecovery.includes(host) && wasInThisSwarm(host),
   )
 }
 
 /** Keeps `status` from calling all well, since clients may have written to these hosts what the swarm lacks. */
 export function buildGivenUpSpareHostRows(topology: Topology, facts: Facts): readonly StatusRow[] {
+  if (isAccepted(topology, OLD_SWARM_STILL_RUNS)) return []
   const detail = 'still runs. If its state may be discarded, run docker swarm leave --force there'
-  const hosts = isAccepted(topology, 'RB0544') ? [] : listGivenUpSpareHosts(topology, facts)
+  const hosts = listRemovedManagersStillRunning(topology, facts)
   return hosts.map(host => ({ item: 'given-up manager', host, state: 'degraded', detail }))
 }
 
 export function checkGivenUpSpareHosts(topology: Topology, facts: Facts): readonly Finding[] {
-  const hosts = listGivenUpSpareHosts(topology, facts).join(', ')
+  const hosts = listRemovedManagersStillRunning(topology, facts).join(', ')
   if (hosts === '') return []
   const message = `the old state of this swarm still runs on ${hosts}. Anything that clients write there is missing in this swarm`
   const help = `if that state may be discarded, run docker swarm leave --force on ${hosts}`
-  return [createFinding('RB0544', ['hosts'], message, help)]
+  return [createFinding(OLD_SWARM_STILL_RUNS, ['hosts'], message, help)]
 }
 
 /** Reports that all running managers of the playbook were given up. This is an error while a later manager may still exist. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Step } from '../../../../src/plan/step.ts'
-import { chainStages, queueCopiesByNode } from '../../../../src/procedures/backup/order.ts'
+import { chainStages, queueVolumeBackupsByNode } from '../../../../src/procedures/backup/order.ts'
 
 const step = (id: string, host = 'm1') => ({ id, host, needs: [] as readonly string[] }) as Step
 
@@ -9,7 +9,10 @@ function listWaves(stacks: readonly (readonly string[])[]): readonly (readonly s
   const copies = stacks.map((nodes, i) => nodes.map((node, j) => step(`${i}.${j}`, node)))
   const waveById = new Map<string, number>()
   const waves: string[][] = []
-  for (const { id, needs } of chainStages([], [step('papers'), queueCopiesByNode(copies), step('swarm')])) {
+  for (const { id, needs } of chainStages(
+    [],
+    [step('papers'), queueVolumeBackupsByNode(copies), step('swarm')],
+  )) {
     const wave = Math.max(-1, ...needs.map(need => waveById.get(need) ?? Number.NaN)) + 1
     waveById.set(id, wave)
     waves[wave] = [...(waves[wave] ?? []), id]

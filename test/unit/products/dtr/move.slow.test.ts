@@ -4,7 +4,7 @@ import { ensureEngineState } from '../../../../src/simulated/state/docker.ts'
 import { getBlobStoreId, getSimulatedDtr, type SimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
 import { exit } from '../../../../src/os/exit.ts'
 import type { StorageSpec, Topology } from '../../../../src/playbook/topology.ts'
-import { withoutImageMove } from '../../../../src/procedures/apply/storage/move.ts'
+import { withoutPendingStorageMove } from '../../../../src/procedures/apply/storage/move.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import { rehearse } from '../../../../src/simulator/rehearse.ts'
@@ -78,7 +78,7 @@ async function move(topology: Topology, from: Simulation): Promise<Simulation> {
 
 describe("a move of DTR's images", () => {
   it('is named by the refusal, which stays for a playbook that does not ask for it', async () => {
-    expect(await listRefusals(withoutImageMove(moveTo(bucket)), three)).toEqual([
+    expect(await listRefusals(withoutPendingStorageMove(moveTo(bucket)), three)).toEqual([
       expect.stringMatching(/^RB0858 write 'moveImages: true' under 'dtr'/),
     ])
   })
