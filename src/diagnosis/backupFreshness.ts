@@ -56,7 +56,8 @@ export function listBackupRecordQueries(topology: Topology) {
 /** Queries the other hosts if the plan prunes, since the managers that are about to leave may have the only records. */
 export function listFormerManagerRecordQueries(topology: Topology) {
   const managers = getClusterSpec(topology)?.managers
-  if (!managers || !topology.prune) return []
+  const mayRemoveFormerManagers = topology.prune
+  if (!managers || !mayRemoveFormerManagers) return []
   const others = lockableHosts(topology).filter(host => !managers.includes(host))
   return others.map(host => factQuery(backupSetsFact, host))
 }
@@ -70,11 +71,11 @@ function listBackupRecords(topology: Topology, facts: Facts): readonly BackupRec
     .flatMap(query => lookUpAnswer(query, facts) ?? [])
     .filter(({ swarm = '' }) => swarmIds.includes(swarm))
   const records = [...recordsPerHost.flatMap(records => records ?? []), ...ofFormerManagers]
-  return shareKnownDamage(records).sort((a, b) => a.ageSeconds - b.ageSeconds)
+  return withDamageSeenByAnyHost(records).sort((a, b) => a.ageSeconds - b.ageSeconds)
 }
 
 /** A host that was away when a backup set was found damaged still calls it verified. */
-function shareKnownDamage(records: readonly BackupRecord[]): BackupRecord[] {
+function withDamageSeenByAnyHost(records: readonly BackupRecord[]): BackupRecord[] {
   const damaged = records.filter(({ damage }) => damage !== undefined)
   return records.map(record => {
     const damage = damaged.find(({ set: backupName }) => backupName === record.set)?.damage
@@ -83,7 +84,7 @@ function shareKnownDamage(records: readonly BackupRecord[]): BackupRecord[] {
 }
 
 /** Leaves out the records of other playbooks on the same hosts. */
-function listClusterRecords(topology: Topology, facts: Facts): readonly BackupRecord[] | undefined {
+function listPlaybookBackupRecords(topology: Topology, facts: Facts): readonly BackupRecord[] | undefined {
   return listBackupRecords(topology, facts)?.filter(record =>
     record.cluster === undefined
       ? couldContentsBeFromPlaybook(topology, record)
@@ -92,19 +93,27 @@ function listClusterRecords(topology: Topology, facts: Facts): readonly BackupRe
 }
 
 /** The records of earlier releases do not name their playbook, so their contents have to tell. */
-function couldContentsBeFromPlaybook(topology: Topology, { parts, data = [] }: BackupRecord): boolean {
-  if (!parts) return true
-  const hasSwarmArchive = parts.includes('swarm')
-  const playbookHasSwarm = getClusterSpec(topology) !== undefined
-  if (playbookHasSwarm || hasSwarmArchive) return playbookHasSwarm && hasSwarmArchive
-  return topology.registry !== undefined || listDeclaredParts(topology).some(part => data.includes(part))
+function couldContentsBeFromPlaybook(topology: Topology, record: BackupRecord): boolean {
+  const { parts: archiveNames, data: backedUpDataNames = [] } = record
+  if (!archiveNames) return true
+  const isBackupOfSwarm = archiveNames.includes('swarm')
+  const isPlaybookOfSwarm = getClusterSpec(topology) !== undefined
+  if (isPlaybookOfSwarm) return isBackupOfSwarm
+  if (isBackupOfSwarm) return false
+  const mayBeOfStandaloneRegistry = topology.registry !== undefined
+  return (
+    mayBeOfStandaloneRegistry ||
+    listDataNamesToBackUp(topology).some(name => backedUpDataNames.includes(name))
+  )
 }
 
-const isOfBackup = ({ restored, reset }: BackupRecord): boolean => !restored && !reset
+const isRecordOfCreatedBackup = ({ restored, reset }: BackupRecord): boolean => !restored && !reset
 
 /** Lists the backup sets that the hosts call verified, newest first. */
 export function listVerifiedBackups(topology: Topology, facts: Facts): readonly string[] {
-  const records = listClusterRecords(topology, facts)?.filter(record => isOfBackup(record) && record.verified)
+  const records = listPlaybookBackupRecords(topology, facts)?.filter(
+    record => isRecordOfCreatedBackup(record) && record.verified,
+  )
   return [...new Set(records?.map(({ set: backupSet }) => backupSet))]
 }
 
@@ -126,8 +135,8 @@ export function withDamagedBackup(
 }
 
 export function listBackupFlaws(topology: Topology, facts: Facts): readonly BackupFlaw[] {
-  const records = listClusterRecords(topology, facts)?.filter(isOfBackup) ?? []
-  const flaws = [...listUnacceptedLossMarks(topology, records), ...listFailedTrials(topology, records)]
+  const records = listPlaybookBackupRecords(topology, facts)?.filter(isRecordOfCreatedBackup) ?? []
+  const flaws = [...listUnacceptedLossMarks(topology, records), ...listFailedTestRestores(topology, records)]
   const [newest] = records
   if (newest?.complete === false)
     flaws.push({ is: 'failed', set: newest.set, text: `backup ${newest.set} has failed` })
@@ -137,49 +146,49 @@ export function listBackupFlaws(topology: Topology, facts: Facts): readonly Back
   return flaws
 }
 
-function listDeclaredVolumes(topology: Topology): readonly string[] {
+function listVolumeNamesToBackUp(topology: Topology): readonly string[] {
   const backedUp = listTrackedVolumes(topology).filter(volume => isBackedUp(volume.decision))
   return backedUp.map(nameVolumeData)
 }
 
-function listDeclaredParts(topology: Topology): readonly string[] {
-  return [...listDeclaredVolumes(topology), ...listBackedUpServices(topology).map(nameServiceData)]
+function listDataNamesToBackUp(topology: Topology): readonly string[] {
+  return [...listVolumeNamesToBackUp(topology), ...listBackedUpServices(topology).map(nameServiceData)]
 }
 
-/** Lists the last trial of a part in each backup set, newest set first. A host that was away has an earlier result, or none. */
-function listTrials(records: readonly BackupRecord[], part: string) {
-  const trials = records.flatMap(record => {
-    const trial = record.trials?.[part]
-    return trial ? { set: record.set, ...trial } : []
+/** Lists the last test restore of a volume or service in each backup set, newest set first. A host that was away has an earlier result, or none. */
+function listLastTestRestores(records: readonly BackupRecord[], dataName: string) {
+  const testRestores = records.flatMap(({ set: backupName, trials: testRestoreByDataName }) => {
+    const testRestore = testRestoreByDataName?.[dataName]
+    return testRestore ? { backupName, ...testRestore } : []
   })
-  const wasRepeated = (trial: { set: string; at: string }): boolean =>
-    trials.some(other => other.set === trial.set && other.at > trial.at)
-  return trials.filter(trial => !wasRepeated(trial))
+  const wasRepeatedLater = ({ backupName, at }: { backupName: string; at: string }): boolean =>
+    testRestores.some(other => other.backupName === backupName && other.at > at)
+  return testRestores.filter(testRestore => !wasRepeatedLater(testRestore))
 }
 
 /** A failure stands until that set or a later one passes. A later backup set that was not tried proves nothing. */
-function listFailedTrials(topology: Topology, records: readonly BackupRecord[]): readonly BackupFlaw[] {
-  return listDeclaredParts(topology).flatMap((part): BackupFlaw | [] => {
-    const { set: backupName = '', failure } = listTrials(records, part)[0] ?? {}
+function listFailedTestRestores(topology: Topology, records: readonly BackupRecord[]): readonly BackupFlaw[] {
+  return listDataNamesToBackUp(topology).flatMap((dataName): BackupFlaw | [] => {
+    const { backupName = '', failure } = listLastTestRestores(records, dataName)[0] ?? {}
     if (failure === undefined) return []
-    const text = `in set ${backupName}, ${describeFailedTrial(part, failure)}`
-    return { is: 'trial', set: backupName, text, data: part }
+    const text = `in set ${backupName}, ${describeFailedTrial(dataName, failure)}`
+    return { is: 'trial', set: backupName, text, data: dataName }
   })
 }
 
 /** Lists the data that can be tried, each with the newest backup set that has passed, and with the warning of its last trial. */
 export function listPassedTrials(topology: Topology, facts: Facts, nowMs: number) {
-  const records = listClusterRecords(topology, facts)?.filter(isOfBackup)
+  const records = listPlaybookBackupRecords(topology, facts)?.filter(isRecordOfCreatedBackup)
   if (!records) return []
-  const dataNames = [...listDeclaredVolumes(topology), ...listTriableServices(topology).map(nameServiceData)]
-  return dataNames.map(data => {
-    const trials = listTrials(records, data)
-    const warning = trials[0]?.warning
-    const entry = { data, ...(warning !== undefined && { warning }) }
-    const lastPass = trials.find(isProof)
-    if (!lastPass) return entry
+  const serviceNames = listTriableServices(topology).map(nameServiceData)
+  return [...listVolumeNamesToBackUp(topology), ...serviceNames].map(dataName => {
+    const testRestores = listLastTestRestores(records, dataName)
+    const warning = testRestores[0]?.warning
+    const summary = { data: dataName, ...(warning !== undefined && { warning }) }
+    const lastPass = testRestores.find(isProof)
+    if (!lastPass) return summary
     const ageSeconds = Math.max(0, Math.round((nowMs - Date.parse(lastPass.at)) / 1000))
-    return { ...entry, passed: { set: lastPass.set, ageSeconds, seconds: lastPass.seconds } }
+    return { ...summary, passed: { set: lastPass.backupName, ageSeconds, seconds: lastPass.seconds } }
   })
 }
 
@@ -191,9 +200,9 @@ function listUnacceptedLossMarks(
   const newestAssessed = records.find(record => record.marks !== undefined)
   const { set: backupName = '', marks = [] } = newestAssessed ?? {}
   if (marks.length === 0 || isAccepted(topology, DATA_LOST)) return []
-  const declaredParts = listDeclaredParts(topology)
+  const dataNamesToBackUp = listDataNamesToBackUp(topology)
   return marks
-    .filter(({ part }) => declaredParts.includes(part))
+    .filter(({ part }) => dataNamesToBackUp.includes(part))
     .map(({ part, why, hasShrunk }) => ({
       is: 'marked',
       set: backupName,
@@ -205,7 +214,7 @@ function listUnacceptedLossMarks(
 
 /** Lists the warnings with which the volumes and services of the newest usable backup set were copied or dumped. */
 export function listBackupCaveats(topology: Topology, facts: Facts): readonly Caveat[] {
-  const records = listClusterRecords(topology, facts)?.filter(isOfBackup) ?? []
+  const records = listPlaybookBackupRecords(topology, facts)?.filter(isRecordOfCreatedBackup) ?? []
   const newestVerified = records.find(record => record.verified)
   const copiesOfRecord = records.filter(record => record.set === newestVerified?.set)
   return copiesOfRecord.find(record => record.caveats)?.caveats ?? []
@@ -213,7 +222,7 @@ export function listBackupCaveats(topology: Topology, facts: Facts): readonly Ca
 
 /** Returns the names of the applications' data in the newest backup; undefined if there is none, or no manager answered. */
 export function listDataOfNewestBackup(topology: Topology, facts: Facts): readonly string[] | undefined {
-  const newest = listClusterRecords(topology, facts)?.find(({ verified }) => verified)
+  const newest = listPlaybookBackupRecords(topology, facts)?.find(({ verified }) => verified)
   return newest && (newest.data ?? [])
 }
 
@@ -278,9 +287,9 @@ function describeDepartedBackupSource(
 
 /** Tells whether a recent, verified backup exists. If the playbook has DTR, only backups that include DTR count. */
 export function rateNewestBackup(topology: Topology, facts: Facts): BackupFreshness {
-  const records = listClusterRecords(topology, facts)
+  const records = listPlaybookBackupRecords(topology, facts)
   if (records === undefined) return { is: 'unknown' }
-  const createdBackups = records.filter(isOfBackup)
+  const createdBackups = records.filter(isRecordOfCreatedBackup)
   const [newest] = createdBackups
   const restored = records.find(record => record.restored && !record.reset)?.set
   if (newest === undefined) return { is: 'none', ...(restored !== undefined && { restored }) }

@@ -77,10 +77,11 @@ function listNodeSettings(topology: Topology): readonly Setting[] {
 function listReplicaSettings({ dtr }: Topology): readonly Setting[] {
   if (!dtr) return []
   return dtr.replicas.flatMap(({ host, id, httpsPort }) => {
-    const [query, running] = [dtrReplicaQuery({ host }), { [id]: { running: true } }]
+    const query = dtrReplicaQuery({ host })
+    const whileHealthy = { [id]: { running: true } }
     return [
-      defineSetting('dtr.version', "DTR's version", query, { [id]: { version: dtr.version } }, running),
-      defineSetting('dtr.replicas', "DTR's port", query, { [id]: { httpsPort } }, running),
+      defineSetting('dtr.version', "DTR's version", query, { [id]: { version: dtr.version } }, whileHealthy),
+      defineSetting('dtr.replicas', "DTR's port", query, { [id]: { httpsPort } }, whileHealthy),
     ]
   })
 }
@@ -137,27 +138,40 @@ function listSettingsOnlyInFirst(topology: Topology, other: Topology): readonly 
   return listSettings(topology).filter(({ valueCheck }) => !ofOther.has(canonicalJson(valueCheck)))
 }
 
-/** Returns the balancers that must show the record's shared address, if the playbook has another or none. */
-function findSharedAddressOnlyInRecord({ loadBalancer: recorded }: Topology, playbook: Topology) {
-  if (recorded?.kind === 'external' || !recorded?.address) return undefined
-  const { ip, routerId, interface: device } = recorded.address
-  const wanted = playbook.loadBalancer?.kind === 'external' ? undefined : playbook.loadBalancer?.address
-  if (wanted?.ip === ip && wanted.routerId === routerId && wanted.interface === device) return undefined
-  // No fact tells the interface, so no balancer can confirm another one than the playbook's.
-  const hasUnverifiableInterface = device !== wanted?.interface
-  return { ip, routerId, balancersToAsk: hasUnverifiableInterface ? [] : recorded.hosts }
+function findVirtualIp({ loadBalancer }: Topology) {
+  if (loadBalancer?.kind === 'external' || !loadBalancer?.address) return undefined
+  const { ip, routerId, interface: networkInterface } = loadBalancer.address
+  return { ip, routerId, networkInterface, balancers: loadBalancer.hosts }
+}
+
+/** Returns the record's shared address, if the playbook has another or none. */
+function findVirtualIpBeforeEdit(lastApplied: Topology, playbook: Topology) {
+  const [before, after] = [findVirtualIp(lastApplied), findVirtualIp(playbook)]
+  const isUnchanged =
+    before?.ip === after?.ip &&
+    before?.routerId === after?.routerId &&
+    before?.networkInterface === after?.networkInterface
+  return isUnchanged ? undefined : before
+}
+
+/** No fact tells the interface, so no balancer can confirm another one than the playbook's. */
+function listBalancersToAskForOldVirtualIp(lastApplied: Topology, playbook: Topology): readonly HostName[] {
+  const oldVirtualIp = findVirtualIpBeforeEdit(lastApplied, playbook)
+  if (!oldVirtualIp) return []
+  const isOnlyIpOrRouterIdEdited = oldVirtualIp.networkInterface === findVirtualIp(playbook)?.networkInterface
+  return isOnlyIpOrRouterIdEdited ? oldVirtualIp.balancers : []
 }
 
 export function listQueriesToTellWhichTopologyRuns(
-  recorded: Topology,
-  written: Topology,
+  lastApplied: Topology,
+  playbook: Topology,
 ): readonly FactRef[] {
   const settings = [
-    ...listSettingsOnlyInFirst(recorded, written),
-    ...listSettingsOnlyInFirst(written, recorded),
+    ...listSettingsOnlyInFirst(lastApplied, playbook),
+    ...listSettingsOnlyInFirst(playbook, lastApplied),
   ]
   const checks = settings.flatMap(({ valueCheck, healthCheck = valueCheck }) => [valueCheck, healthCheck])
-  const { balancersToAsk = [] } = findSharedAddressOnlyInRecord(recorded, written) ?? {}
+  const balancersToAsk = listBalancersToAskForOldVirtualIp(lastApplied, playbook)
   return [...checks.map(({ is: _expected, ...query }) => query), ...balancersToAsk.map(keepalivedQuery)]
 }
 
@@ -206,16 +220,17 @@ export function listEvidenceAgainstTopology(
 
 /** Says so if a recorded topology has a shared address that neither the playbook nor a balancer confirms. */
 export function listEvidenceAgainstSharedAddress(
-  recorded: Topology,
-  written: Topology,
+  lastApplied: Topology,
+  playbook: Topology,
   facts: Facts,
 ): readonly Contradiction[] {
-  const address = findSharedAddressOnlyInRecord(recorded, written)
-  const hasAddress = (host: HostName): boolean => {
+  const oldVirtualIp = findVirtualIpBeforeEdit(lastApplied, playbook)
+  if (!oldVirtualIp) return []
+  const hasOldVirtualIp = (host: HostName): boolean => {
     const { ip = '', routerId } = lookUpAnswer(keepalivedQuery(host), facts) ?? {}
-    return isSameIp(ip, address?.ip ?? '') && routerId === address?.routerId
+    return isSameIp(ip, oldVirtualIp.ip) && routerId === oldVirtualIp.routerId
   }
-  if (!address || address.balancersToAsk.some(hasAddress)) return []
+  if (listBalancersToAskForOldVirtualIp(lastApplied, playbook).some(hasOldVirtualIp)) return []
   return [{ key: 'loadBalancer.address', why: 'no balancer is seen to have its shared address' }]
 }
 

@@ -63,14 +63,18 @@ export function buildServiceQuorum(service: CustomService, facts: Facts): Quorum
 }
 
 function listFormerVoters(service: CustomService, { peer, former }: Membership): readonly Voter[] {
-  return former.map(({ word: listedName, host, running: runningCheck }) => {
-    const listedCheck = buildListedCheck(service, peer, [listedName])
-    if (runningCheck) return { name: host ?? listedName, member: listedCheck, up: runningCheck }
-    // No host can be asked about it.
-    const neverUpWhileListed = { ...listedCheck, is: { isListed: false } }
-    const unknownHealthWhileListed = { up: neverUpWhileListed, untold: listedCheck }
-    return { name: listedName, member: listedCheck, ...unknownHealthWhileListed }
+  return former.map(({ word: listedName, host, running: isRunningCheck }) => {
+    const isListedCheck = buildListedCheck(service, peer, [listedName])
+    if (!isRunningCheck) return buildVoterWithUnknownHealth(listedName, isListedCheck)
+    return { name: host ?? listedName, member: isListedCheck, up: isRunningCheck }
   })
+}
+
+/** For a member about which no host can be asked. */
+function buildVoterWithUnknownHealth(name: string, isListedCheck: Check): Voter {
+  const neverCountsAsUp = { up: { ...isListedCheck, is: { isListed: false } } }
+  const alwaysCountsAsUnknown = { untold: isListedCheck }
+  return { name, member: isListedCheck, ...neverCountsAsUp, ...alwaysCountsAsUnknown }
 }
 
 export function diagnoseCustomService(service: CustomService, facts: Facts): CustomServiceState {

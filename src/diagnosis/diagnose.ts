@@ -109,7 +109,7 @@ export function diagnose(
     isDtrCutOff: areDtrBalancersLost(context),
     strandedVolume: findStrandedVolume(volumes),
     hasHiddenData: listHiddenDataBesideBackups(topology, facts).length > 0,
-    isVolumeUncounted: listUncountedVolumes(fullTopology, facts).length > 0,
+    doesRestoredDatabaseLackData: listUncountedVolumes(fullTopology, facts).length > 0,
     formerCopyAdvice: formerCopy && `${formerCopy.message}: ${formerCopy.help}`,
     isVolumeLost: volumes.some(({ is }) => is === 'lost'),
     mayVolumeBeLost: volumes.length > 0 && topology.docker.hosts.some(isEmpty),
@@ -214,10 +214,15 @@ function diagnoseBackup({ topology, facts }: RecoveryContext, isVolumeMissing: b
   const { is: freshness } = rateNewestBackup(topology, facts)
   if (freshness !== 'fresh') return freshness === 'unknown' ? 'unknown' : 'due'
   const flaws = listBackupFlaws(topology, facts)
-  if (flaws.some(flaw => flaw.is === 'trial')) return 'failedTrial'
-  const showsOngoingDataLoss = (flaw: BackupFlaw): boolean =>
-    flaw.is === 'marked' && (flaw.hasShrunk ?? isVolumeMissing)
-  const wouldNewBackupHelp = flaws.some(flaw => !showsOngoingDataLoss(flaw))
-  if (wouldNewBackupHelp) return 'due'
-  return flaws.some(showsOngoingDataLoss) ? 'marked' : 'fresh'
+  if (flaws.length === 0) return 'fresh'
+  const hasTestRestoreFailed = flaws.some(flaw => flaw.is === 'trial')
+  if (hasTestRestoreFailed) return 'failedTrial'
+  const wouldNewBackupLackSameData = flaws.every(flaw => showsOngoingDataLoss(flaw, isVolumeMissing))
+  return wouldNewBackupLackSameData ? 'marked' : 'due'
+}
+
+function showsOngoingDataLoss(flaw: BackupFlaw, isVolumeStillMissing: boolean): boolean {
+  const isMarkedForDataLoss = flaw.is === 'marked'
+  const hasLiveDataShrunk = flaw.hasShrunk === true
+  return isMarkedForDataLoss && (hasLiveDataShrunk || isVolumeStillMissing)
 }

@@ -105,7 +105,7 @@ export interface Diagnosis {
   /** Advice on a node that is back with the copy that a restore has replaced. */
   readonly formerCopyAdvice: string | undefined
   /** True if a restore has not found a volume's data in its service. */
-  readonly isVolumeUncounted: boolean
+  readonly doesRestoredDatabaseLackData: boolean
   /** 'required': `apply` is refused without a new backup. 'marked': a new backup would be marked again. */
   readonly backup: 'unused' | 'fresh' | 'due' | 'marked' | 'failedTrial' | 'required' | 'unknown'
   /** True if a service with a backed-up volume keeps data in an anonymous one. */

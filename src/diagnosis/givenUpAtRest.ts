@@ -30,20 +30,42 @@ export function findGivenUpHostsAtRest(topology: Topology, facts: Facts): readon
 }
 
 export function listStoppedManagersDroppedBySwarm(topology: Topology, facts: Facts): readonly HostName[] {
-  const { asleep, quorum, voters } = diagnoseSwarm(topology, facts)
+  const { asleep: stoppedNodes, quorum, voters } = diagnoseSwarm(topology, facts)
   const managers = listClusterManagers(topology)
-  const stopped = asleep.filter(node => node.manager && managers.includes(node.host)).map(node => node.host)
-  if (quorum === 'held') return stopped.filter(host => voters.length > 0 && !voters.includes(host))
-  // Without a leader, the managers' own lists decide, by the same rule as for running managers (peers.ts).
-  const listsAsManager = (observer: HostName, host: HostName): boolean =>
-    listLastKnownPeers(topology, facts, observer).includes(host)
-  const witnesses = managers.filter(host => hasManagerState(facts, host) && listsAsManager(host, host))
-  const missedItsOwnRemoval = (host: HostName): boolean =>
-    witnesses.some(witness => listsAsManager(host, witness) && !listsAsManager(witness, host))
-  const upToDateWitnesses = witnesses.filter(witness => !missedItsOwnRemoval(witness))
-  if (upToDateWitnesses.length === 0) return []
-  const isStillListed = (host: HostName) => upToDateWitnesses.some(witness => listsAsManager(witness, host))
-  return stopped.filter(host => missedItsOwnRemoval(host) && !isStillListed(host))
+  const stoppedManagers = stoppedNodes
+    .filter(node => node.manager && managers.includes(node.host))
+    .map(node => node.host)
+  const hasLeader = quorum === 'held'
+  if (hasLeader) return stoppedManagers.filter(host => voters.length > 0 && !voters.includes(host))
+  const removedManagers = inferRemovedManagersFromPeerLists(topology, facts)
+  return stoppedManagers.filter(host => removedManagers.includes(host))
+}
+
+interface PeerList {
+  readonly owner: HostName
+  readonly peers: readonly HostName[]
+}
+
+/** Without a leader, the managers' own lists decide, by the same rule as for running managers (peers.ts). */
+function inferRemovedManagersFromPeerLists(topology: Topology, facts: Facts): readonly HostName[] {
+  const peerLists = listClusterManagers(topology).map(owner => ({
+    owner,
+    peers: listLastKnownPeers(topology, facts, owner),
+  }))
+  const validLists = peerLists.filter(
+    ({ owner, peers }) => hasManagerState(facts, owner) && peers.includes(owner),
+  )
+  const isOutdated = (list: PeerList): boolean => validLists.some(other => wasOwnerRemovedByPeer(list, other))
+  const currentManagers = validLists.filter(list => !isOutdated(list)).flatMap(list => list.peers)
+  if (currentManagers.length === 0) return []
+  const outdatedManagers = peerLists.filter(isOutdated).map(list => list.owner)
+  return outdatedManagers.filter(host => !currentManagers.includes(host))
+}
+
+function wasOwnerRemovedByPeer(ownList: PeerList, listOfPeer: PeerList): boolean {
+  const stillListsPeer = ownList.peers.includes(listOfPeer.owner)
+  const isListedInReturn = listOfPeer.peers.includes(ownList.owner)
+  return stillListsPeer && !isListedInReturn
 }
 
 export function listLastKnownPeers(topology: Topology, facts: Facts, host: HostName): readonly HostName[] {
@@ -56,10 +78,10 @@ export function findNewerManagerListOnDisk(
   topology: Topology,
   facts: Facts,
 ): readonly HostName[] | undefined {
-  const { asleep, voters } = diagnoseSwarm(topology, facts)
+  const { asleep: stoppedNodes, voters } = diagnoseSwarm(topology, facts)
   const runningVoters = voters.filter(host => diagnoseHost(facts, host).runsAsManager)
   if (runningVoters.length === 0) return undefined
-  const stoppedVoters = asleep.filter(({ host, manager }) => manager && voters.includes(host))
+  const stoppedVoters = stoppedNodes.filter(({ host, manager }) => manager && voters.includes(host))
   for (const { host } of stoppedVoters) {
     const peersOnDisk = lookUpAnswer(stoppedEngineQuery(host), facts)?.peers ?? []
     const managersOnDisk = peersOnDisk.map(peer => namePeer(topology, peer))
@@ -74,18 +96,19 @@ export function listStoppedReplicasDroppedByDtr(
   facts: Facts,
 ): readonly LeftoverReplica[] {
   const dtrTopology = asDtrTopology(topology)
-  const atRest = diagnoseSwarm(topology, facts).asleep.flatMap(({ host, containers }) =>
+  const stoppedReplicas = diagnoseSwarm(topology, facts).asleep.flatMap(({ host, containers }) =>
     listReplicaIds(containers).map(id => ({ id, host })),
   )
-  if (!dtrTopology || atRest.length === 0) return []
+  if (!dtrTopology || stoppedReplicas.length === 0) return []
   const membership = readDtrMembership(dtrTopology, facts)
-  if (membership.database !== 'listed') return inferDroppedReplicas(dtrTopology, facts, membership, atRest)
+  if (membership.database !== 'listed')
+    return inferDroppedReplicas(dtrTopology, facts, membership, stoppedReplicas)
   const findPlanned = (id: string) => dtrTopology.dtr.replicas.find(replica => replica.id === id)
   const isFromInterruptedJoin = (id: string): boolean => {
     const planned = findPlanned(id)
     return planned !== undefined && lookUpAnswer(interruptedRunQuery(planned), facts)?.ours === true
   }
-  const dropped = atRest.filter(
+  const dropped = stoppedReplicas.filter(
     ({ id }) => !membership.members.some(member => member.id === id) && !isFromInterruptedJoin(id),
   )
   // A single replica forms no majority. If it has left the playbook, it is in the way of no join either.
@@ -146,22 +169,25 @@ function inferDroppedReplicas(
   { topology, dtr }: DtrTopology,
   facts: Facts,
   { installed }: DtrMembership,
-  atRest: readonly LeftoverReplica[],
+  stoppedReplicas: readonly LeftoverReplica[],
 ): readonly LeftoverReplica[] {
-  const writtenAtRest = ({ host }: LeftoverReplica) =>
+  const getLastWriteOnStoppedHost = ({ host }: LeftoverReplica) =>
     lookUpAnswer(stoppedEngineQuery(host), facts)?.writtenSeconds
   // A running replica counts only by its health check. If that shows no majority, the others may be needed after all.
   const writes = dtr.replicas.map(replica => {
     if (lookUpAnswer(dtrPingQuery(replica), facts)?.database === true) return Infinity
     if (installed.some(({ id, running }) => id === replica.id && running)) return 0
-    return lookUpAnswer(lastWriteQuery(replica), facts)?.writtenSeconds ?? writtenAtRest(replica) ?? 0
+    return (
+      lookUpAnswer(lastWriteQuery(replica), facts)?.writtenSeconds ?? getLastWriteOnStoppedHost(replica) ?? 0
+    )
   })
   const listOlder = (times: readonly number[]) =>
-    atRest.filter(
-      replica => (writtenAtRest(replica) ?? Infinity) + LAST_WRITE_PRECISION_SECONDS < Math.max(...times),
+    stoppedReplicas.filter(
+      replica =>
+        (getLastWriteOnStoppedHost(replica) ?? Infinity) + LAST_WRITE_PRECISION_SECONDS < Math.max(...times),
     )
   const outdated = listOlder(writes)
-  const all = new Set([...dtr.replicas, ...installed, ...atRest].map(({ id }) => id))
+  const all = new Set([...dtr.replicas, ...installed, ...stoppedReplicas].map(({ id }) => id))
   if (outdated.length >= all.size / 2) return outdated
   const { nodes } = diagnoseSwarm(topology, facts)
   const wasRemoved = ({ id, host }: LeftoverReplica): boolean =>
@@ -172,5 +198,5 @@ function inferDroppedReplicas(
   const removed = listOlder(onDisks).filter(wasRemoved)
   // The swarm may need a manager, whatever has become of its replica.
   const superseded = findSupersededReplicaHosts(topology, facts).filter(host => !hasManagerState(facts, host))
-  return atRest.filter(replica => removed.includes(replica) || superseded.includes(replica.host))
+  return stoppedReplicas.filter(replica => removed.includes(replica) || superseded.includes(replica.host))
 }

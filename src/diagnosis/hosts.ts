@@ -4,7 +4,7 @@ import type { HostName } from '../plan/step.ts'
 import { engineFact, type Engine } from '../products/docker/facts.ts'
 import { stoppedEngineQuery, type StoppedEngineState } from '../products/docker/stoppedEngine.ts'
 import { swarmNodesQuery, swarmQuery, swarmStateFact, type Swarm } from '../products/docker/swarmFacts.ts'
-import { listManagersThatWentOnWithout, listSuccessorsUnlessAllWiped } from './peers.ts'
+import { listManagersThatReplacedHost, listReplacingManagersUnlessWiped } from './peers.ts'
 
 type Role = 'manager' | 'worker'
 type Containers = StoppedEngineState['containers']
@@ -27,10 +27,10 @@ type NodeState =
   /** Waits for its managers, and no leader lists it: there is none, or the node was removed. */
   | { readonly is: 'waiting' }
   | { readonly is: 'worker' }
-  /** A manager has successors if the swarm once went on without it, but all of those have been rebuilt since. */
-  | { readonly is: 'manager'; readonly successors: readonly string[] }
+  /** `replacedBy` names the managers with which the swarm once went on without this one. All have been rebuilt since. */
+  | { readonly is: 'manager'; readonly replacedBy: readonly string[] }
   /** Runs as a manager of a swarm that has gone on without it, so its state is out of date. */
-  | { readonly is: 'givenUp'; readonly successors: readonly string[] }
+  | { readonly is: 'givenUp'; readonly replacedBy: readonly string[] }
 
 export type HostState = NodeState & {
   readonly engine: 'unknown' | 'none' | 'stopped' | 'running'
@@ -108,7 +108,7 @@ function diagnoseHosts(facts: Facts): ReadonlyMap<HostName, HostState> {
     if (node) nodes.set(host, node)
   }
   const leaders = [...nodes.keys()].filter(
-    host => nodes.get(host)?.quorum && listSuccessorsUnlessAllWiped(facts, host).length === 0,
+    host => nodes.get(host)?.quorum && listReplacingManagersUnlessWiped(facts, host).length === 0,
   )
   const listNodes = (host: HostName) => lookUpAnswer(swarmNodesQuery(host), facts)
   const listsAsManager = (observer: HostName, peer: HostName): boolean | undefined => {
@@ -131,13 +131,13 @@ function diagnoseHosts(facts: Facts): ReadonlyMap<HostName, HostState> {
     if (state === 'locked' || state === 'error') return { is: 'halted', why: state }
     if (manager) {
       const evictor = findEvictor(host)
-      if (evictor !== undefined) return { is: 'givenUp', successors: nodes.get(evictor)?.managers ?? [] }
-      const successors = listSuccessorsUnlessAllWiped(facts, host)
-      if (successors.length > 0) return { is: 'givenUp', successors }
+      if (evictor !== undefined) return { is: 'givenUp', replacedBy: nodes.get(evictor)?.managers ?? [] }
+      const replacedBy = listReplacingManagersUnlessWiped(facts, host)
+      if (replacedBy.length > 0) return { is: 'givenUp', replacedBy }
     }
     const isListed = nodeLists.flat().some(node => (nodeId ? node.id === nodeId : node.hostname === host))
     if (state === 'pending' && isListed) return { is: 'halted', why: state }
-    if (manager) return { is: 'manager', successors: listManagersThatWentOnWithout(facts, host) }
+    if (manager) return { is: 'manager', replacedBy: listManagersThatReplacedHost(facts, host) }
     if (state === 'pending') return { is: nodeId === null && nodeLists.length > 0 ? 'joining' : 'waiting' }
     return { is: state === 'inactive' ? 'empty' : 'worker' }
   }
@@ -145,7 +145,8 @@ function diagnoseHosts(facts: Facts): ReadonlyMap<HostName, HostState> {
   const describeHost = (host: HostName): HostState => {
     const node = nodes.get(host)
     const engine = classifyEngine(engines.get(host))
-    if (!node) return { ...UNKNOWN, engine, ...(engine === 'stopped' && classifyDisk(facts, host)) }
+    if (!node)
+      return { ...UNKNOWN, engine, ...(engine === 'stopped' && classifyStoppedNodeByItsDisk(facts, host)) }
     const { manager = false, quorum = false, managers: peers = [] } = node as Partial<Swarm>
     return { ...classifyRunningNode(host, node), engine, runsAsManager: manager, seesLeader: quorum, peers }
   }
@@ -158,11 +159,11 @@ function classifyEngine(engine: Engine | null | undefined): HostState['engine'] 
   return engine.running ? 'running' : 'stopped'
 }
 
-function classifyDisk(facts: Facts, host: HostName): NodeState {
+function classifyStoppedNodeByItsDisk(facts: Facts, host: HostName): NodeState {
   const disk = lookUpAnswer(stoppedEngineQuery(host), facts)
   if (!disk?.readable) return { is: disk ? 'unreadable' : 'unknown' }
-  const { member, manager, containers } = disk
-  return member
+  const { member: hasSwarmState, manager, containers } = disk
+  return hasSwarmState
     ? { is: 'asleep', role: manager ? 'manager' : 'worker', containers }
     : { is: 'empty', containers }
 }

@@ -51,18 +51,29 @@ export function provesNoImageIsLost(
 
 /** Lists the queries for `findRecordedImageLoss` and `describeSignOfRegistryWipe`. A registry that gives its test image needs only the notes. */
 export function listImageLossQueries(topology: Topology, facts: Facts): readonly FactRef[] {
-  const recordedLossQueries = listLostImagesNoteQueries(topology)
-  const openRegistry = topology.dtr ? undefined : findPossiblyWipedRegistry(topology, facts)
-  if (!openRegistry) return recordedLossQueries
+  const whetherLossWasRecorded = listLostImagesNoteQueries(topology)
+  if (topology.dtr) return whetherLossWasRecorded
+  const suspectRegistry = findPossiblyWipedRegistry(topology, facts)
+  if (!suspectRegistry) return whetherLossWasRecorded
+  const whetherMarkerFilesRemain = listStorageMarkerQueries(topology)
+  const whetherTestImagesVanished = suspectRegistry.hosts.flatMap(host =>
+    listQueriesForVanishedTestImage(topology, suspectRegistry, host),
+  )
+  return [...whetherLossWasRecorded, ...whetherMarkerFilesRemain, ...whetherTestImagesVanished]
+}
+
+function listQueriesForVanishedTestImage(
+  topology: Topology,
+  registry: RegistrySpec,
+  host: HostName,
+): readonly FactRef[] {
+  const whetherImageWasPushed = usedStorageQuery(topology, host)
+  const whetherStorageIsMounted = planNfsMount(topology, host)?.change.goal ?? []
   const isReadableOnlyByApi = getStorageFolder(topology.storage) === undefined
-  const wipedStorageQueries = openRegistry.hosts.flatMap(host => {
-    const mountQueries = planNfsMount(topology, host)?.change.goal ?? []
-    const apiQueries = isReadableOnlyByApi
-      ? [buildSeesTestImageCheck(topology, openRegistry, host, host)]
-      : []
-    return [usedStorageQuery(topology, host), ...mountQueries, ...apiQueries]
-  })
-  return [...recordedLossQueries, ...listStorageMarkerQueries(topology), ...wipedStorageQueries]
+  const whetherApiFindsImage = isReadableOnlyByApi
+    ? [buildSeesTestImageCheck(topology, registry, host, host)]
+    : []
+  return [whetherImageWasPushed, ...whetherStorageIsMounted, ...whetherApiFindsImage]
 }
 
 /** Describes a storage that has lost runbook's test images. Images that clients have pushed since do not hide that. */

@@ -20,7 +20,7 @@ import { listSwarmIds } from './backupFreshness.ts'
 import { isDtrGone, findDtrMembership } from './dtrMembers.ts'
 import { isStoppedAndEmpty } from './hosts.ts'
 import { lacksManagerState, isOrphanedNode } from './orphans.ts'
-import { findStaleManagersAndSuccessors, findManagersOlderThanBackup } from './outdatedManagers.ts'
+import { listRemovedManagersIfNoOtherIsLeft, findManagersOlderThanBackup } from './outdatedManagers.ts'
 import {
   findReplicasOlderThanBackup,
   listDownReplicasReplaceableByBackup,
@@ -39,7 +39,7 @@ export interface Loss {
   /** The missing thing, such as 'no manager has UCP'. The error message starts with this text. */
   readonly symptom: string
   /** The kinds of steps that would hide the loss, by installing anew or by backing up what is left. */
-  readonly concealingStepKinds: readonly KindName[]
+  readonly stepKindsToRefuseUntilRestored: readonly KindName[]
   /** True if a host has seen that the registry's storage lacks its images. */
   readonly isStorageEmptied?: boolean
   readonly isRestorableFrom: (backupSet: BackupSet) => boolean
@@ -47,6 +47,7 @@ export interface Loss {
 
 /** A plan has an upgrade in place of the installation if workers with an older UCP have outlived the managers. */
 const UCP_SETUP_KINDS: readonly KindName[] = ['ucp.install', 'ucp.upgrade']
+const FORCE_NEW_CLUSTER_KIND: KindName = 'docker.refound'
 const MEMBERSHIP_CHANGES = ['joinManager', 'joinWorker', 'rejoin', 'strike'] as const
 const ANY_BACKUP = ''
 
@@ -54,7 +55,7 @@ const ANY_BACKUP = ''
 export function findLosses({ topology, facts, lost }: RecoveryContext): readonly Loss[] {
   return [
     findLostSwarmToRestore(topology, facts, lost),
-    findSwarmPossiblyOlderThanBackup(topology, facts),
+    findSwarmLeftOnlyOnRemovedManagers(topology, facts),
     findLostUcpToRestore(topology, facts),
     findDtrLoss(topology, facts),
     findDtrPossiblyOlderThanBackup(topology, facts),
@@ -64,28 +65,51 @@ export function findLosses({ topology, facts, lost }: RecoveryContext): readonly
 
 /** Returns the extra host queries needed to detect that the registry's data was lost. Empty if the registry is healthy. */
 export function listQueriesToDetectRegistryLoss(topology: Topology, facts: Facts): readonly FactRef[] {
-  const dtrAgeQueries = listReplicaAgeQueries(listDownReplicasReplaceableByBackup(topology, facts))
-  const registry = findPossiblyWipedRegistry(topology, facts)
-  if (!registry) return dtrAgeQueries
+  const howOldDtrDataIs = listReplicaAgeQueries(listDownReplicasReplaceableByBackup(topology, facts))
+  const suspectRegistry = findPossiblyWipedRegistry(topology, facts)
+  if (!suspectRegistry) return howOldDtrDataIs
+  return [...listQueriesWhetherStorageHasImages(topology, suspectRegistry, facts), ...howOldDtrDataIs]
+}
+
+function listQueriesWhetherStorageHasImages(
+  topology: Topology,
+  registry: RegistrySpec,
+  facts: Facts,
+): readonly FactRef[] {
+  const lacksRegistry = (host: HostName) => lookUpAnswer(registryMemberQuery(registry, host), facts) === null
   const nfsExportQuery = exportRemainsQuery(topology)
-  const mustMountExport =
-    nfsExportQuery && lookUpAnswer(registryMemberQuery(registry, nfsExportQuery.host), facts) === null
-  const imageQueries = registry.hosts
-    .flatMap(host => [storedImagesQuery(topology, ANY_BACKUP, host), anyStoredImagesQuery(topology, host)])
-    .filter(query => query !== undefined)
-  const mountQueries = registry.hosts.flatMap(host => planNfsMount(topology, host)?.change.goal ?? [])
-  return [...(mustMountExport ? [nfsExportQuery] : []), ...imageQueries, ...mountQueries, ...dtrAgeQueries]
+  const byTemporaryMount = nfsExportQuery && lacksRegistry(nfsExportQuery.host) ? [nfsExportQuery] : []
+  const byLocalFolder = registry.hosts.flatMap(host => {
+    const withoutTestImages = storedImagesQuery(topology, ANY_BACKUP, host)
+    const withTestImages = anyStoredImagesQuery(topology, host)
+    return [withoutTestImages, withTestImages].filter(query => query !== undefined)
+  })
+  const whetherFolderIsMounted = registry.hosts.flatMap(
+    host => planNfsMount(topology, host)?.change.goal ?? [],
+  )
+  return [...byTemporaryMount, ...byLocalFolder, ...whetherFolderIsMounted]
 }
 
 /** True if the plan would hide the loss. Steps that it leaves out for a host count too: a plan that is resumed may have them. */
-export function wouldHideLoss({ concealingStepKinds, part }: Loss, plan: Plan, facts: Facts): boolean {
+export function wouldHideLoss(
+  { stepKindsToRefuseUntilRestored, part: lostProduct }: Loss,
+  plan: Plan,
+  facts: Facts,
+): boolean {
+  if (mayRunStepOfKinds(plan, facts, stepKindsToRefuseUntilRestored)) return true
+  const isSetUpByEachHostAlone = lostProduct === 'openRegistry'
+  return isSetUpByEachHostAlone && hasPostponedStepOfKinds(plan, stepKindsToRefuseUntilRestored)
+}
+
+function mayRunStepOfKinds(plan: Plan, facts: Facts, kinds: readonly KindName[]): boolean {
   const forecasts = forecastPlan(plan, facts)
-  const stepsThatMayRun = plan.steps.filter((_, index) => forecasts[index]?.will !== 'hold')
-  if (stepsThatMayRun.some(({ kind }) => concealingStepKinds.includes(kind))) return true
-  const canAnySingleHostHideIt = part === 'openRegistry'
-  const idsPostponedForSilentHosts = plan.without?.left.map(({ step }) => step) ?? []
-  const isConcealing = (id: string): boolean => concealingStepKinds.some(kind => id.startsWith(`${kind}@`))
-  return canAnySingleHostHideIt && idsPostponedForSilentHosts.some(isConcealing)
+  const hasNothingToDo = (stepIndex: number): boolean => forecasts[stepIndex]?.will === 'hold'
+  return plan.steps.some(({ kind }, index) => kinds.includes(kind) && !hasNothingToDo(index))
+}
+
+function hasPostponedStepOfKinds({ without: excludedHosts }: Plan, kinds: readonly KindName[]): boolean {
+  const postponedStepIds = excludedHosts?.left.map(({ step }) => step) ?? []
+  return postponedStepIds.some(id => kinds.some(kind => id.startsWith(`${kind}@`)))
 }
 
 function findLostSwarmToRestore(
@@ -107,24 +131,23 @@ function findLostSwarmToRestore(
     symptom: 'no manager belongs to a swarm',
     part: 'cluster',
     is: 'gone',
-    concealingStepKinds: [...UCP_SETUP_KINDS, 'swarm.init'],
+    stepKindsToRefuseUntilRestored: [...UCP_SETUP_KINDS, 'swarm.init'],
     isRestorableFrom: backupSet => backupSet.parts.includes('swarm'),
   }
 }
 
-function findSwarmPossiblyOlderThanBackup(topology: Topology, facts: Facts): Loss | undefined {
-  const managers = findStaleManagersAndSuccessors(topology, facts)
-  const areOnlyStaleManagersLeft = managers?.remaining.length === 0
-  if (!areOnlyStaleManagersLeft) return undefined
+function findSwarmLeftOnlyOnRemovedManagers(topology: Topology, facts: Facts): Loss | undefined {
+  const removedManagers = listRemovedManagersIfNoOtherIsLeft(topology, facts)
+  if (removedManagers.length === 0) return undefined
   const section = getClusterSectionName(topology)
   const membershipKinds = MEMBERSHIP_CHANGES.map(change => `${section}.${change}` as const)
   return {
     recipe: `${section}-total-loss`,
     code: 'RB0541',
-    symptom: `the swarm is left only on ${managers.running.join(', ')}, which it had given up`,
+    symptom: `the swarm is left only on ${removedManagers.join(', ')}, which it had given up`,
     part: 'cluster',
     is: 'outdated',
-    concealingStepKinds: ['docker.refound', 'backup.swarm', ...membershipKinds],
+    stepKindsToRefuseUntilRestored: [FORCE_NEW_CLUSTER_KIND, 'backup.swarm', ...membershipKinds],
     isRestorableFrom: backupSet => findManagersOlderThanBackup(topology, facts, backupSet).length > 0,
   }
 }
@@ -134,15 +157,15 @@ function findLostUcpToRestore(topology: Topology, facts: Facts): Loss | undefine
   const swarmIds = listSwarmIds(topology, facts)
   const lacksUcp = (host: HostName): boolean =>
     lookUpAnswer(ucpNodeQuery(host), facts) === null || isStoppedAndEmpty(facts, host)
-  const isGone = topology.ucp?.managers.every(lacksUcp) === true
-  if (swarmIds.length === 0 || !isGone) return undefined
+  const hasSwarmWithoutUcp = topology.ucp?.managers.every(lacksUcp) && swarmIds.length > 0
+  if (!hasSwarmWithoutUcp) return undefined
   return {
     recipe: 'ucp-total-loss',
     code: 'RB1120',
     symptom: 'no manager has UCP',
     part: 'cluster',
     is: 'gone',
-    concealingStepKinds: UCP_SETUP_KINDS,
+    stepKindsToRefuseUntilRestored: UCP_SETUP_KINDS,
     isRestorableFrom: backupSet =>
       backupSet.parts.includes('ucp') && swarmIds.includes(backupSet.swarm.clusterId),
   }
@@ -158,7 +181,7 @@ function findDtrLoss(topology: Topology, facts: Facts): Loss | undefined {
     symptom: 'no host has a replica of DTR',
     part: 'dtr',
     is: 'gone',
-    concealingStepKinds: ['dtr.install'],
+    stepKindsToRefuseUntilRestored: ['dtr.install'],
     // Only a backup of this same swarm can restore DTR into it.
     isRestorableFrom: backupSet =>
       backupSet.parts.includes('dtr') && swarmIds.includes(backupSet.swarm.clusterId),
@@ -166,15 +189,15 @@ function findDtrLoss(topology: Topology, facts: Facts): Loss | undefined {
 }
 
 function findDtrPossiblyOlderThanBackup(topology: Topology, facts: Facts): Loss | undefined {
-  const hosts = listDownReplicasReplaceableByBackup(topology, facts).map(({ host }) => host)
-  if (hosts.length === 0) return undefined
+  const survivingHosts = listDownReplicasReplaceableByBackup(topology, facts).map(({ host }) => host)
+  if (survivingHosts.length === 0) return undefined
   return {
     recipe: 'dtr-total-loss',
     code: 'RB0550',
-    symptom: `DTR has a replica only on ${hosts.join(', ')}`,
+    symptom: `DTR has a replica only on ${survivingHosts.join(', ')}`,
     part: 'dtr',
     is: 'outdated',
-    concealingStepKinds: ['dtr.install', 'dtr.join', 'dtr.repair'],
+    stepKindsToRefuseUntilRestored: ['dtr.install', 'dtr.join', 'dtr.repair'],
     isRestorableFrom: backupSet =>
       listSwarmIds(topology, facts).includes(backupSet.swarm.clusterId) &&
       findReplicasOlderThanBackup(topology, facts, backupSet).length > 0,
@@ -205,7 +228,7 @@ function findImageLoss(topology: Topology, facts: Facts): Loss | undefined {
     part: 'openRegistry',
     is: 'gone',
     isStorageEmptied: storage !== 'unseen',
-    concealingStepKinds: [...registryStepKinds.map(({ kind }) => kind), 'backup.verify'],
+    stepKindsToRefuseUntilRestored: [...registryStepKinds.map(({ kind }) => kind), 'backup.verify'],
     // Restoring a snapshot would overwrite surviving images, so a snapshot is usable only if the storage is empty.
     isRestorableFrom: ({ registry: backedUp, images }) =>
       backedUp !== undefined &&

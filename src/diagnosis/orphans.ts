@@ -7,15 +7,19 @@ import { namePeer } from './peers.ts'
 /** True if the host is known to have no copy of a swarm's state, which only managers keep. */
 export function lacksManagerState(topology: Topology, facts: Facts, host: HostName): boolean {
   const state = diagnoseHost(facts, host)
-  const isEngineStopped = state.is === 'asleep'
-  if (isEngineStopped) return state.role === 'worker'
   const isReconnecting = state.is === 'waiting' || getHaltReason(facts, host) === 'pending'
-  if (!isReconnecting) return state.is === 'empty' || state.is === 'worker'
-  // A manager that is still starting is pending too, but lists itself among the managers.
+  if (isReconnecting) return isWorkerByItsOwnManagerList(topology, facts, host)
+  const isInNoSwarm = state.is === 'empty'
+  const isRunningWorker = state.is === 'worker'
+  const isStoppedWorker = state.is === 'asleep' && state.role === 'worker'
+  return isInNoSwarm || isRunningWorker || isStoppedWorker
+}
+
+/** A manager that is still starting is pending too, but lists itself among the managers. */
+function isWorkerByItsOwnManagerList(topology: Topology, facts: Facts, host: HostName): boolean {
+  if (diagnoseHost(facts, host).runsAsManager) return false
   const knownManagers = listKnownManagers(topology, facts, host)
-  const mayBeStartingManager =
-    state.runsAsManager || knownManagers.length === 0 || knownManagers.includes(host)
-  return !mayBeStartingManager
+  return knownManagers.length > 0 && !knownManagers.includes(host)
 }
 
 /** True if the host is still a node of a swarm whose managers have all lost their state. */

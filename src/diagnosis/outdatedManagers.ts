@@ -16,15 +16,28 @@ import { diagnoseSwarm } from './swarm.ts'
  */
 export function findStaleManagersAndSuccessors(topology: Topology, facts: Facts) {
   const running = findSurvivingManagers({ topology, facts, lost: [] })
-  const successorsPerManager = running
-    .map(host => diagnoseHost(facts, host))
-    .map(state => ('successors' in state ? state.successors : []))
-  const wereAllRemovedFromSwarm = running.length > 0 && successorsPerManager.every(peers => peers.length > 0)
-  if (!wereAllRemovedFromSwarm) return undefined
-  const successors = [...new Set(successorsPerManager.flat())].map(peer => namePeer(topology, peer))
-  const mayHaveNewerState = (host: HostName) =>
-    !lacksManagerState(topology, facts, host) && !running.includes(host)
-  return { running, successors, remaining: successors.filter(mayHaveNewerState) }
+  const listReplacements = (host: HostName): readonly string[] => {
+    const state = diagnoseHost(facts, host)
+    return 'replacedBy' in state ? state.replacedBy : []
+  }
+  const wereAllReplaced = running.length > 0 && running.every(host => listReplacements(host).length > 0)
+  if (!wereAllReplaced) return undefined
+  const replacements = [...new Set(running.flatMap(listReplacements))].map(peer => namePeer(topology, peer))
+  const mayStillHaveNewerState = replacements.filter(
+    host => mayHaveManagerState(topology, facts, host) && !running.includes(host),
+  )
+  return { running, successors: replacements, remaining: mayStillHaveNewerState }
+}
+
+export function listRemovedManagersIfNoOtherIsLeft(topology: Topology, facts: Facts): readonly HostName[] {
+  const replacement = findStaleManagersAndSuccessors(topology, facts)
+  if (!replacement) return []
+  const { running: removedManagers, remaining: survivingNewerManagers } = replacement
+  return survivingNewerManagers.length === 0 ? removedManagers : []
+}
+
+function mayHaveManagerState(topology: Topology, facts: Facts, host: HostName): boolean {
+  return !lacksManagerState(topology, facts, host)
 }
 
 /** Returns the playbook's managers that do not vote in the swarm, but may still have an older state of it. */
@@ -32,26 +45,30 @@ export function listDroppedManagers(topology: Topology, facts: Facts): readonly 
   const { voters, nodes } = diagnoseSwarm(topology, facts)
   if (nodes.length === 0) return []
   const listedManagers = nodes.filter(({ role }) => role === 'manager').map(({ hostname }) => hostname)
-  return listClusterManagers(topology).filter(
-    host =>
-      !voters.includes(host) && !listedManagers.includes(host) && !lacksManagerState(topology, facts, host),
-  )
+  const currentManagers = [...voters, ...listedManagers]
+  const removedManagers = listClusterManagers(topology).filter(host => !currentManagers.includes(host))
+  return removedManagers.filter(host => mayHaveManagerState(topology, facts, host))
 }
 
 /** Returns the managers that are left if the swarm had gone on without all of them when the backup was made. Empty otherwise. */
 export function findManagersOlderThanBackup(
   topology: Topology,
   facts: Facts,
-  { swarm }: BackupSet,
+  backupSet: BackupSet,
 ): readonly HostName[] {
-  const { withoutManagers: removedBeforeBackup = [], clusterId } = swarm
-  const { running: staleManagers = [], remaining: newerManagers } =
-    findStaleManagersAndSuccessors(topology, facts) ?? {}
-  const predatesBackup = (host: HostName): boolean =>
-    removedBeforeBackup.includes(host) && (getSwarmField(facts, host, 'clusterId') ?? clusterId) === clusterId
-  const isBackupNewestState = newerManagers?.length === 0 && staleManagers.every(predatesBackup)
-  if (!isBackupNewestState) return []
+  const lastManagers = listRemovedManagersIfNoOtherIsLeft(topology, facts)
+  const predatesBackup = (host: HostName): boolean => wasRemovedBeforeBackup(backupSet, facts, host)
+  const isBackupNewerThanAll = lastManagers.length > 0 && lastManagers.every(predatesBackup)
+  if (!isBackupNewerThanAll) return []
   return listClusterManagers(topology).filter(
-    host => predatesBackup(host) && !lacksManagerState(topology, facts, host),
+    host => predatesBackup(host) && mayHaveManagerState(topology, facts, host),
   )
+}
+
+function wasRemovedBeforeBackup({ swarm }: BackupSet, facts: Facts, host: HostName): boolean {
+  const { withoutManagers: removedManagers = [], clusterId: backedUpSwarmId } = swarm
+  if (!removedManagers.includes(host)) return false
+  const hostSwarmId = getSwarmField(facts, host, 'clusterId')
+  const isSwarmIdUnknown = hostSwarmId === null || hostSwarmId === undefined
+  return isSwarmIdUnknown || hostSwarmId === backedUpSwarmId
 }

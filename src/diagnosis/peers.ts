@@ -25,11 +25,20 @@ function listSwarmMembers(facts: Facts): readonly Member[] {
 }
 
 /** Returns the members that have dropped a manager. Two managers that do not list each other prove nothing. */
-function listNodesThatRemovedManager(node: Swarm, members: readonly Member[]): readonly Member[] {
-  const { manager: isManager, nodeAddr: address } = node
-  if (!isManager || !listsAsManager(node, address)) return []
-  const workersAndOwnPeers = members.filter(other => !other.manager || listsAsManager(node, other.nodeAddr))
-  return workersAndOwnPeers.filter(other => !listsAsManager(other, address))
+function listNodesThatSawRemovalOf(manager: Swarm, nodes: readonly Member[]): readonly Member[] {
+  if (!considersItselfManager(manager)) return []
+  const isWorkerOrPeer = (node: Member): boolean => !node.manager || listsAsManager(manager, node.nodeAddr)
+  const noLongerListsManager = (node: Member): boolean => !listsAsManager(node, manager.nodeAddr)
+  return nodes.filter(isWorkerOrPeer).filter(noLongerListsManager)
+}
+
+function considersItselfManager(node: Swarm): boolean {
+  return node.manager && listsAsManager(node, node.nodeAddr)
+}
+
+function isListedByAnyCurrentNode(manager: Swarm, nodes: readonly Member[]): boolean {
+  const wasItselfRemoved = (node: Member): boolean => listNodesThatSawRemovalOf(node, nodes).length > 0
+  return nodes.some(node => listsAsManager(node, manager.nodeAddr) && !wasItselfRemoved(node))
 }
 
 function listUnreachableManagers(facts: Facts, host: HostName) {
@@ -42,24 +51,26 @@ function listUnreachableManagers(facts: Facts, host: HostName) {
  * If the swarm went on without this manager, returns the managers that it went on with, as ADDRESS:PORT. Otherwise returns none.
  * That is the case if a member has dropped the manager, and only managers that were dropped too still list it.
  */
-export function listManagersThatWentOnWithout(facts: Facts, host: HostName): readonly string[] {
+export function listManagersThatReplacedHost(facts: Facts, host: HostName): readonly string[] {
   const node = lookUpAnswer(swarmQuery(host), facts)
-  if (node?.manager !== true || listUnreachableManagers(facts, host)?.length === 0) return []
-  const others = listSwarmMembers(facts).filter(member => member.host !== host)
-  const isUpToDate = (other: Member): boolean => listNodesThatRemovedManager(other, others).length === 0
-  const isStillAcknowledged = others.some(other => listsAsManager(other, node.nodeAddr) && isUpToDate(other))
-  if (isStillAcknowledged) return []
-  return [...new Set(listNodesThatRemovedManager(node, others).flatMap(({ managers }) => managers))]
+  if (node?.manager !== true) return []
+  const reachesAllItsPeers = listUnreachableManagers(facts, host)?.length === 0
+  if (reachesAllItsPeers) return []
+  const otherNodes = listSwarmMembers(facts).filter(member => member.host !== host)
+  if (isListedByAnyCurrentNode(node, otherNodes)) return []
+  const newerManagerLists = listNodesThatSawRemovalOf(node, otherNodes).map(({ managers }) => managers)
+  return [...new Set(newerManagerLists.flat())]
 }
 
 /** Managers with a leader are the swarm again once all managers that went on without them have been rebuilt. */
-export function listSuccessorsUnlessAllWiped(facts: Facts, host: HostName): readonly string[] {
-  const successors = listManagersThatWentOnWithout(facts, host)
-  const isWiped = (name: HostName): boolean => lookUpAnswer(swarmQuery(name), facts)?.state === 'inactive'
-  const areAllMissingPeersWiped = listUnreachableManagers(facts, host)?.every(node => isWiped(node.hostname))
+export function listReplacingManagersUnlessWiped(facts: Facts, host: HostName): readonly string[] {
+  const replacements = listManagersThatReplacedHost(facts, host)
   const ownPeers = lookUpAnswer(swarmQuery(host), facts)?.managers
-  const areAllSuccessorsWiped = areAllMissingPeersWiped && successors.every(peer => ownPeers?.includes(peer))
-  return areAllSuccessorsWiped ? [] : successors
+  const mayUnseenManagerExist = replacements.some(address => !ownPeers?.includes(address))
+  if (mayUnseenManagerExist) return replacements
+  const isWiped = (name: HostName): boolean => lookUpAnswer(swarmQuery(name), facts)?.state === 'inactive'
+  const haveAllLostTheirState = listUnreachableManagers(facts, host)?.every(node => isWiped(node.hostname))
+  return haveAllLostTheirState ? [] : replacements
 }
 
 /** True if the host is a worker that will reconnect to this manager. A pending node may have been removed, and does not count. */

@@ -144,12 +144,23 @@ export function areRemovedHostsInOneRecordCopyOnly(
 }
 
 /** True if the only copy that is left has these sections, and does not count since other hosts answer. */
-export function matchesSoleUnconfirmedRecordCopy(copies: RecordCopies, sections: ClusterSections): boolean {
-  const agreedRecord = findAgreedRecord(copies)
-  const confirmedPlaybookVersion = agreedRecord?.applied ?? agreedRecord?.begun
-  const [soleCopy, ...otherCopies] = listUsableCopies(copies)
-  if (confirmedPlaybookVersion || !soleCopy || otherCopies.length > 0) return false
-  return isRecorded({ ...soleCopy, ...pickPlaybookVersions(soleCopy) }, sections)
+export function matchesSoleUnconfirmedRecordCopy(
+  copies: RecordCopies,
+  playbookSections: ClusterSections,
+): boolean {
+  if (haveHostsAgreedOnPlaybookVersion(copies)) return false
+  const [lastCopy, ...otherCopies] = listUsableCopies(copies)
+  if (!lastCopy || otherCopies.length > 0) return false
+  return isRecorded(withoutObsoleteKeys(lastCopy), playbookSections)
+}
+
+function haveHostsAgreedOnPlaybookVersion(copies: RecordCopies): boolean {
+  const { applied: ofFinishedRun, begun: ofUnfinishedRun } = findAgreedRecord(copies) ?? {}
+  return ofFinishedRun !== undefined || ofUnfinishedRun !== undefined
+}
+
+function withoutObsoleteKeys(record: ClusterRecord): ClusterRecord {
+  return { ...record, ...pickPlaybookVersions(record) }
 }
 
 /** Lists the hosts whose copy differs from the agreed record, or from each other's, and not just by being older. */
@@ -194,15 +205,27 @@ export function withRunBegun(
   playbookVersion: PlaybookVersion,
   nowMs: number,
 ) {
-  if (record?.applied && isRecorded(record, playbookVersion.sections)) {
-    if (!playbookVersion.isWhole || hasSameSource(record.applied, playbookVersion)) return record
-    const applied = { ...playbookVersion, run: record.applied.run }
-    return { ...record, revision: getNextRevision(record, nowMs), applied }
-  }
-  const hasEarlierRun = record?.applied ?? record?.begun
-  const isFullApply = playbookVersion.isWhole
-  if (!hasEarlierRun && !isFullApply) return record
+  const { sections: clusterSettings, isWhole: isFullApply } = playbookVersion
+  const areSettingsAppliedAlready = isRecorded(record, clusterSettings)
+  if (areSettingsAppliedAlready)
+    return isFullApply ? withCommitAndStacksUpdated(record, playbookVersion, nowMs) : record
+  const isFirstRecordedRun = !record?.applied && !record?.begun
+  if (isFirstRecordedRun && !isFullApply) return record
   return { ...record, revision: getNextRevision(record, nowMs), begun: playbookVersion }
+}
+
+function withCommitAndStacksUpdated(
+  record: ClusterRecord | undefined,
+  current: PlaybookVersion,
+  nowMs: number,
+) {
+  if (!record?.applied || hasSameSource(record.applied, current)) return record
+  const { run: runThatAppliedSettings } = record.applied
+  return {
+    ...record,
+    revision: getNextRevision(record, nowMs),
+    applied: { ...current, run: runThatAppliedSettings },
+  }
 }
 
 /** Returns the record for the time from the rollback of a run on. The hosts may keep a part of that run's playbook version. */

@@ -366,7 +366,7 @@ const remedies: readonly Remedy[] = [
   },
   { ...bringDataBack, when: needsPerson },
   {
-    when: d => d.isVolumeUncounted,
+    when: d => d.doesRestoredDatabaseLackData,
     say: () =>
       'look at the restored data in its service. If it is lacking, correct the mount and restore again. If it is there, make a backup',
   },

@@ -8,7 +8,7 @@ import { factKey, type Facts } from '../plan/fact.ts'
 import { comesFromPlaybook } from '../plan/only.ts'
 import { listAffectedHosts } from '../plan/order.ts'
 import { forecastPlan } from '../plan/forecast.ts'
-import type { Check, Plan, Step } from '../plan/step.ts'
+import type { Check, HostName, Plan, Step } from '../plan/step.ts'
 import type { Diagnosis } from './diagnosis.ts'
 
 export interface RestOfRun {
@@ -36,19 +36,23 @@ const VERBS_PLANNABLE_FROM_ANY_STATE = ['apply', 'backup']
 const SHORT_COMMAND_SECONDS = 600
 
 export function explainWhyRunShouldNotResume(
-  remainingRun: RestOfRun,
+  rest: RestOfRun,
   newPlan: NewPlan | undefined,
   diagnosis: Diagnosis,
 ): string | undefined {
-  const { verb, needsJournal: canOnlyResumeFinishIt } = remainingRun
-  const canReplanHalfway = VERBS_PLANNABLE_FROM_ANY_STATE.includes(verb)
   // Nothing is settled first here, since the old plan could start a service without its data, or back that up as sound.
-  if (canReplanHalfway && hasApplicationLostData(diagnosis))
+  if (canBeReplannedHalfway(rest) && hasApplicationLostData(diagnosis))
     return newPlan?.refusal ?? "an application's data is lost, and the run may not know that"
-  const mayBeRefusedForBeingHalfDone = !canReplanHalfway && newPlan?.refusal !== undefined
-  const canNewPlanReplaceRun = newPlan && !canOnlyResumeFinishIt && !mayBeRefusedForBeingHalfDone
-  const conflict = canNewPlanReplaceRun ? explainConflictWithNewPlan(remainingRun, newPlan) : undefined
-  return conflict ?? explainStoppedEngine(remainingRun, diagnosis)
+  const conflict =
+    newPlan && isNewPlanComparable(rest, newPlan) ? explainConflictWithNewPlan(rest, newPlan) : undefined
+  return conflict ?? explainEngineLeftStopped(rest, diagnosis)
+}
+
+const canBeReplannedHalfway = ({ verb }: RestOfRun): boolean => VERBS_PLANNABLE_FROM_ANY_STATE.includes(verb)
+
+function isNewPlanComparable(rest: RestOfRun, { refusal: planningError }: NewPlan): boolean {
+  if (rest.needsJournal) return false
+  return planningError === undefined || canBeReplannedHalfway(rest)
 }
 
 function hasApplicationLostData({ data, isVolumeLost }: Diagnosis): boolean {
@@ -56,21 +60,29 @@ function hasApplicationLostData({ data, isVolumeLost }: Diagnosis): boolean {
 }
 
 function explainConflictWithNewPlan(rest: RestOfRun, newPlan: NewPlan): string | undefined {
-  const { facts, refusal } = newPlan
+  const { facts, refusal: planningError } = newPlan
   const halfDoneSteps = rest.begun.filter(step => !isGoalMet(step, facts))
   const disruptiveSteps = halfDoneSteps.filter(step => mayStillDisruptCluster(step, facts))
   // Only a running engine shows what its host has.
   const isEngineStillStarting = halfDoneSteps.some(({ kind }) => kind === 'docker.start')
-  const mayRunHaveCausedRefusal = disruptiveSteps.length > 0 || isEngineStillStarting
-  if (refusal !== undefined && !mayRunHaveCausedRefusal) return refusal
+  const mayErrorBeTemporary = disruptiveSteps.length > 0 || isEngineStillStarting
+  if (planningError !== undefined && !mayErrorBeTemporary) return planningError
   // A new backup may choose other hosts or another backup set, which says nothing against the old one.
-  const mayPlansDifferHarmlessly = rest.verb === 'backup'
-  if (mayPlansDifferHarmlessly) return undefined
-  const dueSteps = listDueSteps(newPlan)
-  const missingStepReason = explainMissingStep(rest, dueSteps, disruptiveSteps)
-  const isTooUnsettledToCompareDetails = disruptiveSteps.length > 0
-  if (isTooUnsettledToCompareDetails) return missingStepReason
-  return missingStepReason ?? explainChangedWait(rest, dueSteps) ?? explainNewInterruption(rest, dueSteps)
+  const mayStepsDifferHarmlessly = rest.verb === 'backup'
+  if (mayStepsDifferHarmlessly) return undefined
+  return explainHowNeededStepsDiffer(rest, listBuiltInStepsWithWork(newPlan), disruptiveSteps)
+}
+
+function explainHowNeededStepsDiffer(
+  rest: RestOfRun,
+  neededNow: readonly Step[],
+  disruptiveSteps: readonly Step[],
+): string | undefined {
+  const missingStepReason = explainStepMissingFromRun(rest, neededNow, disruptiveSteps)
+  if (missingStepReason !== undefined) return missingStepReason
+  const isClusterStillChanging = disruptiveSteps.length > 0
+  if (isClusterStillChanging) return undefined
+  return explainChangedWaitCondition(rest, neededNow) ?? explainUnannouncedDowntime(rest, neededNow)
 }
 
 /** True if a half-done step may be the reason for what a new plan finds: its member is down, or it runs an installer. */
@@ -92,7 +104,7 @@ function mayRepairHalfDoneStep(due: Step, halfDone: Step): boolean {
 }
 
 /** Lists the products' steps that have work. The user's steps follow the journal, since a later one may undo an earlier one. */
-function listDueSteps({ plan, facts }: NewPlan): readonly Step[] {
+function listBuiltInStepsWithWork({ plan, facts }: NewPlan): readonly Step[] {
   const forecast = forecastPlan(plan, facts)
   const due = plan.steps.filter((_, index) => forecast[index]?.will === 'run')
   return due.filter(step => !comesFromPlaybook(step) && step.goal.length > 0)
@@ -100,7 +112,7 @@ function listDueSteps({ plan, facts }: NewPlan): readonly Step[] {
 
 const onlyWaits = ({ run }: Step): boolean => run.every(op => 'await' in op)
 
-function explainMissingStep(
+function explainStepMissingFromRun(
   rest: RestOfRun,
   due: readonly Step[],
   halfDone: readonly Step[],
@@ -112,14 +124,14 @@ function explainMissingStep(
 }
 
 /** Compares only waits, because the goal of a change shrinks as the work before it gets done. */
-function explainChangedWait(rest: RestOfRun, due: readonly Step[]): string | undefined {
+function explainChangedWaitCondition(rest: RestOfRun, due: readonly Step[]): string | undefined {
   const oldGoals = new Map(rest.steps.filter(onlyWaits).map(({ id, goal }) => [id, canonicalJson(goal)]))
   const changed = due.find(({ id, goal }) => oldGoals.has(id) && oldGoals.get(id) !== canonicalJson(goal))
   return changed && `a new plan would wait for something else in this step: ${changed.title}`
 }
 
 /** A resume shows no plan, so nobody would learn of an interruption that has become necessary, say by a rotated secret. */
-function explainNewInterruption(rest: RestOfRun, due: readonly Step[]): string | undefined {
+function explainUnannouncedDowntime(rest: RestOfRun, due: readonly Step[]): string | undefined {
   const harmless = new Set(rest.steps.filter(({ risk }) => risk === 'none').map(({ id }) => id))
   const interrupting = due.find(({ id, risk }) => risk === 'interrupts' && harmless.has(id))
   return (
@@ -128,17 +140,22 @@ function explainNewInterruption(rest: RestOfRun, due: readonly Step[]): string |
 }
 
 /** The check that remains where a new plan proves nothing: the run would need an engine that it never starts. */
-function explainStoppedEngine(
-  { steps, begun, needsJournal }: RestOfRun,
-  { swarm, enginesToStart }: Diagnosis,
-): string | undefined {
-  const hasLeader = swarm === 'healthy' || swarm === 'degraded'
-  const mustResumeAnyway = hasLeader && needsJournal
-  if (mustResumeAnyway) return undefined
-  const hostsOfRun = steps.map(step => step.host)
-  const neededHosts = hasLeader ? enginesToStart.filter(host => hostsOfRun.includes(host)) : enginesToStart
+function explainEngineLeftStopped(rest: RestOfRun, diagnosis: Diagnosis): string | undefined {
+  const { steps, begun: stepsUnderWay } = rest
   const startSteps = steps.filter(step => step.kind === 'docker.start')
-  const hostsThatRunMayStart = [...begun, ...startSteps].map(step => step.host)
-  const leftStopped = neededHosts.find(host => !hostsThatRunMayStart.includes(host))
+  const hostsThatRunMayStart = [...stepsUnderWay, ...startSteps].map(step => step.host)
+  const leftStopped = listStoppedHostsThatBlockResume(rest, diagnosis).find(
+    host => !hostsThatRunMayStart.includes(host),
+  )
   return leftStopped && `Docker is stopped on ${leftStopped}, and the run would not start it`
+}
+
+function listStoppedHostsThatBlockResume(
+  rest: RestOfRun,
+  { swarm, enginesToStart: stoppedHosts }: Diagnosis,
+): readonly HostName[] {
+  const doesSwarmWorkWithoutThem = swarm === 'healthy' || swarm === 'degraded'
+  if (!doesSwarmWorkWithoutThem) return stoppedHosts
+  if (rest.needsJournal) return []
+  return stoppedHosts.filter(host => rest.steps.some(step => step.host === host))
 }

@@ -1,6 +1,6 @@
 /** Decides which backup sets `backup.keep` no longer wants. */
 import type { Retention } from '../playbook/topology.ts'
-import { isSoundBackup, type ListedBackup, listLastProvedBackups } from './soundBackups.ts'
+import { isSoundBackup, type ListedBackup, listLastTestRestoredBackups } from './soundBackups.ts'
 
 type DatedBackup = ListedBackup & { readonly keptAt?: string }
 
@@ -17,23 +17,28 @@ const PERIODS = {
 
 /**
  * Lists the backup sets to delete. Only sound sets count for `keep`. Any other set stays as long as the sound set before it,
- * since it may have newer data. The last set from which a trial has restored one of `parts` always stays.
+ * since it may have newer data. The last set from which a trial has restored one of `dataNames` always stays.
  * @param newestFirst the sets of one cluster
  */
 export function listExpiredBackups<Backup extends DatedBackup>(
   newestFirst: readonly Backup[],
   keep: Retention,
-  parts: readonly string[],
+  dataNames: readonly string[],
 ): readonly Backup[] {
   const sound = newestFirst.filter(isSoundBackup)
   const { retained, hasEnoughBackups } = selectRetained(sound, keep)
-  const lastTestRestored = listLastProvedBackups(newestFirst, parts)
-  return newestFirst.filter((backupSet, index) => {
-    if (lastTestRestored.includes(backupSet)) return false
-    const thisAndOlder = newestFirst.slice(index)
-    const soundBackupWhoseFateItShares = thisAndOlder.find(candidate => sound.includes(candidate))
-    return soundBackupWhoseFateItShares ? !retained.includes(soundBackupWhoseFateItShares) : hasEnoughBackups
-  })
+  const lastTestRestored = listLastTestRestoredBackups(newestFirst, dataNames)
+  const isWorthKeeping = (flawedBackup: Backup): boolean => {
+    const olderBackups = newestFirst.slice(newestFirst.indexOf(flawedBackup) + 1)
+    const previousSoundBackup = olderBackups.find(older => sound.includes(older))
+    const mayHaveNewerDataThanRetainedOne =
+      previousSoundBackup !== undefined && retained.includes(previousSoundBackup)
+    const isBetterThanNothing = previousSoundBackup === undefined && !hasEnoughBackups
+    return mayHaveNewerDataThanRetainedOne || isBetterThanNothing
+  }
+  const flawed = newestFirst.filter(backupSet => !sound.includes(backupSet))
+  const backupsToKeep = [...retained, ...lastTestRestored, ...flawed.filter(isWorthKeeping)]
+  return newestFirst.filter(backupSet => !backupsToKeep.includes(backupSet))
 }
 
 /** Selects the sound sets to keep. `hasEnoughBackups` is true if there are as many as `keep` asks for. */

@@ -7,7 +7,7 @@ import { getDataFolder } from '../products/customServices/data.ts'
 import { hasCommand, type CustomService, type ServiceMember } from '../products/customServices/declared.ts'
 import { healthQuery } from '../products/customServices/facts.ts'
 import { identityQuery, NO_ID, UNKNOWN_ID } from '../products/customServices/identity.ts'
-import { groupHostsByMemberList } from './serviceLists.ts'
+import { groupHostsIntoSplitBrainPartitions } from './serviceLists.ts'
 
 export interface Agreement {
   /**
@@ -17,7 +17,7 @@ export interface Agreement {
    */
   readonly is: 'agreed' | 'split' | 'other' | 'gone'
   /** Set if the member lists show more clusters than the ids do. */
-  readonly isSplitByLists?: true
+  readonly isSplitDespiteSameId?: true
   /** The hosts of each cluster that is seen. */
   readonly sides: readonly (readonly HostName[])[]
   /** The hosts that have the noted id. In a split by lists, they must also be on a side with most of the members. */
@@ -35,15 +35,21 @@ export function findClusterIdOfMember(
   facts: Facts,
 ): string | undefined {
   if (!hasCommand(service, 'identity')) return undefined
+  const { id = UNKNOWN_ID } = lookUpAnswer(identityQuery(service, member), facts) ?? {}
+  const isRealId = id !== UNKNOWN_ID && id !== NO_ID
+  if (isRealId) return id
+  return isKnownToHaveNoData(service, member, facts) ? NO_ID : undefined
+}
+
+function isKnownToHaveNoData(service: CustomService, member: ServiceMember, facts: Facts): boolean {
   const health = lookUpAnswer(healthQuery(service, member), facts)
   const { id = UNKNOWN_ID, note: idSavedEarlier } = lookUpAnswer(identityQuery(service, member), facts) ?? {}
   const isUninstalled = health === null
   const hasIdCommandFailed = id === UNKNOWN_ID
-  if (hasIdCommandFailed) return isUninstalled ? NO_ID : undefined
+  if (hasIdCommandFailed) return isUninstalled
   // A member can be healthy without data. Only its note shows that the command has ever printed an id.
-  const hasNeverPrintedAnId = id === NO_ID && !idSavedEarlier
-  const mayIdCommandBeWrong = hasNeverPrintedAnId && health?.healthy
-  return mayIdCommandBeWrong ? undefined : id
+  const isIdCommandKnownToWork = Boolean(idSavedEarlier)
+  return id === NO_ID && (isIdCommandKnownToWork || !health?.healthy)
 }
 
 export function compareClusters(service: CustomService, facts: Facts): Agreement {
@@ -59,11 +65,11 @@ export function compareClusters(service: CustomService, facts: Facts): Agreement
   const notedHosts = notedId === undefined ? [] : (hostsById.get(notedId) ?? [])
   const ids = { notedId, observedId: clusters[0]?.[0] }
   // A member that is bootstrapped by hand keeps its data, and so its id. Only the member lists show that split.
-  const sidesByList = groupHostsByMemberList(service, facts)
+  const sidesByList = groupHostsIntoSplitBrainPartitions(service, facts)
   if (sidesByList.length > Math.max(1, hostsById.size)) {
     const majority = sidesByList.find(side => side.length > service.members.length / 2) ?? []
     const trustedHosts = majority.filter(host => notedId === undefined || notedHosts.includes(host))
-    return { ...ids, is: 'split', isSplitByLists: true, sides: sidesByList, trustedHosts }
+    return { ...ids, is: 'split', isSplitDespiteSameId: true, sides: sidesByList, trustedHosts }
   }
   const sides = [...hostsById.values()]
   const observed = { ...ids, sides, trustedHosts: notedHosts }
@@ -90,15 +96,19 @@ export function listHostsOfOtherClusters({ is, sides, trustedHosts }: Agreement)
 }
 
 export function adviseOnDisagreement(service: CustomService, agreement: Agreement): string {
-  const { sides, trustedHosts, isSplitByLists } = agreement
-  const whyTrusted = isSplitByLists
-    ? 'Each side may have writes that the other lacks. The majority is'
-    : 'The last apply saw the cluster that is'
+  const { sides: clusters, trustedHosts } = agreement
   const folder = service.members.map(getDataFolder)[0] ?? 'the data folder'
   const howToWipe = `save what you need, run \`systemctl stop ${service.units.join(' ')}\` and empty ${folder}. Then apply`
   if (trustedHosts.length > 0)
-    return `choose the side that stays. ${whyTrusted} on ${trustedHosts.join(', ')}. To keep that, on ${listHostsOfOtherClusters(agreement).join(', ')} ${howToWipe}`
-  return sides.length > 1
-    ? `choose the side that stays. On the other members, ${howToWipe}`
-    : `look for the old disks of ${service.name}, or restore a backup. To go on without that data, accept ${NOT_ONE_CLUSTER} for one apply`
+    return `choose the side that stays. ${describeTrustedCluster(agreement)}. To keep that, on ${listHostsOfOtherClusters(agreement).join(', ')} ${howToWipe}`
+  if (clusters.length > 1) return `choose the side that stays. On the other members, ${howToWipe}`
+  const findingCode = NOT_ONE_CLUSTER
+  return `look for the old disks of ${service.name}, or restore a backup. To go on without that data, accept ${findingCode} for one apply`
+}
+
+function describeTrustedCluster({ trustedHosts, isSplitDespiteSameId }: Agreement): string {
+  const hosts = trustedHosts.join(', ')
+  return isSplitDespiteSameId
+    ? `Each side may have writes that the other lacks. The majority is on ${hosts}`
+    : `The last apply saw the cluster that is on ${hosts}`
 }

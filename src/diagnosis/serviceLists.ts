@@ -29,22 +29,26 @@ export function readMemberLists(service: CustomService, facts: Facts): readonly 
  * True if `list` lacks the other member, and most of that member's list. Hosts do not answer at the same moment,
  * so a smaller difference may be a member that restarts or joins.
  */
-function excludesCluster(list: MemberList, other: MemberList): boolean {
+function omitsMostOfOtherList(list: MemberList, other: MemberList): boolean {
   const missing = other.listedNames.filter(name => !list.listedNames.includes(name))
   return !includesMember(list.listedNames, other.member) && missing.length > other.listedNames.length / 2
 }
 
-/** Groups the healthy members into clusters. One list is enough to part two: etcd goes on listing a member that was forced out. */
-export function groupHostsByMemberList(
+/** One list is enough to part two: etcd goes on listing a member that was forced out. */
+function areOfSameCluster(a: MemberList, b: MemberList): boolean {
+  return !omitsMostOfOtherList(a, b) && !omitsMostOfOtherList(b, a)
+}
+
+/** Groups the healthy members into clusters. */
+export function groupHostsIntoSplitBrainPartitions(
   service: CustomService,
   facts: Facts,
 ): readonly (readonly HostName[])[] {
-  const sides: MemberList[][] = []
+  const partitions: MemberList[][] = []
   for (const list of readMemberLists(service, facts)) {
-    const isApart = (other: MemberList) => excludesCluster(list, other) || excludesCluster(other, list)
-    const side = sides.find(lists => !lists.some(isApart))
-    if (side) side.push(list)
-    else sides.push([list])
+    const partition = partitions.find(lists => lists.every(other => areOfSameCluster(list, other)))
+    if (partition) partition.push(list)
+    else partitions.push([list])
   }
-  return sides.map(lists => lists.map(({ member }) => member.host))
+  return partitions.map(lists => lists.map(({ member }) => member.host))
 }

@@ -36,23 +36,42 @@ export function diagnoseMembership(service: CustomService, facts: Facts): Member
   if (!list) return undefined
   const { member: peer, listedNames } = list
   const isDeclared = (name: string): boolean => service.members.some(member => includesMember([name], member))
-  const former = listedNames.filter(name => !isDeclared(name)).map(name => locateFormerMember(service, name))
-  const hasExplicitMembership = hasCommand(service, 'members.remove')
-  if (!hasExplicitMembership) return { peer, former, newcomers: [], emptied: [] }
-  const down = service.members.filter(member => !checkHolds(buildHealthyCheck(service, member), facts))
-  const newcomers = down.filter(member => !includesMember(listedNames, member))
-  // A member that joins by its settings fetches its data by itself, and might never be taken back after a removal.
-  const canRemoveAndAddAgain = hasCommand(service, 'members.add')
-  const replaceable = canRemoveAndAddAgain ? down.filter(member => !newcomers.includes(member)) : []
-  const emptied = replaceable.filter(member => isSeenWithoutData(service, member, facts))
-  return { peer, former, newcomers, emptied }
+  const undeclaredNames = listedNames.filter(name => !isDeclared(name))
+  return {
+    peer,
+    former: undeclaredNames.map(name => describeMemberThatLeftPlaybook(service, name)),
+    newcomers: listMembersYetToJoin(service, listedNames, facts),
+    emptied: listWipedMembersToAddAgain(service, listedNames, facts),
+  }
 }
 
-function locateFormerMember({ otherHosts, units }: CustomService, listedName: string): FormerMember {
-  const host = otherHosts.find(other => listNameAndAddress(other).includes(listedName))?.host
-  if (host === undefined) return { word: listedName }
-  const unitActiveCheck = { ...factQuery(serviceFact, host, { name: units[0] ?? '' }), is: { active: true } }
-  return { word: listedName, host, running: unitActiveCheck }
+function isDown(service: CustomService, member: ServiceMember, facts: Facts): boolean {
+  return !checkHolds(buildHealthyCheck(service, member), facts)
+}
+
+function listMembersYetToJoin(service: CustomService, listedNames: readonly string[], facts: Facts) {
+  const hasExplicitMembership = hasCommand(service, 'members.remove')
+  if (!hasExplicitMembership) return []
+  const unlisted = service.members.filter(member => !includesMember(listedNames, member))
+  return unlisted.filter(member => isDown(service, member, facts))
+}
+
+/** A member that joins by its settings fetches its data by itself, and might never be taken back after a removal. */
+function listWipedMembersToAddAgain(service: CustomService, listedNames: readonly string[], facts: Facts) {
+  const canRemoveAndAdd = hasCommand(service, 'members.remove') && hasCommand(service, 'members.add')
+  if (!canRemoveAndAdd) return []
+  const listed = service.members.filter(member => includesMember(listedNames, member))
+  return listed.filter(member => isDown(service, member, facts) && isSeenWithoutData(service, member, facts))
+}
+
+function describeMemberThatLeftPlaybook(service: CustomService, listedName: string): FormerMember {
+  const { otherHosts: nonMemberHosts, units: systemdUnits } = service
+  const knownByNameOnly = { word: listedName }
+  const host = nonMemberHosts.find(other => listNameAndAddress(other).includes(listedName))?.host
+  if (host === undefined) return knownByNameOnly
+  const [mainUnit = ''] = systemdUnits
+  const isRunningCheck = { ...factQuery(serviceFact, host, { name: mainUnit }), is: { active: true } }
+  return { ...knownByNameOnly, host, running: isRunningCheck }
 }
 
 function isSeenWithoutData(service: CustomService, member: ServiceMember, facts: Facts): boolean {

@@ -47,7 +47,9 @@ export function findEnginesToStart(topology: Topology, facts: Facts): readonly S
   const emptyVolumeHosts = topology.docker.hosts.filter(
     host => volumeHosts.includes(host) && isStoppedAndEmpty(facts, host),
   )
-  const emptyHosts = [...new Set([...emptyVolumeHosts, ...listRebuiltNodesBeforeUpgrade(topology, facts)])]
+  const emptyHosts = [
+    ...new Set([...emptyVolumeHosts, ...listRebuiltNodesThatBlockUcpUpgrade(topology, facts)]),
+  ]
   if (emptyHosts.length > 0)
     return emptyHosts.map(host => ({ host, manager: false, readable: true, containers: {} }))
   const spec = getClusterSpec(topology)
@@ -111,7 +113,7 @@ function isUcpOutdated({ ucp }: Topology, facts: Facts): boolean {
 }
 
 /** UCP's upgrade waits for all nodes. The old node of a rebuilt host is removed only once that host's engine runs. */
-function listRebuiltNodesBeforeUpgrade(topology: Topology, facts: Facts): readonly HostName[] {
+function listRebuiltNodesThatBlockUcpUpgrade(topology: Topology, facts: Facts): readonly HostName[] {
   if (!isUcpOutdated(topology, facts)) return []
   const listed = diagnoseSwarm(topology, facts).nodes.map(({ hostname }) => hostname)
   return topology.docker.hosts.filter(host => listed.includes(host) && isStoppedAndEmpty(facts, host))

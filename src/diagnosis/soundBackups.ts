@@ -1,5 +1,5 @@
 /** Decides which backup set has the newest sound copy of some data. `status`, the guards and `restore` all ask here. */
-import { getClusterSpec } from '../compile/clusterSpec.ts'
+import { listClusterManagers } from '../compile/clusterSpec.ts'
 import type { Damage } from '../plan/stored.ts'
 import type { Topology } from '../playbook/topology.ts'
 import type { Assessment, Mark } from '../products/backupSets/assessment.ts'
@@ -70,16 +70,21 @@ export function isSoundBackup(backupSet: ListedBackup): boolean {
   return backupSet.missing.length === 0 && explainFlaw(backupSet) === undefined
 }
 
-/** Lists for each part the newest backup set from which a trial has restored it, unless that copy is marked or damaged. */
-export function listLastProvedBackups<Backup extends ListedBackup>(
-  backupSets: readonly Backup[],
-  parts: readonly string[],
+/** Lists for each volume and service the newest backup set from which a trial has restored it, unless that copy is marked or damaged. */
+export function listLastTestRestoredBackups<Backup extends ListedBackup>(
+  newestFirst: readonly Backup[],
+  dataNames: readonly string[],
 ): readonly Backup[] {
-  const hasProved = (backupSet: Backup, part: string): boolean =>
-    isProof(backupSet.trials[part]) &&
-    isTrustedFor(backupSet, [part]) &&
-    explainDamage(backupSet, { parts: [part], isAlone: true }) === undefined
-  return parts.flatMap(part => backupSets.find(backupSet => hasProved(backupSet, part)) ?? [])
+  const hasTestedCopyOf = (dataName: string, backupSet: Backup): boolean => {
+    const onlyThisData = { parts: [dataName], isAlone: true }
+    const wasTestRestored = isProof(backupSet.trials[dataName])
+    return (
+      wasTestRestored &&
+      isTrustedFor(backupSet, [dataName]) &&
+      explainDamage(backupSet, onlyThisData) === undefined
+    )
+  }
+  return dataNames.flatMap(name => newestFirst.find(backupSet => hasTestedCopyOf(name, backupSet)) ?? [])
 }
 
 export function isFileNeeded(
@@ -126,19 +131,21 @@ export function listCompleteBackupsBestFirst<Backup extends ListedBackup>(
  */
 export function chooseBackupWithNewestTags<Backup extends ListedBackup>(
   newestFirst: readonly Backup[],
-  best: Backup,
+  bestForImageLayers: Backup,
 ): Backup {
-  const isIntactExceptForImageLayers = (backup: Backup): boolean => {
-    const { keepsTags: listsAllEarlierTags, marks: lostVolumesAndServices = [] } = backup.assessment ?? {}
-    if (!listsAllEarlierTags || lostVolumesAndServices.length > 0) return false
-    return backup.missing.length === 0 && (explainDamage(backup) ?? explainFailedTrial(backup)) === undefined
-  }
   const hasSameDtr = ({ set: manifest }: Backup): boolean =>
-    manifest?.dtr !== undefined && areOfSameRegistry(manifest, best.set)
-  const wouldOverwriteStorage = ({ set: manifest }: Backup): boolean => manifest?.images?.kind === 'snapshot'
-  const newerBackups = newestFirst.slice(0, newestFirst.indexOf(best))
-  const candidates = newerBackups.filter(backup => hasSameDtr(backup) && !wouldOverwriteStorage(backup))
-  return candidates.find(isIntactExceptForImageLayers) ?? best
+    manifest?.dtr !== undefined && areOfSameRegistry(manifest, bestForImageLayers.set)
+  const wouldOverwriteLayers = ({ set: manifest }: Backup): boolean => manifest?.images?.kind === 'snapshot'
+  const newerBackups = newestFirst.slice(0, newestFirst.indexOf(bestForImageLayers))
+  const candidates = newerBackups.filter(backup => hasSameDtr(backup) && !wouldOverwriteLayers(backup))
+  return candidates.find(isIntactExceptForImageLayers) ?? bestForImageLayers
+}
+
+function isIntactExceptForImageLayers(backup: ListedBackup): boolean {
+  const { keepsTags: isDtrDatabaseIntact, marks: lostVolumesAndServices = [] } = backup.assessment ?? {}
+  if (!isDtrDatabaseIntact || lostVolumesAndServices.length > 0) return false
+  const isComplete = backup.missing.length === 0
+  return isComplete && (explainDamage(backup) ?? explainFailedTrial(backup)) === undefined
 }
 
 /**
@@ -146,27 +153,33 @@ export function chooseBackupWithNewestTags<Backup extends ListedBackup>(
  * the newer configs and secrets.
  */
 export function listBackupsWithNewerSwarm<Backup extends ListedBackup>(
-  { swarm }: Topology,
+  { swarm: plainSwarm }: Topology,
+  newestFirst: readonly Backup[],
+  chosen: BackupSet,
+): readonly Backup[] {
+  const skippedBackups = listNewerBackupsOfSameSwarm(newestFirst, chosen)
+  const wereAllSkippedForFlaws = skippedBackups.every(backup => !isSoundBackup(backup))
+  return plainSwarm && wereAllSkippedForFlaws ? skippedBackups.filter(hasIntactSwarmFiles) : []
+}
+
+function listNewerBackupsOfSameSwarm<Backup extends ListedBackup>(
   newestFirst: readonly Backup[],
   { set: chosenName, swarm: { clusterId } }: BackupSet,
 ): readonly Backup[] {
   const chosenIndex = newestFirst.findIndex(({ name }) => name === chosenName)
-  const newerBackups = newestFirst
-    .slice(0, Math.max(chosenIndex, 0))
-    .filter(({ set: manifest }) => manifest?.swarm.clusterId === clusterId)
-  const wasOlderBackupChosenOnPurpose = newerBackups.some(isSoundBackup)
-  if (!swarm || wasOlderBackupChosenOnPurpose) return []
-  return newerBackups.filter(
-    ({ missing, damage }) => missing.length === 0 && SWARM_FILES.every(file => damage[file] === undefined),
-  )
+  const newerBackups = newestFirst.slice(0, Math.max(chosenIndex, 0))
+  return newerBackups.filter(({ set: manifest }) => manifest?.swarm.clusterId === clusterId)
+}
+
+function hasIntactSwarmFiles({ missing, damage }: ListedBackup): boolean {
+  return missing.length === 0 && SWARM_FILES.every(file => damage[file] === undefined)
 }
 
 /** True if the backup set's swarm can come back: that takes a manager with the name and address that it was archived on. */
 export function isFromPresentManager(topology: Topology, backup: Pick<ListedBackup, 'set'>): boolean {
   if (!backup.set) return false
   const { host, address } = backup.set.swarm
-  const managers = getClusterSpec(topology)?.managers ?? []
-  return managers.includes(host) && topology.hosts[host]?.address === address
+  return listClusterManagers(topology).includes(host) && topology.hosts[host]?.address === address
 }
 
 /** The files of a backup set from which its swarm is restored. The papers have the unlock key. */
@@ -258,7 +271,8 @@ function isFromPlaybookHosts({ registry, storage, hosts }: Topology, { set: back
   if (backup?.addresses)
     return Object.values(hosts).some(({ address }) => backup.addresses?.includes(address))
   if (!backup) return false
-  if (backup.swarm.host !== '') return hosts[backup.swarm.host]?.address === backup.swarm.address
+  const isBackupOfSwarm = backup.swarm.host !== ''
+  if (isBackupOfSwarm) return hosts[backup.swarm.host]?.address === backup.swarm.address
   return isSameRegistry(backup, { externalUrl: registry?.externalUrl ?? '', storage: nameStorage(storage) })
 }
 

@@ -99,7 +99,7 @@ function buildSwarmState(topology: Topology, facts: Facts): SwarmState {
     getHaltReason(facts, host) !== 'locked' &&
     !lacksManagerState(topology, facts, host)
   return {
-    quorum: withLeader.length > 0 ? 'held' : classifyLeaderlessManagers(managers, facts),
+    quorum: withLeader.length > 0 ? 'held' : judgeQuorumIfNoLeaderIsSeen(managers, facts),
     withLeader,
     nodes,
     voters,
@@ -108,7 +108,7 @@ function buildSwarmState(topology: Topology, facts: Facts): SwarmState {
     givenUp: [...members, ...listSpareHosts(topology)].filter(
       host => stateOf(host).is === 'givenUp' || (managers.includes(host) && isNoLongerVoter(host)),
     ),
-    asleep: listSleepingHosts(topology, facts),
+    asleep: listNodesWithStoppedEngine(topology, facts),
     locked: [...new Set([...managers, ...voters])].filter(
       host => getHaltReason(facts, host) === 'locked' && isCountedOn(host),
     ),
@@ -118,7 +118,7 @@ function buildSwarmState(topology: Topology, facts: Facts): SwarmState {
   }
 }
 
-function listSleepingHosts(topology: Topology, facts: Facts): readonly SleepingHost[] {
+function listNodesWithStoppedEngine(topology: Topology, facts: Facts): readonly SleepingHost[] {
   const others = [...listUnassignedHostsToSearchForDtr(topology), ...listSpareHosts(topology)]
   return [...new Set([...topology.docker.hosts, ...others])].flatMap((host): readonly SleepingHost[] => {
     const state = diagnoseHost(facts, host)
@@ -128,12 +128,15 @@ function listSleepingHosts(topology: Topology, facts: Facts): readonly SleepingH
   })
 }
 
-function classifyLeaderlessManagers(managers: readonly HostName[], facts: Facts): SwarmState['quorum'] {
+function judgeQuorumIfNoLeaderIsSeen(managers: readonly HostName[], facts: Facts): SwarmState['quorum'] {
   const states = managers.map(host => diagnoseHost(facts, host))
-  const halted = states.filter(({ is }) => is === 'halted').length
-  if (states.some(({ runsAsManager }) => runsAsManager)) return 'lost'
-  if (halted > 0) return halted >= managers.length / 2 ? 'lost' : 'unknown'
-  return states.some(({ is, engine }) => is === 'unknown' || engine === 'stopped') ? 'unknown' : 'absent'
+  const isAnyWaitingForLeader = states.some(({ runsAsManager }) => runsAsManager)
+  const lockedOrFailedCount = states.filter(({ is }) => is === 'halted').length
+  const isMajorityImpossible = lockedOrFailedCount > 0 && lockedOrFailedCount >= managers.length / 2
+  if (isAnyWaitingForLeader || isMajorityImpossible) return 'lost'
+  const isAnyUnableToAnswer = states.some(({ is, engine }) => is === 'unknown' || engine === 'stopped')
+  const maySwarmExist = lockedOrFailedCount > 0 || isAnyUnableToAnswer
+  return maySwarmExist ? 'unknown' : 'absent'
 }
 
 /** Returns those of the hosts that run in another swarm than `primary`, or were removed from its swarm. */
@@ -146,20 +149,42 @@ export function findForeignNodes(
 }
 
 function runsOutsideSwarmOfPrimary(facts: Facts, host: HostName, primary: HostName): boolean {
-  const { is: nodeState, seesLeader } = diagnoseHost(facts, host)
-  const showsNoRunningSwarm = ['unknown', 'unreadable', 'empty', 'asleep'].includes(nodeState)
-  if (showsNoRunningSwarm) return false
-  const followsAnotherManager = nodeState === 'worker'
+  if (!isSeenRunningInSomeSwarm(facts, host)) return false
+  const followsAnotherManager = diagnoseHost(facts, host).is === 'worker'
   if (host === primary) return followsAnotherManager
-  const nodes = lookUpAnswer(swarmNodesQuery(primary), facts) ?? []
-  const cannotReportItsIds = nodeState === 'halted'
-  if (cannotReportItsIds) return isMissingFromNodeList(nodes, host)
+  const primaryNodes = lookUpAnswer(swarmNodesQuery(primary), facts) ?? []
+  const cannotReportItsIds = getHaltReason(facts, host) !== undefined
+  if (cannotReportItsIds) return isMissingFromNodeList(primaryNodes, host)
   const isOwnSwarmYetToBeCreated = reportsNoSwarm(facts, primary)
-  // A manager that was given up still has the swarm's cluster id, and may still be in its list of nodes.
-  const isRemovedManager = nodeState === 'givenUp' && (seesLeader || nodes.length > 0)
-  if (isOwnSwarmYetToBeCreated || isRemovedManager) return true
+  return (
+    isOwnSwarmYetToBeCreated ||
+    isProvenToBeRemovedManager(facts, host, primaryNodes) ||
+    hasIdsOfAnotherSwarm(facts, host, primary, primaryNodes)
+  )
+}
+
+function isSeenRunningInSomeSwarm(facts: Facts, host: HostName): boolean {
+  const { is: nodeState } = diagnoseHost(facts, host)
+  const couldNotTell = nodeState === 'unknown' || nodeState === 'unreadable'
+  const isInNoSwarmOrStopped = nodeState === 'empty' || nodeState === 'asleep'
+  return !couldNotTell && !isInNoSwarmOrStopped
+}
+
+/** A manager that was given up still has the swarm's cluster id, and may still be in its list of nodes. */
+function isProvenToBeRemovedManager(facts: Facts, host: HostName, primaryNodes: readonly Node[]): boolean {
+  const { is: nodeState, seesLeader: hasLeaderOfItsOwn } = diagnoseHost(facts, host)
+  const doesSwarmWorkWithoutIt = primaryNodes.length > 0
+  return nodeState === 'givenUp' && (hasLeaderOfItsOwn || doesSwarmWorkWithoutIt)
+}
+
+function hasIdsOfAnotherSwarm(
+  facts: Facts,
+  host: HostName,
+  primary: HostName,
+  primaryNodes: readonly Node[],
+): boolean {
   const [ownClusterId, hostClusterId] = [primary, host].map(name => getSwarmField(facts, name, 'clusterId'))
   if (ownClusterId && hostClusterId) return ownClusterId !== hostClusterId
   const nodeId = getSwarmField(facts, host, 'nodeId')
-  return nodes.length > 0 && !!nodeId && !nodes.some(node => node.id === nodeId)
+  return primaryNodes.length > 0 && !!nodeId && !primaryNodes.some(node => node.id === nodeId)
 }

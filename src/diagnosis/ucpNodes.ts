@@ -33,7 +33,8 @@ export function findManagersAwaitingNewCa(ucp: UcpSpec, facts: Facts): readonly 
   const getCa = (host: HostName) => lookUpAnswer(customCertificateQuery(ucp, host), facts)?.ca
   const managers = ucp.managers.filter(host => isUcpOnHost(facts, host) && getCa(host) !== undefined)
   if (managers.every(host => getCa(host) === certificates.ca.sha256)) return []
-  return [...new Set([...managers, ...ucp.managers])].filter(
+  const installedManagersFirst = [...new Set([...managers, ...ucp.managers])]
+  return installedManagersFirst.filter(
     host => !checkHolds(buildCertificateServedCheck(ucp, certificates, host), facts),
   )
 }

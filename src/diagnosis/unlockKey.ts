@@ -34,10 +34,12 @@ export function getOperatorsUnlockKey(topology: Topology): { readonly secret: st
 
 /** Returns what `--force-new-cluster` needs on a manager that has autolock and no leader, and so does not tell its unlock key. */
 export function findDecryptedNodeKey(topology: Topology, facts: Facts, host: HostName): Value | undefined {
-  const hasAutolock = lookUpAnswer(stoppedEngineQuery(host), facts)?.autolock === true
-  return hasAutolock && findManagersWithQuorum([host], facts).length === 0
-    ? buildNodeKeyRef(host, { unlockKey: getOperatorsUnlockKey(topology) })
-    : undefined
+  const isNodeKeyEncryptedByAutolock = lookUpAnswer(stoppedEngineQuery(host), facts)?.autolock === true
+  if (!isNodeKeyEncryptedByAutolock) return undefined
+  const canSwarmTellItsUnlockKey = findManagersWithQuorum([host], facts).length > 0
+  if (canSwarmTellItsUnlockKey) return undefined
+  const decryptWith = { unlockKey: getOperatorsUnlockKey(topology) }
+  return buildNodeKeyRef(host, decryptWith)
 }
 
 export function createSwarmUnlockWrapperForOps(

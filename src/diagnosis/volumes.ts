@@ -103,7 +103,7 @@ export function findCopyRestoredSince(topology: Topology, facts: Facts, volume: 
   let newest: { readonly host: HostName; readonly born: number } | undefined
   for (const host of Object.keys(topology.hosts)) {
     const copy = findCopy(topology, facts, volume, host)
-    const isSoundRestore = copy?.isRestored && copy.isFilled && !copy.isUncounted
+    const isSoundRestore = copy?.isRestored && copy.isFilled && !didServiceMissRestoredData(copy)
     if (isSoundRestore && copy.born > (newest?.born ?? since)) newest = { host, born: copy.born }
   }
   return newest
@@ -136,12 +136,14 @@ export function locateVolumes(topology: Topology, facts: Facts) {
 
 /** Lists the volumes whose restore has ended without finding the data in their service. */
 export function listUncountedVolumes(topology: Topology, facts: Facts): readonly string[] {
-  const unverified = locateVolumes(topology, facts).filter(
-    located => 'copy' in located && located.copy?.isUncounted,
+  const failedRestores = locateVolumes(topology, facts).filter(
+    located => 'copy' in located && didServiceMissRestoredData(located.copy),
   )
-  const databases = unverified.filter(({ volume }) => findDumpCommands(volume.decision))
-  return databases.map(({ volume }) => volume.name)
+  const isDatabase = (volume: Volume) => findDumpCommands(volume.decision)
+  return failedRestores.filter(({ volume }) => isDatabase(volume)).map(({ volume }) => volume.name)
 }
+
+const didServiceMissRestoredData = (copy: Copy | undefined): boolean => copy?.isUncounted === true
 
 export function listHostsOfBackedUpVolumes(topology: Topology, facts: Facts): readonly HostName[] {
   const backedUp = locateVolumes(topology, facts).filter(({ volume }) => isBackedUp(volume.decision))

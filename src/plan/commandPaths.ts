@@ -102,7 +102,8 @@ function findPathsAccessedByProgram(argv: readonly string[]): AccessedPaths | un
   const operands = args.filter(arg => !SHORT_OPTION.test(arg))
   // Treat the arguments as file names. An option's value, like the `0755` of `mkdir -m`, is mistaken for a file too.
   // That is safe: an extra file only makes the plan more cautious.
-  const files = operands.slice(READING_PROGRAMS[program] ?? WRITING_PROGRAMS[program] ?? 0)
+  const leadingNonFileCount = READING_PROGRAMS[program] ?? WRITING_PROGRAMS[program] ?? 0
+  const files = operands.slice(leadingNonFileCount)
   if (Object.hasOwn(READING_PROGRAMS, program)) return { reads: files, writes: [] }
   if (Object.hasOwn(WRITING_PROGRAMS, program)) return { reads: [], writes: files }
   return program === 'cp' ? { reads: files.slice(0, -1), writes: files.slice(-1) } : undefined
@@ -136,16 +137,25 @@ function parseShellLine(line: string): readonly SimpleCommand[] | undefined {
 const ABSOLUTE_PATH = /(?<![\w:/.$}~-])\/[^\s"'`\\;|&<>()=,:]*/g
 
 /** True if a shell command mentions the path or one of its parent folders. A glob is compared up to its first wildcard. */
-export function commandMayTouchPath(commandText: string, path: string, mustExist: boolean): boolean {
+export function commandMayTouchPath(commandText: string, path: string, isExpectedToExist: boolean): boolean {
   const absolutePaths: readonly string[] = commandText.match(ABSOLUTE_PATH) ?? []
   return absolutePaths.some(candidate => {
     const wildcard = /[*?[{$]/.exec(candidate)
     if (wildcard !== null) return path.startsWith(candidate.slice(0, wildcard.index))
-    const mentioned = normalizePath(candidate)
-    // When a check expects `path` to be absent, a mention of a file inside `path` counts too.
-    // Writing that file could create `path` as a folder.
-    return isInFolder(path, mentioned) || (!mustExist && isInFolder(mentioned, path))
+    return mayChangeReachPath(normalizePath(candidate), path, isExpectedToExist)
   })
+}
+
+export function mayChangeReachPath(
+  changedPath: string,
+  checkedPath: string,
+  isExpectedToExist: boolean,
+): boolean {
+  const changesItOrParentFolder = isInFolder(checkedPath, changedPath)
+  if (changesItOrParentFolder) return true
+  // When a check expects a path to be absent, a file inside it counts too. Writing that file could create the path as a folder.
+  const mayCreateItAsFolder = !isExpectedToExist && isInFolder(changedPath, checkedPath)
+  return mayCreateItAsFolder
 }
 
 const PROGRAM = /^(?:(?:\/usr)?\/s?bin\/)?([A-Za-z0-9_.:+[\]-]+)$/

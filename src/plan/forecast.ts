@@ -28,6 +28,9 @@ export interface StepForecast {
   readonly margins: { readonly [quorum: string]: Margin }
 }
 
+const BE_SKIPPED = 'hold'
+const BE_DECIDED_AT_RUN_TIME = 'depend'
+
 /**
  * Forecasts which steps will run, by applying each step's expected result to a copy of the hosts' state, in order.
  * Cached, because one command needs the same forecast for its guards, its file diffs and its summary.
@@ -50,7 +53,7 @@ function forecastSteps(plan: Plan, facts: Facts): readonly StepForecast[] {
   return plan.steps.map((step): StepForecast => {
     // A rescue runs only after a failure, so no later step can count on its effects.
     if (step.cleanup?.part === 'rescue') {
-      const will = activeGroups.has(step.cleanup.group) ? 'depend' : 'hold'
+      const will = activeGroups.has(step.cleanup.group) ? BE_DECIDED_AT_RUN_TIME : BE_SKIPPED
       return { step: step.id, will, lowest: margins, margins }
     }
     const knownAfter = (step.knownAfter ?? []).filter(id => activeIds.has(id))
@@ -58,14 +61,14 @@ function forecastSteps(plan: Plan, facts: Facts): readonly StepForecast[] {
     const changedBy = effectTracker.applyEarlierEffects(step, expectedFacts)
     const because = triggerTracker.listTriggeringSteps(step, expectedFacts)
     const { will: byGoal, failingChecks } = forecastIfStepHasWork(step, expectedFacts, partlyKnownKeys)
-    const byCondition = forecastIfRunConditionMet(step, expectedFacts, partlyKnownKeys, effectTracker)
-    const needed = byCondition === 'run' || byGoal === 'hold' ? byGoal : byCondition
+    const byCondition = forecastBySkipConditions(step, expectedFacts, partlyKnownKeys, effectTracker)
+    const needed = byCondition === 'run' || byGoal === BE_SKIPPED ? byGoal : byCondition
     const after = needed === 'run' ? findStepsThatMayFixChecks(step, failingChecks, activeSteps) : []
     const isUnsure = after.length > 0 || (needed === 'run' && step.given !== undefined && !step.onlyFor)
-    const will = isUnsure || (needed === 'hold' && changedBy.length > 0) ? 'depend' : needed
-    effectTracker.add(step, will !== 'hold')
+    const will = isUnsure || (needed === BE_SKIPPED && changedBy.length > 0) ? BE_DECIDED_AT_RUN_TIME : needed
+    effectTracker.add(step, will !== BE_SKIPPED)
     let lowest = margins
-    if (will !== 'hold') {
+    if (will !== BE_SKIPPED) {
       activeSteps.push(step)
       activeIds.add(step.id)
       for (const group of step.within ?? []) activeGroups.add(group)
@@ -79,9 +82,9 @@ function forecastSteps(plan: Plan, facts: Facts): readonly StepForecast[] {
       step: step.id,
       will,
       ...(after.length > 0 && { after }),
-      ...(needed === 'hold' && changedBy.length > 0 && { changedBy }),
+      ...(needed === BE_SKIPPED && changedBy.length > 0 && { changedBy }),
       ...(because.length > 0 && { because }),
-      ...(will !== 'hold' && knownAfter.length > 0 && { knownAfter }),
+      ...(will !== BE_SKIPPED && knownAfter.length > 0 && { knownAfter }),
       lowest,
       margins,
     }
@@ -93,11 +96,14 @@ function forecastSteps(plan: Plan, facts: Facts): readonly StepForecast[] {
  * Exception: if the thing that the step sets up is expected to be missing, that expectation is kept.
  */
 function dropForecastsThatDependOnRuntimeValues(step: Step, expectedFacts: Map<string, Json>): void {
-  const { goal, onlyFor: skipConditions = [] } = step
-  const failsWhateverTheValue = (check: Check): boolean => expectedFacts.get(factKey(check)) === null
-  for (const check of [...skipConditions, ...goal.filter(goalCheck => !failsWhateverTheValue(goalCheck))])
-    if (containsRuntimeValue(check.args)) expectedFacts.delete(factKey(check))
+  const isAboutSomethingAbsent = (check: Check): boolean => expectedFacts.get(factKey(check)) === null
+  const goalsThatMayPass = step.goal.filter(check => !isAboutSomethingAbsent(check))
+  const checks = [...(getSkipConditions(step) ?? []), ...goalsThatMayPass]
+  const unpredictableChecks = checks.filter(check => containsRuntimeValue(check.args))
+  for (const check of unpredictableChecks) expectedFacts.delete(factKey(check))
 }
+
+const getSkipConditions = (step: Step): readonly Check[] | undefined => step.onlyFor
 
 function containsRuntimeValue(value: Json | undefined): boolean {
   if (typeof value !== 'object' || value === null) return false
@@ -189,20 +195,24 @@ function checkKey(check: Check): string {
   return `${factKey(check)} ${canonicalJson(check.is)}`
 }
 
-function forecastIfRunConditionMet(
+function forecastBySkipConditions(
   step: Step,
   expectedFacts: Map<string, Json>,
   partlyKnownKeys: ReadonlySet<string>,
   effectTracker: EffectTracker,
 ): StepForecast['will'] {
-  const { onlyFor: skipIfAllPass } = step
-  if (skipIfAllPass === undefined) return 'run'
-  // A step is skipped if its goal holds, too. So the same code can forecast both.
-  const asCustomStepWithThatGoal: Step = { ...step, kind: 'step.command', goal: skipIfAllPass }
-  const interferingSteps = effectTracker.applyEarlierEffects(asCustomStepWithThatGoal, expectedFacts)
-  const { will } = forecastIfStepHasWork(asCustomStepWithThatGoal, expectedFacts, partlyKnownKeys)
-  const isSkipUncertain = will === 'hold' && interferingSteps.length > 0
-  return isSkipUncertain ? 'depend' : will
+  const skipConditions = getSkipConditions(step)
+  if (skipConditions === undefined) return 'run'
+  const equivalentStep = asCustomStepThatIsDoneIf(skipConditions, step)
+  const interferingSteps = effectTracker.applyEarlierEffects(equivalentStep, expectedFacts)
+  const { will } = forecastIfStepHasWork(equivalentStep, expectedFacts, partlyKnownKeys)
+  const isSkipUncertain = will === BE_SKIPPED && interferingSteps.length > 0
+  return isSkipUncertain ? BE_DECIDED_AT_RUN_TIME : will
+}
+
+/** A step is skipped if its goal holds, too. So the same code can forecast both. */
+function asCustomStepThatIsDoneIf(goal: readonly Check[], step: Step): Step {
+  return { ...step, kind: 'step.command', goal }
 }
 
 /** Forecasts whether a step will run by comparing its desired state with the hosts' state. Also returns the checks known to fail. */
@@ -211,14 +221,25 @@ function forecastIfStepHasWork(
   expectedFacts: Facts,
   partlyKnownKeys: ReadonlySet<string>,
 ): { readonly will: StepForecast['will']; readonly failingChecks: readonly Check[] } {
+  const hasNoGoalToCheck = step.goal.length === 0
+  const onlyOrdersOtherSteps = step.barrier
+  if (hasNoGoalToCheck) return { will: onlyOrdersOtherSteps ? BE_SKIPPED : 'run', failingChecks: [] }
   const failingOrUnknown = step.goal.filter(check => !checkHolds(check, expectedFacts))
-  const failingChecks = failingOrUnknown.filter(check => {
-    const key = factKey(check)
-    const mayLackFields = partlyKnownKeys.has(key)
-    return mayLackFields ? contradictsExpectedJson(check.is, expectedFacts.get(key)) : expectedFacts.has(key)
-  })
-  const hasNothingToDo = step.goal.length === 0 ? step.barrier : failingOrUnknown.length === 0
-  if (hasNothingToDo) return { will: 'hold', failingChecks }
-  const isKnownOnlyAtRunTime = failingOrUnknown.length > 0 && failingChecks.length === 0
-  return { will: isKnownOnlyAtRunTime ? 'depend' : 'run', failingChecks }
+  if (failingOrUnknown.length === 0) return { will: BE_SKIPPED, failingChecks: [] }
+  const failingChecks = failingOrUnknown.filter(check =>
+    isFailureCertain(check, expectedFacts, partlyKnownKeys),
+  )
+  return { will: failingChecks.length > 0 ? 'run' : BE_DECIDED_AT_RUN_TIME, failingChecks }
+}
+
+function isFailureCertain(
+  unmetCheck: Check,
+  expectedFacts: Facts,
+  partlyKnownKeys: ReadonlySet<string>,
+): boolean {
+  const key = factKey(unmetCheck)
+  const mayAnswerLackFields = partlyKnownKeys.has(key)
+  if (mayAnswerLackFields) return contradictsExpectedJson(unmetCheck.is, expectedFacts.get(key))
+  const isAnswerKnown = expectedFacts.has(key)
+  return isAnswerKnown
 }

@@ -1,6 +1,12 @@
 import { listStepCommands, type Effects, getMember, getCheckedPath } from './effects.ts'
 import { PENDING_MARKERS_FACT } from './markers.ts'
-import { isInFolder, commandMayTouchPath, findAccessedPaths, VOLATILE_FOLDERS } from './commandPaths.ts'
+import {
+  isInFolder,
+  commandMayTouchPath,
+  findAccessedPaths,
+  mayChangeReachPath,
+  VOLATILE_FOLDERS,
+} from './commandPaths.ts'
 import type { Check, Json, Step } from './step.ts'
 
 /** The predicted effect of a step on a later check: none, unknown ('may'), it passes ('makes') or it fails ('breaks'). */
@@ -66,19 +72,19 @@ function mayChangeCommandResult(
 }
 
 function mayStepChangeCheckedFile(
-  { touches, changedPaths, unanalyzedCommandText: commandText }: Effects,
+  { touches, changedPaths, unanalyzedCommandText }: Effects,
   path: string,
   check: Check,
 ): boolean {
-  const mustExist = wantsPresence(check)
-  const affectsFile = (changed: string) =>
-    isInFolder(path, changed) || (!mustExist && isInFolder(changed, path))
-  if (changedPaths.some(affectsFile)) return true
+  const isExpectedToExist = wantsPresence(check)
+  if (changedPaths.some(changed => mayChangeReachPath(changed, path, isExpectedToExist))) return true
   const startsOrStopsPrograms = touches?.programs !== undefined
   if (startsOrStopsPrograms && isVolatile(path)) return true
+  const runsArbitraryCommand = unanalyzedCommandText !== ''
+  if (!runsArbitraryCommand) return false
   // Any command might delete a file, so it can affect a check that the file exists, even without naming the file.
-  const isExistenceCheck = check.is === true
-  return commandText !== '' && (isExistenceCheck || commandMayTouchPath(commandText, path, mustExist))
+  const mayCommandDeleteItUnnamed = onlyAsksForExistence(check)
+  return mayCommandDeleteItUnnamed || commandMayTouchPath(unanalyzedCommandText, path, isExpectedToExist)
 }
 
 /** True if the step may change a service, a package, an account, a mount, a system setting or what answers on the network. */
@@ -107,22 +113,25 @@ function mayChangeSetting(
 }
 
 function mayStepChangeCheckedPackageOrAccount({ touches }: Effects, check: Check): boolean {
-  const mayAddWhatMustBeAbsent = touches?.addsUnknown && !wantsPresence(check)
+  const { addsUnknown: mayInstallAnything, names: changedPackagesAndAccounts } = touches ?? {}
+  const mayAddWhatMustBeAbsent = mayInstallAnything && !wantsPresence(check)
   if (mayAddWhatMustBeAbsent) return true
-  const changedNames = touches?.names
-  if (changedNames === undefined) return false
-  const checkedNames = [getSubject(check), getMember(check.is, 'owner'), getMember(check.is, 'group')]
-  return checkedNames.some(
-    checkedName =>
-      typeof checkedName === 'string' &&
-      changedNames.some(name => containsWordStartingWith(checkedName, name)),
-  )
+  if (changedPackagesAndAccounts === undefined) return false
+  const isNamedAfterChangedOne = (checkedName: string): boolean =>
+    changedPackagesAndAccounts.some(changedName => containsWordStartingWith(checkedName, changedName))
+  return listSubjectAndOwners(check).some(isNamedAfterChangedOne)
+}
+
+function listSubjectAndOwners(check: Check): readonly string[] {
+  const { is: expected } = check
+  const names = [getSubject(check), getMember(expected, 'owner'), getMember(expected, 'group')]
+  return names.filter(name => typeof name === 'string')
 }
 
 /** Forecasts whether a check of `path` will pass after an earlier step has created, changed or removed `result.path`. */
 function compareResult(result: Effects['knownPathStates'][number], path: string, check: Check): Influence {
   const isWanted = wantsPresence(check)
-  const asksExistence = check.is === true
+  const asksExistence = onlyAsksForExistence(check)
   if (result.is === null) {
     if (!isInFolder(path, result.path)) return 'none'
     return isWanted && getMember(check.args, 'state') !== 'absent' ? 'breaks' : 'makes'
@@ -149,6 +158,10 @@ function compareResult(result: Effects['knownPathStates'][number], path: string,
 
 function wantsPresence({ is }: Check): boolean {
   return is !== null && is !== false
+}
+
+function onlyAsksForExistence({ is: expected }: Check): boolean {
+  return expected === true
 }
 
 function getSubject(check: Check): string | undefined {

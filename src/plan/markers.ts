@@ -1,4 +1,4 @@
-import type { Check, Command, HostName, Op, Step } from './step.ts'
+import type { Check, Command, HostName, Op, Step, Value } from './step.ts'
 
 /**
  * A marker file on a host records that an `onChange` handler, such as a restart, still has to run, even if runbook crashes.
@@ -54,7 +54,8 @@ export function markerPresentCheck(host: HostName, marker: MarkerName): Check {
 }
 
 export function buildOpToMarkHandlersPending(triggeringStep: string, markers: readonly MarkerName[]): Op {
-  const scriptWords = [{ run: 'id' } as const, triggeringStep, ...markers]
+  const runIdPlaceholder = { run: 'id' } as const
+  const scriptWords = [runIdPlaceholder, triggeringStep, ...markers]
   return {
     exec: { argv: ['sh', '-c', WRITE_MARKERS_SCRIPT, WRITE_MARKERS_SCRIPT_NAME, ...scriptWords] },
     timeoutSeconds: 30,
@@ -77,16 +78,21 @@ export function clearPendingMarkOnSuccess(command: Command, marker: MarkerName):
 
 /** Removes the wrapper script that tracks pending `onChange` steps. Returns undefined if the command does nothing but that tracking. */
 export function stripHandlerBookkeeping(command: Command): Command | undefined {
-  const [, , , scriptName, , ...wrappedArgv] = command.argv
+  const [_sh, _dashC, _script, scriptName, _marker, ...wrappedArgv] = command.argv
   if (scriptName === WRITE_MARKERS_SCRIPT_NAME || scriptName === CLEAR_MARKERS_SCRIPT_NAME) return undefined
   return scriptName === RUN_AND_CLEAR_SCRIPT_NAME ? { ...command, argv: wrappedArgv } : command
 }
 
-export function inferHandlerVerb({ run }: Pick<Step, 'run'>): string {
-  const commandLines = run.filter(op => 'exec' in op).map(op => op.exec.argv)
-  const firstScriptArgs = commandLines.flatMap(([_sh, _dashC, _script, ...args]) => args.slice(0, 3))
-  if (firstScriptArgs.includes('restart')) return 'restart'
-  if (firstScriptArgs.includes('reload-or-restart')) return 'reload'
-  const namesRebootMarker = firstScriptArgs.some(arg => typeof arg === 'string' && arg.endsWith('+boot'))
-  return namesRebootMarker ? 'reboot' : 'run'
+export function inferHandlerVerb({ run: ops }: Pick<Step, 'run'>): string {
+  const scriptArgs = ops.filter(op => 'exec' in op).flatMap(op => listLeadingScriptArgs(op.exec))
+  if (scriptArgs.includes('restart')) return 'restart'
+  if (scriptArgs.includes('reload-or-restart')) return 'reload'
+  return scriptArgs.some(isNameOfRebootMarker) ? 'reboot' : 'run'
 }
+
+function listLeadingScriptArgs({ argv }: Command): readonly Value[] {
+  const [_sh, _dashC, _script, ...scriptArgs] = argv
+  return scriptArgs.slice(0, 3)
+}
+
+const isNameOfRebootMarker = (arg: Value): boolean => typeof arg === 'string' && arg.endsWith('+boot')

@@ -171,15 +171,18 @@ function stepIdPrefix({ id }: Step): string {
  */
 function listNodeIdsOfExcludedMembers(quorum: Quorum, excluded: readonly HostName[]): readonly string[] {
   const voters = [...quorum.voters, ...(quorum.outsiders ?? [])]
-  const canTellIdsFromFieldNames = voters.length >= 2
-  if (!canTellIdsFromFieldNames) return []
-  const listIdsAndFieldNames = ({ member: { is: expectedAnswer } }: Voter): readonly string[] =>
-    isObject(expectedAnswer) ? Object.keys(expectedAnswer) : []
   const excludedVoters = voters.filter(voter => excluded.includes(voter.member.host))
-  return excludedVoters.flatMap(voter => {
-    const keysOfOthers = voters.filter(other => other !== voter).flatMap(listIdsAndFieldNames)
-    return listIdsAndFieldNames(voter).filter(key => !keysOfOthers.includes(key))
-  })
+  return excludedVoters.flatMap(voter => inferNodeIdsFromMembershipCheck(voter, voters))
+}
+
+function inferNodeIdsFromMembershipCheck(voter: Voter, allVoters: readonly Voter[]): readonly string[] {
+  const hasOthersToCompareWith = allVoters.length > 1
+  if (!hasOthersToCompareWith) return []
+  const listExpectedKeys = ({ member: membershipCheck }: Voter): readonly string[] =>
+    isObject(membershipCheck.is) ? Object.keys(membershipCheck.is) : []
+  const keysOfOthers = allVoters.filter(other => other !== voter).flatMap(listExpectedKeys)
+  const isCommonFieldName = (key: string): boolean => keysOfOthers.includes(key)
+  return listExpectedKeys(voter).filter(key => !isCommonFieldName(key))
 }
 
 function findEndangeredQuorum(

@@ -8,7 +8,7 @@ import {
   isFromPresentManager,
   listBackupsWithNewerSwarm,
   type ListedBackup,
-  listLastProvedBackups,
+  listLastTestRestoredBackups,
   listMarks,
 } from '../../../src/diagnosis/soundBackups.ts'
 import type { Assessment } from '../../../src/products/backupSets/assessment.ts'
@@ -77,7 +77,9 @@ it.each<[Partial<ListedBackup>, string]>([
   [tried({ warning: 'has less' }), 'old'],
   [tried({}, 'web'), 'old'],
 ])('if the new backup set has %j, pruning spares the %s one as the last that passed', (changes, name) => {
-  expect(listLastProvedBackups(list([{ ...tried(), ...changes }, tried()]), ['db'])).toMatchObject([{ name }])
+  expect(listLastTestRestoredBackups(list([{ ...tried(), ...changes }, tried()]), ['db'])).toMatchObject([
+    { name },
+  ])
 })
 
 it.each<[string, string, Partial<ListedBackup>]>([
