@@ -23,7 +23,7 @@ export function findDueCleanup(
     plan.steps.filter(({ cleanup }) => cleanup),
     ({ cleanup }) => cleanup?.group ?? '',
   )
-  const blocking = listBlockingSteps(plan, run)
+  const blocking = listStepsThatHoldUpTheirDependents(plan, run)
   const memberships = plan.steps.flatMap(step => (step.within ?? []).map(group => ({ group, step })))
   const bodies = groupByKey(memberships, ({ group }) => group)
   const [due, repeat] = [new Set<Step>(), new Set<Step>()]
@@ -56,7 +56,7 @@ function hasBegun(step: StepRun | undefined): boolean {
 }
 
 /** Lists the unfinished steps, except for cleanup steps and barriers that merely have not had their turn. */
-function listBlockingSteps({ steps }: Plan, run: Run): ReadonlySet<StepId> {
+function listStepsThatHoldUpTheirDependents({ steps }: Plan, run: Run): ReadonlySet<StepId> {
   const blocking = new Set<StepId>()
   for (const { id, needs, cleanup, barrier } of steps) {
     const { state, failure } = run.steps.get(id) ?? {}

@@ -112,25 +112,32 @@ function advanceRun(run: Run, event: Event, writable: ToWritable): Run {
 function resetStepsForResume({ id: runId, plan, outcome, cleanup }: Run, steps: StepMap): Run {
   const wasKilledDuringCleanup = cleanup !== undefined && outcome === undefined
   for (const [id, step] of steps) {
-    if (wasKilledDuringCleanup && step.failure) continue
-    const { state, attempt, touched, sent: wasSentInBatch } = step
-    if (state === 'running' || state === 'in-doubt') {
-      const batchPosition = step.previousInBatch !== undefined && { previousInBatch: step.previousInBatch }
-      steps.set(id, { ...clearFailure(step), state: 'in-doubt', ...batchPosition })
-    } else if (wasSentInBatch) {
-      steps.set(id, presumeFirstOpHasStarted(step))
-    } else if (state === 'failed') {
-      steps.set(id, { ...NOT_STARTED, attempt, touched })
-    }
+    const isFailureStillBeingCleanedUp = wasKilledDuringCleanup && step.failure !== undefined
+    if (!isFailureStillBeingCleanedUp) steps.set(id, resetStepForResume(step))
   }
   return { id: runId, plan, steps, ...(cleanup && { cleanup }) }
+}
+
+function resetStepForResume(step: StepRun): StepRun {
+  const { state, sent: wasSentInBatch } = step
+  const wasInterrupted = state === 'running' || state === 'in-doubt'
+  if (wasInterrupted) return withPositionInBatchOf(step, { ...clearFailure(step), state: 'in-doubt' })
+  if (wasSentInBatch) return presumeFirstOpHasStarted(step)
+  return state === 'failed' ? resetForNextAttempt(step) : step
+}
+
+function resetForNextAttempt({ attempt, touched: mayHaveChangedHost }: StepRun): StepRun {
+  return { ...NOT_STARTED, attempt, touched: mayHaveChangedHost }
+}
+
+function withPositionInBatchOf({ previousInBatch }: StepRun, newState: StepRun): StepRun {
+  return previousInBatch === undefined ? newState : { ...newState, previousInBatch }
 }
 
 function reopenSteps({ cleanup, ...run }: Run, ids: ReadonlySet<StepId>, steps: StepMap): Run {
   for (const [id, step] of steps) {
     if (!ids.has(id)) continue
-    const { state, attempt, touched } = step
-    const resetUnlessInDoubt = state === 'in-doubt' ? step : { ...NOT_STARTED, attempt, touched }
+    const resetUnlessInDoubt = step.state === 'in-doubt' ? step : resetForNextAttempt(step)
     steps.set(id, { ...resetUnlessInDoubt, reopened: true })
   }
   const withoutReopened = (all: readonly StepId[] = []): readonly StepId[] => all.filter(id => !ids.has(id))
@@ -138,7 +145,8 @@ function reopenSteps({ cleanup, ...run }: Run, ids: ReadonlySet<StepId>, steps: 
     steps: withoutReopened(cleanup?.steps),
     repeat: withoutReopened(cleanup?.repeat),
   }
-  return { ...run, steps, ...(remainingCleanup.repeat.length > 0 && { cleanup: remainingCleanup }) }
+  const hasStepsLeftToReopen = remainingCleanup.repeat.length > 0
+  return { ...run, steps, ...(hasStepsLeftToReopen && { cleanup: remainingCleanup }) }
 }
 
 function markStepsSentInBatch(run: Run, event: EventOfKind<'sent-ahead'>, steps: StepMap): StepMap {
@@ -156,17 +164,27 @@ function markStepsSentInBatch(run: Run, event: EventOfKind<'sent-ahead'>, steps:
 function resetStepsThatBatchNeverReached(run: Run, event: BatchResult, steps: StepMap): StepMap {
   const { steps: unreachedIds } = event
   for (const id of unreachedIds) {
-    const { sent, previousInBatch, ...step } = getStepAndAssertState(run, id, event, ['waiting', 'in-doubt'])
-    const wasPresumedStarted = step.state === 'in-doubt'
-    const wasSentInBatch = wasPresumedStarted ? previousInBatch !== undefined : sent
-    if (!wasSentInBatch)
+    const step = getStepAndAssertState(run, id, event, ['waiting', 'in-doubt'])
+    if (!isQueuedInBatch(step))
       throw new Error(`${id} is reported as an unstarted step of a batch, but was not sent in a batch`)
-    // Job names contain the attempt number, so the retry will use the same job names.
-    const earlierAttempts = step.attempt - 1
-    const withoutPresumedAttempt = { ...NOT_STARTED, attempt: earlierAttempts, touched: earlierAttempts > 0 }
-    steps.set(id, wasPresumedStarted ? withoutPresumedAttempt : step)
+    steps.set(id, restoreStateFromBeforeBatch(step))
   }
   return steps
+}
+
+function isQueuedInBatch({ state, sent: wasSentInBatch, previousInBatch }: StepRun): boolean {
+  const isQueuedBehindAnotherStep = previousInBatch !== undefined
+  return state === 'waiting' ? wasSentInBatch === true : isQueuedBehindAnotherStep
+}
+
+function restoreStateFromBeforeBatch(queuedStep: StepRun): StepRun {
+  const { sent: _wasSentInBatch, previousInBatch: _positionInBatch, ...step } = queuedStep
+  const wasWronglyCountedAsAttempt = step.state === 'in-doubt'
+  if (!wasWronglyCountedAsAttempt) return step
+  // Job names contain the attempt number, so the retry will use the same job names.
+  const realAttempts = step.attempt - 1
+  const mayHaveChangedHost = realAttempts > 0
+  return { ...NOT_STARTED, attempt: realAttempts, touched: mayHaveChangedHost }
 }
 
 function advanceStep(
@@ -214,7 +232,7 @@ function advanceStep(
       const step = getStepAndAssertState(run, event.step, event, ['in-doubt'])
       return event.done
         ? { ...withoutRunningOp(step), state: 'done', how: 'assumed', endedAt: event.at }
-        : { ...NOT_STARTED, attempt: step.attempt, touched: step.touched }
+        : resetForNextAttempt(step)
     }
     case 'step-done': {
       const step = getStepAndAssertState(run, event.step, event, ['waiting', 'running', 'in-doubt'])
@@ -236,9 +254,15 @@ function advanceStep(
   }
 }
 
-function presumeFirstOpHasStarted({ attempt, ended, previousInBatch }: StepRun): StepRun {
-  const inDoubt = { state: 'in-doubt', attempt: attempt + 1, ended, open: 0, touched: true } as const
-  return previousInBatch === undefined ? inDoubt : { ...inDoubt, previousInBatch }
+function presumeFirstOpHasStarted(step: StepRun): StepRun {
+  const { attempt, ended } = step
+  return withPositionInBatchOf(step, {
+    state: 'in-doubt',
+    attempt: attempt + 1,
+    ended,
+    open: 0,
+    touched: true,
+  })
 }
 
 function clearFailure(step: StepRun): StepRun {

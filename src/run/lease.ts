@@ -31,9 +31,17 @@ export interface LeaseSnapshot {
 }
 
 export interface SuspendedFreeze {
-  readonly freeze: Holder
+  /** The freeze as the holder of a lock, with the time that it had left. */
+  readonly holder: Holder
   /** When the change freeze was suspended, by the run's monotonic clock. */
   readonly fromMs: number
+}
+
+export interface HostLock {
+  readonly host: HostName
+  readonly fence: Fence
+  /** The change freeze that this run suspends, and restores when it releases the host. */
+  readonly suspendedFreeze: SuspendedFreeze | undefined
 }
 
 export function deductTimeFromFreeze(freeze: Holder, elapsedSeconds: number): Holder {
@@ -42,20 +50,22 @@ export function deductTimeFromFreeze(freeze: Holder, elapsedSeconds: number): Ho
 }
 
 export function createLease(
-  { fences, continued }: Pick<Lease, 'fences' | 'continued'>,
-  suspendedFreezes: ReadonlyMap<HostName, SuspendedFreeze | undefined>,
+  hostLocks: readonly HostLock[],
+  resumableHosts: ReadonlySet<HostName>,
   sessions: Sessions,
   clock: Clock,
 ): Lease {
+  const fences = new Map(hostLocks.map(({ host, fence }) => [host, fence]))
+  const suspendedFreezes = new Map(hostLocks.map(({ host, suspendedFreeze }) => [host, suspendedFreeze]))
   const beating = new Set<HostName>()
   const withFreezeRestored = (ending: LeaseEnding, suspended: SuspendedFreeze | undefined): LeaseEnding => {
     if (ending.how !== 'released' || suspended === undefined) return ending
     const suspendedSeconds = (monotonicMs(clock) - suspended.fromMs) / 1000
-    return { ...ending, before: deductTimeFromFreeze(suspended.freeze, suspendedSeconds) }
+    return { ...ending, before: deductTimeFromFreeze(suspended.holder, suspendedSeconds) }
   }
   return {
     fences,
-    continued,
+    continued: resumableHosts,
     async beat() {
       const lost = await Promise.all(
         [...fences].map(async ([host, { epoch, nonce }]) => {

@@ -79,12 +79,12 @@ export function deriveLeaseStateFromStatus(host: HostName, status: LeaseStatus):
   if (ending) {
     const { how, before: earlierHolder } = ending.content
     if (earlierHolder?.state === 'frozen')
-      return markLeaseFrozenUnlessExpired({ ...lease, holder: earlierHolder, since: true }, status)
+      return applyChangeFreezeUnlessExpired({ ...lease, holder: earlierHolder, since: true }, status)
     if (earlierHolder !== undefined)
       return { ...lease, state: 'interrupted', holder: earlierHolder, since: true }
     return { ...lease, state: how === 'left' ? 'interrupted' : 'free' }
   }
-  if (holder.state === 'frozen') return markLeaseFrozenUnlessExpired(lease, status)
+  if (holder.state === 'frozen') return applyChangeFreezeUnlessExpired(lease, status)
   return { ...lease, state: ageSeconds === undefined || ageSeconds > STALE_SECONDS ? 'interrupted' : 'held' }
 }
 
@@ -100,13 +100,14 @@ function treatUnreadableLeaseAsFreeze(host: HostName, epoch: number, suffix: str
   return { host, epoch, state: 'frozen', holder: placeholder, ...NEEDS_NEW_LEASE_TO_UNLOCK }
 }
 
-function markLeaseFrozenUnlessExpired(
+function applyChangeFreezeUnlessExpired(
   lease: Omit<HostLease, 'state'> & { readonly holder: Holder },
   { ageSeconds, upSeconds }: LeaseStatus,
 ): HostLease {
   const { ttlSeconds } = lease.holder
   if (ttlSeconds === undefined) return { ...lease, state: 'frozen' }
-  const leftSeconds = ttlSeconds - (ageSeconds ?? upSeconds ?? 0)
+  const secondsSinceFreezeOrReboot = ageSeconds ?? upSeconds ?? 0
+  const leftSeconds = ttlSeconds - secondsSinceFreezeOrReboot
   return leftSeconds < 0 ? { ...lease, state: 'free' } : { ...lease, state: 'frozen', leftSeconds }
 }
 

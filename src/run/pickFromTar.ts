@@ -15,7 +15,7 @@ export class SelectionError extends Error {}
  * owners, attributes and holes. Reads `bytes` to their end, so that a checksum can cover all of them.
  */
 export async function* pickFromTar(bytes: Bytes, selection: ArchiveSelection): Bytes {
-  const isSelected = createSelector(selection)
+  const isSelected = createTarEntryFilter(selection)
   const reader = createReader(bytes)
   let prefixBlocks: Buffer[] = []
   let overrides: Overrides = {}
@@ -23,7 +23,7 @@ export async function* pickFromTar(bytes: Bytes, selection: ArchiveSelection): B
   try {
     for (;;) {
       const block = await reader.collect(BLOCK_BYTES)
-      const header = parseHeader(block)
+      const header = parseTarHeader(block)
       if (!header) break
       const { type, size } = header
       if ([PAX_HEADER, LONG_PATH, LONG_LINK_PATH].includes(type) && size <= MAX_PREFIX_BYTES) {
@@ -56,28 +56,39 @@ function describeSelection(selection: ArchiveSelection): string {
   return 'path' in selection ? `file or folder ${selection.path}` : `repository ${selection.repository}`
 }
 
-/** Returns a test for the paths of an archive, in their order. A registry's archive has the links before the blobs that they name. */
-function createSelector(selection: ArchiveSelection): (path: string) => boolean {
+function createTarEntryFilter(selection: ArchiveSelection): (path: string) => boolean {
   if ('path' in selection) return path => `${path}/`.startsWith(`${selection.path}/`)
-  const digests = new Set<string>()
-  return path => {
-    const [, digest] = /\/([0-9a-f]{64})\/(?:link|data)$/.exec(path) ?? []
-    // The name of a nested repository cannot begin with an underscore.
-    const isOfRepository = path
-      .replace(/^\w+\/registry\/v2\/repositories/, '')
-      .startsWith(`/${selection.repository}/_`)
-    if (isOfRepository && digest !== undefined) digests.add(digest)
-    const isLinkedBlob = path.endsWith('/data') && digests.has(digest ?? '')
+  return createFilterForRepositoryAndItsBlobs(selection.repository)
+}
+
+const DIGEST_IN_LINK_OR_BLOB_PATH = /\/([0-9a-f]{64})\/(?:link|data)$/
+
+/** The filter needs the paths in their order. A registry's archive has the links before the blobs that they name. */
+function createFilterForRepositoryAndItsBlobs(repository: string): (path: string) => boolean {
+  const digestsLinkedSoFar = new Set<string>()
+  return function filterNextPathInArchive(path) {
+    const [, digest] = DIGEST_IN_LINK_OR_BLOB_PATH.exec(path) ?? []
+    if (isInMetadataFolderOfRepository(path, repository)) {
+      if (digest !== undefined) digestsLinkedSoFar.add(digest)
+      return true
+    }
+    const isBlobLinkedEarlier = path.endsWith('/data') && digestsLinkedSoFar.has(digest ?? '')
     const isOutsideStorageLayout = !path.includes('/')
-    return isOfRepository || isLinkedBlob || isOutsideStorageLayout
+    return isBlobLinkedEarlier || isOutsideStorageLayout
   }
+}
+
+function isInMetadataFolderOfRepository(path: string, repository: string): boolean {
+  // The name of a nested repository cannot begin with an underscore.
+  const startOfLayersOrManifestsFolder = `/${repository}/_`
+  return path.replace(/^\w+\/registry\/v2\/repositories/, '').startsWith(startOfLayersOrManifestsFolder)
 }
 
 /**
  * Parses a header, or returns undefined at the archive's end. The library's parser takes a file for a folder without content
  * if its shortened name ends with a slash, as that of each blob does.
  */
-function parseHeader(block: Buffer) {
+function parseTarHeader(block: Buffer) {
   if (block.length < BLOCK_BYTES || block[0] === 0) return undefined
   const readText = (from: number, to: number): string => block.toString('utf8', from, to).replace(/\0.*/s, '')
   const folder = readText(257, 263) === 'ustar' ? readText(345, 500) : ''

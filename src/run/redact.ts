@@ -31,7 +31,7 @@ interface SecretForm {
   /** Length of this encoding of the secret. Longer encodings are masked first. */
   readonly length: number
   /** A substring of every match. If the input lacks this substring, the regular expression can be skipped. */
-  readonly literal: string
+  readonly requiredSubstring: string
 }
 
 /** The plain and encoded forms of a secret, keyed by the regular expression that matches each form. */
@@ -63,7 +63,7 @@ export function createRedact(): Redact {
     const candidates: [string, SecretForm][] = []
     for (const patterns of [forms, resolvedForms])
       for (const [source, form] of patterns)
-        if (form.literal.length <= input.length && input.includes(form.literal))
+        if (form.requiredSubstring.length <= input.length && input.includes(form.requiredSubstring))
           candidates.push([source, form])
     return candidates.length === 0 ? input : input.replace(compileLongestFirst(candidates), MASK)
   }
@@ -131,11 +131,11 @@ function buildSecretPatterns(secret: string): SecretPatterns {
     if (/^-----(BEGIN|END)/.test(trimmed) && !trimmed.includes('\n')) continue
     for (const form of [part, trimmed, ...listEncodedForms(part), ...listEncodedForms(trimmed)]) {
       if (form.length >= MIN_SECRET_LENGTH)
-        forms.set(escapeRegExp(form), { length: form.length, literal: form })
+        forms.set(escapeRegExp(form), { length: form.length, requiredSubstring: form })
     }
     // The secret's longest run of letters and digits appears unchanged in every escaped form.
-    const [literal = ''] = trimmed.split(/[^A-Za-z0-9]+/).sort((a, b) => b.length - a.length)
-    forms.set(buildRegexMatchingEscapedSecret(trimmed), { length: trimmed.length, literal })
+    const [requiredSubstring = ''] = trimmed.split(/[^A-Za-z0-9]+/).sort((a, b) => b.length - a.length)
+    forms.set(buildRegexMatchingEscapedSecret(trimmed), { length: trimmed.length, requiredSubstring })
   }
   return forms
 }
@@ -154,11 +154,11 @@ const NESTED_EVENT_KEYS: ReadonlySet<string> = new Set(['failure', 'check', 'for
 
 function listEncodedForms(secret: string): readonly string[] {
   const hex = Buffer.from(secret).toString('hex')
-  return [...listBase64Forms(secret), hex, hex.toUpperCase()]
+  return [...listBase64FormsToMask(secret), hex, hex.toUpperCase()]
 }
 
 /** Returns the ways a secret can appear in base64: alone, or inside a longer text such as "user:password". */
-function listBase64Forms(secret: string): readonly string[] {
+function listBase64FormsToMask(secret: string): readonly string[] {
   const bytes = Buffer.from(secret)
   const embedded = [0, 1, 2].map(offset => {
     const bits = (offset + bytes.length) * 8

@@ -11,8 +11,8 @@ import { toFailure, type StepContext, StepFailed } from './stepContext.ts'
 import {
   isAwaitedPrecondition,
   listIdleChecks,
-  readChecks,
-  readPreconditions,
+  readChecksIntoCache,
+  refreshCachedPreconditions,
   explainFactValue,
   waitForChecksToSelfRecover,
   waitForPreconditionsWithTimeout,
@@ -32,6 +32,7 @@ const MAX_STARTS = 2
 const MAX_ATTEMPTS_ON_TRANSIENT_ERROR = 4
 
 type WaitOp = Extract<Op, { await: unknown }>
+type UnmetCheckFailure = Extract<Failure, { why: 'goal-not-met' }>
 
 const isWait = (op: Op): op is WaitOp => 'await' in op
 
@@ -65,7 +66,7 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
     const prefetchOnResume = context.continued.size > 0 ? step.requires : []
     const prefetch = isMidStep ? prefetchOnResume : context.listChecksToPrefetch(step)
     const { onlyFor } = step
-    const areFactsKnown = await readChecks(
+    const areFactsKnown = await readChecksIntoCache(
       isMidStep ? step.goal : [...step.goal, ...step.requires, ...(onlyFor ?? [])],
       context,
       prefetch,
@@ -98,7 +99,7 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
       return
     }
     if (!isMidStep && !holdInCache(step.requires, cache)) {
-      await awaitIdleHosts(step, context)
+      await awaitPreconditionsAndRefreshCache(step, context)
       if (goalHolds(step, cache)) {
         await awaitFinalVerification(step, context)
         recordSkipped()
@@ -151,17 +152,18 @@ async function awaitFinalVerification(step: Step, context: StepContext): Promise
 /** Waits for a helper that a command of the step has left at work. Until its end, the desired state proves nothing. */
 async function awaitLeftoverWork(step: Step, context: StepContext): Promise<void> {
   const requires = listIdleChecks(step, context)
-  if (requires.length > 0) await awaitIdleHosts({ ...step, requires }, context)
+  if (requires.length > 0) await awaitPreconditionsAndRefreshCache({ ...step, requires }, context)
 }
 
-async function awaitIdleHosts(step: Step, context: StepContext): Promise<void> {
-  const blockingFailure = await waitForPreconditionsWithTimeout(step, context)
-  if (blockingFailure !== undefined) {
-    const { check, seen: actual, afterSeconds, reason } = blockingFailure
-    const detail = `another operation is still running after ${afterSeconds} s, so this step was not started`
-    throw new StepFailed({ why: 'diverged', check, seen: actual, detail: appendReason(detail, reason) })
-  }
-  await readPreconditions(step, context, step.goal)
+async function awaitPreconditionsAndRefreshCache(step: Step, context: StepContext): Promise<void> {
+  const timeoutFailure = await waitForPreconditionsWithTimeout(step, context)
+  if (timeoutFailure !== undefined) throw createHostStillBusyError(timeoutFailure)
+  await refreshCachedPreconditions(step, context, step.goal)
+}
+
+function createHostStillBusyError({ check, seen, afterSeconds, reason }: UnmetCheckFailure): StepFailed {
+  const detail = `another operation is still running after ${afterSeconds} s, so this step was not started`
+  return new StepFailed({ why: 'diverged', check, seen, detail: appendReason(detail, reason) })
 }
 
 function appendReason(message: string, reason: string | undefined): string {
@@ -231,7 +233,7 @@ async function runAttempts(
       starts = 0
       if (!(await pauseBeforeRetry(step, context))) throw error
     }
-    await readPreconditions(step, context)
+    await refreshCachedPreconditions(step, context)
     attempt += 1
     ended = []
     open = undefined
@@ -250,16 +252,23 @@ async function pauseBeforeRetry(step: Step, { runtime, stop, unlessBroken }: Ste
 /** Runs a step's operations once and waits for its desired state. Throws if the attempt is known to have failed. */
 async function runStepAttempt(step: Step, progress: AttemptProgress, context: StepContext) {
   const unknownOutcome = await runOps(step, progress, context)
-  const stillBusy = unknownOutcome && (await waitForPreconditionsWithTimeout(step, context))
-  if (unknownOutcome && stillBusy) throw new StepFailed(addStillRunningNote(unknownOutcome, stillBusy))
-  // Wait for the step's desired state, unless an up-to-date check has already confirmed that state.
-  const unmetGoal = isGoalKnownToHold(step, context.cache)
-    ? undefined
-    : await waitUntil(step, step.goal, chooseSecondsToWaitForGoal(step, unknownOutcome), context, {
-        mayBeAtWork: unknownOutcome !== undefined,
-      })
-  if (!unknownOutcome && unmetGoal) throw new StepFailed(unmetGoal)
+  const wasInterrupted = unknownOutcome !== undefined
+  if (wasInterrupted) await waitForInterruptedCommandToEnd(step, unknownOutcome, context)
+  if (isGoalKnownToHold(step, context.cache)) return { unknownOutcome, unmetGoal: undefined }
+  const waitSeconds = chooseSecondsToWaitForGoal(step, unknownOutcome)
+  const unmetGoal = await waitUntil(step, step.goal, waitSeconds, context, { mayBeAtWork: wasInterrupted })
+  const ranAllOpsInVain = !wasInterrupted && unmetGoal !== undefined
+  if (ranAllOpsInVain) throw new StepFailed(unmetGoal)
   return { unknownOutcome, unmetGoal }
+}
+
+async function waitForInterruptedCommandToEnd(
+  step: Step,
+  interruption: InDoubtFailure,
+  context: StepContext,
+): Promise<void> {
+  const hostStillBusyFailure = await waitForPreconditionsWithTimeout(step, context)
+  if (hostStillBusyFailure) throw new StepFailed(addStillRunningNote(interruption, hostStillBusyFailure))
 }
 
 function isTransientFailure({ inDoubt }: Step, error: unknown, { runtime }: StepContext): boolean {
@@ -275,7 +284,7 @@ function isRetryableFailure(error: unknown): boolean {
 
 function addStillRunningNote(
   failure: InDoubtFailure,
-  { check, seen: actual, reason }: Extract<Failure, { why: 'goal-not-met' }>,
+  { check, seen: actual, reason }: UnmetCheckFailure,
 ): Failure {
   const activity = reason ?? `${showCheck(check)} does not hold, found ${JSON.stringify(actual)}`
   return { ...failure, detail: `${failure.detail}; still running on ${check.host}: ${activity}` }
@@ -286,15 +295,24 @@ function addStillRunningNote(
  * - was short, and came right before another effect: the step has not got far enough, and is repeated
  * - an operator aborted, if a precondition can detect work that continues on the host
  */
-function chooseSecondsToWaitForGoal(step: Step, unknownOutcome: InDoubtFailure | undefined): number {
-  if (!unknownOutcome) return step.withinSeconds
-  const { op: interruptedIndex, aborted: wasKilledByOperator } = unknownOutcome
+function chooseSecondsToWaitForGoal(step: Step, interruption: InDoubtFailure | undefined): number {
+  const goalNeedsAnotherAttempt =
+    interruption !== undefined &&
+    (isRepeatableStepStuckHalfway(step, interruption) || isAbortedCommandKnownToBeDead(step, interruption))
+  return goalNeedsAnotherAttempt ? Math.min(step.withinSeconds, SHORT_WAIT_SECONDS) : step.withinSeconds
+}
+
+function isRepeatableStepStuckHalfway(step: Step, { op: interruptedIndex }: InDoubtFailure): boolean {
   const [interruptedOp, nextOp] = step.run.slice(interruptedIndex)
-  const goalNeedsUnsentOp = nextOp !== undefined && !isWait(nextOp)
-  const willBeRepeatedAnyway = goalNeedsUnsentOp && step.inDoubt === 'repeat' && !isLongCommand(interruptedOp)
-  const hasAlreadyWaitedForIdleHost = step.requires.some(isAwaitedPrecondition)
-  const isWaitingFutile = willBeRepeatedAnyway || (wasKilledByOperator && hasAlreadyWaitedForIdleHost)
-  return isWaitingFutile ? Math.min(step.withinSeconds, SHORT_WAIT_SECONDS) : step.withinSeconds
+  const isRepeatable = step.inDoubt === 'repeat'
+  const hasUnsentWork = nextOp !== undefined && !isWait(nextOp)
+  const mayStillBeRunning = isLongCommand(interruptedOp)
+  return isRepeatable && hasUnsentWork && !mayStillBeRunning
+}
+
+function isAbortedCommandKnownToBeDead({ requires }: Step, { aborted }: InDoubtFailure): boolean {
+  const wouldHaveNoticedBusyHost = requires.some(isAwaitedPrecondition)
+  return aborted === true && wouldHaveNoticedBusyHost
 }
 
 function holdInCache(checks: readonly Check[], cache: Pick<FactCache, 'latest'>): boolean {

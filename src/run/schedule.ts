@@ -180,9 +180,10 @@ export function findQuorumThatStepWouldBreak(
 ): HeldStep | undefined {
   if (isGoalKnownToHold(step, cache)) return undefined
   const outagesOfActiveSteps = activeSteps.flatMap(other => other.during)
-  const atRisk = findBrokenQuorums(step, outagesOfActiveSteps, plan.quorums, cache.latest()).find(
-    // Even if the operator allows this quorum to be broken, hold the step back while another step causes an outage.
-    ({ quorum }) => quorum.mayBreak === undefined || outagesOfActiveSteps.length > 0,
-  )
+  // Even if the operator allows this quorum to be broken, hold the step back while another step causes an outage.
+  const isOnlyOutage = outagesOfActiveSteps.length === 0
+  const isLossAccepted = ({ mayBreak }: Quorum): boolean => mayBreak !== undefined && isOnlyOutage
+  const brokenQuorums = findBrokenQuorums(step, outagesOfActiveSteps, plan.quorums, cache.latest())
+  const atRisk = brokenQuorums.find(({ quorum }) => !isLossAccepted(quorum))
   return atRisk && { step: step.id, quorum: atRisk.quorum.name, up: atRisk.up, members: atRisk.members }
 }

@@ -1,4 +1,4 @@
-import type { Fence, LeaseStatus } from '../hosts/agent/lease.ts'
+import type { LeaseStatus } from '../hosts/agent/lease.ts'
 import { Unreachable } from '../hosts/session.ts'
 import type { HostName } from '../plan/step.ts'
 import { parseStored } from '../plan/stored.ts'
@@ -6,9 +6,9 @@ import {
   createLease,
   deductTimeFromFreeze,
   endOwnLocks,
+  type HostLock,
   type Lease,
   type LeaseSnapshot,
-  type SuspendedFreeze,
 } from './lease.ts'
 import {
   sendLeaseRequest,
@@ -133,13 +133,9 @@ interface Taker extends TakeLeaseOptions {
   readonly holder: Holder
 }
 
-interface TakenLock {
+interface TakenLock extends HostLock {
   readonly outcome: 'taken'
-  readonly host: HostName
-  readonly fence: Fence
   readonly previousLease: HostLease
-  /** The change freeze that this run suspends, and restores when it releases the host. */
-  readonly suspended: SuspendedFreeze | undefined
   readonly isFirstTry: boolean
 }
 
@@ -164,11 +160,14 @@ async function tryTakeAll(
     : Promise.all(leases.map(lease => takeLock(lease, taker))))
   const taken = attempts.filter(attempt => attempt.outcome === 'taken')
   if (taken.length === leases.length)
-    return { lease: combineLocksIntoLease(taken, taker), untouched: taken.every(lock => lock.isFirstTry) }
+    return {
+      lease: createLeaseOverLockedHosts(taken, taker),
+      untouched: taken.every(lock => lock.isFirstTry),
+    }
 
   const failures = attempts.filter(attempt => attempt.outcome === 'failed')
   const unanswered = failures.filter(failure => failure.mayBeLocked).map(failure => failure.host)
-  const withdrawals = taken.map(lock => ({ ...lock, ending: buildEndingThatUndoesLock(lock, taker.holder) }))
+  const withdrawals = taken.map(lock => ({ ...lock, ending: buildRecordOfWithdrawnLock(lock, taker.holder) }))
   const audit = buildAuditEntry(taker.holder, 'stepped back')
   const { unreleasedHosts } = await endOwnLocks(withdrawals, taker.sessions, audit)
   const unsureHosts = [...unanswered, ...unreleasedHosts].sort()
@@ -194,7 +193,7 @@ async function takeLock(current: HostLease, taker: Taker, isFirstTry = true): Pr
   const { host, epoch } = current
   const { nonce, holder, sessions, clock } = taker
   const freeze = taker.thaws ? undefined : findFreezeToRestoreAfterRun(current)
-  const suspended = freeze && { freeze, fromMs: monotonicMs(clock) }
+  const suspendedFreeze = freeze && { holder: freeze, fromMs: monotonicMs(clock) }
   const record = JSON.stringify({ ...holder, ...(freeze && { frozen: freeze }) })
   const audit = JSON.stringify(buildAuditEntry(holder, holder.state === 'frozen' ? 'froze' : 'began'))
   let status: LeaseStatus
@@ -210,7 +209,7 @@ async function takeLock(current: HostLease, taker: Taker, isFirstTry = true): Pr
   }
   const isOurs = status.nonce === nonce && status.ended === undefined
   const fence = { epoch: status.epoch, nonce }
-  if (isOurs) return { outcome: 'taken', host, fence, previousLease: current, suspended, isFirstTry }
+  if (isOurs) return { outcome: 'taken', host, fence, previousLease: current, suspendedFreeze, isFirstTry }
   const lease = deriveLeaseStateFromStatus(host, status)
   const isAvailableAgain = lease.epoch !== epoch && canTakeLease(lease, taker)
   return isAvailableAgain ? takeLock(lease, taker, false) : { outcome: 'blocked', lease }
@@ -220,12 +219,14 @@ function buildAuditEntry(holder: Holder, did: string): object {
   return { at: holder.since, ...pickAuditFields(holder), did }
 }
 
-function combineLocksIntoLease(locks: readonly TakenLock[], { holder, sessions, clock }: Taker): Lease {
-  const fences = new Map(locks.map(({ host, fence }) => [host, fence]))
-  const suspendedFreezes = new Map(locks.map(({ host, suspended }) => [host, suspended]))
-  const resumable = locks.filter(({ previousLease }) => stillHasJobRecordsOfRun(previousLease, holder.run))
-  const resumableHosts = new Set(resumable.map(({ host }) => host))
-  return createLease({ fences, continued: resumableHosts }, suspendedFreezes, sessions, clock)
+function createLeaseOverLockedHosts(
+  hostLocks: readonly TakenLock[],
+  { holder, sessions, clock }: Taker,
+): Lease {
+  const canResumeRunOnHost = (lock: TakenLock): boolean =>
+    stillHasJobRecordsOfRun(lock.previousLease, holder.run)
+  const resumableHosts = new Set(hostLocks.filter(canResumeRunOnHost).map(({ host }) => host))
+  return createLease(hostLocks, resumableHosts, sessions, clock)
 }
 
 function stillHasJobRecordsOfRun(lease: HostLease, runId: string): boolean {
@@ -235,13 +236,17 @@ function stillHasJobRecordsOfRun(lease: HostLease, runId: string): boolean {
   return isStillLockedByRun && !wasLockedByOthersMeanwhile && ageSeconds < JOB_RETENTION_SECONDS
 }
 
-/** The ending gives the host back to the freeze or the unfinished run that had it. */
-function buildEndingThatUndoesLock({ previousLease, suspended }: TakenLock, us: Holder): LeaseEnding {
-  const withdrawal: LeaseEnding = { how: 'withdrawn', at: us.since, who: us.who }
-  if (previousLease.state === 'free') return withdrawal
-  const freezeWithTimeLeft = previousLease.state === 'frozen' ? suspended?.freeze : undefined
-  const holderToRestore = freezeWithTimeLeft ?? previousLease.holder
-  return holderToRestore ? { ...withdrawal, before: holderToRestore } : withdrawal
+/** The record gives the host back to the freeze or the unfinished run that had it. */
+function buildRecordOfWithdrawnLock(lock: TakenLock, { who, since: startedAt }: Holder): LeaseEnding {
+  const withdrawal: LeaseEnding = { how: 'withdrawn', at: startedAt, who }
+  const holderToReinstate = findHolderDisplacedByLock(lock)
+  return holderToReinstate ? { ...withdrawal, before: holderToReinstate } : withdrawal
+}
+
+function findHolderDisplacedByLock({ previousLease, suspendedFreeze }: TakenLock): Holder | undefined {
+  if (previousLease.state === 'free') return undefined
+  const hasDisplacedChangeFreeze = previousLease.state === 'frozen' && suspendedFreeze !== undefined
+  return hasDisplacedChangeFreeze ? suspendedFreeze.holder : previousLease.holder
 }
 
 function findFreezeToRestoreAfterRun(lease: HostLease): Holder | undefined {

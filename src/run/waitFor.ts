@@ -31,7 +31,7 @@ const HELP = 'look at the host, then resume'
  * Queries the hosts for these checks. Retries for a while, then throws if a result is still unknown.
  * @param prefetch extra checks for the same round trip, whose results may stay unknown
  */
-export async function readChecks(
+export async function readChecksIntoCache(
   checks: readonly Check[],
   context: StepContext,
   prefetch: readonly Check[] = [],
@@ -53,17 +53,17 @@ export async function readChecks(
 }
 
 /** Reads a step's preconditions and the extra checks. Failing preconditions whose facts lag get some time to pass. */
-export async function readPreconditions(
+export async function refreshCachedPreconditions(
   step: Step,
   context: StepContext,
   extraChecks: readonly Check[] = [],
 ): Promise<void> {
   const checks = [...extraChecks, ...step.requires]
-  const facts = await readChecks(checks, context)
+  const facts = await readChecksIntoCache(checks, context)
   const slowToSettle = step.requires.filter(({ fact }) => context.runtime.facts.get(fact)?.lags)
   if (slowToSettle.every(check => checkHolds(check, facts))) return
   await waitUntil(step, slowToSettle, LAG_SECONDS, context)
-  await readChecks(checks, context)
+  await readChecksIntoCache(checks, context)
 }
 
 interface WaitOptions {
@@ -99,7 +99,7 @@ export async function waitUntil(
     if (isReadOnly && context.stop.aborted) throw new StepFailed(createStopFailure(step))
     const readsCauses = deadEndSinceMs !== undefined || clock.now() - causesReadMs >= CAUSE_POLL_MS
     if (readsCauses) causesReadMs = clock.now()
-    const causes = readsCauses && !mayBeAtWork ? listCauseQueries(checks, context) : []
+    const causes = readsCauses && !mayBeAtWork ? listQueriesToDiagnoseUnmetChecks(checks, context) : []
     const observed = await context.unlessBroken(context.cache.ask([...checks, ...alternative, ...causes]))
     const failing = checks.filter(check => !checkHolds(check, observed.facts))
     const [firstFailing] = failing
@@ -172,10 +172,12 @@ function findDeadEnd(check: Check, facts: Facts, { runtime }: StepContext): stri
   return runtime.facts.get(check.fact)?.findDeadEnd?.(check, facts, Object.keys(runtime.hosts))
 }
 
-function listCauseQueries(checks: readonly Check[], { runtime }: StepContext): readonly FactRef[] {
-  return checks.flatMap(
-    ({ fact }) => runtime.facts.get(fact)?.listCauseQueries?.(Object.keys(runtime.hosts)) ?? [],
-  )
+function listQueriesToDiagnoseUnmetChecks(
+  checks: readonly Check[],
+  { runtime }: StepContext,
+): readonly FactRef[] {
+  const allHosts = Object.keys(runtime.hosts)
+  return checks.flatMap(({ fact }) => runtime.facts.get(fact)?.listCauseQueries?.(allHosts) ?? [])
 }
 
 /** Returns the preconditions that show whether a command of the step is still at work somewhere. */
@@ -264,14 +266,21 @@ const SELF_RECOVERY_SECONDS = 180
  * Waits only if every failing check is listed in the step's `mayFollow`, the checks known to recover by themselves.
  */
 export async function waitForChecksToSelfRecover(step: Step, context: StepContext): Promise<boolean> {
-  const { mayFollow: selfRecovery, goal, requires, withinSeconds } = step
-  if (selfRecovery === undefined || selfRecovery.atOnce) return false
-  const facts = context.cache.latest()
-  const failingChecks = goal.filter(check => !checkHolds(check, facts))
-  const selfHealing = new Set(selfRecovery.checks.map(check => JSON.stringify(check)))
-  if (!failingChecks.every(check => selfHealing.has(JSON.stringify(check)))) return false
+  if (!mayGoalRecoverByItself(step, context)) return false
+  const { goal, requires: preconditions, withinSeconds } = step
   const timeoutFailure = await waitUntil(step, goal, Math.min(withinSeconds, SELF_RECOVERY_SECONDS), context)
   if (!timeoutFailure) return true
-  await readChecks([...goal, ...requires], context)
-  return goal.every(check => checkHolds(check, context.cache.latest()))
+  const checksOutdatedByWaiting = [...goal, ...preconditions]
+  await readChecksIntoCache(checksOutdatedByWaiting, context)
+  const hasRecoveredAtLastMoment = goal.every(check => checkHolds(check, context.cache.latest()))
+  return hasRecoveredAtLastMoment
+}
+
+function mayGoalRecoverByItself({ mayFollow: selfHealing, goal }: Step, { cache }: StepContext): boolean {
+  if (selfHealing === undefined) return false
+  const { checks: selfHealingChecks, atOnce: mustActWithoutWaiting } = selfHealing
+  if (mustActWithoutWaiting) return false
+  const facts = cache.latest()
+  const selfHealingKeys = new Set(selfHealingChecks.map(check => JSON.stringify(check)))
+  return goal.every(check => checkHolds(check, facts) || selfHealingKeys.has(JSON.stringify(check)))
 }

@@ -20,6 +20,13 @@ import { rejectUnlessActiveManager } from './docker/swarm.ts'
 import { withInputOfCurrentScripts } from './releasedScripts.ts'
 import { getVersion, applyServiceRequests, splitLinesIntoFields } from './serviceRequests.ts'
 import {
+  formatNetworks,
+  formatServices,
+  hasExternalObject,
+  listNetworks,
+  simulateAskingRegistryForDigest,
+} from './stackQueries.ts'
+import {
   beginRelease,
   recordReleaseOutcome,
   listRecordConfigs,
@@ -47,6 +54,11 @@ interface Call extends Pick<CommandLine, 'stdin' | 'env'> {
   readonly simulation: Simulation
 }
 
+type UndoSnapshots = NonNullable<ReturnType<typeof readSimulatedHostState>['undo']>
+
+/** The specs that are saved for an undo before a stack's first deployment. */
+const NO_SERVICES = '{}'
+
 export const stacksSimulator: Simulator = (line, host, simulation, within) => {
   const { name = '', args = [] } = parseScriptCall(line) ?? {}
   if (!name.startsWith('runbook-stack-')) return undefined
@@ -56,7 +68,7 @@ export const stacksSimulator: Simulator = (line, host, simulation, within) => {
     return exitWithLines(
       args
         .flatMap((batch, i) => (i % 2 === 1 ? batch.split(' ') : []))
-        .map(image => `${image} ${lookUpImage(simulation, image)}`),
+        .map(image => `${image} ${simulateAskingRegistryForDigest(simulation, image)}`),
     )
   const swarm = findSwarmOfHost(simulation, host)?.swarm
   const rejection = rejectUnlessActiveManager(host, simulation)
@@ -70,40 +82,6 @@ const readStackState = ({ stacks }: SimulatedSwarm, name = ''): SimulatedStack =
   stacks?.[name] ?? { services: {}, objects: {} }
 const readLabel = (args: readonly string[], label: string): string =>
   args.find(arg => arg.startsWith(`--label=${label}=`))?.split('=')[2] ?? ''
-
-function lookUpImage(simulation: Simulation, image: string): string {
-  const known = getImages(simulation)[image] ?? ''
-  if (known === 'missing') return '{"message":"manifest unknown"}'
-  return known.includes(':') ? JSON.stringify({ Descriptor: { digest: known } }) : 'local'
-}
-
-function listNetworks({ stacks = {}, sharedNetworks }: SimulatedSwarm) {
-  const groups = [sharedNetworks, ...Object.values(stacks).map(({ networks }) => networks)]
-  return groups
-    .flatMap(group => Object.entries(group ?? {}))
-    .map(([Name, network]) => ({ ...network, Id: Name, Name }))
-}
-
-const formatNetworks = (swarm: SimulatedSwarm): string => JSON.stringify(listNetworks(swarm))
-
-/**
- * A simulated swarm has every external secret and config but those in `shared.absentObjects`. Hosts that stand for real ones
- * also have the networks that their services use, which may have been created by hand.
- */
-function hasExternalObject(object: string, { swarm, simulation: { shared } }: Call): boolean {
-  const [kind, name = ''] = object.split(' ')
-  if (kind !== 'network') return !((shared['absentObjects'] ?? []) as readonly string[]).includes(object)
-  if (listNetworks(swarm).some(({ Name }) => Name === name)) return true
-  const { hasUnknownLabels: mayHaveHandMadeNetworks } = shared
-  const networkAttachmentJson = `"Target":"${name}"`
-  const isUsedByService = formatServices(Object.values(swarm.stacks ?? {})).includes(networkAttachmentJson)
-  return mayHaveHandMadeNetworks === true && isUsedByService
-}
-
-const formatServices = (stacks: readonly SimulatedStack[]): string =>
-  JSON.stringify(
-    stacks.flatMap(({ services }) => Object.values(services).map(({ spec }) => ({ Spec: spec }))),
-  )
 
 const recordFailedRelease = (stack: SimulatedStack, text: string, { clockMs }: Simulation): void =>
   recordReleaseOutcome(stack, 'failed', { text, run: '', createdMs: clockMs })
@@ -135,8 +113,7 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
     ])
   },
   tasks: describeTasks,
-  specs: call =>
-    exit(0, `${formatSpecsToRollBackTo(call)}\n${END_OF_SAVED}\n${describeTasks(call, true).stdout}`),
+  specs: printSpecsToRollBackToAndCurrentTasks,
   all: ({ swarm }) =>
     exitWithLines([formatServices(Object.values(swarm.stacks ?? {})), formatNetworks(swarm)]),
   nodes: ({ swarm }) => {
@@ -147,7 +124,8 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
     }))
     return exitWithLines([JSON.stringify(nodes)])
   },
-  external: call => exitWithLines(call.args.map(object => (hasExternalObject(object, call) ? '200' : '404'))),
+  external: ({ swarm, simulation, args }) =>
+    exitWithLines(args.map(object => (hasExternalObject(object, swarm, simulation) ? '200' : '404'))),
   config: ({ swarm, args }) => {
     const { objects } = ensureStackState(swarm, readLabel(args, STACK_LABEL))
     objects[`config ${args[0] ?? ''}`] = { playbook: readLabel(args, OWNER_LABEL) }
@@ -183,7 +161,7 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
     for (const name of args) Reflect.deleteProperty(swarm.stacks ?? {}, name)
     return exit(0)
   },
-  note: saveSpecsForUndo,
+  note: saveLastWorkingSpecsForUndo,
   finish: ({ swarm, simulation, host, args: [note = '', stackName, run = ''] }) => {
     const stack = readStackState(swarm, stackName)
     const text = Object.values(stack.services)
@@ -211,7 +189,7 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
     const { swarm, simulation, host } = call
     const [undoPath = '', name = ''] = call.args
     const { text: saved, run = '' } = readSimulatedHostState(simulation, host).undo?.[undoPath] ?? {}
-    if (saved === '{}') Reflect.deleteProperty(swarm.stacks ?? {}, name)
+    if (saved === NO_SERVICES) Reflect.deleteProperty(swarm.stacks ?? {}, name)
     else if (saved !== undefined) {
       const stack = ensureStackState(swarm, name)
       recordReleaseOutcome(stack, 'undone', { text: '', run, createdMs: simulation.clockMs })
@@ -250,17 +228,20 @@ function describeTasks(
   ])
 }
 
-const TASKS_QUERY_ARG_COUNT = 3
+function printSpecsToRollBackToAndCurrentTasks(call: Call): Exit {
+  const [stackName = '', , , undoPath = '', releaseNumber] = call.args
+  const stack = readStackState(call.swarm, stackName)
+  const specsOfOldRelease = releaseNumber && findConfigOfDoneRelease(stackName, stack, releaseNumber)
+  const specsBeforeDeploy = readSpecsSavedForUndo(call, undoPath)
+  const savedSpecs = specsOfOldRelease ? [specsOfOldRelease, ...specsBeforeDeploy] : specsBeforeDeploy
+  const savedLines = savedSpecs.map(saved => JSON.stringify(saved)).join('\n')
+  const isForChange = true
+  return exit(0, `${savedLines}\n${END_OF_SAVED}\n${describeTasks(call, isForChange).stdout}`)
+}
 
-function formatSpecsToRollBackTo({ swarm, simulation, host, args }: Call): string {
-  const [stackName = ''] = args
-  const [undoPath = '', targetRelease] = args.slice(TASKS_QUERY_ARG_COUNT)
-  const stack = readStackState(swarm, stackName)
-  const releaseRecord = targetRelease && findConfigOfDoneRelease(stackName, stack, targetRelease)
-  const { text: undoJson = '{}' } = readSimulatedHostState(simulation, host).undo?.[undoPath] ?? {}
-  const specsBeforeDeploy = Object.values(JSON.parse(undoJson) as ServiceSpec[])
-  const rollbackSources = releaseRecord ? [releaseRecord, ...specsBeforeDeploy] : specsBeforeDeploy
-  return rollbackSources.map(source => JSON.stringify(source)).join('\n')
+function readSpecsSavedForUndo({ simulation, host }: Call, undoPath: string): readonly ServiceSpec[] {
+  const { text: specsByName = NO_SERVICES } = readSimulatedHostState(simulation, host).undo?.[undoPath] ?? {}
+  return Object.values(JSON.parse(specsByName) as ServiceSpec[])
 }
 
 /** A simulated swarm has whatever a stack declares as external, so only runbook's own secrets and configs can be gone. */
@@ -285,41 +266,59 @@ function describeRetainedRelease({ swarm, args: [name = '', release = ''] }: Cal
   ])
 }
 
-function saveSpecsForUndo({ simulation, host, env, stdin = '', args }: Call): Exit {
+function saveLastWorkingSpecsForUndo({ simulation, host, env, stdin = '', args }: Call): Exit {
   const [undoPath = '', , run = ''] = args
   const state = getMutableSimulatedHostState(simulation, host)
-  const specs = Object.fromEntries(
+  const { undo: snapshots = {} } = state
+  const currentSpecs = Object.fromEntries(
     splitLinesIntoFields(stdin, 2).map(([name = '', spec = '']) => [name, JSON.parse(spec) as ServiceSpec]),
   )
-  const records = Object.entries(state.undo ?? {})
-  const isOfStack = (path: string): boolean => dirname(path) === dirname(undoPath)
-  const ofThisStack = records.filter(([path]) => isOfStack(path)).map(([, record]) => record)
-  const ofOtherStacks = Object.fromEntries(records.filter(([path]) => !isOfStack(path)))
-  const ofUnfinishedRelease = ofThisStack.find(record => record.unfinished && record.text !== '{}')
-  const inherited = env['UNREADY'] ? ofUnfinishedRelease : undefined
-  const saved = inherited ?? state.undo?.[undoPath] ?? { text: canonicalJson(specs) }
-  const kept = inherited ? state.undo : ofOtherStacks
-  state.undo = { ...kept, [undoPath]: { ...saved, run, unfinished: true } }
+  const stackFolder = dirname(undoPath)
+  const areCurrentSpecsBroken = Boolean(env['UNREADY'])
+  const lastWorking = areCurrentSpecsBroken
+    ? findSnapshotBeforeUnfinishedRelease(snapshots, stackFolder)
+    : undefined
+  const snapshot = lastWorking ?? snapshots[undoPath] ?? { text: canonicalJson(currentSpecs) }
+  const stillNeeded = lastWorking ? snapshots : withoutSnapshotsInFolder(snapshots, stackFolder)
+  state.undo = { ...stillNeeded, [undoPath]: { ...snapshot, run, unfinished: true } }
   return exit(0)
 }
 
+function findSnapshotBeforeUnfinishedRelease(snapshots: UndoSnapshots, stackFolder: string) {
+  const ofStack = Object.entries(snapshots).filter(([path]) => dirname(path) === stackFolder)
+  return ofStack
+    .map(([, snapshot]) => snapshot)
+    .find(({ unfinished, text }) => unfinished && text !== NO_SERVICES)
+}
+
+function withoutSnapshotsInFolder(snapshots: UndoSnapshots, folder: string): UndoSnapshots {
+  return Object.fromEntries(Object.entries(snapshots).filter(([path]) => dirname(path) !== folder))
+}
+
 function simulateSecretRotation({ swarm, env, files, args }: Call): Exit {
-  const [stackName, id = '', baseName = '', composePath = '', nameInCompose = ''] = args
+  const [stackName, id = '', unversionedName = '', composePath = '', nameInCompose = ''] = args
   const { objects } = ensureStackState(swarm, stackName)
   const content = digest([env[`SECRET_${id}`] ?? ''])
-  const versionNames = Object.keys(objects).filter(name => objects[name]?.id === id)
-  const prefix = `secret ${baseName}_v`
-  const versionNumbers = Object.keys(objects).map(name => Number(name.replace(prefix, '')) || 0)
-  const nextVersion = Math.max(0, ...versionNumbers) + 1
-  const current = versionNames.find(name => objects[name]?.content === content) ?? `${prefix}${nextVersion}`
+  const versions = Object.keys(objects).filter(key => objects[key]?.id === id)
+  const versionWithSameContent = versions.find(key => objects[key]?.content === content)
+  const current = versionWithSameContent ?? buildKeyOfNextSecretVersion(objects, unversionedName)
   objects[current] = { playbook: readLabel(args, OWNER_LABEL), id, content }
-  const secretName = current.replace('secret ', '')
-  const composeFile = files[composePath]
-  const isUsedByNoService = composeFile === undefined
-  if (isUsedByNoService) deleteKeysWhere(objects, name => versionNames.includes(name) && name !== current)
-  else composeFile.content += `  "${nameInCompose}": { external: { name: "${secretName}" } }\n`
+  const deleteOlderVersions = () => deleteKeysWhere(objects, key => versions.includes(key) && key !== current)
+  const composeFileThatUsesSecret = files[composePath]
+  if (composeFileThatUsesSecret)
+    composeFileThatUsesSecret.content += formatComposeSecretEntry(nameInCompose, current)
+  else deleteOlderVersions()
   return exit(0)
 }
+
+function buildKeyOfNextSecretVersion(objects: SimulatedStack['objects'], unversionedName: string): string {
+  const prefix = `secret ${unversionedName}_v`
+  const versionNumbers = Object.keys(objects).map(key => Number(key.replace(prefix, '')) || 0)
+  return `${prefix}${Math.max(0, ...versionNumbers) + 1}`
+}
+
+const formatComposeSecretEntry = (nameInCompose: string, kindAndName: string): string =>
+  `  "${nameInCompose}": { external: { name: "${kindAndName.replace('secret ', '')}" } }\n`
 
 function readDeployedComposeFiles({ env, files, args, host, simulation }: Call) {
   const paths = args.flatMap(arg => /^--compose-file=(.*)/.exec(arg)?.[1] ?? [])

@@ -26,22 +26,33 @@ export function listVolumeUses(simulation: Simulation) {
   return Object.values(getSwarms(simulation)).flatMap(swarm => {
     const services = Object.values(swarm.stacks ?? {}).flatMap(stack => Object.values(stack.services))
     const withMounts = services.filter(({ spec }) => spec.TaskTemplate.ContainerSpec.Mounts)
-    return withMounts.flatMap(service => listUsesOfService(service, swarm, simulation))
+    return withMounts.flatMap(service => listVolumesMountedByTasksOfService(service, swarm, simulation))
   })
 }
 
-function listUsesOfService(service: SimulatedService, swarm: SimulatedSwarm, simulation: Simulation) {
+function listVolumesMountedByTasksOfService(
+  service: SimulatedService,
+  swarm: SimulatedSwarm,
+  simulation: Simulation,
+) {
   return listTasks(service, swarm, simulation).flatMap(({ NodeID = '', Status: { State }, Spec }) => {
     const node = swarm.nodes[NodeID]
     if (!node || !['starting', 'running'].includes(State)) return []
     const host = findHostByHostname(simulation, node.hostname)
     if (!host) return []
-    const { volumeRemovedMs = 0 } = readEngineState(simulation, host)
-    const bornMs = Math.max(service.createdMs ?? 0, node.joinedMs, volumeRemovedMs)
+    const createdMs = inferWhenTaskCreatedItsVolumes(service, node, readEngineState(simulation, host))
     const dataMounts = Spec.ContainerSpec.Mounts?.filter(mayHoldData) ?? []
     const isServing = State === 'running'
-    return dataMounts.map(mount => ({ name: nameMount(mount), host, bornMs, service, isServing }))
+    return dataMounts.map(mount => ({ name: nameMount(mount), host, bornMs: createdMs, service, isServing }))
   })
+}
+
+function inferWhenTaskCreatedItsVolumes(
+  { createdMs: serviceCreatedMs = 0 }: SimulatedService,
+  { joinedMs: nodeJoinedMs }: SimulatedSwarm['nodes'][string],
+  { volumeRemovedMs: lastVolumeDeletionMs = 0 }: EngineState,
+): number {
+  return Math.max(serviceCreatedMs, nodeJoinedMs, lastVolumeDeletionMs)
 }
 
 export function findVolume(simulation: Simulation, host: string, name: string): SimulatedVolume | undefined {

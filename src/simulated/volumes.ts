@@ -67,15 +67,22 @@ function fillVolume(
   return exit(0, unit ? `${name ?? ''}: ${countIn(files, unit)} ${unit}, as in the backup\n` : '')
 }
 
-function writeVerdictIfRestoreTrial({ simulation, host, args }: Call, unit = '', result: Exit): Exit {
-  const [stagingVolume = '', archive = '', , partName = ''] = args
-  const volume = findVolume(simulation, host, stagingVolume)
-  const hostFiles = simulation.hosts[host]?.files ?? {}
+function confirmRestoreIntoStagingVolume(call: Call, filesOrRows = '', result: Exit): Exit {
+  const [stagingVolume = ''] = call.args
+  const volume = findVolume(call.simulation, call.host, stagingVolume)
   if (!volume) return fail(`volume ${stagingVolume} is gone`)
-  const tookSeconds = 1
-  const content = `passed ${tookSeconds} ${partName}: ${countIn(volume.files, unit)} ${unit}\n`
-  if (stagingVolume.endsWith('.trial')) hostFiles[`${archive}.verdict`] = { content, mode: '0600' }
+  const isOnlyTestingBackup = stagingVolume.endsWith('.trial')
+  const restoredAmount = `${countIn(volume.files, filesOrRows)} ${filesOrRows}`
+  if (isOnlyTestingBackup) writeReportOfPassedRestoreTrial(call, restoredAmount)
   return result
+}
+
+function writeReportOfPassedRestoreTrial({ simulation, host, args }: Call, restoredAmount: string): void {
+  const [, archivePath = '', , backupPartName = ''] = args
+  const tookSeconds = 1
+  const report = `passed ${tookSeconds} ${backupPartName}: ${restoredAmount}\n`
+  const hostFiles = simulation.hosts[host]?.files ?? {}
+  hostFiles[`${archivePath}.verdict`] = { content: report, mode: '0600' }
 }
 
 function setRowCountVerified({ simulation, host, args: [volumeName = ''] }: Call, isVerified: boolean): void {
@@ -152,14 +159,18 @@ const nodeScripts: { readonly [name: string]: (call: Call) => Exit } = {
     return exit(0)
   },
   unpack: call =>
-    writeVerdictIfRestoreTrial(call, call.args[4], fillVolume(call, unpackTextTar, call.args[4] ?? 'files')),
+    confirmRestoreIntoStagingVolume(
+      call,
+      call.args[4],
+      fillVolume(call, unpackTextTar, call.args[4] ?? 'files'),
+    ),
   beside: call => {
     const [volume = '', , path = ''] = call.args
     const result = fillVolume(call, unpackTextTar)
     return result.code === 0 ? exit(0, `${path} is now in volume ${volume}\n`) : result
   },
   load: call => fillVolume(call, text => JSON.parse(text)),
-  check: call => writeVerdictIfRestoreTrial(call, call.args[7], exit(0)),
+  check: call => confirmRestoreIntoStagingVolume(call, call.args[7], exit(0)),
   swap: call => {
     const { simulation, host } = call
     const [name = '', staging = '', , copyId = ''] = call.args

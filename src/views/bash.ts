@@ -214,13 +214,15 @@ function renderManualWhenCondition({ ask: query, condition }: WhenCondition, scr
   return renderOperatorPrompt(condition, query.host, ASK_ONCE, probeSetup)
 }
 
+const RUN_ID_AND_OPERATOR_OF_MANUAL_RUN = 'by-hand'
+
 function renderValueAsBashWord(value: Value, script: ScriptScope): string {
   if (typeof value === 'string') return quoteForBash(value)
   if ('secret' in value) return `"$${script.secret(value.secret)}"`
   if ('fact' in value) return `"$${script.runtimeValue(value.fact, value.pick)}"`
   if ('file' in value) return `"$${script.file(value.file, value.sha256)}"`
   if ('join' in value) return value.join.map(part => renderValueAsBashWord(part, script)).join('') || "''"
-  if ('run' in value) return 'by-hand'
+  if ('run' in value) return RUN_ID_AND_OPERATOR_OF_MANUAL_RUN
   return `"$(json ${renderValueAsBashWord(value.json, script)})"`
 }
 

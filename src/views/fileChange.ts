@@ -59,7 +59,8 @@ export function diffFileWithSecretsMasked(
   isOwnerOnly: boolean,
 ): string {
   const maskedBefore = maskOldText(before ?? '', after, isOwnerOnly)
-  return buildUnifiedDiff(path, before === null, maskedBefore, after, isOwnerOnly ? 0 : 3).diff
+  const contextLinesSafeToShow = isOwnerOnly ? 0 : 3
+  return buildUnifiedDiff(path, before === null, maskedBefore, after, contextLinesSafeToShow).diff
 }
 
 function describeFileWrite(

@@ -141,9 +141,9 @@ function renderStepRow(row: ProgressRow, level: DetailLevel, options: FrameOptio
   const failed = row.state === 'failed'
   const elapsed =
     row.sinceMs === undefined || failed ? '' : `  ${formatDuration(wholeSecondsBetween(row.sinceMs, nowMs))}`
-  const showsHost =
+  const isHostVisibleInTitle =
     row.title.split(/[ ,]/).includes(row.host) && row.title.length + elapsed.length <= columns - 5
-  const suffix = `${showsHost ? '' : `  ${row.host}`}${elapsed}`
+  const suffix = `${isHostVisibleInTitle ? '' : `  ${row.host}`}${elapsed}`
   const titleLine = `  ${failed ? glyphs.failed : spinner} ${truncate(row.title, Math.max(10, columns - 5 - suffix.length))}${suffix}`
   const outputLines = row.note === undefined ? row.tail : [...row.tail, row.note]
   const shownOutput = level.outputLines === 0 ? [] : outputLines.slice(-level.outputLines)

@@ -109,10 +109,11 @@ export function summarizeStepsAsOneLine(plan: Plan, steps: StepGroup['steps']): 
   }
 }
 
-export function changesHostsItRunsOn({ steps: [step], title, hosts }: StepGroup): boolean {
-  const wasHostRemovedFromTitle = title !== step.title
-  const actsOnOtherHosts = hosts.startsWith(VIA_PREFIX)
-  return wasHostRemovedFromTitle && !actsOnOtherHosts
+export function shouldAppendHostsToGroupTitle(group: StepGroup): boolean {
+  const { steps, title: groupTitle, hosts: hostsLabel } = group
+  const hasGroupingCutHostFromTitle = groupTitle !== steps[0].title
+  const areHostsOnlyIntermediaries = hostsLabel.startsWith(VIA_PREFIX)
+  return hasGroupingCutHostFromTitle && !areHostsOnlyIntermediaries
 }
 
 function summarizeStepsDifferingInHost(plan: Plan, steps: StepGroup['steps']): StepGroup {

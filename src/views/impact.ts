@@ -5,7 +5,7 @@ import { cannotBeUndone, isUndo, listDeletions, stopsRollback } from '../plan/re
 import { isInterrupting } from '../plan/risk.ts'
 import type { Step } from '../plan/step.ts'
 import { escapeToOneLine } from '../plan/visible.ts'
-import { changesHostsItRunsOn, formatStepNumbers } from './groupSteps.ts'
+import { shouldAppendHostsToGroupTitle, formatStepNumbers } from './groupSteps.ts'
 import { formatApproxDuration, formatMinutes, pluralize } from './layout.ts'
 import { getPlanOutline, listChangesWithBulkActionsMerged, type OutlineEntry } from './outline.ts'
 import {
@@ -166,7 +166,7 @@ function formatStepGroupWithHosts(report: PlanReport, group: OutlineEntry): stri
   const [step] = steps
   const isUserDefined = isPlaybookAction(step)
   // For a cluster-wide step, the host it runs on is irrelevant.
-  const hostNote = isUserDefined || changesHostsItRunsOn(group) ? ` on ${hosts}` : ''
+  const hostNote = isUserDefined || shouldAppendHostsToGroupTitle(group) ? ` on ${hosts}` : ''
   // Also show the state that a user-defined step should reach, because its free-text title may not say what it does.
   const [goal] = isUserDefined ? (report.describer?.goalLines(step, report.facts, new Set()) ?? []) : []
   const goalNote = goal === undefined ? '' : `, ${escapeToOneLine(goal)}`

@@ -33,7 +33,8 @@ export interface PlanOutline {
 const outlineCache = new WeakMap<PlanReport, PlanOutline>()
 
 export function getPlanOutline(report: PlanReport): PlanOutline {
-  if (report.unseen) return { changes: [], checks: [] }
+  const { unseen: couldNotSeeCluster } = report
+  if (couldNotSeeCluster) return { changes: [], checks: [] }
   return getOrCompute(outlineCache, report, () => ({
     changes: buildOutlineEntries(report, listPendingChanges(report)),
     checks: buildOutlineEntries(report, listPendingSteps(report).filter(isCheck)),

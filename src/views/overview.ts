@@ -206,13 +206,15 @@ export function describeOmittedStepCounts(report: PlanReport): string {
   return parts.length === 0 ? '' : `${parts.join(', ')}.`
 }
 
-function countStepsAlreadyDone(steps: readonly Step[], pending: ReadonlySet<Step>): number {
-  const sideEffectsToCome = new Set([...pending].flatMap(step => step.afterwards ?? []).map(factKey))
+function countStepsAlreadyDone(steps: readonly Step[], stepsToRun: ReadonlySet<Step>): number {
+  const sideEffectsOfRun = [...stepsToRun].flatMap(({ afterwards: sideEffects = [] }) => sideEffects)
+  const factsThatRunWillChange = new Set(sideEffectsOfRun.map(factKey))
+  const skippedSteps = steps.filter(step => !step.barrier && !stepsToRun.has(step))
   // A step that only makes up for an earlier step's failure does not hold yet.
-  const isDoneOnlyLater = ({ goal }: Step): boolean =>
-    goal.length > 0 && goal.every(check => sideEffectsToCome.has(factKey(check)))
-  const realSteps = steps.filter(({ barrier: onlyOrdersOtherSteps }) => !onlyOrdersOtherSteps)
-  return realSteps.filter(step => !pending.has(step) && !isDoneOnlyLater(step)).length
+  const skippedSinceAnotherStepWillDoIt = skippedSteps.filter(
+    ({ goal }) => goal.length > 0 && goal.every(check => factsThatRunWillChange.has(factKey(check))),
+  )
+  return skippedSteps.length - skippedSinceAnotherStepWillDoIt.length
 }
 
 export function countQueriedHosts({ plan }: PlanReport): number {
@@ -245,19 +247,25 @@ function describeSafeguard({ requires, goal }: Step): string {
 }
 
 function describeStepRiskToQuorum(report: PlanReport, step: Step): string | undefined {
-  const index = getStepPosition(report.plan, step.id) - 1
-  const forecast = report.forecasts[index]
-  const marginsBefore =
-    report.forecasts[index - 1]?.margins ?? computeQuorumMargins(report.plan.quorums, report.facts)
-  for (const [name, during] of Object.entries(forecast?.lowest ?? {})) {
-    const before = marginsBefore[name]
-    if (before === undefined || before.members === 0 || during.spare >= before.spare || during.spare > 0)
-      continue
-    return during.spare < 0
-      ? `${name} ${isMajorityLost(during) ? 'loses' : 'may lose'} its ${nameQuorum(during)}`
-      : `${name} has no spare member (${during.up}/${during.members})`
+  const stepIndex = getStepPosition(report.plan, step.id) - 1
+  const quorumsBeforeStep = forecastQuorumMarginsBeforeStep(report, stepIndex)
+  const quorumsAtWorstMoment = report.forecasts[stepIndex]?.lowest ?? {}
+  for (const [name, during] of Object.entries(quorumsAtWorstMoment)) {
+    if (!usesUpFailureTolerance(quorumsBeforeStep[name], during)) continue
+    if (during.spare === 0) return `${name} has no spare member (${during.up}/${during.members})`
+    return `${name} ${isMajorityLost(during) ? 'loses' : 'may lose'} its ${nameQuorum(during)}`
   }
   return undefined
+}
+
+function forecastQuorumMarginsBeforeStep({ plan, forecasts, facts }: PlanReport, stepIndex: number) {
+  const afterPreviousStep = forecasts[stepIndex - 1]?.margins
+  return afterPreviousStep ?? computeQuorumMargins(plan.quorums, facts)
+}
+
+function usesUpFailureTolerance(beforeStep: Margin | undefined, duringStep: Margin): boolean {
+  const didClusterExist = beforeStep !== undefined && beforeStep.members > 0
+  return didClusterExist && duringStep.spare < beforeStep.spare && duringStep.spare <= 0
 }
 
 /** Builds the table of quorum states: one row for the current state, then one row for each step that changes a quorum. */

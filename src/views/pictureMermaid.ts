@@ -2,6 +2,7 @@ import type { Group, Picture, Tone } from './picture.ts'
 
 /** Tight, since a phone scales the picture down. With less `nodeSpacing`, boxes cover the title of their group. */
 const SPACING = '%%{init:{"flowchart":{"nodeSpacing":26,"rankSpacing":16,"padding":6}}}%%'
+const BALANCERS_ID = 'f'
 const FILLS: { readonly [tone in Tone]: string } = { changed: '#cdf', added: '#beb', lost: '#fcc' }
 
 /** Renders a flowchart. The text is terse, since it counts towards the size of a pull request comment. */
@@ -12,12 +13,12 @@ export function renderMermaid({ front, zones, storage }: Picture): string {
   return [
     SPACING,
     'flowchart TB',
-    ...renderGroup('f', front),
+    ...renderGroup(BALANCERS_ID, front),
     ...zones.flatMap((zone, i) => renderGroup(`z${i}`, zone)),
     ...renderGroup('s', storage),
     ...zones.flatMap(({ isServed, usesStorage }, i) => [
       // An invisible link keeps a zone that gets no requests on the level of the others.
-      ...(front ? [`f${isServed ? '-->' : '~~~'}z${i}`] : []),
+      ...(front ? [`${BALANCERS_ID}${isServed ? '-->' : '~~~'}z${i}`] : []),
       ...(usesStorage ? [`z${i}-->s`] : []),
     ]),
     // The text colour is set too, for a forge's dark theme.
@@ -34,7 +35,7 @@ function renderGroup(id: string, group: Group | undefined): readonly string[] {
   // Unlinked boxes line up across the direction: the balancer's in a row, and by default in a column.
   return [
     `subgraph ${id}["${escapeLabel(group.title)}"]`,
-    ...(id === 'f' ? ['direction TB'] : []),
+    ...(id === BALANCERS_ID ? ['direction TB'] : []),
     ...boxes,
     'end',
   ]

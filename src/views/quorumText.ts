@@ -3,11 +3,15 @@ import { isMajorityLost, type Margin } from '../plan/quorum.ts'
 /** Formats a table cell with the number of cluster members that are up after a step, and how many of them may fail. */
 export function formatQuorumTableCell(duringStep: Margin | undefined, afterStep: Margin | undefined): string {
   if (afterStep === undefined || afterStep.members === 0) return '-'
-  const cell = `${formatMembersUp(afterStep)} (${isMajorityUnknown(afterStep) ? '?' : afterStep.spare})`
-  // True if the step temporarily takes a cluster member down. A step that adds members does not count.
-  const dipsDuringStep =
-    duringStep !== undefined && duringStep.members >= afterStep.members && duringStep.up < afterStep.up
-  return dipsDuringStep ? `${cell} low ${duringStep.up}` : cell
+  const tolerableFailures = isMajorityUnknown(afterStep) ? '?' : afterStep.spare
+  const stateAfterStep = `${formatMembersUp(afterStep)} (${tolerableFailures})`
+  const hasTemporaryLow = duringStep !== undefined && takesMemberDownTemporarily(duringStep, afterStep)
+  return hasTemporaryLow ? `${stateAfterStep} low ${duringStep.up}` : stateAfterStep
+}
+
+function takesMemberDownTemporarily(duringStep: Margin, afterStep: Margin): boolean {
+  const addsMembers = afterStep.members > duringStep.members
+  return !addsMembers && duringStep.up < afterStep.up
 }
 
 export function formatQuorumRow([name, margin]: readonly [string, Margin]): readonly string[] {

@@ -5,6 +5,7 @@ import { escapePlanForDisplay } from './escapedPlan.ts'
 import { summarizeStepsAsOneLine, groupSteps, type StepGroup } from './groupSteps.ts'
 import { formatDuration } from './layout.ts'
 import { isCheck } from './outline.ts'
+import { listPendingSteps } from './overview.ts'
 import type { View } from './view.ts'
 import { describeWhatStepWaitsFor, type FactDescriptions } from './waiting.ts'
 
@@ -38,7 +39,7 @@ interface GroupProgress {
 export function createShortLogView(rawPlan: Plan, options: ShortLogOptions): View {
   const plan = escapePlanForDisplay(rawPlan)
   const { write, subjects, fullLog, isBrief } = options
-  const progressByStep = trackGroups(plan, options)
+  const progressByStep = createProgressOfLogLinesByStep(plan, options)
   const running = new Map<StepId, { readonly step: Step; readonly sinceMs: number; waitsFor?: string }>()
   let quiet = { sinceMs: Infinity, limitMs: FIRST_HEARTBEAT_MS }
 
@@ -121,21 +122,28 @@ function isLongWait({ run, takes }: Step): boolean {
   return run.length > 0 && run.every(op => 'await' in op) && takes.p50Seconds * 1000 >= FIRST_HEARTBEAT_MS
 }
 
-function trackGroups(
+function createProgressOfLogLinesByStep(plan: Plan, { forecasts, endedEarlier }: ShortLogOptions) {
+  const stepsWithWork = new Set(listPendingSteps({ plan, forecasts }))
+  const progressByStep = new Map<StepId, { readonly step: Step; readonly progress: GroupProgress }>()
+  for (const group of groupStepsIntoLogLines(plan, stepsWithWork, endedEarlier)) {
+    const [first] = group.steps
+    const runsOnlyAfterFailure = first.cleanup?.part === 'rescue'
+    const expectsNoWork = !stepsWithWork.has(first) || isCheck(first) || runsOnlyAfterFailure
+    const progress: GroupProgress = { group, expectsNoWork, ended: [], open: group.steps.length }
+    for (const step of group.steps) progressByStep.set(step.id, { step, progress })
+  }
+  return progressByStep
+}
+
+function groupStepsIntoLogLines(
   plan: Plan,
-  { forecasts, endedEarlier }: ShortLogOptions,
-): ReadonlyMap<StepId, { readonly step: Step; readonly progress: GroupProgress }> {
-  const alreadyDoneIds = new Set(forecasts.filter(({ will }) => will === 'hold').map(({ step }) => step))
-  const steps = plan.steps.filter(({ id, barrier }) => !barrier && !endedEarlier.has(id))
+  stepsWithWork: ReadonlySet<Step>,
+  endedEarlier: ReadonlySet<StepId>,
+): readonly StepGroup[] {
+  const stepsToLog = plan.steps.filter(({ id, barrier }) => !barrier && !endedEarlier.has(id))
+  const keepDoneStepsApart = (step: Step): string => (stepsWithWork.has(step) ? 'to do' : 'done')
   const mergesBulkActions = true
-  return new Map(
-    groupSteps(plan, steps, ({ id }) => String(alreadyDoneIds.has(id)), mergesBulkActions).flatMap(group => {
-      const [first] = group.steps
-      const expectsNoWork = alreadyDoneIds.has(first.id) || isCheck(first) || first.cleanup?.part === 'rescue'
-      const progress = { group, expectsNoWork, ended: [], open: group.steps.length }
-      return group.steps.map(step => [step.id, { step, progress }] as const)
-    }),
-  )
+  return groupSteps(plan, stepsToLog, keepDoneStepsApart, mergesBulkActions)
 }
 
 function summarizeStepResults(endedSteps: GroupProgress['ended'], seconds: number): string {

@@ -218,14 +218,19 @@ function renderDataAndBackupRows(
 
 function layOutRow(parts: readonly RowPart[], layout: RowLayout, width: number): readonly string[] {
   const maxLinesPerPart = layout === 'twoLinesPerPart' ? 2 : 1
-  const lines = parts.flatMap(part => fitRowPart(part, width, maxLinesPerPart))
+  const lines = parts.flatMap(part => wrapWithAsManyNamesAsFit(part, width, maxLinesPerPart))
   return layout === 'oneLinePerRow' && parts.length > 0 ? [truncate(lines.join('; '), width)] : lines
 }
 
-function fitRowPart([text, names = []]: RowPart, width: number, maxLines: number): readonly string[] {
+function wrapWithAsManyNamesAsFit(
+  [text, names = []]: RowPart,
+  width: number,
+  maxLines: number,
+): readonly string[] {
   const wrapFirst = (count: number) => wrapText(text + joinFirstNames(names, count), width, '  ')
-  let count = wrapFirst(names.length).length <= maxLines ? names.length : 1
-  while (count < names.length && wrapFirst(count + 1).length <= maxLines) count++
+  const fits = (count: number): boolean => wrapFirst(count).length <= maxLines
+  let count = fits(names.length) ? names.length : 1
+  while (count < names.length && fits(count + 1)) count++
   return clipLines(wrapFirst(count), maxLines, width).map(line => truncate(line, width))
 }
 
@@ -264,12 +269,12 @@ function describeBackup(report: StatusReport): readonly RowPart[] {
   return [
     ...(missing.length === 0 ? [] : [['does NOT cover ', missing] as const]),
     ...[...flaws, describeNewestBackup(backup)].map(text => [text] as const),
-    ...('ageSeconds' in backup ? describeTrials(backupTrials, backup.set) : []),
+    ...('ageSeconds' in backup ? describeRestoreTrials(backupTrials, backup.set) : []),
     ...backupCaveats.map(({ text }) => [text] as const),
   ]
 }
 
-function describeTrials(
+function describeRestoreTrials(
   trials: NonNullable<StatusReport['backupTrials']>,
   newestSet: string,
 ): readonly RowPart[] {

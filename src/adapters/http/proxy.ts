@@ -6,12 +6,12 @@ export type Fetch = (url: string, init: RequestInit) => Promise<Response>
 
 /** @param ca the authority of the servers' certificates, instead of the public ones */
 export function createProxyFetch(env: NodeJS.ProcessEnv, ca?: string): Fetch {
-  const route = createRouter(ca)
+  const getDispatcher = createDispatcherCacheByProxy(ca)
   return async (url, init) => {
     const proxy = findProxy(new URL(url), env)
     if (proxy === undefined && ca === undefined) return fetch(url, init)
     // Use the undici package, because Node's built-in fetch has no proxy support before Node 24.
-    const { undici, dispatcher } = await route(proxy)
+    const { undici, dispatcher } = await getDispatcher(proxy)
     const options = { ...init, dispatcher } as unknown as Parameters<typeof undici.fetch>[1]
     const response: unknown = await undici.fetch(url, options)
     return response as Response
@@ -20,12 +20,12 @@ export function createProxyFetch(env: NodeJS.ProcessEnv, ca?: string): Fetch {
 
 /** Creates a function that gets a small text, for a third of the processor time of `fetch`. It follows no redirect. */
 export function createProxyGet(env: NodeJS.ProcessEnv, ca?: string) {
-  const route = createRouter(ca)
+  const getDispatcher = createDispatcherCacheByProxy(ca)
   return async (
     url: string,
     init: { readonly headers: Record<string, string>; readonly signal: AbortSignal },
   ) => {
-    const { undici, dispatcher } = await route(findProxy(new URL(url), env))
+    const { undici, dispatcher } = await getDispatcher(findProxy(new URL(url), env))
     const { statusCode, headers, body } = await undici.request(url, { ...init, dispatcher })
     return {
       status: statusCode,
@@ -36,7 +36,7 @@ export function createProxyGet(env: NodeJS.ProcessEnv, ca?: string) {
 }
 
 /** Creates a function that returns the connections through a proxy, or the direct ones. */
-function createRouter(ca: string | undefined) {
+function createDispatcherCacheByProxy(ca: string | undefined) {
   const agents = new Map<string | undefined, Dispatcher>()
   return async (proxy: string | undefined) => {
     const { default: undici } = await import('undici')

@@ -85,17 +85,23 @@ async function inferLastPushFromReplacedImage(
   if (sourceOnceHadTargetImage === targetOnceHadSourceImage) return undefined
   const sideThatMovedOn = sourceOnceHadTargetImage ? 'source' : 'target'
   const otherSide = sourceOnceHadTargetImage ? 'target' : 'source'
-  return mayHaveReplacedImageWithoutTrace(otherSide, request) ? undefined : sideThatMovedOn
+  return mayHaveDeletedOverwrittenImage(otherSide, request) ? undefined : sideThatMovedOn
 }
 
-function mayHaveReplacedImageWithoutTrace(side: Side, request: OpenImageCopy): boolean {
-  const { copy: source, into: target, keepNewer: clientsPushToTarget = false } = request
-  const isSourceDtr = source.repositories !== undefined
-  // Of the sources, only the open registry is known never to delete an image that has lost its tag.
-  const sourceMayDeleteUntaggedImages = isSourceDtr || !isManagedByRunbook(source)
+function mayHaveDeletedOverwrittenImage(side: Side, request: OpenImageCopy): boolean {
+  const { copy: sourceRegistry, into: targetRegistry } = request
+  if (side === 'source') return !isKnownToKeepUntaggedImages(sourceRegistry)
+  const doClientsPushToTarget = request.keepNewer === true
   // A push to DTR or the open registry deletes nothing.
-  const pushMayHaveDeletedTargetImage = clientsPushToTarget && !isManagedByRunbook(target)
-  return side === 'source' ? sourceMayDeleteUntaggedImages : pushMayHaveDeletedTargetImage
+  const mayPushDeleteOldImage = !isManagedByRunbook(targetRegistry)
+  return doClientsPushToTarget && mayPushDeleteOldImage
+}
+
+/** Only the open registry is known never to delete an image that has lost its tag. */
+function isKnownToKeepUntaggedImages(registry: OpenImageRegistry): boolean {
+  const { repositories: vendorApiPath } = registry
+  const isPlainDockerRegistry = vendorApiPath === undefined
+  return isManagedByRunbook(registry) && isPlainDockerRegistry
 }
 
 /**

@@ -43,7 +43,7 @@ export interface Ledger {
   readonly close: () => void
 }
 
-interface Entry {
+interface TagSyncState {
   readonly digest?: string | undefined
   readonly isEqual?: true | undefined
   /** An announced push, as 'HOST@DIGEST'. */
@@ -63,7 +63,7 @@ export function openLedger({ copy, into, keepNewer }: OpenImageCopy, place: Copy
   const path = place && join(place.runsDir, 'ledgers', `${id}.jsonl`)
   const formatKey = ({ source, target }: RepositoryPair, tag: string): string =>
     [`${sourceHost}/${source}:${tag}`, `${targetHost}/${target}:${tag}`].sort().join(' ')
-  let entries = new Map<string, Entry>()
+  let entries = new Map<string, TagSyncState>()
   let file: number | undefined
   let problem: string | undefined
   const useFile = (action: (path: string) => void): void => {
@@ -75,7 +75,7 @@ export function openLedger({ copy, into, keepNewer }: OpenImageCopy, place: Copy
     }
   }
   useFile(path => (entries = readLedger(path)))
-  const write = (tags: string, entry: Entry): void => {
+  const write = (tags: string, entry: TagSyncState): void => {
     entries.set(tags, entry)
     if (place?.isReadOnly !== true)
       useFile(path =>
@@ -137,31 +137,34 @@ function openToAppend(path: string): number {
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
   const file = openSync(path, 'a', 0o600)
   // The first line break ends a line that a killed copy may have left unfinished.
-  appendFileSync(file, `\n${JSON.stringify({ format: FORMAT })}\n`)
+  const headingOfThisCopy = JSON.stringify({ format: FORMAT })
+  appendFileSync(file, `\n${headingOfThisCopy}\n`)
   return file
 }
 
-function readLedger(path: string): Map<string, Entry> {
+function readLedger(path: string): Map<string, TagSyncState> {
   try {
-    return new Map(readFileSync(path, 'utf8').split('\n').flatMap(parseEntry))
+    return new Map(readFileSync(path, 'utf8').split('\n').flatMap(parseLedgerLine))
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return new Map()
     throw error
   }
 }
 
-/** Parses one line of the ledger. Returns nothing for a heading or an unfinished line. */
-function parseEntry(line: string): readonly (readonly [string, Entry])[] {
-  const entry = parseJson(line)
-  const readField = (name: string) => stringOrEmpty(getProperty(entry, name)) || undefined
-  const key = readField('tags')
-  if (key === undefined) return []
-  const isEqual = getProperty(entry, 'isEqual') === true ? true : undefined
-  const fields: Entry = {
-    digest: readField('digest'),
-    sent: readField('sent'),
-    pushedTo: readField('pushedTo'),
-    isEqual,
+/** Returns nothing for a heading or an unfinished line. */
+function parseLedgerLine(line: string): readonly (readonly [string, TagSyncState])[] {
+  const json = parseJson(line)
+  const readText = (name: string) => stringOrEmpty(getProperty(json, name)) || undefined
+  const sourceAndTargetTag = readText('tags')
+  if (sourceAndTargetTag === undefined) return []
+  const lastSyncedDigest = readText('digest')
+  const unconfirmedPush = readText('sent')
+  const wereRegistriesInSync = getProperty(json, 'isEqual') === true ? true : undefined
+  const syncState: TagSyncState = {
+    digest: lastSyncedDigest,
+    sent: unconfirmedPush,
+    pushedTo: readText('pushedTo'),
+    isEqual: wereRegistriesInSync,
   }
-  return [[key, fields]]
+  return [[sourceAndTargetTag, syncState]]
 }

@@ -132,7 +132,8 @@ async function listTargetTags(
     return undefined
   }
   await target.repositories.prepare(repository)
-  await target.acceptsPushes(repository)
+  const createRepositoryByTestPush = () => target.acceptsPushes(repository)
+  await createRepositoryByTestPush()
   return listTags(target, repository)
 }
 

@@ -80,7 +80,7 @@ export interface AuthenticatedClient {
  * Creates a registry client that logs in with basic authentication or bearer tokens, whichever the registry asks for.
  * Before a streamed upload, send an ordinary request to obtain the token: a stream cannot be sent again after a 401.
  */
-export async function createAuthenticatedClient(
+export async function createTokenHandlingClient(
   connection: RegistryConnection,
   registry: OpenImageRegistry,
   { clock, otherUrl }: RegistryConnectionOptions,

@@ -64,7 +64,8 @@ export const formatReferrersTag = (digest: string): string => digest.replace(/^(
 export function parseReferrersIndex(manifest: Manifest | null): readonly Referrer[] | undefined {
   if (manifest?.type !== OCI_INDEX) return undefined
   const referrers = parseReferrers(parseJsonObject(manifest.bytes)?.['manifests'])
-  return referrers?.some(referrer => 'platform' in referrer) ? undefined : referrers
+  const isMultiPlatformImage = referrers?.some(referrer => 'platform' in referrer)
+  return isMultiPlatformImage ? undefined : referrers
 }
 
 export function buildReferrersIndex(manifests: readonly Referrer[]): Manifest {

@@ -8,7 +8,7 @@ import {
   connectToRegistry,
 } from './connection.ts'
 import { type Download, downloadBlob } from './download.ts'
-import { createAuthenticatedClient, formatPullScope, formatPushScope, NO_SCOPE } from './login.ts'
+import { createTokenHandlingClient, formatPullScope, formatPushScope, NO_SCOPE } from './login.ts'
 import {
   getManifestRejectionAdvice,
   computeManifestDigest,
@@ -77,7 +77,7 @@ async function openRegistry(
   let repositories: RepositoryApi
   let foreignRealm: string | undefined
   try {
-    const client = await createAuthenticatedClient(connection, config, options)
+    const client = await createTokenHandlingClient(connection, config, options)
     foreignRealm = client.tokenService?.foreignRealm
     request = createStatusCheckingRequester(client, config.url, warn)
     // Without a login there is nothing to check, and Quay gives tokens only for a repository.
@@ -129,9 +129,10 @@ function createAnonymousRequester(
   { url, members }: OpenImageRegistry,
   options: RegistryConnectionOptions,
 ): CheckedRequest {
-  let client: ReturnType<typeof createAuthenticatedClient> | undefined
+  const registryWithoutCredentials = { url, members }
+  let client: ReturnType<typeof createTokenHandlingClient> | undefined
   return async (...request) => {
-    client ??= createAuthenticatedClient(connection, { url, members }, options)
+    client ??= createTokenHandlingClient(connection, registryWithoutCredentials, options)
     const ignoreWarning = () => undefined
     const send = createStatusCheckingRequester(await client, url, ignoreWarning)
     return send(...request)

@@ -60,7 +60,7 @@ export async function selectRepositories(
         `none of the selected repositories in ${source.host} has an image that is to be copied`,
         `check --except, and what ${describeLogin(request)} may pull`,
       )
-    if (request.reverse) await requirePathInOldRegistry(pairs, target, request)
+    if (request.reverse) await rejectMistypedPathOfOldRegistry(pairs, target, request)
   } catch (error) {
     // A digest cannot appear later, as the images of a pattern can.
     const namesDigest = request.only?.some(pattern => pattern.includes('@')) === true
@@ -151,21 +151,28 @@ async function hasAnyImage(
 }
 
 /** On the way back, a mistyped path of `--from` would put all images where no client looks for them. */
-async function requirePathInOldRegistry(
-  pairs: readonly RepositoryPair[],
-  old: Registry,
+async function rejectMistypedPathOfOldRegistry(
+  pairsToCopyBack: readonly RepositoryPair[],
+  oldRegistry: Registry,
   request: OpenImageCopy,
 ): Promise<void> {
   const path = findPathOfRegistryUrl(request, 'old')
   if (path === undefined) return
-  const below = pairs.filter(({ target }) => matchesAny([`${path}/*`], target))
-  for (const { target } of below) {
-    const tags = await old.tags(target).catch(fallBackOnStatus([401, 403], undefined))
-    if (tags !== undefined && tags.size > 0) return
-  }
+  const oldNames = pairsToCopyBack.map(({ target }) => target)
+  const namesBelowPath = oldNames.filter(name => matchesAny([`${path}/*`], name))
+  const isPathInUse = await hasTagInAnyRepository(oldRegistry, namesBelowPath)
   // With exact names the user has spelled the path a second time, and the registry may not list its repositories.
-  if (listExactNames(request) !== undefined) return
-  const names: string[] = []
-  for await (const name of old.repositories.list()) names.push(name)
-  requireRepositoryBelow(path, names, old)
+  const hasUserTypedPathTwice = listExactNames(request) !== undefined
+  if (isPathInUse || hasUserTypedPathTwice) return
+  const allRepositories: string[] = []
+  for await (const name of oldRegistry.repositories.list()) allRepositories.push(name)
+  requireRepositoryBelow(path, allRepositories, oldRegistry)
+}
+
+async function hasTagInAnyRepository(registry: Registry, repositories: readonly string[]): Promise<boolean> {
+  for (const repository of repositories) {
+    const tags = await registry.tags(repository).catch(fallBackOnStatus([401, 403], undefined))
+    if (tags !== undefined && tags.size > 0) return true
+  }
+  return false
 }

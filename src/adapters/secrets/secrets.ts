@@ -25,24 +25,33 @@ export function listSecretReferences(value: unknown): readonly string[] {
 /**
  * Reads all secrets before the run starts and returns a lookup function. Throws with a list of the unreadable secrets.
  * Every secret that is read is masked from then on.
- * @param possible secrets that may turn out to be needed. They are read, and missed, only when they are looked up
+ * @param onDemandReferences secrets that may turn out to be needed. They are read, and missed, only when they are looked up
  */
 export async function fetchAndMaskSecrets(
   references: readonly string[],
   sources: SecretSources,
-  possible: readonly string[] = [],
+  onDemandReferences: readonly string[] = [],
 ): Promise<(reference: string) => string> {
   const sandbox = requireSameSandbox(sources.folder)
-  if (sandbox !== undefined)
-    return readSecrets(references, sources, reference => ({
-      value: makeUpSecret(sandbox, reference.replace(EXACT_FILE, 'file:')),
-    }))
+  const isInSandbox = sandbox !== undefined
+  if (isInSandbox)
+    return readAndMaskSecrets(references, sources, reference => inventSecret(sandbox, reference))
+  const decryptedInAdvance = await decryptAgeSecrets([...references, ...onDemandReferences], sources)
+  return readAndMaskSecrets(references, sources, reference => decryptedInAdvance.get(reference))
+}
+
+function inventSecret(sandbox: string, reference: string): SecretResult {
+  const sameForAllWaysToReadFile = reference.replace(EXACT_FILE, 'file:')
+  return { value: makeUpSecret(sandbox, sameForAllWaysToReadFile) }
+}
+
+async function decryptAgeSecrets(references: readonly string[], sources: SecretSources) {
   const decrypted = new Map<string, SecretResult>()
-  for (const reference of new Set([...references, ...possible])) {
+  for (const reference of new Set(references)) {
     const [, path] = /^age:(.+)$/s.exec(reference) ?? []
     if (path !== undefined) decrypted.set(reference, await readSecretAge(path, sources))
   }
-  return readSecrets(references, sources, reference => decrypted.get(reference))
+  return decrypted
 }
 
 /** Reads secrets only so that they are masked. Returns the references of those that cannot be read. */
@@ -66,7 +75,7 @@ export async function maskSecretsAndListUnreadable(
  * Reads the secrets synchronously and returns a lookup function.
  * @param lookUp supplies the secrets that come from elsewhere: decrypted `age:` files, or a sandbox's made-up values
  */
-export function readSecrets(
+export function readAndMaskSecrets(
   references: readonly string[],
   sources: SecretSources,
   lookUp?: (reference: string) => SecretResult | undefined,

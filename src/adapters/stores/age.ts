@@ -33,7 +33,7 @@ export function createAgeCipher(
 ): StreamCipher {
   return {
     async *encrypt(bytes) {
-      const { header, fileKey } = await createHeader(recipients)
+      const { header, fileKey } = await generateAgeHeaderAndKeyForStreaming(recipients)
       const nonce = randomBytes(NONCE_BYTES)
       yield Buffer.concat([header, nonce])
       const reader = createReader(bytes)
@@ -73,21 +73,20 @@ function createDecryptionError(reason: string): StoreError {
 }
 
 /** Lets the library make a file key and wrap it for the recipients. */
-async function createHeader(recipients: readonly string[]) {
+async function generateAgeHeaderAndKeyForStreaming(recipients: readonly string[]) {
   const { Encrypter } = await import('age-encryption')
   const encrypter = new Encrypter()
-  let fileKey: Uint8Array | undefined
   for (const recipient of recipients) encrypter.addRecipient(recipient)
-  encrypter.addRecipient({
-    wrapFileKey(key) {
-      fileKey = key
-      return []
-    },
-  })
-  const emptyFile = await encrypter.encrypt('')
+  let fileKey: Uint8Array | undefined
+  const captureKeyThatLibraryHides = (key: Uint8Array) => {
+    fileKey = key
+    return []
+  }
+  encrypter.addRecipient({ wrapFileKey: captureKeyThatLibraryHides })
+  const headerAndEmptyPayload = await encrypter.encrypt('')
   if (fileKey === undefined) throw new Error('age has made no file key')
-  // An empty file ends with its nonce and one tag.
-  return { header: emptyFile.subarray(0, -(NONCE_BYTES + TAG_BYTES)), fileKey }
+  const emptyPayloadBytes = NONCE_BYTES + TAG_BYTES
+  return { header: headerAndEmptyPayload.subarray(0, -emptyPayloadBytes), fileKey }
 }
 
 /** Reads up to the end of the header's last line, which begins with three dashes. */

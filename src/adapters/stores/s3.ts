@@ -24,6 +24,7 @@ const MAX_FILE_BYTES = 5 * 1024 * 1024 * MIB
 /** Number of parts that a file of the expected size fills. The others are left for a file that is much larger. */
 const PLANNED_PARTS = 9000
 const PARTS_PER_DOUBLING = 25
+const GROWTH_BY_ENCRYPTION = 1.01
 /** S3 can take minutes to complete a large multipart upload: https://docs.aws.amazon.com/AmazonS3/latest/API/API_CompleteMultipartUpload.html */
 const COMPLETE_TIMEOUT_MS = 30 * 60_000
 /** Number of consecutive interruptions without progress after which a download fails. */
@@ -132,7 +133,7 @@ async function uploadInParts(
   let readBytes = 0
   try {
     while (!(await reader.isAtEnd())) {
-      const missingBytes = partSize(etags.length, expected) - countBytes(part)
+      const missingBytes = chooseMultipartUploadPartSize(etags.length, expected) - countBytes(part)
       for await (const piece of reader.stream(missingBytes)) part.push(piece)
       const partUrl = `${url}?partNumber=${String(etags.length + 1)}&${uploadQuery}`
       const uploaded = requireSuccess(await ask({ method: 'PUT', url: partUrl, body: part }), failure)
@@ -196,8 +197,8 @@ async function* downloadObject({ open, clock }: S3Client, url: string, name: str
  * https://developers.cloudflare.com/r2/objects/multipart-objects/
  * Only a file that outgrows `expected` gets growing parts, so that other stores still take 3 TiB more of it.
  */
-export function partSize(index: number, expected = 0): number {
-  const encryptedBytes = Math.min(expected, MAX_FILE_BYTES) * 1.01
+export function chooseMultipartUploadPartSize(index: number, expected = 0): number {
+  const encryptedBytes = Math.min(expected, MAX_FILE_BYTES) * GROWTH_BY_ENCRYPTION
   const planned = Math.max(MIN_PART_BYTES, Math.ceil(encryptedBytes / PLANNED_PARTS / MIB) * MIB)
   const doublings = Math.max(0, Math.ceil((index + 1 - PLANNED_PARTS) / PARTS_PER_DOUBLING))
   return Math.min(MAX_PART_BYTES, planned * 2 ** doublings)

@@ -15,7 +15,7 @@ export const SANDBOX_STATE = '.runbook-sandbox'
 /** Programs that work on local files only. git is limited to them by GIT_ALLOW_PROTOCOL. */
 const LOCAL_PROGRAMS = ['git', 'gpg', 'ssh-keygen']
 
-let sealedFolder: string | undefined
+let sandboxOfThisProcess: string | undefined
 let mayReachNetworkAndPrograms = false
 
 /** Returns the sandbox that contains a folder. Either of its two marks is enough. */
@@ -28,7 +28,7 @@ export function findSandbox(start: string): string | undefined {
 
 /** Returns the sandbox in which this process is sealed. */
 export function getSandbox(): string | undefined {
-  return sealedFolder
+  return sandboxOfThisProcess
 }
 
 /**
@@ -37,7 +37,7 @@ export function getSandbox(): string | undefined {
  */
 export function requireSameSandbox(playbookFolder: string): string | undefined {
   const sandbox = findSandbox(playbookFolder)
-  if (sandbox === sealedFolder) return sandbox
+  if (sandbox === sandboxOfThisProcess) return sandbox
   throw sandbox === undefined
     ? new CommandError(
         'refused',
@@ -49,8 +49,8 @@ export function requireSameSandbox(playbookFolder: string): string | undefined {
 
 /** Cuts this process off from the network and from other programs, for good. */
 export function sealProcess(folder: string): void {
-  const wasSealed = sealedFolder !== undefined
-  sealedFolder = folder
+  const wasSealed = sandboxOfThisProcess !== undefined
+  sandboxOfThisProcess = folder
   if (wasSealed) return
   process.env['GIT_ALLOW_PROTOCOL'] = 'file'
   guardMethod(Socket.prototype, 'connect', describeConnection)

@@ -196,7 +196,7 @@ function encodeLockRequestArgs(action: LeaseAction): (string | number)[] {
     case 'beat':
       return [action.epoch]
     case 'end':
-      return [action.epoch, '-', escapeSingleLine(action.record), escapeSingleLine(action.audit)]
+      return [action.epoch, NO_VALUE, escapeSingleLine(action.record), escapeSingleLine(action.audit)]
   }
 }
 
@@ -221,6 +221,9 @@ function escapeSingleLine(text: string): string {
   return escapeBytes(new TextEncoder().encode(text))
 }
 
+const NO_VALUE = '-'
+const OCTAL_ESCAPED_DASH = '\\0055'
+
 function encodeCommandAsShellArguments(line: CommandLine): string[] {
   if (line.argv.length === 0 || line.argv[0] === '') throw new RangeError('a command needs at least one word')
   const env = Object.entries(line.env)
@@ -231,9 +234,9 @@ function encodeCommandAsShellArguments(line: CommandLine): string[] {
       )
     }
   }
-  const stdin = line.stdin === undefined ? '-' : escapeBytes(new TextEncoder().encode(line.stdin))
-  const isLiteralDash = line.stdin === '-'
-  return [isLiteralDash ? '\\0055' : stdin, String(env.length), ...env.flat(), ...line.argv]
+  const stdin = line.stdin === undefined ? NO_VALUE : escapeBytes(new TextEncoder().encode(line.stdin))
+  const isLiteralDash = line.stdin === NO_VALUE
+  return [isLiteralDash ? OCTAL_ESCAPED_DASH : stdin, String(env.length), ...env.flat(), ...line.argv]
 }
 
 /** Longer job folder names are shortened with a hash, because file and systemd unit names allow only 255 bytes. */

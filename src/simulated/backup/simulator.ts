@@ -7,7 +7,7 @@ import type { Exit } from '../../plan/exit.ts'
 import type { Simulation, Simulator, PendingCommand } from '../../simulator/simulation.ts'
 import { commandNotFound } from '../docker/errors.ts'
 import { simulateDockerServiceStop } from '../docker/forceNewCluster.ts'
-import { simulatePrintingUnlockKeyAndNodeKey } from '../docker/nodeKey.ts'
+import { simulateFetchingNodeKeyForDecryption } from '../docker/nodeKey.ts'
 import { isEngineUp, ensureEngineState, readEngineState, findSwarmOfHost } from '../state/docker.ts'
 import { getBlobStoreId, hostUnixTime, getSimulatedDtr, type SimulatedDtr } from '../state/dtr.ts'
 import { unpackTextTar } from '../state/textTar.ts'
@@ -134,7 +134,7 @@ function simulateDockerScript(
       return simulateFileWrite(simulation, host, `${folder}/images.tar`, archive)
     }
     case 'runbook-restore-node-key':
-      return simulatePrintingUnlockKeyAndNodeKey(readArchivedSwarm(folder, host, simulation)?.swarm)
+      return simulateFetchingNodeKeyForDecryption(readArchivedSwarm(folder, host, simulation)?.swarm)
     case 'runbook-restore-swarm':
       return simulateSwarmRestore(folder, subject, line.stdin, host, simulation)
     case 'runbook-restore-plain-swarm':
@@ -149,11 +149,11 @@ function simulateDockerScript(
       if (!archive) return exit(2, '', 'tar: not a tar archive\n')
       simulateUnpackingDtrImages(simulation, subject, archive['docker/registry/v2/tags'] ?? '{}')
       Reflect.deleteProperty(files, `${folder}/images.tar`)
-      return markDtrImagesRestored(folder, subject, simulation, host)
+      return markImagesRestoredUntilReplicaIsWiped(folder, subject, simulation, host)
     }
     case 'runbook-restore-mark':
       Reflect.deleteProperty(files, `${folder}/images.wanted.kept`)
-      return markDtrImagesRestored(folder, subject, simulation, host)
+      return markImagesRestoredUntilReplicaIsWiped(folder, subject, simulation, host)
   }
   return undefined
 }
@@ -170,7 +170,7 @@ function simulateUnpackingDtrImages(simulation: Simulation, replicaId: string, a
 }
 
 /** Writes the "images restored" marker into a volume of the simulated DTR replica, so that it vanishes with the replica. */
-function markDtrImagesRestored(
+function markImagesRestoredUntilReplicaIsWiped(
   folder: string,
   replicaId: string,
   simulation: Simulation,
@@ -178,8 +178,10 @@ function markDtrImagesRestored(
 ): Exit {
   const volumes = Object.entries(ensureEngineState(simulation, host).volumes)
   const [volumeName = '', replicaVolume] = volumes.find(([name]) => name.endsWith(`-${replicaId}`)) ?? []
-  if (replicaVolume) replicaVolume.files[folder] = 'restored'
-  return simulateFileWrite(simulation, host, `${folder}/images.restored.kept`, volumeName)
+  const markerFileInVolume = folder
+  if (replicaVolume) replicaVolume.files[markerFileInVolume] = 'restored'
+  const symlinkToMarker = { path: `${folder}/images.restored.kept`, target: volumeName }
+  return simulateFileWrite(simulation, host, symlinkToMarker.path, symlinkToMarker.target)
 }
 
 function simulateListBackupSets(folder: string, simulation: Simulation, host: string): Exit {

@@ -119,9 +119,18 @@ function simulateExternalBalancerCommand(
   return exit(0)
 }
 
-function simulateBalancerPackageInstall(packageLists: readonly string[], host: string): PendingCommand {
-  // The arguments hold one package list per Linux distribution. Simulated hosts use Debian's list, which comes first.
-  const debianPackages = packageLists.slice(0, packageLists.length / 2).flatMap(list => list.split(' '))
+const DISTRIBUTIONS_IN_INSTALL_ARGS = ['Debian', 'Red Hat', 'SUSE']
+
+/** Each argument is the package list of a distribution. Older plans have Debian's packages, then as many for Red Hat. */
+function listDebianPackagesInInstallArgs(args: readonly string[]): readonly string[] {
+  const hasOneArgPerDistribution = args.length === DISTRIBUTIONS_IN_INSTALL_ARGS.length
+  const debianArgCountInOldPlans = args.length / 2
+  const debianArgs = args.slice(0, hasOneArgPerDistribution ? 1 : debianArgCountInOldPlans)
+  return debianArgs.flatMap(list => list.split(' '))
+}
+
+function simulateBalancerPackageInstall(args: readonly string[], host: string): PendingCommand {
+  const debianPackages = listDebianPackagesInInstallArgs(args)
   return {
     tookMs: 15_000,
     finish: laterSimulation => {

@@ -9,14 +9,14 @@ export function resolveGivenUnlockKey({ unlockKey }: SimulatedSwarm, stdin: stri
 }
 
 /** Simulates readNodeKey.sh. The key file is really encrypted with the swarm's unlock key, but has no Raft keys. */
-export function simulatePrintingUnlockKeyAndNodeKey(
+export function simulateFetchingNodeKeyForDecryption(
   swarm: SimulatedSwarm | undefined,
   unlockKeyOnStdin?: string,
 ): Exit {
   if (swarm?.unlockKey === undefined) return exit(0)
-  const keyStoredInBackup = swarm.unlockKey
-  const unlockKeyLine = resolveGivenUnlockKey(swarm, unlockKeyOnStdin ?? keyStoredInBackup) ?? ''
-  return exit(0, `${unlockKeyLine}\n${generateEncryptedNodeKeyFile(swarm.unlockKey)}`)
+  const encryptedNodeKey = generateEncryptedNodeKeyFile(swarm.unlockKey)
+  const unlockKeyToDecryptWith = resolveGivenUnlockKey(swarm, unlockKeyOnStdin ?? swarm.unlockKey) ?? ''
+  return exit(0, `${unlockKeyToDecryptWith}\n${encryptedNodeKey}`)
 }
 
 function generateEncryptedNodeKeyFile(unlockKey: string): string {

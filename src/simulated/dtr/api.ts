@@ -203,7 +203,8 @@ function renderStorageSettings(dtr: SimulatedDtr): object {
 
 function simulateSetStorageRequest(dtr: SimulatedDtr, body: string, keepMetadata = false): ApiResponse {
   // In a simulation the Google Cloud key file is not valid JSON, so replace it before parsing the request.
-  const request = JSON.parse(body.replace(/("credentials":)[^{][^}]*/, '$1{}')) as {
+  const withoutFakeKeyFile = body.replace(/("credentials":)[^{][^}]*/, '$1{}')
+  const request = JSON.parse(withoutFakeKeyFile) as {
     storage?: { [name: string]: { [key: string]: MutableJson } }
   }
   const kind = ['s3', 'azure', 'gcs', 'swift'].find(name => request.storage?.[name] !== undefined)

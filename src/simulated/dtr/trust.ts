@@ -16,16 +16,19 @@ interface UcpEndpoint {
 }
 
 /** Follows a URL of UCP. In the simulation, every name that is no host's address leads to the balancers. */
-function resolveUcpUrl(simulation: Simulation, url: string): UcpEndpoint {
+function findManagersBehindUcpUrl(simulation: Simulation, url: string): UcpEndpoint {
   const port = Number(new URL(url).port || 443)
-  const host = findHostWithAddress(simulation, getHostname(url))
-  const servers = listServersBehindUcpPort(simulation, port, host)
-  if (host !== undefined && servers === undefined)
-    return { managers: findControllerOnHost(simulation, host) && [host] }
-  const managers = servers
-    ?.map(server => findHostWithAddress(simulation, server) ?? server)
+  const addressedHost = findHostWithAddress(simulation, getHostname(url))
+  const balancerBackends = listServersBehindUcpPort(simulation, port, addressedHost)
+  const goesStraightToHost = addressedHost !== undefined && balancerBackends === undefined
+  if (goesStraightToHost) {
+    const runsUcpController = findControllerOnHost(simulation, addressedHost) !== undefined
+    return { managers: runsUcpController ? [addressedHost] : undefined }
+  }
+  const healthyBackends = balancerBackends
+    ?.map(backend => findHostWithAddress(simulation, backend) ?? backend)
     .filter(manager => findControllerOnHost(simulation, manager)?.healthy === true)
-  return { balancerName: getHostname(url), managers }
+  return { balancerName: getHostname(url), managers: healthyBackends }
 }
 
 function findCaThatVerifiesManager(
@@ -41,12 +44,12 @@ function findCaThatVerifiesManager(
 }
 
 export function isUcpReachable(simulation: Simulation, url: string): boolean {
-  return (resolveUcpUrl(simulation, url).managers ?? []).length > 0
+  return (findManagersBehindUcpUrl(simulation, url).managers ?? []).length > 0
 }
 
 /** True if `ca` verifies every manager that answers at the URL. That none answers is no certificate problem. */
 export function isUcpTrusted(simulation: Simulation, url: string, ca: string): boolean {
-  const { balancerName, managers = [] } = resolveUcpUrl(simulation, url)
+  const { balancerName, managers = [] } = findManagersBehindUcpUrl(simulation, url)
   return managers.every(manager => findCaThatVerifiesManager(simulation, manager, balancerName) === ca.trim())
 }
 
@@ -66,7 +69,7 @@ export function dtrTrustsUcpCertificate(simulation: Simulation): boolean {
 export function dtrCanReachUcp(simulation: Simulation, replicaHost?: string): boolean {
   const { asks: configuredUcp } = getSimulatedDtr(simulation) ?? {}
   if (!configuredUcp) return true
-  const { balancerName, managers = [] } = resolveUcpUrl(simulation, configuredUcp.url)
+  const { balancerName, managers = [] } = findManagersBehindUcpUrl(simulation, configuredUcp.url)
   const goesThroughBalancer = balancerName !== undefined && replicaHost !== undefined
   if (goesThroughBalancer && findFaultOnRouteToBalancer(simulation, replicaHost) !== undefined) return false
   return managers.length > 0
@@ -76,7 +79,7 @@ export function dtrCanReachUcp(simulation: Simulation, replicaHost?: string): bo
 export function simulateRouteTest(simulation: Simulation, host: string, address: string): Exit {
   const fault = findFaultOnRouteToBalancer(simulation, host)
   if (fault !== undefined) return exit(0, `${fault}\n`)
-  const { balancerName, managers } = resolveUcpUrl(simulation, `https://${address}`)
+  const { balancerName, managers } = findManagersBehindUcpUrl(simulation, `https://${address}`)
   if (managers === undefined) return exit(0, 'unreachable\n')
   if (managers.length === 0) return exit(0, 'unhealthy\n')
   const [ca] = managers.flatMap(manager => findCaThatVerifiesManager(simulation, manager, balancerName) ?? [])

@@ -58,14 +58,14 @@ function getHostFaults(simulation: Simulation, host: string): { [id: string]: Si
 }
 
 /** Simulations in which no drill has struck. Their commands need not look at the timers of every host. */
-const withoutFaults = new WeakSet<Simulation['hosts']>()
+const hostsKnownToHaveNoFaults = new WeakSet<Simulation['hosts']>()
 
 function undoExpiredFaults(simulation: Simulation): void {
-  if (withoutFaults.has(simulation.hosts)) return
+  if (hostsKnownToHaveNoFaults.has(simulation.hosts)) return
   const faults = Object.keys(simulation.hosts).flatMap(host =>
     Object.values(getHostFaults(simulation, host)).map(fault => ({ host, fault })),
   )
-  if (faults.length === 0) withoutFaults.add(simulation.hosts)
+  if (faults.length === 0) hostsKnownToHaveNoFaults.add(simulation.hosts)
   for (const { host, fault } of faults)
     if (fault.state === 'on' && fault.undoMs <= simulation.clockMs)
       undoFault(simulation, host, fault, 'timer')
@@ -104,7 +104,7 @@ function simulateInjectScript(
       undoMs: laterSimulation.clockMs + Number(seconds) * 1000,
       kept: undoStateOrError,
     }
-    withoutFaults.delete(laterSimulation.hosts)
+    hostsKnownToHaveNoFaults.delete(laterSimulation.hosts)
     const state = laterSimulation.hosts[host]?.state
     const faults = { ...getHostFaults(laterSimulation, host), [id]: fault }
     if (state) state['drill'] = faults as unknown as MutableJson

@@ -57,10 +57,8 @@ export function simulateHostScript(
       Reflect.deleteProperty(getMutableSimulatedHostState(simulation, host).mounts, registryPaths.shared)
       return exit(0)
     }
-    case 'belongs': {
-      const text = readRegistryFileWithOwnerHeader(simulation, host)
-      return exit(0, text?.startsWith(`# Written by runbook for ${arg}. `) ? 'yes\n' : 'no\n')
-    }
+    case 'belongs':
+      return exit(0, wasRegistryInstalledForCluster(simulation, host, arg) ? 'yes\n' : 'no\n')
     case 'unmark': {
       const slash = arg.lastIndexOf('/')
       const name = resolveFolderStore(simulation, host, arg.slice(0, slash))
@@ -83,11 +81,20 @@ function findUser(simulation: Simulation, host: string, uid: string) {
   )
 }
 
+export function wasRegistryInstalledForCluster(
+  simulation: Simulation,
+  host: string,
+  cluster: string,
+): boolean {
+  const ownerHeader = `# Written by runbook for ${cluster}. `
+  return readDefinitionOfInstalledRegistry(simulation, host)?.startsWith(ownerHeader) === true
+}
+
 /** Returns the file whose first line names the registry's playbook: the unit, or the configuration of a registry that runs without one. */
-export function readRegistryFileWithOwnerHeader(simulation: Simulation, host: string): string | undefined {
+export function readDefinitionOfInstalledRegistry(simulation: Simulation, host: string): string | undefined {
   const files = simulation.hosts[host]?.files ?? {}
-  const runbookUnit = files[registryPaths.unit]
-  if (runbookUnit) return runbookUnit.content
-  const runsWithoutRunbookUnit = getOsState(simulation, host).services[REGISTRY_UNIT]?.active === true
-  return runsWithoutRunbookUnit ? files[registryPaths.config]?.content : undefined
+  const systemdUnit = files[registryPaths.unit]
+  if (systemdUnit) return systemdUnit.content
+  const runsWithoutUnitFile = getOsState(simulation, host).services[REGISTRY_UNIT]?.active === true
+  return runsWithoutUnitFile ? files[registryPaths.config]?.content : undefined
 }

@@ -11,7 +11,7 @@ import { isEngineUp, getEngineVersion } from '../state/docker.ts'
 import {
   simulateRegistryHttpStatus,
   readRegistryFilesOnDisk,
-  isMarkerMissing,
+  isProofOfMountedStorageMissing,
   isStoreFull,
   simulateRegistryLoadingFiles,
   NO_SPACE,
@@ -24,7 +24,12 @@ import {
 } from '../state/registry.ts'
 import { getSimulatedHostStorage, getSimulatedStore, setStoreFiles } from '../state/storage.ts'
 import { simulateClient } from './client.ts'
-import { hasAccount, readRegistryFileWithOwnerHeader, simulateHostScript } from './host.ts'
+import {
+  hasAccount,
+  readDefinitionOfInstalledRegistry,
+  simulateHostScript,
+  wasRegistryInstalledForCluster,
+} from './host.ts'
 import { simulateStorageComparison, simulateStorageCopy } from './storageChange.ts'
 
 /** Exit code with which the registry's query scripts report that the thing queried does not exist. */
@@ -120,7 +125,7 @@ function simulateRegistryServiceStart(simulation: Simulation, host: string): Exi
     return exit(1, '', `${REGISTRY_UNIT}.service: Control process exited, code=exited, status=217/USER\n`)
   }
   unit.enabled = true
-  unit.active = !isMarkerMissing(simulation, host)
+  unit.active = !isProofOfMountedStorageMissing(simulation, host)
   if (!unit.active)
     return exit(1, '', `${REGISTRY_UNIT}.service: Control process exited, code=exited, status=1/FAILURE\n`)
   simulateRegistryLoadingFiles(simulation, host)
@@ -129,9 +134,9 @@ function simulateRegistryServiceStart(simulation: Simulation, host: string): Exi
 
 function simulateRegistryRemoval(simulation: Simulation, host: string, clusterName: string): Exit {
   const simulatedHost = simulation.hosts[host]
-  const unit = readRegistryFileWithOwnerHeader(simulation, host)
+  const unit = readDefinitionOfInstalledRegistry(simulation, host)
   if (!simulatedHost || unit === undefined) return exit(0)
-  if (!unit.startsWith(`# Written by runbook for ${clusterName}. `)) {
+  if (!wasRegistryInstalledForCluster(simulation, host, clusterName)) {
     const stderr = `runbook: the registry on this host is not that of ${clusterName}, and stays as it is\n`
     return exit(3, '', stderr)
   }

@@ -60,9 +60,9 @@ export function simulateStorageComparison(
   const files = new Map(listImageFiles(simulation, resolveStoreInUse(simulation, host)))
   const target = getSimulatedStore(simulation, resolveCopyTargetStore(simulation, host, args))
   const toCopy = [...files].filter(([name, content]) => target.files[name] !== content)
-  const moved = toCopy.filter(([name]) => name in target.files).length
+  const outdated = toCopy.filter(([name]) => name in target.files).length
   const extra = listSimulatedImages(target).filter(([tag]) => !files.has(tag)).length
-  return exit(0, `files=${files.size} missing=${toCopy.length - moved} moved=${moved} extra=${extra}\n`)
+  return exit(0, `files=${files.size} missing=${toCopy.length - outdated} moved=${outdated} extra=${extra}\n`)
 }
 
 /** Simulates the copy. A simulated image is its tag alone, so there are no layers to copy ahead. */

@@ -47,29 +47,41 @@ export function simulateRegistryBoot(simulation: Simulation, host: string): void
   const [source, , type = '', options = ''] = entries.find(([, path]) => path === registryPaths.shared) ?? []
   if (source !== undefined)
     getMutableSimulatedHostState(simulation, host).mounts[registryPaths.shared] = { source, type, options }
-  if (isMarkerMissing(simulation, host))
+  if (isProofOfMountedStorageMissing(simulation, host))
     getOsState(simulation, host).services[REGISTRY_UNIT] = { active: false, enabled: true }
   else simulateRegistryLoadingFiles(simulation, host)
 }
 
+const FILE_REQUIRED_BEFORE_START = /^ExecStartPre=\S+test -e (.+)\/(.+)$/m
+
 /** True if the registry's unit tests for a marker file that the host does not see. */
-export function isMarkerMissing(simulation: Simulation, host: string): boolean {
-  const unitText = simulation.hosts[host]?.files[registryPaths.unit]?.content ?? ''
-  const [, folder, marker = ''] = /^ExecStartPre=\S+test -e (.+)\/(.+)$/m.exec(unitText) ?? []
-  if (folder === undefined) return false
-  return !(marker in getSimulatedStore(simulation, resolveFolderStore(simulation, host, folder)).files)
+export function isProofOfMountedStorageMissing(simulation: Simulation, host: string): boolean {
+  const systemdUnit = simulation.hosts[host]?.files[registryPaths.unit]?.content ?? ''
+  const [, storageFolder, proofFileName = ''] = FILE_REQUIRED_BEFORE_START.exec(systemdUnit) ?? []
+  if (storageFolder === undefined) return false
+  const { files } = getSimulatedStore(simulation, resolveFolderStore(simulation, host, storageFolder))
+  return !(proofFileName in files)
 }
 
 export function resolveStorageName(simulation: Simulation, host: string, config: string): string {
-  const rootDirectory = /filesystem:\n {4}rootdirectory: "([^"]*)"/.exec(config)?.[1]
-  const hostSuffix = getSimulatedHostStorage(simulation, host).ownDisk ? `@${host}` : ''
-  const objectStoreSettings = /^storage:\n((?: {2,4}\S.*\n)+?) {2}delete/m.exec(config)?.[1] ?? ''
-  if (rootDirectory === undefined)
-    return (findBucketUrl(objectStoreSettings) ?? objectStoreSettings) + hostSuffix
-  const nfsSource = readSimulatedHostState(simulation, host).mounts[rootDirectory]?.source
-  if (nfsSource !== undefined) return `nfs://${nfsSource.replace(':', '')}${hostSuffix}`
-  const isLocalDisk = rootDirectory === registryPaths.data
-  return `path:${rootDirectory}${isLocalDisk ? `@${host}` : hostSuffix}`
+  const storageUrl = readStorageUrlFromRegistryConfig(simulation, host, config)
+  const isDefaultLocalFolder = storageUrl === `path:${registryPaths.data}`
+  const { ownDisk: sharesNoStorage } = getSimulatedHostStorage(simulation, host)
+  const isPrivateToHost = isDefaultLocalFolder || sharesNoStorage
+  return isPrivateToHost ? `${storageUrl}@${host}` : storageUrl
+}
+
+const FILESYSTEM_ROOT_DIRECTORY = /filesystem:\n {4}rootdirectory: "([^"]*)"/
+const STORAGE_DRIVER_SETTINGS = /^storage:\n((?: {2,4}\S.*\n)+?) {2}delete/m
+
+function readStorageUrlFromRegistryConfig(simulation: Simulation, host: string, config: string): string {
+  const [, folder] = FILESYSTEM_ROOT_DIRECTORY.exec(config) ?? []
+  if (folder === undefined) {
+    const [, objectStoreSettings = ''] = STORAGE_DRIVER_SETTINGS.exec(config) ?? []
+    return findBucketUrl(objectStoreSettings) ?? objectStoreSettings
+  }
+  const nfsExport = readSimulatedHostState(simulation, host).mounts[folder]?.source
+  return nfsExport === undefined ? `path:${folder}` : `nfs://${nfsExport.replace(':', '')}`
 }
 
 /** Returns the URL under which hosts reach the bucket of these driver settings, if they are those of S3. */

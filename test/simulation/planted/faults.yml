@@ -68,7 +68,7 @@
 
 - name: a step whose commands succeeded is done although its goal does not hold
   area: goals
-  right: if (!unknownOutcome && unmetGoal) throw new StepFailed(unmetGoal)
+  right: if (ranAllOpsInVain) throw new StepFailed(unmetGoal)
   wrong: ''
   test: runStep.test.ts
   title: fails when all went well and the goal does not show
@@ -224,8 +224,8 @@
 - name: a timed change freeze never expires on a host that has rebooted, so runs stay refused
   area: locks
   blind: true
-  right: ttlSeconds - (ageSeconds ?? upSeconds ?? 0)
-  wrong: ttlSeconds - (ageSeconds ?? 0)
+  right: secondsSinceFreezeOrReboot = ageSeconds ?? upSeconds ?? 0
+  wrong: secondsSinceFreezeOrReboot = ageSeconds ?? 0
   test: agent/lease.test.ts
   title: a freeze for a time ends also where the host was started anew
 
@@ -306,8 +306,8 @@
 - name: with the quorum risk accepted, several members are taken down at once instead of one alone
   area: quorums
   blind: true
-  right: quorum.mayBreak === undefined || outagesOfActiveSteps.length > 0
-  wrong: quorum.mayBreak === undefined
+  right: mayBreak !== undefined && isOnlyOutage
+  wrong: mayBreak !== undefined
   test: execute.test.ts
   title: may be lost if the playbook accepts that
 

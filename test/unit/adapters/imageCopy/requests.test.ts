@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import type { RegistryRequest } from '../../../../src/adapters/imageCopy/connection.ts'
 import { createDtrApi } from '../../../../src/adapters/imageCopy/dtrApi.ts'
-import { createAuthenticatedClient } from '../../../../src/adapters/imageCopy/login.ts'
+import { createTokenHandlingClient } from '../../../../src/adapters/imageCopy/login.ts'
 import { createStatusCheckingRequester } from '../../../../src/adapters/imageCopy/requests.ts'
 import type { RegistryResponse } from '../../../../src/adapters/imageCopy/response.ts'
 import { createSteadyClock } from '../../../../src/adapters/terminal/steadyClock.ts'
@@ -19,7 +19,7 @@ async function connect(answer: (call: RegistryRequest) => readonly [number, Reco
   }
   const registry = { url, members: [], login: { username: 'ann', password: 'secret' } }
   const options = { clock: createSteadyClock(), maxConnections: 1 }
-  const client = await createAuthenticatedClient({ call, close: () => Promise.resolve() }, registry, options)
+  const client = await createTokenHandlingClient({ call, close: () => Promise.resolve() }, registry, options)
   const request = createStatusCheckingRequester(client, url, () => undefined)
   return { sent, request, get: (at: string) => request('', { method: 'GET', at }, [200]) }
 }

@@ -2,7 +2,7 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { readSecrets, listSecretReferences } from '../../../../src/adapters/secrets/secrets.ts'
+import { readAndMaskSecrets, listSecretReferences } from '../../../../src/adapters/secrets/secrets.ts'
 
 let folder = ''
 beforeAll(() => {
@@ -24,7 +24,7 @@ beforeAll(() => {
 afterAll(() => rmSync(folder, { recursive: true }))
 
 const read = (...references: string[]) =>
-  readSecrets(references, { env: { SET: 'value', EMPTY: '' }, folder })
+  readAndMaskSecrets(references, { env: { SET: 'value', EMPTY: '' }, folder })
 
 describe('secretsIn', () => {
   it('finds every reference once, however deep', () => {
@@ -39,7 +39,7 @@ describe('secretsIn', () => {
   })
 })
 
-describe('readSecrets', () => {
+describe('readAndMaskSecrets', () => {
   it('reads variables and files, without the last line end', () => {
     const secret = read('env:SET', 'file:good')
     expect([secret('env:SET'), secret('file:good'), secret(`file:${join(folder, 'read-only')}`)]).toEqual([
@@ -91,7 +91,7 @@ describe('readSecrets', () => {
 })
 
 it('reads the file of a Compose secret byte for byte', () => {
-  const secret = readSecrets([], { env: {}, folder })
+  const secret = readAndMaskSecrets([], { env: {}, folder })
   expect(secret('bytes:good')).toBe('pass\nword\r\n')
   expect(secret('bytes:latin1')).toBe(
     `runbook-base64:${Buffer.from('pässword', 'latin1').toString('base64')}`,
@@ -104,7 +104,7 @@ it('reads a Compose secret that others can read only if it holds nothing but cer
   writeFileSync(join(folder, 'bundle'), certificate + certificate.replaceAll('CERTIFICATE', 'KEY'), {
     mode: 0o644,
   })
-  const secret = readSecrets([], { env: {}, folder })
+  const secret = readAndMaskSecrets([], { env: {}, folder })
   expect(secret('bytes:chain')).toBe(certificate.repeat(2))
   expect(() => secret('bytes:bundle')).toThrow('accessible to other users')
 })

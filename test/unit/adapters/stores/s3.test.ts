@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net'
 import { afterEach, expect, it, vi } from 'vitest'
 import { type Bytes, DamagedFileError } from '../../../../src/run/store.ts'
 import { openStore } from '../../../../src/adapters/stores/open.ts'
-import { partSize } from '../../../../src/adapters/stores/s3.ts'
+import { chooseMultipartUploadPartSize } from '../../../../src/adapters/stores/s3.ts'
 import { bucket, type Trouble } from './bucket.ts'
 
 const MIB = 1024 * 1024
@@ -121,7 +121,8 @@ it('writes into a bucket with Object Lock, in one piece and in parts', async () 
 const TIB = 1024 * 1024 * MIB
 function listPartSizes(total: number, expected: number): readonly number[] {
   const sizes: number[] = []
-  for (let cut = 0; cut < total; cut += sizes.at(-1) ?? 0) sizes.push(partSize(sizes.length, expected))
+  for (let cut = 0; cut < total; cut += sizes.at(-1) ?? 0)
+    sizes.push(chooseMultipartUploadPartSize(sizes.length, expected))
   return sizes
 }
 
