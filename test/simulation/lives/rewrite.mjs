@@ -36,7 +36,6 @@ const cachedFunctions = {
   'src/workflow/observe/observation.ts': {
     planForEmptyHosts: ['byArguments', 'value', 'value', 'identity', 'facts'],
   },
-  'src/workflow/runs/durations.ts': { measureRun: ['byArguments', 'value', 'value', 'value'] },
   'src/adapters/terminal/package.ts': { readManifest: ['byArguments'] },
 }
 
