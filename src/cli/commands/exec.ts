@@ -83,6 +83,7 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
     if (task) io.err(`in ${task.name} on ${task.host}${task.isHealthy ? '' : ', which is not healthy'}\n`)
     const runOnHost = async (host: HostName, session: Session): Promise<Exit | undefined> => {
       if (task) return runInTask(session, task, command)
+      // A read-only command neither locks the host nor is recorded there.
       if (!args.write) return (await session.probe([commandLine], { timeoutMs }))[0]
       // A job keeps running if the SSH connection is lost.
       return session.exec(commandLine, { job: `${id}-${host}`, timeoutMs, onLine: () => undefined })

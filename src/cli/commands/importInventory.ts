@@ -125,6 +125,7 @@ export function readInventoryWithVars(sources: readonly string[], cwd: string): 
   return withVarsFilesReader(inventory, inventoryFolders, encrypted)
 }
 
+/** @param unopenedVaultFiles notes of encrypted files that may set variables for any host */
 function withVarsFilesReader(
   inventory: Inventory,
   inventoryFolders: readonly string[],

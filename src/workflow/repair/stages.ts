@@ -49,11 +49,11 @@ export function identifyFailedStage({ repair }: Stage, { data }: StatusReport): 
 }
 
 /** True if all is well, apart from a backup that is due and from hosts that were given up. */
-export function isRepaired(report: StatusReport, decommissionedHosts: readonly HostName[]): boolean {
+export function isRepaired(report: StatusReport, givenUpHosts: readonly HostName[]): boolean {
   const { verdict, unreachable, advice, run } = report
   if (run || (verdict !== 'ok' && verdict !== 'at risk')) return false
   const silentHosts = Object.keys(unreachable)
-  if (silentHosts.length > 0) return silentHosts.every(host => decommissionedHosts.includes(host))
+  if (silentHosts.length > 0) return silentHosts.every(host => givenUpHosts.includes(host))
   const onlyLacksBackup = advice[0]?.repair?.verb === 'backup create'
   return verdict === 'ok' || onlyLacksBackup
 }
