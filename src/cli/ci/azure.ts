@@ -50,7 +50,7 @@ export function createAzureForge(job: CiJob): Forge {
         return {
           id: `${getStringField(thread, 'id')}/comments/${getStringField(firstComment, 'id')}`,
           body: getStringField(firstComment, 'content'),
-          author: readIdentity(firstComment?.['author']),
+          author: readAzureDevOpsIdentity(firstComment?.['author']),
           // Use the time of the comment's last text edit, because Azure DevOps also changes lastUpdatedDate on a "like".
           editedMs:
             getTimeField(firstComment, 'lastContentUpdatedDate') ||
@@ -129,7 +129,7 @@ async function findPullRequest(
   }))
   return {
     number,
-    author: readIdentity(pull['createdBy']),
+    author: readAzureDevOpsIdentity(pull['createdBy']),
     isMerged: pull['status'] === 'completed',
     head: getStringField(pull, 'lastMergeSourceCommit', 'commitId'),
     base: getStringField(pull, 'lastMergeTargetCommit', 'commitId'),
@@ -138,7 +138,11 @@ async function findPullRequest(
       .map(reviewer => {
         const votes = threads.filter(thread => isVoteThreadOfReviewer(thread, getStringField(reviewer, 'id')))
         const atMs = findLatestTime(votes, 'publishedDate')
-        return { reviewer: readIdentity(reviewer), atMs, commit: findHeadCommitAtTime(pushes, atMs) }
+        return {
+          reviewer: readAzureDevOpsIdentity(reviewer),
+          atMs,
+          commit: findHeadCommitAtTime(pushes, atMs),
+        }
       }),
   }
 }
@@ -160,7 +164,7 @@ function isVoteThreadOfReviewer(thread: JsonObject, reviewerId: string): boolean
  * Azure DevOps marks machine accounts by a descriptor prefix: 'svc.' for build services, 'aadsp.' for service
  * principals.
  */
-function readIdentity(identity: unknown): Account {
+function readAzureDevOpsIdentity(identity: unknown): Account {
   const isService = /^(svc|aadsp)\./.test(getStringField(identity, 'descriptor'))
   const isPerson = getField(identity, 'isContainer') !== true && !isService
   return toReviewAccount(identity, ['uniqueName', 'id'], isPerson)

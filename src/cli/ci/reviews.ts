@@ -292,10 +292,10 @@ function findReasonToIgnoreReview(
   if (!reviewer.isPerson) return 'the account is a bot or a group'
   if (selfApproval !== true && reviewer.names.some(name => pull.author.names.includes(name)))
     return 'this is the author of the pull request'
-  const commentEditedMs = comment?.editedMs ?? NaN
-  if (Number.isNaN(reviewedMs) || Number.isNaN(commentEditedMs))
+  const planCommentEditedMs = comment?.editedMs ?? NaN
+  if (Number.isNaN(reviewedMs) || Number.isNaN(planCommentEditedMs))
     return 'the hosting service does not report the time of the review or of the comment'
   if (!isSameCommit(commit, pull.head))
     return `it was given for commit ${commit.slice(0, 12) || 'unknown'}, but the last push was ${pull.head.slice(0, 12)}`
-  return reviewedMs <= commentEditedMs ? 'it was given before the comment was last changed' : undefined
+  return reviewedMs <= planCommentEditedMs ? 'it was given before the comment was last changed' : undefined
 }

@@ -26,7 +26,7 @@ export async function abandon(args: AbandonArgs, io: Io): Promise<number> {
   const { at: runFolder, origin, plan } = storedRun
   rememberSetValues(origin.playbook, origin.named, origin.set)
   if (!args.yes) await requireConfirmation(`Abandon run ${runFolder.id}? Nothing it did is undone.`, io)
-  const { freed: freedHosts, untold: unreachable } = await releaseRun(storedRun, 'abandoned', io)
+  const { freed: freedHosts, unreachable } = await releaseRun(storedRun, 'abandoned', io)
   markAbandoned(runFolder)
   if (unreachable.length === 0) discardRun(runFolder)
   io.out(

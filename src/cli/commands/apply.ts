@@ -63,7 +63,7 @@ export async function apply(typed: ApplyArgs, io: Io): Promise<number> {
     optionalHosts,
     consultRemedies: createRemedyConsultant(io),
     ...(args.brief !== undefined && { brief: args.brief }),
-    compare(currentPlan, show) {
+    compareWithSavedPlan(currentPlan, show) {
       if (saved === undefined) return
       if (isReplanned(currentPlan)) show(describePlanChanges(saved, currentPlan, style))
       else requireSamePlan(saved, currentPlan)

@@ -15,7 +15,7 @@ import { wrapSessionsWithLockCheck } from '../../run/lease.ts'
 import type { Sessions, Runtime } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { lockHosts, identifyLocalUserAndProcess, unlockHosts } from '../../workflow/runs/lock.ts'
-import { maskPlaybookSecrets, openHostSessions } from '../../workflow/observe/hostSessions.ts'
+import { maskPlaybookSecretsAndListUnmasked, openHostSessions } from '../../workflow/observe/hostSessions.ts'
 import { loadValidPlaybook } from '../../workflow/observe/load.ts'
 import { mapStackAndServiceNamesToSelections } from '../../workflow/observe/onlyStacks.ts'
 import { requireConfirmation } from './confirm.ts'
@@ -58,11 +58,11 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
     )
   const timeoutMs = parseDurationFlag(args.timeout ?? (args.write ? '10m' : '30s'), '--timeout') * 1000
   const { topology, folder } = await loadValidPlaybook(args.playbook, io)
-  const isService = listServices(topology).includes(args.where)
+  const isService = listServicesNotShadowedByHosts(topology).includes(args.where)
   if (isService) requireUsableForService(args, io)
   const candidates = isService ? topology.docker.hosts : selectMatchingHosts(args.where, topology)
   const { runtime, sessions } = await openHostSessions(topology, folder, io)
-  await maskPlaybookSecrets(topology, runtime)
+  await maskPlaybookSecretsAndListUnmasked(topology, runtime)
   const line = command.map(quote).join(' ')
   if (runtime.redact.text(line) !== line)
     throw new CommandError(
@@ -103,7 +103,7 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
 }
 
 /** Lists the services of the stacks. A host or role of the same name comes first. */
-function listServices(topology: Topology): readonly string[] {
+function listServicesNotShadowedByHosts(topology: Topology): readonly string[] {
   const isTaken = (name: string) => Object.hasOwn(topology.hosts, name) || Object.hasOwn(topology.roles, name)
   return [...mapStackAndServiceNamesToSelections(topology)]
     .filter(([name, { services }]) => services && !isTaken(name))
@@ -156,7 +156,7 @@ function selectMatchingHosts(where: string, topology: Topology): readonly HostNa
         'all',
         ...Object.keys(roles).filter(role => roles[role]?.length),
         ...Object.keys(hosts),
-        ...(names.length === 1 ? listServices(topology) : []),
+        ...(names.length === 1 ? listServicesNotShadowedByHosts(topology) : []),
       ]
       const closestMatch = findClosestMatch(name, validNames)
       throw new CommandError(

@@ -125,19 +125,23 @@ export function readInventoryWithVars(sources: readonly string[], cwd: string): 
   return withVarsFilesReader(inventory, inventoryFolders, encrypted)
 }
 
-/** @param unopenedVaultFiles notes of encrypted files that may set variables for any host */
 function withVarsFilesReader(
   inventory: Inventory,
   inventoryFolders: readonly string[],
   unopenedVaultFiles: readonly InventoryValues[],
 ): InventoryWithVars {
-  const readVars = (playbookFolder: string): VarsFiles => {
-    const hostsThatVaultMayAffect = [...inventory.hosts.keys()]
-    const vaultFilesByHost = new Map(hostsThatVaultMayAffect.map(host => [host, unopenedVaultFiles]))
-    const groupAndHostVars = readVarsFolders(inventory, [...inventoryFolders, playbookFolder])
-    return [{ groups: new Map(), hosts: vaultFilesByHost }, ...groupAndHostVars]
-  }
+  const readVars = (playbookFolder: string): VarsFiles => [
+    assumeVaultMaySetVarsOfAnyHost(inventory, unopenedVaultFiles),
+    ...readVarsFolders(inventory, [...inventoryFolders, playbookFolder]),
+  ]
   return { inventory, readVars }
+}
+
+function assumeVaultMaySetVarsOfAnyHost(
+  { hosts }: Inventory,
+  vaultFiles: readonly InventoryValues[],
+): VarsFolder {
+  return { groups: new Map(), hosts: new Map([...hosts.keys()].map(host => [host, vaultFiles])) }
 }
 
 /** Makes up an inventory for these groups. `unread` has the entries of `group_vars` and `host_vars` that concern none of its hosts. */

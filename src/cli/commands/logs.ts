@@ -18,7 +18,7 @@ import {
   type LogTarget,
   MAX_LOG_LINES,
 } from '../../workflow/logs/readLogs.ts'
-import { maskPlaybookSecrets, openHostSessions } from '../../workflow/observe/hostSessions.ts'
+import { maskPlaybookSecretsAndListUnmasked, openHostSessions } from '../../workflow/observe/hostSessions.ts'
 import { resolveHostPattern } from '../../workflow/observe/limitFlag.ts'
 import { loadValidPlaybook } from '../../workflow/observe/load.ts'
 
@@ -48,7 +48,7 @@ export async function logs(args: LogsArgs, io: Io): Promise<number> {
   const { topology, folder } = await loadValidPlaybook(args.file, io)
   const { source, hosts } = selectTarget(args, topology)
   const { runtime, sessions } = await openHostSessions(topology, folder, io, undefined, 'look')
-  const unread = await maskPlaybookSecrets(topology, runtime)
+  const unread = await maskPlaybookSecretsAndListUnmasked(topology, runtime)
   if (unread.length > 0) io.err(`not read, and so not masked: ${unread.join(', ')}\n`)
 
   const stop = new AbortController()

@@ -175,7 +175,7 @@ async function runRecipe(recipe: Recipe, file: string, args: RecoverArgs, io: Io
     optionalHosts: playbook.without,
     excludedHostsHelp: help,
     ...(args.out !== undefined && { out: args.out }),
-    compare(now) {
+    compareWithSavedPlan(now) {
       if (saved !== undefined) requireSamePlan(saved, now)
     },
     requireApproval(report, now) {

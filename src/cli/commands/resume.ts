@@ -4,7 +4,7 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { OnFailure } from '../../adapters/terminal/options.ts'
 import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
-import { judgeRun, type RunEvidence } from '../../diagnosis/run.ts'
+import { judgeRun, type RunEvidence, type RunState } from '../../diagnosis/run.ts'
 import { isUndo } from '../../plan/reversible.ts'
 import { loadToolsToRun } from '../../steps/language/interpreters.ts'
 import type { RunArgs } from '../../workflow/apply/planRequest.ts'
@@ -81,16 +81,15 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   requireWritableJournal(at)
   if (past.note !== undefined) io.err(`${at.journal}: ${past.note}\n`)
   if (judgeRun(folderEvidence).is === 'finished') return concludeFinishedRun(storedRun, args, io)
-  await unlockAndThrowUnlessResumable(storedRun, folderEvidence, io)
+  await requireResumable(storedRun, folderEvidence, io)
   const isEdited = await hasPlaybookChanged(storedRun, io)
-  if (isEdited)
-    await unlockAndThrowUnlessResumable(storedRun, { edited: await explainEditedSteps(storedRun, io) }, io)
-  await unlockAndThrowUnlessResumable(storedRun, { lostData: await explainLostData(storedRun, io) }, io)
+  if (isEdited) await requireResumable(storedRun, { edited: await explainEditedSteps(storedRun, io) }, io)
+  await requireResumable(storedRun, { lostData: await explainLostData(storedRun, io) }, io)
   await loadToolsToRun(plan)
   const { runtime, sessions, refs } = await connectToContinueRun(origin, plan, io)
   try {
     const hostEvidence = await readHostEvidence(storedRun, { runtime, sessions })
-    await unlockAndThrowUnlessResumable(storedRun, hostEvidence, io)
+    await requireResumable(storedRun, hostEvidence, io)
     const answering =
       args.answer === undefined ? runtime : answerOpenQuestions(runtime, storedRun, args.answer, io)
     await recordRegistryWipeBeforeResume(storedRun, { runtime, sessions }, io)
@@ -160,23 +159,31 @@ function listStepsThatResumeMayRun(run: StoredRun, onFailure: OnFailure | undefi
 }
 
 /** Throws unless the run can go on. A run that waits for a host passes, because locking that host reports why it is silent. */
-async function unlockAndThrowUnlessResumable(run: StoredRun, evidence: RunEvidence, io: Io): Promise<void> {
+async function requireResumable(run: StoredRun, evidence: RunEvidence, io: Io): Promise<void> {
   const state = judgeRun(evidence)
   if (state.is === 'resumable' || state.is === 'waiting') return
-  const isPlaybookEdited = state.is === 'outdated' && state.cause === 'edited'
-  const isReplacedLocally = state.is === 'replaced' && findReplacingRun(run.at) !== undefined
-  const wouldLocksBlockNextApply = isPlaybookEdited || isReplacedLocally
-  if (wouldLocksBlockNextApply) await releaseRun(run, isPlaybookEdited ? 'failed' : 'replaced', io)
-  const replanDryRun = state.is === 'outdated' ? await createDryRunReplanner(io)(run) : undefined
-  const isNewPlanAccepted = replanDryRun?.isAccepted
-  const stateKnowingIfReplanWorks = judgeRun({ ...readFolderEvidence(run), ...evidence, isNewPlanAccepted })
-  throw createRunRefusal(run, state, stateKnowingIfReplanWorks, io)
+  await releaseLocksThatWouldBlockNextApply(run, state, io)
+  const stateForAdvice = await judgeRunAfterTryingNewPlan(run, state, evidence, io)
+  throw createRunRefusal(run, state, io, stateForAdvice)
+}
+
+async function releaseLocksThatWouldBlockNextApply(run: StoredRun, state: RunState, io: Io): Promise<void> {
+  const wasPlaybookEdited = state.is === 'outdated' && state.cause === 'edited'
+  if (wasPlaybookEdited) await releaseRun(run, 'failed', io)
+  const wasReplacedByLocalRun = state.is === 'replaced' && findReplacingRun(run.at) !== undefined
+  if (wasReplacedByLocalRun) await releaseRun(run, 'replaced', io)
+}
+
+async function judgeRunAfterTryingNewPlan(run: StoredRun, state: RunState, evidence: RunEvidence, io: Io) {
+  const replanAsDryRun = createDryRunReplanner(io)
+  const newPlan = state.is === 'outdated' ? await replanAsDryRun(run) : undefined
+  return judgeRun({ ...readFolderEvidence(run), ...evidence, isNewPlanAccepted: newPlan?.isAccepted })
 }
 
 /** Ends a run that is done: unlocks the hosts that were unreachable at its end, and looks at its result again. */
 async function concludeFinishedRun(run: StoredRun, { output }: ResumeArgs, io: Io): Promise<number> {
   const { at, plan, origin } = run
-  const { freed, untold: unreachable } = await releaseRun(run, 'ok', io)
+  const { freed, unreachable } = await releaseRun(run, 'ok', io)
   const print = output === 'json' ? io.err : io.out
   print(`${at.id} is done already${freed === 0 ? '' : `; hosts that it still locked are free: ${freed}`}\n`)
   for (const failure of unreachable) io.err(`could not reach ${failure.host} to release its lock\n`)

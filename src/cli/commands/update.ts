@@ -61,7 +61,7 @@ export async function update({ file = '.', dryRun, locked }: UpdateArgs, io: Io)
     fetchGitRevisionIntoCheckoutFolder(folder, source, source.version, io),
   )
   const allPlaybooks = [...new Set([...playbooks, ...listPlaybooks(folder)])]
-  const pins = [...fetched, ...listPinsToKeepAfterPartialUpdate(oldPins, fetched, allPlaybooks)]
+  const pins = [...fetched, ...listOldPinsThatMayStillBeNeeded(oldPins, fetched, allPlaybooks)]
   if (fetched.length === 0) io.out('no steps come from git\n')
   const previous = fetched.flatMap(pin => {
     const old = findOldPinReplacedBy(pin, oldPins, pins)
@@ -103,7 +103,7 @@ function hasTopLevelKey(path: string, key: string): boolean {
 }
 
 /** Unless all that the folder's playbooks include was fetched, one may still need any old entry of runbook.lock. */
-function listPinsToKeepAfterPartialUpdate(
+function listOldPinsThatMayStillBeNeeded(
   oldPins: readonly Pin[],
   fetchedPins: readonly Pin[],
   playbooks: readonly string[],
@@ -111,8 +111,8 @@ function listPinsToKeepAfterPartialUpdate(
   const unfetchedPins = oldPins.filter(old => !fetchedPins.some(pin => isSameSource(pin, old)))
   const isFetched = (source: GitSource): boolean => fetchedPins.some(pin => isSameSource(pin, source))
   const sourcesPerPlaybook = playbooks.map(path => listGitSources(path, [...fetchedPins, ...unfetchedPins]))
-  const wasEveryUsedSourceFetched = sourcesPerPlaybook.every(sources => sources?.every(isFetched))
-  return wasEveryUsedSourceFetched ? [] : unfetchedPins
+  const doFetchedPinsSufficeForAllPlaybooks = sourcesPerPlaybook.every(sources => sources?.every(isFetched))
+  return doFetchedPinsSufficeForAllPlaybooks ? [] : unfetchedPins
 }
 
 /** Finds the old runbook.lock entry that a new entry replaces. Prefers an entry with the same tag or branch. */

@@ -1,8 +1,8 @@
 // The YAML that all generated drills share.
 import { formatInlineYaml } from '../../playbook/inlineYaml.ts'
 
-/** Writes the lines above a drill's `objectives`. */
-export function writeDrillHead(name: string, titleYaml: string, cluster: string): string {
+/** Formats the lines above a drill's `objectives`. */
+export function formatDrillHead(name: string, titleYaml: string, cluster: string): string {
   return `drill: 1
 name: ${formatInlineYaml(name)}
 title: ${titleYaml}
@@ -11,16 +11,16 @@ cluster: ${formatInlineYaml(cluster)}
 # TODO set your own limits for downtime (rto) and lost data (rpo)`
 }
 
-export function writeFaultAndDetectPhases(fault: object): string {
+export function formatDrillPhasesOfFaultAndDetection(fault: object): string {
   return `  - fault:
       faults:
         - ${formatInlineYaml({ ...fault, undoAfter: '3h' })}
   - detect: { by: monitor, timeout: 5m }`
 }
 
-export function writeDeclarePhase(promptYaml: string): string {
+export function formatDrillPhaseToDeclareDisaster(questionToDrillLeadYaml: string): string {
   return `  - declare:
-      prompt: ${promptYaml}
+      prompt: ${questionToDrillLeadYaml}
       approve: [lead]
       pointOfNoReturn: true`
 }

@@ -1,7 +1,11 @@
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatInlineYaml } from '../../playbook/inlineYaml.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { writeDeclarePhase, writeDrillHead, writeFaultAndDetectPhases } from './drillParts.ts'
+import {
+  formatDrillPhaseToDeclareDisaster,
+  formatDrillHead,
+  formatDrillPhasesOfFaultAndDetection,
+} from './drillParts.ts'
 import { type Ask, askChoice, buildKeyQuestion } from './questions.ts'
 import {
   describeMemberFailures,
@@ -9,11 +13,11 @@ import {
   describeServiceLoss,
   findServiceForDataLossDrill,
   findServiceForMemberStopDrill,
-  writeMemberFailuresDrill,
-  writeMemberStopDrill,
-  writeServiceDrill,
+  formatMemberFailuresDrill,
+  formatMemberStopDrill,
+  formatServiceDrill,
 } from './serviceDrill.ts'
-import { findVolumeToLose, writeVolumeDrill } from './volumeDrill.ts'
+import { findVolumeToLose, formatVolumeDrill } from './volumeDrill.ts'
 
 /** A failure to practise. Its name is that of the recipe that recovers from it. */
 interface Scenario {
@@ -85,17 +89,17 @@ export async function askDrill(topology: Topology, cluster: string, ask: Ask): P
   const options = Object.fromEntries(drills.map(({ name, title }) => [name, { about: title }]))
   const chosen = await askChoice<string>(ask, 'scenario', 'Which failure do you want to practise?', options)
   const name = await ask('name', buildKeyQuestion('Name', chosen, 'name', "small letters, digits and '-'"))
-  if (volume && chosen === 'volume-loss') return writeVolumeDrill(volume, name, cluster)
-  if (service && chosen === 'service-loss') return writeServiceDrill(service, name, cluster)
-  if (toStop && chosen === 'member-stop') return writeMemberStopDrill(toStop, name, cluster)
-  if (toFail && chosen === 'member-failures') return writeMemberFailuresDrill(toFail, name, cluster)
+  if (volume && chosen === 'volume-loss') return formatVolumeDrill(volume, name, cluster)
+  if (service && chosen === 'service-loss') return formatServiceDrill(service, name, cluster)
+  if (toStop && chosen === 'member-stop') return formatMemberStopDrill(toStop, name, cluster)
+  if (toFail && chosen === 'member-failures') return formatMemberFailuresDrill(toFail, name, cluster)
   const { title, hosts, fault, givesUp } = scenarios.find(({ name }) => name === chosen) as Scenario
   const recovery = givesUp
-    ? `${writeDeclarePhase(formatInlineYaml(`Give up ${hosts.join(' and ')} for good?`))}
+    ? `${formatDrillPhaseToDeclareDisaster(formatInlineYaml(`Give up ${hosts.join(' and ')} for good?`))}
   - recover: ${formatInlineYaml({ recipe: chosen, on: { hosts } })}
   - failback: { recipe: site-rejoin }`
     : `  - recover: { recipe: ${chosen} }`
-  return `${writeDrillHead(name, title, cluster)}
+  return `${formatDrillHead(name, title, cluster)}
 objectives:
   rto: { pull: 40m, push: 40m }
   rpo: { images: 5m }
@@ -106,7 +110,7 @@ guards:
 
 phases:
   # The hosts undo the fault by themselves after \`undoAfter\`, even if this machine is gone.
-${writeFaultAndDetectPhases({ ...fault, on: { hosts } })}
+${formatDrillPhasesOfFaultAndDetection({ ...fault, on: { hosts } })}
 ${recovery}
   - verify: { within: 20m, soak: 1m }
 `

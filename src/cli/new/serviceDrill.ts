@@ -3,7 +3,11 @@ import { formatInlineYaml } from '../../playbook/inlineYaml.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getDataFolder, listBackedUpServices } from '../../products/customServices/data.ts'
 import { hasCommand, listCustomServices, type CustomService } from '../../products/customServices/declared.ts'
-import { writeDeclarePhase, writeDrillHead, writeFaultAndDetectPhases } from './drillParts.ts'
+import {
+  formatDrillPhaseToDeclareDisaster,
+  formatDrillHead,
+  formatDrillPhasesOfFaultAndDetection,
+} from './drillParts.ts'
 
 /** Finds a backed-up service that has a folder to lose, and a client that notices. */
 export function findServiceForDataLossDrill(topology: Topology): CustomService | undefined {
@@ -24,9 +28,9 @@ export function findServiceForMemberStopDrill(topology: Topology): CustomService
 
 export const describeMemberStop = ({ name }: CustomService): string => `One member of ${name} stops`
 
-export function writeMemberStopDrill(service: CustomService, name: string, cluster: string): string {
+export function formatMemberStopDrill(service: CustomService, name: string, cluster: string): string {
   const fault = { do: 'stop-service', unit: service.units[0], on: { host: service.members.at(-1)?.host } }
-  return `${writeDrillHead(name, formatInlineYaml(describeMemberStop(service)), cluster)}
+  return `${formatDrillHead(name, formatInlineYaml(describeMemberStop(service)), cluster)}
 objectives:
   rto: { read: 1m }
 
@@ -46,10 +50,10 @@ export const describeMemberFailures = ({ name }: CustomService): string =>
   `One member of ${name} loses its data, then all stop in turn`
 
 /** With the drill of the service's loss, this one runs every command of a declaration but `leader` and `handOver`. */
-export function writeMemberFailuresDrill(service: CustomService, name: string, cluster: string): string {
+export function formatMemberFailuresDrill(service: CustomService, name: string, cluster: string): string {
   const [first, ...others] = service.members.map(({ host }) => host)
   const stop = { do: 'stop-service', unit: service.units[0] }
-  return `${writeDrillHead(name, formatInlineYaml(describeMemberFailures(service)), cluster)}
+  return `${formatDrillHead(name, formatInlineYaml(describeMemberFailures(service)), cluster)}
 objectives:
   rpo: { data: 0s }
 
@@ -57,12 +61,12 @@ canaries: ${formatInlineYaml({ service: service.name, from: others.at(-1) })}
 
 phases:
   # The emptied member must join the others, and not found a second cluster.
-${writeFaultAndDetectPhases({ do: 'lose-service', service: service.name, on: { host: first } })}
+${formatDrillPhasesOfFaultAndDetection({ do: 'lose-service', service: service.name, on: { host: first } })}
   - recover: { recipe: apply }
   - verify: { within: 10m, soak: 10s }
   # The first member misses some writes, so a cold start must not begin with it.
-${writeFaultAndDetectPhases({ ...stop, on: { host: first } })}
-${writeFaultAndDetectPhases({ ...stop, on: { hosts: others } })}
+${formatDrillPhasesOfFaultAndDetection({ ...stop, on: { host: first } })}
+${formatDrillPhasesOfFaultAndDetection({ ...stop, on: { hosts: others } })}
   - recover: { recipe: apply }
   - verify: { within: 10m, soak: 10s }
 `
@@ -71,10 +75,10 @@ ${writeFaultAndDetectPhases({ ...stop, on: { hosts: others } })}
 export const describeServiceLoss = ({ name }: CustomService): string =>
   `${name} loses its data on all members`
 
-export function writeServiceDrill(service: CustomService, name: string, cluster: string): string {
+export function formatServiceDrill(service: CustomService, name: string, cluster: string): string {
   const hosts = service.members.map(({ host }) => host)
   const fault = { do: 'lose-service', service: service.name, on: { hosts } }
-  return `${writeDrillHead(name, formatInlineYaml(describeServiceLoss(service)), cluster)}
+  return `${formatDrillHead(name, formatInlineYaml(describeServiceLoss(service)), cluster)}
 objectives:
   rto: { read: 15m }
   rpo: { data: 1h }
@@ -84,8 +88,8 @@ canaries: ${formatInlineYaml({ service: service.name })}
 phases:
   - backup: {}
   # The data is moved aside on each disk. What is written from the backup until now is only there.
-${writeFaultAndDetectPhases(fault)}
-${writeDeclarePhase('May the service go back to its backup?')}
+${formatDrillPhasesOfFaultAndDetection(fault)}
+${formatDrillPhaseToDeclareDisaster('May the service go back to its backup?')}
   - recover: { recipe: service-loss }
   - verify: { within: 10m, soak: 10s }
 `

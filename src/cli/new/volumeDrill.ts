@@ -7,7 +7,11 @@ import { listPublishedPorts } from '../../products/stacks/allServices.ts'
 import { readDeclaredStack } from '../../products/stacks/declared.ts'
 import { isBackedUp, listVolumes } from '../../products/volumes/declared.ts'
 import { isFolder } from '../../products/volumes/folders.ts'
-import { writeDeclarePhase, writeDrillHead, writeFaultAndDetectPhases } from './drillParts.ts'
+import {
+  formatDrillPhaseToDeclareDisaster,
+  formatDrillHead,
+  formatDrillPhasesOfFaultAndDetection,
+} from './drillParts.ts'
 
 /** Finds a backed-up volume that the playbook ties to one worker, a database first, and guesses its application's address. */
 export function findVolumeToLose(topology: Topology) {
@@ -32,12 +36,12 @@ export function findVolumeToLose(topology: Topology) {
     })[0]
 }
 
-export function writeVolumeDrill(
+export function formatVolumeDrill(
   { title, host, manager, url }: NonNullable<ReturnType<typeof findVolumeToLose>>,
   name: string,
   cluster: string,
 ): string {
-  return `${writeDrillHead(name, formatInlineYaml(title), cluster)}
+  return `${formatDrillHead(name, formatInlineYaml(title), cluster)}
 objectives:
   rto: { url: 30m }
   rpo: { data: 1h }
@@ -52,8 +56,8 @@ canaries: ${formatInlineYaml({ from: manager, url })}
 phases:
   - backup: {}
   # The node's containers and volumes are moved aside on its disk. What is written from the backup until now is only there.
-${writeFaultAndDetectPhases({ do: 'lose-data', on: { host } })}
-${writeDeclarePhase('May the application go back to its backup?')}
+${formatDrillPhasesOfFaultAndDetection({ do: 'lose-data', on: { host } })}
+${formatDrillPhaseToDeclareDisaster('May the application go back to its backup?')}
   - recover: { recipe: volume-loss }
   - verify: { within: 20m, soak: 1m }
 `

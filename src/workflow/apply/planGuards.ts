@@ -27,11 +27,12 @@ import { choosePlanStream, type PlannedRun } from './planRequest.ts'
 export async function requireValidPlan(planned: PlannedRun): Promise<void> {
   const { request, saved, args, io } = planned
   await requirePlanWithoutErrors(planned)
-  if (args.stage) {
+  const isPartOfRepair = args.stage !== undefined
+  if (isPartOfRepair) {
     const { plan, facts } = planned.hosts.observation
     requireNoErrorFindings({ findings: checkHealthyMembersStay(plan, facts, request.playbook.topology) })
   }
-  request.compare?.(saved, choosePlanStream(args, io))
+  request.compareWithSavedPlan?.(saved, choosePlanStream(args, io))
   await requireReadableBackups(planned)
 }
 
@@ -51,21 +52,22 @@ export async function requireReadyToRun(planned: PlannedRun): Promise<void> {
 /** Throws if a step that is due needs the playbook's unlock key, and it cannot be read. Other secrets are read before the hosts. */
 function requireUnlockKeyIfNeeded({ request, hosts, report }: PlannedRun): void {
   const reference = getClusterSpec(request.playbook.topology)?.unlockKey?.secret
+  const { secret: readSecretOrThrow } = hosts.runtime
   if (reference !== undefined && listSecretReferences(listPendingSteps(report)).includes(reference))
-    hosts.runtime.secret(reference)
+    readSecretOrThrow(reference)
 }
 
 async function requirePlanWithoutErrors(planned: PlannedRun): Promise<void> {
   try {
     requireNoErrorFindings(planned.hosts.observation)
   } catch (planError) {
-    if (!planned.args.dryRun) await throwLockErrorInsteadIfLocked(planned)
+    if (!planned.args.dryRun) await preferLockErrorOverPlanError(planned)
     throw planError
   }
 }
 
 /** If another run has locked the hosts, its unfinished changes are the likely cause of a plan's errors. */
-function throwLockErrorInsteadIfLocked(planned: PlannedRun): Promise<void> {
+function preferLockErrorOverPlanError(planned: PlannedRun): Promise<void> {
   const { observation, sessions } = planned.hosts
   const hosts = listHostsToLock(observation.plan)
   return requireUnlocked(hosts, sessions, listRunsToTakeOver(planned), exemptFromFreeze(planned))

@@ -69,7 +69,7 @@ export interface PlanRequest {
   readonly defer?: (observation: Observation, topology: Topology) => boolean
   readonly out?: string
   /** Compares the new plan with a previously saved plan, and throws if they differ. Also called in a dry run. */
-  readonly compare?: (current: SavedPlan, show: (text: string) => void) => void
+  readonly compareWithSavedPlan?: (current: SavedPlan, show: (text: string) => void) => void
   /** Asks for the plan's approval, and throws if it is not given. */
   readonly requireApproval: (report: PlanReport, current: SavedPlan) => Promise<void> | void
 }

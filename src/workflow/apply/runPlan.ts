@@ -20,7 +20,7 @@ import {
 import { lockAndRun, type NewJob } from '../runs/lockAndRun.ts'
 import { listHostsToLock } from '../runs/runLocked.ts'
 import { planRecording } from '../runs/updateRecord.ts'
-import { isImageLossRecorded, recordImageLossUnlessOutdated } from '../observe/knownLoss.ts'
+import { isImageLossRecordedOnSomeHost, recordImageLossUnlessOutdated } from '../observe/knownLoss.ts'
 import { warnOfNewAnonymousVolumes } from './afterDeployment.ts'
 
 import { getPurpose, type PlannedRun } from './planRequest.ts'
@@ -98,18 +98,19 @@ function buildJob(planned: PlannedRun, run: StartedRun): NewJob {
       remedy: createFailedRunAdviser(run, request.consultRemedies),
     },
     recording: planRecording(request.playbook, getPurpose(request), observation, at.id, io),
-    beforeSteps: () => recordImageLossOnHosts(planned),
+    beforeSteps: () => recordImageLossBeforeRunHidesIt(planned),
     io,
   }
 }
 
-async function recordImageLossOnHosts({ request, hosts, report, io }: PlannedRun): Promise<void> {
+async function recordImageLossBeforeRunHidesIt({ request, hosts, report, io }: PlannedRun): Promise<void> {
   const { topology } = request.playbook
   const { knownLoss: registryImageLoss } = hosts.observation
   if (!registryImageLoss) return
   // A run without changes holds no lock, so it leaves missing copies of the note to the next one.
-  const runsWithoutLock = countPendingSteps(report) === 0
-  if (runsWithoutLock && isImageLossRecorded(topology, registryImageLoss)) return
+  const changesNothing = countPendingSteps(report) === 0
+  const canWaitForNextRun = changesNothing && isImageLossRecordedOnSomeHost(topology, registryImageLoss)
+  if (canWaitForNextRun) return
   await recordImageLossUnlessOutdated(topology, registryImageLoss, hosts, io)
 }
 

@@ -7,11 +7,12 @@ import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
 import { findEnginesToStart } from '../../diagnosis/sleepingCluster.ts'
 import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
 import { sortByDependencies } from '../../plan/order.ts'
+import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { findReachable } from '../../procedures/customSteps/place.ts'
-import { loginLoss } from '../../procedures/recover/loginLoss.ts'
-import { powerCut } from '../../procedures/recover/powerCut.ts'
+import { loginLoss as startBalancersRecipe } from '../../procedures/recover/loginLoss.ts'
+import { powerCut as startEnginesRecipe } from '../../procedures/recover/powerCut.ts'
 import type { Recipe } from '../../procedures/recover/recipe.ts'
 import { listStepEntries } from '../../steps/entries.ts'
 import type { Observation } from '../observe/observation.ts'
@@ -58,17 +59,19 @@ function withCustomStepsBeforeEngineStart(product: Product): Product {
 export function chooseRecipeToStartStoppedCluster(context: RecoveryContext): Recipe | undefined {
   const { topology, facts } = context
   // DTR lists its replicas only after a login, which needs the balancer.
-  const mayStoppedBalancerBlockDtrLogin = findBalancersToStart(topology, facts).length > 0
-  const recoveryRecipes = mayStoppedBalancerBlockDtrLogin ? [powerCut, loginLoss] : [powerCut]
-  const recipe = recoveryRecipes.find(candidate => isRecipeApplicable(candidate, context))
+  const isBalancerStopped = findBalancersToStart(topology, facts).length > 0
+  const candidates = isBalancerStopped ? [startEnginesRecipe, startBalancersRecipe] : [startEnginesRecipe]
+  const recipe = candidates.find(candidate => isRecipeApplicable(candidate, context))
   // The next plan starts these hosts, unless DTR turns out to have dropped their replicas.
   const hostsToStartLater = listLaggingDtrWorkersToStartLast(topology, facts)
-  if (!recipe) return undefined
-  return {
-    ...recipe,
-    products: lostHosts =>
-      recipe.products([...lostHosts, ...hostsToStartLater]).map(withCustomStepsBeforeEngineStart),
-  }
+  return recipe && adaptRecipeToStartAllHostsBut(hostsToStartLater, recipe)
+}
+
+function adaptRecipeToStartAllHostsBut(hostsToLeaveStopped: readonly HostName[], recipe: Recipe): Recipe {
+  const { products: listPlannersThatSkipHosts } = recipe
+  const listPlanners = (lostHosts: readonly HostName[]): readonly Product[] =>
+    listPlannersThatSkipHosts([...lostHosts, ...hostsToLeaveStopped]).map(withCustomStepsBeforeEngineStart)
+  return { ...recipe, products: listPlanners }
 }
 
 function isRecipeApplicable({ applies: listObjections }: Recipe, context: RecoveryContext): boolean {

@@ -61,13 +61,15 @@ function withStacksReadyForRepair(playbook: ValidPlaybook): ValidPlaybook {
 }
 
 /** After an edit that replaces every member, a plan may have no host that `apply` locks or `status` asks. It then locks those too. */
-function withLockAgainstConcurrentApply(baseline: Planned, edited: Planned): Planned {
-  const { playbook, hosts } = baseline
-  const hostsThatApplyLocks = usedHosts(edited.playbook.topology)
-  const hostsThatPlanLocks = listInvolvedHosts(hosts.observation.plan)
-  const alreadyBlocksApply = hostsThatPlanLocks.some(host => hostsThatApplyLocks.includes(host))
-  if (alreadyBlocksApply) return baseline
-  const hasAnsweredLockQuery = (host: string) => edited.hosts.observation.before?.leases.has(host)
-  const plan = { ...hosts.observation.plan, alsoLocks: hostsThatApplyLocks.filter(hasAnsweredLockQuery) }
-  return { playbook, hosts: { ...hosts, observation: { ...hosts.observation, plan } } }
+function withLockAgainstConcurrentApply(planned: Planned, concurrentApply: Planned): Planned {
+  const { playbook, hosts } = planned
+  const { observation } = hosts
+  const hostsOfApply = usedHosts(concurrentApply.playbook.topology)
+  const alreadyLocksHostOfApply = listInvolvedHosts(observation.plan).some(host =>
+    hostsOfApply.includes(host),
+  )
+  if (alreadyLocksHostOfApply) return planned
+  const isReachable = (host: string) => concurrentApply.hosts.observation.before?.leases.has(host)
+  const plan = { ...observation.plan, alsoLocks: hostsOfApply.filter(isReachable) }
+  return { playbook, hosts: { ...hosts, observation: { ...observation, plan } } }
 }

@@ -27,7 +27,7 @@ import { type AssessedBackup, listAssessedBackups, readInventory, saveAssessment
 import { openBackups, type OpenBackups, failOnStoreError } from './backups.ts'
 import { recordBackupFlawsOnHosts } from './hostRecords.ts'
 import { discardKilledUploads, pruneOlderBackups } from './prune.ts'
-import { withHostsAfterRun } from './registryHosts.ts'
+import { withConnectionToHosts } from './registryHosts.ts'
 
 /**
  * Assesses the backup sets that a run has made, and says what they show.
@@ -43,7 +43,7 @@ export async function concludeBackup(
   await disconnectAfter(await openBackups(file, io), async backups => {
     const { store, spec, playbook } = backups
     const reachable = { ...playbook, without: excludedHosts }
-    const backupSets = await withHostsAfterRun(reachable, [], io, connection =>
+    const backupSets = await withConnectionToHosts(reachable, [], io, connection =>
       failOnStoreError(assessNewBackups(backups, connection, io)),
     )
     const created = backupSets.find(({ name }) => name === createdName)
@@ -110,7 +110,7 @@ async function assessNewBackups(
     if (isNewest && (imageLoss !== undefined || endsLoss)) {
       const loss =
         imageLoss === undefined ? undefined : { ...continueOrBeginLoss(imageLoss), markedSet: name }
-      await writeImageLossRecord(topology, knownLoss.facts, loss, connection, io)
+      await writeImageLossRecord(topology, knownLoss.facts, { loss }, connection, io)
     }
     if (isNewest && marks)
       await recordBackupFlawsOnHosts(topology, name, { marks, caveats: listCaveats(data) }, connection, io)

@@ -117,13 +117,12 @@ export function createProductsThatPlanBackup(
   { topology }: ValidPlaybook,
   backupName: string,
   hasRegistryLogin = true,
-  killedBackupToCleanUp?: string,
+  deadSet?: string,
 ): readonly Product[] {
-  const playbookCopyToArchive = topology.playbook
-  const hasBackupSection = playbookCopyToArchive !== undefined
-  if (!hasBackupSection) throw new Error("a backup is planned for a playbook without 'backup'")
-  const args = { playbook: playbookCopyToArchive, deadSet: killedBackupToCleanUp }
-  return productsForBackup(backupName, args, hasRegistryLogin)
+  const { playbook: playbookCopyToArchive } = topology
+  if (playbookCopyToArchive === undefined)
+    throw new Error("a backup is planned for a playbook without 'backup'")
+  return productsForBackup(backupName, { playbook: playbookCopyToArchive, deadSet }, hasRegistryLogin)
 }
 
 export interface FileProblem {
@@ -203,12 +202,13 @@ export function listLargeFilesToSkipInPrecheck(
 ): readonly string[] {
   const isLocalAndCheapToReadTwice = 'directory' in store
   if (isLocalAndCheapToReadTwice) return []
-  const mustBeWholeBeforeRestore = (part: string): boolean => part !== 'images' && !restoresOnlyAppData
-  const skippableArchives = parts
-    .filter(({ part }) => !mustBeWholeBeforeRestore(part))
-    .map(({ part, record }) => ({ file: archiveFileName(part), bytes: record?.bytes ?? 0 }))
-  const appDataFiles = data.filter(({ snapshot: isInResticRepository }) => !isInResticRepository)
-  return [...skippableArchives, ...appDataFiles]
+  const imageArchives = parts.filter(({ part }) => part === 'images')
+  const archivesThatCanWait = (restoresOnlyAppData ? parts : imageArchives).map(({ part, record }) => ({
+    file: archiveFileName(part),
+    bytes: record?.bytes ?? 0,
+  }))
+  const appDataArchives = data.filter(({ snapshot: resticSnapshot }) => !resticSnapshot)
+  return [...archivesThatCanWait, ...appDataArchives]
     .filter(({ file, bytes }) => bytes > SMALL_FILE_BYTES && damage[file] === undefined)
     .map(({ file }) => file)
 }

@@ -34,7 +34,7 @@ import { buildDetectedImageLoss, readRecordedImageLoss, writeImageLossRecord } f
 import type { ValidPlaybook } from '../observe/load.ts'
 import { hasSoundInventory, listAssessedBackups, readInventory } from './assessedBackups.ts'
 import { readBackupsQuietly } from './backups.ts'
-import { pullAllTags, withHostsAfterRun } from './registryHosts.ts'
+import { pullAllTags, withConnectionToHosts } from './registryHosts.ts'
 
 /** Number of attempts to list the tags. A registry that has just started may refuse logins for some seconds. */
 const LIST_ATTEMPTS = 4
@@ -89,7 +89,7 @@ export function pullRegistryTags<Result>(
   // A restore may have left members at the port and scheme that they had.
   const registry = options.isAfterRestore ? topology.registry : undefined
   const queries = registry ? accesses.map(({ host }) => runningQuery(registry, host)) : []
-  return withHostsAfterRun(playbook, [accesses, queries], io, async connection => {
+  return withConnectionToHosts(playbook, [accesses, queries], io, async connection => {
     const { facts } = await readFactsFromHosts(queries, connection.runtime, connection.sessions)
     const currentAccesses = accesses
       .map(access => (registry ? accessRegistryMember(registry, access.host, facts) : access))
@@ -108,7 +108,7 @@ async function requireAllTagsAndSummarize(
   const { file, topology } = playbook
   const expected = await readBackupToCompareWith(playbook, restoredBackup, io)
   if (restoredBackup !== undefined)
-    await recordFormerStorageThatMayHaveImages(topology, expected.set, connection, io)
+    await recordThatOldStorageMayHoldMissingImages(topology, expected.set, connection, io)
   const createUncheckedError = (reason: string) =>
     new CommandError(
       'failed',
@@ -142,7 +142,7 @@ async function requireAllTagsAndSummarize(
       knownLoss.loss !== undefined &&
       expected.isBest === true &&
       (restoredBackup !== undefined || provesNoImageIsLost(topology, comparison, expected.tags))
-    if (endsLoss) await writeImageLossRecord(topology, knownLoss.facts, undefined, connection, io)
+    if (endsLoss) await writeImageLossRecord(topology, knownLoss.facts, { loss: undefined }, connection, io)
     const ending = endsLoss
       ? ['images that were pushed between that backup and the loss are not in the set']
       : []
@@ -161,7 +161,7 @@ async function requireAllTagsAndSummarize(
     // A restore that knows of no loss may leave the images alone, so only one that knew has tried its backup set.
     const tried = knownLoss.loss && restoredBackup !== undefined && { triedSet: restoredBackup }
     const loss = { ...buildDetectedImageLoss(topology, knownLoss, symptom, connection), ...tried }
-    await writeImageLossRecord(topology, knownLoss.facts, loss, connection, io)
+    await writeImageLossRecord(topology, knownLoss.facts, { loss }, connection, io)
   }
   const details = [...(isEmpty ? ["the registry's storage is empty"] : []), ...listLostTags(comparison)]
   const headline = hasOnlyOtherBrokenTags
@@ -176,7 +176,7 @@ async function requireAllTagsAndSummarize(
 }
 
 /** Notes on the hosts that a backup set was restored into another storage than its own, so that `status` looks for that one. */
-async function recordFormerStorageThatMayHaveImages(
+async function recordThatOldStorageMayHoldMissingImages(
   topology: Topology,
   backupSet: BackupSet | undefined,
   connection: Connection,
@@ -185,8 +185,9 @@ async function recordFormerStorageThatMayHaveImages(
   const formerStorage = backupSet?.registry?.storage
   const hasStorageChanged = formerStorage !== undefined && formerStorage !== nameStorage(topology.storage)
   if (!hasStorageChanged || isAccepted(topology, STORAGE_SWITCH_WITHOUT_IMAGES)) return
-  const { facts, loss: lossToKeepAsIs } = await readRecordedImageLoss(topology, connection)
-  await writeImageLossRecord(topology, facts, lossToKeepAsIs, connection, io, formerStorage)
+  const { facts, loss } = await readRecordedImageLoss(topology, connection)
+  const withHintWhereImagesMayBe = { loss, formerStorage }
+  await writeImageLossRecord(topology, facts, withHintWhereImagesMayBe, connection, io)
 }
 
 function describeMovedTags({ moved }: Comparison): readonly string[] {

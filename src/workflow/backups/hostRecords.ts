@@ -12,7 +12,7 @@ import type { Trials } from '../../products/backupSets/trials.ts'
 import type { Connection } from '../observe/hostSessions.ts'
 import { readFactsAfresh, writeNote } from '../observe/knownLoss.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
-import { withHostsAfterRun } from './registryHosts.ts'
+import { withConnectionToHosts } from './registryHosts.ts'
 
 /** Takes all records of one host, and returns those to write. */
 type RecordChange = (records: readonly BackupRecord[]) => readonly BackupRecord[]
@@ -107,7 +107,7 @@ export function recordFailedBackupOnHosts(
 /** The command's own result stands, even if this machine cannot log in to the hosts. */
 async function tryToUpdateRecords(playbook: ValidPlaybook, io: Io, change: RecordChange): Promise<void> {
   try {
-    await withHostsAfterRun(playbook, [], io, connection =>
+    await withConnectionToHosts(playbook, [], io, connection =>
       updateBackupRecords(playbook.topology, connection, io, change),
     )
   } catch (error) {

@@ -113,7 +113,7 @@ function createLaterCopyVerifier(backups: OpenBackups, { log, trustsArchives, re
 }
 
 /** Names the open registry's newest backup set, if that is marked and not the restored one. A restore only adds tags, so it can follow. */
-export async function findNewerImageBackupSkippedForDataLoss(
+export async function findBackupWithImagesPushedAfterLoss(
   file: string,
   restoredName: string,
   io: Io,
@@ -121,8 +121,9 @@ export async function findNewerImageBackupSkippedForDataLoss(
   const { restored, laterBackups } = await readBackupsQuietly(file, io, backups =>
     readRestoredAndLaterBackups(backups, restoredName),
   )
-  const hasRestoredImages = restored?.images?.kind === 'copy'
-  const newestIntact = laterBackups.find(later => explainDamage(later) === undefined)
-  const isMarkedAsShowingDataLoss = newestIntact?.assessment?.marked !== undefined
-  return hasRestoredImages && isMarkedAsShowingDataLoss ? newestIntact.name : undefined
+  const doBackupsContainImages = restored?.images?.kind === 'copy'
+  if (!doBackupsContainImages) return undefined
+  const newestUndamaged = laterBackups.find(later => explainDamage(later) === undefined)
+  const wasMadeAfterLoss = newestUndamaged?.assessment?.marked !== undefined
+  return wasMadeAfterLoss ? newestUndamaged.name : undefined
 }

@@ -37,7 +37,7 @@ import { explainBrokenImages } from '../../products/inventory/status.ts'
 import { StoreError } from '../../run/store.ts'
 import type { Connection } from '../observe/hostSessions.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
-import { listBackups, withoutDamagedRestoreOption } from '../observe/restorable.ts'
+import { listBackups, adviseToMendBackupFirstIfDamaged } from '../observe/restorable.ts'
 import type { DataLossReport } from '../observe/observation.ts'
 import { readInventory } from './assessedBackups.ts'
 import { readBackupsQuietly } from './backups.ts'
@@ -55,8 +55,9 @@ export async function findLostImages(
   io: Io,
 ): Promise<DataLossReport | undefined> {
   const { topology, folder, file } = playbook
-  const { isEmpty, broken, sampleSymptom, loss } = collectEvidenceOfImageLoss(topology, facts, knownLoss)
-  if (!loss && (!topology.backup || (sampleSymptom === undefined && !isEmpty))) return undefined
+  const signs = collectSignsOfImageLoss(topology, facts, knownLoss)
+  const { unpullableTags, unexpectedPullError, isUnexpectedlyEmpty: isEmpty, unacceptedLoss: loss } = signs
+  if (!loss && (!topology.backup || (unexpectedPullError === undefined && !isEmpty))) return undefined
   const listing = topology.backup ? await listBackups(topology.backup.store, folder, connection, io) : []
   if ('unreadable' in listing) {
     const finding = reportUnreadableStore(listing.unreadable, file)
@@ -75,19 +76,22 @@ export async function findLostImages(
   const tagsOfBackup = source && (await readPullableTags(playbook, source, io))
   // A sample without a fault may have only the tags that were pushed since the loss.
   const comparison =
-    loss && broken?.length === 0 ? await compareAllTags(topology, facts, tagsOfBackup, connection) : undefined
+    loss && unpullableTags?.length === 0
+      ? await compareAllTags(topology, facts, tagsOfBackup, connection)
+      : undefined
   const isBackupUnread = source !== undefined && tagsOfBackup === undefined
   if (loss && comparison && !isBackupUnread && provesNoImageIsLost(topology, comparison, tagsOfBackup))
     return reportImagesPullableAfterLoss(loss, source)
 
   const symptom =
-    sampleSymptom ?? (isEmpty ? describeEmptiedRegistry(backupSets) : describeMissingTags(comparison, source))
+    unexpectedPullError ??
+    (isEmpty ? describeEmptiedRegistry(backupSets) : describeMissingTags(comparison, source))
   const message = [symptom, loss && describeImageLoss(loss)].filter(Boolean).join('; ')
   if (message === '') return undefined
-  const brokenSampleTags = sampleSymptom === undefined ? undefined : broken
+  const brokenSampleTags = unexpectedPullError === undefined ? undefined : unpullableTags
   const lostTags = comparison ? listRestorableTags(topology, comparison) : brokenSampleTags
   if (source?.set && source.name !== loss?.triedSet && mayBackupContainLostImages(tagsOfBackup, lostTags))
-    return withoutDamagedRestoreOption(
+    return adviseToMendBackupFirstIfDamaged(
       { ...reportLoss(message, chooseRestoreOption(topology, source.set, isEmpty, file)), source },
       file,
     )
@@ -95,16 +99,18 @@ export async function findLostImages(
   return loss || isEmpty ? reportLoss(message, adviseManualRepair(NO_BACKUP_HELP)) : undefined
 }
 
-/** Reads the signs of a loss that the playbook does not accept. `broken` is undefined if no sample could be taken. */
-function collectEvidenceOfImageLoss(topology: Topology, facts: Facts, knownLoss: ImageLoss | undefined) {
+/** `unpullableTags` is undefined if no sample could be taken. */
+function collectSignsOfImageLoss(topology: Topology, facts: Facts, knownLoss: ImageLoss | undefined) {
   const sample = findImageSample(topology, facts)
+  const sampledTagCount = sample?.tags?.length
+  const doesSampleCoverRegistry = sample?.isWhole === true
+  const isRegistryEmpty = doesSampleCoverRegistry && sampledTagCount === 0
   const isLossAccepted = acceptsLostImages(topology)
-  const hasNoTagsAtAll = sample?.tags?.length === 0 && sample.isWhole === true
   return {
-    isEmpty: hasNoTagsAtAll && !isLossAccepted,
-    broken: sample?.tags && listBrokenTags(sample),
-    sampleSymptom: explainBrokenImages(topology, facts),
-    loss: isLossAccepted ? undefined : knownLoss,
+    unpullableTags: sample?.tags && listBrokenTags(sample),
+    unexpectedPullError: explainBrokenImages(topology, facts),
+    isUnexpectedlyEmpty: isRegistryEmpty && !isLossAccepted,
+    unacceptedLoss: isLossAccepted ? undefined : knownLoss,
   }
 }
 

@@ -8,15 +8,16 @@ import type { ValidPlaybook } from '../observe/load.ts'
 
 /**
  * Connects to the hosts again after a run, to look at its result and to note a loss.
- * @param extraSecretRefs data with further secret references to load
+ * @param dataWithSecretRefs data with further secret references to load
  */
-export async function withHostsAfterRun<Result>(
-  { topology: { hosts, ssh }, folder, without }: ValidPlaybook,
-  extraSecretRefs: unknown,
+export async function withConnectionToHosts<Result>(
+  { topology: { hosts, ssh }, folder, without: skippedHosts }: ValidPlaybook,
+  dataWithSecretRefs: unknown,
   io: Io,
   work: (connection: Connection) => Promise<Result>,
 ): Promise<Result> {
-  return disconnectAfter(await openHostSessions({ hosts, ssh, without }, folder, io, extraSecretRefs), work)
+  const logins = { hosts, ssh, without: skippedHosts }
+  return disconnectAfter(await openHostSessions(logins, folder, io, dataWithSecretRefs), work)
 }
 
 /** Pulls every tag of the registry at one host. Returns undefined if the host gives no answer. */

@@ -15,7 +15,7 @@ import { sanitizeOutput } from '../../views/clean.ts'
 import type { Connection } from '../observe/hostSessions.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import type { FileProblem } from './backups.ts'
-import { withHostsAfterRun } from './registryHosts.ts'
+import { withConnectionToHosts } from './registryHosts.ts'
 
 type ResticResult = {
   readonly lines: readonly string[]
@@ -85,7 +85,7 @@ function runRestic(
   const hosts = Object.keys(playbook.topology.hosts)
   const { dtr, registry, data = [] } = summary.set ?? {}
   const sources = hosts.filter(host => [dtr, registry, ...data].some(part => part?.host === host))
-  return withHostsAfterRun(playbook, command, io, async connection => {
+  return withConnectionToHosts(playbook, command, io, async connection => {
     const host =
       (await findHostWithRestic(sources, connection)) ?? (await findHostWithRestic(hosts, connection))
     if (host === undefined) return fail(`no host that answers has restic ${MIN_VERSION} or later`)

@@ -32,7 +32,7 @@ import { buildCertificateServedCheck } from '../../products/ucp/customCertificat
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { chooseUncontradictedBaseline, createWitness, withRunningValues } from './baselineCandidates.ts'
-import { describeRun, getRecordCopies } from './checkRecord.ts'
+import { describeRun, getRecordOfLastApplyByHost } from './checkRecord.ts'
 import { isCheckoutOlder } from './headCommit.ts'
 import { type Connection, disconnectAfter, openHostSessions } from './hostSessions.ts'
 import type { ValidPlaybook } from './load.ts'
@@ -55,13 +55,13 @@ export async function chooseBaseline(
   playbook: ValidPlaybook,
   observation: Pick<Observation, 'facts' | 'unreachable' | 'firstRound'>,
   connection: Connection,
-  record = findAgreedRecord(getRecordCopies(playbook, observation)),
+  record = findAgreedRecord(getRecordOfLastApplyByHost(playbook, observation)),
 ): Promise<ValidPlaybook> {
   const { cluster, ...rest } = playbook
   if (playbook.baseline || !cluster) return playbook
   const { topology: asWritten, folder } = playbook
   const { facts } = observation
-  const { stacks, stackKeys } = pinEditedStacksAndDropNewOnes(asWritten, facts, record)
+  const { stacks, leftOutPlaybookKeys: stackKeys } = leaveOutUnappliedStackEdits(asWritten, facts, record)
   const last = record?.begun ?? record?.applied
   const recordedKeys = last ? listEditedKeys(last.sections, cluster.sections) : []
   const isOlder = recordedKeys.length + stackKeys.length > 0 && isCheckoutOlder(folder, last?.commit)
@@ -122,21 +122,34 @@ export async function chooseBaseline(
   }
 }
 
-function pinEditedStacksAndDropNewOnes(topology: Topology, facts: Facts, record: ClusterRecord | undefined) {
-  const edited = listStacksNeedingNewRelease(topology, facts)
-  const lastAppliedOrBegun = record?.begun ?? record?.applied
-  const neverDeployed = observeStacks(topology, facts).filter(({ spec, releases, live }) => {
-    const isNewInPlaybook = lastAppliedOrBegun?.stacks?.includes(spec.name) === false
-    return isNewInPlaybook && releases?.length === 0 && Object.keys(live?.services ?? {}).length === 0
-  })
-  const newStacks = new Set(neverDeployed.map(({ written: stack }) => stack))
-  const runningReleases = new Map(edited.map(({ written: stack, present: release }) => [stack, release]))
-  const pinToRunningRelease = (stack: StackSpec): StackSpec => {
-    const running = runningReleases.get(stack)
-    return running ? { ...stack, release: running.number } : stack
+/** Holds each edited stack at the release that the swarm keeps, and leaves out the stacks that were never applied. */
+function leaveOutUnappliedStackEdits(topology: Topology, facts: Facts, record: ClusterRecord | undefined) {
+  const runningReleases = mapEditedStacksToRunningRelease(topology, facts)
+  const addedStacks = listStacksAddedSinceLastApply(topology, facts, record)
+  const keepRunningRelease = (stack: StackSpec): StackSpec => {
+    const release = runningReleases.get(stack)
+    return release === undefined ? stack : { ...stack, release }
   }
-  const stacks = topology.stacks?.filter(stack => !newStacks.has(stack)).map(pinToRunningRelease)
-  return { stacks, stackKeys: [...edited, ...neverDeployed].map(({ spec }) => `stacks.${spec.name}`) }
+  const changedStacks = [...runningReleases.keys(), ...addedStacks]
+  return {
+    stacks: topology.stacks?.filter(stack => !addedStacks.includes(stack)).map(keepRunningRelease),
+    leftOutPlaybookKeys: changedStacks.map(({ name }) => `stacks.${name}`),
+  }
+}
+
+function mapEditedStacksToRunningRelease(topology: Topology, facts: Facts) {
+  const edited = listStacksNeedingNewRelease(topology, facts)
+  return new Map(edited.map(({ written: stack, present: runningRelease }) => [stack, runningRelease?.number]))
+}
+
+function listStacksAddedSinceLastApply(topology: Topology, facts: Facts, record: ClusterRecord | undefined) {
+  const { begun: unfinishedApply, applied: finishedApply } = record ?? {}
+  const stackNamesOfLastApply = (unfinishedApply ?? finishedApply)?.stacks
+  const added = observeStacks(topology, facts).filter(({ spec, releases, live }) => {
+    const wasNeverDeployed = releases?.length === 0 && Object.keys(live?.services ?? {}).length === 0
+    return stackNamesOfLastApply?.includes(spec.name) === false && wasNeverDeployed
+  })
+  return added.map(({ written: declaredStack }) => declaredStack)
 }
 
 /** Leaves out the promotion of a worker that was never applied as a manager, and a CA that no manager has yet. */
@@ -185,16 +198,17 @@ function classifyEdit(
 
 /** Chooses the baseline from the record and what may contradict it, for a command that makes no plan first. */
 export async function readBaseline(
-  written: ValidPlaybook,
+  playbook: ValidPlaybook,
   io: Io,
-  hosts = listRecordHosts(written.topology),
+  hostsToAsk = listRecordHosts(playbook.topology),
 ): Promise<ValidPlaybook> {
-  const { topology, without, folder } = written
-  const connection = await openHostSessions({ ...topology, without }, folder, io, undefined, 'look')
+  const { topology, without, folder } = playbook
+  const readOnly = 'look'
+  const connection = await openHostSessions({ ...topology, without }, folder, io, undefined, readOnly)
   return disconnectAfter(connection, async ({ runtime, sessions }) => {
-    const observed = await readFactsFromHosts(listRecordQueries(topology.name, hosts), runtime, sessions)
-    const record = findAgreedRecord(readRecordCopies(topology.name, hosts, observed.facts))
-    return chooseBaseline(written, observed, connection, record)
+    const answers = await readFactsFromHosts(listRecordQueries(topology.name, hostsToAsk), runtime, sessions)
+    const recordOfLastApply = findAgreedRecord(readRecordCopies(topology.name, hostsToAsk, answers.facts))
+    return chooseBaseline(playbook, answers, connection, recordOfLastApply)
   })
 }
 

@@ -17,7 +17,8 @@ export function checkCustomCertificates(
   const readLocalFile = createLocalFileReader(folder)
   const file = (name: string): string | undefined => {
     const content = readLocalFile(name)
-    return typeof content === 'string' ? undefined : toUtf8(content).toString('latin1')
+    const isErrorMessage = typeof content === 'string'
+    return isErrorMessage ? undefined : toUtf8(content).toString('latin1')
   }
   const secret = (reference: string): string | undefined =>
     lookUpSecret(reference) ??

@@ -18,23 +18,24 @@ import { isCheckoutOlder } from './headCommit.ts'
 import type { ValidPlaybook } from './load.ts'
 import type { Observation } from './observation.ts'
 
-type FirstRound = Pick<Observation, 'firstRound' | 'facts'>
+type AnswersOfHosts = Pick<Observation, 'firstRound' | 'facts'>
 
-export function getRecordCopies(
+export function getRecordOfLastApplyByHost(
   { topology }: Pick<ValidPlaybook, 'topology'>,
-  { firstRound, facts }: FirstRound,
+  { firstRound: prefetched, facts: installedState }: AnswersOfHosts,
 ): RecordCopies {
-  const copies = readRecordCopies(topology.name, listRecordHosts(topology), firstRound?.facts ?? new Map())
-  return new Map(
-    [...copies].map(([host, copy]) => [host, copy ?? (isWiped(topology, facts, host) ? 'wiped' : null)]),
-  )
+  const recordFiles: Facts = prefetched?.facts ?? new Map()
+  const recordByHost = readRecordCopies(topology.name, listRecordHosts(topology), recordFiles)
+  const tellWhyRecordIsMissing = (host: string): 'wiped' | null =>
+    isWiped(topology, installedState, host) ? 'wiped' : null
+  return new Map([...recordByHost].map(([host, record]) => [host, record ?? tellWhyRecordIsMissing(host)]))
 }
 
 export const describeRun = ({ at, by }: PlaybookVersion): string => `on ${formatUtcTime(at)} by ${by}`
 
 /** Warns of copies of the record that are not used, and of a playbook that is older than the applied one. */
-export function checkRecord(playbook: ValidPlaybook, observation: FirstRound): readonly Finding[] {
-  const copies = getRecordCopies(playbook, observation)
+export function checkRecord(playbook: ValidPlaybook, observation: AnswersOfHosts): readonly Finding[] {
+  const copies = getRecordOfLastApplyByHost(playbook, observation)
   const path = getRecordPath(playbook.topology.name)
   const findings: Finding[] = []
   for (const [host, recordOrDefect] of copies) {

@@ -14,15 +14,15 @@ export interface Connection {
   readonly backupStore?: Store
 }
 
-/** Opens sessions to the hosts. Reads the login secrets, plus those in `extraSecretRefs`. */
+/** Opens sessions to the hosts. Reads the login secrets, plus those in `dataWithSecretRefs`. */
 export async function openHostSessions(
   { hosts, ssh, without = [] }: Pick<RuntimeOptions, 'hosts' | 'ssh' | 'without'>,
   folder: string,
   io: Io,
-  extraSecretRefs?: unknown,
+  dataWithSecretRefs?: unknown,
   access: RuntimeOptions['may'] = 'change',
 ): Promise<Connection> {
-  const references = listSecretReferences([hosts, extraSecretRefs])
+  const references = listSecretReferences([hosts, dataWithSecretRefs])
   const secret = await fetchAndMaskSecrets(references, { env: io.env, folder })
   const runtime = connectRuntime({ hosts, without, ssh, folder, products, secret, may: access, io })
   return { runtime, sessions: openSessions(hosts, runtime.connect) }
@@ -40,7 +40,10 @@ export async function disconnectAfter<Opened extends { readonly sessions: Sessio
 }
 
 /** Masks the playbook's secrets that can be read without a prompt or a command. Returns the references of the others. */
-export async function maskPlaybookSecrets(topology: Topology, runtime: Runtime): Promise<readonly string[]> {
+export async function maskPlaybookSecretsAndListUnmasked(
+  topology: Topology,
+  runtime: Runtime,
+): Promise<readonly string[]> {
   const ofStacks = (topology.stacks ?? []).flatMap(stack => listStackSecrets(topology, stack))
   const references = [...new Set([...listSecretReferences(topology), ...ofStacks])].sort()
   const mayAsk = (reference: string): boolean => /^(cmd|prompt):/.test(reference)

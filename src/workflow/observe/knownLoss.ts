@@ -99,7 +99,8 @@ export async function recordImageLossBeforeRun(
 ): Promise<void> {
   if (!loss) return
   const isAccepted = acceptsLostImages(topology)
-  await writeImageLossRecord(topology, facts, isAccepted ? undefined : loss, connection, io)
+  const unresolvedLoss = isAccepted ? undefined : loss
+  await writeImageLossRecord(topology, facts, { loss: unresolvedLoss }, connection, io)
   if (isAccepted)
     io.err(
       `the loss of images is accepted. After this run, push again or delete the tags that cannot be pulled, and make a backup. Only then delete the entry for ${IMAGES_LOST} or RB1120 under 'accept': it would hide the next loss\n`,
@@ -107,7 +108,7 @@ export async function recordImageLossBeforeRun(
 }
 
 /** True if a run has nothing to add to the hosts' newest note. Some hosts may still lack a copy of it. */
-export function isImageLossRecorded(topology: Topology, { loss, facts }: KnownImageLoss): boolean {
+export function isImageLossRecordedOnSomeHost(topology: Topology, { loss, facts }: KnownImageLoss): boolean {
   const noted = findRecordedImageLoss(topology, facts)
   return !acceptsLostImages(topology) && canonicalJson(noted ?? null) === canonicalJson(loss ?? null)
 }
@@ -131,17 +132,17 @@ export async function recordImageLossUnlessOutdated(
 
 /**
  * Writes a loss, or its end, to those of the registry's hosts that have answered and lack it.
- * @param formerStorage replaces the one in the notes, if given
+ * @param content its `formerStorage` replaces the one in the notes, if given
  */
 export async function writeImageLossRecord(
   topology: Topology,
   facts: Facts,
-  loss: ImageLoss | undefined,
+  content: { readonly loss: ImageLoss | undefined; readonly formerStorage?: string | undefined },
   connection: Connection,
   io: Io,
-  formerStorage = findNewestImageLossNote(topology, facts)?.formerStorage,
 ): Promise<void> {
   const newestNote = findNewestImageLossNote(topology, facts)
+  const { loss, formerStorage = newestNote?.formerStorage } = content
   if (!newestNote && !loss && formerStorage === undefined) return
   const isUnchanged =
     canonicalJson(newestNote?.loss ?? null) === canonicalJson(loss ?? null) &&

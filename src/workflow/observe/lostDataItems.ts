@@ -8,7 +8,7 @@ import type { Facts } from '../../plan/fact.ts'
 import { adviseConstraintForWorkingNode } from '../../procedures/apply/volumes/otherNode.ts'
 import type { Connection } from './hostSessions.ts'
 import type { ValidPlaybook } from './load.ts'
-import { listBackups, withLossFindingsFirst, withoutDamagedRestoreOption } from './restorable.ts'
+import { listBackups, withLossFindingsFirst, adviseToMendBackupFirstIfDamaged } from './restorable.ts'
 import type { Observation, DataLossReport } from './observation.ts'
 
 /** Names each volume and service whose data is missing, and is in a backup. Only a loss that was seen refuses the plan. */
@@ -69,7 +69,7 @@ function reportLoss(
     ...(survivors && { survivors }),
     ...(failedTrial && { failedTrial }),
   } as const
-  return withoutDamagedRestoreOption(
+  return adviseToMendBackupFirstIfDamaged(
     { finding: isUnseen ? { ...finding, severity: 'warning' } : finding, data, source },
     file,
     wanted,

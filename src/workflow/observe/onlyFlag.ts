@@ -26,11 +26,11 @@ type OnlyTerm = { readonly word: string } & (
   | { readonly flag: string; readonly value: string }
 )
 
-const FLAG_TERM = /^(tag|skip-tag|limit):(.*)$/
+const TAG_OR_LIMIT_TERM = /^(tag|skip-tag|limit):(.*)$/
 
 /** Parses the `--only` flag, a comma-separated list of host, role, step and stack names that limits a run. */
 export async function parseOnlyFlag(text: string, topology: Topology): Promise<OnlySelection> {
-  const terms = splitOnlyFlagIntoTerms(text, topology).map(word => resolveOnlyTerm(word, topology))
+  const terms = splitOnlyFlagAtCommasOutsideNames(text, topology).map(word => resolveOnlyTerm(word, topology))
   if (terms.length === 0)
     throw new CommandError('usage', '--only is empty', 'list hosts, roles or step names, separated by commas')
   const named = new Set(terms.flatMap(term => ('hosts' in term ? term.hosts : [])))
@@ -164,19 +164,19 @@ export function getWithoutAndOnlyFlagValues(plan: Plan): {
 }
 
 /** Builds a value for the `--only` flag that selects the given hosts and keeps the current selection of steps. */
-export function formatOnlyFlagValueForHosts(names: readonly HostName[], topology: Topology): string {
-  const steps = collectStepNames(topology.steps ?? [])
-  return [
-    ...names.map(name => (steps.has(name) ? `host:${name}` : name)),
-    ...(topology.only?.steps ?? []).map(name =>
-      resolveHostOrRole(name, topology) === undefined ? name : `step:${name}`,
-    ),
-    ...(topology.only?.chosen ?? []).filter(word => FLAG_TERM.test(word)),
-  ].join(',')
+export function formatOnlyFlagValueForHosts(hosts: readonly HostName[], topology: Topology): string {
+  const { steps: selectedSteps = [], chosen: typedTerms = [] } = topology.only ?? {}
+  const stepNames = collectStepNames(topology.steps ?? [])
+  const couldBeMistakenForStep = (host: string): boolean => stepNames.has(host)
+  const couldBeMistakenForHost = (step: string): boolean => resolveHostOrRole(step, topology) !== undefined
+  const hostTerms = hosts.map(host => (couldBeMistakenForStep(host) ? `host:${host}` : host))
+  const stepTerms = selectedSteps.map(step => (couldBeMistakenForHost(step) ? `step:${step}` : step))
+  const tagAndLimitTerms = typedTerms.filter(term => TAG_OR_LIMIT_TERM.test(term))
+  return [...hostTerms, ...stepTerms, ...tagAndLimitTerms].join(',')
 }
 
 /** Splits `--only` at commas, except for commas inside a known name. */
-function splitOnlyFlagIntoTerms(text: string, topology: Topology): readonly string[] {
+function splitOnlyFlagAtCommasOutsideNames(text: string, topology: Topology): readonly string[] {
   const parts = text.split(',')
   const terms: string[] = []
   for (let start = 0; start < parts.length;) {
@@ -218,7 +218,7 @@ function resolveOnlyTerm(word: string, topology: Topology): OnlyTerm {
   // prefix that says which kind of name follows.
   const term = resolve(undefined, word) ?? (kind === undefined ? undefined : resolve(kind, rest.trim()))
   if (term !== undefined) return term
-  const [, flag, value = ''] = FLAG_TERM.exec(word) ?? []
+  const [, flag, value = ''] = TAG_OR_LIMIT_TERM.exec(word) ?? []
   if (flag !== undefined) return { word, flag, value }
   const stack = resolveStackTerm(word, topology)
   if (stack !== undefined) return { word, stack }

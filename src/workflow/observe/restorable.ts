@@ -72,17 +72,18 @@ async function findLossThatPlanWouldHide(
 }
 
 /** A damaged backup set shows that data is lost, and so keeps `apply` from starting empty. But it is no way back. */
-export function withoutDamagedRestoreOption(
-  restorable: DataLossReport,
+export function adviseToMendBackupFirstIfDamaged(
+  lossReport: DataLossReport,
   file: string,
-  wanted?: WantedData,
+  dataToRestore?: WantedData,
 ): DataLossReport {
-  const { finding, data, source } = restorable
-  const damage = source && explainDamage(source, wanted)
-  if (!source || damage === undefined || data.is !== 'lost') return restorable
-  const verify = formatCommand({ verb: 'backup verify', file, flags: { backup: source.name } })
-  const help = `put back the files of set ${source.name} from another copy, then run \`${verify}\`. No other set has the data, and ${damage}`
-  return { finding: { ...finding, help }, data: { ...data, wayBack: { explain: BACKUP_DAMAGED, help } } }
+  const { finding, data: dataState, source: backup } = lossReport
+  const damage = backup && explainDamage(backup, dataToRestore)
+  if (!backup || damage === undefined || dataState.is !== 'lost') return lossReport
+  const verify = formatCommand({ verb: 'backup verify', file, flags: { backup: backup.name } })
+  const help = `put back the files of set ${backup.name} from another copy, then run \`${verify}\`. No other set has the data, and ${damage}`
+  const manualRecoveryAdvice = { explain: BACKUP_DAMAGED, help }
+  return { finding: { ...finding, help }, data: { ...dataState, wayBack: manualRecoveryAdvice } }
 }
 
 /** Puts the findings about losses first, in place of those that tell the same without knowing the backups. */
@@ -109,21 +110,21 @@ export async function addLostDataFinding(
   connection: Connection,
   io: Io,
 ): Promise<Observation> {
-  const restorable = await findLossThatPlanWouldHide(playbook, observation, connection, io)
-  if (restorable === undefined) {
+  const lossReport = await findLossThatPlanWouldHide(playbook, observation, connection, io)
+  if (lossReport === undefined) {
     const { loss } = observation.knownLoss ?? {}
     if (!loss || acceptsLostImages(playbook.topology)) return observation
     return { ...observation, findings: [warnOfLostImages(loss), ...observation.findings] }
   }
   // If the user should restore a backup, do not also demand a new backup: lost data cannot be backed up.
-  const isRestoreAdvised = restorable.data.is === 'lost'
+  const isRestoreAdvised = lossReport.data.is === 'lost'
   const otherFindings = observation.findings.filter(
     finding => !isRestoreAdvised || !means(finding, 'backupRequired'),
   )
   return {
     ...observation,
-    losses: [restorable],
-    findings: withLossFindingsFirst(otherFindings, [restorable.finding]),
+    losses: [lossReport],
+    findings: withLossFindingsFirst(otherFindings, [lossReport.finding]),
   }
 }
 
@@ -167,9 +168,9 @@ function reportLossAndItsBackup(
   { topology, file }: ValidPlaybook,
   facts: Facts,
 ): DataLossReport | undefined {
-  const asIntactIfAccepted = (restorable: DataLossReport): DataLossReport => {
-    const [finding = restorable.finding] = downgradeAcceptedFindings(topology, [restorable.finding])
-    return finding.severity === 'error' ? restorable : { finding, data: INTACT }
+  const asIntactIfAccepted = (lossReport: DataLossReport): DataLossReport => {
+    const [finding = lossReport.finding] = downgradeAcceptedFindings(topology, [lossReport.finding])
+    return finding.severity === 'error' ? lossReport : { finding, data: INTACT }
   }
   if ('unreadable' in backupSets) {
     if (loss.is !== 'gone') return undefined
@@ -203,13 +204,13 @@ function reportLossAndItsBackup(
     wayBack,
     ...(isStorageEmptied === false && { isUnseen: true }),
   }
-  const restorable = asIntactIfAccepted(
-    withoutDamagedRestoreOption({ data, source: newest, finding: report }, file),
+  const lossReport = asIntactIfAccepted(
+    adviseToMendBackupFirstIfDamaged({ data, source: newest, finding: report }, file),
   )
   const isUninstalled = loss.part === 'cluster' || listRegistryAccesses(topology, facts).length === 0
   if (loss.part === 'dtr' || !isUninstalled || !wasClusterResetSinceBackup(topology, facts, newest.name))
-    return restorable
+    return lossReport
   // A reset leaves the storage alone, so it does not explain an empty one. `apply` goes on, and `status` advises the backup.
   const finding = warnOfInstallAfterReset(loss, newest.name)
-  return loss.isStorageEmptied ? { ...restorable, finding } : { finding, data: INTACT }
+  return loss.isStorageEmptied ? { ...lossReport, finding } : { finding, data: INTACT }
 }

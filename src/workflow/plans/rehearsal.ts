@@ -72,7 +72,8 @@ export async function createSimulatedHosts(
   if (earlierPlaybook === undefined) return { from: 'bare hosts', simulation: bareSimulation }
   const earlierSimulation = { ...createBareSimulation(earlierPlaybook.topology), clockMs: SIMULATED_DATE_MS }
   const simulation = { ...earlierSimulation, hosts: { ...bareSimulation.hosts, ...earlierSimulation.hosts } }
-  if (earlierPlaybook.topology.stacks) simulation.shared['hasUnknownLabels'] = true
+  const mayStacksRelyOnHandMadeNodeLabels = earlierPlaybook.topology.stacks !== undefined
+  if (mayStacksRelyOnHandMadeNodeLabels) simulation.shared['hasUnknownLabels'] = true
   const { plan } = await planAgainstSimulatedHosts(earlierPlaybook, simulation)
   const applied = await applyEarlierPlaybook(earlierPlaybook, plan, simulation)
   return { from: `what ${earlierPlaybook.file} leaves`, ...applied }

@@ -64,7 +64,7 @@ export async function requireConsent(
   const releases = report?.findings.filter(({ finding }) => means(finding, 'releaseLost')) ?? []
   if (restores.length > 0) restores.push(...releases.map(one => `A release is lost: ${one.finding.message}`))
   const losses = [...describeLossOfHosts(hosts), ...restores].map(loss => sanitizeOutput(loss))
-  if (losses.length === 0) await confirmHarmlessStage(report, consent, io)
+  if (losses.length === 0) await askWhetherRepairMayGoOn(report, consent, io)
   else {
     const lines = losses.flatMap(loss => wrapText(`${loss}.`, io.errStyle.columns, '  '))
     const question = `\n${lines.join('\n')}\nType ${topology.name} to agree: `
@@ -85,10 +85,16 @@ export async function requireConsent(
 }
 
 /** Asks once for the whole repair, and again for each plan that cannot be undone. */
-async function confirmHarmlessStage(report: PlanReport | undefined, consent: Consent, io: Io): Promise<void> {
+async function askWhetherRepairMayGoOn(
+  report: PlanReport | undefined,
+  consent: Consent,
+  io: Io,
+): Promise<void> {
   const isIrreversible = report !== undefined && countIrreversible(report) > 0
-  if (consent.isUnattended || (consent.hasAgreedToRepair && !isIrreversible)) return
-  if (report) return confirmPlan(report, io, true)
+  const isCoveredByEarlierYes = consent.hasAgreedToRepair && !isIrreversible
+  if (consent.isUnattended || isCoveredByEarlierYes) return
+  const wasOnlySummaryShown = true
+  if (report) return confirmPlan(report, io, wasOnlySummaryShown)
   if (!/^y(es)?$/i.test((await io.question('Go on? [y/N] ')).trim()))
     throw new CommandError('unanswered', 'not agreed to; nothing was changed')
 }

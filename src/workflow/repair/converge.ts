@@ -32,7 +32,7 @@ export async function converge(args: ConvergeArgs, io: Io): Promise<number> {
     excludedHostsHelp: 'repeat this command when they are back',
     ...(saved?.hostKeys && { pins: saved.hostKeys }),
     ...(args.out !== undefined && { out: args.out }),
-    compare(current) {
+    compareWithSavedPlan(current) {
       if (expected) requireSamePlan(expected, current)
       expected = undefined
     },

@@ -16,7 +16,7 @@ export function listRepairStages(report: StatusReport): readonly Stage[] {
     const canRunAutomatically = repair !== undefined && isRunByRepairCommand(repair)
     return canRunAutomatically ? { ...advice, repair } : []
   })
-  return automaticRepairs.length > 0 ? automaticRepairs : planClosingOfUnfinishedApply(report)
+  return automaticRepairs.length > 0 ? automaticRepairs : planToFreeHostsOfInterruptedApply(report)
 }
 
 /** Lists the first stage, and the later ones that cost a host or data. Other recipes mostly have nothing left to do by then. */
@@ -26,15 +26,22 @@ export function listForeseenStages(report: StatusReport): readonly Stage[] {
 }
 
 /** Abandons an unfinished `apply`, whose rest may change healthy members. */
-function planClosingOfUnfinishedApply({ run, advice }: StatusReport): readonly Stage[] {
-  const repair = advice[0]?.repair
-  const concernsUnfinishedRun = repair?.verb === 'windUp'
-  if (!run || !concernsUnfinishedRun) return []
-  const { by: interruptedCommand, command: advisedCommand } = repair
-  if (interruptedCommand !== 'apply' || advisedCommand.verb !== 'resume') return []
-  if (run.state === 'finished') return [{ say: `let run ${run.id} release its hosts`, repair }]
+function planToFreeHostsOfInterruptedApply({ run, advice }: StatusReport): readonly Stage[] {
+  const resumeApply = findAdviceToResumeApply(advice)
+  if (!run || !resumeApply) return []
+  const wouldResumeOnlyUnlock = run.state === 'finished'
+  if (wouldResumeOnlyUnlock) return [{ say: `let run ${run.id} release its hosts`, repair: resumeApply }]
+  const abandonToSpareHealthyHosts = { ...resumeApply, command: { ...resumeApply.command, verb: 'abandon' } }
   const say = `abandon run ${run.id}, an apply. Nothing is undone, and the rest of its changes waits for the next apply`
-  return [{ say, repair: { ...repair, command: { ...advisedCommand, verb: 'abandon' } } }]
+  return [{ say, repair: abandonToSpareHealthyHosts }]
+}
+
+function findAdviceToResumeApply(mostUrgentFirst: readonly Advice[]) {
+  const repair = mostUrgentFirst[0]?.repair
+  const concernsUnfinishedRun = repair?.verb === 'windUp'
+  if (!concernsUnfinishedRun) return undefined
+  const { by: interruptedCommand, command: advisedCommand } = repair
+  return interruptedCommand === 'apply' && advisedCommand.verb === 'resume' ? repair : undefined
 }
 
 /** Identifies a stage together with the state that called for it. If both come again, the stage has changed nothing. */

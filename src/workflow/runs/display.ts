@@ -98,21 +98,23 @@ async function createRunView(job: JournaledRun, safely: CatchErrors): Promise<Vi
     return job.verbose === true ? createLogView(plan, write, runtime.facts) : openShortLog(job, write, safely)
   }
   const { createProgressView } = await import('../../views/progress.ts')
-  return createProgressView(plan, io.terminal, listStepsThatStayDone(past?.events), runtime.facts)
+  return createProgressView(plan, io.terminal, listFinishedStepsThatResumeSkips(past?.events), runtime.facts)
 }
 
 /** Lists the ends of the steps that a resume does not run again. */
-function listStepsThatStayDone(events: readonly Event[] = []) {
+function listFinishedStepsThatResumeSkips(events: readonly Event[] = []) {
   const doneEvents = new Map<string, Extract<Event, { kind: 'step-done' }>>()
-  const stepsToRepeat = new Set<string>()
+  const awaitingRerun = new Set<string>()
+  const scheduleRerunAfterCleanup = (step: string): void => {
+    awaitingRerun.add(step)
+    doneEvents.delete(step)
+  }
   for (const event of events) {
-    if (event.kind === 'step-done' && !stepsToRepeat.has(event.step)) doneEvents.set(event.step, event)
-    if (event.kind === 'steps-reopened') stepsToRepeat.clear()
-    if (event.kind !== 'cleanup-started') continue
-    for (const step of event.repeat) {
-      stepsToRepeat.add(step)
-      doneEvents.delete(step)
-    }
+    if (event.kind === 'cleanup-started') for (const step of event.repeat) scheduleRerunAfterCleanup(step)
+    const hasRerunBegun = event.kind === 'steps-reopened'
+    if (hasRerunBegun) awaitingRerun.clear()
+    const isDoneForGood = event.kind === 'step-done' && !awaitingRerun.has(event.step)
+    if (isDoneForGood) doneEvents.set(event.step, event)
   }
   return [...doneEvents.values()]
 }
@@ -132,7 +134,7 @@ function openShortLog(
     subjects: runtime.facts,
     isBrief: io.isBrief === true,
     forecasts: report?.forecasts ?? [],
-    endedEarlier: new Set(listStepsThatStayDone(past?.events).map(({ step }) => step)),
+    endedEarlier: new Set(listFinishedStepsThatResumeSkips(past?.events).map(({ step }) => step)),
     fullLog: relative(io.cwd, path).startsWith('..') ? path : relative(io.cwd, path),
   })
   return {

@@ -257,7 +257,7 @@ export async function releaseRun(
   result: string,
   io: Io,
   hosts?: readonly HostName[],
-): Promise<{ readonly freed: number; readonly untold: readonly Unreachable[] }> {
+): Promise<{ readonly freed: number; readonly unreachable: readonly Unreachable[] }> {
   const { sessions } = await connectToRunHosts(origin, plan, io)
   return releaseLocks(at.id, plan, sessions, result, io, hosts).finally(() => sessions.closeAll())
 }
@@ -272,7 +272,7 @@ export async function releaseLocks(
   hosts: readonly HostName[] = listHostsExceptPureJumpHosts(plan).filter(
     host => !plan.without?.hosts.includes(host),
   ),
-): Promise<{ readonly freed: number; readonly untold: readonly Unreachable[] }> {
+): Promise<{ readonly freed: number; readonly unreachable: readonly Unreachable[] }> {
   const { leases, unreachable } = await readLeases(hosts, sessions)
   const runLeases = leases.filter(lease => lease.holder?.run === run && lease.state !== 'free')
   const alive = runLeases.find(({ state, holder }) => state === 'held' && holder && !hasHolderExited(holder))
@@ -288,5 +288,5 @@ export async function releaseLocks(
   const lockedHosts = runLeases.map(lease => lease.host)
   const held = await lockHosts(lockedHosts, plan, sessions, { run, lockTimeoutSeconds: 0, io })
   await unlockHosts(held, 'released', result, io)
-  return { freed: runLeases.length, untold: unreachable }
+  return { freed: runLeases.length, unreachable }
 }

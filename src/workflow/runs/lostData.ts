@@ -19,19 +19,26 @@ export interface ObservedPlaybook {
 }
 
 /** True if the rest of the run works on the open-source registry, and neither restores nor removes its images. */
-function worksOnRestorableRegistryImages(run: StoredRun, { topology }: ValidPlaybook): boolean {
-  // The storage's client is installed before a loss can be seen, and writes nothing to the storage.
-  const onlyInstallsStorageClient = ({ kind }: Step): boolean => kind === 'storage.client'
-  const steps = listUnfinishedSteps(run).filter(step => !onlyInstallsStorageClient(step))
-  const command = run.origin.by?.verb
-  const willRestore =
-    command === 'restore' &&
-    steps.some(({ risk, run: ops }) => risk === 'irreversible' || ops.some(findDownloadedFile))
-  const replacesOrRemovesImages = willRestore || command === 'migrate' || command === 'reset'
-  const restorableRegistry = topology.backup && topology.registry
-  if (!restorableRegistry || replacesOrRemovesImages) return false
-  const hostsWithWorkLeft = listInvolvedHosts({ hosts: run.plan.hosts, steps, quorums: [] })
-  return restorableRegistry.hosts.some(host => hostsWithWorkLeft.includes(host))
+function couldResumeHideLostRegistryImages(run: StoredRun, { topology }: ValidPlaybook): boolean {
+  const { registry, backup } = topology
+  const stepsLeft = listUnfinishedSteps(run).filter(mayWriteToImageStorage)
+  if (!registry || !backup || willReplaceOrRemoveImagesAnyway(run, stepsLeft)) return false
+  const hostsWithWorkLeft = listInvolvedHosts({ hosts: run.plan.hosts, steps: stepsLeft, quorums: [] })
+  return registry.hosts.some(host => hostsWithWorkLeft.includes(host))
+}
+
+/** The storage's client is installed before a loss can be seen, and writes nothing to the storage. */
+function mayWriteToImageStorage({ kind }: Step): boolean {
+  const onlyInstallsStorageClient = kind === 'storage.client'
+  return !onlyInstallsStorageClient
+}
+
+function willReplaceOrRemoveImagesAnyway({ origin }: StoredRun, stepsLeft: readonly Step[]): boolean {
+  const command = origin.by?.verb
+  if (command === 'migrate' || command === 'reset') return true
+  const overwritesOrFetchesData = ({ risk, run: ops }: Step): boolean =>
+    risk === 'irreversible' || ops.some(findDownloadedFile)
+  return command === 'restore' && stepsLeft.some(overwritesOrFetchesData)
 }
 
 /**
@@ -46,7 +53,7 @@ export async function explainLostData(
 ): Promise<string | undefined> {
   const { at, origin } = run
   const playbook = observed?.playbook ?? (await tryLoadPlaybookOfRun(run, io))
-  if (!playbook || !worksOnRestorableRegistryImages(run, playbook)) return undefined
+  if (!playbook || !couldResumeHideLostRegistryImages(run, playbook)) return undefined
   const observation = observed?.observation ?? (await observeOnce(playbook, io))
   const isStorageMoved = observation.findings.some(
     finding =>

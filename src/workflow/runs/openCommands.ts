@@ -4,7 +4,7 @@ import { planDigest } from '../../plan/canonical.ts'
 import { showOp } from '../../plan/show.ts'
 import type { HostName, Step } from '../../plan/step.ts'
 import { findDueCleanup } from '../../run/dueCleanup.ts'
-import { applyEvents, createRunState, type Run } from '../../run/fold.ts'
+import { applyEvents, createRunState, type Run, type StepRun } from '../../run/fold.ts'
 import { readJournal } from '../../run/journal.ts'
 import { jobName } from '../../run/runOp.ts'
 import type { PlanWithOrigin, RunWithJournal, StoredRun } from './runFolder.ts'
@@ -59,21 +59,31 @@ export function listOpenCommands(run: RunWithJournal): readonly OpenCommand[] {
 
 /** Lists the commands that may be running: the unfinished ones, and those queued after them in a batch sent to a host. */
 export function listPossiblyStartedCommands(run: RunWithJournal): readonly OpenCommand[] {
-  const { steps } = replayJournal(run)
+  const { steps: progressByStep } = replayJournal(run)
   return run.plan.steps.flatMap(step => {
-    const { open: unfinishedIndex, sent: wasSentInBatch, attempt = 0 } = steps.get(step.id) ?? {}
-    const firstIndex = wasSentInBatch ? 0 : (unfinishedIndex ?? Infinity)
-    const started =
-      unfinishedIndex === undefined
-        ? undefined
-        : run.past.events.findLast(event => event.kind === 'op-started' && event.step === step.id)
-    return step.run.flatMap((op, index) => {
-      if (index < firstIndex || !('exec' in op)) return []
-      const repeat = started?.kind === 'op-started' && started.op === index ? started.repeat : 0
-      const job = jobName(run.at.id, step, wasSentInBatch ? attempt + 1 : attempt, index, repeat)
-      return [{ step, op: index, host: op.on ?? step.host, job, shown: showOp(op) }]
+    const progress = progressByStep.get(step.id)
+    if (!progress) return []
+    return step.run.flatMap((op, opIndex) => {
+      if (!('exec' in op) || !mayOpBeRunningOnHost(opIndex, progress)) return []
+      const job = getNameOfJobOnHost(run, step, opIndex, progress)
+      return { step, op: opIndex, host: op.on ?? step.host, job, shown: showOp(op) }
     })
   })
+}
+
+function mayOpBeRunningOnHost(opIndex: number, progress: StepRun): boolean {
+  const { sent: isWholeStepQueuedOnHost, open: firstUnfinishedOp } = progress
+  if (isWholeStepQueuedOnHost) return true
+  return firstUnfinishedOp !== undefined && opIndex >= firstUnfinishedOp
+}
+
+function getNameOfJobOnHost({ at, past }: RunWithJournal, step: Step, opIndex: number, progress: StepRun) {
+  const { attempt: lastAttempt, sent: isNextAttemptQueued, open: unfinishedOp } = progress
+  const attempt = isNextAttemptQueued ? lastAttempt + 1 : lastAttempt
+  if (unfinishedOp === undefined) return jobName(at.id, step, attempt, opIndex)
+  const lastStart = past.events.findLast(event => event.kind === 'op-started' && event.step === step.id)
+  const retryCount = lastStart?.kind === 'op-started' && lastStart.op === opIndex ? lastStart.repeat : 0
+  return jobName(at.id, step, attempt, opIndex, retryCount)
 }
 
 /** True if a command of the run may still be running on a host, or if the run's journal is unreadable. */

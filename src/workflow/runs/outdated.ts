@@ -123,15 +123,15 @@ export function adviseApply(run: StartedRun, cwd: string): AdvisedCommand {
   return { verb: 'apply', file, flags: { prune, without, only, mayFail } }
 }
 
-export function isNamedRestore({ origin: { by } }: StartedRun): boolean {
+export function isRestoreOfSelectedData({ origin: { by } }: StartedRun): boolean {
   return by?.verb === 'restore' && by.only !== undefined
 }
 
 /** True if `restore --volume` or `--service` has put all its data in place. A new plan would do that again. */
-export function hasRestoredNamedData(run: StartedRun, journal: Run): boolean {
+export function hasRestoredAllSelectedData(run: StartedRun, journal: Run): boolean {
   const loads = run.plan.steps.filter(({ kind }) => kind === 'volume.restore' || kind === 'service.load')
   const isDone = ({ id }: Step): boolean => journal.steps.get(id)?.state === 'done'
-  return isNamedRestore(run) && loads.length > 0 && loads.every(isDone)
+  return isRestoreOfSelectedData(run) && loads.length > 0 && loads.every(isDone)
 }
 
 /** Returns the command that replaces the rest of a failed run with a new plan. */
@@ -213,7 +213,7 @@ export function createNextCommandSuggesterForFailedRun(
     // A rollback has no new plan: that would repeat the run that it undoes.
     if (startedRun.plan.steps.some(isUndo)) return ending || explainRepeatedFailure(run) ? status : undefined
     const needsNewPlan = (resumed?.isOutdated === true && hasFailed) || ending?.isPlanAtFault === true
-    const mayReplan = needsNewPlan && !hasRestoredNamedData(startedRun, run)
+    const mayReplan = needsNewPlan && !hasRestoredAllSelectedData(startedRun, run)
     if (mayReplan && (await resumed?.tryNewPlan(startedRun))?.isAccepted !== false)
       return formatCommand(adviseNewPlan(startedRun, cwd))
     return needsNewPlan || (ending && !mayHaveStepsStillRunning(startedRun)) ? status : undefined
@@ -221,17 +221,20 @@ export function createNextCommandSuggesterForFailedRun(
 }
 
 /** Returns a function that consults the remedies after a failure that has left a quorum in doubt, or nothing but `status` to type. */
-export function createFailedRunAdviser(startedRun: StartedRun, consultRemedies: ConsultRemedies | undefined) {
+export function createFailedRunAdviser(
+  startedRun: StartedRun,
+  adviseAsStatusWould: ConsultRemedies | undefined,
+) {
   return async (report: RunReport): Promise<readonly string[] | undefined> => {
     const { run, quorums = {}, next: suggestedCommand } = report
     const isRollback = startedRun.plan.steps.some(isUndo)
     if (run.outcome !== 'failed' || isRollback || mayHaveStepsStillRunning(startedRun)) return undefined
     const onlySuggestsStatus = suggestedCommand.startsWith('runbook status ')
-    if (onlySuggestsStatus) return consultRemedies?.(startedRun)
+    if (onlySuggestsStatus) return adviseAsStatusWould?.(startedRun)
     const suggestsResume = suggestedCommand.startsWith('runbook resume ')
     if (!suggestsResume) return undefined
     const mayResumeLackQuorum = Object.values(quorums).some(({ spare }) => spare < 0)
-    if (mayResumeLackQuorum) return consultRemedies?.(startedRun, getRestOfRun(startedRun, run))
+    if (mayResumeLackQuorum) return adviseAsStatusWould?.(startedRun, getRestOfRun(startedRun, run))
     return adviseIfVolumeRestoreFailed(startedRun, report)
   }
 }

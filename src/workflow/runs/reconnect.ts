@@ -18,14 +18,19 @@ export interface RunConnection {
 }
 
 /** Returns how to log in to the hosts of a run. Those of a fetched run that the playbook lacks are left out. */
-function chooseTrustedLogins(origin: RunOrigin, { hosts }: Plan, without: readonly HostName[] = []) {
-  const { ssh, fetched: untrustedDownload } = origin
-  if (!untrustedDownload) return { hosts, ssh, without }
-  const playbookHosts = untrustedDownload.hosts
-  const notInPlaybook = Object.keys(hosts).filter(name => !Object.hasOwn(playbookHosts, name))
+function chooseTrustedLogins(origin: RunOrigin, plan: Plan, without: readonly HostName[] = []) {
+  const { ssh, fetched } = origin
+  const wasPlanMadeOnThisMachine = !fetched
+  if (wasPlanMadeOnThisMachine) return { hosts: plan.hosts, ssh, without }
+  const { hosts: hostsOfLocalPlaybook } = fetched
+  const unknownHosts = Object.keys(plan.hosts).filter(name => !Object.hasOwn(hostsOfLocalPlaybook, name))
+  const hosts = { ...erasePossiblyForgedLogins(plan.hosts), ...hostsOfLocalPlaybook }
+  return { hosts, ssh, without: [...without, ...unknownHosts] }
+}
+
+function erasePossiblyForgedLogins(hosts: Plan['hosts']) {
   const blankLogin = { address: '', port: 0, user: '', roles: [], sudo: 'no' } as const
-  const blankedPlanHosts = mapValues(hosts, (_, name) => ({ name, ...blankLogin }))
-  return { hosts: { ...blankedPlanHosts, ...playbookHosts }, ssh, without: [...without, ...notInPlaybook] }
+  return mapValues(hosts, (_, name) => ({ name, ...blankLogin }))
 }
 
 export function connectToRunHosts(origin: RunOrigin, plan: Plan, io: Io) {
@@ -44,12 +49,16 @@ export async function connectToContinueRun(
 ): Promise<RunConnection & { readonly refs: readonly FactRef[] }> {
   const without = [...(plan.without?.hosts ?? []), ...(readOnly?.silentHosts ?? [])]
   // A query may carry a command or name a secret, and nobody has seen those of a fetched run yet.
-  const allRefs = readOnly && origin.fetched ? [] : listPlanQueries(plan)
-  const refs = allRefs.filter(ref => !without.includes(ref.host))
-  const definitions = indexFactDefinitions(products)
-  const queries = refs.map(ref => definitions.get(ref.fact)?.probe(ref.args))
-  const target = chooseTrustedLogins(origin, plan, without)
-  const secrets = [readOnly ? refs : plan.steps, queries]
-  const connection = await openHostSessions(target, dirname(origin.playbook), io, secrets, readOnly && 'look')
+  const mayQueriesBeForged = readOnly && origin.fetched
+  const refs = mayQueriesBeForged ? [] : listPlanQueries(plan).filter(ref => !without.includes(ref.host))
+  const dataWithSecretRefs = [readOnly ? refs : plan.steps, listCommandsOfQueries(refs)]
+  const logins = chooseTrustedLogins(origin, plan, without)
+  const access = readOnly ? 'look' : 'change'
+  const connection = await openHostSessions(logins, dirname(origin.playbook), io, dataWithSecretRefs, access)
   return { refs, ...connection }
+}
+
+function listCommandsOfQueries(queries: readonly FactRef[]) {
+  const definitions = indexFactDefinitions(products)
+  return queries.map(({ fact, args }) => definitions.get(fact)?.probe(args))
 }

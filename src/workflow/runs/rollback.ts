@@ -100,7 +100,7 @@ export async function undoRun(
   const latestRun = attempts.at(-1) ?? storedRun
   const { at: old, plan: originalPlan, origin, past } = storedRun
   rememberSetValues(origin.playbook, origin.named, origin.set)
-  requireJournalValid(latestRun, readFolderEvidence(latestRun), io)
+  requireUpToDateJournal(latestRun, readFolderEvidence(latestRun), io)
   const run = replayJournal(storedRun)
   const { plan: firstPlan, noReturn } = planRollback(originalPlan, run, past.events)
   const wholePlan = withoutStepsDoneBy(attempts, withCurrentStackUndos(firstPlan))
@@ -125,7 +125,7 @@ export async function undoRun(
   const { runtime, sessions: allSessions, refs } = await connectToContinueRun(origin, wholePlan, io)
   try {
     const { silent, sessions } = await leaveOutSilentHosts(storedRun, wholePlan, allSessions, io)
-    requireJournalValid(latestRun, await readCopyEvidence(latestRun, sessions), io)
+    requireUpToDateJournal(latestRun, await readCopyEvidence(latestRun, sessions), io)
     await requireNoRunningCommands(storedRun, sessions)
     const observed = await readFactsFromHosts(refs, runtime, sessions)
     requireReachable(observed, silent)
@@ -183,10 +183,12 @@ export async function undoRun(
 }
 
 /** Throws if the journal no longer describes the hosts, or if this version of runbook may misread it. */
-function requireJournalValid(run: StoredRun, evidence: RunEvidence, io: Io): void {
+function requireUpToDateJournal(run: StoredRun, evidence: RunEvidence, io: Io): void {
   const { replaced, otherVersion, newerCopy } = evidence
-  const state = judgeRun({ replaced, otherVersion, newerCopy })
-  if (state.is !== 'resumable') throw createRunRefusal(run, state, state, io)
+  const signsOfOutdatedJournal = { replaced, otherVersion, newerCopy }
+  const state = judgeRun(signsOfOutdatedJournal)
+  const isJournalOutdated = state.is !== 'resumable'
+  if (isJournalOutdated) throw createRunRefusal(run, state, io)
 }
 
 function refuseRollback({ at }: StoredRun, { outcome }: Run, io: Io): never {

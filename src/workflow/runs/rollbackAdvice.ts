@@ -1,3 +1,4 @@
+import type { Step } from '../../plan/step.ts'
 import type { Run } from '../../run/fold.ts'
 import type { PlanWithOrigin } from './runFolder.ts'
 
@@ -5,10 +6,13 @@ import type { PlanWithOrigin } from './runFolder.ts'
 export function isRollbackAdvised({ plan, origin }: PlanWithOrigin, run: Run): boolean {
   const isApply = origin.by === undefined
   if (!isApply || run.outcome !== 'failed') return false
-  return plan.steps.some(({ id, undoAdvised, run: ops }) => {
-    const failure = undoAdvised && run.steps.get(id)?.failure
-    const reportsAwaitedRollout = (opIndex: number): boolean => 'await' in (ops[opIndex - 1] ?? {})
-    const hasRolloutFailed = failure?.why === 'exit' && reportsAwaitedRollout(failure.op)
-    return failure?.why === 'goal-not-met' || hasRolloutFailed
-  })
+  return plan.steps.some(step => step.undoAdvised && hasFailedAfterDeploying(step, run))
+}
+
+function hasFailedAfterDeploying({ id, run: ops }: Step, run: Run): boolean {
+  const failure = run.steps.get(id)?.failure
+  if (failure?.why !== 'exit') return failure?.why === 'goal-not-met'
+  const opBeforeFailedCommand = ops[failure.op - 1]
+  const hadWaitedForDeployment = opBeforeFailedCommand !== undefined && 'await' in opBeforeFailedCommand
+  return hadWaitedForDeployment
 }

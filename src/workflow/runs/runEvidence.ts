@@ -17,7 +17,7 @@ import { joinFirstNames } from '../../views/lists.ts'
 import { listEditedUnfinishedSteps } from './editedSteps.ts'
 import { isExecId } from './lock.ts'
 import { listUnfinishedSteps, mayHaveStepsStillRunning, replayJournal } from './openCommands.ts'
-import { describeEdit, hasRestoredNamedData, isNamedRestore } from './outdated.ts'
+import { describeEdit, hasRestoredAllSelectedData, isRestoreOfSelectedData } from './outdated.ts'
 import type { RunConnection } from './reconnect.ts'
 import { findReplacingRun, type StoredRun } from './runFolder.ts'
 import { listHostsToLock, REPLACED_MARKER } from './runLocked.ts'
@@ -53,8 +53,8 @@ export function readFolderEvidence(run: StoredRun): RunEvidence {
     ...(replaced && { replaced }),
     ...(otherVersion && { otherVersion }),
     ...(isDone && { finished: `${at.id} is done already` }),
-    ...(isNamedRestore(run) && {
-      namedRestore: { isDataBack: hasRestoredNamedData(run, replayJournal(run)) },
+    ...(isRestoreOfSelectedData(run) && {
+      namedRestore: { isDataBack: hasRestoredAllSelectedData(run, replayJournal(run)) },
     }),
   }
 }
@@ -240,7 +240,7 @@ const describeReinstalledHost = (host: HostName, { at }: StoredRun): string =>
 
 /** True if one of a run's hosts was never locked, although the run has locked them all. */
 function hasNewDisk(host: HostName, leases: readonly HostLease[]): boolean {
-  return leases.some(lease => lease.host === host && lease.epoch === 0)
+  return leases.some(({ host: name, epoch: timesLocked }) => name === host && timesLocked === 0)
 }
 
 /** Lists those of a run's steps whose host was reinstalled since, and shows no sign of them. */

@@ -41,7 +41,7 @@ import {
 } from './runFolder.ts'
 import { runPlanWithJournal } from './runJournaled.ts'
 import { requireNoRunningCommands, requireUnknownStepOutcome } from './runningCommands.ts'
-import { areAllFactsHostLocalOrEmpty } from './stableFacts.ts'
+import { canReuseFactsWithoutRereading } from './stableFacts.ts'
 import { createRecordUpdater, type Recording, type UpdateRecord } from './updateRecord.ts'
 
 export interface LockedRun extends Omit<JournaledRun, 'guard'> {
@@ -194,7 +194,7 @@ async function readFactsUnderLock(
   const { before } = observed
   const isTooOld = before === undefined || runtime.clock.now() - before.atMs >= REUSE_FACTS_MS
   const canReuse =
-    !isTooOld && untouched && areAllFactsHostLocalOrEmpty(observed.refs, observed.facts, runtime.facts)
+    !isTooOld && untouched && canReuseFactsWithoutRereading(observed.refs, observed.facts, runtime.facts)
   const reusedKeys = new Set(canReuse ? observed.refs.map(factKey) : [])
   const recordHosts = recording ? [...recording.copies.keys()] : lockedHosts
   const lockedRecordHosts = canReuse ? [] : recordHosts.filter(host => lockedHosts.includes(host))

@@ -9,25 +9,25 @@ import type { StoredRun } from './runFolder.ts'
 /**
  * Builds the error for a run that cannot go on as it is.
  * @param state the reason for the refusal
- * @param expectedState the state once a new plan was tried, which chooses the advice
+ * @param stateAfterTryingNewPlan the state once a new plan was tried, which chooses the advice
  */
 export function createRunRefusal(
   run: StoredRun,
   state: RunState,
-  expectedState: RunState,
   io: Io,
+  stateAfterTryingNewPlan = state,
 ): CommandError {
   const address = getRunAddress(run, io.cwd)
   // The locks of an edited run have been released, so a plain `apply` makes its new plan.
   const isEdited = state.is === 'outdated' && state.cause === 'edited'
-  const afterEdit = expectedState.is === 'outdated' ? adviseApply(run, io.cwd) : undefined
+  const afterEdit = stateAfterTryingNewPlan.is === 'outdated' ? adviseApply(run, io.cwd) : undefined
   const advised = isEdited
     ? afterEdit
-    : expectedState.is !== 'replaced' && adviseOnRun(expectedState, address)
+    : stateAfterTryingNewPlan.is !== 'replaced' && adviseOnRun(stateAfterTryingNewPlan, address)
   const next = formatCommand(advised || { verb: 'status', file: address.file })
   return new CommandError(
     state.is === 'toAbandon' ? 'refused' : 'stale',
-    sanitizeOutput(expectedState.is === 'toAbandon' ? expectedState.why : state.why),
+    sanitizeOutput(stateAfterTryingNewPlan.is === 'toAbandon' ? stateAfterTryingNewPlan.why : state.why),
     `nothing was changed${isEdited ? '. To resume the old plan, undo the edit' : ''}\nnext: ${next}`,
   )
 }

@@ -6,14 +6,18 @@ import type { FactRef, Json } from '../../plan/step.ts'
  * single host count as stable. Facts about a cluster count as stable only if they are empty, which means that no cluster
  * exists.
  */
-export function areAllFactsHostLocalOrEmpty(
+export function canReuseFactsWithoutRereading(
   refs: readonly FactRef[],
   facts: Facts,
   definitions: ReadonlyMap<string, Fact>,
 ): boolean {
-  return refs.every(
-    ref => definitions.get(ref.fact)?.scope === 'host' || isEmptyValue(facts.get(factKey(ref))),
-  )
+  const mayChangeByItself = (ref: FactRef): boolean => {
+    const isAboutSingleHost = definitions.get(ref.fact)?.scope === 'host'
+    if (isAboutSingleHost) return false
+    const showsRunningCluster = !isEmptyValue(facts.get(factKey(ref)))
+    return showsRunningCluster
+  }
+  return !refs.some(mayChangeByItself)
 }
 
 /** Fact values that mean "absent", such as the swarm state of a host that is in no swarm. */

@@ -24,7 +24,7 @@ import { pickStackManager } from '../../procedures/apply/stacks/observation.ts'
 import { formerStacksQuery } from '../../products/stacks/liveStack.ts'
 import type { Sessions } from '../../run/runtime.ts'
 import { listPendingSteps } from '../../views/overview.ts'
-import { getRecordCopies } from '../observe/checkRecord.ts'
+import { getRecordOfLastApplyByHost } from '../observe/checkRecord.ts'
 import { readHeadCommit } from '../observe/headCommit.ts'
 import { writeNote } from '../observe/knownLoss.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
@@ -48,7 +48,7 @@ export function planRecording(
   io: Io,
 ): Recording {
   const { cluster, topology, folder } = playbook
-  const copies = getRecordCopies(playbook, observation)
+  const copies = getRecordOfLastApplyByHost(playbook, observation)
   const givenUp = purpose === 'recover' ? listHostsGivenUpBy(observation.plan, topology) : []
   const changesNoSetting = WITHOUT_NEW_SETTINGS.includes(purpose) || topology.only?.products !== undefined
   if (!cluster || changesNoSetting || copies.size === 0) return { copies, givenUp }

@@ -30,7 +30,10 @@ export function addMachines(hosts: SandboxHosts, topology: Topology, playbook?: 
 }
 
 /** Returns the playbook that was used last with one of these hosts or sites. */
-export function findPlaybook({ machines }: SandboxHosts, names: readonly string[]): string | undefined {
+export function findLastUsedPlaybook(
+  { machines }: SandboxHosts,
+  names: readonly string[],
+): string | undefined {
   return Object.values(machines).findLast(
     ({ name, site = '' }) => names.includes(name) || names.includes(site),
   )?.playbook
@@ -52,7 +55,7 @@ function findMachines({ machines }: SandboxHosts, names: readonly string[]): rea
   })
 }
 
-const hostDamage = {
+const DAMAGE_BY_KEYWORD = {
   host: ['switched off', (simulation, { id }) => damage.powerOff(simulation, id)],
   site: ['switched off', (simulation, { id }) => damage.powerOff(simulation, id)],
   engine: ['Docker Engine stopped', (simulation, { id }) => damage.stopService(simulation, id, 'docker')],
@@ -62,7 +65,7 @@ const hostDamage = {
   ],
 } satisfies { [part: string]: [string, (simulation: Simulation, machine: Machine) => void] }
 
-export type BreakablePart = keyof typeof hostDamage | 'storage' | 'images'
+export type BreakablePart = keyof typeof DAMAGE_BY_KEYWORD | 'storage' | 'images'
 
 /** Breaks a part of the cluster, and returns what has happened. */
 export function breakPart(hosts: SandboxHosts, part: BreakablePart, names: readonly string[]): string {
@@ -90,7 +93,7 @@ export function breakPart(hosts: SandboxHosts, part: BreakablePart, names: reado
       `${withoutEngine.name} has no Docker Engine`,
       `runbook sandbox break host ${withoutEngine.name}`,
     )
-  const [outcome, inflictDamage] = hostDamage[part]
+  const [outcome, inflictDamage] = DAMAGE_BY_KEYWORD[part]
   for (const machine of machines) inflictDamage(simulation, machine)
   return `${machines.map(({ name }) => name).join(', ')}: ${outcome}`
 }
@@ -113,7 +116,7 @@ export function listOutages(hosts: SandboxHosts): readonly { id: string; name: s
 
 /** Switches on the storage and boots the machines that have an outage: the named ones, or all. Returns their names. */
 export function endSimulatedOutages(hosts: SandboxHosts, words: readonly string[]): readonly string[] {
-  const targetIds = withoutLeadingDamageKeyword(hosts, words).flatMap(name =>
+  const targetIds = listTargetsOfSandboxRepairCommand(hosts, words).flatMap(name =>
     name === 'storage' ? STORAGE_ID : findMachines(hosts, [name]).map(({ id }) => id),
   )
   const outages = listOutages(hosts).filter(({ id }) => words.length === 0 || targetIds.includes(id))
@@ -125,10 +128,14 @@ export function endSimulatedOutages(hosts: SandboxHosts, words: readonly string[
 }
 
 /** Accepts the words of `break` too, as in `repair site ams`. */
-function withoutLeadingDamageKeyword(hosts: SandboxHosts, words: readonly string[]): readonly string[] {
-  const [first = '', ...rest] = words
-  const isMachine = Object.values(hosts.machines).some(({ name, site }) => first === name || first === site)
-  return Object.hasOwn(hostDamage, first) && rest.length > 0 && !isMachine ? rest : words
+function listTargetsOfSandboxRepairCommand(hosts: SandboxHosts, typedArgs: readonly string[]) {
+  const [first = '', ...rest] = typedArgs
+  const namesHostOrSite = Object.values(hosts.machines).some(
+    ({ name, site }) => first === name || first === site,
+  )
+  if (namesHostOrSite || rest.length === 0) return typedArgs
+  const isOptionalKeywordSuchAsSite = Object.hasOwn(DAMAGE_BY_KEYWORD, first)
+  return isOptionalKeywordSuchAsSite ? rest : typedArgs
 }
 
 function rebootMachine(simulation: Simulation, id: string): void {

@@ -24,7 +24,7 @@ import { type Call, type CommandCalls, connectToServer, exchangeCalls } from './
 import {
   addMachines,
   breakPart,
-  findPlaybook,
+  findLastUsedPlaybook,
   listOutages,
   type BreakablePart,
   endSimulatedOutages,
@@ -191,7 +191,7 @@ function createHandlers(
     hello: () => ({ version: describeVersion(), aheadMs: clock.aheadMs() }),
     addMachines: ({ topology, playbook }: { topology: Topology; playbook: string }) =>
       addMachines(hosts, topology, playbook),
-    findPlaybook: (names: readonly string[]) => findPlaybook(hosts, names),
+    findPlaybook: (names: readonly string[]) => findLastUsedPlaybook(hosts, names),
     addCommands(steps: readonly Step[]) {
       for (const step of steps) hosts.commands[step.id] = step
       commandSimulator = simulateCommands()

@@ -97,7 +97,7 @@ export async function adviseOnCluster(
   if (diagnosis.data.is === 'lost' && diagnosis.data.recipe) recipes.push(diagnosis.data.recipe)
   const advice = [
     ...[...new Set([...urgent, ...waits])].map(toAdvice),
-    ...firstErrorOfEachCode.map(error => describeError(error, isKnown(error))),
+    ...firstErrorOfEachCode.map(error => adviseOnError(error, isKnown(error))),
     ...hints.map(toAdvice),
   ]
   const doesEditBlockRepair = edit && !context.isHealthy && advice.length === 0
@@ -238,10 +238,10 @@ function adviseOnFirstVolumeOfLostHosts(
   ]
 }
 
-/** @param isCause true if the error is among the causes, so that its message need not be repeated */
-function describeError({ code, message, help }: ReportedFinding, isCause: boolean): Advice {
+/** @param isAlreadyShownAsCause true if the error is among the causes, so that its message need not be repeated */
+function adviseOnError({ code, message, help }: ReportedFinding, isAlreadyShownAsCause: boolean): Advice {
   const next = [formatCommand({ verb: 'explain', subject: code })]
-  if (isCause) return { say: help ?? `read what ${code} means`, next }
+  if (isAlreadyShownAsCause) return { say: help ?? `read what ${code} means`, next }
   const task = `clear what blocks the repair: ${message}`
   return { say: help ? `${task}; ${help}` : task, next }
 }

@@ -42,8 +42,8 @@ function findRunWithFailedRelease({ playbook, io }: StatusContext): string | und
     const lastRun = loadRun(resolve(io.cwd, RUNS_DIR), undefined)
     if (lastRun.plan.name !== playbook.topology.name) return undefined
     const isPlaybookUnchanged = lastRun.origin.inputs?.playbook === playbook.digest
-    const hadSetFlags = lastRun.origin.set !== undefined
-    const isApplyUseless = isPlaybookUnchanged || hadSetFlags
+    const wouldApplyLackSetFlagsOfRun = lastRun.origin.set !== undefined
+    const isApplyUseless = isPlaybookUnchanged || wouldApplyLackSetFlagsOfRun
     return isApplyUseless && isRollbackAdvised(lastRun, replayJournal(lastRun)) ? lastRun.at.id : undefined
   } catch (error) {
     if (error instanceof CommandError) return undefined

@@ -12,6 +12,7 @@ import { findRecipeByName, doesRecipeFit } from '../../procedures/recover/recipe
 import { productsForRestore } from '../../procedures/restore/products.ts'
 import { isSetName } from '../../products/backupSets/backupSet.ts'
 import { isWaitOnlyStep } from '../../run/waitFor.ts'
+import { listPendingSteps } from '../../views/overview.ts'
 import { chooseRecipeToStartStoppedCluster } from '../apply/startClusterThenRun.ts'
 import { describeRestoreSource } from '../backups/backups.ts'
 import { indexFactDefinitions } from '../observe/connect.ts'
@@ -42,10 +43,11 @@ export async function forecastRepair(repair: Repair, context: StatusContext): Pr
       if (!isConverge && repair.prune) {
         const pruningPlaybook = { ...playbook, topology: { ...topology, prune: repair.prune } }
         const pruning = { ...context, playbook: pruningPlaybook }
-        return judgePlan(await planAgain(pruning, products, 'apply', silent))
+        return assessIfRepairHelps(await planAgain(pruning, products, 'apply', silent))
       }
       const starter = chooseRecipeToStartStoppedCluster({ topology, facts: observation.facts, lost: silent })
-      if (starter) return judgePlan(await planAgain(context, starter.products(silent), 'start', silent))
+      if (starter)
+        return assessIfRepairHelps(await planAgain(context, starter.products(silent), 'start', silent))
       const isPlanned = !isConverge && silent.length === 0
       const planned = isPlanned
         ? observation
@@ -59,7 +61,7 @@ export async function forecastRepair(repair: Repair, context: StatusContext): Pr
       const isNote = ({ step }: (typeof dueSteps)[number]): boolean => step.startsWith('service.note')
       const hasWork = dueSteps.some(step => !isNote(step) && (silent.length === 0 || !isWait(step)))
       const breaches = isConverge ? checkHealthyMembersStay(planned.plan, planned.facts, topology) : []
-      const { errors } = judgePlan({ ...planned, findings: [...planned.findings, ...breaches] })
+      const { errors } = assessIfRepairHelps({ ...planned, findings: [...planned.findings, ...breaches] })
       const onlyAwaitsTasks = hasWork && dueSteps.every(({ step }) => step.startsWith('stack.wait@'))
       const obstacles = onlyAwaitsTasks ? planned.findings.filter(one => means(one, 'noPlace')) : []
       return { errors: errors.length > 0 ? errors : obstacles, hasWork }
@@ -71,7 +73,7 @@ export async function forecastRepair(repair: Repair, context: StatusContext): Pr
       const planned = await planAgain(context, recipe.products(silent), 'recover', silent)
       return isEditEntangled && wouldReconfigureHealthyMembers(repair.recipe, topology, planned)
         ? NOT_WORTH_ADVISING
-        : judgePlan(planned)
+        : assessIfRepairHelps(planned)
     }
     case 'restore': {
       const { source } = findLossToRepairFirst(losses) ?? {}
@@ -85,7 +87,7 @@ export async function forecastRepair(repair: Repair, context: StatusContext): Pr
         ...(only && { only }),
       })
       const planned = await planAgain(context, restoreProducts, 'restore')
-      return judgePlan(only ? excludeUnneededUnreachable(planned) : planned)
+      return assessIfRepairHelps(only ? excludeUnneededUnreachable(planned) : planned)
     }
     case 'backup create': {
       const playbookCopy = { file: playbook.file, sha256: playbook.digest }
@@ -96,7 +98,7 @@ export async function forecastRepair(repair: Repair, context: StatusContext): Pr
       const costsQuorum =
         context.diagnosis.swarm !== 'healthy' &&
         planned.findings.some(finding => means(finding, 'backupCostsQuorum'))
-      return costsQuorum ? NOT_WORTH_ADVISING : judgePlan(planned)
+      return costsQuorum ? NOT_WORTH_ADVISING : assessIfRepairHelps(planned)
     }
     case 'windUp':
     case 'backup list':
@@ -137,12 +139,13 @@ async function planAgain(
   return guardPlan(planned, { ...playbook, without: excludedHosts }, purpose, connection, io)
 }
 
-function judgePlan({ plan, facts, findings, refs, unreachable }: Observation): RepairForecast {
+function assessIfRepairHelps(plannedRepair: Observation): RepairForecast {
+  const { plan, facts, findings, refs: queries, unreachable } = plannedRepair
   const excluded = plan.without?.hosts ?? []
-  const needsUnreachableHost = refs.some(({ host }) => unreachable.has(host) && !excluded.includes(host))
+  const needsUnreachableHost = queries.some(({ host }) => unreachable.has(host) && !excluded.includes(host))
   if (needsUnreachableHost) return NOT_WORTH_ADVISING
   return {
     errors: findings.filter(({ severity }) => severity === 'error'),
-    hasWork: forecastPlan(plan, facts).some(({ will }) => will !== 'hold'),
+    hasWork: listPendingSteps({ plan, forecasts: forecastPlan(plan, facts) }).length > 0,
   }
 }

@@ -5,9 +5,9 @@ import { findAgreedRecord, listRecordHosts, listRecordQueries } from '../../diag
 import { listEditsThatBlockNewRegistryHosts } from '../../diagnosis/runningValues.ts'
 import type { Unreachable } from '../../hosts/session.ts'
 import { factKey } from '../../plan/fact.ts'
-import { forecastPlan } from '../../plan/forecast.ts'
+import { forecastPlan, type StepForecast } from '../../plan/forecast.ts'
 import { comesFromPlaybook } from '../../plan/only.ts'
-import type { FactRef } from '../../plan/step.ts'
+import type { FactRef, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listBrokenHosts } from '../../procedures/catalog/forConverge.ts'
 import { products } from '../../procedures/catalog/products.ts'
@@ -16,7 +16,7 @@ import type { StatusReport } from '../../views/status.ts'
 import { findLostImages } from '../backups/lostImages.ts'
 import type { TryNewPlan } from '../runs/outdated.ts'
 import { chooseBaseline } from '../observe/appliedPlaybook.ts'
-import { getRecordCopies } from '../observe/checkRecord.ts'
+import { getRecordOfLastApplyByHost } from '../observe/checkRecord.ts'
 import { type Connection, disconnectAfter } from '../observe/hostSessions.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import { findLossToRepairFirst } from '../observe/restorable.ts'
@@ -100,7 +100,7 @@ export async function observeCluster(
   const losses = [...(observation.losses ?? []), ...(lostImages ? [lostImages] : [])]
   const restorable = findLossToRepairFirst(losses)
   const lostHosts = [...new Set([...without, ...observation.unreachable.keys()])].sort()
-  const record = findAgreedRecord(getRecordCopies(playbook, observation))
+  const record = findAgreedRecord(getRecordOfLastApplyByHost(playbook, observation))
   const isInstalling = record?.begun !== undefined && !record.applied
   // Only the baseline's own plan asks the members that an edit has dropped about their secret.
   const hasClash =
@@ -161,16 +161,23 @@ async function readStatusFacts(
 
 /** Lists the steps by which the hosts differ from the playbook: not those that run every time, or only because another does. */
 export function listDrift({ plan, facts }: Pick<Observation, 'plan' | 'facts'>): StatusReport['drift'] {
-  const steps = new Map(plan.steps.map(step => [step.id, step]))
-  return forecastPlan(plan, facts).flatMap(({ step: id, will, changedBy, because, after }) => {
-    const step = steps.get(id)
-    const followsDeployment = step?.kind === 'stack.wait' && after !== undefined
-    const isAlreadyDone = will === 'hold'
-    const followsOtherStep = followsDeployment || changedBy !== undefined || because !== undefined
-    if (isAlreadyDone || followsOtherStep || step === undefined) return []
-    const runsEveryTime =
-      step.opaque === true || step.kind === 'service.wait' || step.kind === 'service.answer'
-    if (runsEveryTime) return []
+  const stepsById = new Map(plan.steps.map(step => [step.id, step]))
+  return forecastPlan(plan, facts).flatMap(forecast => {
+    const { step: id, will } = forecast
+    const step = stepsById.get(id)
+    const isHostAlreadyAsDeclared = will === 'hold'
+    if (isHostAlreadyAsDeclared || step === undefined) return []
+    if (runsOnEveryApply(step) || runsOnlyBecauseEarlierStepsDo(step, forecast)) return []
     return { step: id, title: step.title, will }
   })
+}
+
+function runsOnEveryApply({ kind, opaque: cannotCheckIfNeeded }: Step): boolean {
+  return cannotCheckIfNeeded === true || kind === 'service.wait' || kind === 'service.answer'
+}
+
+function runsOnlyBecauseEarlierStepsDo({ kind }: Step, forecast: StepForecast): boolean {
+  const { after: earlierDeployments, changedBy: stepsWithSideEffects, because: onChangeTriggers } = forecast
+  const onlyAwaitsDeployment = kind === 'stack.wait' && earlierDeployments !== undefined
+  return onlyAwaitsDeployment || stepsWithSideEffects !== undefined || onChangeTriggers !== undefined
 }

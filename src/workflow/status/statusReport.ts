@@ -96,17 +96,18 @@ export async function reportStatus(
   }
 }
 
-const MEMBERS_TO_REMOVE_KEY = 'absent'
-
 /** The steps that are due toward the baseline are not the edit's, provided that the baseline leaves all of the edit out. */
 function reportDriftNotCausedByPlaybookEdit({ playbook, observation }: StatusContext) {
-  const { edit, unavoidableEditKeys = [] } = playbook.baseline ?? {}
-  if (!edit) return {}
-  const isEditPartlyInBaseline = unavoidableEditKeys.length > 0 || edit.keys.includes(MEMBERS_TO_REMOVE_KEY)
-  const mayDueStepsStemFromEdit = edit.is === 'half applied' || isEditPartlyInBaseline
-  if (mayDueStepsStemFromEdit) return {}
+  if (!isPendingEditFullyLeftOutOfPlan(playbook)) return {}
   const driftBesideEdit = listDrift(observation).filter(({ will }) => will === 'run')
   return driftBesideEdit.length > 0 ? { driftBesideEdit } : {}
+}
+
+function isPendingEditFullyLeftOutOfPlan({ baseline }: StatusContext['playbook']): boolean {
+  const { edit, unavoidableEditKeys: editedKeysThatPlanKeeps = [] } = baseline ?? {}
+  if (!edit || edit.is === 'half applied') return false
+  const doesEditRemoveHosts = edit.keys.includes('absent')
+  return editedKeysThatPlanKeeps.length === 0 && !doesEditRemoveHosts
 }
 
 function reportBackups({ playbook: { topology }, facts }: StatusContext, nowMs: number) {

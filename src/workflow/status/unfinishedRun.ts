@@ -116,9 +116,9 @@ export async function readRunState(context: RunContext, io: Io): Promise<Unfinis
     by: sanitizeOutput(`${holder.who}@${holder.from}`),
     since: sanitizeOutput(holder.since),
     state: state.is,
-    advice: sanitizeOutput(`State: ${state.why}.${describeOtherOptions(state, address)}`),
+    advice: sanitizeOutput(`State: ${state.why}.${describeManualWaysToEndRun(state, address)}`),
   }
-  const say = `${RUN_ADVICE[state.is]}: ${state.why}.${state.is === 'resumable' ? '' : describeOtherOptions(state, address)}`
+  const say = `${RUN_ADVICE[state.is]}: ${state.why}.${state.is === 'resumable' ? '' : describeManualWaysToEndRun(state, address)}`
   const windUp = (command: AdvisedCommand | undefined): Omit<Advice, 'say'> => {
     if (!command) return { next: [] }
     const repair = { verb: 'windUp', command, by: evidence.by ?? 'apply' } as const
@@ -203,7 +203,7 @@ const RUN_ADVICE: { readonly [state in RunState['is']]: string } = {
 }
 
 /** Says what a person can do besides the next command, or in its place. */
-function describeOtherOptions(state: RunState, address: RunAddress): string {
+function describeManualWaysToEndRun(state: RunState, address: RunAddress): string {
   const giveUp = adviseOnRun({ is: 'toAbandon', why: '' }, address)
   const abandon = giveUp && `\`${formatCommand(giveUp)}\``
   const lockBreak = formatCommand({ verb: 'lock break', file: address.file, flags: { reason: 'WHY' } })

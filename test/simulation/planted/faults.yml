@@ -216,8 +216,8 @@
 
 - name: the hosts are not read again under the lock after another run has held them
   area: locks
-  right: '!isTooOld && untouched && areAllFactsHostLocalOrEmpty('
-  wrong: '!isTooOld && areAllFactsHostLocalOrEmpty('
+  right: '!isTooOld && untouched && canReuseFactsWithoutRereading('
+  wrong: '!isTooOld && canReuseFactsWithoutRereading('
   test: runLocked.test.ts
   title: where another run came and went
 

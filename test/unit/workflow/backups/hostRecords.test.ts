@@ -9,7 +9,7 @@ import {
   recordFailedBackupOnHosts,
   recordRestoreTrialsOnHosts,
 } from '../../../../src/workflow/backups/hostRecords.ts'
-import { withHostsAfterRun } from '../../../../src/workflow/backups/registryHosts.ts'
+import { withConnectionToHosts } from '../../../../src/workflow/backups/registryHosts.ts'
 import type { ValidPlaybook } from '../../../../src/workflow/observe/load.ts'
 import { captureIo } from '../../../e2e/cli/captureIo.ts'
 import { example } from '../../products/dtr/onSimulator.ts'
@@ -84,7 +84,7 @@ it.each([
 it('a flawless backup is noted as such after a marked one', async () => {
   const flawless = { marks: [], caveats: [] }
   const note = (io: Io) =>
-    withHostsAfterRun(playbook, [], io, hosts =>
+    withConnectionToHosts(playbook, [], io, hosts =>
       recordBackupFlawsOnHosts(playbook.topology, 'b', flawless, hosts, io),
     )
   expect(await listWritten([marked, b], note)).toEqual([{ ...b, ...flawless }])

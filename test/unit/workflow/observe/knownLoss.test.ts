@@ -22,7 +22,13 @@ it('ends a loss on the hosts whose note was read, and keeps the former storage',
     write: (_: string, bytes: Buffer) => (written.push([host, JSON.parse(String(bytes))]), { code: 0 }),
   })
   const facts = observe({ revision: 2, loss, formerStorage: 'nfs://old' }, null)
-  await writeImageLossRecord(topology, facts, undefined, { sessions: { to } } as never, captureIo('/').io)
+  await writeImageLossRecord(
+    topology,
+    facts,
+    { loss: undefined },
+    { sessions: { to } } as never,
+    captureIo('/').io,
+  )
   const note = { format: 'runbook.loss/1', revision: 3, formerStorage: 'nfs://old' }
   expect(written).toEqual(['r1', 'r2'].map(host => [host, note]))
 })

@@ -4,7 +4,7 @@ import { factKey } from '../../../../src/plan/fact.ts'
 import { listRequiredFacts } from '../../../../src/compile/compile.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
-import { areAllFactsHostLocalOrEmpty } from '../../../../src/workflow/runs/stableFacts.ts'
+import { canReuseFactsWithoutRereading } from '../../../../src/workflow/runs/stableFacts.ts'
 import { example, observe, planOf, createSetup } from '../../products/dtr/onSimulator.ts'
 
 const topology = example('minimal')
@@ -19,14 +19,14 @@ async function readActual(simulation?: Simulation) {
 
 it('a host without a cluster does not change by itself, and a cluster does', async () => {
   const { setup, facts, plan, refs } = await readActual()
-  expect(areAllFactsHostLocalOrEmpty(refs, facts, known)).toBe(true)
+  expect(canReuseFactsWithoutRereading(refs, facts, known)).toBe(true)
   const whole = await readActual((await simulateRun(plan, setup, {})).simulation)
-  expect(areAllFactsHostLocalOrEmpty(whole.refs, whole.facts, known)).toBe(false)
+  expect(canReuseFactsWithoutRereading(whole.refs, whole.facts, known)).toBe(false)
 })
 
 it('what could not be told may be anything', async () => {
   const { facts, refs } = await readActual()
   const swarm = refs.find(({ fact }) => fact === 'docker.swarm')
   const less = new Map([...facts].filter(([key]) => swarm === undefined || key !== factKey(swarm)))
-  expect(areAllFactsHostLocalOrEmpty(refs, less, known)).toBe(false)
+  expect(canReuseFactsWithoutRereading(refs, less, known)).toBe(false)
 })
