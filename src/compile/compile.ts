@@ -1,4 +1,4 @@
-import { type Finding, withoutFollowingErrors } from '../findings/finding.ts'
+import { type Finding, withoutErrorsCausedByOtherErrors } from '../findings/finding.ts'
 import { digest } from '../plan/canonical.ts'
 import { filterStepsKeepingDependencies } from '../plan/dependencies.ts'
 import type { Facts } from '../plan/fact.ts'
@@ -143,7 +143,7 @@ export function collectFindings(
     ...product.rules(topology),
     ...(facts ? product.findings(topology, facts) : checkWithoutAnswers(product, topology)),
   ])
-  return withoutFollowingErrors(downgradeAcceptedFindings(topology, findings))
+  return withoutErrorsCausedByOtherErrors(downgradeAcceptedFindings(topology, findings))
 }
 
 /** Returns the warnings that need no host's answer. Errors and notes are left out, since a missing answer may be their cause. */

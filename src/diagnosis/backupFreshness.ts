@@ -6,11 +6,11 @@ import { lookUpAnswer, factKey, factQuery, type Facts } from '../plan/fact.ts'
 import type { Topology } from '../playbook/topology.ts'
 import type { Caveat } from '../products/backupSets/assessment.ts'
 import { type BackupRecord, backupSetsFact } from '../products/backupSets/facts.ts'
-import { describeFailedTrial, isProof } from '../products/backupSets/trials.ts'
+import { describeFailedTrial, hasRestoreTrialPassed } from '../products/backupSets/trials.ts'
 import { engineQuery, getSwarmField } from '../products/docker/engineState.ts'
 import {
   listBackedUpServices,
-  listTriableServices,
+  listServicesWithRestoreTrial,
   listHostsWithServiceData,
   nameServiceData,
 } from '../products/customServices/data.ts'
@@ -136,7 +136,7 @@ export function withDamagedBackup(
 
 export function listBackupFlaws(topology: Topology, facts: Facts): readonly BackupFlaw[] {
   const records = listPlaybookBackupRecords(topology, facts)?.filter(isRecordOfCreatedBackup) ?? []
-  const flaws = [...listUnacceptedLossMarks(topology, records), ...listFailedTestRestores(topology, records)]
+  const flaws = [...listUnacceptedLossMarks(topology, records), ...listFailedRestoreTrials(topology, records)]
   const [newest] = records
   if (newest?.complete === false)
     flaws.push({ is: 'failed', set: newest.set, text: `backup ${newest.set} has failed` })
@@ -156,20 +156,23 @@ function listDataNamesToBackUp(topology: Topology): readonly string[] {
 }
 
 /** Lists the last test restore of a volume or service in each backup set, newest set first. A host that was away has an earlier result, or none. */
-function listLastTestRestores(records: readonly BackupRecord[], dataName: string) {
-  const testRestores = records.flatMap(({ set: backupName, trials: testRestoreByDataName }) => {
-    const testRestore = testRestoreByDataName?.[dataName]
-    return testRestore ? { backupName, ...testRestore } : []
+function listLastRestoreTrials(records: readonly BackupRecord[], dataName: string) {
+  const restoreTrials = records.flatMap(({ set: backupName, trials: restoreTrialByDataName }) => {
+    const restoreTrial = restoreTrialByDataName?.[dataName]
+    return restoreTrial ? { backupName, ...restoreTrial } : []
   })
   const wasRepeatedLater = ({ backupName, at }: { backupName: string; at: string }): boolean =>
-    testRestores.some(other => other.backupName === backupName && other.at > at)
-  return testRestores.filter(testRestore => !wasRepeatedLater(testRestore))
+    restoreTrials.some(other => other.backupName === backupName && other.at > at)
+  return restoreTrials.filter(restoreTrial => !wasRepeatedLater(restoreTrial))
 }
 
 /** A failure stands until that set or a later one passes. A later backup set that was not tried proves nothing. */
-function listFailedTestRestores(topology: Topology, records: readonly BackupRecord[]): readonly BackupFlaw[] {
+function listFailedRestoreTrials(
+  topology: Topology,
+  records: readonly BackupRecord[],
+): readonly BackupFlaw[] {
   return listDataNamesToBackUp(topology).flatMap((dataName): BackupFlaw | [] => {
-    const { backupName = '', failure } = listLastTestRestores(records, dataName)[0] ?? {}
+    const { backupName = '', failure } = listLastRestoreTrials(records, dataName)[0] ?? {}
     if (failure === undefined) return []
     const text = `in set ${backupName}, ${describeFailedTrial(dataName, failure)}`
     return { is: 'trial', set: backupName, text, data: dataName }
@@ -177,15 +180,15 @@ function listFailedTestRestores(topology: Topology, records: readonly BackupReco
 }
 
 /** Lists the data that can be tried, each with the newest backup set that has passed, and with the warning of its last trial. */
-export function listPassedTrials(topology: Topology, facts: Facts, nowMs: number) {
+export function summarizeRestoreTrials(topology: Topology, facts: Facts, nowMs: number) {
   const records = listPlaybookBackupRecords(topology, facts)?.filter(isRecordOfCreatedBackup)
   if (!records) return []
-  const serviceNames = listTriableServices(topology).map(nameServiceData)
+  const serviceNames = listServicesWithRestoreTrial(topology).map(nameServiceData)
   return [...listVolumeNamesToBackUp(topology), ...serviceNames].map(dataName => {
-    const testRestores = listLastTestRestores(records, dataName)
-    const warning = testRestores[0]?.warning
+    const restoreTrials = listLastRestoreTrials(records, dataName)
+    const warning = restoreTrials[0]?.warning
     const summary = { data: dataName, ...(warning !== undefined && { warning }) }
-    const lastPass = testRestores.find(isProof)
+    const lastPass = restoreTrials.find(hasRestoreTrialPassed)
     if (!lastPass) return summary
     const ageSeconds = Math.max(0, Math.round((nowMs - Date.parse(lastPass.at)) / 1000))
     return { ...summary, passed: { set: lastPass.backupName, ageSeconds, seconds: lastPass.seconds } }

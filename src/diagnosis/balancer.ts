@@ -5,7 +5,7 @@ import { readBalancerServerStates } from '../products/balancer/facts.ts'
 import { listBalancersThatOnlyNeedStart } from '../products/balancer/managed.ts'
 import { listPools } from '../products/balancer/pools.ts'
 import { balancerStatus } from '../products/balancer/status.ts'
-import { isBalancedNameDown } from '../products/balancer/ucpRoute.ts'
+import { isUcpBalancerUnreachable } from '../products/balancer/ucpRoute.ts'
 import { isRegistryRolloutUnfinished } from '../products/registry/rollout.ts'
 import type { RecoveryContext } from './recoveryContext.ts'
 import { withoutLostHosts } from './remainingTopology.ts'
@@ -30,7 +30,7 @@ function hasMissingOrDrainedBackends(topology: Topology, facts: Facts): boolean 
 
 /** Returns the stopped balancers that keep DTR's replicas from reaching UCP. */
 export function findBalancersToStart(topology: Topology, facts: Facts): readonly HostName[] {
-  return isBalancedNameDown(topology, facts) ? listBalancersThatOnlyNeedStart(topology, facts) : []
+  return isUcpBalancerUnreachable(topology, facts) ? listBalancersThatOnlyNeedStart(topology, facts) : []
 }
 
 /**

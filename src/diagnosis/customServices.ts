@@ -13,12 +13,12 @@ import {
   type ServiceMember,
 } from '../products/customServices/declared.ts'
 import { buildHealthyCheck, healthQuery, listCommandResultQueries } from '../products/customServices/facts.ts'
-import { NO_ID } from '../products/customServices/identity.ts'
+import { ID_OF_EMPTY_MEMBER } from '../products/customServices/identity.ts'
 import { buildListedCheck, listNameAndAddress } from '../products/customServices/roster.ts'
 import type { Diagnosis } from './diagnosis.ts'
 import type { RecoveryContext } from './recoveryContext.ts'
 import {
-  adviseOnDisagreement,
+  adviseOnSplitOrReplacedCluster,
   compareClusters,
   explainDisagreement,
   findClusterIdOfMember,
@@ -118,7 +118,8 @@ export function diagnoseColdStart(service: CustomService, facts: Facts): 'no' | 
   if (!hasCommand(service, 'bootstrap')) return 'no'
   const answers = service.members.map(member => lookUpAnswer(healthQuery(service, member), facts))
   const runningWithData = service.members.filter(
-    (member, i) => answers[i]?.unit === 'running' && findClusterIdOfMember(service, member, facts) !== NO_ID,
+    (member, i) =>
+      answers[i]?.unit === 'running' && findClusterIdOfMember(service, member, facts) !== ID_OF_EMPTY_MEMBER,
   )
   const mayAnyBeHealthy = answers.some(health => health && health.healthy !== false)
   const areAllSilent = answers.every(health => health === undefined)
@@ -134,7 +135,7 @@ export function findExpectedClusterId(service: CustomService, facts: Facts): str
 }
 
 /** Says how the members disagree, if clients can reach one of another cluster. */
-export function explainLiveDisagreement(service: CustomService, facts: Facts): string | undefined {
+export function explainRunningMemberOfOtherCluster(service: CustomService, facts: Facts): string | undefined {
   const agreement = compareClusters(service, facts)
   const foreignHosts = listHostsOfOtherClusters(agreement)
   const foreignMembers = service.members.filter(({ host }) => foreignHosts.includes(host))
@@ -151,7 +152,7 @@ function listHostsWithoutUnitOrData(service: CustomService, facts: Facts): reado
   const emptyMembers = service.members.filter(member => {
     const isFolderEmpty = lookUpAnswer(serviceDataQuery(service, member), facts)?.isFilled === false
     const isUnitMissing = lookUpAnswer(healthQuery(service, member), facts) === null
-    const hasLostId = isIdExpected && findClusterIdOfMember(service, member, facts) === NO_ID
+    const hasLostId = isIdExpected && findClusterIdOfMember(service, member, facts) === ID_OF_EMPTY_MEMBER
     return isFolderEmpty || isUnitMissing || hasLostId
   })
   return emptyMembers.map(({ host }) => host)
@@ -170,7 +171,7 @@ export function explainMissingServiceData(service: CustomService, facts: Facts):
   const healthyWithoutData = members.filter(
     member =>
       checkHolds(buildHealthyCheck(service, member), facts) &&
-      findClusterIdOfMember(service, member, facts) === NO_ID,
+      findClusterIdOfMember(service, member, facts) === ID_OF_EMPTY_MEMBER,
   )
   const upWithData = up - healthyWithoutData.length
   const isBootstrapped = hasCommand(service, 'bootstrap') && clusterCount === 1
@@ -198,7 +199,7 @@ export function describeSurvivors(service: CustomService, facts: Facts): string 
     answers[i]?.isFilled === true &&
     (getDataFolder(member) === undefined
       ? !bare.includes(member.host)
-      : findClusterIdOfMember(service, member, facts) !== NO_ID)
+      : findClusterIdOfMember(service, member, facts) !== ID_OF_EMPTY_MEMBER)
   const hosts = members.filter(hasFiles).map(({ host }) => host)
   if (hosts.length === 0) return undefined
   const newer = `the data on ${hosts.join(', ')} may be newer than the backup`
@@ -213,7 +214,7 @@ export function describeSurvivors(service: CustomService, facts: Facts): string 
 export function adviseOnSplitService({ topology, facts }: RecoveryContext): string | undefined {
   if (isAccepted(topology, NOT_ONE_CLUSTER)) return undefined
   const split = listCustomServices(topology).find(service => compareClusters(service, facts).is === 'split')
-  return split && adviseOnDisagreement(split, compareClusters(split, facts))
+  return split && adviseOnSplitOrReplacedCluster(split, compareClusters(split, facts))
 }
 
 /** True if a service counts on a member that has left the playbook, and is not known to run. */

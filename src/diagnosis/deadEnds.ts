@@ -22,7 +22,7 @@ export function explainWhySwarmCheckCannotPass(
   return expectsLeader && wasGivenUp(facts, host) ? describeRemovedNode(host) : undefined
 }
 
-export function listDtrCauseQueries(hosts: readonly HostName[]): readonly FactRef[] {
+export function listQueriesToExplainFailedDtrCheck(hosts: readonly HostName[]): readonly FactRef[] {
   return hosts.flatMap(host => [
     dtrReplicaQuery({ host }),
     dtrHelperContainerQuery({ host }),

@@ -44,9 +44,9 @@ import { hasEvenManagerCount } from './swarmHealth.ts'
 import { isMissingFromNodeList } from './swarmNodes.ts'
 import { listStoppedUcpContainers } from './ucpNodes.ts'
 import {
-  listHiddenDataBesideBackups,
+  listAnonymousDataOfBackedUpServices,
   listHostsOfBackedUpVolumes,
-  listUncountedVolumes,
+  listRestoredDatabasesThatLackData,
   locateVolumes,
   warnOfFormerCopies,
 } from './volumes.ts'
@@ -108,8 +108,8 @@ export function diagnose(
     balancer: diagnoseBalancers(context),
     isDtrCutOff: areDtrBalancersLost(context),
     strandedVolume: findStrandedVolume(volumes),
-    hasHiddenData: listHiddenDataBesideBackups(topology, facts).length > 0,
-    doesRestoredDatabaseLackData: listUncountedVolumes(fullTopology, facts).length > 0,
+    hasHiddenData: listAnonymousDataOfBackedUpServices(topology, facts).length > 0,
+    doesRestoredDatabaseLackData: listRestoredDatabasesThatLackData(fullTopology, facts).length > 0,
     formerCopyAdvice: formerCopy && `${formerCopy.message}: ${formerCopy.help}`,
     isVolumeLost: volumes.some(({ is }) => is === 'lost'),
     mayVolumeBeLost: volumes.length > 0 && topology.docker.hosts.some(isEmpty),
@@ -215,8 +215,8 @@ function diagnoseBackup({ topology, facts }: RecoveryContext, isVolumeMissing: b
   if (freshness !== 'fresh') return freshness === 'unknown' ? 'unknown' : 'due'
   const flaws = listBackupFlaws(topology, facts)
   if (flaws.length === 0) return 'fresh'
-  const hasTestRestoreFailed = flaws.some(flaw => flaw.is === 'trial')
-  if (hasTestRestoreFailed) return 'failedTrial'
+  const hasRestoreTrialFailed = flaws.some(flaw => flaw.is === 'trial')
+  if (hasRestoreTrialFailed) return 'failedTrial'
   const wouldNewBackupLackSameData = flaws.every(flaw => showsOngoingDataLoss(flaw, isVolumeMissing))
   return wouldNewBackupLackSameData ? 'marked' : 'due'
 }

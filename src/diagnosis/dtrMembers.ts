@@ -4,7 +4,7 @@ import { lookUpAnswer, type Facts } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
 import { compareVersions } from '../plan/version.ts'
 import type { ReplicaSpec, Topology } from '../playbook/topology.ts'
-import { isBalancedNameDown } from '../products/balancer/ucpRoute.ts'
+import { isUcpBalancerUnreachable } from '../products/balancer/ucpRoute.ts'
 import { isMemberHealthy, type MemberStatus } from '../products/dtr/clusterStatus.ts'
 import type { ReplicaContainers } from '../products/dtr/containers.ts'
 import {
@@ -18,7 +18,7 @@ import {
 } from '../products/dtr/queries.ts'
 import { buildUcpHealthyCheck } from '../products/ucp/cluster.ts'
 import { ucpConfigQuery } from '../products/ucp/facts.ts'
-import { isStoppedAndEmpty, isEngineStopped, diagnoseHost } from './hosts.ts'
+import { isEngineStoppedWithEmptyDisk, isEngineStopped, diagnoseHost } from './hosts.ts'
 
 /**
  * State of a replica that DTR's database lists.
@@ -141,7 +141,7 @@ export function readDtrMembership(dtrTopology: DtrTopology, facts: Facts): DtrMe
     )
     // DTR verifies logins with UCP. If a manager or the balancer is down, a login may time out instead of returning an HTTP error.
     // Both cases count as failing logins.
-    const mayTimeOut = failingManagers.length > 0 || isBalancedNameDown(topology, facts)
+    const mayTimeOut = failingManagers.length > 0 || isUcpBalancerUnreachable(topology, facts)
     if (databaseWorks && (errorStatuses.length > 0 || mayTimeOut)) return 'no-login'
     return errorStatuses.length === 0 ? 'silent' : 'broken'
   }
@@ -196,7 +196,7 @@ function classifyDtrReplicaState(
 export function isDtrGone(membership: DtrMembership, facts: Facts): boolean {
   const { database, installed, unreadableHosts } = membership
   const isNoReplicaSeen = database === 'silent' && installed.length === 0
-  return isNoReplicaSeen && unreadableHosts.every(host => isStoppedAndEmpty(facts, host))
+  return isNoReplicaSeen && unreadableHosts.every(host => isEngineStoppedWithEmptyDisk(facts, host))
 }
 
 /** Returns the replicas that have containers on a host, but that the playbook does not list. */

@@ -4,7 +4,7 @@ import { createFinding, type Finding } from '../findings/finding.ts'
 import { type Facts, lookUpAnswer } from '../plan/fact.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { nameStorage } from '../products/backupSets/backupSet.ts'
-import { exportRemainsQuery } from '../products/storage/facts.ts'
+import { imagesLeftInNfsExportQuery } from '../products/storage/facts.ts'
 import { findNewestImageLossNote } from './imageLoss.ts'
 
 /** Time that `status` gives the mount, since the server may be gone for good. */
@@ -21,7 +21,7 @@ function findStorageReplacedByRestore(topology: Topology, facts: Facts): string 
 
 export function listFormerStorageQueries(topology: Topology, facts: Facts) {
   const url = findStorageReplacedByRestore(topology, facts)
-  const query = url === undefined ? undefined : exportRemainsQuery(topology, url, MOUNT_SECONDS)
+  const query = url === undefined ? undefined : imagesLeftInNfsExportQuery(topology, url, MOUNT_SECONDS)
   return query ? [query] : []
 }
 

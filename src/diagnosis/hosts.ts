@@ -87,7 +87,7 @@ export function reportsNoSwarm(facts: Facts, host: HostName): boolean {
 }
 
 /** True if the host's engine is stopped, and its disk shows neither a swarm nor containers of UCP or DTR. */
-export function isStoppedAndEmpty(facts: Facts, host: HostName): boolean {
+export function isEngineStoppedWithEmptyDisk(facts: Facts, host: HostName): boolean {
   const state = diagnoseHost(facts, host)
   return state.is === 'empty' && state.containers !== undefined && Object.keys(state.containers).length === 0
 }

@@ -13,12 +13,12 @@ import { registryMemberQuery, buildSeesTestImageCheck } from '../products/regist
 import { registryStepKinds } from '../products/registry/kinds.ts'
 import { planNfsMount, findOutdatedNfsExport } from '../products/registry/mount.ts'
 import { listOldMembersKnownOnlyToBalancers } from '../products/registry/newMembers.ts'
-import { exportRemainsQuery, storageMarkersQuery } from '../products/storage/facts.ts'
+import { imagesLeftInNfsExportQuery, storageMarkersQuery } from '../products/storage/facts.ts'
 import { toDirectlyAccessibleStorage } from '../products/storage/target.ts'
 import { ucpNodeQuery } from '../products/ucp/facts.ts'
 import { listSwarmIds } from './backupFreshness.ts'
 import { isDtrGone, findDtrMembership } from './dtrMembers.ts'
-import { isStoppedAndEmpty } from './hosts.ts'
+import { isEngineStoppedWithEmptyDisk } from './hosts.ts'
 import { lacksManagerState, isOrphanedNode } from './orphans.ts'
 import { listRemovedManagersIfNoOtherIsLeft, findManagersOlderThanBackup } from './outdatedManagers.ts'
 import {
@@ -77,7 +77,7 @@ function listQueriesWhetherStorageHasImages(
   facts: Facts,
 ): readonly FactRef[] {
   const lacksRegistry = (host: HostName) => lookUpAnswer(registryMemberQuery(registry, host), facts) === null
-  const nfsExportQuery = exportRemainsQuery(topology)
+  const nfsExportQuery = imagesLeftInNfsExportQuery(topology)
   const byTemporaryMount = nfsExportQuery && lacksRegistry(nfsExportQuery.host) ? [nfsExportQuery] : []
   const byLocalFolder = registry.hosts.flatMap(host => {
     const withoutTestImages = storedImagesQuery(topology, ANY_BACKUP, host)
@@ -156,7 +156,7 @@ function findSwarmLeftOnlyOnRemovedManagers(topology: Topology, facts: Facts): L
 function findLostUcpToRestore(topology: Topology, facts: Facts): Loss | undefined {
   const swarmIds = listSwarmIds(topology, facts)
   const lacksUcp = (host: HostName): boolean =>
-    lookUpAnswer(ucpNodeQuery(host), facts) === null || isStoppedAndEmpty(facts, host)
+    lookUpAnswer(ucpNodeQuery(host), facts) === null || isEngineStoppedWithEmptyDisk(facts, host)
   const hasSwarmWithoutUcp = topology.ucp?.managers.every(lacksUcp) && swarmIds.length > 0
   if (!hasSwarmWithoutUcp) return undefined
   return {
@@ -276,7 +276,7 @@ function classifyStorage(
   if (!isUninstalled && markerCounts.length === 0 && views.some(view => view !== undefined)) return undefined
   if (folders.some(folder => folder.isMounted && folder.images === null)) return 'empty'
   // A run that broke off may have left its markers in a storage without images.
-  const remains = exportRemainsQuery(topology)
+  const remains = imagesLeftInNfsExportQuery(topology)
   if (remains && lookUpAnswer(remains, facts)?.isEmpty) return 'empty'
   // Every apply leaves marker files in the registry's storage, so a storage without any has been wiped.
   if (markerCounts.length > 0) return markerCounts.every(count => count === 0) ? 'empty' : undefined

@@ -68,7 +68,7 @@ export function isInKeepNodes({ keepNodes }: ClusterSpec, name: string): boolean
 }
 
 /** Returns the swarm managers that are missing from the playbook's manager list. They count towards the quorum until demoted. */
-export function findUnlistedVoters(topology: Topology, facts: Facts): readonly Voter[] {
+export function listSwarmManagersNotInPlaybook(topology: Topology, facts: Facts): readonly Voter[] {
   const spec = getClusterSpec(topology)
   if (!spec) return []
   const primary = pickPrimaryManager(spec, facts)

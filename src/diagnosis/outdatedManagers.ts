@@ -14,7 +14,7 @@ import { diagnoseSwarm } from './swarm.ts'
  * Tells whether the swarm once went on without every manager of the playbook that runs now. If so, returns these managers,
  * those that the swarm went on with, and the ones among the latter that may still have their state.
  */
-export function findStaleManagersAndSuccessors(topology: Topology, facts: Facts) {
+export function findReplacementOfAllRunningManagers(topology: Topology, facts: Facts) {
   const running = findSurvivingManagers({ topology, facts, lost: [] })
   const listReplacements = (host: HostName): readonly string[] => {
     const state = diagnoseHost(facts, host)
@@ -30,7 +30,7 @@ export function findStaleManagersAndSuccessors(topology: Topology, facts: Facts)
 }
 
 export function listRemovedManagersIfNoOtherIsLeft(topology: Topology, facts: Facts): readonly HostName[] {
-  const replacement = findStaleManagersAndSuccessors(topology, facts)
+  const replacement = findReplacementOfAllRunningManagers(topology, facts)
   if (!replacement) return []
   const { running: removedManagers, remaining: survivingNewerManagers } = replacement
   return survivingNewerManagers.length === 0 ? removedManagers : []
@@ -41,7 +41,7 @@ function mayHaveManagerState(topology: Topology, facts: Facts, host: HostName): 
 }
 
 /** Returns the playbook's managers that do not vote in the swarm, but may still have an older state of it. */
-export function listDroppedManagers(topology: Topology, facts: Facts): readonly HostName[] {
+export function listRemovedManagersWithOldState(topology: Topology, facts: Facts): readonly HostName[] {
   const { voters, nodes } = diagnoseSwarm(topology, facts)
   if (nodes.length === 0) return []
   const listedManagers = nodes.filter(({ role }) => role === 'manager').map(({ hostname }) => hostname)

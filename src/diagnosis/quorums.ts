@@ -21,7 +21,7 @@ import { ucpPingQuery } from '../products/ucp/facts.ts'
 import { readDtrMembership } from './dtrMembers.ts'
 import { diagnoseRegistry } from './dtrVerdict.ts'
 import { diagnoseHost, getHaltReason } from './hosts.ts'
-import { findUnlistedVoters } from './nodesToRemove.ts'
+import { listSwarmManagersNotInPlaybook } from './nodesToRemove.ts'
 import { lacksManagerState } from './orphans.ts'
 import { pickPrimaryManager } from './primaryManager.ts'
 import { chooseSurvivingManager } from './survivingManager.ts'
@@ -66,7 +66,7 @@ function buildManagerQuorum(
       ? [{ name: `${host} as it was`, member: askSurvivor(survivor, false), up: askSurvivor(survivor, true) }]
       : [],
   )
-  return { name, voters: [...named, ...findUnlistedVoters(topology, facts), ...gone] }
+  return { name, voters: [...named, ...listSwarmManagersNotInPlaybook(topology, facts), ...gone] }
 }
 
 /** Returns the Raft quorum of the swarm managers, including managers that the playbook does not name. */

@@ -144,7 +144,7 @@ export function areRemovedHostsInOneRecordCopyOnly(
 }
 
 /** True if the only copy that is left has these sections, and does not count since other hosts answer. */
-export function matchesSoleUnconfirmedRecordCopy(
+export function doesPlaybookConfirmLastRecordCopy(
   copies: RecordCopies,
   playbookSections: ClusterSections,
 ): boolean {
@@ -195,7 +195,7 @@ export function isRecorded(record: ClusterRecord | undefined, sections: ClusterS
   return !!record?.applied && !record.begun && listEditedKeys(record.applied.sections, sections).length === 0
 }
 
-export function hasSameSource(a: Pick<PlaybookVersion, 'commit' | 'stacks'>, b: typeof a): boolean {
+export function hasSameCommitAndStacks(a: Pick<PlaybookVersion, 'commit' | 'stacks'>, b: typeof a): boolean {
   return a.commit?.id === b.commit?.id && a.stacks?.join() === b.stacks?.join()
 }
 
@@ -219,7 +219,7 @@ function withCommitAndStacksUpdated(
   current: PlaybookVersion,
   nowMs: number,
 ) {
-  if (!record?.applied || hasSameSource(record.applied, current)) return record
+  if (!record?.applied || hasSameCommitAndStacks(record.applied, current)) return record
   const { run: runThatAppliedSettings } = record.applied
   return {
     ...record,

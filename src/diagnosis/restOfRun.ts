@@ -18,7 +18,7 @@ export interface RestOfRun {
   /** The unfinished steps that have got past the waits before their main command. */
   readonly begun: readonly Step[]
   /** True if a new plan would drop a due cleanup, or repeat a command that only a person may repeat. */
-  readonly needsJournal: boolean
+  readonly canBeFinishedOnlyByResume: boolean
 }
 
 /** The plan that a run's command would make now. */
@@ -51,7 +51,7 @@ export function explainWhyRunShouldNotResume(
 const canBeReplannedHalfway = ({ verb }: RestOfRun): boolean => VERBS_PLANNABLE_FROM_ANY_STATE.includes(verb)
 
 function isNewPlanComparable(rest: RestOfRun, { refusal: planningError }: NewPlan): boolean {
-  if (rest.needsJournal) return false
+  if (rest.canBeFinishedOnlyByResume) return false
   return planningError === undefined || canBeReplannedHalfway(rest)
 }
 
@@ -156,6 +156,6 @@ function listStoppedHostsThatBlockResume(
 ): readonly HostName[] {
   const doesSwarmWorkWithoutThem = swarm === 'healthy' || swarm === 'degraded'
   if (!doesSwarmWorkWithoutThem) return stoppedHosts
-  if (rest.needsJournal) return []
+  if (rest.canBeFinishedOnlyByResume) return []
   return stoppedHosts.filter(host => rest.steps.some(step => step.host === host))
 }

@@ -1,6 +1,6 @@
 /** Decides which backup sets `backup.keep` no longer wants. */
 import type { Retention } from '../playbook/topology.ts'
-import { isSoundBackup, type ListedBackup, listLastTestRestoredBackups } from './soundBackups.ts'
+import { isSoundBackup, type ListedBackup, listBackupsWithLastPassedTrial } from './soundBackups.ts'
 
 type DatedBackup = ListedBackup & { readonly keptAt?: string }
 
@@ -27,7 +27,7 @@ export function listExpiredBackups<Backup extends DatedBackup>(
 ): readonly Backup[] {
   const sound = newestFirst.filter(isSoundBackup)
   const { retained, hasEnoughBackups } = selectRetained(sound, keep)
-  const lastTestRestored = listLastTestRestoredBackups(newestFirst, dataNames)
+  const lastProvedByTrial = listBackupsWithLastPassedTrial(newestFirst, dataNames)
   const isWorthKeeping = (flawedBackup: Backup): boolean => {
     const olderBackups = newestFirst.slice(newestFirst.indexOf(flawedBackup) + 1)
     const previousSoundBackup = olderBackups.find(older => sound.includes(older))
@@ -37,7 +37,7 @@ export function listExpiredBackups<Backup extends DatedBackup>(
     return mayHaveNewerDataThanRetainedOne || isBetterThanNothing
   }
   const flawed = newestFirst.filter(backupSet => !sound.includes(backupSet))
-  const backupsToKeep = [...retained, ...lastTestRestored, ...flawed.filter(isWorthKeeping)]
+  const backupsToKeep = [...retained, ...lastProvedByTrial, ...flawed.filter(isWorthKeeping)]
   return newestFirst.filter(backupSet => !backupsToKeep.includes(backupSet))
 }
 

@@ -6,7 +6,7 @@ import type { HostName } from '../plan/step.ts'
 import { getDataFolder } from '../products/customServices/data.ts'
 import { hasCommand, type CustomService, type ServiceMember } from '../products/customServices/declared.ts'
 import { healthQuery } from '../products/customServices/facts.ts'
-import { identityQuery, NO_ID, UNKNOWN_ID } from '../products/customServices/identity.ts'
+import { identityQuery, ID_OF_EMPTY_MEMBER, UNKNOWN_ID } from '../products/customServices/identity.ts'
 import { groupHostsIntoSplitBrainPartitions } from './serviceLists.ts'
 
 export interface Agreement {
@@ -28,7 +28,7 @@ export interface Agreement {
   readonly notedId: string | undefined
 }
 
-/** Returns the id of a member's cluster, `NO_ID` if it has no data, and undefined if it could not tell. */
+/** Returns the id of a member's cluster, `ID_OF_EMPTY_MEMBER` if it has no data, and undefined if it could not tell. */
 export function findClusterIdOfMember(
   service: CustomService,
   member: ServiceMember,
@@ -36,9 +36,9 @@ export function findClusterIdOfMember(
 ): string | undefined {
   if (!hasCommand(service, 'identity')) return undefined
   const { id = UNKNOWN_ID } = lookUpAnswer(identityQuery(service, member), facts) ?? {}
-  const isRealId = id !== UNKNOWN_ID && id !== NO_ID
+  const isRealId = id !== UNKNOWN_ID && id !== ID_OF_EMPTY_MEMBER
   if (isRealId) return id
-  return isKnownToHaveNoData(service, member, facts) ? NO_ID : undefined
+  return isKnownToHaveNoData(service, member, facts) ? ID_OF_EMPTY_MEMBER : undefined
 }
 
 function isKnownToHaveNoData(service: CustomService, member: ServiceMember, facts: Facts): boolean {
@@ -49,7 +49,7 @@ function isKnownToHaveNoData(service: CustomService, member: ServiceMember, fact
   if (hasIdCommandFailed) return isUninstalled
   // A member can be healthy without data. Only its note shows that the command has ever printed an id.
   const isIdCommandKnownToWork = Boolean(idSavedEarlier)
-  return id === NO_ID && (isIdCommandKnownToWork || !health?.healthy)
+  return id === ID_OF_EMPTY_MEMBER && (isIdCommandKnownToWork || !health?.healthy)
 }
 
 export function compareClusters(service: CustomService, facts: Facts): Agreement {
@@ -60,7 +60,7 @@ export function compareClusters(service: CustomService, facts: Facts): Agreement
     members,
     member => findClusterIdOfMember(service, member, facts) ?? UNKNOWN_ID,
   )
-  const clusters = [...membersById].filter(([id]) => id !== NO_ID && id !== UNKNOWN_ID)
+  const clusters = [...membersById].filter(([id]) => id !== ID_OF_EMPTY_MEMBER && id !== UNKNOWN_ID)
   const hostsById = new Map(clusters.map(([id, side]) => [id, side.map(({ host }) => host)]))
   const notedHosts = notedId === undefined ? [] : (hostsById.get(notedId) ?? [])
   const ids = { notedId, observedId: clusters[0]?.[0] }
@@ -95,7 +95,7 @@ export function listHostsOfOtherClusters({ is, sides, trustedHosts }: Agreement)
   return is === 'agreed' ? [] : sides.filter(side => !side.some(host => trustedHosts.includes(host))).flat()
 }
 
-export function adviseOnDisagreement(service: CustomService, agreement: Agreement): string {
+export function adviseOnSplitOrReplacedCluster(service: CustomService, agreement: Agreement): string {
   const { sides: clusters, trustedHosts } = agreement
   const folder = service.members.map(getDataFolder)[0] ?? 'the data folder'
   const howToWipe = `save what you need, run \`systemctl stop ${service.units.join(' ')}\` and empty ${folder}. Then apply`

@@ -6,7 +6,7 @@ import type { Check, HostName } from '../plan/step.ts'
 import { getDataFolder, serviceDataQuery } from '../products/customServices/data.ts'
 import { hasCommand, type CustomService, type ServiceMember } from '../products/customServices/declared.ts'
 import { buildHealthyCheck, healthQuery } from '../products/customServices/facts.ts'
-import { NO_ID } from '../products/customServices/identity.ts'
+import { ID_OF_EMPTY_MEMBER } from '../products/customServices/identity.ts'
 import { listNameAndAddress } from '../products/customServices/roster.ts'
 import { findClusterIdOfMember } from './serviceIdentity.ts'
 import { includesMember, readMemberLists } from './serviceLists.ts'
@@ -78,5 +78,5 @@ function isSeenWithoutData(service: CustomService, member: ServiceMember, facts:
   if (getDataFolder(member) !== undefined)
     return lookUpAnswer(serviceDataQuery(service, member), facts)?.isFilled === false
   const isUninstalled = lookUpAnswer(healthQuery(service, member), facts) === null
-  return isUninstalled || findClusterIdOfMember(service, member, facts) === NO_ID
+  return isUninstalled || findClusterIdOfMember(service, member, facts) === ID_OF_EMPTY_MEMBER
 }

@@ -13,7 +13,12 @@ import {
   listLastKnownPeers,
   listStoppedManagersDroppedBySwarm,
 } from './givenUpAtRest.ts'
-import { findManagersWithQuorum, getHaltReason, isEngineStopped, isStoppedAndEmpty } from './hosts.ts'
+import {
+  findManagersWithQuorum,
+  getHaltReason,
+  isEngineStopped,
+  isEngineStoppedWithEmptyDisk,
+} from './hosts.ts'
 import { assessDtr, countPossibleDtrMembers } from './lostMembers.ts'
 import { lacksManagerState } from './orphans.ts'
 import { findOutdatedEngineHosts } from './outdatedEngines.ts'
@@ -45,7 +50,7 @@ export function findEnginesToStart(topology: Topology, facts: Facts): readonly S
   // Only a running engine shows whether a node still has an application's data, also if it is in no swarm.
   const volumeHosts = listHostsOfBackedUpVolumes(topology, facts)
   const emptyVolumeHosts = topology.docker.hosts.filter(
-    host => volumeHosts.includes(host) && isStoppedAndEmpty(facts, host),
+    host => volumeHosts.includes(host) && isEngineStoppedWithEmptyDisk(facts, host),
   )
   const emptyHosts = [
     ...new Set([...emptyVolumeHosts, ...listRebuiltNodesThatBlockUcpUpgrade(topology, facts)]),
@@ -116,7 +121,9 @@ function isUcpOutdated({ ucp }: Topology, facts: Facts): boolean {
 function listRebuiltNodesThatBlockUcpUpgrade(topology: Topology, facts: Facts): readonly HostName[] {
   if (!isUcpOutdated(topology, facts)) return []
   const listed = diagnoseSwarm(topology, facts).nodes.map(({ hostname }) => hostname)
-  return topology.docker.hosts.filter(host => listed.includes(host) && isStoppedAndEmpty(facts, host))
+  return topology.docker.hosts.filter(
+    host => listed.includes(host) && isEngineStoppedWithEmptyDisk(facts, host),
+  )
 }
 
 /** Lists all DTR replicas on reachable hosts, including those found on the disk of a host whose Docker Engine is stopped. */

@@ -10,7 +10,7 @@ import {
   nameStorage,
   type StoredDataPart,
 } from '../products/backupSets/backupSet.ts'
-import { describeFailedTrial, isProof, type Trials } from '../products/backupSets/trials.ts'
+import { describeFailedTrial, hasRestoreTrialPassed, type Trials } from '../products/backupSets/trials.ts'
 import { formatCount } from '../products/inventory/inventory.ts'
 
 /** A set as the store lists it. Lists of sets are sorted newest first. */
@@ -44,7 +44,7 @@ const showsDataLossOf = ({ assessment }: ListedBackup, parts: readonly string[])
   assessment?.marks?.some(({ part }) => parts.includes(part)) === true
 
 /** Returns why one of these parts, by default of all, did not come back in its last trial. */
-export function explainFailedTrial(
+export function explainFailedRestoreTrial(
   { trials }: ListedBackup,
   parts: readonly string[] = Object.keys(trials),
 ): string | undefined {
@@ -57,12 +57,14 @@ export function explainFailedTrial(
 
 /** True unless one of these parts is marked, or has failed its trial. */
 const isTrustedFor = (backupSet: ListedBackup, parts: readonly string[]): boolean =>
-  !showsDataLossOf(backupSet, parts) && explainFailedTrial(backupSet, parts) === undefined
+  !showsDataLossOf(backupSet, parts) && explainFailedRestoreTrial(backupSet, parts) === undefined
 
 /** Returns what speaks against restoring the wanted data, by default everything, from a backup set. */
 export function explainFlaw(backupSet: ListedBackup, wanted?: WantedData): string | undefined {
   const { marked: dataLossItShows } = backupSet.assessment ?? {}
-  return explainDamage(backupSet, wanted) ?? explainFailedTrial(backupSet, wanted?.parts) ?? dataLossItShows
+  return (
+    explainDamage(backupSet, wanted) ?? explainFailedRestoreTrial(backupSet, wanted?.parts) ?? dataLossItShows
+  )
 }
 
 /** True for a complete backup set that is neither marked nor damaged, and has failed no trial. */
@@ -71,15 +73,15 @@ export function isSoundBackup(backupSet: ListedBackup): boolean {
 }
 
 /** Lists for each volume and service the newest backup set from which a trial has restored it, unless that copy is marked or damaged. */
-export function listLastTestRestoredBackups<Backup extends ListedBackup>(
+export function listBackupsWithLastPassedTrial<Backup extends ListedBackup>(
   newestFirst: readonly Backup[],
   dataNames: readonly string[],
 ): readonly Backup[] {
   const hasTestedCopyOf = (dataName: string, backupSet: Backup): boolean => {
     const onlyThisData = { parts: [dataName], isAlone: true }
-    const wasTestRestored = isProof(backupSet.trials[dataName])
+    const hasPassedTrial = hasRestoreTrialPassed(backupSet.trials[dataName])
     return (
-      wasTestRestored &&
+      hasPassedTrial &&
       isTrustedFor(backupSet, [dataName]) &&
       explainDamage(backupSet, onlyThisData) === undefined
     )
@@ -115,7 +117,7 @@ export function listCompleteBackupsBestFirst<Backup extends ListedBackup>(
       !isFromPlaybookHosts(topology, backupSet),
       showsDataLossOf(backupSet, wanted?.parts ?? []),
       explainDamage(backupSet, wanted) !== undefined,
-      explainFailedTrial(backupSet, wanted?.parts) !== undefined,
+      explainFailedRestoreTrial(backupSet, wanted?.parts) !== undefined,
       isMarked(backupSet),
     ]
     return flawsWorstFirst.reduce((sum, hasFlaw) => sum * 2 + Number(hasFlaw), 0)
@@ -129,7 +131,7 @@ export function listCompleteBackupsBestFirst<Backup extends ListedBackup>(
  * Returns the backup set from which to rebuild DTR: the best one, or a later one that lacks only layers. Layers can be added from an
  * older set afterwards, whereas two databases cannot be merged. A snapshot would replace the storage with the damaged one.
  */
-export function chooseBackupWithNewestTags<Backup extends ListedBackup>(
+export function chooseBackupWithNewestDtrDatabase<Backup extends ListedBackup>(
   newestFirst: readonly Backup[],
   bestForImageLayers: Backup,
 ): Backup {
@@ -145,14 +147,14 @@ function isIntactExceptForImageLayers(backup: ListedBackup): boolean {
   const { keepsTags: isDtrDatabaseIntact, marks: lostVolumesAndServices = [] } = backup.assessment ?? {}
   if (!isDtrDatabaseIntact || lostVolumesAndServices.length > 0) return false
   const isComplete = backup.missing.length === 0
-  return isComplete && (explainDamage(backup) ?? explainFailedTrial(backup)) === undefined
+  return isComplete && (explainDamage(backup) ?? explainFailedRestoreTrial(backup)) === undefined
 }
 
 /**
  * Lists the later backup sets of the same plain swarm that were passed over only for their volumes or services, newest first. They have
  * the newer configs and secrets.
  */
-export function listBackupsWithNewerSwarm<Backup extends ListedBackup>(
+export function listSkippedBackupsWithNewerSwarm<Backup extends ListedBackup>(
   { swarm: plainSwarm }: Topology,
   newestFirst: readonly Backup[],
   chosen: BackupSet,

@@ -33,7 +33,11 @@ export function getOperatorsUnlockKey(topology: Topology): { readonly secret: st
 }
 
 /** Returns what `--force-new-cluster` needs on a manager that has autolock and no leader, and so does not tell its unlock key. */
-export function findDecryptedNodeKey(topology: Topology, facts: Facts, host: HostName): Value | undefined {
+export function findNodeKeyForForceNewCluster(
+  topology: Topology,
+  facts: Facts,
+  host: HostName,
+): Value | undefined {
   const isNodeKeyEncryptedByAutolock = lookUpAnswer(stoppedEngineQuery(host), facts)?.autolock === true
   if (!isNodeKeyEncryptedByAutolock) return undefined
   const canSwarmTellItsUnlockKey = findManagersWithQuorum([host], facts).length > 0

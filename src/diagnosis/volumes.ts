@@ -110,7 +110,7 @@ export function findCopyRestoredSince(topology: Topology, facts: Facts, volume: 
 }
 
 /** True if a copy is the one that was born at this time, or a later restore has put it in that one's place. */
-export function continuesCopy(copy: Copy, born: number): boolean {
+export function isOriginalCopyOrRestoredSince(copy: Copy, born: number): boolean {
   return copy.born === born || (copy.isRestored === true && copy.born > born)
 }
 
@@ -124,7 +124,9 @@ function explainVolumeLoss(
   if (copy === null) return `is gone from ${host}`
   const isNewerThanRecord = !copy.isRestored && copy.born > recordedAt + CLOCK_SKEW_SECONDS
   const isRecreated =
-    recordedCreationTime === undefined ? isNewerThanRecord : !continuesCopy(copy, recordedCreationTime)
+    recordedCreationTime === undefined
+      ? isNewerThanRecord
+      : !isOriginalCopyOrRestoredSince(copy, recordedCreationTime)
   if (isRecreated) return `was created anew on ${host}`
   if (isBackedUp(decision) && wasFilled && !copy.isFilled) return `has become empty on ${host}`
   return undefined
@@ -135,7 +137,7 @@ export function locateVolumes(topology: Topology, facts: Facts) {
 }
 
 /** Lists the volumes whose restore has ended without finding the data in their service. */
-export function listUncountedVolumes(topology: Topology, facts: Facts): readonly string[] {
+export function listRestoredDatabasesThatLackData(topology: Topology, facts: Facts): readonly string[] {
   const failedRestores = locateVolumes(topology, facts).filter(
     located => 'copy' in located && didServiceMissRestoredData(located.copy),
   )
@@ -210,7 +212,7 @@ export function listAnonymousVolumesWithData(topology: Topology, facts: Facts) {
 }
 
 /** Lists the hidden data of services that look safe, because they also have a volume that is backed up. */
-export function listHiddenDataBesideBackups(topology: Topology, facts: Facts) {
+export function listAnonymousDataOfBackedUpServices(topology: Topology, facts: Facts) {
   if (isAccepted(topology, ANONYMOUS_DATA)) return []
   const backedUp = listTrackedVolumes(topology).filter(({ decision }) => isBackedUp(decision))
   const services = backedUp.flatMap(({ users }) => users.map(({ spec }) => spec.Name))

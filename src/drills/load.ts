@@ -9,7 +9,7 @@ import { type Diagnostic, hasErrors } from '../playbook/diagnostic.ts'
 import { formatDiagnosticCounts, renderDiagnostics } from '../playbook/renderDiagnostics.ts'
 import { findRecipeByName, recipes } from '../procedures/recover/recipes.ts'
 import { requireBackupSpec } from '../workflow/backups/backups.ts'
-import { readBaseline } from '../workflow/observe/appliedPlaybook.ts'
+import { readPlaybookWithoutUnappliedEdits } from '../workflow/observe/appliedPlaybook.ts'
 import { checkPlaybook, loadValidPlaybook, type ValidPlaybook } from '../workflow/observe/load.ts'
 import { loadDrill } from './file/read.ts'
 import { resolveDrill } from './file/resolve.ts'
@@ -105,7 +105,7 @@ export async function withLastAppliedPlaybook(original: ValidDrill, io: Io): Pro
   const { mode, title } = original.drill
   const isSimulated = mode === 'rehearse' || mode === 'tabletop'
   if (isSimulated) return original
-  const lastApplied = await readBaseline(original.playbook, io)
+  const lastApplied = await readPlaybookWithoutUnappliedEdits(original.playbook, io)
   const { file: drillFile } = loadDrill(original.path)
   const isPlaybookUnedited = lastApplied.topology === original.playbook.topology
   if (isPlaybookUnedited || !drillFile) return original

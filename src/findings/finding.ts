@@ -28,7 +28,7 @@ export function means({ code }: Pick<StoredFinding, 'code'>, meaning: Meaning): 
   return isCode(code) && getFindingDoc(code).means === meaning
 }
 
-export function withoutFollowingErrors(findings: readonly Finding[]): readonly Finding[] {
+export function withoutErrorsCausedByOtherErrors(findings: readonly Finding[]): readonly Finding[] {
   const errors = findings.filter(({ severity }) => severity === 'error')
   const errorCodes = new Set<string | undefined>(errors.map(({ code }) => code))
   const isCausedByOtherError = ({ code, severity }: Finding): boolean =>

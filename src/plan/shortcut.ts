@@ -26,9 +26,9 @@ export interface Shortcut {
   /** Empty if the `curl` command adds URLs that only the host knows. `convertResponsesToExit` then gets all responses. */
   readonly urls: readonly string[]
   /** Number of queries that must share the `curl` command for it to be faster. Defaults to 1. */
-  readonly fewestQueries?: number
+  readonly minQueriesPerBatch?: number
   /** True if the `curl` command needs none of the query's variables, so that queries with different ones can share it. */
-  readonly ignoresEnv?: true
+  readonly canBatchAcrossEnvs?: true
   /** Converts the HTTP responses to the output of the query's command. Returns undefined to have that command run instead. */
   convertResponsesToExit(responses: readonly HttpResponse[], context: ShortcutContext): Exit | undefined
   /** Builds the query's result when curl's wrapper script printed a message instead of HTTP responses. */

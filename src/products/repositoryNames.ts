@@ -82,16 +82,22 @@ export const formatImageName = (repository: string, reference: string): string =
   `${repository}${isTag(reference) ? ':' : '@'}${reference}`
 
 /** Returns a repository's name in the old registry. Flags use this name, also on the way back. */
-export const formatOldName = ({ source, target }: RepositoryPair, { reverse }: Selection): string =>
-  reverse ? target : source
+export const getRepositoryNameUsedInFlags = (
+  { source, target }: RepositoryPair,
+  { reverse }: Selection,
+): string => (reverse ? target : source)
 
 /** Returns an image's name in the old registry, such as 'team/app:1.0'. */
-export function formatOldTagName(names: RepositoryPair, reference: string, selection: Selection): string {
-  return formatImageName(formatOldName(names, selection), reference)
+export function formatImageNameUsedInFlags(
+  names: RepositoryPair,
+  reference: string,
+  selection: Selection,
+): string {
+  return formatImageName(getRepositoryNameUsedInFlags(names, selection), reference)
 }
 
 /** Returns the digest of the image that a tag of cosign (sha256-DIGEST.sig) or a referrers tag (sha256-DIGEST) describes. */
-export function findTagSubject(tag: string): string | undefined {
+export function findDigestThatTagDescribes(tag: string): string | undefined {
   return /^sha256-[0-9a-f]{64}(?=$|\.)/.exec(tag)?.[0].replace('-', ':')
 }
 
@@ -103,7 +109,9 @@ export const stripDigest = (pattern: string): string =>
 export function listNamedDigests(names: RepositoryPair, selection: Selection): readonly string[] {
   return (selection.only ?? []).flatMap(pattern => {
     const [name = '', digest] = pattern.split('@')
-    return digest !== undefined && matchesAny([name], formatOldName(names, selection)) ? [digest] : []
+    return digest !== undefined && matchesAny([name], getRepositoryNameUsedInFlags(names, selection))
+      ? [digest]
+      : []
   })
 }
 
@@ -111,15 +119,18 @@ export function listNamedDigests(names: RepositoryPair, selection: Selection): r
 export function isSelectedOnlyByImageDigest(names: RepositoryPair, selection: Selection): boolean {
   const { only: repositoryOrDigestPatterns } = selection
   if (repositoryOrDigestPatterns === undefined) return false
-  const isWholeRepositorySelected = matchesAny(repositoryOrDigestPatterns, formatOldName(names, selection))
+  const isWholeRepositorySelected = matchesAny(
+    repositoryOrDigestPatterns,
+    getRepositoryNameUsedInFlags(names, selection),
+  )
   return !isWholeRepositorySelected
 }
 
 export function isTagExcludedFromCopy(names: RepositoryPair, tag: string, selection: Selection): boolean {
-  if (matchesAny(selection.except, formatOldTagName(names, tag, selection))) return true
+  if (matchesAny(selection.except, formatImageNameUsedInFlags(names, tag, selection))) return true
   return (
     isSelectedOnlyByImageDigest(names, selection) &&
-    !listNamedDigests(names, selection).includes(findTagSubject(tag) ?? '')
+    !listNamedDigests(names, selection).includes(findDigestThatTagDescribes(tag) ?? '')
   )
 }
 
@@ -131,7 +142,7 @@ export function isDigestExcludedFromCopy(
 ): boolean {
   const allTags = '*'
   return [digest, allTags].some(reference =>
-    matchesAny(selection.except, formatOldTagName(names, reference, selection)),
+    matchesAny(selection.except, formatImageNameUsedInFlags(names, reference, selection)),
   )
 }
 
@@ -146,7 +157,7 @@ export function pairRepositories(
   for (const source of sources) {
     const target = renameRepository(source, selection)
     if (target === undefined) continue
-    const oldName = formatOldName({ source, target }, selection)
+    const oldName = getRepositoryNameUsedInFlags({ source, target }, selection)
     if (!matchesAny(only, oldName) || matchesAny(selection.except, oldName)) continue
     const rival = pairs.get(target)
     if (!isRepositoryName(target))
@@ -158,12 +169,12 @@ export function pairRepositories(
 }
 
 /** Lists patterns of old names, such as 'team/*', for whatever the selection may include of one namespace in the source. */
-export function listOldNamePatternsToCopy(namespace: string, selection: Selection): readonly string[] {
+export function listWantedPatternsInNamespace(namespace: string, selection: Selection): readonly string[] {
   return splitNamespaceByRenameRules(namespace, selection).flatMap(source => {
     const target = renameRepository(source, selection)
     const isSkippedByRenameRules = target === undefined
     if (isSkippedByRenameRules) return []
-    const pattern = formatOldName({ source, target }, selection)
+    const pattern = getRepositoryNameUsedInFlags({ source, target }, selection)
     return mayPassOnlyAndExceptFlags(pattern, selection) ? [pattern] : []
   })
 }

@@ -5,7 +5,7 @@ import { parseScriptCall } from '../os/scriptCall.ts'
 import { CLUSTER_SCRIPT_PREFIX, getPositionPath } from '../products/customServices/clusterOps.ts'
 import {
   IDENTITY_SCRIPT_NAME,
-  NO_ID,
+  ID_OF_EMPTY_MEMBER,
   RECORD_CLUSTER_ID_SCRIPT_NAME,
   NOTES_DIR,
 } from '../products/customServices/identity.ts'
@@ -76,7 +76,7 @@ function simulateReadingOrSavingClusterId(
   const id = readClusterId(simulation, host, cluster)
   const path = `${NOTES_DIR}/${cluster.name}`
   const isOnlyReading = expectedId === undefined
-  if (isOnlyReading) return exit(0, `${id ?? NO_ID}\n${files[path]?.content ?? ''}`)
+  if (isOnlyReading) return exit(0, `${id ?? ID_OF_EMPTY_MEMBER}\n${files[path]?.content ?? ''}`)
   if (id !== Number(expectedId)) return exit(1, '', 'this member belongs to another cluster\n')
   // Later clusters have higher ids, so the id also serves as the time.
   const savedAtSeconds = id

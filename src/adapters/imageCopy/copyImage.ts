@@ -1,4 +1,4 @@
-import { findTagSubject, isTag, type RepositoryPair } from '../../products/repositoryNames.ts'
+import { findDigestThatTagDescribes, isTag, type RepositoryPair } from '../../products/repositoryNames.ts'
 import { RegistryError, type SkippedImage } from '../../run/images.ts'
 import { type DifferingTag, findLastPush, type CopyPass, shouldStayDeletedInOldRegistry } from './lastPush.ts'
 import type { ListedRepository } from './listRepository.ts'
@@ -172,7 +172,7 @@ async function settleDifferingTag(differing: DifferingTag, pass: CopyPass): Prom
   const { names, tag, sourceDigest, targetDigest } = differing
   const { request, source, target, transfer, proof, ledger, isDryRun } = pass
   // A referrers tag holds a list to which clients add, so the two lists are joined and no push is the last.
-  const isReferrersTag = findTagSubject(tag) !== undefined && !tag.includes('.')
+  const isReferrersTag = findDigestThatTagDescribes(tag) !== undefined && !tag.includes('.')
   const inSource = isReferrersTag && parseReferrersIndex(await source.manifest(names.source, sourceDigest))
   const inTarget = inSource && parseReferrersIndex(await target.manifest(names.target, targetDigest))
   if (inSource && inTarget) return addToReferrersTag(names, tag, inSource, pass)

@@ -1,7 +1,7 @@
 import {
-  findTagSubject,
+  findDigestThatTagDescribes,
   formatImageName,
-  formatOldTagName,
+  formatImageNameUsedInFlags,
   isDigestExcludedFromCopy,
   isSelectedOnlyByImageDigest,
   isTagExcludedFromCopy,
@@ -163,7 +163,7 @@ export async function copyAllImages(
       tally.lists.stranded.push(...repository.stranded)
       const asked = listAskedDigests(names)
       for (const reference of asked) queue.push({ repository, reference })
-      for (const reference of [...tags.flatMap(tag => findTagSubject(tag) ?? []), ...untagged])
+      for (const reference of [...tags.flatMap(tag => findDigestThatTagDescribes(tag) ?? []), ...untagged])
         queue.push({ repository, reference, isExtra: true })
       for (const tag of repository.targetOnlyTags.slice(0, MAX_LISTED_EXTRA_TAGS - targetOnlyTags.length))
         targetOnlyTags.push(`${names.target}:${tag}`)
@@ -249,7 +249,7 @@ function createTally(
     }
     const isIncomplete = error instanceof IncompleteImageError
     const isStranded = error instanceof StrandedImageError || (isExtra && hasStatus(error, ...REFUSALS))
-    const oldName = formatOldTagName(repository.names, reference, selection)
+    const oldName = formatImageNameUsedInFlags(repository.names, reference, selection)
     // An image that a service uses is tried despite `--except`.
     const isExcepted = isStranded && matchesAny(selection.except, oldName)
     if (isStranded && !isExcepted) lists.stranded.push({ ...skipped, image: oldName })

@@ -1,5 +1,5 @@
 import {
-  formatOldTagName,
+  formatImageNameUsedInFlags,
   listNamedDigests,
   matchesAny,
   type RepositoryPair,
@@ -53,7 +53,7 @@ export async function findLastPush(differing: DifferingTag, pass: CopyPass): Pro
   if (proven === 'source') pass.ledger.set(names, tag, targetDigest)
   if (proven !== undefined) return proven
 
-  const image = formatOldTagName(names, tag, request)
+  const image = formatImageNameUsedInFlags(names, tag, request)
   const prefersOld = matchesAny(request.preferOld ?? [], image)
   const prefersNew = matchesAny(request.preferNew ?? [], image)
   const [oldSide, newSide]: [Side, Side] = request.reverse ? ['target', 'source'] : ['source', 'target']
@@ -125,7 +125,9 @@ export async function shouldStayDeletedInOldRegistry(
   const isDigestRequestedBack = listNamedDigests(names, request).includes(reference)
   if (isInUse || isDigestRequestedBack) return false
   // Wildcards are meant for conflicts. A named tag returns once, or a tag limit would keep the command copying for ever.
-  const isTagRequestedBack = tagsRequestedBack?.includes(formatOldTagName(names, reference, request))
+  const isTagRequestedBack = tagsRequestedBack?.includes(
+    formatImageNameUsedInFlags(names, reference, request),
+  )
   const wasAlreadyCopiedBack = ledger.isVerified(names, reference, digest)
   const mustCopyTagBack = isTagRequestedBack && !wasAlreadyCopiedBack
   return !mustCopyTagBack

@@ -1,5 +1,5 @@
 import {
-  formatOldTagName,
+  formatImageNameUsedInFlags,
   isDigestExcludedFromCopy,
   isSelectedOnlyByImageDigest,
   isTagExcludedFromCopy,
@@ -102,14 +102,14 @@ async function listUntagged(
   const stranded = (charts ?? ['*.tgz'])
     .filter(file => !isTagExcludedFromCopy(names, file, request))
     .map(file => ({
-      image: formatOldTagName(names, file, request),
+      image: formatImageNameUsedInFlags(names, file, request),
       why: charts
         ? "a Helm chart outside the registry API; move it with 'helm pull' and 'helm push'"
         : `${source.host} does not answer GET /charts/${names.source}/index.yaml, so Helm charts may be there`,
     }))
   if (digests === undefined && !isDigestExcludedFromCopy(names, 'sha256:*', request))
     stranded.push({
-      image: formatOldTagName(names, 'sha256:*', request),
+      image: formatImageNameUsedInFlags(names, 'sha256:*', request),
       why: `this login may not list the images without a tag in ${source.host}; a robot of Harbor needs the permission 'List Artifact'`,
     })
   return { digests: digests ?? [], stranded }

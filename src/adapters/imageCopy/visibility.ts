@@ -1,5 +1,5 @@
 /** Keeps a copy from showing an image to more people than the source does. */
-import { formatOldName, getNamespace, matchesAny } from '../../products/repositoryNames.ts'
+import { getRepositoryNameUsedInFlags, getNamespace, matchesAny } from '../../products/repositoryNames.ts'
 import type { OpenImageRegistry } from '../../run/images.ts'
 import type { CopyPass } from './lastPush.ts'
 import type { ListedRepository } from './listRepository.ts'
@@ -26,7 +26,7 @@ export async function checkVisibility(
 ): Promise<string | undefined> {
   const { names, inTarget } = repository
   const { request, source, target } = pass
-  const oldName = formatOldName(names, request)
+  const oldName = getRepositoryNameUsedInFlags(names, request)
   if (!hasLogin(request.copy) || matchesAny(request.allowPublic ?? [], oldName)) return undefined
   if ((await isPublic(source, names.source)) === true) return undefined
   const isNew = inTarget === undefined || inTarget.tags.size === 0

@@ -4,7 +4,7 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { hasSnapshots, type RestoreSource } from '../../procedures/restore/steps.ts'
 import { productsForTrial } from '../../procedures/restore/trial.ts'
-import { listTriableServices, nameServiceData } from '../../products/customServices/data.ts'
+import { listServicesWithRestoreTrial, nameServiceData } from '../../products/customServices/data.ts'
 import { listTrackedVolumes, nameVolumeData } from '../../products/volumes/declared.ts'
 import { planAndRun, requireRunnable } from '../../workflow/apply/planAndRun.ts'
 import type { PlanRequest, RunArgs } from '../../workflow/apply/planRequest.ts'
@@ -117,7 +117,9 @@ function listRestorableData({ topology }: ValidPlaybook, { data = [] }: RestoreS
   const parts = data.map(({ name }) => name)
   const dumps = data.filter(({ how }) => how === 'dump').map(({ name }) => name)
   const volumes = listTrackedVolumes(topology).filter(volume => parts.includes(nameVolumeData(volume)))
-  const services = listTriableServices(topology).filter(service => dumps.includes(nameServiceData(service)))
+  const services = listServicesWithRestoreTrial(topology).filter(service =>
+    dumps.includes(nameServiceData(service)),
+  )
   return { volumes: volumes.map(({ name }) => name), services: services.map(({ name }) => name) }
 }
 

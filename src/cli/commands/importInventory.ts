@@ -13,7 +13,7 @@ import {
 import type { VarsFiles, VarsFolder } from '../../import/ansible/precedence.ts'
 import { NO_SETTINGS, reportSettings } from '../../import/ansible/settings.ts'
 import {
-  createVaultNote,
+  createEncryptedFileMarker,
   isEncrypted,
   parseVaultNames,
   ENCRYPTED_FILE_KEY,
@@ -176,7 +176,7 @@ export function createExampleInventoryWithVars(
     .filter(path => JSON.stringify(readText(path)).includes('$ANSIBLE_VAULT'))
     .slice(0, 1)
     .map(path => relative(cwd, path))
-    .map(file => new Map([[ENCRYPTED_FILE_KEY, { value: createVaultNote(file), file, line: 1 }]]))
+    .map(file => new Map([[ENCRYPTED_FILE_KEY, { value: createEncryptedFileMarker(file), file, line: 1 }]]))
   return {
     ...withVarsFilesReader(inventory, inventoryFolders, encrypted),
     unread: unread.map(path => relative(cwd, path)),

@@ -26,7 +26,7 @@ import { loadSavedPlan } from '../../workflow/plans/planFile.ts'
 import { requireSamePlan } from '../../workflow/runs/stale.ts'
 import { observeCluster } from '../../workflow/status/observeCluster.ts'
 import { reportStatus } from '../../workflow/status/statusReport.ts'
-import { readBaseline } from '../../workflow/observe/appliedPlaybook.ts'
+import { readPlaybookWithoutUnappliedEdits } from '../../workflow/observe/appliedPlaybook.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/observe/load.ts'
 import { readHosts, requireNoErrorFindings, requireReachable } from '../../workflow/observe/readHosts.ts'
 import { createRemedyConsultant } from './consult.ts'
@@ -141,7 +141,11 @@ async function requirePlaybookWithManager(
 ): Promise<ValidPlaybook> {
   const { file, without: lost } = current
   if (!lacksManager(recipe, { topology: current.topology, lost })) return current
-  const lastApplied = await readBaseline(current, io, Object.keys(current.topology.hosts))
+  const lastApplied = await readPlaybookWithoutUnappliedEdits(
+    current,
+    io,
+    Object.keys(current.topology.hosts),
+  )
   if (!lacksManager(recipe, { topology: lastApplied.topology, lost })) return lastApplied
   throw new CommandError(
     'refused',

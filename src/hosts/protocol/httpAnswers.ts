@@ -24,7 +24,7 @@ export function combineHttpQueries(lines: readonly CommandLine[]): readonly Comb
   const formatKey = (line: CommandLine) => JSON.stringify([line.shortcut?.curl, line.stdin, getCurlEnv(line)])
   const groups = groupByKey(httpQueries, formatKey)
   const worthwhile = [...groups.values()].filter(
-    members => members.length >= (members[0]?.shortcut?.fewestQueries ?? 1),
+    members => members.length >= (members[0]?.shortcut?.minQueriesPerBatch ?? 1),
   )
   return worthwhile.map(members => {
     const [first] = members as [CommandLine]
@@ -42,7 +42,7 @@ export function combineHttpQueries(lines: readonly CommandLine[]): readonly Comb
 }
 
 const getCurlEnv = ({ shortcut: httpQuery, env }: CommandLine): CommandLine['env'] =>
-  httpQuery?.ignoresEnv ? {} : env
+  httpQuery?.canBatchAcrossEnvs ? {} : env
 
 /** Splits the output of a multi-URL curl call into a result per query. An unanswered query gets undefined. */
 export function splitCurlOutputIntoQueryResults(

@@ -9,7 +9,7 @@ import { type SourceLocation, loadYamlSourceFile, valueAt } from './source.ts'
 import { convertString } from './strings.ts'
 import { MissingFileError, UnsupportedError } from './unsupported.ts'
 import { asList, asMap, type IncludedVariables } from './variables.ts'
-import { createVaultNote, isEncrypted, ENCRYPTED_FILE_KEY } from './vaultFiles.ts'
+import { createEncryptedFileMarker, isEncrypted, ENCRYPTED_FILE_KEY } from './vaultFiles.ts'
 import { ENCRYPTED_VALUE } from './yamlValues.ts'
 
 /** Stops cycles of files that include each other. */
@@ -179,7 +179,7 @@ function loadCandidates({ files }: CandidateFiles, scope: Scope): IncludedVariab
 /** Loads an Ansible variable file. An encrypted file yields only a note that it is there. */
 export function loadVariablesUnlessEncrypted(path: string, { fields: { files } }: Scope): VariableMap {
   return isEncrypted(files.read(path))
-    ? { [ENCRYPTED_FILE_KEY]: createVaultNote(path) }
+    ? { [ENCRYPTED_FILE_KEY]: createEncryptedFileMarker(path) }
     : asMap(valueAt(loadYamlSourceFile(path, files)))
 }
 
@@ -190,7 +190,7 @@ function recordIfVarsFolderHasVaultFile(dir: Json | undefined, taskCondition: st
   const paths = folder && files.list?.(folder.path)?.map(name => `${folder.path}/${name}`)
   const vaultFile = paths?.find(path => isEncrypted(files.read(path)))
   if (vaultFile === undefined) return
-  const unknownVariables = { [ENCRYPTED_FILE_KEY]: createVaultNote(vaultFile) }
+  const unknownVariables = { [ENCRYPTED_FILE_KEY]: createEncryptedFileMarker(vaultFile) }
   const alwaysLoadedFile = { when: 'true', name: vaultFile, values: unknownVariables }
   store.varsIncludes.push({ when: taskCondition, files: [alwaysLoadedFile], isRequired: true })
 }

@@ -13,7 +13,7 @@ export type VaultNames = (name: string) => boolean
 
 export const isEncrypted = (text: string | undefined): boolean => text?.startsWith('$ANSIBLE_VAULT') === true
 
-export const createVaultNote = (file: string): EncryptedFileMarker => ({ file, overridable: [] })
+export const createEncryptedFileMarker = (file: string): EncryptedFileMarker => ({ file, overridable: [] })
 
 const findEncryptedFileMarker = (variables: VariableMap) =>
   variables[ENCRYPTED_FILE_KEY] as EncryptedFileMarker | undefined

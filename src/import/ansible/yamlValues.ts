@@ -8,7 +8,7 @@ import { parseNonPlaybookYaml } from '../../playbook/yaml.ts'
 import type { ParseError } from '../leaves.ts'
 import type { InventoryValues } from './inventory.ts'
 import { relaxYaml } from './relaxYaml.ts'
-import { createVaultNote, isEncrypted, ENCRYPTED_FILE_KEY } from './vaultFiles.ts'
+import { createEncryptedFileMarker, isEncrypted, ENCRYPTED_FILE_KEY } from './vaultFiles.ts'
 
 /** Placeholder for a vault-encrypted value, which is reported but never copied. */
 export const ENCRYPTED_VALUE = '\0vault'
@@ -75,7 +75,9 @@ export function parseAnsibleYaml(written: string, areTasks = false): ParsedYaml 
 export function parseVarsFile(text: string, file?: string): InventoryValues | ParseError {
   const origin = file === undefined ? {} : { file }
   if (isEncrypted(text))
-    return new Map([[ENCRYPTED_FILE_KEY, { value: createVaultNote(file ?? ''), line: 1, ...origin }]])
+    return new Map([
+      [ENCRYPTED_FILE_KEY, { value: createEncryptedFileMarker(file ?? ''), line: 1, ...origin }],
+    ])
   const parsed = parseAnsibleYaml(text)
   if ('message' in parsed) return parsed
   if (parsed.value === null) return new Map()

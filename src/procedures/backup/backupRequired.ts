@@ -99,7 +99,11 @@ export function adjustFindingToBackupState(finding: Finding, topology: Topology,
 }
 
 /** Turns a "backup required" error on simulated hosts into a warning, since only real hosts know of backups. */
-export function deferBackupError(finding: Finding, topology: Topology, facts: Facts): Finding {
+export function softenBackupDemandOnSimulatedHosts(
+  finding: Finding,
+  topology: Topology,
+  facts: Facts,
+): Finding {
   const demandsRecentBackup = topology.backup !== undefined && means(finding, 'backupRequired')
   if (finding.severity !== 'error' || !demandsRecentBackup) return finding
   const { summary: simulatedBackupAge } = describeNewestBackup(topology, facts)

@@ -63,7 +63,7 @@ import { buildVerifyBackupStep } from './verify.ts'
 
 export interface CreateBackupArgs {
   /** The backup set of a dead backup, whose files in the spool are removed. */
-  readonly deadSet?: string | undefined
+  readonly killedBackupName?: string | undefined
   readonly playbook: Value
 }
 
@@ -145,15 +145,26 @@ function describeConfigBackup(
   }
 }
 
-function buildBackUpConfigStep(backup: BackupContext, { playbook, deadSet }: CreateBackupArgs): Step {
+function buildBackUpConfigStep(
+  backup: BackupContext,
+  { playbook, killedBackupName }: CreateBackupArgs,
+): Step {
   const { manager, managers, folder, set: backupSet, spec } = backup
   const { script, ...head } = describeConfigBackup(backup)
-  const discard = scriptOp('rm -rf "$1"', 'runbook-backup-discard', [`${spec.spool}/${deadSet}`], 3600)
+  const discard = scriptOp(
+    'rm -rf "$1"',
+    'runbook-backup-discard',
+    [`${spec.spool}/${killedBackupName}`],
+    3600,
+  )
   return buildStepForBackupPart(backup, 'papers', manager, {
     kind: 'backup.papers',
     ...head,
     run: [
-      ...(deadSet ? [...listAnsweringHosts(backup.facts)].sort() : []).map(on => ({ ...discard, on })),
+      ...(killedBackupName ? [...listAnsweringHosts(backup.facts)].sort() : []).map(on => ({
+        ...discard,
+        on,
+      })),
       { write: `${folder}/set.json`, content: `${JSON.stringify(backupSet, null, 2)}\n`, mode: '0600' },
       { keep: `${folder}/set.json`, as: `${backupSet.set}/set.json`, store: spec.store, timeoutSeconds: 600 },
       // Record the start of the backup on each manager. The backup's age is later measured from this file.

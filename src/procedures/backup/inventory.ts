@@ -5,7 +5,7 @@ import { buildArchiveUploadedCheck } from '../../products/backupSets/facts.ts'
 import { MARK_UPLOADED } from '../../products/backupSets/scripts.ts'
 import { INVENTORY_FILE } from '../../products/backupSets/backupSet.ts'
 import {
-  buildInventoryCommand,
+  buildImageInventoryCommand,
   findStorageArgs,
   type RegistryAccess,
 } from '../../products/inventory/facts.ts'
@@ -29,7 +29,7 @@ export function buildInventoryStep(
     host,
     needs: [],
     run: [
-      { exec: buildInventoryCommand({ ...args, ...storageArgs }, 'all', file), timeoutSeconds },
+      { exec: buildImageInventoryCommand({ ...args, ...storageArgs }, 'all', file), timeoutSeconds },
       { keep: file, as: `${backupSet.set}/${INVENTORY_FILE}`, store: spec.store, timeoutSeconds },
       scriptOp(MARK_UPLOADED, 'runbook-backup-kept', [folder, INVENTORY_FILE], 60),
     ],

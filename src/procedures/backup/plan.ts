@@ -1,7 +1,7 @@
 import { type ClusterSpec, getClusterSpec } from '../../compile/clusterSpec.ts'
 import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
 import { reportsNoSwarm, diagnoseHost } from '../../diagnosis/hosts.ts'
-import { listDroppedManagers } from '../../diagnosis/outdatedManagers.ts'
+import { listRemovedManagersWithOldState } from '../../diagnosis/outdatedManagers.ts'
 import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
 import { getUcpVersion } from '../../diagnosis/ucpNodes.ts'
@@ -125,7 +125,7 @@ function chooseBackupSources(topology: Topology, facts: Facts, name: string): Ba
   const ucpVersion = getUcpVersion(manager, facts)
   const engine = lookUpAnswer(engineQuery(topology, swarmHost), facts)?.version
   const clusterId = getSwarmField(facts, manager, 'clusterId')
-  const withoutManagers = listDroppedManagers(topology, facts)
+  const withoutManagers = listRemovedManagersWithOldState(topology, facts)
   const { images } = spec
   const parts: readonly PartName[] = [
     'papers',

@@ -27,8 +27,8 @@ import { listWorkloadQueries } from '../apply/stacks/serviceCare.ts'
 import { checkNoStoppedHostWouldReviveOldState, checkStoppedEngines } from '../apply/stoppedEngines.ts'
 import { checkFormerManagers, listQueriesToDetectFormerManagers } from '../apply/swarm/formerManagers.ts'
 import {
-  buildGivenUpSpareHostRows,
-  checkGivenUpSpareHosts,
+  listRowsForRemovedManagersStillRunning,
+  checkNoRemovedManagerStillRuns,
   checkOnlyGivenUpManagersRun,
 } from '../apply/swarm/givenUp.ts'
 import { listNodeDowntimeQueries, listNodeProblems } from '../status/swarmEndpoint.ts'
@@ -64,7 +64,7 @@ export const docker: Product = {
   healthy: topology => topology.docker.hosts.map(host => engineRunningCheck(topology.docker, host)),
   status: (topology, facts) => [
     ...topology.docker.hosts.map(host => buildEngineStatusRow(topology, facts, host)),
-    ...buildGivenUpSpareHostRows(topology, facts),
+    ...listRowsForRemovedManagersStillRunning(topology, facts),
   ],
   health: assessDockerHealth,
   listStatusQueries: listDataRootQueries,
@@ -77,7 +77,7 @@ export const docker: Product = {
     ...checkNoStoppedHostWouldReviveOldState(topology, facts),
     ...checkFormerManagers(topology, facts),
     ...checkOnlyGivenUpManagersRun(topology, facts),
-    ...checkGivenUpSpareHosts(topology, facts),
+    ...checkNoRemovedManagerStillRuns(topology, facts),
   ],
   kinds: dockerStepKinds,
 }

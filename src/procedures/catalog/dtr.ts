@@ -2,7 +2,7 @@ import type { Product } from '../../compile/product.ts'
 import {
   explainWhyDtrReplicaWillNeverServe,
   explainWhyDtrMembersCheckCannotPass,
-  listDtrCauseQueries,
+  listQueriesToExplainFailedDtrCheck,
 } from '../../diagnosis/deadEnds.ts'
 import { getDtrQuorums } from '../../diagnosis/quorums.ts'
 import type { Fact } from '../../plan/fact.ts'
@@ -33,7 +33,7 @@ import { assessDtrHealth, listDtrStatusQueries } from '../status/dtrHealth.ts'
 import { listDtrDataItems, listDtrEndpoints, listDtrProblems } from '../status/dtrEndpoint.ts'
 
 function withDiagnosisThatEndsHopelessWaits(fact: Fact): Fact {
-  const listCauseQueries = listDtrCauseQueries
+  const listCauseQueries = listQueriesToExplainFailedDtrCheck
   if (fact.name === pingFact.name)
     return { ...fact, findDeadEnd: explainWhyDtrReplicaWillNeverServe, listCauseQueries }
   if (fact.name === clusterFact.name)

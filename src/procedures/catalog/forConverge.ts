@@ -14,12 +14,12 @@ import { engineQuery } from '../../products/docker/engineState.ts'
 import { listManagersThatWouldBreakLoginsIfPooled } from '../../products/dtr/loginAddress.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
 import { registryMemberQuery } from '../../products/registry/facts.ts'
-import { listMembersThatWouldBreakUploads } from '../../products/registry/rollout.ts'
-import { removeEngineVersionChecks } from '../apply/docker/anyVersion.ts'
+import { listMembersToRestartSoUploadsWork } from '../../products/registry/rollout.ts'
+import { tolerateAnyDockerVersion } from '../apply/docker/anyVersion.ts'
 import { willChangeCertificate } from '../apply/dtr/weakPoint.ts'
 import { awaitsBeforeReleaseCommand } from '../apply/stacks/beforeRelease.ts'
 import { observeStacks, type ServiceObservation } from '../apply/stacks/observation.ts'
-import { compareServicesWithBaseline } from '../apply/stacks/returning.ts'
+import { compareLiveServicesWithWanted } from '../apply/stacks/returning.ts'
 import { listStacksNeedingNewRelease, wouldMoveAwayFromItsVolume } from '../apply/stacks/rollout.ts'
 import { listWorkersToPromote } from '../apply/ucp/promote.ts'
 import { findReachable } from '../customSteps/place.ts'
@@ -51,7 +51,7 @@ function wouldChangeWorkingService({ progress, difference }: ServiceObservation)
 
 function listStacksThatRepairMustNotDeploy(topology: Topology, facts: Facts): readonly string[] {
   const riskyToDeploy = (topology.stacks ?? []).filter(spec => {
-    const { services } = compareServicesWithBaseline(topology, facts, spec)
+    const { services } = compareLiveServicesWithWanted(topology, facts, spec)
     return services.some(service => wouldMoveAwayFromItsVolume(service) || wouldChangeWorkingService(service))
   })
   const editedInPlaybook = listStacksNeedingNewRelease(topology, facts)
@@ -80,7 +80,7 @@ export function spareHealthyMembers(
       return !!dtrTopology && listManagersThatWouldBreakLoginsIfPooled(dtrTopology, facts).length > 0
     if (
       step.kind === 'registry.member' &&
-      listMembersThatWouldBreakUploads(topology, facts).includes(step.host)
+      listMembersToRestartSoUploadsWork(topology, facts).includes(step.host)
     )
       return false
     if (step.kind === 'ucp.joinManager')
@@ -131,7 +131,7 @@ export const productsForConverge: readonly Product[] = products
       ...product,
       planners: {
         converge: context =>
-          spareHealthyMembers(context, planners.converge(adapt(context))).map(removeEngineVersionChecks),
+          spareHealthyMembers(context, planners.converge(adapt(context))).map(tolerateAnyDockerVersion),
       },
       findings: (topology, facts) => product.findings(topology, withEnginesAsWanted(topology, facts)),
       ...(place && {

@@ -1,7 +1,7 @@
 import { isAccepted } from '../../compile/accept.ts'
 import { findExpectedClusterId, explainMissingServiceData } from '../../diagnosis/customServices.ts'
 import {
-  adviseOnDisagreement,
+  adviseOnSplitOrReplacedCluster,
   compareClusters,
   explainDisagreement,
 } from '../../diagnosis/serviceIdentity.ts'
@@ -52,6 +52,6 @@ export function checkAgreement(topology: Topology, service: CustomService, facts
   const isLossAccepted =
     isAccepted(topology, 'RB1427') && explainMissingServiceData(service, facts) !== undefined
   if (disagreement === undefined || isLossAccepted) return []
-  const help = adviseOnDisagreement(service, agreement)
+  const help = adviseOnSplitOrReplacedCluster(service, agreement)
   return [createFinding(NOT_ONE_CLUSTER, service.path, `${service.name} ${disagreement}`, help)]
 }

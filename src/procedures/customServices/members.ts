@@ -24,7 +24,7 @@ import {
   listCommandResultQueries,
 } from '../../products/customServices/facts.ts'
 import { buildHandOverOps } from '../../products/customServices/handOver.ts'
-import { identityQuery, listHasIdChecks, NO_ID } from '../../products/customServices/identity.ts'
+import { identityQuery, listHasIdChecks, ID_OF_EMPTY_MEMBER } from '../../products/customServices/identity.ts'
 import { idsOf } from '../customSteps/place.ts'
 import { planColdStart } from './coldStart.ts'
 import { planMemberChanges } from './membership.ts'
@@ -105,7 +105,7 @@ export function explainInconclusiveCommand(
   const isHealthUnknown = health === undefined || health?.healthy === null
   if (isHealthUnknown) return describeHealth(health)
   if (!health?.healthy) return undefined
-  if (findClusterIdOfMember(service, member, facts) === NO_ID)
+  if (findClusterIdOfMember(service, member, facts) === ID_OF_EMPTY_MEMBER)
     return "runs without data: 'identity' prints nothing"
   const hasClusterId = listHasIdChecks(service, member).every(check => checkHolds(check, facts))
   if (!hasClusterId && !isClusterIdYetToBeCreated(service, member, facts))
@@ -118,7 +118,7 @@ export function explainInconclusiveCommand(
 /** True if no member has ever had an id, and `identity` prints none here: a later step may create it. */
 function isClusterIdYetToBeCreated(service: CustomService, member: ServiceMember, facts: Facts): boolean {
   const { notedId: idRecordedByEarlierRun, observedId: idOnAnyMember } = compareClusters(service, facts)
-  const memberReportsNoId = lookUpAnswer(identityQuery(service, member), facts)?.id === NO_ID
+  const memberReportsNoId = lookUpAnswer(identityQuery(service, member), facts)?.id === ID_OF_EMPTY_MEMBER
   return memberReportsNoId && idRecordedByEarlierRun === undefined && idOnAnyMember === undefined
 }
 

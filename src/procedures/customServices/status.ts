@@ -3,7 +3,7 @@ import type { DataItem, ClientEndpoint, Problem, Service } from '../../compile/e
 import type { ProductHealth, StatusRow } from '../../compile/product.ts'
 import {
   diagnoseCustomService,
-  explainLiveDisagreement,
+  explainRunningMemberOfOtherCluster,
   explainMissingServiceData,
   listLeaders,
 } from '../../diagnosis/customServices.ts'
@@ -28,7 +28,7 @@ function judgeService(service: CustomService, facts: Facts): Service {
   const { is, up, members: of, spare } = diagnoseCustomService(service, facts)
   if (is === 'absent') return { state: 'down', detail: 'not installed' }
   const members = { noun: 'member', up, of, spare }
-  const disagreement = explainLiveDisagreement(service, facts)
+  const disagreement = explainRunningMemberOfOtherCluster(service, facts)
   if (disagreement !== undefined)
     return {
       state: 'down',
@@ -71,7 +71,7 @@ const VERDICTS = { absent: 'not installed', lost: 'lost quorum' }
 
 export function listServiceHealth(topology: Topology, facts: Facts): readonly ProductHealth[] {
   return listCustomServices(topology).map(service => {
-    if (explainLiveDisagreement(service, facts) !== undefined)
+    if (explainRunningMemberOfOtherCluster(service, facts) !== undefined)
       return { product: service.name, state: 'lost', verdict: ['not one cluster'], versions: [], wanted: '' }
     const { is: state } = diagnoseCustomService(service, facts)
     const verdict = state === 'absent' || state === 'lost' ? VERDICTS[state] : state

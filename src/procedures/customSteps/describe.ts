@@ -7,7 +7,7 @@ import type { FactName } from '../../plan/names.gen.ts'
 import type { Check, Command, Json, Step } from '../../plan/step.ts'
 import { hideUrlPasswords } from '../../plan/urlPasswords.ts'
 import { readHandOverCommand } from '../../products/customServices/handOver.ts'
-import { isSwarmTaskMoveOp, outageFact } from '../../products/maintenance/nodeOutage.ts'
+import { isNodeOutageOp, outageFact } from '../../products/maintenance/nodeOutage.ts'
 import { upgradesFact } from '../../steps/kinds/availableUpgrades.ts'
 import { commandFact } from '../../steps/kinds/command.ts'
 import { versionsFact } from '../../steps/kinds/upgrade.ts'
@@ -37,7 +37,7 @@ export function listPlaybookStepCommands(step: Step): LabelledCommands {
 
 /** A `command` step waits only for members of a group. What follows the wait after its command brings those back. */
 function listOpsWithoutClusterSafeguards({ kind, run }: Step): Step['run'] {
-  const ops = run.filter(op => readHandOverCommand(op) === undefined && !isSwarmTaskMoveOp(op))
+  const ops = run.filter(op => readHandOverCommand(op) === undefined && !isNodeOutageOp(op))
   if (kind !== 'step.command') return ops
   const userCommandIndex = ops.findIndex(op => 'exec' in op)
   const appendedSafeguardsIndex = ops.findIndex((op, i) => i > userCommandIndex && 'await' in op)

@@ -13,9 +13,9 @@ import { type FirewallState, firewallFact } from '../../steps/kinds/firewall.ts'
 import { type RemainingRulesArgs, remainingRulesFact, coversPort } from '../../steps/kinds/remainingRules.ts'
 import {
   adviseAllowingVrrp,
-  findOtherZone,
+  findNonDefaultFirewalldZone,
   formatFirewallAction,
-  isZoneOfConnection,
+  doesFirewallRuleZoneCoverClient,
   mergePortRanges,
 } from '../apply/os/closedPorts.ts'
 import { listNeededPorts, type NeededPorts } from '../apply/os/neededPorts.ts'
@@ -136,7 +136,7 @@ export function forecastFirewall(topology: Topology, context: ForecastContext): 
   const addressOf = (peer: HostName | undefined) => topology.hosts[peer ?? '']?.address
   // Clients may arrive in any zone.
   const reaches = (peer: HostName | undefined, zone: string | undefined): boolean =>
-    peer === undefined || isZoneOfConnection(topology, facts, host, addressOf(peer), zone)
+    peer === undefined || doesFirewallRuleZoneCoverClient(topology, facts, host, addressOf(peer), zone)
   const isAffected = (peer: HostName | undefined, port: string): boolean =>
     isEnabling
       ? answer?.active !== true
@@ -164,7 +164,9 @@ export function forecastFirewall(topology: Topology, context: ForecastContext): 
     if (ports.length === 0) return []
     const message = `after this step the firewall blocks ${ports.join(', ')}, and so cuts off ${need.use}. Open connections last, so that may show only at the next restart`
     const zone =
-      need.from === undefined ? ruleChange.zone : findOtherZone(topology, facts, host, addressOf(need.from))
+      need.from === undefined
+        ? ruleChange.zone
+        : findNonDefaultFirewalldZone(topology, facts, host, addressOf(need.from))
     const help = ports.includes('vrrp')
       ? adviseAllowingVrrp(backend, zone)
       : `add an earlier step, with 'from: NETWORK' to let only that network in: ${formatFirewallAction(ports, zone)}`

@@ -6,14 +6,14 @@ import type { Check, HostName } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import {
   listServersInBalancers,
-  listFormerServersServingAlone,
+  listFormerServersCarryingAllTraffic,
   readBalancerServerStates,
 } from '../../products/balancer/facts.ts'
 import type { Pool } from '../../products/balancer/pool.ts'
 import { listPools, MIGRATED_POOL } from '../../products/balancer/pools.ts'
 import {
   getUcpBalancerAddress,
-  isBalancedNameDown,
+  isUcpBalancerUnreachable,
   listRouteOpenChecks,
 } from '../../products/balancer/ucpRoute.ts'
 import {
@@ -99,7 +99,7 @@ function withDownServers(topology: Topology, facts: Facts): Topology {
   const { loadBalancer } = topology
   if (!loadBalancer || loadBalancer.kind === 'external') return topology
   const mayRecoverWithBalancer = ({ product }: Pool) =>
-    product === 'dtr' && isBalancedNameDown(topology, facts)
+    product === 'dtr' && isUcpBalancerUnreachable(topology, facts)
   const pools = listPools(topology).filter(pool => !mayRecoverWithBalancer(pool))
   const downServers = Object.fromEntries(
     pools.map(pool => [pool.name, listDownMembers(topology, facts, pool)]),
@@ -135,7 +135,7 @@ function explainWhyClientsWouldBeCutOff(topology: Topology, facts: Facts): strin
     listServingChecks(topology, pool).some(check => checkHolds(check, facts))
   const unservedPools = listPools(topology).filter(pool => !hasServingMember(pool))
   const formerMembers = unservedPools.flatMap(pool =>
-    listFormerServersServingAlone(topology, facts, pool, listDownMembers(topology, facts, pool)),
+    listFormerServersCarryingAllTraffic(topology, facts, pool, listDownMembers(topology, facts, pool)),
   )
   if (registry && unservedPools.some(pool => pool.product === 'registry')) {
     const earlierMembers = listOldMembersKnownOnlyToBalancers(topology, registry, facts)
@@ -183,7 +183,7 @@ function listQueriesOnDtrLoginsThroughBalancer(topology: Topology, facts: Facts)
   const isUcpBehindBalancer = listServersInBalancers(topology, facts, 'ucp_https').length > 0
   if (!isUcpBehindBalancer) return []
   const mayDtrDistrustSomeManager = listManagerCas(dtrTopology, facts).length > 1
-  const isUcpUnreachableFromDtr = isBalancedNameDown(topology, facts)
+  const isUcpUnreachableFromDtr = isUcpBalancerUnreachable(topology, facts)
   const queries = [...listRouteOpenChecks(topology), ...listManagerCaQueries(dtrTopology)]
   const mayLoginsFail = isUcpUnreachableFromDtr || mayDtrDistrustSomeManager
   if (!mayLoginsFail) return queries

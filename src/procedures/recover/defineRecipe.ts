@@ -1,7 +1,7 @@
 import { disableProduct } from '../../compile/idle.ts'
 import type { StepPlanner, Product } from '../../compile/product.ts'
 import type { HostName } from '../../plan/step.ts'
-import { removeEngineVersionChecks } from '../apply/docker/anyVersion.ts'
+import { tolerateAnyDockerVersion } from '../apply/docker/anyVersion.ts'
 import { products } from '../catalog/products.ts'
 import { withoutDrainOrUpgradeOfDataNodes } from '../catalog/spareNodes.ts'
 import type { Recipe } from './recipe.ts'
@@ -41,7 +41,7 @@ function replaceInstallStepsByRecovery(
       ...disableProduct(product),
       wanted: () => true,
       listPlanningQueries: recovery.listQueries ?? (() => []),
-      planners: { converge: context => recovery.planner(context).map(removeEngineVersionChecks) },
+      planners: { converge: context => recovery.planner(context).map(tolerateAnyDockerVersion) },
       quorums: recovery.quorums ?? (() => []),
       findings: (topology, facts) => [
         ...(recovery.findings?.(topology, facts) ?? []),

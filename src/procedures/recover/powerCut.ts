@@ -19,7 +19,7 @@ import { stepDefaults } from '../../os/steps.ts'
 import { lookUpAnswer } from '../../plan/fact.ts'
 import type { Check, HostName, Step, StepId } from '../../plan/step.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
-import { isBalancedNameDown } from '../../products/balancer/ucpRoute.ts'
+import { isUcpBalancerUnreachable } from '../../products/balancer/ucpRoute.ts'
 import { swarmQuery } from '../../products/docker/swarmFacts.ts'
 import { startedFact } from '../../products/dtr/facts.ts'
 import { dtrClusterQuery, dtrPingQuery, asDtrTopology } from '../../products/dtr/queries.ts'
@@ -139,7 +139,7 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
       diagnoseHost(facts, host).runsAsManager ||
       enginesToStart.some(engine => engine.host === host && engine.manager)
     const mayLoginFail =
-      isBalancedNameDown(dtrTopology.topology, facts) ||
+      isUcpBalancerUnreachable(dtrTopology.topology, facts) ||
       !(fullTopology.ucp?.managers ?? []).every(willManage) ||
       diagnoseSwarm(fullTopology, facts).asleep.some(engine => engine.manager && !willManage(engine.host))
     // Any replica may turn out to have been dropped, which only the list of another one shows.

@@ -7,7 +7,7 @@ import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
 import type { StoredDataPart } from '../../products/backupSets/backupSet.ts'
 import { buildJsonBody } from '../../products/docker/api.ts'
 import { getRegistryName } from '../../products/stacks/images.ts'
-import { readRequests } from '../../products/volumes/changes.ts'
+import { computeServiceUpdatesAtRunTime } from '../../products/volumes/changes.ts'
 import { buildEnvToCompareRestoreWithLive } from '../../products/volumes/compareWithLive.ts'
 import { unpackScript } from '../../products/volumes/copyScripts.ts'
 import { type DumpCommands, findDumpCommands, findServer } from '../../products/volumes/databases.ts'
@@ -126,7 +126,7 @@ function buildStartLoaderOp(
   const args = [user.spec.Name, host, String(timeoutSeconds), isTrial ? 'isolated' : '']
   return volumeScriptOp(manager, startLoaderScript, 'loader', args, {
     env: { LOGIN: login ? buildJsonBody(login) : '{}' },
-    stdin: readRequests(manager, [loader]),
+    stdin: computeServiceUpdatesAtRunTime(manager, [loader]),
     timeoutSeconds: timeoutSeconds + 60,
   })
 }

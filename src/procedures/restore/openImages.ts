@@ -20,7 +20,7 @@ import { getStorageFolder } from '../../products/registry/config.ts'
 import { registryMemberQuery } from '../../products/registry/facts.ts'
 import { findOutdatedNfsExport, planNfsMount } from '../../products/registry/mount.ts'
 import { folderScript, registryScriptOp, unmountScript } from '../../products/registry/scripts.ts'
-import { exportRemainsQuery } from '../../products/storage/facts.ts'
+import { imagesLeftInNfsExportQuery } from '../../products/storage/facts.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
 import { buildSnapshotSteps, inspectSnapshotTarget, listEmptyStorageQueries } from './openSnapshot.ts'
 import { checkSnapshotCommand, reportSkippedSnapshot } from './snapshotFindings.ts'
@@ -51,7 +51,7 @@ function listFormerStorageIsEmptyChecks(
   const isImageLossAccepted = isAccepted(topology, 'RB1057')
   const hasMovedSinceBackup = registry && registry.storage !== nameStorage(topology.storage)
   if (!hasMovedSinceBackup || isImageLossAccepted) return []
-  const query = exportRemainsQuery(topology, registry.storage)
+  const query = imagesLeftInNfsExportQuery(topology, registry.storage)
   return query ? [{ ...query, is: { hasImages: false } }] : []
 }
 

@@ -5,7 +5,7 @@ import type { Check, FactRef, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { storedImagesQuery } from '../../products/backupSets/facts.ts'
 import { MARK_IMAGES_PENDING, UNMARK_IMAGES_PENDING } from '../../products/backupSets/scripts.ts'
-import { listImageSampleQueries, listSampleQueriesOfAllHosts } from '../../products/inventory/facts.ts'
+import { listImageSampleQueries, listImageSampleQueriesOfAllHosts } from '../../products/inventory/facts.ts'
 import { bucketImagesQuery } from '../../products/storage/facts.ts'
 import {
   buildRestoreSnapshotStep,
@@ -35,7 +35,7 @@ function buildUnfinishedRestoreCheck({ registry }: Topology, source: RestoreSour
 export function listEmptyStorageQueries(topology: Topology, source: RestoreSource): readonly FactRef[] {
   if (!topology.registry || source.set.images?.kind !== 'snapshot') return []
   const askStorage = findImagesInStorageQuery(topology)
-  const askMembersForTags = listSampleQueriesOfAllHosts(topology)
+  const askMembersForTags = listImageSampleQueriesOfAllHosts(topology)
   const queries = [...askMembersForTags, buildUnfinishedRestoreCheck(topology, source)]
   return askStorage ? [askStorage, ...queries] : queries
 }
@@ -52,7 +52,7 @@ export function inspectSnapshotTarget(
   if (storage && stored === null)
     return { is: 'storage', isEmpty: { ...storage, is: null }, isFilled: { ...storage, is: 'some' } }
   if (stored !== undefined) return { is: 'filled' }
-  const [sample] = [...listImageSampleQueries(topology, facts), ...listSampleQueriesOfAllHosts(topology)]
+  const [sample] = [...listImageSampleQueries(topology, facts), ...listImageSampleQueriesOfAllHosts(topology)]
   if (!sample || lookUpAnswer(sample, facts)?.isWhole === false) return { is: 'filled' }
   return {
     is: 'member',

@@ -15,13 +15,13 @@ import { sortByDependencies } from '../../plan/order.ts'
 import type { Step } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { asDtrTopology, chooseContactReplica, getReplicaRunState } from '../../products/dtr/queries.ts'
-import { listSampleQueriesOfAllHosts } from '../../products/inventory/facts.ts'
+import { listImageSampleQueriesOfAllHosts } from '../../products/inventory/facts.ts'
 import { buildSeesTestImageCheck } from '../../products/registry/facts.ts'
 import { hasOutdatedFilesOrUsers, listRegistryHostsInRestartOrder } from '../../products/registry/rollout.ts'
 import { buildHostSeesMarkerFilesCheck } from '../../products/storage/facts.ts'
 import { toDirectlyAccessibleStorage } from '../../products/storage/target.ts'
 import { ucpNodeQuery } from '../../products/ucp/facts.ts'
-import { removeEngineVersionChecks } from '../apply/docker/anyVersion.ts'
+import { tolerateAnyDockerVersion } from '../apply/docker/anyVersion.ts'
 import { buildPushTestImageOp } from '../apply/registry/member.ts'
 import { observeStacks } from '../apply/stacks/observation.ts'
 import { withoutPendingStorageMove } from '../apply/storage/move.ts'
@@ -136,7 +136,7 @@ function withoutEngineUpgrades(product: Product, source: RestoreSource): Product
       const { topology, facts } = context
       if (!mustPostpone(topology, facts)) return converge(context)
       return converge({ ...context, facts: withEnginesAsWanted(topology, facts) }).map(
-        removeEngineVersionChecks,
+        tolerateAnyDockerVersion,
       )
     }),
     findings(topology, facts) {
@@ -197,7 +197,7 @@ function adaptBackupToRestore(product: Product, source: RestoreSource): Product 
     listPlanningQueries: topology => [
       ...listRestoreQueries(topology),
       ...listImageRestoreQueries(topology, source),
-      ...(topology.dtr ? listSampleQueriesOfAllHosts(topology) : []),
+      ...(topology.dtr ? listImageSampleQueriesOfAllHosts(topology) : []),
       ...listReplicaAgeQueries(topology.dtr?.replicas ?? []),
       ...(source.set.dtr && topology.hosts[source.set.dtr.host]
         ? [buildSnapshotPendingCheck(source.set.dtr.host, source)]

@@ -8,7 +8,7 @@ import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { Step } from '../../plan/step.ts'
 import { describeDataPart } from '../../products/backupSets/assessment.ts'
 import type { StoredDataPart } from '../../products/backupSets/backupSet.ts'
-import { listTriableServices, nameServiceData } from '../../products/customServices/data.ts'
+import { listServicesWithRestoreTrial, nameServiceData } from '../../products/customServices/data.ts'
 import type { CustomService, ServiceMember } from '../../products/customServices/declared.ts'
 import { healthQuery } from '../../products/customServices/facts.ts'
 import { buildServiceRestoreTrialOp } from '../../products/customServices/trial.ts'
@@ -29,7 +29,7 @@ export function buildServiceTrial(source: RestoreSource, names: readonly string[
     listPlanningQueries: topology => customServices.listPlanningQueries(topology),
     planners: {
       converge({ topology, facts, after }) {
-        const steps = listTriableServices(topology).flatMap(service => planService(service, facts))
+        const steps = listServicesWithRestoreTrial(topology).flatMap(service => planService(service, facts))
         return chainSteps(after, steps)
       },
     },

@@ -23,14 +23,19 @@ import {
 } from '../../products/volumes/facts.ts'
 import { toPlainName } from '../../products/volumes/folders.ts'
 import {
-  buildHoldOp,
+  buildStopServicesOp,
   buildMoveToVolumeHostOp,
   type ServiceToStop,
   listServicesToHold,
   pauseServices,
   volumeScriptOp,
 } from '../../products/volumes/ops.ts'
-import { prepareScript, roomScript, setAsideScript, swapScript } from '../../products/volumes/scripts.ts'
+import {
+  clearStagingAndCheckSpaceScript,
+  roomScript,
+  setAsideScript,
+  swapScript,
+} from '../../products/volumes/scripts.ts'
 import { pickStackManager } from '../apply/stacks/observation.ts'
 import { splitOffDownload } from './download.ts'
 import {
@@ -189,7 +194,10 @@ function buildClearStagingAndCheckSpaceOp(
 ): Op {
   const args = listSpaceCheckArgs(source, target)
   const env = keepsArchive && { env: { KEEPS_ARCHIVE: '1' } }
-  return volumeScriptOp(target.host, prepareScript, 'prepare', args, { ...LONG_TIMEOUT, ...env })
+  return volumeScriptOp(target.host, clearStagingAndCheckSpaceScript, 'prepare', args, {
+    ...LONG_TIMEOUT,
+    ...env,
+  })
 }
 
 function buildRestoreStep(
@@ -204,7 +212,7 @@ function buildRestoreStep(
   const { name, stack } = volume
   const volumeRestore = chooseStagingPaths(source, target)
   const { staging } = volumeRestore
-  const hold = buildHoldOp(manager, listStoppedServices([target]))
+  const hold = buildStopServicesOp(manager, listStoppedServices([target]))
   const { restore, copyId } = identifyRestore(source, target)
   const born = { fact: factQuery(copiesFact, host, [name]), pick: '0.born' }
   const state = part.unit === 'files' && part.count === 0 ? 'empty' : 'filled'

@@ -2,7 +2,7 @@
 import { diagnoseHost, isActiveNode, isEngineStopped } from '../../diagnosis/hosts.ts'
 import {
   CLOCK_SKEW_SECONDS,
-  continuesCopy,
+  isOriginalCopyOrRestoredSince,
   findCopy,
   findCopyRestoredSince,
   listNodeHosts,
@@ -225,7 +225,7 @@ function findHostWithNewerDataThanBackup(
   const { host: originalHost, born: originalCreatedAt } = backedUp
   const copy = findCopy(topology, facts, volume, originalHost)
   if (!copy?.isFilled || originalCreatedAt === undefined) return undefined
-  return continuesCopy(copy, originalCreatedAt) ? originalHost : undefined
+  return isOriginalCopyOrRestoredSince(copy, originalCreatedAt) ? originalHost : undefined
 }
 
 /** A restore of volumes alone lets a wiped worker join only if no present node can. */

@@ -10,7 +10,7 @@ import { mayFinish } from '../../products/stacks/judge.ts'
 import { countServingTasks, describeProgress } from '../../products/stacks/tasks.ts'
 import { checkTemporaryConstraints } from '../apply/stacks/findings.ts'
 import { observeStacks, type ServiceObservation } from '../apply/stacks/observation.ts'
-import { compareServicesWithBaseline } from '../apply/stacks/returning.ts'
+import { compareLiveServicesWithWanted } from '../apply/stacks/returning.ts'
 
 /** Lists the releases that a restore has taken back, as `IMAGE of SERVICE`, until their services get that image or a later one. */
 export function listReleasesToRedeploy(topology: Topology, facts: Facts): readonly string[] {
@@ -32,7 +32,7 @@ export function listReleasesToRedeploy(topology: Topology, facts: Facts): readon
 /** Returns a row for each service. One whose tasks run is healthy, even if it differs from the playbook. */
 export function buildStackStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
   return (topology.stacks ?? []).flatMap(spec => {
-    const { live, services } = compareServicesWithBaseline(topology, facts, spec)
+    const { live, services } = compareLiveServicesWithWanted(topology, facts, spec)
     return services.map(({ name, difference, progress }): StatusRow => {
       const item = `service ${spec.name}_${name}`
       if (live !== undefined && difference === undefined)
@@ -62,7 +62,7 @@ export function listStackEndpoints(topology: Topology): readonly ClientEndpoint[
     name: `stack ${spec.name}`,
     use: `use stack ${spec.name}`,
     judge(facts): Service {
-      const { live, tasks, services } = compareServicesWithBaseline(topology, facts, spec)
+      const { live, tasks, services } = compareLiveServicesWithWanted(topology, facts, spec)
       if (!live || !tasks) {
         const mayRun = (host: string): boolean => {
           const { is, engine } = diagnoseHost(facts, host)

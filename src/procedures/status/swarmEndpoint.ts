@@ -26,7 +26,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { doBalancersForwardToProduct } from '../../products/balancer/front.ts'
 import {
   listReplicasCutOffFromUcpBalancer,
-  isBalancedNameDown,
+  isUcpBalancerUnreachable,
   listRouteOpenChecks,
 } from '../../products/balancer/ucpRoute.ts'
 import { describeFullDataRoot } from '../../products/docker/dataRoot.ts'
@@ -99,7 +99,7 @@ export function listUcpEndpoints(topology: Topology): readonly ClientEndpoint[] 
 
 /** DTR's replicas try UCP's balanced name, which tells of a balancer that does not answer by SSH. */
 function canReplicasReachUcpBalancer(topology: Topology, facts: Facts): boolean | undefined {
-  if (isBalancedNameDown(topology, facts)) return false
+  if (isUcpBalancerUnreachable(topology, facts)) return false
   const answered = listRouteOpenChecks(topology).filter(check => lookUpAnswer(check, facts) !== undefined)
   const unblockedCount = answered.length - listReplicasCutOffFromUcpBalancer(topology, facts).length
   return unblockedCount > 0 ? true : undefined

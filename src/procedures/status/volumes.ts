@@ -3,10 +3,10 @@ import type { StatusRow } from '../../compile/product.ts'
 import { diagnoseHost } from '../../diagnosis/hosts.ts'
 import { isSwarmStateOnAnyHost } from '../../diagnosis/swarm.ts'
 import {
-  listHiddenDataBesideBackups,
+  listAnonymousDataOfBackedUpServices,
   listHostsWithData,
   listNodeHosts,
-  listUncountedVolumes,
+  listRestoredDatabasesThatLackData,
   locateVolume,
   locateVolumes,
   readVolumeUses,
@@ -60,12 +60,14 @@ function mayVolumesBeOutOfSight(topology: Topology, facts: Facts): boolean {
 }
 
 export function listVolumeStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
-  const ofHiddenData = listHiddenDataBesideBackups(topology, facts).map(({ service, path }): StatusRow => ({
-    item: `service ${service}`,
-    state: 'degraded',
-    detail: `keeps ${path} in an anonymous volume`,
-  }))
-  const uncounted = listUncountedVolumes(topology, facts)
+  const ofHiddenData = listAnonymousDataOfBackedUpServices(topology, facts).map(
+    ({ service, path }): StatusRow => ({
+      item: `service ${service}`,
+      state: 'degraded',
+      detail: `keeps ${path} in an anonymous volume`,
+    }),
+  )
+  const uncounted = listRestoredDatabasesThatLackData(topology, facts)
   const ofRestores = uncounted.map((name): StatusRow => ({
     item: `volume ${name}`,
     state: 'degraded',

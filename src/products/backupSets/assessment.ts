@@ -75,7 +75,7 @@ export function assessInventory(
 }
 
 /** True unless more than half of the earlier tags are no longer listed. A tag without its layers counts as listed. */
-export function hasKeptTags(inventory: Inventory, earlier: Inventory): boolean {
+export function hasKeptAtLeastHalfOfTags(inventory: Inventory, earlier: Inventory): boolean {
   const listed = new Set(inventory.tags.map(({ tag }) => tag))
   const gone = earlier.tags.filter(({ tag }) => !listed.has(tag))
   return gone.length <= earlier.tags.length / 2

@@ -13,13 +13,13 @@ export type Trial = {
   readonly warning?: string
 }
 
-export const isProof = (result: Trial | undefined): boolean =>
+export const hasRestoreTrialPassed = (result: Trial | undefined): boolean =>
   result !== undefined && result.failure === undefined && result.warning === undefined
 
 /** By the name of the `DataPart`, such as 'volume shop_orders'. */
 export type Trials = { readonly [part: string]: Trial }
 
-export function formatTrials(resultByVolumeOrService: Trials): string {
+export function formatRestoreTrialsFile(resultByVolumeOrService: Trials): string {
   return `${JSON.stringify({ format: 'runbook.trials/1', parts: resultByVolumeOrService }, null, 2)}\n`
 }
 

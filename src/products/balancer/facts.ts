@@ -72,7 +72,7 @@ function listPoolEntries({ loadBalancer, hosts }: Topology, facts: Facts, pool: 
  * Lists the former servers to which the balancers send a pool's clients, if none of the playbook's servers shares that work.
  * @param downHosts servers of the playbook that serve nobody, whatever the balancers say
  */
-export function listFormerServersServingAlone(
+export function listFormerServersCarryingAllTraffic(
   topology: Topology,
   facts: Facts,
   pool: Pool,

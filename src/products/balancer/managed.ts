@@ -11,7 +11,7 @@ import { addSharedAddressSteps } from './addressSteps.ts'
 import {
   balancerQuery,
   findRunningProgramToReplace,
-  listFormerServersServingAlone,
+  listFormerServersCarryingAllTraffic,
   serversInStateCheck,
   readServerStates,
 } from './facts.ts'
@@ -21,7 +21,7 @@ import type { RuntimeApi } from './program.ts'
 import { balancerPrograms, programNames } from './programs.ts'
 import { configLoadedChecks, type RenderedConfig, renderBalancerConfig } from './renderConfig.ts'
 import { replaceServiceScript } from './scripts.ts'
-import { isBalancedNameDown, listRouteOpenChecks } from './ucpRoute.ts'
+import { isUcpBalancerUnreachable, listRouteOpenChecks } from './ucpRoute.ts'
 
 const section = 'Load balancer'
 
@@ -136,7 +136,7 @@ function configureBalancerStep(context: Context, spec: ManagedSpec, host: HostNa
   const up = runtime ? [serversInStateCheck(runtime, host, awaitedPools, 'up')] : []
   // A balancer that DTR's logins need is started ahead of this step, and then finds its servers by itself.
   const startsEarlier =
-    isBalancedNameDown(context.topology, context.facts) &&
+    isUcpBalancerUnreachable(context.topology, context.facts) &&
     listBalancersThatOnlyNeedStart(context.topology, context.facts).includes(host)
   const hosts = startsEarlier ? [host] : listBackendHostsNotUp(runtime, context.facts, host, awaitedPools)
   const replaced = findRunningProgramToReplace(spec, context.facts, host)
@@ -173,7 +173,7 @@ function undrainBeforeFormerServersLeaveOps(
 ): readonly Op[] {
   const states = readServerStates(runtime, balancer, facts)
   const poolsAboutToLoseAllServers = listPools(topology).filter(
-    pool => listFormerServersServingAlone(topology, facts, pool).length > 0,
+    pool => listFormerServersCarryingAllTraffic(topology, facts, pool).length > 0,
   )
   const drainedReplacementServers = poolsAboutToLoseAllServers.flatMap(({ name, servers }) =>
     servers.filter(({ host }) => states?.[name]?.[host] === 'drain').map(({ host }) => `${name}/${host}`),

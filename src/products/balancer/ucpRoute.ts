@@ -91,7 +91,7 @@ export function listReplicasCutOffFromUcpBalancer(
 }
 
 /** True if a replica finds nothing listening at UCP's balanced name. */
-export function isBalancedNameDown(topology: Topology, facts: Facts): boolean {
+export function isUcpBalancerUnreachable(topology: Topology, facts: Facts): boolean {
   return listReplicasCutOffFromUcpBalancer(topology, facts).some(({ obstacle }) => obstacle === 'unreachable')
 }
 

@@ -7,7 +7,7 @@ import { factQuery } from '../../plan/fact.ts'
 import type { Op, Value } from '../../plan/step.ts'
 import { listServiceArgs, SHELL_FUNCTIONS } from './data.ts'
 import type { CustomService, ServiceMember } from './declared.ts'
-import { buildHealthyCheck, COMMAND_TIMEOUT_SECONDS, serializeClusterForSimulator } from './facts.ts'
+import { buildHealthyCheck, COMMAND_TIMEOUT_SECONDS, buildArgThatOnlySimulatedHostsRead } from './facts.ts'
 import { listNameAndAddress, rosterQuery } from './roster.ts'
 
 export const CLUSTER_SCRIPT_PREFIX = 'runbook-service-cluster-'
@@ -52,7 +52,7 @@ function buildClusterScriptOp(
 ): Op {
   const script = [SHELL_FUNCTIONS, DISCARD_SIMULATOR_ARG, SCRIPTS[scriptName]].join('\n')
   const argsOfShellFunctions = listServiceArgs(service, member)
-  const simulatorArg = serializeClusterForSimulator(service)
+  const simulatorArg = buildArgThatOnlySimulatedHostsRead(service)
   const args = [...argsOfShellFunctions, simulatorArg, ...scriptArgs]
   const command = scriptCommand(script, CLUSTER_SCRIPT_PREFIX + scriptName, args)
   // A script may stop a member and then run a command, and each may take its time.

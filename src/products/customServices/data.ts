@@ -17,7 +17,7 @@ export function listBackedUpServices(topology: Topology): readonly CustomService
     : []
 }
 
-export function listTriableServices(topology: Topology): readonly CustomService[] {
+export function listServicesWithRestoreTrial(topology: Topology): readonly CustomService[] {
   return listBackedUpServices(topology).filter(service => hasCommand(service, 'data.trial'))
 }
 

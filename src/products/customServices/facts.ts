@@ -145,7 +145,7 @@ export const commandResultFact: Fact<CommandResult> = {
   parse: (exit, _, maskSecrets) => parseCommandResult(exit, maskSecrets),
 }
 
-export function serializeClusterForSimulator(service: CustomService): string {
+export function buildArgThatOnlySimulatedHostsRead(service: CustomService): string {
   const { needed, units, members } = service
   // A service with `members.add` also has `members.remove`.
   const membershipCommand = hasCommand(service, 'members.add') ? 'members.add' : 'members.remove'
@@ -172,7 +172,7 @@ function buildUserCommandArgs(service: CustomService, member: ServiceMember, com
     key: commandName,
     command: member.commands[commandName] ?? '',
     units: service.units.join(' '),
-    group: serializeClusterForSimulator(service),
+    group: buildArgThatOnlySimulatedHostsRead(service),
     ...(Object.keys(env).length > 0 && { env }),
   }
 }

@@ -12,14 +12,14 @@ export const IDENTITY_SCRIPT_NAME = 'runbook-service-identity'
 export const RECORD_CLUSTER_ID_SCRIPT_NAME = 'runbook-service-note'
 
 /** Stands for the id of a member that has no data. */
-export const NO_ID = 'none'
+export const ID_OF_EMPTY_MEMBER = 'none'
 /** Stands for the id of a member on which the command has failed. */
 export const UNKNOWN_ID = 'untold'
 
 /** Sets `id` from the command $1. $2 names the service, and $3 describes it to simulated hosts. */
 const READ_ID = `note="${NOTES_DIR}/$2"
 if ! printed=$(timeout -k 1 ${COMMAND_TIMEOUT_SECONDS} sh -c "$1" </dev/null 2>/dev/null); then id=${UNKNOWN_ID}
-elif [ -z "$printed" ]; then id=${NO_ID}
+elif [ -z "$printed" ]; then id=${ID_OF_EMPTY_MEMBER}
 else id=$(printf %s "$printed" | sha256sum | cut -c 1-12); fi`
 
 const IDENTITY_SCRIPT = `${READ_ID}
@@ -29,7 +29,7 @@ echo "$id"
 /** The id must be $4. */
 const RECORD_CLUSTER_ID_SCRIPT = `${READ_ID}
 case $id in
-${NO_ID} | ${UNKNOWN_ID}) echo "'identity' of $2 fails on this member, or prints nothing" >&2; exit 1 ;;
+${ID_OF_EMPTY_MEMBER} | ${UNKNOWN_ID}) echo "'identity' of $2 fails on this member, or prints nothing" >&2; exit 1 ;;
 "$4") mkdir -p ${NOTES_DIR} && echo "$id $(date +%s)" >"$note.new" && sync "$note.new" && mv "$note.new" "$note" ;;
 *) echo "this member of $2 belongs to another cluster than the others" >&2; exit 1 ;;
 esac`
@@ -74,7 +74,12 @@ export const identityFact: Fact<Identity> = {
     if (isBadNote)
       report?.(`${NOTES_DIR}/${requireStringArg(args, 'service')}`, 'does not begin with a digest')
     const note = notedId !== undefined && !isBadNote && { id: notedId, seconds: Number(seconds) || 0 }
-    return { id, hasId: id !== NO_ID && id !== UNKNOWN_ID, isNoted: id === notedId, ...(note && { note }) }
+    return {
+      id,
+      hasId: id !== ID_OF_EMPTY_MEMBER && id !== UNKNOWN_ID,
+      isNoted: id === notedId,
+      ...(note && { note }),
+    }
   },
 }
 

@@ -104,7 +104,7 @@ export function listTasksViaApi(nodeId: string): Shortcut {
       return `${nameOrId}|${state}`
     }),
   )
-  return { ...shortcut, fewestQueries: 2 }
+  return { ...shortcut, minQueriesPerBatch: 2 }
 }
 
 export function readJoinTokenViaApi(role: string): Shortcut {

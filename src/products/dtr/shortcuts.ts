@@ -66,7 +66,7 @@ function buildDtrApiShortcut(
   return {
     curl: ['curl', '--insecure', '--config', '-'],
     urls: paths.map(path => `https://127.0.0.1:${port}${path}`),
-    fewestQueries: 2,
+    minQueriesPerBatch: 2,
     convertResponsesToExit(responses) {
       const stdout = formatStdout(responses)
       return stdout === undefined ? undefined : { code: 0, stdout, stderr: '' }

@@ -72,7 +72,7 @@ export function findStorageArgs({ backup, registry, dtr, storage }: Topology) {
   return backup?.restic && registry && !dtr && folder ? { folder, uid: String(registry.uid) } : undefined
 }
 
-export function buildInventoryCommand(
+export function buildImageInventoryCommand(
   args: Json | undefined,
   whichTags: 'all' | 'sample' | 'page',
   outputFile?: string,
@@ -95,7 +95,7 @@ const sampleFact: Fact<Inventory | InventoryFailure> = {
     "A few of the users' own tags, pulled from the registry on this host, args {catalog, url, name, username, password, realm, service}: {tags: [{tag, digest, fault}], isWhole}, or {unlisted: why, isDenied}. A pull reads the manifests and the first byte of every layer.",
   scope: 'cluster',
   volatile: true,
-  probe: args => buildInventoryCommand(args, 'sample'),
+  probe: args => buildImageInventoryCommand(args, 'sample'),
   parse: ({ code, stdout }) => (code === 0 ? parseSampleOfImagePulls(stdout) : undefined),
 }
 
@@ -106,7 +106,7 @@ const pageFact: Fact<Inventory | InventoryFailure> = {
   scope: 'cluster',
   volatile: true,
   timeoutSeconds: 3600,
-  probe: args => buildInventoryCommand(args, 'page'),
+  probe: args => buildImageInventoryCommand(args, 'page'),
   parse: ({ code, stdout }) => (code === 0 ? parseInventory(stdout) : undefined),
 }
 
@@ -133,7 +133,7 @@ export function findImageSample(topology: Topology, facts: Facts): Inventory | I
 }
 
 /** Lists the sample query for every host, for a plan that must name its queries before it knows which host serves. */
-export function listSampleQueriesOfAllHosts(
+export function listImageSampleQueriesOfAllHosts(
   topology: Topology,
 ): readonly TypedQuery<Inventory | InventoryFailure>[] {
   const noFactsYet: Facts = new Map()

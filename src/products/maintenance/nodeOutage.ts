@@ -326,7 +326,7 @@ export function recordAlreadyBrokenServicesOp(manager: HostName, args: OutageArg
   return { exec: { ...saveListOnNode, stdin: servicesBrokenBeforeOutage }, timeoutSeconds: 60 }
 }
 
-export function isSwarmTaskMoveOp(op: Op): boolean {
+export function isNodeOutageOp(op: Op): boolean {
   const stdin = 'exec' in op ? op.exec.stdin : undefined
   return typeof stdin === 'object' && 'fact' in stdin && stdin.fact.fact === outageRequestsFact.name
 }

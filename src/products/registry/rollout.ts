@@ -3,7 +3,7 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { buildInServiceChecks } from '../balancer/drain.ts'
-import { listFormerServersServingAlone, readBalancerServerStates } from '../balancer/facts.ts'
+import { listFormerServersCarryingAllTraffic, readBalancerServerStates } from '../balancer/facts.ts'
 import { balancerPrograms } from '../balancer/programs.ts'
 import { type Endpoint, registryPools } from '../balancer/registryPools.ts'
 import { type BalancerOps, planDrainAroundRestart, NO_OPS, type PoolState } from '../balancer/rolling.ts'
@@ -98,7 +98,7 @@ export function hasIncompatibleSettings(spec: RegistrySpec, member: MemberState)
  * Lists the members that would break uploads if a repair left them in service: those that are incompatible with a member
  * that has the playbook's settings, or whose secret differs from that of a member that returns. None moves to another port.
  */
-export function listMembersThatWouldBreakUploads(topology: Topology, facts: Facts): readonly HostName[] {
+export function listMembersToRestartSoUploadsWork(topology: Topology, facts: Facts): readonly HostName[] {
   const { registry: spec } = topology
   if (!spec) return []
   const members = listRegistryHostsInRestartOrder(topology, spec, facts)
@@ -202,13 +202,13 @@ export function planBalancerOpsForMemberRestart(
 }
 
 /** Lists the former members that alone serve clients. The balancers drop them before the first new member gets clients. */
-export function listFormerMembersServingAlone(topology: Topology, facts: Facts): readonly string[] {
+export function listFormerMembersCarryingAllTraffic(topology: Topology, facts: Facts): readonly string[] {
   const { registry } = topology
   const [pool] = registryPools(topology)
   if (!registry || !pool) return []
   const isStopped = (host: HostName): boolean => lookUpAnswer(runningQuery(registry, host), facts) === null
   const playbookMembersUnableToTakeOver = registry.hosts.filter(isStopped)
-  return listFormerServersServingAlone(topology, facts, pool, playbookMembersUnableToTakeOver)
+  return listFormerServersCarryingAllTraffic(topology, facts, pool, playbookMembersUnableToTakeOver)
 }
 
 /** Returns checks that another registry host serves clients while `host` restarts. Empty if no other host can. */

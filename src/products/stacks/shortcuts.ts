@@ -33,8 +33,8 @@ function defineBatchableApiQuery(
   return {
     curl: ['sh', '-c', CURL_TO_DOCKER_SOCKET, 'runbook-stacks-api'],
     urls: apiPaths.map(path => `http://localhost/${path}`),
-    fewestQueries: MIN_QUERIES_WORTH_BATCHING,
-    ignoresEnv: true,
+    minQueriesPerBatch: MIN_QUERIES_WORTH_BATCHING,
+    canBatchAcrossEnvs: true,
     convertResponsesToExit: formatResponses,
   }
 }

@@ -120,7 +120,11 @@ export const storageFacts: readonly Fact[] = [
 ]
 
 /** Returns the query for what is left in an NFS export of the registry, by default the playbook's. Undefined if the storage is none. */
-export function exportRemainsQuery(topology: Topology, formerNfsUrl?: string, mountTimeoutSeconds?: number) {
+export function imagesLeftInNfsExportQuery(
+  topology: Topology,
+  formerNfsUrl?: string,
+  mountTimeoutSeconds?: number,
+) {
   const storage: StorageSpec =
     formerNfsUrl === undefined ? topology.storage : { kind: 'nfs', url: formerNfsUrl }
   const nfsExport = toDirectlyAccessibleStorage(storage)

@@ -73,7 +73,7 @@ export function readUcpConfigSectionInBatchedRequest(port: string, section: stri
   return {
     curl: [...logInOnceThenCurl, '-H', 'Accept: application/toml'],
     urls: [`https://127.0.0.1:${port}/api/ucp/config-toml`],
-    fewestQueries: 2,
+    minQueriesPerBatch: 2,
     convertResponsesToExit: printSectionAsSlowScriptWould,
     convertPlainOutputToExit: failWithoutRetryIfLoginFailed,
   }

@@ -128,6 +128,6 @@ export const volumeRequestsFact: Fact<{ readonly lines: string }> = {
   },
 }
 
-export function readRequests(manager: HostName, changes: readonly ServiceChange[]): Value {
+export function computeServiceUpdatesAtRunTime(manager: HostName, changes: readonly ServiceChange[]): Value {
   return { fact: factQuery(volumeRequestsFact, manager, changes), pick: 'lines' }
 }

@@ -9,7 +9,7 @@ import type { Texts } from '../stacks/compose/spec.ts'
 import { mayFinish } from '../stacks/judge.ts'
 import { withRetryOnVersionConflict } from '../stacks/scripts.ts'
 import { tasksFact, tasksQuery } from '../stacks/tasks.ts'
-import { readRequests, type ServiceChange } from './changes.ts'
+import { computeServiceUpdatesAtRunTime, type ServiceChange } from './changes.ts'
 import type { Volume, VolumeUser } from './declared.ts'
 import { heldQuery } from './facts.ts'
 import { changeScript, HELD_LABEL, recordScript, rehomeScript, reportStartScript } from './scripts.ts'
@@ -52,7 +52,7 @@ function buildServiceChangeOp(
   { script, name, ...options }: Pick<Command, 'env'> & { readonly script: string; readonly name: string },
 ): Op {
   const serviceNames = changes.map(({ service }) => service)
-  const stdin = readRequests(manager, changes)
+  const stdin = computeServiceUpdatesAtRunTime(manager, changes)
   const sendUpdates = volumeScriptOp(manager, script, name, serviceNames, { stdin, ...options })
   return withRetryOnVersionConflict(sendUpdates)
 }
@@ -60,7 +60,7 @@ function buildServiceChangeOp(
 const toStopChange = ({ stack, spec, host }: ServiceToStop) =>
   ({ change: 'hold', stack: stack.name, service: spec.Name, host }) as const
 
-export function buildHoldOp(manager: HostName, services: readonly ServiceToStop[]): Op {
+export function buildStopServicesOp(manager: HostName, services: readonly ServiceToStop[]): Op {
   return buildServiceChangeOp(manager, services.map(toStopChange), { script: changeScript, name: 'hold' })
 }
 
@@ -131,7 +131,7 @@ export function pauseServices(topology: Topology, pause: Pause): readonly Step[]
     id: `volume.stop@${manager}:${name}`,
     kind: 'volume.stop',
     title: `Stop ${names.join(', ')}`,
-    run: [buildHoldOp(manager, services), { await: stopped, withinSeconds: 600 }],
+    run: [buildStopServicesOp(manager, services), { await: stopped, withinSeconds: 600 }],
     goal: stopped,
     afterwards,
     onlyFor: steps.flatMap(({ goal }) => goal),

@@ -95,7 +95,7 @@ ${SHOW_FAILED_TASK}`
 export const roomScript = embedScript('products/volumes/checkRoom.sh', VOLUME_CONSTANTS)
 
 /** Takes the arguments of `roomScript` for one volume. Clears what an earlier attempt has left, and checks the room. */
-export const prepareScript = `${VOLUMES}
+export const clearStagingAndCheckSpaceScript = `${VOLUMES}
 remove_volume "$1" && { [ -n "$KEEPS_ARCHIVE" ] || rm -f "$2"; } && (umask 077 && mkdir -p "\${2%/*}") || exit
 ${roomScript}`
 

@@ -6,7 +6,7 @@ import { COPY_DIFFERS, TRIAL_FAILED } from '../../findings/volumes.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { type BackupSet, MAX_NAMED_PARTS } from '../../products/backupSets/backupSet.ts'
 import { describeFailedTrial, type Trial } from '../../products/backupSets/trials.ts'
-import { listTriableServices, nameServiceData } from '../../products/customServices/data.ts'
+import { listServicesWithRestoreTrial, nameServiceData } from '../../products/customServices/data.ts'
 import { NOT_WHOLE } from '../../products/volumes/scripts.ts'
 import { parseVerdict } from '../../products/volumes/trialScripts.ts'
 import type { Event } from '../../run/event.ts'
@@ -131,7 +131,7 @@ export function describePartsWithoutRestoreTrial(
     images: adviseExampleDrill(registry ? 'registry-total-loss' : 'dtr-total-loss'),
   }
   const ofCluster = parts.flatMap(part => (part === 'papers' ? [] : `${part}; ${howToTestByPart[part]}`))
-  const triable = listTriableServices(topology).map(nameServiceData)
+  const triable = listServicesWithRestoreTrial(topology).map(nameServiceData)
   const ofData = data
     .filter(({ name }) => !tried.includes(name))
     .map(({ name, how }) => {

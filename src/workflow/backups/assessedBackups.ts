@@ -10,7 +10,7 @@ import {
   ASSESSMENT_FILE,
   assessInventory,
   type Assessment,
-  hasKeptTags,
+  hasKeptAtLeastHalfOfTags,
 } from '../../products/backupSets/assessment.ts'
 import { INVENTORY_FILE } from '../../products/backupSets/backupSet.ts'
 import {
@@ -120,7 +120,10 @@ async function assessBackup(
   const lossMark = lacksProof && { marked: 'it was made after a loss of images' }
   const showsLoss = lacksProof || assessment.marked !== undefined
   const keepsTags =
-    showsLoss && inventory?.tags && earlierBackup && hasKeptTags(inventory, earlierBackup.inventory)
+    showsLoss &&
+    inventory?.tags &&
+    earlierBackup &&
+    hasKeptAtLeastHalfOfTags(inventory, earlierBackup.inventory)
   return {
     ...summary,
     assessment: acceptsLostImages(topology)

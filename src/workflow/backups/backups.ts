@@ -10,7 +10,7 @@ import type { Product } from '../../compile/product.ts'
 import {
   chooseBackupWithData,
   explainDamage,
-  explainFailedTrial,
+  explainFailedRestoreTrial,
   explainFlaw,
   isFileNeeded,
   listCompleteBackupsBestFirst,
@@ -113,16 +113,20 @@ export function requireBackupSpec({ topology, file }: Pick<ValidPlaybook, 'topol
   )
 }
 
-export function createProductsThatPlanBackup(
+export function listBackupStepPlanners(
   { topology }: ValidPlaybook,
   backupName: string,
   hasRegistryLogin = true,
-  deadSet?: string,
+  killedBackupName?: string,
 ): readonly Product[] {
   const { playbook: playbookCopyToArchive } = topology
   if (playbookCopyToArchive === undefined)
     throw new Error("a backup is planned for a playbook without 'backup'")
-  return productsForBackup(backupName, { playbook: playbookCopyToArchive, deadSet }, hasRegistryLogin)
+  return productsForBackup(
+    backupName,
+    { playbook: playbookCopyToArchive, killedBackupName },
+    hasRegistryLogin,
+  )
 }
 
 export interface FileProblem {
@@ -276,7 +280,7 @@ export async function verifyBackupForRestore(
   if (isChecked) await remember?.(summary, allProblems)
   if (assessment?.marked !== undefined)
     log?.(`set ${summary.name} is marked, because ${sanitizeOutput(assessment.marked)}`)
-  const failedTrial = explainFailedTrial(summary, wanted?.parts)
+  const failedTrial = explainFailedRestoreTrial(summary, wanted?.parts)
   if (failedTrial !== undefined) log?.(`warning: in set ${summary.name}, ${sanitizeOutput(failedTrial)}`)
   const problems = allProblems.filter(({ file }) => isFileNeeded(summary, file, wanted))
   if (backupSet !== undefined && problems.length === 0) return describeRestoreSource(spec, summary, backupSet)

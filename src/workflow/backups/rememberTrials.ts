@@ -1,6 +1,6 @@
 import { readTrials } from '../../adapters/stores/backupSets.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { formatTrials, type Trials, TRIALS_FILE } from '../../products/backupSets/trials.ts'
+import { formatRestoreTrialsFile, type Trials, TRIALS_FILE } from '../../products/backupSets/trials.ts'
 import { StoreError, streamText } from '../../run/store.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import type { OpenBackups } from './backups.ts'
@@ -15,7 +15,7 @@ export async function rememberTrials(
 ): Promise<void> {
   try {
     const all = { ...(await readTrials(store, backupName)), ...trials }
-    await store.put(`${backupName}/${TRIALS_FILE}`, streamText(formatTrials(all)))
+    await store.put(`${backupName}/${TRIALS_FILE}`, streamText(formatRestoreTrialsFile(all)))
   } catch (error) {
     if (!(error instanceof StoreError)) throw error
     io.err(

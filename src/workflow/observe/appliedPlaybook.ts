@@ -197,7 +197,7 @@ function classifyEdit(
 }
 
 /** Chooses the baseline from the record and what may contradict it, for a command that makes no plan first. */
-export async function readBaseline(
+export async function readPlaybookWithoutUnappliedEdits(
   playbook: ValidPlaybook,
   io: Io,
   hostsToAsk = listRecordHosts(playbook.topology),

@@ -2,7 +2,7 @@ import type { BackupSummary } from '../../adapters/stores/backupSets.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { chooseRestoreOptions, listMissingData, type MissingData } from '../../diagnosis/dataItems.ts'
-import { explainFailedTrial } from '../../diagnosis/soundBackups.ts'
+import { explainFailedRestoreTrial } from '../../diagnosis/soundBackups.ts'
 import { createFinding } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
 import { adviseConstraintForWorkingNode } from '../../procedures/apply/volumes/otherNode.ts'
@@ -58,7 +58,7 @@ function reportLoss(
   const help = survivors
     ? `${survivors}. Otherwise ${restore} goes back to the backup`
     : `${edit ? `${edit}; then ` : ''}${restore} brings it back`
-  const failedTrial = explainFailedTrial(source, [part])
+  const failedTrial = explainFailedRestoreTrial(source, [part])
   const copy = `backup set ${source.name} has ${volume ? 'it' : 'its data'}${failedTrial ? `, but ${failedTrial}` : ''}`
   const finding = createFinding(code, path, `${symptom}, and ${copy}`, help)
   const data = {

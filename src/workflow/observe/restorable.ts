@@ -14,9 +14,9 @@ import {
   wouldHideLoss,
 } from '../../diagnosis/loss.ts'
 import {
-  chooseBackupWithNewestTags,
+  chooseBackupWithNewestDtrDatabase,
   explainDamage,
-  listBackupsWithNewerSwarm,
+  listSkippedBackupsWithNewerSwarm,
   listCompleteBackupsBestFirst,
   type WantedData,
   withSwarmOf,
@@ -185,10 +185,11 @@ function reportLossAndItsBackup(
   const candidates = backupSets.filter(({ set: backupSet }) => backupSet && loss.isRestorableFrom(backupSet))
   const [best] = listCompleteBackupsBestFirst(topology, candidates)
   if (best === undefined) return undefined
-  const chosen = chooseBackupWithNewestTags(candidates, best)
+  const chosen = chooseBackupWithNewestDtrDatabase(candidates, best)
   // If the newest swarm is from a host that is no manager any more, the advice is to make it one again, as for a sound set.
   const manifest =
-    chosen.set && withSwarmOf(listBackupsWithNewerSwarm(topology, backupSets, chosen.set)[0], chosen.set)
+    chosen.set &&
+    withSwarmOf(listSkippedBackupsWithNewerSwarm(topology, backupSets, chosen.set)[0], chosen.set)
   const newest = { ...chosen, ...(manifest && { set: manifest }) }
   const restore = formatCommand({ verb: 'restore', file, flags: { backup: newest.name } })
   const mismatches = newest.set ? checkBackupIsRestorable(topology, newest.set, facts) : []

@@ -8,7 +8,7 @@ import { isUndo } from '../../plan/reversible.ts'
 import type { Plan, Step } from '../../plan/step.ts'
 import { listRegistryAccesses } from '../../products/inventory/facts.ts'
 import { findDownloadedFile } from '../../products/backupSets/snapshot.ts'
-import { readBaseline } from '../observe/appliedPlaybook.ts'
+import { readPlaybookWithoutUnappliedEdits } from '../observe/appliedPlaybook.ts'
 import { loadValidPlaybook } from '../observe/load.ts'
 import { getWithoutAndOnlyFlagValues } from '../observe/onlyFlag.ts'
 import {
@@ -95,7 +95,7 @@ export async function concludeRun({ at, origin, plan }: StartedRun, io: Io): Pro
       restoredBackup !== undefined &&
       !!playbook.topology.dtr &&
       !plan.steps.some(({ kind }) => kind.startsWith('dtr.'))
-    const baseline = await readBaseline(playbook, io)
+    const baseline = await readPlaybookWithoutUnappliedEdits(playbook, io)
     io.err(`${await compareRegistryWithBackup(baseline, restoredBackup, io, isDtrPostponed)}\n`)
   }
   const laterBackup =

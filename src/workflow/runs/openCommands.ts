@@ -37,7 +37,7 @@ export function getRestOfRun({ plan, origin }: PlanWithOrigin, journal: Run): Re
     verb: origin.by?.verb ?? 'apply',
     steps,
     begun: mayHaveBegunMainWork,
-    needsJournal: isCleanupDue || mayNeedOperatorDecision,
+    canBeFinishedOnlyByResume: isCleanupDue || mayNeedOperatorDecision,
   }
 }
 

@@ -5,10 +5,10 @@ import {
   type ClusterRecord,
   type PlaybookVersion,
   findAgreedRecord,
-  hasSameSource,
+  hasSameCommitAndStacks,
   areRemovedHostsInOneRecordCopyOnly,
   isRecorded,
-  matchesSoleUnconfirmedRecordCopy,
+  doesPlaybookConfirmLastRecordCopy,
   listHostsGivenUpBy,
   sealRecord,
   getRecordPath,
@@ -70,7 +70,7 @@ export function planRecording(
     []
   const stacks = [...new Set([...(topology.stacks ?? []).map(({ name }) => name), ...formerStacks])]
   const source = { ...(commit && { commit }), stacks }
-  const isSourceRecorded = !isWhole || hasSameSource(record?.applied ?? {}, source)
+  const isSourceRecorded = !isWhole || hasSameCommitAndStacks(record?.applied ?? {}, source)
   if (isRecorded(record, sections) && areCopiesAlike && isSourceRecorded) return { copies, givenUp }
   const playbookVersion = {
     sections,
@@ -79,7 +79,7 @@ export function planRecording(
     by: `${localUserName()}@${hostname()}`,
     ...source,
     // The playbook confirms a surviving copy, so that rebuilt hosts get a record too.
-    isWhole: isWhole || matchesSoleUnconfirmedRecordCopy(copies, cluster.sections),
+    isWhole: isWhole || doesPlaybookConfirmLastRecordCopy(copies, cluster.sections),
   }
   return { copies, playbookVersion, givenUp }
 }

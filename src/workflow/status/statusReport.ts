@@ -4,7 +4,7 @@ import {
   listBackupCaveats,
   listBackupFlaws,
   listDataOfNewestBackup,
-  listPassedTrials,
+  summarizeRestoreTrials,
   rateNewestBackup,
 } from '../../diagnosis/backupFreshness.ts'
 import type { RunEvidence } from '../../diagnosis/run.ts'
@@ -114,7 +114,7 @@ function reportBackups({ playbook: { topology }, facts }: StatusContext, nowMs: 
   if (!topology.backup) return {}
   const backupFlaws = listBackupFlaws(topology, facts)
   const backupCaveats = listBackupCaveats(topology, facts).map(one => ({ ...one, text: describeCaveat(one) }))
-  const backupTrials = listPassedTrials(topology, facts, nowMs)
+  const backupTrials = summarizeRestoreTrials(topology, facts, nowMs)
   return {
     backup: rateNewestBackup(topology, facts),
     ...(backupFlaws.length > 0 && { backupFlaws }),

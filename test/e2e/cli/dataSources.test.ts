@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { continuesCopy } from '../../../src/diagnosis/volumes.ts'
+import { isOriginalCopyOrRestoredSince } from '../../../src/diagnosis/volumes.ts'
 import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import type { SimulationOptions } from '../../support/simulatedCluster.ts'
 import { operate, type Operated, operateInstalled } from './operated.ts'
@@ -61,5 +61,9 @@ it("bars a manager's volumes before its restored swarm can start their tasks", a
 
 it('takes a restored copy for the recorded one only if it is later', () => {
   const restored = { name: 'db', born: 100, isFilled: true, isRestored: true } as const
-  expect([99, 100, 101].map(recorded => continuesCopy(restored, recorded))).toEqual([true, true, false])
+  expect([99, 100, 101].map(recorded => isOriginalCopyOrRestoredSince(restored, recorded))).toEqual([
+    true,
+    true,
+    false,
+  ])
 })

@@ -8,7 +8,7 @@ import { getClusterIdKey } from '../../../src/simulated/state/serviceCluster.ts'
 import { getOsState } from '../../../src/os/bareHost.ts'
 import { exit } from '../../../src/os/exit.ts'
 import { parseScriptCall } from '../../../src/os/scriptCall.ts'
-import { IDENTITY_SCRIPT_NAME, NO_ID } from '../../../src/products/customServices/identity.ts'
+import { IDENTITY_SCRIPT_NAME, ID_OF_EMPTY_MEMBER } from '../../../src/products/customServices/identity.ts'
 import { operate, operateInstalled } from './operated.ts'
 
 const COLD = 'bootstrap: db-found, position: db-position'
@@ -71,7 +71,7 @@ async function openSite(keys: string, open = operateInstalled) {
             !(lines[i].argv[4]?.includes('db-leads') && host.name !== 'n1')
           return exits.map((one, i) => {
             if (identity.isLost && lines[i]?.argv.includes(IDENTITY_SCRIPT_NAME))
-              return exit(0, one.stdout.replace(/.*/, NO_ID))
+              return exit(0, one.stdout.replace(/.*/, ID_OF_EMPTY_MEMBER))
             if (sick.has(host.name) && lines[i]?.argv[4]?.includes('db-health'))
               return exit(0, '\nrunning 1\n')
             const list = lines[i]?.argv[5] === 'members.list' && lists.get(host.name)

@@ -575,8 +575,8 @@
 - name: status forgets a failed trial as soon as a later untried set exists
   area: status
   blind: true
-  right: listLastTestRestores(records, dataName)[0] ?? {}
-  wrong: listLastTestRestores(records.filter(one => one.set === records[0]?.set), dataName)[0] ?? {}
+  right: listLastRestoreTrials(records, dataName)[0] ?? {}
+  wrong: listLastRestoreTrials(records.filter(one => one.set === records[0]?.set), dataName)[0] ?? {}
   test: trialResults.test.ts
   title: is at risk after a failed trial
 

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import {
   listBackupFlaws,
   listDataOfNewestBackup,
-  listPassedTrials,
+  summarizeRestoreTrials,
   rateNewestBackup,
   withDamagedBackup,
 } from '../../../src/diagnosis/backupFreshness.ts'
@@ -82,7 +82,7 @@ it('falls back on the backup set before a damaged one', () => {
 
 it('does not count a pass that a later trial of the same backup set has refuted', () => {
   const facts = onManager([tried(recent, '2025'), tried(recent, '2026', corrupt), tried(old, '2024')])
-  const entry = listPassedTrials(topology, facts, 0).find(({ data }) => data === part)
+  const entry = summarizeRestoreTrials(topology, facts, 0).find(({ data }) => data === part)
   expect(entry).toMatchObject({ passed: { set: 'old' } })
 })
 

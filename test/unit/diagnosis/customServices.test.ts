@@ -3,7 +3,7 @@ import {
   describeSurvivors,
   diagnoseColdStart,
   diagnoseCustomService,
-  explainLiveDisagreement,
+  explainRunningMemberOfOtherCluster,
   explainMissingServiceData,
   findExpectedClusterId,
 } from '../../../src/diagnosis/customServices.ts'
@@ -23,14 +23,18 @@ import { planMemberChanges } from '../../../src/procedures/customServices/member
 import { serviceDataQuery } from '../../../src/products/customServices/data.ts'
 import type { CustomService } from '../../../src/products/customServices/declared.ts'
 import { healthQuery } from '../../../src/products/customServices/facts.ts'
-import { identityQuery, NO_ID, UNKNOWN_ID } from '../../../src/products/customServices/identity.ts'
+import {
+  identityQuery,
+  ID_OF_EMPTY_MEMBER,
+  UNKNOWN_ID,
+} from '../../../src/products/customServices/identity.ts'
 import { rosterQuery } from '../../../src/products/customServices/roster.ts'
 
 const note = { id: 'ours', seconds: 1 }
 const up = { health: { unit: 'running', healthy: true }, id: { id: 'ours', note }, data: { isFilled: true } }
 const sick = { ...up, health: { unit: 'running', healthy: false } }
 const stopped = { ...up, health: { unit: 'stopped', healthy: false } }
-const noData = { id: { id: NO_ID, note }, data: { isFilled: false } }
+const noData = { id: { id: ID_OF_EMPTY_MEMBER, note }, data: { isFilled: false } }
 const STATES: Record<string, { health?: Json; id?: Json; data?: Json }> = {
   up,
   sick,
@@ -41,7 +45,7 @@ const STATES: Record<string, { health?: Json; id?: Json; data?: Json }> = {
   empty: { ...stopped, ...noData },
   runsEmpty: { ...sick, ...noData },
   uninstalled: { ...noData, health: null, id: { id: UNKNOWN_ID } },
-  upWithoutId: { ...up, id: { id: NO_ID } },
+  upWithoutId: { ...up, id: { id: ID_OF_EMPTY_MEMBER } },
   restartedEmpty: { ...up, id: noData.id },
   foreign: { ...up, id: { id: 'theirs', note } },
   foreignStopped: { ...stopped, id: { id: 'theirs', note } },
@@ -109,7 +113,7 @@ it.each([
 ])('the members %s are %s, with "%s" in another cluster', (states, verdict, hosts, reachesClients) => {
   const agreement = compareClusters(...observe(states))
   expect([agreement.is, listHostsOfOtherClusters(agreement).join()]).toEqual([verdict, hosts])
-  expect(explainLiveDisagreement(...observe(states)) !== undefined).toBe(reachesClients)
+  expect(explainRunningMemberOfOtherCluster(...observe(states)) !== undefined).toBe(reachesClients)
 })
 
 it.each([

@@ -45,7 +45,7 @@ it.each<[string, Case, string]>([
     { added: [buildStep('loadBalancer.configure', 'm1')], begun: [installerWithPeers] },
     'needed now: loadBalancer.configure@m1',
   ],
-  ['a refusal before a due cleanup', { refusal: 'no quorum', needsJournal: true }, 'resume'],
+  ['a refusal before a due cleanup', { refusal: 'no quorum', canBeFinishedOnlyByResume: true }, 'resume'],
   [
     'a backup that would use another host',
     { verb: 'backup', added: [buildStep('backup.swarm', 'm2')] },
@@ -59,11 +59,17 @@ it.each<[string, Case, string]>([
   ],
   [
     'a lost volume',
-    { needsJournal: true, begun: [installer], diagnosis: { isVolumeLost: true } },
+    { canBeFinishedOnlyByResume: true, begun: [installer], diagnosis: { isVolumeLost: true } },
     'data is lost',
   ],
 ])('judges a run with %s', (_, { added = [], changed = quick, refusal, diagnosis, ...run }, expected) => {
-  const rest = { verb: 'apply', steps: [quick, installer, wait], begun: [], needsJournal: false, ...run }
+  const rest = {
+    verb: 'apply',
+    steps: [quick, installer, wait],
+    begun: [],
+    canBeFinishedOnlyByResume: false,
+    ...run,
+  }
   const plan = { steps: [...added, changed, installer], quorums: [] } as unknown as Plan
   const facts = new Map(plan.steps.flatMap(({ goal }) => goal.map(check => [factKey(check), false])))
   const healthy = { swarm: 'healthy', enginesToStart: [], data: { is: 'intact' }, isVolumeLost: false }

@@ -3,12 +3,12 @@ import { chooseRestoreOptions, type MissingData } from '../../../src/diagnosis/d
 import {
   areOfSameRegistry,
   chooseBackupWithData,
-  chooseBackupWithNewestTags,
+  chooseBackupWithNewestDtrDatabase,
   explainDamage,
   isFromPresentManager,
-  listBackupsWithNewerSwarm,
+  listSkippedBackupsWithNewerSwarm,
   type ListedBackup,
-  listLastTestRestoredBackups,
+  listBackupsWithLastPassedTrial,
   listMarks,
 } from '../../../src/diagnosis/soundBackups.ts'
 import type { Assessment } from '../../../src/products/backupSets/assessment.ts'
@@ -77,7 +77,7 @@ it.each<[Partial<ListedBackup>, string]>([
   [tried({ warning: 'has less' }), 'old'],
   [tried({}, 'web'), 'old'],
 ])('if the new backup set has %j, pruning spares the %s one as the last that passed', (changes, name) => {
-  expect(listLastTestRestoredBackups(list([{ ...tried(), ...changes }, tried()]), ['db'])).toMatchObject([
+  expect(listBackupsWithLastPassedTrial(list([{ ...tried(), ...changes }, tried()]), ['db'])).toMatchObject([
     { name },
   ])
 })
@@ -95,7 +95,7 @@ it.each<[string, string, Partial<ListedBackup>]>([
 ])('if the new backup set lacks layers and %s, DTR comes from the %s one', (_, name, changes) => {
   const best = { ...sound, name: 'old' }
   const later = { ...sound, name: 'new', ...marked({ keepsTags: true }), ...changes }
-  expect(chooseBackupWithNewestTags([later, best, { ...later, name: 'oldest' }], best).name).toBe(name)
+  expect(chooseBackupWithNewestDtrDatabase([later, best, { ...later, name: 'oldest' }], best).name).toBe(name)
 })
 
 it.each<[string, Sets]>([
@@ -107,8 +107,8 @@ it.each<[string, Sets]>([
   ['is sound, and so was passed over on purpose', [{}]],
 ])('does not take the swarm from a later backup set that %s', (_, later) => {
   const find = (sets: Sets) =>
-    listBackupsWithNewerSwarm(topology, list([...sets, {}]), manifest({ set: 'old' }).set).find(backupSet =>
-      isFromPresentManager(topology, backupSet),
+    listSkippedBackupsWithNewerSwarm(topology, list([...sets, {}]), manifest({ set: 'old' }).set).find(
+      backupSet => isFromPresentManager(topology, backupSet),
     )?.name
   expect([find([markedFor('db')]), find(later)]).toEqual(['new', undefined])
 })

@@ -73,7 +73,7 @@ tryCases(
   },
 )
 
-const { swapScript: swap, prepareScript: prepare, copiesScript: copies } = scripts
+const { swapScript: swap, clearStagingAndCheckSpaceScript: prepare, copiesScript: copies } = scripts
 tryCases(
   'a restore',
   { ...engine, swap, prepare, copies },

@@ -37,7 +37,15 @@ tryWithEachFailure('a volume is copied', {
 })
 
 tryWithEachFailure('an earlier attempt at a restore is cleared', {
-  command: script(scripts.prepareScript, 'db.restoring', '/host/spool/db.tar', '1', 'db', '1', ''),
+  command: script(
+    scripts.clearStagingAndCheckSpaceScript,
+    'db.restoring',
+    '/host/spool/db.tar',
+    '1',
+    'db',
+    '1',
+    '',
+  ),
   standIns,
   given: 'put volumes/db.restoring/_data/half half; put spool/db.tar half; put volumes/db/_data/order live',
   done: '[ ! -e volumes/db.restoring ]; [ ! -e spool/db.tar ]',

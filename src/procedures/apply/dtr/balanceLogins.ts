@@ -9,7 +9,7 @@ import { listServersInBalancers } from '../../../products/balancer/facts.ts'
 import {
   listReplicasCutOffFromUcpBalancer,
   getUcpBalancerAddress,
-  isBalancedNameDown,
+  isUcpBalancerUnreachable,
   listRouteOpenChecks,
 } from '../../../products/balancer/ucpRoute.ts'
 import { buildReconfigureCommand } from '../../../products/dtr/commands.ts'
@@ -121,5 +121,7 @@ function chooseRouteFailureThatJustifiesSkip(dtrTopology: DtrTopology, facts: Fa
   const networkFailure = { result: 'unreachable' }
   // The forecast does know that a balancer's step opens an unreachable route.
   const networkFailureUntilBalancerStarts = { ...networkFailure, open: false }
-  return isBalancedNameDown(dtrTopology.topology, facts) ? networkFailureUntilBalancerStarts : networkFailure
+  return isUcpBalancerUnreachable(dtrTopology.topology, facts)
+    ? networkFailureUntilBalancerStarts
+    : networkFailure
 }

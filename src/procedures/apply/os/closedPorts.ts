@@ -31,7 +31,7 @@ export function listZoneQueries(topology: Topology, facts: Facts): readonly Fact
 }
 
 /** Returns the zone of firewalld that judges a connection to a host, unless a `firewall` step changes that zone anyway. */
-export function findOtherZone(
+export function findNonDefaultFirewalldZone(
   topology: Topology,
   facts: Facts,
   host: HostName,
@@ -45,7 +45,7 @@ export function findOtherZone(
 }
 
 /** True if a `firewall` step that names `stepZone`, or none, changes the rules for a connection to a host. */
-export function isZoneOfConnection(
+export function doesFirewallRuleZoneCoverClient(
   topology: Topology,
   facts: Facts,
   host: HostName,
@@ -56,7 +56,7 @@ export function isZoneOfConnection(
   const hasNoKnownZones = !firewalld
   if (hasNoKnownZones) return true
   const { routeZone: zoneOfDefaultRoute } = firewalld
-  const zoneOfClient = findOtherZone(topology, facts, host, clientAddress) ?? zoneOfDefaultRoute
+  const zoneOfClient = findNonDefaultFirewalldZone(topology, facts, host, clientAddress) ?? zoneOfDefaultRoute
   return (zoneOfRule ?? zoneOfDefaultRoute) === zoneOfClient
 }
 
@@ -72,7 +72,7 @@ function groupBlockedPortsByFirewallRule(topology: Topology, facts: Facts, query
   const closed = lookUpAnswer(query, facts)?.closed ?? []
   const stayingClosed = closed.filter(entry => !isPortOpenedByPlaybook(topology, facts, host, entry))
   const blocked = stayingClosed.map(({ port, by, from: clientAddress }) => {
-    const zone = findOtherZone(topology, facts, host, clientAddress)
+    const zone = findNonDefaultFirewalldZone(topology, facts, host, clientAddress)
     return { port, by, zone, kindOfRule: port === 'vrrp' ? 'protocol' : 'port' }
   })
   const openedByOneRule = groupByKey(blocked, ({ kindOfRule, zone }) => `${kindOfRule} ${zone}`)
@@ -132,7 +132,7 @@ function isPortOpenedByPlaybook(
         action =>
           action.kind === 'firewall' &&
           action.state === 'open' &&
-          isZoneOfConnection(topology, facts, host, from, action.zone) &&
+          doesFirewallRuleZoneCoverClient(topology, facts, host, from, action.zone) &&
           action.ports.some(range => coversPort(String(range), port)),
       ),
   )

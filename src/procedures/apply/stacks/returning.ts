@@ -111,7 +111,7 @@ function compareWithComposeFiles(topology: Topology, facts: Facts, stack: StackS
   return { live: live && live.services, tasks, services }
 }
 
-export function compareServicesWithBaseline(topology: Topology, facts: Facts, stack: StackSpec) {
+export function compareLiveServicesWithWanted(topology: Topology, facts: Facts, stack: StackSpec) {
   return compareWithFrozenRelease(topology, facts, stack) ?? compareWithComposeFiles(topology, facts, stack)
 }
 

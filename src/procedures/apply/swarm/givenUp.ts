@@ -3,7 +3,7 @@ import { getClusterSectionName } from '../../../compile/clusterSpec.ts'
 import type { StatusRow } from '../../../compile/product.ts'
 import { listSpareHosts } from '../../../compile/usedHosts.ts'
 import { listKnownManagers } from '../../../diagnosis/orphans.ts'
-import { findStaleManagersAndSuccessors } from '../../../diagnosis/outdatedManagers.ts'
+import { findReplacementOfAllRunningManagers } from '../../../diagnosis/outdatedManagers.ts'
 import { diagnoseSwarm } from '../../../diagnosis/swarm.ts'
 import { type Finding, createFinding } from '../../../findings/finding.ts'
 import type { Facts } from '../../../plan/fact.ts'
@@ -25,14 +25,17 @@ function listRemovedManagersStillRunning(topology: Topology, facts: Facts): read
 }
 
 /** Keeps `status` from calling all well, since clients may have written to these hosts what the swarm lacks. */
-export function buildGivenUpSpareHostRows(topology: Topology, facts: Facts): readonly StatusRow[] {
+export function listRowsForRemovedManagersStillRunning(
+  topology: Topology,
+  facts: Facts,
+): readonly StatusRow[] {
   if (isAccepted(topology, OLD_SWARM_STILL_RUNS)) return []
   const detail = 'still runs. If its state may be discarded, run docker swarm leave --force there'
   const hosts = listRemovedManagersStillRunning(topology, facts)
   return hosts.map(host => ({ item: 'given-up manager', host, state: 'degraded', detail }))
 }
 
-export function checkGivenUpSpareHosts(topology: Topology, facts: Facts): readonly Finding[] {
+export function checkNoRemovedManagerStillRuns(topology: Topology, facts: Facts): readonly Finding[] {
   const hosts = listRemovedManagersStillRunning(topology, facts).join(', ')
   if (hosts === '') return []
   const message = `the old state of this swarm still runs on ${hosts}. Anything that clients write there is missing in this swarm`
@@ -42,7 +45,7 @@ export function checkGivenUpSpareHosts(topology: Topology, facts: Facts): readon
 
 /** Reports that all running managers of the playbook were given up. This is an error while a later manager may still exist. */
 export function checkOnlyGivenUpManagersRun(topology: Topology, facts: Facts): readonly Finding[] {
-  const outlived = findStaleManagersAndSuccessors(topology, facts)
+  const outlived = findReplacementOfAllRunningManagers(topology, facts)
   if (!outlived) return []
   const { running, successors, remaining } = outlived
   const path = [getClusterSectionName(topology), 'managers']

@@ -1,5 +1,5 @@
 import { isEngineStopped } from '../../../diagnosis/hosts.ts'
-import { findUnlistedVoters } from '../../../diagnosis/nodesToRemove.ts'
+import { listSwarmManagersNotInPlaybook } from '../../../diagnosis/nodesToRemove.ts'
 import { listSwarmNodes } from '../../../diagnosis/swarmNodes.ts'
 import { isUcpOnHost, getOldestUcpVersion, planUcpUpgradePath } from '../../../diagnosis/ucpNodes.ts'
 import { stepDefaults } from '../../../os/steps.ts'
@@ -77,7 +77,7 @@ export function buildUpgradeUcpSteps(
       ? []
       : [buildWaitForManagersStep(ucp, primaryManager, stoppedManagers, after)]
   // Swarm managers that the playbook does not name also count towards quorum.
-  const voterCount = ucp.managers.length + findUnlistedVoters(topology, facts).length
+  const voterCount = ucp.managers.length + listSwarmManagersNotInPlaybook(topology, facts).length
   let from = getOldestUcpVersion(ucp, facts) ?? ''
   let needs = steps.length === 0 ? after : steps.map(step => step.id)
   route.versions.forEach((version, i) => {

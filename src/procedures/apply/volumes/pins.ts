@@ -11,7 +11,7 @@ import { stackScriptOp } from '../../../products/stacks/deployOps.ts'
 import { namesNode } from '../../../products/stacks/pin.ts'
 import { sendScript, withRetryOnVersionConflict } from '../../../products/stacks/scripts.ts'
 import { stackStepDefaults } from '../../../products/stacks/wait.ts'
-import { readRequests, NODE_OF_RUNNING_TASK } from '../../../products/volumes/changes.ts'
+import { computeServiceUpdatesAtRunTime, NODE_OF_RUNNING_TASK } from '../../../products/volumes/changes.ts'
 import { isBackedUp } from '../../../products/volumes/declared.ts'
 import { isFolder } from '../../../products/volumes/folders.ts'
 import { observeStacks } from '../stacks/observation.ts'
@@ -93,7 +93,9 @@ function buildPinStep(name: string, pins: readonly Pin[], getHost: (pin: Pin) =>
   const changes = pins.map(
     pin => ({ change: 'pin', stack: pin.stack.spec.name, service: pin.name, host: getHost(pin) }) as const,
   )
-  const send = stackScriptOp(sendScript, 'pin', [], { stdin: readRequests(manager, changes) })
+  const send = stackScriptOp(sendScript, 'pin', [], {
+    stdin: computeServiceUpdatesAtRunTime(manager, changes),
+  })
   return [
     {
       ...stackStepDefaults,

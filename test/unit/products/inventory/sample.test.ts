@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { assessInventory, hasKeptTags } from '../../../../src/products/backupSets/assessment.ts'
+import { assessInventory, hasKeptAtLeastHalfOfTags } from '../../../../src/products/backupSets/assessment.ts'
 import {
   compareInventories,
   type Inventory,
@@ -55,7 +55,7 @@ it.each([
   const inventory = { tags, isWhole: true }
   const later = { tags: tags.slice(0, count), isWhole: true }
   const { marked } = assessInventory(later, { name: 'earlier', inventory }).assessment
-  expect([marked === undefined, hasKeptTags(later, inventory)]).toEqual([isSound, isSound])
+  expect([marked === undefined, hasKeptAtLeastHalfOfTags(later, inventory)]).toEqual([isSound, isSound])
 })
 
 it.each(['ok a:1 -\nok a:2 -', 'ok a:1 -\nbrok\nend'])('takes %j for no inventory', lines => {
