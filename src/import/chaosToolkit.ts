@@ -138,7 +138,7 @@ function describeLeafOutcome({ path, pattern, value }: Leaf, configuration: unkn
       if (isHidden) return reportChanged('a phase in which a person does it, without the secret in its name')
       return reportCopied('a phase in which a person does it')
     case 'provider':
-      return reportDropped(explainThatChaosActionIsManual(findDrillFaultLikeChaosAction(value)))
+      return reportDropped(`not called: a person does it${suggestSimilarDrillFault(value)}`)
     case 'pauses.before':
     case 'pauses.after':
       return resolvePauseSeconds(value, configuration) === undefined
@@ -151,7 +151,6 @@ function describeLeafOutcome({ path, pattern, value }: Leaf, configuration: unkn
   }
 }
 
-/** Maps keywords in a provider's program or function name to the most similar drill fault. */
 const faultsByKeyword: readonly (readonly [RegExp, string])[] = [
   [/stop.*(engine|dockerd?\b)|systemctl stop docker/, 'stop-engine'],
   [/haproxy|balancer/, 'stop-balancer'],
@@ -162,16 +161,10 @@ const faultsByKeyword: readonly (readonly [RegExp, string])[] = [
   [/timedatectl|clock|time_travel/, 'skew-clock'],
 ]
 
-function findDrillFaultLikeChaosAction(actionProvider: unknown): string | undefined {
+function suggestSimilarDrillFault(actionProvider: unknown): string {
   const jsonWithoutKeys = JSON.stringify(actionProvider).replaceAll(/"[^"]*":/g, '')
   const programAndArguments = jsonWithoutKeys.replaceAll(/[",[\]{}]+/g, ' ')
   const [, fault] = faultsByKeyword.find(([keywords]) => keywords.test(programAndArguments)) ?? []
-  return fault
-}
-
-function explainThatChaosActionIsManual(builtInAlternative: string | undefined): string {
-  const manualNotice = 'not called: a person does it'
-  if (builtInAlternative === undefined) return manualNotice
-  const howToAutomate = `a phase \`fault\` with \`do: ${builtInAlternative}\` does the like, with its undo armed on the host`
-  return `${manualNotice}; ${howToAutomate}`
+  if (fault === undefined) return ''
+  return `; a phase \`fault\` with \`do: ${fault}\` does the like, with its undo armed on the host`
 }

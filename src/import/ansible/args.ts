@@ -162,7 +162,6 @@ export class ModuleArgs {
     this.take(...keys)
   }
 
-  /** Throws if the Ansible task sets one of these arguments to anything but the given default. */
   requireDefaults(defaults: { readonly [key: string]: string | number | boolean }): void {
     for (const [key, value] of Object.entries(defaults)) {
       const actual = typeof value === 'boolean' ? this.flag(key) : this.choice(key)
@@ -185,15 +184,20 @@ export function joinBackslashContinuedLines(text: string): string {
     const words = line.replace(/\n$/, '').split(' ')
     const keptWords: string[] = []
     for (const word of words) {
-      for (const [quote] of word.matchAll(UNESCAPED_QUOTE))
-        if (openQuote === undefined) openQuote = quote
-        else if (openQuote === quote) openQuote = undefined
+      openQuote = findQuoteStillOpenAfter(word, openQuote)
       const isContinuationMark = word === '\\' && openQuote === undefined
       if (!isContinuationMark) keptWords.push(word)
     }
     const continuesOnNextLine = keptWords.length < words.length
     return continuesOnNextLine ? `${keptWords.join(' ')} ` : line
   })
+}
+
+function findQuoteStillOpenAfter(word: string, openBefore: string | undefined): string | undefined {
+  let openQuote = openBefore
+  for (const [quote] of word.matchAll(UNESCAPED_QUOTE))
+    openQuote = quote === openQuote ? undefined : (openQuote ?? quote)
+  return openQuote
 }
 
 const KEY_VALUE_PAIR =

@@ -11,6 +11,7 @@ import {
   requireOperand,
   stringifyValue,
   getDefinedCondition,
+  NO_CEL_FOR_WHOLE_VALUE,
 } from './celValue.ts'
 import { COUNTS, findFactCommand, INTERFACE, LISTS } from './factCommands.ts'
 import { toRoleName } from './importInventory.ts'
@@ -213,9 +214,9 @@ function resolveFact(name: string, scope: Scope): CelValue {
  */
 export function translateDynamicVariableLookup(key: CelValue, scope: Scope): CelValue {
   if (key.constant !== undefined) return scope.resolve(requireLiteralKey(key))
-  const names = scope.listTexts(requireOperand(key).cel)
-  if (names.length === 0) throw new UnsupportedError(`the name of a variable is given by '${key.cel}'`)
-  const variables = names.map(name => [name, scope.resolve(name)] as const)
+  const candidates = scope.listTexts(requireOperand(key).cel)
+  if (candidates.length === 0) throw new UnsupportedError(`the name of a variable is given by '${key.cel}'`)
+  const variables = candidates.map(name => [name, scope.resolve(name)] as const)
   const buildCelMapLookup = (toEntry: (variable: CelValue) => string): string => {
     const entries = variables.map(([name, variable]) => `${JSON.stringify(name)}: dyn(${toEntry(variable)})`)
     return `{${entries.join(', ')}}[${key.cel}]`
@@ -235,7 +236,7 @@ function noEquivalent(name: string): UnsupportedError {
 
 /** Creates a value that cannot be used as a whole, such as Ansible's `hostvars`. Expressions can only read its fields. */
 export function createFieldOnlyValue(readField: (key: CelValue) => CelValue): CelValue {
-  return { cel: '', readField }
+  return { cel: NO_CEL_FOR_WHOLE_VALUE, readField }
 }
 
 /** Creates such a value for a map that is never empty, and so true in a condition. */
@@ -272,34 +273,20 @@ function translateAnsibleGroupsVariable(scope: Scope): string {
     )
     return [group, hostsAtImport]
   })
-  const playbookVariable = store.define('groups', Object.fromEntries(hostsByGroup))
-  return `vars.${playbookVariable}`
+  return `vars.${store.define('groups', Object.fromEntries(hostsByGroup))}`
 }
 
 /** Returns the expression for a group's hosts: those of the inventory in Ansible's order, then those added to the playbook. */
-function buildCelForGroupInAnsibleOrder(
-  group: string,
-  ansibleHosts: readonly string[],
-  scope: Scope,
-): string {
+function buildCelForGroupInAnsibleOrder(group: string, hosts: readonly string[], scope: Scope): string {
   const playbookHostsCel = buildCelForPlaybookHostsOfGroup(group)
   // Hosts that the import has left out, such as those without SSH, stay in their groups.
-  const ansibleOnlyHosts = ansibleHosts.filter(host => !scope.fields.store.inventory.has(host))
-  const isAlphabeticalLikePlaybook = ansibleHosts.join() === ansibleHosts.toSorted().join()
-  if (ansibleOnlyHosts.length === 0 && isAlphabeticalLikePlaybook) return playbookHostsCel
-  const stillMembersCel = buildCelDroppingRemovedHosts(ansibleHosts, playbookHostsCel, ansibleOnlyHosts)
-  const withNewHostsAppended = `unique(${stillMembersCel} + ${playbookHostsCel})`
-  return withNewHostsAppended
-}
-
-function buildCelDroppingRemovedHosts(
-  hosts: readonly string[],
-  currentHostsCel: string,
-  alwaysKeptHosts: readonly string[],
-): string {
-  const isCurrentHost = `one in ${currentHostsCel}`
-  const isAlwaysKept = alwaysKeptHosts.length > 0 ? `one in ${createLiteral(alwaysKeptHosts).cel}` : 'false'
-  return `${createLiteral(hosts).cel}.filter(one, ${anyOf([isCurrentHost, isAlwaysKept])})`
+  const notImported = hosts.filter(host => !scope.fields.store.inventory.has(host))
+  const isSortedLikePlaybook = hosts.join() === hosts.toSorted().join()
+  if (notImported.length === 0 && isSortedLikePlaybook) return playbookHostsCel
+  const wasNotImported = notImported.length > 0 ? `one in ${createLiteral(notImported).cel}` : 'false'
+  const isStillInGroup = anyOf([`one in ${playbookHostsCel}`, wasNotImported])
+  const inAnsibleOrder = `${createLiteral(hosts).cel}.filter(one, ${isStillInGroup})`
+  return `unique(${inAnsibleOrder} + ${playbookHostsCel})`
 }
 
 function buildCelForPlaybookHostsOfGroup(group: string): string {
@@ -348,7 +335,6 @@ function translateAnsibleGroupNamesVariable(scope: Scope): CelValue {
   return { cel: `${sortedNames}.filter(group, host.name in ${hostsByGroup}[group])`, kind: 'list' }
 }
 
-/** Translates a value that `register` or `set_fact` has left on another host. */
 function translateSetFactOfOtherHost(otherHost: CelValue, name: string, scope: Scope): CelValue {
   const scopeOfHostVariablesOnly = scope.with({ params: {}, locals: new Map() })
   const variable = scopeOfHostVariablesOnly.resolve(name)

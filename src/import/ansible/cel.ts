@@ -12,7 +12,7 @@ import {
   requireOperand,
   requireStandaloneValue,
   stringifyValue,
-  withoutUndefinedCase,
+  asAlwaysDefined,
   getDefinedCondition,
 } from './celValue.ts'
 import { type Expression, parseJinjaExpression } from './expression.ts'
@@ -37,7 +37,7 @@ export function translateCondition(when: Json | undefined, scope: Scope): string
   const terms: string[] = []
   for (const condition of asList(when)) {
     const text = stringifyValue(condition)
-    const expression = /^\s*\{\{([^{}]*)\}\}\s*$/.exec(text)?.[1] ?? removeMustachesFromCondition(text, scope)
+    const expression = /^\s*\{\{([^{}]*)\}\}\s*$/.exec(text)?.[1] ?? rewriteMustachesAsPlainJinja(text, scope)
     if (/\{\{|\{%/.test(expression))
       throw new UnsupportedError(`'${expression}' contains a nested expression`)
     const termScope = terms.length === 0 ? scope : scope.with({ isUnconditional: false })
@@ -51,17 +51,18 @@ const MUSTACHE = /\{\{([^{}]*)\}\}/g
 const STRING_OR_MUSTACHE = /(['"])((?:\{\{[^{}]*\}\}|(?!\1)[^\\]|\\.)*)\1|\{\{([^{}]*)\}\}/g
 
 /** Ansible fills `{{ … }}` into a condition as text before it reads it. That is safe to follow within quotes, and for numbers. */
-function removeMustachesFromCondition(condition: string, scope: Scope): string {
+function rewriteMustachesAsPlainJinja(condition: string, scope: Scope): string {
   if (!condition.includes('{{')) return condition
-  const rewrite = (match: string, quote: string, stringBody: string, unquotedExpression?: string): string => {
-    if (unquotedExpression !== undefined) {
-      const meansSameWhenPastedAsText = scope.kindOf(translateJinja(unquotedExpression, scope)) === 'number'
-      return meansSameWhenPastedAsText ? `(${unquotedExpression})` : match
-    }
-    const asJinjaConcatenation = stringBody.replaceAll(MUSTACHE, `${quote} ~ ($1) ~ ${quote}`)
-    return stringBody.includes('{{') ? `(${quote}${asJinjaConcatenation}${quote})` : match
-  }
-  return condition.replaceAll(STRING_OR_MUSTACHE, rewrite)
+  return condition.replaceAll(STRING_OR_MUSTACHE, (match, quote: string, body: string, unquoted?: string) => {
+    if (unquoted === undefined) return body.includes('{{') ? toJinjaConcatenation(body, quote) : match
+    const isNumber = scope.kindOf(translateJinja(unquoted, scope)) === 'number'
+    return isNumber ? `(${unquoted})` : match
+  })
+}
+
+function toJinjaConcatenation(template: string, quote: string): string {
+  const spliceIn = (_: string, expression: string): string => `${quote} ~ (${expression}) ~ ${quote}`
+  return `(${quote}${template.replaceAll(MUSTACHE, spliceIn)}${quote})`
 }
 
 /** Converts a value to a condition by Python's rules: false, 0, None and empty values are false. */
@@ -156,7 +157,7 @@ function translateInlineIf(
   const branchScope = scope.with({ isUnconditional: false })
   const translateBranch = (node: Expression | undefined): CelValue => {
     if (node === undefined) return createLiteral('')
-    return withoutUndefinedCase(requireStandaloneValue(translateExpression(node, branchScope)))
+    return asAlwaysDefined(requireStandaloneValue(translateExpression(node, branchScope)))
   }
   if (condition === 'true' || condition === 'false')
     return translateBranch(condition === 'true' ? thenNode : elseNode)

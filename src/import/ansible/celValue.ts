@@ -30,8 +30,8 @@ export interface CelValue {
   readonly whyTreatedAsSecret?: string
   /** Translates `value.field` for objects that have no CEL equivalent, such as an Ansible task's registered result. */
   readonly readField?: (key: CelValue) => CelValue
-  /** Set for a variable that has no definition. Called with 'read' when its value is used, or 'test' for `is defined`. */
-  readonly onUse?: (use: 'read' | 'test') => void
+  /** Set for a variable that has no definition. A use is 'guarded' if it has `is defined` or a fallback. */
+  readonly onUse?: (use: 'read' | 'guarded') => void
 }
 
 export function stringifyValue(value: Json | undefined): string {
@@ -146,9 +146,11 @@ export function usesLoopItem(cel: string): boolean {
 
 export const getDefinedCondition = (value: CelValue): string => value.definedIf ?? 'true'
 
-export const hasOnlyFields = (value: CelValue): boolean => value.cel === ''
+export const NO_CEL_FOR_WHOLE_VALUE = ''
 
-export function withoutUndefinedCase({ definedIf, optional, ...value }: CelValue): CelValue {
+export const hasOnlyFields = (value: CelValue): boolean => value.cel === NO_CEL_FOR_WHOLE_VALUE
+
+export function asAlwaysDefined({ definedIf, optional, ...value }: CelValue): CelValue {
   return value
 }
 
@@ -159,7 +161,6 @@ export function asOperand({ cel, needsParentheses }: CelValue): string {
 const STRING_OR_OPTIONAL_ACCESS = /"(?:[^"\\]|\\.)*"|[.[]\?/g
 const INNERMOST_BRACKETS = /[([][^()[\]]*[)\]]/g
 
-/** Parenthesizes a CEL expression if it has one of the operators outside of brackets and strings. */
 function parenthesizeIfHasOperator(cel: string, operators: RegExp): string {
   let topLevelText = cel.replaceAll(STRING_OR_OPTIONAL_ACCESS, token => (token === '[?' ? '[' : ''))
   for (let previousText = ''; previousText !== topLevelText;) {
@@ -169,13 +170,8 @@ function parenthesizeIfHasOperator(cel: string, operators: RegExp): string {
   return operators.test(topLevelText) ? `(${cel})` : cel
 }
 
-export function allOf(conditions: readonly string[]): string {
-  return joinConditions(conditions, '&&')
-}
-
-export function anyOf(conditions: readonly string[]): string {
-  return joinConditions(conditions, '||')
-}
+export const allOf = (conditions: readonly string[]): string => joinConditions(conditions, '&&')
+export const anyOf = (conditions: readonly string[]): string => joinConditions(conditions, '||')
 
 function joinConditions(conditions: readonly string[], operator: '&&' | '||'): string {
   const [neutralTerm, decidingTerm] = operator === '&&' ? ['true', 'false'] : ['false', 'true']
@@ -196,7 +192,6 @@ export function createCondition(cel: string): CelValue {
   return parenthesizeIfHasOperator(cel, / /) === cel ? { cel, kind: 'truth' } : createCompound(cel, 'truth')
 }
 
-/** Throws if the value is a secret or Ansible's `omit`, because neither may be the operand of an operator or function. */
 export function requireOperand(value: CelValue): CelValue {
   if (value.mayBeOmitted) throw new UnsupportedError("'omit' must be the whole value")
   if (value.isSecret)

@@ -66,16 +66,16 @@ export function completePlaybook(
   return { playbook, remarks }
 }
 
-/** Replaces each group without a name by its steps, and leaves out empty groups and lists. */
 function flattenUnnamedGroups(steps: readonly CustomStep[]): readonly CustomStep[] {
   return steps.flatMap(step => {
     if (step.steps === undefined) return [step]
     const { steps: _, rescue: __, always: ___, ...settings } = step
     const lists = STEP_LISTS.map(key => [key, flattenUnnamedGroups(step[key] ?? [])] as const)
-    const nonEmptyLists = lists.filter(([, list]) => list.length > 0)
-    const group = { ...settings, ...Object.fromEntries(nonEmptyLists) } as CustomStep
-    if (group.steps === undefined) return group.always ?? []
-    return step.name === undefined ? group.steps : [group]
+    const nonEmptyLists = Object.fromEntries(lists.filter(([, list]) => list.length > 0))
+    const { steps: body = [], always: cleanup = [] } = nonEmptyLists
+    if (body.length === 0) return cleanup
+    const isMereWrapper = step.name === undefined
+    return isMereWrapper ? body : [{ ...settings, ...nonEmptyLists }]
   })
 }
 

@@ -6,9 +6,9 @@ import type { Json } from '../../plan/step.ts'
 import { type Outcome, reportCopied, reportWithWeight } from '../outcome.ts'
 import { stringifyValue } from './celValue.ts'
 
-/** 'used': converted elsewhere. 'none': named, and without effect on hosts. 'differs': named. 'refused': the task is not converted. */
-type Effect = 'used' | 'none' | 'differs' | 'refused'
-type Row = readonly [effect: Effect, reason: string, names: string]
+/** 'none': named, and without effect on hosts. 'differs': named. 'refused': the task is not converted. */
+type Effect = 'converted' | 'none' | 'differs' | 'refused'
+type SupportRow = readonly [effect: Effect, reason: string, names: string]
 
 export interface Decision {
   readonly effect: Effect
@@ -16,7 +16,7 @@ export interface Decision {
 }
 
 /** Returns undefined for a name that Ansible does not know. */
-type Decide = (name: string, value?: Json) => Decision | undefined
+type SupportLookup = (name: string, value?: Json) => Decision | undefined
 
 const OWN_SSH = 'runbook has its own connections, and needs no Python on hosts'
 const OWN_OUTPUT = 'runbook has its own output and logs'
@@ -35,9 +35,9 @@ const PASSWORD = 'name the password, as in password: env:SSH_PASSWORD'
 const SUDO_PASSWORD = 'name the password, as in sudo: password, sudoPassword: env:SUDO_PASSWORD'
 const SHELL = 'commands are run by /bin/sh'
 
-export const decideTaskKeyword = createDecisionLookup([
+export const decideTaskKeyword = createAnsibleSupportLookup([
   [
-    'used',
+    'converted',
     '',
     `action always args async become become_user block changed_when connection delay delegate_facts delegate_to environment
     failed_when ignore_errors listen local_action loop loop_control name notify poll register remote_user rescue retries run_once
@@ -58,9 +58,9 @@ export const decideTaskKeyword = createDecisionLookup([
 ])
 
 /** The keywords that only plays have. */
-export const decidePlayKeyword = createDecisionLookup([
+export const decidePlayKeyword = createAnsibleSupportLookup([
   [
-    'used',
+    'converted',
     '',
     'handlers hosts max_fail_percentage order post_tasks pre_tasks roles serial strategy tasks user vars_files',
   ],
@@ -75,9 +75,9 @@ export const decidePlayKeyword = createDecisionLookup([
 ])
 
 /** Settings by `SECTION.KEY`. Those of the section `defaults` have no prefix. */
-export const decideSetting = createDecisionLookup([
+export const decideSetting = createAnsibleSupportLookup([
   [
-    'used',
+    'converted',
     '',
     `collections_path collections_paths inventory private_key_file remote_port remote_user roles_path
     privilege_escalation.become privilege_escalation.become_user paramiko_connection.remote_user sudo_become_plugin.user`,
@@ -153,9 +153,9 @@ export const TASK_USER_VARIABLES = {
   user: ['ansible_sudo_user', 'ansible_become_user'],
 } as const
 
-const decideUnprefixed = createDecisionLookup([
+const decideUnprefixed = createAnsibleSupportLookup([
   [
-    'used',
+    'converted',
     '',
     `become become_user become_pass become_password connection group_priority host password port private_key_file ssh_host
     ssh_pass ssh_password ssh_port ssh_private_key_file ssh_user sudo_pass sudo_user user`,
@@ -181,12 +181,12 @@ const decideUnprefixed = createDecisionLookup([
   ],
 ])
 
-/** Variables that Ansible itself reads. Those that are 'used' count in the inventory; elsewhere only `TASK_USER_VARIABLES` do. */
-export const decideVariable: Decide = (name, value) =>
+/** Variables that Ansible itself reads. Those that are 'converted' count in the inventory; elsewhere only `TASK_USER_VARIABLES` do. */
+export const decideVariable: SupportLookup = (name, value) =>
   name.startsWith('ansible_') ? decideUnprefixed(name.slice('ansible_'.length), value) : undefined
 
 export function reportDecision(subject: string, { effect, reason }: Decision): Outcome {
-  if (effect === 'used') return reportCopied(subject)
+  if (effect === 'converted') return reportCopied(subject)
   return effect === 'none'
     ? reportWithWeight('none', `${subject} is not needed: ${reason}`)
     : reportWithWeight('differs', `${subject} is left out: ${reason}`)
@@ -202,9 +202,8 @@ export function reportAnsibleVariable(name: string, value: Json | undefined, inI
 export const differsFromAnsible = (reason: string): Decision => ({ effect: 'differs', reason })
 
 function isHonouredOnlyInInventory(name: string): boolean {
-  const isHonouredInInventory = decideVariable(name)?.effect === 'used'
   const isHonouredInPlaysToo = isLoginOrBecomeVariable(name)
-  return isHonouredInInventory && !isHonouredInPlaysToo
+  return decideVariable(name)?.effect === 'converted' && !isHonouredInPlaysToo
 }
 
 export function isLoginOrBecomeVariable(name: string): boolean {
@@ -218,18 +217,20 @@ export function parseBoolean(value: Json | undefined): boolean | undefined {
 }
 
 /** The first row that names a key decides. */
-function createDecisionLookup(rows: readonly Row[]): Decide {
-  const rules = rows.flatMap(([effect, reason, names]) =>
-    names.split(/\s+/).map(globAndValueList => {
-      const [glob = '', valueList] = globAndValueList.split('=')
-      const namePattern = new RegExp(`^${glob.replaceAll('.', '[.]').replaceAll('*', '.*')}$`)
-      return { namePattern, harmlessValues: valueList?.split('|') ?? [], decision: { effect, reason } }
-    }),
+function createAnsibleSupportLookup(rows: readonly SupportRow[]): SupportLookup {
+  const rules = rows.flatMap(([effect, reason, settings]) =>
+    settings.split(/\s+/).map(setting => ({ ...parseGlobAndValues(setting), decision: { effect, reason } })),
   )
   return (name, value) => {
     const rule = rules.find(({ namePattern }) => namePattern.test(name))
     const spellings = [value, parseBoolean(value)].map(stringifyValue)
-    const runbookBehavesAlike = spellings.some(spelling => rule?.harmlessValues.includes(spelling))
-    return runbookBehavesAlike ? { effect: 'used', reason: '' } : rule?.decision
+    const isSupportedValue = spellings.some(spelling => rule?.supportedValues.includes(spelling))
+    return isSupportedValue ? { effect: 'converted', reason: '' } : rule?.decision
   }
+}
+
+function parseGlobAndValues(setting: string): { namePattern: RegExp; supportedValues: readonly string[] } {
+  const [glob = '', values] = setting.split('=')
+  const namePattern = new RegExp(`^${glob.replaceAll('.', '[.]').replaceAll('*', '.*')}$`)
+  return { namePattern, supportedValues: values?.split('|') ?? [] }
 }

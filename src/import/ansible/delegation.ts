@@ -86,9 +86,10 @@ export function rejectValuesOfEachHost(converted: unknown, scope: Scope): void {
 }
 
 function usesHostSpecificValues(stepsOrArgv: unknown, allHostsScope: Scope): boolean {
-  const jsonWithoutLoginUser = JSON.stringify(stepsOrArgv).replaceAll(`"${LOGIN_USER}"`, '')
-  const readsHostOrRendersTemplate = /\b(host|machine|facts)\.|"template":/.test(jsonWithoutLoginUser)
-  const usedVariables = jsonWithoutLoginUser.match(/\bvars\.\??\w+/g) ?? []
+  const harmlessHostReference = `"${LOGIN_USER}"`
+  const source = JSON.stringify(stepsOrArgv).replaceAll(harmlessHostReference, '')
+  const readsHostOrRendersTemplate = /\b(host|machine|facts)\.|"template":/.test(source)
+  const usedVariables = source.match(/\bvars\.\??\w+/g) ?? []
   const isSameOnAllHosts = (variable: string): boolean =>
     allHostsScope.evaluateIfSameEverywhere(variable) !== undefined &&
     allHostsScope.isKnownFromInventory(variable)

@@ -158,15 +158,14 @@ function listLeafAndLoopSteps(steps: readonly CustomStep[]): readonly CustomStep
 function needsFactAtPlanTime(step: CustomStep, mentionsFact: (json: string) => boolean): boolean {
   const { when: _evaluatedDuringRun, command, file, ...otherSettings } = step
   const { unless, ...commandToRun } = typeof command === 'object' ? command : {}
-  const fullyResolvedByPlan = JSON.stringify([unless, otherSettings])
-  const partlyResolvedByPlan = JSON.stringify([commandToRun, file], dropFactsFilledInDuringRun)
-  return mentionsFact(partlyResolvedByPlan) || mentionsFact(fullyResolvedByPlan)
+  const withoutRunTimeUses = JSON.stringify([commandToRun, file], (key, value: unknown) =>
+    canHoldRunTimeValue(key, value) ? JSON.stringify(value).replaceAll(BARE_FACT_REFERENCE, '') : value,
+  )
+  return mentionsFact(withoutRunTimeUses) || mentionsFact(JSON.stringify([unless, otherSettings]))
 }
 
-const PLAIN_FACT_PLACEHOLDER = /\$\{\{ facts\.\w+ \}\}/g
+const BARE_FACT_REFERENCE = /\$\{\{ facts\.\w+ \}\}/g
 
-function dropFactsFilledInDuringRun(stepKey: string, value: unknown): unknown {
-  const isArgumentList = stepKey === 'argv' && Array.isArray(value)
-  const isFilledInDuringRun = isArgumentList || ['content', 'env', 'stdin'].includes(stepKey)
-  return isFilledInDuringRun ? JSON.stringify(value).replaceAll(PLAIN_FACT_PLACEHOLDER, '') : value
+function canHoldRunTimeValue(stepKey: string, value: unknown): boolean {
+  return (stepKey === 'argv' && Array.isArray(value)) || ['content', 'env', 'stdin'].includes(stepKey)
 }

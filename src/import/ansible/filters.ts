@@ -20,20 +20,22 @@ import { COMMENT_STYLES, FILTERS_WITH_TUPLES, SIMPLE_FILTERS, type CelTemplate }
 import { UnsupportedError } from './unsupported.ts'
 
 export function translateFilter(input: CelValue, name: string, call: CallArguments, scope: Scope): CelValue {
-  const simple = getOwn(SIMPLE_FILTERS, name)
-  if (input.isSecret && name === 'string') return input
-  if (name === 'list' && input.hasTuples) return input
-  if (name === 'bool' && input.kind === 'truth') return input
+  const isNeedlessCast =
+    (name === 'string' && input.isSecret) ||
+    (name === 'list' && input.hasTuples) ||
+    (name === 'bool' && input.kind === 'truth')
+  if (isNeedlessCast) return input
   const plainCall = name.startsWith('regex_') ? moveFlagsIntoPattern(call) : call
   if (name === 'regex_search' && call.given.length === 2)
     return translateRegexSearchWithGroup(input, plainCall, scope)
-  if (simple === undefined)
+  const template = getOwn(SIMPLE_FILTERS, name)
+  if (template === undefined)
     return translateListFilter(input, name, call, scope) ?? translateOtherFilter(input, name, call, scope)
-  const value = fillCelTemplate(simple, input, bindCallArguments(name, simple[0], plainCall, scope), scope)
+  const [signature] = template
+  const value = fillCelTemplate(template, input, bindCallArguments(name, signature, plainCall, scope), scope)
   return FILTERS_WITH_TUPLES.has(name) ? { ...value, hasTuples: true } : value
 }
 
-/** Turns the arguments `ignorecase=true` and `multiline=true` into flags at the start of the pattern. */
 function moveFlagsIntoPattern(call: CallArguments): CallArguments {
   const { ignorecase, multiline, ...named } = call.named
   const [pattern, ...given] = call.given
@@ -42,9 +44,11 @@ function moveFlagsIntoPattern(call: CallArguments): CallArguments {
       throw new UnsupportedError('a flag that is given by a variable')
     return argument?.value ? [flag] : []
   })
-  if (pattern === undefined || flags.length === 0) return { ...call, named: pattern ? named : call.named }
-  const left = { is: 'value', value: `(?${flags.join('')})` } as const
-  return { given: [{ is: 'binary', operator: '~', left, right: pattern }, ...given], named }
+  if (pattern === undefined) return call
+  if (flags.length === 0) return { ...call, named }
+  const inlineFlags = { is: 'value', value: `(?${flags.join('')})` } as const
+  const concatenation = { is: 'binary', operator: '~', left: inlineFlags, right: pattern } as const
+  return { given: [concatenation, ...given], named }
 }
 
 function translateOtherFilter(input: CelValue, name: string, call: CallArguments, scope: Scope): CelValue {
@@ -74,7 +78,7 @@ function translateOtherFilter(input: CelValue, name: string, call: CallArguments
     }
     case 'd':
     case 'default': {
-      input.onUse?.('test')
+      input.onUse?.('guarded')
       // Skip the `default` filter if its input is always defined, because Jinja never uses the fallback then.
       if (input.definedIf === undefined && call.given.length < 2 && call.named['boolean'] === undefined)
         return input
@@ -117,8 +121,9 @@ function translateCommentFilter(input: CelValue, call: CallArguments, scope: Sco
   const quote = (text: string): string => createLiteral(text).cel
   const emptyLine = prefix.trimEnd()
   const [header, footer] = [`${opening}${emptyLine}\n`, `\n${emptyLine}${closing}`]
-  const prefixedLines = `${quote(prefix)} + replace(${toCelString(input, scope).cel}, "\\n", ${quote(`\n${prefix}`)})`
-  const withEmptyLinesTrimmed = `replace(${prefixedLines}, ${quote(`${prefix}\n`)}, ${quote(`${emptyLine}\n`)})`
+  const replace = (cel: string, from: string, to: string) => `replace(${cel}, ${quote(from)}, ${quote(to)})`
+  const prefixedLines = `${quote(prefix)} + ${replace(toCelString(input, scope).cel, '\n', `\n${prefix}`)}`
+  const withEmptyLinesTrimmed = replace(prefixedLines, `${prefix}\n`, `${emptyLine}\n`)
   return { cel: `(${quote(header)} + ${withEmptyLinesTrimmed} + ${quote(footer)})`, kind: 'text' }
 }
 
@@ -179,7 +184,7 @@ export function translateDefault(
   [fallback = input, replacesFalse]: readonly CelValue[],
   scope: Scope,
 ): CelValue {
-  input.onUse?.('test')
+  input.onUse?.('guarded')
   const { definedIf = 'true', optional, onUse, ...value } = input
   const isStrict = replacesFalse?.constant === false
   if (!isStrict && replacesFalse?.constant !== true)

@@ -62,9 +62,14 @@ export function importInventory(
   const effective = new Map(
     layersByHost.map(([host, layers]) => [host, new Map(layers.flatMap(layer => [...layer]))]),
   )
-  const vaultByPlainValue = new Map(
-    layersByHost.flatMap(([, layers]) => listPlainValuesThatVaultMayOverride(layers, mayBeInVault)),
-  )
+  const vaultByPlainValue = new Map<InventoryValue, string>()
+  for (const [, layers] of layersByHost) {
+    const hostVars = mergeLayers(layers)
+    for (const [key, variable] of layers.flatMap(layer => [...layer])) {
+      const vault = isPlainText(key, variable) ? nameOverridingVault(key, hostVars, mayBeInVault) : undefined
+      if (vault !== undefined) vaultByPlainValue.set(variable, vault)
+    }
+  }
   const effectiveValues = new Set([...effective.values()].flatMap(values => [...values.values()]))
   /** Caches converted inventory values, so that each appears only once in the import report. */
   const converted = new Map<InventoryValue, Json | undefined>()
@@ -164,22 +169,15 @@ function describeUnusableHost(name: string, address: string): string | undefined
   return ADDRESS.test(address) ? undefined : `'${address}' cannot be the address of a host`
 }
 
-type ValueWithVault = readonly [plainValue: InventoryValue, vaultDescription: string]
+function isPlainText(name: string, { value }: InventoryValue): boolean {
+  return name !== ENCRYPTED_FILE_KEY && value !== ENCRYPTED_VALUE
+}
 
-/** If such a value stood in the playbook, the host with these layers would get it. */
-function listPlainValuesThatVaultMayOverride(
-  layers: readonly InventoryValues[],
-  mayBeInVault: VaultNames,
-): readonly ValueWithVault[] {
-  const winningValues = mergeLayers(layers)
-  const variables = layers.flatMap(layer => [...layer])
-  return variables.flatMap(([name, variable]): readonly ValueWithVault[] => {
-    const isItselfEncrypted = name === ENCRYPTED_FILE_KEY || variable.value === ENCRYPTED_VALUE
-    if (isItselfEncrypted) return []
-    const encryptedFile = mayBeInVault(name) ? findOverridingVault(winningValues, name) : undefined
-    if (encryptedFile !== undefined) return [[variable, `the encrypted ${encryptedFile}`]]
-    return winningValues[name] === ENCRYPTED_VALUE ? [[variable, 'a !vault value']] : []
-  })
+/** If an overridden plain value stood in the playbook, the host with these variables would get it. */
+function nameOverridingVault(name: string, vars: VariableMap, mayBeInVault: VaultNames): string | undefined {
+  const encryptedFile = mayBeInVault(name) ? findOverridingVault(vars, name) : undefined
+  if (encryptedFile !== undefined) return `the encrypted ${encryptedFile}`
+  return vars[name] === ENCRYPTED_VALUE ? 'a !vault value' : undefined
 }
 
 function buildPlaybook(
@@ -265,7 +263,6 @@ export function toRoleName(group: string): string {
   return /^[A-Za-z]/.test(name) ? name : `g${name}`
 }
 
-/** Converts connection variables such as `ansible_host` and `ansible_user` to a host entry. */
 function convertConnection(host: string, variables: VariableMap, remarks: Remark[]): HostSpec {
   const todo = (text: string): void => void remarks.push({ path: ['hosts', host], text, todo: true })
   const findName = (...names: readonly string[]): string | undefined =>

@@ -106,14 +106,12 @@ export function listCandidates(
 
 const ONE_FACT_BETWEEN_TEXTS = /^(?:"([^"\\]*)" \+ )?string\((vars\.ansible_\w+)\)(?: \+ "([^"\\]*)")?$/
 
-/** Builds the condition under which a templated file name, such as `setup-{{ os }}.yml`, expands to `fileName`. */
 function buildConditionForIncludingFile(templatedNameCel: string, fileName: string): string {
   const [, textBefore = '', onlyFact, textAfter = ''] = ONE_FACT_BETWEEN_TEXTS.exec(templatedNameCel) ?? []
   const wholeNameMatches = `(${templatedNameCel}) == ${createLiteral(fileName).cel}`
   if (onlyFact === undefined) return wholeNameMatches
   const valueOfFact = fileName.slice(textBefore.length, fileName.length - textAfter.length)
-  const shorterEquivalent = `${onlyFact} == ${createLiteral(valueOfFact).cel}`
-  return shorterEquivalent
+  return `${onlyFact} == ${createLiteral(valueOfFact).cel}`
 }
 
 function listNamePatterns(
@@ -152,7 +150,7 @@ export function includeVariables(
   const { files: playbookFiles, role, store } = scope.fields
   const { _raw_params: raw, file = raw, name: mapName, ...others } = args
   const [unsupported] = Object.keys(others)
-  recordIfVarsFolderHasVaultFile(others['dir'], when, scope)
+  letVaultInFolderOverrideVariables(others['dir'], when, scope)
   if (unsupported !== undefined) throw new UnsupportedError(`'include_vars' with '${unsupported}'`)
   const candidates = listCandidates(task, file, scope, name => {
     const found = playbookFiles.find(name, 'vars', role)
@@ -176,23 +174,25 @@ function loadCandidates({ files }: CandidateFiles, scope: Scope): IncludedVariab
   }))
 }
 
-/** Loads an Ansible variable file. An encrypted file yields only a note that it is there. */
 export function loadVariablesUnlessEncrypted(path: string, { fields: { files } }: Scope): VariableMap {
   return isEncrypted(files.read(path))
-    ? { [ENCRYPTED_FILE_KEY]: createEncryptedFileMarker(path) }
+    ? markAnyVariableAsPossiblySet(path)
     : asMap(valueAt(loadYamlSourceFile(path, files)))
 }
 
+function markAnyVariableAsPossiblySet(path: string): VariableMap {
+  return { [ENCRYPTED_FILE_KEY]: createEncryptedFileMarker(path) }
+}
+
 /** An `include_vars` that loads a folder is not converted, but later tasks are, and an encrypted file may set their variables. */
-function recordIfVarsFolderHasVaultFile(dir: Json | undefined, taskCondition: string, scope: Scope): void {
+function letVaultInFolderOverrideVariables(dir: Json | undefined, taskCondition: string, scope: Scope): void {
   const { files, role, store } = scope.fields
   const folder = typeof dir === 'string' ? files.find(dir, 'vars', role) : undefined
   const paths = folder && files.list?.(folder.path)?.map(name => `${folder.path}/${name}`)
   const vaultFile = paths?.find(path => isEncrypted(files.read(path)))
   if (vaultFile === undefined) return
-  const unknownVariables = { [ENCRYPTED_FILE_KEY]: createEncryptedFileMarker(vaultFile) }
-  const alwaysLoadedFile = { when: 'true', name: vaultFile, values: unknownVariables }
-  store.varsIncludes.push({ when: taskCondition, files: [alwaysLoadedFile], isRequired: true })
+  const onlyCandidate = { when: 'true', name: vaultFile, values: markAnyVariableAsPossiblySet(vaultFile) }
+  store.varsIncludes.push({ when: taskCondition, files: [onlyCandidate], isRequired: true })
 }
 
 /** Loads one entry of an Ansible play's `vars_files`. If the entry is a list, the first existing file is used. */

@@ -52,22 +52,25 @@ export function mergeInventory(inventory: Inventory, later: Inventory, file: str
 export type Groups = ReadonlyMap<string, readonly string[]>
 
 /** Lists each group's hosts in Ansible's order: its own as they are written, then those of its children, level by level. */
-export function listGroups({ hosts, groups }: Inventory): Groups {
-  const others = [...groups].filter(([name]) => name !== 'all' && name !== 'ungrouped')
-  const ungrouped = [...hosts.keys()].filter(host => others.every(([, group]) => !group.hosts.has(host)))
-  const tops = others.filter(([name]) => others.every(([, { children }]) => !children.has(name)))
+export function listHostsByGroup({ hosts, groups }: Inventory): Groups {
+  const userGroups = [...groups].filter(([name]) => name !== 'all' && name !== 'ungrouped')
+  const ungrouped = [...hosts.keys()].filter(host => userGroups.every(([, group]) => !group.hosts.has(host)))
+  const names = userGroups.map(([name]) => name)
+  const topLevel = names.filter(name => userGroups.every(([, { children }]) => !children.has(name)))
+  const childrenOfAll = ['ungrouped', ...(groups.get('all')?.children ?? []), ...topLevel]
+  const listOwnHosts = (name: string): readonly string[] =>
+    name === 'ungrouped' ? ungrouped : [...(groups.get(name)?.hosts ?? [])]
   const listHosts = (name: string): readonly string[] => {
-    const family = new Set([name])
-    if (name === 'all')
-      for (const top of ['ungrouped', ...(groups.get(name)?.children ?? []), ...tops.map(([top]) => top)])
-        family.add(top)
-    for (const member of family) for (const child of groups.get(member)?.children ?? []) family.add(child)
-    const members = [...family].flatMap(member =>
-      member === 'ungrouped' ? ungrouped : [...(groups.get(member)?.hosts ?? [])],
-    )
-    return [...new Set(members)]
+    const roots = name === 'all' ? ['all', ...childrenOfAll] : [name]
+    return [...new Set(withSubgroupsBreadthFirst(roots, groups).flatMap(listOwnHosts))]
   }
-  return new Map(['all', 'ungrouped', ...others.map(([name]) => name)].map(name => [name, listHosts(name)]))
+  return new Map(['all', 'ungrouped', ...names].map(name => [name, listHosts(name)]))
+}
+
+function withSubgroupsBreadthFirst(roots: readonly string[], groups: Inventory['groups']): readonly string[] {
+  const queue = new Set(roots)
+  for (const name of queue) for (const child of groups.get(name)?.children ?? []) queue.add(child)
+  return [...queue]
 }
 
 const MAX_HOSTS_PER_RANGE = 10_000

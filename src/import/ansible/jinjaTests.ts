@@ -41,7 +41,7 @@ const RESULT_TESTS = /^(succeeded|success|successful|failed|failure|skipped|skip
 /** Translates a Jinja test such as `x is defined` to a CEL condition. */
 export function translateTest(subject: CelValue, name: string, call: CallArguments, scope: Scope): string {
   if (name === 'defined' || name === 'undefined') {
-    subject.onUse?.('test')
+    subject.onUse?.('guarded')
     return name === 'defined' ? getDefinedCondition(subject) : negate(getDefinedCondition(subject))
   }
   if (subject.readField !== undefined && RESULT_TESTS.test(name)) {

@@ -89,7 +89,7 @@ class LiquidWriter {
     for (const name of new Set(nodes.flatMap(node => (node.is === 'if' ? listAssignedNames(node) : [])))) {
       const variable = this.#allocate(name)
       const { cel, definedIf, onUse } = around.resolve(name)
-      onUse?.('test')
+      onUse?.('guarded')
       text += writeLet(variable, definedIf === undefined ? cel : `${definedIf} ? dyn(${cel}) : null`)
       variables.set(name, variable)
       scope = scope.withLocal(name, {

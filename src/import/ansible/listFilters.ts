@@ -92,9 +92,9 @@ function translateMapFilterForItem(item: CelValue, call: CallArguments, scope: S
     return translateFilter(item, requireLiteralFilterName(filterName), { ...call, given }, scope)
   const [attribute, fallback] = bindCallArguments('map', 'attribute default=null', call, scope)
   const attributeValue = translateAttributePath(item, attribute, scope)
-  return fallback?.constant === null
-    ? attributeValue
-    : translateDefault(attributeValue, [fallback ?? attributeValue, createLiteral(false)], scope)
+  if (fallback?.constant === null) return attributeValue
+  const replacesFalsyValues = createLiteral(false)
+  return translateDefault(attributeValue, [fallback ?? attributeValue, replacesFalsyValues], scope)
 }
 
 function translateSelectFilter(

@@ -30,7 +30,7 @@ export interface Loop {
   /** CEL expression that is appended to the step name to tell loop iterations apart, such as 'item.port'. */
   readonly label?: string
   /** Rewrites an expression from outside the loop, in which `item` is that of an enclosing loop, for use within it. */
-  readonly unshadowOuterItem: (cel: string) => string
+  readonly renameItemToOuterItem: (cel: string) => string
 }
 
 export function findLoopKey(task: VariableMap): string | undefined {
@@ -54,18 +54,18 @@ export function convertLoop(task: VariableMap, scope: Scope, guard: () => string
   const isIndexed = isNested || indexVariable !== undefined
   const list = isIndexed ? buildIndexedLoopItems(given, key === 'with_dict', isNested) : given
   const { cel } = fromPlaybookValue(list)
-  const samples = scope.onAllHosts().sample(cel)
+  const samples = scope.onAllHosts().evaluatePerHost(cel)
   const isSafe = samples.every(({ value }) => typeof value === 'object' && value !== null)
   const condition = isSafe ? 'true' : guard()
   const forEach =
     condition === 'true'
       ? list
       : `\${{ ${createCelTernary(condition, fromPlaybookValue(list), createLiteral([])).cel} }}`
-  const unshadowOuterItem = (outer: string): string =>
+  const renameItemToOuterItem = (outer: string): string =>
     isNested ? replaceLoopItem(outer, 'item.outer') : outer
   const loopVars = new Map<string, VariableValue>()
   for (const [name, value] of listVariablesOfEnclosingLoops(scope))
-    loopVars.set(name, rewriteEachCelExpression(value, unshadowOuterItem))
+    loopVars.set(name, rewriteEachCelExpression(value, renameItemToOuterItem))
   loopVars.set(stringifyValue(variable), { cel: isIndexed ? 'item.entry' : 'item' })
   if (indexVariable !== undefined)
     loopVars.set(stringifyValue(indexVariable), { cel: 'item.index', kind: 'number' })
@@ -74,7 +74,7 @@ export function convertLoop(task: VariableMap, scope: Scope, guard: () => string
   return {
     forEach,
     scope: scope.bindToEachItem('item', cel).with({ loopVars }),
-    unshadowOuterItem,
+    renameItemToOuterItem,
     ...(itemLabel !== undefined && { label: itemLabel }),
   }
 }
@@ -84,8 +84,8 @@ function buildIndexedLoopItems(list: Json, isMap: boolean, isNested: boolean): s
   const items = createCall(isMap ? 'entries' : 'items', [fromPlaybookValue(list)]).cel
   const outerItemField = isNested ? ', "outer": item' : ''
   const indexedItem = `{"entry": all[at], "index": dyn(at)${outerItemField}}`
-  const bindItemsToAll = (body: string): string => `[${items}].map(all, ${body})[0]`
-  return `\${{ ${bindItemsToAll(`range(0, size(all)).map(at, ${indexedItem})`)} }}`
+  const celLet = (name: string, value: string, body: string): string => `[${value}].map(${name}, ${body})[0]`
+  return `\${{ ${celLet('all', items, `range(0, size(all)).map(at, ${indexedItem})`)} }}`
 }
 
 function listVariablesOfEnclosingLoops(scope: Scope): readonly (readonly [string, VariableValue])[] {
@@ -109,28 +109,25 @@ export function inheritIntoLoop(outer: InheritedContext, loop: Loop, outerWhen: 
   const userOrEnvUsesOuterItem = /\bitem\b/.test(JSON.stringify([outer.user, outer.env]))
   if (userOrEnvUsesOuterItem)
     throw new UnsupportedError("a loop below 'become_user' or 'environment' that depends on an outer loop")
-  return { ...outer, scope: loop.scope, when: [() => loop.unshadowOuterItem(outerWhen)] }
+  const allOuterConditions = (): string => loop.renameItemToOuterItem(outerWhen)
+  return { ...outer, scope: loop.scope, when: [allOuterConditions] }
 }
 
-/**
- * Translates an Ansible loop to two CEL lists. One holds the items for which the task's `when` is true.
- * The other holds the result of `body` for each of these items.
- */
-export function mapLoopItems(
+/** Returns two CEL lists: the items for which the task's `when` is true, and the value of the body for each of them. */
+export function translateLoopToCel(
   task: VariableMap,
   scope: Scope,
-  body: (scope: Scope) => CelValue,
+  translateBody: (itemScope: Scope) => CelValue,
 ): { readonly items: string; readonly values: string } {
   const key = findLoopKey(task) ?? 'loop'
   const list = fromPlaybookValue(convertLoopList(key, task[key] ?? null, scope))
   const variable = stringifyValue(asMap(task['loop_control'])['loop_var'] ?? 'item')
-  const bindItem = (item: CelValue, inner: Scope): Scope => inner.withLocal(variable, item)
-  const all = key === 'with_dict' ? createCall('entries', [list]) : list
-  const items = buildCelMapOrFilter(all, 'filter', scope, (item, inner) =>
-    translateCondition(task['when'], bindItem(item, inner)),
-  )
-  const translateBody = (item: CelValue, inner: Scope) => requireOperand(body(bindItem(item, inner))).cel
-  return { items: items.cel, values: buildCelMapOrFilter(items, 'map', scope, translateBody).cel }
+  const allItems = key === 'with_dict' ? createCall('entries', [list]) : list
+  const buildCelMacro = (macro: 'filter' | 'map', input: CelValue, toCel: (itemScope: Scope) => string) =>
+    buildCelMapOrFilter(input, macro, scope, (item, inner) => toCel(inner.withLocal(variable, item)))
+  const items = buildCelMacro('filter', allItems, itemScope => translateCondition(task['when'], itemScope))
+  const values = buildCelMacro('map', items, itemScope => requireOperand(translateBody(itemScope)).cel)
+  return { items: items.cel, values: values.cel }
 }
 
 /** Picks an expression that tells loop items apart in step names. Returns undefined if runbook's default label already does. */

@@ -85,28 +85,22 @@ function translateRangeOrLookup(name: string, call: CallArguments, scope: Scope)
     throw new UnsupportedError(`the lookup '${kind}' of a name that is given by a variable`)
   const text = stringifyValue(term.constant)
   if (kind === 'template') return translateTemplateLookup(text, scope)
-  return kind === 'env' ? translateEnvLookup(text, scope) : createLiteral(readPublicKeyFile(text, scope))
+  return kind === 'env' ? askUserForEnvValue(text, scope) : createLiteral(readPublicKeyFile(text, scope))
 }
 
-/**
- * Translates Ansible's `lookup('env', NAME)` to a playbook variable. The user must set it, unless each use has a fallback.
- * The environment variable is not read, because a plan must be the same on whichever machine it is made.
- */
-function translateEnvLookup(name: string, scope: Scope): CelValue {
+/** The environment variable is not read, because a plan must be the same on whichever machine it is made. */
+function askUserForEnvValue(name: string, scope: Scope): CelValue {
   if (isSecretName(name)) return createSecret(name)
   const variable = `env_${name.replaceAll(/\W/g, '_')}`
   const { store } = scope.fields
-  const isNeededByEarlierLookup = store.unsetVariables.get(variable) === 'needed'
-  store.unsetVariables.set(variable, 'needed')
+  const wasAlreadyRequired = store.unsetVariables.get(variable) === 'needed'
+  store.requireInput(variable)
   scope.warn(`${name} is not read from the environment: its value is the variable '${variable}'`)
-  const makeOptionalIfUseHasFallback: CelValue['onUse'] = use => {
-    const hasFallback = use === 'test'
-    if (!hasFallback || isNeededByEarlierLookup) return
-    store.unsetVariables.delete(variable)
+  const onUse: CelValue['onUse'] = use => {
     // Ansible gives an empty text for a variable that is not in the environment.
-    store.playbookVars[variable] = ''
+    if (use === 'guarded' && !wasAlreadyRequired) store.makeInputDefaultToEmpty(variable)
   }
-  return { cel: `vars.${variable}`, kind: 'text', onUse: makeOptionalIfUseHasFallback }
+  return { cel: `vars.${variable}`, kind: 'text', onUse }
 }
 
 function translateTemplateLookup(name: string, scope: Scope): CelValue {

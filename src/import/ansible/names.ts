@@ -50,10 +50,10 @@ export function translateVariableReference(name: string, scope: Scope): CelValue
   if (boundValue && 'whyUnusable' in boundValue)
     throw new UnsupportedError(`'${name}' ${boundValue.whyUnusable}`)
   return (
-    (boundValue && updateFallbackOfConditionalSetFact(name, boundValue, scope)) ??
+    (boundValue && useLaterVarsWhereSetFactWasSkipped(name, boundValue, scope)) ??
     resolveBuiltin(name, scope) ??
-    resolveFromFiles(name, scope) ??
-    translateUndefinedVariable(name, scope)
+    resolveFromVarsOrVault(name, scope) ??
+    askUserForUndefinedVariable(name, scope)
   )
 }
 
@@ -61,13 +61,14 @@ export function translateVariableReference(name: string, scope: Scope): CelValue
  * A `set_fact` task with a `when` sets its variable on some hosts only.
  * This gives the other hosts the value from an `include_vars` task or a role that comes later in the play.
  */
-function updateFallbackOfConditionalSetFact(name: string, value: CelValue, scope: Scope): CelValue {
+function useLaterVarsWhereSetFactWasSkipped(name: string, value: CelValue, scope: Scope): CelValue {
   const setFact = scope.fields.store.conditionalSetFacts.get(value)
   if (setFact === undefined) return value
-  const valueIfSkipped = resolveFromFiles(name, scope)
-  const isUpToDate = valueIfSkipped === undefined || valueIfSkipped.cel === setFact.originalFallbackCel
-  if (isUpToDate) return value
-  return storeIfElseVariable(name, [[setFact.when, value]], valueIfSkipped, scope)
+  const valueFromFilesNow = resolveFromVarsOrVault(name, scope)
+  const wasRedefinedSinceSetFact =
+    valueFromFilesNow !== undefined && valueFromFilesNow.cel !== setFact.valueFromFilesThen
+  if (!wasRedefinedSinceSetFact) return value
+  return storeIfElseVariable(name, [[setFact.when, value]], valueFromFilesNow, scope)
 }
 
 /** Records an Ansible `set_fact` assignment. Later tasks see the new value only on hosts where `when` holds. */
@@ -79,7 +80,7 @@ export function assignVariable(
   isDefault: boolean,
 ): void {
   const { store } = scope.fields
-  const current = when === 'true' && !isDefault ? undefined : resolveCurrentVariableValue(name, scope)
+  const current = when === 'true' && !isDefault ? undefined : resolveIgnoringRoleParams(name, scope)
   const condition =
     isDefault && current !== undefined ? allOf([when, negate(getDefinedCondition(current))]) : when
   if (condition === 'false') return
@@ -97,17 +98,15 @@ export function assignVariable(
   const earlierWhen =
     earlier && 'cel' in earlier ? (store.conditionalSetFacts.get(earlier)?.when ?? 'true') : 'false'
   if (earlierWhen !== 'true') {
-    const originalFallbackCel = resolveFromFiles(name, scope)?.cel
-    store.conditionalSetFacts.set(choice, { when: anyOf([earlierWhen, condition]), originalFallbackCel })
+    const valueFromFilesThen = resolveFromVarsOrVault(name, scope)?.cel
+    store.conditionalSetFacts.set(choice, { when: anyOf([earlierWhen, condition]), valueFromFilesThen })
   }
   store.setByTasks.set(name, choice)
 }
 
-export function resolveCurrentVariableValue(name: string, scope: Scope): CelValue | undefined {
+export function resolveIgnoringRoleParams(name: string, scope: Scope): CelValue | undefined {
   const isSetByTask = scope.fields.store.setByTasks.has(name)
-  if (!isSetByTask) return resolveFromFiles(name, scope)
-  const scopeWithoutRoleParameters = scope.with({ params: {} })
-  return scopeWithoutRoleParameters.resolve(name)
+  return isSetByTask ? scope.with({ params: {} }).resolve(name) : resolveFromVarsOrVault(name, scope)
 }
 
 type JsonOrCel = { readonly json: Json } | CelValue
@@ -141,7 +140,7 @@ function storeAsPlaybookVariable(
 ): CelValue {
   const { store } = scope.fields
   const value = 'json' in converted ? fromPlaybookValue(converted.json) : converted
-  if (value.cel.includes('string(secret(')) return inlineSinceVariablesCannotHoldSecrets(name, converted)
+  if (value.cel.includes('string(secret(')) return splitDefinitionAroundSecrets(name, converted)
   // Playbook variables cannot refer to a loop's `item` or to the result of a step, so values that do are inlined instead.
   if (usesLoopItem(value.cel) || store.facts.usesSavedResult(value.cel)) return value
   if (value.isSecret || value.mayBeOmitted || value.readField !== undefined) return value
@@ -160,12 +159,14 @@ function storeAsPlaybookVariable(
 }
 
 /** A playbook variable cannot hold a secret within a longer text, so each use prints the pieces of that text. */
-function inlineSinceVariablesCannotHoldSecrets(name: string, definition: JsonOrCel): CelValue {
-  const isReadyForInlining = 'pieces' in definition
-  if (isReadyForInlining) return definition
-  if ('json' in definition && typeof definition.json === 'string')
-    return splitTextAroundSecrets(definition.json)
-  throw new UnsupportedError(`'${name}' has a secret within a longer text, which a variable cannot contain`)
+function splitDefinitionAroundSecrets(name: string, definition: JsonOrCel): CelValue {
+  const isAlreadySplit = 'pieces' in definition
+  if (isAlreadySplit) return definition
+  const text = 'json' in definition ? definition.json : undefined
+  const isInsideListMapOrExpression = typeof text !== 'string'
+  if (isInsideListMapOrExpression)
+    throw new UnsupportedError(`'${name}' has a secret within a longer text, which a variable cannot contain`)
+  return splitTextAroundSecrets(text)
 }
 
 function splitTextAroundSecrets(text: string): CelValue {
@@ -184,7 +185,6 @@ function inlineOrSave(name: string, converted: JsonOrCel, scope: Scope): CelValu
 
 type Branch = readonly [condition: string, value: CelValue]
 
-/** Stores a variable whose value is that of the first branch with a true condition. */
 function storeIfElseVariable(
   name: string,
   branches: readonly Branch[],
@@ -212,19 +212,18 @@ function storeIfElseVariable(
   return { ...storeAsPlaybookVariable(name, choice, scope), ...(definedIf !== 'true' && { definedIf }) }
 }
 
-/** Resolves a variable that no task has set. Where an encrypted file may override it, the variable is a secret. */
-function resolveFromFiles(name: string, scope: Scope): CelValue | undefined {
-  const unencrypted = resolveIncludedOrDeclared(name, listVarsIncludesWeakestFirst(name, scope), scope)
-  const override = findVaultOverride(name, scope)
-  if (override === undefined) return unencrypted
-  const secret = replaceVaultVariableBySecret(name, override, unencrypted, scope)
-  const isAlwaysOverridden = override.when === 'true'
-  if (isAlwaysOverridden) return secret
-  const choice = storeIfElseVariable(name, [[override.when, secret]], unencrypted ?? UNDEFINED, scope)
-  return { ...choice, isSecret: true, whyTreatedAsSecret: describeVaultOverride(name, override) }
+function resolveFromVarsOrVault(name: string, scope: Scope): CelValue | undefined {
+  const plain = resolveFromPlainVars(name, listVarsIncludesWeakestFirst(name, scope), scope)
+  const vault = findVaultOverride(name, scope)
+  if (vault === undefined) return plain
+  const secret = replaceVaultVariableBySecret(name, vault, plain, scope)
+  const vaultWinsOnAllHosts = vault.when === 'true'
+  if (vaultWinsOnAllHosts) return secret
+  const secretOrPlain = storeIfElseVariable(name, [[vault.when, secret]], plain ?? UNDEFINED, scope)
+  return { ...secretOrPlain, isSecret: true, whyTreatedAsSecret: describeVaultOverride(name, vault) }
 }
 
-function resolveIncludedOrDeclared(
+function resolveFromPlainVars(
   name: string,
   layers: readonly IncludedVariables[],
   scope: Scope,
@@ -241,8 +240,7 @@ function resolveIncludedOrDeclared(
   const isReplaced = when === 'true' && isRequired && isEverywhere
   if (isReplaced && isAlike) return defineVariable(name, first?.values[name] ?? null, scope)
   const before =
-    (isReplaced ? undefined : resolveIncludedOrDeclared(name, layers.slice(0, layerIndex), scope)) ??
-    UNDEFINED
+    (isReplaced ? undefined : resolveFromPlainVars(name, layers.slice(0, layerIndex), scope)) ?? UNDEFINED
   const inner = createDefinitionScope(name, scope).with({ isUnconditional: false })
   const branches = files.map(({ when: fileCondition, name: file, values }): Branch => {
     if (!Object.hasOwn(values, name)) return [fileCondition, before]
@@ -299,19 +297,19 @@ function isAlreadyInPlaybook(name: string, ansibleValue: Json, host: string, sco
   const { store } = scope.fields
   const hostVars = store.hosts.find(({ view }) => view.name === host)?.vars ?? {}
   const importedValue = Object.hasOwn(hostVars, name) ? hostVars[name] : store.playbookVars[name]
-  if (importedValue === undefined || !store.isOfInventory(name) || isSecretVariable(name, ansibleValue))
+  if (importedValue === undefined || !store.isInventoryVariable(name) || isSecretVariable(name, ansibleValue))
     return false
   const converted = convertValue(ansibleValue, createDefinitionScope(name, scope), [name])
   return canonicalJson(converted) === canonicalJson(importedValue)
 }
 
-function translateUndefinedVariable(name: string, { fields: { store, isUnconditional } }: Scope): CelValue {
-  const isTakenByOtherPlayOrRole = Object.hasOwn(store.playbookVars, name) || store.isOfInventory(name)
-  if (isTakenByOtherPlayOrRole) return { cel: `refuse("${name} is not defined here")`, definedIf: 'false' }
+function askUserForUndefinedVariable(name: string, { fields: { store, isUnconditional } }: Scope): CelValue {
+  const isOutOfScope = Object.hasOwn(store.playbookVars, name) || store.isInventoryVariable(name)
+  if (isOutOfScope) return { cel: `refuse("${name} is not defined here")`, definedIf: 'false' }
   if (store.unsetSecrets.includes(name)) return createSecret(name)
   store.offerAsOptionalInput(name)
-  const onUse = (use: 'read' | 'test'): void => {
-    if (use === 'test') store.markInputAsGuardedByIsDefined(name)
+  const onUse: CelValue['onUse'] = use => {
+    if (use === 'guarded') store.markInputAsGuarded(name)
     else if (isUnconditional) store.requireInputUnlessGuarded(name)
   }
   return { cel: `vars.${name}`, definedIf: `has(vars.${name})`, optional: `vars.?${name}`, onUse }

@@ -11,7 +11,7 @@ import {
   createLiteral,
   requireOperand,
   requireStandaloneValue,
-  withoutUndefinedCase,
+  asAlwaysDefined,
   getDefinedCondition,
   hasOnlyFields,
 } from './celValue.ts'
@@ -37,7 +37,7 @@ function translateAndOr(
   rightNode: Expression,
   scope: Scope,
 ): CelValue {
-  if (operator === 'or' && left.definedIf === undefined) left.onUse?.('test')
+  if (operator === 'or' && left.definedIf === undefined) left.onUse?.('guarded')
   const leftCondition = toCelCondition(left, scope)
   const shortCircuits = leftCondition === (operator === 'or' ? 'true' : 'false')
   if (shortCircuits) return left
@@ -52,7 +52,7 @@ function translateAndOr(
     requireStandaloneValue(ifTrue),
     requireStandaloneValue(ifFalse),
   )
-  return { ...withoutUndefinedCase(operand), condition }
+  return { ...asAlwaysDefined(operand), condition }
 }
 
 export function applyOperator(operator: string, left: CelValue, right: CelValue, scope: Scope): CelValue {
@@ -132,11 +132,12 @@ export function concatenateCelStrings(texts: readonly CelValue[]): CelValue {
  * True if the variable is derived from the host's operating system, and is never an unsupported name such as 'Windows'.
  * A comparison such as `os == 'Windows'` is then known to be false.
  */
-function alwaysNamesSupportedOs({ cel }: CelValue, scope: Scope): boolean {
-  const isPlainVariable = /^vars\.\w+$/.test(cel)
-  const isSupportedOsName = (sample: Sample): boolean =>
-    dependsOnHostOs(sample) && typeof sample.value === 'string' && !UNSUPPORTED_SYSTEMS.has(sample.value)
-  return isPlainVariable && scope.onAllHosts().sample(cel).every(isSupportedOsName)
+function isVariableWithSupportedOsName({ cel }: CelValue, scope: Scope): boolean {
+  const mayComputeAnyName = !/^vars\.\w+$/.test(cel)
+  if (mayComputeAnyName) return false
+  const isSupportedOsName = (result: Sample): boolean =>
+    dependsOnHostOs(result) && typeof result.value === 'string' && !UNSUPPORTED_SYSTEMS.has(result.value)
+  return scope.onAllHosts().evaluatePerHost(cel).every(isSupportedOsName)
 }
 
 function translateEquality(operator: '==' | '!=', left: CelValue, right: CelValue, scope: Scope): CelValue {
@@ -149,7 +150,7 @@ function translateEquality(operator: '==' | '!=', left: CelValue, right: CelValu
   const isMapOfFactsOrResult = hasOnlyFields(left) && left.condition === 'true'
   if (isMapOfFactsOrResult && typeof right.constant === 'boolean') return constantResult(false)
   const [leftKind, rightKind] = [left, right].map(value => scope.kindOf(requireOperand(value)))
-  if (UNSUPPORTED_SYSTEMS.has(right.constant) && alwaysNamesSupportedOs(left, scope))
+  if (UNSUPPORTED_SYSTEMS.has(right.constant) && isVariableWithSupportedOsName(left, scope))
     return constantResult(false)
   if (typeof left.constant === 'string' && typeof right.constant === 'string')
     return constantResult(left.constant === right.constant)
@@ -162,7 +163,7 @@ function translateMembership(item: CelValue, collection: CelValue, scope: Scope)
   const { constant } = collection
   const areAllUnsupported =
     Array.isArray(constant) && constant.every(name => UNSUPPORTED_SYSTEMS.has(name as string))
-  if (areAllUnsupported && alwaysNamesSupportedOs(item, scope)) return 'false'
+  if (areAllUnsupported && isVariableWithSupportedOsName(item, scope)) return 'false'
   const kind = scope.kindOf(collection)
   if (kind === 'text') return `${asOperand(collection)}.contains(${item.cel})`
   const isText = (member: unknown): boolean => typeof member === 'string'

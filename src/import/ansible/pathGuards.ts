@@ -10,12 +10,10 @@ import { fallBackIfUnsupported } from './unsupported.ts'
 interface PathGuard {
   readonly key: 'creates' | 'removes'
   readonly path: string
-  /** True if the command visibly makes or removes the path. */
   readonly commandVisiblyChangesPath: boolean
 }
 
-/** Placeholder for the path in a command line, so that its blanks do not split it. */
-const PATH_PLACEHOLDER = '\0'
+const PATH_AS_ONE_WORD = '\0'
 const REMOVING_PROGRAM = /^(\S*\/)?(mv|rm|rmdir|unlink)$/
 
 /**
@@ -72,14 +70,17 @@ function findCreatesOrRemovesGuard({ command }: CustomStep): PathGuard | undefin
 }
 
 function listCommandsNamingPath(argv: readonly unknown[], path: string): readonly (readonly string[])[] {
-  const envOption = String(argv[1])
-  const workingFolder = /^--chdir=(.*)/.exec(envOption)?.[1]
+  const workingFolder = findFolderOfEnvChdirPrefix(argv)
   const isRelativeFormOfPath = (word: string) =>
     workingFolder !== undefined && `${workingFolder}/${word}` === path
-  const line = argv.map(String).join(' ').replaceAll(path, PATH_PLACEHOLDER)
+  const line = argv.map(String).join(' ').replaceAll(path, PATH_AS_ONE_WORD)
   return splitIntoCommands(line).filter(
-    words => words.includes(PATH_PLACEHOLDER) || words.some(isRelativeFormOfPath),
+    words => words.includes(PATH_AS_ONE_WORD) || words.some(isRelativeFormOfPath),
   )
+}
+
+function findFolderOfEnvChdirPrefix([, envOption]: readonly unknown[]): string | undefined {
+  return /^--chdir=(.*)/.exec(String(envOption))?.[1]
 }
 
 /** No other argument than `removes` becomes the check `test ! -e PATH`. */

@@ -12,12 +12,12 @@ import {
   stringifyValue,
   getDefinedCondition,
 } from './celValue.ts'
-import { findLoopKey, mapLoopItems } from './loops.ts'
+import { findLoopKey, translateLoopToCel } from './loops.ts'
 import type { ModuleCall } from './keywords.ts'
 import {
   createTaskResult,
   defineFact,
-  defineFallibleRead,
+  defineExitCodeFact,
   type FallibleRead,
   convertSlurpTask,
   convertStatTask,
@@ -126,7 +126,7 @@ const readGetent: Reader = (args, context) => {
   const mayLackKey = args.flag('fail_key') === false && key !== undefined
   const argv = mayLackKey ? shellScript('"$@" || echo "$3"', ...command) : command
   const factContext = { ...context, name: `getent_${database}` }
-  const read = key === undefined || mayLackKey ? undefined : defineFallibleRead(factContext, command)
+  const read = key === undefined || mayLackKey ? undefined : defineExitCodeFact(factContext, command)
   const rows = `lines(${read?.defineOutputFact(argv, 'text').cel ?? defineFact(factContext, argv, 'text')})`
   const entry = '[dyn(row.split(":")[0]), row.contains(":") ? dyn(slice(row.split(":"), 1, null)) : null]'
   if (context.afterFailure !== 'next task')
@@ -173,7 +173,7 @@ const readUri: Reader = (args, context) => {
   const runs = isKnown && context.when !== 'true' ? `\${{ string(${context.when}) }}` : 'true'
   const url = args.requireText('url')
   const argv = shellScript(script, runs, url)
-  const { failed, defineOutputFact } = defineFallibleRead(
+  const { failed, defineOutputFact } = defineExitCodeFact(
     context,
     shellScript(TEST_HTTP_200_SCRIPT, runs, url),
   )
@@ -203,7 +203,7 @@ const readUnit: Reader = (args, context) => {
 const readDockerHost: Reader = (args, context) => {
   args.requireDefaults({ api_version: 'auto' })
   // With `--format`, older clients end `docker info` with 0 although no engine answers.
-  const { failed, defineOutputFact } = defineFallibleRead(context, ['docker', 'version'])
+  const { failed, defineOutputFact } = defineExitCodeFact(context, ['docker', 'version'])
   const info = defineOutputFact(['docker', 'info', '--format', '{{json .}}'], 'json')
   if (context.afterFailure !== 'next task')
     context.scope.warn('an engine that does not answer stops the run only where a later step uses the answer')
@@ -227,7 +227,7 @@ const READERS: { readonly [module: string]: Reader } = {
 function convertLoopedStatTask(task: VariableMap, args: ModuleArgs, context: ResultContext): CelValue {
   if (task['when'] !== undefined) throw new UnsupportedError("'stat' in a loop with a condition")
   const path = stringifyValue(args.take('path', 'dest', 'name'))
-  const { items, values } = mapLoopItems(task, context.scope, itemScope =>
+  const { items, values } = translateLoopToCel(task, context.scope, itemScope =>
     fromPlaybookValue(convertString(path, itemScope)),
   )
   const script = `describe() (\n${STAT_SCRIPT}\n)\nfollow=$1 comma=; shift; echo '['; for path; do echo "$comma"; describe "$path" "$follow"; comma=,; done; echo ']'`

@@ -89,12 +89,10 @@ export function defineFact(
   return `(${choice.cel})`
 }
 
-/** Shell script that prints the exit code of the command in its arguments. */
 const PRINT_EXIT_CODE = '"$@" >/dev/null 2>&1; echo $?'
 
 /** The facts of a task that only reads, and that may fail. */
 export interface FallibleRead {
-  /** Returns the field `failed` of the task's result. */
   readonly failed: () => CelValue
   /** CEL condition under which later tasks find the output. */
   readonly outputCondition: string
@@ -103,7 +101,7 @@ export interface FallibleRead {
 }
 
 /** @param testCommand a command that fails where the task does */
-export function defineFallibleRead(context: ResultContext, testCommand: readonly string[]): FallibleRead {
+export function defineExitCodeFact(context: ResultContext, testCommand: readonly string[]): FallibleRead {
   const { name, scope, afterFailure } = context
   const exitCode = defineFact(context, shellScript(PRINT_EXIT_CODE, ...testCommand), 'json', '_rc')
   const failedCondition = `${exitCode} != 0`
@@ -168,10 +166,10 @@ export function convertStatTask(context: ResultContext, path: string, followsLin
 
 export function convertSlurpTask(context: ResultContext, path: string): CelValue {
   const printAsBase64 = ['base64', '-w', '0', '--', path]
-  const { failed, defineOutputFact } = defineFallibleRead(context, printAsBase64)
+  const { failed, defineOutputFact } = defineExitCodeFact(context, printAsBase64)
   const content = defineOutputFact(printAsBase64, 'text')
-  const failureStopsAnsible = context.afterFailure === undefined
-  if (failureStopsAnsible)
+  const ansibleWouldStopAtOnce = context.afterFailure === undefined
+  if (ansibleWouldStopAtOnce)
     context.scope.warn('a missing file stops the run only where a later step uses its content')
   return createTaskResult(context, { failed, content: () => ({ ...content, kind: 'text' }) })
 }

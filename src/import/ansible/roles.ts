@@ -91,7 +91,6 @@ function listDependencies(meta: string | undefined, { fields: { files } }: Scope
   )
 }
 
-/** Adds the variables of a role, on top of those of the roles that it depends on. */
 export function withRoleAndDependencyVars(
   role: RoleWithVars,
   outer: Scope,
@@ -135,28 +134,17 @@ function withRoleVarsExceptDependencies({ name, vars: entryVars = {} }: RoleWith
  * Adds the parameters of an include or of an entry of `roles`. Those of a dynamic include win over those of a role, except that a
  * role passes its own on to a role that it includes.
  */
-export function withIncludeParameters(call: ModuleCall, task: VariableMap, scope: Scope): Scope {
+export function withIncludeParameters({ module, args }: ModuleCall, task: VariableMap, scope: Scope): Scope {
   const caller = scope.fields.paramsBySource
-  const roleParams = { ...caller.roleParams, ...getParamsOfRoleListEntry(call) }
-  const includeParams = { ...caller.includeParams, ...getParamsPassedByTask(call, task, caller.roleParams) }
-  const paramsWithIncludesWinning = { ...roleParams, ...includeParams }
-  return scope.with({ paramsBySource: { roleParams, includeParams }, params: paramsWithIncludesWinning })
-}
-
-function getParamsOfRoleListEntry({ args: { entry: roleListEntry } }: ModuleCall): VariableMap {
-  return asMap(asMap(roleListEntry)['params'])
-}
-
-function getParamsPassedByTask(
-  { module, args }: ModuleCall,
-  task: VariableMap,
-  callingRoleParams: VariableMap,
-): VariableMap {
+  const entryOfRolesList = args['entry']
   const isStaticImport = module.startsWith('import')
-  const varsOfInclude = isStaticImport ? {} : asMap(task['vars'])
-  const standsForRoleListEntry = args['entry'] !== undefined
-  const callsNestedRole = module.endsWith('role') && !standsForRoleListEntry
-  return callsNestedRole ? { ...varsOfInclude, ...callingRoleParams } : varsOfInclude
+  const includeVars = isStaticImport ? {} : asMap(task['vars'])
+  const callsRoleFromTask = module.endsWith('role') && entryOfRolesList === undefined
+  const passedOnByCallingRole = callsRoleFromTask ? caller.roleParams : {}
+  const roleParams = { ...caller.roleParams, ...asMap(asMap(entryOfRolesList)['params']) }
+  const includeParams = { ...caller.includeParams, ...includeVars, ...passedOnByCallingRole }
+  const params = { ...roleParams, ...includeParams }
+  return scope.with({ paramsBySource: { roleParams, includeParams }, params })
 }
 
 /** Registers the handlers of a role. They do not inherit the conditions under which the role is included. */

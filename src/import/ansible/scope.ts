@@ -102,13 +102,13 @@ export class Scope {
     this.warn(text, 'rare')
   }
 
-  sample(cel: string): readonly Sample[] {
+  evaluatePerHost(cel: string): readonly Sample[] {
     return this.fields.store.sampler.sample(cel, this.fields.situations)
   }
 
   /** Returns the distinct values of the expression, evaluated with the inventory's current variables. */
   listValues(cel: string): readonly Json[] {
-    const values = this.sample(cel).flatMap(({ value }) => (value === undefined ? [] : [value]))
+    const values = this.evaluatePerHost(cel).flatMap(({ value }) => (value === undefined ? [] : [value]))
     return [...new Map(values.map(value => [JSON.stringify(value), value]))]
       .filter(([text]) => !text.includes(BLANK_KEY))
       .map(([, value]) => value)
@@ -125,7 +125,7 @@ export class Scope {
   }
 
   isKnownFromInventory(cel: string): boolean {
-    return this.sample(cel).every(sample => sample.value !== undefined && !dependsOnHostOs(sample))
+    return this.evaluatePerHost(cel).every(sample => sample.value !== undefined && !dependsOnHostOs(sample))
   }
 
   /** Returns the distinct values that a playbook value with `${{ … }}` expressions takes on the inventory's hosts. */
@@ -163,7 +163,7 @@ export class Scope {
   kindOf(value: CelValue): ValueKind | undefined {
     if (value.kind !== undefined || value.constant === null) return value.kind
     const nullMeansUndefined = value.optional === undefined && value.definedIf !== undefined
-    const kinds = this.sample(value.cel).flatMap(({ value: sample }) => {
+    const kinds = this.evaluatePerHost(value.cel).flatMap(({ value: sample }) => {
       if (sample === undefined || sample === BLANK_ITEM || (sample === null && nullMeansUndefined)) return []
       return [isDeferred(sample) ? 'text' : getJsonKind(sample)]
     })
@@ -172,17 +172,17 @@ export class Scope {
 
   /** Returns true unless the condition is known to hold for every host, operating system and loop item. */
   mayBeFalse(condition: string): boolean {
-    return condition !== 'true' && this.sample(condition).some(({ value }) => value !== true)
+    return condition !== 'true' && this.evaluatePerHost(condition).some(({ value }) => value !== true)
   }
 
   isAlwaysFalse(condition: string): boolean {
-    return this.sample(condition).every(({ value }) => value === false)
+    return this.evaluatePerHost(condition).every(({ value }) => value === false)
   }
 
   /** Narrows the scope to the hosts and loop items that may satisfy the condition. If none does, all are kept. */
   assuming(condition: string): Scope {
     if (condition === 'true') return this
-    const samples = this.sample(condition)
+    const samples = this.evaluatePerHost(condition)
     const possible = samples.filter(({ value }) => value !== false).map(({ situation }) => situation)
     return this.with({
       isUnconditional: this.fields.isUnconditional && samples.every(({ value }) => value === true),
@@ -191,14 +191,14 @@ export class Scope {
   }
 
   bindToValue(variable: string, cel: string): Scope {
-    const situations = this.sample(cel).map(({ situation, value }) =>
+    const situations = this.evaluatePerHost(cel).map(({ situation, value }) =>
       withLocalValue(situation, variable, value),
     )
     return this.with({ situations })
   }
 
   bindToEachItem(variable: string, listCel: string): Scope {
-    const situations = this.sample(listCel).flatMap(({ situation, value }) =>
+    const situations = this.evaluatePerHost(listCel).flatMap(({ situation, value }) =>
       listLoopItems(value).map(item => withLocalValue(situation, variable, item)),
     )
     if (situations.length > 0) return this.with({ situations: situations.slice(0, MAX_SITUATIONS) })

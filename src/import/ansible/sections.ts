@@ -3,7 +3,7 @@ import type { VariableMap } from './samples.ts'
 import type { Scope } from './scope.ts'
 
 /** The sections of a playbook, each with the signs of a task that does its work by hand. The first that fits counts. */
-const MANUAL_WORK_PATTERNS = {
+const TASK_PATTERN_BY_SECTION = {
   ucp: /\/ucp(?![\w/.-]).*\b(install|join|upgrade)\b/,
   dtr: /\/dtr(?![\w/.-]).*\b(install|join|reconfigure|upgrade)\b/,
   swarm: /\bdocker\b.*\b(swarm (init|join)|node (promote|update))\b|\bdocker_(swarm|swarm_info|node)"/,
@@ -12,25 +12,25 @@ const MANUAL_WORK_PATTERNS = {
     /^(?=.*\b(apt|apt-get|dnf|package|yum|zypper)\b)(?!.*\b(absent|removed?|purge|config-manager)\b).*(?<![\w/-])docker(-ce|-ee|-engine|\.io)(?![\w/]|\.repo|-[a-z])|get\.docker\.com/,
 }
 
-export type Section = keyof typeof MANUAL_WORK_PATTERNS
+export type Section = keyof typeof TASK_PATTERN_BY_SECTION
 
-const STAND_IN_WORD = 'x'
+const UNKNOWN_VALUE = 'x'
 
-/** Returns the section of a playbook that does what this task does, also if the task cannot be converted. */
-export function findBuiltInSectionForTask(
-  { name, when, ...task }: VariableMap,
-  scope: Scope,
-): Section | undefined {
+export function findSectionThatReplacesTask(task: VariableMap, scope: Scope): Section | undefined {
+  const taskText = flattenTaskToSearchableText(task, scope)
+  const sections = Object.keys(TASK_PATTERN_BY_SECTION) as Section[]
+  return sections.find(section => TASK_PATTERN_BY_SECTION[section].test(taskText))
+}
+
+function flattenTaskToSearchableText({ name, when, ...task }: VariableMap, scope: Scope): string {
   const { params, vars, store, defaults } = scope.fields
   const layers = [params, vars, ...store.inventory.values(), defaults]
   const expandVariables = (text: string): string =>
     text.replaceAll(/\{\{ *(\w+).*?\}\}/g, (_, variable: string) =>
-      stringifyValue(layers.find(layer => Object.hasOwn(layer, variable))?.[variable] ?? STAND_IN_WORD),
+      stringifyValue(layers.find(layer => Object.hasOwn(layer, variable))?.[variable] ?? UNKNOWN_VALUE),
     )
   const expandedTwoLevels = expandVariables(expandVariables(JSON.stringify(task)))
-  const taskAsWords = expandedTwoLevels.replaceAll(/\\[nt]|\s|","/g, ' ').replaceAll(/ +/g, ' ')
-  const sections = Object.keys(MANUAL_WORK_PATTERNS) as Section[]
-  return sections.find(section => MANUAL_WORK_PATTERNS[section].test(taskAsWords))
+  return expandedTwoLevels.replaceAll(/\\[nt]|\s|","/g, ' ').replaceAll(/ +/g, ' ')
 }
 
 export function adviseReplacingTaskWithSection(section: Section): string {

@@ -10,8 +10,8 @@ import {
   hasOnlyFields,
 } from './celValue.ts'
 import { type Expression, parseJinjaExpression } from './expression.ts'
-import { mapLoopItems } from './loops.ts'
-import { assignVariable, resolveCurrentVariableValue } from './names.ts'
+import { translateLoopToCel } from './loops.ts'
+import { assignVariable, resolveIgnoringRoleParams } from './names.ts'
 import type { VariableMap } from './samples.ts'
 import type { Scope } from './scope.ts'
 import { convertValue } from './strings.ts'
@@ -86,7 +86,7 @@ function spreadIncludedMap(task: VariableMap, enclosingCondition: string, scope:
   if (layer === undefined || !UNLESS_DEFINED.test(when))
     throw new UnsupportedError("'set_fact' with names that are given by a loop")
   const isUndefined = ([name]: readonly [string, Json]): boolean => {
-    const current = resolveCurrentVariableValue(name, scope)
+    const current = resolveIgnoringRoleParams(name, scope)
     if (current?.definedIf !== undefined)
       throw new UnsupportedError(`'${name}' is defined on some hosts only`)
     return current === undefined
@@ -116,7 +116,7 @@ export function setFactInLoop(
     loopVars: new Map([[name, { whyUnusable: 'is read in the loop that sets it' }]]),
   })
   const accumulation = parseAppendToVariable(name, raw)
-  const { items, values: parts } = mapLoopItems(task, inLoop, inner => {
+  const { items, values: parts } = translateLoopToCel(task, inLoop, inner => {
     if (accumulation === undefined)
       return (
         coerceTemplatedYesNo(name, raw, inner) ??
@@ -142,9 +142,11 @@ interface Accumulation {
   readonly part: Expression
 }
 
+const SINGLE_JINJA_EXPRESSION = /^\{\{((?:(?!\{\{)[^])*)\}\}\s*$/
+
 /** Recognizes a `set_fact` value that extends its own variable: `{{ NAME + PART }}` or `{{ NAME | combine(PART) }}`. */
 function parseAppendToVariable(name: string, raw: Json): Accumulation | undefined {
-  const [, source] = /^\{\{((?:(?!\{\{)[^])*)\}\}\s*$/.exec(stringifyValue(raw)) ?? []
+  const [, source] = SINGLE_JINJA_EXPRESSION.exec(stringifyValue(raw)) ?? []
   if (source === undefined) return undefined
   const node = parseJinjaExpression(source, true)
   const isSameVariable = (base: Expression): boolean =>
@@ -159,16 +161,15 @@ function parseAppendToVariable(name: string, raw: Json): Accumulation | undefine
 }
 
 const BOOLEAN_WORD = /^(true|false|yes|no)$/i
+const isBooleanWord = (value: Json): boolean => typeof value === 'string' && BOOLEAN_WORD.test(value)
 
 /** `set_fact` makes a boolean of a text such as 'yes', also if a template gives it. Returns undefined if no host gets such a text. */
 function coerceTemplatedYesNo(name: string, raw: Json, scope: Scope): CelValue | undefined {
   if (typeof raw !== 'string' || !/\{[{%]/.test(raw)) return undefined
   return fallBackIfUnsupported(undefined, () => {
     const { cel } = fromPlaybookValue(convertValue(raw, scope, [name]))
-    const mayBeYesOrNo = scope
-      .listValues(cel)
-      .some(value => typeof value === 'string' && BOOLEAN_WORD.test(value))
-    if (!mayBeYesOrNo) return undefined
+    const valuesOnHosts = scope.listValues(cel)
+    if (!valuesOnHosts.some(isBooleanWord)) return undefined
     const yesOrNoTest = `toText(${cel}).matches("(?i)${BOOLEAN_WORD.source}")`
     const [asBoolean, unchanged] = [`dyn(isYes(${cel}))`, `dyn(${cel})`]
     return { cel: `(${yesOrNoTest} ? ${asBoolean} : ${unchanged})` }
@@ -176,5 +177,5 @@ function coerceTemplatedYesNo(name: string, raw: Json, scope: Scope): CelValue |
 }
 
 function coerceLiteralYesNo(raw: Json): Json {
-  return typeof raw === 'string' && BOOLEAN_WORD.test(raw) ? /^(true|yes)$/i.test(raw) : raw
+  return isBooleanWord(raw) ? /^(true|yes)$/i.test(stringifyValue(raw)) : raw
 }

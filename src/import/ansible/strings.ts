@@ -75,11 +75,14 @@ export function translateIfSingleExpression(text: string, scope: Scope): CelValu
   const cannotBecomeText = hasOnlyFields(value) || value.isSecret || value.mayBeOmitted
   if (cannotBecomeText) return value
   const kind = scope.kindOf(value)
-  const becomesTextWithNewline = text.endsWith('\n') && kind !== 'list' && kind !== 'map' && kind !== 'truth'
-  if (becomesTextWithNewline) return undefined
-  // Ansible converts a numeric result to a string, unless the expression is just a variable name.
-  const ansibleStringifiesNumber = node.is !== 'name' && (kind === 'number' || kind === 'float')
-  return ansibleStringifiesNumber ? createCall('text', [requireStandaloneValue(value)], 'text') : value
+  if (text.endsWith('\n') && !isParsedBackFromTextByAnsible(kind)) return undefined
+  const isBareVariable = node.is === 'name'
+  const ansibleTurnsNumberIntoText = (kind === 'number' || kind === 'float') && !isBareVariable
+  return ansibleTurnsNumberIntoText ? createCall('text', [requireStandaloneValue(value)], 'text') : value
+}
+
+function isParsedBackFromTextByAnsible(kind: CelValue['kind']): boolean {
+  return kind === 'list' || kind === 'map' || kind === 'truth'
 }
 
 function toInterpolation({ cel, constant }: CelValue): string {

@@ -4,7 +4,6 @@ import { allOf, fromPlaybookValue } from './celValue.ts'
 import type { Scope } from './scope.ts'
 import { UnsupportedError } from './unsupported.ts'
 
-/** Access to the files next to the Ansible playbook. */
 export interface PlaybookFiles {
   /** Searches for a file as Ansible does, in the role first. The result is relative to the generated playbook. */
   readonly find: (
@@ -112,8 +111,7 @@ export function omitUndefined<T extends object>(
   return Object.fromEntries(Object.entries(members).filter(([, value]) => value !== undefined)) as never
 }
 
-/** Makes a converter reject tasks that use `become_user` to run as someone other than root or the SSH login user. */
-export function rootOnly(convert: ModuleConverter): ModuleConverter {
+export function noBecomeUser(convert: ModuleConverter): ModuleConverter {
   return (args, task) => {
     const becomesOtherUser = task.user !== undefined && task.user !== LOGIN_USER
     if (becomesOtherUser) throw new UnsupportedError('this task must run as root to be converted')

@@ -10,7 +10,7 @@ import {
 } from './celValue.ts'
 import { parseBoolean, TASK_USER_VARIABLES } from './decisions.ts'
 import type { InheritedContext } from './keywords.ts'
-import { resolveCurrentVariableValue } from './names.ts'
+import { resolveIgnoringRoleParams } from './names.ts'
 import type { SampleHost } from './samples.ts'
 import type { Scope } from './scope.ts'
 import { LOGIN_USER } from './task.ts'
@@ -57,15 +57,16 @@ export function findTaskUser(inherited: InheritedContext, delegate?: string): st
 }
 
 /** Returns the user that Ansible logs in as, or undefined if that is whoever starts it. */
-export function findLogin(host: SampleHost, { scope, login }: InheritedContext): string | undefined {
+export function findLogin(host: SampleHost, inherited: InheritedContext): string | undefined {
+  const { scope, login: remoteUserKeyword } = inherited
   const isSetOutsideInventory = TASK_USER_VARIABLES.login.some(name => isSetByPlayOrTask(name, scope))
   try {
-    const variable = evaluateLoginOrBecomeVariable(TASK_USER_VARIABLES.login, host, scope)
-    return variable === undefined ? login : stringifyValue(variable)
+    const ansibleUser = evaluateLoginOrBecomeVariable(TASK_USER_VARIABLES.login, host, scope)
+    return ansibleUser === undefined ? remoteUserKeyword : stringifyValue(ansibleUser)
   } catch (error) {
     // The user is asked to write a login that the inventory computes or encrypts into the host's entry.
-    const isUnreadableInventoryValue = error instanceof UnsupportedError && !isSetOutsideInventory
-    if (isUnreadableInventoryValue) return LOGIN_USER
+    const willBeFilledInByHandInHostEntry = error instanceof UnsupportedError && !isSetOutsideInventory
+    if (willBeFilledInByHandInHostEntry) return LOGIN_USER
     throw error
   }
 }
@@ -86,7 +87,7 @@ function evaluateLoginOrBecomeVariable(
 ): Json | undefined {
   for (const name of aliases) {
     const isParameter = Object.hasOwn(scope.fields.params, name)
-    const variable = isParameter ? scope.resolve(name) : resolveCurrentVariableValue(name, scope)
+    const variable = isParameter ? scope.resolve(name) : resolveIgnoringRoleParams(name, scope)
     if (variable === undefined) continue
     const value = evaluateOnHostOrNullIfUnset(variable, host, scope)
     const isUnset = value === null || value === ''

@@ -39,7 +39,7 @@ export const isFromIncludeVarsTask = (layer: IncludedVariables): boolean => laye
 /** `whyUnusable` completes an error message that begins with the variable's name. */
 export type VariableValue = CelValue | { readonly whyUnusable: string }
 
-type ConditionalSetFact = { readonly when: string; readonly originalFallbackCel: string | undefined }
+type ConditionalSetFact = { readonly when: string; readonly valueFromFilesThen: string | undefined }
 
 /** Holds the variables of the generated playbook, and the values that tasks have set so far. */
 export class PlaybookVariables {
@@ -115,15 +115,24 @@ export class PlaybookVariables {
     if (!this.unsetVariables.has(name)) this.unsetVariables.set(name, 'optional')
   }
 
-  markInputAsGuardedByIsDefined(name: string): void {
+  markInputAsGuarded(name: string): void {
     this.unsetVariables.set(name, 'tested')
+  }
+
+  requireInput(name: string): void {
+    this.unsetVariables.set(name, 'needed')
+  }
+
+  makeInputDefaultToEmpty(name: string): void {
+    this.unsetVariables.delete(name)
+    this.playbookVars[name] = ''
   }
 
   requireInputUnlessGuarded(name: string): void {
     if (this.unsetVariables.get(name) === 'optional') this.unsetVariables.set(name, 'needed')
   }
 
-  isOfInventory(name: string): boolean {
+  isInventoryVariable(name: string): boolean {
     return this.#inventoryNames.has(name)
   }
 
@@ -145,7 +154,7 @@ export class PlaybookVariables {
     for (let i = 1; ; i++) {
       const name = i === 1 ? base : `${base}_${i}`
       if (this.unsetVariables.has(name) || this.undefinedOnSomeHosts.has(name)) continue
-      if (this.isOfInventory(name) && !(yieldsToHosts && this.hasUsualOwners(name))) continue
+      if (this.isInventoryVariable(name) && !(yieldsToHosts && this.hasUsualOwners(name))) continue
       if (!Object.hasOwn(this.playbookVars, name)) this.playbookVars[name] = value
       if (canonicalJson(this.playbookVars[name] ?? null) === canonicalJson(value)) return name
     }

@@ -49,7 +49,7 @@ function splitByValue(
   { scope }: TaskContext,
   convert: (value: Json, scope: TaskContext['scope']) => readonly Variant[],
 ): readonly Variant[] {
-  const samples = scope.sample(cel)
+  const samples = scope.evaluatePerHost(cel)
   const current = scope.listValues(cel)
   if (current.some(value => typeof value === 'object' && value !== null))
     throw new UnsupportedError(`'${key}' is a list or a map`)

@@ -6,14 +6,14 @@ import type { VariableMap } from './samples.ts'
 
 export const ENCRYPTED_FILE_KEY = '*'
 
-type EncryptedFileMarker = { readonly file: string; readonly overridable: readonly string[] }
+type EncryptedFileMarker = { readonly file: string; readonly namesSetBefore: readonly string[] }
 
 /** Says whether an encrypted file may set the variable of this name. */
 export type VaultNames = (name: string) => boolean
 
 export const isEncrypted = (text: string | undefined): boolean => text?.startsWith('$ANSIBLE_VAULT') === true
 
-export const createEncryptedFileMarker = (file: string): EncryptedFileMarker => ({ file, overridable: [] })
+export const createEncryptedFileMarker = (file: string): EncryptedFileMarker => ({ file, namesSetBefore: [] })
 
 const findEncryptedFileMarker = (variables: VariableMap) =>
   variables[ENCRYPTED_FILE_KEY] as EncryptedFileMarker | undefined
@@ -27,27 +27,25 @@ export function parseVaultNames(flag = '*'): VaultNames {
 
 /** Merges maps of variables, given from lowest to highest precedence. */
 export function mergeVariables(...layers: readonly VariableMap[]): VariableMap {
-  return layers.reduce((weaker, stronger) => {
-    const encryptedFile = findEncryptedFileMarker(stronger) ?? findEncryptedFileMarker(weaker)
-    if (encryptedFile === undefined) return { ...weaker, ...stronger }
-    const overridable = listNamesThatEncryptedFileOutranks(weaker, stronger)
-    return { ...weaker, ...stronger, [ENCRYPTED_FILE_KEY]: { file: encryptedFile.file, overridable } }
+  return layers.reduce((earlier, later) => {
+    const lastVault = findEncryptedFileMarker(later) ?? findEncryptedFileMarker(earlier)
+    if (lastVault === undefined) return { ...earlier, ...later }
+    const namesSetBefore = listNamesLastSetBeforeVault(earlier, later)
+    return { ...earlier, ...later, [ENCRYPTED_FILE_KEY]: { file: lastVault.file, namesSetBefore } }
   }, {})
 }
 
-function listNamesThatEncryptedFileOutranks(weaker: VariableMap, stronger: VariableMap): readonly string[] {
-  const listOutrankedWithin = (layer: VariableMap) => findEncryptedFileMarker(layer)?.overridable ?? []
-  const outrankedInWeaker = findEncryptedFileMarker(stronger)
-    ? Object.keys(weaker)
-    : listOutrankedWithin(weaker)
-  const keepsWeakerValue = (name: string): boolean => !Object.hasOwn(stronger, name)
-  return [...outrankedInWeaker.filter(keepsWeakerValue), ...listOutrankedWithin(stronger)]
+function listNamesLastSetBeforeVault(earlier: VariableMap, later: VariableMap): readonly string[] {
+  const [earlierVault, laterVault] = [earlier, later].map(findEncryptedFileMarker)
+  const earlierNames = laterVault ? Object.keys(earlier) : (earlierVault?.namesSetBefore ?? [])
+  const notSetAgain = earlierNames.filter(name => !Object.hasOwn(later, name))
+  return [...notSetAgain, ...(laterVault?.namesSetBefore ?? [])]
 }
 
 /** Returns the encrypted file that has the last word on a variable of this map, if that file sets the variable. */
 export function findOverridingVault(variables: VariableMap, name: string): string | undefined {
-  const marker = findEncryptedFileMarker(variables)
-  return marker && (!Object.hasOwn(variables, name) || marker.overridable.includes(name))
-    ? marker.file
-    : undefined
+  const vault = findEncryptedFileMarker(variables)
+  if (!vault) return undefined
+  const isSetAfterVault = Object.hasOwn(variables, name) && !vault.namesSetBefore.includes(name)
+  return isSetAfterVault ? undefined : vault.file
 }

@@ -65,7 +65,6 @@ const STARTS_SWARM = /\bswarm\W+init\b/
 const SWARM_SECRET =
   "a secret of the swarm, which no log or command line may show: the section 'swarm:' joins nodes"
 
-/** True if a condition depends on what an earlier task has read. */
 export function usesTaskResult(condition: string): boolean {
   return /\bfacts\.(?!ansible_)/.test(condition)
 }
@@ -92,7 +91,6 @@ export function splitChangeTrigger(
   }
 }
 
-/** Translates the `when` terms that can be evaluated at planning time. All other terms are assumed to be true. */
 export function translatePlanTimeConditions(terms: readonly Json[], scope: Scope): string {
   const translateOrAssumeTrue = (term: Json): string => {
     const condition = fallBackIfUnsupported('true', () =>
@@ -172,7 +170,7 @@ export function convertModuleCall(
   }
   const assignResult = (value: CelValue): void => {
     if (register !== undefined)
-      store.setByTasks.set(register, toRegisteredValueOfEachHost(value, inherited, placement))
+      store.setByTasks.set(register, asSeenByLaterTasks(value, inherited, placement))
   }
   const context = createTaskContext(inherited, placement, result, causes !== undefined, conversion)
   const mayAddStep = placement.delegate === undefined && !usesTaskResult(when)
@@ -235,18 +233,17 @@ export function convertModuleCall(
 }
 
 /** Returns a task's result as later tasks see it: only the hosts of the play have it, and with `run_once` all have the first's. */
-function toRegisteredValueOfEachHost(
+function asSeenByLaterTasks(
   result: CelValue,
-  { runsOnce, batches = [], hostsCondition, scope }: InheritedContext,
+  { runsOnce, batches = [], hostsCondition: isHostInPlay, scope }: InheritedContext,
   { delegate }: Placement,
 ): CelValue {
-  const firstHost = batches[0]?.[0]
-  const sharesFirstHostsResult = runsOnce && firstHost !== undefined && batches.length === 1
-  const isRunOnceIgnored = runsOnce && !sharesFirstHostsResult && delegate === undefined
-  if (isRunOnceIgnored) scope.warnOutcomeMayDiffer(RUN_ONCE_IGNORED)
-  const registered = sharesFirstHostsResult ? asEvaluatedOnHost(result, firstHost, scope) : result
-  const playCoversAllHosts = hostsCondition === 'true'
-  return playCoversAllHosts ? { ...registered } : { ...registered, definedIf: hostsCondition }
+  const [firstHost] = batches[0] ?? []
+  const runsOnFirstHostOnly = runsOnce && firstHost !== undefined && batches.length === 1
+  const runsOnOneKnownHost = runsOnFirstHostOnly || delegate !== undefined
+  if (runsOnce && !runsOnOneKnownHost) scope.warnOutcomeMayDiffer(RUN_ONCE_IGNORED)
+  const registered = runsOnFirstHostOnly ? asEvaluatedOnHost(result, firstHost, scope) : result
+  return isHostInPlay === 'true' ? { ...registered } : { ...registered, definedIf: isHostInPlay }
 }
 
 function createTaskContext(
@@ -299,13 +296,13 @@ function convertLoopAndCondition(
   whenTerms: readonly Json[],
   scope: Scope,
 ): { readonly loop: Loop | undefined; readonly when: string } {
-  const wholeLoopRuns = translateConditionsOfWholeLoop(task, whenTerms, scope)
-  if (wholeLoopRuns === 'false') return { loop: undefined, when: 'false' }
-  const evaluateListOnlyIf = () => allOf([orTrueIfUnknownAtPlanTime(outerWhen), wholeLoopRuns])
-  const loop = convertLoop(task, scope.assuming(wholeLoopRuns), evaluateListOnlyIf)
-  const inheritedCondition = loop?.unshadowOuterItem(outerWhen) ?? outerWhen
-  const ownCondition = translateCondition(whenTerms, loop?.scope ?? scope)
-  return { loop, when: allOf([inheritedCondition, ownCondition]) }
+  const whenForAllItems = translateConditionsOfWholeLoop(task, whenTerms, scope)
+  const taskNeverRuns = whenForAllItems === 'false'
+  if (taskNeverRuns) return { loop: undefined, when: 'false' }
+  const buildLoopGuard = () => allOf([orTrueIfUnknownAtPlanTime(outerWhen), whenForAllItems])
+  const loop = convertLoop(task, scope.assuming(whenForAllItems), buildLoopGuard)
+  const inheritedWhen = loop?.renameItemToOuterItem(outerWhen) ?? outerWhen
+  return { loop, when: allOf([inheritedWhen, translateCondition(whenTerms, loop?.scope ?? scope)]) }
 }
 
 function translateConditionsOfWholeLoop(task: VariableMap, whenTerms: readonly Json[], scope: Scope): string {

@@ -27,7 +27,6 @@ export function isCommandModule({ module }: ModuleCall): boolean {
   return /^(command|shell|raw|script)$/.test(module)
 }
 
-/** Tells what Ansible does after a failure of the task, if the play goes on. */
 export function findWhatFollowsFailure(
   task: VariableMap,
   { ignoresErrors, isRescued }: InheritedContext,
@@ -65,7 +64,6 @@ export function readCommandOutput(
   return applyFailedWhen(defineCommandFacts(result, runAs(user, commandLine), mayFail), task, result)
 }
 
-/** Makes a command end with the exit code that the module `command` reports for a missing program. */
 function withAnsibleExitCodeIfProgramMissing(
   { module }: ModuleCall,
   argv: readonly string[],
@@ -108,17 +106,11 @@ export function keepCommandOutput(
 export function applyFailedWhen(taskResult: CelValue, task: VariableMap, context: ResultContext): CelValue {
   if (task['failed_when'] === undefined) return taskResult
   const { name: registerName, when: taskRuns, scope } = context
-  return withFieldReplaced(taskResult, 'failed', () => {
+  return createFieldOnlyValue(field => {
+    if (field.constant !== 'failed') return taskResult.readField?.(field) ?? taskResult
     const failedWhenHolds = translateCondition(task['failed_when'], scope.withLocal(registerName, taskResult))
     return createCondition(allOf([taskRuns, failedWhenHolds]))
   })
-}
-
-function withFieldReplaced(original: CelValue, fieldName: string, readReplacement: () => CelValue): CelValue {
-  const readOriginalField = (key: CelValue): CelValue => original.readField?.(key) ?? original
-  return createFieldOnlyValue(key =>
-    key.constant === fieldName ? readReplacement() : readOriginalField(key),
-  )
 }
 
 /** Applies `ignore_errors`, `failed_when` and `changed_when` to a step. */
@@ -172,7 +164,7 @@ function listSuccessExitCodes({ failed_when: condition, register }: VariableMap,
   const codes = Array.from({ length: MAX_EXIT_CODE + 1 }, (_, code) => code)
   const singleHostScope = scope.with({ situations: scope.fields.situations.slice(0, 1) })
   const exits = codes.filter(
-    code => singleHostScope.bindToValue('rc', String(code)).sample(cel)[0]?.value === false,
+    code => singleHostScope.bindToValue('rc', String(code)).evaluatePerHost(cel)[0]?.value === false,
   )
   if (exits.length === 0) throw unsupported
   return exits

@@ -5,7 +5,7 @@ import { stringifyValue } from '../celValue.ts'
 import { matchHosts, chooseHostSelector, splitHostPattern, listMinimumGroupSizes } from '../hostPatterns.ts'
 import { loadOrDeferVarsFile } from '../includes.ts'
 import { evaluateKeywordAtImport } from '../keywords.ts'
-import { resolveCurrentVariableValue } from '../names.ts'
+import { resolveIgnoringRoleParams } from '../names.ts'
 import {
   convertRoleListToIncludeTasks,
   listImportedRoles,
@@ -96,7 +96,7 @@ export function buildPlayScope(
   for (const prompt of asList(play['vars_prompt'])) {
     const name = stringifyValue(asMap(prompt)['name'])
     // The answer wins over other values of this name, so it gets a name of its own if there are any.
-    const asked = resolveCurrentVariableValue(name, scope) === undefined ? name : `${name}_answer`
+    const asked = resolveIgnoringRoleParams(name, scope) === undefined ? name : `${name}_answer`
     const { default: usual, encrypt } = asMap(prompt)
     if (isSecretName(name)) scope = addVariables({ [name]: ENCRYPTED_VALUE })
     else if (usual !== undefined && encrypt === undefined) scope = addVariables({ [asked]: usual })

@@ -11,7 +11,7 @@ import type { NamedGroups } from '../exampleInventory.ts'
 import { Handlers } from '../handlers.ts'
 import { buildHostCondition, RUNS_LOCALLY } from '../hostPatterns.ts'
 import { stripRoleOrPlaybookFolder, MAX_INCLUDE_DEPTH } from '../includes.ts'
-import { type Inventory, listGroups } from '../inventory.ts'
+import { type Inventory, listHostsByGroup } from '../inventory.ts'
 import { type InheritedContext, inheritKeywords, rejectOrWarnOfKeywords } from '../keywords.ts'
 import { convertPathGuards } from '../pathGuards.ts'
 import { resolveVariablesByHost, type VarsFiles } from '../precedence.ts'
@@ -129,7 +129,7 @@ class PlayConverter {
     const { hosts, name } = options
     this.#playbook = { ...hosts.draft.playbook, name }
     this.#store = new PlaybookVariables(this.#playbook, this.#readInventoryVariables())
-    this.#store.groups = listGroups(hosts.inventory)
+    this.#store.groups = listHostsByGroup(hosts.inventory)
     this.#store.isExample = hosts.isExample === true
     this.#store.localHost = hosts.localHost
     this.#store.unsetSecrets = options.unsetSecrets ?? []

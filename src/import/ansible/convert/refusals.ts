@@ -7,7 +7,7 @@ import type { ImportReport } from '../report.ts'
 import { type VariableMap, type Sample, dependsOnHostOs } from '../samples.ts'
 import type { Scope } from '../scope.ts'
 import { isSecretVariable, redactLiteralSecrets } from '../secretValues.ts'
-import { findBuiltInSectionForTask, adviseReplacingTaskWithSection } from '../sections.ts'
+import { findSectionThatReplacesTask, adviseReplacingTaskWithSection } from '../sections.ts'
 import { translateIfSingleExpression } from '../strings.ts'
 import { fallBackIfUnsupported } from '../unsupported.ts'
 import { asList, asMap } from '../variables.ts'
@@ -35,7 +35,7 @@ export function refuseTask(
     translatePlanTimeConditions(trigger.rest, scope),
     buildNonEmptyLoopCondition(task, scope),
   ].reduce(
-    (all, term) => (failsWithCurrentVars(allOf([all, term]), scope) ? all : allOf([all, term])),
+    (all, term) => (throwsWithCurrentVars(allOf([all, term]), scope) ? all : allOf([all, term])),
     'true',
   )
   if (when === 'false') {
@@ -46,7 +46,7 @@ export function refuseTask(
   const reason =
     causes.length === 0 ? why : `${why}; it follows ${causes.map(cause => `'${cause}'`).join(', ')}`
   const step = conversion.report.refuse(title, reason, location, scope.mayBeFalse(when) ? when : 'true')
-  if (scope.sample(when).some(sample => sample.value === true && !dependsOnHostOs(sample)))
+  if (scope.evaluatePerHost(when).some(sample => sample.value === true && !dependsOnHostOs(sample)))
     conversion.report.isUnfinished = true
   const name = step.name ?? ''
   const topics = task['notify'] === undefined ? inherited.notify : asList(task['notify'])
@@ -70,13 +70,13 @@ export function refuseTask(
 }
 
 /** True if a condition fails with today's values, for example because only another placeholder would set its variable. */
-function failsWithCurrentVars(condition: string, scope: Scope): boolean {
+function throwsWithCurrentVars(condition: string, scope: Scope): boolean {
   const names = [...condition.matchAll(/\bvars\.(\w+)/g)].map(([, name = '']) => name)
   const readsUnsetVariable = names.some(name => scope.fields.store.unsetVariables.has(name))
   // A sample for an assumed system may fail only for lack of a fact that the real host will have.
-  const failsOnRealHostToo = (failure: Sample): boolean => readsUnsetVariable || !dependsOnHostOs(failure)
-  const failures = scope.sample(condition).filter(({ value }) => value === undefined)
-  return failures.some(failsOnRealHostToo)
+  const mayOnlyLackHostFact = (error: Sample): boolean => !readsUnsetVariable && dependsOnHostOs(error)
+  const evaluationErrors = scope.evaluatePerHost(condition).filter(({ value }) => value === undefined)
+  return !evaluationErrors.every(mayOnlyLackHostFact)
 }
 
 /** Names what concerns a task whether or not it can be converted: a section that does its work, and connection variables. */
@@ -86,7 +86,7 @@ export function noteSurroundings(
   report: ImportReport,
 ): void {
   const { store, defaults, vars, params, situations } = scope.fields
-  const section = findBuiltInSectionForTask(task, scope)
+  const section = findSectionThatReplacesTask(task, scope)
   if (section !== undefined) {
     report.addDifference(location, title, adviseReplacingTaskWithSection(section), 'section')
     if (!report.sections.has(section)) report.sections.set(section, situations[0]?.host.view.name)
@@ -110,7 +110,6 @@ function buildNonEmptyLoopCondition(task: VariableMap, scope: Scope): string {
   return isPlainVariable ? allOf([getDefinedCondition(list), `truthy(${list.cel})`]) : 'true'
 }
 
-/** Returns the task's name, or else a title made of its module and first string argument. */
 export function getTaskTitle(task: VariableMap): string {
   const name = task['name']
   if (typeof name === 'string' && name.trim() !== '')

@@ -312,7 +312,8 @@ export class TaskConverter {
     const added = roles.filter(({ name }) => !known.includes(name))
     if (added.length === 0) return
     // Ansible loads them for all hosts, as soon as one host meets the condition of the include.
-    const isIncluded = scope.sample(allOf(when.map(translate => translate(scope)))).map(({ value }) => value)
+    const condition = allOf(when.map(translate => translate(scope)))
+    const isIncluded = scope.evaluatePerHost(condition).map(({ value }) => value)
     if (isIncluded.every(value => value === false)) return
     if (!isIncluded.includes(true))
       scope.warnOutcomeMayDiffer(

@@ -39,6 +39,8 @@ export function convertSetFactOrIncludeVars(
   return candidates === undefined ? [] : buildMissingFileGuardSteps(title, when, candidates, report)
 }
 
+const avoidWordReservedForLoops = (title: string): string => title.replaceAll(/\bitem\b/g, 'entry')
+
 /** An include such as `setup-{{ os }}.yml` may have no file for some hosts. Returns a step that fails there, as Ansible does. */
 export function buildMissingFileGuardSteps(
   title: string,
@@ -47,8 +49,8 @@ export function buildMissingFileGuardSteps(
   report: ImportReport,
 ): readonly CustomStep[] {
   const noFileMatches = allOf([includeCondition, negate(anyOf(files.map(file => file.when)))])
-  if (!isRequired || noFileMatches === 'false') return []
-  const titleWithoutLoopKeyword = title.replaceAll(/\bitem\b/g, 'entry')
-  const name = report.takeName(`${titleWithoutLoopKeyword} (file must exist)`)
+  const everyHostHasFile = noFileMatches === 'false'
+  if (!isRequired || everyHostHasFile) return []
+  const name = report.takeName(`${avoidWordReservedForLoops(title)} (file must exist)`)
   return [{ name, ...createStepRefusingPlanIf(noFileMatches, '"no file was imported for this host"') }]
 }

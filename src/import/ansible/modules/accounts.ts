@@ -10,7 +10,7 @@ import {
   shellScript,
   type TaskContext,
   checkedScript,
-  rootOnly,
+  noBecomeUser,
 } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
 
@@ -175,7 +175,7 @@ const convertAuthorizedKey: ModuleConverter = (args, task) => {
 }
 
 export const accountModules: ModuleTable = {
-  user: rootOnly(convertUser),
-  group: rootOnly(convertGroup),
+  user: noBecomeUser(convertUser),
+  group: noBecomeUser(convertGroup),
   authorized_key: convertAuthorizedKey,
 }

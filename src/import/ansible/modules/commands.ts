@@ -10,7 +10,7 @@ import {
   type ModuleTable,
   shellScript,
   type TaskContext,
-  rootOnly,
+  noBecomeUser,
 } from '../task.ts'
 import { MissingFileError, UnsupportedError } from '../unsupported.ts'
 import { UNSAFE } from '../yamlValues.ts'
@@ -210,5 +210,5 @@ export const commandModules: ModuleTable = {
   raw: createCommandConverter(true),
   script: convertScript,
   git: convertGit,
-  reboot: rootOnly(convertReboot),
+  reboot: noBecomeUser(convertReboot),
 }

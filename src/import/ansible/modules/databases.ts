@@ -48,10 +48,10 @@ const DEFINE_SQL_FUNCTION = `case $PGHOST in '' | localhost) export PGHOST="\${S
 sql() { printf '%s\\n' "$QUERY" | psql -qAtXw -U "\${PGUSER:-postgres}" -v ON_ERROR_STOP=1 -v "name=$NAME" "$@"; }`
 
 /** Matches the variables in a query, such as `:'owner'`. The function `sql` sets `name` itself. */
-const PSQL_VARIABLE_EXCEPT_NAME = /(?<=:')(?!name')\w+/g
+const QUERY_PARAMETER = /(?<=:')(?!name')\w+/g
 
 /** The psql variable that ends each query, and its two values. */
-const TERMINATOR_VARIABLE = 'run'
+const END_OF_QUERY_VARIABLE = 'run'
 const PRINT_RESULT = ';'
 const EXECUTE_RESULT_AS_SQL = '\\gexec'
 
@@ -63,18 +63,14 @@ function createStepRunningGeneratedSql(
   env: Environment,
   task: TaskContext,
 ): ConvertedStep {
-  const QUERY = generators.map(query => `${query} :${TERMINATOR_VARIABLE}`).join('\n')
-  const printGeneratedSql = buildPsqlCall(QUERY, PRINT_RESULT)
-  const executeGeneratedSql = buildPsqlCall(QUERY, EXECUTE_RESULT_AS_SQL)
-  const nothingIsLeftToDo = `${DEFINE_SQL_FUNCTION}\nleft=$(${printGeneratedSql}) && [ -z "$left" ]`
-  const change = `${DEFINE_SQL_FUNCTION}\n${executeGeneratedSql}`
+  const QUERY = generators.map(query => `${query} :${END_OF_QUERY_VARIABLE}`).join('\n')
+  const variables = new Set(QUERY.match(QUERY_PARAMETER))
+  const variablesFromEnv = [...variables].map(name => `-v "${name}=$${name.toUpperCase()}"`)
+  const runQueryEndedBy = (terminator: string): string =>
+    ['sql', ...variablesFromEnv, `-v '${END_OF_QUERY_VARIABLE}=${terminator}'`].join(' ')
+  const nothingIsLeftToDo = `${DEFINE_SQL_FUNCTION}\nleft=$(${runQueryEndedBy(PRINT_RESULT)}) && [ -z "$left" ]`
+  const change = `${DEFINE_SQL_FUNCTION}\n${runQueryEndedBy(EXECUTE_RESULT_AS_SQL)}`
   return createScriptStep(change, nothingIsLeftToDo, { ...env, QUERY }, task)
-}
-
-function buildPsqlCall(query: string, terminator: string): string {
-  const variables = new Set(query.match(PSQL_VARIABLE_EXCEPT_NAME))
-  const setFromEnvironment = [...variables].map(name => `-v "${name}=$${name.toUpperCase()}"`)
-  return ['sql', ...setFromEnvironment, `-v '${TERMINATOR_VARIABLE}=${terminator}'`].join(' ')
 }
 
 const convertPostgresqlDatabase: ModuleConverter = (args, task) => {

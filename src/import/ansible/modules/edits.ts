@@ -1,6 +1,12 @@
 import type { ModuleArgs } from '../args.ts'
-import { fromPlaybookValue, stringifyValue } from '../celValue.ts'
-import { omitUndefined, type ModuleConverter, type ModuleTable, type TaskContext, rootOnly } from '../task.ts'
+import { createCall, createLiteral, fromPlaybookValue, stringifyValue } from '../celValue.ts'
+import {
+  omitUndefined,
+  type ModuleConverter,
+  type ModuleTable,
+  type TaskContext,
+  noBecomeUser,
+} from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
 import {
   readAbsoluteModeAndOwnership,
@@ -77,9 +83,9 @@ function readInsertPosition(
 export function escapeRegexCharacters(text: string): string {
   const metacharacters = String.raw`[\\.+*?()|\[\]{}^$]`
   if (!text.includes('${{')) return text.replaceAll(new RegExp(metacharacters, 'g'), String.raw`\$&`)
-  const celText = fromPlaybookValue(text).cel
-  const backslashThenMatch = JSON.stringify(String.raw`\\\0`)
-  return `\${{ replaceMatches(${celText}, ${JSON.stringify(metacharacters)}, ${backslashThenMatch}) }}`
+  const backslashThenMatch = createLiteral(String.raw`\\\0`)
+  const args = [fromPlaybookValue(text), createLiteral(metacharacters), backslashThenMatch]
+  return `\${{ ${createCall('replaceMatches', args).cel} }}`
 }
 
 const convertLineInFile: ModuleConverter = (args, task) => {
@@ -215,5 +221,5 @@ export const editModules: ModuleTable = {
   blockinfile: convertBlockInFile,
   replace: convertReplace,
   ini_file: convertIniFile,
-  pam_limits: rootOnly(convertPamLimits),
+  pam_limits: noBecomeUser(convertPamLimits),
 }

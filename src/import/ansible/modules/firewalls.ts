@@ -7,7 +7,7 @@ import {
   checkedCommand,
   shellScript,
   type TaskContext,
-  rootOnly,
+  noBecomeUser,
 } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
 
@@ -177,7 +177,7 @@ const convertIptables: ModuleConverter = (args, task) => {
 }
 
 export const firewallModules: ModuleTable = {
-  ufw: rootOnly(convertUfw),
-  firewalld: rootOnly(convertFirewalld),
-  iptables: rootOnly(convertIptables),
+  ufw: noBecomeUser(convertUfw),
+  firewalld: noBecomeUser(convertFirewalld),
+  iptables: noBecomeUser(convertIptables),
 }

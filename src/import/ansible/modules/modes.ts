@@ -29,7 +29,8 @@ export function applySymbolicMode(symbolic: string, initialMode: number, isSearc
     if (operator === undefined) throw new UnsupportedError(`the mode '${symbolic}'`)
     const affectedBits = combineBits(classes, CLASS_BITS)
     const bits = affectedBits & combineBits(letters.replace('X', isSearchable ? 'x' : ''), PERMISSION_BITS)
-    return operator === '-' ? mode & ~bits : (operator === '=' ? mode & ~affectedBits : mode) | bits
+    if (operator === '=') return (mode & ~affectedBits) | bits
+    return operator === '+' ? mode | bits : mode & ~bits
   }, initialMode)
 }
 

@@ -8,7 +8,7 @@ import {
   omitUndefined,
   type TaskContext,
   checkedScript,
-  rootOnly,
+  noBecomeUser,
 } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
 import { escapeRegexCharacters } from './edits.ts'
@@ -162,9 +162,9 @@ const convertDeb822Repository: ModuleConverter = (args, task) => {
 }
 
 export const packageSourceModules: ModuleTable = {
-  apt_key: rootOnly(convertAptKey),
-  apt_repository: rootOnly(convertAptRepository),
-  deb822_repository: rootOnly(convertDeb822Repository),
-  rpm_key: rootOnly(convertRpmKey),
-  yum_repository: rootOnly(convertYumRepository),
+  apt_key: noBecomeUser(convertAptKey),
+  apt_repository: noBecomeUser(convertAptRepository),
+  deb822_repository: noBecomeUser(convertDeb822Repository),
+  rpm_key: noBecomeUser(convertRpmKey),
+  yum_repository: noBecomeUser(convertYumRepository),
 }

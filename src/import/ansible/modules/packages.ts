@@ -11,7 +11,7 @@ import {
   type TaskContext,
   checkedCommandAsUser,
   checkedScript,
-  rootOnly,
+  noBecomeUser,
 } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
 
@@ -126,14 +126,14 @@ const createPackageConverter =
 const FILE_OR_VERSION_PATTERN = /^(\/|https?:\/\/)|^[\w.+:-]+[=-][\d*][\w.+:~*-]*$/
 
 /** Script prefix that downloads each package URL among its arguments, and replaces the URL with the downloaded file's path. */
-const FETCH_PACKAGES = `folder=$(mktemp -d) && trap 'rm -rf "$folder"' EXIT || exit
+const FETCH_URLS_AND_SET_ENDING = `folder=$(mktemp -d) && trap 'rm -rf "$folder"' EXIT || exit
 ${HAS_APT} && ending=deb || ending=rpm
 for name; do
   case $name in http*://*) file=$folder/$((count += 1)).$ending; curl -fsSL -o "$file" "$name" && name=$file || exit ;; esac
   shift; set -- "$@" "$name"
 done`
 
-const ARE_INSTALLED = `${FETCH_PACKAGES}
+const ARE_INSTALLED = `${FETCH_URLS_AND_SET_ENDING}
 for name; do
   case $ending:$name in
   deb:/*) name=$(dpkg-deb -W --showformat '\${Package}=\${Version}' "$name") || exit ;;
@@ -154,7 +154,7 @@ function createPackageInstallCommand(
   scriptBeforeInstalledCheck = '',
 ): ConvertedStep {
   const apt = `DEBIAN_FRONTEND=noninteractive apt-get -qy -o Dpkg::Options::=--force-confold --no-remove${installsRecommended ? '' : ' --no-install-recommends'} install "$@"`
-  const install = `${FETCH_PACKAGES}
+  const install = `${FETCH_URLS_AND_SET_ENDING}
 ${RPM_TOOL}
 install() { ${apt}; }
 if [ $ending = deb ]; then install "$@" || { apt-get -q update && install "$@"; }; else rpm_tool install "$@"; fi`
@@ -248,12 +248,12 @@ const convertPip: ModuleConverter = (args, task) => {
 }
 
 export const packageModules: ModuleTable = {
-  apt: rootOnly(createPackageConverter(true)),
-  package: rootOnly(createPackageConverter(true)),
-  yum: rootOnly(createPackageConverter(false)),
-  dnf: rootOnly(createPackageConverter(false)),
-  zypper: rootOnly(createPackageConverter(false)),
+  apt: noBecomeUser(createPackageConverter(true)),
+  package: noBecomeUser(createPackageConverter(true)),
+  yum: noBecomeUser(createPackageConverter(false)),
+  dnf: noBecomeUser(createPackageConverter(false)),
+  zypper: noBecomeUser(createPackageConverter(false)),
   pip: convertPip,
-  debconf: rootOnly(convertDebconf),
-  dpkg_selections: rootOnly(convertDpkgSelections),
+  debconf: noBecomeUser(convertDebconf),
+  dpkg_selections: noBecomeUser(convertDpkgSelections),
 }

@@ -8,7 +8,7 @@ import {
   shellScript,
   type TaskContext,
   checkedScript,
-  rootOnly,
+  noBecomeUser,
 } from '../task.ts'
 import { UnsupportedError } from '../unsupported.ts'
 import { escapeRegexCharacters } from './edits.ts'
@@ -229,17 +229,17 @@ const convertApacheModule: ModuleConverter = (args, task) => {
 }
 
 export const systemModules: ModuleTable = {
-  service: rootOnly(convertService),
-  systemd: rootOnly(convertService),
-  systemd_service: rootOnly(convertService),
+  service: noBecomeUser(convertService),
+  systemd: noBecomeUser(convertService),
+  systemd_service: noBecomeUser(convertService),
   cron: convertCron,
-  sysctl: rootOnly(convertSysctl),
-  mount: rootOnly(convertMount),
-  hostname: rootOnly(createSystemConverter('hostname')),
-  timezone: rootOnly(createSystemConverter('timezone')),
-  modprobe: rootOnly(convertModprobe),
-  alternatives: rootOnly(convertAlternatives),
-  seboolean: rootOnly(convertSeBoolean),
-  locale_gen: rootOnly(convertLocaleGen),
-  apache2_module: rootOnly(convertApacheModule),
+  sysctl: noBecomeUser(convertSysctl),
+  mount: noBecomeUser(convertMount),
+  hostname: noBecomeUser(createSystemConverter('hostname')),
+  timezone: noBecomeUser(createSystemConverter('timezone')),
+  modprobe: noBecomeUser(convertModprobe),
+  alternatives: noBecomeUser(convertAlternatives),
+  seboolean: noBecomeUser(convertSeBoolean),
+  locale_gen: noBecomeUser(convertLocaleGen),
+  apache2_module: noBecomeUser(convertApacheModule),
 }
