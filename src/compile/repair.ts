@@ -53,11 +53,12 @@ const AUTOMATIC_REPAIR_VERBS = ['converge', 'recover', 'restore']
 const VERBS_THAT_SPARE_HEALTHY_MEMBERS = [...AUTOMATIC_REPAIR_VERBS, 'backup', 'collect']
 
 /** True if `runbook repair` carries the repair out. The others change more than what is broken, or nothing. */
-export function isRunByRepairCommand(repair: Repair): boolean {
+export function isAutomaticRepair(repair: Repair): boolean {
   const endsUnfinishedRun = repair.verb === 'windUp'
   if (!endsUnfinishedRun) return AUTOMATIC_REPAIR_VERBS.includes(repair.verb)
-  const { command, by: verbOfUnfinishedRun } = repair
-  const onlyClosesRun = command.verb === 'abandon'
-  const isSafeToResume = VERBS_THAT_SPARE_HEALTHY_MEMBERS.includes(verbOfUnfinishedRun)
-  return onlyClosesRun || (command.verb === 'resume' && isSafeToResume)
+  return isSafeWayToEndRun(repair.command, repair.by)
+}
+
+function isSafeWayToEndRun({ verb: way }: AdvisedCommand, interruptedVerb: string): boolean {
+  return way === 'abandon' || (way === 'resume' && VERBS_THAT_SPARE_HEALTHY_MEMBERS.includes(interruptedVerb))
 }

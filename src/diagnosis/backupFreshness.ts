@@ -56,10 +56,9 @@ export function listBackupRecordQueries(topology: Topology) {
 /** Queries the other hosts if the plan prunes, since the managers that are about to leave may have the only records. */
 export function listFormerManagerRecordQueries(topology: Topology) {
   const managers = getClusterSpec(topology)?.managers
-  const mayRemoveFormerManagers = topology.prune
-  if (!managers || !mayRemoveFormerManagers) return []
-  const others = lockableHosts(topology).filter(host => !managers.includes(host))
-  return others.map(host => factQuery(backupSetsFact, host))
+  if (!managers || !topology.prune) return []
+  const possibleFormerManagers = lockableHosts(topology).filter(host => !managers.includes(host))
+  return possibleFormerManagers.map(host => factQuery(backupSetsFact, host))
 }
 
 /** Returns the backup records of all managers, newest first; undefined if no manager answered. */
@@ -136,7 +135,7 @@ export function withDamagedBackup(
 
 export function listBackupFlaws(topology: Topology, facts: Facts): readonly BackupFlaw[] {
   const records = listPlaybookBackupRecords(topology, facts)?.filter(isRecordOfCreatedBackup) ?? []
-  const flaws = [...listUnacceptedLossMarks(topology, records), ...listFailedRestoreTrials(topology, records)]
+  const flaws = [...listUnacceptedLossMarks(topology, records), ...listFailedTrials(topology, records)]
   const [newest] = records
   if (newest?.complete === false)
     flaws.push({ is: 'failed', set: newest.set, text: `backup ${newest.set} has failed` })
@@ -155,7 +154,7 @@ function listDataNamesToBackUp(topology: Topology): readonly string[] {
   return [...listVolumeNamesToBackUp(topology), ...listBackedUpServices(topology).map(nameServiceData)]
 }
 
-/** Lists the last test restore of a volume or service in each backup set, newest set first. A host that was away has an earlier result, or none. */
+/** Lists the last restore trial of a volume or service in each backup set, newest set first. A host that was away has an earlier result, or none. */
 function listLastRestoreTrials(records: readonly BackupRecord[], dataName: string) {
   const restoreTrials = records.flatMap(({ set: backupName, trials: restoreTrialByDataName }) => {
     const restoreTrial = restoreTrialByDataName?.[dataName]
@@ -167,10 +166,7 @@ function listLastRestoreTrials(records: readonly BackupRecord[], dataName: strin
 }
 
 /** A failure stands until that set or a later one passes. A later backup set that was not tried proves nothing. */
-function listFailedRestoreTrials(
-  topology: Topology,
-  records: readonly BackupRecord[],
-): readonly BackupFlaw[] {
+function listFailedTrials(topology: Topology, records: readonly BackupRecord[]): readonly BackupFlaw[] {
   return listDataNamesToBackUp(topology).flatMap((dataName): BackupFlaw | [] => {
     const { backupName = '', failure } = listLastRestoreTrials(records, dataName)[0] ?? {}
     if (failure === undefined) return []

@@ -10,47 +10,47 @@ const MEMBER_KEYS: readonly string[] = ['managers', 'workers', 'keepNodes', 'nod
 type Section = { readonly [key: string]: Json }
 export type ClusterSections = { readonly [name in (typeof SECTION_NAMES)[number]]?: Section }
 
-const isNested = (rule: RecordRule): rule is RecordRules =>
+const hasRulesForSubkeys = (rule: RecordRule): rule is RecordRules =>
   typeof rule === 'object' && !(rule instanceof RegExp)
 
 /** Returns the keys that the record may carry, of a playbook or of the sections that a host has handed back. */
 export function pickClusterSections(source: Playbook | ClusterSections): ClusterSections {
-  return pickRecordedKeys(source, RECORD_RULES)
+  return pickKeysAllowedByRules(source, RECORD_RULES)
 }
 
-function pickRecordedKeys(source: object, rules: RecordRules): Section {
+function pickKeysAllowedByRules(source: object, rules: RecordRules): Section {
   const picked: { [key: string]: Json } = {}
   for (const [key, rule] of Object.entries(rules)) {
     const value = (source as Section)[key]
     if (value === undefined || rule === 'omit') continue
-    picked[key] = isNested(rule) && isObject(value) ? pickRecordedKeys(value, rule) : value
+    picked[key] = hasRulesForSubkeys(rule) && isObject(value) ? pickKeysAllowedByRules(value, rule) : value
   }
   return picked
 }
 
 /** Returns a playbook with the recorded values of the keys that a repair follows. The result has yet to be validated. */
 export function withRecordedValues(playbook: Playbook, recorded: ClusterSections): Playbook {
-  return chooseRecordedOrWrittenValue(RECORD_RULES, playbook, recorded) as Playbook
+  return revertToLastApplied(RECORD_RULES, playbook, recorded) as Playbook
 }
 
-function chooseRecordedOrWrittenValue(rule: RecordRule, inPlaybook: unknown, inRecord: unknown): unknown {
-  const isAlwaysTakenFromRecord = rule === 'follow'
-  if (isAlwaysTakenFromRecord) return inRecord
-  const isNeverTakenFromRecord = rule === 'compare' || rule === 'omit'
-  if (isNeverTakenFromRecord) return inPlaybook
-  if (rule instanceof RegExp)
-    return areEqualExceptForPattern(rule, inPlaybook, inRecord) ? inRecord : inPlaybook
-  if (!isObject(inRecord)) return undefined
+function revertToLastApplied(rule: RecordRule, inPlaybook: unknown, lastApplied: unknown): unknown {
+  const isAlwaysReverted = rule === 'follow'
+  if (isAlwaysReverted) return lastApplied
+  const isNeverReverted = rule === 'compare' || rule === 'omit'
+  if (isNeverReverted) return inPlaybook
+  if (rule instanceof RegExp) return differsOnlyIn(rule, inPlaybook, lastApplied) ? lastApplied : inPlaybook
+  const wasSectionApplied = isObject(lastApplied)
+  if (!wasSectionApplied) return undefined
   const playbookSection = isObject(inPlaybook) ? inPlaybook : {}
   const entries = Object.entries(rule).map(([key, ruleOfKey]) => [
     key,
-    chooseRecordedOrWrittenValue(ruleOfKey, playbookSection[key], inRecord[key]),
+    revertToLastApplied(ruleOfKey, playbookSection[key], lastApplied[key]),
   ])
   return Object.fromEntries(entries.filter(([, value]) => value !== undefined))
 }
 
 /** True if two texts, or two lists of texts, are the same apart from the part that the pattern matches. */
-function areEqualExceptForPattern(variablePart: RegExp, written: unknown, recorded: unknown): boolean {
+function differsOnlyIn(variablePart: RegExp, written: unknown, recorded: unknown): boolean {
   const serializeFixedParts = (value: unknown): string =>
     JSON.stringify(
       [value ?? ''].flat().map(one => (typeof one === 'string' ? one.replace(variablePart, '') : one)),

@@ -30,15 +30,15 @@ interface Setting {
   /** Passes while the member is healthy. Absent if damage or a repair also makes `valueCheck` fail. */
   readonly healthCheck?: Check
   /** True if a host keeps the setting after it has left, so that it does not show the host to be a member. */
-  readonly lingersOnFormerMember?: true
+  readonly staysAfterHostLeaves?: true
 }
 
-const lingering = (setting: Setting): Setting => ({ ...setting, lingersOnFormerMember: true })
+const lingering = (setting: Setting): Setting => ({ ...setting, staysAfterHostLeaves: true })
 
 const toCheck = (query: FactRef, is: Json): Check => ({ ...query, is })
 
-function defineSetting(key: string, name: string, query: FactRef, value: Json, whileHealthy?: Json): Setting {
-  const healthCheck = whileHealthy === undefined ? undefined : toCheck(query, whileHealthy)
+function defineSetting(key: string, name: string, query: FactRef, value: Json, healthSign?: Json): Setting {
+  const healthCheck = healthSign === undefined ? undefined : toCheck(query, healthSign)
   return { key, name, valueCheck: toCheck(query, value), ...(healthCheck && { healthCheck }) }
 }
 
@@ -78,10 +78,10 @@ function listReplicaSettings({ dtr }: Topology): readonly Setting[] {
   if (!dtr) return []
   return dtr.replicas.flatMap(({ host, id, httpsPort }) => {
     const query = dtrReplicaQuery({ host })
-    const whileHealthy = { [id]: { running: true } }
+    const healthSign = { [id]: { running: true } }
     return [
-      defineSetting('dtr.version', "DTR's version", query, { [id]: { version: dtr.version } }, whileHealthy),
-      defineSetting('dtr.replicas', "DTR's port", query, { [id]: { httpsPort } }, whileHealthy),
+      defineSetting('dtr.version', "DTR's version", query, { [id]: { version: dtr.version } }, healthSign),
+      defineSetting('dtr.replicas', "DTR's port", query, { [id]: { httpsPort } }, healthSign),
     ]
   })
 }
@@ -145,7 +145,7 @@ function findVirtualIp({ loadBalancer }: Topology) {
 }
 
 /** Returns the record's shared address, if the playbook has another or none. */
-function findVirtualIpBeforeEdit(lastApplied: Topology, playbook: Topology) {
+function findOldVirtualIp(lastApplied: Topology, playbook: Topology) {
   const [before, after] = [findVirtualIp(lastApplied), findVirtualIp(playbook)]
   const isUnchanged =
     before?.ip === after?.ip &&
@@ -155,11 +155,11 @@ function findVirtualIpBeforeEdit(lastApplied: Topology, playbook: Topology) {
 }
 
 /** No fact tells the interface, so no balancer can confirm another one than the playbook's. */
-function listBalancersToAskForOldVirtualIp(lastApplied: Topology, playbook: Topology): readonly HostName[] {
-  const oldVirtualIp = findVirtualIpBeforeEdit(lastApplied, playbook)
+function listWitnessesOfOldVirtualIp(lastApplied: Topology, playbook: Topology): readonly HostName[] {
+  const oldVirtualIp = findOldVirtualIp(lastApplied, playbook)
   if (!oldVirtualIp) return []
-  const isOnlyIpOrRouterIdEdited = oldVirtualIp.networkInterface === findVirtualIp(playbook)?.networkInterface
-  return isOnlyIpOrRouterIdEdited ? oldVirtualIp.balancers : []
+  const canBalancersSeeEdit = oldVirtualIp.networkInterface === findVirtualIp(playbook)?.networkInterface
+  return canBalancersSeeEdit ? oldVirtualIp.balancers : []
 }
 
 export function listQueriesToTellWhichTopologyRuns(
@@ -171,7 +171,7 @@ export function listQueriesToTellWhichTopologyRuns(
     ...listSettingsOnlyInFirst(playbook, lastApplied),
   ]
   const checks = settings.flatMap(({ valueCheck, healthCheck = valueCheck }) => [valueCheck, healthCheck])
-  const balancersToAsk = listBalancersToAskForOldVirtualIp(lastApplied, playbook)
+  const balancersToAsk = listWitnessesOfOldVirtualIp(lastApplied, playbook)
   return [...checks.map(({ is: _expected, ...query }) => query), ...balancersToAsk.map(keepalivedQuery)]
 }
 
@@ -204,11 +204,11 @@ export function listEvidenceAgainstTopology(
 ): readonly Contradiction[] {
   const candidateSettings = listSettingsOnlyInFirst(candidate, alternative)
   const isInEffectInstead = (alternativeSetting: Setting): boolean => {
-    const { name, valueCheck, healthCheck = valueCheck, lingersOnFormerMember } = alternativeSetting
+    const { name, valueCheck, healthCheck = valueCheck, staysAfterHostLeaves } = alternativeSetting
     const counterparts = candidateSettings.filter(
       one => one.name === name && one.valueCheck.host === valueCheck.host,
     )
-    const mayBeMereLeftover = lingersOnFormerMember && counterparts.length === 0
+    const mayBeMereLeftover = staysAfterHostLeaves && counterparts.length === 0
     if (mayBeMereLeftover || counterparts.some(one => checkHolds(one.valueCheck, facts))) return false
     return checkHolds(healthCheck, facts) && checkHolds(valueCheck, facts)
   }
@@ -219,18 +219,18 @@ export function listEvidenceAgainstTopology(
 }
 
 /** Says so if a recorded topology has a shared address that neither the playbook nor a balancer confirms. */
-export function listEvidenceAgainstSharedAddress(
+export function listDoubtsThatOldVirtualIpIsInUse(
   lastApplied: Topology,
   playbook: Topology,
   facts: Facts,
 ): readonly Contradiction[] {
-  const oldVirtualIp = findVirtualIpBeforeEdit(lastApplied, playbook)
+  const oldVirtualIp = findOldVirtualIp(lastApplied, playbook)
   if (!oldVirtualIp) return []
   const hasOldVirtualIp = (host: HostName): boolean => {
     const { ip = '', routerId } = lookUpAnswer(keepalivedQuery(host), facts) ?? {}
     return isSameIp(ip, oldVirtualIp.ip) && routerId === oldVirtualIp.routerId
   }
-  if (listBalancersToAskForOldVirtualIp(lastApplied, playbook).some(hasOldVirtualIp)) return []
+  if (listWitnessesOfOldVirtualIp(lastApplied, playbook).some(hasOldVirtualIp)) return []
   return [{ key: 'loadBalancer.address', why: 'no balancer is seen to have its shared address' }]
 }
 

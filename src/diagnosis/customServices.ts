@@ -53,28 +53,29 @@ export function buildServiceQuorum(service: CustomService, facts: Facts): Quorum
     return isFirstInstallation ? votesOnceInstalled : votesEvenIfWiped
   }
   const declaredVoters = service.members.map(member => {
-    const isHealthy = { ...buildHealthyCheck(service, member), is: { healthy: true } }
-    const hasUnknownHealth = { ...healthQuery(service, member), is: { healthy: null } }
-    return { name: member.host, member: buildHasVoteCheck(member), up: isHealthy, untold: hasUnknownHealth }
+    const healthyCheck = { ...buildHealthyCheck(service, member), is: { healthy: true } }
+    const unknownCheck = { ...healthQuery(service, member), is: { healthy: null } }
+    return { name: member.host, member: buildHasVoteCheck(member), up: healthyCheck, untold: unknownCheck }
   })
-  const formerVoters = membership ? listFormerVoters(service, membership) : []
+  const formerVoters = membership ? listVotersNotInPlaybook(service, membership) : []
   const { name, needs } = service
   return { name, ...(needs !== 'majority' && { needs }), voters: [...declaredVoters, ...formerVoters] }
 }
 
-function listFormerVoters(service: CustomService, { peer, former }: Membership): readonly Voter[] {
-  return former.map(({ word: listedName, host, running: isRunningCheck }) => {
-    const isListedCheck = buildListedCheck(service, peer, [listedName])
-    if (!isRunningCheck) return buildVoterWithUnknownHealth(listedName, isListedCheck)
-    return { name: host ?? listedName, member: isListedCheck, up: isRunningCheck }
+function listVotersNotInPlaybook(service: CustomService, membership: Membership): readonly Voter[] {
+  const { peer: healthyMember, former: stillListedByService } = membership
+  return stillListedByService.map(({ word: listedName, host, running: runningCheck }) => {
+    const listedCheck = buildListedCheck(service, healthyMember, [listedName])
+    if (!runningCheck) return buildVoterWithUnknownHealth(listedName, listedCheck)
+    return { name: host ?? listedName, member: listedCheck, up: runningCheck }
   })
 }
 
 /** For a member about which no host can be asked. */
-function buildVoterWithUnknownHealth(name: string, isListedCheck: Check): Voter {
-  const neverCountsAsUp = { up: { ...isListedCheck, is: { isListed: false } } }
-  const alwaysCountsAsUnknown = { untold: isListedCheck }
-  return { name, member: isListedCheck, ...neverCountsAsUp, ...alwaysCountsAsUnknown }
+function buildVoterWithUnknownHealth(name: string, membershipCheck: Check): Voter {
+  const checkThatEveryMemberFails = { ...membershipCheck, is: { isListed: false } }
+  const unknownHealthCheck = membershipCheck
+  return { name, member: membershipCheck, up: checkThatEveryMemberFails, untold: unknownHealthCheck }
 }
 
 export function diagnoseCustomService(service: CustomService, facts: Facts): CustomServiceState {
@@ -104,8 +105,8 @@ export function doFollowersServeClients(service: CustomService, facts: Facts): b
   const servingNonLeaders = listCommandResultQueries(service, 'client.read').filter(
     query => lookUpAnswer(query, facts)?.passes === true && !leaders.includes(query.host),
   )
-  const undetectedLeaderCount = mayHaveUnnamedLeader(service) ? 1 : 0
-  return servingNonLeaders.length > undetectedLeaderCount
+  const possibleLeadersAmongThem = mayHaveUnnamedLeader(service) ? 1 : 0
+  return servingNonLeaders.length > possibleLeadersAmongThem
 }
 
 /** True if the service says nothing of its members' roles, so that one member alone may serve the client. */
@@ -116,22 +117,26 @@ export function mayHaveUnnamedLeader(service: CustomService): boolean {
 /** Says whether `bootstrap` has to start the service. If enough members run with their data, `healthy` may be wrong instead. */
 export function diagnoseColdStart(service: CustomService, facts: Facts): 'no' | 'due' | 'awaitsAnswers' {
   if (!hasCommand(service, 'bootstrap')) return 'no'
-  const answers = service.members.map(member => lookUpAnswer(healthQuery(service, member), facts))
-  const runningWithData = service.members.filter(
-    (member, i) =>
-      answers[i]?.unit === 'running' && findClusterIdOfMember(service, member, facts) !== ID_OF_EMPTY_MEMBER,
-  )
-  const mayAnyBeHealthy = answers.some(health => health && health.healthy !== false)
-  const areAllSilent = answers.every(health => health === undefined)
-  if (runningWithData.length >= service.needed || mayAnyBeHealthy || areAllSilent) return 'no'
-  return answers.includes(undefined) ? 'awaitsAnswers' : 'due'
+  const readHealth = (member: ServiceMember) => lookUpAnswer(healthQuery(service, member), facts)
+  const running = service.members.filter(member => readHealth(member)?.unit === 'running')
+  const runningWithData = running.filter(member => !isMemberEmpty(service, member, facts))
+  const doesQuorumRun = runningWithData.length >= service.needed
+  const mayAnyBeHealthy = service.members.map(readHealth).some(health => health && health.healthy !== false)
+  const silent = service.members.filter(member => readHealth(member) === undefined)
+  if (doesQuorumRun || mayAnyBeHealthy || silent.length === service.members.length) return 'no'
+  return silent.length > 0 ? 'awaitsAnswers' : 'due'
+}
+
+function isMemberEmpty(service: CustomService, member: ServiceMember, facts: Facts): boolean {
+  return findClusterIdOfMember(service, member, facts) === ID_OF_EMPTY_MEMBER
 }
 
 /** Returns the id that every member must have. There is none for a cluster that is new, lost or split. */
 export function findExpectedClusterId(service: CustomService, facts: Facts): string | undefined {
-  const { is: verdict, notedId, observedId } = compareClusters(service, facts)
-  if (verdict !== 'agreed' || explainMissingServiceData(service, facts) !== undefined) return undefined
-  return notedId ?? observedId
+  const { is: verdict, notedId: idAtLastApply, observedId } = compareClusters(service, facts)
+  const areMembersOneCluster = verdict === 'agreed'
+  if (!areMembersOneCluster || explainMissingServiceData(service, facts) !== undefined) return undefined
+  return idAtLastApply ?? observedId
 }
 
 /** Says how the members disagree, if clients can reach one of another cluster. */
@@ -152,7 +157,7 @@ function listHostsWithoutUnitOrData(service: CustomService, facts: Facts): reado
   const emptyMembers = service.members.filter(member => {
     const isFolderEmpty = lookUpAnswer(serviceDataQuery(service, member), facts)?.isFilled === false
     const isUnitMissing = lookUpAnswer(healthQuery(service, member), facts) === null
-    const hasLostId = isIdExpected && findClusterIdOfMember(service, member, facts) === ID_OF_EMPTY_MEMBER
+    const hasLostId = isIdExpected && isMemberEmpty(service, member, facts)
     return isFolderEmpty || isUnitMissing || hasLostId
   })
   return emptyMembers.map(({ host }) => host)
@@ -169,9 +174,7 @@ export function explainMissingServiceData(service: CustomService, facts: Facts):
   if (isReplacedByOtherCluster) return explainDisagreement(agreement)
   const { up, spare } = diagnoseCustomService(service, facts)
   const healthyWithoutData = members.filter(
-    member =>
-      checkHolds(buildHealthyCheck(service, member), facts) &&
-      findClusterIdOfMember(service, member, facts) === ID_OF_EMPTY_MEMBER,
+    member => checkHolds(buildHealthyCheck(service, member), facts) && isMemberEmpty(service, member, facts),
   )
   const upWithData = up - healthyWithoutData.length
   const isBootstrapped = hasCommand(service, 'bootstrap') && clusterCount === 1
@@ -199,7 +202,7 @@ export function describeSurvivors(service: CustomService, facts: Facts): string 
     answers[i]?.isFilled === true &&
     (getDataFolder(member) === undefined
       ? !bare.includes(member.host)
-      : findClusterIdOfMember(service, member, facts) !== ID_OF_EMPTY_MEMBER)
+      : !isMemberEmpty(service, member, facts))
   const hosts = members.filter(hasFiles).map(({ host }) => host)
   if (hosts.length === 0) return undefined
   const newer = `the data on ${hosts.join(', ')} may be newer than the backup`

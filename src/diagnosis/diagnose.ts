@@ -36,7 +36,7 @@ import {
 } from './customServices.ts'
 import type { ClusterRecord } from './record.ts'
 import { type RecoveryContext, isSiteLost } from './recoveryContext.ts'
-import { diagnoseOpenRegistry, withoutNeverInstalledRegistryHosts } from './registry.ts'
+import { diagnoseOpenRegistry, withoutNewOrRetiredRegistryHosts } from './registry.ts'
 import { findEnginesToStart, isClusterAsleep } from './sleepingCluster.ts'
 import { isDtrStorageFailing, listHostsRefusedByStorage } from './storage.ts'
 import { diagnoseSwarm } from './swarm.ts'
@@ -102,7 +102,7 @@ export function diagnose(
     hasEvenGroup: ofDtr?.hasEvenReplicaCount === true || hasEvenManagerCount(topology, facts),
     isRemovedReplicaBack: listReplicaHostsMissingFromDtr(context).length > 0,
     isDtrStorageFailing: isDtrStorageFailing(context),
-    isStorageAway: isStorageAway(context),
+    isStorageAway: isSharedStorageDown(context),
     isStorageFull: isStorageFull(topology, facts),
     registry: diagnoseOpenRegistry(context),
     balancer: diagnoseBalancers(context),
@@ -132,15 +132,16 @@ export function diagnose(
 
 /** Leaves out the members that have never joined, so that they do not count as lost. */
 export function withoutNewcomers(context: RecoveryContext): RecoveryContext {
-  const topology = withoutNeverInstalledRegistryHosts(withoutUnjoinedMembers(context), context.facts)
+  const topology = withoutNewOrRetiredRegistryHosts(withoutUnjoinedMembers(context), context.facts)
   return { ...context, topology }
 }
 
 /** A host without a member may lack a folder only because it is not set up yet. An export does not depend on that. */
-function isStorageAway(context: RecoveryContext): boolean {
+function isSharedStorageDown(context: RecoveryContext): boolean {
   if (listHostsRefusedByStorage(context).length === 0) return false
-  const isExport = context.topology.storage.kind === 'nfs'
-  return isExport || isDtrStorageFailing(context) || diagnoseOpenRegistry(context) === 'storageFailing'
+  const isNfsServerAtFault = context.topology.storage.kind === 'nfs'
+  if (isNfsServerAtFault) return true
+  return isDtrStorageFailing(context) || diagnoseOpenRegistry(context) === 'storageFailing'
 }
 
 function diagnoseSwarmQuorum(context: RecoveryContext): Diagnosis['swarm'] {
@@ -217,12 +218,12 @@ function diagnoseBackup({ topology, facts }: RecoveryContext, isVolumeMissing: b
   if (flaws.length === 0) return 'fresh'
   const hasRestoreTrialFailed = flaws.some(flaw => flaw.is === 'trial')
   if (hasRestoreTrialFailed) return 'failedTrial'
-  const wouldNewBackupLackSameData = flaws.every(flaw => showsOngoingDataLoss(flaw, isVolumeMissing))
-  return wouldNewBackupLackSameData ? 'marked' : 'due'
+  const wouldNewBackupShowLossToo = flaws.every(flaw => isDataStillLost(flaw, isVolumeMissing))
+  return wouldNewBackupShowLossToo ? 'showsDataLoss' : 'due'
 }
 
-function showsOngoingDataLoss(flaw: BackupFlaw, isVolumeStillMissing: boolean): boolean {
-  const isMarkedForDataLoss = flaw.is === 'marked'
-  const hasLiveDataShrunk = flaw.hasShrunk === true
-  return isMarkedForDataLoss && (hasLiveDataShrunk || isVolumeStillMissing)
+function isDataStillLost(flaw: BackupFlaw, isVolumeStillMissing: boolean): boolean {
+  const didBackupFindDataLost = flaw.is === 'marked'
+  const isMostDataGone = flaw.hasShrunk === true
+  return didBackupFindDataLost && (isMostDataGone || isVolumeStillMissing)
 }

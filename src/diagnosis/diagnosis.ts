@@ -106,8 +106,8 @@ export interface Diagnosis {
   readonly formerCopyAdvice: string | undefined
   /** True if a restore has not found a volume's data in its service. */
   readonly doesRestoredDatabaseLackData: boolean
-  /** 'required': `apply` is refused without a new backup. 'marked': a new backup would be marked again. */
-  readonly backup: 'unused' | 'fresh' | 'due' | 'marked' | 'failedTrial' | 'required' | 'unknown'
+  /** 'required': `apply` is refused without a new backup. 'showsDataLoss': a new backup would be marked again. */
+  readonly backup: 'unused' | 'fresh' | 'due' | 'showsDataLoss' | 'failedTrial' | 'required' | 'unknown'
   /** True if a service with a backed-up volume keeps data in an anonymous one. */
   readonly hasHiddenData: boolean
   /** True if the hosts differ from the baseline. */

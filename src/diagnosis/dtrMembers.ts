@@ -175,6 +175,9 @@ export function getUcpAnswerToAdminLogin({ ucp }: DtrTopology, facts: Facts): st
     .find(login => login !== undefined)
 }
 
+const LISTED_WITHOUT_CONTAINERS = 'ghost'
+const PARTLY_INSTALLED = 'half'
+
 function classifyDtrReplicaState(
   facts: Facts,
   host: HostName | undefined,
@@ -182,12 +185,13 @@ function classifyDtrReplicaState(
   reported: MemberStatus,
 ): MemberState {
   if (host !== undefined && isEngineStopped(facts, host))
-    return mayHaveReplicaOnStoppedEngine(facts, host) ? 'stopped' : 'ghost'
-  const lacksContainersOrTables = onHost?.half || reported.copies === false
-  if (lacksContainersOrTables) return 'half'
+    return mayHaveReplicaOnStoppedEngine(facts, host) ? 'stopped' : LISTED_WITHOUT_CONTAINERS
+  const { copies: hasTableCopies } = reported
+  const lacksSomeContainers = onHost?.half
+  if (lacksSomeContainers || hasTableCopies === false) return PARTLY_INSTALLED
   const hasContainers = onHost !== undefined && onHost.containers > 0
   const hostAnswered = host !== undefined && lookUpAnswer(dtrReplicaQuery({ host }), facts) !== undefined
-  if (!hasContainers && hostAnswered) return 'ghost'
+  if (!hasContainers && hostAnswered) return LISTED_WITHOUT_CONTAINERS
   if (hasContainers && !onHost.running) return 'stopped'
   return isMemberHealthy(reported) ? 'healthy' : 'failed'
 }
@@ -199,7 +203,6 @@ export function isDtrGone(membership: DtrMembership, facts: Facts): boolean {
   return isNoReplicaSeen && unreadableHosts.every(host => isEngineStoppedWithEmptyDisk(facts, host))
 }
 
-/** Returns the replicas that have containers on a host, but that the playbook does not list. */
 export function findUnlistedInstalledReplicas(
   { dtr }: DtrTopology,
   { installed }: DtrMembership,

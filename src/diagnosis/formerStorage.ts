@@ -31,9 +31,10 @@ export function checkFormerStorage(topology: Topology, facts: Facts): readonly F
   const remains = query && lookUpAnswer(query, facts)
   if (!remains || remains.isEmpty) return []
   const url = findStorageReplacedByRestore(topology, facts) ?? ''
-  const state = remains.hasImages ? 'is back' : 'cannot be mounted'
+  const couldBeMounted = remains.hasImages
+  const state = couldBeMounted ? 'is back' : 'cannot be mounted'
   const message = `the former storage ${url} ${state}, and may have images that the restored backup lacked`
-  const help = remains.hasImages
+  const help = couldBeMounted
     ? `mount ${url} at OLD and the present storage at NEW, then run \`${COPY_MISSING_FILES}\`. To do without these images, accept RB0560`
     : `bring ${url} back. If it is gone for good, accept RB0560`
   return [createFinding('RB0560', ['storage'], message, help)]

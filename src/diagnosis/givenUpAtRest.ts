@@ -42,29 +42,27 @@ export function listStoppedManagersDroppedBySwarm(topology: Topology, facts: Fac
 }
 
 interface PeerList {
-  readonly owner: HostName
+  readonly host: HostName
   readonly peers: readonly HostName[]
 }
 
 /** Without a leader, the managers' own lists decide, by the same rule as for running managers (peers.ts). */
 function inferRemovedManagersFromPeerLists(topology: Topology, facts: Facts): readonly HostName[] {
-  const peerLists = listClusterManagers(topology).map(owner => ({
-    owner,
-    peers: listLastKnownPeers(topology, facts, owner),
-  }))
+  const managers = listClusterManagers(topology)
+  const peerLists = managers.map(host => ({ host, peers: listLastKnownPeers(topology, facts, host) }))
   const validLists = peerLists.filter(
-    ({ owner, peers }) => hasManagerState(facts, owner) && peers.includes(owner),
+    ({ host, peers }) => hasManagerState(facts, host) && peers.includes(host),
   )
-  const isOutdated = (list: PeerList): boolean => validLists.some(other => wasOwnerRemovedByPeer(list, other))
+  const isOutdated = (list: PeerList): boolean => validLists.some(other => wasHostRemovedByPeer(list, other))
   const currentManagers = validLists.filter(list => !isOutdated(list)).flatMap(list => list.peers)
   if (currentManagers.length === 0) return []
-  const outdatedManagers = peerLists.filter(isOutdated).map(list => list.owner)
+  const outdatedManagers = peerLists.filter(isOutdated).map(list => list.host)
   return outdatedManagers.filter(host => !currentManagers.includes(host))
 }
 
-function wasOwnerRemovedByPeer(ownList: PeerList, listOfPeer: PeerList): boolean {
-  const stillListsPeer = ownList.peers.includes(listOfPeer.owner)
-  const isListedInReturn = listOfPeer.peers.includes(ownList.owner)
+function wasHostRemovedByPeer(ownList: PeerList, listOfPeer: PeerList): boolean {
+  const stillListsPeer = ownList.peers.includes(listOfPeer.host)
+  const isListedInReturn = listOfPeer.peers.includes(ownList.host)
   return stillListsPeer && !isListedInReturn
 }
 
@@ -126,19 +124,21 @@ export function listHostsRecordedAsGivenUp({ name, ucp }: Topology, facts: Facts
  * If none of those is left, a repair keeps the newest of the others.
  */
 export function findSupersededReplicaHosts(topology: Topology, facts: Facts): readonly HostName[] {
-  const givenUp = listHostsRecordedAsGivenUp(topology, facts)
+  const recordedAsGivenUp = listHostsRecordedAsGivenUp(topology, facts)
   const lastWrites = (topology.dtr?.replicas ?? []).flatMap(replica => {
     const seconds =
       lookUpAnswer(lastWriteQuery(replica), facts)?.writtenSeconds ??
       lookUpAnswer(stoppedEngineQuery(replica.host), facts)?.writtenSeconds
     return typeof seconds === 'number' ? { host: replica.host, seconds } : []
   })
-  const remaining = lastWrites.filter(({ host }) => !givenUp.includes(host))
-  const candidates = remaining.length > 0 ? remaining : lastWrites
-  const newestRemaining = Math.max(...candidates.map(({ seconds }) => seconds))
-  const lagging = lastWrites.filter(({ seconds }) => seconds + LAST_WRITE_PRECISION_SECONDS < newestRemaining)
-  return lagging.map(({ host }) => host).filter(host => givenUp.includes(host))
+  const ofKeptReplicas = lastWrites.filter(({ host }) => !recordedAsGivenUp.includes(host))
+  const writesThatCount = ofKeptReplicas.length > 0 ? ofKeptReplicas : lastWrites
+  const newest = Math.max(...writesThatCount.map(({ seconds }) => seconds))
+  const withOlderData = lastWrites.filter(({ seconds }) => isClearlyOlder(seconds, newest))
+  return withOlderData.map(({ host }) => host).filter(host => recordedAsGivenUp.includes(host))
 }
+
+const isClearlyOlder = (seconds: number, than: number) => seconds + LAST_WRITE_PRECISION_SECONDS < than
 
 /**
  * Finds the stopped hosts whose replicas have missed writes of a majority that is stopped too. Only that majority can tell,
@@ -155,9 +155,9 @@ export function listLaggingDtrWorkersToStartLast(topology: Topology, facts: Fact
     return isReplica && typeof seconds === 'number' ? { host, manager, seconds } : []
   })
   const newest = Math.max(...lastWrites.map(({ seconds }) => seconds))
-  const lagging = lastWrites.filter(({ seconds }) => seconds + LAST_WRITE_PRECISION_SECONDS < newest)
-  const canOthersFormDtrMajority = lastWrites.length - lagging.length > replicas.length / 2
-  const notNeededForSwarmQuorum = lagging.filter(({ manager }) => !manager)
+  const possiblyDropped = lastWrites.filter(({ seconds }) => isClearlyOlder(seconds, newest))
+  const canOthersFormDtrMajority = lastWrites.length - possiblyDropped.length > replicas.length / 2
+  const notNeededForSwarmQuorum = possiblyDropped.filter(({ manager }) => !manager)
   return canOthersFormDtrMajority ? notNeededForSwarmQuorum.map(({ host }) => host) : []
 }
 
@@ -171,21 +171,16 @@ function inferDroppedReplicas(
   { installed }: DtrMembership,
   stoppedReplicas: readonly LeftoverReplica[],
 ): readonly LeftoverReplica[] {
-  const getLastWriteOnStoppedHost = ({ host }: LeftoverReplica) =>
+  const getWriteAtRest = ({ host }: LeftoverReplica) =>
     lookUpAnswer(stoppedEngineQuery(host), facts)?.writtenSeconds
   // A running replica counts only by its health check. If that shows no majority, the others may be needed after all.
   const writes = dtr.replicas.map(replica => {
     if (lookUpAnswer(dtrPingQuery(replica), facts)?.database === true) return Infinity
     if (installed.some(({ id, running }) => id === replica.id && running)) return 0
-    return (
-      lookUpAnswer(lastWriteQuery(replica), facts)?.writtenSeconds ?? getLastWriteOnStoppedHost(replica) ?? 0
-    )
+    return lookUpAnswer(lastWriteQuery(replica), facts)?.writtenSeconds ?? getWriteAtRest(replica) ?? 0
   })
   const listOlder = (times: readonly number[]) =>
-    stoppedReplicas.filter(
-      replica =>
-        (getLastWriteOnStoppedHost(replica) ?? Infinity) + LAST_WRITE_PRECISION_SECONDS < Math.max(...times),
-    )
+    stoppedReplicas.filter(replica => isClearlyOlder(getWriteAtRest(replica) ?? Infinity, Math.max(...times)))
   const outdated = listOlder(writes)
   const all = new Set([...dtr.replicas, ...installed, ...stoppedReplicas].map(({ id }) => id))
   if (outdated.length >= all.size / 2) return outdated

@@ -4,7 +4,7 @@ import type { HostName } from '../plan/step.ts'
 import { engineFact, type Engine } from '../products/docker/facts.ts'
 import { stoppedEngineQuery, type StoppedEngineState } from '../products/docker/stoppedEngine.ts'
 import { swarmNodesQuery, swarmQuery, swarmStateFact, type Swarm } from '../products/docker/swarmFacts.ts'
-import { listManagersThatReplacedHost, listReplacingManagersUnlessWiped } from './peers.ts'
+import { listManagersThatWentOnWithout, listManagersWithNewerState } from './peers.ts'
 
 type Role = 'manager' | 'worker'
 type Containers = StoppedEngineState['containers']
@@ -108,7 +108,7 @@ function diagnoseHosts(facts: Facts): ReadonlyMap<HostName, HostState> {
     if (node) nodes.set(host, node)
   }
   const leaders = [...nodes.keys()].filter(
-    host => nodes.get(host)?.quorum && listReplacingManagersUnlessWiped(facts, host).length === 0,
+    host => nodes.get(host)?.quorum && listManagersWithNewerState(facts, host).length === 0,
   )
   const listNodes = (host: HostName) => lookUpAnswer(swarmNodesQuery(host), facts)
   const listsAsManager = (observer: HostName, peer: HostName): boolean | undefined => {
@@ -132,12 +132,12 @@ function diagnoseHosts(facts: Facts): ReadonlyMap<HostName, HostState> {
     if (manager) {
       const evictor = findEvictor(host)
       if (evictor !== undefined) return { is: 'givenUp', replacedBy: nodes.get(evictor)?.managers ?? [] }
-      const replacedBy = listReplacingManagersUnlessWiped(facts, host)
+      const replacedBy = listManagersWithNewerState(facts, host)
       if (replacedBy.length > 0) return { is: 'givenUp', replacedBy }
     }
     const isListed = nodeLists.flat().some(node => (nodeId ? node.id === nodeId : node.hostname === host))
     if (state === 'pending' && isListed) return { is: 'halted', why: state }
-    if (manager) return { is: 'manager', replacedBy: listManagersThatReplacedHost(facts, host) }
+    if (manager) return { is: 'manager', replacedBy: listManagersThatWentOnWithout(facts, host) }
     if (state === 'pending') return { is: nodeId === null && nodeLists.length > 0 ? 'joining' : 'waiting' }
     return { is: state === 'inactive' ? 'empty' : 'worker' }
   }

@@ -41,12 +41,13 @@ export function findRecordedImageLoss(topology: Topology, facts: Facts): ImageLo
  */
 export function provesNoImageIsLost(
   { dtr }: Topology,
-  { missing, unchecked, otherBroken: unpullableNewerTags }: Comparison,
+  { missing, unchecked, otherBroken }: Comparison,
   tagsOfBackup: readonly ListedTag[] | undefined,
 ): boolean {
-  const remembersLostTagsInDatabase = dtr !== undefined
-  const wouldLostTagsShow = remembersLostTagsInDatabase || (tagsOfBackup ?? []).length > 0
-  return wouldLostTagsShow && missing.length + unchecked.length + unpullableNewerTags.length === 0
+  const areAllKnownTagsPullable = missing.length + unchecked.length + otherBroken.length === 0
+  const areTagsKnownFromDtrDatabase = dtr !== undefined
+  const areTagsKnownFromBackup = (tagsOfBackup ?? []).length > 0
+  return areAllKnownTagsPullable && (areTagsKnownFromDtrDatabase || areTagsKnownFromBackup)
 }
 
 /** Lists the queries for `findRecordedImageLoss` and `describeSignOfRegistryWipe`. A registry that gives its test image needs only the notes. */
@@ -67,13 +68,15 @@ function listQueriesForVanishedTestImage(
   registry: RegistrySpec,
   host: HostName,
 ): readonly FactRef[] {
-  const whetherImageWasPushed = usedStorageQuery(topology, host)
+  const whetherHostUsedStorage = usedStorageQuery(topology, host)
   const whetherStorageIsMounted = planNfsMount(topology, host)?.change.goal ?? []
   const isReadableOnlyByApi = getStorageFolder(topology.storage) === undefined
-  const whetherApiFindsImage = isReadableOnlyByApi
-    ? [buildSeesTestImageCheck(topology, registry, host, host)]
-    : []
-  return [whetherImageWasPushed, ...whetherStorageIsMounted, ...whetherApiFindsImage]
+  const whetherApiFindsImage = isReadableOnlyByApi ? [buildSeesOwnImageCheck(topology, registry, host)] : []
+  return [whetherHostUsedStorage, ...whetherStorageIsMounted, ...whetherApiFindsImage]
+}
+
+function buildSeesOwnImageCheck(topology: Topology, registry: RegistrySpec, pusher: HostName) {
+  return buildSeesTestImageCheck(topology, registry, pusher, pusher)
 }
 
 /** Describes a storage that has lost runbook's test images. Images that clients have pushed since do not hide that. */
@@ -117,7 +120,7 @@ function hasLostTestImages(topology: Topology, registry: RegistrySpec, facts: Fa
   )
   if (inFolder.length > 0) return !inFolder.includes(true)
   const isAbsentAt = (host: HostName): boolean =>
-    checkHolds({ ...buildSeesTestImageCheck(topology, registry, host, host), is: 'absent' }, facts)
+    checkHolds({ ...buildSeesOwnImageCheck(topology, registry, host), is: 'absent' }, facts)
   if (getStorageFolder(topology.storage) === undefined && pushers.some(isAbsentAt)) return true
   if (watchedExport !== wantedExport) return false
   // No member runs, has the export mounted, or is known to have pushed. Each has written its marker before its files.

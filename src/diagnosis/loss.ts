@@ -3,7 +3,7 @@ import { objectOrEmpty } from '../os/text.ts'
 import { checkHolds } from '../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../plan/fact.ts'
 import type { KindName } from '../plan/names.gen.ts'
-import { forecastPlan } from '../plan/forecast.ts'
+import { BE_SKIPPED, forecastPlan } from '../plan/forecast.ts'
 import type { FactRef, HostName, Plan } from '../plan/step.ts'
 import type { RegistrySpec, Topology } from '../playbook/topology.ts'
 import { anyStoredImagesQuery, storedImagesQuery } from '../products/backupSets/facts.ts'
@@ -20,7 +20,7 @@ import { listSwarmIds } from './backupFreshness.ts'
 import { isDtrGone, findDtrMembership } from './dtrMembers.ts'
 import { isEngineStoppedWithEmptyDisk } from './hosts.ts'
 import { lacksManagerState, isOrphanedNode } from './orphans.ts'
-import { listRemovedManagersIfNoOtherIsLeft, findManagersOlderThanBackup } from './outdatedManagers.ts'
+import { listOutdatedLastManagers, findManagersOlderThanBackup } from './outdatedManagers.ts'
 import {
   findReplicasOlderThanBackup,
   listDownReplicasReplaceableByBackup,
@@ -39,7 +39,7 @@ export interface Loss {
   /** The missing thing, such as 'no manager has UCP'. The error message starts with this text. */
   readonly symptom: string
   /** The kinds of steps that would hide the loss, by installing anew or by backing up what is left. */
-  readonly stepKindsToRefuseUntilRestored: readonly KindName[]
+  readonly kindsThatHideIt: readonly KindName[]
   /** True if a host has seen that the registry's storage lacks its images. */
   readonly isStorageEmptied?: boolean
   readonly isRestorableFrom: (backupSet: BackupSet) => boolean
@@ -50,12 +50,13 @@ const UCP_SETUP_KINDS: readonly KindName[] = ['ucp.install', 'ucp.upgrade']
 const FORCE_NEW_CLUSTER_KIND: KindName = 'docker.refound'
 const MEMBERSHIP_CHANGES = ['joinManager', 'joinWorker', 'rejoin', 'strike'] as const
 const ANY_BACKUP = ''
+const NOT_INSTALLED = null
 
 /** Finds the components that are gone from the hosts, in the order in which they must be restored. */
 export function findLosses({ topology, facts, lost }: RecoveryContext): readonly Loss[] {
   return [
     findLostSwarmToRestore(topology, facts, lost),
-    findSwarmLeftOnlyOnRemovedManagers(topology, facts),
+    findOutdatedSwarmToRestore(topology, facts),
     findLostUcpToRestore(topology, facts),
     findDtrLoss(topology, facts),
     findDtrPossiblyOlderThanBackup(topology, facts),
@@ -91,20 +92,15 @@ function listQueriesWhetherStorageHasImages(
 }
 
 /** True if the plan would hide the loss. Steps that it leaves out for a host count too: a plan that is resumed may have them. */
-export function wouldHideLoss(
-  { stepKindsToRefuseUntilRestored, part: lostProduct }: Loss,
-  plan: Plan,
-  facts: Facts,
-): boolean {
-  if (mayRunStepOfKinds(plan, facts, stepKindsToRefuseUntilRestored)) return true
-  const isSetUpByEachHostAlone = lostProduct === 'openRegistry'
-  return isSetUpByEachHostAlone && hasPostponedStepOfKinds(plan, stepKindsToRefuseUntilRestored)
+export function wouldHideLoss({ kindsThatHideIt, part }: Loss, plan: Plan, facts: Facts): boolean {
+  if (mayRunStepOfKinds(plan, facts, kindsThatHideIt)) return true
+  const mayResumeRunPostponedSteps = part === 'openRegistry'
+  return mayResumeRunPostponedSteps && hasPostponedStepOfKinds(plan, kindsThatHideIt)
 }
 
 function mayRunStepOfKinds(plan: Plan, facts: Facts, kinds: readonly KindName[]): boolean {
   const forecasts = forecastPlan(plan, facts)
-  const hasNothingToDo = (stepIndex: number): boolean => forecasts[stepIndex]?.will === 'hold'
-  return plan.steps.some(({ kind }, index) => kinds.includes(kind) && !hasNothingToDo(index))
+  return plan.steps.some(({ kind }, index) => kinds.includes(kind) && forecasts[index]?.will !== BE_SKIPPED)
 }
 
 function hasPostponedStepOfKinds({ without: excludedHosts }: Plan, kinds: readonly KindName[]): boolean {
@@ -131,23 +127,23 @@ function findLostSwarmToRestore(
     symptom: 'no manager belongs to a swarm',
     part: 'cluster',
     is: 'gone',
-    stepKindsToRefuseUntilRestored: [...UCP_SETUP_KINDS, 'swarm.init'],
+    kindsThatHideIt: [...UCP_SETUP_KINDS, 'swarm.init'],
     isRestorableFrom: backupSet => backupSet.parts.includes('swarm'),
   }
 }
 
-function findSwarmLeftOnlyOnRemovedManagers(topology: Topology, facts: Facts): Loss | undefined {
-  const removedManagers = listRemovedManagersIfNoOtherIsLeft(topology, facts)
-  if (removedManagers.length === 0) return undefined
+function findOutdatedSwarmToRestore(topology: Topology, facts: Facts): Loss | undefined {
+  const outdatedManagers = listOutdatedLastManagers(topology, facts)
+  if (outdatedManagers.length === 0) return undefined
   const section = getClusterSectionName(topology)
   const membershipKinds = MEMBERSHIP_CHANGES.map(change => `${section}.${change}` as const)
   return {
     recipe: `${section}-total-loss`,
     code: 'RB0541',
-    symptom: `the swarm is left only on ${removedManagers.join(', ')}, which it had given up`,
+    symptom: `the swarm is left only on ${outdatedManagers.join(', ')}, which it had given up`,
     part: 'cluster',
     is: 'outdated',
-    stepKindsToRefuseUntilRestored: [FORCE_NEW_CLUSTER_KIND, 'backup.swarm', ...membershipKinds],
+    kindsThatHideIt: [FORCE_NEW_CLUSTER_KIND, 'backup.swarm', ...membershipKinds],
     isRestorableFrom: backupSet => findManagersOlderThanBackup(topology, facts, backupSet).length > 0,
   }
 }
@@ -156,7 +152,7 @@ function findSwarmLeftOnlyOnRemovedManagers(topology: Topology, facts: Facts): L
 function findLostUcpToRestore(topology: Topology, facts: Facts): Loss | undefined {
   const swarmIds = listSwarmIds(topology, facts)
   const lacksUcp = (host: HostName): boolean =>
-    lookUpAnswer(ucpNodeQuery(host), facts) === null || isEngineStoppedWithEmptyDisk(facts, host)
+    lookUpAnswer(ucpNodeQuery(host), facts) === NOT_INSTALLED || isEngineStoppedWithEmptyDisk(facts, host)
   const hasSwarmWithoutUcp = topology.ucp?.managers.every(lacksUcp) && swarmIds.length > 0
   if (!hasSwarmWithoutUcp) return undefined
   return {
@@ -165,7 +161,7 @@ function findLostUcpToRestore(topology: Topology, facts: Facts): Loss | undefine
     symptom: 'no manager has UCP',
     part: 'cluster',
     is: 'gone',
-    stepKindsToRefuseUntilRestored: UCP_SETUP_KINDS,
+    kindsThatHideIt: UCP_SETUP_KINDS,
     isRestorableFrom: backupSet =>
       backupSet.parts.includes('ucp') && swarmIds.includes(backupSet.swarm.clusterId),
   }
@@ -181,7 +177,7 @@ function findDtrLoss(topology: Topology, facts: Facts): Loss | undefined {
     symptom: 'no host has a replica of DTR',
     part: 'dtr',
     is: 'gone',
-    stepKindsToRefuseUntilRestored: ['dtr.install'],
+    kindsThatHideIt: ['dtr.install'],
     // Only a backup of this same swarm can restore DTR into it.
     isRestorableFrom: backupSet =>
       backupSet.parts.includes('dtr') && swarmIds.includes(backupSet.swarm.clusterId),
@@ -197,7 +193,7 @@ function findDtrPossiblyOlderThanBackup(topology: Topology, facts: Facts): Loss 
     symptom: `DTR has a replica only on ${survivingHosts.join(', ')}`,
     part: 'dtr',
     is: 'outdated',
-    stepKindsToRefuseUntilRestored: ['dtr.install', 'dtr.join', 'dtr.repair'],
+    kindsThatHideIt: ['dtr.install', 'dtr.join', 'dtr.repair'],
     isRestorableFrom: backupSet =>
       listSwarmIds(topology, facts).includes(backupSet.swarm.clusterId) &&
       findReplicasOlderThanBackup(topology, facts, backupSet).length > 0,
@@ -228,7 +224,7 @@ function findImageLoss(topology: Topology, facts: Facts): Loss | undefined {
     part: 'openRegistry',
     is: 'gone',
     isStorageEmptied: storage !== 'unseen',
-    stepKindsToRefuseUntilRestored: [...registryStepKinds.map(({ kind }) => kind), 'backup.verify'],
+    kindsThatHideIt: [...registryStepKinds.map(({ kind }) => kind), 'backup.verify'],
     // Restoring a snapshot would overwrite surviving images, so a snapshot is usable only if the storage is empty.
     isRestorableFrom: ({ registry: backedUp, images }) =>
       backedUp !== undefined &&
@@ -270,7 +266,7 @@ function classifyStorage(
     return view && 'marks' in view ? Object.keys(objectOrEmpty(view.marks)).length : []
   })
   const isUninstalled = registry.hosts.every(
-    host => lookUpAnswer(registryMemberQuery(registry, host), facts) === null,
+    host => lookUpAnswer(registryMemberQuery(registry, host), facts) === NOT_INSTALLED,
   )
   // If the registry hosts cannot reach the storage, report no loss: the images may be intact.
   if (!isUninstalled && markerCounts.length === 0 && views.some(view => view !== undefined)) return undefined

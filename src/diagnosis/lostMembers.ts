@@ -96,8 +96,8 @@ export function listLostReplicaHosts({ topology, facts, lost }: RecoveryContext)
 export function listDownWorkersThatOnlyNeedSetUp(context: RecoveryContext): readonly HostName[] {
   const { topology, facts } = context
   // A worker may still follow managers that were given up, so `site-rejoin` starts it.
-  const needsSiteRejoinInstead = listRemovedManagers(context).some(host => !reportsNoSwarm(facts, host))
-  if (needsSiteRejoinInstead) return []
+  const mayFollowRemovedManager = listRemovedManagers(context).some(host => !reportsNoSwarm(facts, host))
+  if (mayFollowRemovedManager) return []
   const { nodes, downNodes } = diagnoseSwarm(topology, facts)
   const isListedAsDown = (host: HostName) => downNodes.includes(host) && !isMissingFromNodeList(nodes, host)
   const isLeftToDtrRecovery = (host: HostName) => topology.roles['dtr']?.includes(host)
@@ -127,10 +127,8 @@ export function listRemovedManagers(context: RecoveryContext): readonly HostName
 /** True if the host follows one of the playbook's managers, or only hosts of the playbook that are no managers any more. */
 export function isOrWasNodeOfPlaybookSwarm(topology: Topology, host: HostName, facts: Facts): boolean {
   const followsWipedManagers = isOrphanedNode(topology, facts, host)
-  const managers = listClusterManagers(topology)
-  return (
-    followsWipedManagers || listKnownManagers(topology, facts, host).some(peer => managers.includes(peer))
-  )
+  const isPlaybookManager = (peer: HostName): boolean => listClusterManagers(topology).includes(peer)
+  return followsWipedManagers || listKnownManagers(topology, facts, host).some(isPlaybookManager)
 }
 
 export function listRemovedWorkersStillConnected(context: RecoveryContext): readonly HostName[] {

@@ -16,24 +16,23 @@ import { diagnoseSwarm } from './swarm.ts'
  */
 export function findReplacementOfAllRunningManagers(topology: Topology, facts: Facts) {
   const running = findSurvivingManagers({ topology, facts, lost: [] })
-  const listReplacements = (host: HostName): readonly string[] => {
-    const state = diagnoseHost(facts, host)
-    return 'replacedBy' in state ? state.replacedBy : []
-  }
-  const wereAllReplaced = running.length > 0 && running.every(host => listReplacements(host).length > 0)
-  if (!wereAllReplaced) return undefined
-  const replacements = [...new Set(running.flatMap(listReplacements))].map(peer => namePeer(topology, peer))
-  const mayStillHaveNewerState = replacements.filter(
-    host => mayHaveManagerState(topology, facts, host) && !running.includes(host),
-  )
-  return { running, successors: replacements, remaining: mayStillHaveNewerState }
+  const successorsOfEach = running.map(host => listAddressesOfSuccessors(facts, host))
+  const didSwarmGoOnWithoutAll = running.length > 0 && successorsOfEach.every(list => list.length > 0)
+  if (!didSwarmGoOnWithoutAll) return undefined
+  const successors = [...new Set(successorsOfEach.flat())].map(address => namePeer(topology, address))
+  const withNewerState = successors.filter(host => mayHaveManagerState(topology, facts, host))
+  return { running, successors, remaining: withNewerState.filter(host => !running.includes(host)) }
 }
 
-export function listRemovedManagersIfNoOtherIsLeft(topology: Topology, facts: Facts): readonly HostName[] {
-  const replacement = findReplacementOfAllRunningManagers(topology, facts)
-  if (!replacement) return []
-  const { running: removedManagers, remaining: survivingNewerManagers } = replacement
-  return survivingNewerManagers.length === 0 ? removedManagers : []
+function listAddressesOfSuccessors(facts: Facts, removedManager: HostName): readonly string[] {
+  const state = diagnoseHost(facts, removedManager)
+  return 'replacedBy' in state ? state.replacedBy : []
+}
+
+export function listOutdatedLastManagers(topology: Topology, facts: Facts): readonly HostName[] {
+  const takeover = findReplacementOfAllRunningManagers(topology, facts)
+  const isNewerSwarmStateLost = takeover?.remaining.length === 0
+  return takeover && isNewerSwarmStateLost ? takeover.running : []
 }
 
 function mayHaveManagerState(topology: Topology, facts: Facts, host: HostName): boolean {
@@ -56,13 +55,12 @@ export function findManagersOlderThanBackup(
   facts: Facts,
   backupSet: BackupSet,
 ): readonly HostName[] {
-  const lastManagers = listRemovedManagersIfNoOtherIsLeft(topology, facts)
+  const runningManagers = listOutdatedLastManagers(topology, facts)
   const predatesBackup = (host: HostName): boolean => wasRemovedBeforeBackup(backupSet, facts, host)
-  const isBackupNewerThanAll = lastManagers.length > 0 && lastManagers.every(predatesBackup)
-  if (!isBackupNewerThanAll) return []
-  return listClusterManagers(topology).filter(
-    host => predatesBackup(host) && mayHaveManagerState(topology, facts, host),
-  )
+  const isBackupNewestState = runningManagers.length > 0 && runningManagers.every(predatesBackup)
+  if (!isBackupNewestState) return []
+  const runningOrNot = listClusterManagers(topology).filter(predatesBackup)
+  return runningOrNot.filter(host => mayHaveManagerState(topology, facts, host))
 }
 
 function wasRemovedBeforeBackup({ swarm }: BackupSet, facts: Facts, host: HostName): boolean {

@@ -27,9 +27,9 @@ function listSwarmMembers(facts: Facts): readonly Member[] {
 /** Returns the members that have dropped a manager. Two managers that do not list each other prove nothing. */
 function listNodesThatSawRemovalOf(manager: Swarm, nodes: readonly Member[]): readonly Member[] {
   if (!considersItselfManager(manager)) return []
-  const isWorkerOrPeer = (node: Member): boolean => !node.manager || listsAsManager(manager, node.nodeAddr)
+  const isManagerOfOtherSwarm = (node: Member) => node.manager && !listsAsManager(manager, node.nodeAddr)
   const noLongerListsManager = (node: Member): boolean => !listsAsManager(node, manager.nodeAddr)
-  return nodes.filter(isWorkerOrPeer).filter(noLongerListsManager)
+  return nodes.filter(node => !isManagerOfOtherSwarm(node) && noLongerListsManager(node))
 }
 
 function considersItselfManager(node: Swarm): boolean {
@@ -51,26 +51,29 @@ function listUnreachableManagers(facts: Facts, host: HostName) {
  * If the swarm went on without this manager, returns the managers that it went on with, as ADDRESS:PORT. Otherwise returns none.
  * That is the case if a member has dropped the manager, and only managers that were dropped too still list it.
  */
-export function listManagersThatReplacedHost(facts: Facts, host: HostName): readonly string[] {
+export function listManagersThatWentOnWithout(facts: Facts, host: HostName): readonly string[] {
   const node = lookUpAnswer(swarmQuery(host), facts)
   if (node?.manager !== true) return []
   const reachesAllItsPeers = listUnreachableManagers(facts, host)?.length === 0
   if (reachesAllItsPeers) return []
   const otherNodes = listSwarmMembers(facts).filter(member => member.host !== host)
   if (isListedByAnyCurrentNode(node, otherNodes)) return []
-  const newerManagerLists = listNodesThatSawRemovalOf(node, otherNodes).map(({ managers }) => managers)
-  return [...new Set(newerManagerLists.flat())]
+  const witnesses = listNodesThatSawRemovalOf(node, otherNodes)
+  return [...new Set(witnesses.flatMap(({ managers }) => managers))]
 }
 
 /** Managers with a leader are the swarm again once all managers that went on without them have been rebuilt. */
-export function listReplacingManagersUnlessWiped(facts: Facts, host: HostName): readonly string[] {
-  const replacements = listManagersThatReplacedHost(facts, host)
-  const ownPeers = lookUpAnswer(swarmQuery(host), facts)?.managers
-  const mayUnseenManagerExist = replacements.some(address => !ownPeers?.includes(address))
-  if (mayUnseenManagerExist) return replacements
+export function listManagersWithNewerState(facts: Facts, host: HostName): readonly string[] {
+  const successors = listManagersThatWentOnWithout(facts, host)
+  return areAllKnownToBeWiped(successors, facts, host) ? [] : successors
+}
+
+function areAllKnownToBeWiped(addresses: readonly string[], facts: Facts, observer: HostName): boolean {
+  const peersOfObserver = lookUpAnswer(swarmQuery(observer), facts)?.managers
+  if (!addresses.every(address => peersOfObserver?.includes(address))) return false
   const isWiped = (name: HostName): boolean => lookUpAnswer(swarmQuery(name), facts)?.state === 'inactive'
-  const haveAllLostTheirState = listUnreachableManagers(facts, host)?.every(node => isWiped(node.hostname))
-  return haveAllLostTheirState ? [] : replacements
+  const peersThatLeftObserver = listUnreachableManagers(facts, observer)
+  return peersThatLeftObserver?.every(node => isWiped(node.hostname)) === true
 }
 
 /** True if the host is a worker that will reconnect to this manager. A pending node may have been removed, and does not count. */

@@ -72,15 +72,19 @@ function buildManagerQuorum(
 /** Returns the Raft quorum of the swarm managers, including managers that the playbook does not name. */
 export function getSwarmQuorums(topology: Topology, facts: Facts): readonly Quorum[] {
   if (!getClusterSpec(topology)?.managers.length) return []
-  const check = (host: HostName, expected: Json): Check => ({ ...swarmQuery(host), is: expected })
-  const askManagerAboutItself = (host: HostName): VoterChecks => {
-    const cannotReportItsRole = getHaltReason(facts, host) !== undefined
-    const alwaysCountsAsMember = check(host, {})
-    if (cannotReportItsRole) return { member: alwaysCountsAsMember, up: check(host, { state: 'active' }) }
-    return { member: check(host, { manager: true }), up: check(host, { state: 'active', quorum: true }) }
-  }
-  const askSurvivorAboutQuorum = (survivor: HostName, quorum: boolean): Check => check(survivor, { quorum })
-  return [buildManagerQuorum('swarm raft', topology, facts, askManagerAboutItself, askSurvivorAboutQuorum)]
+  const buildSurvivorCheck = (survivor: HostName, quorum: boolean) => buildSwarmCheck(survivor, { quorum })
+  const buildChecks = (manager: HostName) => buildRaftVoterChecks(facts, manager)
+  return [buildManagerQuorum('swarm raft', topology, facts, buildChecks, buildSurvivorCheck)]
+}
+
+const buildSwarmCheck = (host: HostName, expected: Json): Check => ({ ...swarmQuery(host), is: expected })
+
+function buildRaftVoterChecks(facts: Facts, host: HostName): VoterChecks {
+  const cannotReportItsRole = getHaltReason(facts, host) !== undefined
+  const anyAnswer: Json = {}
+  const whileMember = cannotReportItsRole ? anyAnswer : { manager: true }
+  const whileUp: Json = cannotReportItsRole ? { state: 'active' } : { state: 'active', quorum: true }
+  return { member: buildSwarmCheck(host, whileMember), up: buildSwarmCheck(host, whileUp) }
 }
 
 /** Returns the quorums of UCP's etcd and auth store, including managers that the playbook does not name. */

@@ -89,7 +89,7 @@ const isUsableCopy = (copy: unknown): copy is ClusterRecord => isObject(copy)
 const listUsableCopies = (copies: RecordCopies): ClusterRecord[] => [...copies.values()].filter(isUsableCopy)
 
 /** Returns a playbook version without the keys that the record may not carry. Version 0.4.0 has written more. */
-function withAllowedKeys(playbookVersion: PlaybookVersion): PlaybookVersion {
+function withoutObsoleteSettings(playbookVersion: PlaybookVersion): PlaybookVersion {
   const { sections, run, at, by, commit, stacks, isWhole } = playbookVersion
   const source = {
     ...(commit && { commit: { id: commit.id, seconds: commit.seconds } }),
@@ -100,8 +100,8 @@ function withAllowedKeys(playbookVersion: PlaybookVersion): PlaybookVersion {
 
 function pickPlaybookVersions({ applied, begun }: ClusterRecord): Pick<ClusterRecord, 'applied' | 'begun'> {
   return {
-    ...(applied && { applied: withAllowedKeys(applied) }),
-    ...(begun && { begun: withAllowedKeys(begun) }),
+    ...(applied && { applied: withoutObsoleteSettings(applied) }),
+    ...(begun && { begun: withoutObsoleteSettings(begun) }),
   }
 }
 
@@ -131,36 +131,22 @@ export function findAgreedRecord(copies: RecordCopies): ClusterRecord | undefine
   }
 }
 
-export function areRemovedHostsInOneRecordCopyOnly(
-  copies: RecordCopies,
-  agreedRecord: ClusterRecord,
-): boolean {
-  const { givenUp: removedHosts = [] } = agreedRecord
+export function isGivenUpListUnconfirmed(copies: RecordCopies, agreedRecord: ClusterRecord): boolean {
+  const { givenUp: listedHosts = [] } = agreedRecord
   const records = listUsableCopies(copies)
-  const confirming = records.filter(
-    ({ givenUp = [] }) => canonicalJson(givenUp) === canonicalJson(removedHosts),
-  )
-  return removedHosts.length > 0 && confirming.length === 1 && records.length > 1
+  const agreeing = records.filter(({ givenUp = [] }) => canonicalJson(givenUp) === canonicalJson(listedHosts))
+  const doAllOtherHostsDisagree = agreeing.length === 1 && records.length > 1
+  return listedHosts.length > 0 && doAllOtherHostsDisagree
 }
 
 /** True if the only copy that is left has these sections, and does not count since other hosts answer. */
-export function doesPlaybookConfirmLastRecordCopy(
-  copies: RecordCopies,
-  playbookSections: ClusterSections,
-): boolean {
-  if (haveHostsAgreedOnPlaybookVersion(copies)) return false
-  const [lastCopy, ...otherCopies] = listUsableCopies(copies)
-  if (!lastCopy || otherCopies.length > 0) return false
-  return isRecorded(withoutObsoleteKeys(lastCopy), playbookSections)
-}
-
-function haveHostsAgreedOnPlaybookVersion(copies: RecordCopies): boolean {
-  const { applied: ofFinishedRun, begun: ofUnfinishedRun } = findAgreedRecord(copies) ?? {}
-  return ofFinishedRun !== undefined || ofUnfinishedRun !== undefined
-}
-
-function withoutObsoleteKeys(record: ClusterRecord): ClusterRecord {
-  return { ...record, ...pickPlaybookVersions(record) }
+export function doesSoleCopyMatchPlaybook(copies: RecordCopies, sections: ClusterSections): boolean {
+  const { applied, begun } = findAgreedRecord(copies) ?? {}
+  const isTrustedWithoutPlaybook = applied !== undefined || begun !== undefined
+  if (isTrustedWithoutPlaybook) return false
+  const [soleCopy, ...otherCopies] = listUsableCopies(copies)
+  if (!soleCopy || otherCopies.length > 0) return false
+  return isRecorded({ ...soleCopy, ...pickPlaybookVersions(soleCopy) }, sections)
 }
 
 /** Lists the hosts whose copy differs from the agreed record, or from each other's, and not just by being older. */
@@ -200,32 +186,19 @@ export function hasSameCommitAndStacks(a: Pick<PlaybookVersion, 'commit' | 'stac
 }
 
 /** Returns the record for the time of a run. Only a whole `apply` gives a cluster its first one. */
-export function withRunBegun(
-  record: ClusterRecord | undefined,
-  playbookVersion: PlaybookVersion,
-  nowMs: number,
-) {
-  const { sections: clusterSettings, isWhole: isFullApply } = playbookVersion
-  const areSettingsAppliedAlready = isRecorded(record, clusterSettings)
-  if (areSettingsAppliedAlready)
-    return isFullApply ? withCommitAndStacksUpdated(record, playbookVersion, nowMs) : record
-  const isFirstRecordedRun = !record?.applied && !record?.begun
-  if (isFirstRecordedRun && !isFullApply) return record
-  return { ...record, revision: getNextRevision(record, nowMs), begun: playbookVersion }
+export function withRunBegun(record: ClusterRecord | undefined, target: PlaybookVersion, nowMs: number) {
+  const appliesWholePlaybook = target.isWhole
+  const isAppliedAlready = isRecorded(record, target.sections)
+  if (isAppliedAlready) return appliesWholePlaybook ? withNewCommitAndStacks(record, target, nowMs) : record
+  const wouldFirstEntryClaimTooMuch = !appliesWholePlaybook && !record?.applied && !record?.begun
+  if (wouldFirstEntryClaimTooMuch) return record
+  return { ...record, revision: getNextRevision(record, nowMs), begun: target }
 }
 
-function withCommitAndStacksUpdated(
-  record: ClusterRecord | undefined,
-  current: PlaybookVersion,
-  nowMs: number,
-) {
+function withNewCommitAndStacks(record: ClusterRecord | undefined, current: PlaybookVersion, nowMs: number) {
   if (!record?.applied || hasSameCommitAndStacks(record.applied, current)) return record
-  const { run: runThatAppliedSettings } = record.applied
-  return {
-    ...record,
-    revision: getNextRevision(record, nowMs),
-    applied: { ...current, run: runThatAppliedSettings },
-  }
+  const applied = { ...current, run: record.applied.run }
+  return { ...record, revision: getNextRevision(record, nowMs), applied }
 }
 
 /** Returns the record for the time from the rollback of a run on. The hosts may keep a part of that run's playbook version. */
@@ -236,15 +209,15 @@ export function withRunUndone(record: ClusterRecord | undefined, runs: readonly 
 
 /** Returns the record after a run that has ended well. */
 export function withRunDone(record: ClusterRecord | undefined, run: string, nowMs: number) {
-  if (record?.begun?.run !== run || !record.begun.isWhole) return record
+  const hasAppliedWholePlaybook = record?.begun?.run === run && record.begun.isWhole
+  if (!record?.begun || !hasAppliedWholePlaybook) return record
   const { begun: applied, ...rest } = record
   return { ...rest, revision: getNextRevision(record, nowMs), applied }
 }
 
 /** Returns the record after a plan has ended well, without the former stacks that it has removed. */
-export function withStacksPruned(record: ClusterRecord | undefined, { steps }: Plan, nowMs: number) {
-  const [pruneCheck] = steps.find(({ kind }) => kind === 'stack.remove')?.goal ?? []
-  const stacksToKeep = getProperty(pruneCheck?.args, 'listed')
+export function withStacksPruned(record: ClusterRecord | undefined, plan: Plan, nowMs: number) {
+  const stacksToKeep = findStacksSparedByPrune(plan)
   const newestVersionKey = record?.begun ? 'begun' : 'applied'
   const newestVersion = record?.[newestVersionKey]
   if (!newestVersion?.stacks || !Array.isArray(stacksToKeep)) return record
@@ -253,17 +226,22 @@ export function withStacksPruned(record: ClusterRecord | undefined, { steps }: P
   return { ...record, revision, [newestVersionKey]: { ...newestVersion, stacks } }
 }
 
+function findStacksSparedByPrune({ steps }: Plan): unknown {
+  const [noOtherStacksCheck] = steps.find(({ kind }) => kind === 'stack.remove')?.goal ?? []
+  return getProperty(noOtherStacksCheck?.args, 'listed')
+}
+
 const DROPS_MANAGER = /^(docker\.refound|(swarm|ucp)\.(strike|forget))$/
 const DROPS_REPLICA = /^dtr\.(repair|remove)$/
 const JOINS = /^((swarm|ucp)\.(joinManager|rejoin)|dtr\.join)$/
 
 /** Lists the members that a plan drops from their group while it leaves their hosts out. */
 export function listHostsGivenUpBy({ steps, without }: Plan, { roles }: Topology): readonly HostName[] {
-  const members: HostName[] = []
-  if (steps.some(step => DROPS_MANAGER.test(step.kind))) members.push(...(roles['manager'] ?? []))
-  if (steps.some(step => DROPS_REPLICA.test(step.kind))) members.push(...(roles['dtr'] ?? []))
-  const excludedHosts = without?.hosts ?? []
-  return excludedHosts.filter(host => members.includes(host))
+  const hasStep = (kinds: RegExp): boolean => steps.some(step => kinds.test(step.kind))
+  const isDroppedAsManager = (host: HostName) => hasStep(DROPS_MANAGER) && roles['manager']?.includes(host)
+  const isDroppedAsReplica = (host: HostName) => hasStep(DROPS_REPLICA) && roles['dtr']?.includes(host)
+  const hostsLeftOutOfPlan = without?.hosts ?? []
+  return hostsLeftOutOfPlan.filter(host => isDroppedAsManager(host) || isDroppedAsReplica(host))
 }
 
 export function withHostsGivenUp(

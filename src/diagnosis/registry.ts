@@ -72,16 +72,18 @@ export function findHostsWithStorageMarker(
 }
 
 /** Leaves out the registry hosts that were never set up: they have neither the registry nor a marker file in the storage. */
-export function withoutNeverInstalledRegistryHosts(topology: Topology, facts: Facts): Topology {
+export function withoutNewOrRetiredRegistryHosts(topology: Topology, facts: Facts): Topology {
   const { registry } = topology
   if (!registry) return topology
-  const hostsThatUsedStorage = findHostsWithStorageMarker(topology, facts) ?? []
+  const hostsWithMarker = findHostsWithStorageMarker(topology, facts) ?? []
   const mayBeMember = (host: HostName): boolean => {
-    if (hostsThatUsedStorage.includes(host)) return true
+    if (hostsWithMarker.includes(host)) return true
     const installation = lookUpAnswer(registryMemberQuery(registry, host), facts)
     // `--prune` stops the registry and deletes the marker file.
-    const wasRetiredByPrune = installation?.code === NO_HTTP_ANSWER && hostsThatUsedStorage.length > 0
-    return installation !== null && !wasRetiredByPrune
+    const lacksMarkerUnlikeOthers = hostsWithMarker.length > 0
+    const isRetired = lacksMarkerUnlikeOthers && installation?.code === NO_HTTP_ANSWER
+    const isNew = installation === null
+    return !isNew && !isRetired
   }
   return { ...topology, registry: { ...registry, hosts: registry.hosts.filter(mayBeMember) } }
 }

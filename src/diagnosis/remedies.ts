@@ -73,8 +73,9 @@ function formatUnlistedMembers({ unlistedMembers }: Diagnosis): string {
   return lists.map(([kind, names]) => `${kind}: ${JSON.stringify(names)}`).join(', ')
 }
 
-const isStackEdited = ({ edit }: Diagnosis): boolean =>
-  edit !== undefined && edit.is !== 'older checkout' && edit.keys.some(key => key.startsWith('stacks.'))
+const findUnappliedEdit = ({ edit }: Diagnosis) => (edit?.is === 'older checkout' ? undefined : edit)
+const isStackEdited = (d: Diagnosis): boolean =>
+  findUnappliedEdit(d)?.keys.some(key => key.startsWith('stacks.')) === true
 
 const adviseToPinServiceToVolume = ({ strandedVolume }: Diagnosis): string =>
   `lead the service back to volume ${strandedVolume?.name ?? ''}: give it the constraint \`node.hostname == ${strandedVolume?.host ?? ''}\`, then \`runbook apply FILE\``
@@ -193,11 +194,7 @@ const remedies: readonly Remedy[] = [
   { ...startCluster, repair: recover('power-cut'), isLast: 'always' },
 
   // The swarm first: DTR needs a working UCP, and hosts that are its nodes.
-  {
-    when: d => d.nodes.areLocked,
-    repair: recoverSwarm('locked'),
-    say: () => 'unlock the managers',
-  },
+  { when: d => d.nodes.areLocked, repair: recoverSwarm('locked'), say: () => 'unlock the managers' },
   {
     when: d => d.nodes.inError.length > 0,
     say: d => `read \`journalctl -u docker\` on ${d.nodes.inError.join(', ')}, and remove no node`,
@@ -226,11 +223,7 @@ const remedies: readonly Remedy[] = [
 
   // Losses at which `apply` would only wait.
   waitForStorageRepair,
-  {
-    ...repairStorage,
-    when: d => d.isDtrStorageFailing,
-    repair: recover('storage-loss'),
-  },
+  { ...repairStorage, when: d => d.isDtrStorageFailing, repair: recover('storage-loss') },
   { ...repairStorage, when: d => d.registry === 'storageFailing', repair: recover('registry-storage-loss') },
   {
     when: d => d.isStorageFull,
@@ -304,7 +297,7 @@ const remedies: readonly Remedy[] = [
     say: () => 'remove the members that have left the playbook. The plan shows all that --prune removes',
   },
   {
-    when: d => formatUnlistedMembers(d) !== '' && d.edit !== undefined && d.edit.is !== 'older checkout',
+    when: d => formatUnlistedMembers(d) !== '' && findUnappliedEdit(d) !== undefined,
     say: d =>
       `write \`absent: { ${formatUnlistedMembers(d)} }\` into the playbook, so that a repair removes what has left it`,
   },
@@ -386,7 +379,7 @@ const remedies: readonly Remedy[] = [
     say: () => 'correct what the trial restore names, then make a backup and try it',
   },
   {
-    when: d => d.backup === 'marked' && d.data.is === 'intact',
+    when: d => d.backup === 'showsDataLoss' && d.data.is === 'intact',
     repair: () => ({ verb: 'explain', code: DATA_LOST }),
     say: () =>
       `look at the data. If it is lost, restore it with --volume or --service. If it is back, make a backup. If it was deleted on purpose, accept ${DATA_LOST} for one backup`,

@@ -11,7 +11,9 @@ import { forecastPlan } from '../plan/forecast.ts'
 import type { Check, HostName, Plan, Step } from '../plan/step.ts'
 import type { Diagnosis } from './diagnosis.ts'
 
-export interface RestOfRun {
+type Steps = readonly Step[]
+
+export interface UnfinishedWork {
   readonly verb: string
   /** The steps that are not done. */
   readonly steps: readonly Step[]
@@ -36,64 +38,57 @@ const VERBS_PLANNABLE_FROM_ANY_STATE = ['apply', 'backup']
 const SHORT_COMMAND_SECONDS = 600
 
 export function explainWhyRunShouldNotResume(
-  rest: RestOfRun,
+  work: UnfinishedWork,
   newPlan: NewPlan | undefined,
   diagnosis: Diagnosis,
 ): string | undefined {
   // Nothing is settled first here, since the old plan could start a service without its data, or back that up as sound.
-  if (canBeReplannedHalfway(rest) && hasApplicationLostData(diagnosis))
+  const isPlannableHalfway = VERBS_PLANNABLE_FROM_ANY_STATE.includes(work.verb)
+  const wouldNewRunNoticeDataLoss = isPlannableHalfway && hasApplicationLostData(diagnosis)
+  if (wouldNewRunNoticeDataLoss)
     return newPlan?.refusal ?? "an application's data is lost, and the run may not know that"
-  const conflict =
-    newPlan && isNewPlanComparable(rest, newPlan) ? explainConflictWithNewPlan(rest, newPlan) : undefined
-  return conflict ?? explainEngineLeftStopped(rest, diagnosis)
-}
-
-const canBeReplannedHalfway = ({ verb }: RestOfRun): boolean => VERBS_PLANNABLE_FROM_ANY_STATE.includes(verb)
-
-function isNewPlanComparable(rest: RestOfRun, { refusal: planningError }: NewPlan): boolean {
-  if (rest.canBeFinishedOnlyByResume) return false
-  return planningError === undefined || canBeReplannedHalfway(rest)
+  const mayBeRefusedForBeingHalfDone = !isPlannableHalfway && newPlan?.refusal !== undefined
+  const couldNewPlanReplaceRun = !work.canBeFinishedOnlyByResume && !mayBeRefusedForBeingHalfDone
+  const conflict = newPlan && couldNewPlanReplaceRun ? explainConflictWithNewPlan(work, newPlan) : undefined
+  return conflict ?? explainEngineLeftStopped(work, diagnosis)
 }
 
 function hasApplicationLostData({ data, isVolumeLost }: Diagnosis): boolean {
   return isVolumeLost || (data.is === 'lost' && data.part === 'service')
 }
 
-function explainConflictWithNewPlan(rest: RestOfRun, newPlan: NewPlan): string | undefined {
+function explainConflictWithNewPlan(work: UnfinishedWork, newPlan: NewPlan): string | undefined {
   const { facts, refusal: planningError } = newPlan
-  const halfDoneSteps = rest.begun.filter(step => !isGoalMet(step, facts))
+  const halfDoneSteps = work.begun.filter(step => !isGoalMet(step, facts))
   const disruptiveSteps = halfDoneSteps.filter(step => mayStillDisruptCluster(step, facts))
   // Only a running engine shows what its host has.
   const isEngineStillStarting = halfDoneSteps.some(({ kind }) => kind === 'docker.start')
   const mayErrorBeTemporary = disruptiveSteps.length > 0 || isEngineStillStarting
   if (planningError !== undefined && !mayErrorBeTemporary) return planningError
   // A new backup may choose other hosts or another backup set, which says nothing against the old one.
-  const mayStepsDifferHarmlessly = rest.verb === 'backup'
-  if (mayStepsDifferHarmlessly) return undefined
-  return explainHowNeededStepsDiffer(rest, listBuiltInStepsWithWork(newPlan), disruptiveSteps)
+  const mayChooseOtherHostsEachTime = work.verb === 'backup'
+  if (mayChooseOtherHostsEachTime) return undefined
+  return explainHowStepsDiffer(work, listBuiltInStepsWithWork(newPlan), disruptiveSteps)
 }
 
-function explainHowNeededStepsDiffer(
-  rest: RestOfRun,
-  neededNow: readonly Step[],
-  disruptiveSteps: readonly Step[],
-): string | undefined {
-  const missingStepReason = explainStepMissingFromRun(rest, neededNow, disruptiveSteps)
-  if (missingStepReason !== undefined) return missingStepReason
-  const isClusterStillChanging = disruptiveSteps.length > 0
-  if (isClusterStillChanging) return undefined
-  return explainChangedWaitCondition(rest, neededNow) ?? explainUnannouncedDowntime(rest, neededNow)
+function explainHowStepsDiffer(work: UnfinishedWork, neededNow: Steps, halfDone: Steps): string | undefined {
+  const missingStepReason = explainMissingStep(work, neededNow, halfDone)
+  const mayHalfDoneStepsCauseOtherDifferences = halfDone.length > 0
+  if (missingStepReason !== undefined || mayHalfDoneStepsCauseOtherDifferences) return missingStepReason
+  return explainChangedWaitCondition(work, neededNow) ?? explainUnannouncedDowntime(work, neededNow)
 }
 
 /** True if a half-done step may be the reason for what a new plan finds: its member is down, or it runs an installer. */
 function mayStillDisruptCluster(halfDoneStep: Step, facts: Facts): boolean {
-  const { kind, during: outageChecks, lane: installerLock, run: ops } = halfDoneStep
   const mayHold = (check: Check): boolean => !contradictsExpectedJson(check.is, facts.get(factKey(check)))
-  const mayMemberBeDown = outageChecks.some(mayHold)
-  const mayCommandStillRun = ops.some(op => 'exec' in op && op.timeoutSeconds > SHORT_COMMAND_SECONDS)
-  const onlyRestartsMember = outageChecks.length > 0 && installerLock === undefined
-  const onlyCopiesData = kind.startsWith('backup.')
-  return mayMemberBeDown || (mayCommandStillRun && !onlyRestartsMember && !onlyCopiesData)
+  const mayOutageLast = halfDoneStep.during.some(mayHold)
+  return mayOutageLast || runsLongInstaller(halfDoneStep)
+}
+
+function runsLongInstaller({ kind, during: outageChecks, lane: installerLock, run: ops }: Step): boolean {
+  const hasLongCommand = ops.some(op => 'exec' in op && op.timeoutSeconds > SHORT_COMMAND_SECONDS)
+  const isPlainRestart = outageChecks.length > 0 && installerLock === undefined
+  return hasLongCommand && !isPlainRestart && !kind.startsWith('backup.')
 }
 
 /** True if a due step may only repair what a half-done step is at work on: its own host, or its product on another of its hosts. */
@@ -112,50 +107,44 @@ function listBuiltInStepsWithWork({ plan, facts }: NewPlan): readonly Step[] {
 
 const onlyWaits = ({ run }: Step): boolean => run.every(op => 'await' in op)
 
-function explainStepMissingFromRun(
-  rest: RestOfRun,
-  due: readonly Step[],
-  halfDone: readonly Step[],
-): string | undefined {
-  const inRun = new Set(rest.steps.map(({ id }) => id))
-  const added = due.filter(step => !onlyWaits(step) && !inRun.has(step.id))
-  const missing = added.find(step => !halfDone.some(begun => mayRepairHalfDoneStep(step, begun)))
+function explainMissingStep(work: UnfinishedWork, neededNow: Steps, halfDone: Steps): string | undefined {
+  const idsInRun = new Set(work.steps.map(({ id }) => id))
+  const newSteps = neededNow.filter(step => !onlyWaits(step) && !idsInRun.has(step.id))
+  const mayResumeMakeNeedless = (step: Step) => halfDone.some(other => mayRepairHalfDoneStep(step, other))
+  const missing = newSteps.find(step => !mayResumeMakeNeedless(step))
   return missing && `the run lacks a step that is needed now: ${missing.title}`
 }
 
 /** Compares only waits, because the goal of a change shrinks as the work before it gets done. */
-function explainChangedWaitCondition(rest: RestOfRun, due: readonly Step[]): string | undefined {
-  const oldGoals = new Map(rest.steps.filter(onlyWaits).map(({ id, goal }) => [id, canonicalJson(goal)]))
-  const changed = due.find(({ id, goal }) => oldGoals.has(id) && oldGoals.get(id) !== canonicalJson(goal))
+function explainChangedWaitCondition(work: UnfinishedWork, neededNow: Steps): string | undefined {
+  const oldWaits = new Map(work.steps.filter(onlyWaits).map(({ id, goal }) => [id, canonicalJson(goal)]))
+  const changed = neededNow.find(
+    ({ id, goal }) => oldWaits.has(id) && oldWaits.get(id) !== canonicalJson(goal),
+  )
   return changed && `a new plan would wait for something else in this step: ${changed.title}`
 }
 
 /** A resume shows no plan, so nobody would learn of an interruption that has become necessary, say by a rotated secret. */
-function explainUnannouncedDowntime(rest: RestOfRun, due: readonly Step[]): string | undefined {
-  const harmless = new Set(rest.steps.filter(({ risk }) => risk === 'none').map(({ id }) => id))
-  const interrupting = due.find(({ id, risk }) => risk === 'interrupts' && harmless.has(id))
-  return (
-    interrupting && `this step would now interrupt clients, which its plan did not say: ${interrupting.title}`
-  )
+function explainUnannouncedDowntime(work: UnfinishedWork, neededNow: Steps): string | undefined {
+  const harmless = new Set(work.steps.filter(({ risk }) => risk === 'none').map(({ id }) => id))
+  const step = neededNow.find(({ id, risk }) => risk === 'interrupts' && harmless.has(id))
+  return step && `this step would now interrupt clients, which its plan did not say: ${step.title}`
 }
 
 /** The check that remains where a new plan proves nothing: the run would need an engine that it never starts. */
-function explainEngineLeftStopped(rest: RestOfRun, diagnosis: Diagnosis): string | undefined {
-  const { steps, begun: stepsUnderWay } = rest
+function explainEngineLeftStopped(work: UnfinishedWork, diagnosis: Diagnosis): string | undefined {
+  const { steps, begun: stepsUnderWay } = work
   const startSteps = steps.filter(step => step.kind === 'docker.start')
   const hostsThatRunMayStart = [...stepsUnderWay, ...startSteps].map(step => step.host)
-  const leftStopped = listStoppedHostsThatBlockResume(rest, diagnosis).find(
-    host => !hostsThatRunMayStart.includes(host),
-  )
+  const blocking = listStoppedHostsThatBlockResume(work, diagnosis)
+  const leftStopped = blocking.find(host => !hostsThatRunMayStart.includes(host))
   return leftStopped && `Docker is stopped on ${leftStopped}, and the run would not start it`
 }
 
-function listStoppedHostsThatBlockResume(
-  rest: RestOfRun,
-  { swarm, enginesToStart: stoppedHosts }: Diagnosis,
-): readonly HostName[] {
+function listStoppedHostsThatBlockResume(work: UnfinishedWork, diagnosis: Diagnosis): readonly HostName[] {
+  const { swarm, enginesToStart: stoppedHosts } = diagnosis
   const doesSwarmWorkWithoutThem = swarm === 'healthy' || swarm === 'degraded'
   if (!doesSwarmWorkWithoutThem) return stoppedHosts
-  if (rest.canBeFinishedOnlyByResume) return []
-  return stoppedHosts.filter(host => rest.steps.some(step => step.host === host))
+  const mustResumeRegardless = work.canBeFinishedOnlyByResume
+  return mustResumeRegardless ? [] : stoppedHosts.filter(host => work.steps.some(step => step.host === host))
 }

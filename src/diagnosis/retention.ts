@@ -42,13 +42,13 @@ export function listExpiredBackups<Backup extends DatedBackup>(
 }
 
 /** Selects the sound sets to keep. `hasEnoughBackups` is true if there are as many as `keep` asks for. */
-function selectRetained<Backup extends DatedBackup>(sound: readonly Backup[], keep: Retention) {
+function selectRetained<Backup extends DatedBackup>(newestFirst: readonly Backup[], keep: Retention) {
   if (typeof keep === 'number')
-    return { retained: sound.slice(0, keep), hasEnoughBackups: sound.length >= keep }
-  const getTime = ({ keptAt = '' }: Backup): Date => new Date(keptAt)
-  const undated = sound.filter(backupSet => Number.isNaN(getTime(backupSet).getTime()))
-  const dated = sound.filter(backupSet => !undated.includes(backupSet))
-  const retained = [...sound.slice(0, 1), ...undated]
+    return { retained: newestFirst.slice(0, keep), hasEnoughBackups: newestFirst.length >= keep }
+  const getTime = ({ keptAt: storedAt = '' }: Backup): Date => new Date(storedAt)
+  const undated = newestFirst.filter(backupSet => Number.isNaN(getTime(backupSet).getTime()))
+  const dated = newestFirst.filter(backupSet => !undated.includes(backupSet))
+  const retained = [...newestFirst.slice(0, 1), ...undated]
   let hasEnoughBackups = true
   for (const rule of ['daily', 'weekly', 'monthly'] as const) {
     const count = keep[rule] ?? 0

@@ -1,7 +1,7 @@
 /** The values that the running members show themselves, which count before the record's and the playbook's. */
 import { getProperty } from '../os/text.ts'
 import { type Facts, lookUpAnswer } from '../plan/fact.ts'
-import type { FactRef, HostName } from '../plan/step.ts'
+import type { FactRef, HostName, Json } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { dtrReplicaQuery } from '../products/dtr/queries.ts'
 import { registryMemberQuery } from '../products/registry/facts.ts'
@@ -65,11 +65,14 @@ function isNfsLocation(storage: string): boolean {
 }
 
 /** Returns the export that all those members serve, as a playbook would write it. */
-export function findStorageOfRegistry(topology: Topology, facts: Facts): object | undefined {
+export function findNfsStorageStillInUse(topology: Topology, facts: Facts): object | undefined {
   const mounts = listQueriesForFormerNfsExport(topology, facts).map(query => lookUpAnswer(query, facts))
-  const sources = new Set(mounts.map(mount => getProperty(getProperty(mount, 'now'), 'source')))
+  const sources = new Set(mounts.map(mount => getProperty(getActiveMount(mount), 'source')))
   const [source] = sources
   if (sources.size !== 1 || typeof source !== 'string') return undefined
-  const options = getProperty(getProperty(mounts[0], 'boot'), 'options')
+  const options = getProperty(getMountAtBoot(mounts[0]), 'options')
   return { kind: 'nfs', url: toNfsUrl(source), options }
 }
+
+const getActiveMount = (answer: Json | undefined) => getProperty(answer, 'now')
+const getMountAtBoot = (answer: Json | undefined) => getProperty(answer, 'boot')

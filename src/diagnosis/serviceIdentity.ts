@@ -48,8 +48,8 @@ function isKnownToHaveNoData(service: CustomService, member: ServiceMember, fact
   const hasIdCommandFailed = id === UNKNOWN_ID
   if (hasIdCommandFailed) return isUninstalled
   // A member can be healthy without data. Only its note shows that the command has ever printed an id.
-  const isIdCommandKnownToWork = Boolean(idSavedEarlier)
-  return id === ID_OF_EMPTY_MEMBER && (isIdCommandKnownToWork || !health?.healthy)
+  const mayIdCommandBeBroken = health?.healthy && !idSavedEarlier
+  return id === ID_OF_EMPTY_MEMBER && !mayIdCommandBeBroken
 }
 
 export function compareClusters(service: CustomService, facts: Facts): Agreement {
@@ -102,8 +102,7 @@ export function adviseOnSplitOrReplacedCluster(service: CustomService, agreement
   if (trustedHosts.length > 0)
     return `choose the side that stays. ${describeTrustedCluster(agreement)}. To keep that, on ${listHostsOfOtherClusters(agreement).join(', ')} ${howToWipe}`
   if (clusters.length > 1) return `choose the side that stays. On the other members, ${howToWipe}`
-  const findingCode = NOT_ONE_CLUSTER
-  return `look for the old disks of ${service.name}, or restore a backup. To go on without that data, accept ${findingCode} for one apply`
+  return `look for the old disks of ${service.name}, or restore a backup. To go on without that data, accept ${NOT_ONE_CLUSTER} for one apply`
 }
 
 function describeTrustedCluster({ trustedHosts, isSplitDespiteSameId }: Agreement): string {

@@ -50,10 +50,10 @@ function isDown(service: CustomService, member: ServiceMember, facts: Facts): bo
 }
 
 function listMembersYetToJoin(service: CustomService, listedNames: readonly string[], facts: Facts) {
-  const hasExplicitMembership = hasCommand(service, 'members.remove')
-  if (!hasExplicitMembership) return []
-  const unlisted = service.members.filter(member => !includesMember(listedNames, member))
-  return unlisted.filter(member => isDown(service, member, facts))
+  const managesMemberList = hasCommand(service, 'members.remove')
+  if (!managesMemberList) return []
+  const notServingYet = service.members.filter(member => isDown(service, member, facts))
+  return notServingYet.filter(member => !includesMember(listedNames, member))
 }
 
 /** A member that joins by its settings fetches its data by itself, and might never be taken back after a removal. */
@@ -65,13 +65,11 @@ function listWipedMembersToAddAgain(service: CustomService, listedNames: readonl
 }
 
 function describeMemberThatLeftPlaybook(service: CustomService, listedName: string): FormerMember {
-  const { otherHosts: nonMemberHosts, units: systemdUnits } = service
-  const knownByNameOnly = { word: listedName }
-  const host = nonMemberHosts.find(other => listNameAndAddress(other).includes(listedName))?.host
-  if (host === undefined) return knownByNameOnly
-  const [mainUnit = ''] = systemdUnits
-  const isRunningCheck = { ...factQuery(serviceFact, host, { name: mainUnit }), is: { active: true } }
-  return { ...knownByNameOnly, host, running: isRunningCheck }
+  const host = service.otherHosts.find(other => listNameAndAddress(other).includes(listedName))?.host
+  if (host === undefined) return { word: listedName }
+  const [mainUnit = ''] = service.units
+  const runningCheck = { ...factQuery(serviceFact, host, { name: mainUnit }), is: { active: true } }
+  return { word: listedName, host, running: runningCheck }
 }
 
 function isSeenWithoutData(service: CustomService, member: ServiceMember, facts: Facts): boolean {

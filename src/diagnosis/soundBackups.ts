@@ -38,7 +38,9 @@ export interface WantedData {
   readonly swarmIds?: readonly string[]
 }
 
-export const isMarked = ({ assessment }: ListedBackup): boolean => assessment?.marked !== undefined
+const explainDataLossShownBy = ({ assessment }: ListedBackup): string | undefined => assessment?.marked
+
+export const isMarked = (backupSet: ListedBackup): boolean => explainDataLossShownBy(backupSet) !== undefined
 
 const showsDataLossOf = ({ assessment }: ListedBackup, parts: readonly string[]): boolean =>
   assessment?.marks?.some(({ part }) => parts.includes(part)) === true
@@ -55,16 +57,13 @@ export function explainFailedRestoreTrial(
   return undefined
 }
 
-/** True unless one of these parts is marked, or has failed its trial. */
 const isTrustedFor = (backupSet: ListedBackup, parts: readonly string[]): boolean =>
   !showsDataLossOf(backupSet, parts) && explainFailedRestoreTrial(backupSet, parts) === undefined
 
 /** Returns what speaks against restoring the wanted data, by default everything, from a backup set. */
 export function explainFlaw(backupSet: ListedBackup, wanted?: WantedData): string | undefined {
-  const { marked: dataLossItShows } = backupSet.assessment ?? {}
-  return (
-    explainDamage(backupSet, wanted) ?? explainFailedRestoreTrial(backupSet, wanted?.parts) ?? dataLossItShows
-  )
+  const defect = explainDamage(backupSet, wanted) ?? explainFailedRestoreTrial(backupSet, wanted?.parts)
+  return defect ?? explainDataLossShownBy(backupSet)
 }
 
 /** True for a complete backup set that is neither marked nor damaged, and has failed no trial. */
@@ -79,12 +78,8 @@ export function listBackupsWithLastPassedTrial<Backup extends ListedBackup>(
 ): readonly Backup[] {
   const hasTestedCopyOf = (dataName: string, backupSet: Backup): boolean => {
     const onlyThisData = { parts: [dataName], isAlone: true }
-    const hasPassedTrial = hasRestoreTrialPassed(backupSet.trials[dataName])
-    return (
-      hasPassedTrial &&
-      isTrustedFor(backupSet, [dataName]) &&
-      explainDamage(backupSet, onlyThisData) === undefined
-    )
+    const isProven = hasRestoreTrialPassed(backupSet.trials[dataName]) && isTrustedFor(backupSet, [dataName])
+    return isProven && explainDamage(backupSet, onlyThisData) === undefined
   }
   return dataNames.flatMap(name => newestFirst.find(backupSet => hasTestedCopyOf(name, backupSet)) ?? [])
 }
@@ -154,14 +149,16 @@ function isIntactExceptForImageLayers(backup: ListedBackup): boolean {
  * Lists the later backup sets of the same plain swarm that were passed over only for their volumes or services, newest first. They have
  * the newer configs and secrets.
  */
-export function listSkippedBackupsWithNewerSwarm<Backup extends ListedBackup>(
-  { swarm: plainSwarm }: Topology,
+export function listNewerBackupsToTakeSwarmFrom<Backup extends ListedBackup>(
+  { swarm }: Topology,
   newestFirst: readonly Backup[],
   chosen: BackupSet,
 ): readonly Backup[] {
-  const skippedBackups = listNewerBackupsOfSameSwarm(newestFirst, chosen)
-  const wereAllSkippedForFlaws = skippedBackups.every(backup => !isSoundBackup(backup))
-  return plainSwarm && wereAllSkippedForFlaws ? skippedBackups.filter(hasIntactSwarmFiles) : []
+  const newerBackups = listNewerBackupsOfSameSwarm(newestFirst, chosen)
+  const isSwarmRestoredWithoutUcp = swarm !== undefined
+  const wasOlderOneChosenOnPurpose = newerBackups.some(isSoundBackup)
+  if (!isSwarmRestoredWithoutUcp || wasOlderOneChosenOnPurpose) return []
+  return newerBackups.filter(hasIntactSwarmFiles)
 }
 
 function listNewerBackupsOfSameSwarm<Backup extends ListedBackup>(

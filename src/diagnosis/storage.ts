@@ -18,12 +18,12 @@ function isStorageBrokenOnReplicaHost(topology: Topology, facts: Facts): boolean
 /** Lists the registry's hosts that have the client for the shared storage, and that the storage refuses. */
 export function listHostsRefusedByStorage({ topology, facts, lost }: RecoveryContext): readonly HostName[] {
   const remainingTopology = withoutLostHosts(topology, lost)
-  const lacksClient = (host: HostName): boolean =>
-    topology.storage.kind === 'nfs' && lookUpAnswer(storageToolsQuery(host), facts)?.nfs !== true
-  const possiblyQueriedTopologies = [topology, remainingTopology]
-  const isRefused = (host: HostName): boolean =>
-    possiblyQueriedTopologies.some(queried => hasFailedToReadSharedStorage(queried, facts, host))
-  return replicaHosts(remainingTopology).filter(host => isRefused(host) && !lacksClient(host))
+  const hasClient = (host: HostName): boolean =>
+    topology.storage.kind !== 'nfs' || lookUpAnswer(storageToolsQuery(host), facts)?.nfs === true
+  const failedInFullPlan = (host: HostName) => hasFailedToReadSharedStorage(topology, facts, host)
+  const failedInRecovery = (host: HostName) => hasFailedToReadSharedStorage(remainingTopology, facts, host)
+  const hostsWithClient = replicaHosts(remainingTopology).filter(hasClient)
+  return hostsWithClient.filter(host => failedInFullPlan(host) || failedInRecovery(host))
 }
 
 /** Builds the query for whether a host can read DTR's shared files. There is none for a bucket, whose keys a recovery must not need. */

@@ -18,14 +18,10 @@ export function findSoleManagerWhileAnotherIsDown(context: RecoveryContext): Hos
   const { nodes } = diagnoseSwarm(topology, facts)
   const [sole, ...others] = nodes.filter(node => node.role === 'manager' && node.reachability === 'reachable')
   if (!sole || others.length > 0 || lost.includes(sole.hostname)) return undefined
-  const hasDownManager = nodes.some(
-    ({ hostname, state }) =>
-      hostname !== sole.hostname &&
-      state !== 'ready' &&
-      listClusterManagers(topology).includes(hostname) &&
-      !diagnoseHost(facts, hostname).seesLeader,
-  )
-  return hasDownManager ? sole.hostname : undefined
+  const downHosts = nodes.filter(({ state }) => state !== 'ready').map(({ hostname }) => hostname)
+  const otherManagers = listClusterManagers(topology).filter(host => host !== sole.hostname)
+  const isCutOff = (host: HostName) => downHosts.includes(host) && !diagnoseHost(facts, host).seesLeader
+  return otherManagers.some(isCutOff) ? sole.hostname : undefined
 }
 
 /**

@@ -17,6 +17,7 @@ import {
   findManagersWithQuorum,
   hasManagerState,
   reportsNoSwarm,
+  wasGivenUp,
 } from './hosts.ts'
 import { lacksManagerState, isOrphanedNode, listKnownManagers } from './orphans.ts'
 import { pickPrimaryManager } from './primaryManager.ts'
@@ -65,7 +66,6 @@ export function areManagersEmpty(topology: Topology, facts: Facts): boolean {
   return managers.length > 0 && managers.every(host => diagnoseHost(facts, host).is === 'empty')
 }
 
-/** True if any host is seen to hold a manager's state, whatever its role in the playbook. */
 export function isSwarmStateOnAnyHost(topology: Topology, facts: Facts): boolean {
   return Object.keys(topology.hosts).some(host => hasManagerState(facts, host))
 }
@@ -130,13 +130,12 @@ function listNodesWithStoppedEngine(topology: Topology, facts: Facts): readonly 
 
 function judgeQuorumIfNoLeaderIsSeen(managers: readonly HostName[], facts: Facts): SwarmState['quorum'] {
   const states = managers.map(host => diagnoseHost(facts, host))
-  const isAnyWaitingForLeader = states.some(({ runsAsManager }) => runsAsManager)
-  const lockedOrFailedCount = states.filter(({ is }) => is === 'halted').length
-  const isMajorityImpossible = lockedOrFailedCount > 0 && lockedOrFailedCount >= managers.length / 2
-  if (isAnyWaitingForLeader || isMajorityImpossible) return 'lost'
+  const isAnyManagerLeaderless = states.some(({ runsAsManager }) => runsAsManager)
+  const haltedCount = states.filter(({ is }) => is === 'halted').length
+  const isMajorityImpossible = haltedCount > 0 && haltedCount >= managers.length / 2
+  if (isAnyManagerLeaderless || isMajorityImpossible) return 'lost'
   const isAnyUnableToAnswer = states.some(({ is, engine }) => is === 'unknown' || engine === 'stopped')
-  const maySwarmExist = lockedOrFailedCount > 0 || isAnyUnableToAnswer
-  return maySwarmExist ? 'unknown' : 'absent'
+  return haltedCount > 0 || isAnyUnableToAnswer ? 'unknown' : 'absent'
 }
 
 /** Returns those of the hosts that run in another swarm than `primary`, or were removed from its swarm. */
@@ -150,17 +149,14 @@ export function findForeignNodes(
 
 function runsOutsideSwarmOfPrimary(facts: Facts, host: HostName, primary: HostName): boolean {
   if (!isSeenRunningInSomeSwarm(facts, host)) return false
-  const followsAnotherManager = diagnoseHost(facts, host).is === 'worker'
-  if (host === primary) return followsAnotherManager
+  const isMereWorker = diagnoseHost(facts, host).is === 'worker'
+  if (host === primary) return isMereWorker
   const primaryNodes = lookUpAnswer(swarmNodesQuery(primary), facts) ?? []
   const cannotReportItsIds = getHaltReason(facts, host) !== undefined
   if (cannotReportItsIds) return isMissingFromNodeList(primaryNodes, host)
   const isOwnSwarmYetToBeCreated = reportsNoSwarm(facts, primary)
-  return (
-    isOwnSwarmYetToBeCreated ||
-    isProvenToBeRemovedManager(facts, host, primaryNodes) ||
-    hasIdsOfAnotherSwarm(facts, host, primary, primaryNodes)
-  )
+  if (isOwnSwarmYetToBeCreated) return true
+  return isSplitOffManager(facts, host, primaryNodes) || hasForeignIds(facts, host, primary, primaryNodes)
 }
 
 function isSeenRunningInSomeSwarm(facts: Facts, host: HostName): boolean {
@@ -171,13 +167,13 @@ function isSeenRunningInSomeSwarm(facts: Facts, host: HostName): boolean {
 }
 
 /** A manager that was given up still has the swarm's cluster id, and may still be in its list of nodes. */
-function isProvenToBeRemovedManager(facts: Facts, host: HostName, primaryNodes: readonly Node[]): boolean {
-  const { is: nodeState, seesLeader: hasLeaderOfItsOwn } = diagnoseHost(facts, host)
+function isSplitOffManager(facts: Facts, host: HostName, primaryNodes: readonly Node[]): boolean {
+  const hasFormedRivalSwarm = diagnoseHost(facts, host).seesLeader
   const doesSwarmWorkWithoutIt = primaryNodes.length > 0
-  return nodeState === 'givenUp' && (hasLeaderOfItsOwn || doesSwarmWorkWithoutIt)
+  return wasGivenUp(facts, host) && (hasFormedRivalSwarm || doesSwarmWorkWithoutIt)
 }
 
-function hasIdsOfAnotherSwarm(
+function hasForeignIds(
   facts: Facts,
   host: HostName,
   primary: HostName,

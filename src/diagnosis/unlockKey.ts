@@ -21,13 +21,14 @@ export function findSwarmUnlockKey(topology: Topology, facts: Facts, host: HostN
   if (!cluster || !isManager) return undefined
   const withQuorum = findManagersWithQuorum(cluster.managers, facts)
   const managersWithKey = withQuorum.filter(manager => getSwarmField(facts, manager, 'autolock') === true)
-  const keySource = managersWithKey.find(manager => manager !== host) ?? managersWithKey[0]
-  if (keySource !== undefined) return buildUnlockKeyRef(keySource)
-  const isSwarmLeaderless = !isBeforeFirstQuery(facts) && withQuorum.length === 0
+  const otherManager = managersWithKey.find(manager => manager !== host)
+  const managerToAsk = otherManager ?? managersWithKey[0]
+  if (managerToAsk !== undefined) return buildUnlockKeyRef(managerToAsk)
+  const wereHostsQueried = !isBeforeFirstQuery(facts)
+  const isSwarmLeaderless = wereHostsQueried && withQuorum.length === 0
   return isSwarmLeaderless && cluster.unlockKey ? { join: [cluster.unlockKey, '\n'] } : undefined
 }
 
-/** Returns the playbook's unlock key, or else a prompt for it. */
 export function getOperatorsUnlockKey(topology: Topology): { readonly secret: string } {
   return getClusterSpec(topology)?.unlockKey ?? { secret: 'prompt:Key of the swarm (SWMKEY-1-...)' }
 }
@@ -38,12 +39,10 @@ export function findNodeKeyForForceNewCluster(
   facts: Facts,
   host: HostName,
 ): Value | undefined {
-  const isNodeKeyEncryptedByAutolock = lookUpAnswer(stoppedEngineQuery(host), facts)?.autolock === true
-  if (!isNodeKeyEncryptedByAutolock) return undefined
-  const canSwarmTellItsUnlockKey = findManagersWithQuorum([host], facts).length > 0
-  if (canSwarmTellItsUnlockKey) return undefined
-  const decryptWith = { unlockKey: getOperatorsUnlockKey(topology) }
-  return buildNodeKeyRef(host, decryptWith)
+  const isNodeKeyEncrypted = lookUpAnswer(stoppedEngineQuery(host), facts)?.autolock === true
+  const mustDecryptItOurselves = isNodeKeyEncrypted && findManagersWithQuorum([host], facts).length === 0
+  if (!mustDecryptItOurselves) return undefined
+  return buildNodeKeyRef(host, { unlockKey: getOperatorsUnlockKey(topology) })
 }
 
 export function createSwarmUnlockWrapperForOps(

@@ -62,13 +62,14 @@ export function listHostsWithData(topology: Topology, facts: Facts, volume: Volu
 }
 
 const NO_SWARM = null
+const NO_COPY = null
 const COULD_NOT_TELL = undefined
 
 /** Returns the answer of whichever manager was asked, unless the swarm has gone on without it. */
 export function readVolumeUses(topology: Topology, facts: Facts) {
   const managers = listClusterManagers(topology).filter(host => !wasGivenUp(facts, host))
   const answers = managers.map(host => lookUpAnswer(volumeUsageQuery(topology, host), facts))
-  const uses = answers.find(Boolean)
+  const uses = answers.find(answer => answer !== NO_SWARM && answer !== COULD_NOT_TELL)
   if (uses) return uses
   const hasNoSwarm = answers.includes(NO_SWARM) || areManagersEmpty(topology, facts)
   return hasNoSwarm ? NO_SWARM : COULD_NOT_TELL
@@ -103,7 +104,7 @@ export function findCopyRestoredSince(topology: Topology, facts: Facts, volume: 
   let newest: { readonly host: HostName; readonly born: number } | undefined
   for (const host of Object.keys(topology.hosts)) {
     const copy = findCopy(topology, facts, volume, host)
-    const isSoundRestore = copy?.isRestored && copy.isFilled && !didServiceMissRestoredData(copy)
+    const isSoundRestore = copy?.isRestored && copy.isFilled && !hasRestoreFailed(copy)
     if (isSoundRestore && copy.born > (newest?.born ?? since)) newest = { host, born: copy.born }
   }
   return newest
@@ -119,17 +120,17 @@ function explainVolumeLoss(
   record: VolumeHostRecord,
   copy: Copy | null | undefined,
 ): string | undefined {
-  const { host, born: recordedCreationTime, since: recordedAt, wasFilled } = record
-  if (copy === undefined) return undefined
-  if (copy === null) return `is gone from ${host}`
-  const isNewerThanRecord = !copy.isRestored && copy.born > recordedAt + CLOCK_SKEW_SECONDS
-  const isRecreated =
-    recordedCreationTime === undefined
-      ? isNewerThanRecord
-      : !isOriginalCopyOrRestoredSince(copy, recordedCreationTime)
-  if (isRecreated) return `was created anew on ${host}`
+  const { host, wasFilled } = record
+  if (copy === COULD_NOT_TELL) return undefined
+  if (copy === NO_COPY) return `is gone from ${host}`
+  if (wasCreatedAnew(copy, record)) return `was created anew on ${host}`
   if (isBackedUp(decision) && wasFilled && !copy.isFilled) return `has become empty on ${host}`
   return undefined
+}
+
+function wasCreatedAnew(copy: Copy, { born: createdAt, since: recordedAt }: VolumeHostRecord): boolean {
+  if (createdAt !== undefined) return !isOriginalCopyOrRestoredSince(copy, createdAt)
+  return !copy.isRestored && copy.born > recordedAt + CLOCK_SKEW_SECONDS
 }
 
 export function locateVolumes(topology: Topology, facts: Facts) {
@@ -139,17 +140,21 @@ export function locateVolumes(topology: Topology, facts: Facts) {
 /** Lists the volumes whose restore has ended without finding the data in their service. */
 export function listRestoredDatabasesThatLackData(topology: Topology, facts: Facts): readonly string[] {
   const failedRestores = locateVolumes(topology, facts).filter(
-    located => 'copy' in located && didServiceMissRestoredData(located.copy),
+    one => 'copy' in one && hasRestoreFailed(one.copy),
   )
   const isDatabase = (volume: Volume) => findDumpCommands(volume.decision)
   return failedRestores.filter(({ volume }) => isDatabase(volume)).map(({ volume }) => volume.name)
 }
 
-const didServiceMissRestoredData = (copy: Copy | undefined): boolean => copy?.isUncounted === true
+function hasRestoreFailed(copy: Copy | undefined): boolean {
+  const { isUncounted: didServiceMissRestoredData } = copy ?? {}
+  return didServiceMissRestoredData === true
+}
 
 export function listHostsOfBackedUpVolumes(topology: Topology, facts: Facts): readonly HostName[] {
   const backedUp = locateVolumes(topology, facts).filter(({ volume }) => isBackedUp(volume.decision))
-  return backedUp.filter(located => 'copy' in located).map(located => located.host)
+  const withKnownHost = backedUp.filter(located => 'copy' in located)
+  return withKnownHost.map(({ host }) => host)
 }
 
 /** Warns of the copies that a restore has replaced while their nodes were away, once such a node is back or is to be removed. */
@@ -186,11 +191,10 @@ export function listMissingVolumes(topology: Topology, facts: Facts): readonly M
   return locateVolumes(topology, facts).flatMap((located): MissingVolume | [] => {
     const { volume } = located
     if (located.is === 'lost') return { volume, host: located.host, why: located.why }
-    if (located.is !== 'none' || !isBackedUp(volume.decision)) return []
+    const isOnNoNode = located.is === 'none'
+    if (!isOnNoNode || !isBackedUp(volume.decision)) return []
     const copies = listNodeHosts(topology).map(host => findCopy(topology, facts, volume, host))
-    const haveAllAnswered = !copies.includes(undefined)
-    if (!haveAllAnswered) return []
-    return { volume, host: undefined, why: 'is on no node' }
+    return copies.includes(COULD_NOT_TELL) ? [] : { volume, host: undefined, why: 'is on no node' }
   })
 }
 

@@ -115,14 +115,18 @@ interface SimpleCommand {
   readonly inputFiles: string[]
 }
 
+const SEPARATOR = /&&|\|\||[;|\n]/.source
+const REDIRECT = /[12]?>>?|</.source
+const PLAIN_WORD = /\[(?=\s)|\](?=\s|[;&|]|$)|(?:'[^']*'|"[^"$`\\]*"|[^\s'"$`\\*?[\]{}()<>|&;~#])+/.source
+const SHELL_TOKEN = new RegExp(`[ \\t]*(?:(${SEPARATOR})|2>&1|(${REDIRECT})|(${PLAIN_WORD}))[ \\t]*`, 'y')
+
 /** Parses a shell line into commands. Returns undefined if it uses more than plain words, quotes, redirections and `&& || ; |`. */
 function parseShellLine(line: string): readonly SimpleCommand[] | undefined {
-  const shellToken =
-    /[ \t]*(?:(&&|\|\||[;|\n])|(2>&1)|([12]?>>?|<)|(\[(?=\s)|\](?=\s|[;&|]|$)|(?:'[^']*'|"[^"$`\\]*"|[^\s'"$`\\*?[\]{}()<>|&;~#])+))[ \t]*/y
+  const shellToken = new RegExp(SHELL_TOKEN)
   const commands: SimpleCommand[] = [{ words: [], outputFiles: [], inputFiles: [] }]
   let nextWordGoesTo: keyof SimpleCommand = 'words'
   while (shellToken.lastIndex < line.length) {
-    const [, separator, , redirect, word] = shellToken.exec(line) ?? []
+    const [, separator, redirect, word] = shellToken.exec(line) ?? []
     if (shellToken.lastIndex === 0) return undefined
     if (separator !== undefined) commands.push({ words: [], outputFiles: [], inputFiles: [] })
     else if (redirect !== undefined) nextWordGoesTo = redirect === '<' ? 'inputFiles' : 'outputFiles'

@@ -28,8 +28,9 @@ export interface StepForecast {
   readonly margins: { readonly [quorum: string]: Margin }
 }
 
-const BE_SKIPPED = 'hold'
+export const BE_SKIPPED = 'hold'
 const BE_DECIDED_AT_RUN_TIME = 'depend'
+const NOT_THERE = null
 
 /**
  * Forecasts which steps will run, by applying each step's expected result to a copy of the hosts' state, in order.
@@ -96,18 +97,16 @@ function forecastSteps(plan: Plan, facts: Facts): readonly StepForecast[] {
  * Exception: if the thing that the step sets up is expected to be missing, that expectation is kept.
  */
 function dropForecastsThatDependOnRuntimeValues(step: Step, expectedFacts: Map<string, Json>): void {
-  const isAboutSomethingAbsent = (check: Check): boolean => expectedFacts.get(factKey(check)) === null
-  const goalsThatMayPass = step.goal.filter(check => !isAboutSomethingAbsent(check))
-  const checks = [...(getSkipConditions(step) ?? []), ...goalsThatMayPass]
-  const unpredictableChecks = checks.filter(check => containsRuntimeValue(check.args))
-  for (const check of unpredictableChecks) expectedFacts.delete(factKey(check))
+  const failsWhateverTheValue = (check: Check): boolean => expectedFacts.get(factKey(check)) === NOT_THERE
+  const { onlyFor: skipConditions = [], goal } = step
+  const openChecks = [...skipConditions, ...goal.filter(check => !failsWhateverTheValue(check))]
+  for (const check of openChecks) if (containsRuntimeValue(check.args)) expectedFacts.delete(factKey(check))
 }
-
-const getSkipConditions = (step: Step): readonly Check[] | undefined => step.onlyFor
 
 function containsRuntimeValue(value: Json | undefined): boolean {
   if (typeof value !== 'object' || value === null) return false
-  return 'pick' in value || Object.values(value).some(containsRuntimeValue)
+  const isReferenceToHostFact = 'pick' in value
+  return isReferenceToHostFact || Object.values(value).some(containsRuntimeValue)
 }
 
 /** Tracks how the steps that will run affect the checks of later user-defined steps. */
@@ -179,15 +178,15 @@ class TriggerTracker {
 }
 
 function findStepsThatMayFixChecks(
-  { mayFollow: satisfiableByOthers }: Step,
+  { mayFollow: sideEffects }: Step,
   failingChecks: readonly Check[],
   earlierSteps: readonly Step[],
 ): readonly StepId[] {
-  if (satisfiableByOthers === undefined) return []
-  const satisfiableChecks = new Set(satisfiableByOthers.checks.map(checkKey))
-  if (!failingChecks.every(check => satisfiableChecks.has(checkKey(check)))) return []
+  if (sideEffects === undefined) return []
+  const fixableChecks = new Set(sideEffects.checks.map(checkKey))
+  if (!failingChecks.every(check => fixableChecks.has(checkKey(check)))) return []
   return earlierSteps
-    .filter(step => listAffectedHosts(step).some(host => satisfiableByOthers.hosts.includes(host)))
+    .filter(step => listAffectedHosts(step).some(host => sideEffects.hosts.includes(host)))
     .map(step => step.id)
 }
 
@@ -201,18 +200,13 @@ function forecastBySkipConditions(
   partlyKnownKeys: ReadonlySet<string>,
   effectTracker: EffectTracker,
 ): StepForecast['will'] {
-  const skipConditions = getSkipConditions(step)
+  const { onlyFor: skipConditions } = step
   if (skipConditions === undefined) return 'run'
-  const equivalentStep = asCustomStepThatIsDoneIf(skipConditions, step)
-  const interferingSteps = effectTracker.applyEarlierEffects(equivalentStep, expectedFacts)
-  const { will } = forecastIfStepHasWork(equivalentStep, expectedFacts, partlyKnownKeys)
-  const isSkipUncertain = will === BE_SKIPPED && interferingSteps.length > 0
-  return isSkipUncertain ? BE_DECIDED_AT_RUN_TIME : will
-}
-
-/** A step is skipped if its goal holds, too. So the same code can forecast both. */
-function asCustomStepThatIsDoneIf(goal: readonly Check[], step: Step): Step {
-  return { ...step, kind: 'step.command', goal }
+  // A step is skipped if its goal holds, too. So the same code can forecast both.
+  const withConditionsAsGoal: Step = { ...step, kind: 'step.command', goal: skipConditions }
+  const stepsWithUnknownEffect = effectTracker.applyEarlierEffects(withConditionsAsGoal, expectedFacts)
+  const { will } = forecastIfStepHasWork(withConditionsAsGoal, expectedFacts, partlyKnownKeys)
+  return will === BE_SKIPPED && stepsWithUnknownEffect.length > 0 ? BE_DECIDED_AT_RUN_TIME : will
 }
 
 /** Forecasts whether a step will run by comparing its desired state with the hosts' state. Also returns the checks known to fail. */
@@ -226,20 +220,13 @@ function forecastIfStepHasWork(
   if (hasNoGoalToCheck) return { will: onlyOrdersOtherSteps ? BE_SKIPPED : 'run', failingChecks: [] }
   const failingOrUnknown = step.goal.filter(check => !checkHolds(check, expectedFacts))
   if (failingOrUnknown.length === 0) return { will: BE_SKIPPED, failingChecks: [] }
-  const failingChecks = failingOrUnknown.filter(check =>
-    isFailureCertain(check, expectedFacts, partlyKnownKeys),
-  )
+  const failingChecks = failingOrUnknown.filter(check => !lacksAnswer(check, expectedFacts, partlyKnownKeys))
   return { will: failingChecks.length > 0 ? 'run' : BE_DECIDED_AT_RUN_TIME, failingChecks }
 }
 
-function isFailureCertain(
-  unmetCheck: Check,
-  expectedFacts: Facts,
-  partlyKnownKeys: ReadonlySet<string>,
-): boolean {
+function lacksAnswer(unmetCheck: Check, facts: Facts, partlyKnownKeys: ReadonlySet<string>): boolean {
   const key = factKey(unmetCheck)
-  const mayAnswerLackFields = partlyKnownKeys.has(key)
-  if (mayAnswerLackFields) return contradictsExpectedJson(unmetCheck.is, expectedFacts.get(key))
-  const isAnswerKnown = expectedFacts.has(key)
-  return isAnswerKnown
+  if (!partlyKnownKeys.has(key)) return !facts.has(key)
+  const doesKnownPartDecide = contradictsExpectedJson(unmetCheck.is, facts.get(key))
+  return !doesKnownPartDecide
 }

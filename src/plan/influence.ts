@@ -43,10 +43,9 @@ export function createEffectForecaster(check: Check, laterStep: Step): (effects:
 export function findCheckedFile(check: Check, step: Step): string | undefined {
   const path = getCheckedPath(check)
   if (path === undefined) return undefined
-  const mayReadAnyFile = Array.isArray(getMember(check.args, 'argv'))
-  const foldersAndMountPoints = step.touches?.paths ?? []
-  const isAboutSingleFile = !mayReadAnyFile && !foldersAndMountPoints.includes(path)
-  return isAboutSingleFile ? path : undefined
+  const isCheckedByCommand = Array.isArray(getMember(check.args, 'argv'))
+  const isWholeFolderOrMount = step.touches?.paths?.includes(path)
+  return isCheckedByCommand || isWholeFolderOrMount ? undefined : path
 }
 
 /** True if the step may change the outcome of a read-only command. A command with unknown inputs depends on everything. */
@@ -83,8 +82,8 @@ function mayStepChangeCheckedFile(
   const runsArbitraryCommand = unanalyzedCommandText !== ''
   if (!runsArbitraryCommand) return false
   // Any command might delete a file, so it can affect a check that the file exists, even without naming the file.
-  const mayCommandDeleteItUnnamed = onlyAsksForExistence(check)
-  return mayCommandDeleteItUnnamed || commandMayTouchPath(unanalyzedCommandText, path, isExpectedToExist)
+  const wouldDeletionBreakCheck = onlyAsksForExistence(check)
+  return wouldDeletionBreakCheck || commandMayTouchPath(unanalyzedCommandText, path, isExpectedToExist)
 }
 
 /** True if the step may change a service, a package, an account, a mount, a system setting or what answers on the network. */
@@ -95,9 +94,9 @@ function mayChangeSetting(
 ): boolean {
   if (getMember(check.args, 'port') !== undefined || getMember(check.args, 'url') !== undefined)
     return touches?.programs !== undefined
-  const subject = getSubject(check)
+  const subject = getCheckedPathOrName(check)
   const isOfSameSubject = (other: Check): boolean =>
-    other.fact === check.fact && getSubject(other) === subject
+    other.fact === check.fact && getCheckedPathOrName(other) === subject
   if (subject !== undefined && step.goal.some(isOfSameSubject)) return true
   if (subject !== undefined && containsWordStartingWith(unanalyzedCommandText, subject)) return true
   // Also report a change if the earlier step writes the file that stores the checked setting, such as the passwd file.
@@ -113,19 +112,17 @@ function mayChangeSetting(
 }
 
 function mayStepChangeCheckedPackageOrAccount({ touches }: Effects, check: Check): boolean {
-  const { addsUnknown: mayInstallAnything, names: changedPackagesAndAccounts } = touches ?? {}
-  const mayAddWhatMustBeAbsent = mayInstallAnything && !wantsPresence(check)
-  if (mayAddWhatMustBeAbsent) return true
-  if (changedPackagesAndAccounts === undefined) return false
-  const isNamedAfterChangedOne = (checkedName: string): boolean =>
-    changedPackagesAndAccounts.some(changedName => containsWordStartingWith(checkedName, changedName))
-  return listSubjectAndOwners(check).some(isNamedAfterChangedOne)
+  const { addsUnknown: mayInstallAnything, names: changedNames } = touches ?? {}
+  const expectsAbsence = !wantsPresence(check)
+  if (mayInstallAnything && expectsAbsence) return true
+  if (changedNames === undefined) return false
+  const mentionsChanged = (text: string) => changedNames.some(name => containsWordStartingWith(text, name))
+  return listNamesInCheck(check).some(mentionsChanged)
 }
 
-function listSubjectAndOwners(check: Check): readonly string[] {
-  const { is: expected } = check
-  const names = [getSubject(check), getMember(expected, 'owner'), getMember(expected, 'group')]
-  return names.filter(name => typeof name === 'string')
+function listNamesInCheck(check: Check): readonly string[] {
+  const accounts = ['owner', 'group'].map(field => getMember(check.is, field))
+  return [getCheckedPathOrName(check), ...accounts].filter(name => typeof name === 'string')
 }
 
 /** Forecasts whether a check of `path` will pass after an earlier step has created, changed or removed `result.path`. */
@@ -164,7 +161,7 @@ function onlyAsksForExistence({ is: expected }: Check): boolean {
   return expected === true
 }
 
-function getSubject(check: Check): string | undefined {
+function getCheckedPathOrName(check: Check): string | undefined {
   const name = getMember(check.args, 'name')
   return getCheckedPath(check) ?? (typeof name === 'string' ? name.replace(/\.service$/, '') : undefined)
 }

@@ -1,7 +1,7 @@
 import { factsAfterChecksPass, updateFactsAsIfChecksPass } from './assumeChecks.ts'
 import { isGoalMet } from './check.ts'
 import { factKey, type Facts } from './fact.ts'
-import { forecastPlan } from './forecast.ts'
+import { BE_SKIPPED, forecastPlan } from './forecast.ts'
 import { countQuorum } from './quorum.ts'
 import type { Plan, Quorum, Step, StepId } from './step.ts'
 
@@ -50,11 +50,11 @@ export function findQuorumBreakingSteps(
   const forecastByStep = new Map(forecastPlan(plan, facts).map(forecast => [forecast.step, forecast.will]))
   const expectedFacts = new Map(facts)
   return plan.steps.flatMap(step => {
-    const { id, goal, leaves = [], afterwards = [] } = step
-    if (forecastByStep.get(id) === 'hold' || step.cleanup?.part === 'rescue') return []
-    const isSkipped = isGoalMet(step, expectedFacts)
-    const brokenQuorums = isSkipped ? [] : findBrokenQuorums(step, [], plan.quorums, expectedFacts)
-    updateFactsAsIfChecksPass(expectedFacts, [...goal, ...(isSkipped ? [] : leaves), ...afterwards])
+    const { id, goal, leaves: sideEffects = [], afterwards: assumedAfterStep = [] } = step
+    if (forecastByStep.get(id) === BE_SKIPPED || step.cleanup?.part === 'rescue') return []
+    const isDone = isGoalMet(step, expectedFacts)
+    const brokenQuorums = isDone ? [] : findBrokenQuorums(step, [], plan.quorums, expectedFacts)
+    updateFactsAsIfChecksPass(expectedFacts, [...goal, ...(isDone ? [] : sideEffects), ...assumedAfterStep])
     return brokenQuorums.length === 0 ? [] : [{ step: step.id, groups: brokenQuorums }]
   })
 }

@@ -7,7 +7,8 @@ import type { Exit } from './exit.ts'
  * - file: also prints the sha256 of a regular file.
  * Each fails with `No such file or directory` if the path is missing.
  */
-export type PathProbeType = 'there' | 'path' | 'file'
+export type PathProbeType = (typeof PROBE_TYPES)[number]
+const PROBE_TYPES = ['there', 'path', 'file'] as const
 
 const STAT_FORMAT = '%F|%a|%U|%G'
 /** Files of at least this size are hashed with openssl if available, which is four times as fast as sha256sum. */
@@ -33,9 +34,7 @@ export function parsePathQueryCommand(
 ): { readonly asks: PathProbeType; readonly path: string } | undefined {
   const path = argv[4]
   if (argv.length !== 5 || path === undefined) return undefined
-  const probeType = (['there', 'path', 'file'] as const).find(type =>
-    PROBE_ARGV[type].every((word, i) => argv[i] === word),
-  )
+  const probeType = PROBE_TYPES.find(type => PROBE_ARGV[type].every((word, i) => argv[i] === word))
   return probeType && { asks: probeType, path }
 }
 

@@ -1,12 +1,12 @@
 import { canonicalJson, digest } from './canonical.ts'
 import type { Facts } from './fact.ts'
-import { forecastPlan, type StepForecast } from './forecast.ts'
+import { BE_SKIPPED, forecastPlan, type StepForecast } from './forecast.ts'
 import type { Plan, Step, StepId } from './step.ts'
 
 /** Serializes what a step does and where. Its title and its place among other steps change when a step is added. */
 export function serializeWork(step: Step, { hosts }: Plan): string {
-  const { title: _title, section: _section, needs: _needs, beside: _beside, takes: _takes, ...rest } = step
-  const { mayFollow: _mayFollow, ...work } = rest
+  const { title: _title, section: _section, needs: _needs, beside: _parallel, takes: _time, ...rest } = step
+  const { mayFollow: _effectsOfEarlierSteps, ...work } = rest
   return canonicalJson({ work, host: hosts[step.host] ?? null })
 }
 
@@ -27,7 +27,7 @@ export function comparePendingWork(
   facts: Facts,
 ): readonly WorkChange[] {
   const forecast = forecastPlan(approved, facts)
-  const shownAsDone = new Set(shown.flatMap(({ step, will }) => (will === 'hold' ? step : [])))
+  const shownAsDone = new Set(shown.flatMap(({ step, will }) => (will === BE_SKIPPED ? step : [])))
   const willRun = new Set(forecast.flatMap(({ step, will }) => (will === 'run' ? step : [])))
   const isUndone = (id: StepId): boolean => shownAsDone.has(id) && willRun.has(id)
   // The usual case needs no comparison step by step, which is slow for large plans.
@@ -56,13 +56,13 @@ export function comparePendingWork(
 
 /** Returns the steps that may have work to do, each with the others of them that it waits for, directly or not. */
 function mapPendingStepsToPredecessors({ steps }: Plan, forecast: readonly StepForecast[]) {
-  const idsThatMayRun = new Set(forecast.filter(({ will }) => will !== 'hold').map(({ step }) => step))
+  const idsThatMayRun = new Set(forecast.filter(({ will }) => will !== BE_SKIPPED).map(({ step }) => step))
   const pending = new Map<StepId, { readonly step: Step; readonly predecessors: ReadonlySet<StepId> }>()
-  const inheritedByDependents = new Map<StepId, readonly StepId[]>()
+  const pendingIdsUpTo = new Map<StepId, readonly StepId[]>()
   for (const step of steps) {
-    const predecessors = new Set(step.needs.flatMap(id => inheritedByDependents.get(id) ?? []))
+    const predecessors = new Set(step.needs.flatMap(id => pendingIdsUpTo.get(id) ?? []))
     const isPending = idsThatMayRun.has(step.id) && !step.barrier
-    inheritedByDependents.set(step.id, isPending ? [...predecessors, step.id] : [...predecessors])
+    pendingIdsUpTo.set(step.id, isPending ? [...predecessors, step.id] : [...predecessors])
     if (isPending) pending.set(step.id, { step, predecessors })
   }
   return pending

@@ -30,8 +30,8 @@ export function listDeletions({ run }: Pick<Step, 'run'>): readonly string[] {
 export function withIrreversibleRiskIfDeleting(step: Step): Step {
   if (step.risk === 'irreversible' || listDeletions(step).length === 0) return step
   // A step has one risk, so `interrupts` keeps the former one.
-  const reminderOfInterruption = step.risk === 'interrupts' && { interrupts: step.interrupts ?? [] }
-  return { ...step, ...reminderOfInterruption, risk: 'irreversible', inferredRisk: true }
+  const keptInterruption = step.risk === 'interrupts' && { interrupts: step.interrupts ?? [] }
+  return { ...step, ...keptInterruption, risk: 'irreversible', inferredRisk: true }
 }
 
 /** True if nothing takes back all that the step does. An undo brings no deleted data back. */

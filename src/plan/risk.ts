@@ -4,14 +4,14 @@ import type { Risk, Step } from './step.ts'
 
 /** True if a step interrupts a service. The step may say so, or the page of its kind, which also covers plans that were saved earlier. */
 export function isInterrupting(step: Step, describer: StepDescriber | undefined): boolean {
-  const { risk, inferredRisk: wasRiskRaisedForDeletion, interrupts: interruptedServices } = step
-  const interruptsBesidesDeleting = wasRiskRaisedForDeletion && interruptedServices !== undefined
-  if (risk === 'interrupts' || interruptsBesidesDeleting) return true
-  const interruptionByStepKind = describer?.interruption(step)
-  return interruptionByStepKind !== undefined
+  const declaresInterruption = step.risk === 'interrupts' || didInterruptBeforeRiskWasRaised(step)
+  return declaresInterruption || describer?.interruption(step) !== undefined
 }
 
-/** Returns a step's highest risk. */
+function didInterruptBeforeRiskWasRaised({ inferredRisk: wasRaised, interrupts }: Step): boolean {
+  return wasRaised === true && interrupts !== undefined
+}
+
 export function rateRisk(step: Step, describer: StepDescriber | undefined): Risk {
   if (step.risk === 'irreversible') return 'irreversible'
   return isInterrupting(step, describer) ? 'interrupts' : 'none'

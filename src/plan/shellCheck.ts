@@ -20,13 +20,13 @@ const TIMEOUT_EXIT_CODES = [124, 137]
 
 /** Evaluates the shell patterns against a command's result, as the host would. A timeout is inconclusive. */
 export function classifyCommandResultByGlobs(
-  { holds: passPattern, known: conclusivePatterns }: ShellCheck,
+  { holds: passGlob, known: failureGlobs }: ShellCheck,
   { code, stdout, stderr, timedOut }: Exit,
 ): ShellVerdict {
   if (code === undefined || timedOut || TIMEOUT_EXIT_CODES.includes(code)) return 'unknown'
   const result = `${code}|${stdout.replace(/\n+$/, '')}|${stderr.split('\n')[0] ?? ''}`
-  if (matchesGlob(passPattern, result)) return 'holds'
-  return conclusivePatterns.some(pattern => matchesGlob(pattern, result)) ? 'lacks' : 'unknown'
+  if (matchesGlob(passGlob, result)) return 'holds'
+  return failureGlobs.some(pattern => matchesGlob(pattern, result)) ? 'lacks' : 'unknown'
 }
 
 /** Escapes text for a shell pattern. Returns undefined for text with NUL or a backslash, which shells treat differently. */

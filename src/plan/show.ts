@@ -81,8 +81,8 @@ function describeBackupTransfer(op: Exclude<Transfer, { capture: unknown }>): st
   if ('keep' in op) return `keep ${op.keep} as ${op.as} in ${location}`
   if ('fetch' in op) {
     const part = op.pick ? `${'path' in op.pick ? op.pick.path : op.pick.repository} of ` : ''
-    const condition = op.reuses ? ', unless it is there' : ''
-    return `fetch ${part}${op.fetch} from ${location} to ${op.to} (mode ${op.mode}, sha256 ${op.sha256.slice(0, 12)})${condition}`
+    const unlessFetchedBefore = op.reuses ? ', unless it is there' : ''
+    return `fetch ${part}${op.fetch} from ${location} to ${op.to} (mode ${op.mode}, sha256 ${op.sha256.slice(0, 12)})${unlessFetchedBefore}`
   }
   return `prove ${op.prove.map(({ name }) => name).join(', ')} in ${location}: read back whole, digests and contents looked at`
 }

@@ -40,17 +40,14 @@ export function addFallbacksToHostDependentVariables(
   fallbacks: NamedValues,
 ): NamedValues {
   return mapValues(values, (value, name) =>
-    Object.hasOwn(fallbacks, name) ? addFallbackToPerHostValue(value, fallbacks[name] ?? null) : value,
+    Object.hasOwn(fallbacks, name) ? addFallbackIfFileChoice(value, fallbacks[name] ?? null) : value,
   )
 }
 
-function addFallbackToPerHostValue(value: Json, fallback: Json): Json {
+function addFallbackIfFileChoice(value: Json, fallback: Json): Json {
   const choice = getFileChoice(value)
   if (choice === undefined) return value
-  const { otherwise: existingFallback } = choice
-  return wrapFileChoice({
-    ...choice,
-    otherwise:
-      existingFallback === undefined ? fallback : addFallbackToPerHostValue(existingFallback, fallback),
-  })
+  const earlier = choice.otherwise
+  const otherwise = earlier === undefined ? fallback : addFallbackIfFileChoice(earlier, fallback)
+  return wrapFileChoice({ ...choice, otherwise })
 }

@@ -142,10 +142,8 @@ export function createExcludedHostDependencyFinder(
   plan: Plan,
   excluded: readonly HostName[],
 ): (step: Step) => string | undefined {
-  const names = new Set([
-    ...excluded,
-    ...plan.quorums.flatMap(quorum => listNodeIdsOfExcludedMembers(quorum, excluded)),
-  ])
+  const nodeIds = plan.quorums.flatMap(quorum => listNodeIdsOfExcludedMembers(quorum, excluded))
+  const names = new Set([...excluded, ...nodeIds])
   return step => {
     const host = [step.host, ...listHostsUsedByOperations(step)].find(name => excluded.includes(name))
     if (host !== undefined) return `runs on ${host}`
@@ -172,17 +170,18 @@ function stepIdPrefix({ id }: Step): string {
 function listNodeIdsOfExcludedMembers(quorum: Quorum, excluded: readonly HostName[]): readonly string[] {
   const voters = [...quorum.voters, ...(quorum.outsiders ?? [])]
   const excludedVoters = voters.filter(voter => excluded.includes(voter.member.host))
-  return excludedVoters.flatMap(voter => inferNodeIdsFromMembershipCheck(voter, voters))
+  return excludedVoters.flatMap(voter => inferNodeIds(voter, voters))
 }
 
-function inferNodeIdsFromMembershipCheck(voter: Voter, allVoters: readonly Voter[]): readonly string[] {
-  const hasOthersToCompareWith = allVoters.length > 1
-  if (!hasOthersToCompareWith) return []
-  const listExpectedKeys = ({ member: membershipCheck }: Voter): readonly string[] =>
-    isObject(membershipCheck.is) ? Object.keys(membershipCheck.is) : []
-  const keysOfOthers = allVoters.filter(other => other !== voter).flatMap(listExpectedKeys)
-  const isCommonFieldName = (key: string): boolean => keysOfOthers.includes(key)
-  return listExpectedKeys(voter).filter(key => !isCommonFieldName(key))
+function inferNodeIds(voter: Voter, allVoters: readonly Voter[]): readonly string[] {
+  if (allVoters.length <= 1) return []
+  const keysOfOthers = allVoters.filter(other => other !== voter).flatMap(listKeysOfMembershipCheck)
+  const identifiesThisVoter = (key: string): boolean => !keysOfOthers.includes(key)
+  return listKeysOfMembershipCheck(voter).filter(identifiesThisVoter)
+}
+
+function listKeysOfMembershipCheck({ member: check }: Voter): readonly string[] {
+  return isObject(check.is) ? Object.keys(check.is) : []
 }
 
 function findEndangeredQuorum(

@@ -26,8 +26,9 @@ export function saveResult(argv: readonly string[], folder: string): string[] {
 
 export function unwrapCommand<Word extends Value>(argv: readonly Word[]): readonly Word[] {
   if (argv[0] === 'runuser' && argv[1] === '-u' && argv[3] === '--') return unwrapCommand(argv.slice(4))
-  const isWrapped = argv[3] === ACCEPT_EXITS_SCRIPT_NAME || argv[3] === SAVE_RESULT_SCRIPT_NAME
-  return isWrapped ? unwrapCommand(argv.slice(5)) : argv
+  const [_sh, _flag, _script, scriptName, _scriptArgument, ...innerCommand] = argv
+  const isWrapped = scriptName === ACCEPT_EXITS_SCRIPT_NAME || scriptName === SAVE_RESULT_SCRIPT_NAME
+  return isWrapped ? unwrapCommand(innerCommand) : argv
 }
 
 export function listAcceptedExitCodes(argv: readonly string[]): readonly number[] {

@@ -8,7 +8,7 @@ import {
   isFileNeeded,
   isFromPresentManager,
   isSoundBackup,
-  listSkippedBackupsWithNewerSwarm,
+  listNewerBackupsToTakeSwarmFrom,
   SWARM_FILES,
   withSwarmOf,
 } from '../../diagnosis/soundBackups.ts'
@@ -61,7 +61,7 @@ export async function withDataOfLaterBackups(
     const isUsable = isLoadable && (await canUse(later, part.name, file => isFileNeeded(later, file, wanted)))
     data.push(isUsable ? { ...copy, laterSet: later.name } : part)
   }
-  const newerSwarms = listSkippedBackupsWithNewerSwarm(topology, backupSets, source.set)
+  const newerSwarms = listNewerBackupsToTakeSwarmFrom(topology, backupSets, source.set)
   const withSwarm = newerSwarms.find(later => isFromPresentManager(topology, later))
   const leftOut = newerSwarms[0] === withSwarm ? undefined : newerSwarms[0]?.set
   if (leftOut && options.isBackupNamed) {

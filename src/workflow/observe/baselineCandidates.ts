@@ -9,7 +9,7 @@ import {
 } from '../../diagnosis/clusterSections.ts'
 import {
   type Contradiction,
-  listEvidenceAgainstSharedAddress,
+  listDoubtsThatOldVirtualIpIsInUse,
   isWiped,
   listQueriesToTellWhichTopologyRuns,
   listEvidenceAgainstTopology,
@@ -17,7 +17,7 @@ import {
 import { type ClusterRecord, listEditedKeys } from '../../diagnosis/record.ts'
 import {
   findOtherReplicaPorts,
-  findStorageOfRegistry,
+  findNfsStorageStillInUse,
   listQueriesForFormerNfsExport,
   listRunningVersions,
 } from '../../diagnosis/runningValues.ts'
@@ -134,7 +134,7 @@ export function createWitness(
       const contradictions: Contradiction[] = []
       for (const rival of rivals.filter(one => one !== topology))
         contradictions.push(...listEvidenceAgainstTopology(topology, rival, await ask(topology, rival)))
-      return [...contradictions, ...listEvidenceAgainstSharedAddress(topology, written.topology, facts)]
+      return [...contradictions, ...listDoubtsThatOldVirtualIpIsInUse(topology, written.topology, facts)]
     },
   }
 }
@@ -224,7 +224,7 @@ export async function withRunningValues(
     needsStorageMigration(written.topology.storage, settings) && ['local', 'path', 'nfs'].includes(kind)
   const storage = hasMoved
     ? { kind, ...(kind === 'nfs' ? { url } : { path }) }
-    : findStorageOfRegistry(
+    : findNfsStorageStillInUse(
         candidate.topology,
         await witness.read(listQueriesForFormerNfsExport(candidate.topology, facts)),
       )

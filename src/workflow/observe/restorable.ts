@@ -16,7 +16,7 @@ import {
 import {
   chooseBackupWithNewestDtrDatabase,
   explainDamage,
-  listSkippedBackupsWithNewerSwarm,
+  listNewerBackupsToTakeSwarmFrom,
   listCompleteBackupsBestFirst,
   type WantedData,
   withSwarmOf,
@@ -189,7 +189,7 @@ function reportLossAndItsBackup(
   // If the newest swarm is from a host that is no manager any more, the advice is to make it one again, as for a sound set.
   const manifest =
     chosen.set &&
-    withSwarmOf(listSkippedBackupsWithNewerSwarm(topology, backupSets, chosen.set)[0], chosen.set)
+    withSwarmOf(listNewerBackupsToTakeSwarmFrom(topology, backupSets, chosen.set)[0], chosen.set)
   const newest = { ...chosen, ...(manifest && { set: manifest }) }
   const restore = formatCommand({ verb: 'restore', file, flags: { backup: newest.name } })
   const mismatches = newest.set ? checkBackupIsRestorable(topology, newest.set, facts) : []

@@ -1,5 +1,5 @@
 /** Turns the advice of `status` into the stages of a repair, and decides which of them is next. */
-import { isRunByRepairCommand, type Repair } from '../../compile/repair.ts'
+import { isAutomaticRepair, type Repair } from '../../compile/repair.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Advice, StatusReport } from '../../views/status.ts'
 
@@ -13,7 +13,7 @@ export const MAX_REPAIR_STAGES = 12
 /** Lists the stages that would be accepted now, most urgent first. */
 export function listRepairStages(report: StatusReport): readonly Stage[] {
   const automaticRepairs = report.advice.flatMap(({ repair, ...advice }) => {
-    const canRunAutomatically = repair !== undefined && isRunByRepairCommand(repair)
+    const canRunAutomatically = repair !== undefined && isAutomaticRepair(repair)
     return canRunAutomatically ? { ...advice, repair } : []
   })
   return automaticRepairs.length > 0 ? automaticRepairs : planToFreeHostsOfInterruptedApply(report)

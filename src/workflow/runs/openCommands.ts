@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import type { RestOfRun } from '../../diagnosis/restOfRun.ts'
+import type { UnfinishedWork } from '../../diagnosis/restOfRun.ts'
 import { planDigest } from '../../plan/canonical.ts'
 import { showOp } from '../../plan/show.ts'
 import type { HostName, Step } from '../../plan/step.ts'
@@ -27,7 +27,7 @@ export function listUnfinishedSteps(run: RunWithJournal): readonly Step[] {
   return run.plan.steps.filter(({ id }) => steps.get(id)?.state !== 'done')
 }
 
-export function getRestOfRun({ plan, origin }: PlanWithOrigin, journal: Run): RestOfRun {
+export function getRestOfRun({ plan, origin }: PlanWithOrigin, journal: Run): UnfinishedWork {
   const steps = plan.steps.filter(({ id }) => journal.steps.get(id)?.state !== 'done')
   const started = steps.filter(({ id }) => journal.steps.get(id)?.touched)
   const mayHaveBegunMainWork = started.filter(step => !isStillWaitingToBeginMainWork(step, journal))

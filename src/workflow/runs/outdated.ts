@@ -4,7 +4,7 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { RUNS_DIR } from '../../adapters/terminal/options.ts'
 import { packageVersion } from '../../adapters/terminal/package.ts'
-import type { NewPlan, RestOfRun } from '../../diagnosis/restOfRun.ts'
+import type { NewPlan, UnfinishedWork } from '../../diagnosis/restOfRun.ts'
 import type { RunAddress } from '../../diagnosis/run.ts'
 import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
 import { isPlaybookAction } from '../../plan/effects.ts'
@@ -101,7 +101,10 @@ export type TryNewPlan = (run: StartedRun) => Promise<PlanTrial>
  * Returns the verdict on the cluster and the remedy for it, as lines; undefined if there is no better advice than the run's own.
  * @param rest the run's unfinished steps, if a resume is the alternative
  */
-export type ConsultRemedies = (run: StartedRun, rest?: RestOfRun) => Promise<readonly string[] | undefined>
+export type ConsultRemedies = (
+  run: StartedRun,
+  rest?: UnfinishedWork,
+) => Promise<readonly string[] | undefined>
 
 export function describeEdit({ origin, at }: StartedRun): string {
   return `${origin.named}, or a file that it names, has changed since run ${at.id} began`

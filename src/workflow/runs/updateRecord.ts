@@ -6,9 +6,9 @@ import {
   type PlaybookVersion,
   findAgreedRecord,
   hasSameCommitAndStacks,
-  areRemovedHostsInOneRecordCopyOnly,
+  isGivenUpListUnconfirmed,
   isRecorded,
-  doesPlaybookConfirmLastRecordCopy,
+  doesSoleCopyMatchPlaybook,
   listHostsGivenUpBy,
   sealRecord,
   getRecordPath,
@@ -79,7 +79,7 @@ export function planRecording(
     by: `${localUserName()}@${hostname()}`,
     ...source,
     // The playbook confirms a surviving copy, so that rebuilt hosts get a record too.
-    isWhole: isWhole || doesPlaybookConfirmLastRecordCopy(copies, cluster.sections),
+    isWhole: isWhole || doesSoleCopyMatchPlaybook(copies, cluster.sections),
   }
   return { copies, playbookVersion, givenUp }
 }
@@ -113,7 +113,7 @@ export function createRecordUpdater(
   return async change => {
     const agreed = findAgreedRecord(recordByHost)
     const record = change(agreed, io.clock.now())
-    if (!record || (record === agreed && areRemovedHostsInOneRecordCopyOnly(recordByHost, record))) return
+    if (!record || (record === agreed && isGivenUpListUnconfirmed(recordByHost, record))) return
     const outdatedHosts = [...recordByHost.keys()].filter(
       host => canonicalJson(recordByHost.get(host)) !== canonicalJson(record),
     )

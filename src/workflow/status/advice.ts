@@ -1,5 +1,5 @@
 import { formatCommand, insertPlaybookPath } from '../../adapters/terminal/formatCommand.ts'
-import { type Edit, isRunByRepairCommand } from '../../compile/repair.ts'
+import { type Edit, isAutomaticRepair } from '../../compile/repair.ts'
 import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
 import type { RecipeName } from '../../diagnosis/recipeName.ts'
 import {
@@ -201,7 +201,7 @@ function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, context: AdviceCon
     say: insertPlaybookPath([remedy.say(diagnosis), ...ofVolumes].join('. '), file),
     next: repair ? listCommandsOfRepair(repair, diagnosis, file, assignments).map(formatCommand) : [],
     ...(repair && { repair }),
-    ...(repair && isRunByRepairCommand(repair) && { isRepair: true }),
+    ...(repair && isAutomaticRepair(repair) && { isRepair: true }),
     ...(remedy.givesUp && hostsToGiveUp.length > 0 && { givesUp: hostsToGiveUp }),
   }
 }

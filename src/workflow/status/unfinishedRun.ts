@@ -6,7 +6,7 @@ import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { RUNS_DIR } from '../../adapters/terminal/options.ts'
-import { isRunByRepairCommand } from '../../compile/repair.ts'
+import { isAutomaticRepair } from '../../compile/repair.ts'
 import { lockableHosts } from '../../compile/usedHosts.ts'
 import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
 import { explainWhyRunShouldNotResume } from '../../diagnosis/restOfRun.ts'
@@ -122,7 +122,7 @@ export async function readRunState(context: RunContext, io: Io): Promise<Unfinis
   const windUp = (command: AdvisedCommand | undefined): Omit<Advice, 'say'> => {
     if (!command) return { next: [] }
     const repair = { verb: 'windUp', command, by: evidence.by ?? 'apply' } as const
-    return { next: [formatCommand(command)], repair, ...(isRunByRepairCommand(repair) && { isRepair: true }) }
+    return { next: [formatCommand(command)], repair, ...(isAutomaticRepair(repair) && { isRepair: true }) }
   }
   const advice: Advice[] = [{ say: sanitizeOutput(say), ...windUp(adviseOnRun(state, address)) }]
   // The first sentence names `abandon` already, and a script that takes the first command must give up no run.

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { listEvidenceAgainstSharedAddress, isWiped } from '../../../src/diagnosis/contradictions.ts'
+import { listDoubtsThatOldVirtualIpIsInUse, isWiped } from '../../../src/diagnosis/contradictions.ts'
 import { listRunningVersions } from '../../../src/diagnosis/runningValues.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { FactRef, Json } from '../../../src/plan/step.ts'
@@ -28,7 +28,7 @@ it.each([
     const recorded = sharing({ ip: '192.0.2.7', routerId: 7, interface: device })
     const written = sharing({ ip: '192.0.2.9', routerId: 7, interface: 'eth0' })
     const facts = answer(keepalivedQuery('lb1'), { ip, routerId })
-    expect(listEvidenceAgainstSharedAddress(recorded, written, facts)).toHaveLength(count)
+    expect(listDoubtsThatOldVirtualIpIsInUse(recorded, written, facts)).toHaveLength(count)
   },
 )
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import type { Diagnosis } from '../../../src/diagnosis/diagnosis.ts'
-import { explainWhyRunShouldNotResume, type RestOfRun } from '../../../src/diagnosis/restOfRun.ts'
+import { explainWhyRunShouldNotResume, type UnfinishedWork } from '../../../src/diagnosis/restOfRun.ts'
 import { stepDefaults } from '../../../src/os/steps.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import type { Plan, Step } from '../../../src/plan/step.ts'
@@ -22,7 +22,7 @@ const installerWithPeers = { ...installer, goal: [...installer.goal, ...quick.go
 const wait = { ...buildStep('dtr.awake', 'd1'), run: [] }
 const stopped = { swarm: 'noQuorum', enginesToStart: ['m2'] } as const
 
-interface Case extends Partial<RestOfRun> {
+interface Case extends Partial<UnfinishedWork> {
   /** The steps that the new plan has before those of the run. */
   readonly added?: readonly Step[]
   readonly changed?: Step

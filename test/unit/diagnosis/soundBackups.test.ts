@@ -6,7 +6,7 @@ import {
   chooseBackupWithNewestDtrDatabase,
   explainDamage,
   isFromPresentManager,
-  listSkippedBackupsWithNewerSwarm,
+  listNewerBackupsToTakeSwarmFrom,
   type ListedBackup,
   listBackupsWithLastPassedTrial,
   listMarks,
@@ -107,7 +107,7 @@ it.each<[string, Sets]>([
   ['is sound, and so was passed over on purpose', [{}]],
 ])('does not take the swarm from a later backup set that %s', (_, later) => {
   const find = (sets: Sets) =>
-    listSkippedBackupsWithNewerSwarm(topology, list([...sets, {}]), manifest({ set: 'old' }).set).find(
+    listNewerBackupsToTakeSwarmFrom(topology, list([...sets, {}]), manifest({ set: 'old' }).set).find(
       backupSet => isFromPresentManager(topology, backupSet),
     )?.name
   expect([find([markedFor('db')]), find(later)]).toEqual(['new', undefined])
