@@ -14,7 +14,7 @@ import { findDumpCommands, findServer } from '../../products/volumes/databases.t
 import { dumpScript } from '../../products/volumes/dumpScripts.ts'
 import {
   findDumpingService,
-  getStackOwningVolumeRecord,
+  getHostRecordOwner,
   getVolumePlaybookPath,
   isBackedUp,
   listDumpSecrets,
@@ -31,7 +31,7 @@ import { toPlainName } from '../../products/volumes/folders.ts'
 import {
   buildRecordOp,
   listReadyChecks,
-  listServicesToHold,
+  listServicesToStop,
   pauseServices,
 } from '../../products/volumes/ops.ts'
 import { checkServicesCanStop } from './anonymousVolumes.ts'
@@ -68,7 +68,7 @@ export function planVolumeBackup(topology: Topology, facts: Facts, target: Backu
   const stopping = sources.filter(({ volume }) => volume.decision?.stop)
   const stopped = groupByKey(stopping, ({ volume }) => volume.stack.name)
   const pauses = [...stopped].flatMap(([name, stackCopies]) => {
-    const services = listServicesToHold(stackCopies)
+    const services = listServicesToStop(stackCopies)
     const pause = { manager, section: 'Backup', name, services, steps: stackCopies.map(buildStep) }
     // Stopping a service would end the healthy tasks of an unfinished release for good.
     return pauseServices(topology, { ...pause, group: `backup ${target.set.set} ${name}` }).map(step =>
@@ -81,7 +81,7 @@ export function planVolumeBackup(topology: Topology, facts: Facts, target: Backu
       [...buildRecordStep(topology, manager, sources), ...queueVolumeBackupsByNode(liveCopies)],
       ...pauses,
     ],
-    findings: [...refusals, ...checkServicesCanStop(topology, facts, listServicesToHold(stopping))],
+    findings: [...refusals, ...checkServicesCanStop(topology, facts, listServicesToStop(stopping))],
   }
 }
 
@@ -172,7 +172,7 @@ function buildRecordStep(topology: Topology, manager: HostName, sources: readonl
   if (due.length === 0) return []
   const lines = due.map(
     ({ volume, host, copy, record }) =>
-      `${volume.name} ${getStackOwningVolumeRecord(volume)} ${host} ${copy.born} ${copy.isFilled ? 'filled' : 'empty'}${formatFormerHostsOfVolumeRecord(record?.formerHosts)}\n`,
+      `${volume.name} ${getHostRecordOwner(volume)} ${host} ${copy.born} ${copy.isFilled ? 'filled' : 'empty'}${formatFormerHostsOfVolumeRecord(record?.formerHosts)}\n`,
   )
   const volumeHosts = due.map(
     ({ volume, host, copy }) =>

@@ -8,15 +8,11 @@ import type { HostName, Op, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { describeDataPart } from '../../products/backupSets/assessment.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
-import {
-  findDumpingService,
-  getStackOwningVolumeRecord,
-  listDumpSecrets,
-} from '../../products/volumes/declared.ts'
+import { findDumpingService, getHostRecordOwner, listDumpSecrets } from '../../products/volumes/declared.ts'
 import { countScript } from '../../products/volumes/dumpScripts.ts'
 import {
   copiesFact,
-  dumpingServiceReplicasQuery,
+  dumpingServiceQuery,
   formatFormerHostsOfVolumeRecord,
   volumeUsageQuery,
   volumeCopiesQuery,
@@ -24,9 +20,9 @@ import {
 import { toPlainName } from '../../products/volumes/folders.ts'
 import {
   buildStopServicesOp,
-  buildMoveToVolumeHostOp,
+  buildRetargetServicesOp,
   type ServiceToStop,
-  listServicesToHold,
+  listServicesToStop,
   pauseServices,
   volumeScriptOp,
 } from '../../products/volumes/ops.ts'
@@ -72,7 +68,7 @@ export function buildVolumeRestoreSteps(
   const manager = pickRestoreManager(topology, facts, source)
   // An interrupted restore may have left services stopped whose data is back.
   const held = readVolumeUses(topology, facts)?.held ?? []
-  const leftStopped = listServicesToHold(
+  const leftStopped = listServicesToStop(
     locateVolumes(topology, facts).flatMap(one => (one.is === 'home' && !source.only ? one : [])),
   ).filter(({ spec }) => held.includes(spec.Name))
   const services = [...listStoppedServices(targets), ...leftStopped]
@@ -158,7 +154,7 @@ export function listStoppedServices(targets: readonly VolumeTarget[]): readonly 
     const hostWithOldData = located.is === 'home' ? located.host : undefined
     return { volume, host: hostWithOldData ?? targetHost }
   })
-  return listServicesToHold(locations)
+  return listServicesToStop(locations)
 }
 
 function chooseStagingPaths(source: RestoreSource, { volume, part, host }: VolumeTarget): VolumeRestore {
@@ -220,8 +216,8 @@ function buildRestoreStep(
   const isHomeUnseen = 'host' in located && findCopy(topology, facts, volume, located.host) === undefined
   const formerHosts = [...(located.record?.formerHosts ?? []), ...(isHomeUnseen ? [located.host] : [])]
   const former = formatFormerHostsOfVolumeRecord(formerHosts.filter(other => other !== host))
-  const rehome = buildMoveToVolumeHostOp(manager, listServicesToHold([target]), {
-    join: [`${name} ${getStackOwningVolumeRecord(volume)} ${host} `, born, ` ${state} ${restore}${former}\n`],
+  const rehome = buildRetargetServicesOp(manager, listServicesToStop([target]), {
+    join: [`${name} ${getHostRecordOwner(volume)} ${host} `, born, ` ${state} ${restore}${former}\n`],
   })
   const step: Step = {
     ...stepDefaults,
@@ -287,7 +283,7 @@ function buildCountStep(
   const { expectedAmount, dump, count, unit } = loading
   const timeout = String(user.stack.timeoutSeconds)
   const args = [volume.name, user.spec.Name, expectedAmount, part.name, dump, count, timeout, unit]
-  const env = { REPLICAS: { fact: dumpingServiceReplicasQuery(topology, manager, volume), pick: 'replicas' } }
+  const env = { REPLICAS: { fact: dumpingServiceQuery(topology, manager, volume), pick: 'replicas' } }
   return {
     ...stepDefaults,
     id: `volume.count@${host}:${volume.name}`,

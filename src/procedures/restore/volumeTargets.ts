@@ -18,7 +18,7 @@ import type { StoredDataPart } from '../../products/backupSets/backupSet.ts'
 import { nodesQuery } from '../../products/stacks/nodes.ts'
 import { findDumpingService, getVolumePlaybookPath, nameVolumeData } from '../../products/volumes/declared.ts'
 import { nameMount } from '../../products/volumes/folders.ts'
-import { listServicesToHold } from '../../products/volumes/ops.ts'
+import { listServicesToStop } from '../../products/volumes/ops.ts'
 import { listPlannedNodes } from '../apply/stacks/placement.ts'
 import { pickStackManager } from '../apply/stacks/observation.ts'
 import { checkServicesCanStop } from '../backup/anonymousVolumes.ts'
@@ -68,7 +68,7 @@ export function chooseVolumeTargets(topology: Topology, facts: Facts, source: Re
     } else targets.push(choice)
   }
   findings.push(
-    ...checkServicesCanStop(topology, facts, listServicesToHold(targets)),
+    ...checkServicesCanStop(topology, facts, listServicesToStop(targets)),
     ...targets.flatMap(checkMountsNestedInRestoredVolume),
   )
   return { targets, findings }

@@ -43,16 +43,16 @@ interface CurrentStack {
 }
 
 /** The label of a service whose `UpdateConfig` runbook has changed for one update. It lists the words that were replaced. */
-const UPDATE_OVERRIDE_LABEL = 'runbook.suspended'
+const SETTINGS_TO_RESTORE_LABEL = 'runbook.suspended'
 
 function withOriginalUpdateConfig(spec: ServiceSpec): ServiceSpec {
-  const suspendedSettings = spec.Labels?.[UPDATE_OVERRIDE_LABEL]?.split(' ')
+  const suspendedSettings = spec.Labels?.[SETTINGS_TO_RESTORE_LABEL]?.split(' ')
   if (!suspendedSettings) return spec
   const UpdateConfig = {
     ...(suspendedSettings.includes('start-first') && { Order: 'start-first' }),
     ...(suspendedSettings.includes('rollback') && { FailureAction: 'rollback' }),
   }
-  return applyPatch(spec, { UpdateConfig, Labels: { [UPDATE_OVERRIDE_LABEL]: null } })
+  return applyPatch(spec, { UpdateConfig, Labels: { [SETTINGS_TO_RESTORE_LABEL]: null } })
 }
 
 /**
@@ -69,7 +69,7 @@ function withSafeUpdateConfig(spec: ServiceSpec, mustStopFirst = true): ServiceS
     ...(suspendsStartFirst && { Order: 'stop-first' }),
     ...(suspendsRollback && { FailureAction: 'pause' }),
   }
-  return applyPatch(original, { UpdateConfig, Labels: { [UPDATE_OVERRIDE_LABEL]: suspended.join(' ') } })
+  return applyPatch(original, { UpdateConfig, Labels: { [SETTINGS_TO_RESTORE_LABEL]: suspended.join(' ') } })
 }
 
 /** Returns the spec that a service's healthy tasks run with, if it needs a revert. */
@@ -80,20 +80,16 @@ function findLastHealthySpec({ Spec, PreviousSpec = Spec }: StoredService, stack
   return withPinToSameNodeAs(Spec, specThatTaskStillRuns)
 }
 
-/** Gives a saved spec the pin of the live service, and the replicas if an autoscaler sets them. */
-function preserveLiveSettings(
-  { Spec }: StoredService,
-  saved: ServiceSpec,
-  { scaled }: StackChange,
-): ServiceSpec {
-  const replicas = scaled?.includes(Spec.Name) ? Spec.Mode.Replicated?.Replicas : undefined
-  return withPinToSameNodeAs(Spec, changeReplicas(saved, replicas))
+function withLivePinAndScale(live: StoredService, saved: ServiceSpec, change: StackChange): ServiceSpec {
+  const isAutoscaled = change.scaled?.includes(live.Spec.Name)
+  const replicas = isAutoscaled ? live.Spec.Mode.Replicated?.Replicas : undefined
+  return withPinToSameNodeAs(live.Spec, changeReplicas(saved, replicas))
 }
 
 /** Services with the label count too, since an attempt that met a newer version halfway may have changed them. */
 function requestWaitForUpdates({ services }: CurrentStack, updated: readonly string[]): readonly string[] {
   if (updated.length === 0) return []
-  const mayStillBeUpdating = ({ Spec }: StoredService) => Spec.Labels?.[UPDATE_OVERRIDE_LABEL]
+  const mayStillBeUpdating = ({ Spec }: StoredService) => Spec.Labels?.[SETTINGS_TO_RESTORE_LABEL]
   const toScriptInstruction = (serviceName: string): string => `await ${serviceName}`
   return [...services]
     .filter(([name, service]) => updated.includes(name) || mayStillBeUpdating(service))
@@ -179,7 +175,7 @@ const CHANGES = {
         const live = services.get(spec.Name)
         if (!live) return requestSpec(live, spec)
         const TaskTemplate = { ForceUpdate: live.Spec.TaskTemplate.ForceUpdate ?? null }
-        return requestSpec(live, applyPatch(preserveLiveSettings(live, spec, change), { TaskTemplate }))
+        return requestSpec(live, applyPatch(withLivePinAndScale(live, spec, change), { TaskTemplate }))
       }),
   ],
 
@@ -190,7 +186,7 @@ const CHANGES = {
     ),
     ...saved.flatMap(earlier => {
       const live = services.get(earlier.Name)
-      const spec = live ? preserveLiveSettings(live, earlier, change) : earlier
+      const spec = live ? withLivePinAndScale(live, earlier, change) : earlier
       const isPaused = live?.UpdateStatus?.State === 'paused'
       if (isPaused && formatWithoutUpdateConfig(live.Spec) === formatWithoutUpdateConfig(spec)) return []
       return requestSpec(live, withSafeUpdateConfig(spec, list('crowded').has(spec.Name)))
@@ -199,13 +195,13 @@ const CHANGES = {
 }
 
 /** Earlier versions appended a pin to a saved spec as a second `TaskTemplate`, for Go's decoder to merge. */
-const LEGACY_TRAILING_PLACEMENT = new RegExp(
+const PIN_APPENDED_BY_OLD_VERSIONS = new RegExp(
   `,("TaskTemplate":\\{"Placement":\\{"Constraints":\\["${PIN}[^"]*"\\]\\}\\})\\}$`,
 )
 
 function parseSavedSpec(line: string): ServiceSpec {
-  const [, placementJson = ''] = LEGACY_TRAILING_PLACEMENT.exec(line) ?? []
-  const lineWithoutPlacement = line.replace(LEGACY_TRAILING_PLACEMENT, '}')
+  const [, placementJson = ''] = PIN_APPENDED_BY_OLD_VERSIONS.exec(line) ?? []
+  const lineWithoutPlacement = line.replace(PIN_APPENDED_BY_OLD_VERSIONS, '}')
   const spec = parseExactly(lineWithoutPlacement) as ServiceSpec
   const placementPatch = JSON.parse(`{${placementJson}}`) as object
   return applyPatch(spec, placementPatch)
@@ -253,16 +249,11 @@ interface ScriptCall extends Pick<Command, 'env'> {
   readonly args?: readonly Value[]
 }
 
-function computeApiRequestsAtRunTime({ host, args: stackSelector }: FactRef, change: StackChange): Value {
-  return {
-    fact: factQuery(stackRequestsFact, host, { ...(stackSelector as object), ...change }),
-    pick: 'lines',
-  }
-}
-
 /** Builds the op whose script gets the lines of a change. @param tasksQuery selects the services to judge */
 export function buildStackUpdateOp(tasksQuery: FactRef, request: StackChange, call: ScriptCall): Op {
   const { script, name = request.change, args = [], ...input } = call
-  const stdin = computeApiRequestsAtRunTime(tasksQuery, request)
+  const queryArgs = { ...(tasksQuery.args as object), ...request }
+  const requestsFromLiveSpecs = factQuery(stackRequestsFact, tasksQuery.host, queryArgs)
+  const stdin = { fact: requestsFromLiveSpecs, pick: 'lines' }
   return withRetryOnVersionConflict(stackScriptOp(script, name, args, { ...input, stdin }))
 }

@@ -6,7 +6,7 @@ import type { StackService } from './compose/readStack.ts'
 import type { WrittenService } from './compose/service.ts'
 import { type DeclaredStack, getComposeFolder } from './declared.ts'
 import { type Deployment, prepareDeployment, stackScriptOp } from './deployOps.ts'
-import { beforeReleaseScript, COMMAND_SERVICE } from './scripts.ts'
+import { beforeReleaseScript, COMMAND_SERVICE, CURRENT_RUN_ID } from './scripts.ts'
 
 export interface ReleaseCommand {
   readonly service: Pick<StackService, 'name' | 'imageAt'>
@@ -19,18 +19,18 @@ export interface ReleaseCommand {
 }
 
 /** @param declared the stack with the command's service alone */
-export function buildCommandOps(
+export function buildPreReleaseOps(
   playbook: string,
   spec: StackSpec,
   declared: DeclaredStack,
   deployment: Deployment,
   command: ReleaseCommand,
 ): readonly Op[] {
-  const editFile = (json: string, path: string) => replaceService(json, path, command)
+  const editFile = (json: string, path: string) => turnIntoOneOffJob(json, path, command)
   const { ops, args, env } = prepareDeployment(playbook, spec, declared, { ...deployment, editFile })
   const { index, service, text } = command
   const timeLimit = String(spec.timeoutSeconds)
-  const ownArgs = [spec.name, { run: 'id' }, String(index), service.name, text, timeLimit] as const
+  const ownArgs = [spec.name, CURRENT_RUN_ID, String(index), service.name, text, timeLimit] as const
   // The stack's own folder has the time of its last deployment, which a command must leave as it is.
   const allArgs = [...ownArgs, getComposeFolder(spec.name), ...args]
   // The script may first wait for the command of an earlier run.
@@ -42,7 +42,7 @@ export const isCommandOp = (op: Op | undefined): boolean =>
   op !== undefined && 'exec' in op && op.exec.argv[3] === 'runbook-stack-command'
 
 /** Puts the copy in place of the service. Only one file gets the command, since Docker's older clients join those of two. */
-function replaceService(json: string, path: string, { service, command }: ReleaseCommand): string {
+function turnIntoOneOffJob(json: string, path: string, { service, command }: ReleaseCommand): string {
   const file = JSON.parse(json) as { readonly services: { readonly [name: string]: WrittenService | null } }
   const written = file.services[service.name]
   if (!written) return json

@@ -71,19 +71,17 @@ export function formatPlaceholder(variable: string): string {
 
 export const splitAtPlaceholders = (text: string): readonly string[] => text.split(/‹secret:\w+›/)
 
-const firstSpecsByFiles = new WeakMap<StackSpec['files'], Map<string, StackSpec>>()
-const cacheKeysBySpec = new WeakMap<StackSpec, StackSpec>()
+const internedSpecsByFiles = new WeakMap<StackSpec['files'], Map<string, StackSpec>>()
+const internedByCopy = new WeakMap<StackSpec, StackSpec>()
 
 /** Plans copy specs, and what is read from them is cached by identity. */
-export function getKeyForParsedStackCaches(spec: StackSpec): StackSpec {
-  return getOrCompute(cacheKeysBySpec, spec, () => findFirstSpecThatParsesAlike(spec))
-}
-
-function findFirstSpecThatParsesAlike(spec: StackSpec): StackSpec {
-  const irrelevantToParsing = { pins: undefined, keepsReleasedValues: undefined, release: undefined }
-  const { files, ...settings } = { ...spec, ...irrelevantToParsing }
-  const firstSpecBySettings = getOrCompute(firstSpecsByFiles, files, () => new Map())
-  return getOrCompute(firstSpecBySettings, JSON.stringify(settings), () => spec)
+export function internAsParseCacheKey(spec: StackSpec): StackSpec {
+  return getOrCompute(internedByCopy, spec, () => {
+    const irrelevantToParsing = { pins: undefined, keepsReleasedValues: undefined, release: undefined }
+    const { files, ...settings } = { ...spec, ...irrelevantToParsing }
+    const internedBySettings = getOrCompute(internedSpecsByFiles, files, () => new Map())
+    return getOrCompute(internedBySettings, JSON.stringify(settings), () => spec)
+  })
 }
 
 const variantsBySpec = new WeakMap<StackSpec, Map<string, StackSpec>>()
@@ -113,7 +111,7 @@ export function readComposeFiles({ docker }: Topology, spec: StackSpec): ReturnT
       directory: getComposeFolder(spec.name),
       client,
     })
-  return getOrCompute(readingsBySpec, getKeyForParsedStackCaches(spec), () => {
+  return getOrCompute(readingsBySpec, internAsParseCacheKey(spec), () => {
     const reading = readAsClient(spec.client ?? assumeClient(docker))
     if ('stack' in reading || spec.client !== undefined || !mayHaveLaterClient(docker)) return reading
     const latestReading = readAsClient(LATEST_CLIENT)
@@ -135,7 +133,7 @@ const stacksBySpec = new WeakMap<StackSpec, DeclaredStack>()
 
 /** @throws if Docker would refuse the Compose files, which the rules report first */
 export function readDeclaredStack(topology: Topology, spec: StackSpec): DeclaredStack {
-  return getOrCompute(stacksBySpec, getKeyForParsedStackCaches(spec), () => {
+  return getOrCompute(stacksBySpec, internAsParseCacheKey(spec), () => {
     const wholeStack = findValidStack(topology, spec)
     if (!wholeStack) throw new Error(`the Compose files of stack ${spec.name} are not valid`)
     const { stack, ...selection } = selectServices(spec, wholeStack)
@@ -166,7 +164,7 @@ export function readDeclaredStack(topology: Topology, spec: StackSpec): Declared
       }),
       configs: [...configs.values()],
       external: listExternalObjects(topology, spec, stack),
-      receipt: spec.selected ? undefined : buildSecretToDetectChangedLogins(spec),
+      receipt: spec.selected ? undefined : buildUnusedSecretRecordingLogins(spec),
     }
   })
 }
@@ -178,10 +176,10 @@ export function listStackSecrets(topology: Topology, spec: StackSpec): readonly 
   return values.filter(value => typeof value === 'object' && 'secret' in value).map(({ secret }) => secret)
 }
 
-function buildSecretToDetectChangedLogins(stack: StackSpec): ManagedObject {
-  const noKeyInComposeFiles = ''
+function buildUnusedSecretRecordingLogins(stack: StackSpec): ManagedObject {
+  const notInComposeFiles = ''
   const registryLogins = { join: ['logins\n', listLogins(stack)] }
-  return { key: noKeyInComposeFiles, name: `${stack.name}_runbook`, labels: {}, content: registryLogins }
+  return { key: notInComposeFiles, name: `${stack.name}_runbook`, labels: {}, content: registryLogins }
 }
 
 /** Lists the names of the secrets and configs, and the entries of the environments, that these services use. */
@@ -261,13 +259,12 @@ function listManagedConfigs(spec: StackSpec, { configs }: Stack): ReadonlyMap<st
       const named = findNamedFile(spec, config.source)
       if (named === undefined) return []
       const managed = toManagedObject(config, { file: named.file, sha256: named.sha256 })
-      return [[config.name, { ...managed, name: nameConfig(managed, named.sha256) }]]
+      return [[config.name, { ...managed, name: nameConfigByContent(managed, named.sha256) }]]
     }),
   )
 }
 
-/** Returns the name that runbook gives a config whose content has this digest. */
-export function nameConfig(config: ObjectSettings, sha256: string): string {
+export function nameConfigByContent(config: ObjectSettings, sha256: string): string {
   return `${shortenName(config.name)}_${digest([identifyObject(config), sha256]).slice(0, 8)}`
 }
 

@@ -79,7 +79,7 @@ export function prepareDeployment(
       return write(`${folder}/.compose-${i + 1}.yml`, deployment.editFile?.(edited, path) ?? edited)
     }),
     ...(declared.secrets.length + declared.configs.length > 0
-      ? [write(namesFile, renderComposeOverrideOfNames(declared, adoptedConfigs))]
+      ? [write(namesFile, renderExternalConfigsFile(declared, adoptedConfigs))]
       : []),
   ]
   const ownLabels = { [STACK_LABEL]: spec.name, [OWNER_LABEL]: playbook }
@@ -121,7 +121,7 @@ export function prepareDeployment(
   ]
   return {
     ops,
-    args: [renderWrapperThatSetsVariables(Object.keys(variables), declared), ...flags, spec.name],
+    args: [renderEnvWrapper(Object.keys(variables), declared), ...flags, spec.name],
     env: { LOGINS: listLogins(spec), ...toVariablesEnv(variables) },
     receiptOps: declared.receipt ? [buildSecretOp(declared.receipt, '')] : [],
   }
@@ -129,23 +129,18 @@ export function prepareDeployment(
 
 /** The calling script sets this variable. */
 const PATH_OF_ENV_PROGRAM = '"$env"'
-const RUN_WRAPPED_COMMAND = 'exec "$@"'
-
-const prefixWrappedCommand = (...words: readonly string[]): string => `set -- ${words.join(' ')} "$@"`
 
 /**
  * Renders the shell code that runs Docker's client, `"$@"`, with the variables. Plain ones go through `env`, since a shell keeps
  * names such as UID for itself. Secret ones are exported, so that they stay out of argv.
  */
-function renderWrapperThatSetsVariables(
-  names: readonly string[],
-  { secretVariables }: DeclaredStack,
-): string {
+function renderEnvWrapper(names: readonly string[], { secretVariables }: DeclaredStack): string {
   const assign = (name: string): string => `${name}="$RUNBOOK_VAR_${name}"`
   const plainNames = names.filter(name => !Object.hasOwn(secretVariables, name))
-  const passPlainVariables = prefixWrappedCommand(PATH_OF_ENV_PROGRAM, ...plainNames.map(assign))
+  const envCommand = [PATH_OF_ENV_PROGRAM, ...plainNames.map(assign)].join(' ')
+  const prependEnvToArguments = `set -- ${envCommand} "$@"`
   const exportSecretsOutsideArgv = Object.keys(secretVariables).map(name => `export ${assign(name)}`)
-  return [passPlainVariables, ...exportSecretsOutsideArgv, RUN_WRAPPED_COMMAND].join('; ')
+  return [prependEnvToArguments, ...exportSecretsOutsideArgv, 'exec "$@"'].join('; ')
 }
 
 /**
@@ -221,16 +216,15 @@ function addLabels(labels: unknown, added: Texts): unknown {
 }
 
 /** Renders the Compose file that leads to runbook's configs and secrets. The manager appends the secrets, whose names it chooses. */
-function renderComposeOverrideOfNames(declared: DeclaredStack, adoptedConfigs: Texts): string {
+function renderExternalConfigsFile(declared: DeclaredStack, existingConfigNames: Texts): string {
   const { version, configs, secrets } = declared
-  const headingForSecretsThatHostAppends = 'secrets:'
+  const nameInSwarm = (name: string): string => getOwn(existingConfigNames, name) ?? name
+  const sectionThatDeployFillsIn = 'secrets:'
   const lines = [
     ...(version === undefined ? [] : [`version: "${version}"`]),
     ...(configs.length > 0 ? ['configs:'] : []),
-    ...configs.map(
-      ({ key, name }) => `  "${key}": { external: { name: "${getOwn(adoptedConfigs, name) ?? name}" } }`,
-    ),
-    ...(secrets.length > 0 ? [headingForSecretsThatHostAppends] : []),
+    ...configs.map(({ key, name }) => `  "${key}": { external: { name: "${nameInSwarm(name)}" } }`),
+    ...(secrets.length > 0 ? [sectionThatDeployFillsIn] : []),
   ]
   return `${lines.join('\n')}\n`
 }

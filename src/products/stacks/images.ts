@@ -73,11 +73,11 @@ function assignLookupsToSharedBatches(queries: readonly ImagesArgs[]): readonly 
   return queries.map(({ images, logins }) => {
     const registries = [...new Set(images.map(getRegistryName))].sort()
     const source = JSON.stringify([registries, logins])
-    const batch = lastBatchBySource.get(source)
-    const mergedImages = [...new Set([...(batch?.images ?? []), ...images])]
-    if (batch && mergedImages.length <= MAX_SHARED_IMAGES) {
-      batch.images = mergedImages
-      return batch
+    const sharedWithEarlierQueries = lastBatchBySource.get(source)
+    const mergedImages = [...new Set([...(sharedWithEarlierQueries?.images ?? []), ...images])]
+    if (sharedWithEarlierQueries && mergedImages.length <= MAX_SHARED_IMAGES) {
+      sharedWithEarlierQueries.images = mergedImages
+      return sharedWithEarlierQueries
     }
     const newBatch = { images: [...images], logins }
     lastBatchBySource.set(source, newBatch)
@@ -91,10 +91,9 @@ export function imagesQuery(
   { services }: DeclaredStack,
   manager: HostName,
 ): TypedQuery<Lookups> | undefined {
-  const usedImages = services.map(({ spec }) => spec.TaskTemplate.ContainerSpec.Image)
-  const canLogIn = (image: string): boolean => !lacksSecrets || !Object.hasOwn(logins, getRegistryName(image))
-  const images = [...new Set(usedImages)].filter(image => !image.includes('@') && canLogIn(image)).sort()
-  return images.length === 0
-    ? undefined
-    : factQuery(imagesFact, manager, { images, logins: lacksSecrets ? {} : logins })
+  const used = services.map(({ spec }) => spec.TaskTemplate.ContainerSpec.Image)
+  const lacksPassword = (image: string) => lacksSecrets && Object.hasOwn(logins, getRegistryName(image))
+  const images = [...new Set(used)].filter(image => !image.includes('@') && !lacksPassword(image)).sort()
+  if (images.length === 0) return undefined
+  return factQuery(imagesFact, manager, { images, logins: lacksSecrets ? {} : logins })
 }

@@ -126,7 +126,9 @@ export function judgeService(
     .toSorted((a, b) => Date.parse(b.CreatedAt) - Date.parse(a.CreatedAt))
   const isPaused = updateState.endsWith('paused')
   const isUpdating = updateState === 'updating' || updateState === 'rollback_started'
-  const slots = groupBySlot(spec, tasks, circumstances).map(slot => judgeSlot(spec, slot, circumstances))
+  const slots = groupByCurrentSlot(spec, tasks, circumstances).map(slot =>
+    judgeSlot(spec, slot, circumstances),
+  )
   const listTasks = (state: Slot['state']) => slots.flatMap(slot => (slot.state === state && slot.task) || [])
   const [running, finished, abandoned] = [listTasks('running'), listTasks('finished'), listTasks('abandoned')]
   const unhealthySlots = slots.filter(({ state }) => state === 'starting' || state === 'abandoned')
@@ -208,7 +210,7 @@ export function judgeService(
     live,
     abandoned: isDone ? [] : abandoned,
     error: isDone ? undefined : taskWithError && describeEnd(spec, taskWithError),
-    isSteady: isDone && slots.every(slot => hasPassedMonitorTime(service, slot, circumstances)),
+    isSteady: isDone && slots.every(slot => hasRunLongEnough(service, slot, circumstances)),
     mayNotRecoverAlone: !isDone && (isPaused || hasEndedTask || isJammed),
     isStalled,
     isMoving,
@@ -218,16 +220,15 @@ export function judgeService(
   }
 }
 
-/** Groups the tasks by slot, without the slots that the service no longer has. */
-function groupBySlot(spec: ServiceSpec, tasks: readonly Task[], { nodes }: Circumstances) {
+function groupByCurrentSlot(spec: ServiceSpec, tasks: readonly Task[], { nodes }: Circumstances) {
   const isGlobal = (spec.Mode.Global ?? spec.Mode.GlobalJob) !== undefined
   const fittingNodes = nodes && listFittingNodes(spec, nodes)
   const isOnFittingNode = (task: Task): boolean => fittingNodes?.some(({ id }) => id === task.NodeID) ?? true
   const isWanted = (task: Task): boolean =>
     task.DesiredState !== 'remove' && (!isGlobal || isOnFittingNode(task))
   const getSlotKey = (task: Task): string => String(isGlobal ? task.NodeID : (task.Slot ?? 0))
-  const slots = [...groupByKey(tasks, getSlotKey).values()]
-  return slots.filter(slot => slot.some(isLive) || slot.every(isWanted))
+  const isStillPartOfService = (slot: readonly Task[]): boolean => slot.some(isLive) || slot.every(isWanted)
+  return [...groupByKey(tasks, getSlotKey).values()].filter(isStillPartOfService)
 }
 
 /** @param tasks the newest first */
@@ -355,12 +356,13 @@ function isServing(slot: Slot, circumstances: Circumstances): boolean {
 }
 
 /** True if a slot's task has run for the service's `monitor` time, after it has outlived the crashes before it. */
-function hasPassedMonitorTime(service: Service, slot: Slot, circumstances: Circumstances): boolean {
-  const taskToWatch = slot.state === 'running' ? slot.task : undefined
-  if (taskToWatch === undefined) return true
-  const uptimeMs = getUptimeMs(taskToWatch, circumstances)
-  const hasOutlivedCrashedTasks = uptimeMs >= WATCH_MS + Math.max(0, getRequiredUptimeMs(slot.allCrashes))
-  return hasOutlivedCrashedTasks && uptimeMs >= getMonitorMs(service, circumstances)
+function hasRunLongEnough(service: Service, slot: Slot, circumstances: Circumstances): boolean {
+  const { state, task, allCrashes } = slot
+  const hasNothingToWatch = state !== 'running' || task === undefined
+  if (hasNothingToWatch) return true
+  const longestLifeBeforeCrashMs = Math.max(0, getRequiredUptimeMs(allCrashes))
+  const neededUptimeMs = Math.max(getMonitorMs(service, circumstances), longestLifeBeforeCrashMs + WATCH_MS)
+  return getUptimeMs(task, circumstances) >= neededUptimeMs
 }
 
 function getMonitorMs({ Spec, CreatedAt = '' }: Service, { deployedMs }: Circumstances): number {

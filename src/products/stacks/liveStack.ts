@@ -20,17 +20,17 @@ import { type ApiNetwork, type NetworkSettings, readNetworkSettings } from './co
 import { compareValues } from './compose/service.ts'
 import { PIN, type ServiceSpec, STACK_LABEL, type Texts } from './compose/spec.ts'
 import {
-  getKeyForParsedStackCaches,
+  internAsParseCacheKey,
   formatPlaceholder,
   identifyObject,
   isExactFile,
-  nameConfig,
+  nameConfigByContent,
   readDeclaredStack,
   splitAtPlaceholders,
 } from './declared.ts'
 import { findPin } from './pin.ts'
 import { ownedScript, servicesScript } from './scripts.ts'
-import { defineBatchableServicesQuery } from './shortcuts.ts'
+import { imitateServicesScript } from './shortcuts.ts'
 
 export type LiveStack = Json & {
   /** A secret with the wanted content is named without its generation. */
@@ -104,7 +104,7 @@ export const servicesFact: Fact<LiveStack> = {
         WANTED_SECRETS: lines.join('\n'),
         WANTED_CONFIGS: configs.join('\n'),
       },
-      shortcut: defineBatchableServicesQuery(stack, Object.keys(variables), { secrets: comparable, configs }),
+      shortcut: imitateServicesScript(stack, Object.keys(variables), { secrets: comparable, configs }),
     }
   },
   parse(exit, args) {
@@ -115,8 +115,8 @@ export const servicesFact: Fact<LiveStack> = {
 }
 
 /** Returns the networks' names by ID. The swarm's own `host` and `bridge` are in no list, but in the third and fourth line. */
-export function readNetworkNames(listedNetworks: readonly Json[], apiResponses: readonly string[]): Texts {
-  const [_serviceList, _networkList, hostNetwork, bridgeNetwork] = apiResponses
+export function readNetworkNames(listedNetworks: readonly Json[], scriptOutput: readonly string[]): Texts {
+  const [_serviceList, _networkList, hostNetwork, bridgeNetwork] = scriptOutput
   const builtInNetworks = [hostNetwork, bridgeNetwork].flatMap(json => json ?? []).map(parseJson)
   const allNetworks = [...listedNetworks, ...builtInNetworks]
   return Object.fromEntries(
@@ -202,21 +202,23 @@ function describeLiveStack(
   }
 }
 
-/**
- * Maps the wanted names to the configs that would get these names if runbook created them.
- * @param rows the words of each config's digest and spec
- */
+/** @param row the words of a config's digest and spec */
+function parseConfigRow([contentSha256 = '', ...jsonWords]: readonly string[]) {
+  const { Name: name, Labels } = JSON.parse(jsonWords.join(' ')) as { Name: string; Labels: Texts }
+  const { [STACK_LABEL]: _, ...labels } = Labels
+  return { name, labels, contentSha256 }
+}
+
+/** Maps the wanted names to the configs that would get these names if runbook created them. */
 function matchExistingConfigsByContent(rows: readonly string[][], wantedNames: readonly string[]): Texts {
-  const existingByWantedName = rows.flatMap(([contentSha256 = '', ...specJsonWords]) => {
-    const { Name: name, Labels } = JSON.parse(specJsonWords.join(' ')) as { Name: string; Labels: Texts }
-    const { [STACK_LABEL]: _, ...labels } = Labels
-    // Docker's client never changes the templating of a config either.
-    const possibleTemplateDrivers = ['', 'golang']
-    return possibleTemplateDrivers
-      .map(templateDriver => nameConfig({ name, labels, templateDriver }, contentSha256))
-      .filter(nameFromContent => wantedNames.includes(nameFromContent))
-      .map(wantedName => [wantedName, name] as const)
-  })
+  // Docker's client never changes the templating of a config either.
+  const possibleTemplateDrivers = ['', 'golang']
+  const existingByWantedName = rows.map(parseConfigRow).flatMap(({ name, labels, contentSha256 }) =>
+    possibleTemplateDrivers
+      .map(templateDriver => nameConfigByContent({ name, labels, templateDriver }, contentSha256))
+      .filter(nameByContent => wantedNames.includes(nameByContent))
+      .map(wantedName => [wantedName, name] as const),
+  )
   return Object.fromEntries(existingByWantedName)
 }
 
@@ -250,7 +252,7 @@ function fitsTemplate(value: unknown, template: string): boolean {
 const argsCache = new WeakMap<StackSpec, ServicesArgs>()
 
 export function servicesQuery(topology: Topology, spec: StackSpec, manager: HostName): TypedQuery<LiveStack> {
-  const args = getOrCompute(argsCache, getKeyForParsedStackCaches(spec), () => {
+  const args = getOrCompute(argsCache, internAsParseCacheKey(spec), () => {
     const { services, secrets, configs, receipt, marks, secretVariables } = readDeclaredStack(topology, spec)
     const placeholders = Object.keys(secretVariables).map(formatPlaceholder)
     const scaled = services.filter(({ name }) => spec.keep?.replicas?.includes(name))

@@ -11,8 +11,8 @@ import { compareValues } from './compose/service.ts'
 import type { Texts } from './compose/spec.ts'
 import { stackScriptOp } from './deployOps.ts'
 import { parseApiLines } from './liveStack.ts'
-import { beginScript, releasesScript, RUN_LABEL } from './scripts.ts'
-import { defineBatchableReleasesQuery } from './shortcuts.ts'
+import { beginScript, CURRENT_RUN_ID, releasesScript, RUN_LABEL } from './scripts.ts'
+import { imitateReleasesScript } from './shortcuts.ts'
 
 /** The images and variables that a release deploys. */
 export type ReleaseContent = {
@@ -126,7 +126,7 @@ export const releasesFact: Fact<readonly Release[]> = {
     const stack = requireStringArg(args, 'stack')
     return {
       ...scriptCommand(releasesScript, 'runbook-stack-releases', [stack]),
-      shortcut: defineBatchableReleasesQuery(stack),
+      shortcut: imitateReleasesScript(stack),
     }
   },
   parse: (exit, _args, _masked, report) => parseReleases(exit, report),
@@ -173,8 +173,8 @@ export function findPreviousRelease(releases: readonly Release[]): Release | und
 }
 
 export function buildRecordNewReleaseOp(stack: string, content: ReleaseContent): Op {
-  const [runIdPlaceholder, operatorPlaceholder] = [{ run: 'id' }, { run: 'operator' }] as const
-  const rollbackTargetToKeep = String(content.returnsTo ?? '')
-  const stdin = { join: [operatorPlaceholder, `\n${JSON.stringify(content satisfies Json)}\n`] }
-  return stackScriptOp(beginScript, 'begin', [stack, runIdPlaceholder, rollbackTargetToKeep], { stdin })
+  const operatorName = { run: 'operator' } as const
+  const releaseToSpareFromPruning = String(content.returnsTo ?? '')
+  const stdin = { join: [operatorName, `\n${JSON.stringify(content satisfies Json)}\n`] }
+  return stackScriptOp(beginScript, 'begin', [stack, CURRENT_RUN_ID, releaseToSpareFromPruning], { stdin })
 }

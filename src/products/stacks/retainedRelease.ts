@@ -66,13 +66,13 @@ export const retainedReleaseFact: Fact<RetainedRelease> = {
 
 /** Returns a function that makes services comparable. It numbers their values, since a digest could betray a weak password. */
 function createComparableConverter({ stack, scaled: autoscaled }: RetainedReleaseArgs, networkNames: Texts) {
-  const masksByValue = new Map<string, string>()
-  const maskPossiblePassword = (value: unknown): string =>
-    getOrCompute(masksByValue, canonicalJson([value]), () => `#${masksByValue.size}`)
+  const numbersOfSecrets = new Map<string, string>()
+  const hideBehindNumber = (value: unknown): string =>
+    getOrCompute(numbersOfSecrets, canonicalJson([value]), () => `#${numbersOfSecrets.size}`)
   const toEntry = (spec: ServiceSpec) => {
     const name = spec.Name.replace(`${stack}_`, '')
     const specIgnoringAutoscaler = autoscaled.includes(name) ? changeReplicas(spec, 1) : spec
-    return [name, toComparableService(specIgnoringAutoscaler, maskPossiblePassword, networkNames)] as const
+    return [name, toComparableService(specIgnoringAutoscaler, hideBehindNumber, networkNames)] as const
   }
   return (specs: readonly ServiceSpec[]): Services =>
     Object.fromEntries(specs.toSorted((a, b) => compareValues(a.Name, b.Name)).map(toEntry))

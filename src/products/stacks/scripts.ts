@@ -15,6 +15,7 @@ export const RUN_LABEL = 'runbook.run'
 /** The name, in its stack, of the service that runs a command before a release. */
 export const COMMAND_SERVICE = 'runbook-command'
 export const RETAINED_RELEASES = 10
+export const CURRENT_RUN_ID = { run: 'id' } as const
 /** A script ends with this code if a service has changed since its request was made. */
 export const OUTDATED_CODE = 75
 

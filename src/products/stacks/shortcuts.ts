@@ -26,16 +26,13 @@ const MIN_QUERIES_WORTH_BATCHING = 8
 const CURL_HTTP_ERROR = 22
 const EXACT_FILE_SALT_PREFIX = 'x'
 
-function defineBatchableApiQuery(
-  apiPaths: readonly string[],
-  formatResponses: Shortcut['convertResponsesToExit'],
-): Shortcut {
+function viaSharedCurl(apiPaths: readonly string[], format: Shortcut['convertResponsesToExit']): Shortcut {
   return {
     curl: ['sh', '-c', CURL_TO_DOCKER_SOCKET, 'runbook-stacks-api'],
     urls: apiPaths.map(path => `http://localhost/${path}`),
     minQueriesPerBatch: MIN_QUERIES_WORTH_BATCHING,
     canBatchAcrossEnvs: true,
-    convertResponsesToExit: formatResponses,
+    convertResponsesToExit: format,
   }
 }
 
@@ -52,33 +49,30 @@ function toScriptOutput(responses: readonly HttpResponse[], lines: readonly stri
 
 /** Replaces a script that only prints the answers to these paths. */
 export function printAnswersShortcut(paths: readonly string[]): Shortcut {
-  return defineBatchableApiQuery(paths, responses => toScriptOutput(responses))
+  return viaSharedCurl(paths, responses => toScriptOutput(responses))
 }
 
-export function defineBatchableReleasesQuery(stack: string): Shortcut {
+export function imitateReleasesScript(stack: string): Shortcut {
   return printAnswersShortcut([formatListPath('configs', `${RELEASE_LABEL}=${stack}`)])
 }
 
-export function defineBatchableTasksQuery(stack: string, undoFolder: string): Shortcut {
-  return defineBatchableApiQuery([...listTaskPaths(stack), 'nodes'], (responses, { preface }) => {
-    const { currentTime, deploymentTime, unfinishedFlag } = parseDeploymentState(preface, stack, undoFolder)
-    const deploymentState = [`${currentTime} ${deploymentTime}`, unfinishedFlag]
-    const servicesAndTasks = responses.slice(0, 2)
+export function imitateTasksScript(stack: string, undoFolder: string): Shortcut {
+  return viaSharedCurl([...listTaskPaths(stack), 'nodes'], (responses, { preface: hostState }) => {
+    const [servicesAndTasks, nodes] = [responses.slice(0, 2), responses[2]]
     const hasGlobalService = servicesAndTasks.some(({ body }) => body.includes('"Mode":{"Global'))
-    const nodesIfNeeded = hasGlobalService ? [responses[2]?.body.trimEnd() ?? ''] : []
-    return toScriptOutput(servicesAndTasks, [...deploymentState, ...nodesIfNeeded])
+    const nodesIfNeeded = hasGlobalService ? [nodes?.body.trimEnd() ?? ''] : []
+    const lastDeployment = formatDeploymentState(hostState, stack, undoFolder)
+    return toScriptOutput(servicesAndTasks, [...lastDeployment, ...nodesIfNeeded])
   })
 }
 
-function parseDeploymentState(keyValueLines: string, stack: string, undoFolder: string) {
-  const lines = keyValueLines.split('\n')
-  const readValue = (key: string): string =>
-    lines.find(line => line.startsWith(`${key} `))?.slice(key.length + 1) ?? ''
-  return {
-    currentTime: readValue('now'),
-    deploymentTime: readValue(`${getStackFolder(stack)}/deployed`),
-    unfinishedFlag: readValue(undoFolder),
-  }
+function formatDeploymentState(hostState: string, stack: string, undoFolder: string): readonly string[] {
+  const lines = hostState.split('\n')
+  const readTextAfter = (firstWord: string): string =>
+    lines.find(line => line.startsWith(`${firstWord} `))?.slice(firstWord.length + 1) ?? ''
+  const [now, deployedAt] = [readTextAfter('now'), readTextAfter(`${getStackFolder(stack)}/deployed`)]
+  const unfinishedMark = readTextAfter(undoFolder)
+  return [`${now} ${deployedAt}`, unfinishedMark]
 }
 
 interface WantedObjects {
@@ -87,7 +81,7 @@ interface WantedObjects {
 }
 
 /** Leaves a stack to the script if a secret or config may have to be adopted. */
-export function defineBatchableServicesQuery(
+export function imitateServicesScript(
   stack: string,
   variables: readonly string[],
   wanted: WantedObjects,
@@ -98,7 +92,7 @@ export function defineBatchableServicesQuery(
     ...['networks/host?scope=swarm', 'networks/bridge?scope=swarm'],
     ...[formatListPath('secrets', label), formatListPath('configs', label, OWNER_LABEL)],
   ]
-  return defineBatchableApiQuery(paths, (responses, { env }) => {
+  return viaSharedCurl(paths, (responses, { env }) => {
     const [answers, lists] = [responses.slice(0, 4), responses.slice(4)]
     const failed = lists.find(({ status }) => status !== 200)
     if (failed) {
@@ -113,7 +107,7 @@ export function defineBatchableServicesQuery(
     const mayAdopt = wanted.secrets.some(({ name }) => isUnmanaged(name)) || wanted.configs.some(isMissing)
     if (mayAdopt) return undefined
     const encode = (name: string): string =>
-      Buffer.from(asPrintenvOutput(env[`RUNBOOK_VAR_${name}`])).toString('base64')
+      Buffer.from(withFinalNewline(env[`RUNBOOK_VAR_${name}`])).toString('base64')
     return toScriptOutput(answers, [
       ...secrets.flatMap(secret => reportWhetherSecretChanged(secret, env) ?? []),
       ...configs.map(({ Name }) => `config ${Name}`),
@@ -132,7 +126,7 @@ function parseSpecs({ body }: HttpResponse): readonly ObjectSpec[] | undefined {
   return Array.isArray(objects) ? (objects as { Spec: ObjectSpec }[]).map(({ Spec }) => Spec) : undefined
 }
 
-const asPrintenvOutput = (value: string | undefined): string => (value === undefined ? '' : `${value}\n`)
+const withFinalNewline = (value: string | undefined): string => (value === undefined ? '' : `${value}\n`)
 
 /** Does what `list_secrets` does for one secret. Undefined if runbook has not created it. */
 function reportWhetherSecretChanged({ Name, Labels = {} }: ObjectSpec, env: Texts): string | undefined {
@@ -140,7 +134,7 @@ function reportWhetherSecretChanged({ Name, Labels = {} }: ObjectSpec, env: Text
   if (storedHash === undefined || id === undefined) return undefined
   const salt = storedHash.replace(/:[^:]*$/, '')
   const hashWithSalt = (text: string | undefined): string =>
-    `${salt}:${createHash('sha256').update(salt).update(asPrintenvOutput(text)).digest('hex')}`
+    `${salt}:${createHash('sha256').update(salt).update(withFinalNewline(text)).digest('hex')}`
   const content = env[`SECRET_${id}`]
   const isExactCopyOfFile = salt.startsWith(EXACT_FILE_SALT_PREFIX)
   const trimmed = isExactCopyOfFile ? content : content?.replace(/\r?\n*$/, '')

@@ -23,7 +23,7 @@ import {
 import { parseApiLines } from './liveStack.ts'
 import { listUsableNodes } from './nodes.ts'
 import { tasksScript } from './scripts.ts'
-import { defineBatchableTasksQuery } from './shortcuts.ts'
+import { imitateTasksScript } from './shortcuts.ts'
 
 /** The progress of one service. Members that earlier versions did not save are optional. */
 export type Progress = {
@@ -100,7 +100,7 @@ export const tasksFact: Fact<StackTasks> = {
     const undoRecords = dirname(nameUndoRecord('stack', stack, null))
     return {
       ...scriptCommand(tasksScript, 'runbook-stack-tasks', [stack, getStackFolder(stack), undoRecords]),
-      shortcut: defineBatchableTasksQuery(stack, undoRecords),
+      shortcut: imitateTasksScript(stack, undoRecords),
     }
   },
   parse: parseStackTasks,
@@ -182,15 +182,15 @@ function parseStackTasks(exit: Exit, args: Json | undefined): Required<StackTask
 }
 
 function summarizeServices(services: readonly JudgedService[], isMarkedUnfinished: boolean) {
-  const whyReleaseFailed = findFirstFailure(services, one => one.rollback ?? findOwnFailure(one, services))
-  const whyWaitingIsFutile = findFirstFailure(services, one => findOwnFailure(one, services))
-  const isOutcomeKnown = whyReleaseFailed !== undefined || services.every(({ isSteady }) => isSteady)
+  const lastingFailure = findFirstFailure(services, one => findOwnFailure(one, services))
+  const failureOrRollback = findFirstFailure(services, one => one.rollback ?? findOwnFailure(one, services))
+  const isOutcomeKnown = failureOrRollback !== undefined || services.every(({ isSteady }) => isSteady)
   return {
     services: Object.fromEntries(services.map(service => [service.name, toProgress(service)])),
     ready: services.every(isReady),
     settled: isOutcomeKnown,
-    failure: whyReleaseFailed ? `${getTaskIdForLogs(whyReleaseFailed.task)} ${whyReleaseFailed.text}` : '',
-    obstacle: whyWaitingIsFutile?.text ?? '',
+    failure: failureOrRollback ? `${getTaskIdForLogs(failureOrRollback.task)} ${failureOrRollback.text}` : '',
+    obstacle: lastingFailure?.text ?? '',
     mayRetry: mayRedeploymentHelp(services),
     isUnfinished: isMarkedUnfinished && !hasSwarmRolledBack(services),
   }

@@ -11,13 +11,9 @@ export function buildRestoreSavedSpecsOp(
   stack: string,
   autoscaledServices: readonly string[],
 ): Op {
-  const restoreSpecsExceptAutoscaledReplicas = {
-    change: 'undo',
-    note: savedSpecsPath,
-    scaled: autoscaledServices,
-  } as const
+  const restoreSpecs = { change: 'undo', note: savedSpecsPath, scaled: autoscaledServices } as const
   const call = { script: undoScript, args: [savedSpecsPath, stack, getStackFolder(stack)] }
-  return buildStackUpdateOp(stackTasksQuery, restoreSpecsExceptAutoscaledReplicas, call)
+  return buildStackUpdateOp(stackTasksQuery, restoreSpecs, call)
 }
 
 export function buildCleanUpAfterUndoOp(stackTasksQuery: FactRef, savedSpecsPath: string): Op {
@@ -45,13 +41,15 @@ function modernizeLegacyUndoStep(step: Step): Step {
   return { ...step, run: [newFirstOp, ...waitOps, newLastOp] }
 }
 
-/** An earlier version's script gets no requests on standard input. */
+type LegacyUndoEnv = { readonly SCALED?: string; readonly CROWDED?: { readonly fact: FactRef } }
+
 function parseLegacyUndoOp(op: Op | undefined) {
   if (!op || !('exec' in op)) return undefined
   const [_sh, _dashC, _script, scriptName, ...scriptArgs] = op.exec.argv
-  const isOfCurrentVersion = op.exec.stdin !== undefined
-  if (scriptName !== 'runbook-stack-undo' || isOfCurrentVersion) return undefined
+  const predatesRequestsOnStdin = op.exec.stdin === undefined
+  if (scriptName !== 'runbook-stack-undo' || !predatesRequestsOnStdin) return undefined
   const [undoRecord, stack] = scriptArgs as [string, string]
-  const { SCALED = '', CROWDED } = (op.exec.env ?? {}) as { SCALED?: string; CROWDED?: { fact: FactRef } }
-  return { undoRecord, stack, autoscaled: SCALED.split(' ').filter(Boolean), savedTasksQuery: CROWDED?.fact }
+  const { SCALED: autoscaledNames = '', CROWDED: tasksLookup } = (op.exec.env ?? {}) as LegacyUndoEnv
+  const autoscaled = autoscaledNames.split(' ').filter(Boolean)
+  return { undoRecord, stack, autoscaled, savedTasksQuery: tasksLookup?.fact }
 }

@@ -16,9 +16,9 @@ import {
   type StoredService,
   toLines,
 } from '../stacks/specPatch.ts'
-import { countUsageAnswers, splitUsageAnswers } from './facts.ts'
+import { countDockerApiLists, splitDockerApiLists } from './facts.ts'
 import { listLoaderMounts, type LoaderVolumes } from './loaderMounts.ts'
-import { HELD_LABEL, userSpecsScript } from './scripts.ts'
+import { RESTART_LABEL, userSpecsScript } from './scripts.ts'
 
 /** Placeholder for a pin's host. It stands for the node on which the service's task runs. */
 export const NODE_OF_RUNNING_TASK = '.'
@@ -39,9 +39,11 @@ const placeOn = (constraints: readonly string[]) => ({
 })
 
 function readRestartLabel({ Labels }: ServiceSpec) {
-  const [savedReplicas, savedHost] = Labels?.[HELD_LABEL]?.split(' ') ?? []
+  const [savedReplicas, savedHost] = Labels?.[RESTART_LABEL]?.split(' ') ?? []
   return { savedReplicas, savedHost }
 }
+
+const withoutRestartLabel = (spec: ServiceSpec) => applyPatch(spec, { Labels: { [RESTART_LABEL]: null } })
 
 /** Returns undefined if the spec stays. */
 function applyServiceChange(spec: ServiceSpec, request: ServiceChange, runsOn: string | undefined) {
@@ -49,30 +51,30 @@ function applyServiceChange(spec: ServiceSpec, request: ServiceChange, runsOn: s
     return withPin(spec, request.host === NODE_OF_RUNNING_TASK ? runsOn : request.host)
   if (request.change === 'hold') return stopAndLabelForRestart(spec, request)
   const { savedReplicas, savedHost } = readRestartLabel(spec)
-  if (savedHost === undefined) return undefined
+  const hasNoRestartPending = savedHost === undefined
+  if (hasNoRestartPending) return undefined
   const pinned = withPin(spec, savedHost)
   if (request.change === 'start') return changeReplicas(pinned, Number(savedReplicas))
   // Taking the label off restarts no task.
-  const dropRestartLabel = { Labels: { [HELD_LABEL]: null } }
-  return applyPatch(pinned, dropRestartLabel)
+  return withoutRestartLabel(pinned)
 }
 
 /** A stopped service has no pin, so that the swarm can place it anew. */
 function stopAndLabelForRestart(spec: ServiceSpec, request: StopRequest): ServiceSpec {
   const replicasAfterRestart = readRestartLabel(spec).savedReplicas ?? spec.Mode.Replicated?.Replicas ?? 1
-  const Labels = { [HELD_LABEL]: `${replicasAfterRestart} ${chooseHostToRestartOn(spec, request)}` }
+  const Labels = { [RESTART_LABEL]: `${replicasAfterRestart} ${chooseHostToRestartOn(spec, request)}` }
   const newPlacement = request.constraints && { TaskTemplate: placeOn(request.constraints) }
   const stoppedAndUnpinned = withPin(changeReplicas(spec, 0), undefined)
   return applyPatch(stoppedAndUnpinned, { Labels, ...newPlacement })
 }
 
 function chooseHostToRestartOn(spec: ServiceSpec, request: StopRequest): HostName {
-  const { host: volumeHost, constraints: constraintsAfterMove } = request
-  const isAlreadyStopped = readRestartLabel(spec).savedHost !== undefined
-  if (isAlreadyStopped || constraintsAfterMove !== undefined) return volumeHost
+  const isMovingWithVolume = request.constraints !== undefined
+  const wasUnpinnedByEarlierStop = readRestartLabel(spec).savedHost !== undefined
+  if (isMovingWithVolume || wasUnpinnedByEarlierStop) return request.host
   // A resumed restore stops its services again, of which some have moved with their volumes since the plan.
-  const hostItIsPinnedTo = findPin(spec)
-  return hostItIsPinnedTo ?? volumeHost
+  const currentHost = findPin(spec)
+  return currentHost ?? request.host
 }
 
 /** Returns the spec of a loader: a copy of the service that no client reaches. An isolated one has a network of its own name. */
@@ -103,13 +105,13 @@ export const volumeRequestsFact: Fact<{ readonly lines: string }> = {
   },
   parse(exit, args) {
     const changes = args as readonly ServiceChange[]
-    const count = countUsageAnswers(listStacks(changes))
+    const count = countDockerApiLists(listStacks(changes))
     const answers = parseApiLines(exit, count)
     if (!answers) return answers
     const lines = exit.stdout.split('\n')
     const loaderName = lines[count] ?? ''
-    const services = splitUsageAnswers(lines.slice(0, count)).services.flatMap(line => parseExactly(line))
-    const { nodes, tasks: taskLists } = splitUsageAnswers(answers)
+    const services = splitDockerApiLists(lines.slice(0, count)).services.flatMap(line => parseExactly(line))
+    const { nodes, tasks: taskLists } = splitDockerApiLists(answers)
     const tasks = taskLists.flat() as unknown as readonly Task[]
     const findNode = ({ ID }: StoredService) => {
       const task = tasks.find(one => one.ServiceID === ID && one.DesiredState === 'running')

@@ -24,13 +24,14 @@ export interface DumpCommands {
 /** Larger tables are only counted, since a checksum costs the live server as much as a dump. */
 const CHECKSUM_BYTES = 256 * 1024 ** 2
 
-/** Returns the commands that a server's inventory gives. @param script its script, which reads `$checksum_bytes` */
-function buildInventoryCommands(script: string): Pick<DumpCommands, 'inventory' | 'count'> {
-  const inventoryWithoutChecksums = `checksum_bytes=0\ntake_inventory() {\n${script}\n}\nitems=$(take_inventory)`
-  const sumCountColumn = `awk -F '\\t' '{ total += $2 } END { printf "%.0f\\n", total }'`
+/** @param script a server's inventory script, which reads `$checksum_bytes` */
+function buildTableListAndRowCount(script: string): Pick<DumpCommands, 'inventory' | 'count'> {
+  const checksumTablesUpTo = (bytes: number): string => `checksum_bytes=${bytes}`
+  const listTables = `${checksumTablesUpTo(0)}\ntake_inventory() {\n${script}\n}\nitems=$(take_inventory)`
+  const sumRowsOfAllTables = `awk -F '\\t' '{ total += $2 } END { printf "%.0f\\n", total }'`
   return {
-    inventory: `checksum_bytes=${CHECKSUM_BYTES}\n${script}`,
-    count: `set -e\n${inventoryWithoutChecksums}\nprintf '%s\\n' "$items" | ${sumCountColumn}`,
+    inventory: `${checksumTablesUpTo(CHECKSUM_BYTES)}\n${script}`,
+    count: `set -e\n${listTables}\nprintf '%s\\n' "$items" | ${sumRowsOfAllTables}`,
   }
 }
 
@@ -39,7 +40,7 @@ const POSTGRESQL = embedScript('products/volumes/postgresql.sh')
 const postgresql: DumpCommands = {
   dump: embedScript('products/volumes/postgresqlDump.sh'),
   load: embedScript('products/volumes/postgresqlLoad.sh'),
-  ...buildInventoryCommands(embedScript('products/volumes/postgresqlInventory.sh')),
+  ...buildTableListAndRowCount(embedScript('products/volumes/postgresqlInventory.sh')),
   unit: 'rows',
   ready: `${POSTGRESQL}
 sql --command 'select 1'`,
@@ -51,7 +52,7 @@ if command -v pg_amcheck >/dev/null; then pg_amcheck --no-password --all --insta
 const mysql: DumpCommands = {
   dump: embedScript('products/volumes/mysqlDump.sh'),
   load: embedScript('products/volumes/mysqlLoad.sh'),
-  ...buildInventoryCommands(embedScript('products/volumes/mysqlInventory.sh')),
+  ...buildTableListAndRowCount(embedScript('products/volumes/mysqlInventory.sh')),
   unit: 'rows',
   ready: `${embedScript('products/volumes/mysql.sh')}
 sql --execute 'do 1'`,
@@ -71,7 +72,7 @@ if [ "$appends" = yes ]; then
   [ -z "$logs" ] || rm -r "./$logs"
 fi
 cat >"$file"`,
-  ...buildInventoryCommands(embedScript('products/volumes/redisInventory.sh')),
+  ...buildTableListAndRowCount(embedScript('products/volumes/redisInventory.sh')),
   unit: 'keys',
   ready: `${REDIS}
 cli dbsize`,
@@ -85,7 +86,7 @@ const mongodb: DumpCommands = {
   dump: `${MONGODB}
 run_tool mongodump`,
   load: embedScript('products/volumes/mongodbLoad.sh'),
-  ...buildInventoryCommands(embedScript('products/volumes/mongodbInventory.sh')),
+  ...buildTableListAndRowCount(embedScript('products/volumes/mongodbInventory.sh')),
   unit: 'documents',
   ready: `${MONGODB}
 run_js 'listDatabases()'`,

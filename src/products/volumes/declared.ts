@@ -46,19 +46,23 @@ function toVolume(mounts: readonly Mount[]): Volume | undefined {
   const mainMount = mountWithBackupPolicy ?? mounts[0]
   const isWorthListing = mountWithBackupPolicy !== undefined || mounts.some(({ holdsData }) => holdsData)
   if (!mainMount || !isWorthListing) return undefined
-  const { name, stack, key, decision: policy, external } = mainMount
-  const users = [...new Map(mounts.map(({ user }) => [user.spec.Name, user])).values()]
-  const whyNotLocal = explainUnfitFolder(name) ?? explainWhyNotLocal(mounts)
-  // Without a decision, an external volume may have any driver, a folder may be shared, and replicas may each want their own copy.
-  const hasOneCopy = !external && users.every(({ spec }) => (spec.Mode.Replicated?.Replicas ?? 1) <= 1)
-  const mustRecordItsNode = !whyNotLocal && !policy?.disposable && (hasOneCopy || isBackedUp(policy))
-  return { name, stack, key, decision: policy, users, whyNotLocal, isTracked: mustRecordItsNode }
+  const { name, stack, key, decision } = mainMount
+  const services = [...new Map(mounts.map(({ user: service }) => [service.spec.Name, service])).values()]
+  const whyNotLocal = explainUnfitFolder(name) ?? explainWhyNotOnOneNode(mounts)
+  const isTracked = !whyNotLocal && hasOneCopyWorthKeeping(mainMount, services)
+  return { name, stack, key, decision, users: services, whyNotLocal, isTracked }
 }
 
-function explainWhyNotLocal(mounts: readonly Mount[]): string | undefined {
+function hasOneCopyWorthKeeping({ decision: policy, external }: Mount, services: Volume['users']): boolean {
+  // Without a decision, an external volume may have any driver, a folder may be shared, and replicas may each want their own copy.
+  const hasOneCopy = !external && services.every(({ spec }) => (spec.Mode.Replicated?.Replicas ?? 1) <= 1)
+  return !policy?.disposable && (hasOneCopy || isBackedUp(policy))
+}
+
+function explainWhyNotOnOneNode(mounts: readonly Mount[]): string | undefined {
   if (mounts.some(({ hasDriver }) => hasDriver)) return 'has a driver or its options'
   const isTemplate = (name: string): boolean => name.includes('{{')
-  const hasCopyPerTask = mounts.some(({ name, user }) => isTemplate(name) || user.spec.Mode.Global)
+  const hasCopyPerTask = mounts.some(({ name, user: { spec } }) => isTemplate(name) || spec.Mode.Global)
   return hasCopyPerTask ? 'has a copy for each task' : undefined
 }
 
@@ -96,9 +100,9 @@ export const isBackedUp = (decision: VolumeDecision | undefined): boolean =>
 export const NO_STACK = '-'
 
 /** Returns the stack whose removal takes a volume's record along. The record of data that is backed up stays, as the data does. */
-export function getStackOwningVolumeRecord({ decision, stack }: Volume): string {
-  const mustRecordOutliveStack = isBackedUp(decision)
-  return mustRecordOutliveStack ? NO_STACK : stack.name
+export function getHostRecordOwner({ decision, stack }: Volume): string {
+  const mustOutliveStackRm = isBackedUp(decision)
+  return mustOutliveStackRm ? NO_STACK : stack.name
 }
 
 /** Lists the tracked volumes of the services that the plan is for. */

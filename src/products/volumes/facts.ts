@@ -13,15 +13,10 @@ import type { Service, Task } from '../stacks/judge.ts'
 import { parseApiLines } from '../stacks/liveStack.ts'
 import type { ApiNode } from '../stacks/nodes.ts'
 import { formatListPath, listTaskPaths, printAnswersShortcut } from '../stacks/shortcuts.ts'
-import {
-  findDumpingService,
-  getStackOwningVolumeRecord,
-  listTrackedVolumes,
-  type Volume,
-} from './declared.ts'
+import { findDumpingService, getHostRecordOwner, listTrackedVolumes, type Volume } from './declared.ts'
 import { mayHoldData, nameMount } from './folders.ts'
 import { listLoaderMounts, type LoaderVolumes } from './loaderMounts.ts'
-import { anonymousScript, copiesScript, HELD_LABEL, VOLUME_RECORD_LABEL, usesScript } from './scripts.ts'
+import { anonymousScript, copiesScript, RESTART_LABEL, VOLUME_RECORD_LABEL, usesScript } from './scripts.ts'
 
 /** A volume on one node. `born`: when it was created or replaced there, in Unix seconds. */
 export type Copy = {
@@ -142,19 +137,22 @@ interface ApiConfig {
   readonly Spec: { readonly Name: string; readonly Labels: Texts; readonly Data: string }
 }
 
-export const countUsageAnswers = (stacks: readonly string[]): number => 2 + 2 * stacks.length
+const [SWARM_WIDE_LISTS, LISTS_PER_STACK] = [2, 2]
+
+export const countDockerApiLists = (stacks: readonly string[]): number =>
+  SWARM_WIDE_LISTS + LISTS_PER_STACK * stacks.length
 
 /** `usesScript` prints the nodes and the records, and then for each stack its services and its tasks. */
-export function splitUsageAnswers<Answer>([nodes, configs, ...servicesAndTasks]: readonly Answer[]) {
+export function splitDockerApiLists<Answer>([nodes, configs, ...servicesAndTasks]: readonly Answer[]) {
   const services = servicesAndTasks.filter((_, i) => i % 2 === 0)
   const tasks = servicesAndTasks.filter((_, i) => i % 2 === 1)
   return { nodes, configs, services, tasks }
 }
 
 function parseRecordsServicesAndTasks(exit: Exit, args: Json | undefined) {
-  const answers = parseApiLines(exit, countUsageAnswers((args as VolumeUsageArgs).stacks))
+  const answers = parseApiLines(exit, countDockerApiLists((args as VolumeUsageArgs).stacks))
   if (!answers) return answers
-  const { nodes, configs, services, tasks } = splitUsageAnswers(answers)
+  const { nodes, configs, services, tasks } = splitDockerApiLists(answers)
   const readyNodes = (nodes as unknown as ApiNode[]).filter(({ Status }) => Status?.State === 'ready')
   return {
     configs: (configs as unknown as ApiConfig[]).toSorted((a, b) => b.Version.Index - a.Version.Index),
@@ -196,7 +194,7 @@ function parseHostRecord({ CreatedAt, Spec }: ApiConfig, report?: ReportBadFile)
   }
 }
 
-const isHeld = ({ Labels }: ServiceSpec): boolean => Labels?.[HELD_LABEL] !== undefined
+const isHeld = ({ Labels }: ServiceSpec): boolean => Labels?.[RESTART_LABEL] !== undefined
 
 export function readConstraintsAndMounts({ TaskTemplate: { Placement, ContainerSpec } }: ServiceSpec) {
   const mounts = (ContainerSpec.Mounts ?? []).flatMap(mount =>
@@ -247,7 +245,7 @@ export const volumeUsageFact: Fact<VolumeUses> = {
 function buildVolumeUsageArgs(topology: Topology): VolumeUsageArgs {
   const volumes = listTrackedVolumes(topology)
   return {
-    volumes: Object.fromEntries(volumes.map(volume => [volume.name, getStackOwningVolumeRecord(volume)])),
+    volumes: Object.fromEntries(volumes.map(volume => [volume.name, getHostRecordOwner(volume)])),
     stacks: [...new Set(volumes.flatMap(({ users }) => users.map(({ stack }) => stack.name)))],
   }
 }
@@ -324,12 +322,9 @@ export const dumpingServiceFact: Fact<{ readonly replicas: string; readonly moun
   },
 }
 
-export function dumpingServiceReplicasQuery(topology: Topology, manager: HostName, volume: Volume) {
+export function dumpingServiceQuery(topology: Topology, manager: HostName, volume: Volume) {
   const service = findDumpingService(volume)?.spec.Name ?? ''
-  const unusedLegacyArgs = { volume: volume.name, staging: '', disposable: [] }
-  return factQuery(dumpingServiceFact, manager, {
-    ...buildVolumeUsageArgs(topology),
-    service,
-    ...unusedLegacyArgs,
-  })
+  const args = { ...buildVolumeUsageArgs(topology), service }
+  const argsNeededOnlyByOldJournals = { volume: volume.name, staging: '', disposable: [] }
+  return factQuery(dumpingServiceFact, manager, { ...args, ...argsNeededOnlyByOldJournals })
 }

@@ -31,7 +31,8 @@ export function mayHoldData(mount: Mount): boolean {
 
 /** Returns a volume's name in a form that suits files, and Docker's volumes. */
 export function toPlainName(name: string): string {
-  if (!isFolder(name)) return name
+  const isBindMountPath = isFolder(name)
+  if (!isBindMountPath) return name
   const endOfPath = name.slice(1).replaceAll(/\W/g, '_').slice(-40)
   const shortHash = digest(name).slice(0, 6)
   return `${endOfPath}-${shortHash}`.replace(/^[_-]+/, '')

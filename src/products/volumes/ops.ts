@@ -12,7 +12,7 @@ import { tasksFact, tasksQuery } from '../stacks/tasks.ts'
 import { computeServiceUpdatesAtRunTime, type ServiceChange } from './changes.ts'
 import type { Volume, VolumeUser } from './declared.ts'
 import { heldQuery } from './facts.ts'
-import { changeScript, HELD_LABEL, recordScript, rehomeScript, reportStartScript } from './scripts.ts'
+import { changeScript, RESTART_LABEL, recordScript, rehomeScript, reportStartScript } from './scripts.ts'
 
 export function volumeScriptOp(
   on: HostName,
@@ -32,7 +32,7 @@ export function buildRecordOp(manager: HostName, lines: Value): Op {
 export type ServiceToStop = VolumeUser & { readonly host: HostName }
 
 /** Lists the services that run with these volumes. Jobs are left alone, since they would run once more. */
-export function listServicesToHold(
+export function listServicesToStop(
   volumes: readonly { readonly volume: Volume; readonly host: HostName }[],
 ): readonly ServiceToStop[] {
   const services = volumes.flatMap(({ volume, host }) => volume.users.map(user => ({ ...user, host })))
@@ -43,7 +43,7 @@ export function listServicesToHold(
 
 /** Returns the label with which a service that is created without tasks counts as stopped by runbook. */
 export function buildHeldLabel({ spec, host }: ServiceToStop): Texts {
-  return { [HELD_LABEL]: `${spec.Mode.Replicated?.Replicas ?? 1} ${host}` }
+  return { [RESTART_LABEL]: `${spec.Mode.Replicated?.Replicas ?? 1} ${host}` }
 }
 
 function buildServiceChangeOp(
@@ -65,17 +65,17 @@ export function buildStopServicesOp(manager: HostName, services: readonly Servic
 }
 
 /** Records a volume's new host, and leads its stopped services there, with the constraints of the Compose files. */
-export function buildMoveToVolumeHostOp(
+export function buildRetargetServicesOp(
   manager: HostName,
-  services: readonly ServiceToStop[],
-  newVolumeLocation: Value,
+  servicesWithNewHost: readonly ServiceToStop[],
+  volumeHostRecord: Value,
 ): Op {
-  const keepStoppedAndMove = services.map(service => ({
-    ...toStopChange(service),
-    constraints: service.spec.TaskTemplate.Placement?.Constraints ?? [],
-  }))
-  const recordNewLocation = { script: rehomeScript, name: 'rehome', env: { RECORD: newVolumeLocation } }
-  return buildServiceChangeOp(manager, keepStoppedAndMove, recordNewLocation)
+  const restartOnNewHost = servicesWithNewHost.map(service => {
+    const constraintsInComposeFiles = service.spec.TaskTemplate.Placement?.Constraints ?? []
+    return { ...toStopChange(service), constraints: constraintsInComposeFiles }
+  })
+  const saveRecordInSwarm = { script: rehomeScript, name: 'rehome', env: { RECORD: volumeHostRecord } }
+  return buildServiceChangeOp(manager, restartOnNewHost, saveRecordInSwarm)
 }
 
 export function listReadyChecks(manager: HostName, services: readonly VolumeUser[]): readonly Check[] {

@@ -56,13 +56,13 @@ function findContradiction(decision: VolumeDecision): Violation | undefined {
 }
 
 function findBackupObstacle(volume: Volume): Violation | undefined {
-  const { decision, whyNotLocal, users } = volume
-  if (isBackedUp(decision) && whyNotLocal)
-    return [`${whyNotLocal}, so it cannot be backed up`, "write 'elsewhere' or 'disposable'"]
-  const isDumped = decision?.dump !== undefined || isDatabaseServer(decision?.database)
+  const { decision: backupPolicy, whyNotLocal: whyNotOnOneNode, users: services } = volume
+  if (isBackedUp(backupPolicy) && whyNotOnOneNode)
+    return [`${whyNotOnOneNode}, so it cannot be backed up`, "write 'elsewhere' or 'disposable'"]
+  const isDumped = backupPolicy?.dump !== undefined || isDatabaseServer(backupPolicy?.database)
   if (!isDumped || findDumpingService(volume)) return undefined
   return [
     'needs one replicated service in which to run its dump',
-    `name it under 'service': ${users.map(({ key }) => key).join(', ')}`,
+    `name it under 'service': ${services.map(({ key }) => key).join(', ')}`,
   ]
 }

@@ -20,7 +20,7 @@ import { VOLUME_MB } from './room.ts'
 /** The label of the configs in which a swarm records where a volume lies. Its value is the volume's name. */
 export const VOLUME_RECORD_LABEL = 'runbook.volume'
 /** The label of a service that runbook has stopped. Its value is `REPLICAS HOST`: how it starts again. */
-export const HELD_LABEL = 'runbook.held'
+export const RESTART_LABEL = 'runbook.held'
 
 export const SERVICE_LABEL = 'com.docker.swarm.service.name'
 

@@ -931,8 +931,8 @@
 - name: after a failed release, a command whose end nobody saw is started again without a question or a note
   area: guards
   blind: true
-  right: const wasSeenToFail = COMMAND_FAILED_REASON.test(reason)
-  wrong: const wasSeenToFail = hasReleaseFailed || COMMAND_FAILED_REASON.test(reason)
+  right: const isOutcomeUnknown = !attempt.hasSucceeded &&
+  wrong: const isOutcomeUnknown = !attempt.hasSucceeded && !hasReleaseFailedSince &&
   test: cli/beforeRelease.test.ts
   title: has failed without seeing its end
 

@@ -4,7 +4,7 @@ import { quote } from '../../../plan/quote.ts'
 import type { Op } from '../../../plan/step.ts'
 import type { StackSpec } from '../../../playbook/stacks.ts'
 import type { Topology } from '../../../playbook/topology.ts'
-import { buildCommandOps, type ReleaseCommand } from '../../../products/stacks/commandOps.ts'
+import { buildPreReleaseOps, type ReleaseCommand } from '../../../products/stacks/commandOps.ts'
 import { getImageWithDigest } from '../../../products/stacks/comparable.ts'
 import { readDeclaredStack } from '../../../products/stacks/declared.ts'
 import { buildDeployOps, type Deployment } from '../../../products/stacks/deployOps.ts'
@@ -38,15 +38,16 @@ export function planBeforeRelease(
     if (!service || !getsNewTasks(service)) return []
     const attempt = findLastAttemptOfCommand(releases ?? [], service, text)
     // A new `apply` after a failed release starts afresh. Any other plan only finishes the work.
-    if (attempt?.hasSucceeded && (topology.isResumed || !attempt.hasReleaseFailed)) return []
-    const doubt = attempt?.isInDoubt && `${name}: the command may have run in release ${attempt.release}`
+    if (attempt?.hasSucceeded && (topology.isResumed || !attempt.hasReleaseFailedSince)) return []
+    const doubt =
+      attempt?.isOutcomeUnknown && `${name}: the command may have run in release ${attempt.release}`
     return { service, command, text, doubt }
   })
   if (due.length === 0) return undefined
   const doubts = due.flatMap(({ doubt }) => doubt || [])
   const dueServices = due.map(({ service }) => service)
   const startedFirst = services
-    .filter(service => !hasCommand(spec, service) && mustStartBeforeReleaseHooks(service, dueServices))
+    .filter(service => !hasCommand(spec, service) && mayPreReleaseCommandNeed(service, dueServices))
     .map(({ name }) => name)
   const select = (selected: readonly string[]) => readDeclaredStack(topology, { ...spec, selected })
   const deployment = { pins, isPruning: false, unused: [], adoptedConfigs: live?.adoptedConfigs ?? {} }
@@ -54,8 +55,8 @@ export function planBeforeRelease(
     ...buildDeployOps(topology.name, spec, select(startedFirst), deployment),
     buildSettleOp(spec, tasksQuery(spec.name, manager, startedFirst)),
   ]
-  const commandOps = due.flatMap(({ doubt: _, ...command }, index) =>
-    buildCommandOps(topology.name, spec, select([command.service.name]), deployment, { ...command, index }),
+  const commandOps = due.flatMap(({ doubt: _, ...one }, index) =>
+    buildPreReleaseOps(topology.name, spec, select([one.service.name]), deployment, { ...one, index }),
   )
   return {
     questions: topology.isResumed
@@ -91,17 +92,17 @@ function getsNewTasks({ before, wanted, difference, image }: Service): boolean {
 const COMMAND_FAILED_REASON = /^the command of service \S+ (has failed|was stopped)/
 
 /** Finds the last start of this very command in the service's new image, since a release last came up or was undone. */
-function findLastAttemptOfCommand(releases: readonly Release[], service: Service, commandLine: string) {
+function findLastAttemptOfCommand(newestFirst: readonly Release[], service: Service, commandLine: string) {
   const newImage = getImageWithDigest(service.wanted)
-  let hasReleaseFailed = false
-  for (const { number: release, outcome, images, commands, reason = '' } of releases) {
-    if (outcome === 'done' || outcome === 'undone') break
-    hasReleaseFailed ||= outcome === 'failed'
+  let hasReleaseFailedSince = false
+  for (const { number: release, outcome, images, commands, reason = '' } of newestFirst) {
+    const makesEarlierAttemptsObsolete = outcome === 'done' || outcome === 'undone'
+    if (makesEarlierAttemptsObsolete) break
+    hasReleaseFailedSince ||= outcome === 'failed'
     const attempt = commands?.find(({ text }) => text === `${service.name}: ${commandLine}`)
     if (!attempt || images[service.name] !== newImage) continue
-    const { hasSucceeded } = attempt
-    const wasSeenToFail = COMMAND_FAILED_REASON.test(reason)
-    return { release, hasReleaseFailed, hasSucceeded, isInDoubt: !hasSucceeded && !wasSeenToFail }
+    const isOutcomeUnknown = !attempt.hasSucceeded && !COMMAND_FAILED_REASON.test(reason)
+    return { release, hasReleaseFailedSince, hasSucceeded: attempt.hasSucceeded, isOutcomeUnknown }
   }
   return undefined
 }
@@ -118,11 +119,11 @@ export function awaitsBeforeReleaseCommand({ spec, services, releases }: StackOb
 }
 
 /** True for a new service that a command may need, such as its database. One with the command's own image may need the command. */
-function mustStartBeforeReleaseHooks(service: Service, servicesWithCommand: readonly Service[]): boolean {
-  const isNew = ({ before }: Service): boolean => before === undefined
-  const mayItselfNeedCommand = servicesWithCommand.some(({ image }) => image === service.image)
-  if (!isNew(service) || mayItselfNeedCommand) return false
-  const mayBeDatabase = (service.declaredSpec.TaskTemplate.ContainerSpec.Mounts ?? []).length > 0
+function mayPreReleaseCommandNeed(service: Service, servicesWithCommand: readonly Service[]): boolean {
+  const isNew = ({ before: deployedVersion }: Service): boolean => deployedVersion === undefined
+  const isSameApplication = servicesWithCommand.some(({ image }) => image === service.image)
+  if (!isNew(service) || isSameApplication) return false
+  const mayBeDatabaseToMigrate = (service.declaredSpec.TaskTemplate.ContainerSpec.Mounts ?? []).length > 0
   const isFirstDeployment = servicesWithCommand.some(isNew)
-  return mayBeDatabase || isFirstDeployment
+  return mayBeDatabaseToMigrate || isFirstDeployment
 }

@@ -11,7 +11,7 @@ import { toClientNumber } from '../../../products/stacks/compose/readStack.ts'
 import { findValidStack, internSpecVariant, readComposeFiles } from '../../../products/stacks/declared.ts'
 
 /** Returns the version of the client that will deploy, if the manager has told. An upgrade of the engine brings a client at least as new. */
-function forecastDockerCliVersion(topology: Topology, facts: Facts, manager: HostName): string | undefined {
+function findCliVersionAtDeployTime(topology: Topology, facts: Facts, manager: HostName): string | undefined {
   const installedVersion = lookUpAnswer(clientQuery(manager), facts)?.version
   const versionOfWantedEngine = assumeClient(topology.docker)
   const isReplacedByEngineUpgrade =
@@ -29,17 +29,16 @@ function withDockerCliVersion(topology: Topology, spec: StackSpec, cliVersion: s
 }
 
 /** Returns the stack as the manager's client reads it. If that client refuses the files, `checkClient` says so. */
-export function withManagersDockerCliVersion(
+export function withCliVersionIfItAcceptsFiles(
   topology: Topology,
   facts: Facts,
   manager: HostName,
   spec: StackSpec,
 ): StackSpec {
-  const cliVersion = forecastDockerCliVersion(topology, facts, manager)
+  const cliVersion = findCliVersionAtDeployTime(topology, facts, manager)
   if (cliVersion === undefined) return spec
   const specForCli = withDockerCliVersion(topology, spec, cliVersion)
-  const doesCliAcceptFiles = findValidStack(topology, specForCli) !== undefined
-  return doesCliAcceptFiles ? specForCli : spec
+  return findValidStack(topology, specForCli) ? specForCli : spec
 }
 
 /** Reports the Compose files that the manager's client refuses. While its version is unknown, the engine's is assumed, with a warning. */
@@ -49,7 +48,7 @@ export function checkClient(
   manager: HostName,
   spec: StackSpec,
 ): readonly Finding[] {
-  const known = forecastDockerCliVersion(topology, facts, manager)
+  const known = findCliVersionAtDeployTime(topology, facts, manager)
   const client = known ?? assumeClient(topology.docker)
   const reading = readComposeFiles(topology, withDockerCliVersion(topology, spec, client))
   return ('problems' in reading ? reading.problems : []).map(({ file, line, message }) => {

@@ -35,7 +35,6 @@ export const convergeStacks: StepPlanner = ({ topology, facts, after }) =>
     }),
   ])
 
-/** Plans the deployment of the playbook's Compose files. */
 function planDeployment(topology: Topology, stack: StackObservation): Rollout {
   const { spec, manager, declared, queries, live, tasks, images, releases, present, services } = stack
   const isPruning = topology.prune === true
@@ -71,7 +70,7 @@ function planDeployment(topology: Topology, stack: StackObservation): Rollout {
       live !== undefined && describeService(service).length > 0 ? service.name : [],
     ),
     notes: [...(beforeRelease?.notes ?? []), ...describeDeployment(stack, isPruning)],
-    requires: [...imagesFound, ...listChecksAgainstOverwritingVariables(stack)],
+    requires: [...imagesFound, ...listChecksOfAssumedVariables(stack)],
     goal: [...imagesGoal, { ...queries.services, is: asWanted }],
     isGoalMet: isAsWanted && imagesGoal.length === 0,
     ops: buildDeployOps(topology.name, spec, declared, {
@@ -87,22 +86,17 @@ function planDeployment(topology: Topology, stack: StackObservation): Rollout {
 }
 
 /** A plan that could not read the releases, as before a restore, must not deploy the playbook's value over a kept one. */
-function listChecksAgainstOverwritingVariables(stack: StackObservation): readonly Check[] {
-  const { spec, manager, releases } = stack
-  const values = filterByName(spec.variables, name => listPreservedVariables(spec).includes(name))
-  const hasPlanSeenReleasedValues = Boolean(releases)
-  if (hasPlanSeenReleasedValues || Object.keys(values).length === 0) return []
-  const variablesToBeOverwritten = factQuery(overwrittenVariablesFact, manager, { stack: spec.name, values })
-  return [{ ...variablesToBeOverwritten, is: [] }]
+function listChecksOfAssumedVariables({ spec, manager, releases }: StackObservation): readonly Check[] {
+  const assumedValues = filterByName(spec.variables, name => listPreservedVariables(spec).includes(name))
+  const knowsDeployedValues = Boolean(releases)
+  if (knowsDeployedValues || Object.keys(assumedValues).length === 0) return []
+  const args = { stack: spec.name, values: assumedValues }
+  return [{ ...factQuery(overwrittenVariablesFact, manager, args), is: [] }]
 }
 
 /** Lists the old secrets and configs that no kept release has. Until a release has come up, the one before it needs its own. */
-function listRemovableSecretsAndConfigs({
-  spec,
-  live,
-  tasks,
-  releases,
-}: StackObservation): readonly string[] {
+function listRemovableSecretsAndConfigs(stack: StackObservation): readonly string[] {
+  const { spec, live, tasks, releases } = stack
   const deploysOnlySomeServices = spec.selected !== undefined
   if (!live || !releases || !tasks?.ready || deploysOnlySomeServices) return []
   const retainedBesideNewRelease = releases.slice(0, RETAINED_RELEASES - 1)

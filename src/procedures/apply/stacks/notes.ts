@@ -4,7 +4,6 @@ import { hasHealthCheck, isJob, mayRunOutOfPlaces, startsFirst } from '../../../
 import type { Release } from '../../../products/stacks/releases.ts'
 import type { ServiceObservation, StackObservation } from './observation.ts'
 
-/** Returns the lines in which a plan says what a deployment changes. */
 export function describeDeployment(stack: StackObservation, isPruning: boolean): readonly string[] {
   const { live, services, declared, spec } = stack
   if (live === undefined) return ['its services could not be read, so any of them may change']
@@ -63,12 +62,11 @@ function describeDropInHealthyTasks(service: ServiceObservation): readonly strin
 export function describeRiskOfRepeatedFailure(service: ServiceObservation): string {
   const { name, wanted, difference, progress } = service
   if (!difference?.restarts || !progress || startsFirst(wanted.spec)) return ''
-  const healthy = progress.running + (progress.older ?? 0)
+  const { running: updatedTasks, older: tasksOfOldRelease = 0 } = progress
+  const healthy = updatedTasks + tasksOfOldRelease
   const batchSize = difference.atOnce || Infinity
-  const batchesStoppedBeforeSwarmNotices = [1, 2]
-  const countsLeft = new Set(
-    batchesStoppedBeforeSwarmNotices.map(count => Math.max(0, healthy - count * batchSize)),
-  )
+  const countLeftAfter = (failedBatches: number) => Math.max(0, healthy - failedBatches * batchSize)
+  const countsLeft = new Set([countLeftAfter(1), countLeftAfter(2)])
   return `; if it fails again, ${name} drops from ${healthy} healthy tasks to ${[...countsLeft].join(' or ')}`
 }
 

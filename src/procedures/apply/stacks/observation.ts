@@ -19,7 +19,7 @@ import { imagesQuery } from '../../../products/stacks/images.ts'
 import { servicesQuery } from '../../../products/stacks/liveStack.ts'
 import { findPresentRelease, releasesQuery } from '../../../products/stacks/releases.ts'
 import { type Progress, tasksQuery } from '../../../products/stacks/tasks.ts'
-import { withManagersDockerCliVersion } from './client.ts'
+import { withCliVersionIfItAcceptsFiles } from './client.ts'
 import { resolveStack } from './preservedValues.ts'
 import { listPlannedNodes } from './placement.ts'
 
@@ -90,7 +90,7 @@ function buildStackObservation(topology: Topology, facts: Facts, written: StackS
   const manager = pickStackManager(topology, facts)
   const releases = lookUpAnswer(releasesQuery(written.name, manager), facts)
   const present = findPresentRelease(releases)
-  const specForCli = withManagersDockerCliVersion(topology, facts, manager, written)
+  const specForCli = withCliVersionIfItAcceptsFiles(topology, facts, manager, written)
   const spec = resolveStack(topology, specForCli, present)
   const declared = readDeclaredStack(topology, spec)
   const names = declared.services.map(({ name }) => name)

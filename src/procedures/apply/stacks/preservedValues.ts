@@ -9,21 +9,22 @@ import { type DeclaredStack, findValidStack, internSpecVariant } from '../../../
 import { isRollback, type Release, type ReleaseContent } from '../../../products/stacks/releases.ts'
 
 /** Only `status` and repairs count these, since to them a value from `--set` or from a rollback is no drift. */
-function listVariablesSetOutsidePlaybook(spec: StackSpec, release: Release | undefined): readonly string[] {
-  if (!spec.keepsReleasedValues || !release) return []
-  const { variables: allVariables, given: setOnCommandLine } = release
-  return Object.keys({ ...(isRollback(release) ? allVariables : setOnCommandLine) })
+function listToleratedOverrides(spec: StackSpec, release: Release | undefined): readonly string[] {
+  const { keepsReleasedValues: toleratesOverrides } = spec
+  if (!toleratesOverrides || !release) return []
+  const overridesAllVariables = isRollback(release)
+  return Object.keys({ ...(overridesAllVariables ? release.variables : getSetFlagsByVariable(release)) })
 }
 
-const hasValueFromPlaybook = (
-  { variables, given: setOnCommandLine = {} }: StackSpec,
-  name: string,
-): boolean => Object.hasOwn(variables, name) && !Object.hasOwn(setOnCommandLine, name)
+const getSetFlagsByVariable = (source: StackSpec | Release | undefined) => source?.given ?? {}
+
+const wouldGetPlaybookValue = (spec: StackSpec, name: string): boolean =>
+  Object.hasOwn(spec.variables, name) && !Object.hasOwn(getSetFlagsByVariable(spec), name)
 
 /** Lists the variables for which the present release's value counts. A value from `--set` comes first. */
 export function listPreservedVariables(spec: StackSpec, currentRelease?: Release): readonly string[] {
-  const names = [...(spec.keep?.variables ?? []), ...listVariablesSetOutsidePlaybook(spec, currentRelease)]
-  return names.filter(name => hasValueFromPlaybook(spec, name))
+  const toProtect = [...(spec.keep?.variables ?? []), ...listToleratedOverrides(spec, currentRelease)]
+  return toProtect.filter(name => wouldGetPlaybookValue(spec, name))
 }
 
 /** Lists the variables whose values `status` takes as they are, and that an `apply` would take back. */
@@ -31,10 +32,10 @@ export function listVariablesThatApplyWouldReset(
   spec: StackSpec,
   currentRelease: Release | undefined,
 ): readonly string[] {
-  return listVariablesSetOutsidePlaybook(spec, currentRelease).filter(name => {
+  return listToleratedOverrides(spec, currentRelease).filter(name => {
     const differsFromPlaybook = currentRelease?.variables[name] !== spec.variables[name]
     const isProtectedFromReset = spec.keep?.variables?.includes(name)
-    return hasValueFromPlaybook(spec, name) && differsFromPlaybook && !isProtectedFromReset
+    return wouldGetPlaybookValue(spec, name) && differsFromPlaybook && !isProtectedFromReset
   })
 }
 
@@ -47,15 +48,10 @@ export function noteReleasedValues(spec: StackSpec, present: Release | undefined
 }
 
 /** Returns the stack as a plan deploys it: with the kept values of the present release, and the selection of `--only`. */
-export function resolveStack(
-  topology: Topology,
-  spec: StackSpec,
-  currentRelease: Release | undefined,
-): StackSpec {
+export function resolveStack(topology: Topology, spec: StackSpec, present: Release | undefined): StackSpec {
   const selected = topology.only?.stacks?.find(({ name }) => name === spec.name)?.services
-  const preservedValues = Object.entries(currentRelease?.variables ?? {}).filter(
-    ([name, value]) =>
-      listPreservedVariables(spec, currentRelease).includes(name) && value !== spec.variables[name],
+  const preservedValues = Object.entries(present?.variables ?? {}).filter(
+    ([name, value]) => listPreservedVariables(spec, present).includes(name) && value !== spec.variables[name],
   )
   if (selected === undefined && preservedValues.length === 0) return spec
   return internSpecVariant(spec, JSON.stringify([selected, preservedValues]), () => {
@@ -78,12 +74,12 @@ export function collectVariablesOfNewRelease(
   const variables = { ...previousValues, ...valuesBeingDeployed }
   const keepsPreviousValue = (name: string): boolean =>
     !Object.hasOwn(valuesBeingDeployed, name) || listPreservedVariables(spec, currentRelease).includes(name)
-  const commandLineFlagsByVariable = Object.keys(variables).flatMap(name => {
-    const originOfValue = keepsPreviousValue(name) ? currentRelease : spec
-    const commandLineFlags = getOwn(originOfValue?.given ?? {}, name)
-    return commandLineFlags ? [[name, commandLineFlags] as const] : []
+  const [oldFlags, newFlags] = [getSetFlagsByVariable(currentRelease), getSetFlagsByVariable(spec)]
+  const flagsThatSetValues = Object.keys(variables).flatMap(name => {
+    const flags = getOwn(keepsPreviousValue(name) ? oldFlags : newFlags, name)
+    return flags ? [[name, flags] as const] : []
   })
-  return { variables, given: Object.fromEntries(commandLineFlagsByVariable) }
+  return { variables, given: Object.fromEntries(flagsThatSetValues) }
 }
 
 /** Warns of each value that the present release got by `--set`, and that a deployment without it would take back. */
@@ -96,7 +92,7 @@ export function checkRevertedOverrides(
   return Object.entries(present.given).flatMap(([name, assignments]) => {
     const deployed = getOwn(present.variables, name)
     const wanted = getOwn(declared.variables, name)
-    const isSetAgain = Object.hasOwn(spec.given ?? {}, name)
+    const isSetAgain = Object.hasOwn(getSetFlagsByVariable(spec), name)
     if (wanted === undefined || wanted === deployed || isSetAgain) return []
     const message = `${name} of stack ${spec.name} goes from ${deployed ?? ''} back to the playbook's ${wanted}: release ${present.number} has it by --set (${present.operator}, ${present.at})`
     const flags = assignments.map(assignment => `--set ${quote(assignment)}`).join(' ')

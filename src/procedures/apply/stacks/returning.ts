@@ -15,7 +15,7 @@ import { returnScript } from '../../../products/stacks/scripts.ts'
 import { tasksQuery } from '../../../products/stacks/tasks.ts'
 import { describeRemoval, describeService, describeServices } from './notes.ts'
 import { listPlannedNodes } from './placement.ts'
-import { listScaledServices, type Rollout } from './rollout.ts'
+import { listAutoscaledServices, type Rollout } from './rollout.ts'
 import { listSelectedStacks, pickStackManager, forecastServiceUpdate, observeStack } from './observation.ts'
 
 type Target = number | 'previous'
@@ -27,7 +27,8 @@ function lookUpRollbackTarget(topology: Topology, facts: Facts, spec: StackSpec,
     target === 'previous'
       ? findPreviousRelease(releases ?? [])
       : releases?.find(({ number }) => number === target)
-  const query = release?.objects && retainedReleaseQuery(spec, release.number, manager)
+  const hasSavedSpecs = release?.objects !== undefined
+  const query = hasSavedSpecs ? retainedReleaseQuery(spec, release.number, manager) : undefined
   return { spec, target, manager, releases, release, query, answer: query && lookUpAnswer(query, facts) }
 }
 
@@ -68,7 +69,7 @@ export function planStackRollback(
     release: String(release.number),
     names: updated.map(({ name }) => toFullName(name)),
     removed: removed.map(toFullName),
-    scaled: listScaledServices(spec),
+    scaled: listAutoscaledServices(spec),
   } as const
   const call = { script: returnScript, args: [spec.name, getStackFolder(spec.name)] }
   const laterReleases = releases?.filter(({ number }) => number > release.number) ?? []
@@ -99,29 +100,20 @@ export function planStackRollback(
 }
 
 /** A baseline freezes a stack at a stored release, which then counts in place of the edited Compose files. */
-function compareWithFrozenRelease(topology: Topology, facts: Facts, stack: StackSpec) {
-  const { release: frozenAt } = stack
-  if (frozenAt === undefined) return undefined
-  const wayBack = planStackRollback(topology, facts, stack, frozenAt)
-  return wayBack && { live: wayBack.before, tasks: wayBack.tasks, services: wayBack.services }
+function planReleaseUsedInsteadOfFiles(topology: Topology, facts: Facts, stack: StackSpec) {
+  return stack.release === undefined ? undefined : planStackRollback(topology, facts, stack, stack.release)
 }
 
-function compareWithComposeFiles(topology: Topology, facts: Facts, stack: StackSpec) {
+export function compareLiveServicesWithWanted(topology: Topology, facts: Facts, stack: StackSpec) {
+  const rollout = planReleaseUsedInsteadOfFiles(topology, facts, stack)
+  if (rollout) return { live: rollout.before, tasks: rollout.tasks, services: rollout.services }
   const { live, tasks, services } = observeStack(topology, facts, stack)
   return { live: live && live.services, tasks, services }
 }
 
-export function compareLiveServicesWithWanted(topology: Topology, facts: Facts, stack: StackSpec) {
-  return compareWithFrozenRelease(topology, facts, stack) ?? compareWithComposeFiles(topology, facts, stack)
-}
-
 export function listServicesAfterPlan(topology: Topology, facts: Facts, stack: StackSpec) {
-  const frozenServices = compareWithFrozenRelease(topology, facts, stack)?.services
-  if (frozenServices) return frozenServices.map(({ name, wanted }) => ({ name, spec: wanted.spec }))
-  return listComposeServicesPinnedToTheirData(topology, stack)
-}
-
-function listComposeServicesPinnedToTheirData(topology: Topology, stack: StackSpec) {
+  const rollout = planReleaseUsedInsteadOfFiles(topology, facts, stack)
+  if (rollout) return rollout.services.map(({ name, wanted }) => ({ name, spec: wanted.spec }))
   const { pins: nodeByService = {} } = stack
   const { services } = readDeclaredStack(topology, stack)
   return services.map(({ name, spec }) => ({ name, spec: withPin(spec, getOwn(nodeByService, name)) }))

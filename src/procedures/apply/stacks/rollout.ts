@@ -53,7 +53,6 @@ export interface Rollout {
 
 const MAX_NAMES_IN_TITLE = 3
 
-/** Returns what identifies the wanted spec of each service. */
 export function identifySpecs(services: readonly ServiceObservation[]) {
   return Object.fromEntries(
     services.map(({ name, wanted }) => [
@@ -83,20 +82,25 @@ export function listStacksNeedingNewRelease(topology: Topology, facts: Facts): r
     if (!currentRelease || !hasDeployedServices || hasLastReleaseFailed) return false
     const areFilesAsReleased = currentRelease.fingerprint === fingerprintSpecs(services)
     if (areFilesAsReleased) return services.some(wouldMoveAwayFromItsVolume)
-    // A release of selected services has only their images.
-    const findReleasedImage = (name: string) =>
-      releases?.map(({ images }) => getOwn(images, name)).find(Boolean)
-    return services.some(({ name, image, difference }) =>
-      difference ? difference.changes.length > 0 : !findReleasedImage(name)?.startsWith(image),
-    )
+    return services.some(service => differsFromWhatWasDeployed(service, releases))
   })
+}
+
+function differsFromWhatWasDeployed(
+  service: StackObservation['services'][number],
+  releases: Rollout['releases'],
+): boolean {
+  const { name, image: wantedImage, difference: differenceFromRunningService } = service
+  if (differenceFromRunningService) return differenceFromRunningService.changes.length > 0
+  // A release of selected services has only their images.
+  const lastDeployedImage = releases?.map(({ images }) => getOwn(images, name)).find(Boolean)
+  return !lastDeployedImage?.startsWith(wantedImage)
 }
 
 export const nameDeployStep = ({ name }: StackSpec, manager: HostName): string =>
   `stack.deploy@${manager}:${name}`
 
-/** Lists the full names of the services whose replicas are left to an autoscaler. */
-export function listScaledServices({ name, keep }: StackSpec): readonly string[] {
+export function listAutoscaledServices({ name, keep }: StackSpec): readonly string[] {
   return (keep?.replicas ?? []).map(service => `${name}_${service}`)
 }
 
@@ -210,18 +214,19 @@ function listInTitle(names: readonly string[]): string {
   return names.length === 0 ? '' : `: ${names.slice(0, MAX_NAMES_IN_TITLE).join(', ')}${more}`
 }
 
-function buildUndoOfRelease({ spec, manager, before }: Rollout, undoRecord: string): Change {
+function buildUndoOfRelease({ spec, manager, before }: Rollout, savedSpecsPath: string): Change {
   const selectedServicesThatExisted = spec.selected?.filter(name => Object.hasOwn(before, name))
   const query = tasksQuery(spec.name, manager, selectedServicesThatExisted)
-  const hasUndoRecord = { fact: undoableFact.name, host: manager, args: { note: undoRecord } }
+  const savedSpecsExistQuery = { fact: undoableFact.name, host: manager, args: { note: savedSpecsPath } }
+  const secondsToConfirmGoal = 5
   return {
     run: [
-      buildRestoreSavedSpecsOp(query, undoRecord, spec.name, listScaledServices(spec)),
+      buildRestoreSavedSpecsOp(query, savedSpecsPath, spec.name, listAutoscaledServices(spec)),
       ...buildFinishStuckUpdatesOps(spec, query),
       ...buildReleaseWaitOps(spec, query),
-      buildCleanUpAfterUndoOp(query, undoRecord),
+      buildCleanUpAfterUndoOp(query, savedSpecsPath),
     ],
-    goal: [{ ...hasUndoRecord, is: false }],
-    withinSeconds: 5,
+    goal: [{ ...savedSpecsExistQuery, is: false }],
+    withinSeconds: secondsToConfirmGoal,
   }
 }

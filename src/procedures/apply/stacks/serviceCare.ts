@@ -141,6 +141,8 @@ export function buildEvacuationOps({ manager, args, withinSeconds }: ServiceEvac
     args.stacks.length > 0 ? [updateServicesForNodeOutageOp(kind, manager, args)] : []
   return {
     query,
+    nodeDownCheck: { ...query, is: { short: [`node ${args.node}`] } },
+    servicesRestoredCheck: { ...query, is: { short: [], constrained: [] } },
     vacateNode: [
       recordAlreadyBrokenServicesOp(manager, args),
       ...change('vacate'),
@@ -151,39 +153,40 @@ export function buildEvacuationOps({ manager, args, withinSeconds }: ServiceEvac
   }
 }
 
+function describeMoves({ moving }: ServiceEvacuation): readonly string[] {
+  const names = moving.map(({ name }) => name).join(', ')
+  return names === '' ? [] : [`first moves the tasks of ${names} to other nodes`]
+}
+
 /** Extends the step that begins an outage. Its rollback is extended too, if that takes the node down and up once more. */
 export function withTasksMovedFirst(
   step: Step,
   evacuation: ServiceEvacuation,
   undoRestartsNode: boolean,
 ): Step {
-  const { query, vacateNode, bringBack } = buildEvacuationOps(evacuation)
-  const { run, undo, leaves: stateAfterStep = [], notes = [] } = step
-  const names = evacuation.moving.map(({ name }) => name).join(', ')
-  const nodeIsMissing = { ...query, is: { short: [`node ${step.host}`] } }
+  const { vacateNode, bringBack, nodeDownCheck } = buildEvacuationOps(evacuation)
+  const { run, undo, leaves: expectedSideEffects = [], notes = [] } = step
   return {
     ...step,
-    ...(names !== '' && { notes: [...notes, `first moves the tasks of ${names} to other nodes`] }),
+    ...(evacuation.moving.length > 0 && { notes: [...notes, ...describeMoves(evacuation)] }),
     run: [...vacateNode, ...run],
-    leaves: [...stateAfterStep, nodeIsMissing],
+    leaves: [...expectedSideEffects, nodeDownCheck],
     ...(undo && undoRestartsNode && { undo: { ...undo, run: [...vacateNode, ...undo.run, ...bringBack] } }),
   }
 }
 
 /** Extends a step that restarts a running engine and waits for its node. */
 export function withServicesMovedDuringRestart(step: Step, topology: Topology, facts: Facts): Step {
-  const getFactsAtRestart = () => facts
-  const evacuation = planServiceEvacuation(step.host, topology, facts, getFactsAtRestart)
+  const evacuation = planServiceEvacuation(step.host, topology, facts, () => facts)
   if (evacuation === undefined || evacuation === 'unknown') return step
-  const [undoRestartsNode, isNodeEvacuatedFirst] = [false, true]
-  const { query, bringBack } = buildEvacuationOps(evacuation)
-  const { run, notes = [] } = withTasksMovedFirst(step, evacuation, undoRestartsNode)
-  const stopping = listInterruptedServices(evacuation, isNodeEvacuatedFirst)
-  const allTasksBackAndUnconstrained = { ...query, is: { short: [], constrained: [] } }
+  const { vacateNode, bringBack, servicesRestoredCheck } = buildEvacuationOps(evacuation)
+  const isNodeEvacuatedFirst = true
+  const interrupted = listInterruptedServices(evacuation, isNodeEvacuatedFirst)
+  const warnings = interrupted.length > 0 ? [`stops ${interrupted.join('; ')}`] : []
   return {
     ...step,
-    notes: stopping.length > 0 ? [`stops ${stopping.join('; ')}`, ...notes] : notes,
-    run: [...run, ...bringBack],
-    goal: [...step.goal, allTasksBackAndUnconstrained],
+    notes: [...warnings, ...(step.notes ?? []), ...describeMoves(evacuation)],
+    run: [...vacateNode, ...step.run, ...bringBack],
+    goal: [...step.goal, servicesRestoredCheck],
   }
 }

@@ -6,11 +6,7 @@ import type { Facts } from '../../../plan/fact.ts'
 import type { FactRef, Step } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { stackStepDefaults } from '../../../products/stacks/wait.ts'
-import {
-  getStackOwningVolumeRecord,
-  isBackedUp,
-  listTrackedVolumes,
-} from '../../../products/volumes/declared.ts'
+import { getHostRecordOwner, isBackedUp, listTrackedVolumes } from '../../../products/volumes/declared.ts'
 import { volumeCopiesQuery, strayServicesQuery, volumeUsageQuery } from '../../../products/volumes/facts.ts'
 import { buildRecordOp } from '../../../products/volumes/ops.ts'
 import { pickStackManager } from '../stacks/observation.ts'
@@ -94,8 +90,7 @@ export function withRecordOfVolumes(planDeployments: StepPlanner): StepPlanner {
       ({ located, staysOn }) => staysOn && !located.record && located.runsOn.length === 0,
     )
     const unusedLines = unused.map(
-      ({ located: { volume }, staysOn }) =>
-        `${volume.name} ${getStackOwningVolumeRecord(volume)} ${staysOn}\n`,
+      ({ located: { volume }, staysOn }) => `${volume.name} ${getHostRecordOwner(volume)} ${staysOn}\n`,
     )
     return planDeployments({ ...context, topology: withPins(topology, facts) }).map(step => {
       // A resumed deployment is finished by the wait that follows it, which then has the deployment's undo.

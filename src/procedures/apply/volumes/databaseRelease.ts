@@ -88,13 +88,8 @@ function readMajorVersion(image: string, { versions }: Server): readonly number[
   return version?.split('.').slice(0, versions.majorParts).map(Number) ?? []
 }
 
-function warnOfMajorVersionChange({
-  volume,
-  server,
-  name,
-  wanted,
-  lastImage,
-}: DatabaseRelease): readonly Finding[] {
+function warnOfMajorVersionChange(release: DatabaseRelease): readonly Finding[] {
+  const { volume, server, name, wanted, lastImage } = release
   const image = getImageWithDigest(wanted)
   const [from, to] = [readMajorVersion(lastImage, server), readMajorVersion(image, server)]
   const isKnown = from.length > 0 && to.length > 0
@@ -114,36 +109,41 @@ function warnOfMajorVersionChange({
   return [createFinding('RB1470', getVolumePlaybookPath(volume), message, help)]
 }
 
+const USER_PLACEHOLDER = 'USER'
+
 function warnOfPasswordChanges(release: DatabaseRelease): readonly Finding[] {
-  const { volume, server, name, variables, before, wanted } = release
-  return server.accounts.flatMap(({ passwords, users, defaultUser, client, statement }) => {
-    const names = passwords.flatMap(variable => [variable, `${variable}_FILE`])
-    const variable = names.find(one => Object.hasOwn(variables, one))
-    const [old, next] = [before, wanted].map(service => fingerprintPassword(service, names, variables))
-    if (variable === undefined || old === next) return []
-    const isUserInFile = users.some(one => Object.hasOwn(variables, `${one}_FILE`))
-    const user =
-      users.map(one => getOwn(variables, one)).find(Boolean) ?? (isUserInFile ? 'USER' : defaultUser)
-    const message = `service ${name} gets another ${variable}, which the server reads only to set up an empty volume. It keeps the old password, and refuses clients with the new one`
-    const help = `unless the server has the new password, run \`runbook exec ${name} -f FILE -- ${client.replace('USER', () => quote(user))}\` just before you apply, and enter: ${statement.replaceAll('USER', () => user)}`
+  const { volume, server, name, variables: env, before, wanted } = release
+  return server.accounts.flatMap(account => {
+    const passwordKeys = account.passwords.flatMap(key => [key, `${key}_FILE`])
+    const keyInUse = passwordKeys.find(key => Object.hasOwn(env, key))
+    const [old, next] = [before, wanted].map(service => fingerprintPassword(service, passwordKeys, env))
+    if (keyInUse === undefined || old === next) return []
+    const user = readUserName(account, env)
+    const clientCommand = account.client.replace(USER_PLACEHOLDER, () => quote(user))
+    const statement = account.statement.replaceAll(USER_PLACEHOLDER, () => user)
+    const message = `service ${name} gets another ${keyInUse}, which the server reads only to set up an empty volume. It keeps the old password, and refuses clients with the new one`
+    const help = `unless the server has the new password, run \`runbook exec ${name} -f FILE -- ${clientCommand}\` just before you apply, and enter: ${statement}`
     return createFinding('RB1471', getVolumePlaybookPath(volume), message, help)
   })
+}
+
+function readUserName({ users: userKeys, defaultUser }: Server['accounts'][number], env: Texts): string {
+  const isHiddenInFile = userKeys.some(key => Object.hasOwn(env, `${key}_FILE`))
+  return (
+    userKeys.map(key => getOwn(env, key)).find(Boolean) ?? (isHiddenInFile ? USER_PLACEHOLDER : defaultUser)
+  )
 }
 
 /** Equal results mean the same password. */
 function fingerprintPassword({ spec }: ComparableService, variables: readonly string[], env: Texts): string {
   const { Env: hashedEnv, Secrets = [] } = spec.TaskTemplate.ContainerSpec
   const hashesOfValues = variables.flatMap(name => getOwn(toTexts(hashedEnv), name) ?? [])
-  const secretsWithPassword = Secrets.filter(({ File }) => isSecretFileNamedBy(variables, env, File?.Name))
+  const secretsWithPassword = Secrets.filter(({ File }) => isSecretNamedBy(variables, env, File?.Name))
   return [...hashesOfValues, ...secretsWithPassword.map(({ SecretName }) => SecretName)].join(' ')
 }
 
 /** True if a variable such as POSTGRES_PASSWORD_FILE has the path at which the secret is mounted. */
-function isSecretFileNamedBy(
-  variables: readonly string[],
-  env: Texts,
-  fileName: string | undefined,
-): boolean {
+function isSecretNamedBy(variables: readonly string[], env: Texts, fileName: string | undefined): boolean {
   const mountPath = posix.resolve('/run/secrets', fileName ?? '')
   return variables.some(name => getOwn(env, name) === mountPath)
 }

@@ -15,7 +15,14 @@ import { computeServiceUpdatesAtRunTime, NODE_OF_RUNNING_TASK } from '../../../p
 import { isBackedUp } from '../../../products/volumes/declared.ts'
 import { isFolder } from '../../../products/volumes/folders.ts'
 import { observeStacks } from '../stacks/observation.ts'
-import { canBePinned, fitsNode, forecastVolumes, type Located } from './placement.ts'
+import {
+  canBePinned,
+  fitsNode,
+  forecastVolumes,
+  isNewVolume,
+  isWithItsService,
+  type Located,
+} from './placement.ts'
 
 type Pin = ReturnType<typeof choosePins>[number]
 
@@ -25,15 +32,14 @@ const UNPIN = ''
 /** Without a record, a worker may have outlived its managers. And a task starts only where its bind mount's folder exists. */
 function listHostsToPinTo(topology: Topology, facts: Facts, located: Located): readonly HostName[] {
   const { volume } = located
-  const isWhereItBelongs = located.is === 'home'
-  if (isWhereItBelongs) return [located.host]
-  const isNewToSwarm = located.is === 'none'
-  if (!isNewToSwarm) return []
+  if (isWithItsService(located)) return [located.host]
+  if (!isNewVolume(located)) return []
   const withData = listHostsWithData(topology, facts, volume)
-  if (withData.length > 0 || !isFolder(volume.name)) return withData
-  const withEmptyFolder = listNodeHosts(topology).filter(host => findCopy(topology, facts, volume, host))
-  const canStartOnOneHostOnly = withEmptyFolder.length === 1
-  return canStartOnOneHostOnly ? withEmptyFolder : []
+  const isBindMount = isFolder(volume.name)
+  if (withData.length > 0 || !isBindMount) return withData
+  const hasBindSource = (host: HostName) => findCopy(topology, facts, volume, host)
+  const hostsThatCanStartTask = listNodeHosts(topology).filter(hasBindSource)
+  return hostsThatCanStartTask.length === 1 ? hostsThatCanStartTask : []
 }
 
 /** Gives each service its pin as `host`, if its node is known, and tells whether a step has to set it. */
@@ -49,7 +55,7 @@ const choosePins = cacheByPair((topology: Topology, facts: Facts) => {
       )
       const inUse = own.filter(({ isGivenUp }) => !isGivenUp).map(({ located }) => located)
       const volumeHosts = new Set(inUse.flatMap(one => listHostsToPinTo(topology, facts, one)))
-      const hasNoNodeYet = own.length > 0 && volumeHosts.size === 0 && inUse.every(({ is }) => is === 'none')
+      const hasNoNodeYet = own.length > 0 && volumeHosts.size === 0 && inUse.every(isNewVolume)
       const [volumeHost] = volumeHosts.size === 1 && canBePinned(spec) ? volumeHosts : []
       const wanted = volumeHost ?? (inUse.length > 0 && !namesNode(spec) ? live : undefined)
       const host = wanted !== undefined && fitsNode({ spec }, { name: wanted }) ? wanted : undefined

@@ -53,6 +53,18 @@ export const fitsNode = ({ spec }: Pick<VolumeUser, 'spec'>, node: NamedNode): b
 export const findHostWithData = (located: Located): HostName | undefined =>
   'copy' in located ? located.host : undefined
 
+export const isNewVolume = ({ is }: Located): boolean => is === 'none'
+
+export const isWithItsService = (located: Located): located is Located & { readonly is: 'home' } =>
+  located.is === 'home'
+
+const findSilentHostWithData = (located: Located): HostName | undefined =>
+  'copy' in located && !located.copy ? located.host : undefined
+
+const hasBackups = ({ decision }: Volume): boolean => isBackedUp(decision)
+
+const deploysOnlyStacks = ({ only }: Topology): boolean => only?.stacks !== undefined
+
 /** Puts workers before managers, which are better kept free of data. */
 export const sortWorkersFirst = (nodes: readonly PlannedNode[]): readonly PlannedNode[] =>
   nodes.toSorted((a, b) => Number(a.role === 'manager') - Number(b.role === 'manager'))
@@ -116,10 +128,9 @@ const adviseConstraint = (host: HostName): string =>
 /** Reports data on a node that has left the playbook's lists and does not show it. No step of the plan brings that node back. */
 function reportVolumeOnSilentFormerNode(topology: Topology, located: Located): Finding | undefined {
   const { volume } = located
-  const isHostSilent = 'copy' in located && !located.copy
-  if (!isHostSilent || !isBackedUp(volume.decision)) return undefined
-  const { host } = located
-  if (topology.only?.stacks || listNodeHosts(topology).includes(host)) return undefined
+  const host = findSilentHostWithData(located)
+  if (host === undefined || !hasBackups(volume)) return undefined
+  if (deploysOnlyStacks(topology) || listNodeHosts(topology).includes(host)) return undefined
   return createPartingFinding(
     volume,
     host,
@@ -147,7 +158,7 @@ function reportLostOrStrandedData(located: Located, mayMove: boolean): Finding |
 /** Reports a drain that keeps a pinned service down. Accepting it gives no data up. */
 function reportVolumeOnDrainedNode(topology: Topology, located: Located): Finding | undefined {
   const { volume } = located
-  if (located.is !== 'home' || !isBackedUp(volume.decision) || topology.only?.stacks) return undefined
+  if (!isWithItsService(located) || !hasBackups(volume) || deploysOnlyStacks(topology)) return undefined
   const { host } = located
   if (topology.swarm?.nodes?.[host]?.availability !== 'drain') return undefined
   return createPartingFinding(
@@ -158,10 +169,9 @@ function reportVolumeOnDrainedNode(topology: Topology, located: Located): Findin
   )
 }
 
-/** Reports a new volume that takes the place of another in a service. */
-function reportVolumeReplacedByEmptyOne({ volume, is }: Located, uses: Uses): Finding | undefined {
-  const isNewVolume = is === 'none'
-  if (!isNewVolume) return undefined
+function reportVolumeReplacedByEmptyOne(located: Located, uses: Uses): Finding | undefined {
+  if (!isNewVolume(located)) return undefined
+  const { volume } = located
   for (const { key, spec } of volume.users)
     for (const [path, name] of Object.entries(readConstraintsAndMounts(spec).mounts)) {
       const old = uses?.services?.[spec.Name]?.mounts[path]
@@ -178,21 +188,15 @@ function reportVolumeReplacedByEmptyOne({ volume, is }: Located, uses: Uses): Fi
   return undefined
 }
 
-/** Reports a service that an unfinished run has stopped, if the plan cannot see its volume. */
 function reportStoppedServiceWithUnseenVolume(located: Located, uses: Uses): Finding | undefined {
-  const { volume } = located
-  const stoppedByRunbook = uses?.held ?? []
-  const stoppedService = volume.users.find(({ spec }) => stoppedByRunbook.includes(spec.Name))
-  const isRecordedHostSilent = located.is === 'home' && !located.copy
-  const isMountedByTask = located.runsOn.length > 0
-  if (!stoppedService || !isRecordedHostSilent || isMountedByTask) return undefined
-  const message = `a backup or restore has stopped service ${stoppedService.key}, and this plan cannot see whether ${located.host} has volume ${volume.name}`
-  return createFinding(
-    'RB1449',
-    getVolumePlaybookPath(volume),
-    message,
-    '`runbook status FILE` says how to go on',
-  )
+  const { volume, runsOn: hostsMountingIt } = located
+  const stoppedByBackupOrRestore = uses?.held ?? []
+  const stoppedService = volume.users.find(({ spec }) => stoppedByBackupOrRestore.includes(spec.Name))
+  const silentHost = isWithItsService(located) ? findSilentHostWithData(located) : undefined
+  if (!stoppedService || silentHost === undefined || hostsMountingIt.length > 0) return undefined
+  const message = `a backup or restore has stopped service ${stoppedService.key}, and this plan cannot see whether ${silentHost} has volume ${volume.name}`
+  const help = '`runbook status FILE` says how to go on'
+  return createFinding('RB1449', getVolumePlaybookPath(volume), message, help)
 }
 
 function explainWhyNodeEvictsTasks(node: PlannedNode, upgraded: readonly HostName[]): string | undefined {

@@ -46,12 +46,13 @@ export function compareServices(
   return { changes, restarts, atOnce, away: (restarts !== false && stopsAll) || scalesToZero }
 }
 
-/** Says in a few words what an update means for the tasks and their clients. */
-export function describeRestart({ restarts, atOnce, away }: ServiceDifference): string {
-  if (restarts === false) return away ? 'all tasks stop' : 'no task restarts'
-  const which = restarts ? 'tasks restart' : 'tasks on nodes that no longer fit restart'
+export function describeRestart({ restarts, atOnce, away: hasDowntime }: ServiceDifference): string {
+  if (restarts === false) return hasDowntime ? 'all tasks stop' : 'no task restarts'
+  const dependsOnNodes = restarts === undefined
+  const which = dependsOnNodes ? 'tasks on nodes that no longer fit restart' : 'tasks restart'
   const pace = atOnce === 0 ? 'all at once' : `${atOnce} at a time`
-  return `${which} ${pace}${away ? `; the service ${restarts ? 'is' : 'may be'} away meanwhile` : ''}`
+  const downtime = `; the service ${dependsOnNodes ? 'may be' : 'is'} away meanwhile`
+  return `${which} ${pace}${hasDowntime ? downtime : ''}`
 }
 
 /** Follows swarmkit's `IsTaskDirty`: a task whose placement alone differs stays if its node fits, even if the ports change too. */

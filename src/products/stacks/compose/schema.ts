@@ -138,7 +138,7 @@ const config = { ...shared, ...all(text, 'name 3.5+, file, template_driver 3.8+'
 
 /** Lists what Docker refuses in a file of version 3.`minor`. */
 export function checkSchema(file: unknown, minor: number): Refusal[] {
-  const root = map({
+  const keysWithMinimumVersions = map({
     version: text,
     services: map({ '*': service(minor) }),
     networks: map({ '*': orNull(network) }),
@@ -147,7 +147,7 @@ export function checkSchema(file: unknown, minor: number): Refusal[] {
     'configs 3.3+': map({ '*': map(config) }),
     'x- 3.4+': any,
   })
-  return check(file, root, [], minor)
+  return check(file, keysWithMinimumVersions, [], minor)
 }
 
 function check(value: unknown, shape: Shape, path: Path, minor: number): Refusal[] {

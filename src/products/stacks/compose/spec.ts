@@ -122,11 +122,11 @@ type DeepOptional<Value> = Value extends readonly (infer Item)[]
 
 /** Drops what a swarm does not store: empty texts, lists and maps, 0 and false. An empty object stays, since it differs from none. */
 export function dropUnset(spec: DeepOptional<ServiceSpec>): ServiceSpec {
-  return dropUnsetAt('', spec) as ServiceSpec
+  return dropWhatSwarmOmits(spec) as ServiceSpec
 }
 
-function dropUnsetAt(path: string, value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(item => dropUnsetAt('', item))
+function dropWhatSwarmOmits(value: unknown, path = ''): unknown {
+  if (Array.isArray(value)) return value.map(item => dropWhatSwarmOmits(item))
   if (typeof value !== 'object' || value === null) return value
   const kept = new Map<string, unknown>()
   for (const [key, member] of Object.entries(value as Record<string, unknown>)) {
@@ -138,7 +138,7 @@ function dropUnsetAt(path: string, value: unknown): unknown {
     const hasContent = Array.isArray(member) ? member.length > 0 : Boolean(member)
     const memberPath = `${path}.${key}`
     if (hasContent || PATHS_WHERE_ZERO_MATTERS.test(memberPath))
-      kept.set(key, dropUnsetAt(memberPath, member))
+      kept.set(key, dropWhatSwarmOmits(member, memberPath))
   }
   return Object.fromEntries(kept)
 }

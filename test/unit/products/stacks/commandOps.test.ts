@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import type { StackSpec } from '../../../../src/playbook/stacks.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
-import { buildCommandOps } from '../../../../src/products/stacks/commandOps.ts'
+import { buildPreReleaseOps } from '../../../../src/products/stacks/commandOps.ts'
 import { readStack } from '../../../../src/products/stacks/compose/readStack.ts'
 import { readDeclaredStack } from '../../../../src/products/stacks/declared.ts'
 
@@ -38,7 +38,7 @@ function deployCopy(command: string | readonly string[], client: string) {
   const deployment = { pins: [], isPruning: false, unused: [] }
   const files = declared.services
     .flatMap(service =>
-      buildCommandOps('site', spec, declared, deployment, { service, command, text: '', index: 0 }),
+      buildPreReleaseOps('site', spec, declared, deployment, { service, command, text: '', index: 0 }),
     )
     .flatMap(op => ('write' in op ? { path: op.write, text: op.content as string } : []))
   const reading = readStack({
