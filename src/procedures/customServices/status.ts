@@ -115,11 +115,11 @@ function listFormerMemberProblems(service: CustomService, facts: Facts): readonl
 
 function findQuorumOrClientProblem(service: CustomService, facts: Facts): Problem | undefined {
   const { name, needed, whenLost: recoveryProcedure } = service
-  const { is: state, up, members } = diagnoseCustomService(service, facts)
+  const { is: quorum, up, members } = diagnoseCustomService(service, facts)
   const firstLine = recoveryProcedure?.trim().replace(/\n[^]*/, ' …')
   const advice = firstLine === undefined ? '' : `. Your procedure: ${firstLine}`
-  const saysMoreThanMemberStatus = members > 1 || advice !== ''
-  if (state === 'lost' && saysMoreThanMemberStatus)
+  const wouldRepeatLineOfOnlyMember = members <= 1 && advice === ''
+  if (quorum === 'lost' && !wouldRepeatLineOfOnlyMember)
     return {
       text: `${name} has lost its quorum: ${up} of ${members} members are healthy, and it needs ${needed}${advice}`,
     }

@@ -12,14 +12,14 @@ import { expandSteps } from './expand.ts'
 import { forecastFirewall, warnIfPortsOpenInWrongFirewalldZone, listFirewallQueries } from './firewalls.ts'
 import { listPendingSteps } from './pendingSteps.ts'
 
-export function listCaveatQueries(topology: Topology): readonly FactRef[] {
-  const ofKinds = listStepEntries(topology.steps ?? []).flatMap(({ spec }) =>
+export function listQueriesForStepWarnings(topology: Topology): readonly FactRef[] {
+  const kindSpecific = listStepEntries(topology.steps ?? []).flatMap(({ spec }) =>
     listActions(spec).flatMap(({ kind }) => {
-      const { caveatFact } = STEP_KINDS[kind]
-      return caveatFact ? spec.hosts.map(host => factQuery(caveatFact, host)) : []
+      const { warningFact } = STEP_KINDS[kind]
+      return warningFact ? spec.hosts.map(host => factQuery(warningFact, host)) : []
     }),
   )
-  return [...ofKinds, ...listFirewallQueries(topology)]
+  return [...kindSpecific, ...listFirewallQueries(topology)]
 }
 
 /** @param steps all steps of the plan */

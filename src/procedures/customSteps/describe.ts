@@ -40,22 +40,21 @@ function listOpsWithoutClusterSafeguards({ kind, run }: Step): Step['run'] {
   const ops = run.filter(op => readHandOverCommand(op) === undefined && !isNodeOutageOp(op))
   if (kind !== 'step.command') return ops
   const userCommandIndex = ops.findIndex(op => 'exec' in op)
-  const appendedSafeguardsIndex = ops.findIndex((op, i) => i > userCommandIndex && 'await' in op)
-  return appendedSafeguardsIndex < 0 ? ops : ops.slice(0, appendedSafeguardsIndex)
+  const waitForMembersIndex = ops.findIndex((op, i) => i > userCommandIndex && 'await' in op)
+  return waitForMembersIndex < 0 ? ops : ops.slice(0, waitForMembersIndex)
 }
 
 /** A user's command is never hidden just because it resembles one of runbook's own scripts. */
 function listUserWrittenCommands(step: Step, commands: readonly Command[]): readonly Command[] {
   if (step.kind === 'steps.drain') return listUserDrainCommands(step)
   if (step.kind !== 'step.command') return []
-  const userCommands = commands.filter(command => !onlyTracksPendingHandlers(command))
-  const wasUserCommandDroppedByMistake = userCommands.length === 0
-  if (wasUserCommandDroppedByMistake) return commands
+  const userCommands = commands.filter(command => !looksLikeInternalScript(command))
+  const userCommandOnlyLooksInternal = userCommands.length === 0
+  if (userCommandOnlyLooksInternal) return commands
   return isTriggeredByChange(step) ? userCommands.map(unwrapHandlerCommand) : userCommands
 }
 
-const onlyTracksPendingHandlers = (command: Command): boolean =>
-  stripHandlerBookkeeping(command) === undefined
+const looksLikeInternalScript = (command: Command): boolean => stripHandlerBookkeeping(command) === undefined
 
 const unwrapHandlerCommand = (command: Command): Command => stripHandlerBookkeeping(command) ?? command
 
@@ -67,28 +66,22 @@ function isTriggeredByChange({ goal }: Step): boolean {
 const getScriptText = ({ argv }: Command) => argv[2]
 const getScriptName = ({ argv }: Command) => argv[3]
 
-/** The words of `sh -c TEXT NAME FILE`. */
-const VALIDATE_WRAPPER_ARG_COUNT = 5
-
 function listUserValidateCommands({ kind }: Step, commands: readonly Command[]): readonly Command[] {
-  if (kind === 'step.command') return []
-  return commands.flatMap((command, i) => {
-    const wrapsUserValidateCommand = getScriptName(command) === VALIDATE_SCRIPT_NAME
-    if (!wrapsUserValidateCommand) return []
-    const wrapperArgCount = countArgsBeforeValidateCommand(command, commands.slice(i + 1))
-    return [{ argv: command.argv.slice(wrapperArgCount) }]
-  })
+  const supportsValidate = kind !== 'step.command'
+  if (!supportsValidate) return []
+  return commands.flatMap((command, i) =>
+    getScriptName(command) === VALIDATE_SCRIPT_NAME ? extractValidator(command, commands.slice(i + 1)) : [],
+  )
 }
 
 /** An edit is validated by a dry run, which has as many arguments as the real edit, followed by the user's command. */
-function countArgsBeforeValidateCommand(validation: Command, laterCommands: readonly Command[]): number {
-  const sameEditWithoutValidation = laterCommands.find(
-    edit => getScriptText(edit) === getScriptText(validation),
-  )
-  return sameEditWithoutValidation?.argv.length ?? VALIDATE_WRAPPER_ARG_COUNT
+function extractValidator(dryRunWithValidator: Command, laterCommands: readonly Command[]): Command {
+  const realEdit = laterCommands.find(edit => getScriptText(edit) === getScriptText(dryRunWithValidator))
+  const wrapperArgv = realEdit?.argv ?? ['sh', '-c', 'TEXT', 'NAME', 'FILE']
+  return { argv: dryRunWithValidator.argv.slice(wrapperArgv.length) }
 }
 
-/** The kinds of check that are left out of a step's description, because they are internal or shown elsewhere in the plan. */
+/** These are internal, or shown elsewhere in the plan. */
 const UNDESCRIBED_FACTS = [
   PENDING_MARKERS_FACT,
   'step.decided',
@@ -165,9 +158,10 @@ function describeWantedState(check: Check, actual: Json | undefined, isShownAsDi
 function describeOptions(check: Check): readonly string[] {
   const hiddenNames = [findArgumentThatNamesResource(check), 'content', 'ifMissing']
   const options = Object.entries(objectOrEmpty(check.args)).filter(([name]) => !hiddenNames.includes(name))
-  return options.map(([name, value]) =>
-    name === getResourceType(check) ? formatValue(value) : `${name} ${formatValue(value)}`,
-  )
+  return options.map(([name, value]) => {
+    const lineAlreadyStartsWithName = name === getResourceType(check)
+    return lineAlreadyStartsWithName ? formatValue(value) : `${name} ${formatValue(value)}`
+  })
 }
 
 function listChangedFields(

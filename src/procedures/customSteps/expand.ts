@@ -53,16 +53,13 @@ import { addDrainSteps } from './drain.ts'
 import { mergeDuplicateFindings } from './duplicateFindings.ts'
 import type { ExpandedEntry, Expansion, UndecidedStep } from './expansion.ts'
 import { adviseOnFailedFact } from './failedFacts.ts'
-import { createByteCounter, expandWithinLimits } from './limits.ts'
+import { createByteCounter, reportThrownErrorAsFinding } from './limits.ts'
 import { attachFailedHostLimitsToSteps } from './mayFail.ts'
-import { locatePendingMarkersOfHandler, addTriggerMarkers } from './onChange.ts'
+import { findChangeTriggerOfHandler, addTriggerMarkers } from './onChange.ts'
 import { isLocationInSelectedSteps, splitIntoSelectedAndOtherSteps } from './only.ts'
 import { draftUnresolvedOps } from './unresolvedOps.ts'
 
-/**
- * A host query that serves as a precondition that always fails.
- * It is attached to a step that could not be built during planning, so that the run stops there.
- */
+/** A precondition that always fails, so that the run stops at a step that could not be built during planning. */
 export const decidedFact: Fact = {
   name: 'step.decided',
   about:
@@ -79,22 +76,22 @@ export function listVarSets({ vars = noVars, hostVars = {} }: Topology): readonl
   return [vars, ...Object.values(hostVars)]
 }
 
-/** Returns the expression language of a playbook. Cached, because a playbook is planned several times. */
+/** Cached, because a playbook is planned several times. */
 export function getCachedExpressionLanguage(topology: Topology): ExpressionLanguage {
-  const key = topology.facts ?? topology.hostVars ?? topology.vars ?? noVars
-  return getOrCompute(languageCache, key, () => {
+  const objectSharedByTopologyCopies = topology.facts ?? topology.hostVars ?? topology.vars ?? noVars
+  return getOrCompute(languageCache, objectSharedByTopologyCopies, () => {
     const factTypes = topology.facts && getFactCelTypes(topology)
     const varSets = listVarSets(topology)
     return factTypes ? createLanguageWithFacts(factTypes, ...varSets) : createLanguage(...varSets)
   })
 }
 
-/** Caches the last two results of expanding each playbook into steps, keyed by the host facts that they depend on. */
+/** The last two expansions of each playbook. */
 const expansionCache = new WeakMap<Topology, readonly { inputsKey: string; expansion: Expansion }[]>()
 
 /** Expands the playbook's `steps:` into plan steps. An invalid step is left out and reported as an error. Has no side effects. */
 export function expandSteps(topology: Topology, facts: Facts): Expansion {
-  // Validation and planning call this function repeatedly, so cache its result, keyed by the host data that the result depends on.
+  // Cached, because validation and planning call this function repeatedly.
   const hosts = Object.keys(topology.hosts)
   const machines = hosts.map(host => readMachineFacts(host, facts) ?? null)
   const answers = listPlanTimeFactQueries(topology, hosts).map(ref => lookUpAnswer(ref, facts) ?? null)
@@ -107,7 +104,7 @@ export function expandSteps(topology: Topology, facts: Facts): Expansion {
   const recent = expansionCache.get(topology) ?? []
   const cached = recent.find(entry => entry.inputsKey === inputsKey)
   if (cached !== undefined) return cached.expansion
-  const expansion = expandWithinLimits(() => expandStepsUncached(topology, facts))
+  const expansion = reportThrownErrorAsFinding(() => expandStepsUncached(topology, facts))
   expansionCache.set(topology, [...recent.slice(-1), { inputsKey, expansion }])
   return expansion
 }
@@ -119,9 +116,7 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
   const undecided: UndecidedStep[] = []
   const specs = topology.steps ?? []
   const entries = listStepEntries(specs)
-  const reportError = (path: KeyPath, error: StepError): void => {
-    errors.push({ path, error })
-  }
+  const reportError = (path: KeyPath, error: StepError): void => void errors.push({ path, error })
   const reportUndecided = (
     path: KeyPath,
     host: HostName,
@@ -148,7 +143,7 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
       const scope = hostScopes.get(host)
       if (scope === undefined) return []
       try {
-        const trigger = locatePendingMarkersOfHandler(entry, { host, slug }, entries, topology.name)
+        const trigger = findChangeTriggerOfHandler(entry, { host, slug }, entries, topology.name)
         const createdPaths = isPruneStep(entry) ? listPathsCreatedOnHost(host, otherEntries) : undefined
         const site = { host, slug, facts, ...(trigger && { trigger }), createdPaths }
         const hostLanguage = selectExpressionLanguage(scope, language)
@@ -227,7 +222,6 @@ function createStepSlugLookup(instances: readonly StepInstance[]): (instance: St
   }
 }
 
-/** The host queries whose results are needed to build a git step, or a step that deletes extra files from a folder. */
 const GIT_AND_PRUNE_FACTS: ReadonlySet<string> = new Set([branchFact.name, extraFilesFact.name])
 
 const getFactNameOfKey = (key: string): string => key.slice(0, key.indexOf('@'))
@@ -252,7 +246,6 @@ export function listQueriesNeededToBuildSteps(topology: Topology): readonly Fact
   ]
 }
 
-/** Returns the hosts that a step runs on. A `pause` runs on one host only, or on one host per batch with `atOnce`. */
 function selectTargetHosts(
   { spec, groups }: StepEntry,
   selectedHosts?: readonly HostName[],
@@ -301,7 +294,7 @@ function buildHostStep(
   const action = omitNullKeys(spec.actions[0] ?? evaluateWholeAction(spec, read), read)
   let decidingQuery: FactRef | undefined
   const rememberMissingQuery = (error: UndecidedError): void => {
-    // The step cannot be built without the result of a host query. Remember that query, so that planning runs it and tries again.
+    // Planning runs this query, and tries again.
     const query = error.missingQuery
     if (query && (GIT_AND_PRUNE_FACTS.has(query.fact) || spec.whole)) decidingQuery = query
     onUndecided(error)
@@ -309,7 +302,7 @@ function buildHostStep(
   const tryToDraft = () => draftStepToleratingMissingValue(action, context, undecidedConditions)
   const areLoopItemsKnown = scope.itemsOf === undefined
   const realDraft = areLoopItemsKnown ? catchUndecided(tryToDraft, rememberMissingQuery) : undefined
-  const draft = realDraft ?? draftUndecidedStep(context, action, entry, topology, language, decidingQuery)
+  const draft = realDraft ?? draftPlaceholderStep(context, action, entry, topology, language, decidingQuery)
   const baseStep = assembleStep(entry, name, action, { host, slug }, draft, topology)
   const step = runtimeConditions.length === 0 ? baseStep : addRuntimeConditions(baseStep, runtimeConditions)
   if (undecidedConditions.length === 0) return [{ step, draft, action }]
@@ -359,11 +352,8 @@ function buildAlwaysFailingCheck(host: HostName, slug: string, secrets: readonly
 /** The expected value of a check that only serves to have its query sent. */
 const ANY_ANSWER = {}
 
-/**
- * Builds a placeholder for a step that cannot be built until its host has been queried.
- * The placeholder lists the secrets that the real step may use, so that runbook loads them in advance.
- */
-function draftUndecidedStep(
+/** The placeholder lists the secrets that the real step may use, so that runbook loads them in advance. */
+function draftPlaceholderStep(
   context: HostContext,
   action: ActionSpec,
   { spec, groups }: StepEntry,

@@ -7,7 +7,6 @@ import { blameLoops } from '../../steps/language/loops.ts'
 import { measureBytes } from '../../steps/language/size.ts'
 import type { Expansion } from './expansion.ts'
 
-/** Creates a function that adds up the size of the steps built so far, and throws beyond the limit. */
 export function createByteCounter() {
   let bytes = 0
   return <Built extends readonly { readonly step: Step }[]>(entry: StepEntry, built: Built): Built => {
@@ -18,9 +17,9 @@ export function createByteCounter() {
 }
 
 /** A playbook that passes a limit expands to no steps and one error. Other errors of steps are collected, not thrown. */
-export function expandWithinLimits(expand: () => Expansion): Expansion {
+export function reportThrownErrorAsFinding(expandPlaybookSteps: () => Expansion): Expansion {
   try {
-    return expand()
+    return expandPlaybookSteps()
   } catch (error) {
     if (!(error instanceof StepError)) throw error
     const findings = [createFinding(error.code, error.path, error.message, error.help)]

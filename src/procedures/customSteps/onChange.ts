@@ -11,14 +11,15 @@ import type { ExpandedEntry } from './expansion.ts'
 
 const PASSIVE_KINDS: readonly string[] = ['waitFor', 'pause']
 
-export function locatePendingMarkersOfHandler(
+export function findChangeTriggerOfHandler(
   entry: StepEntry,
   { host, slug }: { readonly host: HostName; readonly slug: string },
   entries: readonly StepEntry[],
   playbookName: string,
 ): ChangeTrigger | undefined {
   const hasOnChange = entry.spec.onChange !== undefined
-  if (!hasOnChange && !isReboot(entry)) return undefined
+  const isHandler = hasOnChange || isReboot(entry)
+  if (!isHandler) return undefined
   const markerHosts = findEarlierStepsNamedInOnChange(entry, entries).flatMap(triggeringEntry =>
     listHostsThatTriggerHandler(triggeringEntry, entry, host),
   )
@@ -61,23 +62,21 @@ function findEarlierStepsNamedInOnChange<Entry extends StepEntry>(
   )
 }
 
-/** A change on another host can trigger an `onChange` handler too, unless the handler is a reboot. */
 function listHostsThatTriggerHandler(
-  triggeringStep: StepEntry,
+  { spec: trigger }: StepEntry,
   handler: StepEntry,
   handlerHost: HostName,
 ): readonly HostName[] {
-  const { hosts: triggeringHosts } = triggeringStep.spec
-  if (triggeringHosts.includes(handlerHost)) return [handlerHost]
-  return isReboot(handler) ? [] : triggeringHosts
+  if (trigger.hosts.includes(handlerHost)) return [handlerHost]
+  const reactsToChangesOnOtherHosts = !isReboot(handler)
+  return reactsToChangesOnOtherHosts ? trigger.hosts : []
 }
 
-/** True if both steps belong to the same iteration of every loop that they share. */
 function isInSameIteration(handler: ExpandedEntry, trigger: ExpandedEntry): boolean {
-  const loops = handler.groups.filter(
+  const sharedLoops = handler.groups.filter(
     (group, i) => group === trigger.groups[i] && group.forEach !== undefined,
   )
-  return loops.every((_, i) => handler.items[i] === trigger.items[i])
+  return sharedLoops.every((_, loopDepth) => handler.items[loopDepth] === trigger.items[loopDepth])
 }
 
 /** Makes each step write a marker file for every `onChange` handler that it triggers, before it changes anything. */
@@ -121,10 +120,7 @@ function addOpThatMarksHandlersPending(step: Step, slug: string, markerNames: re
   }
 }
 
-/**
- * Inserts the operation that marks `onChange` steps as pending, just before the first operation that changes the host.
- * If an earlier operation fails, such as the validation of a config file, no `onChange` step is triggered.
- */
+/** If an earlier operation fails, such as the validation of a config file, no `onChange` step is triggered. */
 function insertBeforeFirstChange(markerOp: Op, run: readonly Op[]): readonly Op[] {
   const index = run.findIndex(op => !isHarmlessOp(op))
   return index < 0 ? run : [...run.slice(0, index), markerOp, ...run.slice(index)]
@@ -191,7 +187,6 @@ export function validateOnChange(entry: StepEntry, entries: readonly StepEntry[]
   return findings
 }
 
-/** True if an `onChange` step and its trigger have different `before` or `after` keys, so they may run in the wrong order. */
 function mayRunBeforeItsTrigger(spec: StepSpec, triggeringEntry: StepSpec): boolean {
   const isLast = spec.before === undefined && spec.after === undefined
   return !isLast && (spec.before !== triggeringEntry.before || spec.after !== triggeringEntry.after)

@@ -74,7 +74,7 @@ export function takeMembersDownOneAtATime(
       getOrCompute(clusterByPlace, place, () => {
         const ancestors = listAncestors(step.id)
         const earlierSteps = sorted.filter(({ id }) => ancestors.has(id))
-        return forecastFactsAndMembersAfter(earlierSteps, topology, facts, products)
+        return forecastClusterAfterBuiltInSteps(earlierSteps, topology, facts, products)
       })
     const disruptions = entry.disruptions?.get(step.id) ?? []
     return [{ step, disruptions, expectedCluster, mayRun: () => mayRun(step) }]
@@ -129,16 +129,10 @@ export function takeMembersDownOneAtATime(
     const { first, last } = outage
     const entry = entries.get(first.id)
     const isDrained = entry?.groups.some(({ drain = false }) => drain !== false) === true
-    const overlappingOutages = overlaps.get(outage) ?? []
-    const carriesUnlockKey = canRestartCommandCarryUnlockKey(outage, entry)
+    const overlapping = overlaps.get(outage) ?? []
+    const carriesUnlockKey = canKeepUnlockKeyAcrossRestart(outage, entry)
     const sendsClients = ({ host }: Check): boolean => !isDrained && !commandHosts.has(host)
-    const waits = planWaits(
-      outage,
-      overlappingOutages,
-      repairedByEarlierSteps,
-      carriesUnlockKey,
-      sendsClients,
-    )
+    const waits = planWaits(outage, overlapping, repairedByEarlierSteps, carriesUnlockKey, sendsClients)
     const refusals =
       entry && outage.mayRun() ? refuseOutageWhileAPeerIsFaulty(outage, repairedByEarlierSteps, entry) : []
     for (const member of outage.members)
@@ -159,11 +153,8 @@ export function takeMembersDownOneAtATime(
     if (last) update(last.id, step => addReturn(step, outage, waits.after))
     if (!entry) return []
     const lockedOut = carriesUnlockKey ? [] : reportAutolockWithoutKey(outage, entry).filter(outage.mayRun)
-    return [
-      ...warnIfLastServingMemberGoesDown(outage, overlappingOutages, ofGroups, entry),
-      ...lockedOut,
-      ...refusals,
-    ]
+    const ongoing = overlapping.filter(other => ofGroups.indexOf(other) < ofGroups.indexOf(outage))
+    return [...warnIfLastServingMemberGoesDown(outage, ongoing, entry), ...lockedOut, ...refusals]
   })
   for (const [outage, evacuation] of evacuations) {
     const { first, last } = outage
@@ -181,30 +172,28 @@ export function takeMembersDownOneAtATime(
   return { steps: [...byId.values()], findings: dropDuplicates([...findings, ...serviceFindings]) }
 }
 
-/** Awaits the peers before a step's first op, and again right before the op that takes the member down. */
 function withPeersAwaited(
   run: readonly Op[],
-  handOver: readonly Op[],
+  handOverLeadership: readonly Op[],
   waitForPeers: readonly Op[],
 ): readonly Op[] {
-  const [firstOp] = run
-  const harmlessOps = firstOp && isBootSetting(firstOp) ? [firstOp] : []
-  const disruptiveOps = run.slice(harmlessOps.length)
-  const preparations = [...handOver, ...harmlessOps]
-  if (preparations.length === 0) return [...waitForPeers, ...disruptiveOps]
-  return [...waitForPeers, ...preparations, ...waitForPeers, ...disruptiveOps]
+  const setStartAtBoot = run.slice(0, 1).filter(isBootSetting)
+  const takeMemberDown = run.slice(setStartAtBoot.length)
+  const preparations = [...handOverLeadership, ...setStartAtBoot]
+  const recheckPeersAfterPreparing = preparations.length > 0 ? waitForPeers : []
+  return [...waitForPeers, ...preparations, ...recheckPeersAfterPreparing, ...takeMemberDown]
 }
 
 const identifyMember = ({ group, host }: Member): string => `${group?.name ?? ''}@${host}`
 
 function describeRestartOrder(group: NonNullable<Member['group']>, outage: Outage): string {
-  if (!group.isSetUpByCustomSteps) return ', one at a time'
+  const isBuiltInProduct = !group.isSetUpByCustomSteps
+  if (isBuiltInProduct) return ', one at a time'
   const peers = listPeersByGroup(outage).find(one => one.group.name === group.name)?.all ?? []
-  const { facts } = outage.expectedCluster
-  const isGroupInService = peers.some(
-    peer => peer.isDownInLiveGroup === true || checkHolds(peer.running, facts),
-  )
-  if (!isGroupInService) return ''
+  const showsThatGroupServes = (peer: Member): boolean =>
+    peer.isDownInLiveGroup === true || checkHolds(peer.running, outage.expectedCluster.facts)
+  const doesOrderMatter = peers.some(showsThatGroupServes)
+  if (!doesOrderMatter) return ''
   const leader = [...peers, ...outage.members].find(
     member => member.group?.name === group.name && member.isLeader,
   )
@@ -231,36 +220,38 @@ function refuseOutageWhileAPeerIsFaulty(
 }
 
 /** True if the outage begins and ends within a command that outlives it, and whose input is free for a secret. */
-function canRestartCommandCarryUnlockKey({ first, last }: Outage, entry: ExpandedEntry | undefined): boolean {
-  const stopsAndStartsInOneStep = first === last
-  const disruptions = entry?.disruptions?.get(first.id)
-  if (!stopsAndStartsInOneStep || !disruptions) return false
+function canKeepUnlockKeyAcrossRestart(outage: Outage, entry: ExpandedEntry | undefined): boolean {
+  const { first: stopStep, last: startStep } = outage
+  const isSingleRestartStep = stopStep === startStep
+  const disruptions = entry?.disruptions?.get(stopStep.id)
+  if (!isSingleRestartStep || !disruptions) return false
   const wouldRebootLoseKey = disruptions.some(({ on }) => on === 'host')
-  const isStdinFreeForKey = !first.run.some(op => 'exec' in op && op.exec.stdin !== undefined)
-  return isStdinFreeForKey && !wouldRebootLoseKey
+  const isStdinTaken = stopStep.run.some(op => 'exec' in op && op.exec.stdin !== undefined)
+  return !isStdinTaken && !wouldRebootLoseKey
 }
 
 function reportAutolockWithoutKey({ members }: Outage, { path, name }: ExpandedEntry): readonly Finding[] {
-  return [...members].flatMap(({ host, withOwnSecret: autolock, rejoin: opsToUnlockWithKeyOfPeer }) => {
-    if (!autolock || opsToUnlockWithKeyOfPeer) return []
+  return [...members].flatMap(({ host, withOwnSecret, rejoin }) => {
+    const canPeerSupplyKey = rejoin !== undefined
+    if (!withOwnSecret || canPeerSupplyKey) return []
     const message = `after '${name}' ${host} would wait for a key that no other host can tell`
-    return createFinding('RB1252', path, message, autolock.help, host)
+    return createFinding('RB1252', path, message, withOwnSecret.help, host)
   })
 }
 
 /** With `--only`, built-in steps may be left out, and hosts that did not answer get none. Their goals are not counted on. */
-function forecastFactsAndMembersAfter(
+function forecastClusterAfterBuiltInSteps(
   earlierSteps: readonly Step[],
   topology: Topology,
   facts: Facts,
   products: readonly Product[],
 ): ExpectedCluster {
   const answeringHosts = listAnsweringHosts(facts)
-  const maySkipBuiltInSteps = topology.only !== undefined
-  const certainSteps = maySkipBuiltInSteps ? [] : earlierSteps.filter(step => !comesFromPlaybook(step))
-  const certainGoals = certainSteps.flatMap(step => step.goal).filter(({ host }) => answeringHosts.has(host))
+  const mayOnlyFlagSkipSteps = topology.only !== undefined
+  const builtInSteps = mayOnlyFlagSkipSteps ? [] : earlierSteps.filter(step => !comesFromPlaybook(step))
+  const goals = builtInSteps.flatMap(step => step.goal).filter(({ host }) => answeringHosts.has(host))
   const expected = new Map(facts)
-  updateFactsAsIfChecksPass(expected, certainGoals)
+  updateFactsAsIfChecksPass(expected, goals)
   const members = products.flatMap(product => product.listMembers?.(topology, expected) ?? [])
   return { facts: expected, membersByHost: groupByKey(members, ({ host }) => host) }
 }
@@ -310,7 +301,6 @@ function listPeersByGroup(outage: Outage, concurrentOutages: readonly Outage[] =
 
 const countHosts = (members: readonly Member[]): number => new Set(members.map(({ host }) => host)).size
 
-/** True if a group has no quorum with this number of its hosts up. */
 function lacksQuorum({ needs = 0 }: NonNullable<Member['group']>, up: number, hosts: number): boolean {
   const majority = countNeededMembers({}, hosts)
   return up < (needs === 'majority' ? majority : needs)
@@ -322,7 +312,7 @@ function lacksQuorum({ needs = 0 }: NonNullable<Member['group']>, up: number, ho
  */
 function buildWaitForPeersNeededForQuorum(outage: Outage): readonly Op[] {
   const { facts } = outage.expectedCluster
-  const hasAnswered = (peer: Member): boolean => facts.has(factKey(peer.running))
+  const hasAnswered = ({ running: runningCheck }: Member): boolean => facts.has(factKey(runningCheck))
   const checks = listPeersByGroup(outage).flatMap(({ group, all: peers }) => {
     const unreachablePeers = peers.filter(peer => !hasAnswered(peer))
     const reachableCount = countHosts(peers) - countHosts(unreachablePeers)
@@ -413,16 +403,13 @@ function addReturn(
 /** A group with a quorum is refused earlier, by RB0868. */
 function warnIfLastServingMemberGoesDown(
   outage: Outage,
-  overlappingOutages: readonly Outage[],
-  outagesInOrder: readonly Outage[],
+  ongoingOutages: readonly Outage[],
   { path, name }: ExpandedEntry,
 ): readonly Finding[] {
-  const beganEarlier = (other: Outage) => outagesInOrder.indexOf(other) < outagesInOrder.indexOf(outage)
-  const ongoingOutages = overlappingOutages.filter(beganEarlier)
   return listPeersByGroup(outage, ongoingOutages).flatMap(({ group, all: peers, staying: peersStillUp }) => {
-    const isCoveredByQuorumCheck = group.needs !== undefined
+    const isGuardedByQuorumRule = group.needs !== undefined
     const areAllPeersDown = peers.length > 0 && peersStillUp.length === 0
-    if (isCoveredByQuorumCheck || !areAllPeersDown) return []
+    if (isGuardedByQuorumRule || !areAllPeersDown) return []
     const message = `after '${name}' all of ${group.name} are down at the same time, and no client is served`
     const help = "write 'state: restarted', or start the unit again in a later step with the same hosts"
     return createFinding('RB1251', path, message, help)

@@ -62,10 +62,9 @@ export function createLookupOfEarlierMembershipSteps(
   steps: readonly Step[],
   members: readonly Member[],
 ): (id: StepId) => readonly StepId[] {
-  const membershipSteps = new Set(members.flatMap(({ membershipStepIds = [] }) => membershipStepIds))
-  const withLaterSteps = [...membershipSteps].map(membershipStep => ({
-    membershipStep,
-    laterSteps: findReachable([membershipStep], indexDirectDependents(steps)),
-  }))
-  return id => withLaterSteps.filter(({ laterSteps }) => laterSteps.has(id)).map(one => one.membershipStep)
+  const joinsAndLeaves = [...new Set(members.flatMap(({ membershipStepIds = [] }) => membershipStepIds))]
+  const stepsAfter = new Map(
+    joinsAndLeaves.map(id => [id, findReachable([id], indexDirectDependents(steps))]),
+  )
+  return id => joinsAndLeaves.filter(earlier => stepsAfter.get(earlier)?.has(id))
 }

@@ -4,19 +4,20 @@ import { buildOpToClearPendingHandler, markerAbsentCheck } from '../../plan/mark
 import type { HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listStepEntries } from '../../steps/entries.ts'
-import { type PendingMarkers, allMarkersFact, leftoverMarkersFact } from '../../steps/kinds/markerFacts.ts'
+import {
+  type PendingMarkers,
+  pendingHandlersFact,
+  leftoverHandlersFact,
+} from '../../steps/kinds/markerFacts.ts'
 import { expandSteps } from './expand.ts'
 
 /** Returns a query per host for the `onChange` steps that an earlier run triggered but did not run. */
-export function listPendingHandlerQueries({
-  name,
-  steps = [],
-}: Topology): readonly TypedQuery<PendingMarkers>[] {
-  const usesOnChange = listStepEntries(steps).some(({ spec }) => spec.onChange !== undefined)
-  const hosts = new Set(steps.flatMap(({ hosts }) => hosts))
-  return [...hosts]
-    .sort()
-    .map(host => factQuery(usesOnChange ? allMarkersFact : leftoverMarkersFact, host, { playbook: name }))
+export function listPendingHandlerQueries(topology: Topology): readonly TypedQuery<PendingMarkers>[] {
+  const { name: playbook, steps = [] } = topology
+  const hasHandlers = listStepEntries(steps).some(({ spec }) => spec.onChange !== undefined)
+  const fact = hasHandlers ? pendingHandlersFact : leftoverHandlersFact
+  const hosts = [...new Set(steps.flatMap(step => step.hosts))].sort()
+  return hosts.map(host => factQuery(fact, host, { playbook }))
 }
 
 function findOrphanedMarkers(

@@ -7,11 +7,11 @@ import type { FactName } from '../../plan/names.gen.ts'
 import type { Check, Json } from '../../plan/step.ts'
 import type { ExpandedEntry } from './expansion.ts'
 
-interface PathGoal extends Pick<Check, 'host' | 'is'> {
+interface PathGoal extends Pick<Check, 'host'> {
   readonly entry: ExpandedEntry
   readonly path: string
-  /** The permissions that the step wants for everything below the path. */
-  readonly tree?: Json
+  readonly expected: Check['is']
+  readonly treePermissions?: Json | undefined
 }
 
 const PATH_ATTRIBUTES = ['kind', 'mode', 'owner', 'group', 'target', 'sha256'] as const
@@ -41,32 +41,34 @@ export function checkPathConflicts(expanded: readonly ExpandedEntry[]): readonly
 }
 
 function listPathGoals(entry: ExpandedEntry): readonly PathGoal[] {
-  // Skip steps with `onChange`, because they do not run on every apply.
-  if (entry.spec.onChange !== undefined) return []
+  const runsOnEveryApply = entry.spec.onChange === undefined
+  if (!runsOnEveryApply) return []
   return entry.steps.flatMap(({ goal }) =>
     goal.flatMap(({ fact, host, args, is: expected }): readonly PathGoal[] => {
       const path = getProperty(args, 'path')
-      const tree = getProperty(args, 'tree')
+      const treePermissions = getProperty(args, 'tree')
       if (!PATH_FACTS.has(fact) || typeof path !== 'string') return []
       const withoutFinalSlash = path.replace(/(?<=.)\/$/, '')
-      return [{ entry, host, path: withoutFinalSlash, is: expected, ...(tree !== undefined && { tree }) }]
+      return [{ entry, host, path: withoutFinalSlash, expected, treePermissions }]
     }),
   )
 }
 
-/** Returns the permissions that paths get from another step that sets permissions recursively on a parent folder. */
 function listInheritedPermissions(goals: readonly PathGoal[]): readonly PathGoal[] {
-  const recursiveGoals = goals.filter(goal => goal.tree !== undefined)
+  const recursiveGoals = goals.filter(goal => goal.treePermissions !== undefined)
   const recursiveGoalsByHost = groupByKey(recursiveGoals, goal => goal.host)
-  return goals.flatMap(({ host, path, is: expected }) =>
-    (recursiveGoalsByHost.get(host) ?? []).flatMap(({ entry, path: treeRoot, tree }) => {
-      const kind = getProperty(expected, 'kind')
-      if (kind === undefined || !isInFolder(path, treeRoot) || !isObject(tree)) return []
-      const { mode: fileMode, directoryMode, ...ownership } = tree
-      const mode = kind === 'directory' ? directoryMode : fileMode
-      return [{ entry, host, path, is: { ...ownership, ...(mode !== undefined && { mode }) } }]
-    }),
+  return goals.flatMap(child =>
+    (recursiveGoalsByHost.get(child.host) ?? []).flatMap(parent => inheritPermissions(child, parent) ?? []),
   )
+}
+
+function inheritPermissions({ host, path, expected }: PathGoal, parent: PathGoal): PathGoal | undefined {
+  const { entry, treePermissions } = parent
+  const kind = getProperty(expected, 'kind')
+  if (kind === undefined || !isInFolder(path, parent.path) || !isObject(treePermissions)) return undefined
+  const { mode: fileMode, directoryMode, ...ownership } = treePermissions
+  const mode = kind === 'directory' ? directoryMode : fileMode
+  return { entry, host, path, expected: { ...ownership, ...(mode !== undefined && { mode }) } }
 }
 
 function findAttributeConflicts(goals: readonly PathGoal[]): readonly Finding[] {
@@ -74,12 +76,12 @@ function findAttributeConflicts(goals: readonly PathGoal[]): readonly Finding[] 
   const findings = new Map<ExpandedEntry, Finding>()
   for (const pathGoal of goals)
     for (const attribute of PATH_ATTRIBUTES) {
-      const { entry, host, path, is: expected } = pathGoal
+      const { entry, host, path, expected } = pathGoal
       const value = getProperty(expected, attribute)
       if (value === undefined) continue
       const key = `${host} ${attribute} ${path}`
       const before = first.get(key)
-      const other = getProperty(before?.is, attribute)
+      const other = getProperty(before?.expected, attribute)
       if (before === undefined) first.set(key, pathGoal)
       else if (before.entry !== entry && other !== value && !findings.has(entry)) {
         const message = `it wants ${path} with ${attribute} ${formatJsonValue(value)}, and '${before.entry.name}' with ${formatJsonValue(other)}: each apply would change it twice`
@@ -91,11 +93,11 @@ function findAttributeConflicts(goals: readonly PathGoal[]): readonly Finding[] 
 
 function findRemovalConflicts(goals: readonly PathGoal[]): readonly Finding[] {
   const keyOf = (host: string, path: string): string => `${host} ${path}`
-  const removalGoals = goals.filter(({ is: expected }) => expected === null)
+  const removalGoals = goals.filter(({ expected }) => expected === null)
   const removals = new Map(removalGoals.map(goal => [keyOf(goal.host, goal.path), goal]))
   const findings = new Map<ExpandedEntry, Finding>()
   if (removals.size === 0) return []
-  for (const { entry, host, path, is: expected } of goals) {
+  for (const { entry, host, path, expected } of goals) {
     if (expected === null) continue
     for (let ancestor = path; ancestor !== ''; ancestor = ancestor.slice(0, ancestor.lastIndexOf('/'))) {
       const remover = removals.get(keyOf(host, ancestor))

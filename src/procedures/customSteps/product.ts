@@ -14,7 +14,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { playbookStepFacts, playbookStepKindDocs } from '../../steps/kinds/kindTable.ts'
 import { hasStepTools } from '../../steps/language/interpreters.ts'
 import type { RankHosts } from './batches.ts'
-import { listCaveatQueries, reportCaveats } from './caveats.ts'
+import { listQueriesForStepWarnings, reportCaveats } from './caveats.ts'
 import { decidedFact, listQueriesNeededToBuildSteps, expandSteps } from './expand.ts'
 import { linkRuntimeFacts } from './knownAfter.ts'
 import { markStartOfNewUnitAsMaybeNeeded } from './newUnits.ts'
@@ -43,19 +43,19 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
     listPlanningQueries: (topology, facts = new Map()) => [
       ...listQueriesNeededToBuildSteps(topology),
       ...listPendingHandlerQueries(topology),
-      ...listCaveatQueries(topology),
+      ...listQueriesForStepWarnings(topology),
       ...listOutageQueries(topology, expandSteps(topology, facts).selectedEntries),
     ],
     rules: topology => [
       ...validatePlaybookSteps(topology),
-      ...(hasStepTools() ? checkStepOrder(topology, placeSteps) : []),
+      ...(hasStepTools() ? checkStepOrderIfPlannable(topology, placeSteps) : []),
     ],
     findings(topology, facts) {
       const placement = placeSteps(topology, facts)
       return [
         ...checkStepsAgainstFacts(topology, facts),
         ...(topology.only === undefined ? reportOrphanedMarkers(topology, facts) : []),
-        ...selectFindingsOfThisPlan(placement),
+        ...selectHostDependentFindings(placement),
         ...reportCaveats(topology, facts, placement.steps),
       ]
     },
@@ -97,8 +97,8 @@ function insertUserStepsAmongBuiltInSteps(
   }
 }
 
-/** Selects the findings that depend on the hosts. Validation has reported the others. */
-function selectFindingsOfThisPlan({ findings, outages }: GuardedPlacement): readonly Finding[] {
+/** Validation has reported the other findings. */
+function selectHostDependentFindings({ findings, outages }: GuardedPlacement): readonly Finding[] {
   return [...findings.filter(finding => means(finding, 'skippedStep')), ...outages]
 }
 
@@ -108,14 +108,14 @@ function listBuiltInStepKinds(topology: Topology, products: readonly Product[]):
   )
 }
 
-function checkStepOrder(
+function checkStepOrderIfPlannable(
   topology: Topology,
   placeSteps: (topology: Topology, facts: Facts) => Placement,
 ): readonly Finding[] {
   try {
     return placeSteps(topology, new Map()).findings
   } catch {
-    // Planning can throw if the playbook has other errors. Other validation rules report those, so report nothing here.
+    // Planning can throw if the playbook has other errors. Other validation rules report those.
     return []
   }
 }

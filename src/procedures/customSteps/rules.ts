@@ -6,7 +6,7 @@ import { getOrCompute } from '../../plan/cached.ts'
 import { groupByKey } from '../../plan/collections.ts'
 import { lookUpAnswer, factQuery, type Facts, isFact } from '../../plan/fact.ts'
 import { isPlaceholderCommand } from '../../plan/placeholder.ts'
-import type { Check } from '../../plan/step.ts'
+import type { Check, Step } from '../../plan/step.ts'
 import { listUrlPasswords } from '../../plan/urlPasswords.ts'
 import type { StepSpec } from '../../playbook/steps.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -80,7 +80,7 @@ export function validatePlaybookSteps(topology: Topology): readonly Finding[] {
     ...checkUrlPasswords(expansion.selectedEntries),
     ...typeErrors,
     ...expansionErrors,
-    ...checkHostIndependentVariables(topology).filter(
+    ...checkVariableDefinitions(topology).filter(
       finding => !expansion.findings.some(other => findingKey(other) === findingKey(finding)),
     ),
     ...getOrCompute(conflictCache, expansion, () => checkStepConflicts(expansion)),
@@ -96,7 +96,7 @@ function checkStepConflicts({ selectedEntries: expanded, undecided }: Expansion)
     entry =>
       !undecidedPaths.has(pathKey(entry.path)) &&
       findGroupOwningRescueOrAlways(entry) === undefined &&
-      entry.steps.every(({ onlyFor, given }) => !onlyFor && !given),
+      !entry.steps.some(mayBeSkipped),
   )
   const conflicts = [
     ...checkContentConflicts(unconditional),
@@ -107,6 +107,8 @@ function checkStepConflicts({ selectedEntries: expanded, undecided }: Expansion)
   // Steps that disagree on a file's content often disagree on its mode too. Report each step once.
   return [...groupByKey(conflicts, findingKey).values()].flatMap(([first]) => first ?? [])
 }
+
+const mayBeSkipped = ({ onlyFor, given }: Step): boolean => onlyFor !== undefined || given !== undefined
 
 function checkContentConflicts(expanded: readonly ExpandedEntry[]): readonly Finding[] {
   const firstWriteByFile = new Map<string, { readonly entry: ExpandedEntry; readonly text: string }>()
@@ -174,17 +176,18 @@ function checkVariableNames({ vars = {}, hostVars = {}, facts = {} }: Topology):
 }
 
 /** Reports variables that are invalid on every host. Host-specific failures are reported where a step uses the variable. */
-function checkHostIndependentVariables(topology: Topology): readonly Finding[] {
+function checkVariableDefinitions(topology: Topology): readonly Finding[] {
   if (!listVarSets(topology).some(hasExpression)) return []
-  const scopes = new HostScopes(topology, new Map(), host => resolveHostFacts(topology, host, new Map()))
-  const findingsByPath = new Map<string, Finding>()
-  for (const host of Object.keys(topology.hosts))
-    for (const error of scopes.of(host).failed?.values() ?? []) {
-      if (!(error instanceof StepError) || error.variablePath === undefined) continue
-      if (means(error, 'failsOnOneHost')) continue
-      findingsByPath.set(pathKey(error.variablePath), toFinding(error, error.variablePath))
-    }
-  return [...findingsByPath.values()]
+  const noFacts: Facts = new Map()
+  const scopes = new HostScopes(topology, noFacts, host => resolveHostFacts(topology, host, noFacts))
+  const errors = Object.keys(topology.hosts).flatMap(host => [...(scopes.of(host).failed?.values() ?? [])])
+  const findingByVariable = new Map<string, Finding>()
+  for (const error of errors) {
+    const isWrongOnEveryHost = error instanceof StepError && !means(error, 'failsOnOneHost')
+    if (isWrongOnEveryHost && error.variablePath !== undefined)
+      findingByVariable.set(pathKey(error.variablePath), toFinding(error, error.variablePath))
+  }
+  return [...findingByVariable.values()]
 }
 
 /** Reports the problems of playbook steps that show only once the hosts have been queried. */
@@ -257,7 +260,6 @@ function isUnitFileWritten(unit: string, host: string, expanded: readonly Expand
   return goals.some(goal => getProperty(goal.args, 'path') === `/etc/systemd/system/${fileName}`)
 }
 
-/** Reports a step whose id, which is derived from its name, would be empty or the same as another step's id. */
 function checkIdsAreUnique(expanded: readonly ExpandedEntry[]): readonly Finding[] {
   const bySlug = new Map<string, ExpandedEntry>()
   const reported = new Set<StepSpec>()
@@ -392,7 +394,6 @@ function typeCheckStep(
   return findings
 }
 
-/** Returns every string of an action with its key path, except the text of a template file. */
 function listNonTemplateStrings(value: unknown, path: KeyPath): readonly (readonly [string, KeyPath])[] {
   if (typeof value === 'string') return [[value, path]]
   if (typeof value !== 'object' || value === null) return []

@@ -69,22 +69,26 @@ export function placeServicesStep(last: Step, next: Step | undefined, steps: rea
   return { follows, precedes, deferred }
 }
 
-/** The node's services with a volume might wait for `laterStep` in vain. */
+/** The node's services with a volume might wait for `lateDependency` in vain. */
 export function skipWaitForServicesWithVolume(
   evacuation: ServiceEvacuation,
   restart: ExpandedEntry,
-  laterStep: Step,
+  lateDependency: Step,
 ) {
-  const { stopping, args } = evacuation
+  const { stopping } = evacuation
   const withVolume = stopping.filter(({ hasVolume, placement }) => hasVolume && !placement.Mode.Global)
   const names = withVolume.map(({ name }) => name)
   const warnings = names.map(name => {
-    const message = `service ${name} may need '${laterStep.title}', which follows the last node's turn, so '${restart.name}' does not wait for the service`
+    const message = `service ${name} may need '${lateDependency.title}', which follows the last node's turn, so '${restart.name}' does not wait for the service`
     const help = 'to have it awaited, put both steps into a group with `atOnce: 1`'
     return createFinding('RB1253', restart.path, message, help)
   })
-  const servicesNotAwaited = [...args.broken, ...names]
-  return { evacuation: { ...evacuation, args: { ...args, broken: servicesNotAwaited } }, warnings }
+  return { evacuation: withServicesNotAwaited(evacuation, names), warnings }
+}
+
+function withServicesNotAwaited(evacuation: ServiceEvacuation, names: readonly string[]): ServiceEvacuation {
+  const { broken: alreadyNotAwaited } = evacuation.args
+  return { ...evacuation, args: { ...evacuation.args, broken: [...alreadyNotAwaited, ...names] } }
 }
 
 /** Builds the step after an outage. It is a step of its own, since a resume passes over a reboot that has happened. */

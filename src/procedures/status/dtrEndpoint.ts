@@ -32,7 +32,7 @@ export function listDtrEndpoints(topology: Topology): readonly ClientEndpoint[] 
     const membership = readDtrMembership(dtrTopology, facts)
     if (isDtrGone(membership, facts)) return NOT_INSTALLED
     return {
-      ...(judgeByClientTest(topology, facts, membership, name) ??
+      ...(judgeRegistryByTestPull(topology, facts, membership, name) ??
         inferFromReplicas(dtrTopology, facts, membership)),
       ...countMembers('replica', getDtrQuorums(topology, facts), facts),
     }
@@ -40,7 +40,7 @@ export function listDtrEndpoints(topology: Topology): readonly ClientEndpoint[] 
   return [buildRegistryClientEndpoint(name, judge)]
 }
 
-function judgeByClientTest(
+function judgeRegistryByTestPull(
   topology: Topology,
   facts: Facts,
   { database }: DtrMembership,
@@ -48,14 +48,15 @@ function judgeByClientTest(
 ): Service | undefined {
   const test = getClientPullTestResult(topology, facts)
   // A name or certificate that only the asking host does not know, and a wrong password in the playbook, keep no client out.
-  if (!test || test.isLocal || database === 'refused') return undefined
+  const isTestItselfMisconfigured = test?.isLocal || database === 'refused'
+  if (!test || isTestItselfMisconfigured) return undefined
   if (test.pulled === 'failed') return NO_REQUEST_WORKS
-  if (test.pulled === 'broken') return { state: 'served', detail: 'test image is damaged' }
+  const registryIsUp = (detail: string): Service => ({ state: 'served', detail })
+  if (test.pulled === 'broken') return registryIsUp('test image is damaged')
   if (explainClientPushFailure(topology, facts) !== undefined) return describeRefusedPushes(name)
-  if (test.push !== undefined) return { state: 'served', detail: 'pulls and pushes work' }
-  if (test.pulled === 'whole') return { state: 'served', detail: 'pulls work' }
-  const licenseNote = hasOrWillGetLicense({ topology, facts }) ? '' : '; no licence'
-  return { state: 'served', detail: `logins work${licenseNote}` }
+  if (test.push !== undefined) return registryIsUp('pulls and pushes work')
+  if (test.pulled === 'whole') return registryIsUp('pulls work')
+  return registryIsUp(hasOrWillGetLicense({ topology, facts }) ? 'logins work' : 'logins work; no licence')
 }
 
 /** Infers from the replicas and the balancers what clients get, where no host could try it. */

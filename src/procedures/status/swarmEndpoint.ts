@@ -1,5 +1,5 @@
 /** The swarm and UCP as their clients meet them, and what is wrong with their nodes. */
-import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import { getClusterSpec, listClusterManagers } from '../../compile/clusterSpec.ts'
 import type {
   DowntimeQuery,
   DataItem,
@@ -43,22 +43,23 @@ export function countMembers(noun: string, quorums: readonly Quorum[], facts: Fa
 
 /** Tells whether the swarm has a leader; undefined if a majority of the managers could not be asked. */
 export function hasLeader(topology: Topology, facts: Facts): boolean | undefined {
-  const { quorum, givenUp: removedByRecovery } = diagnoseSwarm(topology, facts)
-  const { managers = [] } = getClusterSpec(topology) ?? {}
+  const { quorum, givenUp } = diagnoseSwarm(topology, facts)
+  if (quorum === 'unknown') return mayHaveLeaderOutOfSight(topology, facts) ? undefined : false
   // Managers that were given up know nothing of the swarm that has gone on without them.
-  const hasOutdatedView = (host: string) =>
-    diagnoseHost(facts, host).seesLeader && removedByRecovery.includes(host)
-  const isQuorumLossUnreliable = quorum === 'lost' && managers.some(hasOutdatedView)
-  if (isQuorumLossUnreliable) return undefined
-  if (quorum !== 'unknown') return quorum === 'held'
-  const mayLeaderBeOnOtherHost = findManagersWithQuorum(Object.keys(topology.hosts), facts).length > 0
-  if (mayLeaderBeOnOtherHost) return undefined
+  const seesOutdatedLeader = (host: string) => diagnoseHost(facts, host).seesLeader && givenUp.includes(host)
+  const mayNewSwarmLiveOn = quorum === 'lost' && listClusterManagers(topology).some(seesOutdatedLeader)
+  return mayNewSwarmLiveOn ? undefined : quorum === 'held'
+}
+
+function mayHaveLeaderOutOfSight(topology: Topology, facts: Facts): boolean {
+  const doesAnyHostSeeQuorum = findManagersWithQuorum(Object.keys(topology.hosts), facts).length > 0
+  if (doesAnyHostSeeQuorum) return true
+  const managers = listClusterManagers(topology)
   const unreachableManagers = managers.filter(host => {
     const { is: state, engine } = diagnoseHost(facts, host)
     return state === 'unknown' && engine !== 'stopped' && engine !== 'none'
   })
-  const mayUnreachableMajorityHaveLeader = unreachableManagers.length > managers.length / 2
-  return mayUnreachableMajorityHaveLeader ? undefined : false
+  return unreachableManagers.length > managers.length / 2
 }
 
 const UNKNOWN: Service = { state: 'unknown', detail: 'could not tell' }
@@ -101,8 +102,8 @@ export function listUcpEndpoints(topology: Topology): readonly ClientEndpoint[] 
 function canReplicasReachUcpBalancer(topology: Topology, facts: Facts): boolean | undefined {
   if (isUcpBalancerUnreachable(topology, facts)) return false
   const answered = listRouteOpenChecks(topology).filter(check => lookUpAnswer(check, facts) !== undefined)
-  const unblockedCount = answered.length - listReplicasCutOffFromUcpBalancer(topology, facts).length
-  return unblockedCount > 0 ? true : undefined
+  const didAnyGetThrough = answered.length > listReplicasCutOffFromUcpBalancer(topology, facts).length
+  return didAnyGetThrough ? true : undefined
 }
 
 /** The managers keep the services, secrets and configs, and with UCP its users and grants. */

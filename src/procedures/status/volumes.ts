@@ -60,13 +60,12 @@ function mayVolumesBeOutOfSight(topology: Topology, facts: Facts): boolean {
 }
 
 export function listVolumeStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
-  const ofHiddenData = listAnonymousDataOfBackedUpServices(topology, facts).map(
-    ({ service, path }): StatusRow => ({
-      item: `service ${service}`,
-      state: 'degraded',
-      detail: `keeps ${path} in an anonymous volume`,
-    }),
-  )
+  const anonymousData = listAnonymousDataOfBackedUpServices(topology, facts)
+  const ofHiddenData = anonymousData.map(({ service, path }): StatusRow => ({
+    item: `service ${service}`,
+    state: 'degraded',
+    detail: `keeps ${path} in an anonymous volume`,
+  }))
   const uncounted = listRestoredDatabasesThatLackData(topology, facts)
   const ofRestores = uncounted.map((name): StatusRow => ({
     item: `volume ${name}`,

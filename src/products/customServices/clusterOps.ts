@@ -51,9 +51,8 @@ function buildClusterScriptOp(
   ...scriptArgs: readonly Value[]
 ): Op {
   const script = [SHELL_FUNCTIONS, DISCARD_SIMULATOR_ARG, SCRIPTS[scriptName]].join('\n')
-  const argsOfShellFunctions = listServiceArgs(service, member)
   const simulatorArg = buildArgThatOnlySimulatedHostsRead(service)
-  const args = [...argsOfShellFunctions, simulatorArg, ...scriptArgs]
+  const args = [...listServiceArgs(service, member), simulatorArg, ...scriptArgs]
   const command = scriptCommand(script, CLUSTER_SCRIPT_PREFIX + scriptName, args)
   // A script may stop a member and then run a command, and each may take its time.
   return { exec: { ...command, env: member.env }, on: member.host, timeoutSeconds: 2 * service.withinSeconds }

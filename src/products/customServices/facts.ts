@@ -15,8 +15,10 @@ export const CLIENT_SCRIPT_NAME = 'runbook-service-client'
 
 const PROBE_SCRIPT = embedScript('products/customServices/ask.sh', { COMMAND_TIMEOUT_SECONDS })
 
-/** The result of a command. `passes` is null if it could not tell, and `why` completes "the command …". */
-type CommandResult = { readonly passes: boolean | null; readonly why?: string }
+const INCONCLUSIVE = null
+
+/** `why` completes "the command …". */
+type CommandResult = { readonly passes: boolean | typeof INCONCLUSIVE; readonly why?: string }
 
 type Health = {
   readonly unit: 'running' | 'starting' | 'stopped'
@@ -57,7 +59,7 @@ export function parseCommandResult(
   if (unitState === 'stopped' || unitState === 'starting') return { unit: unitState, passes: false }
   if (unitState !== 'running') return undefined
   const whyUnusable = explainUnusableResult(Number(exitCode), lines.join('\n'), maskSecrets)
-  if (whyUnusable !== undefined) return { unit: unitState, passes: null, why: whyUnusable }
+  if (whyUnusable !== undefined) return { unit: unitState, passes: INCONCLUSIVE, why: whyUnusable }
   return exitCode === '0'
     ? { unit: unitState, passes: true }
     : { unit: unitState, passes: false, why: `ends with ${Number(exitCode)}` }
@@ -137,7 +139,7 @@ export const commandResultFact: Fact<CommandResult> = {
   verifiesStepSuccess: true,
   findDeadEnd(check, facts) {
     const reply = lookUpAnswer<CommandResult>(check, facts)
-    return reply?.passes === null && reply.why !== TIMEOUT_REASON
+    return reply?.passes === INCONCLUSIVE && reply.why !== TIMEOUT_REASON
       ? explainFailedClientRead(reply, check.host)
       : undefined
   },
@@ -148,25 +150,26 @@ export const commandResultFact: Fact<CommandResult> = {
 export function buildArgThatOnlySimulatedHostsRead(service: CustomService): string {
   const { needed, units, members } = service
   // A service with `members.add` also has `members.remove`.
-  const membershipCommand = hasCommand(service, 'members.add') ? 'members.add' : 'members.remove'
-  const declaredCommands = (['bootstrap', membershipCommand] as const).filter(key => hasCommand(service, key))
+  const addOrElseRemove = hasCommand(service, 'members.add') ? 'members.add' : 'members.remove'
+  const declaredCommands = (['bootstrap', addOrElseRemove] as const).filter(key => hasCommand(service, key))
   const cluster = { needed, units, addresses: members.map(({ address }) => address) }
   return JSON.stringify(declaredCommands.length > 0 ? { ...cluster, keys: declaredCommands } : cluster)
 }
 
 const getArgsByCommand = cacheByPair(
-  (_: CustomService, __: ServiceMember) => new Map<ServiceCommand, ReturnType<typeof buildUserCommandArgs>>(),
+  (_: CustomService, __: ServiceMember) => new Map<ServiceCommand, ReturnType<typeof buildProbeScriptArgs>>(),
 )
 
 /** Cached, because planning looks up each answer thousands of times, and `factKey` is quick only for arguments that it has seen. */
 export function getUserCommandArgs(service: CustomService, member: ServiceMember, name: ServiceCommand) {
   const argsByCommand = getArgsByCommand(service, member)
-  return getOrCompute(argsByCommand, name, () => buildUserCommandArgs(service, member, name))
+  return getOrCompute(argsByCommand, name, () => buildProbeScriptArgs(service, member, name))
 }
 
-function buildUserCommandArgs(service: CustomService, member: ServiceMember, commandName: ServiceCommand) {
-  const testRecordToRead = commandName === 'client.read' && { KEY: 'runbook-status' }
-  const env = { ...member.env, ...testRecordToRead }
+const KEY_THAT_STATUS_READS = 'runbook-status'
+
+function buildProbeScriptArgs(service: CustomService, member: ServiceMember, commandName: ServiceCommand) {
+  const env = { ...member.env, ...(commandName === 'client.read' && { KEY: KEY_THAT_STATUS_READS }) }
   return {
     service: service.name,
     key: commandName,

@@ -161,7 +161,7 @@ export const cronKind: StepKind<CronSpec> = {
   facts: [daemonFact],
   draft: draftCronStep,
   forecast: warnIfCronIsNotRunning,
-  caveatFact: daemonFact,
+  warningFact: daemonFact,
   simulate: line => (parseScriptCall(line)?.name === DAEMON_SCRIPT_NAME ? exit(0, 'running\n') : undefined),
   touches: () => ({ goalPaths: true }),
   deletesData: spec => spec.state === 'absent',

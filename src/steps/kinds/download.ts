@@ -89,7 +89,7 @@ export const downloadKind: StepKind<DownloadSpec> = {
   facts: [unpackedFact],
   draft: draftDownloadStep,
   forecast: listFileWriteWarnings,
-  caveatFact: mountedFact,
+  warningFact: mountedFact,
   touches: () => ({ goalPaths: true }),
   simulate: simulateDownload,
 }

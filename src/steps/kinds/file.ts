@@ -163,7 +163,7 @@ export const fileKind: StepKind<FileSpec> = {
   facts: [linkFact, extraFilesFact, mountedFact],
   draft: draftFileStep,
   forecast: listFileWriteWarnings,
-  caveatFact: mountedFact,
+  warningFact: mountedFact,
   touches: draft => findPathsDeletedByPrune(draft) ?? { goalPaths: true },
   deletesData: spec => spec.state === 'absent' || spec.keep !== undefined,
   simulate: (line, host, simulation) =>

@@ -15,7 +15,7 @@ import { gitKind } from './git.ts'
 import { groupKind } from './group.ts'
 import { balancerFact } from './haproxyDrain.ts'
 import { blockKind, lineKind } from './line.ts'
-import { allMarkersFact, leftoverMarkersFact, pendingMarkersFact } from './markerFacts.ts'
+import { pendingHandlersFact, leftoverHandlersFact, pendingMarkersFact } from './markerFacts.ts'
 import { mountKind } from './mount.ts'
 import { packageKind } from './package.ts'
 import { packageSourceKind } from './packageSource.ts'
@@ -79,8 +79,8 @@ export const playbookStepFacts: readonly Fact[] = [
     fileFact,
     sameContentFact,
     pendingMarkersFact,
-    allMarkersFact,
-    leftoverMarkersFact,
+    pendingHandlersFact,
+    leftoverHandlersFact,
     balancerFact,
   ],
   ...[playbookFact, secretPlaybookFact, laterFact, conditionFact, undoableFact],

@@ -108,7 +108,7 @@ export const lineKind: StepKind<LineSpec> = {
   facts: [lineFact, editedFact],
   draft: draftLineStep,
   forecast: listFileEditWarnings,
-  caveatFact: mountedFact,
+  warningFact: mountedFact,
   touches: () => ({ goalPaths: true }),
   simulate: simulateEdit,
 }
@@ -119,6 +119,6 @@ export const blockKind: StepKind<BlockSpec> = {
   care: 'The default marker has the name of the step, so set `marker` if the step may be renamed. Empty content removes the block. A start marker without an end marker makes the step fail.',
   draft: draftBlockStep,
   forecast: listFileEditWarnings,
-  caveatFact: mountedFact,
+  warningFact: mountedFact,
   touches: () => ({ goalPaths: true }),
 }

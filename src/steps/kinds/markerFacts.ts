@@ -63,7 +63,7 @@ const LIST_ALL_SCRIPT_NAME = 'runbook-owed-all'
 export type PendingMarkers = { readonly [step: string]: string }
 
 /** Lists a playbook's pending `onChange` handlers on a host, to find those that were renamed or deleted since. */
-export const allMarkersFact: Fact<PendingMarkers> = {
+export const pendingHandlersFact: Fact<PendingMarkers> = {
   name: 'step.notes',
   about:
     'All that is owed on this host to steps of the playbook args {playbook}: null, or the run that left the note by STEP@HOST.',
@@ -83,8 +83,8 @@ export const allMarkersFact: Fact<PendingMarkers> = {
  * Finds `onChange` steps that are still pending on a host although the playbook no longer has any such step.
  * The answer is left out of the plan's digest.
  */
-export const leftoverMarkersFact: Fact<PendingMarkers> = {
-  ...allMarkersFact,
+export const leftoverHandlersFact: Fact<PendingMarkers> = {
+  ...pendingHandlersFact,
   name: 'step.oldNotes',
   volatile: true,
 }

@@ -34,7 +34,7 @@ export const replaceKind: StepKind<ReplaceSpec> = {
   care: 'The step fails, and changes nothing, if a second replacement would change the file again. The host needs perl 5.26 or later.',
   draft: draftReplaceStep,
   forecast: listFileEditWarnings,
-  caveatFact: mountedFact,
+  warningFact: mountedFact,
   // A replacement may add or remove text that a later step looks for, so count the whole file as changed.
   touches: draft => ({ goalPaths: true, paths: listCheckedValues(draft, 'path') }),
 }

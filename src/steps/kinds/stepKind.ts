@@ -50,7 +50,7 @@ export interface StepKind<Spec> extends Pick<KindDoc, 'title' | 'does' | 'care'>
   /** Forecasts how the step would fail on its host, stay without effect, or do more than it says. */
   forecast?(spec: Spec, context: ForecastContext): readonly Caveat[]
   /** A query without arguments that `forecast` needs, besides the step's checks. */
-  readonly caveatFact?: Fact
+  readonly warningFact?: Fact
   readonly simulate?: Simulator
 }
 

@@ -41,6 +41,6 @@ export const templateKind: StepKind<TemplateSpec> = {
   care: 'An existing file is replaced atomically.',
   draft: draftTemplateStep,
   forecast: listFileWriteWarnings,
-  caveatFact: mountedFact,
+  warningFact: mountedFact,
   touches: () => ({ goalPaths: true }),
 }

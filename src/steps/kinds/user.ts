@@ -197,7 +197,7 @@ export const userKind: StepKind<UserSpec> = {
   facts: [userFact, accountFact, keysFact, passwordFact, loginFact],
   draft: draftUserStep,
   forecast: warnIfSshdWillRefuseUser,
-  caveatFact: loginFact,
+  warningFact: loginFact,
   touches: listSideEffectsOfUserStep,
   deletesData: spec => spec.state === 'absent',
   simulate: (line, host, simulation) =>
