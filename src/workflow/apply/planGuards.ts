@@ -61,16 +61,16 @@ async function requirePlanWithoutErrors(planned: PlannedRun): Promise<void> {
   try {
     requireNoErrorFindings(planned.hosts.observation)
   } catch (planError) {
-    if (!planned.args.dryRun) await preferLockErrorOverPlanError(planned)
+    // If another run has locked the hosts, its unfinished changes are the likely cause of a plan's errors.
+    if (!planned.args.dryRun) await requirePlanHostsUnlocked(planned)
     throw planError
   }
 }
 
-/** If another run has locked the hosts, its unfinished changes are the likely cause of a plan's errors. */
-function preferLockErrorOverPlanError(planned: PlannedRun): Promise<void> {
+function requirePlanHostsUnlocked(planned: PlannedRun): Promise<void> {
   const { observation, sessions } = planned.hosts
   const hosts = listHostsToLock(observation.plan)
-  return requireUnlocked(hosts, sessions, listRunsToTakeOver(planned), exemptFromFreeze(planned))
+  return requireUnlocked(hosts, sessions, listRunsToTakeOver(planned), getFreezeExemption(planned))
 }
 
 function requireClusterSeen(report: PlanReport, file: string): void {
@@ -113,24 +113,23 @@ function requireNoPlaceholders(report: PlanReport): void {
   )
 }
 
-/** Fails before a person is asked to approve a plan whose hosts are locked. */
 function requireUnlockedBeforePrompt(planned: PlannedRun): void {
   const { hosts, report, args, io } = planned
-  const { plan, before: leases } = hosts.observation
+  const { plan, before: lockSnapshot } = hosts.observation
   const willPrompt = io.interactive && countPendingSteps(report) > 0
-  if (!willPrompt || leases === undefined) return
+  if (!willPrompt || lockSnapshot === undefined) return
   const willWaitForLock = parseDurationFlag(args.lockTimeout ?? '0s', '--lock-timeout') > 0
   if (willWaitForLock) return
-  const locks = listLocksInSnapshot(leases)
+  const locks = listLocksInSnapshot(lockSnapshot)
   const locksOnPlanHosts = listHostsToLock(plan).flatMap(host => locks.filter(lock => lock.host === host))
-  requireNoBlockingLease(locksOnPlanHosts, listRunsToTakeOver(planned), exemptFromFreeze(planned))
+  requireNoBlockingLease(locksOnPlanHosts, listRunsToTakeOver(planned), getFreezeExemption(planned))
 }
 
 function listRunsToTakeOver({ request, hosts, args: { continues = [] } }: PlannedRun): readonly string[] {
   return [...continues, ...listRunsLeftOnFormerHosts(request.playbook.topology, hosts.observation.before)]
 }
 
-function exemptFromFreeze({ request, args }: PlannedRun) {
+function getFreezeExemption({ request, args }: PlannedRun) {
   return createFreezeExemption({ ...args, backup: request.by?.verb === 'backup' })
 }
 

@@ -98,19 +98,18 @@ function buildJob(planned: PlannedRun, run: StartedRun): NewJob {
       remedy: createFailedRunAdviser(run, request.consultRemedies),
     },
     recording: planRecording(request.playbook, getPurpose(request), observation, at.id, io),
-    beforeSteps: () => recordImageLossBeforeRunHidesIt(planned),
+    beforeSteps: () => recordKnownImageLossOnHosts(planned),
     io,
   }
 }
 
-async function recordImageLossBeforeRunHidesIt({ request, hosts, report, io }: PlannedRun): Promise<void> {
+async function recordKnownImageLossOnHosts({ request, hosts, report, io }: PlannedRun): Promise<void> {
   const { topology } = request.playbook
   const { knownLoss: registryImageLoss } = hosts.observation
   if (!registryImageLoss) return
   // A run without changes holds no lock, so it leaves missing copies of the note to the next one.
   const changesNothing = countPendingSteps(report) === 0
-  const canWaitForNextRun = changesNothing && isImageLossRecordedOnSomeHost(topology, registryImageLoss)
-  if (canWaitForNextRun) return
+  if (changesNothing && isImageLossRecordedOnSomeHost(topology, registryImageLoss)) return
   await recordImageLossUnlessOutdated(topology, registryImageLoss, hosts, io)
 }
 

@@ -42,10 +42,8 @@ function withCustomStepsBeforeEngineStart(product: Product): Product {
       const builtInIds = new Set(stepsByProduct.flatMap(one => one.steps.map(({ id }) => id)))
       const engineStarts = steps.filter(({ kind }) => kind === 'docker.start')
       const needs = new Map(steps.map(step => [step.id, step.needs]))
-      const prerequisiteIds = findReachable(
-        engineStarts.map(({ id }) => id),
-        id => needs.get(id) ?? [],
-      )
+      const engineStartIds = engineStarts.map(({ id }) => id)
+      const prerequisiteIds = findReachable(engineStartIds, id => needs.get(id) ?? [])
       return filterStepsKeepingDependencies(
         steps,
         ({ id, host }) =>
@@ -64,14 +62,15 @@ export function chooseRecipeToStartStoppedCluster(context: RecoveryContext): Rec
   const recipe = candidates.find(candidate => isRecipeApplicable(candidate, context))
   // The next plan starts these hosts, unless DTR turns out to have dropped their replicas.
   const hostsToStartLater = listLaggingDtrWorkersToStartLast(topology, facts)
-  return recipe && adaptRecipeToStartAllHostsBut(hostsToStartLater, recipe)
+  return recipe && withPrerequisitesOfEngines(withoutStarting(hostsToStartLater, recipe))
 }
 
-function adaptRecipeToStartAllHostsBut(hostsToLeaveStopped: readonly HostName[], recipe: Recipe): Recipe {
-  const { products: listPlannersThatSkipHosts } = recipe
-  const listPlanners = (lostHosts: readonly HostName[]): readonly Product[] =>
-    listPlannersThatSkipHosts([...lostHosts, ...hostsToLeaveStopped]).map(withCustomStepsBeforeEngineStart)
-  return { ...recipe, products: listPlanners }
+function withoutStarting(hosts: readonly HostName[], recipe: Recipe): Recipe {
+  return { ...recipe, products: hostsToSkip => recipe.products([...hostsToSkip, ...hosts]) }
+}
+
+function withPrerequisitesOfEngines(recipe: Recipe): Recipe {
+  return { ...recipe, products: skipped => recipe.products(skipped).map(withCustomStepsBeforeEngineStart) }
 }
 
 function isRecipeApplicable({ applies: listObjections }: Recipe, context: RecoveryContext): boolean {

@@ -26,7 +26,7 @@ export async function planTowardBaseline(
   const { by } = request
   const purpose = getPurpose(request)
   const asWritten = await read(
-    purpose === 'converge' ? withStacksReadyForRepair(request.playbook) : request.playbook,
+    purpose === 'converge' ? withStacksToRedeployAsIs(request.playbook) : request.playbook,
   )
   const movesVolume = by?.verb === 'restore' && by.only?.to !== undefined
   // A repair's plan that only starts the cluster has a purpose of its own.
@@ -52,24 +52,24 @@ export async function planTowardBaseline(
   return fitsOnlyPlaybook ? asWritten : planned
 }
 
+const requiringSecrets = ({ lacksSecrets: _mayDoWithoutSecrets, ...stack }: StackSpec): StackSpec => stack
+const keepingDeployedValues = (stack: StackSpec): StackSpec => ({ ...stack, keepsReleasedValues: true })
+
 /** A repair that deploys a stack keeps the values that a pipeline has released, and needs the stack's secrets. */
-function withStacksReadyForRepair(playbook: ValidPlaybook): ValidPlaybook {
-  const withSecretsRequired = ({ lacksSecrets: _, ...stack }: StackSpec): StackSpec => stack
-  const withDeployedVariablesKept = (stack: StackSpec): StackSpec => ({ ...stack, keepsReleasedValues: true })
-  const stacks = playbook.topology.stacks?.map(withSecretsRequired).map(withDeployedVariablesKept)
+function withStacksToRedeployAsIs(playbook: ValidPlaybook): ValidPlaybook {
+  const stacks = playbook.topology.stacks?.map(requiringSecrets).map(keepingDeployedValues)
   return stacks ? { ...playbook, topology: { ...playbook.topology, stacks } } : playbook
 }
 
 /** After an edit that replaces every member, a plan may have no host that `apply` locks or `status` asks. It then locks those too. */
-function withLockAgainstConcurrentApply(planned: Planned, concurrentApply: Planned): Planned {
+function withLockAgainstConcurrentApply(planned: Planned, asApplyPlansIt: Planned): Planned {
   const { playbook, hosts } = planned
   const { observation } = hosts
-  const hostsOfApply = usedHosts(concurrentApply.playbook.topology)
-  const alreadyLocksHostOfApply = listInvolvedHosts(observation.plan).some(host =>
-    hostsOfApply.includes(host),
-  )
-  if (alreadyLocksHostOfApply) return planned
-  const isReachable = (host: string) => concurrentApply.hosts.observation.before?.leases.has(host)
-  const plan = { ...observation.plan, alsoLocks: hostsOfApply.filter(isReachable) }
+  const lockedByApply = usedHosts(asApplyPlansIt.playbook.topology)
+  const wouldLocksCollide = listInvolvedHosts(observation.plan).some(host => lockedByApply.includes(host))
+  if (wouldLocksCollide) return planned
+  const { before: lockSnapshot } = asApplyPlansIt.hosts.observation
+  const hasReportedItsLock = (host: string) => lockSnapshot?.leases.has(host)
+  const plan = { ...observation.plan, alsoLocks: lockedByApply.filter(hasReportedItsLock) }
   return { playbook, hosts: { ...hosts, observation: { ...observation, plan } } }
 }

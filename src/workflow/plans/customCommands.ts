@@ -49,7 +49,7 @@ export function simulateCustomCommands(
       if (run?.isModelled) {
         const answer = runFirstMatchingSimulator(simulators, line, host, current)
         const markDone = (exit: Exit, atExit: Simulation): Exit => {
-          if (exit.code === 0) atExit.shared[getCustomStepDoneKey(run.step)] = true
+          if (exit.code === 0) atExit.shared[getDoneFlag(run.step)] = true
           return exit
         }
         if (answer === undefined) return undefined
@@ -57,7 +57,7 @@ export function simulateCustomCommands(
         return { ...answer, finish: atExit => markDone(answer.finish(atExit), atExit) }
       }
       if (run !== undefined) {
-        current.shared[getCustomStepDoneKey(run.step)] = true
+        current.shared[getDoneFlag(run.step)] = true
         // A command that is not simulated may have created a network.
         current.shared['knowsAllNetworks'] &&= false
         for (const goal of run.step.goal) {
@@ -69,10 +69,9 @@ export function simulateCustomCommands(
       }
       const goalCheck = goalChecks.get(key)
       if (goalCheck === undefined) return undefined
-      return goalCheck.step.kind === 'step.waitFor' ||
-        current.shared[getCustomStepDoneKey(goalCheck.step)] === true
-        ? { ...SUCCESS, code: goalCheck.exit, stdout: goalCheck.output }
-        : GOAL_NOT_MET
+      const { step, exit, output } = goalCheck
+      const isGoalMet = step.kind === 'step.waitFor' || current.shared[getDoneFlag(step)] === true
+      return isGoalMet ? { ...SUCCESS, code: exit, stdout: output } : GOAL_NOT_MET
     },
   }
 }
@@ -98,7 +97,8 @@ function isStringArray(words: unknown): words is readonly string[] {
   return Array.isArray(words) && (words as readonly Value[]).every(word => typeof word === 'string')
 }
 
-const getCustomStepDoneKey = ({ id }: Step): string => `own ${id}`
+const DONE_FLAG_PREFIX = 'own '
+const getDoneFlag = ({ id }: Step): string => DONE_FLAG_PREFIX + id
 
 function commandKey(host: string, argv: readonly string[]): string {
   return `${host} ${JSON.stringify(argv)}`

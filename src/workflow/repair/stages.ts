@@ -12,11 +12,10 @@ export const MAX_REPAIR_STAGES = 12
 
 /** Lists the stages that would be accepted now, most urgent first. */
 export function listRepairStages(report: StatusReport): readonly Stage[] {
-  const automaticRepairs = report.advice.flatMap(({ repair, ...advice }) => {
-    const canRunAutomatically = repair !== undefined && isAutomaticRepair(repair)
-    return canRunAutomatically ? { ...advice, repair } : []
-  })
-  return automaticRepairs.length > 0 ? automaticRepairs : planToFreeHostsOfInterruptedApply(report)
+  const automaticRepairs = report.advice.flatMap(({ repair, ...advice }) =>
+    repair !== undefined && isAutomaticRepair(repair) ? { ...advice, repair } : [],
+  )
+  return automaticRepairs.length > 0 ? automaticRepairs : planToCloseInterruptedApply(report)
 }
 
 /** Lists the first stage, and the later ones that cost a host or data. Other recipes mostly have nothing left to do by then. */
@@ -26,14 +25,14 @@ export function listForeseenStages(report: StatusReport): readonly Stage[] {
 }
 
 /** Abandons an unfinished `apply`, whose rest may change healthy members. */
-function planToFreeHostsOfInterruptedApply({ run, advice }: StatusReport): readonly Stage[] {
+function planToCloseInterruptedApply({ run, advice }: StatusReport): readonly Stage[] {
   const resumeApply = findAdviceToResumeApply(advice)
   if (!run || !resumeApply) return []
-  const wouldResumeOnlyUnlock = run.state === 'finished'
-  if (wouldResumeOnlyUnlock) return [{ say: `let run ${run.id} release its hosts`, repair: resumeApply }]
-  const abandonToSpareHealthyHosts = { ...resumeApply, command: { ...resumeApply.command, verb: 'abandon' } }
-  const say = `abandon run ${run.id}, an apply. Nothing is undone, and the rest of its changes waits for the next apply`
-  return [{ say, repair: abandonToSpareHealthyHosts }]
+  const hasNoStepsLeft = run.state === 'finished'
+  if (hasNoStepsLeft) return [{ say: `let run ${run.id} release its hosts`, repair: resumeApply }]
+  const abandonInsteadOfResume = { ...resumeApply, command: { ...resumeApply.command, verb: 'abandon' } }
+  const explanation = `abandon run ${run.id}, an apply. Nothing is undone, and the rest of its changes waits for the next apply`
+  return [{ say: explanation, repair: abandonInsteadOfResume }]
 }
 
 function findAdviceToResumeApply(mostUrgentFirst: readonly Advice[]) {
@@ -57,8 +56,8 @@ export function identifyFailedStage({ repair }: Stage, { data }: StatusReport): 
 
 /** True if all is well, apart from a backup that is due and from hosts that were given up. */
 export function isRepaired(report: StatusReport, givenUpHosts: readonly HostName[]): boolean {
-  const { verdict, unreachable, advice, run } = report
-  if (run || (verdict !== 'ok' && verdict !== 'at risk')) return false
+  const { verdict, unreachable, advice, run: unfinishedRun } = report
+  if (unfinishedRun || (verdict !== 'ok' && verdict !== 'at risk')) return false
   const silentHosts = Object.keys(unreachable)
   if (silentHosts.length > 0) return silentHosts.every(host => givenUpHosts.includes(host))
   const onlyLacksBackup = advice[0]?.repair?.verb === 'backup create'

@@ -27,9 +27,9 @@ export function adviseCleanupOfRestoreTrial(rawPlan: Plan, run: Run): readonly s
   const scriptCalls = discards.flatMap(step => step.run).filter(op => 'exec' in op)
   return scriptCalls.flatMap(({ exec, on }) => {
     const [_sh, _dashC, _source, scriptName, serviceOrVolume, archive = ''] = exec.argv as readonly string[]
-    const setTrialServiceName = `loader=runbook-loader-$(echo ${serviceOrVolume} | cksum | cut -d ' ' -f 1)`
+    const assignLoaderVariable = `loader=runbook-loader-$(echo ${serviceOrVolume} | cksum | cut -d ' ' -f 1)`
     if (scriptName === 'runbook-volume-unload')
-      return `to end the trial's server, run on ${on}: ${setTrialServiceName}; docker service rm $loader; sleep 15; docker network rm $loader`
+      return `to end the trial's server, run on ${on}: ${assignLoaderVariable}; docker service rm $loader; sleep 15; docker network rm $loader`
     if (scriptName !== 'runbook-volume-discard') return []
     return `to remove the trial's files, run on ${on}: docker volume rm ${serviceOrVolume}; rm -r ${posix.dirname(archive)}`
   })

@@ -101,16 +101,15 @@ async function createRunView(job: JournaledRun, safely: CatchErrors): Promise<Vi
   return createProgressView(plan, io.terminal, listFinishedStepsThatResumeSkips(past?.events), runtime.facts)
 }
 
-/** Lists the ends of the steps that a resume does not run again. */
 function listFinishedStepsThatResumeSkips(events: readonly Event[] = []) {
   const doneEvents = new Map<string, Extract<Event, { kind: 'step-done' }>>()
   const awaitingRerun = new Set<string>()
-  const scheduleRerunAfterCleanup = (step: string): void => {
-    awaitingRerun.add(step)
-    doneEvents.delete(step)
-  }
   for (const event of events) {
-    if (event.kind === 'cleanup-started') for (const step of event.repeat) scheduleRerunAfterCleanup(step)
+    const stepsToRerunAfterCleanup = event.kind === 'cleanup-started' ? event.repeat : []
+    for (const step of stepsToRerunAfterCleanup) {
+      awaitingRerun.add(step)
+      doneEvents.delete(step)
+    }
     const hasRerunBegun = event.kind === 'steps-reopened'
     if (hasRerunBegun) awaitingRerun.clear()
     const isDoneForGood = event.kind === 'step-done' && !awaitingRerun.has(event.step)

@@ -20,7 +20,7 @@ import { sanitizeOutput } from '../../views/clean.ts'
 import { openHostSessions } from '../observe/hostSessions.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../observe/load.ts'
 import { describeCommandsForReview } from './fetchedWork.ts'
-import { isExecId } from './lock.ts'
+import { isIdOfExecCommand } from './lock.ts'
 import { storeFetchedRun, type PlanWithOrigin, type RunOrigin, type StoredRun, loadRun } from './runFolder.ts'
 
 /** Loads a playbook and opens sessions to its hosts, without reading any facts. */
@@ -42,7 +42,7 @@ async function* listJournalCopies(
   const [lease] = (await readLeases([host], sessions)).leases
   const { run = '', name, drill } = lease?.holder ?? {}
   const isUnfinished = lease?.state === 'interrupted' || lease?.state === 'held'
-  if (isUnfinished && name === topology.name && !drill && !isExecId(run)) {
+  if (isUnfinished && name === topology.name && !drill && !isIdOfExecCommand(run)) {
     yield [host, run]
     const others = lockableHosts(topology).filter(other => other !== host)
     for (const { host: reachable } of (await readLeases(others, sessions)).leases) yield [reachable, run]

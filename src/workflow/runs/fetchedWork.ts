@@ -11,15 +11,15 @@ import type { PlanWithOrigin, StoredRun } from './runFolder.ts'
 type Work = readonly Pick<Step, 'host' | 'run'>[]
 
 /** Lists the queries at any depth of a value. Their arguments may have commands and secrets. */
-function listQueries(value: unknown): readonly FactRef[] {
+function listFactRefs(value: unknown): readonly FactRef[] {
   if (typeof value !== 'object' || value === null) return []
-  const inner = Object.values(value).flatMap(listQueries)
+  const inner = Object.values(value).flatMap(listFactRefs)
   return 'fact' in value && typeof value.fact === 'string' ? [value as FactRef, ...inner] : inner
 }
 
 /** Lists the flags of a run, the queries of its plan that have arguments, and the ops of these steps. Each names its hosts. */
 export function describeCommandsForReview({ plan, origin }: PlanWithOrigin, stepsToRun: Work) {
-  const queries = listQueries([plan.steps, plan.quorums, origin.inputs]).flatMap(({ fact, host, args }) =>
+  const queries = listFactRefs([plan.steps, plan.quorums, origin.inputs]).flatMap(({ fact, host, args }) =>
     args === undefined ? [] : { host, text: `query ${fact} ${canonicalJson(args)}` },
   )
   const ops = stepsToRun.flatMap(({ host, run }) =>

@@ -194,7 +194,7 @@ export async function unlockHosts(
 }
 
 /** True if the id belongs to a single `runbook exec` command, which has no run folder. */
-export function isExecId(run: string): boolean {
+export function isIdOfExecCommand(run: string): boolean {
   return run.startsWith('exec-')
 }
 
@@ -215,7 +215,7 @@ function suggestHowToUnlockHost({ host, state, holder }: HostLease): string {
     state === 'interrupted' || (state === 'held' && holder !== undefined && hasHolderExited(holder))
   if (!isAbandoned)
     return `wait with --lock-timeout 10m; a lock that is not renewed for ${STALE_SECONDS} s is stale; for details: runbook lock status FILE`
-  if (isExecId(runId))
+  if (isIdOfExecCommand(runId))
     return 'a `runbook exec` was killed while it had the lock: check that its command has ended on the host, then runbook lock break FILE --reason WHY'
   if (holder?.drill === true)
     return `that drill is unfinished. Run one of: runbook drill resume ${runId} | runbook drill stop FILE, then runbook lock break FILE --reason WHY`

@@ -59,7 +59,7 @@ export async function lockAndRun(
     async requireStillFits(current) {
       const facts = withUnstableFactsAsPlanned(current, job)
       const recompiled = compilePlan(topology, digest, products, facts)
-      const changes = await listChangedWork({ plan, forecasts }, recompiled, facts, job)
+      const changes = await listStepsChangedSinceApproval({ plan, forecasts }, recompiled, facts, job)
       if (changes.length === 0) return
       throw createStalePlanError(changes, withoutVolatileOrSecretFacts(products, job.observed.facts), facts)
     },
@@ -73,19 +73,18 @@ async function runWithoutChanges(job: NewJob): Promise<number> {
   return code
 }
 
-/** Lists how the work of a plan that was compiled under the lock differs from that of the approved plan. */
-async function listChangedWork(
-  { plan, forecasts }: Pick<PlanReport, 'plan' | 'forecasts'>,
-  recompiled: Plan,
+async function listStepsChangedSinceApproval(
+  approved: Pick<PlanReport, 'plan' | 'forecasts'>,
+  compiledUnderLock: Plan,
   facts: Facts,
   { observed, runtime, sessions }: NewJob,
 ): Promise<readonly WorkChange[]> {
-  const currentPlan = planWithoutHosts(recompiled, plan.without?.hosts ?? [], facts).plan
+  const newPlan = planWithoutHosts(compiledUnderLock, approved.plan.without?.hosts ?? [], facts).plan
   // Only the answers to its own queries tell which steps of the new plan have nothing to do.
-  const asked = new Set([...observed.refs, ...listPlanQueries(plan)].map(factKey))
-  const unasked = listPlanQueries(currentPlan).filter(ref => !asked.has(factKey(ref)))
-  const more = await readFactsFromHosts(unasked, runtime, sessions)
-  return comparePendingWork(plan, forecasts, currentPlan, new Map([...facts, ...more.facts]))
+  const sentKeys = new Set([...observed.refs, ...listPlanQueries(approved.plan)].map(factKey))
+  const newQueries = listPlanQueries(newPlan).filter(query => !sentKeys.has(factKey(query)))
+  const { facts: newFacts } = await readFactsFromHosts(newQueries, runtime, sessions)
+  return comparePendingWork(approved.plan, approved.forecasts, newPlan, new Map([...facts, ...newFacts]))
 }
 
 function createStalePlanError(changes: readonly WorkChange[], before: Facts, current: Facts): CommandError {
@@ -109,9 +108,7 @@ async function recordRunWithoutChanges(job: NewJob): Promise<void> {
   const isAnyHostLocked = listLocksInSnapshot(observed.before).length > 0
   if (!recording || !coversWholePlaybook || isAnyHostLocked) return
   const updateRecord = createRecordUpdater(plan.name, recording.copies, sessions, io)
-  await updateRecord((record, nowMs) =>
-    withRunDone(withRunBegun(record, playbookVersion, nowMs), at.id, nowMs),
-  )
+  await updateRecord((old, nowMs) => withRunDone(withRunBegun(old, playbookVersion, nowMs), at.id, nowMs))
 }
 
 /** Age up to which a plan's answer is as good as a new one, if that answer flickers. */
@@ -119,8 +116,8 @@ const FRESH_PLAN_MS = 60_000
 
 /** Keeps a fresh plan's answers for facts that flicker. New ones would refuse the plan by chance for as long as the hosts retry. */
 function withUnstableFactsAsPlanned(current: Facts, { observed: atPlanning, runtime }: JournaledRun): Facts {
-  const planAgeMs = runtime.clock.now() - (atPlanning.before?.atMs ?? 0)
-  if (planAgeMs > FRESH_PLAN_MS) return current
+  const plannedAtMs = atPlanning.before?.atMs ?? 0
+  if (runtime.clock.now() - plannedAtMs > FRESH_PLAN_MS) return current
   const unstableQueries = atPlanning.refs.filter(ref => runtime.facts.get(ref.fact)?.flickers)
   const unstableKeys = new Set(unstableQueries.map(factKey))
   const plannedAnswers = [...atPlanning.facts].filter(([key]) => unstableKeys.has(key) && current.has(key))

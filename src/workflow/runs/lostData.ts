@@ -19,10 +19,11 @@ export interface ObservedPlaybook {
 }
 
 /** True if the rest of the run works on the open-source registry, and neither restores nor removes its images. */
-function couldResumeHideLostRegistryImages(run: StoredRun, { topology }: ValidPlaybook): boolean {
+function mayResumeWriteToWipedStorage(run: StoredRun, { topology }: ValidPlaybook): boolean {
   const { registry, backup } = topology
   const stepsLeft = listUnfinishedSteps(run).filter(mayWriteToImageStorage)
-  if (!registry || !backup || willReplaceOrRemoveImagesAnyway(run, stepsLeft)) return false
+  const couldRestoreImagesInstead = registry !== undefined && backup !== undefined
+  if (!couldRestoreImagesInstead || willReplaceOrRemoveImages(run, stepsLeft)) return false
   const hostsWithWorkLeft = listInvolvedHosts({ hosts: run.plan.hosts, steps: stepsLeft, quorums: [] })
   return registry.hosts.some(host => hostsWithWorkLeft.includes(host))
 }
@@ -33,12 +34,12 @@ function mayWriteToImageStorage({ kind }: Step): boolean {
   return !onlyInstallsStorageClient
 }
 
-function willReplaceOrRemoveImagesAnyway({ origin }: StoredRun, stepsLeft: readonly Step[]): boolean {
+function willReplaceOrRemoveImages({ origin }: StoredRun, stepsLeft: readonly Step[]): boolean {
   const command = origin.by?.verb
   if (command === 'migrate' || command === 'reset') return true
-  const overwritesOrFetchesData = ({ risk, run: ops }: Step): boolean =>
-    risk === 'irreversible' || ops.some(findDownloadedFile)
-  return command === 'restore' && stepsLeft.some(overwritesOrFetchesData)
+  const downloadsBackup = (step: Step): boolean => step.run.some(findDownloadedFile)
+  const restoresData = (step: Step): boolean => step.risk === 'irreversible' || downloadsBackup(step)
+  return command === 'restore' && stepsLeft.some(restoresData)
 }
 
 /**
@@ -53,12 +54,10 @@ export async function explainLostData(
 ): Promise<string | undefined> {
   const { at, origin } = run
   const playbook = observed?.playbook ?? (await tryLoadPlaybookOfRun(run, io))
-  if (!playbook || !couldResumeHideLostRegistryImages(run, playbook)) return undefined
+  if (!playbook || !mayResumeWriteToWipedStorage(run, playbook)) return undefined
   const observation = observed?.observation ?? (await observeOnce(playbook, io))
-  const isStorageMoved = observation.findings.some(
-    finding =>
-      means(finding, 'dataElsewhere') && finding.path[0] === 'storage' && finding.severity === 'error',
-  )
+  const errors = observation.findings.filter(({ severity }) => severity === 'error')
+  const isStorageMoved = errors.some(error => means(error, 'dataElsewhere') && error.path[0] === 'storage')
   if (playbook.digest !== origin.inputs?.playbook && isStorageMoved)
     return `the storage in ${origin.named} was changed after run ${at.id} began, so runbook cannot tell whether the storage of that run still has its images. With the previous 'storage' setting it can`
   const { data, finding } = observation.losses?.[0] ?? {}

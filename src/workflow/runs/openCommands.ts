@@ -7,7 +7,7 @@ import { findDueCleanup } from '../../run/dueCleanup.ts'
 import { applyEvents, createRunState, type Run, type StepRun } from '../../run/fold.ts'
 import { readJournal } from '../../run/journal.ts'
 import { jobName } from '../../run/runOp.ts'
-import type { PlanWithOrigin, RunWithJournal, StoredRun } from './runFolder.ts'
+import { getVerb, type PlanWithOrigin, type RunWithJournal, type StoredRun } from './runFolder.ts'
 
 /** A command of a run that may still be running on its host. */
 export interface OpenCommand {
@@ -27,14 +27,14 @@ export function listUnfinishedSteps(run: RunWithJournal): readonly Step[] {
   return run.plan.steps.filter(({ id }) => steps.get(id)?.state !== 'done')
 }
 
-export function getRestOfRun({ plan, origin }: PlanWithOrigin, journal: Run): UnfinishedWork {
+export function getUnfinishedWork({ plan, origin }: PlanWithOrigin, journal: Run): UnfinishedWork {
   const steps = plan.steps.filter(({ id }) => journal.steps.get(id)?.state !== 'done')
   const started = steps.filter(({ id }) => journal.steps.get(id)?.touched)
-  const mayHaveBegunMainWork = started.filter(step => !isStillWaitingToBeginMainWork(step, journal))
+  const mayHaveBegunMainWork = started.filter(step => !isWaitingBeforeLongestCommand(step, journal))
   const isCleanupDue = journal.cleanup !== undefined || findDueCleanup(plan, journal).steps.length > 0
   const mayNeedOperatorDecision = started.some(({ inDoubt }) => inDoubt === 'ask')
   return {
-    verb: origin.by?.verb ?? 'apply',
+    verb: getVerb(origin),
     steps,
     begun: mayHaveBegunMainWork,
     canBeFinishedOnlyByResume: isCleanupDue || mayNeedOperatorDecision,
@@ -42,13 +42,12 @@ export function getRestOfRun({ plan, origin }: PlanWithOrigin, journal: Run): Un
 }
 
 /** A step's main work is its command with the longest time limit. */
-function isStillWaitingToBeginMainWork({ id, run: ops }: Step, journal: Run): boolean {
+function isWaitingBeforeLongestCommand({ id, run: ops }: Step, journal: Run): boolean {
   const { open: runningIndex = 0, ended: finishedIndexes = [] } = journal.steps.get(id) ?? {}
   const firstUnfinishedIndex = Math.max(runningIndex, ...finishedIndexes.map(index => index + 1))
   const timeouts = ops.map(op => ('exec' in op ? op.timeoutSeconds : 0))
-  const mainWorkIndex = timeouts.indexOf(Math.max(...timeouts))
-  const opsLeftBeforeMainWork = ops.slice(firstUnfinishedIndex, mainWorkIndex)
-  return opsLeftBeforeMainWork.some(op => 'await' in op)
+  const longestCommandIndex = timeouts.indexOf(Math.max(...timeouts))
+  return ops.slice(firstUnfinishedIndex, longestCommandIndex).some(op => 'await' in op)
 }
 
 /** Lists the commands that the journal records as started but not as ended. */

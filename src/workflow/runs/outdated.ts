@@ -21,7 +21,7 @@ import { sanitizeOutput } from '../../views/clean.ts'
 import type { RunReport } from '../../views/summary.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../observe/load.ts'
 import { getWithoutAndOnlyFlagValues } from '../observe/onlyFlag.ts'
-import { getRestOfRun, mayHaveStepsStillRunning } from './openCommands.ts'
+import { getUnfinishedWork, mayHaveStepsStillRunning } from './openCommands.ts'
 import { isRollbackAdvised } from './rollbackAdvice.ts'
 import { formatRunArgument, type PlanInputs, type PlanWithOrigin, type StartedRun } from './runFolder.ts'
 import { adviseIfVolumeRestoreFailed } from './unloadedVolume.ts'
@@ -237,7 +237,7 @@ export function createFailedRunAdviser(
     const suggestsResume = suggestedCommand.startsWith('runbook resume ')
     if (!suggestsResume) return undefined
     const mayResumeLackQuorum = Object.values(quorums).some(({ spare }) => spare < 0)
-    if (mayResumeLackQuorum) return adviseAsStatusWould?.(startedRun, getRestOfRun(startedRun, run))
+    if (mayResumeLackQuorum) return adviseAsStatusWould?.(startedRun, getUnfinishedWork(startedRun, run))
     return adviseIfVolumeRestoreFailed(startedRun, report)
   }
 }

@@ -49,13 +49,13 @@ export async function connectToContinueRun(
 ): Promise<RunConnection & { readonly refs: readonly FactRef[] }> {
   const without = [...(plan.without?.hosts ?? []), ...(readOnly?.silentHosts ?? [])]
   // A query may carry a command or name a secret, and nobody has seen those of a fetched run yet.
-  const mayQueriesBeForged = readOnly && origin.fetched
-  const refs = mayQueriesBeForged ? [] : listPlanQueries(plan).filter(ref => !without.includes(ref.host))
-  const dataWithSecretRefs = [readOnly ? refs : plan.steps, listCommandsOfQueries(refs)]
+  const areQueriesUnreviewed = readOnly && origin.fetched
+  const queries = areQueriesUnreviewed ? [] : listPlanQueries(plan).filter(ref => !without.includes(ref.host))
+  const mayNameSecrets = [readOnly ? queries : plan.steps, listCommandsOfQueries(queries)]
   const logins = chooseTrustedLogins(origin, plan, without)
   const access = readOnly ? 'look' : 'change'
-  const connection = await openHostSessions(logins, dirname(origin.playbook), io, dataWithSecretRefs, access)
-  return { refs, ...connection }
+  const connection = await openHostSessions(logins, dirname(origin.playbook), io, mayNameSecrets, access)
+  return { refs: queries, ...connection }
 }
 
 function listCommandsOfQueries(queries: readonly FactRef[]) {

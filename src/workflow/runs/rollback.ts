@@ -185,10 +185,8 @@ export async function undoRun(
 /** Throws if the journal no longer describes the hosts, or if this version of runbook may misread it. */
 function requireUpToDateJournal(run: StoredRun, evidence: RunEvidence, io: Io): void {
   const { replaced, otherVersion, newerCopy } = evidence
-  const signsOfOutdatedJournal = { replaced, otherVersion, newerCopy }
-  const state = judgeRun(signsOfOutdatedJournal)
-  const isJournalOutdated = state.is !== 'resumable'
-  if (isJournalOutdated) throw createRunRefusal(run, state, io)
+  const stateOfJournalAlone = judgeRun({ replaced, otherVersion, newerCopy })
+  if (stateOfJournalAlone.is !== 'resumable') throw createRunRefusal(run, stateOfJournalAlone, io)
 }
 
 function refuseRollback({ at }: StoredRun, { outcome }: Run, io: Io): never {

@@ -1,18 +1,16 @@
 import type { Step } from '../../plan/step.ts'
 import type { Run } from '../../run/fold.ts'
-import type { PlanWithOrigin } from './runFolder.ts'
+import { getVerb, type PlanWithOrigin } from './runFolder.ts'
 
 /** True if an `apply` has failed in a step that advises its undo, while that step waited for its result or reported it. */
 export function isRollbackAdvised({ plan, origin }: PlanWithOrigin, run: Run): boolean {
-  const isApply = origin.by === undefined
-  if (!isApply || run.outcome !== 'failed') return false
-  return plan.steps.some(step => step.undoAdvised && hasFailedAfterDeploying(step, run))
+  if (getVerb(origin) !== 'apply' || run.outcome !== 'failed') return false
+  return plan.steps.some(step => step.undoAdvised && hasFailedInOrAfterWait(step, run))
 }
 
-function hasFailedAfterDeploying({ id, run: ops }: Step, run: Run): boolean {
+function hasFailedInOrAfterWait({ id, run: ops }: Step, run: Run): boolean {
   const failure = run.steps.get(id)?.failure
   if (failure?.why !== 'exit') return failure?.why === 'goal-not-met'
   const opBeforeFailedCommand = ops[failure.op - 1]
-  const hadWaitedForDeployment = opBeforeFailedCommand !== undefined && 'await' in opBeforeFailedCommand
-  return hadWaitedForDeployment
+  return opBeforeFailedCommand !== undefined && 'await' in opBeforeFailedCommand
 }

@@ -2,7 +2,7 @@ import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
 import { isUndo } from '../../plan/reversible.ts'
 import type { Plan } from '../../plan/step.ts'
 import { listUnfinishedSteps, mayHaveStepsStillRunning, replayJournal } from './openCommands.ts'
-import { findReplacingRun, listRunIds, loadRun, type StoredRun } from './runFolder.ts'
+import { findReplacingRun, listReplacedRunIds, listRunIds, loadRun, type StoredRun } from './runFolder.ts'
 
 interface RunToUndo {
   readonly storedRun: StoredRun
@@ -13,16 +13,17 @@ interface RunToUndo {
 /** Loads the run that `rollback` means. An unfinished rollback stands for the run that it undoes, so the same line can be repeated. */
 export function loadRunToUndo(runsDir: string, id: string | undefined): RunToUndo {
   const requestedRun = loadRun(runsDir, id)
-  const asFirstAttempt = { storedRun: requestedRun, attempts: [] }
-  const lastRollback = findLastRollback(runsDir, requestedRun)
-  if (!lastRollback || listUnfinishedSteps(lastRollback).length === 0) return asFirstAttempt
-  const { winds: replacedIdsOldestFirst = [] } = lastRollback.origin
-  const [originalRunId = '', ...earlierRollbackIds] = replacedIdsOldestFirst
+  return findUnfinishedRollback(runsDir, requestedRun) ?? { storedRun: requestedRun, attempts: [] }
+}
+
+function findUnfinishedRollback(runsDir: string, run: StoredRun): RunToUndo | undefined {
+  const rollback = findLastRollback(runsDir, run)
+  if (!rollback || listUnfinishedSteps(rollback).length === 0) return undefined
+  const [undoneRunId = '', ...earlierAttemptIds] = listReplacedRunIds(rollback.origin)
   // Only `resume` can settle a step in doubt.
-  const canRetry = !mayHaveStepsStillRunning(lastRollback) && listRunIds(runsDir).includes(originalRunId)
-  if (!canRetry) return asFirstAttempt
-  const earlierRollbacks = earlierRollbackIds.map(rollbackId => loadRun(runsDir, rollbackId))
-  return { storedRun: loadRun(runsDir, originalRunId), attempts: [...earlierRollbacks, lastRollback] }
+  if (mayHaveStepsStillRunning(rollback) || !listRunIds(runsDir).includes(undoneRunId)) return undefined
+  const earlierAttempts = earlierAttemptIds.map(id => loadRun(runsDir, id))
+  return { storedRun: loadRun(runsDir, undoneRunId), attempts: [...earlierAttempts, rollback] }
 }
 
 /** Follows the rollbacks that have replaced a run, which may itself be one. */

@@ -49,11 +49,9 @@ export function limitToUndoRecords(
 
 /** True if a command that names the record has succeeded, or if the step has done its work and no such command was seen to fail. */
 function wasRecordWritten({ id, run }: Step, recordPath: string, events: readonly Event[]): boolean {
-  const exitCodes = events.flatMap(event =>
-    event.kind === 'op-ended' && event.step === id && JSON.stringify(run[event.op]).includes(recordPath)
-      ? event.code
-      : [],
-  )
+  const endedOps = events.filter(event => event.kind === 'op-ended').filter(({ step }) => step === id)
+  const mentionsRecord = (opIndex: number): boolean => JSON.stringify(run[opIndex]).includes(recordPath)
+  const exitCodes = endedOps.filter(({ op }) => mentionsRecord(op)).map(({ code }) => code)
   const isDone = events.some(event => event.kind === 'step-done' && event.step === id)
   return exitCodes.includes(0) || (isDone && exitCodes.length === 0)
 }

@@ -15,11 +15,11 @@ import { chooseJournalCopyHosts, downloadRunFile } from '../../run/replicate.ts'
 import type { Sessions, Runtime } from '../../run/runtime.ts'
 import { joinFirstNames } from '../../views/lists.ts'
 import { listEditedUnfinishedSteps } from './editedSteps.ts'
-import { isExecId } from './lock.ts'
+import { isIdOfExecCommand } from './lock.ts'
 import { listUnfinishedSteps, mayHaveStepsStillRunning, replayJournal } from './openCommands.ts'
 import { describeEdit, hasRestoredAllSelectedData, isRestoreOfSelectedData } from './outdated.ts'
 import type { RunConnection } from './reconnect.ts'
-import { findReplacingRun, type StoredRun } from './runFolder.ts'
+import { findReplacingRun, getVerb, type StoredRun } from './runFolder.ts'
 import { listHostsToLock, REPLACED_MARKER } from './runLocked.ts'
 
 /** The oldest version whose steps mean the same today. Raise it in a release that changes the meaning of a stored step. */
@@ -29,10 +29,8 @@ const majorMinor = (version: string): string => version.split('.').slice(0, 2).j
 
 /** A later minor version may have written steps that this one does not know. */
 function canRunStepsOf(version: string): boolean {
-  return (
-    isVersionAtLeast(majorMinor(version), OLDEST_RESUMABLE_VERSION) &&
-    isVersionAtLeast(packageVersion(), majorMinor(version))
-  )
+  const minor = majorMinor(version)
+  return isVersionAtLeast(minor, OLDEST_RESUMABLE_VERSION) && isVersionAtLeast(packageVersion(), minor)
 }
 
 /** Reads the signs that this machine's folder of runs shows. */
@@ -70,8 +68,7 @@ export async function explainEditedSteps(run: StoredRun, io: Io): Promise<string
   const hasFailed = last?.kind === 'run-ended' && last.outcome === 'failed' && !mayHaveStepsStillRunning(run)
   // Only a failed `apply` can be refused for an edit. Other commands, such as `recover`, may be impossible to plan again once
   // they are half done. Another build of runbook may compile the same playbook differently, so its runs cannot be compared.
-  const isApply = origin.by === undefined
-  const canComparePlans = hasFailed && isApply && origin.build === describeVersion()
+  const canComparePlans = hasFailed && getVerb(origin) === 'apply' && origin.build === describeVersion()
   if (!canComparePlans) return undefined
   const editedIds = (await listEditedUnfinishedSteps(run, io)).map(({ id }) => id)
   if (editedIds.length === 0) return undefined
@@ -99,14 +96,11 @@ export async function readHostEvidence(run: StoredRun, connection: RunConnection
   const fromJournalCopies = await readCopyEvidence(run, sessions)
   const hosts = listHostsToLock(run.plan)
   const { leases } = await readLeases(hosts, sessions)
-  return {
-    ...fromJournalCopies,
-    silentHosts: hosts.filter(host => !leases.some(lease => lease.host === host)),
-    overtaken: await findLaterRun(run, leases, sessions),
-    rebuilt:
-      (await explainRebuiltHost(run, leases, connection)) ??
-      (await explainRebuiltPeer(run, leases, connection)),
-  }
+  const silentHosts = hosts.filter(host => !leases.some(lease => lease.host === host))
+  const laterRun = await findLaterRun(run, leases, sessions)
+  const reinstalledHost =
+    (await explainRebuiltHost(run, leases, connection)) ?? (await explainRebuiltPeer(run, leases, connection))
+  return { ...fromJournalCopies, silentHosts, overtaken: laterRun, rebuilt: reinstalledHost }
 }
 
 /** Reads from the hosts' copies of the journal whether another machine has resumed, replaced or rolled back the run. */
@@ -157,7 +151,7 @@ export async function findLaterRun(
       const lastOwnIndex = lines.findLastIndex(({ run }) => run === at.id)
       const laterEntries = lastOwnIndex < 0 ? [{ ...holder, did: 'began' }] : lines.slice(lastOwnIndex + 1)
       return laterEntries
-        .filter(line => isAuditEntryStartOfConflictingRun(line, laterEntries))
+        .filter(line => beganRunThatMayChangeHost(line, laterEntries))
         .map(({ run = '', who = '', from = '' }) => `run ${run} of ${who}@${from} locked ${host}`)
     }),
   )
@@ -175,9 +169,9 @@ interface AuditEntry {
   readonly unstarted?: boolean
 }
 
-function isAuditEntryStartOfConflictingRun(entry: AuditEntry, laterEntries: readonly AuditEntry[]): boolean {
+function beganRunThatMayChangeHost(entry: AuditEntry, laterEntries: readonly AuditEntry[]): boolean {
   const { did: action, run: runId = '', backup: isBackup } = entry
-  if (action !== 'began' || isExecId(runId)) return false
+  if (action !== 'began' || isIdOfExecCommand(runId)) return false
   const endings = laterEntries.filter(later => later.run === runId && later.did !== 'began')
   const ending = endings.at(-1)
   const neverGotAllLocks = ending?.did === 'stepped back'

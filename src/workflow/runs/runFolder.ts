@@ -70,11 +70,7 @@ export type PlanCommand =
       readonly trial?: readonly string[]
       readonly services?: readonly string[]
     }
-  | {
-      readonly verb: 'restore'
-      readonly set: string
-      readonly only?: RestoreScope
-    }
+  | { readonly verb: 'restore'; readonly set: string; readonly only?: RestoreScope }
   | {
       readonly verb: 'migrate'
       readonly way: 'cutover' | 'back'
@@ -83,6 +79,10 @@ export type PlanCommand =
       readonly except?: string
       readonly options?: MigrationOptions
     }
+
+export const getVerb = ({ by: command }: RunOrigin) => command?.verb ?? 'apply'
+
+export const listReplacedRunIds = ({ winds: ids }: Partial<RunOrigin>): readonly string[] => ids ?? []
 
 export function suggestCommandAfterRun(origin: Pick<RunOrigin, 'by' | 'named'>): string {
   return formatCommand({ verb: origin.by?.verb === 'reset' ? 'apply' : 'status', file: origin.named })
@@ -260,8 +260,8 @@ export function findReplacingRun({ id, folder }: RunFolder): string | undefined 
   const runsDir = dirname(folder)
   return listRunIds(runsDir).find(other => {
     try {
-      const { winds: replacedIds } = readJsonObject(join(runsDir, other, 'run.json')) as Partial<RunOrigin>
-      return other !== id && replacedIds?.includes(id) === true
+      const origin = readJsonObject(join(runsDir, other, 'run.json')) as Partial<RunOrigin>
+      return other !== id && listReplacedRunIds(origin).includes(id)
     } catch {
       // A damaged run.json of some other run must not prevent this run from being resumed.
       return false

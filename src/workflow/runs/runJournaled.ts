@@ -121,9 +121,8 @@ async function executeJournaled(job: JournaledRun): Promise<number> {
 
 /** Stops the run gracefully on the first signal, and exits immediately on the second. */
 function handleSignals({ io, next, plan }: JournaledRun, journal: Journal, display: Display): Interrupt {
-  const work = plan.steps.some(({ cleanup }) => cleanup)
-    ? 'the running steps and the cleanup'
-    : 'the running steps'
+  const hasCleanup = plan.steps.some(({ cleanup }) => cleanup)
+  const work = hasCleanup ? 'the running steps and the cleanup' : 'the running steps'
   const announceStop = (signal: NodeJS.Signals): void => {
     const name = signal === 'SIGINT' ? 'Ctrl-C' : signal
     display.showNotice(`${name}: stops once ${work} end; repeat it to stop immediately`)
@@ -226,10 +225,8 @@ async function printSummary(
     return
   }
   const remedy = await job.next.remedy?.(report)
-  const text = remedy
-    ? `${renderRunSummary({ ...report, next: '' }, style)}\n${remedy.join('\n')}\n`
-    : renderRunSummary(report, style)
-  print(text)
+  if (remedy) print(`${renderRunSummary({ ...report, next: NO_SUGGESTION }, style)}\n${remedy.join('\n')}\n`)
+  else print(renderRunSummary(report, style))
   const runArgument = formatRunArgument(at, io.cwd)
   if (run.outcome === 'in-doubt') io.err(formatInDoubtAdvice(run, runArgument))
   const hasDiverged = [...run.steps.values()].some(step => step.failure?.why === 'diverged')
@@ -266,8 +263,6 @@ function didRestoreOnlyFetchCorruptArchive({ steps }: Plan, run: Run): boolean {
     const { failure } = run.steps.get(id) ?? {}
     return failure !== undefined && 'archive' in failure && failure.archive === 'corrupt'
   }
-  const unmountsStorage = (step: Step): boolean =>
-    step.run.some(op => 'exec' in op && op.exec.argv.includes('runbook-registry-unmount'))
   const hasOnlyDownloaded = (step: Step): boolean =>
     step.kind === 'restore.download' ||
     (step.kind === 'restore.images' && hasFoundCorruptArchive(step) && !unmountsStorage(step))
@@ -275,13 +270,18 @@ function didRestoreOnlyFetchCorruptArchive({ steps }: Plan, run: Run): boolean {
   return run.outcome === 'failed' && started.some(hasFoundCorruptArchive) && started.every(hasOnlyDownloaded)
 }
 
+const unmountsStorage = ({ run: ops }: Step): boolean =>
+  ops.some(op => 'exec' in op && op.exec.argv.includes('runbook-registry-unmount'))
+
+const NO_SUGGESTION = ''
+
 async function suggestNextCommand(run: Run, job: JournaledRun): Promise<string> {
   const { next, io } = job
   if (run.outcome === 'done') return typeof next.done === 'string' ? next.done : next.done()
   // The rollback that follows replaces this run, and has the last word.
   const willRollBack =
     run.outcome === 'failed' && job.onFailure === 'rollback' && !mayHaveStepsStillRunning(job)
-  if (willRollBack) return ''
+  if (willRollBack) return NO_SUGGESTION
   if (run.outcome === 'stopped' && io.insteadOfResume !== undefined) return io.insteadOfResume
   return (await next.failed?.(run)) ?? next.resume
 }

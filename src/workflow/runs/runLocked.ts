@@ -94,7 +94,8 @@ export async function runLocked(job: LockedRun): Promise<number> {
       readFactsUnderLock(refs, held, { ...job, sessions: watched }),
     )
     const updateRecord = createRecordUpdater(plan.name, copies, sessions, io)
-    await recordRunStartOnHosts(job, updateRecord)
+    if (job.recording) await recordNewRunOnHosts(job.recording, updateRecord)
+    else await recordIfRollback(job, updateRecord)
     await job.beforeSteps?.()
     const replica = startJournalReplication(job, past)
     code = await runPlanWithJournal({
@@ -129,18 +130,14 @@ export async function runLocked(job: LockedRun): Promise<number> {
   return exits.locked
 }
 
-async function recordRunStartOnHosts(
-  { plan, recording, continues: undoneRunIds = [] }: LockedRun,
-  updateRecord: UpdateRecord,
-) {
-  if (!recording) {
-    const isRollback = plan.steps.some(isUndo)
-    if (isRollback) await updateRecord((record, nowMs) => withRunUndone(record, undoneRunIds, nowMs))
-    return
-  }
-  const { playbookVersion, givenUp: lostHosts } = recording
+async function recordIfRollback({ plan, continues: undoneIds = [] }: LockedRun, update: UpdateRecord) {
+  const isRollback = plan.steps.some(isUndo)
+  if (isRollback) await update((record, nowMs) => withRunUndone(record, undoneIds, nowMs))
+}
+
+async function recordNewRunOnHosts({ playbookVersion, givenUp: lostHosts }: Recording, update: UpdateRecord) {
   if (!playbookVersion && lostHosts.length === 0) return
-  await updateRecord((record, nowMs) => {
+  await update((record, nowMs) => {
     const updated = playbookVersion ? withRunBegun(record, playbookVersion, nowMs) : record
     return withHostsGivenUp(updated, lostHosts, nowMs)
   })
@@ -261,7 +258,7 @@ async function releaseHosts(held: LockedHosts, code: number, job: LockedRun): Pr
     (code === exits.failed && onFailure === 'rollback') ||
     (code !== exits.ok && mayHaveStepsStillRunning(job))
   const result = Object.entries(exits).find(([, number]) => number === code)?.[0] ?? String(code)
-  const runToReplace = findRunToReturnLocksTo(job)
+  const runToReplace = findRunLeftUnreplaced(job)
   const ending = staysBlocked || runToReplace !== undefined ? 'left' : 'released'
   const isUnstarted = !existsSync(job.at.journal)
   const ended = await unlockHosts(held, ending, result, io, isUnstarted)
@@ -278,9 +275,9 @@ async function releaseHosts(held: LockedHosts, code: number, job: LockedRun): Pr
 }
 
 /** Returns the interrupted run that this run was meant to replace, if this run failed before it could start. */
-function findRunToReturnLocksTo({ at: runFolder, continues }: LockedRun): StoredRun | undefined {
+function findRunLeftUnreplaced({ at: runFolder, continues: idsToReplace }: LockedRun): StoredRun | undefined {
   const hasThisRunStarted = existsSync(runFolder.journal)
   if (hasThisRunStarted) return undefined
-  const previousLockHolder = loadReplacedRun(dirname(runFolder.folder), continues)
-  return previousLockHolder && mayHaveStepsStillRunning(previousLockHolder) ? previousLockHolder : undefined
+  const runToReplace = loadReplacedRun(dirname(runFolder.folder), idsToReplace)
+  return runToReplace && mayHaveStepsStillRunning(runToReplace) ? runToReplace : undefined
 }

@@ -11,13 +11,9 @@ export function canReuseFactsWithoutRereading(
   facts: Facts,
   definitions: ReadonlyMap<string, Fact>,
 ): boolean {
-  const mayChangeByItself = (ref: FactRef): boolean => {
-    const isAboutSingleHost = definitions.get(ref.fact)?.scope === 'host'
-    if (isAboutSingleHost) return false
-    const showsRunningCluster = !isEmptyValue(facts.get(factKey(ref)))
-    return showsRunningCluster
-  }
-  return !refs.some(mayChangeByItself)
+  const clusterQueries = refs.filter(ref => definitions.get(ref.fact)?.scope !== 'host')
+  const isThereNoClusterYet = clusterQueries.every(query => isEmptyValue(facts.get(factKey(query))))
+  return isThereNoClusterYet
 }
 
 /** Fact values that mean "absent", such as the swarm state of a host that is in no swarm. */

@@ -57,7 +57,7 @@ export function planRecording(
   const isWhole = purpose === 'apply' && topology.only === undefined && !hasSkippedSteps
   const record = findAgreedRecord(copies)
   const sections = hasSkippedSteps
-    ? forecastSectionsAfterPartialRun(cluster.sections, record, observation)
+    ? forecastSettingsAfterPartialRun(cluster.sections, record, observation)
     : cluster.sections
   const areCopiesAlike = [...copies.values()].every(
     copy => canonicalJson(copy) === canonicalJson(record ?? null),
@@ -85,17 +85,16 @@ export function planRecording(
 }
 
 /** Returns the sections that a run with skipped steps leads to. A section stays as applied unless a step of its product has work. */
-function forecastSectionsAfterPartialRun(
-  playbookSections: ClusterSections,
+function forecastSettingsAfterPartialRun(
+  settingsByProduct: ClusterSections,
   record: ClusterRecord | undefined,
   { plan, facts }: Observation,
 ) {
   const pendingSteps = listPendingSteps({ plan, forecasts: forecastPlan(plan, facts) })
-  const hasPendingStep = (product: string): boolean =>
-    pendingSteps.some(({ id }) => id.startsWith(`${product}.`))
-  const sectionsBeforeRun = record?.applied?.sections ?? playbookSections
-  const sectionsThatRunApplies = Object.entries(playbookSections).filter(([name]) => hasPendingStep(name))
-  return { ...sectionsBeforeRun, ...Object.fromEntries(sectionsThatRunApplies) }
+  const willRunChange = (product: string) => pendingSteps.some(({ id }) => id.startsWith(`${product}.`))
+  const settingsBeforeRun = record?.applied?.sections ?? settingsByProduct
+  const newSettings = Object.entries(settingsByProduct).filter(([product]) => willRunChange(product))
+  return { ...settingsBeforeRun, ...Object.fromEntries(newSettings) }
 }
 
 /** Changes the agreed record, and writes it to each host whose copy differs. */

@@ -34,9 +34,8 @@ export function findLastUsedPlaybook(
   { machines }: SandboxHosts,
   names: readonly string[],
 ): string | undefined {
-  return Object.values(machines).findLast(
-    ({ name, site = '' }) => names.includes(name) || names.includes(site),
-  )?.playbook
+  const isNamed = ({ name, site = '' }: Machine): boolean => names.includes(name) || names.includes(site)
+  return Object.values(machines).findLast(isNamed)?.playbook
 }
 
 /** Finds machines by the names of hosts or sites. Of two machines that have had a name, the later one counts. */
@@ -116,7 +115,7 @@ export function listOutages(hosts: SandboxHosts): readonly { id: string; name: s
 
 /** Switches on the storage and boots the machines that have an outage: the named ones, or all. Returns their names. */
 export function endSimulatedOutages(hosts: SandboxHosts, words: readonly string[]): readonly string[] {
-  const targetIds = listTargetsOfSandboxRepairCommand(hosts, words).flatMap(name =>
+  const targetIds = withoutLeadingKeyword(hosts, words).flatMap(name =>
     name === 'storage' ? STORAGE_ID : findMachines(hosts, [name]).map(({ id }) => id),
   )
   const outages = listOutages(hosts).filter(({ id }) => words.length === 0 || targetIds.includes(id))
@@ -128,14 +127,11 @@ export function endSimulatedOutages(hosts: SandboxHosts, words: readonly string[
 }
 
 /** Accepts the words of `break` too, as in `repair site ams`. */
-function listTargetsOfSandboxRepairCommand(hosts: SandboxHosts, typedArgs: readonly string[]) {
-  const [first = '', ...rest] = typedArgs
-  const namesHostOrSite = Object.values(hosts.machines).some(
-    ({ name, site }) => first === name || first === site,
-  )
-  if (namesHostOrSite || rest.length === 0) return typedArgs
-  const isOptionalKeywordSuchAsSite = Object.hasOwn(DAMAGE_BY_KEYWORD, first)
-  return isOptionalKeywordSuchAsSite ? rest : typedArgs
+function withoutLeadingKeyword({ machines }: SandboxHosts, words: readonly string[]) {
+  const [first = '', ...names] = words
+  const isAlsoAName = Object.values(machines).some(({ name, site }) => first === name || first === site)
+  const isKeyword = Object.keys(DAMAGE_BY_KEYWORD).includes(first)
+  return isKeyword && !isAlsoAName && names.length > 0 ? names : words
 }
 
 function rebootMachine(simulation: Simulation, id: string): void {

@@ -30,10 +30,10 @@ import { isWaitOnlyStep } from '../../run/waitFor.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import type { Advice, StatusReport } from '../../views/status.ts'
 import { fetchRun } from '../runs/fetchRun.ts'
-import { hasHolderExited, isExecId } from '../runs/lock.ts'
+import { hasHolderExited, isIdOfExecCommand } from '../runs/lock.ts'
 import { explainLostData, type ObservedPlaybook } from '../runs/lostData.ts'
 import {
-  getRestOfRun,
+  getUnfinishedWork,
   listPossiblyStartedCommands,
   listUnfinishedSteps,
   replayJournal,
@@ -44,7 +44,7 @@ import {
   hasPlaybookChanged,
   type TryNewPlan,
 } from '../runs/outdated.ts'
-import { isDispensable } from '../runs/dispensable.ts'
+import { canAbandonRunForRepair } from '../runs/dispensable.ts'
 import { connectToContinueRun, type RunConnection } from '../runs/reconnect.ts'
 import { isAbandoned, loadRun, type StoredRun } from '../runs/runFolder.ts'
 import {
@@ -83,7 +83,8 @@ function listLeases({ observation }: ObservedPlaybook): readonly HostLease[] {
 /** Judges the run that locks the hosts, if there is one. Asks the hosts nothing unless that run was interrupted. */
 export async function readRunState(context: RunContext, io: Io): Promise<UnfinishedRun | undefined> {
   const leases = listLeases(context).filter(
-    ({ state, holder }) => (state === 'held' || state === 'interrupted') && !isExecId(holder?.run ?? ''),
+    ({ state, holder }) =>
+      (state === 'held' || state === 'interrupted') && !isIdOfExecCommand(holder?.run ?? ''),
   )
   const isAlive = ({ state, holder }: HostLease): boolean =>
     state === 'held' && holder !== undefined && !hasHolderExited(holder)
@@ -275,7 +276,7 @@ async function readRunEvidence(run: StoredRun, context: StoppedRunContext, io: I
     givenUp: isAbandoned(run.at)
       ? 'it still locks a host that did not answer when the others were freed'
       : gone && `the run needs ${gone}, which does not answer and has left the playbook`,
-    isDispensable: isDispensable(run, silentHosts),
+    isDispensable: canAbandonRunForRepair(run, silentHosts),
     touchedHosts: run.plan.steps.filter(({ id }) => journal.steps.get(id)?.touched).map(({ host }) => host),
     busyHosts: listPossiblyStartedCommands(run).map(({ step }) => step.host),
     futile:
@@ -311,7 +312,7 @@ async function addVerdictOfNewPlan(
   const canCompare = hasSameValues && !wouldStartOver
   if (!isOutdated && !(state.is === 'resumable' && canCompare)) return evidence
   const replanned = await context.tryNewPlan?.(run)
-  const rest = getRestOfRun(run, replayJournal(run))
+  const rest = getUnfinishedWork(run, replayJournal(run))
   return {
     ...evidence,
     blocked: evidence.blocked ?? explainWhyRunShouldNotResume(rest, replanned?.newPlan, context.diagnosis),

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { isDispensable } from '../../../../src/workflow/runs/dispensable.ts'
+import { canAbandonRunForRepair } from '../../../../src/workflow/runs/dispensable.ts'
 import type { StoredRun } from '../../../../src/workflow/runs/runFolder.ts'
 import { join } from '../../../support/toy.ts'
 import { planOf } from '../../run/scripted.ts'
@@ -24,6 +24,6 @@ it.each([
       past: { events },
       origin: { by: { verb } },
     } as unknown as StoredRun
-    expect(isDispensable(run, [silent])).toBe(may)
+    expect(canAbandonRunForRepair(run, [silent])).toBe(may)
   },
 )
