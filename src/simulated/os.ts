@@ -8,7 +8,6 @@ import type { Simulation, Simulator } from '../simulator/simulation.ts'
 import { simulateEngineStop } from './state/docker.ts'
 import { hostUnixTime } from './state/dtr.ts'
 
-/** Simulates operating system commands: fact probes, package managers, systemctl and directory creation. */
 export const osSimulator: Simulator = (line, host, simulation, within) => {
   const [program, ...args] = line.argv
   const os = getOsState(simulation, host)
@@ -101,19 +100,19 @@ const UNIT_FOLDERS = [
   '/lib/systemd/system',
 ]
 
-function getSimulatedSystemdUnit(
-  simulation: Simulation,
-  host: string,
-  name: string,
-): OsState['services'][string] | undefined {
+type SystemdUnit = OsState['services'][string]
+
+function findSimulatedUnit(simulation: Simulation, host: string, name: string): SystemdUnit | undefined {
   const unit = getOsState(simulation, host).services[name]
-  if (unit !== undefined && !unit.written) return unit
+  const isInstalledByPackage = unit !== undefined && !unit.written
+  if (isInstalledByPackage) return unit
   const unitFile = readUnitFile(simulation, host, name)
   // systemd still reports a running unit after its file is deleted.
   if (unitFile === undefined) return unit?.active ? unit : undefined
   const { active = false, enabled = false } = unit ?? {}
-  const hasInstallSection = /^\[Install\]/m.test(unitFile)
-  return { active, enabled, written: true, ...(!hasInstallSection && { fixed: 'static' }) }
+  const unitFromFile: SystemdUnit = { active, enabled, written: true }
+  const canBeEnabled = /^\[Install\]/m.test(unitFile)
+  return canBeEnabled ? unitFromFile : { ...unitFromFile, fixed: 'static' }
 }
 
 function readUnitFile(simulation: Simulation, host: string, unitName: string): string | undefined {
@@ -142,14 +141,14 @@ function simulateSystemctl(
   const verb = args[0] ?? ''
   if (verb === 'is-system-running') return exit(0, 'running\n')
   if (verb === 'show') {
-    const unit = getSimulatedSystemdUnit(simulation, host, names[0] ?? '')
+    const unit = findSimulatedUnit(simulation, host, names[0] ?? '')
     if (!unit) return exit(0, 'LoadState=not-found\nActiveState=inactive\nUnitFileState=\n')
     const activeState = unit.active ? 'active' : 'inactive'
     const fileState = unit.fixed ?? (unit.enabled ? 'enabled' : 'disabled')
     return exit(0, `LoadState=loaded\nActiveState=${activeState}\nUnitFileState=${fileState}\n`)
   }
   for (const name of names) {
-    const unit = getSimulatedSystemdUnit(simulation, host, name)
+    const unit = findSimulatedUnit(simulation, host, name)
     // Report an unknown systemd unit as "not simulated" instead of failing, because a real machine might have that unit.
     if (!unit && !Object.values(os.archive).some(offered => offered.unit === name)) return undefined
     if (!unit) return exit(5, '', `Failed to ${verb} ${name}.service: Unit ${name}.service not found.\n`)

@@ -1,16 +1,20 @@
 // What a simulated swarm answers about the services, networks, images and external objects of stacks.
 import type { Simulation } from '../simulator/simulation.ts'
-import { getImages } from './stackTasks.ts'
+import { getImages, mayHaveHandMadeSetup } from './stackTasks.ts'
 import type { SimulatedSwarm } from './state/docker.ts'
 import type { SimulatedStack } from './state/stacks.ts'
 
 const IMAGE_IS_ONLY_ON_HOST = 'local'
 
+export function findImageDigest(simulation: Simulation, image: string): string | undefined {
+  const digestOrFault = getImages(simulation)[image]
+  return digestOrFault?.includes(':') ? digestOrFault : undefined
+}
+
 export function simulateAskingRegistryForDigest(simulation: Simulation, image: string): string {
-  const digestOrFault = getImages(simulation)[image] ?? ''
-  if (digestOrFault === 'missing') return '{"message":"manifest unknown"}'
-  const isDigest = digestOrFault.includes(':')
-  return isDigest ? JSON.stringify({ Descriptor: { digest: digestOrFault } }) : IMAGE_IS_ONLY_ON_HOST
+  if (getImages(simulation)[image] === 'missing') return '{"message":"manifest unknown"}'
+  const digest = findImageDigest(simulation, image)
+  return digest ? JSON.stringify({ Descriptor: { digest } }) : IMAGE_IS_ONLY_ON_HOST
 }
 
 export function listNetworks({ stacks = {}, sharedNetworks }: SimulatedSwarm) {
@@ -40,13 +44,11 @@ export function hasExternalObject(
 }
 
 /** Hosts that stand for real ones also have the networks that their services use, which may have been created by hand. */
-function hasNetwork(name: string, swarm: SimulatedSwarm, { shared }: Simulation): boolean {
+function hasNetwork(name: string, swarm: SimulatedSwarm, simulation: Simulation): boolean {
   const isSimulated = listNetworks(swarm).some(({ Name }) => Name === name)
-  const modelsRealSwarmOnlyInPart = shared['hasUnknownLabels'] === true
-  return isSimulated || (modelsRealSwarmOnlyInPart && isAnyServiceAttachedToNetwork(name, swarm))
+  return isSimulated || (mayHaveHandMadeSetup(simulation) && isAnyServiceAttachedToNetwork(name, swarm))
 }
 
 function isAnyServiceAttachedToNetwork(name: string, { stacks = {} }: SimulatedSwarm): boolean {
-  const networkAttachmentJson = `"Target":"${name}"`
-  return formatServices(Object.values(stacks)).includes(networkAttachmentJson)
+  return formatServices(Object.values(stacks)).includes(`"Target":"${name}"`)
 }

@@ -6,28 +6,28 @@ import type { SimulatedStack } from './state/stacks.ts'
 
 type ReleaseRecord = NonNullable<SimulatedStack['records']>[string]
 
-const findLastReleaseNumber = ({ records = {} }: SimulatedStack): number =>
-  Math.max(0, ...Object.keys(records).map(suffix => Number.parseInt(suffix, 10)))
+const parseReleaseNumber = (recordName: string): number => Number.parseInt(recordName, 10)
+const findLastBegunRelease = ({ records = {} }: SimulatedStack): number =>
+  Math.max(0, ...Object.keys(records).map(parseReleaseNumber))
 const hasRecordOfRun = ({ records = {} }: SimulatedStack, run: string): boolean =>
   Object.values(records).some(record => record.run === run)
 
-export function beginRelease(stack: SimulatedStack, record: ReleaseRecord, spared: number): void {
+export function beginRelease(stack: SimulatedStack, record: ReleaseRecord, neverPruned: number): void {
   if (hasRecordOfRun(stack, record.run)) return
-  const next = findLastReleaseNumber(stack) + 1
-  const retained = Object.entries(stack.records ?? {}).filter(([suffix]) => {
-    const number = Number.parseInt(suffix, 10)
-    return next - number < RETAINED_RELEASES || number === spared
-  })
-  stack.records = { ...Object.fromEntries(retained), [next]: record }
+  const next = findLastBegunRelease(stack) + 1
+  const isRetained = (release: number): boolean =>
+    next - release < RETAINED_RELEASES || release === neverPruned
+  const kept = Object.entries(stack.records ?? {}).filter(([name]) => isRetained(parseReleaseNumber(name)))
+  stack.records = { ...Object.fromEntries(kept), [next]: record }
 }
 
-function findLastDeployedReleaseNumber(stack: SimulatedStack): number {
+function findLastDeployedRelease(stack: SimulatedStack): number {
   const recordNames = Object.keys(stack.records ?? {})
   const countCommands = (release: number, state: 'started' | 'ran'): number =>
     recordNames.filter(name => name.startsWith(`${release}_${state}`)).length
   const isBlockedByUnfinishedCommand = (release: number): boolean =>
     countCommands(release, 'started') !== countCommands(release, 'ran')
-  let release = findLastReleaseNumber(stack)
+  let release = findLastBegunRelease(stack)
   while (isBlockedByUnfinishedCommand(release)) release -= 1
   return release
 }
@@ -39,13 +39,11 @@ export function recordReleaseOutcome(
 ): void {
   const { records } = stack
   if (!records) return
-  const impliesDeployment = outcome !== 'failed'
-  const release = impliesDeployment ? findLastDeployedReleaseNumber(stack) : findLastReleaseNumber(stack)
-  const isAlreadyUndone = `${release}_undone` in records
-  const isAlreadyDone = `${release}_done` in records
-  const runUndoesItsOwnRelease = outcome === 'undone' && hasRecordOfRun(stack, record.run)
-  const isOutcomeFinal = isAlreadyUndone || (isAlreadyDone && !runUndoesItsOwnRelease)
-  if (!isOutcomeFinal) records[`${release}_${outcome}`] ??= record
+  const release = outcome === 'failed' ? findLastBegunRelease(stack) : findLastDeployedRelease(stack)
+  if (`${release}_undone` in records) return
+  const isRollbackBySameRun = outcome === 'undone' && hasRecordOfRun(stack, record.run)
+  if (`${release}_done` in records && !isRollbackBySameRun) return
+  records[`${release}_${outcome}`] ??= record
 }
 
 /** @param record has the command as its text */
@@ -56,7 +54,7 @@ export function runBeforeReleaseCommandOnce(
   commandFails: boolean,
 ): { readonly failure?: string } {
   const records = (stack.records ??= {})
-  const release = findLastReleaseNumber(stack)
+  const release = findLastBegunRelease(stack)
   const startedMarker = `${release}_started${commandIndex}`
   const succeededMarker = `${release}_ran${commandIndex}`
   if (records[succeededMarker]) return {}

@@ -15,6 +15,8 @@ const ERRORS: { readonly [behaviour: string]: string } = {
   unhealthy: 'task: non-zero exit (137): dockerexec: unhealthy container',
 }
 
+export const mayHaveHandMadeSetup = ({ shared }: Simulation): boolean => shared['hasUnknownLabels'] === true
+
 export const getImages = ({ shared }: Simulation): SimulatedImages =>
   (shared['images'] ?? {}) as SimulatedImages
 
@@ -83,7 +85,7 @@ export function listTasks(
   // Hosts that stand for real ones may have labels that were set by hand, so a constraint that none meets is taken as met.
   const constraints = Constraints?.filter(
     one =>
-      simulation.shared['hasUnknownLabels'] !== true ||
+      !mayHaveHandMadeSetup(simulation) ||
       namesSimulatedHost(one, simulation) ||
       Object.entries(swarm.nodes).some(([id, node]) => meetsConstraints({ ...node, id }, [one]) !== false),
   )

@@ -20,6 +20,7 @@ import { rejectUnlessActiveManager } from './docker/swarm.ts'
 import { withInputOfCurrentScripts } from './releasedScripts.ts'
 import { getVersion, applyServiceRequests, splitLinesIntoFields } from './serviceRequests.ts'
 import {
+  findImageDigest,
   formatNetworks,
   formatServices,
   hasExternalObject,
@@ -58,6 +59,7 @@ type UndoSnapshots = NonNullable<ReturnType<typeof readSimulatedHostState>['undo
 
 /** The specs that are saved for an undo before a stack's first deployment. */
 const NO_SERVICES = '{}'
+const ARGS_OF_TASKS_SCRIPT = 3
 
 export const stacksSimulator: Simulator = (line, host, simulation, within) => {
   const { name = '', args = [] } = parseScriptCall(line) ?? {}
@@ -113,7 +115,7 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
     ])
   },
   tasks: describeTasks,
-  specs: printSpecsToRollBackToAndCurrentTasks,
+  specs: simulateQueryBeforeRollback,
   all: ({ swarm }) =>
     exitWithLines([formatServices(Object.values(swarm.stacks ?? {})), formatNetworks(swarm)]),
   nodes: ({ swarm }) => {
@@ -132,8 +134,8 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
     return exit(0)
   },
   secret: simulateSecretRotation,
-  deploy: deployStack,
-  command: runReleaseCommand,
+  deploy: simulateStackDeploy,
+  command: simulateReleaseCommand,
   report: ({ swarm, simulation, stdin = '', args: [stack] }) => {
     if (stdin.trim() === '') return exit(0)
     const text = stdin.replace(/^\S+ /, '')
@@ -205,17 +207,15 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
   },
 }
 
-function describeTasks(
-  { swarm, simulation, host, args: [name, , records = ''] }: Call,
-  isForChange = false,
-): Exit {
+function describeTasks({ swarm, simulation, host, args }: Call, { withVersions = false } = {}): Exit {
+  const [name, , records = ''] = args
   const { services, deployedMs = 0 } = readStackState(swarm, name)
   const notes = Object.entries(readSimulatedHostState(simulation, host).undo ?? {})
   const describe = ([ID, service]: [string, SimulatedService]) => ({
     ID,
     ...(service.createdMs !== undefined && { CreatedAt: new Date(service.createdMs).toISOString() }),
     Spec: service.spec,
-    ...(isForChange && { Version: getVersion(service), PreviousSpec: service.kept?.spec }),
+    ...(withVersions && { Version: getVersion(service), PreviousSpec: service.kept?.spec }),
     ...(service.update && {
       UpdateStatus: { State: service.update, Message: 'early termination of a task' },
     }),
@@ -228,15 +228,15 @@ function describeTasks(
   ])
 }
 
-function printSpecsToRollBackToAndCurrentTasks(call: Call): Exit {
-  const [stackName = '', , , undoPath = '', releaseNumber] = call.args
+function simulateQueryBeforeRollback(call: Call): Exit {
+  const [stackName = ''] = call.args
+  const [undoPath = '', release] = call.args.slice(ARGS_OF_TASKS_SCRIPT)
   const stack = readStackState(call.swarm, stackName)
-  const specsOfOldRelease = releaseNumber && findConfigOfDoneRelease(stackName, stack, releaseNumber)
+  const releaseRecord = release && findConfigOfDoneRelease(stackName, stack, release)
   const specsBeforeDeploy = readSpecsSavedForUndo(call, undoPath)
-  const savedSpecs = specsOfOldRelease ? [specsOfOldRelease, ...specsBeforeDeploy] : specsBeforeDeploy
-  const savedLines = savedSpecs.map(saved => JSON.stringify(saved)).join('\n')
-  const isForChange = true
-  return exit(0, `${savedLines}\n${END_OF_SAVED}\n${describeTasks(call, isForChange).stdout}`)
+  const rollbackTargets = releaseRecord ? [releaseRecord, ...specsBeforeDeploy] : specsBeforeDeploy
+  const savedLines = rollbackTargets.map(target => JSON.stringify(target)).join('\n')
+  return exit(0, `${savedLines}\n${END_OF_SAVED}\n${describeTasks(call, { withVersions: true }).stdout}`)
 }
 
 function readSpecsSavedForUndo({ simulation, host }: Call, undoPath: string): readonly ServiceSpec[] {
@@ -274,13 +274,11 @@ function saveLastWorkingSpecsForUndo({ simulation, host, env, stdin = '', args }
     splitLinesIntoFields(stdin, 2).map(([name = '', spec = '']) => [name, JSON.parse(spec) as ServiceSpec]),
   )
   const stackFolder = dirname(undoPath)
-  const areCurrentSpecsBroken = Boolean(env['UNREADY'])
-  const lastWorking = areCurrentSpecsBroken
-    ? findSnapshotBeforeUnfinishedRelease(snapshots, stackFolder)
-    : undefined
-  const snapshot = lastWorking ?? snapshots[undoPath] ?? { text: canonicalJson(currentSpecs) }
-  const stillNeeded = lastWorking ? snapshots : withoutSnapshotsInFolder(snapshots, stackFolder)
-  state.undo = { ...stillNeeded, [undoPath]: { ...snapshot, run, unfinished: true } }
+  const isStackBroken = Boolean(env['UNREADY'])
+  const lastWorking = isStackBroken ? findSnapshotBeforeUnfinishedRelease(snapshots, stackFolder) : undefined
+  const current = snapshots[undoPath] ?? { text: canonicalJson(currentSpecs) }
+  const otherSnapshots = lastWorking ? snapshots : withoutSnapshotsInFolder(snapshots, stackFolder)
+  state.undo = { ...otherSnapshots, [undoPath]: { ...(lastWorking ?? current), run, unfinished: true } }
   return exit(0)
 }
 
@@ -303,11 +301,10 @@ function simulateSecretRotation({ swarm, env, files, args }: Call): Exit {
   const versionWithSameContent = versions.find(key => objects[key]?.content === content)
   const current = versionWithSameContent ?? buildKeyOfNextSecretVersion(objects, unversionedName)
   objects[current] = { playbook: readLabel(args, OWNER_LABEL), id, content }
-  const deleteOlderVersions = () => deleteKeysWhere(objects, key => versions.includes(key) && key !== current)
-  const composeFileThatUsesSecret = files[composePath]
-  if (composeFileThatUsesSecret)
-    composeFileThatUsesSecret.content += formatComposeSecretEntry(nameInCompose, current)
-  else deleteOlderVersions()
+  const composeFile = files[composePath]
+  const isSecretStillInUse = composeFile !== undefined
+  if (isSecretStillInUse) composeFile.content += formatComposeSecretEntry(nameInCompose, current)
+  else deleteKeysWhere(objects, key => versions.includes(key) && key !== current)
   return exit(0)
 }
 
@@ -339,7 +336,7 @@ function readDeployedComposeFiles({ env, files, args, host, simulation }: Call) 
 const rejectInvalidComposeFiles = (problems: readonly ComposeProblem[]): Exit =>
   exit(1, '', problems.map(({ message }) => `${message}\n`).join(''))
 
-function runReleaseCommand(call: Call): Exit {
+function simulateReleaseCommand(call: Call): Exit {
   const [{ swarm, simulation }, reading] = [call, readDeployedComposeFiles(call)]
   if ('problems' in reading) return rejectInvalidComposeFiles(reading.problems)
   const [name, run = '', index = '', service, command] = call.args
@@ -363,15 +360,15 @@ function refuseMissingNetwork({ swarm, args, simulation }: Call, { networks }: S
   return exit(1, `${text}\n`)
 }
 
-function deployStack(call: Call): Exit {
+function simulateStackDeploy(call: Call): Exit {
   const [{ swarm, args, simulation }, reading] = [call, readDeployedComposeFiles(call)]
   if ('problems' in reading) return rejectInvalidComposeFiles(reading.problems)
   const refusal = refuseMissingNetwork(call, reading.stack)
   if (refusal) return refusal
   const specs = reading.stack.services.map(({ spec }) => {
     const { Image } = spec.TaskTemplate.ContainerSpec
-    const known = getImages(simulation)[Image]
-    return known?.includes(':') ? changeContainer(spec, { Image: `${Image}@${known}` }) : spec
+    const imageDigest = findImageDigest(simulation, Image)
+    return imageDigest ? changeContainer(spec, { Image: `${Image}@${imageDigest}` }) : spec
   })
   const stack = ensureStackState(swarm, args.at(-1))
   for (const network of reading.stack.networks)

@@ -62,20 +62,23 @@ export function findVolume(simulation: Simulation, host: string, name: string): 
   return mountByTask && newVolume(mountByTask.bornMs)
 }
 
-export function persistVolumesMountedByTasks(simulation: Simulation): void {
+export function letVolumesOutliveTheirTasks(simulation: Simulation): void {
   for (const { host, name, bornMs } of listVolumeUses(simulation))
     ensureEngineState(simulation, host).volumes[name] ??= newVolume(bornMs)
 }
 
-/** Returns the files of a volume as its service sees them, or undefined if no task serves with it. The task then stays on its node. */
+/** Returns the files of a volume as its service sees them, or undefined if no task serves with it. */
 export function getVolumeFilesAndKeepTaskOnNode(
   simulation: Simulation,
   name: string,
 ): { [path: string]: string } | undefined {
   const servingTask = listVolumeUses(simulation).find(task => task.name === name && task.isServing)
   if (!servingTask) return undefined
-  persistVolumesMountedByTasks(simulation)
-  const { service, host: hostWithData } = servingTask
-  service.firstOn = hostWithData
-  return findVolume(simulation, hostWithData, name)?.files
+  letVolumesOutliveTheirTasks(simulation)
+  keepTaskNextToItsData(servingTask.service, servingTask.host)
+  return findVolume(simulation, servingTask.host, name)?.files
+}
+
+function keepTaskNextToItsData(service: SimulatedService, host: string): void {
+  service.firstOn = host
 }

@@ -21,7 +21,7 @@ import {
   ensureStackState,
 } from './state/docker.ts'
 import { packTextTar, unpackTextTar } from './state/textTar.ts'
-import { persistVolumesMountedByTasks, findVolume, listVolumeUses, newVolume } from './volumeUses.ts'
+import { letVolumesOutliveTheirTasks, findVolume, listVolumeUses, newVolume } from './volumeUses.ts'
 
 interface Call extends Pick<CommandLine, 'stdin' | 'env'> {
   readonly args: readonly string[]
@@ -51,7 +51,6 @@ const isInUse = ({ simulation, host }: Call, name: string): boolean =>
 const countIn = (files: object, unit: string): number =>
   Object.keys(files).filter(name => unit === 'files' || name !== 'setup').length
 
-/** Puts the files of a fetched archive into the staging volume. */
 function fillVolume(
   { simulation, host, args }: Call,
   unpack: (text: string) => unknown,
@@ -67,14 +66,13 @@ function fillVolume(
   return exit(0, unit ? `${name ?? ''}: ${countIn(files, unit)} ${unit}, as in the backup\n` : '')
 }
 
-function confirmRestoreIntoStagingVolume(call: Call, filesOrRows = '', result: Exit): Exit {
+function simulateStagingVolumeCheck(call: Call, countedUnit = ''): Exit {
   const [stagingVolume = ''] = call.args
   const volume = findVolume(call.simulation, call.host, stagingVolume)
   if (!volume) return fail(`volume ${stagingVolume} is gone`)
-  const isOnlyTestingBackup = stagingVolume.endsWith('.trial')
-  const restoredAmount = `${countIn(volume.files, filesOrRows)} ${filesOrRows}`
-  if (isOnlyTestingBackup) writeReportOfPassedRestoreTrial(call, restoredAmount)
-  return result
+  const restoredAmount = `${countIn(volume.files, countedUnit)} ${countedUnit}`
+  if (stagingVolume.endsWith('.trial')) writeReportOfPassedRestoreTrial(call, restoredAmount)
+  return exit(0)
 }
 
 function writeReportOfPassedRestoreTrial({ simulation, host, args }: Call, restoredAmount: string): void {
@@ -158,19 +156,18 @@ const nodeScripts: { readonly [name: string]: (call: Call) => Exit } = {
     Reflect.deleteProperty(ensureEngineState(simulation, host).volumes, staging)
     return exit(0)
   },
-  unpack: call =>
-    confirmRestoreIntoStagingVolume(
-      call,
-      call.args[4],
-      fillVolume(call, unpackTextTar, call.args[4] ?? 'files'),
-    ),
+  unpack: call => {
+    const unpacked = fillVolume(call, unpackTextTar, call.args[4] ?? 'files')
+    const checked = simulateStagingVolumeCheck(call, call.args[4])
+    return checked.code === 0 ? unpacked : checked
+  },
   beside: call => {
     const [volume = '', , path = ''] = call.args
     const result = fillVolume(call, unpackTextTar)
     return result.code === 0 ? exit(0, `${path} is now in volume ${volume}\n`) : result
   },
   load: call => fillVolume(call, text => JSON.parse(text)),
-  check: call => confirmRestoreIntoStagingVolume(call, call.args[7], exit(0)),
+  check: call => simulateStagingVolumeCheck(call, call.args[7]),
   swap: call => {
     const { simulation, host } = call
     const [name = '', staging = '', , copyId = ''] = call.args
@@ -187,10 +184,11 @@ const nodeScripts: { readonly [name: string]: (call: Call) => Exit } = {
   },
 }
 
-function removeDumpLoadersAndUpdateServices(call: Call, swarm: SimulatedSwarm): Exit {
+function updateServicesAroundRestore(call: Call, swarm: SimulatedSwarm): Exit {
   const { simulation, args: serviceNames, stdin: updateRequests = '' } = call
-  for (const name of serviceNames) delete findService(swarm, name)?.hasLoader
-  persistVolumesMountedByTasks(simulation)
+  const removeHelperThatLoadsDump = (name: string) => delete findService(swarm, name)?.hasLoader
+  serviceNames.forEach(removeHelperThatLoadsDump)
+  letVolumesOutliveTheirTasks(simulation)
   return applyServiceRequests(updateRequests, swarm, simulation)
 }
 
@@ -225,7 +223,7 @@ const managerScripts: { readonly [name: string]: (call: Call, swarm: SimulatedSw
     exit(0, `${managerScripts['uses']?.({ ...call, args: call.args.slice(1) }, swarm).stdout}loader\n`),
   record: ({ simulation, stdin = '' }, swarm) => {
     const stacks = (swarm.stacks ??= {})
-    persistVolumesMountedByTasks(simulation)
+    letVolumesOutliveTheirTasks(simulation)
     const records = stdin.split('\n').map(line => line.split(' '))
     for (const [name = '', stackName = '', host = '', bornSeconds, ...rest] of records) {
       for (const { homes: volumeHosts = {} } of [swarm, ...Object.values(stacks)])
@@ -241,11 +239,11 @@ const managerScripts: { readonly [name: string]: (call: Call, swarm: SimulatedSw
     }
     return exit(0)
   },
-  hold: removeDumpLoadersAndUpdateServices,
-  start: removeDumpLoadersAndUpdateServices,
-  release: removeDumpLoadersAndUpdateServices,
+  hold: updateServicesAroundRestore,
+  start: updateServicesAroundRestore,
+  release: updateServicesAroundRestore,
   rehome: (call, swarm) => {
-    const update = removeDumpLoadersAndUpdateServices(call, swarm)
+    const update = updateServicesAroundRestore(call, swarm)
     if (update.code !== 0) return update
     return managerScripts['record']?.({ ...call, stdin: call.env['RECORD'] ?? '' }, swarm) ?? update
   },

@@ -44,7 +44,7 @@ export function buildSwarmArchive(simulation: Simulation, host: string): string 
     'swarm/docker-state.json': '{"LocalAddr":""}',
     'swarm/state.json': JSON.stringify([{ addr: `${state.address}:2377` }]),
     'swarm/certificates/swarm-node.crt': 'certificate\n',
-    'swarm/raft/snap-v3-encrypted/1.snap': toAsciiJsonWithoutMillisecondFields(state),
+    'swarm/raft/snap-v3-encrypted/1.snap': toReproducibleAsciiJson(state),
     'swarm/raft/wal-v3-encrypted/0.wal': 'wal\n',
   })
 }
@@ -64,7 +64,7 @@ export function buildUcpArchive(simulation: Simulation): string {
   )
   return packTextTar({
     ...Object.fromEntries(containers.map(name => [`./ucp-${name}.json`, '{}'])),
-    './ucp-backup/1/etcd.backup.db': toAsciiJsonWithoutMillisecondFields(ucp ?? {}),
+    './ucp-backup/1/etcd.backup.db': toReproducibleAsciiJson(ucp ?? {}),
     './ucp-backup/1/auth-store.tar.gz': 'auth\n',
     ...Object.fromEntries([...caFiles, ...serverFiles].map(name => [`./${name}`, 'pem\n'])),
     // Add key.pem and filler files for UCP 3.0 and 3.1. Their manuals say that a valid backup has that key and over 100 files.
@@ -95,14 +95,14 @@ export function buildDtrArchive(
   const state: DtrState = { version, externalHost, repositories, tags, storage, ca }
   const root = `dtr-backup-v${version}-online/rethink`
   return packTextTar({
-    [`${root}/properties/0`]: toAsciiJsonWithoutMillisecondFields(state),
+    [`${root}/properties/0`]: toReproducibleAsciiJson(state),
     ...Object.fromEntries(repositories.map((name, i) => [`${root}/repositories/${String(i)}`, name])),
   })
 }
 
-/** Serializes to ASCII-only JSON without timestamps, so that equal runs produce equal archives. */
-function toAsciiJsonWithoutMillisecondFields(value: unknown): string {
-  const json = JSON.stringify(value, (key, member: unknown) => (key.endsWith('Ms') ? undefined : member))
+function toReproducibleAsciiJson(value: unknown): string {
+  const dropTimestamps = (key: string, member: unknown) => (key.endsWith('Ms') ? undefined : member)
+  const json = JSON.stringify(value, dropTimestamps)
   const nonAscii = /[^ -~]/g
   return json.replaceAll(nonAscii, char => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`)
 }

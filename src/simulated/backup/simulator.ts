@@ -7,7 +7,7 @@ import type { Exit } from '../../plan/exit.ts'
 import type { Simulation, Simulator, PendingCommand } from '../../simulator/simulation.ts'
 import { commandNotFound } from '../docker/errors.ts'
 import { simulateDockerServiceStop } from '../docker/forceNewCluster.ts'
-import { simulateFetchingNodeKeyForDecryption } from '../docker/nodeKey.ts'
+import { simulateReadNodeKeyScript } from '../docker/nodeKey.ts'
 import { isEngineUp, ensureEngineState, readEngineState, findSwarmOfHost } from '../state/docker.ts'
 import { getBlobStoreId, hostUnixTime, getSimulatedDtr, type SimulatedDtr } from '../state/dtr.ts'
 import { unpackTextTar } from '../state/textTar.ts'
@@ -53,6 +53,7 @@ function simulateFileScript(
   simulation: Simulation,
 ): Exit | undefined {
   const files = simulation.hosts[host]?.files ?? {}
+  const isInFolder = (path: string): boolean => path.startsWith(`${folder}/`)
   switch (scriptName) {
     case 'runbook-backup-part': {
       // On a real host, the "images restored" marker is a link into a DTR volume, and breaks when the volume is deleted.
@@ -68,14 +69,12 @@ function simulateFileScript(
       Reflect.deleteProperty(files, `${folder}/${file}`)
       return exit(0)
     case 'runbook-backup-discard':
-      deleteKeysWhere(files, path => path.startsWith(`${folder}/`))
+      deleteKeysWhere(files, isInFolder)
       return exit(0)
     case 'runbook-backup-sets':
       return simulateListBackupSets(folder, simulation, host)
     case 'runbook-backup-names': {
-      const begun = Object.keys(files).filter(
-        path => path.startsWith(`${folder}/`) && path.endsWith('.begun'),
-      )
+      const begun = Object.keys(files).filter(path => isInFolder(path) && path.endsWith('.begun'))
       return exit(0, [...begun.map(path => path.slice(folder.length + 1, -6)).sort(), 'end=1', ''].join('\n'))
     }
     case 'runbook-backup-set': {
@@ -83,7 +82,7 @@ function simulateFileScript(
       return exit(0, `${content === undefined ? '' : `${content}\n`}end=1\n`)
     }
     case 'runbook-store-folders': {
-      const inside = Object.keys(files).filter(path => path.startsWith(`${folder}/`))
+      const inside = Object.keys(files).filter(isInFolder)
       const names = inside.flatMap(path => /^[^/]+(?=\/)/.exec(path.slice(folder.length + 1)) ?? [])
       return exit(0, [...new Set(names), ''].join('\n'))
     }
@@ -99,11 +98,7 @@ function simulateFileScript(
       return exit(0)
     case 'runbook-backup-reset':
       for (const [path, record] of Object.entries(files))
-        if (
-          path.startsWith(`${folder}/`) &&
-          path.endsWith('.json') &&
-          !record.content.includes('"reset":true')
-        )
+        if (isInFolder(path) && path.endsWith('.json') && !record.content.includes('"reset":true'))
           files[path] = { ...record, content: record.content.replace(/^\{/, '{"reset":true,') }
       return exit(0)
   }
@@ -134,7 +129,7 @@ function simulateDockerScript(
       return simulateFileWrite(simulation, host, `${folder}/images.tar`, archive)
     }
     case 'runbook-restore-node-key':
-      return simulateFetchingNodeKeyForDecryption(readArchivedSwarm(folder, host, simulation)?.swarm)
+      return simulateReadNodeKeyScript(readArchivedSwarm(folder, host, simulation)?.swarm)
     case 'runbook-restore-swarm':
       return simulateSwarmRestore(folder, subject, line.stdin, host, simulation)
     case 'runbook-restore-plain-swarm':
@@ -158,7 +153,6 @@ function simulateDockerScript(
   return undefined
 }
 
-/** Puts the layers that the archived storage had into the storage of a replica. */
 function simulateUnpackingDtrImages(simulation: Simulation, replicaId: string, archivedTags: string): void {
   const dtr = getSimulatedDtr(simulation)
   if (!dtr) return
@@ -169,7 +163,6 @@ function simulateUnpackingDtrImages(simulation: Simulation, replicaId: string, a
     if (digests.has(digest) && !stores.includes(store)) stores.push(store)
 }
 
-/** Writes the "images restored" marker into a volume of the simulated DTR replica, so that it vanishes with the replica. */
 function markImagesRestoredUntilReplicaIsWiped(
   folder: string,
   replicaId: string,
@@ -177,11 +170,10 @@ function markImagesRestoredUntilReplicaIsWiped(
   host: string,
 ): Exit {
   const volumes = Object.entries(ensureEngineState(simulation, host).volumes)
-  const [volumeName = '', replicaVolume] = volumes.find(([name]) => name.endsWith(`-${replicaId}`)) ?? []
-  const markerFileInVolume = folder
-  if (replicaVolume) replicaVolume.files[markerFileInVolume] = 'restored'
-  const symlinkToMarker = { path: `${folder}/images.restored.kept`, target: volumeName }
-  return simulateFileWrite(simulation, host, symlinkToMarker.path, symlinkToMarker.target)
+  const [volumeWithProof = '', replicaVolume] = volumes.find(([name]) => name.endsWith(`-${replicaId}`)) ?? []
+  const proofThatVanishesWithVolume = { [folder]: 'restored' }
+  if (replicaVolume) Object.assign(replicaVolume.files, proofThatVanishesWithVolume)
+  return simulateFileWrite(simulation, host, `${folder}/images.restored.kept`, volumeWithProof)
 }
 
 function simulateListBackupSets(folder: string, simulation: Simulation, host: string): Exit {
@@ -261,7 +253,6 @@ function simulateUcpApiBackup(
   }
 }
 
-/** Simulates a UCP or DTR backup command that writes the archive to stdout. */
 function simulateStreamedBackup(
   line: CommandLine,
   args: readonly string[],

@@ -123,9 +123,9 @@ const DISTRIBUTIONS_IN_INSTALL_ARGS = ['Debian', 'Red Hat', 'SUSE']
 
 /** Each argument is the package list of a distribution. Older plans have Debian's packages, then as many for Red Hat. */
 function listDebianPackagesInInstallArgs(args: readonly string[]): readonly string[] {
-  const hasOneArgPerDistribution = args.length === DISTRIBUTIONS_IN_INSTALL_ARGS.length
-  const debianArgCountInOldPlans = args.length / 2
-  const debianArgs = args.slice(0, hasOneArgPerDistribution ? 1 : debianArgCountInOldPlans)
+  const isFromOlderPlan = args.length !== DISTRIBUTIONS_IN_INSTALL_ARGS.length
+  const debianHalfBeforeRedHatHalf = args.slice(0, args.length / 2)
+  const debianArgs = isFromOlderPlan ? debianHalfBeforeRedHatHalf : args.slice(0, 1)
   return debianArgs.flatMap(list => list.split(' '))
 }
 

@@ -17,7 +17,7 @@ import {
 } from '../state/docker.ts'
 import { getSimulatedUcp } from '../state/ucp.ts'
 import { daemonError } from './errors.ts'
-import { refuseEncryptedNodeKey, simulateFetchingNodeKeyForDecryption } from './nodeKey.ts'
+import { refuseEncryptedNodeKey, simulateReadNodeKeyScript } from './nodeKey.ts'
 import { simulateSwarmCommand } from './swarm.ts'
 
 const NOT_A_MANAGER = 'This node is not a swarm manager.'
@@ -32,7 +32,7 @@ export function simulateSwarmRecoveryScript(
 ): Exit | PendingCommand | undefined {
   if (scriptName === 'runbook-docker-refound') return simulateForceNewCluster(stdin, host, simulation)
   if (scriptName === 'runbook-docker-node-key')
-    return simulateFetchingNodeKeyForDecryption(findSwarmOfHost(simulation, host)?.swarm, stdin)
+    return simulateReadNodeKeyScript(findSwarmOfHost(simulation, host)?.swarm, stdin)
   if (scriptName === 'runbook-docker-forget') return simulateRemoveDeadNodes(args[0] ?? '', host, simulation)
   if (scriptName === 'runbook-docker-leave-any')
     return ensureEngineState(simulation, host).swarm

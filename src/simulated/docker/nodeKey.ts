@@ -8,15 +8,13 @@ export function resolveGivenUnlockKey({ unlockKey }: SimulatedSwarm, stdin: stri
   return /^(Made-up-|pretended )/.test(stdin) ? unlockKey : stdin.trim()
 }
 
-/** Simulates readNodeKey.sh. The key file is really encrypted with the swarm's unlock key, but has no Raft keys. */
-export function simulateFetchingNodeKeyForDecryption(
-  swarm: SimulatedSwarm | undefined,
-  unlockKeyOnStdin?: string,
-): Exit {
-  if (swarm?.unlockKey === undefined) return exit(0)
-  const encryptedNodeKey = generateEncryptedNodeKeyFile(swarm.unlockKey)
-  const unlockKeyToDecryptWith = resolveGivenUnlockKey(swarm, unlockKeyOnStdin ?? swarm.unlockKey) ?? ''
-  return exit(0, `${unlockKeyToDecryptWith}\n${encryptedNodeKey}`)
+/** The key file is really encrypted with the swarm's unlock key, but has no Raft keys. */
+export function simulateReadNodeKeyScript(swarm: SimulatedSwarm | undefined, stdin?: string): Exit {
+  const keyOfAutolock = swarm?.unlockKey
+  if (!swarm || keyOfAutolock === undefined) return exit(0)
+  const encryptedKeyFile = generateEncryptedNodeKeyFile(keyOfAutolock)
+  const echoedUnlockKey = resolveGivenUnlockKey(swarm, stdin ?? keyOfAutolock) ?? ''
+  return exit(0, `${echoedUnlockKey}\n${encryptedKeyFile}`)
 }
 
 function generateEncryptedNodeKeyFile(unlockKey: string): string {

@@ -7,7 +7,7 @@ import { ensureEngineState } from '../state/docker.ts'
 import { isReplicaRunning, getSimulatedDtr, listStoppedReplicaIds } from '../state/dtr.ts'
 import { readTomlSetting, getSimulatedUcp, splitImageTag } from '../state/ucp.ts'
 import { fatalExit, successExit } from '../ucp/logText.ts'
-import { recordFormerMember } from './repair.ts'
+import { keepReplicaForEmergencyRepair } from './repair.ts'
 import {
   readMountOptions,
   createNfsVolume,
@@ -45,7 +45,7 @@ export function simulateRemoval(
     finish: current => {
       for (const host of Object.keys(current.hosts).filter(name => current.hosts[name]?.up))
         removeContainersAndVolumes(ensureEngineState(current, host), belongsToReplica)
-      recordFormerMember(current, id)
+      keepReplicaForEmergencyRepair(current, id)
       if (verb === 'remove') Reflect.deleteProperty(getSimulatedDtr(current)?.members ?? {}, id)
       const heading = `Beginning Docker Trusted Registry replica ${verb}`
       return successExit(heading, 'Force removing replica', 'Replica removed.')

@@ -49,7 +49,7 @@ export function simulateEmergencyRepair(
         if (flags.has('--prune')) deleteKeysWhere(volumes, belongsToOtherReplica)
       }
       for (const otherId of Object.keys(repairedDtr.members))
-        if (otherId !== id) recordFormerMember(current, otherId)
+        if (otherId !== id) keepReplicaForEmergencyRepair(current, otherId)
       runReplicaContainers(current, survivor.host, id, image, installerVersion)
       Reflect.deleteProperty(survivor, 'downFromMs')
       Reflect.deleteProperty(survivor, 'unwrittenFromMs')
@@ -62,14 +62,12 @@ export function simulateEmergencyRepair(
   }
 }
 
-/** Notes what a replica that leaves DTR keeps in its database volume, if that volume stays on its host. */
-export function recordFormerMember(simulation: Simulation, id: string): void {
+export function keepReplicaForEmergencyRepair(simulation: Simulation, id: string): void {
   const member = getSimulatedDtr(simulation)?.members[id]
   const volume = member && readEngineState(simulation, member.host).volumes[`dtr-rethink-${id}`]
-  if (volume)
-    Object.assign(volume, {
-      formerMember: { ...member, unwrittenFromMs: getLastDatabaseWriteMs(simulation, id) },
-    })
+  if (!volume) return
+  const frozenAtLastWrite = { ...member, unwrittenFromMs: getLastDatabaseWriteMs(simulation, id) }
+  Object.assign(volume, { formerMember: frozenAtLastWrite })
 }
 
 export function simulateReadLastDatabaseWriteTime(simulation: Simulation, host: string, id: string): Exit {

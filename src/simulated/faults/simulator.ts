@@ -49,7 +49,7 @@ export const drillSimulator: Simulator = (line, host, simulation) => {
   if (scriptName === 'runbook-drill-look') return simulateListFaults(simulation, host)
   if (scriptName === 'runbook-drill-strike') return simulateInjectScript(simulation, host, args)
   if (scriptName === 'runbook-drill-undo') return simulateUndoScript(simulation, host, args)
-  if (scriptName === 'runbook-drill-give-up') return simulateAbandonHostScript(simulation, host, args)
+  if (scriptName === 'runbook-drill-give-up') return keepGivenUpHostOff(simulation, host, args[0] ?? '')
   return undefined
 }
 
@@ -79,10 +79,7 @@ function simulateListFaults(simulation: Simulation, host: string): Exit {
   return exitWithLines([...lines, 'end'])
 }
 
-const finishAfter = (tookMs: number, finish: (simulation: Simulation) => Exit): PendingCommand => ({
-  tookMs,
-  finish,
-})
+const finishAfter = (tookMs: number, finish: PendingCommand['finish']): PendingCommand => ({ tookMs, finish })
 
 function simulateInjectScript(
   simulation: Simulation,
@@ -125,10 +122,10 @@ function simulateUndoScript(
   })
 }
 
-function simulateAbandonHostScript(simulation: Simulation, host: string, [id = '']: readonly string[]): Exit {
+function keepGivenUpHostOff(simulation: Simulation, host: string, id: string): Exit {
   const fault = getHostFaults(simulation, host)[id]
-  const isHostRunningAgain = !fault || (fault.state === 'undone' && !fault.off)
-  if (isHostRunningAgain) return exit(4, '', `runbook: fault ${id} is undone, so this host is back\n`)
+  const isHostStillDown = fault !== undefined && (fault.state === 'on' || fault.off === true)
+  if (!isHostStillDown) return exit(4, '', `runbook: fault ${id} is undone, so this host is back\n`)
   fault.givenUp = true
   return exit(0)
 }
@@ -190,7 +187,8 @@ function injectFault(
       os.skewMs += Number(args[0]) * 1000
       return [Number(args[0]) * 1000]
     case 'lose-data':
-      return wipeEngineDataAndReturnUndoState(simulation, host)
+      if (!isEngineUp(simulation, host)) return 'the engine does not say where it keeps its data'
+      return wipeEngineAndListLostData(simulation, host) as unknown as MutableJson
     case 'lose-images':
       return removeImagesAndReturnUndoState(simulation, host, args[0] ?? '')
     case 'expire-certificate': {
@@ -205,22 +203,21 @@ function injectFault(
   }
 }
 
-function wipeEngineDataAndReturnUndoState(simulation: Simulation, host: string): MutableJson {
-  if (!isEngineUp(simulation, host)) return 'the engine does not say where it keeps its data'
+function wipeEngineAndListLostData(simulation: Simulation, host: string): readonly unknown[] {
   const oldEngineState = ensureEngineState(simulation, host)
   const swarmNode = findNodeOfHost(simulation, host)?.node
   const state = simulation.hosts[host]?.state
   if (state) state['docker'] = { swarm: null, containers: {}, volumes: {} }
-  if (swarmNode) swarmNode.silentMs = simulation.clockMs
+  if (swarmNode) stopHeartbeats(swarmNode, simulation)
   recordWhenHostStoppedResponding(simulation, host)
   // UCP's data lives on the managers, so losing the last manager loses UCP.
   const { ucp } = simulation.shared
   const hasManager = Object.keys(simulation.hosts).some(
     other => findNodeOfHost(simulation, other)?.node.role === 'manager',
   )
-  if (hasManager || ucp === undefined) return [oldEngineState as unknown as MutableJson]
+  if (hasManager || ucp === undefined) return [oldEngineState]
   Reflect.deleteProperty(simulation.shared, 'ucp')
-  return [oldEngineState as unknown as MutableJson, ucp]
+  return [oldEngineState, ucp]
 }
 
 function removeImagesAndReturnUndoState(simulation: Simulation, host: string, folder: string): MutableJson {
@@ -270,7 +267,9 @@ function undoFault(simulation: Simulation, host: string, fault: SimulatedFault, 
   }
   switch (fault.kind) {
     case 'stop-containers':
-      simulateContainerRestart(simulation, host, new Set(saved.map(String)))
+      for (const [name, container] of Object.entries(readEngineState(simulation, host).containers))
+        if (container.exitCode !== null && saved.includes(name)) restartContainer(container, simulation)
+      recordThatHostRespondsAgain(simulation, host)
       break
     case 'stop-engine':
       // If the Docker engine was restarted in the meantime, leave it and its containers alone.
@@ -337,21 +336,22 @@ function setHostNetworkPartitioned(simulation: Simulation, host: string, isParti
 
 export function recordWhenHostStoppedResponding(simulation: Simulation, host: string): void {
   const swarmNode = findNodeOfHost(simulation, host)
-  if (swarmNode && !isNodeUp(simulation, swarmNode.node)) swarmNode.node.silentMs = simulation.clockMs
+  if (swarmNode && !isNodeUp(simulation, swarmNode.node)) stopHeartbeats(swarmNode.node, simulation)
   recordReplicaStopTime(simulation, host)
 }
 
-/** Starts the named containers if they have exited. Without names, simulates a Docker restart, which restarts all running containers. */
-export function simulateContainerRestart(
-  simulation: Simulation,
-  host: string,
-  names?: ReadonlySet<string>,
-): void {
-  for (const [name, container] of Object.entries(readEngineState(simulation, host).containers)) {
-    const isRunning = container.exitCode === null
-    const shouldRestart = names === undefined ? isRunning : !isRunning && names.has(name)
-    if (shouldRestart) restartContainer(container, simulation)
-  }
+function stopHeartbeats(node: { silentMs?: number }, { clockMs }: Simulation): void {
+  node.silentMs = clockMs
+}
+
+export function simulateContainerRestart(simulation: Simulation, host: string): void {
+  const containers = Object.values(readEngineState(simulation, host).containers)
+  const running = containers.filter(({ exitCode }) => exitCode === null)
+  for (const container of running) restartContainer(container, simulation)
+  recordThatHostRespondsAgain(simulation, host)
+}
+
+function recordThatHostRespondsAgain(simulation: Simulation, host: string): void {
   const swarmNode = findNodeOfHost(simulation, host)
   if (swarmNode) Reflect.deleteProperty(swarmNode.node, 'silentMs')
   clearStopTimesOfRunningReplicas(simulation)

@@ -11,7 +11,7 @@ import { isEngineUp, getEngineVersion } from '../state/docker.ts'
 import {
   simulateRegistryHttpStatus,
   readRegistryFilesOnDisk,
-  isProofOfMountedStorageMissing,
+  isStorageMarkerMissing,
   isStoreFull,
   simulateRegistryLoadingFiles,
   NO_SPACE,
@@ -88,7 +88,8 @@ function simulateRegistryImagePull(
 ): Exit {
   const files = simulation.hosts[host]?.files
   if (!files || !isEngineUp(simulation, host)) return exit(1, '', 'Cannot connect to the Docker daemon\n')
-  files[registryPaths.image] = { content: `${digestOf(image)} ${padVersion(version)}\n`, mode: '0644' }
+  const recordOfPulledImage = `${digestOf(image)} ${padVersion(version)}\n`
+  files[registryPaths.image] = { content: recordOfPulledImage, mode: '0644' }
   return exit(0)
 }
 
@@ -125,7 +126,7 @@ function simulateRegistryServiceStart(simulation: Simulation, host: string): Exi
     return exit(1, '', `${REGISTRY_UNIT}.service: Control process exited, code=exited, status=217/USER\n`)
   }
   unit.enabled = true
-  unit.active = !isProofOfMountedStorageMissing(simulation, host)
+  unit.active = !isStorageMarkerMissing(simulation, host)
   if (!unit.active)
     return exit(1, '', `${REGISTRY_UNIT}.service: Control process exited, code=exited, status=1/FAILURE\n`)
   simulateRegistryLoadingFiles(simulation, host)

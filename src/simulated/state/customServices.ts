@@ -22,11 +22,9 @@ export function wipeOrRestoreServiceData(
   units: string,
   hasData: boolean,
 ): void {
-  const unitsCanRun = hasData
-  const isWiped = !hasData
-  for (const unit of units.split(' '))
-    Object.assign(getOsState(simulation, host).services[unit] ?? {}, { active: unitsCanRun })
+  const { services } = getOsState(simulation, host)
+  for (const unit of units.split(' ')) Object.assign(services[unit] ?? {}, { active: hasData })
   const { state: hostState = {} } = simulation.hosts[host] ?? {}
-  hostState[getDataLostKey(units)] = isWiped
-  hostState[WIPED_FOLDERS_KEY] = { ...(hostState[WIPED_FOLDERS_KEY] as object), [dataFolder]: isWiped }
+  hostState[getDataLostKey(units)] = !hasData
+  hostState[WIPED_FOLDERS_KEY] = { ...(hostState[WIPED_FOLDERS_KEY] as object), [dataFolder]: !hasData }
 }

@@ -29,7 +29,6 @@ export function getLoadedRegistryConfig(simulation: Simulation, host: string): s
   return getFilesLoadedByRegistry(simulation, host)?.[registryPaths.config]
 }
 
-/** Simulates a start of the registry, which loads the files named in its systemd unit. */
 export function simulateRegistryLoadingFiles(simulation: Simulation, host: string): void {
   const simulatedHost = simulation.hosts[host]
   const unitText = simulatedHost?.files[registryPaths.unit]?.content
@@ -47,20 +46,19 @@ export function simulateRegistryBoot(simulation: Simulation, host: string): void
   const [source, , type = '', options = ''] = entries.find(([, path]) => path === registryPaths.shared) ?? []
   if (source !== undefined)
     getMutableSimulatedHostState(simulation, host).mounts[registryPaths.shared] = { source, type, options }
-  if (isProofOfMountedStorageMissing(simulation, host))
+  if (isStorageMarkerMissing(simulation, host))
     getOsState(simulation, host).services[REGISTRY_UNIT] = { active: false, enabled: true }
   else simulateRegistryLoadingFiles(simulation, host)
 }
 
 const FILE_REQUIRED_BEFORE_START = /^ExecStartPre=\S+test -e (.+)\/(.+)$/m
 
-/** True if the registry's unit tests for a marker file that the host does not see. */
-export function isProofOfMountedStorageMissing(simulation: Simulation, host: string): boolean {
+export function isStorageMarkerMissing(simulation: Simulation, host: string): boolean {
   const systemdUnit = simulation.hosts[host]?.files[registryPaths.unit]?.content ?? ''
-  const [, storageFolder, proofFileName = ''] = FILE_REQUIRED_BEFORE_START.exec(systemdUnit) ?? []
+  const [, storageFolder, markerFile = ''] = FILE_REQUIRED_BEFORE_START.exec(systemdUnit) ?? []
   if (storageFolder === undefined) return false
   const { files } = getSimulatedStore(simulation, resolveFolderStore(simulation, host, storageFolder))
-  return !(proofFileName in files)
+  return !(markerFile in files)
 }
 
 export function resolveStorageName(simulation: Simulation, host: string, config: string): string {
@@ -117,7 +115,6 @@ export function isRegistryServing(simulation: Simulation, host: string, port: nu
 export const NO_SPACE =
   '{"errors":[{"code":"UNKNOWN","message":"unknown error","detail":{"DriverName":"filesystem","Enclosed":{"Op":"write","Path":"/srv/docker-registry/docker/registry/v2/repositories/runbook/check/_uploads/0/startedat","Err":28}}}]}'
 
-/** A simulated store is full while it has a file of this name. */
 export const FILLER = 'filler'
 
 export function isStoreFull(simulation: Simulation, store: string): boolean {

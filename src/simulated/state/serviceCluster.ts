@@ -21,9 +21,11 @@ export const getClusterIdKey = (units: string): string => `cluster of ${units}`
 /** The key of a host's state that is true while a fault has taken its data away. */
 export const getDataLostKey = (units: string): string => `data lost of ${units}`
 
+const listDeclaredCommands = (cluster: Cluster): readonly string[] => cluster.keys ?? []
+
 /** True if the service lists a member until `members.remove` has run. */
-export const hasMembershipCommands = ({ keys: declaredCommands = [] }: Cluster): boolean =>
-  declaredCommands.some(command => command.startsWith('members.'))
+export const hasMembershipCommands = (cluster: Cluster): boolean =>
+  listDeclaredCommands(cluster).some(command => command.startsWith('members.'))
 
 export function listMemberAddresses({ shared }: Simulation, cluster: Cluster): readonly string[] {
   const { name, addresses: declaredAddresses } = cluster
@@ -44,22 +46,20 @@ export function listRunningHosts(simulation: Simulation, { units }: Cluster, add
   })
 }
 
-/** Lists the hosts of the healthy members: none if too few run, or if `bootstrap` has not run. */
 export function listServingHosts(simulation: Simulation, cluster: Cluster): readonly string[] {
-  const { name, addresses: declaredAddresses, needed: declaredQuorum, keys: declaredCommands = [] } = cluster
+  const { addresses: declaredAddresses, needed: declaredQuorum } = cluster
   const voters = hasMembershipCommands(cluster) ? listMemberAddresses(simulation, cluster) : declaredAddresses
   const isBeingResized = voters.length !== declaredAddresses.length
   const quorum = isBeingResized ? Math.floor(voters.length / 2) + 1 : declaredQuorum
   const running = listRunningHosts(simulation, cluster, voters)
   const hasQuorum = running.length >= quorum
-  if (!declaredCommands.includes('bootstrap')) return hasQuorum ? running : []
+  const startsWithoutBootstrap = !listDeclaredCommands(cluster).includes('bootstrap')
+  if (startsWithoutBootstrap) return hasQuorum ? running : []
   // The members that `bootstrap` or their data make part of a cluster go on, if the others have left in order.
-  const isBootstrapped = running.some(
-    host => simulation.hosts[host]?.state[`founder of ${name}`] ?? readStoredId(simulation, host, cluster),
-  )
-  const hasUnreachableHost = Object.values(simulation.hosts).some(({ up, state }) => !up || state['cutOff'])
-  const lostQuorumByOutage = hasUnreachableHost && !hasQuorum
-  return isBootstrapped && !lostQuorumByOutage ? running : []
+  const hasRunBootstrap = (host: string) => simulation.hosts[host]?.state[`founder of ${cluster.name}`]
+  const isFormed = running.some(host => hasRunBootstrap(host) ?? readStoredId(simulation, host, cluster))
+  const didRestLeaveCleanly = Object.values(simulation.hosts).every(({ up, state }) => up && !state['cutOff'])
+  return isFormed && (hasQuorum || didRestLeaveCleanly) ? running : []
 }
 
 export function readStoredId({ hosts }: Simulation, host: string, cluster: Cluster): number | undefined {

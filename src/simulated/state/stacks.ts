@@ -45,7 +45,7 @@ export type SimulatedImages = { readonly [image: string]: string }
 export function endTasksOnNode(stacks: { [name: string]: SimulatedStack }, node: string): void {
   const services = Object.values(stacks).flatMap(stack => Object.values(stack.services))
   for (const service of services) {
-    const restartsAfterCleanExit = (service.spec.TaskTemplate.RestartPolicy?.Condition ?? 'any') === 'any'
-    if (!restartsAfterCleanExit) service.endedOn = [...new Set(service.endedOn).add(node)]
+    const staysDownAfterCleanExit = (service.spec.TaskTemplate.RestartPolicy?.Condition ?? 'any') !== 'any'
+    if (staysDownAfterCleanExit) service.endedOn = [...new Set(service.endedOn).add(node)]
   }
 }

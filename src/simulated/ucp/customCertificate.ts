@@ -36,14 +36,9 @@ function getCertificateFiles(simulation: Simulation, host: string): PemFiles | u
 }
 
 function getInitialCertificateFiles(simulation: Simulation): PemFiles {
-  const ucp = getSimulatedUcp(simulation)
-  return (
-    ucp?.external ?? {
-      'ca.pem': ucp?.ca ?? '',
-      'cert.pem': `made by UCP ${ucp?.swarm ?? ''}`,
-      'key.pem': 'made',
-    }
-  )
+  const { external: suppliedAtInstall, ca = '', swarm = '' } = getSimulatedUcp(simulation) ?? {}
+  const selfSignedDummies = { 'ca.pem': ca, 'cert.pem': `made by UCP ${swarm}`, 'key.pem': 'made' }
+  return suppliedAtInstall ?? selfSignedDummies
 }
 
 function simulateCertificateRead(simulation: Simulation, host: string, port: string): Exit {

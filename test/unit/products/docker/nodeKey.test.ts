@@ -7,7 +7,7 @@ import { exit } from '../../../../src/os/exit.ts'
 import { RESTORE_SWARM } from '../../../../src/products/backupSets/scripts.ts'
 import { FORCE_NEW_CLUSTER_SCRIPT } from '../../../../src/products/docker/forceNewCluster.ts'
 import { nodeKeyFact, READ_NODE_KEY_SCRIPT } from '../../../../src/products/docker/nodeKey.ts'
-import { simulateFetchingNodeKeyForDecryption } from '../../../../src/simulated/docker/nodeKey.ts'
+import { simulateReadNodeKeyScript } from '../../../../src/simulated/docker/nodeKey.ts'
 import type { SimulatedSwarm } from '../../../../src/simulated/state/docker.ts'
 import { bench } from '../../procedures/sh.ts'
 
@@ -54,8 +54,7 @@ describe("a manager's key file under autolock", () => {
 
   it("of a simulated swarm opens with a sandbox's made-up secret, but with no other wrong key", () => {
     const swarm = { unlockKey: UNLOCK_KEY } as SimulatedSwarm
-    const opens = (key: string) =>
-      parse(simulateFetchingNodeKeyForDecryption(swarm, `${key}\n`).stdout) !== ''
+    const opens = (key: string) => parse(simulateReadNodeKeyScript(swarm, `${key}\n`).stdout) !== ''
     expect([UNLOCK_KEY, makeUpSecret('/nowhere', 'env:KEY'), 'other'].map(opens)).toEqual([true, true, false])
   })
 })
