@@ -17,7 +17,7 @@ import { monotonicMs } from '../run/runtime.ts'
 import { chooseRecipeToStartStoppedCluster } from '../workflow/apply/startClusterThenRun.ts'
 import {
   failOnStoreError,
-  listBackupStepPlanners,
+  listProductsForBackup,
   requireBackupSpec,
   verifyBackupForRestore,
 } from '../workflow/backups/backups.ts'
@@ -76,7 +76,7 @@ export async function buildPhasePlan(
   }
   const planWith = (subject: string, involved: readonly Product[]) =>
     observeAndPlan(playbook, phase, subject, involved, connection)
-  if (phase.kind === 'backup') return planWith('the backup', listBackupStepPlanners(playbook, drillId))
+  if (phase.kind === 'backup') return planWith('the backup', listProductsForBackup(playbook, drillId))
   if (phase.kind !== 'recover' && phase.kind !== 'failback')
     throw new Error(`the phase ${phase.id} has no plan`)
   const { recipe, hosts: lost } = phase

@@ -31,7 +31,7 @@ import {
   type OpenBackups,
   openBackups,
   failOnStoreError,
-  listBackupStepPlanners,
+  listProductsForBackup,
   requireBackupSpec,
   findBackupProblems,
   rememberCheck,
@@ -82,7 +82,7 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
   const request: PlanRequest = {
     playbook,
     introduce: () => wrapText(advice ?? '', io.outStyle.columns, '  ').join('\n'),
-    products: listBackupStepPlanners(playbook, backupName, hasLogin),
+    products: listProductsForBackup(playbook, backupName, hasLogin),
     by: { verb: 'backup', set: backupName },
     // Skip unreachable hosts that the backup does not need, so that one dead worker node cannot block the backup.
     skipsUnneededHosts: true,
@@ -108,7 +108,7 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
       await tryOptionalStoreWork(args.file, io, async ({ store }) =>
         discardUnfinishedFiles(store, await readBackupSummary(store, dead.set)),
       )
-    const products = listBackupStepPlanners(playbook, backupName, hasLogin, dead.set)
+    const products = listProductsForBackup(playbook, backupName, hasLogin, dead.set)
     return planAndRun({ ...request, products }, { ...args, continues: [dead.run] }, io)
   })
   const { code, steps } = await attempt.catch(async (error: unknown) => {

@@ -26,7 +26,7 @@ import { buildDetectedImageLoss, readRecordedImageLoss, writeImageLossRecord } f
 import { type AssessedBackup, listAssessedBackups, readInventory, saveAssessment } from './assessedBackups.ts'
 import { openBackups, type OpenBackups, failOnStoreError } from './backups.ts'
 import { recordBackupFlawsOnHosts } from './hostRecords.ts'
-import { discardKilledUploads, pruneOlderBackups } from './prune.ts'
+import { discardInterruptedUploads, pruneOlderBackups } from './prune.ts'
 import { withConnectionToHosts } from './registryHosts.ts'
 
 /**
@@ -48,7 +48,7 @@ export async function concludeBackup(
     )
     const created = backupSets.find(({ name }) => name === createdName)
     if (!created) return
-    await discardKilledUploads(store, backupSets, created)
+    await discardInterruptedUploads(store, backupSets, created)
     const mayReplaceOlderBackups = await failOnStoreError(reportTagsAndJudgeIfMayPrune(backups, created, io))
     if (mayReplaceOlderBackups && spec.keep !== undefined) {
       const removed = await pruneOlderBackups(store, backupSets, created, spec.keep, io)
@@ -115,14 +115,14 @@ async function assessNewBackups(
     if (isNewest && marks)
       await recordBackupFlawsOnHosts(topology, name, { marks, caveats: listCaveats(data) }, connection, io)
     await saveAssessment(store, name, assessment)
-    if (reason !== undefined) io.err(formatMarkWarning(name, reason, isMarkedForData === true))
+    if (reason !== undefined) io.err(formatLossWarning(name, reason, isMarkedForData === true))
   }
   return backupSets
 }
 
 /** Team mode reads the first line, to tell of a scheduled backup that is marked. */
-export function formatMarkWarning(backupName: string, reason: string, isMarkedForData: boolean): string {
-  const [code, subject, loss] = isMarkedForData
+export function formatLossWarning(backupName: string, reason: string, lacksAppData: boolean): string {
+  const [code, subject, loss] = lacksAppData
     ? [DATA_LOST, 'data', 'the loss']
     : [IMAGES_LOST, 'images', 'that they are gone']
   return (

@@ -38,7 +38,7 @@ export async function concludeTrial(
   await disconnectAfter(await openBackups(file, io), async backups => {
     const trials = Object.fromEntries([...results].map(([part, { count: _, ...trial }]) => [part, trial]))
     await rememberTrials(backups, backupName, trials, io)
-    io.err(describePasses(results))
+    io.err(describePassedRestoreTrials(results))
     const { set: backupSet } = await failOnStoreError(readBackupSummary(backups.store, backupName))
     if (backupSet)
       io.err(describePartsWithoutRestoreTrial(backups.playbook.topology, backupSet, [...results.keys()]))
@@ -64,11 +64,9 @@ export async function concludeTrial(
 }
 
 /** Describes the parts that have passed. Many are only counted, unless they are empty or have a warning. */
-export function describePasses(results: ReadonlyMap<string, TrialResult>): string {
+export function describePassedRestoreTrials(results: ReadonlyMap<string, TrialResult>): string {
   const passed = [...results].filter(([, { failure }]) => failure === undefined)
-  const notable = passed.filter(
-    ([, { warning, count = '' }]) => warning !== undefined || count.startsWith('0 '),
-  )
+  const notable = passed.filter(([, result]) => result.warning !== undefined || hasRestoredNothing(result))
   const plainCount = passed.length - notable.length
   const isFolded = plainCount > MAX_NAMED_PARTS
   const lines = (isFolded ? notable : passed).map(([part, result]) => describePass(part, result))
@@ -76,6 +74,8 @@ export function describePasses(results: ReadonlyMap<string, TrialResult>): strin
     lines.unshift(`${plainCount} data parts: restored on trial; \`backup list --verbose\` names them\n`)
   return lines.join('')
 }
+
+const hasRestoredNothing = ({ count: amountWithUnit = '' }: TrialResult) => amountWithUnit.startsWith('0 ')
 
 function describePass(part: string, { seconds, count = '', warning }: TrialResult): string {
   const caveat = warning === undefined ? '' : `, but ${warning}`

@@ -113,20 +113,16 @@ export function requireBackupSpec({ topology, file }: Pick<ValidPlaybook, 'topol
   )
 }
 
-export function listBackupStepPlanners(
+export function listProductsForBackup(
   { topology }: ValidPlaybook,
   backupName: string,
   hasRegistryLogin = true,
   killedBackupName?: string,
 ): readonly Product[] {
-  const { playbook: playbookCopyToArchive } = topology
-  if (playbookCopyToArchive === undefined)
-    throw new Error("a backup is planned for a playbook without 'backup'")
-  return productsForBackup(
-    backupName,
-    { playbook: playbookCopyToArchive, killedBackupName },
-    hasRegistryLogin,
-  )
+  const { playbook } = topology
+  const hasBackupSection = playbook !== undefined
+  if (!hasBackupSection) throw new Error("a backup is planned for a playbook without 'backup'")
+  return productsForBackup(backupName, { playbook, killedBackupName }, hasRegistryLogin)
 }
 
 export interface FileProblem {
@@ -254,6 +250,8 @@ interface WantedParts extends WantedData {
   readonly readSwarmIds: () => Promise<readonly string[]>
 }
 
+type ChoiceOptions = { readonly wanted?: WantedParts | undefined; readonly retriesDamaged?: true }
+
 export interface CheckOptions {
   readonly log?: (line: string) => void
   readonly trustsArchives?: boolean | undefined
@@ -303,10 +301,8 @@ function chooseBackup(
   backupSets: readonly BackupSummary[],
   wanted?: WantedData,
 ): BackupSummary | undefined {
-  return (
-    (wanted && chooseBackupWithData(topology, backupSets, wanted)) ??
-    listCompleteBackupsBestFirst(topology, backupSets)[0]
-  )
+  const withWantedData = wanted && chooseBackupWithData(topology, backupSets, wanted)
+  return withWantedData ?? listCompleteBackupsBestFirst(topology, backupSets)[0]
 }
 
 /** @throws CommandError if the backup set's name is not safe in paths on hosts, and in a snapshot's command */
@@ -347,21 +343,15 @@ export async function findNamedOrBestBackup(
   { store, playbook: { file, topology } }: Pick<OpenBackups, 'store' | 'playbook'>,
   name: string | undefined,
   log: (line: string) => void = () => undefined,
-  {
-    wanted,
-    retriesDamaged,
-  }: { readonly wanted?: WantedParts | undefined; readonly retriesDamaged?: true } = {},
+  { wanted, retriesDamaged }: ChoiceOptions = {},
 ): Promise<BackupSummary> {
   const listCommand = formatCommand({ verb: 'backup list', file })
   if (name !== undefined) {
     if (!isSetName(name))
       throw new CommandError('usage', `'${name}' is not a valid name for a backup set`, RENAME_HELP)
     if ((await store.folders()).includes(name)) return readBackupSummary(store, name)
-    throw new CommandError(
-      'usage',
-      `there is no backup set ${name}`,
-      `${listCommand} shows the existing sets`,
-    )
+    const help = `${listCommand} shows the existing sets`
+    throw new CommandError('usage', `there is no backup set ${name}`, help)
   }
   const listed = await listAssessedBackups(store, topology)
   const allBackups = retriesDamaged

@@ -26,8 +26,8 @@ export function recordBackupFlawsOnHosts(
 ): Promise<void> {
   return updateBackupRecords(topology, connection, io, records => {
     const hasFlaws = dataLosses.length > 0 || caveats.length > 0
-    const mustSupersedeEarlierLoss = records.some(({ marks: earlierDataLosses }) => earlierDataLosses?.length)
-    if (!hasFlaws && !mustSupersedeEarlierLoss) return []
+    const mustClearEarlierLoss = records.some(({ marks: earlierDataLosses }) => earlierDataLosses?.length)
+    if (!hasFlaws && !mustClearEarlierLoss) return []
     const recordsOfBackup = records.filter(record => record.set === backupName)
     return recordsOfBackup.map(record => ({ ...record, marks: dataLosses, caveats }))
   })
@@ -48,8 +48,7 @@ export function clearLossMarksOfRestoredFiles(
       const remainingLosses = losses.filter(
         ({ file }) => !restoredFromOtherBackups.includes(stripFileEnding(file)),
       )
-      if (remainingLosses.length === losses.length) return []
-      return [{ ...record, marks: remainingLosses }]
+      return remainingLosses.length === losses.length ? [] : [{ ...record, marks: remainingLosses }]
     }),
   )
 }

@@ -113,7 +113,7 @@ function createLaterCopyVerifier(backups: OpenBackups, { log, trustsArchives, re
 }
 
 /** Names the open registry's newest backup set, if that is marked and not the restored one. A restore only adds tags, so it can follow. */
-export async function findBackupWithImagesPushedAfterLoss(
+export async function findBackupMadeAfterImageLoss(
   file: string,
   restoredName: string,
   io: Io,
@@ -124,6 +124,6 @@ export async function findBackupWithImagesPushedAfterLoss(
   const doBackupsContainImages = restored?.images?.kind === 'copy'
   if (!doBackupsContainImages) return undefined
   const newestUndamaged = laterBackups.find(later => explainDamage(later) === undefined)
-  const wasMadeAfterLoss = newestUndamaged?.assessment?.marked !== undefined
-  return wasMadeAfterLoss ? newestUndamaged.name : undefined
+  const { marked: lossThatItShows } = newestUndamaged?.assessment ?? {}
+  return lossThatItShows === undefined ? undefined : newestUndamaged?.name
 }

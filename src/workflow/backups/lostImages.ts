@@ -61,11 +61,8 @@ export async function findLostImages(
   const listing = topology.backup ? await listBackups(topology.backup.store, folder, connection, io) : []
   if ('unreadable' in listing) {
     const finding = reportUnreadableStore(listing.unreadable, file)
-    if (loss)
-      return reportLoss(
-        describeImageLoss(loss),
-        adviseManualRepair(`${finding.help ?? ''}: ${listing.unreadable}`),
-      )
+    const help = `${finding.help ?? ''}: ${listing.unreadable}`
+    if (loss) return reportLoss(describeImageLoss(loss), adviseManualRepair(help))
     return isEmpty ? { finding, data: { is: 'intact' } } : undefined
   }
   const backupSets = listSoundBackupsOfRunningRegistry(topology, facts, listing).filter(
@@ -75,13 +72,11 @@ export async function findLostImages(
     backupSets.find(({ set: backupSet }) => backupSet?.images?.kind !== 'elsewhere') ?? backupSets[0]
   const tagsOfBackup = source && (await readPullableTags(playbook, source, io))
   // A sample without a fault may have only the tags that were pushed since the loss.
-  const comparison =
-    loss && unpullableTags?.length === 0
-      ? await compareAllTags(topology, facts, tagsOfBackup, connection)
-      : undefined
+  const isUnclear = loss && unpullableTags?.length === 0
+  const comparison = isUnclear ? await compareAllTags(topology, facts, tagsOfBackup, connection) : undefined
   const isBackupUnread = source !== undefined && tagsOfBackup === undefined
   if (loss && comparison && !isBackupUnread && provesNoImageIsLost(topology, comparison, tagsOfBackup))
-    return reportImagesPullableAfterLoss(loss, source)
+    return reportThatImageLossIsOver(loss, source)
 
   const symptom =
     unexpectedPullError ??
@@ -126,20 +121,16 @@ function adviseManualRepair(help: string): RestoreOption {
 }
 
 function reportLoss(message: string, { help, wayBack }: RestoreOption): DataLossReport {
-  return {
-    finding: createFinding(IMAGES_LOST, [], message, help),
-    data: { is: 'lost', part: 'images', wayBack },
-  }
+  const finding = createFinding(IMAGES_LOST, [], message, help)
+  return { finding, data: { is: 'lost', part: 'images', wayBack } }
 }
 
-function reportImagesPullableAfterLoss(loss: ImageLoss, backup: BackupSummary | undefined): DataLossReport {
+function reportThatImageLossIsOver(loss: ImageLoss, backup: BackupSummary | undefined): DataLossReport {
   const tags = backup ? `every tag of set ${backup.name}` : 'every tag'
   const message = `${tags} can be pulled again after this loss: ${describeImageLoss(loss)}`
   const howToDismiss = `the next backup ends the note of this loss, and so does accepting ${IMAGES_LOST}`
-  return {
-    finding: { ...createFinding('RB1122', [], message, howToDismiss), severity: 'note' },
-    data: { is: 'intact' },
-  }
+  const finding = createFinding('RB1122', [], message, howToDismiss)
+  return { finding: { ...finding, severity: 'note' }, data: { is: 'intact' } }
 }
 
 function describeEmptiedRegistry(backupSets: readonly BackupSummary[]): string | undefined {
@@ -158,7 +149,7 @@ function describeMissingTags(
   return `${formatTagShare(missing.length, expected)} of set ${backupSet.name} cannot be pulled: ${nameSomeTags(missing)}`
 }
 
-/** Pulls every tag, and compares with those of a backup set. Returns undefined if the registry does not list them. */
+/** Returns undefined if the registry does not list its tags. */
 async function compareAllTags(
   topology: Topology,
   facts: Facts,
@@ -167,8 +158,10 @@ async function compareAllTags(
 ): Promise<Comparison | undefined> {
   const [access] = listRegistryAccesses(topology, facts)
   const tags = access && (await pullAllTags(access, connection))?.tags
+  if (!tags) return undefined
   // Without a backup set's list, a tag that gets no answer must still count as unchecked.
-  return tags && compareInventories(tagsOfBackup ?? listUncheckedTags({ tags }), tags)
+  const tagsThatMustBePullable = tagsOfBackup ?? listUncheckedTags({ tags })
+  return compareInventories(tagsThatMustBePullable, tags)
 }
 
 /** Lists the lost tags that a copy of the images could mend. It does not bring back tags that DTR's database lacks. */

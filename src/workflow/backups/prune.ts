@@ -22,12 +22,12 @@ function listBackupsOfCluster(
 }
 
 /** Removes what killed uploads have left in the cluster's incomplete backup sets. The cluster has one backup at a time. */
-export async function discardKilledUploads(
+export async function discardInterruptedUploads(
   store: Store,
-  backupSets: readonly BackupSummary[],
+  newestFirst: readonly BackupSummary[],
   created: BackupSummary,
 ): Promise<void> {
-  const older = listBackupsOfCluster(backupSets.slice(backupSets.indexOf(created) + 1), created)
+  const older = listBackupsOfCluster(newestFirst.slice(newestFirst.indexOf(created) + 1), created)
   for (const backupSet of older) await discardUnfinishedFiles(store, backupSet)
 }
 

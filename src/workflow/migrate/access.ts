@@ -44,12 +44,10 @@ export async function loadDtrAccess(
   requireReachable(observation, replicaHosts)
   requireNoErrorFindings(observation)
   const endpoint = buildDtrEndpoint(dtrTopology, chooseContactReplica(dtrTopology, observation.facts))
-  return {
-    dtr: await failOnRegistryError(
-      resolveRegistryCredentials(endpoint, runtime, createFactReader(observation.facts)),
-    ),
-    used: lookUpAnswer(queryImagesUsedBySwarmServices(dtrTopology), observation.facts) ?? undefined,
-  }
+  const readFact = createFactReader(observation.facts)
+  const dtr = await failOnRegistryError(resolveRegistryCredentials(endpoint, runtime, readFact))
+  const used = lookUpAnswer(queryImagesUsedBySwarmServices(dtrTopology), observation.facts) ?? undefined
+  return { dtr, used }
 }
 
 const createFactReader = (facts: Facts) => (ref: FactRef) => Promise.resolve(facts.get(factKey(ref)))
@@ -60,8 +58,9 @@ export async function loadRegistryCredentials(
   { topology, folder }: ValidPlaybook,
   io: Io,
 ): Promise<OpenImageRegistry> {
-  const { runtime } = await openHostSessions({ hosts: {}, ssh: topology.ssh }, folder, io, registry, 'look')
-  return resolveRegistryCredentials(registry, runtime, createFactReader(new Map()))
+  const noHosts = { hosts: {}, ssh: topology.ssh }
+  const { runtime: secretsAndFiles } = await openHostSessions(noHosts, folder, io, registry, 'look')
+  return resolveRegistryCredentials(registry, secretsAndFiles, createFactReader(new Map()))
 }
 
 export async function failOnRegistryError<T>(operation: Promise<T>): Promise<T> {

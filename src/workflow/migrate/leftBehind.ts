@@ -82,7 +82,7 @@ export function describeUnmigratedData(
     'what does not come along:',
     ...kinds.flatMap(what => formatTitledList(`  ${what}`, describeEntriesOfKind(what))),
     ...untold.map(({ what, code }) => `  ${what}: DTR did not list them (${code}); look there`),
-    `  accounts and their rights: ${describeAccessRights(openRegistry)}`,
+    `  accounts and their rights: ${describeFateOfAccounts(openRegistry)}`,
     '  access tokens, scan results, and the history of events',
     used === undefined
       ? '  images without a tag that DTR does not list: the manager did not say which ones its services use'
@@ -90,7 +90,7 @@ export function describeUnmigratedData(
   ])
 }
 
-function describeAccessRights(openRegistry: RegistrySpec | undefined): string {
+function describeFateOfAccounts(openRegistry: RegistrySpec | undefined): string {
   if (!openRegistry) return 'for Harbor, --export-settings FILE converts these, webhooks and pruning'
   const users = Object.keys({ ...openRegistry.users })
   if (users.length === 0) return 'anybody may pull and push'

@@ -22,13 +22,15 @@ type AnswersOfHosts = Pick<Observation, 'firstRound' | 'facts'>
 
 export function getRecordOfLastApplyByHost(
   { topology }: Pick<ValidPlaybook, 'topology'>,
-  { firstRound: prefetched, facts: installedState }: AnswersOfHosts,
+  { firstRound: prefetched, facts }: AnswersOfHosts,
 ): RecordCopies {
   const recordFiles: Facts = prefetched?.facts ?? new Map()
-  const recordByHost = readRecordCopies(topology.name, listRecordHosts(topology), recordFiles)
-  const tellWhyRecordIsMissing = (host: string): 'wiped' | null =>
-    isWiped(topology, installedState, host) ? 'wiped' : null
-  return new Map([...recordByHost].map(([host, record]) => [host, record ?? tellWhyRecordIsMissing(host)]))
+  const recordByHost = new Map(readRecordCopies(topology.name, listRecordHosts(topology), recordFiles))
+  for (const [host, record] of recordByHost) {
+    const hasLostRecordWithItsDisk = record === null && isWiped(topology, facts, host)
+    if (hasLostRecordWithItsDisk) recordByHost.set(host, 'wiped')
+  }
+  return recordByHost
 }
 
 export const describeRun = ({ at, by }: PlaybookVersion): string => `on ${formatUtcTime(at)} by ${by}`

@@ -26,6 +26,7 @@ export function readHeadCommit(folder: string): PlaybookVersion['commit'] {
 export function isCheckoutOlder(folder: string, commit: PlaybookVersion['commit']): boolean {
   const head = commit && readHeadCommit(folder)
   if (!head || head.id === commit.id) return false
-  if (head.seconds !== commit.seconds || !/^[0-9a-f]+$/.test(commit.id)) return head.seconds < commit.seconds
+  const canHistoryBreakTie = head.seconds === commit.seconds && /^[0-9a-f]+$/.test(commit.id)
+  if (!canHistoryBreakTie) return head.seconds < commit.seconds
   return spawnSync('git', ['merge-base', '--is-ancestor', head.id, commit.id], { cwd: folder }).status === 0
 }

@@ -20,14 +20,11 @@ export function applyMayFailFlag(playbook: ValidPlaybook, mayFail: number | unde
 /** Applies only if `mayFail` allows all steps on the unreachable hosts to fail. */
 export function excludeUnreachableHostsThatMayFail(observed: Observation): Observation {
   const unreachable = [...observed.unreachable.keys()].sort()
-  const stepsBoundToFail = observed.plan.steps.filter(step => {
-    const onlyOrdersOtherSteps = step.barrier === true
-    return unreachable.includes(step.host) && !onlyOrdersOtherSteps && !isGoalMet(step, observed.facts)
-  })
+  const hasWork = (step: Step): boolean => !step.barrier && !isGoalMet(step, observed.facts)
+  const failingSteps = observed.plan.steps.filter(step => unreachable.includes(step.host) && hasWork(step))
+  if (failingSteps.length === 0) return observed
   const failureTally = new FailedHosts()
-  const countFailureAndCheckLimit = (step: Step): boolean => failureTally.tolerates(step)
-  const isCoveredByMayFail = stepsBoundToFail.length > 0 && stepsBoundToFail.every(countFailureAndCheckLimit)
-  if (!isCoveredByMayFail) return observed
+  for (const step of failingSteps) if (!failureTally.tolerates(step)) return observed
   const { excludedHostsHelp = 'run the same command again once the failed hosts are reachable' } = observed
   const reduced = excludeHosts({ ...observed, excludedHostsHelp }, unreachable)
   return {

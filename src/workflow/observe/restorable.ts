@@ -94,8 +94,8 @@ export function withLossFindingsFirst<F extends { readonly code: string; readonl
   const supersedes = (loss: F, finding: F): boolean => {
     if (loss.code !== finding.code) return false
     const isReportedOncePerVolume = loss.code === DATA_LOST
-    const namesSameVolume = loss.message.startsWith(finding.message)
-    return !isReportedOncePerVolume || namesSameVolume
+    const repeatsItWithMoreDetail = loss.message.startsWith(finding.message)
+    return !isReportedOncePerVolume || repeatsItWithMoreDetail
   }
   return [...losses, ...findings.filter(finding => !losses.some(loss => supersedes(loss, finding)))]
 }
@@ -150,7 +150,6 @@ export async function listBackups(
   }
 }
 
-/** Returns the mismatches between the playbook and a backup that would prevent restoring that backup. */
 function checkBackupIsRestorable(topology: Topology, backupSet: BackupSet, facts: Facts): readonly Finding[] {
   if (!backupSet.parts.includes('swarm')) return []
   const findings = [
@@ -194,17 +193,11 @@ function reportLossAndItsBackup(
   const restore = formatCommand({ verb: 'restore', file, flags: { backup: newest.name } })
   const mismatches = newest.set ? checkBackupIsRestorable(topology, newest.set, facts) : []
   const report = reportRestorableBackup(loss, newest, restore, mismatches)
-  const wayBack = mismatches[0]
-    ? { explain: mismatches[0].code, help: report.help ?? '' }
-    : { set: newest.name }
+  const [mismatch] = mismatches
+  const wayBack = mismatch ? { explain: mismatch.code, help: report.help ?? '' } : { set: newest.name }
   const { part, recipe, isStorageEmptied } = loss
-  const data: DataState = {
-    is: 'lost',
-    part,
-    recipe,
-    wayBack,
-    ...(isStorageEmptied === false && { isUnseen: true }),
-  }
+  const ifUnseen = isStorageEmptied === false && ({ isUnseen: true } as const)
+  const data: DataState = { is: 'lost', part, recipe, wayBack, ...ifUnseen }
   const lossReport = asIntactIfAccepted(
     adviseToMendBackupFirstIfDamaged({ data, source: newest, finding: report }, file),
   )

@@ -63,11 +63,8 @@ export async function adviseOnCluster(
     hasDrift &&
     lacksOnlyBackup(await forecast({ verb: edit ? 'converge' : 'apply' }))
   const diagnosis: Diagnosis = { ...context.diagnosis, ...(isBackupRequired && { backup: 'required' }) }
-  const { remedies, usefulRepairs, idleRepairs, refusals } = await selectUsefulRemedies(
-    diagnosis,
-    forecast,
-    context,
-  )
+  const selection = await selectUsefulRemedies(diagnosis, forecast, context)
+  const { remedies, usefulRepairs, idleRepairs, refusals } = selection
   const idleRestores = idleRepairs.filter(repair => repair.verb === 'restore')
   const postponed = idleRestores.flatMap(restore => awaitHostsForRestore(restore.set))
   const waits = postponed.filter(remedy => usefulRepairs.length === 0 && remedy.when(diagnosis))
@@ -100,9 +97,9 @@ export async function adviseOnCluster(
     ...firstErrorOfEachCode.map(error => adviseOnError(error, isKnown(error))),
     ...hints.map(toAdvice),
   ]
-  const doesEditBlockRepair = edit && !context.isHealthy && advice.length === 0
+  const needsEditToRepair = edit && !context.isHealthy && advice.length === 0
   return {
-    advice: doesEditBlockRepair ? [adviseOnPlaybookEditThatBlocksRepair(edit, playbook.file)] : advice,
+    advice: needsEditToRepair ? [adviseOnEditThatRepairNeeds(edit, playbook.file)] : advice,
     repairs: usefulRepairs.filter(({ verb }) => !['explain', 'backup list', 'plan'].includes(verb)),
     recipes,
     refusals: [...new Map(refusals.map(error => [error.message, error])).values()],
@@ -115,17 +112,17 @@ const isApplyOrConverge = (repair: Repair | undefined): boolean =>
 /** Returns a function that plans each repair once. It finds no work for `apply` while an edit waits, nor for a repair of what is well. */
 function createCachedRepairForecaster(context: AdviceContext) {
   const { isHealthy, isNothingInstalled, diagnosis } = context
+  const hasPendingEdit = diagnosis.edit !== undefined
   const forecasts = new Map<string, Promise<RepairForecast>>()
   return (repair: Repair): Promise<RepairForecast> => {
-    const wouldRollOutPendingEdit =
-      repair.verb === 'apply' && diagnosis.edit !== undefined && !isNothingInstalled
+    const wouldRollOutPendingEdit = repair.verb === 'apply' && hasPendingEdit && !isNothingInstalled
     const hasNoDamageToRepair = repair.verb === 'converge' && (isHealthy || isNothingInstalled)
     if (wouldRollOutPendingEdit || hasNoDamageToRepair) return Promise.resolve(NOT_WORTH_ADVISING)
     return getOrCompute(forecasts, JSON.stringify(repair), () => forecastRepair(repair, context))
   }
 }
 
-function adviseOnPlaybookEditThatBlocksRepair({ is: editState }: Edit, file: string): Advice {
+function adviseOnEditThatRepairNeeds({ is: editState }: Edit, file: string): Advice {
   if (editState === 'older checkout') return { say: 'update the checkout, and ask again', next: [] }
   const isOnNoHostYet = editState === 'waiting'
   const revertOrReview = 'Take it back and ask again, or see what it changes'
@@ -185,7 +182,7 @@ function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, context: AdviceCon
   // The hosts cannot tell a change by hand from an edit of, say, a custom step.
   const mayBeEdit = diagnosis.mayStepsBeEdited === true && !context.isNothingInstalled
   const mustReviewFirst = (prunes: boolean | undefined): boolean =>
-    mayBeEdit || (!prunes && (context.isHealthy || wouldChangeServingHosts(context)))
+    mayBeEdit || (!prunes && (context.isHealthy || isCustomStepDueInService(context)))
   if (repair?.verb === 'apply' && mustReviewFirst(repair.prune))
     return {
       say: repair.prune ? remedy.say(diagnosis) : 'see how the hosts differ from the playbook',
@@ -206,14 +203,11 @@ function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, context: AdviceCon
   }
 }
 
-/** True if `apply` would run a custom step although all is served. */
-function wouldChangeServingHosts({ isServed, isNothingInstalled, observation }: AdviceContext): boolean {
+function isCustomStepDueInService({ isServed, isNothingInstalled, observation }: AdviceContext): boolean {
   const dueIds = listDrift(observation).map(({ step }) => step)
-  return (
-    isServed &&
-    !isNothingInstalled &&
-    observation.plan.steps.some(step => comesFromPlaybook(step) && dueIds.includes(step.id))
-  )
+  const customSteps = observation.plan.steps.filter(comesFromPlaybook)
+  const isClusterInService = isServed && !isNothingInstalled
+  return isClusterInService && customSteps.some(step => dueIds.includes(step.id))
 }
 
 /** Returns sentences on the volumes that go with these hosts, and on the way back to the data of the first. */
@@ -248,13 +242,16 @@ function adviseOnError({ code, message, help }: ReportedFinding, isAlreadyShownA
 
 const RECIPES_COVERED_BY_APPLY = ['power-cut', 'lb-loss', 'worker-loss']
 
-function doesRepairCoverOther(whole: Repair, part: Repair): boolean {
-  if (part.verb === 'apply') return whole.verb === 'converge' && !part.prune
-  if (part.verb !== 'recover') return false
-  if (isApplyOrConverge(whole)) return RECIPES_COVERED_BY_APPLY.includes(part.recipe)
-  if (whole.verb !== 'recover') return false
-  const coveredRecipes = findRecipeByName(whole.recipe)?.includes ?? []
-  return coveredRecipes.includes(part.recipe)
+function doesRepairCoverOther(first: Repair, other: Repair): boolean {
+  if (other.verb === 'recover') return listRecipesCoveredBy(first).includes(other.recipe)
+  const setsUpWhatIsMissing = first.verb === 'converge'
+  const isApplyThatRemovesNothing = other.verb === 'apply' && !other.prune
+  return setsUpWhatIsMissing && isApplyThatRemovesNothing
+}
+
+function listRecipesCoveredBy(repair: Repair): readonly string[] {
+  if (isApplyOrConverge(repair)) return RECIPES_COVERED_BY_APPLY
+  return repair.verb === 'recover' ? (findRecipeByName(repair.recipe)?.includes ?? []) : []
 }
 
 function listCommandsOfRepair(

@@ -24,7 +24,7 @@ export function adviseRollbackOfRelease(context: StatusContext): Advice | undefi
     .some(check => lookUpAnswer(check, observation.facts) === false)
   if (!isAnyStackUnhealthy) return undefined
   const say = 'go back to the release before'
-  const failedRun = findRunWithFailedRelease(context)
+  const failedRun = findFailedRunToRollBack(context)
   if (failedRun) return { say, next: [formatCommand({ verb: 'rollback', subject: failedRun })] }
   for (const stack of observeStacks(topology, observation.facts)) {
     const crashed = findServiceCrashingSinceRelease(stack, io.clock.now())
@@ -37,14 +37,14 @@ export function adviseRollbackOfRelease(context: StatusContext): Advice | undefi
 }
 
 /** Returns the id of the last run, if its release has failed, and the playbook is unchanged or lacks the run's `--set`. */
-function findRunWithFailedRelease({ playbook, io }: StatusContext): string | undefined {
+function findFailedRunToRollBack({ playbook, io }: StatusContext): string | undefined {
   try {
     const lastRun = loadRun(resolve(io.cwd, RUNS_DIR), undefined)
     if (lastRun.plan.name !== playbook.topology.name) return undefined
-    const isPlaybookUnchanged = lastRun.origin.inputs?.playbook === playbook.digest
-    const wouldApplyLackSetFlagsOfRun = lastRun.origin.set !== undefined
-    const isApplyUseless = isPlaybookUnchanged || wouldApplyLackSetFlagsOfRun
-    return isApplyUseless && isRollbackAdvised(lastRun, replayJournal(lastRun)) ? lastRun.at.id : undefined
+    const { inputs, set: setFlags } = lastRun.origin
+    const mayEditHaveFixedIt = inputs?.playbook !== playbook.digest && setFlags === undefined
+    if (mayEditHaveFixedIt) return undefined
+    return isRollbackAdvised(lastRun, replayJournal(lastRun)) ? lastRun.at.id : undefined
   } catch (error) {
     if (error instanceof CommandError) return undefined
     throw error

@@ -43,15 +43,14 @@ export async function forecastRepair(repair: Repair, context: StatusContext): Pr
       if (!isConverge && repair.prune) {
         const pruningPlaybook = { ...playbook, topology: { ...topology, prune: repair.prune } }
         const pruning = { ...context, playbook: pruningPlaybook }
-        return assessIfRepairHelps(await planAgain(pruning, products, 'apply', silent))
+        return assessIfRepairHelps(await planRepair(pruning, products, 'apply', silent))
       }
       const starter = chooseRecipeToStartStoppedCluster({ topology, facts: observation.facts, lost: silent })
       if (starter)
-        return assessIfRepairHelps(await planAgain(context, starter.products(silent), 'start', silent))
+        return assessIfRepairHelps(await planRepair(context, starter.products(silent), 'start', silent))
       const isPlanned = !isConverge && silent.length === 0
-      const planned = isPlanned
-        ? observation
-        : await planAgain(context, isConverge ? productsForConverge : products, repair.verb, silent)
+      const planners = isConverge ? productsForConverge : products
+      const planned = isPlanned ? observation : await planRepair(context, planners, repair.verb, silent)
       // A step whose goal could not be read may be due, unless a silent host is the reason.
       const dueSteps = listDrift(planned).filter(({ will }) => will === 'run' || silent.length === 0)
       // Waiting does not bring back the tasks of a silent host, so it does not count as work.
@@ -70,7 +69,7 @@ export async function forecastRepair(repair: Repair, context: StatusContext): Pr
       const recipe = findRecipeByName(repair.recipe)
       if (!recipe || !doesRecipeFit(recipe, { topology, facts: observation.facts, lost: silent }))
         return NOT_WORTH_ADVISING
-      const planned = await planAgain(context, recipe.products(silent), 'recover', silent)
+      const planned = await planRepair(context, recipe.products(silent), 'recover', silent)
       return isEditEntangled && wouldReconfigureHealthyMembers(repair.recipe, topology, planned)
         ? NOT_WORTH_ADVISING
         : assessIfRepairHelps(planned)
@@ -86,14 +85,14 @@ export async function forecastRepair(repair: Repair, context: StatusContext): Pr
         isStage: true,
         ...(only && { only }),
       })
-      const planned = await planAgain(context, restoreProducts, 'restore')
+      const planned = await planRepair(context, restoreProducts, 'restore')
       return assessIfRepairHelps(only ? excludeUnneededUnreachable(planned) : planned)
     }
     case 'backup create': {
       const playbookCopy = { file: playbook.file, sha256: playbook.digest }
       const hasRegistryLogin = false
       const backupProducts = productsForBackup('foreseen', { playbook: playbookCopy }, hasRegistryLogin)
-      const planned = excludeUnneededUnreachable(await planAgain(context, backupProducts, 'backup'))
+      const planned = excludeUnneededUnreachable(await planRepair(context, backupProducts, 'backup'))
       // The missing manager comes first.
       const costsQuorum =
         context.diagnosis.swarm !== 'healthy' &&
@@ -124,7 +123,7 @@ function wouldReconfigureHealthyMembers(
 }
 
 /** Makes another plan from the same observation. Only the queries that the observation lacks are sent. */
-async function planAgain(
+async function planRepair(
   { playbook, observation, connection, io }: StatusContext,
   involvedProducts: readonly Product[],
   purpose: Purpose,
@@ -132,11 +131,10 @@ async function planAgain(
 ): Promise<Observation> {
   const { topology, digest } = playbook
   const runtime = { ...connection.runtime, facts: indexFactDefinitions(involvedProducts) }
-  const planned = await observeHosts(topology, digest, involvedProducts, runtime, connection.sessions, {
-    without: excludedHosts,
-    earlier: observation,
-  })
-  return guardPlan(planned, { ...playbook, without: excludedHosts }, purpose, connection, io)
+  const { sessions } = connection
+  const reusingFacts = { without: excludedHosts, earlier: observation }
+  const factsAndPlan = await observeHosts(topology, digest, involvedProducts, runtime, sessions, reusingFacts)
+  return guardPlan(factsAndPlan, { ...playbook, without: excludedHosts }, purpose, connection, io)
 }
 
 function assessIfRepairHelps(plannedRepair: Observation): RepairForecast {

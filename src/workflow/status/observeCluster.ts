@@ -49,14 +49,13 @@ export function listExpectedStatusQueries(topology: Topology): readonly FactRef[
 
 /** Connects to the hosts and diagnoses the cluster, for as long as `use` needs the connection. */
 export async function inspectCluster<T>(
-  written: ValidPlaybook,
+  playbookAsWritten: ValidPlaybook,
   io: Io,
   use: (context: StatusContext) => Promise<T>,
 ): Promise<T> {
-  const prefetch = listExpectedStatusQueries(written.topology)
-  const { playbook, hosts } = await readForStatus(written, one =>
-    readHosts(one, products, 'look', io, { prefetch, isUrgent: true }),
-  )
+  const options = { prefetch: listExpectedStatusQueries(playbookAsWritten.topology), isUrgent: true } as const
+  const connectReadOnly = (version: ValidPlaybook) => readHosts(version, products, 'look', io, options)
+  const { playbook, hosts } = await readForStatus(playbookAsWritten, connectReadOnly)
   return disconnectAfter(hosts, () => observeCluster(playbook, hosts.observation, hosts, io).then(use))
 }
 

@@ -69,10 +69,8 @@ export async function reportStatus(
   const isWell = machineState === 'ok' && runOrClusterAdvice.run?.interrupted !== true
   const hostsState = diagnosis.areAllSilent ? 'silent' : isWell ? 'well' : 'unwell'
   const verdict = reachVerdict(services, data, hostsState)
-  const advice =
-    runOrClusterAdvice.advice.length === 0 && verdict === 'ok'
-      ? adviseDrill(overdue)
-      : runOrClusterAdvice.advice
+  const isNothingElseToDo = runOrClusterAdvice.advice.length === 0 && verdict === 'ok'
+  const advice = isNothingElseToDo ? adviseDrill(overdue) : runOrClusterAdvice.advice
   const adviceText = chooseAdviceToShow(advice).map(quoteAdvice).join('; ')
   return {
     ...machines,
@@ -98,16 +96,18 @@ export async function reportStatus(
 
 /** The steps that are due toward the baseline are not the edit's, provided that the baseline leaves all of the edit out. */
 function reportDriftNotCausedByPlaybookEdit({ playbook, observation }: StatusContext) {
-  if (!isPendingEditFullyLeftOutOfPlan(playbook)) return {}
+  if (!canTellDriftFromEdit(playbook)) return {}
   const driftBesideEdit = listDrift(observation).filter(({ will }) => will === 'run')
   return driftBesideEdit.length > 0 ? { driftBesideEdit } : {}
 }
 
-function isPendingEditFullyLeftOutOfPlan({ baseline }: StatusContext['playbook']): boolean {
-  const { edit, unavoidableEditKeys: editedKeysThatPlanKeeps = [] } = baseline ?? {}
-  if (!edit || edit.is === 'half applied') return false
-  const doesEditRemoveHosts = edit.keys.includes('absent')
-  return editedKeysThatPlanKeeps.length === 0 && !doesEditRemoveHosts
+function canTellDriftFromEdit({ baseline: lastApplied }: StatusContext['playbook']): boolean {
+  const { edit, unavoidableEditKeys = [] } = lastApplied ?? {}
+  if (!edit) return false
+  const isPartlyOnHosts = edit.is === 'half applied'
+  const isPartlyInPlan = unavoidableEditKeys.length > 0
+  const removesMembers = edit.keys.includes('absent')
+  return !isPartlyOnHosts && !isPartlyInPlan && !removesMembers
 }
 
 function reportBackups({ playbook: { topology }, facts }: StatusContext, nowMs: number) {
@@ -162,8 +162,7 @@ function adviseDrill(overdue: readonly OverdueDrill[]): readonly Advice[] {
 function quoteAdvice({ say, next, givesUp }: Advice): string {
   const condition = givesUp ? `if ${givesUp.join(', ')} will not come back, ` : ''
   const command = next.at(-1)
-  if (command === undefined) return `${condition}${say}`
-  return `${condition}${say}: \`${command}\``
+  return command === undefined ? `${condition}${say}` : `${condition}${say}: \`${command}\``
 }
 
 function describeFreeze({ observation }: StatusContext): Pick<StatusReport, 'freeze'> {

@@ -75,9 +75,8 @@ interface UnfinishedRun {
 }
 
 function listLeases({ observation }: ObservedPlaybook): readonly HostLease[] {
-  return [...(observation.before?.leases ?? [])].map(([host, status]) =>
-    deriveLeaseStateFromStatus(host, status),
-  )
+  const statusByHost = observation.before?.leases ?? []
+  return [...statusByHost].map(([host, status]) => deriveLeaseStateFromStatus(host, status))
 }
 
 /** Judges the run that locks the hosts, if there is one. Asks the hosts nothing unless that run was interrupted. */
@@ -178,11 +177,9 @@ export async function adviseOnStoppedRun(context: StoppedRunContext, io: Io): Pr
     if (!listUnfinishedSteps(run).some(hasWork)) return undefined
     if (await hasPlaybookChanged(run, { ...io, err: () => undefined })) return undefined
     const state = judgeRun(await readRunEvidence(run, context, io))
-    const next =
-      state.is === 'resumable' && adviseOnRun(state, { id: run.at.id, file: context.playbook.file })
-    return next
-      ? { say: `resume run ${run.at.id}, which was stopped`, next: [formatCommand(next)] }
-      : undefined
+    if (state.is !== 'resumable') return undefined
+    const next = adviseOnRun(state, { id: run.at.id, file: context.playbook.file })
+    return next && { say: `resume run ${run.at.id}, which was stopped`, next: [formatCommand(next)] }
   } catch (error) {
     if (error instanceof CommandError || error instanceof Unreachable) return undefined
     throw error
@@ -215,12 +212,7 @@ function describeManualWaysToEndRun(state: RunState, address: RunAddress): strin
   return state.is === 'resumable' ? ` Resume it, or abandon it with ${abandon}.` : ''
 }
 
-async function readStateOfUnfinishedDrill(
-  folder: string,
-  { observation, runtime, sessions }: RunContext,
-): Promise<RunEvidence> {
-  const hasJournal = existsSync(folder)
-  if (hasJournal) return { drill: { hasJournal, hasActiveFaults: false } }
+async function mayDrillFaultsBeActive({ observation, runtime, sessions }: RunContext): Promise<boolean> {
   const hosts = [...(observation.before?.leases.keys() ?? [])]
   const queries = hosts.map(host => ({ fact: drillFaultsFact.name, host }))
   const definitions = new Map([[drillFaultsFact.name, drillFaultsFact]])
@@ -229,7 +221,13 @@ async function readStateOfUnfinishedDrill(
   const faults = faultsPerHost.flatMap(faultsById => Object.values(faultsById))
   const isAnyActive = faults.some(fault => isObject(fault) && fault['state'] !== 'undone')
   const isAnyHostSilent = answers.size < hosts.length
-  return { drill: { hasJournal, hasActiveFaults: isAnyActive || isAnyHostSilent } }
+  return isAnyActive || isAnyHostSilent
+}
+
+async function readStateOfUnfinishedDrill(folder: string, context: RunContext): Promise<RunEvidence> {
+  const hasJournal = existsSync(folder)
+  const hasFaultsThatNoResumeUndoes = !hasJournal && (await mayDrillFaultsBeActive(context))
+  return { drill: { hasJournal, hasActiveFaults: hasFaultsThatNoResumeUndoes } }
 }
 
 /** Reads the signs of a run that began elsewhere, from a copy that is kept only for that long. */

@@ -7,7 +7,7 @@ import { resolveDatabaseUrl } from '../../../src/team/database.ts'
 import { buildChangeNotice } from '../../../src/team/noticeTexts.ts'
 import { runScheduledTask } from '../../../src/team/scheduledTask.ts'
 import { toRelativePathInsideFolder, runOrResume } from '../../../src/team/stages.ts'
-import { formatMarkWarning } from '../../../src/workflow/backups/afterBackup.ts'
+import { formatLossWarning } from '../../../src/workflow/backups/afterBackup.ts'
 import { captureIo } from '../cli/captureIo.ts'
 import { operate } from '../cli/operated.ts'
 
@@ -59,7 +59,7 @@ it('reports a scheduled backup that is marked, although it ends with 0', async (
     rmSync(cwd, { recursive: true })
   })
   process.argv[1] = join(cwd, 'runbook.cjs')
-  const warning = formatMarkWarning('s1', 'volume a has 1 rows', true)
+  const warning = formatLossWarning('s1', 'volume a has 1 rows', true)
   writeFileSync(process.argv[1], `process.stderr.write(${JSON.stringify(warning)})`)
   const schedule = { name: 'nightly', does: 'backup', file: 'site.yml', at: '0 2 * * *' } as const
   expect(await runScheduledTask(schedule, 'id', captureIo(cwd).io)).toMatchObject({

@@ -7,7 +7,7 @@ import { createShortLogView } from '../../../src/views/shortLog.ts'
 import type { StatusReport } from '../../../src/views/status.ts'
 import { renderStatusScreen } from '../../../src/views/statusScreen.ts'
 import { renderPlanHeader, renderPlanText } from '../../../src/views/text.ts'
-import { describePasses } from '../../../src/workflow/backups/afterTrial.ts'
+import { describePassedRestoreTrials } from '../../../src/workflow/backups/afterTrial.ts'
 import { emptyStatus } from '../../support/statusReport.ts'
 import { built, plan, report } from './sample.ts'
 
@@ -124,7 +124,11 @@ it('counts the parts that have passed a trial, and names those that are empty or
     ['volume small', { ...passed, warning: 'the live one has more' }],
     ['volume broken', { ...passed, failure: 'cut off' }],
   ])
-  expect(describePasses(results).match(/^[^:]+/gm)).toEqual(['50 data parts', 'volume empty', 'volume small'])
+  expect(describePassedRestoreTrials(results).match(/^[^:]+/gm)).toEqual([
+    '50 data parts',
+    'volume empty',
+    'volume small',
+  ])
 })
 
 describe('the data on the screen of status', () => {

@@ -8,7 +8,7 @@ import {
   type OpenBackups,
   rememberCheck,
 } from '../../../../src/workflow/backups/backups.ts'
-import { discardKilledUploads, pruneOlderBackups } from '../../../../src/workflow/backups/prune.ts'
+import { discardInterruptedUploads, pruneOlderBackups } from '../../../../src/workflow/backups/prune.ts'
 import { captureIo } from '../../../e2e/cli/captureIo.ts'
 import { listFilesOfBackups } from '../../../support/manySets.ts'
 import { platform } from '../../products/ucp/topology.ts'
@@ -97,7 +97,7 @@ it("a backup aborts its own cluster's killed uploads, and none of another cluste
   const aborted = new Set<string | undefined>()
   store.discardUnfinished = name => Promise.resolve(void aborted.add(name.split('/')[0]))
   const all = await listBackupSummaries(store)
-  await discardKilledUploads(store, all, all[0] ?? expect.unreachable())
+  await discardInterruptedUploads(store, all, all[0] ?? expect.unreachable())
   expect([...aborted]).toEqual([nameSet(0)])
 })
 
