@@ -71,20 +71,19 @@ function keepLastOfRepeatedNumberFlags(
   return parts.filter(part => !isNumber(part) || part === parts.findLast(({ flag }) => flag === part.flag))
 }
 
-/** Turns `apply --dry-run` into `plan` if it has a flag that only `plan` takes. */
 function convertDryRunToPlan(typed: TypedCommand): readonly string[] | undefined {
-  const { name, entry, head, parts, tail } = typed
+  const { head: wordsUpToCommand, parts: args, tail: wordsFromDoubleDash } = typed
+  const isDryRun = args.some(({ flag, value }) => flag === 'dry-run' && value === undefined)
+  if (typed.name !== 'apply' || !isDryRun || !hasFlagThatOnlyPlanAccepts(typed)) return undefined
+  const otherWords = args.filter(({ flag }) => flag !== 'dry-run' && flag !== 'yes').flatMap(arg => arg.words)
+  return [...wordsUpToCommand.slice(0, -1), 'plan', ...otherWords, ...wordsFromDoubleDash]
+}
+
+function hasFlagThatOnlyPlanAccepts({ entry: apply, parts: args }: TypedCommand): boolean {
   const plan = listCommandsBelow().find(command => command.name === 'plan')
-  const isDryRun = parts.some(({ flag, value }) => flag === 'dry-run' && value === undefined)
-  if (name !== 'apply' || !isDryRun || plan === undefined) return undefined
-  const planOnlyFlags = listFlags(plan)
-    .filter(([flag]) => !entry.flags.includes(flag))
-    .flatMap(([flag, { preferred }]) => [flag, `--${preferred}`])
-  const hasPlanOnlyFlag = parts.some(part => planOnlyFlags.includes(part.flag ?? '') && !isJsonFlag(part))
-  if (!hasPlanOnlyFlag) return undefined
-  const otherParts = parts.filter(({ flag }) => flag !== 'dry-run' && flag !== 'yes')
-  const wordsBeforeCommand = head.slice(0, -1)
-  return [...wordsBeforeCommand, 'plan', ...otherParts.flatMap(({ words }) => words), ...tail]
+  const planOnlyFlags = plan ? listFlags(plan).filter(([flag]) => !apply.flags.includes(flag)) : []
+  const spellings = planOnlyFlags.flatMap(([flag, { preferred: longName }]) => [flag, `--${longName}`])
+  return args.some(arg => spellings.includes(arg.flag ?? '') && !isJsonFlag(arg))
 }
 
 function isJsonFlag({ flag, value }: TypedArgument): boolean {
@@ -94,9 +93,8 @@ function isJsonFlag({ flag, value }: TypedArgument): boolean {
 /** Returns the flag by which a command prints JSON, if it has one. */
 export function findJsonFlag({ entry }: Pick<TypedCommand, 'entry'>): FlagName | undefined {
   const commandFlags = new Map(listFlags({ entry }))
-  return commandFlags.has('json')
-    ? 'json'
-    : (['format', 'output'] as const).find(name => commandFlags.get(name)?.choices?.includes('json'))
+  if (commandFlags.has('json')) return 'json'
+  return (['format', 'output'] as const).find(name => commandFlags.get(name)?.choices?.includes('json'))
 }
 
 function normalizeJsonFlag(part: TypedArgument, command: TypedCommand): readonly string[] | undefined {
@@ -111,10 +109,10 @@ function normalizeJsonFlag(part: TypedArgument, command: TypedCommand): readonly
 function normalizeFlagName({ flag, words }: TypedArgument, { entry }: TypedCommand): readonly string[] {
   const [flagWord = '', ...values] = words
   const [, definition] = listFlags({ entry }).find(([name]) => name === flag) ?? []
-  const synonym = definition?.preferred
+  const { preferred: nameInHelp } = definition ?? {}
   const [typedName = ''] = flagWord.split('=')
-  const usesSynonym = synonym !== undefined && typedName === `--${synonym}`
-  return [usesSynonym ? flagWord.replace(typedName, `--${flag}`) : flagWord, ...values]
+  const usesNameInHelp = nameInHelp !== undefined && typedName === `--${nameInHelp}`
+  return [usesNameInHelp ? flagWord.replace(typedName, `--${flag}`) : flagWord, ...values]
 }
 
 /** Makes `-f FILE`, or else the default file, the last positional argument. */

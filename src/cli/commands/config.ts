@@ -27,8 +27,8 @@ export async function config(
 function listPlaybooksExtendingSameBase(file: string, cwd: string): readonly string[] {
   const path = resolve(cwd, file)
   const outermostBase = readExtendsChainOfPlaybook(path).bases.at(-1) ?? path
-  const environments = listRunnablePlaybooksBasedOn(relative(cwd, outermostBase), cwd)
-  const otherEnvironments = environments.filter(other => resolve(cwd, other) !== path)
-  const isEnvironmentItself = expandAbstractBaseToRunnablePlaybooks(file, cwd).includes(file)
-  return isEnvironmentItself ? [file, ...otherEnvironments] : otherEnvironments
+  const playbooks = listRunnablePlaybooksBasedOn(relative(cwd, outermostBase), cwd)
+  const otherPlaybooks = playbooks.filter(other => resolve(cwd, other) !== path)
+  const isRunnableItself = expandAbstractBaseToRunnablePlaybooks(file, cwd).includes(file)
+  return isRunnableItself ? [file, ...otherPlaybooks] : otherPlaybooks
 }

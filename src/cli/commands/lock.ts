@@ -54,14 +54,17 @@ export async function lock(args: LockArgs, io: Io): Promise<number> {
 function mergeHostsWithSameLease(leases: readonly HostLease[]): readonly HostLease[] {
   const groups = new Map<string, HostLease>()
   for (const lease of leases) {
-    // Group the hosts by who locked them. Ignore the lock times, which differ slightly between the hosts of one run.
-    const holder = { ...lease.holder, since: '', ttlSeconds: 0 }
-    const identity = [lease.state, holder, lease.ageSeconds === undefined]
-    const key = lease.state === 'free' ? 'free' : JSON.stringify(identity)
+    const key = identifyLeaseIgnoringTimes(lease)
     const group = groups.get(key)
     groups.set(key, group === undefined ? lease : { ...group, host: `${group.host},${lease.host}` })
   }
   return [...groups.values()]
+}
+
+/** The lock times differ slightly between the hosts of one run. */
+function identifyLeaseIgnoringTimes({ state, holder, ageSeconds }: HostLease): string {
+  const hasAge = ageSeconds !== undefined
+  return state === 'free' ? state : JSON.stringify([state, { ...holder, since: '', ttlSeconds: 0 }, hasAge])
 }
 
 async function freezeHosts(
@@ -90,12 +93,10 @@ async function freezeHosts(
     onWait: () => undefined,
     clock: io.clock,
   })
-  if ('blocked' in taken)
-    throw new CommandError(
-      'locked',
-      `${formatLease(taken.blocked)}\nnothing was frozen`,
-      'wait until the run ends, or break its lock',
-    )
+  if ('blocked' in taken) {
+    const help = 'wait until the run ends, or break its lock'
+    throw new CommandError('locked', `${formatLease(taken.blocked)}\nnothing was frozen`, help)
+  }
   io.out(`${hosts.length} hosts are frozen: ${reason ?? ''}\n`)
   return exits.ok
 }
@@ -118,7 +119,8 @@ async function endLocks(
       `${formatLease(runLease)}\nonly what is frozen is released`,
       'runbook lock break FILE --reason ends it by force',
     )
-  const { who, from } = identifyLocalUserAndProcess(io.env)
+  const caller = identifyLocalUserAndProcess(io.env)
+  const { who, from } = caller
   const at = new Date(Date.now()).toISOString()
   const why = reason === undefined ? {} : { reason }
   const how: LeaseEnding = { how: what === 'break' ? 'broken' : 'released', at, who, ...why }
@@ -131,13 +133,7 @@ async function endLocks(
       continue
     }
     // Take over the host's lock before releasing it, so that the previous holder cannot start more commands.
-    const newHolder: Holder = {
-      ...holder,
-      state: 'held',
-      ...identifyLocalUserAndProcess(io.env),
-      since: at,
-      ...why,
-    }
+    const newHolder: Holder = { ...holder, state: 'held', ...caller, since: at, ...why }
     const taken = await takeLease([host], sessions, newHolder, {
       nonce: newNonce(),
       continues: [run],

@@ -64,12 +64,7 @@ const POLL_INTERVAL_MS = 10_000
 /** Time that members get to settle after a stage, such as to elect a leader or to start their tasks. */
 const SETTLE_MS = 60_000
 /** The endings of a stage after which another stage may still lead back. */
-const RECOVERABLE_EXIT_CODES: readonly number[] = [
-  exits.failed,
-  exits.refused,
-  exits.stale,
-  exits.unreachable,
-]
+const RECOVERABLE_EXITS: readonly number[] = [exits.failed, exits.refused, exits.stale, exits.unreachable]
 
 interface RepairProgress {
   /** The stages that have begun, each with the state that called for it. */
@@ -95,11 +90,11 @@ export async function repair(args: RepairArgs, io: Io): Promise<number> {
   const progress: RepairProgress = { attemptedStages: new Set(), exitCodeByFailedStage: new Map(), consent }
   for (;;) {
     const stage = chooseNextRepairStage(status.report, progress)
-    if (stage === undefined) return reportRepairOutcome(status.report, progress, args, io)
+    if (stage === undefined) return reportOutcome(status.report, progress, args, io)
     const code = await announceAndRunStage(stage, status, progress, args, io)
-    if (args.dryRun) return suggestRealRepairAfterDryRun(stage, status.report, args, io)
+    if (args.dryRun) return concludeDryRun(stage, status.report, args, io)
     if (code === undefined) continue
-    if (code !== exits.ok && !RECOVERABLE_EXIT_CODES.includes(code)) return code
+    if (code !== exits.ok && !RECOVERABLE_EXITS.includes(code)) return code
     // An abandoned run ends with 'unreachable' if a host is silent, and has freed the others.
     const isAbandoned = stage.repair.verb === 'windUp' && code === exits.unreachable
     if (code !== exits.ok && !isAbandoned)
@@ -120,12 +115,7 @@ function chooseNextRepairStage(report: StatusReport, progress: RepairProgress): 
   })
 }
 
-function reportRepairOutcome(
-  report: StatusReport,
-  progress: RepairProgress,
-  args: RepairArgs,
-  io: Io,
-): number {
+function reportOutcome(report: StatusReport, progress: RepairProgress, args: RepairArgs, io: Io): number {
   const { attemptedStages, exitCodeByFailedStage, consent, declinedLossError } = progress
   const lastFailureExitCode = [...exitCodeByFailedStage.values()].at(-1)
   const hasWorkLeftAfterFailure = lastFailureExitCode !== undefined && listRepairStages(report).length > 0
@@ -215,7 +205,7 @@ async function announceAndRunStage(
       progress.declinedLossError = error
       return undefined
     }
-    const isRecoverable = error instanceof CommandError && RECOVERABLE_EXIT_CODES.includes(exits[error.exit])
+    const isRecoverable = error instanceof CommandError && RECOVERABLE_EXITS.includes(exits[error.exit])
     if (!isRecoverable || args.dryRun || args.plan !== undefined) throw error
     io.err(`The stage has stopped: ${hasShownErrors ? error.message.split('\n')[0] : error.message}\n`)
     return exits[error.exit]
@@ -231,7 +221,7 @@ async function runRepairStage(
   consent: Consent,
   io: Io,
 ): Promise<number> {
-  const { repair } = stage
+  const { repair, say } = stage
   const { playbook, report, silentHosts } = status
   const knownFindings = [...(playbook.findings ?? []), ...report.findings]
   const isShownAgain = (code: string) => repair.verb === 'restore' && means({ code }, 'editTaken')
@@ -252,11 +242,7 @@ async function runRepairStage(
   if (repair.verb === 'recover') return recover({ ...stageArgs, ...without, scenario: repair.recipe }, io)
   if (repair.verb === 'converge') return converge({ ...stageArgs, ...without }, io)
   if (args.plan ?? args.out)
-    throw new CommandError(
-      'usage',
-      `the first stage cannot be saved as a plan: ${stage.say}`,
-      'leave the flag out',
-    )
+    throw new CommandError('usage', `the first stage cannot be saved as a plan: ${say}`, 'leave the flag out')
   if (repair.verb === 'restore') {
     if (args.approvalsFrom !== undefined)
       throw new CommandError('usage', 'a restore cannot be approved', 'leave --approvals-from out')
@@ -280,14 +266,13 @@ async function resumeOrAbandonUnfinishedRun(advisedCommand: AdvisedCommand, args
   const runToAbandon = await loadOrFetchRun(verb, runSelector, resolve(io.cwd, args.runsDir), io)
   const { sessions } = await connectToPlaybookHosts(args.file, io)
   await requireNoRunningCommands(runToAbandon, sessions).finally(() => sessions.closeAll())
-  const { id: runId } = runToAbandon.at
-  return abandon({ run: runId, runsDir: args.runsDir, yes: true }, { ...io, out: io.err })
+  return abandon({ run: runToAbandon.at.id, runsDir: args.runsDir, yes: true }, { ...io, out: io.err })
 }
 
-function suggestRealRepairAfterDryRun(stage: Stage, report: StatusReport, args: RepairArgs, io: Io): number {
+function concludeDryRun(stage: Stage, report: StatusReport, args: RepairArgs, io: Io): number {
   const { file, output, giveUp, restore: backupNames, out: savedPlanFile } = args
-  const closesOldRunWithoutPrintingPlan = stage.repair.verb === 'windUp'
-  if (output === 'json' && closesOldRunWithoutPrintingPlan) io.out(renderStatusJson(report))
+  const hasStagePrintedPlan = stage.repair.verb !== 'windUp'
+  if (output === 'json' && !hasStagePrintedPlan) io.out(renderStatusJson(report))
   const flags = { giveUp, restore: backupNames, plan: savedPlanFile }
   io.err(`next: ${formatCommand({ verb: 'repair', file, flags })}\n`)
   return exits.ok

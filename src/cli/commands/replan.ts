@@ -7,21 +7,21 @@ import { Unreachable } from '../../hosts/session.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import type { RunArgs } from '../../workflow/apply/planRequest.ts'
 import { getRunAddress, type TryNewPlan } from '../../workflow/runs/outdated.ts'
-import { formatRunArgument, type StoredRun } from '../../workflow/runs/runFolder.ts'
+import { formatRunArgument, listReplacedRunIds, type StartedRun } from '../../workflow/runs/runFolder.ts'
 import { getWithoutAndOnlyFlagValues } from '../../workflow/observe/onlyFlag.ts'
 
 type ReplanArgs = Omit<RunArgs, 'dryRun'> & { readonly replan?: boolean }
 
-export async function replanRun(args: ReplanArgs, run: StoredRun, io: Io): Promise<number> {
+export async function finishRunWithNewPlan(args: ReplanArgs, run: StartedRun, io: Io): Promise<number> {
   const { at, origin } = run
-  const { replan, ...flags } = args
+  const { replan: wasReplanFlagTyped, ...flags } = args
   const runArgument = formatRunArgument(at, io.cwd)
-  // The new plan needs confirmation. Without a terminal to ask on, stop and tell the user to run `resume --yes`.
-  if (args.yes !== true && !io.interactive && origin.by?.verb !== 'backup')
+  const mayRunUnattended = origin.by?.verb === 'backup'
+  if (args.yes !== true && !io.interactive && !mayRunUnattended)
     throw new CommandError(
       'usage',
       'cannot ask for confirmation without a terminal, or while CI is set',
-      `runbook resume ${runArgument}${replan === true ? ' --replan' : ''} --yes`,
+      `runbook resume ${runArgument}${wasReplanFlagTyped ? ' --replan' : ''} --yes`,
     )
   return repeatCommandOfRun({ ...flags, dryRun: false }, run, io).catch((error: unknown) => {
     // A migration has `--back` for giving up, and a reset is left to its own advice.
@@ -47,13 +47,8 @@ export function createDryRunReplanner(io: Io): TryNewPlan {
       const error = errors.find(finding => !means(finding, 'backupRequired'))
       newPlan = { plan, facts, refusal: error?.message }
     }
-    const args = {
-      dryRun: true,
-      output: 'plain',
-      parallel: 1,
-      runsDir: dirname(run.at.folder),
-      onPlan,
-    } as const
+    const runsDir = dirname(run.at.folder)
+    const args = { dryRun: true, output: 'plain', parallel: 1, runsDir, onPlan } as const
     const isAccepted = await repeatCommandOfRun(args, run, silent).then(
       code => code === exits.ok,
       (error: unknown) => {
@@ -68,16 +63,13 @@ export function createDryRunReplanner(io: Io): TryNewPlan {
 
 async function repeatCommandOfRun(
   { yes = false, ...args }: RunArgs,
-  run: Pick<StoredRun, 'at' | 'plan' | 'origin'>,
+  run: StartedRun,
   io: Io,
 ): Promise<number> {
   const { at, plan, origin } = run
   const { by } = origin
-  const common = {
-    ...args,
-    file: getRunAddress(run, io.cwd).file,
-    continues: [at.id, ...(origin.winds ?? [])],
-  }
+  const continues = [at.id, ...listReplacedRunIds(origin)]
+  const common = { ...args, file: getRunAddress(run, io.cwd).file, continues }
   const scopeFlags = getWithoutAndOnlyFlagValues(plan)
   // With `--yes`, do not ask the user to type the cluster's name again: they confirmed it when the run started.
   const confirmation = yes && { yesName: plan.name }

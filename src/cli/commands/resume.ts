@@ -6,6 +6,7 @@ import type { OnFailure } from '../../adapters/terminal/options.ts'
 import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
 import { judgeRun, type RunEvidence, type RunState } from '../../diagnosis/run.ts'
 import { isUndo } from '../../plan/reversible.ts'
+import type { Step } from '../../plan/step.ts'
 import { loadToolsToRun } from '../../steps/language/interpreters.ts'
 import type { RunArgs } from '../../workflow/apply/planRequest.ts'
 import { answerOpenQuestions } from '../../workflow/runs/answerFlag.ts'
@@ -35,11 +36,11 @@ import {
   formatRunArgument,
   markAbandoned,
 } from '../../workflow/runs/runFolder.ts'
-import { runLocked, listHostsToLock } from '../../workflow/runs/runLocked.ts'
+import { type LockedRun, runLocked, listHostsToLock } from '../../workflow/runs/runLocked.ts'
 import { createRunRefusal } from '../../workflow/runs/runRefusal.ts'
 import { readFolderEvidence, explainEditedSteps, readHostEvidence } from '../../workflow/runs/runEvidence.ts'
 import { createRemedyConsultant } from './consult.ts'
-import { replanRun, createDryRunReplanner } from './replan.ts'
+import { finishRunWithNewPlan, createDryRunReplanner } from './replan.ts'
 
 export interface ResumeArgs extends DisplayFlags, Omit<RunArgs, 'dryRun'> {
   /** Id of the run to resume. With `--from-host`, a playbook path instead. With `--assume`, it may be a step id. */
@@ -72,11 +73,11 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
     const stepsAhead = listStepsThatResumeMayRun(storedRun, onFailure)
     await confirmFetchedWork(storedRun, stepsAhead, args.yes === true, io)
   }
-  if (args.replan === true) return replanRun(args, storedRun, io)
+  if (args.replan === true) return finishRunWithNewPlan(args, storedRun, io)
   const folderEvidence = readFolderEvidence(storedRun)
   if (folderEvidence.unstarted !== undefined) {
     io.err(`${folderEvidence.unstarted}; making a new plan from the current state\n`)
-    return replanRun(args, storedRun, io)
+    return finishRunWithNewPlan(args, storedRun, io)
   }
   requireWritableJournal(at)
   if (past.note !== undefined) io.err(`${at.journal}: ${past.note}\n`)
@@ -104,6 +105,7 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
       const isRefused = (await createDryRunReplanner(io)(storedRun)).isAccepted === false
       return formatCommand(isRefused ? { verb: 'status', file: apply.file } : apply)
     }
+    const isApplyOutdated = changes.length > 0 && origin.by === undefined
     const code = await runLocked({
       plan,
       at,
@@ -116,10 +118,7 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
       verbose: args.verbose === true,
       parallel: args.parallel,
       next: {
-        done:
-          changes.length > 0 && origin.by === undefined
-            ? adviseOnEdit
-            : suggestCommandInSummary(origin, plan),
+        done: isApplyOutdated ? adviseOnEdit : suggestCommandInSummary(origin, plan),
         resume: `runbook resume ${formatRunArgument(at, io.cwd)}`,
         failed: createNextCommandSuggesterForFailedRun(storedRun, io.cwd, {
           isOutdated: changes.length > 0,
@@ -148,12 +147,13 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   }
 }
 
+const isRescueOrAlwaysStep = ({ cleanup }: Step): boolean => cleanup !== undefined
+
 /** After a cleanup, finished steps begin again. */
 function listStepsThatResumeMayRun(run: StoredRun, onFailure: OnFailure | undefined) {
   const { steps } = run.plan
-  const mayRestartGroupAfterRescue =
-    replayJournal(run).cleanup !== undefined || steps.some(({ cleanup }) => cleanup)
-  const forwardSteps = mayRestartGroupAfterRescue ? steps : listUnfinishedSteps(run)
+  const mayRepeatDoneSteps = replayJournal(run).cleanup !== undefined || steps.some(isRescueOrAlwaysStep)
+  const forwardSteps = mayRepeatDoneSteps ? steps : listUnfinishedSteps(run)
   const undoSteps = steps.map(({ host, undo }) => ({ host, run: undo?.run ?? [] }))
   return [...forwardSteps, ...(onFailure === 'rollback' ? undoSteps : [])]
 }
@@ -193,14 +193,10 @@ async function concludeFinishedRun(run: StoredRun, { output }: ResumeArgs, io: I
   return exits.ok
 }
 
-async function selectRunToResume(
-  { run, step, assume, fromHost }: ResumeArgs,
-  runsDir: string,
-  io: Io,
-): Promise<{
-  readonly storedRun: StoredRun
-  readonly assume?: { readonly step: string; readonly done: boolean }
-}> {
+type RunToResume = { readonly storedRun: StoredRun } & Pick<LockedRun, 'assume'>
+
+async function selectRunToResume(args: ResumeArgs, runsDir: string, io: Io): Promise<RunToResume> {
+  const { run, step, assume, fromHost } = args
   if (fromHost !== undefined || assume === undefined)
     return { storedRun: await loadOrFetchRun('resume', { run, fromHost }, runsDir, io) }
   const [, stepInFlag, ending] = /^(?:(.+)=)?(done|not-done)$/.exec(assume) ?? []

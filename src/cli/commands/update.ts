@@ -25,6 +25,8 @@ import {
 } from '../../workflow/sharedSteps/pins.ts'
 import { loadValidPlaybook } from '../../workflow/observe/load.ts'
 
+type Pins = readonly Pin[]
+
 export interface UpdateArgs {
   /** A playbook, or a folder of playbooks. */
   readonly file?: string
@@ -61,7 +63,7 @@ export async function update({ file = '.', dryRun, locked }: UpdateArgs, io: Io)
     fetchGitRevisionIntoCheckoutFolder(folder, source, source.version, io),
   )
   const allPlaybooks = [...new Set([...playbooks, ...listPlaybooks(folder)])]
-  const pins = [...fetched, ...listOldPinsThatMayStillBeNeeded(oldPins, fetched, allPlaybooks)]
+  const pins = [...fetched, ...listOldPinsToKeep(oldPins, fetched, allPlaybooks)]
   if (fetched.length === 0) io.out('no steps come from git\n')
   const previous = fetched.flatMap(pin => {
     const old = findOldPinReplacedBy(pin, oldPins, pins)
@@ -103,26 +105,23 @@ function hasTopLevelKey(path: string, key: string): boolean {
 }
 
 /** Unless all that the folder's playbooks include was fetched, one may still need any old entry of runbook.lock. */
-function listOldPinsThatMayStillBeNeeded(
-  oldPins: readonly Pin[],
-  fetchedPins: readonly Pin[],
-  playbooks: readonly string[],
-): readonly Pin[] {
-  const unfetchedPins = oldPins.filter(old => !fetchedPins.some(pin => isSameSource(pin, old)))
+function listOldPinsToKeep(oldPins: Pins, fetchedPins: Pins, playbooks: readonly string[]): Pins {
   const isFetched = (source: GitSource): boolean => fetchedPins.some(pin => isSameSource(pin, source))
-  const sourcesPerPlaybook = playbooks.map(path => listGitSources(path, [...fetchedPins, ...unfetchedPins]))
-  const doFetchedPinsSufficeForAllPlaybooks = sourcesPerPlaybook.every(sources => sources?.every(isFetched))
-  return doFetchedPinsSufficeForAllPlaybooks ? [] : unfetchedPins
+  const unfetchedPins = oldPins.filter(old => !isFetched(old))
+  const mayNeedOldPin = (playbook: string): boolean => {
+    const sources = listGitSources(playbook, [...fetchedPins, ...unfetchedPins])
+    const isUnreadable = sources === undefined
+    return isUnreadable || !sources.every(isFetched)
+  }
+  return playbooks.filter(mayNeedOldPin).length > 0 ? unfetchedPins : []
 }
 
-/** Finds the old runbook.lock entry that a new entry replaces. Prefers an entry with the same tag or branch. */
-function findOldPinReplacedBy(pin: Pin, oldPins: readonly Pin[], pins: readonly Pin[]): Pin | undefined {
-  const oldPinsOfRepository = oldPins.filter(({ git }) => git === pin.git)
-  return (
-    oldPinsOfRepository.find(old => isSameSource(old, pin)) ??
-    oldPinsOfRepository.find(old => !pins.some(current => isSameSource(current, old))) ??
-    oldPinsOfRepository.at(-1)
-  )
+function findOldPinReplacedBy(pin: Pin, oldPins: Pins, pins: Pins): Pin | undefined {
+  const ofRepository = oldPins.filter(({ git }) => git === pin.git)
+  const ofSameTagOrBranch = ofRepository.find(old => isSameSource(old, pin))
+  const noLongerUsed = ofRepository.find(old => !pins.some(current => isSameSource(current, old)))
+  const anyToCompareWith = ofRepository.at(-1)
+  return ofSameTagOrBranch ?? noLongerUsed ?? anyToCompareWith
 }
 
 function describePin({ git, version, commit }: Pin): string {
@@ -148,12 +147,7 @@ function checkOutPinnedCommitOrWarn(folder: string, pin: Pin, io: Io): void {
 }
 
 /** Shows how the playbook's plan changes with the updated step files. Returns false if the playbook now has errors. */
-async function showPlanChange(
-  path: string,
-  oldPins: readonly Pin[],
-  pins: readonly Pin[],
-  io: Io,
-): Promise<boolean> {
+async function showPlanChange(path: string, oldPins: Pins, pins: Pins, io: Io): Promise<boolean> {
   io.out(`\n${io.outStyle.bold(relative(io.cwd, path))}\n`)
   const loaded = await loadPlaybookWithPinnedCommits(path, pins, io.set ?? [])
   const after = await planOnSimulatedHosts(loaded)
@@ -166,10 +160,7 @@ async function showPlanChange(
     return false
   }
   const before = await planOnSimulatedHosts(await loadPlaybookWithPinnedCommits(path, oldPins, io.set ?? []))
-  io.out(
-    before === undefined
-      ? 'there is no earlier plan to compare with\n'
-      : renderPlanChange(before, after, io.outStyle),
-  )
+  if (before === undefined) io.out('there is no earlier plan to compare with\n')
+  else io.out(renderPlanChange(before, after, io.outStyle))
   return true
 }
