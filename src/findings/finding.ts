@@ -41,11 +41,10 @@ export function selectApplyFindingsRelevantTo(
   operations: readonly BlockedCommand[],
   findings: readonly Finding[],
 ): readonly Finding[] {
-  const isRestoreOrRecovery = operations.includes('restore') || operations.includes('recover')
+  const rebuildsLikeApply = operations.includes('restore') || operations.includes('recover')
   return findings.filter(({ code, severity }) => {
-    const affectedOperations = getFindingDoc(code).blocks
-    if (affectedOperations) return operations.some(operation => affectedOperations.includes(operation))
-    const isHarmlessToShow = severity !== 'error'
-    return isRestoreOrRecovery && isHarmlessToShow
+    const { blocks: blockedOperations } = getFindingDoc(code)
+    if (blockedOperations) return operations.some(operation => blockedOperations.includes(operation))
+    return rebuildsLikeApply && severity !== 'error'
   })
 }

@@ -175,7 +175,7 @@ export class TeamClient {
     // Ignore approvals that arrived after the worker's last signature check, because they are not verified yet.
     const lastCheckIndex = steps.findLastIndex(({ name }) => name === workflowNames.approvals)
     const approvals = listDistinctApprovals(steps.slice(0, lastCheckIndex))
-    const stage = result === undefined ? deriveStageOfUnfinishedChange(workflow, steps) : 'over'
+    const stage = result === undefined ? getStageOfOpenChange(workflow, steps) : 'over'
     return {
       id: workflow.workflowID,
       cluster: workflow.queuePartitionKey ?? '',
@@ -200,17 +200,14 @@ export class TeamClient {
   }
 }
 
-function deriveStageOfUnfinishedChange(
-  { status }: StoredWorkflow,
-  steps: readonly StoredStep[],
-): ChangeStage {
+function getStageOfOpenChange({ status }: StoredWorkflow, steps: readonly StoredStep[]): ChangeStage {
   const lastFinishedStep = steps.findLast(({ name }) => Object.values<string>(workflowNames).includes(name))
   if (lastFinishedStep === undefined) return status === 'ENQUEUED' ? 'waiting' : 'planning'
-  const didApplyFindPlanOutdated = lastFinishedStep.name === workflowNames.apply
-  if (didApplyFindPlanOutdated) return 'planning'
-  if (lastFinishedStep.name !== workflowNames.approvals) return 'to approve'
-  const missingApprovals = lastFinishedStep.output
-  return missingApprovals ? 'to approve' : 'applying'
+  const isPlanningAgainAfterApply = lastFinishedStep.name === workflowNames.apply
+  if (isPlanningAgainAfterApply) return 'planning'
+  const { name: lastStepName, output: missingApprovals } = lastFinishedStep
+  const hasPassedApprovalCheck = lastStepName === workflowNames.approvals && !missingApprovals
+  return hasPassedApprovalCheck ? 'applying' : 'to approve'
 }
 
 type StoredWorkflow = Awaited<ReturnType<DBOSClient['listWorkflows']>>[number]
@@ -226,11 +223,8 @@ async function requireInitializedDatabase(
   } catch (error) {
     await close()
     if (!isMissingTable(error)) throw databaseUnreachableError((error as Error).message)
-    throw new CommandError(
-      'usage',
-      'no team worker has set up this database yet',
-      'start a worker with runbook team start',
-    )
+    const help = 'start a worker with runbook team start'
+    throw new CommandError('usage', 'no team worker has set up this database yet', help)
   }
 }
 

@@ -75,10 +75,7 @@ export function readTeamSettings(branch: string, io: SettingsIo): TeamSettings |
       io.err(
         `your local ${TEAM_FILE} differs from the one on branch ${branch}; runbook uses only the committed version${additions && `, and the added schedules ${additions}`}\n`,
       )
-    return {
-      ...settings,
-      source: { ...buildSettingsSourceFromCommit(hash, io.cwd), local: { folder, schedules } },
-    }
+    return { ...settings, source: { ...readComparableCommit(hash, io.cwd), local: { folder, schedules } } }
   }
   if (localText === undefined) return undefined
   if (typeof localText !== 'string') throw new CommandError('invalid', localText.message, localText.help)
@@ -118,7 +115,7 @@ export function findBranchCommit(branch: string, folder: string): string | undef
   }
 }
 
-function buildSettingsSourceFromCommit(hash: string, folder: string) {
+function readComparableCommit(hash: string, folder: string) {
   const atSeconds = Number(tryGitCommand(folder, ['log', '-1', '--no-show-signature', '--format=%ct', hash]))
   return {
     commit: { hash, atSeconds },

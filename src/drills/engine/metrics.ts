@@ -66,13 +66,10 @@ export function computeDrillMetrics(events: readonly Event[], drill: Drill): Dri
   const lastFaultAt = events.findLast(event => event.kind === 'fault' && event.state === 'on')?.at
   const detectedAt = events.find(event => event.kind === 'detected')?.at
   const declaredAt = events.find(event => event.kind === 'declared')?.at
-  const recoveryAt = events.find(
-    event => event.kind === 'phase-started' && phases.get(event.phase) === 'recover',
-  )?.at
-  const failbackAt = events.findLast(
-    event =>
-      event.kind === 'phase-ended' && phases.get(event.phase) === 'failback' && event.outcome === 'done',
-  )?.at
+  const startedPhases = filterByKind(events, 'phase-started')
+  const donePhases = filterByKind(events, 'phase-ended').filter(({ outcome }) => outcome === 'done')
+  const recoveryAt = startedPhases.find(({ phase }) => phases.get(phase) === 'recover')?.at
+  const failbackAt = donePhases.findLast(({ phase }) => phases.get(phase) === 'failback')?.at
   const services = drillServices.flatMap(service => {
     const tries = listAttempts(events, service)
     return tries.length === 0 ? [] : [computeServiceMetrics(service, tries, faultAt, lastFaultAt, drill)]
@@ -191,7 +188,8 @@ function findLongestUnobservedGapMs(attempts: readonly CanaryAttempt[], faultAt:
   let longestGapMs = 0
   for (const { startedAt, at: endedAt, ok } of attempts) {
     const isConclusive = ok !== null
-    longestGapMs = Math.max(longestGapMs, Date.parse(isConclusive ? startedAt : endedAt) - observedUntilMs)
+    const unobservedUntil = isConclusive ? startedAt : endedAt
+    longestGapMs = Math.max(longestGapMs, Date.parse(unobservedUntil) - observedUntilMs)
     if (isConclusive) observedUntilMs = Math.max(observedUntilMs, Date.parse(endedAt))
   }
   return longestGapMs
@@ -314,12 +312,8 @@ function judgeObjective(
   isMissedIfUnmeasured = false,
 ): ObjectiveResult {
   const metIfUnmeasured = isMissedIfUnmeasured ? false : null
-  return {
-    objective,
-    targetSeconds,
-    seconds,
-    met: seconds === null ? metIfUnmeasured : seconds <= targetSeconds,
-  }
+  const met = seconds === null ? metIfUnmeasured : seconds <= targetSeconds
+  return { objective, targetSeconds, seconds, met }
 }
 
 export function getRtoSeconds({ services }: DrillMetrics, service: string): number | null {

@@ -2,7 +2,7 @@ import { planDigest } from '../../plan/canonical.ts'
 import { isRepairPhase, nameStage, type Phase } from '../../plan/drill.ts'
 import { listPlanQueries } from '../../plan/refs.ts'
 import type { HostName, Json } from '../../plan/step.ts'
-import { filterEventsOfRun } from './state.ts'
+import { type ActiveFault, filterEventsOfRun } from './state.ts'
 import {
   type Answer,
   formatQuorumMemberCounts,
@@ -118,7 +118,7 @@ async function executePhasePlan(
   for (const event of past) {
     const injected = event.kind === 'step-done' ? faultsByStep.get(event.step) : undefined
     if (injected && !events.some(other => other.kind === 'fault' && other.fault === injected.fault))
-      record({ kind: 'fault', fault: injected.fault, host: injected.host, state: 'on', by: 'drill' })
+      record(createInjectionEvent(injected))
   }
   const runState = await executePlan(plan, runtime, {
     runId: run,
@@ -133,7 +133,7 @@ async function executePhasePlan(
       if (event.kind !== 'step-done') return
       const injected = faultsByStep.get(event.step)
       if (injected && !state().faults.some(active => active.fault === injected.fault))
-        record({ kind: 'fault', fault: injected.fault, host: injected.host, state: 'on', by: 'drill' })
+        record(createInjectionEvent(injected))
     },
   })
   if (runState.outcome === 'done') return
@@ -143,35 +143,31 @@ async function executePhasePlan(
   await recordPossiblyActiveFaults(unconfirmedFaults, context)
   const [step, failed] = [...runState.steps].find(([, stepState]) => stepState.failure) ?? []
   const reason = failed?.failure === undefined ? '' : `: ${step ?? ''}: ${failed.failure.why}`
-  throw new PhaseEnd(
-    runState.outcome === 'failed' ? 'failed' : 'stopped',
-    `the run ${runState.outcome ?? 'stopped'}${reason}`,
-  )
+  const outcome = runState.outcome ?? 'stopped'
+  throw new PhaseEnd(outcome === 'failed' ? 'failed' : 'stopped', `the run ${outcome}${reason}`)
 }
 
+const createInjectionEvent = ({ fault, host }: ActiveFault) =>
+  ({ kind: 'fault', fault, host, state: 'on', by: 'drill' }) as const
+
 /** After a failed attempt to inject faults, records each fault as active unless its host reports that it is not. */
-async function recordPossiblyActiveFaults(
-  faults: PhasePlan['faults'],
-  { setup, record }: PhaseContext,
-): Promise<void> {
+async function recordPossiblyActiveFaults(faults: PhasePlan['faults'], context: PhaseContext): Promise<void> {
+  const { setup, record } = context
   if (faults.length === 0) return
   const hosts = faults.map(({ host }) => host)
   const { facts } = await readHostFaults(hosts, setup.runtime, setup.sessions)
   for (const { fault, host } of faults) {
     const hostFaults = getObservedFaults(facts, host)
-    if (hostFaults === undefined || ['on', 'armed'].includes(hostFaults[fault]?.state ?? ''))
-      record({ kind: 'fault', fault, host, state: 'on', by: 'drill' })
+    const isHostSilent = hostFaults === undefined
+    const isActiveOrAboutToBe = ['on', 'armed'].includes(hostFaults?.[fault]?.state ?? '')
+    if (isHostSilent || isActiveOrAboutToBe) record(createInjectionEvent({ fault, host }))
   }
 }
 
 /** Undoes the faults on these hosts, or on all hosts if the list is empty. @throws PhaseEnd if a fault remains */
-async function runUndoPhase(
-  hosts: readonly HostName[],
-  phaseName: string,
-  context: PhaseContext,
-): Promise<void> {
+async function runUndoPhase(hosts: readonly HostName[], name: string, context: PhaseContext): Promise<void> {
   const isSelected = (host: HostName): boolean => hosts.length === 0 || hosts.includes(host)
-  await undoActiveFaults(context, phaseName, isSelected)
+  await undoActiveFaults(context, name, isSelected)
   const remainingFaults = context.state().faults.filter(active => isSelected(active.host))
   const faultList = remainingFaults.map(({ fault, host }) => `${fault} on ${host}`).join(', ')
   if (remainingFaults.length > 0)
@@ -190,14 +186,8 @@ export async function undoActiveFaults(
   const refs = listPlanQueries(plan)
   const { facts } = await readFactsFromHosts(refs, runtime, sessions)
   const run = `${setup.id}.undo-${name}.${runtime.clock.now()}`
-  await executePlan(plan, runtime, {
-    runId: run,
-    observed: { facts, refs },
-    width: setup.width,
-    signal,
-    sessions,
-    emit,
-  })
+  const observed = { facts, refs }
+  await executePlan(plan, runtime, { runId: run, observed, width: setup.width, signal, sessions, emit })
   const { facts: after } = await readFactsFromHosts(refs, runtime, sessions)
   for (const { fault, host } of faults) {
     const status = getObservedFaults(after, host)?.[fault]

@@ -145,11 +145,8 @@ async function prepareCanariesWithRetry(context: CanaryContext, sequence: number
 
 /** True if the drill began to inject a fault before it was interrupted. If so, the cluster may be unhealthy on purpose. */
 function hasStartedInjectingFault({ id, drill, past }: DrillContext): boolean {
-  return drill.phases.some(
-    phase =>
-      phase.kind === 'fault' &&
-      filterEventsOfRun(past, `${id}.${phase.id}`).some(event => event.kind === 'op-started'),
-  )
+  const faultRuns = drill.phases.filter(({ kind }) => kind === 'fault').map(phase => `${id}.${phase.id}`)
+  return faultRuns.some(run => filterEventsOfRun(past, run).some(event => event.kind === 'op-started'))
 }
 
 /** True if a person or a timer undid the injected faults too early, so that the drill has nothing left to recover from. */
@@ -177,9 +174,8 @@ async function checkPreconditions(
   const checkGuard = async (guard: Drill['require'][number]): Promise<GuardResult> => {
     switch (guard) {
       case 'canaries-good':
-        return (await servicesAreGood())
-          ? [true, 'every service could be used']
-          : [false, 'a service fails before anything is broken']
+        if (await servicesAreGood()) return [true, 'every service could be used']
+        return [false, 'a service fails before anything is broken']
       case 'quorums-full':
         return checkQuorumsAreFull(setup, monitor)
       case 'business-hours':
@@ -207,25 +203,25 @@ async function checkPreconditions(
 function checkQuorumsAreFull(setup: DrillContext, monitor: DrillMonitor): GuardResult {
   const counts = monitor.memberCounts()
   const isEveryMemberUp = Object.values(counts).every(({ up, members }) => up === members)
-  const problems = describeMissingVoters(setup, counts)
+  const problems = [...describeMissingMembers(setup, counts), ...describeOtherVoters(counts, setup.allVoters)]
   const isFull = isEveryMemberUp && problems.length === 0 && monitor.areAsManyUpAsAtStart()
   return [isFull, [formatQuorumMemberCounts(counts), ...problems].join('; ')]
 }
 
 /** After a member was removed, the others are all up, and yet the drill's fault may cost the majority. */
-function describeMissingVoters(setup: DrillContext, monitored: GroupCounts): readonly string[] {
-  const { quorums: declared, allVoters: includingUndeclared = {} } = setup
-  const hasFewerMembersThan = (quorum: string, expected: number): boolean => {
-    const members = monitored[quorum]?.members
-    return members !== undefined && members < expected
-  }
-  const smallerThanDeclared = declared
-    .filter(({ name, voters }) => hasFewerMembersThan(name, voters.length))
-    .map(({ name, voters }) => `${name} should have ${voters.length} members`)
-  const downOutsidePlaybook = Object.entries(includingUndeclared)
-    .filter(([name, { up, members }]) => up < members && hasFewerMembersThan(name, members))
+function describeMissingMembers({ quorums }: DrillContext, counts: GroupCounts): readonly string[] {
+  const tooSmall = quorums.filter(({ name, voters }) => hasFewerMembersThan(voters.length, counts[name]))
+  return tooSmall.map(({ name, voters }) => `${name} should have ${voters.length} members`)
+}
+
+function describeOtherVoters(inPlaybook: GroupCounts, allVoters: GroupCounts = {}): readonly string[] {
+  return Object.entries(allVoters)
+    .filter(([name, { up, members }]) => up < members && hasFewerMembersThan(members, inPlaybook[name]))
     .map(([name, { up, members }]) => `${name} ${up}/${members} with those that the playbook does not name`)
-  return [...smallerThanDeclared, ...downOutsidePlaybook]
+}
+
+function hasFewerMembersThan(expected: number, quorum: GroupCounts[string] | undefined): boolean {
+  return quorum !== undefined && quorum.members < expected
 }
 
 async function confirmOnCallInformed({ drill, answer: askOperator }: DrillContext): Promise<GuardResult> {

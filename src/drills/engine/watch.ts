@@ -43,6 +43,7 @@ export interface MonitorContext {
 }
 
 const FAULTS_FACT = 'drill.faults'
+const BY_DRILL_STOP_COMMAND = 'stop'
 
 type FaultStatusById = {
   readonly [id: string]: { readonly state: string; readonly by?: string; readonly off?: true }
@@ -69,9 +70,8 @@ export function listActiveFaults(facts: Facts, hosts: readonly HostName[]): read
 
 export function createDrillMonitor(context: MonitorContext): DrillMonitor {
   const { drill, quorums, runtime, sessions, record, faults } = context
-  const refs = uniqueQueries(
-    quorums.flatMap(quorum => quorum.voters.flatMap(voter => [voter.member, voter.up])),
-  )
+  const voters = quorums.flatMap(quorum => quorum.voters)
+  const refs = uniqueQueries(voters.flatMap(voter => [voter.member, voter.up]))
   let currentCounts: GroupCounts = {}
   let baseline = context.before
   const services = createServiceTracker(drill.canaries)
@@ -92,10 +92,8 @@ export function createDrillMonitor(context: MonitorContext): DrillMonitor {
       // If no host answered, the number of live quorum members is unknown rather than zero, so keep the previous
       // counts.
       if (refs.some(ref => facts.has(factKey(ref)))) {
-        currentCounts = mapValues(computeQuorumMargins(quorums, facts), ({ up, members }) => ({
-          up,
-          members,
-        }))
+        const margins = computeQuorumMargins(quorums, facts)
+        currentCounts = mapValues(margins, ({ up, members }) => ({ up, members }))
         baseline ??= currentCounts
         record({ kind: 'quorums', groups: currentCounts })
       }
@@ -117,18 +115,14 @@ export function createDrillMonitor(context: MonitorContext): DrillMonitor {
     servicesAreGood: services.areGood,
     areAsManyUpAsAtStart: () => {
       const groups = Object.entries(baseline ?? {})
-      return (
-        groups.length > 0 &&
-        groups.every(([name, { members }]) => members > 0 && (currentCounts[name]?.up ?? 0) >= members)
-      )
+      if (groups.length === 0) return false
+      return groups.every(([name, { members }]) => members > 0 && (currentCounts[name]?.up ?? 0) >= members)
     },
     groupsHaveMajority: () => {
       const groups = Object.entries(currentCounts)
       const findQuorum = (name: string) => quorums.find(quorum => quorum.name === name) ?? {}
-      return (
-        groups.length > 0 &&
-        groups.every(([name, { up, members }]) => up >= countNeededMembers(findQuorum(name), members))
-      )
+      if (groups.length === 0) return false
+      return groups.every(([name, { up, members }]) => up >= countNeededMembers(findQuorum(name), members))
     },
     findViolatedQuorumRule: () => drill.abortWhen.find(rule => rule.quorum !== undefined && isViolated(rule)),
     findTriggeredAbortRule: nowMs =>
@@ -180,8 +174,9 @@ function recordUndoIfFaultIsUndone(
 ): void {
   const status = getObservedFaults(facts, host)?.[fault]
   if (status?.state !== 'undone') return
-  const undoneBy = status.by === 'timer' || status.by === 'drill' ? status.by : 'stop'
-  record({ kind: 'fault', fault, host, state: 'undone', by: undoneBy, ...(status.off && { off: true }) })
+  const undoneBy = status.by === 'timer' || status.by === 'drill' ? status.by : BY_DRILL_STOP_COMMAND
+  const ifMemberStaysOff = status.off && ({ off: true } as const)
+  record({ kind: 'fault', fault, host, state: 'undone', by: undoneBy, ...ifMemberStaysOff })
 }
 
 /** Tracks whether each service works, by counting its consecutive successful test requests. */

@@ -7,14 +7,11 @@ import { giveUpScript } from './scripts.ts'
 const listManagers = (topology: Topology) => getClusterSpec(topology)?.managers ?? []
 const listDtrHosts = ({ dtr }: Topology) => dtr?.replicas.map(replica => replica.host) ?? []
 
-/**
- * The kinds of steps that rebuild a cluster from one surviving member.
- * Such a step can run several commands; the one that does the rebuilding has `argOfRebuildCommand` among its arguments.
- */
-const clusterRebuildsByStepKind: Record<
-  string,
-  { argOfRebuildCommand: string; listOldMembers: typeof listManagers }
-> = {
+/** A step can run several commands; the one that does the rebuilding has `argOfRebuildCommand` among its arguments. */
+type ClusterRebuild = { argOfRebuildCommand: string; listOldMembers: typeof listManagers }
+
+/** The kinds of steps that rebuild a cluster from one surviving member. */
+const clusterRebuildsByStepKind: Record<string, ClusterRebuild> = {
   'docker.refound': { argOfRebuildCommand: 'runbook-docker-refound', listOldMembers: listManagers },
   'restore.swarm': { argOfRebuildCommand: 'runbook-restore-swarm', listOldMembers: listManagers },
   'dtr.repair': { argOfRebuildCommand: 'emergency-repair', listOldMembers: listDtrHosts },
