@@ -106,8 +106,8 @@ export function softenBackupDemandOnSimulatedHosts(
 ): Finding {
   const demandsRecentBackup = topology.backup !== undefined && means(finding, 'backupRequired')
   if (finding.severity !== 'error' || !demandsRecentBackup) return finding
-  const { summary: simulatedBackupAge } = describeNewestBackup(topology, facts)
-  const message = finding.message.replace(simulatedBackupAge, 'apply will require a recent backup')
+  const { summary: whyBackupIsLacking } = describeNewestBackup(topology, facts)
+  const message = finding.message.replace(whyBackupIsLacking, 'apply will require a recent backup')
   return { ...finding, severity: 'warning', message, help: 'run `runbook backup create FILE` before `apply`' }
 }
 

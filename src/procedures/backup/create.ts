@@ -24,6 +24,7 @@ import {
 } from '../../products/backupSets/scripts.ts'
 import {
   archiveFileName,
+  getBackupName,
   namePartFile,
   type PartName,
   substituteBackupName,
@@ -89,17 +90,17 @@ export function buildBackupSteps(
   return chainStages(after, [...steps, buildVerifyBackupStep(backup), ...waits])
 }
 
-/** Uploads an archive to the backup store, then marks it as uploaded, so that an interrupted upload is repeated. */
-function buildUploadArchiveOps(
-  { spec, set: backupSet, folder }: BackupContext,
-  part: PartName,
-): readonly Op[] {
-  const file = namePartFile(backupSet, part)
-  const uploadOp = { keep: `${folder}/${file}`, as: `${backupSet.set}/${file}`, store: spec.store }
-  return [
-    { ...uploadOp, timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS },
-    scriptOp(MARK_UPLOADED, 'runbook-backup-kept', [folder, file], ARCHIVE_TIMEOUT_SECONDS),
-  ]
+function buildUploadOp(backup: BackupContext, file: string, timeoutSeconds: number): Op {
+  const [pathOnHost, pathInStore] = [`${backup.folder}/${file}`, `${getBackupName(backup.set)}/${file}`]
+  return { keep: pathOnHost, as: pathInStore, store: backup.spec.store, timeoutSeconds }
+}
+
+/** Marks the archive after its upload, so that an interrupted upload is repeated. */
+function buildUploadArchiveOps(backup: BackupContext, part: PartName): readonly Op[] {
+  const { set: manifest, folder } = backup
+  const file = namePartFile(manifest, part)
+  const markUploaded = scriptOp(MARK_UPLOADED, 'runbook-backup-kept', [folder, file], ARCHIVE_TIMEOUT_SECONDS)
+  return [buildUploadOp(backup, file, ARCHIVE_TIMEOUT_SECONDS), markUploaded]
 }
 
 function buildStepForBackupPart(
@@ -151,22 +152,16 @@ function buildBackUpConfigStep(
 ): Step {
   const { manager, managers, folder, set: backupSet, spec } = backup
   const { script, ...head } = describeConfigBackup(backup)
-  const discard = scriptOp(
-    'rm -rf "$1"',
-    'runbook-backup-discard',
-    [`${spec.spool}/${killedBackupName}`],
-    3600,
-  )
+  const killedFolder = `${spec.spool}/${killedBackupName}`
+  const discard = scriptOp('rm -rf "$1"', 'runbook-backup-discard', [killedFolder], 3600)
+  const hostsToClean = killedBackupName ? [...listAnsweringHosts(backup.facts)].sort() : []
   return buildStepForBackupPart(backup, 'papers', manager, {
     kind: 'backup.papers',
     ...head,
     run: [
-      ...(killedBackupName ? [...listAnsweringHosts(backup.facts)].sort() : []).map(on => ({
-        ...discard,
-        on,
-      })),
+      ...hostsToClean.map(on => ({ ...discard, on })),
       { write: `${folder}/set.json`, content: `${JSON.stringify(backupSet, null, 2)}\n`, mode: '0600' },
-      { keep: `${folder}/set.json`, as: `${backupSet.set}/set.json`, store: spec.store, timeoutSeconds: 600 },
+      buildUploadOp(backup, 'set.json', 600),
       // Record the start of the backup on each manager. The backup's age is later measured from this file.
       ...managers.map((on): Op => ({
         write: `${BACKUP_RECORDS_DIR}/${backupSet.set}.begun`,
@@ -357,14 +352,16 @@ function buildBackUpDtrImagesStep(backup: BackupContext, replica: ReplicaSpec): 
   return buildBackUpImagesStep(backup, replica.host, archive, storageArgs)
 }
 
-function buildBackUpRegistryImagesStep(backup: BackupContext, { host, acceptsPushes }: RegistryBackup): Step {
+function buildBackUpRegistryImagesStep(backup: BackupContext, registry: RegistryBackup): Step {
+  const { host, acceptsPushes: noGarbageCollectionCheck } = registry
   const { storage } = backup.topology
   const imageFolder = getStorageFolder(storage) ?? ''
   const nfsCacheSeconds = String(storage.kind === 'local' ? 0 : NFS_CACHE_SECONDS)
   const archiveArgs = [backup.folder, imageFolder, nfsCacheSeconds]
   const archive = scriptCommand(ARCHIVE_REGISTRY_IMAGES, 'runbook-backup-open-images', archiveArgs)
-  const step = buildBackUpImagesStep(backup, host, archive, ['', imageFolder, '', nfsCacheSeconds])
-  return { ...step, requires: [acceptsPushes] }
+  const onlyForDtr = ''
+  const resticArgs = [onlyForDtr, imageFolder, onlyForDtr, nfsCacheSeconds]
+  return { ...buildBackUpImagesStep(backup, host, archive, resticArgs), requires: [noGarbageCollectionCheck] }
 }
 
 /** Builds the step that runs the user's storage snapshot command. runbook cannot see snapshots, so a marker file records success. */

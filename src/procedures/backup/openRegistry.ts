@@ -58,11 +58,11 @@ export function withStorageStillInUse(topology: Topology, facts: Facts): Topolog
   const { backup } = topology
   const folderStillInUse = findFolderStorageBeforeEdit(topology, facts)
   if (!folderStillInUse || !backup) return topology
-  const editMovesToBucket = getStorageFolder(topology.storage) === undefined
+  const isMoveToBucketPending = getStorageFolder(topology.storage) === undefined
   // Beside a bucket, `elsewhere` says how that bucket is kept safe, which has no images yet.
-  const wouldProtectOnlyEmptyBucket = editMovesToBucket && backup.images?.kind === 'elsewhere'
-  if (!wouldProtectOnlyEmptyBucket) return { ...topology, storage: folderStillInUse }
-  return { ...topology, storage: folderStillInUse, backup: { ...backup, images: { kind: 'copy' } } }
+  const reliesOnBucketsOwnBackup = isMoveToBucketPending && backup.images?.kind === 'elsewhere'
+  const current = { ...topology, storage: folderStillInUse }
+  return reliesOnBucketsOwnBackup ? { ...current, backup: { ...backup, images: { kind: 'copy' } } } : current
 }
 
 /**

@@ -29,12 +29,11 @@ export function queueVolumeBackupsByNode(backupsByStack: readonly (readonly Step
   const lastInQueue = new Map<number, StepId>()
   const queued: Step[] = []
   for (const backups of backupsByStack) {
-    const mustEndBeforeStackStarts = [
-      ...new Set(backups.flatMap(step => lastInQueue.get(queueOf(step)) ?? [])),
-    ]
+    const stepsOfEarlierStacks = [...new Set(backups.flatMap(step => lastInQueue.get(queueOf(step)) ?? []))]
     for (const [i, step] of backups.entries()) {
-      const aheadInSameQueue = backups.slice(0, i).findLast(other => queueOf(other) === queueOf(step))
-      queued.push({ ...step, needs: aheadInSameQueue ? [aheadInSameQueue.id] : mustEndBeforeStackStarts })
+      const previousOfSameStack = backups.slice(0, i).findLast(other => queueOf(other) === queueOf(step))
+      const waitsFor = previousOfSameStack ? [previousOfSameStack.id] : stepsOfEarlierStacks
+      queued.push({ ...step, needs: waitsFor })
       lastInQueue.set(queueOf(step), step.id)
     }
   }

@@ -65,7 +65,7 @@ export function createBackupContext(
 ): BackupContext | undefined {
   const sources = chooseBackupSources(topology, facts, name)
   if (!sources) return undefined
-  const backup = withResticPointersInManifest(withVolumeAndServiceData(sources))
+  const backup = withDataStoredInRestic(withVolumeAndServiceData(sources))
   const { dtrSource, openRegistry, set: manifest } = backup
   const registryAccess = dtrSource
     ? accessDtrReplica(dtrSource, dtrSource.replica)
@@ -89,7 +89,7 @@ function withVolumeAndServiceData(backup: BackupContext): BackupContext {
   return { ...backup, data: dataBackups, set: { ...manifest, ...manifestEntries } }
 }
 
-function withResticPointersInManifest(backup: BackupContext): BackupContext {
+function withDataStoredInRestic(backup: BackupContext): BackupContext {
   const { restic } = backup.spec
   const { parts, data: dataFiles } = backup.set
   const hasContentForRestic = dataFiles !== undefined || parts.includes('images')
@@ -120,7 +120,7 @@ function chooseBackupSources(topology: Topology, facts: Facts, name: string): Ba
     return { ...common, openRegistry, managers, manager: openRegistry.host, set }
   }
   const manager = pickPrimaryManager(cluster, facts)
-  const swarmHost = spec.swarmHost ?? pickManagerPreferringNonLeader(cluster, manager, facts)
+  const swarmHost = spec.swarmHost ?? pickNonLeaderIfAny(cluster, manager, facts)
   const dtrSource = pickDtrReplicaForBackup(topology, facts)
   const ucpVersion = getUcpVersion(manager, facts)
   const engine = lookUpAnswer(engineQuery(topology, swarmHost), facts)?.version
@@ -198,12 +198,8 @@ function getClusterSpecWithJoinedManagersOnly(topology: Topology, facts: Facts):
   return cluster && managers.length > 0 ? { ...cluster, managers } : cluster
 }
 
-/** Picks a manager that is not the leader, as the Docker manual advises, unless only one manager exists. */
-function pickManagerPreferringNonLeader(
-  { managers }: ClusterSpec,
-  manager: HostName,
-  facts: Facts,
-): HostName {
+/** The Docker manual advises against backing up the leader. */
+function pickNonLeaderIfAny({ managers }: ClusterSpec, manager: HostName, facts: Facts): HostName {
   const nodes = lookUpAnswer(swarmNodesQuery(manager), facts) ?? []
   const isLeader = (host: HostName): boolean => nodes.some(node => node.hostname === host && node.leader)
   return (

@@ -77,7 +77,8 @@ function listResticUses(steps: readonly Step[]): readonly ResticUse[] {
 
 function checkResticCanRun(topology: Topology, facts: Facts, uses: readonly ResticUse[]): readonly Finding[] {
   const hosts = [...new Set(uses.map(({ host }) => host))]
-  if (hosts.length > 0 && !topology.backup?.restic) {
+  const isBackupInRestic = hosts.length > 0
+  if (isBackupInRestic && !topology.backup?.restic) {
     const message = 'the set has its data in a restic repository, and the playbook names none'
     const help = "add 'backup.restic', as the playbook in the set's papers.tar has it"
     return [createFinding('RB0571', ['backup'], message, help)]

@@ -89,12 +89,8 @@ function chooseSource(topology: Topology, facts: Facts, located: Located): Sourc
   const { volume, runsOn, record } = located
   const refuse = (why: string): Finding => {
     const message = `volume ${volume.name} cannot be backed up: ${why}`
-    return createFinding(
-      'RB1445',
-      getVolumePlaybookPath(volume),
-      message,
-      '`runbook status FILE` says what to do',
-    )
+    const help = '`runbook status FILE` says what to do'
+    return createFinding('RB1445', getVolumePlaybookPath(volume), message, help)
   }
   const isDump = findDumpCommands(volume.decision) !== undefined
   if (located.is === 'unknown') return refuse('no manager says where it lies')
@@ -149,7 +145,8 @@ function buildCaptureCommand(volume: Volume, service: string): Command {
 
 function buildBackUpVolumeStep(topology: Topology, destination: BackupDestination, source: Source): Step {
   const { volume } = source
-  const { dump: customDumpCommand, database } = volume.decision ?? {}
+  const { decision: backupSettings } = volume
+  const { dump: customDumpCommand, database } = backupSettings ?? {}
   const service = findDumpingService(volume)?.spec.Name ?? ''
   const manifestEntry = buildManifestEntry(source)
   const isDump = manifestEntry.how === 'dump'

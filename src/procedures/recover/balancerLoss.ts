@@ -52,7 +52,7 @@ export const balancerLoss: Recipe = defineRecoveryRecipe({
     const cutOff =
       explainWhyClientsWouldBeCutOff(topology, facts) ??
       explainWhyPortWouldNotAnswer(topology, facts) ??
-      explainWhyDtrPortEditCutsOffClients(topology, facts) ??
+      explainWhyDtrPortWouldNotAnswer(topology, facts) ??
       explainWhyLoginsWouldFail(topology, facts)
     if (cutOff !== undefined) return refuseRecovery('lb-loss', cutOff, ['loadBalancer'])
     if (state === 'broken') return []
@@ -73,7 +73,7 @@ export const balancerLoss: Recipe = defineRecoveryRecipe({
       listQueries: (topology, facts = new Map()) => [
         ...(recovery.listQueries?.(topology) ?? []),
         ...listMemberQueries(topology),
-        ...listQueriesOnDtrLoginsThroughBalancer(topology, facts),
+        ...listDtrLoginRiskQueries(topology, facts),
       ],
     })),
 })
@@ -82,7 +82,8 @@ export const balancerLoss: Recipe = defineRecoveryRecipe({
 function withDeadPoolsLeftInBalancerConfig(topology: Topology, lostHosts: readonly HostName[]): Topology {
   const hostsByPool = listPools(topology).map(({ servers }) => servers.map(({ host }) => host))
   const hostsOfDeadPools = hostsByPool.filter(hosts => hosts.every(host => lostHosts.includes(host))).flat()
-  if (hostsOfDeadPools.length === 0) return topology
+  const canOmitAllLostHostsAsUsual = hostsOfDeadPools.length === 0
+  if (canOmitAllLostHostsAsUsual) return topology
   const otherLostHosts = lostHosts.filter(host => !hostsOfDeadPools.includes(host))
   return withBalancerConfigOmitting(topology, otherLostHosts)
 }
@@ -90,8 +91,9 @@ function withDeadPoolsLeftInBalancerConfig(topology: Topology, lostHosts: readon
 function withBalancerConfigOmitting(topology: Topology, omittedHosts: readonly HostName[]): Topology {
   const { loadBalancer } = topology
   if (!loadBalancer || loadBalancer.kind === 'external') return topology
-  const sourceOfConfigFile = withoutLostHosts(withoutPendingStorageMove(topology), omittedHosts)
-  return { ...topology, loadBalancer: { ...loadBalancer, configuredFrom: sourceOfConfigFile } }
+  const deployedTopology = withoutPendingStorageMove(topology)
+  const topologyToRender = withoutLostHosts(deployedTopology, omittedHosts)
+  return { ...topology, loadBalancer: { ...loadBalancer, configuredFrom: topologyToRender } }
 }
 
 /** Names the members that no balancer can bring up. DTR's replicas may be down only because they lack the balancer. */
@@ -130,20 +132,24 @@ function listDownMembers(topology: Topology, facts: Facts, pool: Pool): readonly
 
 /** The recipe loads the playbook's servers. After an edit that no `apply` has carried out, none of them may serve. */
 function explainWhyClientsWouldBeCutOff(topology: Topology, facts: Facts): string | undefined {
-  const { registry } = topology
   const hasServingMember = (pool: Pool): boolean =>
     listServingChecks(topology, pool).some(check => checkHolds(check, facts))
   const unservedPools = listPools(topology).filter(pool => !hasServingMember(pool))
-  const formerMembers = unservedPools.flatMap(pool =>
+  const servingButUnlisted = unservedPools.flatMap(pool =>
     listFormerServersCarryingAllTraffic(topology, facts, pool, listDownMembers(topology, facts, pool)),
   )
-  if (registry && unservedPools.some(pool => pool.product === 'registry')) {
-    const earlierMembers = listOldMembersKnownOnlyToBalancers(topology, registry, facts)
-    formerMembers.unshift(...earlierMembers.filter(host => !registry.hosts.includes(host)))
-  }
-  if (formerMembers.length === 0) return undefined
-  const hosts = [...new Set(formerMembers)].join(', ')
+  const isRegistryUnserved = unservedPools.some(pool => pool.product === 'registry')
+  if (isRegistryUnserved) servingButUnlisted.unshift(...listUnlistedRegistryHosts(topology, facts))
+  if (servingButUnlisted.length === 0) return undefined
+  const hosts = [...new Set(servingButUnlisted)].join(', ')
   return `no member in the playbook serves clients, and they would be cut off from ${hosts}`
+}
+
+function listUnlistedRegistryHosts(topology: Topology, facts: Facts): readonly HostName[] {
+  const { registry } = topology
+  if (!registry) return []
+  const knownToBalancers = listOldMembersKnownOnlyToBalancers(topology, registry, facts)
+  return knownToBalancers.filter(host => !registry.hosts.includes(host))
 }
 
 function explainWhyPortWouldNotAnswer({ registry }: Topology, facts: Facts): string | undefined {
@@ -158,10 +164,7 @@ function explainWhyPortWouldNotAnswer({ registry }: Topology, facts: Facts): str
   return `no member answers ${scheme} on port ${port}, to which the balancers would send clients`
 }
 
-function explainWhyDtrPortEditCutsOffClients(
-  { dtr, loadBalancer }: Topology,
-  facts: Facts,
-): string | undefined {
+function explainWhyDtrPortWouldNotAnswer({ dtr, loadBalancer }: Topology, facts: Facts): string | undefined {
   const answersOnPlaybookPort = (replica: ReplicaSpec) => checkHolds(buildPingHealthyCheck(replica), facts)
   if (!dtr || dtr.replicas.some(answersOnPlaybookPort)) return undefined
   const balancers = readBalancerServerStates(loadBalancer, facts)
@@ -177,17 +180,17 @@ function explainWhyDtrPortEditCutsOffClients(
 }
 
 /** Asks where DTR checks logins only if they may be at stake, since that needs the administrator's password. */
-function listQueriesOnDtrLoginsThroughBalancer(topology: Topology, facts: Facts) {
+function listDtrLoginRiskQueries(topology: Topology, facts: Facts) {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return []
   const isUcpBehindBalancer = listServersInBalancers(topology, facts, 'ucp_https').length > 0
   if (!isUcpBehindBalancer) return []
-  const mayDtrDistrustSomeManager = listManagerCas(dtrTopology, facts).length > 1
-  const isUcpUnreachableFromDtr = isUcpBalancerUnreachable(topology, facts)
-  const queries = [...listRouteOpenChecks(topology), ...listManagerCaQueries(dtrTopology)]
-  const mayLoginsFail = isUcpUnreachableFromDtr || mayDtrDistrustSomeManager
-  if (!mayLoginsFail) return queries
-  return [...queries, ...dtrTopology.dtr.replicas.map(replica => loginAddressQuery(dtrTopology, replica))]
+  const haveManagersDifferentCas = listManagerCas(dtrTopology, facts).length > 1
+  const mayLoginsFail = isUcpBalancerUnreachable(topology, facts) || haveManagersDifferentCas
+  const withoutPassword = [...listRouteOpenChecks(topology), ...listManagerCaQueries(dtrTopology)]
+  if (!mayLoginsFail) return withoutPassword
+  const withAdminPassword = dtrTopology.dtr.replicas.map(replica => loginAddressQuery(dtrTopology, replica))
+  return [...withoutPassword, ...withAdminPassword]
 }
 
 /** `apply` moves DTR's logins off the balancers before such a change, and this recipe does not. */

@@ -40,7 +40,7 @@ import { reuseApplySteps } from './applySteps.ts'
 import { type ProductRecovery, defineRecoveryRecipe } from './defineRecipe.ts'
 import type { Recipe } from './recipe.ts'
 import { formatHostList, refuseRecovery } from './refusals.ts'
-import { isNewestSurvivorAmbiguous, rankSurvivorsByLastWrite, type Survivor } from './survivor.ts'
+import { isNewestReplicaAmbiguous, rankSurvivorsByLastWrite, type Survivor } from './survivor.ts'
 
 const path = ['dtr', 'replicas']
 
@@ -201,7 +201,7 @@ function listRepairRisks(context: RecoveryContext, candidates: readonly Survivor
     const help = 'run `runbook apply FILE` to start them; pass permanently lost hosts with --without'
     findings.push(createFinding('RB0863', path, message, help))
   }
-  if (isNewestSurvivorAmbiguous(candidates)) {
+  if (isNewestReplicaAmbiguous(candidates)) {
     const message = `${formatHostList(candidates.map(({ replica }) => replica.host))} have the database, and which of them is newest could not be told: ${candidates[0]?.replica.host ?? ''} is kept`
     const help =
       'compare the newest files in /var/lib/docker/volumes/dtr-rethink-ID/_data, ignoring log_file and metadata; exclude a host with --without HOST'

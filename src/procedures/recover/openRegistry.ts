@@ -42,7 +42,7 @@ function reuseApplyStepsOnUnhealthyMembers(
 ): readonly ProductRecovery[] {
   // Include the host setup steps, because a registry in containers needs Docker Engine.
   const recoveries = reuseApplySteps({ ...hostSetupKinds, ...kinds, loadBalancer: [] }, lost).map(recovery =>
-    recovery.productName === 'loadBalancer' ? withBalancerUpdateIfTlsIsSwitched(recovery, lost) : recovery,
+    recovery.productName === 'loadBalancer' ? withStepsIfTlsIsSwitched(recovery, lost) : recovery,
   )
   return recoveries.map(recovery => ({
     ...recovery,
@@ -68,18 +68,15 @@ function reuseApplyStepsOnUnhealthyMembers(
 }
 
 /** Sets the balancers up if the members get another scheme. Otherwise their steps stay out, and so do the guards of those steps. */
-function withBalancerUpdateIfTlsIsSwitched(
-  keepBalancersAsTheyAre: ProductRecovery,
-  lost: readonly HostName[],
-): ProductRecovery {
-  const [reconfigureBalancers] = reuseApplySteps({ loadBalancer: balancerKinds }, lost)
-  if (!reconfigureBalancers) return keepBalancersAsTheyAre
-  const choose = (topology: Topology, facts: Facts): ProductRecovery =>
-    mustBalancersFollowTlsSwitch(withoutLostHosts(topology, lost), facts)
-      ? reconfigureBalancers
-      : keepBalancersAsTheyAre
+function withStepsIfTlsIsSwitched(idleRecovery: ProductRecovery, lost: readonly HostName[]): ProductRecovery {
+  const [recoveryWithBalancerSteps] = reuseApplySteps({ loadBalancer: balancerKinds }, lost)
+  if (!recoveryWithBalancerSteps) return idleRecovery
+  const choose = (topology: Topology, facts: Facts): ProductRecovery => {
+    const remaining = withoutLostHosts(topology, lost)
+    return mustBalancersFollowTlsSwitch(remaining, facts) ? recoveryWithBalancerSteps : idleRecovery
+  }
   return {
-    ...keepBalancersAsTheyAre,
+    ...idleRecovery,
     planner: context => choose(context.topology, context.facts).planner(context),
     findings: (topology, facts) => choose(topology, facts).findings?.(topology, facts) ?? [],
   }
@@ -108,18 +105,23 @@ function explainWhyMembersWouldNotStart({ topology, facts, lost }: RecoveryConte
   const remaining = withoutLostHosts(topology, lost)
   const marked = findHostsWithStorageMarker(remaining, facts)
   if (!marked || getStorageFolder(topology.storage) === undefined) return undefined
-  const unmarked = listDrainedOrIncompatibleHosts(remaining, facts).filter(host => !marked.includes(host))
+  const hostsToRestart = listDrainedOrIncompatibleHosts(remaining, facts)
+  const unmarked = hostsToRestart.filter(host => !marked.includes(host))
   if (unmarked.length === 0) return undefined
   return `the registry cannot start on ${formatHostList(unmarked)} without a marker in the storage, which runbook apply or restore writes`
 }
 
 /** A repair drops former members only from the playbook's running balancers, and a former balancer may have the address. */
+function mayFormerMembersKeepClients(topology: Topology, facts: Facts): boolean {
+  const { loadBalancer: spec } = topology
+  if (!spec || spec.kind === 'external') return false
+  const canUpdateSomeBalancer = spec.hosts.some(host => lookUpAnswer(balancerQuery(spec.kind, host), facts))
+  return !canUpdateSomeBalancer || listFormerBalancers(topology, spec, facts).length > 0
+}
+
 function explainWhyUploadsWouldFail({ topology, facts }: RecoveryContext): string | undefined {
-  const { registry, loadBalancer: spec } = topology
-  if (!registry || !spec || spec.kind === 'external') return undefined
-  const hasRunningBalancer = spec.hosts.some(host => lookUpAnswer(balancerQuery(spec.kind, host), facts))
-  const canDropFormerMembers = hasRunningBalancer && listFormerBalancers(topology, spec, facts).length === 0
-  if (canDropFormerMembers) return undefined
+  const { registry } = topology
+  if (!registry || !mayFormerMembersKeepClients(topology, facts)) return undefined
   const members = listRegistryHostsInRestartOrder(topology, registry, facts)
   const wouldSignUploadsWithTwoSecrets = leavesOldSecretOnFormerMembers(topology, facts, members)
   if (!wouldSignUploadsWithTwoSecrets) return undefined

@@ -153,16 +153,16 @@ function startReplicas(lostHosts: readonly HostName[]): StepPlanner {
 }
 
 /** Leaves out the replicas that have missed writes, if the record says that a recovery has given them up. */
-function treatGivenUpReplicasAsLost(
+function keepStaleReplicasOff(
   createPlanner: (lostHosts: readonly HostName[]) => StepPlanner,
   lostHosts: readonly HostName[],
 ): StepPlanner {
   return context => {
     const { topology, facts } = context
-    const removedByRecovery = listHostsRecordedAsGivenUp(topology, facts)
-    const hostsThatMissedWrites = listLaggingDtrWorkersToStartLast(topology, facts)
-    const alsoLost = hostsThatMissedWrites.filter(host => removedByRecovery.includes(host))
-    const planWithoutThem = createPlanner([...lostHosts, ...alsoLost])
+    const givenUp = listHostsRecordedAsGivenUp(topology, facts)
+    const withOutdatedData = listLaggingDtrWorkersToStartLast(topology, facts)
+    const wouldReviveOldRegistry = withOutdatedData.filter(host => givenUp.includes(host))
+    const planWithoutThem = createPlanner([...lostHosts, ...wouldReviveOldRegistry])
     return planWithoutThem(context)
   }
 }
@@ -219,13 +219,11 @@ export const powerCut: Recipe = defineRecoveryRecipe({
         findings: () => [],
         quorums: keepQuorumsIfSwarmHasLeader(recovery),
       }),
-      ...(recovery.productName === 'docker' && {
-        planner: treatGivenUpReplicasAsLost(startEngines, lostHosts),
-      }),
+      ...(recovery.productName === 'docker' && { planner: keepStaleReplicasOff(startEngines, lostHosts) }),
     })),
     {
       productName: 'dtr',
-      planner: treatGivenUpReplicasAsLost(startReplicas, lostHosts),
+      planner: keepStaleReplicasOff(startReplicas, lostHosts),
       listQueries: (topology, facts) => listDtrQueries(withoutLostHosts(topology, lostHosts), facts),
     },
     {

@@ -65,7 +65,8 @@ export function listRecoveryRecipesForTopology(topology: Topology): readonly Rec
     if (services) fitting.push(serviceLoss)
     return fitting
   }
-  const unfit = swarm ? [...ucpRecipes] : [...plainSwarmRecipes]
+  const forOtherKindOfCluster = swarm ? ucpRecipes : plainSwarmRecipes
+  const unfit = [...forOtherKindOfCluster]
   if (!registry) unfit.push(...openRegistryRecipes)
   if (!stacks) unfit.push(volumeLoss)
   if (!services) unfit.push(serviceLoss)

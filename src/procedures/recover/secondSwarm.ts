@@ -16,9 +16,8 @@ export function listManagersOfOwnSwarm(
   const hostState = diagnoseHost(facts, host)
   const agrees = ({ seesLeader, peers }: HostState): boolean =>
     seesLeader && peers.join() === hostState.peers.join()
-  return hostState.seesLeader
-    ? listKnownManagers(topology, facts, host).filter(peer => agrees(diagnoseHost(facts, peer)))
-    : []
+  if (!hostState.seesLeader) return []
+  return listKnownManagers(topology, facts, host).filter(peer => agrees(diagnoseHost(facts, peer)))
 }
 
 /** Reports what would be lost by clearing managers that the swarm of `primary` has given up. */
@@ -59,6 +58,6 @@ function explainWhySecondSwarmCannotBeDissolved(
     return `its content could not be compared with the swarm of ${primary}`
   const wouldBeLost = secondObjects.filter(name => !primaryObjects.includes(name))
   if (wouldBeLost.length > 0) return `has what the swarm of ${primary} lacks: ${wouldBeLost.join(', ')}`
-  const isAlwaysItsOwnLeader = secondSwarmManagers.length === 1
-  return isAlwaysItsOwnLeader ? 'runbook never clears a manager that sees a leader' : undefined
+  const cannotBeMadeLeaderless = secondSwarmManagers.length === 1
+  return cannotBeMadeLeaderless ? 'runbook never clears a manager that sees a leader' : undefined
 }

@@ -32,17 +32,13 @@ function mayDtrHaveLostQuorum(context: RecoveryContext): boolean {
 }
 
 /** Marks the lost hosts for removal from the cluster. Lost workers stay in the swarm, because they reconnect by themselves. */
-function withOnlyLostManagersToBeRemoved(topology: Topology, lostHosts: readonly HostName[]): Topology {
+function withLostWorkersLeftToReconnect(topology: Topology, lostHosts: readonly HostName[]): Topology {
   const remaining = withoutLostHosts(topology, lostHosts)
-  const { absent: removalOfAllLostHosts } = remaining
-  if (!removalOfAllLostHosts) return remaining
-  const nodesThatPlaybookRemoves = topology.absent?.nodes ?? []
+  const { absent: scheduledRemovals } = remaining
+  if (!scheduledRemovals) return remaining
+  const removedByPlaybook = topology.absent?.nodes ?? []
   const lostManagers = topology.ucp?.managers.filter(host => lostHosts.includes(host)) ?? []
-  const removalWithoutLostWorkers = {
-    ...removalOfAllLostHosts,
-    nodes: [...nodesThatPlaybookRemoves, ...lostManagers],
-  }
-  return { ...remaining, absent: removalWithoutLostWorkers }
+  return { ...remaining, absent: { ...scheduledRemovals, nodes: [...removedByPlaybook, ...lostManagers] } }
 }
 
 function planManagerRecovery(lostHosts: readonly HostName[]): StepPlanner {
@@ -50,7 +46,7 @@ function planManagerRecovery(lostHosts: readonly HostName[]): StepPlanner {
     const recovery = { topology: context.topology, facts: context.facts, lost: lostHosts }
     const mayNeedNewCluster = isBeforeFirstQuery(context.facts) || needsNewManagerCluster(recovery)
     if (mayNeedNewCluster) return planNewManagerCluster(lostHosts)(context)
-    const topology = withOnlyLostManagersToBeRemoved(context.topology, lostHosts)
+    const topology = withLostWorkersLeftToReconnect(context.topology, lostHosts)
     const managerRemovalKinds = ['ucp.demote', 'ucp.strike'] as const
     return filterStepsByKind(convergeUcp({ ...context, topology }), managerRemovalKinds)
   }
@@ -66,6 +62,8 @@ function planDtrRecovery(lostHosts: readonly HostName[]): StepPlanner {
   }
 }
 
+const AWAIT_HEALTHY_DTR = 'dtr.whole'
+
 function planDtrMembershipChanges(context: Context, recovery: RecoveryContext): readonly Step[] {
   // A rebuilt host can take a replica only once `apply` has made it a node again.
   const replicaHosts = context.topology.dtr?.replicas.map(({ host }) => host) ?? []
@@ -73,9 +71,10 @@ function planDtrMembershipChanges(context: Context, recovery: RecoveryContext): 
   const topology = withoutLostHosts(context.topology, [...recovery.lost, ...hostsOutsideSwarm])
   if (!asDtrTopology(topology)) return []
   // No replica becomes healthy without its storage, which another recipe repairs.
-  const wouldWaitForHealthInVain = (kind: string) => kind === 'dtr.whole' && isDtrStorageFailing(recovery)
-  const wantedKinds = replicaJoinAndRemovalKinds.filter(kind => !wouldWaitForHealthInVain(kind))
-  return filterStepsByKind(planDtrRecoveryThenUndrainJoinedHosts({ ...context, topology }), wantedKinds)
+  const wouldTimeOut = (kind: string) => kind === AWAIT_HEALTHY_DTR && isDtrStorageFailing(recovery)
+  const wantedKinds = replicaJoinAndRemovalKinds.filter(kind => !wouldTimeOut(kind))
+  const allDtrSteps = planDtrRecoveryThenUndrainJoinedHosts({ ...context, topology })
+  return filterStepsByKind(allDtrSteps, wantedKinds)
 }
 
 /** Removes the nodes of the lost replica hosts last, when the swarm has seen that they are down. */

@@ -127,16 +127,16 @@ function withLeaveOldSwarmFirst(joinStep: Step, topology: Topology, facts: Facts
   const wasInThisSwarm =
     isOrWasNodeOfPlaybookSwarm(topology, joinStep.host, facts) ||
     listStoppedReplicasDroppedByDtr(topology, facts).some(({ host }) => host === joinStep.host)
-  const isNoWorker: Check = { fact: 'docker.swarm', host: joinStep.host, is: { worker: false } }
+  const notInForeignSwarmCheck: Check = { fact: 'docker.swarm', host: joinStep.host, is: { worker: false } }
   const otherChecks = joinStep.requires.filter(
-    ({ fact, host }) => fact !== isNoWorker.fact || host !== joinStep.host,
+    ({ fact, host }) => fact !== notInForeignSwarmCheck.fact || host !== joinStep.host,
   )
   // Leaving again would not bring the old swarm back, and would stop the tasks that the node has got since.
   const { undo: _, ...irreversibleJoin } = joinStep
   return {
     ...irreversibleJoin,
     title: `Remove the old swarm from ${joinStep.host}, and join it again`,
-    requires: wasInThisSwarm ? otherChecks : [...otherChecks, isNoWorker],
+    requires: wasInThisSwarm ? otherChecks : [...otherChecks, notInForeignSwarmCheck],
     run: [buildLeaveStaleSwarmOp(topology), ...joinStep.run],
     // Leaving stops the containers of the old swarm, which may still serve clients.
     risk: 'interrupts',

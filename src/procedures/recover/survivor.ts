@@ -25,10 +25,7 @@ export function rankSurvivorsByLastWrite({ dtr }: DtrTopology, facts: Facts): re
 }
 
 /** True if it is unclear which DTR replica has the newest data: another one's last write is equally recent or unknown. */
-export function isNewestSurvivorAmbiguous(newestFirst: readonly Survivor[]): boolean {
-  const [newest, ...others] = newestFirst
-  if (newest === undefined) return false
-  return others.some(
-    ({ writtenSeconds }) => writtenSeconds === undefined || writtenSeconds === newest.writtenSeconds,
-  )
+export function isNewestReplicaAmbiguous(newestFirst: readonly Survivor[]): boolean {
+  const [newestWrite, ...otherWrites] = newestFirst.map(({ writtenSeconds: lastWriteTime }) => lastWriteTime)
+  return otherWrites.some(time => time === undefined || time === newestWrite)
 }

@@ -14,30 +14,29 @@ import {
   uninstallUcp,
 } from './planners.ts'
 
+type Removal = readonly [product: string, planRemoval: StepPlanner, queriesAndGuards?: Partial<Product>]
+
 /** The order in which a reset removes the software. Registries go first, because DTR needs UCP. */
-const removalPlanners: readonly (readonly [string, StepPlanner])[] = [
+const removals: readonly Removal[] = [
   ['registry', removeMembers],
   ['dtr', removeDtr],
   ['ucp', uninstallUcp],
-  ['docker', dissolveSwarm],
-  ['loadBalancer', removeSharedAddress],
+  ['docker', dissolveSwarm, { listPlanningQueries: listResetQueries, findings: checkReset }],
+  ['loadBalancer', removeSharedAddress, { listPlanningQueries: listAddressQueries }],
   ['backup', noteResetInBackupRecords],
 ]
 
 /** The modules that plan `runbook reset`. They skip the usual quorum checks, because the whole cluster is being removed. */
 export const resetProducts: readonly Product[] = [
-  ...removalPlanners.flatMap(([name, converge]) =>
-    products.filter(product => product.name === name).map(product => adaptProductForReset(product, converge)),
-  ),
+  ...removals.flatMap(toUninstaller),
   // The other modules add no steps to a reset. They are still included, because the reset needs the facts that they gather.
-  ...products.filter(product => !removalPlanners.some(([name]) => name === product.name)).map(disableProduct),
+  ...products.filter(product => !removals.some(([name]) => name === product.name)).map(disableProduct),
 ]
 
-function adaptProductForReset(product: Product, planRemoval: StepPlanner): Product {
-  const adapted = { ...disableProduct(product), wanted: canReset, planners: { converge: planRemoval } }
-  if (product.name === 'docker')
-    return { ...adapted, listPlanningQueries: listResetQueries, findings: checkReset }
-  return product.name === 'loadBalancer' ? { ...adapted, listPlanningQueries: listAddressQueries } : adapted
+function toUninstaller([name, planRemoval, queriesAndGuards]: Removal): readonly Product[] {
+  const removalOnly = { wanted: canReset, planners: { converge: planRemoval }, ...queriesAndGuards }
+  const withoutInstallSteps = products.filter(product => product.name === name).map(disableProduct)
+  return withoutInstallSteps.map(product => ({ ...product, ...removalOnly }))
 }
 
 export function canReset(topology: Topology): boolean {

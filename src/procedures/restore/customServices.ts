@@ -112,7 +112,8 @@ function buildFreshStartOps(service: CustomService, leader: ServiceMember): read
   const buildOp = createOpBuilder(service)
   const { members, needed, withinSeconds } = service
   const reset = leader.commands['data.reset']
-  const ops = members.map(member => buildOp('empty', member))
+  const setOldDataAside = (member: ServiceMember) => buildOp('empty', member)
+  const ops = members.map(setOldDataAside)
   if (reset !== undefined) ops.push(buildOp('reset', leader, reset))
   const canLeaderStartAlone = needed === 1 && !hasCommand(service, 'bootstrap')
   if (canLeaderStartAlone)

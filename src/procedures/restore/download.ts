@@ -35,14 +35,15 @@ export function buildFetchImagesOps(
   storageArgs: readonly string[],
   archive = `${restoreFolderOf(source)}/${archiveFileName('images')}`,
 ): readonly Op[] {
-  const { restic, imagesSnapshot: snapshot } = source
-  if (!snapshot) return [buildFetchArchiveOp(source, 'images')]
-  const snapshotIdFile = `${source.set.set}/${namePartFile(source.set, 'images')}`
-  const archiveArgs = [archive, snapshot.path]
-  const fetchArchive = buildFetchSnapshotOp(restic, 'fetch-file', snapshot, snapshotIdFile, archiveArgs)
-  const hasLayersBesideArchive = snapshot.kind === 'images'
-  if (!hasLayersBesideArchive) return [fetchArchive]
-  return [fetchArchive, buildFetchSnapshotOp(restic, 'fetch-blobs', snapshot, snapshotIdFile, storageArgs)]
+  const { restic, imagesSnapshot: resticSnapshot, set: manifest } = source
+  if (!resticSnapshot) return [buildFetchArchiveOp(source, 'images')]
+  const { set: backupName } = manifest
+  const pointerFile = `${backupName}/${namePartFile(manifest, 'images')}`
+  const archiveArgs = [archive, resticSnapshot.path]
+  const fetchArchive = buildFetchSnapshotOp(restic, 'fetch-file', resticSnapshot, pointerFile, archiveArgs)
+  const doesArchiveIncludeLayers = resticSnapshot.kind !== 'images'
+  if (doesArchiveIncludeLayers) return [fetchArchive]
+  return [fetchArchive, buildFetchSnapshotOp(restic, 'fetch-blobs', resticSnapshot, pointerFile, storageArgs)]
 }
 
 /**

@@ -44,48 +44,50 @@ export interface VolumeRestore {
 
 const NO_COUNT_COMMAND = ''
 
-function findCommandsThatMadeDump({ decision: playbookSettings }: Volume, { database }: StoredDataPart) {
-  if (database === playbookSettings?.database) return findDumpCommands(playbookSettings)
+function findCommandsThatMadeDump({ decision: backupSettings }: Volume, { database }: StoredDataPart) {
+  const areSettingsAsAtBackup = database === backupSettings?.database
+  if (areSettingsAsAtBackup) return findDumpCommands(backupSettings)
   // A known database's load would put another dump into the wrong place.
-  const wasMadeByFormerCustomCommand = database === undefined
-  return wasMadeByFormerCustomCommand ? undefined : findDumpCommands({ database })
+  const hasBuiltInCommands = database !== undefined
+  return hasBuiltInCommands ? findDumpCommands({ database }) : undefined
 }
 
 /** A backup set is loaded and counted as it was made. */
-export function findCommandsToLoadAndVerifyDump(
+export function findDumpLoadCommands(
   volume: Volume,
   backedUp: StoredDataPart,
 ): (DumpCommands & { readonly expectedAmount: string }) | undefined {
   const commands = backedUp.how === 'copy' ? undefined : findCommandsThatMadeDump(volume, backedUp)
   if (!commands) return undefined
-  const { unit, count: amountAtBackup, bytes: dumpSize } = backedUp
-  const verifiedBySize = { ...commands, count: NO_COUNT_COMMAND }
-  if (unit === 'bytes') return { ...verifiedBySize, expectedAmount: String(amountAtBackup) }
-  const canCountRows = commands.count !== NO_COUNT_COMMAND
-  return { ...commands, expectedAmount: String(canCountRows ? amountAtBackup : dumpSize) }
+  const { unit, count: recordedAmount, bytes: fileSize } = backedUp
+  const wasVerifiedBySize = unit === 'bytes'
+  const hasLostCountCommand = !wasVerifiedBySize && commands.count === NO_COUNT_COMMAND
+  const expectedAmount = String(hasLostCountCommand ? fileSize : recordedAmount)
+  return { ...commands, count: wasVerifiedBySize ? NO_COUNT_COMMAND : commands.count, expectedAmount }
 }
 
 export function canRestoreVolumeFromPart(volume: Volume, part: StoredDataPart): boolean {
   if (part.how === 'copy') return true
-  return (
-    findCommandsToLoadAndVerifyDump(volume, part) !== undefined && findDumpingService(volume) !== undefined
-  )
+  return findDumpLoadCommands(volume, part) !== undefined && findDumpingService(volume) !== undefined
 }
 
-export function explainMissingLoadCommand({ decision: playbookSettings }: Volume, backedUp: StoredDataPart) {
+export function explainWhyDumpCannotBeLoaded({ decision: backupSettings }: Volume, dump: StoredDataPart) {
   const help =
     "write 'dump' and 'load' that suit this set. The playbook in its papers.tar has those that made it"
-  const hasSwitchedToBuiltInDump = backedUp.database === undefined && playbookSettings?.database !== undefined
-  if (!hasSwitchedToBuiltInDump) return { why: 'the set has a dump of it', help }
-  return { why: "the set has the output of a 'dump' command, which 'database' cannot load", help }
+  const isCustomDump = dump.database === undefined
+  const wantsBuiltInLoad = backupSettings?.database !== undefined
+  const mismatch = "the set has the output of a 'dump' command, which 'database' cannot load"
+  return { why: isCustomDump && wantsBuiltInLoad ? mismatch : 'the set has a dump of it', help }
 }
 
 export function listDiskSpaceArgs({ volume, part, staging, archive }: VolumeRestore): readonly string[] {
   const archiveMegabytes = Math.ceil(part.bytes / 1024 ** 2)
   const unknownSize = ''
   const dataMegabytes = part.megabytes ?? (part.how === 'copy' ? archiveMegabytes : unknownSize)
-  const tempFileMegabytes = part.snapshot?.kind === 'folder' ? 0 : archiveMegabytes
-  return [staging, archive, tempFileMegabytes, volume.name, dataMegabytes].map(String)
+  const streamsStraightIntoVolume = part.snapshot?.kind === 'folder'
+  const spaceForDownload = [archive, streamsStraightIntoVolume ? 0 : archiveMegabytes]
+  const spaceForData = [volume.name, dataMegabytes]
+  return [staging, ...spaceForDownload, ...spaceForData].map(String)
 }
 
 const RESTORE_SCRIPTS = {
@@ -101,8 +103,9 @@ const RESTORE_SCRIPTS = {
  */
 function findUserToChownVolumeTo({ spec }: VolumeUser, { volume, part }: VolumeRestore): string | undefined {
   const { User: user = '' } = spec.TaskTemplate.ContainerSpec
-  const mayNeedDockerToPopulateVolume = !isFolder(volume.name) && part.database === undefined
-  if (mayNeedDockerToPopulateVolume) return undefined
+  const isNamedVolume = !isFolder(volume.name)
+  const mayNeedFilesOfImage = isNamedVolume && part.database === undefined
+  if (mayNeedFilesOfImage) return undefined
   const isUidOrUidAndGid = /^\d+(:\d+)?$/.test(user)
   return isUidOrUidAndGid ? user : undefined
 }
@@ -146,7 +149,7 @@ export function buildFillOps(
     ...long,
     ...(isTrial && { env: buildEnvToCompareRestoreWithLive(volume.name, source.keptAt, hasCustomDump) }),
   }
-  const [user, loading] = [findDumpingService(volume), findCommandsToLoadAndVerifyDump(volume, part)]
+  const [user, loading] = [findDumpingService(volume), findDumpLoadCommands(volume, part)]
   if (!user || !loading) {
     const changed = part.warnings?.includes(CHANGED_DURING_COPY) ? 'changed' : ''
     const args = [staging, archive, String(part.count), part.name, part.unit, changed]

@@ -7,7 +7,7 @@ import { machineQuery } from '../../os/facts.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import type { BackupSet } from '../../products/backupSets/backupSet.ts'
+import { type BackupSet, getBackupName } from '../../products/backupSets/backupSet.ts'
 import { engineQuery, getSwarmField } from '../../products/docker/engineState.ts'
 import { swarmQuery } from '../../products/docker/swarmFacts.ts'
 import { classifyVersionChange } from '../../products/docker/versions.ts'
@@ -43,9 +43,7 @@ export function checkSwarmRestore(
 function doesRestoreKeepRunningCluster(topology: Topology, facts: Facts, backupSet: BackupSet): boolean {
   if (mustRestoreVolumesIntoRunningSwarm(topology, facts, backupSet)) return true
   if (backupSet.dtr === undefined) return false
-  const isOnlyDtrLost =
-    hasUcpSurvived(topology, facts, backupSet) && !hasDtrSurvived(topology, facts, backupSet)
-  return isOnlyDtrLost
+  return hasUcpSurvived(topology, facts, backupSet) && !hasDtrSurvived(topology, facts, backupSet)
 }
 
 /** Compares the playbook with the backup, for the parts that have to be restored. */
@@ -110,20 +108,18 @@ function checkBackedUpManagerIsInPlaybook(topology: Topology, backupSet: BackupS
 }
 
 /** Refuses to replace a lost swarm by an older copy that the operator has not named: the later configs and secrets would be lost. */
-export function checkRestoreSkipsNoNewerSwarmBackup(
+export function checkNewestSwarmIsRestored(
   topology: Topology,
-  { set: chosenBackup, newerSwarmLeftOut: unusableNewerBackup }: RestoreSource,
+  { set: chosen, newerSwarmLeftOut: newerButUnusable }: RestoreSource,
   facts: Facts,
 ): readonly Finding[] {
-  if (!unusableNewerBackup || doesRestoreKeepRunningCluster(topology, facts, chosenBackup)) return []
-  const { set: chosenName, swarm } = chosenBackup
-  const isSwarmStillRunning = getSwarmField(facts, swarm.host, 'clusterId') === swarm.clusterId
+  if (!newerButUnusable || doesRestoreKeepRunningCluster(topology, facts, chosen)) return []
+  const isSwarmStillRunning = getSwarmField(facts, chosen.swarm.host, 'clusterId') === chosen.swarm.clusterId
   if (isSwarmStillRunning) return []
-  const { set: newerName } = unusableNewerBackup
-  return checkBackedUpManagerIsInPlaybook(topology, unusableNewerBackup).map(whyUnusable => ({
+  return checkBackedUpManagerIsInPlaybook(topology, newerButUnusable).map(whyUnusable => ({
     ...whyUnusable,
-    message: `set ${newerName} has the newest configs and secrets, but ${whyUnusable.message}`,
-    help: `${whyUnusable.help}. To lose those configs and secrets instead, add --backup ${chosenName}`,
+    message: `set ${getBackupName(newerButUnusable)} has the newest configs and secrets, but ${whyUnusable.message}`,
+    help: `${whyUnusable.help}. To lose those configs and secrets instead, add --backup ${getBackupName(chosen)}`,
   }))
 }
 

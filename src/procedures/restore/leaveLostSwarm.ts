@@ -56,13 +56,13 @@ export function buildLeaveLostSwarmStep({ ucp }: Topology, host: HostName, needs
 }
 
 /** A surviving worker finds its place by itself. Its join has work only if it came after the backup, and then it must leave first. */
-export function leaveLostSwarmBeforeJoining(topology: Topology, { undo: _, ...join }: Step): Step {
+export function rejoinIfUnknownToBackup(topology: Topology, join: Step): Step {
+  const { undo: _, ...irreversibleJoin } = join
   const leave = buildLeaveLostSwarmStep(topology, join.host, [])
   const isAboutOwnSwarmState = ({ fact, host }: Check) => isFact(fact, 'docker.swarm') && host === join.host
-  const titleIfJoinedAfterBackup = `Join ${join.host} again, if it is newer than the set`
   return {
-    ...join,
-    title: titleIfJoinedAfterBackup,
+    ...irreversibleJoin,
+    title: `Join ${join.host} again, if it is newer than the set`,
     requires: [...join.requires.filter(check => !isAboutOwnSwarmState(check)), ...leave.requires],
     run: [...leave.run, ...join.run],
     risk: 'interrupts',

@@ -43,7 +43,7 @@ import { ucp as ucpProduct } from '../catalog/ucp.ts'
 import { volumes } from '../catalog/volumes.ts'
 import { buildRestoreImageSteps } from './dtrImages.ts'
 import { forecastVoteLossOfDemotedManager } from './endOfVote.ts'
-import { checkRestoreSkipsNoNewerSwarmBackup, checkSwarmRestore, listRestoreQueries } from './findings.ts'
+import { checkNewestSwarmIsRestored, checkSwarmRestore, listRestoreQueries } from './findings.ts'
 import { listNodesThatMustLeaveLostSwarm, isWorkerOfBackedUpManager } from './leaveLostSwarm.ts'
 import { planWithoutWaitingForStoppedWorkers } from './managersFirst.ts'
 import { listImageRestoreQueries, checkRegistryRestore, withImageRestoreStep } from './openImages.ts'
@@ -84,7 +84,7 @@ const ADAPTERS = new Map<string, (product: Product, source: RestoreSource) => Pr
   [dtrProduct.name, adaptDtrToRestore],
   [registry.name, adaptRegistryToRestore],
   [loadBalancer.name, adaptBalancersToRestore],
-  [dtrLogins.name, adaptDtrLoginBalancingToRestore],
+  [dtrLogins.name, adaptDtrLoginsToRestore],
   [acceptance.name, adaptRegistrySmokeTestToRestore],
   // Broken images are what a restore repairs, so they must not refuse it.
   [inventory.name, disableProduct],
@@ -179,13 +179,12 @@ function adaptRegistryToRestore(product: Product, source: RestoreSource): Produc
   })
 }
 
-function adaptDtrLoginBalancingToRestore(product: Product, { set: backupSet }: RestoreSource): Product {
-  const { converge: planPointingDtrAtUcpBalancer } = product.planners
-  return withPlanner(product, context => {
+function adaptDtrLoginsToRestore(loginsViaBalancer: Product, { set: backupSet }: RestoreSource): Product {
+  return withPlanner(loginsViaBalancer, context => {
     if (mustDtrChangesWaitForUcp(context.topology, context.facts, backupSet)) return []
     // Unlike in a first installation, clients are waiting, and are served before this step.
-    const markAsInterruptingClients = (step: Step): Step => ({ ...step, risk: 'interrupts' })
-    return planPointingDtrAtUcpBalancer(context).map(markAsInterruptingClients)
+    const warnThatDtrHasClientsByNow = (step: Step): Step => ({ ...step, risk: 'interrupts' })
+    return loginsViaBalancer.planners.converge(context).map(warnThatDtrHasClientsByNow)
   })
 }
 
@@ -205,7 +204,7 @@ function adaptBackupToRestore(product: Product, source: RestoreSource): Product 
     ],
     findings: (topology, facts) => [
       ...(source.set.parts.includes('swarm') ? checkSwarmRestore(topology, source.set, facts) : []),
-      ...checkRestoreSkipsNoNewerSwarmBackup(topology, source, facts),
+      ...checkNewestSwarmIsRestored(topology, source, facts),
       ...checkRestoreStorage(topology, source.set, facts),
       ...checkRegistryRestore(topology, facts, source),
       ...checkDtrSnapshot(topology, facts, source),
@@ -214,10 +213,10 @@ function adaptBackupToRestore(product: Product, source: RestoreSource): Product 
 }
 
 /** The playbook's custom steps run in a restore as they do in `apply`, so all their findings stay. */
-const runsExactlyAsInApply = ({ place: insertCustomSteps }: Product) => insertCustomSteps !== undefined
+const isProductOfCustomSteps = ({ place: insertCustomSteps }: Product) => insertCustomSteps !== undefined
 
 function withoutFindingsIrrelevantToRestore(product: Product): Product {
-  if (runsExactlyAsInApply(product)) return product
+  if (isProductOfCustomSteps(product)) return product
   const findings = (topology: Topology, facts: Facts) => {
     const findingsOfApply = product.findings(withoutPendingStorageMove(topology), facts)
     return selectApplyFindingsRelevantTo(['restore'], findingsOfApply)
@@ -352,12 +351,11 @@ function postponeRestartsOfServingMembers(
   })
 }
 
-/** True if the balancers would wait for replicas that this restore does not start. */
-function wouldAwaitStoppedReplica({ topology, facts }: Context, { set: backupSet }: RestoreSource): boolean {
-  return (
-    mustDtrChangesWaitForUcp(topology, facts, backupSet) &&
-    topology.dtr?.replicas.some(replica => getReplicaRunState(replica, facts) !== 'running') === true
-  )
+/** The balancers would wait for such a replica. */
+function leavesDtrReplicaStopped({ topology, facts }: Context, { set: backupSet }: RestoreSource): boolean {
+  const leavesDtrUntouched = mustDtrChangesWaitForUcp(topology, facts, backupSet)
+  const isStopped = (replica: ReplicaSpec) => getReplicaRunState(replica, facts) !== 'running'
+  return leavesDtrUntouched && (topology.dtr?.replicas ?? []).some(isStopped)
 }
 
 function adaptBalancersToRestore(product: Product, source: RestoreSource): Product {
@@ -368,7 +366,7 @@ function adaptBalancersToRestore(product: Product, source: RestoreSource): Produ
   })
   return {
     ...withPlanner(product, context =>
-      mustPostponeBalancers(context) || wouldAwaitStoppedReplica(context, source)
+      mustPostponeBalancers(context) || leavesDtrReplicaStopped(context, source)
         ? []
         : product.planners.converge(context),
     ),
@@ -410,19 +408,19 @@ function checkDtrSnapshot(topology: Topology, facts: Facts, source: RestoreSourc
 }
 
 /** Lets the plan show a step as "only if still needed", because the restored backup may already contain its result. */
-function withSkipIfBackupHasItsResult(step: Step, { set: backupSet }: RestoreSource): Step {
+function markOnlyIfStillNeeded(step: Step, { set: backupSet }: RestoreSource): Step {
   return { ...step, mayFollow: { checks: step.goal, hosts: [backupSet.swarm.host] } }
 }
 
 function adaptRegistrySmokeTestToRestore(smokeTest: Product, source: RestoreSource): Product {
-  const { converge: planPushOfTestImage } = smokeTest.planners
   return withPlanner(smokeTest, context => {
-    if (mayRegistryStayUnreachable(context, source)) return []
-    return planPushOfTestImage(context).map(step => withSkipIfBackupHasItsResult(step, source))
+    if (isRegistryLeftForRepair(context, source)) return []
+    const pushAndPullSteps = smokeTest.planners.converge(context)
+    return pushAndPullSteps.map(step => markOnlyIfStillNeeded(step, source))
   })
 }
 
-const mayRegistryStayUnreachable = (context: Context, { set: backupSet }: RestoreSource): boolean =>
+const isRegistryLeftForRepair = (context: Context, { set: backupSet }: RestoreSource): boolean =>
   mustDtrChangesWaitForUcp(context.topology, context.facts, backupSet) || mustPostponeBalancers(context)
 
 /** Stacks come last, when the registry serves their images again. Their services come back with the swarm. */
@@ -430,12 +428,12 @@ function adaptStacksToRestore(product: Product, source: RestoreSource): Product 
   const notes = ['its services come back with the swarm; those that differ from the playbook are updated']
   return withPlanner(product, context => {
     const { topology, facts } = context
-    if (mayRegistryStayUnreachable(context, source)) return []
+    if (isRegistryLeftForRepair(context, source)) return []
     const isSwarmLost =
       source.set.parts.includes('swarm') && observeStacks(topology, facts).some(({ live }) => !live)
     return planStacksOfRestore(context, source).deployments.map((step): Step => {
       if (!isSwarmLost) return step
-      const marked = withSkipIfBackupHasItsResult({ ...step, notes }, source)
+      const marked = markOnlyIfStillNeeded({ ...step, notes }, source)
       if (step.kind !== 'stack.deploy') return marked
       return { ...marked, risk: 'interrupts', interrupts: ['the services that differ from the set'] }
     })

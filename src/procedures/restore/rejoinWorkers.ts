@@ -18,7 +18,7 @@ import { swarm } from '../catalog/swarm.ts'
 import { ucp } from '../catalog/ucp.ts'
 import type { RestoreSource } from './steps.ts'
 
-const listProductsThatSetUpNode = (topology: Topology) =>
+const listNodeInstallers = (topology: Topology) =>
   [os, docker, images, ucp, swarm].filter(product => product.wanted(topology))
 
 /** Lists the wiped workers whose lost volumes all come back, so that no service starts there without its data. */
@@ -40,25 +40,25 @@ export function listWipedWorkersSafeToRejoin(
   })
 }
 
-export function listRejoinQueries(
+export function listWorkerSetupQueries(
   topology: Topology,
   facts: Facts,
   source: RestoreSource,
 ): readonly FactRef[] {
-  if (listWipedWorkersSafeToRejoin(topology, facts, source).length === 0) return []
-  return listProductsThatSetUpNode(topology).flatMap(product => product.listPlanningQueries(topology, facts))
+  const mustSetUpWorker = listWipedWorkersSafeToRejoin(topology, facts, source).length > 0
+  if (!mustSetUpWorker) return []
+  return listNodeInstallers(topology).flatMap(installer => installer.listPlanningQueries(topology, facts))
 }
 
-export function checkRejoin(
+export function checkWorkersCanBeSetUp(
   topology: Topology,
   facts: Facts,
   workers: readonly HostName[],
 ): readonly Finding[] {
   if (workers.length === 0) return []
-  const findings = listProductsThatSetUpNode(topology).flatMap(product => product.findings(topology, facts))
-  return selectApplyFindingsRelevantTo(['restore'], findings).filter(({ host = '' }) =>
-    workers.includes(host),
-  )
+  const findingsOfApply = listNodeInstallers(topology).flatMap(product => product.findings(topology, facts))
+  const findingsOfRestore = selectApplyFindingsRelevantTo(['restore'], findingsOfApply)
+  return findingsOfRestore.filter(({ host = '' }) => workers.includes(host))
 }
 
 /** Builds the steps of `apply` that set these workers up, and remove their old entries from the swarm. */
@@ -68,7 +68,7 @@ export function buildRejoinSteps(
 ): readonly Step[] {
   if (workers.length === 0) return []
   const context = { topology: withRunningUcpVersion(topology, facts), facts, after: [] }
-  const steps = listProductsThatSetUpNode(topology).flatMap(({ planners }) => {
+  const steps = listNodeInstallers(topology).flatMap(({ planners }) => {
     const planWithoutUpgrades = planners['present'] ?? planners.converge
     return planWithoutUpgrades(context)
   })

@@ -14,7 +14,7 @@ import {
   buildLeaveLostSwarmStep,
   listNodesThatMustLeaveLostSwarm,
   isWorkerOfBackedUpManager,
-  leaveLostSwarmBeforeJoining,
+  rejoinIfUnknownToBackup,
 } from './leaveLostSwarm.ts'
 import { findStoppedWorkers } from './managersFirst.ts'
 import {
@@ -77,7 +77,7 @@ export function replaceSteps(
 export const replaceClusterInstall: StepReplacer = ({ topology, facts }, source, step) => {
   const { ucp } = topology
   if (step.kind.endsWith('.joinWorker') && isWorkerOfBackedUpManager(step.host, source.set, facts))
-    return [leaveLostSwarmBeforeJoining(topology, step)]
+    return [rejoinIfUnknownToBackup(topology, step)]
   if ((step.kind !== 'ucp.install' && step.kind !== 'swarm.init') || !source.set.parts.includes('swarm'))
     return undefined
   const stoppedWorkers = findStoppedWorkers(topology, facts)
@@ -109,10 +109,8 @@ export const replaceDtrInstall: StepReplacer = (context, source, step) => {
 }
 
 /** Moves the backed-up manager and replica to the front of their lists, because the other hosts join the first one. */
-export function putBackedUpManagerAndReplicaFirst(
-  topology: Topology,
-  { set: backupSet }: RestoreSource,
-): Topology {
+export function putBackedUpManagerAndReplicaFirst(topology: Topology, source: RestoreSource): Topology {
+  const { set: backupSet } = source
   const { ucp, swarm, dtr, loadBalancer: balancers } = topology
   const serverOrder = [...(ucp?.managers ?? []), ...(dtr?.replicas ?? []).map(({ host }) => host)]
   const isBackupHost = (host: HostName): boolean => host === backupSet.swarm.host
@@ -130,6 +128,8 @@ function moveToFront<Item>(items: readonly Item[], isFirst: (item: Item) => bool
   return [...items.filter(isFirst), ...items.filter(item => !isFirst(item))]
 }
 
+const VERDICTS_OF_RUNNING_DTR = ['healthy', 'degraded', 'unwell', 'ghost']
+
 /**
  * True if the snapshot of DTR's images must not be restored: DTR is running, and images pushed since the backup would be lost.
  * The exception is an interrupted restore, which may have started DTR and still needs the snapshot.
@@ -142,8 +142,7 @@ export function mustSkipImageSnapshotRestore(
   const dtrTopology = asDtrTopology(topology)
   const { dtr, images } = source.set
   if (!dtrTopology || !dtr || images?.kind !== 'snapshot') return false
-  const isResumedRestore = checkHolds(buildSnapshotPendingCheck(dtr.host, source), facts)
+  const isOwedByInterruptedRestore = checkHolds(buildSnapshotPendingCheck(dtr.host, source), facts)
   const { verdict } = diagnoseRegistry(readDtrMembership(dtrTopology, facts))
-  const isDtrRunning = ['healthy', 'degraded', 'unwell', 'ghost'].includes(verdict)
-  return isDtrRunning && !isResumedRestore
+  return VERDICTS_OF_RUNNING_DTR.includes(verdict) && !isOwedByInterruptedRestore
 }

@@ -38,11 +38,11 @@ export function mustRestoreVolumesIntoRunningSwarm(
   const { managers = [] } = getClusterSpec(topology) ?? {}
   const workingManagers = managers.filter(host => diagnoseHost(facts, host).seesLeader)
   const { host: backedUpManager, clusterId } = backupSet.swarm
-  const isStillAsBackedUp =
+  const isSwarmRestoreNoOp =
     workingManagers.includes(backedUpManager) &&
     getSwarmField(facts, backedUpManager, 'clusterId') === clusterId
-  const hasMovedOnSinceBackup = workingManagers.length > 0 && !isStillAsBackedUp
-  const mustKeepSwarm = topology.ucp ? hasUcpSurvived(topology, facts, backupSet) : hasMovedOnSinceBackup
+  const wouldReplaceWorkingSwarm = workingManagers.length > 0 && !isSwarmRestoreNoOp
+  const mustKeepSwarm = topology.ucp ? hasUcpSurvived(topology, facts, backupSet) : wouldReplaceWorkingSwarm
   const isInBackup = (volume: Volume) => backupSet.data?.some(({ name }) => name === nameVolumeData(volume))
   return mustKeepSwarm && listMissingVolumes(topology, facts).some(({ volume }) => isInBackup(volume))
 }

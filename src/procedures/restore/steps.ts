@@ -20,6 +20,7 @@ import {
 import {
   type BackupSet,
   archiveFileName,
+  getBackupName,
   type PartName,
   type StoredDataPart,
   substituteBackupName,
@@ -102,17 +103,17 @@ export function restoreFolderOf({ spool, set: backupSet }: RestoreSource): strin
   return `${spool}/restore-${backupSet.set}`
 }
 
-function nameBackupWithNewestSwarm({ set: manifest }: RestoreSource): string {
-  const { set: chosenBackupName, swarm } = manifest
-  const { laterSet: laterBackupWithIntactSwarm } = swarm
-  return laterBackupWithIntactSwarm ?? chosenBackupName
+function nameBackupToTakeSwarmFrom({ set: manifest }: RestoreSource): string {
+  const { laterSet: newerBackupChosenForSwarm } = manifest.swarm
+  return newerBackupChosenForSwarm ?? getBackupName(manifest)
 }
+
+const PART_WITH_UNLOCK_KEY = 'papers'
 
 export function buildFetchArchiveOp(source: RestoreSource, part: PartName): Op {
   const file = archiveFileName(part)
-  const { set: chosenBackupName } = source.set
-  const hasSwarmStateOrItsUnlockKey = part === 'swarm' || part === 'papers'
-  const backupName = hasSwarmStateOrItsUnlockKey ? nameBackupWithNewestSwarm(source) : chosenBackupName
+  const belongsToSwarm = part === 'swarm' || part === PART_WITH_UNLOCK_KEY
+  const backupName = belongsToSwarm ? nameBackupToTakeSwarmFrom(source) : getBackupName(source.set)
   return {
     fetch: `${backupName}/${file}`,
     to: `${restoreFolderOf(source)}/${file}`,
@@ -142,7 +143,7 @@ export function buildRestoreSwarmStep(
     ...stepDefaults,
     id: `restore.swarm@${host}`,
     kind: 'restore.swarm',
-    title: `Restore the swarm from set ${nameBackupWithNewestSwarm(source)} on ${host}, its only manager for now`,
+    title: `Restore the swarm from set ${nameBackupToTakeSwarmFrom(source)} on ${host}, its only manager for now`,
     section: 'Restore',
     host,
     needs,
@@ -151,7 +152,7 @@ export function buildRestoreSwarmStep(
       ...(topology.ucp ? [{ fact: 'ucp.node', host, is: null }] : []),
     ],
     run: [
-      buildFetchArchiveOp(source, 'papers'),
+      buildFetchArchiveOp(source, PART_WITH_UNLOCK_KEY),
       scriptOp(EXTRACT_UNLOCK_KEY, 'runbook-restore-key', [folder], 60),
       buildFetchArchiveOp(source, 'swarm'),
       // Record on the manager which backup is being restored. If the restore stops before DTR is back,
@@ -182,20 +183,14 @@ export function buildRestoreSwarmStep(
 export function buildSwarmRestoredChecks(topology: Topology, source: RestoreSource): readonly Check[] {
   const { host, clusterId } = source.set.swarm
   const folder = restoreFolderOf(source)
-  return [
-    {
-      fact: 'docker.swarm',
-      host,
-      is: { state: 'active', manager: true, quorum: true, ...(clusterId !== '' && { clusterId }) },
-    },
-    // A leader does not show that the Raft snapshot was taken and the dead nodes are gone. With UCP, the next step does both.
-    ...(topology.ucp ? [] : [RESTORING_MARKER, FINISHING_MARKER]).map(marker => ({
-      fact: 'os.file',
-      host,
-      args: { path: `${folder}/${marker}` },
-      is: null,
-    })),
-  ]
+  const working = { state: 'active', manager: true, quorum: true, ...(clusterId !== '' && { clusterId }) }
+  const hasLeaderCheck = { fact: 'docker.swarm', host, is: working }
+  // A leader does not show that the Raft snapshot was taken and the dead nodes are gone. With UCP, the next step does both.
+  const doesUcpRestoreFinishSwarm = topology.ucp !== undefined
+  if (doesUcpRestoreFinishSwarm) return [hasLeaderCheck]
+  const markers = [RESTORING_MARKER, FINISHING_MARKER].map(marker => `${folder}/${marker}`)
+  const markersGoneChecks = markers.map(path => ({ fact: 'os.file', host, args: { path }, is: null }))
+  return [hasLeaderCheck, ...markersGoneChecks]
 }
 
 /** Builds the step that restores UCP. runbook decrypts the archive while sending it, so the passphrase never reaches the host. */

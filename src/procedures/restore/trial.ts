@@ -36,7 +36,7 @@ import { volumes } from '../catalog/volumes.ts'
 import {
   buildFillOps,
   canRestoreVolumeFromPart,
-  explainMissingLoadCommand,
+  explainWhyDumpCannotBeLoaded,
   type VolumeRestore,
   listDiskSpaceArgs,
 } from './fillVolume.ts'
@@ -106,7 +106,7 @@ function checkTrialRestoreCanRun(
   const refuse = (why: string, help: string) =>
     createFinding('RB1462', getVolumePlaybookPath(volume), `${part.name} cannot be tried: ${why}`, help)
   if (!canRestoreVolumeFromPart(volume, part)) {
-    const { why, help } = explainMissingLoadCommand(volume, part)
+    const { why, help } = explainWhyDumpCannotBeLoaded(volume, part)
     return refuse(why, help)
   }
   if (part.how === 'copy') return []

@@ -33,26 +33,19 @@ import {
   swapScript,
 } from '../../products/volumes/scripts.ts'
 import { pickStackManager } from '../apply/stacks/observation.ts'
+import { isWithItsService } from '../apply/volumes/placement.ts'
 import { splitOffDownload } from './download.ts'
-import {
-  buildFillOps,
-  type VolumeRestore,
-  findCommandsToLoadAndVerifyDump,
-  listDiskSpaceArgs,
-} from './fillVolume.ts'
+import { buildFillOps, type VolumeRestore, findDumpLoadCommands, listDiskSpaceArgs } from './fillVolume.ts'
 import { LEFT_BEHIND, restoreFolderOf, type RestoreSource, SET_ASIDE } from './steps.ts'
 import { chooseVolumeTargets, isSwarmLost, type VolumeTarget } from './volumeTargets.ts'
 
 const LONG_TIMEOUT = { timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS }
 
 /** Returns the manager through which the volumes are restored. A restored swarm has only one at first. */
-export function pickRestoreManager(
-  topology: Topology,
-  facts: Facts,
-  { set: backupSet }: RestoreSource,
-): HostName {
-  const isRestoredFirst = isSwarmLost(topology, facts) && topology.docker.hosts.includes(backupSet.swarm.host)
-  return isRestoredFirst ? backupSet.swarm.host : pickStackManager(topology, facts)
+export function pickRestoreManager(topology: Topology, facts: Facts, source: RestoreSource): HostName {
+  if (!isSwarmLost(topology, facts)) return pickStackManager(topology, facts)
+  const { host: backedUpManager } = source.set.swarm
+  return topology.docker.hosts.includes(backedUpManager) ? backedUpManager : pickStackManager(topology, facts)
 }
 
 /** Builds the steps that stop the services, restore the volumes, start the services and count their data, without their order. */
@@ -62,7 +55,7 @@ export function buildVolumeRestoreSteps(
   source: RestoreSource,
 ): readonly Step[] {
   const chosen = chooseVolumeTargets(topology, facts, source).targets
-  const loaded = chosen.filter(target => !hasNewerDataThanBackup(topology, facts, target))
+  const loaded = chosen.filter(target => !canKeepCopyOnTarget(topology, facts, target))
   // A load may fail, which must not hold up the volumes that need none.
   const targets = [...chosen.filter(target => !loaded.includes(target)), ...loaded]
   const manager = pickRestoreManager(topology, facts, source)
@@ -71,7 +64,7 @@ export function buildVolumeRestoreSteps(
   const leftStopped = listServicesToStop(
     locateVolumes(topology, facts).flatMap(one => (one.is === 'home' && !source.only ? one : [])),
   ).filter(({ spec }) => held.includes(spec.Name))
-  const services = [...listStoppedServices(targets), ...leftStopped]
+  const services = [...listServicesToStopForRestore(targets), ...leftStopped]
   // Without its data, a service had better stay stopped after a failure.
   const hasData = targets.every(({ located }) => located.is === 'home')
   // A node that has no engine yet is measured when its volume is restored.
@@ -83,7 +76,7 @@ export function buildVolumeRestoreSteps(
     const downloadsFirst = source.only !== undefined && measurable.includes(target)
     const step = buildRestoreStep(topology, facts, source, manager, target, downloadsFirst)
     return downloadsFirst
-      ? splitOffDownload(step, target.part.name, [buildClearStagingAndCheckSpaceOp(source, target)])
+      ? splitOffDownload(step, target.part.name, [buildPrepareStagingOp(source, target)])
       : { load: step }
   })
   const steps = pauseServices(topology, {
@@ -133,14 +126,14 @@ function withAnonymousVolumesSetAside(
 }
 
 /** True if the target host has newer data than the backup set: the volume has moved there, or has moved away from there and is lost. */
-function hasNewerDataThanBackup(topology: Topology, facts: Facts, target: VolumeTarget): boolean {
+function canKeepCopyOnTarget(topology: Topology, facts: Facts, target: VolumeTarget): boolean {
   const { located, hasMovedHere: hasMovedHereSinceBackup } = target
   if (hasMovedHereSinceBackup) return true
-  const isLatestCopyLost = located.is === 'lost'
-  return isLatestCopyLost && stillHasCopyThatWasBackedUp(topology, facts, target)
+  const wasLostAfterMovingAway = located.is === 'lost'
+  return wasLostAfterMovingAway && stillHasOriginalOfBackup(topology, facts, target)
 }
 
-function stillHasCopyThatWasBackedUp(topology: Topology, facts: Facts, { volume, part, host }: VolumeTarget) {
+function stillHasOriginalOfBackup(topology: Topology, facts: Facts, { volume, part, host }: VolumeTarget) {
   const { host: originalHost, born: originalCreatedAt } = part
   const copy = findCopy(topology, facts, volume, host)
   if (host !== originalHost || !copy?.isFilled) return false
@@ -149,9 +142,9 @@ function stillHasCopyThatWasBackedUp(topology: Topology, facts: Facts, { volume,
 }
 
 /** Until its volume is replaced, a service starts again where the old data lies. */
-export function listStoppedServices(targets: readonly VolumeTarget[]): readonly ServiceToStop[] {
+export function listServicesToStopForRestore(targets: readonly VolumeTarget[]): readonly ServiceToStop[] {
   const locations = targets.map(({ located, volume, host: targetHost }) => {
-    const hostWithOldData = located.is === 'home' ? located.host : undefined
+    const hostWithOldData = isWithItsService(located) ? located.host : undefined
     return { volume, host: hostWithOldData ?? targetHost }
   })
   return listServicesToStop(locations)
@@ -183,17 +176,10 @@ function buildDiskSpaceCheckOps(source: RestoreSource, targets: readonly VolumeT
   )
 }
 
-function buildClearStagingAndCheckSpaceOp(
-  source: RestoreSource,
-  target: VolumeTarget,
-  keepsArchive = false,
-): Op {
+function buildPrepareStagingOp(source: RestoreSource, target: VolumeTarget, keepsArchive = false): Op {
   const args = listSpaceCheckArgs(source, target)
-  const env = keepsArchive && { env: { KEEPS_ARCHIVE: '1' } }
-  return volumeScriptOp(target.host, clearStagingAndCheckSpaceScript, 'prepare', args, {
-    ...LONG_TIMEOUT,
-    ...env,
-  })
+  const options = { ...LONG_TIMEOUT, ...(keepsArchive && { env: { KEEPS_ARCHIVE: '1' } }) }
+  return volumeScriptOp(target.host, clearStagingAndCheckSpaceScript, 'prepare', args, options)
 }
 
 function buildRestoreStep(
@@ -208,7 +194,7 @@ function buildRestoreStep(
   const { name, stack } = volume
   const volumeRestore = chooseStagingPaths(source, target)
   const { staging } = volumeRestore
-  const hold = buildStopServicesOp(manager, listStoppedServices([target]))
+  const hold = buildStopServicesOp(manager, listServicesToStopForRestore([target]))
   const { restore, copyId } = identifyRestore(source, target)
   const born = { fact: factQuery(copiesFact, host, [name]), pick: '0.born' }
   const state = part.unit === 'files' && part.count === 0 ? 'empty' : 'filled'
@@ -243,7 +229,7 @@ function buildRestoreStep(
       // restic downloads a copied volume into the staging volume, which preparing would remove.
       ...(isDownloaded && part.snapshot?.kind === 'folder'
         ? []
-        : [buildClearStagingAndCheckSpaceOp(source, target, isDownloaded)]),
+        : [buildPrepareStagingOp(source, target, isDownloaded)]),
       ...buildFillOps(topology, manager, source, volumeRestore),
       // Holding the services again removes the copy of the service that has loaded a dump.
       hold,
@@ -255,7 +241,7 @@ function buildRestoreStep(
     takes: { p50Seconds: 60, p90Seconds: 1800 },
     ...(part.how === 'dump' && { mayPrint: listDumpSecrets(topology, volume) }),
   }
-  if (!hasNewerDataThanBackup(topology, facts, target)) return step
+  if (!canKeepCopyOnTarget(topology, facts, target)) return step
   return {
     ...step,
     title: target.hasMovedHere
@@ -272,13 +258,10 @@ function buildRestoreStep(
   }
 }
 
-function buildCountStep(
-  topology: Topology,
-  manager: HostName,
-  { volume, part, host }: VolumeTarget,
-): Step | [] {
+function buildCountStep(topology: Topology, manager: HostName, target: VolumeTarget): Step | [] {
+  const { volume, part, host } = target
   const user = findDumpingService(volume)
-  const loading = findCommandsToLoadAndVerifyDump(volume, part)
+  const loading = findDumpLoadCommands(volume, part)
   if (!loading || !user) return []
   const { expectedAmount, dump, count, unit } = loading
   const timeout = String(user.stack.timeoutSeconds)

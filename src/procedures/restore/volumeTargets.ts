@@ -24,7 +24,7 @@ import { pickStackManager } from '../apply/stacks/observation.ts'
 import { checkServicesCanStop } from '../backup/anonymousVolumes.ts'
 import { adviseConstraintForWorkingNode } from '../apply/volumes/otherNode.ts'
 import { fitsNode } from '../apply/volumes/placement.ts'
-import { canRestoreVolumeFromPart, explainMissingLoadCommand } from './fillVolume.ts'
+import { canRestoreVolumeFromPart, explainWhyDumpCannotBeLoaded } from './fillVolume.ts'
 import { listWipedWorkersSafeToRejoin } from './rejoinWorkers.ts'
 import { type RestoreSource, SEE_OTHER_SETS } from './steps.ts'
 
@@ -85,10 +85,8 @@ function chooseTarget(
   const { volume } = located
   const { only } = source
   const eligibleHosts = listHostsForVolume(topology, facts, located, source)
-  const unread =
-    !only &&
-    located.is === 'none' &&
-    findHostThatMayHideNewerData(topology, facts, located, part, eligibleHosts)
+  const mayHaveSurvived = !only && located.is === 'none'
+  const unread = mayHaveSurvived && findHostWithUnreadableCopy(topology, facts, located, part, eligibleHosts)
   if (unread) return explainWhyHostMayHideNewerData(facts, located, unread)
   const survivor = findHostWithNewerDataThanBackup(topology, facts, located, part, source)
   if (survivor === part.host && listNodeHosts(topology).includes(survivor)) return undefined
@@ -99,7 +97,7 @@ function chooseTarget(
       why: `${survivor} has newer data, but is no active node that meets the constraints of its services`,
       help: `make ${survivor} such a node until the restore is done. To go on without that data, remove the volume there`,
     }
-  if (!canRestoreVolumeFromPart(volume, part)) return explainMissingLoadCommand(volume, part)
+  if (!canRestoreVolumeFromPart(volume, part)) return explainWhyDumpCannotBeLoaded(volume, part)
   const deployed = readVolumeUses(topology, facts)?.services
   const dumper = findDumpingService(volume)?.spec.Name ?? ''
   if (part.how === 'dump' && only && deployed && !deployed[dumper])
@@ -181,11 +179,11 @@ function checkMountsNestedInRestoredVolume({ volume, part }: VolumeTarget): read
 }
 
 /** A host that says that it has no copy gives null. */
-const cannotTellIfHostHasVolume = (topology: Topology, facts: Facts, { volume }: Located, host: HostName) =>
+const isEngineSilentOnVolume = (topology: Topology, facts: Facts, { volume }: Located, host: HostName) =>
   isEngineStopped(facts, host) || findCopy(topology, facts, volume, host) === undefined
 
 /** Finds a host that may have the volume and answers, but not about that: its engine is stopped, or hangs. */
-function findHostThatMayHideNewerData(
+function findHostWithUnreadableCopy(
   topology: Topology,
   facts: Facts,
   located: Located,
@@ -195,19 +193,20 @@ function findHostThatMayHideNewerData(
   const isNewMachine = (host: HostName) => diagnoseHost(facts, host).is === 'empty'
   const mayHaveMovedTo = isSwarmLost(topology, facts) ? eligibleHosts.filter(host => !isNewMachine(host)) : []
   const answeringHosts = listAnsweringHosts(facts)
-  const hasSurvived = (host: HostName) => topology.docker.hosts.includes(host) && answeringHosts.has(host)
-  const mayStillHaveVolume = [hostAtBackupTime, ...mayHaveMovedTo].filter(hasSurvived)
-  return mayStillHaveVolume.find(host => cannotTellIfHostHasVolume(topology, facts, located, host))
+  const answersOverSsh = (host: HostName) => topology.docker.hosts.includes(host) && answeringHosts.has(host)
+  const mayStillHaveVolume = [hostAtBackupTime, ...mayHaveMovedTo].filter(answersOverSsh)
+  return mayStillHaveVolume.find(host => isEngineSilentOnVolume(topology, facts, located, host))
 }
 
 /** In seconds since 1970. The upload and the creation of a volume are timed by the clocks of different machines. */
-function estimateTimeOfBackup(
+function getCutoffForNewerCopies(
   { born: volumeCreatedAt = 0 }: StoredDataPart,
   { keptAt: uploadedAt }: RestoreSource,
 ): number {
-  const laterThanAnyCopy = Infinity
-  if (uploadedAt === undefined) return laterThanAnyCopy
-  return Math.max(volumeCreatedAt, Date.parse(uploadedAt) / 1000 - CLOCK_SKEW_SECONDS)
+  const countNoCopyAsNewer = Infinity
+  if (uploadedAt === undefined) return countNoCopyAsNewer
+  const earliestUploadTime = Date.parse(uploadedAt) / 1000 - CLOCK_SKEW_SECONDS
+  return Math.max(volumeCreatedAt, earliestUploadTime)
 }
 
 /** Finds the host that has outlived the swarm with newer data than the backup set: the volume's host then, or where it has moved since. */
@@ -220,12 +219,13 @@ function findHostWithNewerDataThanBackup(
 ): HostName | undefined {
   const restoresWholeLostSwarm = !source.only && isSwarmLost(topology, facts)
   if (!restoresWholeLostSwarm) return undefined
-  const newerCopy = findCopyRestoredSince(topology, facts, volume, estimateTimeOfBackup(backedUp, source))
+  const newerCopy = findCopyRestoredSince(topology, facts, volume, getCutoffForNewerCopies(backedUp, source))
   if (newerCopy) return newerCopy.host
   const { host: originalHost, born: originalCreatedAt } = backedUp
   const copy = findCopy(topology, facts, volume, originalHost)
   if (!copy?.isFilled || originalCreatedAt === undefined) return undefined
-  return isOriginalCopyOrRestoredSince(copy, originalCreatedAt) ? originalHost : undefined
+  const hasStayedInUseSinceBackup = isOriginalCopyOrRestoredSince(copy, originalCreatedAt)
+  return hasStayedInUseSinceBackup ? originalHost : undefined
 }
 
 /** A restore of volumes alone lets a wiped worker join only if no present node can. */

@@ -29,12 +29,12 @@ import { fitsNode } from '../apply/volumes/placement.ts'
 import { listRestoreQueries } from './findings.ts'
 import {
   buildRejoinSteps,
-  checkRejoin,
-  listRejoinQueries,
+  checkWorkersCanBeSetUp,
+  listWorkerSetupQueries,
   listWipedWorkersSafeToRejoin,
 } from './rejoinWorkers.ts'
 import type { RestoreSource } from './steps.ts'
-import { buildVolumeRestoreSteps, listStoppedServices, pickRestoreManager } from './volumeSteps.ts'
+import { buildVolumeRestoreSteps, listServicesToStopForRestore, pickRestoreManager } from './volumeSteps.ts'
 import { chooseVolumeTargets } from './volumeTargets.ts'
 
 const isStop = ({ kind }: Step): boolean => kind === 'volume.stop'
@@ -57,7 +57,7 @@ export function adaptVolumesToRestore(product: Product, source: RestoreSource): 
         ...listAnonymousQueries(topology),
         ...[nodesQuery(manager), allServicesQuery(manager)],
         ...(source.only ? [...listRestoreQueries(topology), ...managers.map(swarmNodesQuery)] : []),
-        ...listRejoinQueries(topology, facts, source),
+        ...listWorkerSetupQueries(topology, facts, source),
         ...listSurvivingTaskQueries(topology, facts),
       ]
     },
@@ -81,7 +81,7 @@ export function adaptVolumesToRestore(product: Product, source: RestoreSource): 
     },
     findings: (topology, facts) => [
       ...chooseVolumeTargets(topology, facts, source).findings,
-      ...checkRejoin(topology, facts, listJoiningWorkers(topology, facts)),
+      ...checkWorkersCanBeSetUp(topology, facts, listJoiningWorkers(topology, facts)),
       ...(source.only || !source.data?.length ? [] : checkVolumeLocationsAreKnown(topology, facts)),
       ...(source.only ? [] : checkRedeployedServicesReachVolumes(topology, facts)),
       ...warnOfOtherRelease(topology, facts, source),
@@ -165,7 +165,7 @@ export function planStacksOfRestore(context: Context, source: RestoreSource) {
   const stacks = (topology.stacks ?? []).map((written): StackSpec => {
     // A command before a release would not find its database, which is yet to be restored.
     const stack = written.beforeRelease ? { ...written, beforeRelease: {} } : written
-    const held = listStoppedServices(targets).filter(service => service.stack.name === stack.name)
+    const held = listServicesToStopForRestore(targets).filter(service => service.stack.name === stack.name)
     if (held.length === 0 || unsafeStacks.includes(written)) return stack
     return { ...stack, stopped: Object.fromEntries(held.map(one => [one.key, buildHeldLabel(one)])) }
   })
@@ -200,8 +200,8 @@ function listStacksUnsafeToRedeploy(
     ...listServicesPlacedAwayFromData(topology, facts),
   ]
   const stackNames = servicesWithoutData.map(service => service.stack.name)
-  const edited = listServicesWithSurvivingTasks(topology, facts).filter(
-    ({ declared, images }) => !images.includes(declared),
+  const edited = listServicesOutlivingManagers(topology, facts).filter(
+    ({ playbookImage, runningImages }) => !runningImages.includes(playbookImage),
   )
   const isInSet = ({ name }: StackSpec): boolean =>
     Object.keys(source.set.services ?? {}).some(service => service.startsWith(`${name}_`))
@@ -219,17 +219,18 @@ function listSurvivingTaskQueries(topology: Topology, facts: Facts) {
   return (getClusterSpec(topology)?.workers ?? []).map(host => factQuery(nodeTasksFact, host))
 }
 
-/** The tasks have outlived the managers. In place of an image, Docker may print a bare id, which says nothing. */
-function listServicesWithSurvivingTasks(topology: Topology, facts: Facts) {
+/** In place of an image, Docker may print a bare id, which says nothing. */
+function listServicesOutlivingManagers(topology: Topology, facts: Facts) {
   const listings = listSurvivingTaskQueries(topology, facts).map(query => lookUpAnswer(query, facts)?.lines)
   const taskIdServiceAndTaggedImage = /^\S+ (\S+) ([^@\s]+:[^@\s]+)/gm
   const matches = [...listings.join('\n').matchAll(taskIdServiceAndTaggedImage)]
   const tasks = matches.map(([, service, image = '']) => ({ service, image }))
   return observeStacks(topology, facts).flatMap(({ spec, services }) =>
-    services.flatMap(({ name, image: declared }) => {
+    services.flatMap(({ name, image: playbookImage }) => {
       const service = `${spec.name}_${name}`
-      const images = tasks.filter(task => task.service === service).map(({ image }) => image)
-      return images.length > 0 ? { stack: spec.name, service, declared, images: images.sort() } : []
+      const runningImages = tasks.filter(task => task.service === service).map(({ image }) => image)
+      if (runningImages.length === 0) return []
+      return { stack: spec.name, service, playbookImage, runningImages: runningImages.sort() }
     }),
   )
 }
@@ -241,11 +242,13 @@ export function listRunningImagesLostByRestore(topology: Topology, facts: Facts,
   const { services: imagesInBackup } = source.set
   const isWholeRestore = source.only === undefined
   if (!isWholeRestore || !imagesInBackup) return []
-  const stacksLeftAsBackedUp = listStacksUnsafeToRedeploy(topology, facts, source).map(({ name }) => name)
-  return listServicesWithSurvivingTasks(topology, facts).flatMap(({ stack, service, declared, images }) => {
-    const backedUp = withoutDigest(getOwn(imagesInBackup, service)) ?? ''
-    const restored = stacksLeftAsBackedUp.includes(stack) ? backedUp : declared
-    return images.includes(restored) ? [] : { service, lost: images[0] ?? '', restored }
+  const notRedeployed = listStacksUnsafeToRedeploy(topology, facts, source).map(({ name }) => name)
+  const services = listServicesOutlivingManagers(topology, facts)
+  return services.flatMap(({ stack, service, playbookImage, runningImages }) => {
+    const imageInBackup = withoutDigest(getOwn(imagesInBackup, service)) ?? ''
+    const imageAfterRestore = notRedeployed.includes(stack) ? imageInBackup : playbookImage
+    if (runningImages.includes(imageAfterRestore)) return []
+    return { service, lost: runningImages[0] ?? '', restored: imageAfterRestore }
   })
 }
 

@@ -89,6 +89,8 @@ export interface StoredDataPart extends DataPart {
   readonly laterSet?: string
 }
 
+export const getBackupName = ({ set: name }: BackupSet): string => name
+
 /** Returns an id of the cluster that was backed up, or '' if the backup has none. Two clusters may have the same name. */
 export function identifyCluster({ swarm, registry, addresses }: BackupSet): string {
   if (swarm.clusterId !== '') return swarm.clusterId
@@ -169,17 +171,19 @@ export function listBackupFiles(
   backupSet: BackupSet,
   passphrase?: { readonly secret: string },
 ): readonly { readonly file: string; readonly proof: ArchiveCriteria }[] {
-  const archives = backupSet.parts.map(part => ({
-    file: namePartFile(backupSet, part),
-    proof: expectedArchiveContents(part, backupSet, passphrase),
-  }))
-  const dataFiles = backupSet.data?.map(({ file }) => ({ file, proof: anyBytes })) ?? []
-  const files = [{ file: 'set.json', proof: expectedManifestFields }, ...archives, ...dataFiles]
-  if (backupSet.inventory) files.push({ file: INVENTORY_FILE, proof: expectedInventoryLines })
-  return files.map(({ file, proof }) => ({
-    file,
-    proof: isPointerFile(file) ? expectedPointerFields : proof,
-  }))
+  const { parts, data, inventory: hasInventory } = backupSet
+  const listEntries = (part: PartName) => expectedArchiveContents(part, backupSet, passphrase)
+  return [
+    expectFile('set.json', expectedManifestFields),
+    ...parts.map(part => expectFile(namePartFile(backupSet, part), listEntries(part))),
+    ...(data ?? []).map(({ file }) => expectFile(file, anyBytes)),
+    ...(hasInventory ? [expectFile(INVENTORY_FILE, expectedInventoryLines)] : []),
+  ]
+}
+
+function expectFile(file: string, expectedContents: ArchiveCriteria) {
+  const pointsToResticSnapshot = isPointerFile(file)
+  return { file, proof: pointsToResticSnapshot ? expectedPointerFields : expectedContents }
 }
 
 const anyBytes: ArchiveCriteria = { form: 'bytes', entries: [], atLeast: 0 }

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { factKey } from '../../../../src/plan/fact.ts'
 import type { Json } from '../../../../src/plan/step.ts'
 import {
-  isNewestSurvivorAmbiguous,
+  isNewestReplicaAmbiguous,
   rankSurvivorsByLastWrite,
   type Survivor,
 } from '../../../../src/procedures/recover/survivor.ts'
@@ -16,10 +16,10 @@ const survivor = (writtenSeconds: number | undefined): Survivor => ({
 })
 
 it('is no choice but a guess where nobody knows how new the data of another one is', () => {
-  expect(isNewestSurvivorAmbiguous([survivor(60), survivor(0)])).toBe(false)
-  expect(isNewestSurvivorAmbiguous([survivor(60), survivor(60)])).toBe(true)
-  expect(isNewestSurvivorAmbiguous([survivor(60), survivor(undefined)])).toBe(true)
-  expect(isNewestSurvivorAmbiguous([survivor(undefined)])).toBe(false)
+  expect(isNewestReplicaAmbiguous([survivor(60), survivor(0)])).toBe(false)
+  expect(isNewestReplicaAmbiguous([survivor(60), survivor(60)])).toBe(true)
+  expect(isNewestReplicaAmbiguous([survivor(60), survivor(undefined)])).toBe(true)
+  expect(isNewestReplicaAmbiguous([survivor(undefined)])).toBe(false)
 })
 
 it('ranks a stopped replica with newer data before a running one, and a running one first among equals', () => {
