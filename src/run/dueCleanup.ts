@@ -55,13 +55,13 @@ function hasBegun(step: StepRun | undefined): boolean {
   return step !== undefined && (step.state !== 'waiting' || (step.touched && !step.reopened))
 }
 
-/** Lists the unfinished steps, except for cleanup steps and barriers that merely have not had their turn. */
 function listStepsThatHoldUpTheirDependents({ steps }: Plan, run: Run): ReadonlySet<StepId> {
   const blocking = new Set<StepId>()
   for (const { id, needs, cleanup, barrier } of steps) {
     const { state, failure } = run.steps.get(id) ?? {}
-    const isWork = !cleanup && !barrier
-    if (state !== 'done' && (isWork || failure || needs.some(need => blocking.has(need)))) blocking.add(id)
+    const isHeldUpItself = needs.some(need => blocking.has(need))
+    const merelyAwaitsItsTurn = (cleanup || barrier) && !failure && !isHeldUpItself
+    if (state !== 'done' && !merelyAwaitsItsTurn) blocking.add(id)
   }
   return blocking
 }

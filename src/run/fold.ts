@@ -38,6 +38,7 @@ export interface Run {
   readonly cleanup?: { readonly steps: readonly StepId[]; readonly repeat: readonly StepId[] }
 }
 
+const FIRST_OP = 0
 const NOT_STARTED: StepRun = { state: 'waiting', attempt: 0, ended: [], touched: false }
 
 export function attemptKey(step: StepId, attempt: number): string {
@@ -87,7 +88,7 @@ function advanceRun(run: Run, event: Event, writable: ToWritable): Run {
       return { ...run, cleanup: { steps: [...steps, ...event.steps], repeat: [...repeat, ...event.repeat] } }
     }
     case 'steps-reopened':
-      return reopenSteps(run, new Set(event.steps), writable(run.steps))
+      return reopenStepsAfterCleanup(run, new Set(event.steps), writable(run.steps))
     case 'sent-ahead':
       return { ...run, steps: markStepsSentInBatch(run, event, writable(run.steps)) }
     case 'came-back':
@@ -105,10 +106,7 @@ function advanceRun(run: Run, event: Event, writable: ToWritable): Run {
   }
 }
 
-/**
- * Prepares step states for a resume. A step that may have started gets an unknown outcome, and a failed step is reset.
- * A run that was killed during a cleanup keeps its failures, so that the resume ends as the run would have ended.
- */
+/** A run that was killed during a cleanup keeps its failures, so that the resume ends as the run would have ended. */
 function resetStepsForResume({ id: runId, plan, outcome, cleanup }: Run, steps: StepMap): Run {
   const wasKilledDuringCleanup = cleanup !== undefined && outcome === undefined
   for (const [id, step] of steps) {
@@ -119,10 +117,10 @@ function resetStepsForResume({ id: runId, plan, outcome, cleanup }: Run, steps: 
 }
 
 function resetStepForResume(step: StepRun): StepRun {
-  const { state, sent: wasSentInBatch } = step
+  const { state, sent: wasQueuedOnHost } = step
   const wasInterrupted = state === 'running' || state === 'in-doubt'
-  if (wasInterrupted) return withPositionInBatchOf(step, { ...clearFailure(step), state: 'in-doubt' })
-  if (wasSentInBatch) return presumeFirstOpHasStarted(step)
+  if (wasInterrupted) return keepPlaceInHostQueue(step, { ...clearFailure(step), state: 'in-doubt' })
+  if (wasQueuedOnHost) return presumeHostStartedQueuedStep(step)
   return state === 'failed' ? resetForNextAttempt(step) : step
 }
 
@@ -130,23 +128,22 @@ function resetForNextAttempt({ attempt, touched: mayHaveChangedHost }: StepRun):
   return { ...NOT_STARTED, attempt, touched: mayHaveChangedHost }
 }
 
-function withPositionInBatchOf({ previousInBatch }: StepRun, newState: StepRun): StepRun {
+function keepPlaceInHostQueue({ previousInBatch }: StepRun, newState: StepRun): StepRun {
   return previousInBatch === undefined ? newState : { ...newState, previousInBatch }
 }
 
-function reopenSteps({ cleanup, ...run }: Run, ids: ReadonlySet<StepId>, steps: StepMap): Run {
+function reopenStepsAfterCleanup({ cleanup, ...run }: Run, ids: ReadonlySet<StepId>, steps: StepMap): Run {
   for (const [id, step] of steps) {
     if (!ids.has(id)) continue
     const resetUnlessInDoubt = step.state === 'in-doubt' ? step : resetForNextAttempt(step)
     steps.set(id, { ...resetUnlessInDoubt, reopened: true })
   }
-  const withoutReopened = (all: readonly StepId[] = []): readonly StepId[] => all.filter(id => !ids.has(id))
-  const remainingCleanup = {
-    steps: withoutReopened(cleanup?.steps),
-    repeat: withoutReopened(cleanup?.repeat),
-  }
-  const hasStepsLeftToReopen = remainingCleanup.repeat.length > 0
-  return { ...run, steps, ...(hasStepsLeftToReopen && { cleanup: remainingCleanup }) }
+  const { steps: cleanupSteps = [], repeat: undoneByCleanup = [] } = cleanup ?? {}
+  const isStillClosed = (id: StepId): boolean => !ids.has(id)
+  const repeat = undoneByCleanup.filter(isStillClosed)
+  const isCleanupOver = repeat.length === 0
+  if (isCleanupOver) return { ...run, steps }
+  return { ...run, steps, cleanup: { steps: cleanupSteps.filter(isStillClosed), repeat } }
 }
 
 function markStepsSentInBatch(run: Run, event: EventOfKind<'sent-ahead'>, steps: StepMap): StepMap {
@@ -162,12 +159,11 @@ function markStepsSentInBatch(run: Run, event: EventOfKind<'sent-ahead'>, steps:
 }
 
 function resetStepsThatBatchNeverReached(run: Run, event: BatchResult, steps: StepMap): StepMap {
-  const { steps: unreachedIds } = event
-  for (const id of unreachedIds) {
+  for (const id of event.steps) {
     const step = getStepAndAssertState(run, id, event, ['waiting', 'in-doubt'])
     if (!isQueuedInBatch(step))
       throw new Error(`${id} is reported as an unstarted step of a batch, but was not sent in a batch`)
-    steps.set(id, restoreStateFromBeforeBatch(step))
+    steps.set(id, resetStepThatHostNeverStarted(step))
   }
   return steps
 }
@@ -177,10 +173,10 @@ function isQueuedInBatch({ state, sent: wasSentInBatch, previousInBatch }: StepR
   return state === 'waiting' ? wasSentInBatch === true : isQueuedBehindAnotherStep
 }
 
-function restoreStateFromBeforeBatch(queuedStep: StepRun): StepRun {
+function resetStepThatHostNeverStarted(queuedStep: StepRun): StepRun {
   const { sent: _wasSentInBatch, previousInBatch: _positionInBatch, ...step } = queuedStep
-  const wasWronglyCountedAsAttempt = step.state === 'in-doubt'
-  if (!wasWronglyCountedAsAttempt) return step
+  const didResumePresumeAnAttempt = step.state === 'in-doubt'
+  if (!didResumePresumeAnAttempt) return step
   // Job names contain the attempt number, so the retry will use the same job names.
   const realAttempts = step.attempt - 1
   const mayHaveChangedHost = realAttempts > 0
@@ -205,8 +201,8 @@ function advanceStep(
         attempt: event.attempt,
         ended: isResumed ? step.ended : [],
         ...(isResumed && step.open !== undefined && { open: step.open }),
-        // A step sent in a batch is already running on the host, so mark its first operation as started.
-        ...(step.sent && { open: 0 }),
+        // A step sent in a batch is already running on the host.
+        ...(step.sent && { open: FIRST_OP }),
         touched: step.touched || step.sent === true,
         startedAt: step.startedAt ?? event.at,
       }
@@ -221,7 +217,7 @@ function advanceStep(
     case 'op-ended': {
       const step = getStepAndAssertState(run, event.step, event, ['running'])
       if (step.open !== event.op) throw new Error(`op ${event.op} of ${event.step} ended and had not begun`)
-      return withoutRunningOp(step, event.code === 0 ? [event.op] : [])
+      return keepOnlySettledProgress(step, event.code === 0 ? [event.op] : [])
     }
     case 'answered': {
       const step = getStepAndAssertState(run, event.step, event, ['running'])
@@ -231,22 +227,22 @@ function advanceStep(
     case 'assumed': {
       const step = getStepAndAssertState(run, event.step, event, ['in-doubt'])
       return event.done
-        ? { ...withoutRunningOp(step), state: 'done', how: 'assumed', endedAt: event.at }
+        ? { ...keepOnlySettledProgress(step), state: 'done', how: 'assumed', endedAt: event.at }
         : resetForNextAttempt(step)
     }
     case 'step-done': {
       const step = getStepAndAssertState(run, event.step, event, ['waiting', 'running', 'in-doubt'])
       // The step found nothing to do, but an earlier attempt may have made the change. In that case, record it as "changed".
       const how = event.how === 'already' && step.touched ? 'changed' : event.how
-      return { ...withoutRunningOp(step), state: 'done', how, endedAt: event.at }
+      return { ...keepOnlySettledProgress(step), state: 'done', how, endedAt: event.at }
     }
     case 'step-failed': {
       const step = getStepAndAssertState(run, event.step, event, ['waiting', 'running', 'in-doubt'])
       const state = doesFailureLeaveStepOutcomeUnknown(event.failure, step) ? 'in-doubt' : 'failed'
       // If the run lost the host's lock ('fenced'), the host rejected the operation, so it is not running.
       let before = step
-      if (event.failure.why === 'fenced') before = withoutRunningOp(step)
-      else if (step.sent && state === 'in-doubt') before = presumeFirstOpHasStarted(step)
+      if (event.failure.why === 'fenced') before = keepOnlySettledProgress(step)
+      else if (step.sent && state === 'in-doubt') before = presumeHostStartedQueuedStep(step)
       return { ...before, state, failure: event.failure, endedAt: event.at }
     }
     default:
@@ -254,23 +250,18 @@ function advanceStep(
   }
 }
 
-function presumeFirstOpHasStarted(step: StepRun): StepRun {
+function presumeHostStartedQueuedStep(step: StepRun): StepRun {
   const { attempt, ended } = step
-  return withPositionInBatchOf(step, {
-    state: 'in-doubt',
-    attempt: attempt + 1,
-    ended,
-    open: 0,
-    touched: true,
-  })
+  const mayBeRunning = { attempt: attempt + 1, ended, open: FIRST_OP, touched: true }
+  return keepPlaceInHostQueue(step, { state: 'in-doubt', ...mayBeRunning })
 }
 
 function clearFailure(step: StepRun): StepRun {
   const { open } = step
-  return { ...withoutRunningOp(step), ...(open !== undefined && { open }) }
+  return { ...keepOnlySettledProgress(step), ...(open !== undefined && { open }) }
 }
 
-function withoutRunningOp(step: StepRun, succeededOps: readonly number[] = []): StepRun {
+function keepOnlySettledProgress(step: StepRun, succeededOps: readonly number[] = []): StepRun {
   const { state, attempt, ended, touched, how, startedAt } = step
   return {
     state,
@@ -291,7 +282,8 @@ function doesFailureLeaveStepOutcomeUnknown(failure: Failure, step: StepRun): bo
   if (failure.why === 'in-doubt' || failure.why === 'timeout') return true
   const hasLostSightOfHost =
     failure.why === 'unreachable' || failure.why === 'unobservable' || failure.why === 'interrupted'
-  return hasLostSightOfHost && !failure.refused && (mayHaveRunningOperation || hasCompletedOperations)
+  const mayHaveActedUnseen = hasLostSightOfHost && !failure.refused
+  return mayHaveActedUnseen && (mayHaveRunningOperation || hasCompletedOperations)
 }
 
 function getStepAndAssertState(run: Run, id: StepId, event: Event, states: readonly StepState[]): StepRun {

@@ -102,12 +102,11 @@ function treatUnreadableLeaseAsFreeze(host: HostName, epoch: number, suffix: str
 
 function applyChangeFreezeUnlessExpired(
   lease: Omit<HostLease, 'state'> & { readonly holder: Holder },
-  { ageSeconds, upSeconds }: LeaseStatus,
+  { ageSeconds: secondsSinceFreeze, upSeconds: secondsSinceLaterReboot }: LeaseStatus,
 ): HostLease {
   const { ttlSeconds } = lease.holder
   if (ttlSeconds === undefined) return { ...lease, state: 'frozen' }
-  const secondsSinceFreezeOrReboot = ageSeconds ?? upSeconds ?? 0
-  const leftSeconds = ttlSeconds - secondsSinceFreezeOrReboot
+  const leftSeconds = ttlSeconds - (secondsSinceFreeze ?? secondsSinceLaterReboot ?? 0)
   return leftSeconds < 0 ? { ...lease, state: 'free' } : { ...lease, state: 'frozen', leftSeconds }
 }
 
@@ -118,7 +117,7 @@ export async function readLeases(
   const answers = await Promise.all(
     hosts.map(async host => {
       try {
-        return deriveLeaseStateFromStatus(host, await sendLeaseRequest(host, sessions, { verb: 'look' }))
+        return deriveLeaseStateFromStatus(host, await readLeaseStatus(host, sessions))
       } catch (error) {
         if (!(error instanceof Unreachable)) throw error
         return error
@@ -130,6 +129,9 @@ export async function readLeases(
     unreachable: answers.filter(answer => answer instanceof Unreachable),
   }
 }
+
+export const readLeaseStatus = (host: HostName, sessions: Sessions): Promise<LeaseStatus> =>
+  sendLeaseRequest(host, sessions, { verb: 'look' })
 
 export function pickAuditFields({ who, from, ci, run, backup, plan, name, reason }: Holder): object {
   return {

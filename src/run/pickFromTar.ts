@@ -66,7 +66,7 @@ const DIGEST_IN_LINK_OR_BLOB_PATH = /\/([0-9a-f]{64})\/(?:link|data)$/
 /** The filter needs the paths in their order. A registry's archive has the links before the blobs that they name. */
 function createFilterForRepositoryAndItsBlobs(repository: string): (path: string) => boolean {
   const digestsLinkedSoFar = new Set<string>()
-  return function filterNextPathInArchive(path) {
+  return function filterAssumingLinksPrecedeBlobs(path) {
     const [, digest] = DIGEST_IN_LINK_OR_BLOB_PATH.exec(path) ?? []
     if (isInMetadataFolderOfRepository(path, repository)) {
       if (digest !== undefined) digestsLinkedSoFar.add(digest)

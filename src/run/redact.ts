@@ -58,7 +58,7 @@ export function forgetKnownSecrets(): void {
 export function createRedact(): Redact {
   const forms = new Map<string, SecretForm>()
   const isEmpty = (): boolean => forms.size + resolvedForms.size === 0
-  /** Masks the secrets in a text. Compiles only the patterns that might match, since long ones compile slowly. */
+  /** Compiles only the patterns that might match, since long ones compile slowly. */
   const mask = (input: string): string => {
     const candidates: [string, SecretForm][] = []
     for (const patterns of [forms, resolvedForms])
@@ -160,12 +160,7 @@ function listEncodedForms(secret: string): readonly string[] {
 /** Returns the ways a secret can appear in base64: alone, or inside a longer text such as "user:password". */
 function listBase64FormsToMask(secret: string): readonly string[] {
   const bytes = Buffer.from(secret)
-  const embedded = [0, 1, 2].map(offset => {
-    const bits = (offset + bytes.length) * 8
-    const padded = Buffer.concat([Buffer.alloc(offset), bytes]).toString('base64')
-    // Drop the first and last base64 characters, which also depend on the bytes around the secret.
-    return padded.slice(Math.ceil((offset * 8) / 6), Math.floor(bits / 6))
-  })
+  const embedded = [0, 1, 2].map(bytesBefore => encodeBase64WithoutEdgeChars(bytes, bytesBefore))
   const standalone = bytes.toString('base64')
   // `openssl` wraps lines at 64 characters, `base64` at 76.
   const wrappedLines =
@@ -177,6 +172,14 @@ function listBase64FormsToMask(secret: string): readonly string[] {
   ])
 }
 
+/** The first and last base64 characters also depend on the bytes around the secret. */
+function encodeBase64WithoutEdgeChars(secret: Buffer, bytesBefore: number): string {
+  const toCharIndex = (byteIndex: number): number => (byteIndex * 8) / 6
+  const encoded = Buffer.concat([Buffer.alloc(bytesBefore), secret]).toString('base64')
+  const [start, end] = [toCharIndex(bytesBefore), toCharIndex(bytesBefore + secret.length)]
+  return encoded.slice(Math.ceil(start), Math.floor(end))
+}
+
 /** Builds a regular expression that matches the secret however it is escaped: for URLs, JSON, shell, YAML or Python. */
 function buildRegexMatchingEscapedSecret(secret: string): string {
   return Array.from(secret.matchAll(/(\\*)([^\\]?)/gu), ([, leadingBackslashes = '', char = '']) =>
@@ -184,10 +187,7 @@ function buildRegexMatchingEscapedSecret(secret: string): string {
   ).join('')
 }
 
-/**
- * Builds a regular expression for one character of a secret and the backslashes before that character.
- * One pattern for both avoids slow backtracking.
- */
+/** One pattern for a character and the backslashes before it avoids slow backtracking. */
 function buildEscapedCharPattern({ length: backslashCount }: string, char: string): string {
   if (/^[A-Za-z0-9]?$/.test(char)) return buildBackslashPattern(backslashCount) + char
   const bytes = [...Buffer.from(char)]

@@ -46,7 +46,6 @@ const isWait = (op: Op): op is WaitOp => 'await' in op
 export async function runStep(step: Step, before: StepRun, context: StepContext): Promise<void> {
   const { record, cache } = context
   try {
-    // Records that the step is done without running it.
     // The result is "changed" if an earlier attempt may have done the work, and "already" if not.
     const recordSkipped = (): void =>
       record({ kind: 'step-done', step: step.id, how: before.touched ? 'changed' : 'already' })
@@ -296,10 +295,10 @@ function addStillRunningNote(
  * - an operator aborted, if a precondition can detect work that continues on the host
  */
 function chooseSecondsToWaitForGoal(step: Step, interruption: InDoubtFailure | undefined): number {
-  const goalNeedsAnotherAttempt =
+  const isLongWaitPointless =
     interruption !== undefined &&
     (isRepeatableStepStuckHalfway(step, interruption) || isAbortedCommandKnownToBeDead(step, interruption))
-  return goalNeedsAnotherAttempt ? Math.min(step.withinSeconds, SHORT_WAIT_SECONDS) : step.withinSeconds
+  return isLongWaitPointless ? Math.min(step.withinSeconds, SHORT_WAIT_SECONDS) : step.withinSeconds
 }
 
 function isRepeatableStepStuckHalfway(step: Step, { op: interruptedIndex }: InDoubtFailure): boolean {
@@ -346,10 +345,7 @@ async function runOps(
 ): Promise<InDoubtFailure | undefined> {
   const { attempt, ended, open } = progress
   const lastEnded = Math.max(-1, ...filterEffectOps(step, ended))
-  /**
-   * The conditions that the step waited for just before its command was interrupted.
-   * The command is resent only if these conditions still hold.
-   */
+  /** An interrupted command is resent only if the conditions that the step waited for just before it still hold. */
   const awaited: Check[] = []
   for (const [index, op] of step.run.entries()) {
     if (ended.includes(index)) continue

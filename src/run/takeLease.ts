@@ -18,6 +18,7 @@ import {
   type HostLease,
   deriveLeaseStateFromStatus,
   readLeases,
+  readLeaseStatus,
 } from './leaseState.ts'
 import { type Clock, monotonicMs, type Sessions } from './runtime.ts'
 
@@ -109,7 +110,6 @@ function getCachedLeasesIfAllCanBeTaken(hosts: readonly HostName[], options: Tak
   return areAllAvailable ? leases : undefined
 }
 
-/** Waits briefly to see whether a competing runbook process gives up its lock because it could not lock all hosts. */
 async function waitForCompetitorToWithdrawLease(
   { host, epoch, state, ageSeconds = 0 }: HostLease,
   sessions: Sessions,
@@ -117,10 +117,12 @@ async function waitForCompetitorToWithdrawLease(
 ): Promise<boolean> {
   const untilMs = monotonicMs(clock) + WITHDRAW_WITHIN_MS
   if (state === 'free') return true
-  if (state !== 'held' || ageSeconds * 1000 > WITHDRAW_WITHIN_MS) return false
+  const isTooOldToBeWithdrawn = ageSeconds * 1000 > WITHDRAW_WITHIN_MS
+  if (state !== 'held' || isTooOldToBeWithdrawn) return false
   for (;;) {
-    const status = await sendLeaseRequest(host, sessions, { verb: 'look' })
-    if (status.epoch !== epoch) return true
+    const status = await readLeaseStatus(host, sessions)
+    const hasChangedHands = status.epoch !== epoch
+    if (hasChangedHands) return true
     if (status.ended !== undefined)
       return parseStored<LeaseEnding>('leaseEnding', status.ended).content?.how === 'withdrawn'
     if (monotonicMs(clock) >= untilMs) return false
@@ -167,7 +169,7 @@ async function tryTakeAll(
 
   const failures = attempts.filter(attempt => attempt.outcome === 'failed')
   const unanswered = failures.filter(failure => failure.mayBeLocked).map(failure => failure.host)
-  const withdrawals = taken.map(lock => ({ ...lock, ending: buildRecordOfWithdrawnLock(lock, taker.holder) }))
+  const withdrawals = taken.map(lock => ({ ...lock, ending: describeGivingLockBack(lock, taker.holder) }))
   const audit = buildAuditEntry(taker.holder, 'stepped back')
   const { unreleasedHosts } = await endOwnLocks(withdrawals, taker.sessions, audit)
   const unsureHosts = [...unanswered, ...unreleasedHosts].sort()
@@ -223,24 +225,22 @@ function createLeaseOverLockedHosts(
   hostLocks: readonly TakenLock[],
   { holder, sessions, clock }: Taker,
 ): Lease {
-  const canResumeRunOnHost = (lock: TakenLock): boolean =>
-    stillHasJobRecordsOfRun(lock.previousLease, holder.run)
-  const resumableHosts = new Set(hostLocks.filter(canResumeRunOnHost).map(({ host }) => host))
+  const withJobRecords = hostLocks.filter(lock => wasLastLockedRecentlyBy(lock.previousLease, holder.run))
+  const resumableHosts = new Set(withJobRecords.map(({ host }) => host))
   return createLease(hostLocks, resumableHosts, sessions, clock)
 }
 
-function stillHasJobRecordsOfRun(lease: HostLease, runId: string): boolean {
+const wasLockedByOthersMeanwhile = (lease: HostLease): boolean => lease.since === true
+
+function wasLastLockedRecentlyBy(lease: HostLease, runId: string): boolean {
   const { state, holder, ageSeconds = Infinity } = lease
   const isStillLockedByRun = state !== 'free' && holder?.run === runId
-  const wasLockedByOthersMeanwhile = lease.since === true
-  return isStillLockedByRun && !wasLockedByOthersMeanwhile && ageSeconds < JOB_RETENTION_SECONDS
+  return isStillLockedByRun && !wasLockedByOthersMeanwhile(lease) && ageSeconds < JOB_RETENTION_SECONDS
 }
 
-/** The record gives the host back to the freeze or the unfinished run that had it. */
-function buildRecordOfWithdrawnLock(lock: TakenLock, { who, since: startedAt }: Holder): LeaseEnding {
-  const withdrawal: LeaseEnding = { how: 'withdrawn', at: startedAt, who }
-  const holderToReinstate = findHolderDisplacedByLock(lock)
-  return holderToReinstate ? { ...withdrawal, before: holderToReinstate } : withdrawal
+function describeGivingLockBack(lock: TakenLock, { who, since: attemptedAt }: Holder): LeaseEnding {
+  const previousHolder = findHolderDisplacedByLock(lock)
+  return { how: 'withdrawn', at: attemptedAt, who, ...(previousHolder && { before: previousHolder }) }
 }
 
 function findHolderDisplacedByLock({ previousLease, suspendedFreeze }: TakenLock): Holder | undefined {

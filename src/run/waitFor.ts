@@ -191,10 +191,7 @@ export function explainFactValue(check: Check, actual: Json, { runtime }: StepCo
 
 export const isAwaitedPrecondition = ({ withinSeconds }: Precondition): boolean => withinSeconds !== undefined
 
-/**
- * Waits until the step's preconditions hold, for example until an installer on the host has finished.
- * Only preconditions with a timeout are awaited. Returns a failure if the timeout expires.
- */
+/** Waits, for example, until an installer on the host has finished. Returns a failure if the timeout expires. */
 export async function waitForPreconditionsWithTimeout(
   step: Step,
   context: StepContext,
@@ -261,10 +258,7 @@ function formatUnknownReason(check: Check, observed: Observed): string {
 /** Time that a UCP manager or a rebooted server needs to start serving again. */
 const SELF_RECOVERY_SECONDS = 180
 
-/**
- * Waits for a step's failing checks to pass without any action, as they may after a reboot. Returns true if they pass.
- * Waits only if every failing check is listed in the step's `mayFollow`, the checks known to recover by themselves.
- */
+/** Checks may pass without any action, as after a reboot. Returns true if they do. */
 export async function waitForChecksToSelfRecover(step: Step, context: StepContext): Promise<boolean> {
   if (!mayGoalRecoverByItself(step, context)) return false
   const { goal, requires: preconditions, withinSeconds } = step
@@ -272,15 +266,15 @@ export async function waitForChecksToSelfRecover(step: Step, context: StepContex
   if (!timeoutFailure) return true
   const checksOutdatedByWaiting = [...goal, ...preconditions]
   await readChecksIntoCache(checksOutdatedByWaiting, context)
-  const hasRecoveredAtLastMoment = goal.every(check => checkHolds(check, context.cache.latest()))
-  return hasRecoveredAtLastMoment
+  return goal.every(check => checkHolds(check, context.cache.latest()))
 }
 
-function mayGoalRecoverByItself({ mayFollow: selfHealing, goal }: Step, { cache }: StepContext): boolean {
-  if (selfHealing === undefined) return false
-  const { checks: selfHealingChecks, atOnce: mustActWithoutWaiting } = selfHealing
-  if (mustActWithoutWaiting) return false
+const findChecksWorthAwaiting = ({ mayFollow }: Step) => (mayFollow?.atOnce ? undefined : mayFollow?.checks)
+
+function mayGoalRecoverByItself(step: Step, { cache }: StepContext): boolean {
+  const selfHealingChecks = findChecksWorthAwaiting(step)
+  if (selfHealingChecks === undefined) return false
   const facts = cache.latest()
   const selfHealingKeys = new Set(selfHealingChecks.map(check => JSON.stringify(check)))
-  return goal.every(check => checkHolds(check, facts) || selfHealingKeys.has(JSON.stringify(check)))
+  return step.goal.every(check => checkHolds(check, facts) || selfHealingKeys.has(JSON.stringify(check)))
 }

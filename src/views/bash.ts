@@ -100,7 +100,7 @@ function renderStepFunction(report: PlanReport, step: Step, script: ScriptScope)
   const askOnce = (check: Check): string => renderManualCheck(check, ASK_ONCE, script)
   const body = [
     `title ${quote(`${number}. ${step.title}`)}`,
-    ...(step.given === undefined ? [] : [`${renderManualWhenCondition(step.given, script)} || return 0`]),
+    ...(step.given === undefined ? [] : [`${renderAskingIfStepApplies(step.given, script)} || return 0`]),
     ...(goal.length === 0 ? [] : [`if ${goal.map(askOnce).join(' && ')}; then return 0; fi`]),
     ...requires.map(check =>
       orStop(renderManualCheck(check, ASK_FOR_PRECONDITION, script), `${step.id} may not begin`),
@@ -159,7 +159,6 @@ function renderCommandAsBashVariables(command: Command, script: ScriptScope): re
   ]
 }
 
-/** Renders the commands that look up values known only at run time, such as join tokens. */
 function renderRuntimeLookups(values: readonly Value[], script: ScriptScope): readonly string[] {
   const lookups = new Map<string, { readonly fact: FactRef; readonly pick: string }>()
   const visit = (value: Value): void => {
@@ -206,12 +205,11 @@ function renderManualCheck(check: Check, polling: Polling, script: ScriptScope):
   return renderOperatorPrompt(showCheck(check), check.host, polling, probeSetup)
 }
 
-type WhenCondition = NonNullable<Step['given']>
-
-function renderManualWhenCondition({ ask: query, condition }: WhenCondition, script: ScriptScope): string {
-  const probeCommand = script.facts.get(query.fact)?.probe(query.args)
-  const probeSetup = probeCommand === undefined ? [] : renderCommandAsBashVariables(probeCommand, script)
-  return renderOperatorPrompt(condition, query.host, ASK_ONCE, probeSetup)
+function renderAskingIfStepApplies(when: NonNullable<Step['given']>, script: ScriptScope): string {
+  const { condition, ask: evidence } = when
+  const command = script.facts.get(evidence.fact)?.probe(evidence.args)
+  const commandToShowOperator = command === undefined ? [] : renderCommandAsBashVariables(command, script)
+  return renderOperatorPrompt(condition, evidence.host, ASK_ONCE, commandToShowOperator)
 }
 
 const RUN_ID_AND_OPERATOR_OF_MANUAL_RUN = 'by-hand'

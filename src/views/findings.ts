@@ -10,10 +10,7 @@ export interface FindingEntry extends Pick<StoredFinding, 'code' | 'severity' | 
   readonly where: string
 }
 
-/**
- * Lists the plan's errors and warnings, most severe first. Warnings that the previous version of the playbook also had are
- * included only if `withInherited` is true.
- */
+/** @param withInherited true to include the warnings that the previous version of the playbook also had */
 export function listFindings(
   { findings, unseen }: PlanReport,
   withInherited: boolean,
@@ -58,7 +55,7 @@ export function foldFindings(findings: readonly FindingEntry[]): readonly Findin
   })
 }
 
-/** True for a warning or note that the previous playbook version already had. Views count these instead of listing them. */
+/** Views count these instead of listing them. */
 function isPreexistingNonError({ finding, inherited }: PlacedFinding): boolean {
   return inherited === true && finding.severity !== 'error'
 }
@@ -73,12 +70,12 @@ export function summarizePreexistingFindings({ findings }: PlanReport): string {
   return counts.length === 0 ? '' : `Not caused by this change: ${counts.join(', ')}.`
 }
 
-const collapseIntoCount = (placed: PlacedFinding): PlacedFinding => ({ ...placed, inherited: true })
+const markAsPreexisting = (placed: PlacedFinding): PlacedFinding => ({ ...placed, inherited: true })
 
 export function collapseNotesAndKnownWarnings(report: PlanReport, knownCodes: readonly string[]): PlanReport {
   const isNoteOrKnown = ({ finding }: PlacedFinding): boolean =>
     finding.severity === 'note' || knownCodes.includes(finding.code)
-  const findings = report.findings.map(placed => (isNoteOrKnown(placed) ? collapseIntoCount(placed) : placed))
+  const findings = report.findings.map(placed => (isNoteOrKnown(placed) ? markAsPreexisting(placed) : placed))
   return { ...report, findings }
 }
 
@@ -89,5 +86,5 @@ export function markPreexistingFindings(
   const toKey = ({ code, severity, message, host }: StoredFinding): string =>
     JSON.stringify([code, severity, message, host])
   const earlierKeys = new Set(earlier.map(toKey))
-  return findings.map(placed => (earlierKeys.has(toKey(placed.finding)) ? collapseIntoCount(placed) : placed))
+  return findings.map(placed => (earlierKeys.has(toKey(placed.finding)) ? markAsPreexisting(placed) : placed))
 }

@@ -40,9 +40,9 @@ export function groupSteps(
   const groups: OpenGroup[] = []
   const open = new Map<string, OpenGroup>()
   let section: string | undefined
-  const bulkActionKeys = mergesBulkActions ? listBulkActionKeys(steps) : []
+  const bulkActionKeys = mergesBulkActions ? listKeysOfMergedLines(steps) : []
   for (const step of steps) {
-    const bulkActionKey = bulkActionKeys.find(one => one === splitTitleAtResourceName(step)?.actionKey)
+    const bulkActionKey = bulkActionKeys.find(one => one === splitTitleAtResourceName(step)?.lineKey)
     const key = JSON.stringify([
       step.kind,
       bulkActionKey ?? splitStepTitleAtHostNamesAndIds(plan, step).parts,
@@ -70,7 +70,7 @@ const VIA_PREFIX = 'via '
 /** Matches 'shop' in 'Deploy stack shop: web', and 'shop_db (3 rows)' in 'Restore volume shop_db (3 rows) on trial'. */
 const RESOURCE_NAME = /(?<=\b(?:volume|stack|service) )[^\s:,;]+(?: \([^)]*\))?/
 
-/** Steps have the same `actionKey` if nothing but resource and host tells them apart on the screen. */
+/** Steps have the same `lineKey` if nothing but resource and host tells them apart on the screen. */
 function splitTitleAtResourceName(step: Step) {
   const deservesOwnLine = isPlaybookAction(step) || step.risk === 'irreversible'
   if (deservesOwnLine) return undefined
@@ -82,14 +82,14 @@ function splitTitleAtResourceName(step: Step) {
   const prefix = title.slice(0, match.index)
   const suffix = title.slice(match.index + resource.length)
   const allButResource = [prefix, suffix, step.notes, step.interrupts]
-  return { prefix, resource, suffix, actionKey: JSON.stringify(allButResource) }
+  return { prefix, resource, suffix, lineKey: JSON.stringify(allButResource) }
 }
 
-export function listBulkActionKeys(steps: readonly Step[]): readonly string[] {
+export function listKeysOfMergedLines(steps: readonly Step[]): readonly string[] {
   const titles = steps.flatMap(step => splitTitleAtResourceName(step) ?? [])
-  return groupBy(titles, ({ actionKey }) => actionKey)
+  return groupBy(titles, ({ lineKey }) => lineKey)
     .filter(group => new Set(group.map(({ resource }) => resource)).size >= MIN_RESOURCES_OF_BULK_ACTION)
-    .map(([{ actionKey }]) => actionKey)
+    .map(([{ lineKey }]) => lineKey)
 }
 
 export function summarizeStepsAsOneLine(plan: Plan, steps: StepGroup['steps']): StepGroup {
@@ -181,7 +181,6 @@ export function formatStepNumbers(plan: Plan, steps: readonly Step[]): string {
   return numbers.length <= 3 ? numbers.join(',') : `${first},${numbers[1] ?? ''}..${last}`
 }
 
-/** Counts how many of a group's steps must run one after another, because of dependencies or shared hosts. */
 export function countSequentialRounds(plan: Plan, { steps }: StepGroup): number {
   if (steps.length === 1) return 1
   const members = new Set(steps.map(({ id }) => id))

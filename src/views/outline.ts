@@ -6,7 +6,7 @@ import { cannotBeUndone } from '../plan/reversible.ts'
 import { rateRisk } from '../plan/risk.ts'
 import type { Risk, Step } from '../plan/step.ts'
 import { listFileChanges } from './fileChange.ts'
-import { countSequentialRounds, groupSteps, listBulkActionKeys, type StepGroup } from './groupSteps.ts'
+import { countSequentialRounds, groupSteps, listKeysOfMergedLines, type StepGroup } from './groupSteps.ts'
 import { formatMinutes } from './layout.ts'
 import { describeRunCondition, listPendingSteps } from './overview.ts'
 import type { PlanReport } from './planReport.ts'
@@ -45,7 +45,7 @@ export function getPlanOutline(report: PlanReport): PlanOutline {
 export function listChangesWithBulkActionsMerged(report: PlanReport): readonly OutlineEntry[] {
   const { changes: unmerged } = getPlanOutline(report)
   const steps = listPendingChanges(report)
-  const hasBulkActions = unmerged.length > 0 && listBulkActionKeys(steps).length > 0
+  const hasBulkActions = unmerged.length > 0 && listKeysOfMergedLines(steps).length > 0
   return hasBulkActions ? buildOutlineEntries(report, steps, { mergesBulkActions: true }) : unmerged
 }
 

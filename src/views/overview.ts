@@ -6,7 +6,7 @@ import { quote } from '../plan/quote.ts'
 import { isMajorityLost, type Margin, computeQuorumMargins } from '../plan/quorum.ts'
 import { summarizeRehearsal } from '../plan/rehearsed.ts'
 import { cannotBeUndone } from '../plan/reversible.ts'
-import type { Step, StepId } from '../plan/step.ts'
+import type { Op, Step, StepId } from '../plan/step.ts'
 import type { StepForecast } from '../plan/forecast.ts'
 import { rateRisk } from '../plan/risk.ts'
 import {
@@ -52,7 +52,6 @@ export function listPendingSteps({
   return plan.steps.filter(step => !satisfiedIds.has(step.id))
 }
 
-/** Returns 'no changes' for a plan with nothing to do, or 'refused' with the error codes if the plan has errors. */
 export function formatNoChangesOrRefusal({ findings }: PlanReport): string {
   const errorCodes = findings.flatMap(({ finding }) => (finding.severity === 'error' ? finding.code : []))
   return errorCodes.length === 0 ? 'no changes' : `refused (${[...new Set(errorCodes)].join(', ')})`
@@ -110,8 +109,7 @@ export function describeRunCondition(report: PlanReport, step: Step, siblings: r
   if (triggerRunId !== undefined)
     return `pending since ${triggerRunId === '' ? 'an earlier run' : `run ${triggerRunId}`}`
   if (triggeringSteps !== undefined) {
-    // Explain which earlier steps trigger this one. Removing a host from a load balancer is routine and gets a shorter
-    // note.
+    // Removing a host from a load balancer is routine and gets a shorter note.
     if (step.kind !== 'steps.drain')
       return explainWhichStepsTriggerThisStep(report, triggeringSteps, will === 'run')
     return will === 'run' ? '' : `only if ${formatStepList(report, triggeringSteps)} runs`
@@ -159,19 +157,17 @@ function explainWhichStepsTriggerThisStep(
     : `because of ${steps}, "${title}"`
 }
 
-/**
- * An onChange handler stays pending if a run triggers it but ends before executing it. Returns the id of that run, '' if
- * the id is unknown, or undefined if this step is not a pending handler.
- */
+/** A handler stays pending if a run triggers it but ends before executing it. Returns '' if that run's id is unknown. */
 function findIdOfRunThatLeftHandlerPending({ goal, run: ops }: Step, facts: Facts): string | undefined {
-  const isOnlyBookkeeping = ops.every(op => 'exec' in op && stripHandlerBookkeeping(op.exec) === undefined)
-  if (isOnlyBookkeeping) return undefined
-  const runIds = goal.flatMap(check => {
-    const pendingMarkers = check.fact === PENDING_MARKERS_FACT ? facts.get(factKey(check)) : undefined
-    return isObject(pendingMarkers) ? Object.values(pendingMarkers) : []
-  })
-  return runIds.map(String).sort()[0]
+  if (ops.every(onlyWritesOrClearsMarkers)) return undefined
+  const markerChecks = goal.filter(({ fact }) => fact === PENDING_MARKERS_FACT)
+  const answers = markerChecks.map(check => facts.get(factKey(check)))
+  const runIds = answers.flatMap(runByMarker => (isObject(runByMarker) ? Object.values(runByMarker) : []))
+  const [oldestRunId] = runIds.map(String).sort()
+  return oldestRunId
 }
+
+const onlyWritesOrClearsMarkers = (op: Op) => 'exec' in op && stripHandlerBookkeeping(op.exec) === undefined
 
 /** Formats step numbers as 'step 5', 'steps 5 and 7' or 'steps 5 to 12'. */
 function formatStepList({ plan }: PlanReport, ids: readonly StepId[]): string {
@@ -191,7 +187,6 @@ export function describeSatisfiedSteps({ plan }: PlanReport): string {
   return `${stepCount} steps are already done, ${skippedCount} skipped${excludedHosts.length === 0 ? '' : ` (excluded: ${excludedHosts.join(', ')})`}`
 }
 
-/** Returns a sentence about the steps that the printed plan omits: satisfied steps, and steps on excluded hosts. */
 export function describeOmittedStepCounts(report: PlanReport): string {
   const { plan, unseen: couldNotSeeCluster } = report
   const pending = listPendingSteps(report)

@@ -26,12 +26,11 @@ export interface ShortLogOptions {
   readonly isBrief?: boolean
 }
 
-interface GroupProgress {
+interface LineProgress {
   readonly group: StepGroup
-  readonly expectsNoWork: boolean
+  readonly hidesNoOps: boolean
   readonly ended: { readonly step: Step; readonly result: StepResult }[]
-  /** Number of steps that have neither ended nor failed. */
-  open: number
+  stepsLeft: number
   startedMs?: number
 }
 
@@ -39,7 +38,7 @@ interface GroupProgress {
 export function createShortLogView(rawPlan: Plan, options: ShortLogOptions): View {
   const plan = escapePlanForDisplay(rawPlan)
   const { write, subjects, fullLog, isBrief } = options
-  const progressByStep = createProgressOfLogLinesByStep(plan, options)
+  const progressByStep = assignStepsToSharedLogLines(plan, options)
   const running = new Map<StepId, { readonly step: Step; readonly sinceMs: number; waitsFor?: string }>()
   let quiet = { sinceMs: Infinity, limitMs: FIRST_HEARTBEAT_MS }
 
@@ -52,10 +51,10 @@ export function createShortLogView(rawPlan: Plan, options: ShortLogOptions): Vie
     const { numbers, title, hosts } = summarizeStepsAsOneLine(plan, [first, ...others])
     log(at, `${numbers.padEnd(5)} ${title} [${hosts}] ${outcome}`)
   }
-  const flushGroup = (at: string, progress: GroupProgress): void => {
+  const flushGroup = (at: string, progress: LineProgress): void => {
     const ended = progress.ended
       .splice(0)
-      .filter(({ result }) => !progress.expectsNoWork || result !== 'already')
+      .filter(({ result }) => !progress.hidesNoOps || result !== 'already')
     const seconds = (Date.parse(at) - (progress.startedMs ?? Date.parse(at))) / 1000
     const endedSteps = new Set(ended.map(({ step }) => step))
     const inPlanOrder = progress.group.steps.filter(step => endedSteps.has(step))
@@ -67,9 +66,9 @@ export function createShortLogView(rawPlan: Plan, options: ShortLogOptions): Vie
     running.delete(event.step)
     if (tracked === undefined || isBrief) return
     const { step, progress } = tracked
-    progress.open -= 1
+    progress.stepsLeft -= 1
     if (event.kind === 'step-done') progress.ended.push({ step, result: event.how })
-    if (progress.open === 0 || event.kind === 'step-failed') flushGroup(event.at, progress)
+    if (progress.stepsLeft === 0 || event.kind === 'step-failed') flushGroup(event.at, progress)
     if (event.kind === 'step-failed')
       logSteps(event.at, [step], `FAILED after ${formatDuration((Date.parse(event.at) - sinceMs) / 1000)}`)
   }
@@ -122,14 +121,14 @@ function isLongWait({ run, takes }: Step): boolean {
   return run.length > 0 && run.every(op => 'await' in op) && takes.p50Seconds * 1000 >= FIRST_HEARTBEAT_MS
 }
 
-function createProgressOfLogLinesByStep(plan: Plan, { forecasts, endedEarlier }: ShortLogOptions) {
+function assignStepsToSharedLogLines(plan: Plan, { forecasts, endedEarlier }: ShortLogOptions) {
   const stepsWithWork = new Set(listPendingSteps({ plan, forecasts }))
-  const progressByStep = new Map<StepId, { readonly step: Step; readonly progress: GroupProgress }>()
+  const progressByStep = new Map<StepId, { readonly step: Step; readonly progress: LineProgress }>()
   for (const group of groupStepsIntoLogLines(plan, stepsWithWork, endedEarlier)) {
     const [first] = group.steps
     const runsOnlyAfterFailure = first.cleanup?.part === 'rescue'
-    const expectsNoWork = !stepsWithWork.has(first) || isCheck(first) || runsOnlyAfterFailure
-    const progress: GroupProgress = { group, expectsNoWork, ended: [], open: group.steps.length }
+    const hidesNoOps = !stepsWithWork.has(first) || isCheck(first) || runsOnlyAfterFailure
+    const progress: LineProgress = { group, hidesNoOps, ended: [], stepsLeft: group.steps.length }
     for (const step of group.steps) progressByStep.set(step.id, { step, progress })
   }
   return progressByStep
@@ -146,7 +145,7 @@ function groupStepsIntoLogLines(
   return groupSteps(plan, stepsToLog, keepDoneStepsApart, mergesBulkActions)
 }
 
-function summarizeStepResults(endedSteps: GroupProgress['ended'], seconds: number): string {
+function summarizeStepResults(endedSteps: LineProgress['ended'], seconds: number): string {
   const count = (result: StepResult): number => endedSteps.filter(step => step.result === result).length
   if (count('already') === endedSteps.length) return 'already done'
   return [

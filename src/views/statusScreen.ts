@@ -51,7 +51,7 @@ export function renderStatusScreen(
   const verdict = styleVerdict(clip(headline, 2), report, style)
   const notices = listNotices(report).flatMap(text => clip(text, 2))
   const adviceLines = renderAdvice(raw, options, columns)
-  const advice = addGap(appendRepairHintToManualTasks(adviceLines, raw, options.command))
+  const advice = addGap(suggestRepairIfNoCommandIsNamed(adviceLines, raw, options.command))
   // A terminal wraps a long command, which is left whole so that it can be copied.
   const adviceHeight = advice.reduce((sum, line) => sum + Math.max(1, Math.ceil(line.length / columns)), 0)
   const screenHeight = report.verdict === 'ok' ? MAX_LINES_IF_OK : MAX_LINES
@@ -85,14 +85,15 @@ export function formatVerdict(
   if (verdict === 'ok') return `${name}: ok`
   const lost = data.filter(({ state }) => state === 'lost').map(dataItem => dataItem.name)
   const loss = lost.length === 0 ? '' : ` Gone: ${joinFirstNames(lost, maxNames)}.`
-  const nameFlawed = (kind: string, label: string): string => {
-    const names = backupFlaws.flatMap(({ is, data }) =>
-      is === kind && data && !lost.includes(data) ? data : [],
-    )
+  const listUnder = (label: string, flaw: string): string => {
+    const affected = backupFlaws.filter(({ is: kind }) => kind === flaw).map(one => one.data)
+    const names = affected.flatMap(dataName => (dataName && !lost.includes(dataName) ? dataName : []))
     return names.length === 0 ? '' : ` ${label}: ${joinFirstNames(names, maxNames)}.`
   }
-  const mark = nameFlawed('marked', 'The backup is marked') + nameFlawed('trial', 'The trial restore failed')
-  return `${name}: ${verdict.toUpperCase()}.${loss} ${describeImpactOnClients(services, verdict)}${mark}`
+  const backupShowsDataLoss = listUnder('The backup is marked', 'marked')
+  const failedRestoreTrials = listUnder('The trial restore failed', 'trial')
+  const impact = describeImpactOnClients(services, verdict)
+  return `${name}: ${verdict.toUpperCase()}.${loss} ${impact}${backupShowsDataLoss}${failedRestoreTrials}`
 }
 
 function describeImpactOnClients(bottomUp: readonly ServiceReport[], verdict: Verdict): string {
@@ -262,8 +263,9 @@ const FLAW_LABELS = { marked: 'MARKED', damaged: 'DAMAGED', failed: 'FAILED', tr
 function describeBackup(report: StatusReport): readonly RowPart[] {
   const { backup, backupFlaws = [], backupCaveats = [], backupTrials = [], data, verdict } = report
   if (!backup) return [['none in the playbook']]
-  // The hosts' records went with the data. The advice names the backup set, which it has from the store.
-  if (verdict === 'data lost' && !('set' in backup)) return []
+  // The advice names the backup set, which it has from the store.
+  const wereRecordsLostWithData = verdict === 'data lost' && !('set' in backup)
+  if (wereRecordsLostWithData) return []
   const missing = data.filter(({ inBackup }) => inBackup === 'no').map(({ name }) => name)
   const flaws = new Set(backupFlaws.map(({ is, set: backupName }) => `${FLAW_LABELS[is]}: ${backupName}`))
   return [
@@ -383,20 +385,19 @@ function renderAdvice(raw: StatusReport, options: ScreenOptions, columns: number
 
 const toRepairCommand = (statusCommand: string) => statusCommand.replace('runbook status', 'runbook repair')
 
-function appendRepairHintToManualTasks(lines: readonly string[], report: StatusReport, command: string) {
+function suggestRepairIfNoCommandIsNamed(lines: readonly string[], report: StatusReport, command: string) {
   const { verdict, run: unfinishedRun } = report
   const shownAdvice = chooseAdviceToShow(report.advice)
   if (verdict === 'ok' || unfinishedRun || shownAdvice.length === 0) return lines
-  if (shownAdvice.some(advice => tellsHowToGoOn(advice, verdict))) return lines
-  const relabelDocsAsFurtherReading = (line: string) => line.replace(/^next:(?= runbook explain )/, 'more:')
-  return [...lines.map(relabelDocsAsFurtherReading), `Then run \`${toRepairCommand(command)}\`.`]
+  if (shownAdvice.some(advice => namesNextCommand(advice, verdict))) return lines
+  const demoteExplainToFurtherReading = (line: string) => line.replace(/^next:(?= runbook explain )/, 'more:')
+  return [...lines.map(demoteExplainToFurtherReading), `Then run \`${toRepairCommand(command)}\`.`]
 }
 
-function tellsHowToGoOn({ next: commands, repair, say: text }: Advice, verdict: Verdict): boolean {
-  const namesCommandInText = text.includes('`runbook ')
-  const isReadingDocsEnough = verdict === 'at risk'
-  const listsUsefulCommand = commands.some(command => isReadingDocsEnough || !isExplainCommand(command))
-  return repair !== undefined || namesCommandInText || listsUsefulCommand
+function namesNextCommand({ next: commands, repair, say: sentence }: Advice, verdict: Verdict): boolean {
+  const isUrgent = verdict !== 'at risk'
+  const usefulCommands = isUrgent ? commands.filter(command => !isExplainCommand(command)) : commands
+  return repair !== undefined || sentence.includes('`runbook ') || usefulCommands.length > 0
 }
 
 function chooseLeadIn({ givesUp }: Advice, isWaiting: boolean): string {

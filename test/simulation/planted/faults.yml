@@ -224,8 +224,8 @@
 - name: a timed change freeze never expires on a host that has rebooted, so runs stay refused
   area: locks
   blind: true
-  right: secondsSinceFreezeOrReboot = ageSeconds ?? upSeconds ?? 0
-  wrong: secondsSinceFreezeOrReboot = ageSeconds ?? 0
+  right: (secondsSinceFreeze ?? secondsSinceLaterReboot ?? 0)
+  wrong: (secondsSinceFreeze ?? 0)
   test: agent/lease.test.ts
   title: a freeze for a time ends also where the host was started anew
 
@@ -240,8 +240,8 @@
 - name: a resume trusts old job records on a host that rebooted before another process briefly locked it
   area: locks
   blind: true
-  right: const wasLockedByOthersMeanwhile = lease.since === true
-  wrong: const wasLockedByOthersMeanwhile = false
+  right: boolean => lease.since === true
+  wrong: boolean => false
   test: run/lease.test.ts
   title: a resume trusts the records of its jobs only if
 
@@ -947,8 +947,8 @@
 - name: a drill counts a test write that could not be checked as still there
   area: status
   blind: true
-  right: "there: isConclusive(result) ? result?.ok === true : null"
-  wrong: "there: isConclusive(result) ? result?.ok === true : true"
+  right: 'there: isConclusive(result) ? result?.ok === true : null'
+  wrong: 'there: isConclusive(result) ? result?.ok === true : true'
   test: verifyWrites.test.ts
   title: a test write is recorded as there
 
