@@ -46,12 +46,10 @@ function flattenEntries(
   })
 }
 
-/** Returns the key path of the child `index` of a group. */
 export function locateStep({ cleanup }: StepSpec, groupPath: KeyPath, index: number): KeyPath {
   return [...groupPath, cleanup?.part ?? 'steps', cleanup?.index ?? index]
 }
 
-/** Returns the group that a step cleans up, if the step stands under `rescue` or `always` at any depth. */
 export function findGroupOwningRescueOrAlways({ spec, groups }: Pick<StepEntry, 'spec' | 'groups'>) {
   const outermostFirst = [...groups, spec]
   const cleanupStepIndex = outermostFirst.findIndex(({ cleanup }) => cleanup !== undefined)
@@ -73,21 +71,16 @@ export function isNamedWithinScopeOf(
   name: string,
   referrer: Pick<StepEntry, 'groups'>,
 ): boolean {
-  const groupsAroundFile = listGroupsAroundInnermostFile(referrer.groups)
-  const isInsideReferrersFile = groupsAroundFile.every((group, i) => candidate.groups[i] === group)
-  if (!isInsideReferrersFile) return false
-  const groupsAndStepInFile = [...candidate.groups, candidate.spec].slice(groupsAroundFile.length)
-  const visibleToReferrer = withoutContentsOfIncludedFiles(groupsAndStepInFile)
-  return visibleToReferrer.some(stepOrGroup => stepOrGroup.name === name)
-}
-
-function listGroupsAroundInnermostFile(outermostFirst: readonly StepSpec[]): readonly StepSpec[] {
-  return outermostFirst.slice(0, outermostFirst.findLastIndex(includesFile) + 1)
-}
-
-function withoutContentsOfIncludedFiles(outermostFirst: readonly StepSpec[]): readonly StepSpec[] {
-  const firstIncludeIndex = outermostFirst.findIndex(includesFile)
-  return firstIncludeIndex < 0 ? outermostFirst : outermostFirst.slice(0, firstIncludeIndex + 1)
+  const depthOfFile = referrer.groups.findLastIndex(includesFile) + 1
+  const pathToFile = referrer.groups.slice(0, depthOfFile)
+  const isInReferrersFile = pathToFile.every((group, i) => candidate.groups[i] === group)
+  if (!isInReferrersFile) return false
+  for (const stepOrGroup of [...candidate.groups, candidate.spec].slice(depthOfFile)) {
+    if (stepOrGroup.name === name) return true
+    const hidesNamesInside = includesFile(stepOrGroup)
+    if (hidesNamesInside) return false
+  }
+  return false
 }
 
 /** Returns a step's actions, including those that are written as a single `${{ … }}` expression. */

@@ -20,18 +20,16 @@ export function isPending({ step, listPendingSteps }: ForecastContext): boolean 
   return listPendingSteps().some(({ id }) => id === step.id)
 }
 
-export function willStepRunWithCheckUnchanged(
-  check: Check,
-  { step, listPendingSteps }: ForecastContext,
-): boolean {
+export function willStepSeeTodaysResult(check: Check, { step, listPendingSteps }: ForecastContext): boolean {
   const pending = listPendingSteps()
   const position = pending.findIndex(({ id }) => id === step.id)
-  const mayChangeCheck = (earlier: Step): boolean =>
-    earlier.touches === undefined ||
-    earlier.touches.addsUnknown === true ||
+  const mayChangeResult = (earlier: Step): boolean =>
+    hasUnknownEffects(earlier) ||
     computeEffects(earlier).some(([, effects]) => createEffectForecaster(check, step)(effects) !== 'none')
-  return position >= 0 && !pending.slice(0, position).some(mayChangeCheck)
+  return position >= 0 && !pending.slice(0, position).some(mayChangeResult)
 }
+
+const hasUnknownEffects = ({ touches }: Step) => touches === undefined || touches.addsUnknown === true
 
 export function warnIfFileWillBeMissing(context: ForecastContext, help: string): readonly Caveat[] {
   const [check] = context.step.goal
@@ -40,6 +38,6 @@ export function warnIfFileWillBeMissing(context: ForecastContext, help: string):
   if (!isMissingNow) return []
   const path = requireStringArg(check.args, 'path')
   const fileExistsCheck = { ...check, args: { path }, is: true }
-  if (!willStepRunWithCheckUnchanged(fileExistsCheck, context)) return []
+  if (!willStepSeeTodaysResult(fileExistsCheck, context)) return []
   return [{ code: 'RB1270', message: `${path} does not exist, so the step will fail`, help }]
 }

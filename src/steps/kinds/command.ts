@@ -18,7 +18,7 @@ import { upgradesFact } from './availableUpgrades.ts'
 import { findDisruptionsInCommand } from './disruptions.ts'
 import { readAccountName, readPath, existsFact } from './paths.ts'
 import { rebootNeededFact } from './reboot.ts'
-import { buildHostSideTestOfExitCodeAndOutput } from './shellChecks.ts'
+import { buildGlobsForCommandResult } from './shellChecks.ts'
 import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 import { versionsFact } from './upgrade.ts'
 
@@ -49,7 +49,7 @@ export const commandFact: Fact = {
     const output = actual === wanted ? actual : masked(actual).slice(0, MAX_OUTPUT_CHARS)
     return { exit: result.code, ...(wanted !== undefined && { output }) }
   },
-  shellCheck: buildHostSideTestOfExitCodeAndOutput,
+  shellCheck: buildGlobsForCommandResult,
 }
 
 /** A command step without `goal`, `creates`, `unless` or `onChange` runs on every apply. */
@@ -126,7 +126,6 @@ function inferSideEffectsOfCommands(draft: StepDraft): Touches | undefined {
   return { ...MAY_CHANGE_PATHS_IN_COMMANDS, ...MAY_START_OR_STOP_PROGRAMS, facts: affectedFacts }
 }
 
-/** Returns a check that the command exits with 0 and, if `output` is given, prints that output. */
 export function buildCommandCheck(
   check: CheckCommandSpec,
   env: { readonly [name: string]: Value },

@@ -40,17 +40,17 @@ const SYSTEMCTL_EFFECTS: ReadonlyMap<string, UnitEffect> = new Map([
 const LEADING_WORD =
   /^(?:if|then|elif|else|do|while|until|!|\{|sudo|exec|env|nohup|nice|timeout|-.*|\w+=.*|\d+[smh]?)$/
 const HERE_DOCUMENT = /<<-?\s*["']?(\w+)["']?(.*)\n[^]*?\n\s*\1$/gm
+const COMMENT_SEPARATOR_OR_WORD = /#.*|[;&|()\n]|(?:"[^"]*"|'[^']*'|[^\s;&|()])+/g
 
 /** Lists the disruptions that can be seen in a command line. The content of scripts and the values of variables are not known. */
 export function findDisruptionsInCommand({ argv }: Command): readonly Disruption[] {
   return listDisruptionsOfWords(unwrapCommand(argv).map(word => (typeof word === 'string' ? word : '$VALUE')))
 }
 
-/** Splits a shell text into simple commands, and each into its words. */
-function splitShellText(text: string): readonly (readonly string[])[] {
+function splitIntoCommandsAndWords(text: string): readonly (readonly string[])[] {
   const commands: string[][] = [[]]
-  const code = text.replaceAll(HERE_DOCUMENT, '$2').replaceAll('\\\n', ' ')
-  for (const [token] of code.matchAll(/#.*|[;&|()\n]|(?:"[^"]*"|'[^']*'|[^\s;&|()])+/g)) {
+  const withoutHereDocuments = text.replaceAll(HERE_DOCUMENT, '$2')
+  for (const [token] of withoutHereDocuments.replaceAll('\\\n', ' ').matchAll(COMMENT_SEPARATOR_OR_WORD)) {
     if (/^[#;&|()\n]/.test(token)) commands.push([])
     else commands.at(-1)?.push(token.replaceAll(/"([^"]*)"|'([^']*)'/g, '$1$2'))
   }
@@ -63,7 +63,7 @@ function listDisruptionsOfWords(words: readonly string[]): readonly Disruption[]
   if (path === undefined) return []
   if (!/^(?:ba|da)?sh$/.test(baseName(path))) return listDisruptionsOfProgram(path, args)
   const option = args.findIndex(arg => /^-[a-z]*c$/.test(arg))
-  return option < 0 ? [] : splitShellText(args[option + 1] ?? '').flatMap(listDisruptionsOfWords)
+  return option < 0 ? [] : splitIntoCommandsAndWords(args[option + 1] ?? '').flatMap(listDisruptionsOfWords)
 }
 
 const baseName = (path: string): string => path.slice(path.lastIndexOf('/') + 1)
@@ -85,9 +85,8 @@ function listDisruptionsOfProgram(path: string, args: readonly string[]): readon
   if (program === 'systemctl') return args.includes('--user') ? [] : onUnits(first, operands.slice(1))
   if (program === 'service' || program === 'invoke-rc.d') return onUnits(second, [first])
   if (path.startsWith('/etc/init.d/')) return onUnits(first, [program])
-  return listChangedPackages(program, args, operands).map(name =>
-    disruptPackage(baseName(name), 'try-restart'),
-  )
+  const packages = listChangedPackages(program, args, operands)
+  return packages.map(name => disruptPackage(baseName(name), 'try-restart'))
 }
 
 /** A removal counts as a restart, because the plan does not know whether the packages that a command names are installed. */

@@ -15,6 +15,7 @@ import { lookUpAnswer, type Fact, factQuery } from '../../plan/fact.ts'
 import type { Check } from '../../plan/step.ts'
 import type { GitSpec } from '../../playbook/steps.ts'
 import { invalidKeys, invalidValue, UndecidedError, type KeyPath } from '../errors.ts'
+import { isPreviewWithoutHost } from '../language/reader.ts'
 import { readAccountName, readPath } from './paths.ts'
 import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 
@@ -103,7 +104,6 @@ function readGitRefName({ read }: HostContext, text: string, keyPath: KeyPath): 
   throw invalidValue(keyPath, `'${name}' is not a valid ${isBranch ? 'branch name' : 'commit or tag'}`)
 }
 
-/** Returns the newest commit of a branch, or the branch name if the host lacks git or was not queried. */
 function resolveBranchToCommit(
   checkout: Readonly<Record<'url' | 'branch' | 'path' | 'owner', string>>,
   { host, read, facts = new Map() }: HostContext,
@@ -112,15 +112,14 @@ function resolveBranchToCommit(
   const { branch } = checkout
   const branchQuery = factQuery(branchFact, host, checkout)
   const answer = lookUpAnswer(branchQuery, facts)
-  const isDisplayOnly = read.unseen !== undefined
-  const cannotPinCommit = answer ? answer.lacksGit : isDisplayOnly
-  if (cannotPinCommit) return REMOTE_BRANCH + branch
+  const mustFollowBranchUnpinned = answer?.lacksGit || (!answer && isPreviewWithoutHost(read))
+  if (mustFollowBranchUnpinned) return REMOTE_BRANCH + branch
   if (!answer) throw new UndecidedError(`${host} has to ask the repository where '${branch}' is`, branchQuery)
   if (answer.commit !== '') return answer.commit
-  throw invalidValue([...keyPath, 'branch'], `the repository has no branch '${branch}'`, 'a tag is a version')
+  const useVersionKeyForTags = 'a tag is a version'
+  throw invalidValue([...keyPath, 'branch'], `the repository has no branch '${branch}'`, useVersionKeyForTags)
 }
 
-/** Warns if the plan cannot show which commit will be checked out, because git is not installed on the host yet. */
 export function warnIfBranchCommitIsUnknown(check: Check, path: KeyPath): readonly Finding[] {
   const version = check.fact === gitFact.name ? requireStringArg(check.args, 'version') : ''
   if (!version.startsWith(REMOTE_BRANCH)) return []

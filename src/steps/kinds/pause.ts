@@ -19,10 +19,11 @@ function draftPauseStep(spec: PauseSpec, { host, slug, read }: HostContext, keyP
     ...(!isText && { shows: message }),
   }
   const duration = { p50Seconds: 60, p90Seconds: 600 }
-  if (spec.always || !isText)
-    return { goal: [], run: [promptOp], withinSeconds: 0, takes: duration, opaque: true }
-  const storeAnswer = draftWorldReadableFile(`${ANSWERS_FOLDER}/${slug}`, `${message}\n`, host)
-  return { goal: storeAnswer.goal, run: [promptOp, ...storeAnswer.run], withinSeconds: 5, takes: duration }
+  const asksInEveryRun = spec.always || !isText
+  if (asksInEveryRun) return { goal: [], run: [promptOp], withinSeconds: 0, takes: duration, opaque: true }
+  const confirmationNote = draftWorldReadableFile(`${ANSWERS_FOLDER}/${slug}`, `${message}\n`, host)
+  const { goal: wasConfirmedEarlier, run: writeNote } = confirmationNote
+  return { goal: wasConfirmedEarlier, run: [promptOp, ...writeNote], withinSeconds: 5, takes: duration }
 }
 
 export const pauseKind: StepKind<PauseSpec> = {

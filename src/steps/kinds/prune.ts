@@ -7,6 +7,7 @@ import { lookUpAnswer, type Fact } from '../../plan/fact.ts'
 import type { Touches } from '../../plan/step.ts'
 import type { FileSpec } from '../../playbook/steps.ts'
 import { invalidValue, StepError, UndecidedError, type KeyPath } from '../errors.ts'
+import { isPreviewWithoutHost } from '../language/reader.ts'
 import type { CreatedPath } from './createdPaths.ts'
 import { readPath } from './paths.ts'
 import type { StepDraft, HostContext } from './stepKind.ts'
@@ -36,7 +37,6 @@ export const extraFilesFact: Fact<{ readonly others: readonly string[] }> = {
   },
 }
 
-/** Returns the names to keep when a folder is cleaned up: the copied files, and whatever other steps create there. */
 function listNamesThatPruneMustSpare(
   path: string,
   copiedNames: readonly string[],
@@ -78,13 +78,13 @@ export function draftPruneStep(
   keyPath: KeyPath,
 ): StepDraft {
   const path = readPath(read, rawPath, [...keyPath, 'path'])
-  if (createdPaths === undefined && read.unseen === undefined)
+  if (createdPaths === undefined && !isPreviewWithoutHost(read))
     throw new UndecidedError(`what other steps put into ${path} is told by ${host}`)
   const keep = listNamesThatPruneMustSpare(path, copiedNames, createdPaths ?? [], keyPath)
   const query = { fact: extraFilesFact.name, host, args: { path, keep } }
   const answer = lookUpAnswer<{ readonly others: readonly string[] }>(query, facts)
   const takes = { p50Seconds: 1, p90Seconds: 5 }
-  if (!answer && read.unseen !== undefined) {
+  if (!answer && isPreviewWithoutHost(read)) {
     const ask = `By hand on ${host}: remove from ${path} what these steps did not put there.`
     return { goal: [], run: [{ ask, answer: { enum: ['yes'] } }], withinSeconds: 0, takes }
   }
@@ -102,9 +102,10 @@ export function draftPruneStep(
 }
 
 export function findPathsDeletedByPrune(draft: StepDraft): Touches | undefined {
-  if (draft.goal[0]?.fact !== extraFilesFact.name) return undefined
-  const args = listStepCommands(draft).flatMap(({ argv }) => argv)
-  return { paths: args.filter((arg): arg is string => typeof arg === 'string' && arg.startsWith('/')) }
+  const isPruneStep = draft.goal[0]?.fact === extraFilesFact.name
+  if (!isPruneStep) return undefined
+  const argvOfRm = listStepCommands(draft).flatMap(({ argv }) => argv)
+  return { paths: argvOfRm.filter((arg): arg is string => typeof arg === 'string' && arg.startsWith('/')) }
 }
 
 export const simulateExtraFiles: InstantSimulator = (line, host, simulation) => {

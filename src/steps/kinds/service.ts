@@ -8,7 +8,7 @@ import type { Op } from '../../plan/step.ts'
 import type { ServiceSpec } from '../../playbook/steps.ts'
 import type { Simulator } from '../../simulator/simulation.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
-import { type ForecastContext, type Caveat, willStepRunWithCheckUnchanged } from './caveat.ts'
+import { type ForecastContext, type Caveat, willStepSeeTodaysResult } from './caveat.ts'
 import { disruptUnit } from './disruptions.ts'
 import { draftRestartStep } from './restart.ts'
 import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
@@ -88,7 +88,7 @@ function warnIfUnitWillBeMissing(_: ServiceSpec, context: ForecastContext): read
     context
       .listPendingSteps()
       .some(({ goal }) => /systemd|init\.d|fstab|"step\.mount"/.test(JSON.stringify(goal)))
-  const willStillBeMissing = willStepRunWithCheckUnchanged(check, context) && !mayAnyStepWriteUnits()
+  const willStillBeMissing = willStepSeeTodaysResult(check, context) && !mayAnyStepWriteUnits()
   if (!willStillBeMissing) return []
   const message = `the unit ${requireStringArg(check.args, 'name')} does not exist, so the step will fail`
   return [{ code: 'RB1270', message, help: 'correct the name, or install the unit in an earlier step' }]

@@ -22,11 +22,12 @@ export function pathShellCheck(expected: Json, isStatOnly: boolean): ShellCheck 
   if (!Object.entries(expected).every(isSupported)) return undefined
   const kind = expected['kind'] ?? 'any'
   const type = typeof kind === 'string' ? FILE_TYPE_GLOBS[kind] : undefined
-  const contentLine = expectedOutputOfContentCheck(expected)
-  if (type === undefined || contentLine === undefined) return undefined
+  const contentLine = buildGlobForExpectedContent(expected)
+  if (type === undefined || contentLine === NOT_EXPRESSIBLE_AS_GLOB) return undefined
   // Give up if the command's output does not fit the check. A plain `stat` fits only a check that ignores the file's content.
   // A command that also reads the content fits only a content check of a regular file.
-  if (isStatOnly ? contentLine !== '' : contentLine === '' || kind !== 'file') return undefined
+  const checksContent = contentLine !== CONTENT_IS_NOT_CHECKED
+  if (isStatOnly ? checksContent : !checksContent || kind !== 'file') return undefined
   const mode = modeGlob(expected['mode'])
   const statGlobs = [type, mode, ...['owner', 'group'].map(name => accountGlob(expected[name]))]
   if (statGlobs.includes(undefined)) return undefined
@@ -46,11 +47,15 @@ const FILE_TYPE_GLOBS: { readonly [kind: string]: string } = {
 }
 const CONTENT_GLOBS = { sha256: `${SHA256_GLOB}  -|*`, same: '[os][ta][hm]*|*' } as const
 
-function expectedOutputOfContentCheck(expected: { readonly [name: string]: Json }): string | undefined {
+const CONTENT_IS_NOT_CHECKED = ''
+const NOT_EXPRESSIBLE_AS_GLOB = undefined
+
+function buildGlobForExpectedContent(expected: { readonly [name: string]: Json }): string | undefined {
   const { sha256, same: hasSameContent } = expected
-  if (hasSameContent !== undefined) return hasSameContent === true ? 'same' : undefined
-  if (sha256 === undefined) return ''
-  return typeof sha256 === 'string' && /^[0-9a-f]{64}$/.test(sha256) ? `${sha256}  -` : undefined
+  if (hasSameContent !== undefined) return hasSameContent === true ? 'same' : NOT_EXPRESSIBLE_AS_GLOB
+  if (sha256 === undefined) return CONTENT_IS_NOT_CHECKED
+  const isDigest = typeof sha256 === 'string' && /^[0-9a-f]{64}$/.test(sha256)
+  return isDigest ? `${sha256}  -` : NOT_EXPRESSIBLE_AS_GLOB
 }
 
 function modeGlob(mode: Json | undefined): string | undefined {
@@ -69,27 +74,18 @@ function buildShellCheck(holds: string, known: readonly [string, string], isStat
 
 /** Longer output gets no pattern, since the host may truncate it. runbook then compares the output itself. */
 const MAX_CHARS_THAT_HOST_CAN_COMPARE = 1_000
-const LEAVE_COMPARISON_TO_RUNBOOK = undefined
+const ANY_OTHER_RESULT_FAILS = ['[0-9]*|*', ''] as const
+const passOnlyIf = (resultGlob: string): ShellCheck => ({ holds: resultGlob, known: ANY_OTHER_RESULT_FAILS })
 
-export function buildHostSideTestOfExitCodeAndOutput(
-  args: Json | undefined,
-  expected: Json,
-): ShellCheck | undefined {
-  if (!isObject(expected)) return LEAVE_COMPARISON_TO_RUNBOOK
+export function buildGlobsForCommandResult(args: Json | undefined, expected: Json): ShellCheck | undefined {
+  if (!isObject(expected)) return NOT_EXPRESSIBLE_AS_GLOB
   const { exit: exitCode, output, ...otherExpectations } = expected
   if (typeof exitCode !== 'number' || Object.keys(otherExpectations).length > 0)
-    return LEAVE_COMPARISON_TO_RUNBOOK
-  if (output === undefined) return buildShellTestForResult(String(exitCode))
+    return NOT_EXPRESSIBLE_AS_GLOB
+  if (output === undefined) return passOnlyIf(`${exitCode}|*`)
   const queryCapturesOutput = isObject(args) && 'output' in args
   const isShortText =
     typeof output === 'string' && output !== '' && output.length <= MAX_CHARS_THAT_HOST_CAN_COMPARE
-  const escapedOutput = queryCapturesOutput && isShortText ? escapeGlob(output) : undefined
-  if (escapedOutput === undefined) return LEAVE_COMPARISON_TO_RUNBOOK
-  return buildShellTestForResult(String(exitCode), escapedOutput)
-}
-
-function buildShellTestForResult(...exitCodeAndOutput: readonly string[]): ShellCheck {
-  const passingResultGlob = [...exitCodeAndOutput, '*'].join('|')
-  const failOnAnyOtherResult = ['[0-9]*|*', ''] as const
-  return { holds: passingResultGlob, known: failOnAnyOtherResult }
+  const outputGlob = queryCapturesOutput && isShortText ? escapeGlob(output) : undefined
+  return outputGlob === undefined ? NOT_EXPRESSIBLE_AS_GLOB : passOnlyIf(`${exitCode}|${outputGlob}|*`)
 }

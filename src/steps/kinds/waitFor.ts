@@ -7,6 +7,7 @@ import { buildCommandCheck } from './command.ts'
 import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 
 const PROBE_SECONDS = 5
+const FINAL_RECHECK_SECONDS = 5
 
 /** Requires bash on the host. */
 export const portFact: Fact = {
@@ -55,12 +56,12 @@ export const httpFact: Fact = {
 
 function draftWaitStep(spec: WaitForSpec, context: HostContext, keyPath: KeyPath): StepDraft {
   const check = buildWaitCheck(spec, context, keyPath)
-  const { withinSeconds } = spec
+  const { withinSeconds: waitSeconds } = spec
   return {
     goal: [check],
-    run: [{ await: [check], withinSeconds }],
-    withinSeconds: 5,
-    takes: { p50Seconds: Math.min(5, withinSeconds), p90Seconds: Math.min(60, withinSeconds) },
+    run: [{ await: [check], withinSeconds: waitSeconds }],
+    withinSeconds: FINAL_RECHECK_SECONDS,
+    takes: { p50Seconds: Math.min(5, waitSeconds), p90Seconds: Math.min(60, waitSeconds) },
   }
 }
 

@@ -1,5 +1,5 @@
 import { mapValues } from '../../plan/collections.ts'
-import type { Value } from '../../plan/step.ts'
+import type { FactRef, Value } from '../../plan/step.ts'
 import { getFileChoice } from '../../plan/valuesByFile.ts'
 import { invalidValue, StepError, type KeyPath } from '../errors.ts'
 
@@ -42,15 +42,15 @@ export function isDeferred(value: Data): value is Deferred {
   return value instanceof DeferredValue
 }
 
+const isReadDuringRun = (query: FactRef): boolean => query.fact === LATER_FACT
+
 /** True if the value depends on a playbook fact that is read only during the run, and contains no secret. */
 export function isKnownOnlyAtRunTime(value: Value): boolean {
   if (typeof value === 'string') return false
-  if ('join' in value)
-    return (
-      value.join.some(isKnownOnlyAtRunTime) &&
-      value.join.every(part => typeof part === 'string' || isKnownOnlyAtRunTime(part))
-    )
-  return 'fact' in value && value.fact.fact === LATER_FACT
+  if (!('join' in value)) return 'fact' in value && isReadDuringRun(value.fact)
+  const insertedValues = value.join.filter(part => typeof part !== 'string')
+  const insertsNoSecret = insertedValues.every(isKnownOnlyAtRunTime)
+  return insertedValues.length > 0 && insertsNoSecret
 }
 
 export function isList(value: Data): value is readonly Data[] {
@@ -97,7 +97,7 @@ export function toCel(value: Data): unknown {
   return celValue
 }
 
-/** Converts a CEL result to plain data. @throws StepError if the result has no JSON equivalent */
+/** @throws StepError if the result has no JSON equivalent */
 export function fromCel(value: unknown, source: string, path: KeyPath): Data {
   if (typeof value === 'string' && value.includes('\0'))
     throw invalidValue(

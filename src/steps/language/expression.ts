@@ -44,7 +44,6 @@ const SECRET_REFERENCE = /^(env:[A-Za-z_][A-Za-z0-9_]*|(file|age|cmd|prompt):.+)
  */
 const SAFE_MATCHES = 'matches_in_bounded_time'
 
-/** Creates a CEL type checker and evaluator. Variable types are inferred from the playbook's and the hosts' `vars`. */
 export function createLanguage(...varSets: readonly DataMap[]): ExpressionLanguage {
   return buildLanguage({ vars: inferVariableTypes(varSets) })
 }
@@ -67,7 +66,7 @@ export function evaluateInTemplate(
   scope: Scope,
   lookUpTemplateVariable: (name: string) => Data | undefined,
 ): unknown {
-  templateLanguage ??= buildLanguage({ hasLocals: true }, true)
+  templateLanguage ??= buildLanguage({ hasLocals: true }).withItemVariable
   return templateLanguage.evaluate(source, scope, lookUpTemplateVariable)
 }
 
@@ -212,7 +211,7 @@ function parseExpression(
   }
 }
 
-/** Makes `map`, `filter`, `all` and `exists` count their items. cel-js has no such limit, so this wraps its loop handler. */
+/** cel-js does not limit `map`, `filter`, `all` and `exists`, so this wraps its loop handler. */
 function patchCelLoopToEnforceItemLimit(node: ASTNode): void {
   type Loop = { op: string; handle: (items: unknown, ...rest: unknown[]) => unknown }
   const expandedMacro = (node as { meta?: { alternate?: Loop } }).meta?.alternate
@@ -228,7 +227,6 @@ const OPERATOR_SYMBOLS: { readonly [word: string]: string } = {
   'not in': '!(… in …)',
 }
 
-/** Suggests symbols for Ansible-style operators such as `and`. Returns undefined if the source has none. */
 function suggestOperatorSymbols(source: string): string | undefined {
   const withoutStrings = source.replaceAll(/"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'/g, '""')
   const wordOperators = withoutStrings.match(/(?<![\w.])(?:not in|and|or|not)(?![\w.])/g) ?? []

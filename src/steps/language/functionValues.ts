@@ -96,17 +96,16 @@ export function roundNumber(value: unknown, precision: bigint, method: string): 
   const scale = 10 ** digits
   if (method === 'ceil' || method === 'floor') return Math[method](number * scale) / scale
   if (typeof value === 'bigint') return value
-  if (isExactlyHalfwayWhenRounded(number, digits)) return roundToEvenInteger(number * scale) / scale
+  if (isRoundingTie(number, digits)) return roundToEvenInteger(number * scale) / scale
   return Number(number.toFixed(digits))
 }
 
 const roundToEvenInteger = (number: number): number => 2 * Math.round(number / 2)
 
 /** The only ties that a float can hold are odd multiples of 1/2, 1/4, 1/8 … for 0, 1, 2 … digits. Scaling by 2 is exact. */
-function isExactlyHalfwayWhenRounded(float: number, decimalDigits: number): boolean {
-  const scaledWithoutFloatError = float * 2 ** (decimalDigits + 1)
-  const isOddInteger = Math.abs(scaledWithoutFloatError % 2) === 1
-  return isOddInteger
+function isRoundingTie(float: number, decimalDigits: number): boolean {
+  const binaryDigitsOfAnyExactTie = decimalDigits + 1
+  return Math.abs((float * 2 ** binaryDigitsOfAnyExactTie) % 2) === 1
 }
 
 export function compareValues(a: unknown, b: unknown): number {

@@ -97,7 +97,7 @@ function refuse(message: string): never {
   throw new StepError('RB0962', [], message, 'change the value, or write the step that this case needs')
 }
 
-/** Returns a label for a loop item. Unless the item is a plain word, a hash is appended to keep step ids unique. */
+/** Unless the item is a plain word, a hash is appended to keep step ids unique. */
 function buildUniqueLoopItemLabel(item: unknown): string {
   const flattenToTexts = (value: unknown): readonly string[] => {
     if (isSecret(value)) return []
@@ -105,9 +105,8 @@ function buildUniqueLoopItemLabel(item: unknown): string {
     return isMapValue(value) ? listEntries(value).flatMap(flattenToTexts) : [printValue(value)]
   }
   const texts = flattenToTexts(item)
-  const [firstValue = ''] = isMapValue(item)
-    ? flattenToTexts(listEntries(item).map(([, value]) => value))
-    : texts
+  const itemWithoutKeys = isMapValue(item) ? listEntries(item).map(([, value]) => value) : item
+  const [firstValue = ''] = flattenToTexts(itemWithoutKeys)
   if (texts.length === 1 && /^[a-z0-9]+(-[a-z0-9]+)*$/.test(firstValue)) return firstValue
   const digest = createHash('sha256').update(JSON.stringify(texts)).digest('hex').slice(0, 6)
   return `${firstValue.replaceAll(/\s+/g, ' ').slice(0, MAX_LABEL_CHARS)} (${digest})`

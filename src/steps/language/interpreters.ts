@@ -22,17 +22,13 @@ export async function loadStepTools(): Promise<void> {
 }
 
 /** Loads the interpreters that a playbook needs. Await this before checking or compiling a playbook with `steps`. */
-export async function loadInterpretersForPlaybook({
-  steps = [],
-  vars,
-  hostVars,
-  services,
-}: Topology): Promise<void> {
+export async function loadInterpretersForPlaybook(topology: Topology): Promise<void> {
+  const { steps = [], vars, hostVars, services } = topology
   const specs = [...listGroupEntries(steps), ...listStepEntries(steps)].map(({ spec }) => spec)
   const needsCel = specs.some(hasExpression) || JSON.stringify([vars, hostVars, services]).includes('${{')
   const needsLiquid = specs.some(({ actions }) => actions.some(({ kind }) => kind === 'template'))
-  const needsRe2 =
-    /matches|Match/.test(JSON.stringify([steps, vars, hostVars, services])) || specs.some(hasEditAction)
+  const mayCallRegexFunction = /matches|Match/.test(JSON.stringify([steps, vars, hostVars, services]))
+  const needsRe2 = mayCallRegexFunction || specs.some(hasEditAction)
   await loadInterpreters({ needsCel, needsLiquid, needsRe2 })
 }
 

@@ -13,6 +13,7 @@ import { buildSlugs } from './slug.ts'
 import { evaluateIncludedFileVariables, type RawVars } from './variables.ts'
 
 const STEP_LIMIT = `${MAX_STEPS} steps`
+const PATH_KEYS_PER_LEVEL = 2
 
 /** A playbook step for one combination of items of its enclosing loops. */
 export interface StepInstance {
@@ -59,7 +60,7 @@ export function expandLoops(specs: readonly StepSpec[], loopContext: LoopContext
 /** Loop items are counted beside the steps, because nested loops take time even if no step comes of them. */
 type CountingContext = LoopContext & { readonly counts: { steps: number; items: number } }
 
-/** Creates the error for a playbook that expands beyond `limit`. The error points to the outermost loop around the step. */
+/** The error points to the outermost loop around the step. */
 export function blameLoops({ spec, path, groups }: StepEntry, limit: string): StepError {
   const lineage = [...groups, spec]
   const loops = lineage.filter(({ forEach }) => forEach !== undefined).map(({ name }) => `'${name}'`)
@@ -67,7 +68,7 @@ export function blameLoops({ spec, path, groups }: StepEntry, limit: string): St
   const cause =
     depth < 0 ? `step '${spec.name}'` : `the ${loops.length > 1 ? 'loops' : 'loop'} of ${loops.join(' and ')}`
   return createTooLargeError(
-    depth < 0 ? path : [...path.slice(0, 2 * (depth + 1)), 'forEach'],
+    depth < 0 ? path : [...path.slice(0, PATH_KEYS_PER_LEVEL * (depth + 1)), 'forEach'],
     `with ${cause}, the playbook expands to more than ${limit}`,
   )
 }
@@ -222,15 +223,14 @@ function mayConditionHoldForSomeLoopItem({ when }: StepSpec, scope: Scope, conte
 }
 
 const isInIncludedFile = (scope: Scope): boolean => scope.pathOf !== undefined
+const isInLoop = ({ item, itemsOf }: Scope): boolean => item !== undefined || itemsOf !== undefined
 
 export function selectExpressionLanguage(
   scope: Scope,
   typedForPlaybookVars: ExpressionLanguage,
 ): ExpressionLanguage {
-  const hasVarsOfUnknownTypes = isInIncludedFile(scope)
-  const isInLoop = scope.item !== undefined || scope.itemsOf !== undefined
-  const language = hasVarsOfUnknownTypes ? getUntypedLanguage() : typedForPlaybookVars
-  return isInLoop ? language.withItemVariable : language
+  const language = isInIncludedFile(scope) ? getUntypedLanguage() : typedForPlaybookVars
+  return isInLoop(scope) ? language.withItemVariable : language
 }
 
 function createReaderForScope(scope: Scope, { language }: LoopContext): ValueReader {
@@ -280,10 +280,6 @@ function findSourcePathOfLoopItem(
   return [...pathOfVariable(variable), ...memberPath.split('.').slice(1), itemKey]
 }
 
-/**
- * Returns the label of one loop iteration. If the step's name uses `item`, the label is that name, evaluated.
- * Otherwise the label is derived from the item.
- */
 function buildLoopItemLabel({ spec }: StepEntry, scope: Scope, context: LoopContext): string {
   const { item = null } = scope
   if (mentionsItem(spec.name)) return createReaderForScope(scope, context).text(spec.name, ['name'])

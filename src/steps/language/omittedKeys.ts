@@ -7,12 +7,12 @@ const OPTIONAL_KEYS: ReadonlySet<string> = new Set(
   'mode owner group uid gid shell home comment password match insertAfter insertBefore sha256'.split(' '),
 )
 
-const EXPRESSION_WITH_NULL = /^\$\{\{.*\bnull\b/s
+const MAY_EVALUATE_TO_NULL = /^\$\{\{.*\bnull\b/s
 
 /** Leaves out each optional key whose `${{ … }}` gives null, as in `owner: ${{ item.?owner.orValue(null) }}`. */
 export function omitNullKeys(action: ActionSpec, read: ValueReader): ActionSpec {
   const givesNull = ([key, value]: readonly [string, unknown]): boolean => {
-    if (!OPTIONAL_KEYS.has(key) || typeof value !== 'string' || !EXPRESSION_WITH_NULL.test(value))
+    if (!OPTIONAL_KEYS.has(key) || typeof value !== 'string' || !MAY_EVALUATE_TO_NULL.test(value))
       return false
     try {
       return read.plain(value, [action.kind, key]) === null

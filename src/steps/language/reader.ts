@@ -195,6 +195,8 @@ function createErrorForRuntimeValueOrSecret(path: KeyPath, value: Value): StepEr
   return createVisibleSecretError(path)
 }
 
+export const isPreviewWithoutHost = (read: ValueReader): boolean => read.unseen !== undefined
+
 export function createVisibleSecretError(path: KeyPath): StepError {
   const message = 'a secret is not allowed here, because others could see it'
   const help =

@@ -61,15 +61,17 @@ export const conditionFact: Fact = {
   },
 }
 
+const getInputs = (condition: DeferredCondition): Json => condition.seen
+
 export function addRuntimeConditions(step: Step, conditions: readonly DeferredCondition[]): Step {
   const conditionIsFalse = { fact: conditionFact.name, host: step.host, args: { all: conditions }, is: false }
-  return { ...step, ...skipStepIf(conditionIsFalse), ...describeConditionsForPlan(conditions) }
+  return { ...step, ...skipStepIf(conditionIsFalse), ...buildOnlyIfNoteForPlan(conditions) }
 }
 
-function describeConditionsForPlan(conditions: readonly DeferredCondition[]): Pick<Step, 'given'> {
-  const [firstDecidingQuery] = conditions.flatMap(({ seen: inputs }) => collectRuntimeFactQueries(inputs))
+function buildOnlyIfNoteForPlan(conditions: readonly DeferredCondition[]): Pick<Step, 'given'> {
   const condition = conditions.map(({ when }) => when).join(' && ')
-  return firstDecidingQuery ? { given: { condition, ask: firstDecidingQuery } } : {}
+  const [queryToShow] = conditions.map(getInputs).flatMap(collectRuntimeFactQueries)
+  return queryToShow ? { given: { condition, ask: queryToShow } } : {}
 }
 
 function collectRuntimeFactQueries(value: Json): readonly FactRef[] {

@@ -30,19 +30,17 @@ export function requireSizeWithinLimit<T>(value: T, source: string, path: KeyPat
 }
 
 /** The expression that is being evaluated. CEL passes no context to functions, so they find it here. */
-let current = { source: '', items: 0 }
+let runningExpression = { source: '', items: 0 }
 
 export function startCountingItems(source: string): void {
-  current = { source, items: 0 }
+  runningExpression = { source, items: 0 }
 }
 
 /** Counts a list that the current expression makes or goes through, or a text that it makes. Throws beyond the limit. */
 export function countAgainstItemLimit<T>(value: T): T {
-  if (Array.isArray(value)) current.items += value.length
-  else if (typeof value === 'string') current.items += value.length / BYTES_PER_ITEM
-  if (current.items <= MAX_EXPRESSION_ITEMS) return value
-  throw createTooLargeError(
-    [],
-    `'${abbreviateSource(current.source)}' goes through more than ${MAX_EXPRESSION_ITEMS} items`,
-  )
+  if (Array.isArray(value)) runningExpression.items += value.length
+  else if (typeof value === 'string') runningExpression.items += value.length / BYTES_PER_ITEM
+  if (runningExpression.items <= MAX_EXPRESSION_ITEMS) return value
+  const expression = abbreviateSource(runningExpression.source)
+  throw createTooLargeError([], `'${expression}' goes through more than ${MAX_EXPRESSION_ITEMS} items`)
 }
