@@ -174,11 +174,12 @@ function checkChain(
 const WEAK_SIGNATURES = ['06092a864886f70d010104', '06092a864886f70d010105', '06072a8648ce3d0401']
 /** The version field of an X.509 v3 certificate, in DER. */
 const X509_V3_MARKER = Buffer.from('a003020102', 'hex')
+/** The first bytes of a certificate hold its X.509 version and signature algorithm, which Node does not expose. */
+const VERSION_AND_ALGORITHM_BYTES = 56
 
 /** Returns why Docker would reject a certificate's signature although OpenSSL accepts it, or undefined if it would not. */
 function findSignatureFlaw(issuer: X509Certificate, certificate: X509Certificate): string | undefined {
-  // The first 56 bytes of a certificate hold its X.509 version and signature algorithm, which Node does not expose.
-  const derHeader = ({ raw }: X509Certificate): Buffer => raw.subarray(0, 56)
+  const derHeader = ({ raw }: X509Certificate): Buffer => raw.subarray(0, VERSION_AND_ALGORITHM_BYTES)
   if (WEAK_SIGNATURES.some(oid => derHeader(certificate).includes(Buffer.from(oid, 'hex'))))
     return `${formatSubject(certificate)} is signed with SHA-1 or MD5, which Docker refuses`
   if (!issuer.ca && derHeader(issuer).includes(X509_V3_MARKER))

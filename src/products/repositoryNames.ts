@@ -24,13 +24,11 @@ export const getNamespace = (repository: string): string => repository.split('/'
 /** Harbor allows only one separator at a time: https://github.com/goharbor/harbor/blob/main/src/pkg/project/manager.go */
 export const isHarborProjectName = (name: string): boolean => /^[a-z0-9]+(?:[._-][a-z0-9]+)*$/.test(name)
 
-/** Says why Harbor cannot have a repository of this name, if so. */
 export function findHarborNameProblem(name: string): string | undefined {
   const [project = '', ...rest] = name.split('/')
   if (rest.length === 0) return `its new name '${name}' has no project`
-  return isHarborProjectName(project)
-    ? undefined
-    : `Harbor refuses the project name '${project}'; rename it with --map`
+  if (isHarborProjectName(project)) return undefined
+  return `Harbor refuses the project name '${project}'; rename it with --map`
 }
 
 /** True for a valid renaming rule 'OLD=NEW': both sides are repository names with the same number of wildcards. */
@@ -109,29 +107,24 @@ export const stripDigest = (pattern: string): string =>
 export function listNamedDigests(names: RepositoryPair, selection: Selection): readonly string[] {
   return (selection.only ?? []).flatMap(pattern => {
     const [name = '', digest] = pattern.split('@')
-    return digest !== undefined && matchesAny([name], getRepositoryNameUsedInFlags(names, selection))
-      ? [digest]
-      : []
+    if (digest === undefined) return []
+    return matchesAny([name], getRepositoryNameUsedInFlags(names, selection)) ? [digest] : []
   })
 }
 
 /** True if `--only` selects nothing of a repository but single images. */
 export function isSelectedOnlyByImageDigest(names: RepositoryPair, selection: Selection): boolean {
-  const { only: repositoryOrDigestPatterns } = selection
-  if (repositoryOrDigestPatterns === undefined) return false
-  const isWholeRepositorySelected = matchesAny(
-    repositoryOrDigestPatterns,
-    getRepositoryNameUsedInFlags(names, selection),
-  )
-  return !isWholeRepositorySelected
+  const { only: selectedPatterns } = selection
+  if (selectedPatterns === undefined) return false
+  const isSelectedAsWhole = matchesAny(selectedPatterns, getRepositoryNameUsedInFlags(names, selection))
+  return !isSelectedAsWhole
 }
 
 export function isTagExcludedFromCopy(names: RepositoryPair, tag: string, selection: Selection): boolean {
   if (matchesAny(selection.except, formatImageNameUsedInFlags(names, tag, selection))) return true
-  return (
-    isSelectedOnlyByImageDigest(names, selection) &&
-    !listNamedDigests(names, selection).includes(findDigestThatTagDescribes(tag) ?? '')
-  )
+  if (!isSelectedOnlyByImageDigest(names, selection)) return false
+  const imageSignedByTag = findDigestThatTagDescribes(tag) ?? ''
+  return !listNamedDigests(names, selection).includes(imageSignedByTag)
 }
 
 /** True if `--except` names an image without a tag, or all tags of its repository. */
@@ -170,22 +163,21 @@ export function pairRepositories(
 
 /** Lists patterns of old names, such as 'team/*', for whatever the selection may include of one namespace in the source. */
 export function listWantedPatternsInNamespace(namespace: string, selection: Selection): readonly string[] {
-  return splitNamespaceByRenameRules(namespace, selection).flatMap(source => {
+  const wholeNamespace = `${namespace}/*`
+  return [wholeNamespace, ...listSubsetsWithOwnRenameRule(wholeNamespace, selection)].flatMap(source => {
     const target = renameRepository(source, selection)
     const isSkippedByRenameRules = target === undefined
     if (isSkippedByRenameRules) return []
-    const pattern = getRepositoryNameUsedInFlags({ source, target }, selection)
-    return mayPassOnlyAndExceptFlags(pattern, selection) ? [pattern] : []
+    const asUserWouldWriteIt = getRepositoryNameUsedInFlags({ source, target }, selection)
+    return mayPassOnlyAndExceptFlags(asUserWouldWriteIt, selection) ? [asUserWouldWriteIt] : []
   })
 }
 
-function splitNamespaceByRenameRules(namespace: string, selection: Selection): readonly string[] {
+function listSubsetsWithOwnRenameRule(wholeNamespace: string, selection: Selection): readonly string[] {
   const { map: renameRules = [], reverse: isCopyingBack } = selection
-  const wholeNamespace = `${namespace}/*`
-  const renamesOnlySomeOfNamespace = (pattern: string): boolean =>
-    mayOverlap(pattern, wholeNamespace) && !matchesAny([pattern], wholeNamespace)
-  const sourcePatterns = renameRules.map(rule => parseRenameRule(rule, isCopyingBack).source)
-  return [wholeNamespace, ...sourcePatterns.filter(renamesOnlySomeOfNamespace)]
+  const patterns = renameRules.map(rule => parseRenameRule(rule, isCopyingBack).source)
+  const coversAll = (pattern: string): boolean => matchesAny([pattern], wholeNamespace)
+  return patterns.filter(pattern => mayOverlap(pattern, wholeNamespace) && !coversAll(pattern))
 }
 
 function mayPassOnlyAndExceptFlags(pattern: string, { only = ['*'], except }: Selection): boolean {
@@ -201,6 +193,8 @@ function mayOverlap(a: string, b: string): boolean {
 /** Returns the repositories to copy if the user named them all without wildcards, which saves listing the source registry's catalog. */
 export function listExactNames({ only, map, reverse }: Selection): readonly string[] | undefined {
   if (only === undefined || only.some(name => name.includes('*'))) return undefined
-  const names = only.map(stripDigest)
-  return reverse && map ? names.flatMap(name => renameRepository(name, { map }) ?? []) : names
+  const namesInOldRegistry = only.map(stripDigest)
+  if (!reverse || !map) return namesInOldRegistry
+  const toNameInNewRegistry = (name: string) => renameRepository(name, { map }) ?? []
+  return namesInOldRegistry.flatMap(toNameInNewRegistry)
 }

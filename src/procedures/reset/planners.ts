@@ -10,7 +10,7 @@ import type { Check, FactRef, HostName, Step, StepId } from '../../plan/step.ts'
 import type { Topology, UcpSpec } from '../../playbook/topology.ts'
 import { keepalivedQuery } from '../../products/balancer/addressFacts.ts'
 import {
-  listKeepalivedHostsWithIpHolderLast,
+  listKeepalivedHostsInRemovalOrder,
   hasSharedAddress,
   buildRemoveAddressSteps,
 } from '../../products/balancer/addressSteps.ts'
@@ -75,7 +75,7 @@ export function listAddressQueries({ loadBalancer: spec }: Topology): readonly F
 /** Removes the load balancers' virtual IP address and leaves the load balancers themselves installed. */
 export const removeSharedAddress: StepPlanner = ({ topology: { loadBalancer: spec }, facts, after }) =>
   hasSharedAddress(spec)
-    ? buildRemoveAddressSteps(listKeepalivedHostsWithIpHolderLast(spec.hosts, facts), after, facts)
+    ? buildRemoveAddressSteps(listKeepalivedHostsInRemovalOrder(spec.hosts, facts), after, facts)
     : []
 
 /** Makes the workers, then each manager, leave the swarm, and removes UCP's leftovers from each host. */

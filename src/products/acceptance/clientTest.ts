@@ -91,16 +91,14 @@ export function buildClientPullQuery(
   return factQuery(clientPullFact, clientHost, { ...imageArgs, port, actions })
 }
 
-/** Without a licence, the acceptance test is not planned, and so no step has set its host up. */
-const isTestClientSetUp = (topology: Topology, facts: Facts): boolean =>
-  hasOrWillGetLicense({ topology, facts })
-
 export function getClientPullTestResult(topology: Topology, facts: Facts): PullResult | undefined {
   const query = buildClientPullQuery(topology, facts)
   const result = (query && lookUpAnswer(query, facts)) ?? undefined
   const isDnsOrTrustErrorOnClient = result?.isLocal
-  const saysNothingAboutRegistry = isDnsOrTrustErrorOnClient && !isTestClientSetUp(topology, facts)
-  return saysNothingAboutRegistry ? undefined : result
+  if (!isDnsOrTrustErrorOnClient) return result
+  // Without a licence, the acceptance test is not planned, and so no step has set its host up.
+  const doesAcceptanceTestSetUpClient = hasOrWillGetLicense({ topology, facts })
+  return doesAcceptanceTestSetUpClient ? result : undefined
 }
 
 /** Returns why a client's pull fails; undefined if the pull works or was not tried. */

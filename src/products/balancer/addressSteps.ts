@@ -120,9 +120,7 @@ export function addSharedAddressSteps(
     .map(({ host }) => host)
     .filter(host => topology.prune && topology.hosts[host])
   if (!hasSharedAddress(spec)) {
-    const current = topology.prune
-      ? listKeepalivedHostsWithIpHolderLast([...former, ...spec.hosts], facts)
-      : []
+    const current = topology.prune ? listKeepalivedHostsInRemovalOrder([...former, ...spec.hosts], facts) : []
     return [...steps, ...buildRemoveAddressSteps([...new Set([...former, ...current])], after, facts)]
   }
   const removals = buildRemoveAddressSteps(former, after, facts)
@@ -140,19 +138,20 @@ export function addSharedAddressSteps(
 }
 
 /** Lists the hosts where runbook set up keepalived. The host with the shared IP is last, so that uninstalling causes no failover. */
-export function listKeepalivedHostsWithIpHolderLast(
+export function listKeepalivedHostsInRemovalOrder(
   hosts: readonly HostName[],
   facts: Facts,
 ): readonly HostName[] {
   const configOf = (host: HostName) => lookUpAnswer(keepalivedQuery(host), facts)
-  const configuredByRunbook = hosts.filter(host => configOf(host)?.ours)
+  const isConfiguredByRunbook = (host: HostName) => configOf(host)?.ours
+  const configured = hosts.filter(isConfiguredByRunbook)
   // keepalived goes on running when its configuration is deleted. Its peers and its check script still show it then.
-  const peers = configuredByRunbook.flatMap(host => configOf(host)?.peers ?? [])
-  const wasSetUp = (host: HostName): boolean =>
-    peers.includes(host) || !!lookUpAnswer(checkScriptQuery(host), facts)
-  const withDeletedConfig = hosts.filter(host => wasSetUp(host) && configOf(host) === null)
+  const namedAsPeer = configured.flatMap(host => configOf(host)?.peers ?? [])
+  const hasTraces = (host: HostName) =>
+    namedAsPeer.includes(host) || lookUpAnswer(checkScriptQuery(host), facts)
+  const mayRunWithoutConfig = hosts.filter(host => hasTraces(host) && configOf(host) === null)
   const ipHolderLast = (a: HostName, b: HostName) => Number(configOf(a)?.holds) - Number(configOf(b)?.holds)
-  return [...withDeletedConfig, ...configuredByRunbook.toSorted(ipHolderLast)]
+  return [...mayRunWithoutConfig, ...configured.toSorted(ipHolderLast)]
 }
 
 const addressStepId = (host: HostName): string => `loadBalancer.address@${host}`

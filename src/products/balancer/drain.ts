@@ -91,8 +91,7 @@ export function takeOutOfBalancers(
   const { runtime } = balancerPrograms[spec.kind]
   return spec.hosts.flatMap((balancerHost): readonly Op[] => {
     if (!runtime)
-      return isBalancerRunning(spec, balancerHost, facts) &&
-        mayHostBeInBalancerPools(topology, host, products)
+      return isBalancerRunning(spec, balancerHost, facts) && mayBeInPools(topology, host, products)
         ? activateConfigOps(renderBalancerConfig(topology, spec, [host]), balancerHost)
         : []
     const servers = listPoolEntriesOfHost(runtime, facts, balancerHost, host, products)
@@ -120,8 +119,7 @@ export function putBackIntoBalancers(
   const { runtime } = balancerPrograms[spec.kind]
   return spec.hosts.flatMap((balancerHost): readonly Op[] => {
     if (!runtime)
-      return isBalancerRunning(spec, balancerHost, facts) &&
-        mayHostBeInBalancerPools(topology, host, products)
+      return isBalancerRunning(spec, balancerHost, facts) && mayBeInPools(topology, host, products)
         ? activateConfigOps(renderBalancerConfig(topology, spec), balancerHost)
         : []
     const servers = listPoolEntriesOfHost(runtime, facts, balancerHost, host, products)
@@ -208,14 +206,10 @@ function listPoolEntriesOfHost(
 }
 
 /** NGINX does not report its servers, so guess from the playbook whether it sends clients to this host. */
-function mayHostBeInBalancerPools(
-  topology: Topology,
-  host: HostName,
-  products: readonly PoolProduct[],
-): boolean {
-  const mayBeReplicaRemovedFromPlaybook = products.every(product => product === 'dtr')
-  const isDtrLoadBalanced = topology.loadBalancer?.dtr !== undefined
-  if (mayBeReplicaRemovedFromPlaybook) return isDtrLoadBalanced
+function mayBeInPools(topology: Topology, host: HostName, products: readonly PoolProduct[]): boolean {
+  const asksOnlyAboutDtr = products.every(product => product === 'dtr')
+  const mayDtrPoolHaveAnyFormerReplica = topology.loadBalancer?.dtr !== undefined
+  if (asksOnlyAboutDtr) return mayDtrPoolHaveAnyFormerReplica
   return listPoolsOfHost(topology, host).some(pool => products.includes(pool.product))
 }
 

@@ -1,5 +1,5 @@
 import { digest } from '../../plan/canonical.ts'
-import { nginxPaths } from './nginxConfig.ts'
+import { STATUS_PORT } from './nginxConfig.ts'
 import type { HealthCheck, Pool } from './pool.ts'
 import { formatEndpoint, isMainPool } from './pools.ts'
 
@@ -103,15 +103,13 @@ ${lines.join('\n')}
  * The root path always answers 200. A product's path, such as `/dtr`, answers 200 only if a server of that product is up.
  */
 export function renderHaproxyStatusFrontend(pools: readonly Pool[]): string {
+  const answer200 = 'http-request deny deny_status 200'
   const poolStatusRules = pools
     .filter(isMainPool)
-    .map(
-      ({ name, product }) =>
-        `    http-request deny deny_status 200 if { path /${product} } { nbsrv(${name}) gt 0 }\n`,
-    )
+    .map(({ name, product }) => `    ${answer200} if { path /${product} } { nbsrv(${name}) gt 0 }\n`)
   return `
 frontend runbook_alive
-    bind 127.0.0.1:${nginxPaths.statusPort}
+    bind 127.0.0.1:${STATUS_PORT}
     mode http
     option httplog
     monitor-uri /

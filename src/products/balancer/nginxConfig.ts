@@ -3,14 +3,16 @@ import type { HostName } from '../../plan/step.ts'
 import type { Pool } from './pool.ts'
 import { formatEndpoint } from './pools.ts'
 
-/** NGINX's file paths, and the loopback port that reports which configuration is loaded. */
+/** The loopback port at which either balancer program reports its state. */
+export const STATUS_PORT = 8182
+
 export const nginxPaths = {
   config: '/etc/nginx/nginx.conf',
   candidate: '/etc/nginx/nginx.conf.runbook',
   /** Folder with the last known addresses of DNS names and the `server` lines generated from them. */
   names: '/etc/nginx/runbook-names',
   resolveNames: '/usr/local/sbin/runbook-nginx-names',
-  statusPort: 8182,
+  statusPort: STATUS_PORT,
 } as const
 
 /** Renders a complete nginx.conf. Hosts in `down` get no new connections. A loopback server reports the digest of the loaded configuration. */

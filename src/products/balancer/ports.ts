@@ -5,7 +5,7 @@ import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { isWildcardBind } from './bindAddress.ts'
 import { balancerQuery, findRunningProgramToReplace } from './facts.ts'
-import { nginxPaths } from './nginxConfig.ts'
+import { STATUS_PORT } from './nginxConfig.ts'
 import { type ManagedSpec, listPools } from './pools.ts'
 import { balancerPrograms } from './programs.ts'
 import { renderBalancerConfig } from './renderConfig.ts'
@@ -16,15 +16,10 @@ function listBalancerPorts(topology: Topology, spec: ManagedSpec) {
     port,
     path: ['loadBalancer', product],
     bindsAllAddresses: isWildcardBind(bind),
-    isConfigurable: port === spec[product]?.port,
+    hasPortKey: port === spec[product]?.port,
   }))
   if (!balancerPrograms[spec.kind].alwaysUsesStatusPort && !spec.address) return frontendPorts
-  const statusPort = {
-    port: nginxPaths.statusPort,
-    path: ['loadBalancer'],
-    bindsAllAddresses: true,
-    isConfigurable: false,
-  }
+  const statusPort = { port: STATUS_PORT, path: ['loadBalancer'], bindsAllAddresses: true, hasPortKey: false }
   return [...frontendPorts, statusPort]
 }
 
@@ -48,12 +43,12 @@ export function checkBalancerPortsAreFree(
     ]
     const isMember = listPools(topology).some(({ servers }) => servers.some(server => server.host === host))
     return listBalancerPorts(topology, spec).flatMap(
-      ({ port, path, bindsAllAddresses, isConfigurable }): readonly Finding[] => {
+      ({ port, path, bindsAllAddresses, hasPortKey }): readonly Finding[] => {
         const listener = lookUpAnswer(listenerQuery(host, port), facts)
         if (!listener || listener.unit === spec.kind || managedPrograms.includes(listener.program)) return []
         const stop =
           listener.unit === '' ? `stop ${listener.program}` : `run 'systemctl disable --now ${listener.unit}'`
-        const alternative = isConfigurable
+        const alternative = hasPortKey
           ? `change '${path.join('.')}.port' in the playbook`
           : 'run the load balancer on another host'
         const severity = bindsAllAddresses && !isMember ? 'error' : 'warning'

@@ -19,12 +19,7 @@ import {
   registryMemberQuery,
 } from '../registry/facts.ts'
 import { runningQuery } from '../registry/running.ts'
-import {
-  type Inventory,
-  parseInventory,
-  type InventoryFailure,
-  parseSampleOfImagePulls,
-} from './inventory.ts'
+import { type Inventory, parseInventory, type InventoryFailure, parsePullSample } from './inventory.ts'
 import { inventoryScript } from './script.ts'
 
 /** A host that runs the registry, with the address and login by which it reaches its own replica. */
@@ -33,10 +28,8 @@ export interface RegistryAccess {
   readonly args: { readonly [name: string]: Json }
 }
 
-export function accessDtrReplica(
-  { dtr, ucp }: DtrTopology,
-  { host, httpsPort }: ReplicaSpec,
-): RegistryAccess {
+export function accessDtrReplica({ dtr, ucp }: DtrTopology, replica: ReplicaSpec): RegistryAccess {
+  const { host, httpsPort } = replica
   const login = { username: ucp.adminUsername, password: { ...ucp.adminPassword } }
   const name = new URL(dtr.externalUrl).host
   return { host, args: { catalog: 'dtr', url: `https://127.0.0.1:${httpsPort}`, name, ...login } }
@@ -79,12 +72,12 @@ export function buildImageInventoryCommand(
 ): Command {
   const getArg = (name: string): string => stringOrEmpty(getProperty(args, name))
   const registryAccess = ['catalog', 'url', 'name', 'realm', 'service'].map(getArg)
-  const listingMode = getArg('repository') ? 'repository' : whichTags
-  const repositoryOrPageCursor = getArg('repository') || getArg('after')
+  const singleRepository = getArg('repository')
+  const whatToList = singleRepository ? ['repository', singleRepository] : [whichTags, getArg('after')]
   const layerFolderAndOwner = getArg('folder') ? [getArg('folder'), getArg('uid')] : []
   const hasOptionalArgs = outputFile !== undefined || layerFolderAndOwner.length > 0
   const optionalArgs = hasOptionalArgs ? [outputFile ?? '', ...layerFolderAndOwner] : []
-  const scriptArgs = [...registryAccess, listingMode, repositoryOrPageCursor, ...optionalArgs]
+  const scriptArgs = [...registryAccess, ...whatToList, ...optionalArgs]
   const listAndVerifyTags = scriptCommand(inventoryScript, 'runbook-inventory', scriptArgs)
   return { ...listAndVerifyTags, stdin: buildCurlLoginFromArgs(args) }
 }
@@ -96,7 +89,7 @@ const sampleFact: Fact<Inventory | InventoryFailure> = {
   scope: 'cluster',
   volatile: true,
   probe: args => buildImageInventoryCommand(args, 'sample'),
-  parse: ({ code, stdout }) => (code === 0 ? parseSampleOfImagePulls(stdout) : undefined),
+  parse: ({ code, stdout }) => (code === 0 ? parsePullSample(stdout) : undefined),
 }
 
 const pageFact: Fact<Inventory | InventoryFailure> = {
@@ -116,11 +109,10 @@ export function inventoryPageQuery({ host, args }: RegistryAccess, after: string
   return factQuery(pageFact, host, { ...args, after })
 }
 
+type SampleQuery = TypedQuery<Inventory | InventoryFailure>
+
 /** Returns the query for a few of the users' images, or none if no host serves the registry. */
-export function listImageSampleQueries(
-  topology: Topology,
-  facts: Facts,
-): readonly TypedQuery<Inventory | InventoryFailure>[] {
+export function listImageSampleQueries(topology: Topology, facts: Facts): readonly SampleQuery[] {
   return listRegistryAccesses(topology, facts)
     .slice(0, 1)
     .map(({ host, args }) => factQuery(sampleFact, host, args))
@@ -133,9 +125,7 @@ export function findImageSample(topology: Topology, facts: Facts): Inventory | I
 }
 
 /** Lists the sample query for every host, for a plan that must name its queries before it knows which host serves. */
-export function listImageSampleQueriesOfAllHosts(
-  topology: Topology,
-): readonly TypedQuery<Inventory | InventoryFailure>[] {
+export function listImageSampleQueriesOfAllHosts(topology: Topology): readonly SampleQuery[] {
   const noFactsYet: Facts = new Map()
   return listRegistryAccesses(topology, noFactsYet).map(({ host, args }) => factQuery(sampleFact, host, args))
 }

@@ -29,33 +29,33 @@ export type InventoryFailure = {
   readonly isWhole?: never
 }
 
+const toFailure = (why: string, isDenied = false): InventoryFailure => ({ unlisted: why, isDenied })
+
 /** Parses the output of the inventory script. Returns undefined if the text is incomplete or something else. */
 export function parseInventory(text: string): Inventory | InventoryFailure | undefined {
   const [format, ...lines] = text.trimEnd().split('\n')
   const [ending = '', detail = ''] = lines.pop()?.split(' ') ?? []
   if (format !== INVENTORY_FORMAT) return undefined
-  if (ending === 'unlisted') {
-    const isDenied = detail === '401' || detail === '403'
-    const unlisted = isDenied
-      ? `the playbook's login may not list them (HTTP ${detail})`
-      : `the registry ${describeAnswer(detail)}`
-    return { unlisted, isDenied }
-  }
+  const hasListingFailed = ending === 'unlisted'
+  const isDenied = hasListingFailed && (detail === '401' || detail === '403')
+  if (isDenied) return toFailure(`the playbook's login may not list them (HTTP ${detail})`, isDenied)
+  if (hasListingFailed) return toFailure(`the registry ${describeAnswer(detail)}`)
   const tags = lines.flatMap(line => parseTag(line) ?? [])
-  if (tags.length < lines.length || !['end', 'sampled', 'more'].includes(ending)) return undefined
-  return { tags, isWhole: ending === 'end', ...(ending === 'more' && { more: detail }) }
+  const [isWhole, isSample, hasNextPage] = [ending === 'end', ending === 'sampled', ending === 'more']
+  if (tags.length < lines.length || !(isWhole || isSample || hasNextPage)) return undefined
+  return { tags, isWhole, ...(hasNextPage && { more: detail }) }
 }
 
 /** Parses a sample, whose requests have short timeouts. A sample with unchecked tags and no broken one gives no verdict. */
-export function parseSampleOfImagePulls(text: string): Inventory | InventoryFailure | undefined {
+export function parsePullSample(text: string): Inventory | InventoryFailure | undefined {
   const inventory = parseInventory(text)
   if (!inventory?.tags) return inventory
   const timedOutCount = listUncheckedTags(inventory).length
   const provesDamage = listBrokenTags(inventory).length > 0
   const isConclusive = provesDamage || timedOutCount === 0
   if (isConclusive) return inventory
-  const whyInconclusive = `the registry did not answer in time for ${formatTagShare(timedOutCount, inventory.tags.length)}`
-  return { unlisted: whyInconclusive, isDenied: false }
+  const share = formatTagShare(timedOutCount, inventory.tags.length)
+  return toFailure(`the registry did not answer in time for ${share}`)
 }
 
 /** HTTP statuses of a registry that is slow, busy or away, or whose token has expired. '000' is curl's for no answer. */

@@ -56,6 +56,6 @@ export const lostImagesNoteFact: Fact<LossNote> = {
 
 export function listLostImagesNoteQueries(topology: Topology) {
   const isMirrorWithNoImagesToLose = topology.registry?.mirrorOf && !topology.dtr
-  const registryHosts = isMirrorWithNoImagesToLose ? [] : replicaHosts(topology)
-  return registryHosts.map(host => factQuery(lostImagesNoteFact, host, { name: topology.name }))
+  const hostsWithRecordOfLoss = isMirrorWithNoImagesToLose ? [] : replicaHosts(topology)
+  return hostsWithRecordOfLoss.map(host => factQuery(lostImagesNoteFact, host, { name: topology.name }))
 }

@@ -16,7 +16,7 @@ import { isAlwaysRestarted, isJob, mayFinish, type Task } from '../stacks/judge.
 import { parseApiLines } from '../stacks/liveStack.ts'
 import { listLiveNodes } from '../stacks/nodes.ts'
 import { findPin, namesNode } from '../stacks/pin.ts'
-import { API, OUTDATED_CODE, reviveScript, sendScript } from '../stacks/scripts.ts'
+import { API, reviveScript, sendScript, withRetryOnVersionConflict } from '../stacks/scripts.ts'
 import { applyPatch, parseExactly, requestSpec, type StoredService, toLines } from '../stacks/specPatch.ts'
 import { mayHoldData } from '../volumes/folders.ts'
 
@@ -107,15 +107,15 @@ docker ps --filter label=com.docker.swarm.task.id --format '{{.Label "com.docker
   parse: exit => (exit.code === 0 || isProgramMissing(exit, 'docker') ? { lines: exit.stdout } : undefined),
 }
 
-const readLinesAtRunTime = (query: FactRef): Value => ({ fact: query, pick: 'lines' })
+const insertOutputAtRunTime = (query: FactRef): Value => ({ fact: query, pick: 'lines' })
 
 /** For some seconds after a reboot, the managers still list the node's old tasks as running. So the node is asked too. */
 function buildListServicesAndTasksCommand(args: Json | undefined) {
   const { node: rebootingNode } = (args ?? {}) as Partial<OutageArgs>
-  const askManagerWhoMayListDeadTasks = scriptCommand(SWARM_SCRIPT, 'runbook-swarm-services', [])
-  const tasksReallyRunningOnNode =
-    rebootingNode === undefined ? '' : readLinesAtRunTime(factQuery(nodeTasksFact, rebootingNode))
-  return { ...askManagerWhoMayListDeadTasks, env: { NODE_TASKS: tasksReallyRunningOnNode } }
+  const listOnManager = scriptCommand(SWARM_SCRIPT, 'runbook-swarm-services', [])
+  const containersToVerifyTasks =
+    rebootingNode === undefined ? '' : insertOutputAtRunTime(factQuery(nodeTasksFact, rebootingNode))
+  return { ...listOnManager, env: { NODE_TASKS: containersToVerifyTasks } }
 }
 
 /** Judges every service but the jobs. */
@@ -165,7 +165,7 @@ function parseServiceStates(exit: Exit, { node, stacks = [], broken = [] }: Part
 }
 
 type Swarm = NonNullable<ReturnType<typeof parseServiceStates>>
-type JudgedService = Swarm['services'][number]
+type ServiceStatus = Swarm['services'][number]
 
 export const workloadsFact: Fact<readonly (Workload & { hosts: string[]; problem: string })[]> = {
   name: 'swarm.workloads',
@@ -177,7 +177,7 @@ export const workloadsFact: Fact<readonly (Workload & { hosts: string[]; problem
   probe: buildListServicesAndTasksCommand,
   parse(exit) {
     const swarm = parseServiceStates(exit)
-    const describe = ({ workload, hosts, running, wanted, isPaused }: JudgedService) => {
+    const describe = ({ workload, hosts, running, wanted, isPaused }: ServiceStatus) => {
       const lack = running < wanted ? `runs ${running} of ${wanted} tasks` : ''
       return { ...workload, hosts, problem: isPaused ? 'has a paused update' : lack }
     }
@@ -185,16 +185,16 @@ export const workloadsFact: Fact<readonly (Workload & { hosts: string[]; problem
   },
 }
 
-const lacksTasks = ({ wasHealthy, running, wanted }: JudgedService): boolean => wasHealthy && running < wanted
+const lacksTasks = ({ wasHealthy, running, wanted }: ServiceStatus): boolean => wasHealthy && running < wanted
 
-const isMoving = ({ temporary, workload }: JudgedService): boolean =>
+const isMoving = ({ temporary, workload }: ServiceStatus): boolean =>
   temporary.length > 0 && !workload.hasVolume
 
-const isStuck = (service: JudgedService): boolean =>
+const isStuck = (service: ServiceStatus): boolean =>
   isMoving(service) && (service.isPaused || service.isUnplaced)
 
 /** A service that waits for the node with its volume keeps its constraints. */
-const canDropConstraints = ({ isInPlaybook, temporary, workload, isUnplaced }: JudgedService): boolean =>
+const canDropConstraints = ({ isInPlaybook, temporary, workload, isUnplaced }: ServiceStatus): boolean =>
   isInPlaybook && temporary.length > 0 && !(workload.hasVolume && isUnplaced)
 
 export const outageFact: Fact<{
@@ -211,10 +211,10 @@ export const outageFact: Fact<{
     const swarm = parseServiceStates(exit, args as OutageArgs)
     if (!swarm) return swarm
     const { node } = args as OutageArgs
-    const listNames = (isListed: (service: JudgedService) => boolean) =>
+    const listNames = (isListed: (service: ServiceStatus) => boolean) =>
       swarm.services.filter(isListed).map(({ workload }) => workload.name)
     // An abandoned run may have left a constraint against another node, which moves nothing off this one.
-    const isLeaving = (one: JudgedService): boolean =>
+    const isLeaving = (one: ServiceStatus): boolean =>
       isMoving(one) && one.temporary.includes(keepOff(node)) && !isStuck(one)
     const missingNode = swarm.isNodeUp ? [] : [`node ${node}`]
     return {
@@ -232,7 +232,7 @@ export const outageFact: Fact<{
 
 /** Returns the constraints that move a service off the node, or hold it on the nodes with its volumes. */
 function chooseConstraintsForNodeOutage(
-  { workload, hosts: taskHosts, wasHealthy }: JudgedService,
+  { workload, hosts: taskHosts, wasHealthy }: ServiceStatus,
   { activeNodes }: Swarm,
   stoppingNode: HostName,
 ): readonly string[] {
@@ -247,40 +247,39 @@ function chooseConstraintsForNodeOutage(
   return nodesWithoutData.map(({ hostname }) => keepOff(hostname))
 }
 
-const requestTemporaryConstraints = ({ live }: JudgedService, constraints: readonly string[]): string =>
+const formatConstraintsUpdate = ({ live }: ServiceStatus, constraints: readonly string[]): string =>
   requestSpec(live, withTemporaryConstraints(live.Spec, constraints))
 
-const requestDropOfTemporaryConstraints = (service: JudgedService): string =>
-  requestTemporaryConstraints(service, [])
+const formatConstraintsRemoval = (service: ServiceStatus): string => formatConstraintsUpdate(service, [])
 
-function requestConstraintsBeforeOutage(service: JudgedService, swarm: Swarm, node: HostName) {
+function listUpdatesToMoveOrPinTasks(service: ServiceStatus, swarm: Swarm, node: HostName) {
   // Any update would set a paused one going.
   if (!service.hosts.includes(node) || service.isPaused) return []
   const constraints = chooseConstraintsForNodeOutage(service, swarm, node)
-  return constraints.length === 0 ? [] : [requestTemporaryConstraints(service, constraints)]
+  return constraints.length === 0 ? [] : [formatConstraintsUpdate(service, constraints)]
 }
 
-function requestCancelOfStuckTaskMove(service: JudgedService) {
+function listUpdatesToCancelStuckMove(service: ServiceStatus) {
   const printWarning = `say No other node has started ${service.workload.name}, so its tasks go down with this one`
-  return isStuck(service) ? [requestDropOfTemporaryConstraints(service), printWarning] : []
+  return isStuck(service) ? [formatConstraintsRemoval(service), printWarning] : []
 }
 
-function requestRestartOfAbandonedTasks({ wasHealthy, hasAbandonedSlots, live }: JudgedService) {
+function listUpdatesToRestartTasks({ wasHealthy, hasAbandonedSlots, live }: ServiceStatus) {
   if (!wasHealthy || !hasAbandonedSlots) return []
   const updateThatMakesSwarmRetry = requestSpec(live, live.Spec)
   return [updateThatMakesSwarmRetry]
 }
 
-function requestCleanupAfterOutage(service: JudgedService) {
-  return canDropConstraints(service) ? [requestDropOfTemporaryConstraints(service)] : []
+function listUpdatesAfterOutage(service: ServiceStatus) {
+  return canDropConstraints(service) ? [formatConstraintsRemoval(service)] : []
 }
 
 /** The requests for one service of the playbook's stacks. Plans store the keys. */
 const REQUESTS_BY_CHANGE = {
-  vacate: requestConstraintsBeforeOutage,
-  unstick: requestCancelOfStuckTaskMove,
-  revive: requestRestartOfAbandonedTasks,
-  free: requestCleanupAfterOutage,
+  vacate: listUpdatesToMoveOrPinTasks,
+  unstick: listUpdatesToCancelStuckMove,
+  revive: listUpdatesToRestartTasks,
+  free: listUpdatesAfterOutage,
 }
 
 export type OutageChange = keyof typeof REQUESTS_BY_CHANGE
@@ -307,16 +306,15 @@ export const outageRequestsFact: Fact<{ readonly lines: string }> = {
 }
 
 function askManagerAtRunTime(change: OutageChange | 'note', manager: HostName, args: OutageArgs): Value {
-  return readLinesAtRunTime(factQuery(outageRequestsFact, manager, { ...args, change }))
+  return insertOutputAtRunTime(factQuery(outageRequestsFact, manager, { ...args, change }))
 }
 
 export function updateServicesForNodeOutageOp(change: OutageChange, manager: HostName, args: OutageArgs): Op {
   const serviceUpdates = askManagerAtRunTime(change, manager, args)
   const restartFailedTasksOp = stackScriptOp(reviveScript, 'revive', [], { stdin: serviceUpdates })
   const updateConstraintsOp = stackScriptOp(sendScript, 'pin', [], { stdin: serviceUpdates })
-  const retryOnVersionConflict = { outdatedCode: OUTDATED_CODE }
   const op = change === 'revive' ? restartFailedTasksOp : updateConstraintsOp
-  return { ...op, on: manager, ...retryOnVersionConflict }
+  return withRetryOnVersionConflict({ ...op, on: manager })
 }
 
 /** Builds the op that notes on the node which services are broken by now, for example by an earlier step. */

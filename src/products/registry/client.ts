@@ -137,25 +137,25 @@ function listRegistryPingsWithoutLogin(topology: Topology, spec: RegistrySpec, f
   const wipedMembers = spec.hosts.filter(
     host => lookUpAnswer(registryMemberQuery(spec, host), facts) === null,
   )
-  const mayMemberWithoutSshStillServe = wipedMembers.length < spec.hosts.length
-  if (!mayMemberWithoutSshStillServe) return []
-  const [clientHost] = listHostsWithSshBestClientFirst(balancers, wipedMembers, facts)
+  const areAllMembersWiped = wipedMembers.length === spec.hosts.length
+  if (areAllMembersWiped) return []
+  const clientHost = findReachableHostToPingFrom(balancers, wipedMembers, facts)
   if (clientHost === undefined) return []
-  const withoutPullOrPush = { manifest: '', config: '', push: 'no' }
-  const args = { name: new URL(spec.externalUrl).host, ...withoutPullOrPush, anonymous: true }
+  const noTestImageDigests = { manifest: '', config: '' }
+  const args = { name: new URL(spec.externalUrl).host, ...noTestImageDigests, push: 'no', anonymous: true }
   const urls = listClientUrls(topology, spec, facts, clientHost)
   return urls.map(url => factQuery(clientFact, clientHost, { url, ...args }))
 }
 
-function listHostsWithSshBestClientFirst(
-  balancers: ManagedSpec,
+function findReachableHostToPingFrom(
+  { kind, hosts }: ManagedSpec,
   wipedMembers: readonly HostName[],
   facts: Facts,
-): readonly HostName[] {
-  const getAnswerOverSsh = (host: HostName) => lookUpAnswer(balancerQuery(balancers.kind, host), facts)
-  const runningBalancers = balancers.hosts.filter(getAnswerOverSsh)
-  const stoppedBalancers = balancers.hosts.filter(host => getAnswerOverSsh(host) === null)
-  return [...runningBalancers, ...wipedMembers, ...stoppedBalancers]
+): HostName | undefined {
+  const isBalancerRunning = (host: HostName) => Boolean(lookUpAnswer(balancerQuery(kind, host), facts))
+  const hasAnswered = (host: HostName) => lookUpAnswer(balancerQuery(kind, host), facts) !== undefined
+  const anyOtherReachableHost = wipedMembers[0] ?? hosts.find(hasAnswered)
+  return hosts.find(isBalancerRunning) ?? anyOtherReachableHost
 }
 
 export function buildPushPullStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {

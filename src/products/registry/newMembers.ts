@@ -9,6 +9,8 @@ import { buildHostSeesMarkerFilesCheck, storageMarkersQuery } from '../storage/f
 import { toDirectlyAccessibleStorage } from '../storage/target.ts'
 import { runningQuery } from './running.ts'
 
+const STORAGE_LACKS_OLD_MARKERS = 'RB1057'
+
 /**
  * If no member that answers is running, none can tell which folder or export has the images. Lists the other members
  * that the balancers remember: their markers identify that storage.
@@ -54,13 +56,10 @@ export function buildSameStorageChecks(
   host: HostName,
 ): readonly Check[] {
   const storage = toDirectlyAccessibleStorage(topology.storage)
-  const oldMember =
-    findOldMemberThatUsedThisStorage(topology, spec, facts) ??
-    listOldMembersKnownOnlyToBalancers(topology, spec, facts)[0]
-  const userAcceptsOtherStorage = isAccepted(topology, 'RB1057')
-  if (!storage || oldMember === undefined || userAcceptsOtherStorage) return []
-  const seesFileWrittenByOldMember = buildHostSeesMarkerFilesCheck(topology, storage, host, [oldMember])
-  return [seesFileWrittenByOldMember]
+  const withMarkerSeenAlready = findOldMemberThatUsedThisStorage(topology, spec, facts)
+  const oldMember = withMarkerSeenAlready ?? listOldMembersKnownOnlyToBalancers(topology, spec, facts)[0]
+  if (!storage || oldMember === undefined || isAccepted(topology, STORAGE_LACKS_OLD_MARKERS)) return []
+  return [buildHostSeesMarkerFilesCheck(topology, storage, host, [oldMember])]
 }
 
 export function checkNewMembersUseOldStorage(
@@ -82,5 +81,5 @@ export function checkNewMembersUseOldStorage(
     : `keep one of ${names} under 'registry.hosts' for this apply`
   const message = `the balancers send clients to ${names}, but the storage has no marker of theirs: it is another storage, or was wiped`
   const help = `${advice}, so that runbook can compare the storages. If the earlier members are gone for good, accept RB1057 ('runbook explain accept' shows how)`
-  return [{ code: 'RB1057', severity: 'error', path: ['storage'], message, help }]
+  return [{ code: STORAGE_LACKS_OLD_MARKERS, severity: 'error', path: ['storage'], message, help }]
 }

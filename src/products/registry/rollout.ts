@@ -102,10 +102,10 @@ export function listMembersToRestartSoUploadsWork(topology: Topology, facts: Fac
   const { registry: spec } = topology
   if (!spec) return []
   const members = listRegistryHostsInRestartOrder(topology, spec, facts)
-  return members.filter(member => mustRestartToShareUploads(spec, member, members)).map(({ host }) => host)
+  return members.filter(member => mustRestartToMatchPeers(spec, member, members)).map(({ host }) => host)
 }
 
-function mustRestartToShareUploads(
+function mustRestartToMatchPeers(
   spec: RegistrySpec,
   member: MemberState,
   peers: readonly MemberState[],
@@ -113,12 +113,11 @@ function mustRestartToShareUploads(
   const canRestartWithoutPortChange = (member.oldEndpoint?.port ?? spec.port) === spec.port
   if (peers.some(isUpToDateAndServing))
     return hasIncompatibleSettings(spec, member) && canRestartWithoutPortChange
-  const willPeerReturnWithNewSecret = peers.some(isOutOfService)
-  const lacksOnlyNewSecret = hasOldSecretOnSameStorage(member) && !member.oldEndpoint
-  return willPeerReturnWithNewSecret && lacksOnlyNewSecret
+  const willPeerSignWithNewSecret = peers.some(isOutOfService)
+  const keepsPortAndScheme = member.oldEndpoint === undefined
+  return willPeerSignWithNewSecret && hasOldSecretOnSameStorage(member) && keepsPortAndScheme
 }
 
-/** True if a member's files or users differ from the playbook's. */
 export function hasOutdatedFilesOrUsers(
   topology: Topology,
   spec: RegistrySpec,
@@ -202,13 +201,13 @@ export function planBalancerOpsForMemberRestart(
 }
 
 /** Lists the former members that alone serve clients. The balancers drop them before the first new member gets clients. */
-export function listFormerMembersCarryingAllTraffic(topology: Topology, facts: Facts): readonly string[] {
+export function listFormerMembersServingAlone(topology: Topology, facts: Facts): readonly string[] {
   const { registry } = topology
   const [pool] = registryPools(topology)
   if (!registry || !pool) return []
-  const isStopped = (host: HostName): boolean => lookUpAnswer(runningQuery(registry, host), facts) === null
-  const playbookMembersUnableToTakeOver = registry.hosts.filter(isStopped)
-  return listFormerServersCarryingAllTraffic(topology, facts, pool, playbookMembersUnableToTakeOver)
+  const runsNoRegistry = (host: HostName) => lookUpAnswer(runningQuery(registry, host), facts) === null
+  const downHosts = registry.hosts.filter(runsNoRegistry)
+  return listFormerServersCarryingAllTraffic(topology, facts, pool, downHosts)
 }
 
 /** Returns checks that another registry host serves clients while `host` restarts. Empty if no other host can. */

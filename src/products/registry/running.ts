@@ -48,11 +48,11 @@ export const runningFact: Fact<RunningSettings> = {
 
 /** Returns each form in which a host may store the registry's secret. */
 function renderGrepPatternsToFindHttpSecret(secret: Value): Value {
-  const quotedOnce = { json: secret }
-  const quotedForYamlThenSystemd = { json: quotedOnce }
+  const quoteAsJson = (value: Value): Value => ({ json: value })
+  const quotedForYamlThenSystemd = quoteAsJson(quoteAsJson(secret))
   const envFileLine = ['REGISTRY_HTTP_SECRET=', quotedForYamlThenSystemd, '\n']
-  const legacyEnvFileLine = ['REGISTRY_HTTP_SECRET=', quotedOnce, '\n']
-  const configYmlLine = ['  secret: ', quotedOnce, '\n']
+  const legacyEnvFileLine = ['REGISTRY_HTTP_SECRET=', quoteAsJson(secret), '\n']
+  const configYmlLine = ['  secret: ', quoteAsJson(secret), '\n']
   return { join: [...envFileLine, ...legacyEnvFileLine, ...configYmlLine] }
 }
 

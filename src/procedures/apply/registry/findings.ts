@@ -11,7 +11,7 @@ import { checkNewMembersUseOldStorage } from '../../../products/registry/newMemb
 import { registryPaths, REGISTRY_UNIT } from '../../../products/registry/paths.ts'
 import {
   hasIncompatibleSettings,
-  listFormerMembersCarryingAllTraffic,
+  listFormerMembersServingAlone,
   type MemberState,
   listRegistryHostsInRestartOrder,
 } from '../../../products/registry/rollout.ts'
@@ -114,7 +114,7 @@ function describeInterruptions(
 ): readonly string[] {
   const serving = order.filter(({ state }) => state === 'serving')
   const last = serving.at(-1)
-  const former = listFormerMembersCarryingAllTraffic(topology, facts)
+  const former = listFormerMembersServingAlone(topology, facts)
   if (last === undefined && former.length > 0)
     return [
       `clients are switched from ${former.join(', ')} to the new members: pushes and pulls may fail while the first one starts, about ${RESTART_SECONDS} s. To avoid that, keep ${former[0]} for one more apply`,

@@ -34,7 +34,7 @@ import {
   buildOtherMemberServingChecks,
   hasIncompatibleSettings,
   leavesOldSecretOnFormerMembers,
-  listFormerMembersCarryingAllTraffic,
+  listFormerMembersServingAlone,
   type MemberState,
 } from '../../../products/registry/rollout.ts'
 import {
@@ -105,8 +105,7 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
   const returnsIncompatible =
     previous === undefined &&
     order.some(one => (one.state === 'serving' || isAnySilent) && hasIncompatibleSettings(spec, one))
-  const takesOverClients =
-    previous === undefined && listFormerMembersCarryingAllTraffic(topology, facts).length > 0
+  const takesOverClients = previous === undefined && listFormerMembersServingAlone(topology, facts).length > 0
   const needsBalancer =
     leavesOldSecretOnFormerMembers(topology, facts, order) || (changesEndpoint && current.state === 'serving')
   const mayInterrupt =
