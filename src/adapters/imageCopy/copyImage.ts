@@ -64,7 +64,7 @@ export async function copyImage(
     throw new RegistryError(exposure, 'then run the same command again', { status: 403 })
 
   const isLost = (targetDigest ?? digestInList) === digest
-  if (isLost && (await tryToRestoreImageByDigest(names, reference, digest, pass)))
+  if (isLost && (await refillImageBehindExistingTag(names, reference, digest, pass)))
     return { digest, outcome: 'copied' }
   const decision =
     targetDigest === null || isLost
@@ -96,11 +96,8 @@ async function requireNameUsableInTarget(
     )
 }
 
-/**
- * Copies an image again that the target lists but has lost. It is pushed by digest, because an immutable tag takes no push.
- * @returns false if the tag has to be pushed too
- */
-async function tryToRestoreImageByDigest(
+/** The image is pushed by digest, because an immutable tag takes no push. Returns false if the tag has to be pushed too. */
+async function refillImageBehindExistingTag(
   names: RepositoryPair,
   reference: string,
   digest: string,
@@ -113,9 +110,9 @@ async function tryToRestoreImageByDigest(
   if (isDryRun) return true
   await transfer.image(names, digest, digest)
   await requireServedPush(names, digest, pass)
-  const isTagRestored = (await target.getDigest(names.target, reference)) === digest
-  if (isTagRestored) ledger.confirmPush(names, reference, digest)
-  return isTagRestored
+  const doesTagResolveAgain = (await target.getDigest(names.target, reference)) === digest
+  if (doesTagResolveAgain) ledger.confirmPush(names, reference, digest)
+  return doesTagResolveAgain
 }
 
 async function requireServedPush(

@@ -48,7 +48,7 @@ export async function findLastPush(differing: DifferingTag, pass: CopyPass): Pro
   if (recorded !== undefined) pass.ledger.set(names, tag, recorded)
   if (recorded === targetDigest) return 'source'
   if (recorded === sourceDigest) return 'target'
-  const proven = recorded === undefined ? await inferLastPushFromReplacedImage(differing, pass) : undefined
+  const proven = recorded === undefined ? await findSideThatHasOverwrittenTag(differing, pass) : undefined
   // The proof is recorded, because it is gone once the source's image has arrived under another tag.
   if (proven === 'source') pass.ledger.set(names, tag, targetDigest)
   if (proven !== undefined) return proven
@@ -74,34 +74,29 @@ export async function findLastPush(differing: DifferingTag, pass: CopyPass): Pro
  * Looks for a registry that has both images, while the other has only ever had its own: the former has moved on from the
  * image that they shared. A missing image alone proves nothing, because registries such as Gitea delete a replaced image.
  */
-async function inferLastPushFromReplacedImage(
+async function findSideThatHasOverwrittenTag(
   { names, sourceDigest, targetDigest }: DifferingTag,
   { request, source, target, transfer }: CopyPass,
 ): Promise<Side | undefined> {
-  const sourceOnceHadTargetImage = (await source.getDigest(names.source, targetDigest)) !== null
+  const sourceHasBoth = (await source.getDigest(names.source, targetDigest)) !== null
   // The same pass may just have brought the source's image under another tag.
-  const targetOnceHadSourceImage =
+  const targetHasBoth =
     (await target.getDigest(names.target, sourceDigest)) !== null && !transfer.hasAdded(names, sourceDigest)
-  if (sourceOnceHadTargetImage === targetOnceHadSourceImage) return undefined
-  const sideThatMovedOn = sourceOnceHadTargetImage ? 'source' : 'target'
-  const otherSide = sourceOnceHadTargetImage ? 'target' : 'source'
-  return mayHaveDeletedOverwrittenImage(otherSide, request) ? undefined : sideThatMovedOn
+  if (sourceHasBoth && !targetHasBoth && !mayPushHaveDeletedImageInTarget(request)) return 'source'
+  if (targetHasBoth && !sourceHasBoth && isKnownToKeepUntaggedImages(request.copy)) return 'target'
+  return undefined
 }
 
-function mayHaveDeletedOverwrittenImage(side: Side, request: OpenImageCopy): boolean {
-  const { copy: sourceRegistry, into: targetRegistry } = request
-  if (side === 'source') return !isKnownToKeepUntaggedImages(sourceRegistry)
-  const doClientsPushToTarget = request.keepNewer === true
-  // A push to DTR or the open registry deletes nothing.
-  const mayPushDeleteOldImage = !isManagedByRunbook(targetRegistry)
-  return doClientsPushToTarget && mayPushDeleteOldImage
+/** A push to DTR or the open registry deletes nothing. */
+function mayPushHaveDeletedImageInTarget({ keepNewer, into: target }: OpenImageCopy): boolean {
+  const doClientsPushToTarget = keepNewer === true
+  return doClientsPushToTarget && !isManagedByRunbook(target)
 }
 
 /** Only the open registry is known never to delete an image that has lost its tag. */
 function isKnownToKeepUntaggedImages(registry: OpenImageRegistry): boolean {
-  const { repositories: vendorApiPath } = registry
-  const isPlainDockerRegistry = vendorApiPath === undefined
-  return isManagedByRunbook(registry) && isPlainDockerRegistry
+  const hasVendorApi = registry.repositories !== undefined
+  return isManagedByRunbook(registry) && !hasVendorApi
 }
 
 /**
@@ -129,8 +124,7 @@ export async function shouldStayDeletedInOldRegistry(
     formatImageNameUsedInFlags(names, reference, request),
   )
   const wasAlreadyCopiedBack = ledger.isVerified(names, reference, digest)
-  const mustCopyTagBack = isTagRequestedBack && !wasAlreadyCopiedBack
-  return !mustCopyTagBack
+  return !isTagRequestedBack || wasAlreadyCopiedBack
 }
 
 /** True if later pushes fill the target's tag limit already. That shows a pruned tag even if the ledger is in another folder. */

@@ -137,8 +137,8 @@ function openToAppend(path: string): number {
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
   const file = openSync(path, 'a', 0o600)
   // The first line break ends a line that a killed copy may have left unfinished.
-  const headingOfThisCopy = JSON.stringify({ format: FORMAT })
-  appendFileSync(file, `\n${headingOfThisCopy}\n`)
+  const formatLine = JSON.stringify({ format: FORMAT })
+  appendFileSync(file, `\n${formatLine}\n`)
   return file
 }
 
@@ -157,14 +157,7 @@ function parseLedgerLine(line: string): readonly (readonly [string, TagSyncState
   const readText = (name: string) => stringOrEmpty(getProperty(json, name)) || undefined
   const sourceAndTargetTag = readText('tags')
   if (sourceAndTargetTag === undefined) return []
-  const lastSyncedDigest = readText('digest')
-  const unconfirmedPush = readText('sent')
-  const wereRegistriesInSync = getProperty(json, 'isEqual') === true ? true : undefined
-  const syncState: TagSyncState = {
-    digest: lastSyncedDigest,
-    sent: unconfirmedPush,
-    pushedTo: readText('pushedTo'),
-    isEqual: wereRegistriesInSync,
-  }
-  return [[sourceAndTargetTag, syncState]]
+  const isEqual = getProperty(json, 'isEqual') === true ? true : undefined
+  const [digest, sent, pushedTo] = ['digest', 'sent', 'pushedTo'].map(readText)
+  return [[sourceAndTargetTag, { digest, sent, pushedTo, isEqual }]]
 }

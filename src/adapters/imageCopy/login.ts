@@ -169,9 +169,10 @@ function findTokenService(
   if (!URL.canParse(challenge.realm)) return challenge
   const { host, pathname, search } = new URL(challenge.realm)
   const pointsAtOtherRegistry = otherRegistryUrl !== undefined && host === new URL(otherRegistryUrl).host
-  const issuesOwnTokens = pointsAtOtherRegistry || challenge.service === HARBOR_SERVICE
-  if (host === registryUrl.host || !issuesOwnTokens) return challenge
-  return { ...challenge, realm: `${registryUrl.origin}${pathname}${search}`, foreignRealm: challenge.realm }
+  const mayLeakLoginToOtherRegistry = pointsAtOtherRegistry || challenge.service === HARBOR_SERVICE
+  if (host === registryUrl.host || !mayLeakLoginToOtherRegistry) return challenge
+  const samePathAtOwnAddress = `${registryUrl.origin}${pathname}${search}`
+  return { ...challenge, realm: samePathAtOwnAddress, foreignRealm: challenge.realm }
 }
 
 function formatBasicLogin(login: Login): string | undefined {
@@ -266,7 +267,6 @@ function createLoginRejectedError(
   )
 }
 
-/** Extracts a short, single-line error message from a registry's response body. */
 export function extractErrorMessage(body: string): string {
   try {
     const { errors } = JSON.parse(body) as {

@@ -44,7 +44,7 @@ export function createStatusCheckingRequester(
   }
 }
 
-/** Returns the URL at which a request is to be repeated. Only a blob, which its digest protects, may leave HTTPS. */
+/** Only a blob, which its digest protects, may leave HTTPS. */
 function findRedirect(request: RegistryRequest, from: URL, reply: RegistryResponse): string | undefined {
   const isRead = request.method === 'GET' || request.method === 'HEAD'
   if (!isRead && hasStreamBody(request)) return undefined
@@ -53,8 +53,8 @@ function findRedirect(request: RegistryRequest, from: URL, reply: RegistryRespon
   if (!statuses.includes(reply.status) || location === null || !URL.canParse(location, from.href))
     return undefined
   const to = new URL(location, from)
-  const isBlobDownload = isRead && /\/blobs\/\w+:/.test(request.at)
-  const mayLeaveTls = from.protocol === 'http:' || isBlobDownload
+  const isVerifiedByDigest = isRead && /\/blobs\/\w+:/.test(request.at)
+  const mayLeaveTls = from.protocol === 'http:' || isVerifiedByDigest
   return to.protocol === 'https:' || mayLeaveTls ? to.href : undefined
 }
 
@@ -81,10 +81,7 @@ interface Page {
   readonly body: Json | undefined
 }
 
-/**
- * Fetches all pages of a list. Stops if a page URL repeats.
- * @param member the JSON key that holds the entries of a page
- */
+/** Stops if a page URL repeats. @param member the JSON key that holds the entries of a page */
 export async function* fetchAllPages(
   get: (path: string) => Promise<RegistryResponse>,
   first: string,
@@ -127,10 +124,7 @@ function getNextPagePath(
   return `${url.pathname}${url.search}`
 }
 
-/**
- * Yields the entries of a paginated JSON list.
- * @param member the JSON key that holds the entries of a page; omit it if each page is a plain array
- */
+/** @param member the JSON key that holds the entries of a page; omit it if each page is a plain array */
 export async function* listEntries(
   request: CheckedRequest,
   scope: string,

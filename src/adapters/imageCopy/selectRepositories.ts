@@ -21,8 +21,7 @@ const MAX_LISTED_PROBLEMS = 5
 const MAX_EXAMPLES = 3
 
 /**
- * Lists the repositories to copy, each with its name in the source registry and in the target registry.
- * @returns these pairs, and the selected parts of the source that cannot be listed
+ * @returns the repositories to copy, and the selected parts of the source that cannot be listed
  * @throws EmptySelectionError if clients are to be switched, and the login, the path or one `--only` pattern finds no image
  */
 export async function selectRepositories(
@@ -60,7 +59,7 @@ export async function selectRepositories(
         `none of the selected repositories in ${source.host} has an image that is to be copied`,
         `check --except, and what ${describeLogin(request)} may pull`,
       )
-    if (request.reverse) await rejectMistypedPathOfOldRegistry(pairs, target, request)
+    if (request.reverse) await requireKnownPathForCopyBack(pairs, target, request)
   } catch (error) {
     // A digest cannot appear later, as the images of a pattern can.
     const namesDigest = request.only?.some(pattern => pattern.includes('@')) === true
@@ -151,19 +150,18 @@ async function hasAnyImage(
 }
 
 /** On the way back, a mistyped path of `--from` would put all images where no client looks for them. */
-async function rejectMistypedPathOfOldRegistry(
-  pairsToCopyBack: readonly RepositoryPair[],
+async function requireKnownPathForCopyBack(
+  pairs: readonly RepositoryPair[],
   oldRegistry: Registry,
   request: OpenImageCopy,
 ): Promise<void> {
   const path = findPathOfRegistryUrl(request, 'old')
   if (path === undefined) return
-  const oldNames = pairsToCopyBack.map(({ target }) => target)
-  const namesBelowPath = oldNames.filter(name => matchesAny([`${path}/*`], name))
-  const isPathInUse = await hasTagInAnyRepository(oldRegistry, namesBelowPath)
+  const destinations = pairs.map(pair => pair.target).filter(name => matchesAny([`${path}/*`], name))
+  if (await hasTagInAnyRepository(oldRegistry, destinations)) return
   // With exact names the user has spelled the path a second time, and the registry may not list its repositories.
-  const hasUserTypedPathTwice = listExactNames(request) !== undefined
-  if (isPathInUse || hasUserTypedPathTwice) return
+  const hasUserNamedEachRepository = listExactNames(request) !== undefined
+  if (hasUserNamedEachRepository) return
   const allRepositories: string[] = []
   for await (const name of oldRegistry.repositories.list()) allRepositories.push(name)
   requireRepositoryBelow(path, allRepositories, oldRegistry)

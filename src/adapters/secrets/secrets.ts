@@ -32,17 +32,16 @@ export async function fetchAndMaskSecrets(
   sources: SecretSources,
   onDemandReferences: readonly string[] = [],
 ): Promise<(reference: string) => string> {
-  const sandbox = requireSameSandbox(sources.folder)
-  const isInSandbox = sandbox !== undefined
-  if (isInSandbox)
-    return readAndMaskSecrets(references, sources, reference => inventSecret(sandbox, reference))
+  const sandboxFolder = requireSameSandbox(sources.folder)
+  if (sandboxFolder !== undefined)
+    return readAndMaskSecrets(references, sources, reference => inventSecret(sandboxFolder, reference))
   const decryptedInAdvance = await decryptAgeSecrets([...references, ...onDemandReferences], sources)
   return readAndMaskSecrets(references, sources, reference => decryptedInAdvance.get(reference))
 }
 
-function inventSecret(sandbox: string, reference: string): SecretResult {
+function inventSecret(sandboxFolder: string, reference: string): SecretResult {
   const sameForAllWaysToReadFile = reference.replace(EXACT_FILE, 'file:')
-  return { value: makeUpSecret(sandbox, sameForAllWaysToReadFile) }
+  return { value: makeUpSecret(sandboxFolder, sameForAllWaysToReadFile) }
 }
 
 async function decryptAgeSecrets(references: readonly string[], sources: SecretSources) {
@@ -54,7 +53,6 @@ async function decryptAgeSecrets(references: readonly string[], sources: SecretS
   return decrypted
 }
 
-/** Reads secrets only so that they are masked. Returns the references of those that cannot be read. */
 export async function maskSecretsAndListUnreadable(
   references: readonly string[],
   sources: SecretSources,
@@ -71,10 +69,7 @@ export async function maskSecretsAndListUnreadable(
   return unreadable
 }
 
-/**
- * Reads the secrets synchronously and returns a lookup function.
- * @param lookUp supplies the secrets that come from elsewhere: decrypted `age:` files, or a sandbox's made-up values
- */
+/** @param lookUp supplies the secrets that come from elsewhere: decrypted `age:` files, or a sandbox's made-up values */
 export function readAndMaskSecrets(
   references: readonly string[],
   sources: SecretSources,

@@ -72,7 +72,6 @@ function createDecryptionError(reason: string): StoreError {
   )
 }
 
-/** Lets the library make a file key and wrap it for the recipients. */
 async function generateAgeHeaderAndKeyForStreaming(recipients: readonly string[]) {
   const { Encrypter } = await import('age-encryption')
   const encrypter = new Encrypter()
@@ -107,9 +106,10 @@ function derivePayloadKey(fileKey: Uint8Array, nonce: Uint8Array): KeyObject {
 }
 
 function buildChunkNonce(index: number, isLast: boolean): Buffer {
-  const nonce = Buffer.alloc(12)
-  nonce.writeUIntBE(index, 5, 6)
-  nonce[11] = Number(isLast)
+  const [counterBytes, indexBytes] = [11, 6]
+  const nonce = Buffer.alloc(counterBytes + 1)
+  nonce.writeUIntBE(index, counterBytes - indexBytes, indexBytes)
+  nonce[counterBytes] = Number(isLast)
   return nonce
 }
 

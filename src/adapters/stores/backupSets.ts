@@ -36,7 +36,8 @@ const BACKUPS_READ_AT_ONCE = 16
 export async function listBackupSummaries(store: Store): Promise<readonly BackupSummary[]> {
   const names = (await store.folders()).toReversed()
   // The store has just answered, so its mount does not hang.
-  const reader: TextReader = { text: name => store.text(name, true), reportBadFile: store.reportBadFile }
+  const mayBlock = true
+  const reader: TextReader = { text: name => store.text(name, mayBlock), reportBadFile: store.reportBadFile }
   const summaries: BackupSummary[] = []
   await forEachConcurrently(names.entries(), BACKUPS_READ_AT_ONCE, async ([i, name]) => {
     summaries[i] = await readBackupSummary(reader, name)

@@ -193,14 +193,15 @@ async function* downloadObject({ open, clock }: S3Client, url: string, name: str
 }
 
 /**
- * Returns the size of a part of a multipart upload. All parts have one size, as Cloudflare R2 requires:
+ * All parts have one size, as Cloudflare R2 requires:
  * https://developers.cloudflare.com/r2/objects/multipart-objects/
  * Only a file that outgrows `expected` gets growing parts, so that other stores still take 3 TiB more of it.
  */
 export function chooseMultipartUploadPartSize(index: number, expected = 0): number {
   const encryptedBytes = Math.min(expected, MAX_FILE_BYTES) * GROWTH_BY_ENCRYPTION
   const planned = Math.max(MIN_PART_BYTES, Math.ceil(encryptedBytes / PLANNED_PARTS / MIB) * MIB)
-  const doublings = Math.max(0, Math.ceil((index + 1 - PLANNED_PARTS) / PARTS_PER_DOUBLING))
+  const partsNearS3Limit = Math.max(0, index + 1 - PLANNED_PARTS)
+  const doublings = Math.ceil(partsNearS3Limit / PARTS_PER_DOUBLING)
   return Math.min(MAX_PART_BYTES, planned * 2 ** doublings)
 }
 

@@ -26,7 +26,6 @@ export function findSandbox(start: string): string | undefined {
   }
 }
 
-/** Returns the sandbox in which this process is sealed. */
 export function getSandbox(): string | undefined {
   return sandboxOfThisProcess
 }
@@ -53,12 +52,12 @@ export function sealProcess(folder: string): void {
   sandboxOfThisProcess = folder
   if (wasSealed) return
   process.env['GIT_ALLOW_PROTOCOL'] = 'file'
-  guardMethod(Socket.prototype, 'connect', describeConnection)
-  guardMethod(loadChildProcess().ChildProcess.prototype, 'spawn', options =>
+  forbidCalls(Socket.prototype, 'connect', describeConnection)
+  forbidCalls(loadChildProcess().ChildProcess.prototype, 'spawn', options =>
     describeProgram((options as { readonly file: unknown }).file),
   )
   for (const name of ['spawnSync', 'execFileSync', 'execSync'])
-    guardMethod(loadChildProcess(), name, describeProgram)
+    forbidCalls(loadChildProcess(), name, describeProgram)
   syncBuiltinESMExports()
 }
 
@@ -73,7 +72,7 @@ export function runWithoutSandboxIsolation<T>(action: () => T): T {
 }
 
 /** @param describe returns what the call would do, or undefined if it is harmless */
-function guardMethod(owner: object, name: string, describe: (argument: unknown) => string | undefined): void {
+function forbidCalls(owner: object, name: string, describe: (argument: unknown) => string | undefined): void {
   const original = Reflect.get(owner, name) as (...args: unknown[]) => unknown
   Reflect.set(owner, name, function (this: unknown, ...args: unknown[]) {
     const action = mayReachNetworkAndPrograms ? undefined : describe(args[0])
@@ -97,11 +96,10 @@ function describeProgram(program: unknown): string | undefined {
 
 /** Calls `use` with the path of a sandbox's control socket. The path is relative, as it may have only about 100 bytes. */
 export function withShortControlSocketPath<T>(sandboxFolder: string, use: (path: string) => T): T {
-  const relativePathWithinLengthLimit = join(SANDBOX_STATE, 'server.sock')
   const previousFolder = process.cwd()
   process.chdir(sandboxFolder)
   try {
-    return runWithoutSandboxIsolation(() => use(relativePathWithinLengthLimit))
+    return runWithoutSandboxIsolation(() => use(join(SANDBOX_STATE, 'server.sock')))
   } finally {
     process.chdir(previousFolder)
   }

@@ -85,19 +85,17 @@ export function buildBatchCalls(
 /** The names of the host's shell functions for checks. */
 const CHECK_CALLS = { runCommand: 'glance', testPathExists: 'there', inspectPath: 'see' } as const
 const NO_TIMEOUT = 0
+const pickPassAndFailGlobs = ({ holds, known }: BatchCheck['check']) => ({ holds, known })
 
 function encodeCheckAsRemoteCall(role: CheckRole, { line, check }: BatchCheck): BatchCall {
   const pathQuery = parsePathQueryCommand(line.argv)
-  const { holds, known, quick: returnsImmediately } = check
-  const resultPatterns = { holds, known }
-  if (pathQuery === undefined) {
-    const timeoutSeconds = returnsImmediately ? NO_TIMEOUT : CHECK_TIMEOUT_SECONDS
-    return { call: CHECK_CALLS.runCommand, role, seconds: timeoutSeconds, ...resultPatterns, line }
-  }
-  const { asks: wantedDetails, path } = pathQuery
-  const wantsOnlyExistence = wantedDetails === 'there'
-  if (wantsOnlyExistence) return { call: CHECK_CALLS.testPathExists, role, path }
-  return { call: CHECK_CALLS.inspectPath, role, asks: wantedDetails, ...resultPatterns, path }
+  const globs = pickPassAndFailGlobs(check)
+  const seconds = check.quick ? NO_TIMEOUT : CHECK_TIMEOUT_SECONDS
+  if (pathQuery === undefined) return { call: CHECK_CALLS.runCommand, role, seconds, ...globs, line }
+  const { asks, path } = pathQuery
+  const asksOnlyForExistence = asks === 'there'
+  if (asksOnlyForExistence) return { call: CHECK_CALLS.testPathExists, role, path }
+  return { call: CHECK_CALLS.inspectPath, role, asks, ...globs, path }
 }
 
 function toEffectCall(effect: BatchEffect): BatchCall {

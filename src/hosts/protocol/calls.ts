@@ -102,6 +102,9 @@ export const DATA_BYTES = 16_384
 /** Block size for chunked file transfers. Chunks start at multiples of this size. */
 export const BLOCK_BYTES = 65_536
 
+/** The words with which a host reports on a job. */
+export const JOB = { exited: 'rc', timedOut: 'late', lost: 'gone', notSeenYet: 'wait', unstarted: 'none' }
+
 export function fenceCalls(fence: Fence | undefined): AgentCall[] {
   return fence === undefined ? [] : [{ call: 'fence', ...fence }]
 }
@@ -243,21 +246,21 @@ function encodeCommandAsShellArguments(line: CommandLine): string[] {
 const MAX_FOLDER_NAME_LENGTH = 200
 
 export function jobFolderName(jobName: string): string {
-  const encodedName = jobName
-    .replaceAll(/[^A-Za-z0-9._@-]/gu, char => encodeURIComponent(char).replace(/^[^%]$/, percentEncode))
-    .replace(/^\./, '%2E')
+  const encodedName = jobName.replaceAll(/[^A-Za-z0-9._@-]/gu, percentEncode).replace(/^\./, '%2E')
   if (encodedName === '') throw new RangeError('a job name must not be empty')
   if (encodedName.length <= MAX_FOLDER_NAME_LENGTH) return encodedName
-  return `${encodedName.slice(0, 130).replaceAll('%', '_')}_${createHash('sha256').update(jobName).digest('hex')}`
+  const readableStart = encodedName.slice(0, 130).replaceAll('%', '_')
+  return `${readableStart}_${createHash('sha256').update(jobName).digest('hex')}`
 }
 
 function percentEncode(char: string): string {
-  return `%${char.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`
+  const encoded = encodeURIComponent(char)
+  return encoded === char ? `%${char.charCodeAt(0).toString(16).toUpperCase()}` : encoded
 }
 
 const BACKSLASH_OR_UNPRINTABLE = /\\|[^\t\n -~]/g
 
-/** Escapes bytes for `printf %b`. Backslashes and non-printable bytes become octal escapes. */
+/** Escapes bytes for `printf %b`. */
 export function escapeBytes(bytes: Uint8Array): string {
   const toOctalEscape = (char: string): string => `\\0${char.charCodeAt(0).toString(8).padStart(3, '0')}`
   return Buffer.from(bytes).toString('latin1').replaceAll(BACKSLASH_OR_UNPRINTABLE, toOctalEscape)

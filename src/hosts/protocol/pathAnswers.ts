@@ -11,11 +11,8 @@ export interface PathQuery {
 export const MAX_PATHS_PER_CALL = 1_000
 const PLAIN_ABSOLUTE_PATH = /^\/[\w@%+=:,./ -]*$/
 
-/**
- * Recognizes a command that only inspects one path, so that many such commands can be merged into one `stat` call.
- * Returns undefined for other commands, and for paths with special characters, which `stat` would print escaped.
- */
-export function parseAsSimpleAbsolutePathQuery({ argv, env, stdin }: CommandLine): PathQuery | undefined {
+/** Paths with special characters are left out, because `stat` would print them escaped. */
+export function parseAsMergeableStatQuery({ argv, env, stdin }: CommandLine): PathQuery | undefined {
   const query = parsePathQueryCommand(argv)
   const hasNoInput = stdin === undefined && Object.keys(env).length === 0
   return hasNoInput && query !== undefined && PLAIN_ABSOLUTE_PATH.test(query.path) ? query : undefined

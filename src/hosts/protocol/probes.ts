@@ -10,7 +10,7 @@ import {
   splitCurlOutputIntoQueryResults,
 } from './httpAnswers.ts'
 import type { HostLink } from './link.ts'
-import { MAX_PATHS_PER_CALL, splitPathResults, parseAsSimpleAbsolutePathQuery } from './pathAnswers.ts'
+import { MAX_PATHS_PER_CALL, splitPathResults, parseAsMergeableStatQuery } from './pathAnswers.ts'
 import { MAX_SHELLS } from './pool.ts'
 import { appendNote, ceilToSeconds, sendAndAwaitResponse, RESPONSE_GRACE_MS } from './request.ts'
 import { ShellLost } from './shell.ts'
@@ -105,7 +105,7 @@ function buildCombinedCurlCallWithFallbacks(request: CombinedCurlRequest, timeou
 function groupPathQueries(lines: readonly CommandLine[], timeoutMs: number): readonly CallGroup[] {
   const queries = lines
     .flatMap(line => {
-      const query = parseAsSimpleAbsolutePathQuery(line)
+      const query = parseAsMergeableStatQuery(line)
       return query === undefined ? [] : [{ ...query, line }]
     })
     // List the paths that need a checksum first, because the host computes checksums only for the first N paths.

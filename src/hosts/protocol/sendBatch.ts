@@ -3,7 +3,7 @@ import { Fenced } from '../agent/lease.ts'
 import type { Batch, BatchEffect, BatchListener, BatchStep, BatchStop } from '../batch.ts'
 import { NOT_STARTED_CODE, TIMED_OUT } from '../session.ts'
 import { type BatchCall, buildBatchCalls, type BatchEventWord } from './batchCalls.ts'
-import { fenceCalls } from './calls.ts'
+import { fenceCalls, JOB } from './calls.ts'
 import { createOutputBuffer } from './collect.ts'
 import type { HostLink } from './link.ts'
 import { type Timestamp, hostMayHaveRebootedSince, currentTimestamp } from './rebootCheck.ts'
@@ -71,7 +71,8 @@ function computeBatchTimeoutMs(calls: readonly BatchCall[]): number {
   const allowedSeconds = calls.map(call => {
     const isCheckCommand = call.call === 'glance'
     if (isCheckCommand) return call.seconds || QUICK_CHECK_SECONDS
-    return call.call === 'effect' ? call.seconds + COMMAND_OVERHEAD_SECONDS : 1
+    const isStepCommand = call.call === 'effect'
+    return isStepCommand ? call.seconds + COMMAND_OVERHEAD_SECONDS : 1
   })
   return RESPONSE_GRACE_MS + 1000 * allowedSeconds.reduce((sum, seconds) => sum + seconds, 0)
 }
@@ -166,9 +167,9 @@ function convertJobStateToExitResult(
   exitCode: string,
   effect: BatchEffect | undefined,
 ): Exit {
-  if (state === 'rc') return finish(Number(exitCode))
-  if (state === 'none') return finish(NOT_STARTED_CODE, NOT_STARTED_MESSAGE)
-  if (state !== 'late') return finish(undefined, 'the command was started, but its result is unknown')
+  if (state === JOB.exited) return finish(Number(exitCode))
+  if (state === JOB.unstarted) return finish(NOT_STARTED_CODE, NOT_STARTED_MESSAGE)
+  if (state !== JOB.timedOut) return finish(undefined, 'the command was started, but its result is unknown')
   const timeoutSeconds = effect !== undefined && 'job' in effect ? effect.timeoutSeconds : 0
   return { ...finish(TIMED_OUT, `stopped after ${timeoutSeconds} s, its time limit`), timedOut: true }
 }

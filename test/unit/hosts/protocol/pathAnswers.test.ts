@@ -2,10 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import {
-  splitPathResults,
-  parseAsSimpleAbsolutePathQuery,
-} from '../../../../src/hosts/protocol/pathAnswers.ts'
+import { splitPathResults, parseAsMergeableStatQuery } from '../../../../src/hosts/protocol/pathAnswers.ts'
 import { createRemoteSession } from '../../../../src/hosts/protocol/remote.ts'
 import { buildPathProbe, type PathProbeType } from '../../../../src/plan/pathProbe.ts'
 import { localLink, SHELLS } from '../localShell.ts'
@@ -54,6 +51,6 @@ it('what is not said for certain is left open', () => {
   expect(splitPathResults(all, { stdout: 'regular file|644|root|ro', stderr: '' })).toEqual(open)
   // A file whose text could not be read has no digest, and is no folder.
   expect(splitPathResults(all, { stdout: 'regular file|644|root|root|/x\n', stderr: '' })[2]).toBeUndefined()
-  expect(parseAsSimpleAbsolutePathQuery({ argv: buildPathProbe('path', "/it's"), env: {} })).toBeUndefined()
-  expect(parseAsSimpleAbsolutePathQuery({ argv: ['stat', '/x'], env: {} })).toBeUndefined()
+  expect(parseAsMergeableStatQuery({ argv: buildPathProbe('path', "/it's"), env: {} })).toBeUndefined()
+  expect(parseAsMergeableStatQuery({ argv: ['stat', '/x'], env: {} })).toBeUndefined()
 })
