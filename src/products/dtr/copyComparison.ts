@@ -21,12 +21,10 @@ export const copyComparisonFact: Fact<CopyComparison> = {
   about:
     "Whether the registry's files are also in another storage, with the same size, args {id, target}: null if its folder does not exist, {mounted: false}, else {looked, missing, first}: how many files were checked, how many are missing there, and one of these.",
   scope: 'cluster',
-  probe: args =>
-    compareStorageCommand(
-      SAMPLE_SIZE,
-      requireStringArg(args, 'id'),
-      getProperty(args, 'target') as readonly string[],
-    ),
+  probe(args) {
+    const target = getProperty(args, 'target') as readonly string[]
+    return compareStorageCommand(SAMPLE_SIZE, requireStringArg(args, 'id'), target)
+  },
   parse(exit) {
     if (exit.code === 3) return null
     // Exit code 32 means that the NFS mount failed. That is no error yet, because a later step may install the NFS client.
@@ -57,7 +55,8 @@ export function canCompareOldAndNewStorage(
   currentStorage: StorageSettings | undefined,
   result: CopyComparison | null | undefined,
 ): boolean {
-  return result !== undefined && ['local', 'path', 'nfs'].includes(currentStorage?.kind ?? '')
+  const hasHostAnswered = result !== undefined
+  return hasHostAnswered && ['local', 'path', 'nfs'].includes(currentStorage?.kind ?? '')
 }
 
 export function compareAllFilesCommand(storage: StorageSpec, replica: ReplicaSpec): Command | undefined {

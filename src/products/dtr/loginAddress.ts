@@ -48,12 +48,12 @@ export function buildLoginsUseUcpBalancerCheck(dtrTopology: DtrTopology, replica
 }
 
 /** Returns what a `reconfigure` through one manager leaves behind: DTR keeps the address that its installer was given. */
-export function listSideEffectsOfReconfigureOnLogins(dtrTopology: DtrTopology): readonly Check[] {
+export function listLoginsBypassBalancerChecks(dtrTopology: DtrTopology): readonly Check[] {
   const hasUcpBalancer = getUcpBalancerAddress(dtrTopology.topology) !== undefined
   if (!hasUcpBalancer) return []
-  const resetFromBalancerToOneManager = { elsewhere: true }
-  const loginAddresses = dtrTopology.dtr.replicas.map(replica => loginAddressQuery(dtrTopology, replica))
-  return loginAddresses.map(loginAddress => ({ ...loginAddress, is: resetFromBalancerToOneManager }))
+  const isNotAtBalancer = { elsewhere: true }
+  const queries = dtrTopology.dtr.replicas.map(replica => loginAddressQuery(dtrTopology, replica))
+  return queries.map(query => ({ ...query, is: isNotAtBalancer }))
 }
 
 export interface LoginAddress {
@@ -80,9 +80,9 @@ export function readUcpAddressUsedForDtrLogins(
 function findManagerAtAddress({ topology, ucp }: DtrTopology, address: string): HostName | undefined {
   const hasAddress = (host: HostName): boolean =>
     [new URL(buildManagerUrl(topology, ucp, host)).host, host].includes(address)
-  const isMeantAsBalancerAddress = address === getUcpBalancerAddress(topology)
-  const hostsIncludingDemotedManagers = Object.keys(topology.hosts)
-  return (isMeantAsBalancerAddress ? ucp.managers : hostsIncludingDemotedManagers).find(hasAddress)
+  const mayBeHostThatOnlyRunsBalancer = address === getUcpBalancerAddress(topology)
+  const presentOrFormerManagers = Object.keys(topology.hosts)
+  return (mayBeHostThatOnlyRunsBalancer ? ucp.managers : presentOrFormerManagers).find(hasAddress)
 }
 
 export function findBalancerAddressUsedForLogins(dtrTopology: DtrTopology, facts: Facts): string | undefined {
@@ -110,10 +110,11 @@ export function listManagersThatWouldBreakLoginsIfPooled(
   facts: Facts,
 ): readonly HostName[] {
   if (findBalancerAddressUsedForLogins(dtrTopology, facts) === undefined) return []
-  const doesDtrTrustAllManagers = listManagerCas(dtrTopology, facts).length <= 1
-  if (doesDtrTrustAllManagers) return []
-  const inPool = listServersInBalancers(dtrTopology.topology, facts, 'ucp_https')
-  return inPool.length === 0 ? [] : dtrTopology.ucp.managers.filter(host => !inPool.includes(host))
+  const doManagersShareOneCa = listManagerCas(dtrTopology, facts).length <= 1
+  if (doManagersShareOneCa) return []
+  const alreadyBehindBalancer = listServersInBalancers(dtrTopology.topology, facts, 'ucp_https')
+  const mayHaveUntrustedCa = (host: HostName): boolean => !alreadyBehindBalancer.includes(host)
+  return alreadyBehindBalancer.length === 0 ? [] : dtrTopology.ucp.managers.filter(mayHaveUntrustedCa)
 }
 
 /**

@@ -2,7 +2,7 @@ import { parseKeyValueLines, isProgramMissing, requireStringArg } from '../../os
 import { factQuery, type Fact } from '../../plan/fact.ts'
 import type { Check } from '../../plan/step.ts'
 import type { ReplicaSpec, StorageSpec } from '../../playbook/topology.ts'
-import { readNfsMountOptionsViaApi } from './shortcuts.ts'
+import { imitateNfsOptionsScript } from './shortcuts.ts'
 
 /** Prints the mount options and the export of the NFS volume of DTR replica $1. Tries both names that DTR gives to that volume. */
 export const mountScript = `names=$(docker volume ls --quiet --filter "name=$1") || exit
@@ -21,7 +21,7 @@ export const mountFact: Fact<{ readonly options: readonly string[]; readonly url
   scope: 'cluster',
   probe: args => ({
     argv: ['sh', '-c', mountScript, 'runbook-dtr-mount', requireStringArg(args, 'id')],
-    shortcut: readNfsMountOptionsViaApi(requireStringArg(args, 'id')),
+    shortcut: imitateNfsOptionsScript(requireStringArg(args, 'id')),
   }),
   parse(exit) {
     if (isProgramMissing(exit, 'docker')) return null

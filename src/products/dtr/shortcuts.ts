@@ -41,7 +41,7 @@ export const portsShortcut = createEngineApiShortcut([containersPath('dtr-nginx-
   'end',
 ])
 
-export function readNfsMountOptionsViaApi(replicaId: string): Shortcut {
+export function imitateNfsOptionsScript(replicaId: string): Shortcut {
   const nfsVolumeNames = [`dtr-registry-nfs-${replicaId}`, `dtr-nfs-registry-${replicaId}`]
   return createEngineApiShortcut([volumesPath('dtr-')], listing => {
     const volumes = requireJsonArray(getProperty(listing, 'Volumes'))

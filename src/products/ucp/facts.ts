@@ -30,7 +30,7 @@ import {
   WEB_CERTIFICATE,
 } from './scripts.ts'
 import {
-  readUcpConfigSectionInBatchedRequest,
+  imitateUcpConfigScript,
   controllerPortsShortcut,
   countLeftoversShortcut,
   countRunningShortcut,
@@ -116,10 +116,7 @@ export const ucpConfigFact: Fact<Config> = {
       username: requireStringArg(args, 'username'),
       password: requirePasswordSecretArg(args),
     }),
-    shortcut: readUcpConfigSectionInBatchedRequest(
-      requireStringArg(args, 'port'),
-      requireStringArg(args, 'section'),
-    ),
+    shortcut: imitateUcpConfigScript(requireStringArg(args, 'port'), requireStringArg(args, 'section')),
   }),
   parse(exit) {
     if (exit.code === CURL_CANNOT_CONNECT) return null

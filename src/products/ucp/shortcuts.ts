@@ -64,37 +64,37 @@ export const licenseShortcut = createEngineApiShortcut([configsPath('com.docker.
 })
 
 /** Reads all requested sections of UCP's configuration with one login, because UCP limits the sessions per user. */
-export function readUcpConfigSectionInBatchedRequest(port: string, section: string): Shortcut {
+export function imitateUcpConfigScript(port: string, section: string): Shortcut {
   const logInOnceThenCurl = ['sh', '-c', CURL_AS_ADMIN_SCRIPT, 'runbook-ucp-api', port]
-  const printSectionAsSlowScriptWould = ([response]: readonly HttpResponse[]): Exit | undefined => {
+  const toScriptResult = ([response]: readonly HttpResponse[]): Exit | undefined => {
     if (response?.status !== 200) return undefined
-    return { code: 0, stdout: extractSectionAndPodCidr(response.body, section), stderr: '' }
+    return { code: 0, stdout: formatSectionAsScriptWould(response.body, section), stderr: '' }
   }
   return {
     curl: [...logInOnceThenCurl, '-H', 'Accept: application/toml'],
     urls: [`https://127.0.0.1:${port}/api/ucp/config-toml`],
     minQueriesPerBatch: 2,
-    convertResponsesToExit: printSectionAsSlowScriptWould,
-    convertPlainOutputToExit: failWithoutRetryIfLoginFailed,
+    convertResponsesToExit: toScriptResult,
+    convertPlainOutputToExit: reportFailedLoginAsScriptWould,
   }
 }
 
-/** A failed login fails all queries at once. Repeating it could lock the account, and a UCP without quorum is slow to answer. */
-function failWithoutRetryIfLoginFailed(stdout: string): Exit | undefined {
+/** A failed login fails all queries at once, without a fallback to the script. Repeating it could lock the account, and a UCP without quorum is slow to answer. */
+function reportFailedLoginAsScriptWould(stdout: string): Exit | undefined {
   const hasLoginFailed = stdout === `${LOGIN_REFUSED}\n` || stdout.startsWith(LOGIN_ERROR)
   const curlHttpErrorCode = 22
   return hasLoginFailed ? { code: curlHttpErrorCode, stdout: '', stderr: stdout } : undefined
 }
 
-function extractSectionAndPodCidr(toml: string, section: string): string {
+function formatSectionAsScriptWould(toml: string, section: string): string {
   const lines: string[] = []
   let isInSection = false
-  let podCidrComment: string | undefined
+  let podCidrOfAnySection: string | undefined
   for (const line of toml.split('\n')) {
     const withoutSpaces = line.replaceAll(/[ \t\r]/g, '')
-    if (withoutSpaces.startsWith('pod_cidr=')) podCidrComment = `# ${withoutSpaces}`
+    if (withoutSpaces.startsWith('pod_cidr=')) podCidrOfAnySection = `# ${withoutSpaces}`
     if (withoutSpaces.startsWith('[')) isInSection = withoutSpaces === `[${section}]`
     else if (isInSection) lines.push(line)
   }
-  return `${[...lines, ...(podCidrComment === undefined ? [] : [podCidrComment]), '# end'].join('\n')}\n`
+  return `${[...lines, ...(podCidrOfAnySection === undefined ? [] : [podCidrOfAnySection]), '# end'].join('\n')}\n`
 }

@@ -29,7 +29,7 @@ import { storageMarkersQuery } from '../../../products/storage/facts.ts'
 import { toDirectlyAccessibleStorage } from '../../../products/storage/target.ts'
 import { createDtrContext, withTargetVersion } from './context.ts'
 import { buildPullInstallerImageOp } from './preconditions.ts'
-import { buildSteeredReconfigureOps, reconfigureStepDefaults } from './reconfigure.ts'
+import { buildReconfigureWithFailoverOps, reconfigureStepDefaults } from './reconfigure.ts'
 import { leadsToOtherUcp, willChangeCertificate } from './weakPoint.ts'
 
 /** Time for the replicas to reach UCP through a balancer that has just been set up. */
@@ -54,7 +54,7 @@ export const planBalancedLogins: StepPlanner = ({ topology, facts, after }) => {
   // The step does not wait for a login first, since the balancer may just have closed the address that DTR uses.
   const buildOps = (target: typeof installer) => [
     buildPullInstallerImageOp(context),
-    ...buildSteeredReconfigureOps(context, buildReconfigureCommand(target, contactReplica, [])),
+    ...buildReconfigureWithFailoverOps(context, buildReconfigureCommand(target, contactReplica, [])),
   ]
   const { caRotation } = changes
   const nextManager = caRotation && 'loginManager' in caRotation ? caRotation.nextLoginManager : undefined
@@ -70,7 +70,7 @@ export const planBalancedLogins: StepPlanner = ({ topology, facts, after }) => {
     kind: 'dtr.balanceLogins',
     title: `Make the registry check logins with UCP at ${address}, so that any manager may fail`,
     section: 'Logins to the registry',
-    onlyFor: listReasonsToSkipSwitchToUcpBalancer(dtrTopology, facts),
+    onlyFor: listBalancerStaysUnusableChecks(dtrTopology, facts),
     requires: [
       ...defaults.requires,
       ...listRouteOpenChecks(topology).map(check => ({ ...check, withinSeconds: ROUTE_WAIT_SECONDS })),
@@ -104,24 +104,22 @@ function hasTracesOfEarlierDtrInstall({ topology, dtr }: DtrTopology, facts: Fac
 }
 
 /** The step is skipped if the replicas cannot use the balanced name when its turn comes. */
-function listReasonsToSkipSwitchToUcpBalancer(dtrTopology: DtrTopology, facts: Facts): readonly Check[] {
+function listBalancerStaysUnusableChecks(dtrTopology: DtrTopology, facts: Facts): readonly Check[] {
   const cutOffHosts = listReplicasCutOffFromUcpBalancer(dtrTopology.topology, facts).map(({ host }) => host)
-  const routesToBalancer = listRouteOpenChecks(dtrTopology.topology)
-  const routesFailingNow = routesToBalancer.filter(({ host }) => cutOffHosts.includes(host))
-  const routesToTestAtRunTime = routesFailingNow.length > 0 ? routesFailingNow : routesToBalancer
-  const failure = chooseRouteFailureThatJustifiesSkip(dtrTopology, facts)
-  return routesToTestAtRunTime.map(route => ({ ...route, is: failure }))
+  const allRoutes = listRouteOpenChecks(dtrTopology.topology)
+  const brokenRoutes = allRoutes.filter(({ host }) => cutOffHosts.includes(host))
+  const routesMostLikelyToFail = brokenRoutes.length > 0 ? brokenRoutes : allRoutes
+  const lastingFailure = describeLastingRouteFailure(dtrTopology, facts)
+  return routesMostLikelyToFail.map(route => ({ ...route, is: lastingFailure }))
 }
 
-function chooseRouteFailureThatJustifiesSkip(dtrTopology: DtrTopology, facts: Facts): Json {
-  const anyFailure = { open: false }
+function describeLastingRouteFailure(dtrTopology: DtrTopology, facts: Facts): Json {
+  const stillClosed = { open: false }
   // The forecast does not know that UCP's steps open the route, so it must not take a certificate that they replace for a reason to skip.
   const willPlanFixTlsErrors = willChangeCertificate(dtrTopology, facts)
-  if (!willPlanFixTlsErrors) return anyFailure
-  const networkFailure = { result: 'unreachable' }
+  if (!willPlanFixTlsErrors) return stillClosed
+  const networkErrorOnly = { result: 'unreachable' }
   // The forecast does know that a balancer's step opens an unreachable route.
-  const networkFailureUntilBalancerStarts = { ...networkFailure, open: false }
-  return isUcpBalancerUnreachable(dtrTopology.topology, facts)
-    ? networkFailureUntilBalancerStarts
-    : networkFailure
+  const mayPlanStartBalancer = isUcpBalancerUnreachable(dtrTopology.topology, facts)
+  return mayPlanStartBalancer ? { ...networkErrorOnly, ...stillClosed } : networkErrorOnly
 }

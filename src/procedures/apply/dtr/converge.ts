@@ -161,35 +161,41 @@ function planDtrSteps(
 }
 
 /** True if the plan must start a DTR replica, or wait for it to become healthy, before other replicas can join. */
-function mustStartOrWaitForReplica({ changes, facts }: DtrContext, replica: ReplicaSpec): boolean {
-  const { database, members, leftovers, installed } = changes.membership
-  const handledByOtherSteps = [...changes.unhealthyToRemove, ...leftovers, ...changes.portChanges]
-  if (hasId(handledByOtherSteps, replica.id)) return false
-  const wouldStartBeInVain = changes.idsCutOffFromStorage.includes(replica.id)
-  if (wouldStartBeInVain) return false
-  const member = members.find(({ id }) => id === replica.id)
-  const willBeRecreated = !member && wasInstallOrJoinInterrupted(replica, facts)
-  if (willBeRecreated) return false
+function mustStartOrWaitForReplica(context: DtrContext, replica: ReplicaSpec): boolean {
+  if (wouldStartBeInVain(context, replica)) return false
+  return mayBeStopped(context, replica) || isRunningButUnhealthy(context, replica)
+}
+
+const findMemberState = ({ membership }: DtrChanges, replica: ReplicaSpec) =>
+  membership.members.find(({ id }) => id === replica.id)?.state
+
+function wouldStartBeInVain({ changes, facts }: DtrContext, replica: ReplicaSpec): boolean {
+  const { members, leftovers: droppedReplicas } = changes.membership
+  const toRemoveOrMove = [...changes.unhealthyToRemove, ...droppedReplicas, ...changes.portChanges]
+  if (hasId(toRemoveOrMove, replica.id) || changes.idsCutOffFromStorage.includes(replica.id)) return true
+  return !hasId(members, replica.id) && wasInstallOrJoinInterrupted(replica, facts)
+}
+
+function mayBeStopped({ changes, facts }: DtrContext, replica: ReplicaSpec): boolean {
+  const { database: memberListing, installed } = changes.membership
   // If DTR cannot list its replicas, any host whose Docker Engine is stopped may hold one.
-  const areMembersUnknown = database !== 'listed' && installed.some(({ containers }) => containers > 0)
+  const areMembersUnknown = memberListing !== 'listed' && installed.some(({ containers }) => containers > 0)
   if (areMembersUnknown && mayHaveReplicaOnStoppedEngine(facts, replica.host)) return true
-  const runState = getReplicaRunState(replica, facts)
-  if (runState === 'stopped' || member?.state === 'stopped') return true
-  const doesDtrAnswerWithErrors = ['no-login', 'broken', 'refused'].includes(database)
-  const mustAwaitHealth = member?.state === 'failed' || doesDtrAnswerWithErrors
-  return runState === 'running' && mustAwaitHealth
+  return getReplicaRunState(replica, facts) === 'stopped' || findMemberState(changes, replica) === 'stopped'
+}
+
+function isRunningButUnhealthy({ changes, facts }: DtrContext, replica: ReplicaSpec): boolean {
+  const doesDtrAnswerWithErrors = ['no-login', 'broken', 'refused'].includes(changes.membership.database)
+  const isUnhealthy = findMemberState(changes, replica) === 'failed' || doesDtrAnswerWithErrors
+  return getReplicaRunState(replica, facts) === 'running' && isUnhealthy
 }
 
 function reusesRemovedIdOrAddress(changes: DtrChanges, { id, host, httpsPort }: ReplicaSpec): boolean {
-  const removedReplicas = [...changes.unhealthyToRemove, ...changes.blockingMembers]
-  const reusesAddress = removedReplicas.some(
-    removed => removed.host === host && removed.httpsPort === httpsPort,
-  )
+  const { unhealthyToRemove: broken, blockingMembers: removedToFreeTheirHost } = changes
+  const hadSameAddress = (old: ObservedMember) => old.host === host && old.httpsPort === httpsPort
   // A replica that returns on another port gets clients only after the load balancer is configured.
-  const reusesId = changes.unhealthyToRemove.some(
-    removed => removed.id === id && (removed.httpsPort ?? httpsPort) === httpsPort,
-  )
-  return reusesAddress || reusesId
+  const hadIdAndPort = (old: ObservedMember) => old.id === id && (old.httpsPort ?? httpsPort) === httpsPort
+  return [...broken, ...removedToFreeTheirHost].some(hadSameAddress) || broken.some(hadIdAndPort)
 }
 
 function withCurrentMembersOnly(context: DtrContext): DtrContext {

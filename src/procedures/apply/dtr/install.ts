@@ -1,4 +1,4 @@
-import type { Check, Step, StepId } from '../../../plan/step.ts'
+import type { Check, Op, Step, StepId } from '../../../plan/step.ts'
 import { buildInstallCommand, installerOpDefaults } from '../../../products/dtr/commands.ts'
 import {
   dtrReplicaQuery,
@@ -38,13 +38,7 @@ export function buildInstallFirstReplicaStep(context: DtrContext, needs: readonl
     run: [
       buildPullInstallerImageOp(context),
       { exec: buildInstallCommand(installer, contactReplica), ...installerOpDefaults },
-      {
-        await: [
-          ...buildReplicaUpChecks(context, contactReplica),
-          buildClusterHealthyCheck(context, contactReplica),
-        ],
-        withinSeconds: 600,
-      },
+      buildAwaitContactReplicaOp(context),
     ],
     goal: buildReplicaUpChecksAllowingUpgrade(context, contactReplica),
     afterwards: listInstallerFinishedChecks(context),
@@ -57,12 +51,16 @@ export function buildInstallFirstReplicaStep(context: DtrContext, needs: readonl
   }
 }
 
+export function buildAwaitContactReplicaOp(context: DtrContext): Op {
+  const { contactReplica: replica } = context
+  const checks = [...buildReplicaUpChecks(context, replica), buildClusterHealthyCheck(context, replica)]
+  return { await: checks, withinSeconds: 600 }
+}
+
 /** The marker file counts besides the registration, because UCP may still list an earlier registry of the same name. */
 export function listInstallerFinishedChecks(context: DtrContext): readonly Check[] {
-  const markerOfUnfinishedInstall = interruptedRunQuery(context.contactReplica)
-  const markerIsGone = { ours: false }
-  return [
-    { ...registrationQuery(context, context.installer.manager), is: { registered: true } },
-    { ...markerOfUnfinishedInstall, is: markerIsGone },
-  ]
+  const { contactReplica: firstReplica, installer } = context
+  const ucpListsDtrCheck = { ...registrationQuery(context, installer.manager), is: { registered: true } }
+  const noUnfinishedInstallCheck = { ...interruptedRunQuery(firstReplica), is: { ours: false } }
+  return [ucpListsDtrCheck, noUnfinishedInstallCheck]
 }

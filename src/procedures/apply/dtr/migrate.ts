@@ -109,9 +109,7 @@ function buildMigrateStorageStep(
     query && canCompareOldAndNewStorage(settings?.storage, lookUpAnswer(query, facts)) ? query : undefined
   const compareAll = copyQuery && compareAllFilesCommand(target, contactReplica)
   const isReadOnly = moved !== undefined || settings?.readOnly === true
-  const imagesIntact = moved
-    ? buildImagesIntactAfterLongCopyCheck(context)
-    : buildImagesStillIntactCheck(context)
+  const imagesIntact = moved ? buildIntactAfterMoveCheck(context) : buildNoNewDamageCheck(context)
   const adminLogin = curlLoginConfig(ucp.adminUsername, ucp.adminPassword)
   const objectStoreJson = storageSectionJson(target)
   const switchOps = objectStoreJson
@@ -160,7 +158,7 @@ function buildMigrateStorageStep(
 }
 
 /** Returns a check that the sample images which had all their layers at planning time still have them. */
-function buildImagesStillIntactCheck(context: DtrContext): Check {
+function buildNoNewDamageCheck(context: DtrContext): Check {
   const query = imageIntegrityQuery(context, context.contactReplica)
   const sample = lookUpAnswer(query, context.facts)
   const completeImages = Object.entries(sample?.images ?? {}).filter(([, isComplete]) => isComplete === true)
@@ -168,14 +166,14 @@ function buildImagesStillIntactCheck(context: DtrContext): Check {
 }
 
 /** Clients push for hours during the copy, so that other images may form the sample by its end. */
-function buildImagesIntactAfterLongCopyCheck(context: DtrContext): Check {
+function buildIntactAfterMoveCheck(context: DtrContext): Check {
   const query = imageIntegrityQuery(context, context.contactReplica)
   const sample = lookUpAnswer(query, context.facts)
   // A busy DTR may not answer in time, which must neither change the plan nor leave nothing to check.
-  const didSampleFailBeforeCopy = sample !== undefined && !sample?.whole
-  if (didSampleFailBeforeCopy) return buildImagesStillIntactCheck(context)
-  const everyImageOfFreshSampleIsIntact = { whole: true }
-  return { ...query, is: everyImageOfFreshSampleIsIntact }
+  const hadBrokenImagesAlready = sample !== undefined && !sample?.whole
+  if (hadBrokenImagesAlready) return buildNoNewDamageCheck(context)
+  const allSampledImagesIntact = { whole: true }
+  return { ...query, is: allSampledImagesIntact }
 }
 
 /**
@@ -188,7 +186,7 @@ export function planRemounts(context: DtrContext): readonly Step[] {
   return context.dtr.replicas.flatMap(replica => {
     const mountCheck = buildMountOptionsCheck(storage, replica)
     if (mountCheck === undefined) return []
-    const imagesIntact = buildImagesStillIntactCheck(context)
+    const imagesIntact = buildNoNewDamageCheck(context)
     const command = buildReconfigureCommand(context.installer, replica, buildNfsMigrationFlags(storage))
     return {
       ...reconfigureStepDefaults(context, []),

@@ -10,7 +10,8 @@ import type { DtrChanges, ObservedDtr } from './changes.ts'
 /** Refuses to install a second DTR when one may already run on swarm nodes that the playbook does not name. */
 export function checkRegistryOnUnlistedNodes(observed: ObservedDtr): readonly Finding[] {
   const { topology, ucp, changes, facts } = observed
-  if (changes.membership.database !== 'silent' || changes.membership.installed.length > 0) return []
+  const doesAnyReplicaAnswer = changes.membership.database !== 'silent'
+  if (doesAnyReplicaAnswer || changes.membership.installed.length > 0) return []
   // If a DTR replica exists on a host whose Docker Engine is stopped, RB1101 already reports it. Do not report it twice.
   if (findInstalledReplicas(topology, facts).length > 0) return []
   const unlistedNodes = listSwarmNodes(ucp, facts).filter(

@@ -15,7 +15,7 @@ import {
   BOOTSTRAPPER_TIMEOUT_SECONDS,
   buildPortFlags,
 } from '../../../products/dtr/commands.ts'
-import { listSideEffectsOfReconfigureOnLogins } from '../../../products/dtr/loginAddress.ts'
+import { listLoginsBypassBalancerChecks } from '../../../products/dtr/loginAddress.ts'
 import {
   dtrMemberQuery,
   dtrPingQuery,
@@ -34,12 +34,11 @@ import {
   DTR_SECTION,
 } from './preconditions.ts'
 
+const HEALTH_WAIT_SECONDS = 1200
+
 /** Plans the changes of DTR's host name, certificate, storage and mount options. They run after any upgrade. */
-export function planDtrReconfiguration(
-  currentContext: DtrContext,
-  needs: readonly StepId[],
-): readonly Step[] {
-  const context = withTargetVersion(currentContext)
+export function planDtrReconfiguration(current: DtrContext, needs: readonly StepId[]): readonly Step[] {
+  const context = withTargetVersion(current)
   const { changesHostName, changesCertificate, migrationOrder, changesMountOptions } = context.changes
   const steps: Step[] = []
   const afterLastStep = () => (steps.length === 0 ? needs : steps.slice(-1).map(({ id }) => id))
@@ -97,10 +96,7 @@ export function planPortChanges(context: DtrContext): readonly Step[] {
     }
     const flags = buildPortFlags(replica)
     // The step gives the balancers their whole configuration, so their own steps may have nothing left to do.
-    const leaves = [
-      ...listSideEffectsOfReconfigureOnLogins(context.requested),
-      ...listRouteOpenChecks(topology),
-    ]
+    const leaves = [...listLoginsBypassBalancerChecks(context.requested), ...listRouteOpenChecks(topology)]
     return {
       ...reconfigureStepDefaults(context, []),
       id: `dtr.reconfigure@${replica.host}:ports`,
@@ -130,7 +126,7 @@ export function reconfigureStepDefaults(
   context: DtrContext,
   needs: readonly StepId[],
 ): Omit<Step, 'id' | 'title' | 'run' | 'goal'> {
-  const leaves = listSideEffectsOfReconfigureOnLogins(context.requested)
+  const leaves = listLoginsBypassBalancerChecks(context.requested)
   return {
     kind: 'dtr.reconfigure',
     section: DTR_SECTION,
@@ -156,13 +152,13 @@ export function buildOpsBeforeReconfigure(context: DtrContext): readonly Op[] {
 }
 
 export function buildRollingReconfigureOps(context: DtrContext, command: Command): readonly Op[] {
-  return [...buildOpsBeforeReconfigure(context), ...buildSteeredReconfigureOps(context, command)]
+  return [...buildOpsBeforeReconfigure(context), ...buildReconfigureWithFailoverOps(context, command)]
 }
 
 /** Runs DTR's `reconfigure`, which restarts each replica in turn, while the load balancer sends clients to the others. */
-export function buildSteeredReconfigureOps(context: DtrContext, command: Command): readonly Op[] {
+export function buildReconfigureWithFailoverOps(context: DtrContext, command: Command): readonly Op[] {
   const { topology, facts, dtr } = context
-  const trafficShiftSeconds = reconfigureTimeoutSeconds(dtr.replicas.length) + 1200
+  const trafficShiftSeconds = reconfigureTimeoutSeconds(dtr.replicas.length) + HEALTH_WAIT_SECONDS
   const trafficShift = steerDtrTraffic(topology, facts, guessHostRestartedLast(context), trafficShiftSeconds)
   return [
     ...trafficShift.begin,
@@ -180,18 +176,14 @@ export function guessHostRestartedLast({ dtr, contactReplica }: DtrContext): Hos
 const reconfigureTimeoutSeconds = (replicas: number): number => BOOTSTRAPPER_TIMEOUT_SECONDS + 600 * replicas
 
 export function buildReconfigureOp({ dtr }: DtrTopology, command: Command): Op {
-  return {
-    exec: command,
-    timeoutSeconds: reconfigureTimeoutSeconds(dtr.replicas.length),
-    failsOn: FATAL_LINE,
-  }
+  const timeoutSeconds = reconfigureTimeoutSeconds(dtr.replicas.length)
+  return { exec: command, timeoutSeconds, failsOn: FATAL_LINE }
 }
 
 export function buildWaitForHealthyReplicasOp(context: DtrContext): Op {
   const { dtr, contactReplica } = context
-  const pingChecks = dtr.replicas.map(replica => ({
-    ...dtrPingQuery(replica),
-    is: { code: 200, healthy: true },
-  }))
-  return { await: [...pingChecks, buildClusterHealthyCheck(context, contactReplica)], withinSeconds: 1200 }
+  const healthy = { code: 200, healthy: true }
+  const pingChecks = dtr.replicas.map(replica => ({ ...dtrPingQuery(replica), is: healthy }))
+  const checks = [...pingChecks, buildClusterHealthyCheck(context, contactReplica)]
+  return { await: checks, withinSeconds: HEALTH_WAIT_SECONDS }
 }

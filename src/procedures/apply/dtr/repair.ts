@@ -2,12 +2,9 @@ import type { Op, Step, StepId, Check } from '../../../plan/step.ts'
 import { getUcpBalancerAddress } from '../../../products/balancer/ucpRoute.ts'
 import { buildEmergencyRepairCommand, installerOpDefaults } from '../../../products/dtr/commands.ts'
 import { dtrMajorityQuery, databaseWorksQuery } from '../../../products/dtr/lossFacts.ts'
-import {
-  dtrReplicaQuery,
-  buildClusterHealthyCheck,
-  buildReplicaUpChecks,
-} from '../../../products/dtr/queries.ts'
+import { dtrReplicaQuery } from '../../../products/dtr/queries.ts'
 import { type DtrContext, buildReplicaUpChecksAllowingUpgrade } from './context.ts'
+import { buildAwaitContactReplicaOp } from './install.ts'
 import { buildReconfigureIfLoginFailsOp, buildFixLoginsStep, withShortWaitForSelfRecovery } from './login.ts'
 import {
   buildPullInstallerImageOp,
@@ -15,8 +12,9 @@ import {
   listInstallerPreconditions,
   DTR_SECTION,
 } from './preconditions.ts'
+import { withSkipOnceGoalHolds } from './selfRecovery.ts'
 
-const SURVIVOR_WAIT_SECONDS = 300
+const REPAIRED_DTR_WAIT_SECONDS = 300
 /** Logins through the balancer usually work again with the database. The wait for that is short, since clients are waiting too. */
 const LOGIN_RECOVERY_SECONDS = 20
 
@@ -29,19 +27,18 @@ export function buildRepairAndLoginSteps(context: DtrContext, needs: readonly St
   return [repairStep, buildRestoreLoginsAfterRepairStep(context, [repairStep.id])]
 }
 
-const withoutSkipCondition = ({ mayFollow: _, ...step }: Step): Step => step
-
 function buildRestoreLoginsAfterRepairStep(context: DtrContext, needs: readonly StepId[]): Step {
+  const { mayFollow: _skipConditionOfApply, ...fixLogins } = buildFixLoginsStep(context, needs)
   const step: Step = {
-    ...withoutSkipCondition(buildFixLoginsStep(context, needs)),
+    ...fixLogins,
     run: buildRestoreLoginOps(context),
-    goal: listSurvivorWorksChecks(context),
-    withinSeconds: SURVIVOR_WAIT_SECONDS,
+    goal: listRepairedDtrWorksChecks(context),
+    withinSeconds: REPAIRED_DTR_WAIT_SECONDS,
   }
-  const mayLoginsRecoverViaBalancer = getUcpBalancerAddress(context.topology) !== undefined
-  if (!mayLoginsRecoverViaBalancer) return step
-  const skipIfLoginsRecover = { mayFollow: { checks: step.goal, hosts: [context.contactReplica.host] } }
-  return withShortWaitForSelfRecovery({ ...step, ...skipIfLoginsRecover }, LOGIN_RECOVERY_SECONDS)
+  const canBalancerReachOtherManager = getUcpBalancerAddress(context.topology) !== undefined
+  if (!canBalancerReachOtherManager) return step
+  const skippable = withSkipOnceGoalHolds(step, [context.contactReplica.host])
+  return withShortWaitForSelfRecovery(skippable, LOGIN_RECOVERY_SECONDS)
 }
 
 /** Runs DTR's emergency repair, and waits for nothing but the database. */
@@ -75,8 +72,8 @@ export function buildEmergencyRepairStep(context: DtrContext, needs: readonly St
     ],
     during: [],
     run: [...buildEmergencyRepairOps(context), ...buildRestoreLoginOps(context)],
-    goal: listSurvivorWorksChecks(context),
-    withinSeconds: SURVIVOR_WAIT_SECONDS,
+    goal: listRepairedDtrWorksChecks(context),
+    withinSeconds: REPAIRED_DTR_WAIT_SECONDS,
     risk: 'irreversible',
     // Repeating the emergency repair is safe: its preconditions are checked again, and it drops no more data.
     inDoubt: 'repeat',
@@ -85,7 +82,7 @@ export function buildEmergencyRepairStep(context: DtrContext, needs: readonly St
   }
 }
 
-function listSurvivorWorksChecks(context: DtrContext): readonly Check[] {
+function listRepairedDtrWorksChecks(context: DtrContext): readonly Check[] {
   const databaseWorks = { ...databaseWorksQuery(context, context.contactReplica), is: { works: true } }
   return [...buildReplicaUpChecksAllowingUpgrade(context, context.contactReplica), databaseWorks]
 }
@@ -101,12 +98,8 @@ function buildEmergencyRepairOps(context: DtrContext): readonly Op[] {
 
 /** Restores DTR's logins after a repair, because the UCP manager that verifies them may have been lost too. */
 function buildRestoreLoginOps(context: DtrContext): readonly Op[] {
-  const { contactReplica: survivor } = context
   return [
-    buildReconfigureIfLoginFailsOp(context, survivor),
-    {
-      await: [...buildReplicaUpChecks(context, survivor), buildClusterHealthyCheck(context, survivor)],
-      withinSeconds: 600,
-    },
+    buildReconfigureIfLoginFailsOp(context, context.contactReplica),
+    buildAwaitContactReplicaOp(context),
   ]
 }

@@ -16,6 +16,9 @@ export function withSkipIfReplicaComesUpByItself(step: Step, dtrTopology: DtrTop
   if (!mayReturnWithItsEngine) return step
   const replicaHosts = dtrTopology.dtr.replicas.map(replica => replica.host)
   const hostsThatDtrDependsOn = [...new Set([...replicaHosts, ...dtrTopology.ucp.managers])].sort()
-  const skipIfStepsThereBringItUp = { checks: step.goal, hosts: hostsThatDtrDependsOn }
-  return { ...step, mayFollow: skipIfStepsThereBringItUp }
+  return withSkipOnceGoalHolds(step, hostsThatDtrDependsOn)
+}
+
+export function withSkipOnceGoalHolds(step: Step, afterStepsOn: readonly HostName[]): Step {
+  return { ...step, mayFollow: { checks: step.goal, hosts: afterStepsOn } }
 }

@@ -50,7 +50,7 @@ export function checkStorageSettings(observed: ObservedDtr): readonly Finding[] 
   }
   if (!settings?.storage || !needsStorageMigration(target, settings))
     return [
-      ...checkStorageConnection(target, settings, contactReplica.host),
+      ...checkConnection(target, settings, contactReplica.host),
       ...checkStorageAccessKey(observed, facts),
       ...checkMountOptions(observed, contactReplica.host),
       ...checkReadOnlyMode(settings, contactReplica.host),
@@ -103,17 +103,14 @@ function checkImageMove(dtrTopology: DtrTopology, target: DirectStorage, facts: 
 export function findSettingsOfStorageThatDtrUses(topology: Topology, facts: Facts) {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return undefined
-  const { replicas, moveImages: mustKnowEvenFailingStorage } = dtrTopology.dtr
-  const replicasToAsk = mustKnowEvenFailingStorage
-    ? replicas
-    : replicas.filter(replica => reportsWorkingStorage(replica, facts))
+  const { replicas, moveImages: willMoveImages } = dtrTopology.dtr
+  const replicasToAsk = replicas.filter(replica => willMoveImages || reportsWorkingStorage(replica, facts))
   if (replicasToAsk.length === 0) return undefined
   const settingsFromApi = replicasToAsk
     .map(replica => lookUpAnswer(dtrSettingsQuery(dtrTopology, replica), facts))
     .find(settings => settings?.storage)
-  if (settingsFromApi) return settingsFromApi
-  const settingsInferredFromVolumes = findMountedNfsExportNotInPlaybook(dtrTopology, facts)
-  return settingsInferredFromVolumes
+  const inferFromMountsWhileApiFails = () => findMountedNfsExportNotInPlaybook(dtrTopology, facts)
+  return settingsFromApi ?? inferFromMountsWhileApiFails()
 }
 
 /** garant is DTR's token server. */
@@ -164,11 +161,7 @@ export function checkLocalImageLoss(changes: DtrChanges): readonly Finding[] {
   return [createFinding('RB0807', ['dtr', 'replicas'], message, help)]
 }
 
-function checkStorageConnection(
-  target: StorageSpec,
-  settings: SettingsAnswer,
-  host: string,
-): readonly Finding[] {
+function checkConnection(target: StorageSpec, settings: SettingsAnswer, host: string): readonly Finding[] {
   const current = settings?.storage
   const wanted = {
     ...(target.kind === 's3' && {
@@ -249,7 +242,6 @@ function checkReadOnlyMode(settings: SettingsAnswer, host: string): readonly Fin
 
 export function describeStorage({ kind, ...settings }: { readonly [name: string]: Json }): string {
   const details = Object.values(settings).filter(value => typeof value === 'string' && value !== '')
-  return details.length === 0
-    ? formatJsonValue(kind)
-    : `${formatJsonValue(kind)} (${details.map(formatJsonValue).join(', ')})`
+  if (details.length === 0) return formatJsonValue(kind)
+  return `${formatJsonValue(kind)} (${details.map(formatJsonValue).join(', ')})`
 }

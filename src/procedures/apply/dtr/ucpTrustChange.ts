@@ -22,7 +22,7 @@ import { reconfigureStepDefaults, buildRollingReconfigureOps } from './reconfigu
 const section = "Another authority for UCP's certificates"
 
 /** Returns the context for steps that precede all joins and port changes, and so address the replicas as they are now. */
-function narrowToExistingReplicasAndPorts(context: DtrContext): DtrContext | undefined {
+function viewDtrAsItRunsNow(context: DtrContext): DtrContext | undefined {
   const { requested: playbook, facts, changes } = context
   const { members, reportingReplica } = changes.membership
   const existingReplicas = playbook.dtr.replicas.flatMap(replica => {
@@ -41,27 +41,25 @@ export const planLoginsAheadOfJoins: StepPlanner = ({ topology, facts, after }) 
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology || !willManagersDifferInCa(dtrTopology, facts)) return []
   if (findDangerToLoginAddress(dtrTopology, facts) !== 'closes') return []
-  const context = narrowToExistingReplicasAndPorts(createDtrContext(dtrTopology, facts))
+  const context = viewDtrAsItRunsNow(createDtrContext(dtrTopology, facts))
   if (!context?.changes.membership.members.every(({ state }) => state === 'healthy')) return []
-  const step = { ...buildInterimLoginsViaOneManagerStep(context), needs: after }
+  const step = { ...buildBypassBalancerStep(context), needs: after }
   if (!checkHolds(buildUcpHealthyCheck(context.ucp, context.installer.manager), facts)) return []
   return [{ ...step, id: `dtr.reconfigure@${step.host}:before-joins`, section: 'Logins to the registry' }]
 }
 
 /** Plans the steps that keep DTR's logins working while the balanced address that it uses goes away. */
 export function planLoginsAwayFromOldBalancerAddress(context: DtrContext): readonly Step[] {
-  const danger = findDangerToLoginAddress(context.requested, context.facts)
-  if (!danger) return []
-  const runningDtr = narrowToExistingReplicasAndPorts(context)
+  const { requested: playbook, facts } = context
+  const danger = findDangerToLoginAddress(playbook, facts)
+  const runningDtr = danger && viewDtrAsItRunsNow(context)
   if (!runningDtr) return []
   // UCP's steps come earlier, and may already have replaced the certificate or reloaded the balancer.
   const repairLoginsIfBroken = buildFixLoginsStep(runningDtr, [])
-  if (danger === 'stays-open-under-new-name') return [repairLoginsIfBroken]
+  const willOldAddressStillAnswer = danger === 'stays-open-under-new-name'
+  if (willOldAddressStillAnswer) return [repairLoginsIfBroken]
   const id = `dtr.reconfigure@${runningDtr.contactReplica.host}:no-balancer`
-  return [
-    repairLoginsIfBroken,
-    { ...buildInterimLoginsViaOneManagerStep(runningDtr), id, section: DTR_SECTION },
-  ]
+  return [repairLoginsIfBroken, { ...buildBypassBalancerStep(runningDtr), id, section: DTR_SECTION }]
 }
 
 /** Plans the steps that keep DTR's logins working while its UCP manager is removed or UCP changes its CA. They run after any upgrade. */
@@ -70,7 +68,7 @@ export function planUcpTrustChange(currentContext: DtrContext): readonly Step[] 
   const { caRotation, isLoginManagerLeaving } = context.changes
   const { certificates } = context.ucp
   if (!caRotation && !isLoginManagerLeaving) return []
-  if (!caRotation) return [{ ...buildInterimLoginsViaOneManagerStep(context), section: DTR_SECTION }]
+  if (!caRotation) return [{ ...buildBypassBalancerStep(context), section: DTR_SECTION }]
   if ('why' in caRotation || !certificates) return []
   const { topology, ucp, facts } = context
   const { loginManager, needsDirectAddress, renewFirst, nextLoginManager } = caRotation
@@ -81,7 +79,7 @@ export function planUcpTrustChange(currentContext: DtrContext): readonly Step[] 
   }
   const allRenewed = ucp.managers.map(host => buildCertificateServedCheck(ucp, certificates, host))
   const switchLogins = (to: HostName, from?: HostName): Step =>
-    withSkipOnceChecksPass(buildSwitchLoginManagerStep(context, to, from), allRenewed, facts)
+    withSkipOnceChecksPass(buildSwitchLoginsStep(context, to, from), allRenewed, facts)
   const firstSteps = [
     ...(needsDirectAddress ? [switchLogins(loginManager)] : []),
     ...renewFirst.map(host => renew(host, loginManager)),
@@ -90,11 +88,11 @@ export function planUcpTrustChange(currentContext: DtrContext): readonly Step[] 
   return [...firstSteps, switchLogins(nextLoginManager, loginManager), renew(loginManager, nextLoginManager)]
 }
 
-function buildInterimLoginsViaOneManagerStep(context: DtrContext): Step {
+function buildBypassBalancerStep(context: DtrContext): Step {
   const { requested, contactReplica, installer, facts } = context
-  const step = buildSwitchLoginManagerStep(context, installer.manager)
-  const laterStepHasSwitchedBack = buildLoginsUseUcpBalancerCheck(requested, contactReplica)
-  return withSkipOnceChecksPass(step, [laterStepHasSwitchedBack], facts)
+  const step = buildSwitchLoginsStep(context, installer.manager)
+  const backAtBalancerCheck = buildLoginsUseUcpBalancerCheck(requested, contactReplica)
+  return withSkipOnceChecksPass(step, [backAtBalancerCheck], facts)
 }
 
 /** A switch of DTR's logins is needed only for a time, because the plan's last `reconfigure` reverses it. */
@@ -107,11 +105,7 @@ function buildUsesLoginManagerCheck(context: DtrContext, manager: HostName): Che
 }
 
 /** Makes DTR verify logins with the UCP on `manager` and trust its CA. A rollback returns to `previousManager`, or to the balancer. */
-function buildSwitchLoginManagerStep(
-  context: DtrContext,
-  manager: HostName,
-  previousManager?: HostName,
-): Step {
+function buildSwitchLoginsStep(context: DtrContext, manager: HostName, previousManager?: HostName): Step {
   const { contactReplica, installer } = context
   const query = queryUcpManagerUsedForDtrLogins(context, contactReplica)
   const buildSwitchOps = (target: { readonly manager: HostName; readonly ucpAddress?: string }) =>

@@ -36,12 +36,12 @@ export function listWeakPointQueries(dtrTopology: DtrTopology): readonly FactRef
 /** True if the UCP at the balanced name has a CA that none of the playbook's managers has. */
 export function leadsToOtherUcp(dtrTopology: DtrTopology, address: string, facts: Facts): boolean {
   const { ofManagers, viaBalancer } = listCaQueries(dtrTopology, address)
-  const answers = ofManagers.map(query => lookUpAnswer(query, facts))
+  const managerCas = ofManagers.map(query => lookUpAnswer(query, facts))
+  const isAnyManagerSilent = managerCas.includes(undefined)
   // With the playbook's own certificates, a manager that is about to leave may still have the former CA.
-  if (answers.includes(undefined) || willChangeCertificate(dtrTopology, facts)) return false
-  return viaBalancer
-    .flatMap(query => lookUpAnswer(query, facts)?.pem ?? [])
-    .some(pem => !answers.some(answer => answer?.pem.trim() === pem))
+  if (isAnyManagerSilent || willChangeCertificate(dtrTopology, facts)) return false
+  const isCaOfOtherUcp = (pem: string): boolean => !managerCas.some(ca => ca?.pem.trim() === pem)
+  return viaBalancer.flatMap(query => lookUpAnswer(query, facts)?.pem ?? []).some(isCaOfOtherUcp)
 }
 
 /** True if `apply` gives a running manager another certificate. */

@@ -137,7 +137,7 @@ export const convergeUcp: StepPlanner = ({ topology, facts: observed, after }) =
   return steps
     .map(allowParallelImagePulls)
     .map(step => prependSweepOfLeftovers(step, ucp, facts))
-    .map(step => forecastThatManagerRevivesUcpBalancer(step, topology, facts))
+    .map(step => assumeDtrReachesUcpAfterNewManager(step, topology, facts))
     .map(step => (diagnoseHost(facts, step.host).is === 'joining' ? prependCancelOfStuckJoin(step) : step))
     .map(step => withSkipIfNodeReconnectsByItself(step, ucp, primary, facts))
 }
@@ -155,13 +155,13 @@ function prependSweepOfLeftovers(step: Step, ucp: UcpSpec, facts: Facts): Step {
   }
 }
 
-function forecastThatManagerRevivesUcpBalancer(step: Step, topology: Topology, facts: Facts): Step {
+function assumeDtrReachesUcpAfterNewManager(step: Step, topology: Topology, facts: Facts): Step {
   const blockedReplicas = listReplicasCutOffFromUcpBalancer(topology, facts)
   const hasBalancerNoHealthyManager = blockedReplicas.some(({ obstacle }) => obstacle === 'unhealthy')
   const addsManager = step.kind === 'ucp.install' || MANAGER_JOIN_KINDS.includes(step.kind)
   if (!hasBalancerNoHealthyManager || !addsManager) return step
-  const replicasReachUcpViaBalancer = listRouteOpenChecks(topology)
-  return { ...step, afterwards: replicasReachUcpViaBalancer }
+  const checksAssumedToPassAfterStep = listRouteOpenChecks(topology)
+  return { ...step, afterwards: checksAssumedToPassAfterStep }
 }
 
 function stepIdsOrElse(steps: readonly Step[], fallback: readonly StepId[]): readonly StepId[] {

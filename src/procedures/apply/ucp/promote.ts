@@ -22,7 +22,8 @@ export function listWorkersToPromote(topology: Topology, ucp: UcpSpec, facts: Fa
   )
   const isUpgradeDue =
     getOldestUcpVersion(ucp, facts) !== ucp.version || findOutdatedEngineHosts(topology, facts).length > 0
-  return isDemotionDue || isUpgradeDue ? [] : workers
+  const mustOperatorChangeRolesByHand = isDemotionDue || isUpgradeDue
+  return mustOperatorChangeRolesByHand ? [] : workers
 }
 
 function isWorker(facts: Facts, host: HostName): boolean {
