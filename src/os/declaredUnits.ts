@@ -2,7 +2,6 @@ import { matchesAnyName } from '../plan/namePatterns.ts'
 import type { ActionSpec, StepSpec } from '../playbook/steps.ts'
 import type { Topology } from '../playbook/topology.ts'
 
-/** A unit of a declared service on a simulated host. */
 export interface DeclaredUnit {
   readonly unit: string
   /** The package that brings the unit along. If absent, the playbook does not install the unit, so it is there already. */

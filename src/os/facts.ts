@@ -191,10 +191,8 @@ function listRpmSpellings(epoch: string, version: string): readonly string[] {
 }
 
 export function pinnedPackageCheck(host: HostName, name: string, version: string): Check {
-  const hasRevision = version.includes('-')
-  const hasEpoch = version.includes(':')
-  const isDirectlyComparable = hasRevision && !hasEpoch
-  const args = { name, ...(!isDirectlyComparable && { pin: version }) }
+  const isRpmDefaultSpelling = version.includes('-') && !version.includes(':')
+  const args = { name, ...(!isRpmDefaultSpelling && { pin: version }) }
   return { ...factQuery(packageFact, host, args), is: { version } }
 }
 

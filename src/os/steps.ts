@@ -21,7 +21,7 @@ export const stepDefaults = {
 /** An undo that does nothing, for a step that a rollback may skip. */
 export const NO_UNDO: Change = { run: [], goal: [], withinSeconds: 0 }
 
-export const skipStepIf = (check: Check): Pick<Step, 'onlyFor'> => ({ onlyFor: [check] })
+export const skipStepIf = (...skipIfAllPass: Check[]): Pick<Step, 'onlyFor'> => ({ onlyFor: skipIfAllPass })
 
 export function execOp(argv: Command['argv'], timeoutSeconds: number, on?: HostName): Op {
   return { exec: { argv }, ...(on !== undefined && { on }), timeoutSeconds }
@@ -35,7 +35,7 @@ export function serviceRunningCheck(host: HostName, name: string): Check {
   return { fact: 'os.service', host, args: { name }, is: { active: true, enabled: true } }
 }
 
-/** Builds a step that starts and enables a systemd unit. `options.also` lists extra checks that must pass for the step to succeed. */
+/** `options.also` lists extra checks that must pass for the step to succeed. */
 export function startServiceStep(
   place: StepPlacement,
   options: {

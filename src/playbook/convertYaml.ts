@@ -27,7 +27,6 @@ export interface Parsed {
   readonly problems: readonly Problem[]
 }
 
-/** Converts a parsed YAML document to values with source positions, and reports YAML features that playbooks forbid. */
 export function convertYamlDocument(document: Document, text: string, lines: Lines): Parsed {
   const problems: Problem[] = []
   const anchors = new Map<string, Node>()

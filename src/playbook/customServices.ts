@@ -69,10 +69,7 @@ export function resolveCustomService(
   }
 }
 
-/**
- * Joins the playbook's services with those of its step files. The playbook's own replaces one of the same name. If a file
- * is used twice, the later service gets the name of its first host appended.
- */
+/** Names collide if a step file is used twice. */
 export function mergeCustomServices(
   ofPlaybook: readonly CustomServiceSpec[],
   ofFiles: readonly CustomServiceSpec[],
@@ -80,9 +77,9 @@ export function mergeCustomServices(
   const notOverridden = ofFiles.filter(({ name }) => !ofPlaybook.some(declared => declared.name === name))
   const renamed = notOverridden.map((spec, i) => {
     const isNameTaken = notOverridden.findIndex(({ name }) => name === spec.name) < i
-    const needsUniqueName = spec.needs !== 'each'
-    const [firstHost = ''] = spec.hosts
-    return isNameTaken && needsUniqueName ? { ...spec, name: `${spec.name}-${firstHost}` } : spec
+    const getsHostSuffixLaterAnyway = spec.needs === 'each'
+    const uniqueName = `${spec.name}-${spec.hosts[0] ?? ''}`
+    return isNameTaken && !getsHostSuffixLaterAnyway ? { ...spec, name: uniqueName } : spec
   })
   return [...ofPlaybook, ...renamed]
 }

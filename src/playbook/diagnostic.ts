@@ -29,7 +29,6 @@ export interface Diagnostic {
 
 export const MAX_DIAGNOSTICS_SHOWN = 20
 
-/** Error code for a secret that is written in plain text instead of as a reference. */
 export const PLAINTEXT_SECRET_CODE = 'RB0131'
 
 export function createDiagnostic(

@@ -53,33 +53,36 @@ function overrideBaseWithFile(base: LocatedNode, file: PlaybookFile, read: ReadL
   const inheritedVars = getNodeAt(inherited, ['vars'])
   if (inheritedVars?.members === undefined) return mergeNodes(inherited, overrides, [])
   // `vars` wins over `varsFiles`, but a base's `vars` must not win over the files of its environment.
-  const namesOverriddenByVarsFiles = listNamesInVarsFiles(root, folder, read)
-  const remainingVars = withoutMembers(inheritedVars, namesOverriddenByVarsFiles)
+  const remainingVars = withoutMembers(inheritedVars, listNamesInVarsFiles(root, folder, read))
   return mergeNodes(setMember(inherited, 'vars', remainingVars), overrides, [])
 }
 
 function withoutNeverInheritedSections(base: LocatedNode, extendingFile: LocatedNode): LocatedNode {
-  const willMergeRemove = (section: string): boolean => getNodeAt(extendingFile, [section])?.value === null
-  const sectionsToRemoveNow = NEVER_INHERITED_SECTIONS.filter(section => !willMergeRemove(section))
-  return withoutMembers(base, sectionsToRemoveNow)
+  const mustStayForNullToDelete = (section: string) => getNodeAt(extendingFile, [section])?.value === null
+  const dropped = NEVER_INHERITED_SECTIONS.filter(section => !mustStayForNullToDelete(section))
+  return withoutMembers(base, dropped)
 }
 
 function mergeNodes(base: LocatedNode | undefined, own: LocatedNode, path: Path): LocatedNode {
   if (base?.members === undefined || own.members === undefined) return own
-  if (choosesOtherVariantThanBase(base, own, path)) return own
+  if (areMutuallyExclusive(base, own, path)) return own
   const members = new Map(base.members)
   for (const [name, { key, node }] of own.members) {
-    // A key without any value is null too, but is more likely an oversight. Under `vars`, null asks for `--set`.
-    const isWrittenOut = node.range.end > node.range.start && node.range.start !== key.start
-    const isRemoval = node.value === null && isWrittenOut && !path.includes('vars')
+    // Under `vars`, null asks for `--set`.
+    const isRemoval = isExplicitNull(key, node) && !path.includes('vars')
     if (isRemoval && members.has(name)) members.delete(name)
     else members.set(name, { key, node: mergeNodes(members.get(name)?.node, node, [...path, name]) })
   }
   return withMembers(own, members)
 }
 
+/** A key without any value is null too, but is more likely an oversight. */
+function isExplicitNull(key: LocatedNode['range'], { value, range }: LocatedNode): boolean {
+  return value === null && range.end > range.start && range.start !== key.start
+}
+
 /** True for two maps that exclude each other, such as storage on NFS and in S3, or two stores for backups. */
-function choosesOtherVariantThanBase(base: LocatedNode, override: LocatedNode, path: Path): boolean {
+function areMutuallyExclusive(base: LocatedNode, override: LocatedNode, path: Path): boolean {
   const baseSchema = findSchemaOfSection(base, path)
   const isVariantChosenBySingleKey = baseSchema?.maxProperties === 1
   const [chosenKey = ''] = override.members?.keys() ?? []
@@ -96,9 +99,8 @@ function findSchemaOfSection(section: LocatedNode, path: Path): SchemaNode | und
 function listNamesInVarsFiles(root: LocatedNode, folder: string, read: ReadLocal): readonly string[] {
   return (getNodeAt(root, ['varsFiles'])?.items ?? []).flatMap(({ value: name }) => {
     const content = typeof name === 'string' ? read(joinUnlessAbsolute(folder, name)) : 'missing'
-    return typeof content === 'string'
-      ? []
-      : [...(parseYaml(decodeText(content)).root?.members?.keys() ?? [])]
+    if (typeof content === 'string') return []
+    return [...(parseYaml(decodeText(content)).root?.members?.keys() ?? [])]
   })
 }
 

@@ -9,7 +9,6 @@ export interface Problem {
   readonly range: Range
 }
 
-/** Reports an error or warning about the playbook key at `path`. */
 export type ReportFinding = (code: Code, path: Path, message: string, help?: string) => void
 
 /** An error or warning that does not have a position in a file yet. */

@@ -28,7 +28,6 @@ import type { FactSpec } from './steps.ts'
 import type { SshSpec, Topology } from './topology.ts'
 import { resolveValues, type Values } from './values.ts'
 
-/** Empty context for an in-memory playbook that refers to no files. */
 export const EMPTY_RESOLVE_CONTEXT: ResolveContext = {
   read: () => 'missing',
   sources: new Sources('', () => 'missing'),
@@ -139,11 +138,11 @@ function resolveRoles({ hosts, ucp, swarm, dtr, registry, loadBalancer }: Playbo
 const DEFAULT_CONNECT_SECONDS = 15
 
 function buildSshSpec({ hosts, ssh = {} }: Playbook): SshSpec {
-  const unsetKeysByHost = new Map<HostName, ('user' | 'port')[]>()
+  const leftToSshConfig = new Map<HostName, ('user' | 'port')[]>()
   for (const name of Object.keys(hosts).sort()) {
     const settings = { ...ssh, ...hosts[name] }
     const unsetKeys = (['user', 'port'] as const).filter(key => settings[key] === undefined)
-    if (unsetKeys.length > 0) unsetKeysByHost.set(name, unsetKeys)
+    if (unsetKeys.length > 0) leftToSshConfig.set(name, unsetKeys)
   }
   return {
     transport: ssh.transport ?? 'ssh2',
@@ -151,7 +150,7 @@ function buildSshSpec({ hosts, ssh = {} }: Playbook): SshSpec {
     ...(ssh.hostKeys !== undefined && { hostKeys: ssh.hostKeys }),
     connectTimeoutSeconds: ssh.connectTimeoutSeconds ?? DEFAULT_CONNECT_SECONDS,
     ...(ssh.passphrase !== undefined && { passphrase: { secret: ssh.passphrase } }),
-    ...(unsetKeysByHost.size > 0 && { open: Object.fromEntries(unsetKeysByHost) }),
+    ...(leftToSshConfig.size > 0 && { open: Object.fromEntries(leftToSshConfig) }),
   }
 }
 

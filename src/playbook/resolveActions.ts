@@ -4,7 +4,6 @@ import type { TreeEntry, LocalFile } from './localFile.ts'
 import type { Path } from './placed.ts'
 import type { ActionSpec, Template } from './steps.ts'
 
-/** Gives step actions access to local files next to the playbook. */
 export interface LocalFileAccess {
   /** Hashes a local file and returns its text. An unreadable file yields a finding and empty text. */
   readonly text: (file: string, path: Path) => { readonly pinned: LocalFile; readonly text: string }

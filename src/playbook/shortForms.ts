@@ -53,19 +53,19 @@ export function expandShortForms(
 
 function wrapShorthandInListOrMap(node: LocatedNode, schemaName: string): LocatedNode {
   const { value, range } = node
-  if (LISTS_ALLOWING_BARE_ITEM.includes(schemaName))
+  if (takesList(schemaName))
     return typeof value === 'string' ? { range, value: [value], items: [node] } : node
-  const omittedKey = IMPLIED_KEY_BY_SCHEMA[schemaName]
-  if (omittedKey === undefined || !isShorthandForMapWithOneKey(value, schemaName, omittedKey)) return node
-  return { range, value: { [omittedKey]: value }, members: new Map([[omittedKey, { key: range, node }]]) }
+  const mainKey = IMPLIED_KEY_BY_SCHEMA[schemaName]
+  if (mainKey === undefined || !isValueForMainKey(value, schemaName, mainKey)) return node
+  return { range, value: { [mainKey]: value }, members: new Map([[mainKey, { key: range, node }]]) }
 }
 
-function isShorthandForMapWithOneKey(yamlValue: unknown, schemaName: string, omittedKey: string): boolean {
-  if (Array.isArray(yamlValue)) return takesList(`${schemaName}.${omittedKey}`)
+function isValueForMainKey(yamlValue: unknown, schemaName: string, mainKey: string): boolean {
+  if (Array.isArray(yamlValue)) return takesList(`${schemaName}.${mainKey}`)
   if (typeof yamlValue !== 'string') return false
-  const evaluatesToWholeMapLater = schemaName.endsWith('Action') && WHOLE_EXPRESSION.test(yamlValue)
-  const isAnsibleKeyValueSyntax = ['name', 'names'].includes(omittedKey) && ANSIBLE_ARGUMENTS.test(yamlValue)
-  return !evaluatesToWholeMapLater && !isAnsibleKeyValueSyntax
+  const isComputedAction = schemaName.endsWith('Action') && WHOLE_EXPRESSION.test(yamlValue)
+  const isAnsibleKeyValueSyntax = ['name', 'names'].includes(mainKey) && ANSIBLE_ARGUMENTS.test(yamlValue)
+  return !isComputedAction && !isAnsibleKeyValueSyntax
 }
 
 const takesList = (schemaKey: string): boolean => LISTS_ALLOWING_BARE_ITEM.includes(schemaKey)

@@ -114,7 +114,6 @@ export type Retention =
   | number
   | { readonly daily?: number; readonly weekly?: number; readonly monthly?: number }
 
-/** Destination and contents of backups. */
 export interface BackupSpec {
   readonly store: StoreAddress
   /** The repository for images, volumes and dumps. Without it, they are files in the store. */

@@ -67,7 +67,6 @@ export function loadStepFile(
 
 const STEP_FILE_KEYS = ['vars', 'varsFiles', 'steps', 'services']
 
-/** Validates a step file by wrapping its sections in a minimal playbook. */
 function validateStepFile(
   file: string,
   source: Source,

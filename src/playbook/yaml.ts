@@ -30,14 +30,15 @@ const PLAYBOOK_ONLY_CODES = new Set(['RB0110', 'RB0114', 'RB0115'])
 export function parseNonPlaybookYaml(
   text: string,
 ): { readonly root?: LocatedNode } | { readonly line: number; readonly message: string } {
-  // Turn a leading directive such as `%YAML 1.1` into a comment. Only `%` changes to `#`, so error positions stay correct.
-  const withoutDirective = text.replace(/^(\uFEFF?(?:[ \t]*(?:#.*)?\r?\n)*)%/, '$1#')
-  const { root, problems } = parseYaml(withoutDirective)
+  const { root, problems } = parseYaml(commentOutYamlDirective(text))
   const problem = problems.find(({ code }) => !PLAYBOOK_ONLY_CODES.has(code))
   if (problem === undefined) return root === undefined ? {} : { root }
   if (problem.code === EMPTY_FILE_CODE) return {}
   return { line: offsetToPosition(findLineStarts(text), problem.range.start).line, message: problem.message }
 }
+
+/** Only the `%` of `%YAML 1.1` changes to `#`, so error positions stay correct. */
+const commentOutYamlDirective = (text: string) => text.replace(/^(\uFEFF?(?:[ \t]*(?:#.*)?\r?\n)*)%/, '$1#')
 
 /** Each `status` reads every drill again. Only the syntax tree is shared, so callers get values of their own. */
 const tryParseDocumentOnce = cacheByText(tryParseDocument)
@@ -78,7 +79,7 @@ function findYamlDirectiveProblem(text: string): Problem | undefined {
   }
 }
 
-/** Reports a carriage return without a line feed. Editors show it as a line break, but this YAML parser does not. */
+/** Editors show a lone carriage return as a line break, but this YAML parser does not. */
 function findLoneCarriageReturnProblem(text: string): Problem | undefined {
   const start = text.search(/\r(?!\n)/)
   if (start < 0) return undefined

@@ -16,10 +16,7 @@ export interface IdleState {
   readonly secrets: ReadonlySet<string>
 }
 
-/**
- * A snapshot of a simulated run while no step is running.
- * To save time, each fault test starts from the last snapshot before its fault instead of from the beginning.
- */
+/** To save time, each fault test starts from the last checkpoint before its fault instead of from the beginning. */
 export interface Checkpoint {
   readonly calls: number
   readonly nowMs: number
@@ -54,7 +51,7 @@ export function hashIdleState(plan: Plan, state: IdleState): string {
   const run = cache ? state.run : asResumed(state.run)
   const hosts = Object.entries(simulation.hosts).map(([name, host]) => [
     name,
-    { ...host, jobs: Object.entries(host.jobs).filter(([job]) => isJobOfCurrentOrFutureAttempt(job, run)) },
+    { ...host, jobs: Object.entries(host.jobs).filter(([job]) => mayJobResultBeNeeded(job, run)) },
   ])
   const steps = plan.steps.flatMap(({ id }) => {
     const step = run.steps.get(id)
@@ -63,9 +60,9 @@ export function hashIdleState(plan: Plan, state: IdleState): string {
     return [[id, step.state, attempt, ended, open, touched, sent, previousInBatch]]
   })
   return createHash('sha256')
-    .update(withTimestampsComparableAcrossRuns(JSON.stringify([hosts, simulation.shared]), nowMs))
+    .update(normalizeTimestampsForHashing(JSON.stringify([hosts, simulation.shared]), nowMs))
     .update(JSON.stringify([steps, [...secrets].sort()]))
-    .update(cache ? fingerprintFactsThatSteerScheduler(plan, run, cache) : '')
+    .update(cache ? fingerprintGoalsAndQuorumHealth(plan, run, cache) : '')
     .digest('base64')
 }
 
@@ -74,52 +71,43 @@ function asResumed(run: Run): Run {
   return applyEvent(run, { kind: 'run-started', at: '', run: id, plan, name: '', steps: 0, resumed: true })
 }
 
-function fingerprintFactsThatSteerScheduler(plan: Plan, run: Run, cache: FactCache): string {
+function fingerprintGoalsAndQuorumHealth(plan: Plan, run: Run, cache: FactCache): string {
   const cachedFacts = cache.latest()
   const unfinishedSteps = plan.steps.filter(({ id }) => run.steps.get(id)?.state !== 'done')
   const goalMetBits = unfinishedSteps
     .flatMap(({ goal }) => goal)
     .map(check => Number(checkHolds(check, cachedFacts) && cache.isFresh([check])))
-  const voterQueries = plan.quorums.flatMap(({ voters }) => voters.flatMap(({ member, up }) => [member, up]))
-  const quorumHealth = voterQueries.map(query => cachedFacts.get(factKey(query)) ?? 'unknown')
+  const voterChecks = plan.quorums.flatMap(({ voters }) => voters.flatMap(({ member, up }) => [member, up]))
+  const quorumHealth = voterChecks.map(query => cachedFacts.get(factKey(query)) ?? 'unknown')
   return JSON.stringify([goalMetBits.join(''), quorumHealth])
 }
 
 const JOB_NAME = /^[^.]+\.(.+)\.(\d+)\.\d+$/
 
-/** True if the job belongs to a current or future attempt of an unfinished step, so its result may still be needed. */
-function isJobOfCurrentOrFutureAttempt(job: string, run: Run): boolean {
+function mayJobResultBeNeeded(job: string, run: Run): boolean {
   const [, id, attempt] = JOB_NAME.exec(job) ?? []
   const step = id === undefined ? undefined : run.steps.get(id)
   if (step === undefined) return true
   if (step.state === 'done') return false
-  return Number(attempt) > step.attempt || (step.state !== 'waiting' && Number(attempt) === step.attempt)
+  const oldestLiveAttempt = step.state === 'waiting' ? step.attempt + 1 : step.attempt
+  return Number(attempt) >= oldestLiveAttempt
 }
 
 /** Matches timestamp properties in JSON. Their names end in `Ms`. Durations such as `afterMs` are excluded. */
-const TIMESTAMP_KEY_SUFFIX_AND_VALUE = /(FromMs|(?<!fter)Ms)":(\d+)/g
+const TIMESTAMP = /(FromMs|(?<!fter)Ms)":(\d+)/g
 
-/** Replaces a recent timestamp by its age, and an old one by its position in chronological order. */
-function withTimestampsComparableAcrossRuns(stateJson: string, nowMs: number): string {
-  const chronologicalRanks = rankTimestampsThatCountOnlyByOrder(stateJson, nowMs)
-  return stateJson.replace(TIMESTAMP_KEY_SUFFIX_AND_VALUE, (_, keySuffix: string, digits: string) => {
-    const timestampMs = Number(digits)
-    if (countsOnlyByOrder(keySuffix, timestampMs, nowMs))
-      return `${keySuffix}":"${String(chronologicalRanks.get(timestampMs))}th"`
-    return `${keySuffix}":"${nowMs - timestampMs} ago"`
+function normalizeTimestampsForHashing(stateJson: string, nowMs: number): string {
+  const timestamps = [...stateJson.matchAll(TIMESTAMP)].map(([, key = '', ms]) => ({ key, ms: Number(ms) }))
+  const settled = timestamps.filter(({ key, ms }) => !doesAgeMatter(key, nowMs - ms)).map(({ ms }) => ms)
+  const rankByMs = new Map([...new Set(settled)].sort((a, b) => a - b).map((ms, rank) => [ms, rank]))
+  return stateJson.replace(TIMESTAMP, (_, key: string, ms: string) => {
+    const ageMs = nowMs - Number(ms)
+    const ageOrRank = doesAgeMatter(key, ageMs) ? `${ageMs} ago` : `${String(rankByMs.get(Number(ms)))}th`
+    return `${key}":"${ageOrRank}"`
   })
 }
 
-function rankTimestampsThatCountOnlyByOrder(stateJson: string, nowMs: number): ReadonlyMap<number, number> {
-  const timestamps = new Set<number>()
-  for (const [, keySuffix = '', digits] of stateJson.matchAll(TIMESTAMP_KEY_SUFFIX_AND_VALUE))
-    if (countsOnlyByOrder(keySuffix, Number(digits), nowMs)) timestamps.add(Number(digits))
-  const oldestFirst = [...timestamps].sort((a, b) => a - b)
-  return new Map(oldestFirst.map((timestampMs, rank) => [timestampMs, rank]))
-}
-
-function countsOnlyByOrder(keySuffix: string, timestampMs: number, nowMs: number): boolean {
-  const startsPeriodWhoseLengthMatters = keySuffix === 'FromMs'
-  const isLongAgo = timestampMs <= nowMs - SETTLED_MS
-  return isLongAgo && !startsPeriodWhoseLengthMatters
+function doesAgeMatter(keySuffix: string, ageMs: number): boolean {
+  const startsMeasuredPeriod = keySuffix === 'FromMs'
+  return startsMeasuredPeriod || ageMs < SETTLED_MS
 }

@@ -31,7 +31,6 @@ const silentListener: Batch['listener'] = {
   done: () => undefined,
 }
 
-/** Wraps `connect` so that remote calls are counted and the call selected by `fault` fails. */
 export function injectFault(connect: Connect, calls: CallCounter, fault?: Fault): Connect {
   return async host => {
     const session = await connect(host)
@@ -113,11 +112,8 @@ export function injectFault(connect: Connect, calls: CallCounter, fault?: Fault)
   }
 }
 
-/**
- * Replaces a fault with an equivalent standard fault, so that the same case is not tested twice.
- * For example, a read-only query changes nothing, so losing its reply has the same effect as refusing the query.
- */
-export function canonicalizeFaultOnReadOnlyCall(fault: Fault, calls: Pick<CallCounter, 'probes'>): Fault {
+/** A read-only query changes nothing, so a fault after it equals one before it. That spares testing the same case twice. */
+export function toEquivalentFaultBeforeQuery(fault: Fault, calls: Pick<CallCounter, 'probes'>): Fault {
   const hitsReadOnlyCall = calls.probes.has(fault.at)
   if (!hitsReadOnlyCall) return fault
   if (fault.kind === 'reply-lost') return { at: fault.at, kind: 'refused' }

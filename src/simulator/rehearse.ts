@@ -11,7 +11,7 @@ import { openSessions, type Runtime } from '../run/runtime.ts'
 import { createVirtualClock } from './clock.ts'
 import { connectSimulator } from './connect.ts'
 import type { Simulation } from './simulation.ts'
-import { type Fault, faultKinds, canonicalizeFaultOnReadOnlyCall } from './faults.ts'
+import { type Fault, faultKinds, toEquivalentFaultBeforeQuery } from './faults.ts'
 import { findSecretLeaks } from './leaks.ts'
 import type { SimulatedRun, SimulationSetup } from './simulateRun.ts'
 import { createFaultCaseRunner } from './trials.ts'
@@ -60,7 +60,7 @@ export async function rehearse(
       if (!isWanted(fault)) continue
       cases += 1
       onCase?.()
-      const equivalentFault = canonicalizeFaultOnReadOnlyCall(fault, faultFreeRun.calls)
+      const equivalentFault = toEquivalentFaultBeforeQuery(fault, faultFreeRun.calls)
       if (equivalentFault !== fault && isWanted(equivalentFault)) continue
       played += 1
       const { end, leaks } = await simulate([fault])

@@ -8,7 +8,7 @@ import type { Session } from '../hosts/session.ts'
 import { SUDO_MARKERS } from '../hosts/login/sudo.ts'
 import { buildPathProbe } from '../plan/pathProbe.ts'
 import { createStreamingRemoteCallParser } from './readCalls.ts'
-import type { AgentCall } from '../hosts/protocol/calls.ts'
+import { type AgentCall, JOB } from '../hosts/protocol/calls.ts'
 import { createBatchInterpreter } from './batch.ts'
 import { errorMessage, toError } from '../hosts/errors.ts'
 import { resultWithinTimeout } from '../hosts/timeout.ts'
@@ -305,12 +305,13 @@ async function startOrReuseJobAndAwaitExit(
   const job = jobs.get(call.name) ?? startJob(session, call, fence)
   jobs.set(call.name, job)
   await job.done
-  if (job.error instanceof Fenced) jobs.delete(call.name)
+  const wasRejectedBeforeItStarted = job.error instanceof Fenced
+  if (wasRejectedBeforeItStarted) jobs.delete(call.name)
   if (job.error !== undefined) throw job.error
   return job.exit ?? { code: undefined, stdout: '', stderr: '' }
 }
 
-/** Starts a job. Output is sent only after the job ends, because streamed lines may differ from the final output. */
+/** Output is sent only after the job ends, because streamed lines may differ from the final output. */
 function startJob(session: Session, call: CallOf<'job' | 'effect'>, fence: Fence | undefined): Job {
   const running = session.exec(call.line, {
     job: call.name,
@@ -332,10 +333,10 @@ function startJob(session: Session, call: CallOf<'job' | 'effect'>, fence: Fence
 }
 
 function encodeJobStatus(job: Job | undefined): string[] {
-  if (job === undefined) return ['wait']
+  if (job === undefined) return [JOB.notSeenYet]
   if (job.exit === undefined) return ['run']
-  if (job.exit.code === undefined) return ['gone']
-  return [job.exit.timedOut ? 'late' : 'rc', String(job.exit.code)]
+  if (job.exit.code === undefined) return [JOB.lost]
+  return [job.exit.timedOut ? JOB.timedOut : JOB.exited, String(job.exit.code)]
 }
 
 function bytesFromOffset(text: string | undefined, from: number): Uint8Array {

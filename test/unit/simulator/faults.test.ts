@@ -6,7 +6,7 @@ import {
   type CallCounter,
   faultKinds,
   ControllerKilled,
-  canonicalizeFaultOnReadOnlyCall,
+  toEquivalentFaultBeforeQuery,
   injectFault,
 } from '../../../src/simulator/faults.ts'
 import { toyHost } from '../../support/toy.ts'
@@ -82,6 +82,6 @@ it.each([
   [1, faultKinds],
 ] as const)('call %i: faults on a probe that cannot be told apart are one', (at, same) => {
   expect(
-    faultKinds.map(kind => canonicalizeFaultOnReadOnlyCall({ at, kind }, { probes: new Set([0]) }).kind),
+    faultKinds.map(kind => toEquivalentFaultBeforeQuery({ at, kind }, { probes: new Set([0]) }).kind),
   ).toEqual(same)
 })

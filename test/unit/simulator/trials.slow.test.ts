@@ -10,7 +10,7 @@ import {
   serializeSimulationWithoutJobsAndTimestamps,
 } from '../../../src/simulator/outcomes.ts'
 import { type Simulation, type Simulator, SETTLED_MS } from '../../../src/simulator/simulation.ts'
-import { type Fault, faultKinds, canonicalizeFaultOnReadOnlyCall } from '../../../src/simulator/faults.ts'
+import { type Fault, faultKinds, toEquivalentFaultBeforeQuery } from '../../../src/simulator/faults.ts'
 import {
   simulateRun,
   simulateFromCheckpoint,
@@ -34,7 +34,7 @@ async function compared(
   const faults = Array.from({ length: trials.faultFreeRun.calls.count }, (_, at) => at)
     .flatMap(at => faultKinds.map((kind): Fault => ({ at, kind })))
     .filter(
-      fault => isWanted(fault) && canonicalizeFaultOnReadOnlyCall(fault, trials.faultFreeRun.calls) === fault,
+      fault => isWanted(fault) && toEquivalentFaultBeforeQuery(fault, trials.faultFreeRun.calls) === fault,
     )
   const ends: { [kind: string]: number } = {}
   /** A leak is told once: what follows from a rest was looked through when it was played. */
