@@ -30,19 +30,21 @@ export function isRemoval({ kind }: Step): boolean {
   return REMOVING_KINDS.includes(kind)
 }
 
+const isRemovalByHostname = ({ kind }: Step): boolean => kind.endsWith('.forget')
+const isRemovalByNodeId = ({ kind }: Step): boolean => kind.endsWith('.strike')
+
+const includesEqual = (list: readonly unknown[], wanted: unknown): boolean =>
+  list.some(item => canonicalJson(item) === canonicalJson(wanted))
+
 function mayRemoveHostFromSwarm(step: Step, host: HostName, { roles }: Topology, facts: Facts): boolean {
-  const { kind, host: manager, goal, run } = step
-  const includesJson = (list: readonly unknown[], wanted: unknown): boolean =>
-    list.some(item => canonicalJson(item) === canonicalJson(wanted))
-  const removesByHostname = kind.endsWith('.forget')
-  if (removesByHostname) return includesJson(run, buildRemoveDeadNodesOp(manager, host))
-  const removesByNodeId = kind.endsWith('.strike')
-  if (!removesByNodeId) return false
+  const { host: manager, goal, run: ops } = step
+  if (isRemovalByHostname(step)) return includesEqual(ops, buildRemoveDeadNodesOp(manager, host))
+  if (!isRemovalByNodeId(step)) return false
   const managers = [manager, ...(roles['manager'] ?? [])]
   const nodes = managers.map(name => lookUpAnswer(swarmNodesQuery(name), facts)).find(Boolean)
-  const mayBeAnyHostsNodeId = !nodes
-  if (mayBeAnyHostsNodeId) return true
-  const expectsNodeToBeGone = (id: string) => includesJson(goal, buildNodeByIdCheck(manager, id, null))
+  const cannotMapIdToHost = !nodes
+  if (cannotMapIdToHost) return true
+  const expectsNodeToBeGone = (id: string) => includesEqual(goal, buildNodeByIdCheck(manager, id, null))
   return nodes.some(({ id, hostname }) => hostname === host && expectsNodeToBeGone(id))
 }
 

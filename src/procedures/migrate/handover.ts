@@ -40,24 +40,21 @@ export interface Handover {
   readonly quietSeconds: number
 }
 
+const takesOverDtrName = ({ servers: newServersBehindDtrName }: Handover): boolean =>
+  newServersBehindDtrName !== undefined
+
 /** True if runbook can switch the load balancer to the new registry. Otherwise the operator has to redirect the clients. */
-export function switchesBalancerToNewRegistry(
-  { loadBalancer }: Topology,
-  { servers: takeoverServers }: Handover,
-): boolean {
-  return takeoverServers !== undefined && loadBalancer?.dtr !== undefined && loadBalancer.kind !== 'external'
+export function switchesBalancerToNewRegistry({ loadBalancer }: Topology, handover: Handover): boolean {
+  return takesOverDtrName(handover) && loadBalancer?.dtr !== undefined && loadBalancer.kind !== 'external'
 }
 
-export function listDtrMigrationQueries(
-  dtrTopology: DtrTopology,
-  { way, servers, target: newRegistry }: Handover,
-): readonly FactRef[] {
+export function listDtrMigrationQueries(dtrTopology: DtrTopology, handover: Handover): readonly FactRef[] {
+  const { way, target: newRegistry } = handover
   const returnsToDtr = way === 'back'
   const switchesClients = way === 'cutover' || returnsToDtr
-  const doClientsKeepDtrHostName = servers !== undefined
   const queries: FactRef[] = dtrTopology.dtr.replicas.map(({ host }) => cutoverMarkerQuery(host))
   const engineHosts = dtrTopology.topology.docker.hosts
-  if (switchesClients && doClientsKeepDtrHostName)
+  if (switchesClients && takesOverDtrName(handover))
     queries.push(...engineHosts.map(host => registryBehindDtrNameQuery(dtrTopology, host)))
   if (returnsToDtr) queries.push(queryImagesUsedBySwarmServices(dtrTopology, newRegistry.url))
   return queries
@@ -86,16 +83,10 @@ export function buildHandoverSteps(
   const hasMarker = listCutoverMarkers(dtrTopology, context.facts).length > 0
   const first = hasMarker ? [] : [buildCopyImagesStep(replica.host, transfer, context.after)]
   const trusted = takeoverServers ? buildTrustRegistrySteps(context, dtrTopology, target.ca) : []
-  const { before, then } = planNameSwitch(
-    { ...context, after: listLeafStepIds(first) },
-    dtrTopology,
-    handover,
-  )
-  const closed = buildDtrReadOnlyStep(
-    dtrTopology,
-    replica,
-    listLeafStepIds([...first, ...trusted, ...before]),
-  )
+  const afterFirstCopy = { ...context, after: listLeafStepIds(first) }
+  const { before, then } = planNameSwitch(afterFirstCopy, dtrTopology, handover)
+  const afterPreparation = listLeafStepIds([...first, ...trusted, ...before])
+  const closed = buildDtrReadOnlyStep(dtrTopology, replica, afterPreparation)
   const last = hasMarker ? [] : [buildCopyImagesStep(replica.host, { ...transfer, last: true }, [closed.id])]
   const markerSteps = buildMarkerSteps(dtrTopology, handover, listLeafStepIds([closed, ...last]))
   return [
@@ -123,7 +114,7 @@ export function buildReturnSteps(
   const replica = chooseContactReplica(dtrTopology, context.facts)
   const transfer = {
     ...{ copy: target, into: buildDtrEndpoint(dtrTopology, replica), ...selection },
-    also: listServiceImagesToCopyBack(dtrTopology, handover, context.facts),
+    also: listImagesToCopyBack(dtrTopology, handover, context.facts),
     except: [...selection.except, TEST_IMAGE_REPOSITORY],
     ...({ reverse: true, keepNewer: true } as const),
   }
@@ -140,11 +131,8 @@ export function buildReturnSteps(
   const { before, then } = planNameSwitch({ ...context, after: [first.id] }, dtrTopology, handover)
   const markerSteps = buildMarkerSteps(dtrTopology, handover, listLeafStepIds([first, ...before]))
   const switched = then(listLeafStepIds(markerSteps))
-  const rest = buildCopyImagesStep(
-    replica.host,
-    { ...transfer, quietSeconds },
-    listLeafStepIds([...markerSteps, ...switched]),
-  )
+  const afterSwitch = listLeafStepIds([...markerSteps, ...switched])
+  const rest = buildCopyImagesStep(replica.host, { ...transfer, quietSeconds }, afterSwitch)
   const cleared = dtrTopology.dtr.replicas.map(({ host }): Step => ({
     ...stepDefaults,
     id: `migrate.clear@${host}`,
@@ -162,16 +150,9 @@ export function buildReturnSteps(
 }
 
 /** Lists the images that swarm services reference by digest and that must therefore be copied back to DTR. */
-function listServiceImagesToCopyBack(
-  dtrTopology: DtrTopology,
-  { target: newRegistry, servers }: Handover,
-  facts: Facts,
-): readonly string[] {
-  const hasTakenOverDtrHostName = servers !== undefined
-  const urlsOfNewRegistry = [
-    newRegistry.url,
-    ...(hasTakenOverDtrHostName ? [dtrTopology.dtr.externalUrl] : []),
-  ]
+function listImagesToCopyBack(dtrTopology: DtrTopology, handover: Handover, facts: Facts): readonly string[] {
+  const urlsOfNewRegistry = [handover.target.url]
+  if (takesOverDtrName(handover)) urlsOfNewRegistry.push(dtrTopology.dtr.externalUrl)
   const queries = urlsOfNewRegistry.map(url => queryImagesUsedBySwarmServices(dtrTopology, url))
   return [...new Set(queries.flatMap(query => lookUpAnswer(query, facts) ?? []))].sort()
 }

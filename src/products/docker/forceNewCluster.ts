@@ -124,11 +124,11 @@ export function buildNodesRemovedCheck(manager: HostName, names: readonly HostNa
 }
 
 export function buildForceNewClusterCommand(address: string, mayRestart: boolean, nodeKey?: Value): Command {
-  const args: Value[] = [address, { run: 'id' }, ...(mayRestart ? ['yes'] : [])]
-  return {
-    argv: ['sh', '-c', FORCE_NEW_CLUSTER_SCRIPT, 'runbook-docker-refound', ...args],
-    ...(nodeKey !== undefined && { stdin: nodeKey }),
-  }
+  const currentRunId = { run: 'id' } as const
+  const mayRestartFlag = mayRestart ? ['yes'] : []
+  const script = ['sh', '-c', FORCE_NEW_CLUSTER_SCRIPT, 'runbook-docker-refound']
+  const secretKeptOutOfArgv = nodeKey !== undefined && { stdin: nodeKey }
+  return { argv: [...script, address, currentRunId, ...mayRestartFlag], ...secretKeptOutOfArgv }
 }
 
 export function buildForcedRaftSnapshotFinishedChecks(manager: HostName): readonly Check[] {

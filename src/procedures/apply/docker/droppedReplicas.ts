@@ -1,4 +1,4 @@
-import { type LeftoverReplica, readDtrMembership } from '../../../diagnosis/dtrMembers.ts'
+import { readDtrMembership } from '../../../diagnosis/dtrMembers.ts'
 import { listStoppedReplicasDroppedByDtr } from '../../../diagnosis/givenUpAtRest.ts'
 import { findOutdatedEngineHosts } from '../../../diagnosis/outdatedEngines.ts'
 import { diagnoseSwarm } from '../../../diagnosis/swarm.ts'
@@ -13,14 +13,14 @@ export function mayDeleteDroppedReplicas(topology: Topology, facts: Facts): bool
   const dtrTopology = asDtrTopology(topology)
   const { prune, absent } = topology
   const { nodes } = diagnoseSwarm(topology, facts)
-  const isDeletable = ({ id, host }: LeftoverReplica): boolean =>
-    (prune === true || absent?.replicas.includes(id) === true) &&
-    nodes.some(({ hostname }) => hostname === host) &&
-    dtrTopology !== undefined &&
-    readDtrMembership(dtrTopology, facts).database === 'listed' &&
-    // An upgrade would start the engine by itself.
-    !findOutdatedEngineHosts(topology, facts).includes(host)
-  return listStoppedReplicasDroppedByDtr(topology, facts).every(isDeletable)
+  const doesDtrListItsMembers = (): boolean =>
+    dtrTopology !== undefined && readDtrMembership(dtrTopology, facts).database === 'listed'
+  const wouldUpgradeStartEngine = (host: string) => findOutdatedEngineHosts(topology, facts).includes(host)
+  return listStoppedReplicasDroppedByDtr(topology, facts).every(({ id, host }) => {
+    const isRemovalRequested = prune === true || absent?.replicas.includes(id) === true
+    const isStillInSwarm = nodes.some(({ hostname }) => hostname === host)
+    return isRemovalRequested && isStillInSwarm && doesDtrListItsMembers() && !wouldUpgradeStartEngine(host)
+  })
 }
 
 /**

@@ -39,23 +39,23 @@ export function listEngineMembers(topology: Topology, facts: Facts): readonly Me
       running: { ...engineQuery(topology, host), is: { running: true } },
     }
     const roles = [
-      ...(managers.includes(host) ? [buildManagerRole(topology, facts, host, managers)] : []),
-      ...listReplicaRoles(topology, facts, host),
+      ...(managers.includes(host) ? [buildManagerRestartRules(topology, facts, host, managers)] : []),
+      ...listReplicaRestartRules(topology, facts, host),
     ]
     return roles.length === 0 ? [engine] : roles.map(role => ({ ...engine, ...role }))
   })
 }
 
-type Role = Omit<Member, 'host' | 'livesOn' | 'running'>
+type RestartRules = Omit<Member, 'host' | 'livesOn' | 'running'>
 
 const buildQuorumCheck = (host: HostName) => ({ ...swarmQuery(host), is: { state: 'active', quorum: true } })
 
-function buildManagerRole(
+function buildManagerRestartRules(
   topology: Topology,
   facts: Facts,
   host: HostName,
   managers: readonly HostName[],
-): Role {
+): RestartRules {
   return {
     group: { name: 'the swarm managers', needs: 'majority' },
     down: listExpectedOutagesDuringRestart(topology, host, true),
@@ -75,7 +75,7 @@ function planUnlockAfterRestart(
   facts: Facts,
   host: HostName,
   managers: readonly HostName[],
-): Pick<Role, 'rejoin' | 'withOwnSecret'> {
+): Pick<RestartRules, 'rejoin' | 'withOwnSecret'> {
   const hasAutolockAlready = managers.some(manager => getSwarmField(facts, manager, 'autolock'))
   // Autolock holds for the whole swarm, but a step that turns it on checks only one manager's settings.
   const hasAutolock = managers.some(
@@ -98,17 +98,17 @@ function planUnlockAfterRestart(
   }
 }
 
-function listReplicaRoles(topology: Topology, facts: Facts, host: HostName): readonly Role[] {
-  return (topology.dtr?.replicas ?? [])
-    .filter(replica => replica.host === host)
-    .map(replica => ({
-      group: { name: 'the DTR replicas', needs: 'majority' },
-      down: listExpectedOutagesDuringRestart(topology, host, false),
-      rejoin: buildStartReplicaAgainIfHealthyOps(topology, facts, host),
-      up: [
-        { ...dtrPingQuery(replica), is: { database: true } },
-        ...listPassingHealthChecks(topology, facts, host),
-      ],
-      inService: buildInServiceChecks(topology, facts, host, ['dtr']),
-    }))
+function listReplicaRestartRules(topology: Topology, facts: Facts, host: HostName): readonly RestartRules[] {
+  const replicasOnHost = (topology.dtr?.replicas ?? []).filter(replica => replica.host === host)
+  const isManager = false
+  return replicasOnHost.map(replica => ({
+    group: { name: 'the DTR replicas', needs: 'majority' },
+    down: listExpectedOutagesDuringRestart(topology, host, isManager),
+    rejoin: buildStartReplicaAgainIfHealthyOps(topology, facts, host),
+    up: [
+      { ...dtrPingQuery(replica), is: { database: true } },
+      ...listPassingHealthChecks(topology, facts, host),
+    ],
+    inService: buildInServiceChecks(topology, facts, host, ['dtr']),
+  }))
 }

@@ -58,15 +58,16 @@ export function planStorageSwitch(context: DtrContext, needs: readonly StepId[])
     takes: close.takes,
   }
   const wasReadOnly = lookUpAnswer(dtrSettingsQuery(context, contactReplica), facts)?.readOnly === true
+  const awaitRefusals = dtr.replicas.map(replica => buildAwaitPushRefusalStep(context, replica, close.id))
   const steps = planStorageMove(
     {
       host: contactReplica.host,
       source: getDtrStorageToCopyImagesFrom(query.args),
       target,
-      copied,
-      holds: [close, ...dtr.replicas.map(replica => buildAwaitPushRefusalStep(context, replica, close.id))],
-      held: close.goal,
-      rescues: wasReadOnly ? [] : [reopen],
+      storagesMatchCheck: copied,
+      pausePushSteps: [close, ...awaitRefusals],
+      pushesPausedChecks: close.goal,
+      resumePushSteps: wasReadOnly ? [] : [reopen],
     },
     needs,
   )

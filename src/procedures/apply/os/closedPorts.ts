@@ -67,39 +67,37 @@ export function formatFirewallAction(ports: readonly string[], zone: string | un
 type FirewallQuery = ReturnType<typeof listFirewallQueries>[number]
 
 /** Groups a host's closed ports by firewalld zone, with VRRP apart. Leaves out those that a `firewall` step of the playbook opens. */
-function groupBlockedPortsByFirewallRule(topology: Topology, facts: Facts, query: FirewallQuery) {
+function listRulesToAdd(topology: Topology, facts: Facts, query: FirewallQuery) {
   const { host } = query
   const closed = lookUpAnswer(query, facts)?.closed ?? []
-  const stayingClosed = closed.filter(entry => !isPortOpenedByPlaybook(topology, facts, host, entry))
-  const blocked = stayingClosed.map(({ port, by, from: clientAddress }) => {
+  const stayingClosed = closed.filter(entry => !isOpenedByStep(topology, facts, host, entry))
+  const blocked = stayingClosed.map(({ port, by: firewall, from: clientAddress }) => {
     const zone = findNonDefaultFirewalldZone(topology, facts, host, clientAddress)
-    return { port, by, zone, kindOfRule: port === 'vrrp' ? 'protocol' : 'port' }
+    return { port, firewall, zone, kindOfRule: port === 'vrrp' ? 'protocol' : 'port' }
   })
   const openedByOneRule = groupByKey(blocked, ({ kindOfRule, zone }) => `${kindOfRule} ${zone}`)
   return [...openedByOneRule.values()].map(group => {
-    const { by = 'iptables', zone } = group[0] ?? {}
-    return { host, by, zone, ports: mergePortRanges(group.map(({ port }) => port)) }
+    const { firewall = 'iptables', zone } = group[0] ?? {}
+    return { host, firewall, zone, ports: mergePortRanges(group.map(({ port }) => port)) }
   })
 }
 
 /** Hosts with the same blocked ports are reported together. */
 export function checkPortsAreOpen(topology: Topology, facts: Facts): readonly Finding[] {
-  const portGroups = listFirewallQueries(topology).flatMap(query =>
-    groupBlockedPortsByFirewallRule(topology, facts, query),
-  )
-  const alikeGroups = groupByKey(portGroups, ({ by, zone, ports }) => `${by} ${zone} ${ports.join()}`)
-  return [...alikeGroups.values()].map(groups => {
-    const { host: first = '', by = 'iptables', zone, ports = [] } = groups[0] ?? {}
+  const rules = listFirewallQueries(topology).flatMap(query => listRulesToAdd(topology, facts, query))
+  const alikeRules = groupByKey(rules, ({ firewall, zone, ports }) => `${firewall} ${zone} ${ports.join()}`)
+  return [...alikeRules.values()].map(groups => {
+    const { host: first = '', firewall = 'iptables', zone, ports = [] } = groups[0] ?? {}
     const hosts = groups.map(({ host }) => host)
     const isVrrp = ports[0] === 'vrrp'
     const subject = isVrrp ? 'VRRP, by which the balancers agree on who has their address' : ports.join(', ')
     const step = `{ name: Open ports on ${first}${zone ? ` in zone ${zone}` : ''}, hosts: [${hosts.join(', ')}], before: ${findFirstProduct(topology)}, ${formatFirewallAction(ports, zone)} }`
     const portAdvice =
-      by === 'iptables'
+      firewall === 'iptables'
         ? "add rules that accept these ports to the chain INPUT, and to the host's saved rules"
         : `add under 'steps', with 'from: NETWORK' beside 'ports' to let only that network in: ${step}`
-    const help = isVrrp ? adviseAllowingVrrp(by, zone) : portAdvice
-    const message = `${by} on ${hosts.join(', ')} blocks ${subject}${zone ? ` in zone ${zone}` : ''}`
+    const help = isVrrp ? adviseAllowingVrrp(firewall, zone) : portAdvice
+    const message = `${firewall} on ${hosts.join(', ')} blocks ${subject}${zone ? ` in zone ${zone}` : ''}`
     return { code: 'RB1230', severity: 'warning', path: ['hosts', first], host: first, message, help }
   })
 }
@@ -119,12 +117,8 @@ function findFirstProduct({ docker, registry }: Topology): string {
   return registry ? 'registry' : 'loadBalancer'
 }
 
-function isPortOpenedByPlaybook(
-  topology: Topology,
-  facts: Facts,
-  host: HostName,
-  { port, from }: ClosedPort,
-): boolean {
+function isOpenedByStep(topology: Topology, facts: Facts, host: HostName, closed: ClosedPort): boolean {
+  const { port, from } = closed
   return listStepEntries(topology.steps ?? []).some(
     ({ spec }) =>
       spec.hosts.includes(host) &&

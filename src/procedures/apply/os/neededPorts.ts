@@ -57,12 +57,11 @@ function listUcpDtrAndRegistryPorts({ ucp, dtr, registry, loadBalancer }: Topolo
     ...(dtr?.replicas.map(({ host, httpPort, httpsPort }) => ({ host, ports: [httpPort, httpsPort] })) ?? []),
     ...(registry?.hosts.map(host => ({ host, ports: [registry.port] })) ?? []),
   ]
-  return servers.map(({ host, ports }) => ({
-    host,
-    from: balancers.find(other => other !== host),
-    ports: ports.map(tcp),
-    use: balancers.length > 0 ? 'the load balancers' : 'the clients',
-  }))
+  const use = balancers.length > 0 ? 'the load balancers' : 'the clients'
+  return servers.map(({ host, ports }) => {
+    const sampleClient = balancers.find(other => other !== host)
+    return { host, from: sampleClient, ports: ports.map(tcp), use }
+  })
 }
 
 function listPortsNeededByBalancers(topology: Topology): readonly NeededPorts[] {

@@ -121,7 +121,7 @@ export function buildMemberStep(context: Context, spec: RegistrySpec, turn: Memb
     requires: [
       ...otherMemberChecks.map(check => ({ ...check, withinSeconds: BACK_IN_SERVICE_SECONDS })),
       ...buildSameStorageChecks(topology, spec, facts, host),
-      ...(needsBalancer ? buildChecksToDeferUntilBalancersAnswer(context) : []),
+      ...(needsBalancer ? listChecksThatSilentBalancersRun(context) : []),
     ],
     run: [
       ...buildMirrorUpstreamCheckOps(spec),
@@ -157,14 +157,14 @@ function hasFormerBalancer({ topology, facts }: Context): boolean {
 }
 
 /** If no balancer has answered, none would learn of a new port, scheme or pool. These checks let `--without` leave the step for later. */
-function buildChecksToDeferUntilBalancersAnswer({ topology, facts }: Context): readonly Check[] {
+function listChecksThatSilentBalancersRun({ topology, facts }: Context): readonly Check[] {
   const spec = findManagedBalancer(topology)
-  const mayLeaveOutBalancersOnPurpose = topology.only !== undefined
-  if (!spec || mayLeaveOutBalancersOnPurpose) return []
+  const isLimitedByOnlyFlag = topology.only !== undefined
+  if (!spec || isLimitedByOnlyFlag) return []
   const queries = spec.hosts.map(host => balancerQuery(spec.kind, host))
-  const hasAnyBalancerAnswered = queries.some(query => lookUpAnswer(query, facts) !== undefined)
+  const areAllSilent = queries.every(query => lookUpAnswer(query, facts) === undefined)
   const runningWithAnyConfig = {}
-  return hasAnyBalancerAnswered ? [] : queries.map(query => ({ ...query, is: runningWithAnyConfig }))
+  return areAllSilent ? queries.map(query => ({ ...query, is: runningWithAnyConfig })) : []
 }
 
 export const RESTART_SECONDS = 8
@@ -198,11 +198,8 @@ function buildPrepareStorageOps({ storage }: Topology, { uid }: RegistrySpec): r
   return [registryScriptOp(folderScript, 'folder', args), registryScriptOp(canStoreScript, 'can-store', args)]
 }
 
-function buildInstallFilesOps(
-  { topology, facts }: Context,
-  spec: RegistrySpec,
-  host: HostName,
-): readonly Op[] {
+function buildInstallFilesOps(context: Context, spec: RegistrySpec, host: HostName): readonly Op[] {
+  const { topology, facts } = context
   const { users, version, image } = spec
   const isOtherVersion = lookUpAnswer(registryMemberQuery(spec, host), facts)?.asWanted === false
   const ops: Op[] = []

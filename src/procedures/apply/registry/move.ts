@@ -85,14 +85,14 @@ export function planImageMove(
     {
       ...move,
       source: getCopySource(spec),
-      copied: buildNewStorageHasAllImagesCheck(move.target, move.host, false),
+      storagesMatchCheck: buildNewStorageHasAllImagesCheck(move.target, move.host, false),
       // The holds take turns by a lane, not by an order: a resume must begin with the one whose outcome is unknown.
-      holds: order.map(({ host }) => ({
+      pausePushSteps: order.map(({ host }) => ({
         ...refusePushesStep(context, spec, host, [], isReadOnly => restart(host, isReadOnly)),
         lane: MOVE_GROUP,
       })),
-      held: spec.hosts.map(member => buildReadOnlyModeCheck(spec, member, true)),
-      rescues: order.map(({ host }, i) => ({
+      pushesPausedChecks: spec.hosts.map(member => buildReadOnlyModeCheck(spec, member, true)),
+      resumePushSteps: order.map(({ host }, i) => ({
         ...stepDefaults,
         ...restart(host, false),
         // A cleanup runs steps of one name at the same time, which would restart all members at once.

@@ -15,13 +15,11 @@ interface StorageMove {
   readonly host: HostName
   readonly source: CopySource
   readonly target: DirectStorage
-  /** The check that the new storage has all that the old one has. */
-  readonly copied: Check
-  /** The steps that make the registry refuse pushes, and the checks that it does. */
-  readonly holds: readonly Step[]
-  readonly held: readonly Check[]
-  /** The steps that make it take pushes into the old storage again. */
-  readonly rescues: readonly Omit<Step, 'needs' | 'section'>[]
+  readonly storagesMatchCheck: Check
+  readonly pausePushSteps: readonly Step[]
+  readonly pushesPausedChecks: readonly Check[]
+  /** The steps that make the registry take pushes into the old storage again. */
+  readonly resumePushSteps: readonly Omit<Step, 'needs' | 'section'>[]
 }
 
 /**
@@ -29,9 +27,9 @@ interface StorageMove {
  * If that is cut short, the registry takes pushes into the old storage again, and a resume holds them anew.
  */
 export function planStorageMove(move: StorageMove, needs: readonly StepId[]): readonly Step[] {
-  const { holds: stepsToPausePushes, rescues: stepsToResumePushes } = move
-  const liveCopy = { ...buildCopyStep(move, 'layers'), needs }
-  const pausePushes = stepsToPausePushes.map(step => ({ ...step, needs: [liveCopy.id, ...step.needs] }))
+  const liveCopyTitle = 'Copy the layers to the new storage while clients push'
+  const liveCopy = { ...buildCopyStep(move, 'layers', liveCopyTitle), needs }
+  const pausePushes = move.pausePushSteps.map(step => ({ ...step, needs: [liveCopy.id, ...step.needs] }))
   const finalCopy = { ...buildLastCopyStep(move), needs: pausePushes.map(({ id }) => id) }
   const inTryBlock = { section: SECTION, within: [MOVE_GROUP] }
   const onlyIfTryBlockFails = { group: MOVE_GROUP, part: 'rescue' } as const
@@ -39,7 +37,7 @@ export function planStorageMove(move: StorageMove, needs: readonly StepId[]): re
   return [
     liveCopy,
     ...[...pausePushes, finalCopy].map(step => ({ ...step, ...inTryBlock })),
-    ...stepsToResumePushes.map(step => ({ ...step, ...asRescue })),
+    ...move.resumePushSteps.map(step => ({ ...step, ...asRescue })),
   ]
 }
 
@@ -67,32 +65,30 @@ export function withoutPendingStorageMove(topology: Topology): Topology {
   return registry?.moveImages ? { ...topology, registry: drop(registry) } : topology
 }
 
-function buildCopyStep({ host, source, target }: StorageMove, extent: 'layers' | 'all'): Step {
+const NOTHING_TO_VERIFY = { goal: [], opaque: true, withinSeconds: 0 } as const
+
+function buildCopyStep({ host, source, target }: StorageMove, extent: 'layers' | 'all', title: string): Step {
   return {
     ...stepDefaults,
     id: `registry.move-${extent}@${host}`,
     kind: 'registry.move',
-    title: 'Copy the layers to the new storage while clients push',
+    title,
     section: SECTION,
     host,
     needs: [],
     run: [{ exec: buildStorageCommand(source, target, extent), timeoutSeconds: LIMIT_SECONDS }],
-    goal: [],
-    opaque: true,
-    withinSeconds: 0,
+    ...NOTHING_TO_VERIFY,
     takes: { p50Seconds: 60, p90Seconds: 3600 },
     undo: NO_UNDO,
   }
 }
 
 function buildLastCopyStep(move: StorageMove): Step {
-  const { held: pushesArePausedChecks, copied: storagesMatchCheck } = move
-  const step = buildCopyStep(move, 'all')
+  const step = buildCopyStep(move, 'all', 'Copy the rest, and compare the two storages')
   return {
     ...step,
-    title: 'Copy the rest, and compare the two storages',
-    requires: pushesArePausedChecks,
-    run: [...step.run, { await: [storagesMatchCheck], withinSeconds: 10 }],
+    requires: move.pushesPausedChecks,
+    run: [...step.run, { await: [move.storagesMatchCheck], withinSeconds: 10 }],
     // A copy that a resume finds finished may be older than the last push.
     retries: 1,
     takes: { p50Seconds: 20, p90Seconds: 600 },

@@ -57,7 +57,7 @@ export const convergeSwarm: StepPlanner = ({ topology, facts, after }) => {
   const configureSteps = buildStepsToConfigureNodesAfterJoin(swarm, primary, memberSteps, nodes)
   const rejoining = configureSteps.filter(({ host }) => !nodes.has(host))
   return [
-    ...withForecastThatRemovalErasesNodeSettings(removalSteps, rejoining),
+    ...withSideEffectsOnLast(removalSteps, listNodeSettingsGoneChecks(rejoining)),
     ...memberSteps,
     ...configureSteps,
     ...autolockSteps,
@@ -68,16 +68,15 @@ export const convergeSwarm: StepPlanner = ({ topology, facts, after }) => {
 }
 
 /** Otherwise the planner would see the old labels and availability of a node that rejoins, and would not set them anew. */
-function withForecastThatRemovalErasesNodeSettings(
-  removalSteps: readonly Step[],
-  stepsThatConfigureNewNodes: readonly Step[],
-): readonly Step[] {
-  const lastRemoval = removalSteps.at(-1)
-  const nodeSettingChecks = stepsThatConfigureNewNodes.flatMap(({ goal }) => goal)
-  if (!lastRemoval || nodeSettingChecks.length === 0) return removalSteps
+function listNodeSettingsGoneChecks(configureNodeSteps: readonly Step[]): readonly Check[] {
   const noSuchNode = null
-  const expectedSideEffects = nodeSettingChecks.map(check => ({ ...check, is: noSuchNode }))
-  return removalSteps.with(-1, { ...lastRemoval, leaves: expectedSideEffects })
+  const labelAndAvailabilityChecks = configureNodeSteps.flatMap(({ goal }) => goal)
+  return labelAndAvailabilityChecks.map(check => ({ ...check, is: noSuchNode }))
+}
+
+function withSideEffectsOnLast(steps: readonly Step[], sideEffects: readonly Check[]): readonly Step[] {
+  const last = steps.at(-1)
+  return last && sideEffects.length > 0 ? steps.with(-1, { ...last, leaves: sideEffects }) : steps
 }
 
 function buildJoinStep(

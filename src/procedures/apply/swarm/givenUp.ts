@@ -45,18 +45,19 @@ export function checkNoRemovedManagerStillRuns(topology: Topology, facts: Facts)
 
 /** Reports that all running managers of the playbook were given up. This is an error while a later manager may still exist. */
 export function checkOnlyGivenUpManagersRun(topology: Topology, facts: Facts): readonly Finding[] {
-  const outlived = findReplacementOfAllRunningManagers(topology, facts)
-  if (!outlived) return []
-  const { running, successors, remaining } = outlived
+  const takeover = findReplacementOfAllRunningManagers(topology, facts)
+  if (!takeover) return []
+  const { running: staleManagers, successors: newManagers, remaining: newManagersWithState } = takeover
   const path = [getClusterSectionName(topology), 'managers']
-  const outdated = `the swarm gave up ${running.join(', ')} and went on with ${successors.join(', ')}`
-  if (remaining.length === 0) {
+  const outdated = `the swarm gave up ${staleManagers.join(', ')} and went on with ${newManagers.join(', ')}`
+  const isNewerStateLost = newManagersWithState.length === 0
+  if (isNewerStateLost) {
     const message = `${outdated}, whose state is lost. All changes since then are lost with it`
     const help =
       'a backup that was made since then has some of these changes: `runbook explain RB0541` shows how to restore it instead'
     return [{ ...createFinding('RB0541', path, message, help), severity: 'warning' }]
   }
-  const message = `${outdated}, so the newest state is on ${remaining.join(', ')}`
-  const help = `bring back ${remaining.join(', ')}. If that is impossible, accept RB0541 to go on from the old state of ${running.join(', ')}, without the changes since`
+  const message = `${outdated}, so the newest state is on ${newManagersWithState.join(', ')}`
+  const help = `bring back ${newManagersWithState.join(', ')}. If that is impossible, accept RB0541 to go on from the old state of ${staleManagers.join(', ')}, without the changes since`
   return [createFinding('RB0541', path, message, help)]
 }

@@ -33,11 +33,8 @@ export function dropUnavailableNodesIfSafe<Spec extends ClusterSpec>(
   const isAvailable = (host: HostName): boolean => getHaltReason(facts, host) === undefined
   const hasLeader = findManagersWithQuorum(cluster.managers, facts).length > 0
   if (!hasLeader && !cluster.managers.every(isAvailable)) return undefined
-  return {
-    ...cluster,
-    managers: cluster.managers.filter(isAvailable),
-    workers: cluster.workers.filter(isAvailable),
-  }
+  const { managers, workers } = cluster
+  return { ...cluster, managers: managers.filter(isAvailable), workers: workers.filter(isAvailable) }
 }
 
 export const MANAGER_JOIN_KINDS: readonly KindName[] = ['ucp.joinManager', 'swarm.joinManager']
@@ -69,17 +66,18 @@ export function buildJoinSwarmOp(
   primaryManager: HostName,
   role: Role,
 ): Op {
-  const managerAddress = { fact: { fact: 'docker.swarm', host: primaryManager }, pick: 'nodeAddr' } as const
+  const managersSwarmInfo = { fact: 'docker.swarm', host: primaryManager }
+  const ipAtRunTime = { fact: managersSwarmInfo, pick: 'nodeAddr' }
   const isIpv6 = topology.hosts[primaryManager]?.address.includes(':') === true
   const body = buildJsonBody({
     ListenAddr: SWARM_LISTEN_ADDRESS,
     ...buildSwarmInitOrJoinRequestFields(topology, host),
-    RemoteAddrs: [{ join: isIpv6 ? ['[', managerAddress, ']:2377'] : [managerAddress, ':2377'] }],
+    RemoteAddrs: [{ join: isIpv6 ? ['[', ipAtRunTime, ']:2377'] : [ipAtRunTime, ':2377'] }],
     JoinToken: buildJoinTokenRef(primaryManager, role),
   })
   // The join timeout message is not a failure: the engine keeps joining in the background.
-  const failsOn = String.raw`"message"\s*:\s*"(?!Timeout was reached before node joined)`
-  return postToEngineApi('/swarm/join', body, failsOn)
+  const anyErrorButJoinTimeout = String.raw`"message"\s*:\s*"(?!Timeout was reached before node joined)`
+  return postToEngineApi('/swarm/join', body, anyErrorButJoinTimeout)
 }
 
 export function buildJoinSwarmStep(
