@@ -91,8 +91,10 @@ function serializeConditionInputRejectingSecrets(value: Data): Json {
   if (isDeferred(value)) {
     const { value: factOrSecret } = value
     // The whole entry of `facts:` is passed, as JSON, so that a number or a list does not turn into a string.
-    if (typeof factOrSecret === 'object' && 'fact' in factOrSecret && isKnownOnlyAtRunTime(factOrSecret))
-      return { fact: { ...factOrSecret.fact }, pick: 'json' }
+    if (typeof factOrSecret === 'object' && 'fact' in factOrSecret && isKnownOnlyAtRunTime(factOrSecret)) {
+      const [_section, _name, ...memberPath] = factOrSecret.pick.split('.')
+      return { fact: { ...factOrSecret.fact }, pick: 'json', ...(memberPath.length > 0 && { memberPath }) }
+    }
     throw new StepError(
       'RB0906',
       [],

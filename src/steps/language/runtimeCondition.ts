@@ -1,13 +1,17 @@
 import { skipStepIf } from '../../os/steps.ts'
 import { getProperty } from '../../os/text.ts'
 import { isObject } from '../../plan/check.ts'
+import { mapValues } from '../../plan/collections.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { FactRef, Json, Step, Value } from '../../plan/step.ts'
 import { CONDITION_FACT, LATER_FACT } from './data.ts'
 import { getUntypedLanguage } from './expression.ts'
 import type { Scope, DeferredCondition } from './scope.ts'
 
-type RuntimeReference = Extract<Value, { readonly fact: FactRef }>
+/** `memberPath` is set if the condition reads only a member of the fact's JSON: ['port'] for `facts.config.port`. */
+type RuntimeReference = Extract<Value, { readonly fact: FactRef }> & {
+  readonly memberPath?: readonly string[]
+}
 
 function isRuntimeReference(value: unknown): value is RuntimeReference {
   const { fact, pick } = (value ?? {}) as Partial<RuntimeReference>
@@ -32,6 +36,22 @@ function buildJsonTextWithGapsForRuntimeValues(json: Json): Value {
   return { join: textsAndRuntimeValues.filter(part => part !== undefined) }
 }
 
+/** The host prints whole facts in place of the plan's references. Narrows each fact to the member that its reference names. */
+function pickMembers(planned: Json | undefined, printed: Json): Json {
+  if (isRuntimeReference(planned)) return (planned.memberPath ?? []).reduce(requireMember, printed)
+  if (Array.isArray(planned))
+    return (printed as readonly Json[]).map((item, i) => pickMembers(planned[i] as Json, item))
+  return isObject(printed)
+    ? mapValues(printed, (item, name) => pickMembers(getProperty(planned, name), item))
+    : printed
+}
+
+function requireMember(value: Json, name: string): Json {
+  const member = getProperty(value, name)
+  if (member === undefined) throw new Error(`the JSON of a fact has no member '${name}'`)
+  return member
+}
+
 /**
  * A host query that evaluates `when` conditions during the run.
  * The host only prints back the values that the conditions use. runbook then evaluates the conditions with those values.
@@ -46,9 +66,10 @@ export const conditionFact: Fact = {
     argv: ['cat'],
     stdin: buildJsonTextWithGapsForRuntimeValues(getProperty(args, 'all') ?? []),
   }),
-  parse({ code, stdout }) {
+  parse({ code, stdout }, args) {
     if (code !== 0) return undefined
-    const conditions = JSON.parse(stdout) as readonly DeferredCondition[]
+    const printed = JSON.parse(stdout) as Json
+    const conditions = pickMembers(getProperty(args, 'all'), printed) as readonly DeferredCondition[]
     return conditions.every(({ when, seen: inputs }) => {
       const emptyScope = { host: { port: 0 }, machine: {}, vars: {}, facts: {}, hosts: [], roles: {} }
       const holds = getUntypedLanguage().withItemVariable.evaluate(when, {

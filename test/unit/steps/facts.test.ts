@@ -374,6 +374,22 @@ describe('facts of a playbook', () => {
     })
 
     it.each([
+      ['"${{ facts.made.port }}"', 'vars.given == 80', 'changed'],
+      ['"${{ facts.made.port }}"', 'vars.given != 80', 'already'],
+      ['"${{ facts.made.tls }}"', 'vars.given.on', 'changed'],
+      ['"${{ facts.made.tls.on }}"', 'vars.given', 'changed'],
+      ['"${{ facts.made.tls.ca }}"', 'vars.given == null', 'changed'],
+      ['"${{ facts.made }}"', 'vars.given.port == 80', 'changed'],
+      ['"${{ facts.made.prot }}"', 'vars.given == 80', 'unobservable'],
+    ])('give a condition in a file of steps what is passed: %s, %s', async (given, when, expected) => {
+      const file = `vars: { given: }\nsteps: [{ name: x, when: '${when}', file: { path: /x, content: x } }]\n`
+      const fact = known(', format: json, default: { port: 80, tls: { on: true, ca: null } }')
+      const steps = `steps: [${made}, { uses: u.yml, hosts: [b], with: { given: ${given} } }]\n`
+      const on = await setUp(fact.replace('/made]', '/other]') + steps, {}, { 'u.yml': file })
+      expect((await on.apply()).how['step.file@b:u.x']).toBe(expected)
+    })
+
+    it.each([
       [
         known().replace('after: Install', 'after: Instal') +
           using('file: { path: /x, content: "${{ facts.made }}" }'),
