@@ -9,8 +9,7 @@ import { formatGuardResult, nameDetector } from './phrases.ts'
 
 /** Returns a listener that logs one line per drill event. Test requests are logged only when a service's status changes. */
 export function createDrillLogger(write: (text: string) => void): (event: Event) => void {
-  const failingServices = new Set<string>()
-  const workingServices = new Set<string>()
+  const lastResults = new Map<string, boolean>()
   let loggedCounts = ''
   let phaseStartedAt = ''
   return event => {
@@ -43,17 +42,11 @@ export function createDrillLogger(write: (text: string) => void): (event: Event)
           `   fault ${event.fault} on ${event.host}: ${event.state}${event.state === 'undone' ? ` by ${event.by}` : ''}${event.off ? ', but the member stays off, because a recovery continued without it' : ''}`,
         )
       case 'canary': {
-        if (event.ok === null) return
-        if (!event.ok && !failingServices.has(event.service)) {
-          failingServices.add(event.service)
-          return log(`   ${event.service} fails: ${event.detail ?? ''}`)
-        }
-        if (event.ok && failingServices.delete(event.service)) return log(`   ${event.service} works again`)
-        if (event.ok && !workingServices.has(event.service)) {
-          workingServices.add(event.service)
-          return log(`   ${event.service} works`)
-        }
-        return
+        const lastResult = lastResults.get(event.service)
+        if (event.ok === null || event.ok === lastResult) return
+        lastResults.set(event.service, event.ok)
+        if (!event.ok) return log(`   ${event.service} fails: ${event.detail ?? ''}`)
+        return log(`   ${event.service} ${lastResult === false ? 'works again' : 'works'}`)
       }
       case 'quorums': {
         const counts = formatQuorumMemberCounts(event.groups)
