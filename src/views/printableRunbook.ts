@@ -52,7 +52,7 @@ export function getManualChecks({ goal, requires }: Step): Pick<Step, 'goal' | '
 }
 
 function renderManualStep(report: PlanReport, step: Step, facts: FactDefinitions): readonly string[] {
-  const needed = overview.describeRunCondition(report, step).replace(/^only /, '')
+  const needed = overview.describeRunCondition(report, step).replace(/^(only|pending|rescue:) /, '')
   const { goal, requires } = getManualChecks(step)
   return [
     '',

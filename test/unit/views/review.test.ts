@@ -1,7 +1,9 @@
 import { execFileSync } from 'node:child_process'
 import { describe, expect, it } from 'vitest'
 import { comparePlans } from '../../../src/plan/difference.ts'
+import { factKey } from '../../../src/plan/fact.ts'
 import { forecastPlan } from '../../../src/plan/forecast.ts'
+import { PENDING_MARKERS_FACT } from '../../../src/plan/markers.ts'
 import type { Plan } from '../../../src/plan/step.ts'
 import { renderPlanBash } from '../../../src/views/bash.ts'
 import {
@@ -171,6 +173,18 @@ describe('for hands', () => {
     const paper = renderPrintableRunbook(report(half), questions)
     expect(paper).toContain("ask group.node 'it'\\''s'")
     expect(paper).toMatch(/Done when:[^]*- \[ \] `group.node@node-2 is/)
+  })
+
+  it('the paper form says in a sentence that a rescue or a pending step is needed', () => {
+    const check = { fact: PENDING_MARKERS_FACT, host: gate.host, is: null }
+    const rescue = { ...gate, id: 'rescue', cleanup: { group: 'g', part: 'rescue' } } as const
+    const changed = { ...plan, steps: [{ ...gate, goal: [check] }, rescue] }
+    const facts = new Map([[factKey(check), { cause: 'R7' }]])
+    const paper = renderPrintableRunbook(report(facts, { plan: changed, forecasts: [] }), questions)
+    expect(paper.match(/^Needed .*/gm)).toEqual([
+      'Needed since run R7: look at its end first.',
+      'Needed only after a failure or Ctrl-C: look at its end first.',
+    ])
   })
 
   it('the script is bash, names its secrets and bounds what it waits for', () => {
