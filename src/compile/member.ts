@@ -42,7 +42,7 @@ export interface Member {
    * A secret that the member needs after a restart, and that no other host can supply while the member is down.
    * `wrap` makes a restart within one command read the secret first. A reboot or a stop needs `rejoin`, or is refused with `help`.
    */
-  readonly withOwnSecret?: { readonly wrap: (ops: readonly Op[]) => readonly Op[]; readonly help: string }
+  readonly autolockKey?: { readonly wrap: (ops: readonly Op[]) => readonly Op[]; readonly help: string }
   /** Checks that the member is back in its group. */
   readonly up?: readonly Check[]
   /** Checks that the load balancers send it clients. */

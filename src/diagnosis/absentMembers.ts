@@ -4,7 +4,7 @@ import { findDtrMembership } from './dtrMembers.ts'
 import { findNodesToRemove } from './nodesToRemove.ts'
 
 /** Lists the nodes' names and replicas' ids under `absent` that still work. Their removal is an edit, and no repair. */
-export function listHealthyAbsentMembers(topology: Topology, facts: Facts): readonly string[] {
+export function listHealthyMembersToRemove(topology: Topology, facts: Facts): readonly string[] {
   const { absent: toRemove, dtr } = topology
   if (!toRemove) return []
   const replicas = findDtrMembership(topology, facts)?.members ?? []

@@ -54,7 +54,7 @@ export function listBackupRecordQueries(topology: Topology) {
 }
 
 /** Queries the other hosts if the plan prunes, since the managers that are about to leave may have the only records. */
-export function listFormerManagerRecordQueries(topology: Topology) {
+export function listBackupQueriesBeforePrune(topology: Topology) {
   const managers = getClusterSpec(topology)?.managers
   if (!managers || !topology.prune) return []
   const possibleFormerManagers = lockableHosts(topology).filter(host => !managers.includes(host))
@@ -66,7 +66,7 @@ function listBackupRecords(topology: Topology, facts: Facts): readonly BackupRec
   const recordsPerHost = listBackupRecordQueries(topology).map(query => lookUpAnswer(query, facts))
   if (!recordsPerHost.some(Boolean)) return undefined
   const swarmIds = listSwarmIds(topology, facts)
-  const ofFormerManagers = listFormerManagerRecordQueries(topology)
+  const ofFormerManagers = listBackupQueriesBeforePrune(topology)
     .flatMap(query => lookUpAnswer(query, facts) ?? [])
     .filter(({ swarm = '' }) => swarmIds.includes(swarm))
   const records = [...recordsPerHost.flatMap(records => records ?? []), ...ofFormerManagers]

@@ -105,12 +105,12 @@ export function doFollowersServeClients(service: CustomService, facts: Facts): b
   const servingNonLeaders = listCommandResultQueries(service, 'client.read').filter(
     query => lookUpAnswer(query, facts)?.passes === true && !leaders.includes(query.host),
   )
-  const possibleLeadersAmongThem = mayHaveUnnamedLeader(service) ? 1 : 0
+  const possibleLeadersAmongThem = mayHaveUndetectableLeader(service) ? 1 : 0
   return servingNonLeaders.length > possibleLeadersAmongThem
 }
 
 /** True if the service says nothing of its members' roles, so that one member alone may serve the client. */
-export function mayHaveUnnamedLeader(service: CustomService): boolean {
+export function mayHaveUndetectableLeader(service: CustomService): boolean {
   return service.members.length > 1 && !hasCommand(service, 'leader') && !hasCommand(service, 'identity')
 }
 

@@ -12,7 +12,7 @@ import { getSwarmField } from '../products/docker/engineState.ts'
 import { registryMemberQuery, buildSeesTestImageCheck } from '../products/registry/facts.ts'
 import { registryStepKinds } from '../products/registry/kinds.ts'
 import { planNfsMount, findOutdatedNfsExport } from '../products/registry/mount.ts'
-import { listOldMembersKnownOnlyToBalancers } from '../products/registry/newMembers.ts'
+import { listOldMembersToCompareStorageWith } from '../products/registry/newMembers.ts'
 import { imagesLeftInNfsExportQuery, storageMarkersQuery } from '../products/storage/facts.ts'
 import { toDirectlyAccessibleStorage } from '../products/storage/target.ts'
 import { ucpNodeQuery } from '../products/ucp/facts.ts'
@@ -276,7 +276,7 @@ function classifyStorage(
   if (remains && lookUpAnswer(remains, facts)?.isEmpty) return 'empty'
   // Every apply leaves marker files in the registry's storage, so a storage without any has been wiped.
   if (markerCounts.length > 0) return markerCounts.every(count => count === 0) ? 'empty' : undefined
-  if (!isUninstalled || listOldMembersKnownOnlyToBalancers(topology, registry, facts).length > 0)
+  if (!isUninstalled || listOldMembersToCompareStorageWith(topology, registry, facts).length > 0)
     return undefined
   return folders.some(({ images }) => images === null) ? 'unseen' : undefined
 }

@@ -14,7 +14,7 @@ import { diagnoseSwarm } from './swarm.ts'
  * Tells whether the swarm once went on without every manager of the playbook that runs now. If so, returns these managers,
  * those that the swarm went on with, and the ones among the latter that may still have their state.
  */
-export function findReplacementOfAllRunningManagers(topology: Topology, facts: Facts) {
+export function findSuccessorsOfOutdatedManagers(topology: Topology, facts: Facts) {
   const running = findSurvivingManagers({ topology, facts, lost: [] })
   const successorsOfEach = running.map(host => listAddressesOfSuccessors(facts, host))
   const didSwarmGoOnWithoutAll = running.length > 0 && successorsOfEach.every(list => list.length > 0)
@@ -30,7 +30,7 @@ function listAddressesOfSuccessors(facts: Facts, removedManager: HostName): read
 }
 
 export function listOutdatedLastManagers(topology: Topology, facts: Facts): readonly HostName[] {
-  const takeover = findReplacementOfAllRunningManagers(topology, facts)
+  const takeover = findSuccessorsOfOutdatedManagers(topology, facts)
   const isNewerSwarmStateLost = takeover?.remaining.length === 0
   return takeover && isNewerSwarmStateLost ? takeover.running : []
 }

@@ -34,7 +34,7 @@ export function getOperatorsUnlockKey(topology: Topology): { readonly secret: st
 }
 
 /** Returns what `--force-new-cluster` needs on a manager that has autolock and no leader, and so does not tell its unlock key. */
-export function findNodeKeyForForceNewCluster(
+export function findDecryptedKeyForNewCluster(
   topology: Topology,
   facts: Facts,
   host: HostName,

@@ -113,7 +113,7 @@ export function listNamedDigests(names: RepositoryPair, selection: Selection): r
 }
 
 /** True if `--only` selects nothing of a repository but single images. */
-export function isSelectedOnlyByImageDigest(names: RepositoryPair, selection: Selection): boolean {
+export function isLimitedToNamedImages(names: RepositoryPair, selection: Selection): boolean {
   const { only: selectedPatterns } = selection
   if (selectedPatterns === undefined) return false
   const isSelectedAsWhole = matchesAny(selectedPatterns, getRepositoryNameUsedInFlags(names, selection))
@@ -122,7 +122,7 @@ export function isSelectedOnlyByImageDigest(names: RepositoryPair, selection: Se
 
 export function isTagExcludedFromCopy(names: RepositoryPair, tag: string, selection: Selection): boolean {
   if (matchesAny(selection.except, formatImageNameUsedInFlags(names, tag, selection))) return true
-  if (!isSelectedOnlyByImageDigest(names, selection)) return false
+  if (!isLimitedToNamedImages(names, selection)) return false
   const imageSignedByTag = findDigestThatTagDescribes(tag) ?? ''
   return !listNamedDigests(names, selection).includes(imageSignedByTag)
 }
@@ -162,7 +162,7 @@ export function pairRepositories(
 }
 
 /** Lists patterns of old names, such as 'team/*', for whatever the selection may include of one namespace in the source. */
-export function listWantedPatternsInNamespace(namespace: string, selection: Selection): readonly string[] {
+export function listPatternsToCopyOfNamespace(namespace: string, selection: Selection): readonly string[] {
   const wholeNamespace = `${namespace}/*`
   return [wholeNamespace, ...listSubsetsWithOwnRenameRule(wholeNamespace, selection)].flatMap(source => {
     const target = renameRepository(source, selection)

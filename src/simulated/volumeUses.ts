@@ -68,7 +68,7 @@ export function letVolumesOutliveTheirTasks(simulation: Simulation): void {
 }
 
 /** Returns the files of a volume as its service sees them, or undefined if no task serves with it. */
-export function getVolumeFilesAndKeepTaskOnNode(
+export function openVolumeThroughItsService(
   simulation: Simulation,
   name: string,
 ): { [path: string]: string } | undefined {

@@ -3,7 +3,7 @@ import {
   formatImageName,
   formatImageNameUsedInFlags,
   isDigestExcludedFromCopy,
-  isSelectedOnlyByImageDigest,
+  isLimitedToNamedImages,
   isTagExcludedFromCopy,
   listNamedDigests,
   matchesAny,
@@ -142,7 +142,7 @@ export async function copyAllImages(
   const listAskedDigests = (names: RepositoryPair): readonly string[] => [
     ...listNamedDigests(names, request),
     ...inUse.flatMap(([name, digest = '']) =>
-      name === names.source && !isSelectedOnlyByImageDigest(names, request) ? [digest] : [],
+      name === names.source && !isLimitedToNamedImages(names, request) ? [digest] : [],
     ),
   ]
   const findStorageProblem = createStorageCheck(pass)

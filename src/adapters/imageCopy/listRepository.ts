@@ -1,7 +1,7 @@
 import {
   formatImageNameUsedInFlags,
   isDigestExcludedFromCopy,
-  isSelectedOnlyByImageDigest,
+  isLimitedToNamedImages,
   isTagExcludedFromCopy,
   type RepositoryPair,
 } from '../../products/repositoryNames.ts'
@@ -53,7 +53,7 @@ export async function listRepository(names: RepositoryPair, pass: CopyPass): Pro
   const problem = target.repositories.findNameProblem?.(names.target)
   const inSource = await listTags(source, names.source)
   const wanted = [...inSource.tags].filter(tag => !isTagExcludedFromCopy(names, tag, request))
-  const isLimited = isSelectedOnlyByImageDigest(names, request)
+  const isLimited = isLimitedToNamedImages(names, request)
   const [listed, { digests, stranded }] = await Promise.all([
     problem === undefined ? listTargetTags(names.target, wanted.length > 0 || isLimited, pass) : undefined,
     listUntagged(names, pass),
@@ -93,7 +93,7 @@ async function listUntagged(
   { request, source }: CopyPass,
 ): Promise<Pick<ListedRepository, 'stranded'> & { readonly digests: readonly string[] }> {
   const { listAllDigests, listCharts, mayExist } = source.repositories
-  if (isSelectedOnlyByImageDigest(names, request) || !(await mayExist(names.source)))
+  if (isLimitedToNamedImages(names, request) || !(await mayExist(names.source)))
     return { digests: [], stranded: [] }
   const [digests, charts] = await Promise.all([
     listAllDigests ? listAllDigests(names.source) : [],

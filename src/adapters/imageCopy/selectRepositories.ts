@@ -3,7 +3,7 @@ import {
   isTagExcludedFromCopy,
   listExactNames,
   listNamedDigests,
-  listWantedPatternsInNamespace,
+  listPatternsToCopyOfNamespace,
   matchesAny,
   pairRepositories,
   type RepositoryPair,
@@ -39,7 +39,7 @@ export async function selectRepositories(
         unlisted.add(namespace)
   }
   const stranded = [...unlisted].flatMap(namespace =>
-    listWantedPatternsInNamespace(namespace, request).map(image => ({
+    listPatternsToCopyOfNamespace(namespace, request).map(image => ({
       image,
       why: `${describeLogin(request)} may not list the repositories of project ${namespace} in ${source.host}; give it the permission 'List Repository', or name them all with --only`,
     })),

@@ -98,8 +98,8 @@ export async function readBackupSummary(store: TextReader, name: string): Promis
     backupSet && (await readStoredFile<Assessment>(store, 'assessment', `${name}/${ASSESSMENT_FILE}`))
   return {
     name,
-    damage: backupSet ? await readDamage(warnOfUnreadableNotes(store), name) : {},
-    trials: data.length > 0 ? await readTrials(warnOfUnreadableNotes(store), name) : {},
+    damage: backupSet ? await readDamage(withReadErrorsAsWarnings(store), name) : {},
+    trials: data.length > 0 ? await readTrials(withReadErrorsAsWarnings(store), name) : {},
     ...(assessment && { assessment }),
     ...(backupSet && { set: backupSet }),
     parts,
@@ -112,7 +112,7 @@ export async function readBackupSummary(store: TextReader, name: string): Promis
 }
 
 /** Another user may have written a set's notes. A restore checks the files itself, and so can do without them. */
-export function warnOfUnreadableNotes(store: TextReader): TextReader {
+export function withReadErrorsAsWarnings(store: TextReader): TextReader {
   const text = (name: string) =>
     store.text(name).catch((error: unknown) => {
       if (!(error instanceof StoreError)) throw error

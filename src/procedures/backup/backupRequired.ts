@@ -99,11 +99,7 @@ export function adjustFindingToBackupState(finding: Finding, topology: Topology,
 }
 
 /** Turns a "backup required" error on simulated hosts into a warning, since only real hosts know of backups. */
-export function softenBackupDemandOnSimulatedHosts(
-  finding: Finding,
-  topology: Topology,
-  facts: Facts,
-): Finding {
+export function postponeBackupDemandToApply(finding: Finding, topology: Topology, facts: Facts): Finding {
   const demandsRecentBackup = topology.backup !== undefined && means(finding, 'backupRequired')
   if (finding.severity !== 'error' || !demandsRecentBackup) return finding
   const { summary: whyBackupIsLacking } = describeNewestBackup(topology, facts)

@@ -1,6 +1,6 @@
 import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
-import { listBackupRecordQueries, listFormerManagerRecordQueries } from '../../diagnosis/backupFreshness.ts'
+import { listBackupRecordQueries, listBackupQueriesBeforePrune } from '../../diagnosis/backupFreshness.ts'
 import { backupFacts } from '../../products/backupSets/facts.ts'
 import { resticProgramFact } from '../../products/restic/facts.ts'
 import { backupStepKinds } from '../backup/kinds.ts'
@@ -15,7 +15,7 @@ export const backup: Product = {
   facts: [...backupFacts, resticProgramFact],
   listPlanningQueries: topology => [
     ...listBackupRecordQueries(topology),
-    ...listFormerManagerRecordQueries(topology),
+    ...listBackupQueriesBeforePrune(topology),
   ],
   status: buildBackupStatusRows,
   listProblems: listBackupProblems,

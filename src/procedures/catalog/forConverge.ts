@@ -11,13 +11,13 @@ import { sortByDependencies } from '../../plan/order.ts'
 import type { HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { engineQuery } from '../../products/docker/engineState.ts'
-import { listManagersThatWouldBreakLoginsIfPooled } from '../../products/dtr/loginAddress.ts'
+import { listManagersUnsafeToAddToBalancer } from '../../products/dtr/loginAddress.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
 import { registryMemberQuery } from '../../products/registry/facts.ts'
 import { listMembersToRestartSoUploadsWork } from '../../products/registry/rollout.ts'
 import { tolerateAnyDockerVersion } from '../apply/docker/anyVersion.ts'
 import { willChangeCertificate } from '../apply/dtr/weakPoint.ts'
-import { awaitsBeforeReleaseCommand } from '../apply/stacks/beforeRelease.ts'
+import { isPreReleaseCommandDue } from '../apply/stacks/beforeRelease.ts'
 import { observeStacks, type ServiceObservation } from '../apply/stacks/observation.ts'
 import { compareLiveServicesWithWanted } from '../apply/stacks/returning.ts'
 import { listStacksNeedingNewRelease, wouldMoveAwayFromItsVolume } from '../apply/stacks/rollout.ts'
@@ -55,7 +55,7 @@ function listStacksThatRepairMustNotDeploy(topology: Topology, facts: Facts): re
     return services.some(service => wouldMoveAwayFromItsVolume(service) || wouldChangeWorkingService(service))
   })
   const editedInPlaybook = listStacksNeedingNewRelease(topology, facts)
-  const withPendingHook = observeStacks(topology, facts).filter(awaitsBeforeReleaseCommand)
+  const withPendingHook = observeStacks(topology, facts).filter(isPreReleaseCommandDue)
   const withNewRelease = [...editedInPlaybook, ...withPendingHook].map(({ spec }) => spec)
   return [...riskyToDeploy, ...withNewRelease].map(({ name }) => name)
 }
@@ -77,7 +77,7 @@ export function spareHealthyMembers(
     if (step.kind === 'dtr.balanceLogins') return !!dtrTopology && willChangeCertificate(dtrTopology, facts)
     // DTR's logins fail at a manager with another CA. Only `apply` moves them off the balancers before it adds one.
     if (step.kind === 'loadBalancer.configure' && !brokenHosts.includes(step.host))
-      return !!dtrTopology && listManagersThatWouldBreakLoginsIfPooled(dtrTopology, facts).length > 0
+      return !!dtrTopology && listManagersUnsafeToAddToBalancer(dtrTopology, facts).length > 0
     if (
       step.kind === 'registry.member' &&
       listMembersToRestartSoUploadsWork(topology, facts).includes(step.host)

@@ -2,7 +2,7 @@ import type { StepPlanner } from '../../compile/product.ts'
 import {
   doFollowersServeClients,
   findExpectedClusterId,
-  mayHaveUnnamedLeader,
+  mayHaveUndetectableLeader,
 } from '../../diagnosis/customServices.ts'
 import { diagnoseMembership } from '../../diagnosis/serviceRoster.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
@@ -70,7 +70,7 @@ const awaitServiceClients: StepPlanner = ({ topology, facts, after }) =>
     if (!hasCommand(service, 'client.read')) return []
     const mayNeedLeader = !isBeforeFirstQuery(facts) && !doFollowersServeClients(service, facts)
     const awaited = listAwaitedMembers(topology, service, facts)
-    if (mayNeedLeader && mayHaveUnnamedLeader(service))
+    if (mayNeedLeader && mayHaveUndetectableLeader(service))
       return planWaitForAnyMember(service, awaited, facts, after)
     const buildCheck =
       mayNeedLeader && hasCommand(service, 'leader') ? buildLeaderServesCheck : buildServesCheck

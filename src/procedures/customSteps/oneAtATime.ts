@@ -138,7 +138,7 @@ export function takeMembersDownOneAtATime(
     for (const member of outage.members)
       if (member.isDownInLiveGroup && last && outage.mayRun())
         repairedByEarlierSteps.add(identifyMember(member))
-    for (const { withOwnSecret: { wrap } = {} } of carriesUnlockKey ? outage.members : [])
+    for (const { autolockKey: { wrap } = {} } of carriesUnlockKey ? outage.members : [])
       if (wrap)
         update(first.id, ({ run, undo }) => ({
           run: wrap(run),
@@ -231,11 +231,11 @@ function canKeepUnlockKeyAcrossRestart(outage: Outage, entry: ExpandedEntry | un
 }
 
 function reportAutolockWithoutKey({ members }: Outage, { path, name }: ExpandedEntry): readonly Finding[] {
-  return [...members].flatMap(({ host, withOwnSecret, rejoin }) => {
+  return [...members].flatMap(({ host, autolockKey, rejoin }) => {
     const canPeerSupplyKey = rejoin !== undefined
-    if (!withOwnSecret || canPeerSupplyKey) return []
+    if (!autolockKey || canPeerSupplyKey) return []
     const message = `after '${name}' ${host} would wait for a key that no other host can tell`
-    return createFinding('RB1252', path, message, withOwnSecret.help, host)
+    return createFinding('RB1252', path, message, autolockKey.help, host)
   })
 }
 
@@ -362,8 +362,8 @@ function planWaits(
     Math.max(...[...outage.members].map(({ returnSeconds = fallback }) => returnSeconds))
   const peerChecks = stayingPeers.flatMap(peer => [peer.running, ...listBackChecks(peer)])
   const runningChecks = members.map(({ running }) => running)
-  const rejoinOps = members.flatMap(({ rejoin = [], withOwnSecret }) =>
-    withOwnSecret && carriesUnlockKey ? [] : rejoin,
+  const rejoinOps = members.flatMap(({ rejoin = [], autolockKey }) =>
+    autolockKey && carriesUnlockKey ? [] : rejoin,
   )
   return {
     before: waitUntil(peerChecks, limit(PEERS_SECONDS)),

@@ -4,10 +4,7 @@ import type { Exit } from '../../plan/exit.ts'
 import type { HostName, Value } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listCustomServices } from '../../products/customServices/declared.ts'
-import {
-  CLIENT_SCRIPT_NAME,
-  buildArgThatOnlySimulatedHostsRead,
-} from '../../products/customServices/facts.ts'
+import { CLIENT_SCRIPT_NAME, describeServiceForSimulator } from '../../products/customServices/facts.ts'
 import { curlLoginConfig } from '../../products/curlLogin.ts'
 import { chooseTestAccount } from '../../products/registry/facts.ts'
 import { canaryScript, openCanaryScript } from './canaryScript.ts'
@@ -105,7 +102,7 @@ export function buildClientCanary(
       member.commands[action === 'write' ? 'client.write' : 'client.read'] ?? '',
       action,
       service.name,
-      buildArgThatOnlySimulatedHostsRead(service),
+      describeServiceForSimulator(service),
     ]
     const command = { ...scriptCommand(CLIENT_SCRIPT, CLIENT_SCRIPT_NAME, args), env: { ...member.env, KEY } }
     return { host: member.host, command, timeoutSeconds: TIMEOUT_SECONDS, read: parseCanaryResult }

@@ -20,13 +20,13 @@ import {
   findDangerToLoginAddress,
   listManagerCas,
   listManagerCaQueries,
-  listManagersThatWouldBreakLoginsIfPooled,
+  listManagersUnsafeToAddToBalancer,
   loginAddressQuery,
   readUcpAddressUsedForDtrLogins,
 } from '../../products/dtr/loginAddress.ts'
 import { asDtrTopology, buildPingHealthyCheck } from '../../products/dtr/queries.ts'
 import { getUrlScheme, registryMemberQuery } from '../../products/registry/facts.ts'
-import { listOldMembersKnownOnlyToBalancers } from '../../products/registry/newMembers.ts'
+import { listOldMembersToCompareStorageWith } from '../../products/registry/newMembers.ts'
 import { endpointQuery, runningQuery } from '../../products/registry/running.ts'
 import { buildUcpHealthyCheck } from '../../products/ucp/cluster.ts'
 import { withoutPendingStorageMove } from '../apply/storage/move.ts'
@@ -148,7 +148,7 @@ function explainWhyClientsWouldBeCutOff(topology: Topology, facts: Facts): strin
 function listUnlistedRegistryHosts(topology: Topology, facts: Facts): readonly HostName[] {
   const { registry } = topology
   if (!registry) return []
-  const knownToBalancers = listOldMembersKnownOnlyToBalancers(topology, registry, facts)
+  const knownToBalancers = listOldMembersToCompareStorageWith(topology, registry, facts)
   return knownToBalancers.filter(host => !registry.hosts.includes(host))
 }
 
@@ -202,7 +202,7 @@ function explainWhyLoginsWouldFail(topology: Topology, facts: Facts): string | u
   const isAddressChanged = loginAddress.at !== getUcpBalancerAddress(topology)
   if (isAddressChanged && findDangerToLoginAddress(dtrTopology, facts) === 'closes')
     return `DTR checks logins at ${loginAddress.at}, and the balancers would close that port`
-  const addedManagers = listManagersThatWouldBreakLoginsIfPooled(dtrTopology, facts)
+  const addedManagers = listManagersUnsafeToAddToBalancer(dtrTopology, facts)
   if (addedManagers.length === 0) return undefined
   return `the balancers would send DTR's logins to ${addedManagers.join(', ')} too, but the managers have different CAs, and DTR trusts only one`
 }

@@ -1,5 +1,5 @@
 /** The law of a repair: it changes no healthy member's version, storage, port, release or place, and takes no quorum away. */
-import { listHealthyAbsentMembers } from '../../diagnosis/absentMembers.ts'
+import { listHealthyMembersToRemove } from '../../diagnosis/absentMembers.ts'
 import { isActiveNode } from '../../diagnosis/hosts.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
@@ -16,7 +16,7 @@ export function checkHealthyMembersStay(plan: Plan, facts: Facts, topology: Topo
   const isRestored = (part: string): boolean => pending.some(({ kind }) => kind === `restore.${part}`)
   const isAboutBrokenMember = ({ id, kind, host }: Step): boolean => {
     if (kind === 'dtr.remove')
-      return !listHealthyAbsentMembers(topology, facts).some(replicaId => id.endsWith(`:${replicaId}`))
+      return !listHealthyMembersToRemove(topology, facts).some(replicaId => id.endsWith(`:${replicaId}`))
     // A node that has outlived its managers is not healthy. The versions and images of the registries still count.
     if (isRestored('swarm') || isRestored('ucp')) return !/^(dtr\.(upgrade|migrate)|registry\.)/.test(kind)
     if (kind === 'docker.upgrade') return !isActiveNode(facts, host)

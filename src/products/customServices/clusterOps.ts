@@ -7,7 +7,7 @@ import { factQuery } from '../../plan/fact.ts'
 import type { Op, Value } from '../../plan/step.ts'
 import { listServiceArgs, SHELL_FUNCTIONS } from './data.ts'
 import type { CustomService, ServiceMember } from './declared.ts'
-import { buildHealthyCheck, COMMAND_TIMEOUT_SECONDS, buildArgThatOnlySimulatedHostsRead } from './facts.ts'
+import { buildHealthyCheck, COMMAND_TIMEOUT_SECONDS, describeServiceForSimulator } from './facts.ts'
 import { listNameAndAddress, rosterQuery } from './roster.ts'
 
 export const CLUSTER_SCRIPT_PREFIX = 'runbook-service-cluster-'
@@ -51,7 +51,7 @@ function buildClusterScriptOp(
   ...scriptArgs: readonly Value[]
 ): Op {
   const script = [SHELL_FUNCTIONS, DISCARD_SIMULATOR_ARG, SCRIPTS[scriptName]].join('\n')
-  const simulatorArg = buildArgThatOnlySimulatedHostsRead(service)
+  const simulatorArg = describeServiceForSimulator(service)
   const args = [...listServiceArgs(service, member), simulatorArg, ...scriptArgs]
   const command = scriptCommand(script, CLUSTER_SCRIPT_PREFIX + scriptName, args)
   // A script may stop a member and then run a command, and each may take its time.

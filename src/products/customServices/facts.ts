@@ -147,7 +147,7 @@ export const commandResultFact: Fact<CommandResult> = {
   parse: (exit, _, maskSecrets) => parseCommandResult(exit, maskSecrets),
 }
 
-export function buildArgThatOnlySimulatedHostsRead(service: CustomService): string {
+export function describeServiceForSimulator(service: CustomService): string {
   const { needed, units, members } = service
   // A service with `members.add` also has `members.remove`.
   const addOrElseRemove = hasCommand(service, 'members.add') ? 'members.add' : 'members.remove'
@@ -175,7 +175,7 @@ function buildProbeScriptArgs(service: CustomService, member: ServiceMember, com
     key: commandName,
     command: member.commands[commandName] ?? '',
     units: service.units.join(' '),
-    group: buildArgThatOnlySimulatedHostsRead(service),
+    group: describeServiceForSimulator(service),
     ...(Object.keys(env).length > 0 && { env }),
   }
 }

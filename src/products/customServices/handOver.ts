@@ -2,7 +2,7 @@ import { embedScript } from '../../embed/script.ts'
 import { scriptCommand } from '../../os/scriptCall.ts'
 import type { Command, Op } from '../../plan/step.ts'
 import type { CustomService, ServiceMember } from './declared.ts'
-import { COMMAND_TIMEOUT_SECONDS, buildArgThatOnlySimulatedHostsRead } from './facts.ts'
+import { COMMAND_TIMEOUT_SECONDS, describeServiceForSimulator } from './facts.ts'
 
 export const HAND_OVER_SCRIPT_NAME = 'runbook-service-hand-over'
 
@@ -13,7 +13,7 @@ export function buildHandOverOps(service: CustomService, { commands, env }: Serv
   const { handOver, leader } = commands
   if (handOver === undefined || leader === undefined || service.members.length < 2) return []
   const { name, withinSeconds } = service
-  const cluster = buildArgThatOnlySimulatedHostsRead(service)
+  const cluster = describeServiceForSimulator(service)
   const args = [handOver, leader, name, cluster, String(withinSeconds), ...service.units]
   const exec = { ...scriptCommand(HAND_OVER_SCRIPT, HAND_OVER_SCRIPT_NAME, args), env }
   return [{ exec, timeoutSeconds: withinSeconds + 3 * COMMAND_TIMEOUT_SECONDS }]

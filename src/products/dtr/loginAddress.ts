@@ -105,7 +105,7 @@ export function listManagerCas(dtrTopology: DtrTopology, facts: Facts): readonly
 }
 
 /** Lists the managers that the balancers lack, if DTR checks logins there and the managers' CAs differ. DTR trusts only one. */
-export function listManagersThatWouldBreakLoginsIfPooled(
+export function listManagersUnsafeToAddToBalancer(
   dtrTopology: DtrTopology,
   facts: Facts,
 ): readonly HostName[] {

@@ -15,7 +15,7 @@ const STORAGE_LACKS_OLD_MARKERS = 'RB1057'
  * If no member that answers is running, none can tell which folder or export has the images. Lists the other members
  * that the balancers remember: their markers identify that storage.
  */
-export function listOldMembersKnownOnlyToBalancers(
+export function listOldMembersToCompareStorageWith(
   topology: Topology,
   spec: RegistrySpec,
   facts: Facts,
@@ -43,7 +43,7 @@ function findOldMemberThatUsedThisStorage(
   const storage = toDirectlyAccessibleStorage(topology.storage)
   const seesFileWrittenBy = (newMember: HostName, oldMember: HostName) =>
     storage && checkHolds(buildHostSeesMarkerFilesCheck(topology, storage, newMember, [oldMember]), facts)
-  return listOldMembersKnownOnlyToBalancers(topology, spec, facts).find(oldMember =>
+  return listOldMembersToCompareStorageWith(topology, spec, facts).find(oldMember =>
     spec.hosts.some(newMember => seesFileWrittenBy(newMember, oldMember)),
   )
 }
@@ -57,7 +57,7 @@ export function buildSameStorageChecks(
 ): readonly Check[] {
   const storage = toDirectlyAccessibleStorage(topology.storage)
   const withMarkerSeenAlready = findOldMemberThatUsedThisStorage(topology, spec, facts)
-  const oldMember = withMarkerSeenAlready ?? listOldMembersKnownOnlyToBalancers(topology, spec, facts)[0]
+  const oldMember = withMarkerSeenAlready ?? listOldMembersToCompareStorageWith(topology, spec, facts)[0]
   if (!storage || oldMember === undefined || isAccepted(topology, STORAGE_LACKS_OLD_MARKERS)) return []
   return [buildHostSeesMarkerFilesCheck(topology, storage, host, [oldMember])]
 }
@@ -67,7 +67,7 @@ export function checkNewMembersUseOldStorage(
   spec: RegistrySpec,
   facts: Facts,
 ): readonly Finding[] {
-  const earlier = listOldMembersKnownOnlyToBalancers(topology, spec, facts)
+  const earlier = listOldMembersToCompareStorageWith(topology, spec, facts)
   const target = toDirectlyAccessibleStorage(topology.storage)
   if (!target || earlier.length === 0) return []
   const readers = spec.hosts.filter(host => {

@@ -2,7 +2,7 @@
 import { getOsState } from '../../os/bareHost.ts'
 import type { Simulation } from '../../simulator/simulation.ts'
 
-/** A service as `buildArgThatOnlySimulatedHostsRead` writes it, with its name. */
+/** A service as `describeServiceForSimulator` writes it, with its name. */
 export interface Cluster {
   readonly name: string
   readonly needed: number

@@ -4,7 +4,7 @@
  */
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { Edit } from '../../compile/repair.ts'
-import { listHealthyAbsentMembers } from '../../diagnosis/absentMembers.ts'
+import { listHealthyMembersToRemove } from '../../diagnosis/absentMembers.ts'
 import { listViolatedKeys } from '../../diagnosis/contradictions.ts'
 import {
   type ClusterRecord,
@@ -86,7 +86,7 @@ export async function chooseBaseline(
     ...listEditsThatBlockNewRegistryHosts(asWritten, facts).filter(key => key === 'storage'),
     ...ucpKeys,
     ...stackKeys,
-    ...(listHealthyAbsentMembers(asWritten, facts).length > 0 ? ['absent'] : []),
+    ...(listHealthyMembersToRemove(asWritten, facts).length > 0 ? ['absent'] : []),
   ].filter(key => !violatedKeys.includes(key))
   const unfollowedKeys = listEditedKeys(isOlder && last ? last.sections : sections, effective).filter(
     key => !ucpKeys.includes(key),

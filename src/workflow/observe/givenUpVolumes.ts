@@ -4,7 +4,7 @@ import { diagnoseHost } from '../../diagnosis/hosts.ts'
 import { findNodesToRemove } from '../../diagnosis/nodesToRemove.ts'
 import type { Finding } from '../../findings/finding.ts'
 import { listVolumesOnHosts } from '../../procedures/apply/volumes/otherNode.ts'
-import { createPartingFinding } from '../../procedures/apply/volumes/placement.ts'
+import { reportDataOutOfReach } from '../../procedures/apply/volumes/placement.ts'
 import { isRemoval } from '../../procedures/removals.ts'
 import { isBackedUp, listTrackedVolumes } from '../../products/volumes/declared.ts'
 import { volumeUsageQuery } from '../../products/volumes/facts.ts'
@@ -36,7 +36,7 @@ export async function warnOfVolumesOnRemovedNodes(
     const help = isBackedUp(volume.decision)
       ? `do not wipe ${host} until the data is back. \`runbook status FILE\` says how to restore it on another node`
       : `the volume is in no backup of runbook; copy it from the disk of ${host} before you wipe that`
-    return { ...createPartingFinding(volume, host, message, help), severity: 'warning' }
+    return { ...reportDataOutOfReach(volume, host, message, help), severity: 'warning' }
   })
   const isReported = ({ code, path }: Finding): boolean =>
     findings.some(other => other.code === code && other.path.join() === path.join())

@@ -7,7 +7,7 @@ import { isPlaybookAction } from '../../plan/effects.ts'
 import { factKey } from '../../plan/fact.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import type { Check, Plan } from '../../plan/step.ts'
-import { softenBackupDemandOnSimulatedHosts } from '../../procedures/backup/backupRequired.ts'
+import { postponeBackupDemandToApply } from '../../procedures/backup/backupRequired.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { openSessions } from '../../run/runtime.ts'
 import { excludeHosts } from '../observe/excludeHosts.ts'
@@ -44,9 +44,7 @@ export async function planAfter(
   for (const check of unverifiable) facts.delete(factKey(check))
   const isCorrected = corrections.length + unverifiable.length > 0
   const plan = isCorrected ? compilePlan(topology, digest, products, facts) : observed.plan
-  const findings = observed.findings.map(finding =>
-    softenBackupDemandOnSimulatedHosts(finding, topology, facts),
-  )
+  const findings = observed.findings.map(finding => postponeBackupDemandToApply(finding, topology, facts))
   const observation = excludeHosts({ ...observed, facts, plan, findings }, without)
   return {
     observation,

@@ -1,10 +1,10 @@
 import { CommandError } from '../../adapters/terminal/exit.ts'
-import { getVolumeFilesAndKeepTaskOnNode } from '../../simulated/volumeUses.ts'
+import { openVolumeThroughItsService } from '../../simulated/volumeUses.ts'
 import type { Simulation } from '../../simulator/simulation.ts'
 
 /** @throws CommandError if no task serves with the volume */
 function openSimulatedDatabase(simulation: Simulation, volume: string) {
-  const files = getVolumeFilesAndKeepTaskOnNode(simulation, volume)
+  const files = openVolumeThroughItsService(simulation, volume)
   if (!files)
     throw new CommandError('failed', `no service runs with volume ${volume}`, '`runbook status` says why')
   return files

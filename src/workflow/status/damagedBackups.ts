@@ -1,4 +1,4 @@
-import { warnOfUnreadableNotes } from '../../adapters/stores/backupSets.ts'
+import { withReadErrorsAsWarnings } from '../../adapters/stores/backupSets.ts'
 import { openStore } from '../../adapters/stores/open.ts'
 import { listVerifiedBackups, withDamagedBackup } from '../../diagnosis/backupFreshness.ts'
 import { Unreachable } from '../../hosts/session.ts'
@@ -21,7 +21,7 @@ export async function addDamageOfBackups(
   let corrected = facts
   try {
     for (const backupName of listVerifiedBackups(topology, facts)) {
-      const [problem] = Object.values(await readDamage(warnOfUnreadableNotes(store), backupName))
+      const [problem] = Object.values(await readDamage(withReadErrorsAsWarnings(store), backupName))
       if (problem === undefined) break
       corrected = withDamagedBackup(topology, corrected, backupName, problem)
     }

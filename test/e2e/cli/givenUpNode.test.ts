@@ -3,7 +3,7 @@ import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs
 import { join } from 'node:path'
 import { afterEach, expect, it } from 'vitest'
 import { powerOff } from '../../../src/simulated/faults/damage.ts'
-import { getVolumeFilesAndKeepTaskOnNode } from '../../../src/simulated/volumeUses.ts'
+import { openVolumeThroughItsService } from '../../../src/simulated/volumeUses.ts'
 import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import type { SimulationOptions } from '../../support/simulatedCluster.ts'
 import { type Operated, operateInstalled } from './operated.ts'
@@ -23,7 +23,7 @@ let site: Operated
 afterEach(() => site.close())
 
 const run = (command: string) => site.type(`runbook ${command}`)
-const isServed = () => getVolumeFilesAndKeepTaskOnNode(site.simulation, 'blog_data') !== undefined
+const isServed = () => openVolumeThroughItsService(site.simulation, 'blog_data') !== undefined
 
 async function succeed(command: string): Promise<string> {
   const { code, text } = await run(command)

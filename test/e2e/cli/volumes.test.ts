@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
 import * as damage from '../../../src/simulated/faults/damage.ts'
 import { getSwarms, readEngineState } from '../../../src/simulated/state/docker.ts'
-import { newVolume, getVolumeFilesAndKeepTaskOnNode } from '../../../src/simulated/volumeUses.ts'
+import { newVolume, openVolumeThroughItsService } from '../../../src/simulated/volumeUses.ts'
 import { exit } from '../../../src/os/exit.ts'
 import { withPin } from '../../../src/products/stacks/pin.ts'
 import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
@@ -318,7 +318,7 @@ describe('a lost volume', () => {
     readEngineState(site.simulation, 'w1').volumes['shop_orders'] = newVolume(site.simulation.clockMs)
     expect((await run('restore FILE --volume orders,uploads')).code).toBe(15)
     site.simulation.clockMs += 60_000
-    expect(getVolumeFilesAndKeepTaskOnNode(site.simulation, 'shop_orders')).toBeUndefined()
+    expect(openVolumeThroughItsService(site.simulation, 'shop_orders')).toBeUndefined()
     expect(listRows(site.simulation, 'shop_uploads')).toEqual(['photo'])
   })
 
@@ -331,7 +331,7 @@ describe('a lost volume', () => {
       const { code, text } = await run(command)
       site.simulation.clockMs += 60_000
       expect([code, listOrders()], text).toEqual([15, ROWS])
-      expect(getVolumeFilesAndKeepTaskOnNode(site.simulation, 'shop_uploads')).toBeUndefined()
+      expect(openVolumeThroughItsService(site.simulation, 'shop_uploads')).toBeUndefined()
     }
     addRows(site.simulation, 'shop_orders', ['late'])
     isFailing = false
@@ -351,7 +351,7 @@ describe('a lost volume', () => {
       expect(screen.code, screen.text).toBe(code)
     }
     expect(listRows(site.simulation, 'shop_uploads')).toEqual(['photo'])
-    expect(getVolumeFilesAndKeepTaskOnNode(site.simulation, 'shop_orders')).toBeUndefined()
+    expect(openVolumeThroughItsService(site.simulation, 'shop_orders')).toBeUndefined()
     isFailing = false
     await succeed('restore FILE --backup first --volume shop_orders')
     expect(listOrders()).toEqual(ROWS)
@@ -377,7 +377,7 @@ describe('a lost volume', () => {
       const { code, text } = await run(command)
       expect(code, text).toBe(12)
     }
-    expect(getVolumeFilesAndKeepTaskOnNode(site.simulation, 'shop_orders')).toBeUndefined()
+    expect(openVolumeThroughItsService(site.simulation, 'shop_orders')).toBeUndefined()
     isFailing = false
     await succeed('resume --replan')
     expect(listOrders()).toEqual(ROWS)
@@ -440,7 +440,7 @@ describe('a backup', () => {
         async stream(line, output, timeoutMs) {
           if (!isFailing || line.argv[3] !== 'runbook-volume-copy')
             return (await session.stream?.(line, output, timeoutMs)) ?? exit(1)
-          expect(getVolumeFilesAndKeepTaskOnNode(site.simulation, 'shop_uploads')).toBeUndefined()
+          expect(openVolumeThroughItsService(site.simulation, 'shop_uploads')).toBeUndefined()
           output.write('half')
           return exit(2, '', 'tar: Input/output error\n')
         },
@@ -494,7 +494,7 @@ describe('a restore', () => {
           ...session,
           probe(lines, options) {
             const files =
-              isWatching && getVolumeFilesAndKeepTaskOnNode(structuredClone(site.simulation), 'shop_orders')
+              isWatching && openVolumeThroughItsService(structuredClone(site.simulation), 'shop_orders')
             if (files) seen.add(Object.keys(files).length)
             return session.probe(lines, options)
           },

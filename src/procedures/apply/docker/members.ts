@@ -75,7 +75,7 @@ function planUnlockAfterRestart(
   facts: Facts,
   host: HostName,
   managers: readonly HostName[],
-): Pick<RestartRules, 'rejoin' | 'withOwnSecret'> {
+): Pick<RestartRules, 'rejoin' | 'autolockKey'> {
   const hasAutolockAlready = managers.some(manager => getSwarmField(facts, manager, 'autolock'))
   // Autolock holds for the whole swarm, but a step that turns it on checks only one manager's settings.
   const hasAutolock = managers.some(
@@ -91,7 +91,7 @@ function planUnlockAfterRestart(
   const knownKey = hasAutolockAlready ? getClusterSpec(topology)?.unlockKey : undefined
   return {
     ...(knownKey && { rejoin: unlock({ join: [knownKey, '\n'] }) }),
-    withOwnSecret: {
+    autolockKey: {
       wrap: ops => unlockAfterEachCommand(ops, buildUnlockKeyRef(host)),
       help: `${hasAutolockAlready ? '' : 'turn autolock on in an apply of its own; then '}save what \`docker swarm unlock-key -q\` prints, and refer to it as 'unlockKey'`,
     },

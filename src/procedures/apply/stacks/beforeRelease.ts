@@ -108,7 +108,7 @@ function findLastAttemptOfCommand(newestFirst: readonly Release[], service: Serv
 }
 
 /** True if a service is yet to get an image for which its command has not succeeded. */
-export function awaitsBeforeReleaseCommand({ spec, services, releases }: StackObservation): boolean {
+export function isPreReleaseCommandDue({ spec, services, releases }: StackObservation): boolean {
   const releasesInEffect = (releases ?? []).filter(isInEffect)
   const withoutDigest = (image: string | undefined) => image?.split('@')[0]
   const isImageReleased = ({ name, image }: Service): boolean =>

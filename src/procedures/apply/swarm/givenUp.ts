@@ -3,7 +3,7 @@ import { getClusterSectionName } from '../../../compile/clusterSpec.ts'
 import type { StatusRow } from '../../../compile/product.ts'
 import { listSpareHosts } from '../../../compile/usedHosts.ts'
 import { listKnownManagers } from '../../../diagnosis/orphans.ts'
-import { findReplacementOfAllRunningManagers } from '../../../diagnosis/outdatedManagers.ts'
+import { findSuccessorsOfOutdatedManagers } from '../../../diagnosis/outdatedManagers.ts'
 import { diagnoseSwarm } from '../../../diagnosis/swarm.ts'
 import { type Finding, createFinding } from '../../../findings/finding.ts'
 import type { Facts } from '../../../plan/fact.ts'
@@ -45,7 +45,7 @@ export function checkNoRemovedManagerStillRuns(topology: Topology, facts: Facts)
 
 /** Reports that all running managers of the playbook were given up. This is an error while a later manager may still exist. */
 export function checkOnlyGivenUpManagersRun(topology: Topology, facts: Facts): readonly Finding[] {
-  const takeover = findReplacementOfAllRunningManagers(topology, facts)
+  const takeover = findSuccessorsOfOutdatedManagers(topology, facts)
   if (!takeover) return []
   const { running: staleManagers, successors: newManagers, remaining: newManagersWithState } = takeover
   const path = [getClusterSectionName(topology), 'managers']

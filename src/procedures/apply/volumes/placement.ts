@@ -117,7 +117,7 @@ export function forecastVolumes(topology: Topology, facts: Facts): readonly Volu
 }
 
 /** Creates RB1442, which a playbook can accept for this volume or this host alone. */
-export function createPartingFinding(volume: Volume, host: HostName, message: string, help: string): Finding {
+export function reportDataOutOfReach(volume: Volume, host: HostName, message: string, help: string): Finding {
   const finding = createFinding('RB1442', getVolumePlaybookPath(volume), message, help)
   return { ...finding, data: { volume: volume.name, host } }
 }
@@ -131,7 +131,7 @@ function reportVolumeOnSilentFormerNode(topology: Topology, located: Located): F
   const host = findSilentHostWithData(located)
   if (host === undefined || !hasBackups(volume)) return undefined
   if (deploysOnlyStacks(topology) || listNodeHosts(topology).includes(host)) return undefined
-  return createPartingFinding(
+  return reportDataOutOfReach(
     volume,
     host,
     `volume ${volume.name} lies on ${host}, which is no longer a manager or worker in the playbook, and whose engine does not answer`,
@@ -161,7 +161,7 @@ function reportVolumeOnDrainedNode(topology: Topology, located: Located): Findin
   if (!isWithItsService(located) || !hasBackups(volume) || deploysOnlyStacks(topology)) return undefined
   const { host } = located
   if (topology.swarm?.nodes?.[host]?.availability !== 'drain') return undefined
-  return createPartingFinding(
+  return reportDataOutOfReach(
     volume,
     host,
     `volume ${volume.name} lies on ${host}, and its service is down for as long as that node is drained`,
@@ -230,7 +230,7 @@ function reportDataLeftBehind(
   // A plan for stacks alone goes by the record, so only this plan can lead a service to a copy that the record lacks.
   const isStrandedByRecord = located.is === 'stranded' && located.record?.host !== host
   if (!isLeaving && !movable && cause && untied && stillFits && !isStrandedByRecord)
-    return createPartingFinding(
+    return reportDataOutOfReach(
       volume,
       host,
       `service ${untied.key} would leave volume ${volume.name} behind: ${host} ${cause} before the service is tied to it`,
@@ -243,7 +243,7 @@ function reportDataLeftBehind(
   const move = isBackedUp(volume.decision)
     ? `move the data first, while no client writes: \`runbook backup create FILE\`, then \`runbook restore FILE --volume ${volume.name} --to ${target}\``
     : `give the volume a decision under stacks.${volume.stack.name}.volumes: with \`copy\` or \`dump\` it can be moved, with \`disposable\` it is left behind`
-  return createPartingFinding(
+  return reportDataOutOfReach(
     volume,
     host,
     `service ${user.key} would lose the data of volume ${volume.name}, which lies on ${host}: that node ${isLeaving ? 'is removed' : (cause ?? '')}`,

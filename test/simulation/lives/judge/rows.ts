@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { findNodeOfHost, readEngineState } from '../../../../src/simulated/state/docker.ts'
-import { listVolumeUses, getVolumeFilesAndKeepTaskOnNode } from '../../../../src/simulated/volumeUses.ts'
+import { listVolumeUses, openVolumeThroughItsService } from '../../../../src/simulated/volumeUses.ts'
 import { backupsFolder, listNodes, type Site } from '../site.ts'
 import { tieTo, UNTIED, type VolumeName, VOLUMES } from '../volumes.ts'
 import { findWorkingSwarm, getStartMs, listCompleteBackups } from './data.ts'
@@ -30,7 +30,7 @@ function listHolders(site: Site, volume: VolumeName): readonly string[] {
 /** Tells whether each volume's service answers, and whether each had all the rows that are owed when it last did. */
 export function askVolumeServices(site: Site) {
   const open = new Map(
-    listVolumes(site).map(name => [name, getVolumeFilesAndKeepTaskOnNode(site.simulation, name)]),
+    listVolumes(site).map(name => [name, openVolumeThroughItsService(site.simulation, name)]),
   )
   const answers = (volume: VolumeName): boolean => !open.has(volume) || open.get(volume) !== undefined
   for (const [volume, files] of open) if (files) site.lacksRows[volume] = !hasOwedRows(site, volume, files)
@@ -52,7 +52,7 @@ export function mayMisplaceService({ playbook }: Site, step: string, notes: read
 export function writeRows(site: Site): void {
   const { clockMs } = site.simulation
   for (const volume of listVolumes(site)) {
-    const files = getVolumeFilesAndKeepTaskOnNode(site.simulation, volume)
+    const files = openVolumeThroughItsService(site.simulation, volume)
     const last = listRows(files).at(-1)
     if (!files || (last !== undefined && clockMs - getTimeOfRow(last) < ROW_EVERY_MS)) continue
     if (hasOwedRows(site, volume, files)) site.rows[volume]?.push(`row-${clockMs}`)
@@ -115,7 +115,7 @@ export function forgetRowsTakenBack(site: Site, stepId: string): void {
 export function oweServedRows(site: Site): void {
   site.takenBack.clear()
   for (const volume of listVolumes(site))
-    site.rows[volume] ??= listRows(getVolumeFilesAndKeepTaskOnNode(site.simulation, volume))
+    site.rows[volume] ??= listRows(openVolumeThroughItsService(site.simulation, volume))
 }
 
 /** True if a backup set lacks a row that was written before it was begun, and is owed. */
@@ -183,7 +183,7 @@ export function findEditsToRestoreRows(site: Site, from: string, service: string
 export function findEditsToReachOldRows(site: Site, host: string): { readonly [key: string]: unknown } {
   const { simulation, playbook } = site
   const volume = listVolumes(site).find(name => {
-    const served = getVolumeFilesAndKeepTaskOnNode(simulation, name)
+    const served = openVolumeThroughItsService(simulation, name)
     const rows = listRows(readEngineState(simulation, host).volumes[name]?.files)
     const isUntied = playbook.stacks?.store?.variables[PLACES[name]] === UNTIED
     return site.rows[name] === undefined && isUntied && served && rows.some(row => !(row in served))

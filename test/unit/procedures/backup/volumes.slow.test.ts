@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { getSwarms, readEngineState } from '../../../../src/simulated/state/docker.ts'
-import { findVolume, getVolumeFilesAndKeepTaskOnNode } from '../../../../src/simulated/volumeUses.ts'
+import { findVolume, openVolumeThroughItsService } from '../../../../src/simulated/volumeUses.ts'
 import type { Product } from '../../../../src/compile/product.ts'
 import { filterStepsByKind } from '../../../../src/plan/dependencies.ts'
 import type { VolumeDecision } from '../../../../src/playbook/stacks.ts'
@@ -51,7 +51,7 @@ async function listOutcomes(topology: Topology, setup: SimulationSetup, products
         Object.values(getSwarms(simulation))[0]?.stacks?.['shop']?.services ?? {},
       )
       const isHeld = services.some(({ spec }) => spec.Labels?.['runbook.held'])
-      const isServing = getVolumeFilesAndKeepTaskOnNode(simulation, 'shop_uploads') !== undefined
+      const isServing = openVolumeThroughItsService(simulation, 'shop_uploads') !== undefined
       const staging = findVolume(simulation, 'w1', 'shop_orders.restoring')
       outcomes.add(
         [run.outcome, isHeld, isServing, !!staging, ...listRows(simulation, 'shop_orders')].join(' '),

@@ -1,6 +1,6 @@
 import { gzipSync } from 'node:zlib'
 import { expect, it } from 'vitest'
-import { awaitsBeforeReleaseCommand } from '../../../../src/procedures/apply/stacks/beforeRelease.ts'
+import { isPreReleaseCommandDue } from '../../../../src/procedures/apply/stacks/beforeRelease.ts'
 import type { StackObservation } from '../../../../src/procedures/apply/stacks/observation.ts'
 import { retainedReleaseFact } from '../../../../src/products/stacks/retainedRelease.ts'
 import {
@@ -95,5 +95,5 @@ it.each([
     services: [{ name: 'web', image: 'web:1' }],
     releases: [{ outcome: 'done', images: { web } }],
   }
-  expect(awaitsBeforeReleaseCommand(stack as unknown as StackObservation)).toBe(isAwaited)
+  expect(isPreReleaseCommandDue(stack as unknown as StackObservation)).toBe(isAwaited)
 })
