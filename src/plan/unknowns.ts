@@ -1,6 +1,6 @@
 import { visitNestedObjects } from './collections.ts'
 import type { StepForecast } from './forecast.ts'
-import type { FactRef, Plan, Step, StepId } from './step.ts'
+import type { Command, FactRef, Plan, Step, StepId, Value } from './step.ts'
 
 /** A value that is read from a host during the run, because it is unknown during planning. It is never stored. */
 export interface RuntimeValue {
@@ -93,4 +93,8 @@ function collectHostValuesUsedBy(step: Step): ReadonlyMap<string, HostValue> {
     valuesByKey.set(`${ref.fact}@${ref.host} ${pick}`, { ref, pick })
   })
   return valuesByKey
+}
+
+export function listCommandValues({ argv, env = {}, stdin }: Command): readonly Value[] {
+  return [...argv, ...Object.values(env), ...(stdin === undefined ? [] : [stdin])]
 }

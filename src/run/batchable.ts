@@ -1,5 +1,5 @@
 import type { Op, Step, StepId, Value } from '../plan/step.ts'
-import { listCommandValues } from './bind.ts'
+import { listCommandValues } from '../plan/unknowns.ts'
 import type { Run } from './fold.ts'
 import type { Runtime } from './runtime.ts'
 

@@ -41,10 +41,6 @@ export async function resolveCommandPlaceholders(
   return { argv, env: Object.fromEntries(env), ...(stdin !== undefined && { stdin }) }
 }
 
-export function listCommandValues({ argv, env = {}, stdin }: Command): readonly Value[] {
-  return [...argv, ...Object.values(env), ...(stdin === undefined ? [] : [stdin])]
-}
-
 export async function bindValue(value: Value, runtime: Runtime, readFact: LateFactReader): Promise<string> {
   if (typeof value === 'string') return value
   if ('secret' in value) {
