@@ -139,22 +139,26 @@ describe.skipIf(whyMissing('dash'))('shell lines', () => {
     return [...prose.matchAll(/^ {4}(\S.*)/gm)].map(([, text = '']) => ({ page, text }))
   })
 
-  function isForSh(text: string): boolean {
-    const unquoted = text.replaceAll(/'[^'\n]*'/g, '_')
-    const { status } = spawnSync('dash', ['-n', '-c', text.replace(CRON_TIMES, '')])
-    return status === 0 && !BASH_ONLY.test(unquoted)
+  /** One shell starts the checks, because this large process takes much longer to start a program. */
+  function listNotForSh<T extends { readonly text: string }>(scripts: readonly T[]): readonly T[] {
+    const texts = scripts.map(({ text }) => text.replace(CRON_TIMES, ''))
+    const checkEach = 'for text; do dash -n -c "$text"; echo $?; done'
+    const codes = spawnSync('dash', ['-c', checkEach, 'dash', ...texts], { encoding: 'utf8' }).stdout.split(
+      '\n',
+    )
+    return scripts.filter(
+      ({ text }, i) => codes[i] !== '0' || BASH_ONLY.test(text.replaceAll(/'[^'\n]*'/g, '_')),
+    )
   }
 
   it.each(['mv site.{tmp,prom}', 'diff <(a) b', 'a &>log', 'source x'])('finds the mistake in %j', text => {
-    expect(isForSh(text)).toBe(false)
+    expect(listNotForSh([{ text: 'true' }, { text }])).toEqual([{ text }])
   })
 
   it('need no more than sh', () => {
     const scripts = [...indented, ...blocks.filter(({ language }) => language === 'sh')]
     expect(scripts.length).toBeGreaterThan(100)
-    expect(scripts.filter(({ text }) => !isForSh(text)).map(({ page, text }) => `${page}: ${text}`)).toEqual(
-      [],
-    )
+    expect(listNotForSh(scripts).map(({ page, text }) => `${page}: ${text}`)).toEqual([])
   })
 
   it("write the metrics with cron's shell and PATH", () => {

@@ -26,7 +26,7 @@ const SECRET = 'geheim/+='
  */
 export function bucket(objects: Map<string, Buffer>, { trouble, isLocked = false }: Moods = {}) {
   const uploads = new Map<string, { readonly key: string; readonly parts: Map<number, Buffer> }>()
-  const act = (method: string, url: URL, body: Buffer): Answer => {
+  const act = (method: string, url: URL, body: Buffer, md5: Buffer): Answer => {
     const key = decodeURIComponent(url.pathname.split('/').slice(2).join('/'))
     const query = url.searchParams
     const upload = query.get('uploadId')
@@ -47,7 +47,7 @@ export function bucket(objects: Map<string, Buffer>, { trouble, isLocked = false
         if (Number(query.get('partNumber')) > 10_000)
           return { code: 400, body: '<Error><Code>InvalidArgument</Code></Error>' }
         open.parts.set(Number(query.get('partNumber')), body)
-        return { code: 200, etag: `"${createHash('md5').update(body).digest('hex')}"` }
+        return { code: 200, etag: `"${md5.toString('hex')}"` }
       }
       const numbers = [...body.toString().matchAll(/<PartNumber>(\d+)<\/PartNumber>/g)].map(found =>
         Number(found[1]),
@@ -72,10 +72,10 @@ export function bucket(objects: Map<string, Buffer>, { trouble, isLocked = false
       ? { code: 404, body: '<Error><Code>NoSuchKey</Code></Error>' }
       : { code: 200, body: found, etag: `"${createHash('md5').update(found).digest('hex')}"` }
   }
-  const refusal = (request: IncomingMessage, url: URL, body: Buffer): string | undefined => {
+  const refusal = (request: IncomingMessage, url: URL, md5: Buffer): string | undefined => {
     if (!signed(request, url)) return 'SignatureDoesNotMatch'
     const digest = request.headers['content-md5']
-    if (digest !== undefined && digest !== createHash('md5').update(body).digest('base64')) return 'BadDigest'
+    if (digest !== undefined && digest !== md5.toString('base64')) return 'BadDigest'
     // "Content-MD5 OR x-amz-checksum- HTTP header is required for Put Object requests with Object Lock parameters"
     return isLocked && request.method === 'PUT' && digest === undefined ? 'InvalidRequest' : undefined
   }
@@ -89,12 +89,13 @@ export function bucket(objects: Map<string, Buffer>, { trouble, isLocked = false
       const happens = trouble?.(method, url)
       if (happens === 'drop') return void request.socket.destroy()
       if (happens === 'redirect') return void response.writeHead(307, { location: request.url }).end()
-      const wrong = refusal(request, url, body)
+      const md5 = createHash('md5').update(body).digest()
+      const wrong = refusal(request, url, md5)
       const answer: Answer =
         happens === 'slow-down'
           ? { code: 503, body: '<Error><Code>SlowDown</Code></Error>' }
           : wrong === undefined
-            ? act(method, url, body)
+            ? act(method, url, body, md5)
             : {
                 code: wrong === 'SignatureDoesNotMatch' ? 403 : 400,
                 body: `<Error><Code>${wrong}</Code></Error>`,
@@ -102,7 +103,7 @@ export function bucket(objects: Map<string, Buffer>, { trouble, isLocked = false
       if (happens === 'done-and-drop') return void request.socket.destroy()
       if (answer.etag !== undefined) response.setHeader('etag', answer.etag)
       const [, from] = /^bytes=(\d+)-$/.exec(request.headers.range ?? '') ?? []
-      const whole = Buffer.from(answer.body ?? '')
+      const whole = Buffer.isBuffer(answer.body) ? answer.body : Buffer.from(answer.body ?? '')
       const content = from === undefined || answer.code !== 200 ? whole : whole.subarray(Number(from))
       response.setHeader('content-length', content.length)
       response.writeHead(from !== undefined && answer.code === 200 ? 206 : answer.code)

@@ -97,10 +97,11 @@ describe('the order of upgrades', () => {
         for (const through of [[], between]) {
           const found = order(from, to, through)
           counts[found.kind]++
-          const told = `${JSON.stringify(from)} to ${JSON.stringify(to)} through ${through.join()}: ${shown(found)}`
+          const tell = () =>
+            `${JSON.stringify(from)} to ${JSON.stringify(to)} through ${through.join()}: ${shown(found)}`
           // Without an engine between them there may be no way, with all of them there always is one.
           if (found.kind === 'blocked') {
-            if (found.brokenRules.length === 0 || through.length === between.length) wrong.push(told)
+            if (found.brokenRules.length === 0 || through.length === between.length) wrong.push(tell())
             continue
           }
           let at = from
@@ -108,10 +109,10 @@ describe('the order of upgrades', () => {
             at = { ...at, [move.component]: move.to }
             if (findViolatedCompatibilityRules(at).length > 0)
               wrong.push(
-                `${told}; broken: ${findViolatedCompatibilityRules(at).map(formatCompatibilityRule).join()}`,
+                `${tell()}; broken: ${findViolatedCompatibilityRules(at).map(formatCompatibilityRule).join()}`,
               )
           }
-          if (parts.some(part => at[part] !== to[part])) wrong.push(`${told} ends elsewhere`)
+          if (parts.some(part => at[part] !== to[part])) wrong.push(`${tell()} ends elsewhere`)
         }
       }
     expect(wrong).toEqual([])

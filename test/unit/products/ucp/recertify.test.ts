@@ -20,6 +20,7 @@ import type { Topology } from '../../../../src/playbook/topology.ts'
 import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import { rehearse } from '../../../../src/simulator/rehearse.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
+import { installOnce } from '../../../support/installOnce.ts'
 import { bench } from '../../procedures/sh.ts'
 import { observe, planOf, createSetup } from './onSimulator.ts'
 import { platform } from './topology.ts'
@@ -41,7 +42,9 @@ const setUp = (topology: Topology, simulation: Simulation) => ({
   file: fileOf,
 })
 
-async function standing(topology: Topology): Promise<Simulation> {
+const standing = (topology: Topology) => installOnce(['recertify', topology], () => install(topology))
+
+async function install(topology: Topology): Promise<Simulation> {
   const bare = setUp(topology, createBareSimulation(topology))
   const { run, simulation } = await simulateRun(planOf(topology, await observe(topology, bare)), bare, {})
   expect(run.outcome).toBe('done')
