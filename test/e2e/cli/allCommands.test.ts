@@ -1,9 +1,7 @@
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
-import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { apply, type ApplyArgs } from '../../../src/cli/commands/apply.ts'
 import { explain } from '../../../src/cli/commands/explain.ts'
 import { inspect } from '../../../src/cli/commands/inspect.ts'
@@ -19,6 +17,7 @@ import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../suppo
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { hideEarlierSigintListeners } from '../../support/ownSignals.ts'
 import { captureIo, SUPPORT_ENDS } from './captureIo.ts'
+import { copyExamples } from '../../support/folders.ts'
 
 hideEarlierSigintListeners()
 
@@ -50,8 +49,7 @@ const injectFaults =
   }
 
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'runbook-verbs-'))
-  cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
+  folder = copyExamples()
   const io = captureIo(folder, {
     out: text => void (out += text),
     err: text => void (err += text),

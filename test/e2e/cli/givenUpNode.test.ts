@@ -6,7 +6,7 @@ import { powerOff } from '../../../src/simulated/faults/damage.ts'
 import { openVolumeThroughItsService } from '../../../src/simulated/volumeUses.ts'
 import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import type { SimulationOptions } from '../../support/simulatedCluster.ts'
-import { type Operated, operateInstalled } from './operated.ts'
+import { type Operated, operateInstalled, operateOnce } from './operated.ts'
 
 const PLAYBOOK = `runbook: 1
 name: wiki
@@ -36,8 +36,8 @@ function edit(before: string | RegExp, after: string, file = 'wiki.yml'): void {
   writeFileSync(path, readFileSync(path, 'utf8').replace(before, after))
 }
 
-async function backUpDatabase(role = 'manager', spoil?: SimulationOptions['spoil']): Promise<void> {
-  site = await operateInstalled('wiki', PLAYBOOK, spoil)
+async function deployAndBackUp(role: string): Promise<Operated> {
+  site = await operateInstalled('wiki', PLAYBOOK)
   // As in a sandbox.
   site.simulation.shared['hasUnknownLabels'] = true
   appendFileSync(join(site.folder, 'wiki.yml'), STACKS)
@@ -51,12 +51,20 @@ volumes: { data: {} }
   await succeed('apply wiki.yml --yes')
   addRows(site.simulation, 'blog_data', ['tea'])
   await succeed('backup create wiki.yml --yes --backup good')
+  return site
+}
+
+async function backUpDatabase(role = 'manager', spoil?: SimulationOptions['spoil']): Promise<void> {
+  site = await operateOnce(`blog on a ${role}`, () => deployAndBackUp(role), spoil)
 }
 
 async function giveUpManager(): Promise<void> {
-  await backUpDatabase()
-  powerOff(site.simulation, 'm1')
-  await succeed(GIVE_UP)
+  site = await operateOnce('blog without its manager', async () => {
+    await backUpDatabase()
+    powerOff(site.simulation, 'm1')
+    await succeed(GIVE_UP)
+    return site
+  })
 }
 
 it('the database stays down from the loss of its manager until the advised restore, and then the node is retired', async () => {

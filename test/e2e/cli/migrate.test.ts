@@ -1,5 +1,4 @@
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import { CommandError } from '../../../src/adapters/terminal/exit.ts'
@@ -7,9 +6,9 @@ import { createSteadyClock } from '../../../src/adapters/terminal/steadyClock.ts
 import { missing, RealRegistry } from '../../unit/adapters/imageCopy/real.ts'
 import { captureIo } from './captureIo.ts'
 import { typed } from './readLine.ts'
+import { copyExamples } from '../../support/folders.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'runbook-migrate-'))
-cpSync(new URL('../../../playbooks/', import.meta.url), folder, { recursive: true })
+const folder = copyExamples()
 // Should a check of the flags fail to stop the command, it finds no host but this machine.
 writeFileSync(
   join(folder, 'dtr.yml'),

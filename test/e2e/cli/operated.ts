@@ -1,18 +1,18 @@
-import { appendFileSync, chmodSync, cpSync, mkdtempSync } from 'node:fs'
+import { appendFileSync, chmodSync, mkdirSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { extractSetOptions } from '../../../src/cli/setOptions.ts'
 import { createBareSimulation } from '../../../src/os/bareHost.ts'
+import { getOrCompute } from '../../../src/plan/cached.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../src/simulator/simulation.ts'
 import { chooseAdviceToShow, type StatusReport } from '../../../src/views/status.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { connectSimulatedCluster, type SimulationOptions } from '../../support/simulatedCluster.ts'
 import { exits, CommandError } from '../../../src/adapters/terminal/exit.ts'
-import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { captureIo } from './captureIo.ts'
 import { typed } from './readLine.ts'
+import { copyExamples, rememberFolder } from '../../support/folders.ts'
 import { installOnce } from '../../support/installOnce.ts'
 
 export interface Screen {
@@ -27,6 +27,8 @@ export interface Screen {
 
 /** Simulated hosts of a playbook, operated by command lines. */
 export interface Operated {
+  /** The playbook's file name without `.yml`. */
+  readonly name: string
   readonly folder: string
   readonly topology: Topology
   readonly simulation: Simulation
@@ -74,28 +76,59 @@ export async function operateInstalled(
   return openSite(name, more, injectFaults, installed)
 }
 
+const prepared = new Map<string, Promise<{ site: Operated; writeFiles: (folder: string) => void }>>()
+
+/**
+ * Returns a copy of the site that `prepare` has left the first time, with its files, runs and backup sets.
+ * Runs and hosts remember the folder's path, so each copy has the same one: close a copy before opening the next.
+ * @param key unique to `prepare` among all test files, and to all that it depends on
+ * @param injectFaults acts only on the copy
+ */
+export async function operateOnce(
+  key: string,
+  prepare: () => Promise<Operated>,
+  injectFaults?: SimulationOptions['spoil'],
+): Promise<Operated> {
+  const { site, writeFiles } = await getOrCompute(prepared, key, async () => {
+    const first = await prepare()
+    const state = { site: first, writeFiles: rememberFolder(first.folder) }
+    await first.close()
+    return state
+  })
+  mkdirSync(site.folder, { mode: 0o700 })
+  writeFiles(site.folder)
+  return connectSite({ ...site, simulation: structuredClone(site.simulation) }, injectFaults)
+}
+
 async function openSite(
   name: string,
   more: string,
   injectFaults?: SimulationOptions['spoil'],
   installed?: Simulation,
 ): Promise<Operated> {
-  const folder = mkdtempSync(join(tmpdir(), 'runbook-operated-'))
-  cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
+  const folder = copyExamples()
   chmodSync(join(folder, 'files/registry-key.pem'), 0o600)
   appendFileSync(join(folder, `${name}.yml`), more)
+  const { topology } = await loadValidPlaybook(`${name}.yml`, captureIo(folder, { env }).io)
+  const simulation = installed ?? { ...createBareSimulation(topology), clockMs: Date.now() }
+  return connectSite({ name, folder, topology, simulation }, injectFaults)
+}
+
+function connectSite(
+  { name, folder, topology, simulation }: Pick<Operated, 'name' | 'folder' | 'topology' | 'simulation'>,
+  injectFaults?: SimulationOptions['spoil'],
+): Operated {
   const captured = captureIo(folder, {
     env,
     interactive: true,
     question: text => Promise.resolve(text.includes('[y/N]') ? 'y' : name),
   })
-  const { topology } = await loadValidPlaybook(`${name}.yml`, captured.io)
-  const simulation = installed ?? { ...createBareSimulation(topology), clockMs: Date.now() }
   const io = connectSimulatedCluster(simulation, captured.io, {
     speedFactor: 5000,
     ...(injectFaults && { spoil: injectFaults }),
   })
   const site: Operated = {
+    name,
     folder,
     topology,
     simulation,

@@ -10,7 +10,7 @@ import {
   setSimulatedStore,
 } from '../../../src/simulated/state/storage.ts'
 import type { SimulationOptions } from '../../support/simulatedCluster.ts'
-import { operate, type Operated, operateInstalled } from './operated.ts'
+import { type Operated, operateInstalled, operateOnce } from './operated.ts'
 
 let site: Operated
 afterEach(() => site.close())
@@ -40,8 +40,7 @@ function setImages(images: { readonly [tag: string]: string }): void {
   })
 }
 async function openRegistry(spoil?: SimulationOptions['spoil']): Promise<void> {
-  site = await operate('site', REGISTRY, spoil)
-  await type(0, 'apply site.yml --yes')
+  site = await operateInstalled('site', REGISTRY, spoil)
 }
 
 it('restores one repository from the newest set that has it, and leaves other deleted tags deleted', async () => {
@@ -101,8 +100,7 @@ it.each(['', ' --repository team/app'])('fails `restore%s` if a tag gets no verd
 
 async function backUpImagesWithRestic(spoil?: SimulationOptions['spoil']): Promise<string> {
   const restic = 'restic: { repository: /mnt/restic, password: env:S3_SECRET }'
-  site = await operate('site', REGISTRY.replace('backup: {', `backup: { ${restic},`), spoil)
-  await type(0, 'apply site.yml --yes')
+  site = await operateInstalled('site', REGISTRY.replace('backup: {', `backup: { ${restic},`), spoil)
   setImages({ 'team/app:1': 'sha256:a1' })
   return type(0, 'backup create site.yml --yes --backup first')
 }
@@ -219,7 +217,13 @@ const getVolumes = () => readEngineState(site.simulation, 'w2').volumes
 /** Backs up a large volume. Returns the list of the scripts and uploads that follow. */
 async function backUpLargeVolume(beforeScript?: (name: string) => void): Promise<string[]> {
   const calls: string[] = []
-  site = await operateInstalled('volumes', '', connect => async host => {
+  const prepare = async () => {
+    site = await operateInstalled('volumes', '')
+    Object.assign(getVolumes()['shop_uploads']?.files ?? {}, { 'docs/a': 'A', video: 'v'.repeat(4_300_000) })
+    await type(0, 'backup create volumes.yml --yes --backup first')
+    return site
+  }
+  site = await operateOnce('large volume', prepare, connect => async host => {
     const session = await connect(host)
     const take = session.take?.bind(session)
     return {
@@ -233,9 +237,6 @@ async function backUpLargeVolume(beforeScript?: (name: string) => void): Promise
       ...(take && { take: (...piece) => (calls.push('upload'), take(...piece)) }),
     }
   })
-  Object.assign(getVolumes()['shop_uploads']?.files ?? {}, { 'docs/a': 'A', video: 'v'.repeat(4_300_000) })
-  await type(0, 'backup create volumes.yml --yes --backup first')
-  calls.length = 0
   return calls
 }
 

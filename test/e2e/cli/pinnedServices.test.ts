@@ -5,7 +5,7 @@ import { powerOff, powerOn } from '../../../src/simulated/faults/damage.ts'
 import { getSwarms } from '../../../src/simulated/state/docker.ts'
 import { findPin, withPin } from '../../../src/products/stacks/pin.ts'
 import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
-import { type Operated, operateInstalled } from './operated.ts'
+import { type Operated, operateInstalled, operateOnce } from './operated.ts'
 
 const COMPOSE = 'files/orders/compose.yml'
 let site: Operated
@@ -27,10 +27,13 @@ const getDatabase = () =>
 const getPin = () => findPin(getDatabase().spec)
 
 beforeEach(async () => {
-  site = await operateInstalled('volumes', '')
-  addRows(site.simulation, 'shop_orders', ['tea'])
-  edit(COMPOSE, 'node.hostname == w1', 'node.role == worker')
-  expect(await succeed('apply FILE --yes')).not.toContain('RB1441')
+  site = await operateOnce('pinned database', async () => {
+    site = await operateInstalled('volumes', '')
+    addRows(site.simulation, 'shop_orders', ['tea'])
+    edit(COMPOSE, 'node.hostname == w1', 'node.role == worker')
+    expect(await succeed('apply FILE --yes')).not.toContain('RB1441')
+    return site
+  })
 })
 afterEach(() => site.close())
 

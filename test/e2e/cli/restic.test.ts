@@ -10,7 +10,7 @@ import { exit } from '../../../src/os/exit.ts'
 import { readEngineState } from '../../../src/simulated/state/docker.ts'
 import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import type { SimulationOptions } from '../../support/simulatedCluster.ts'
-import { type Operated, operateInstalled } from './operated.ts'
+import { type Operated, operateInstalled, operateOnce } from './operated.ts'
 
 const RESTIC = '  restic: { repository: /mnt/restic, password: env:S3_SECRET }\n'
 
@@ -40,6 +40,15 @@ async function openShop(spoil?: SimulationOptions['spoil']): Promise<void> {
   edit('backup:\n', `backup:\n${RESTIC}`)
 }
 
+async function openBackedUpShop(spoil?: SimulationOptions['spoil']): Promise<void> {
+  const prepare = async () => {
+    await openShop()
+    await type('backup create')
+    return site
+  }
+  site = await operateOnce('shop in restic', prepare, spoil)
+}
+
 describe('a backup set with restic', () => {
   it('has pointers in place of its data, and is listed, verified, tried and restored', async () => {
     await openShop()
@@ -61,8 +70,7 @@ describe('a backup set with restic', () => {
   })
 
   it('is downloaded before its service stops, or gives back one path', async () => {
-    await openShop()
-    await type('backup create')
+    await openBackedUpShop()
     addRows(site.simulation, 'shop_uploads', ['later photo'])
     expect(await type('restore --volume uploads --path photo')).toContain(
       'photo is now in volume shop_uploads.restored-',
@@ -100,7 +108,7 @@ describe('a backup set with restic', () => {
     { printed: 'errors', code: 0, problem: 'the restic repository has errors', isDamaged: false },
     { printed: '', code: 3, problem: 'its snapshots could not be checked', isDamaged: false },
   ])('is not verified if the check finds: $problem', async ({ printed, code, problem, isDamaged }) => {
-    await openShop(connect => async host => {
+    await openBackedUpShop(connect => async host => {
       const session = await connect(host)
       const stream: typeof session.stream = async (line, output, timeoutMs) => {
         if (line.argv[3] !== 'runbook-restic-check')
@@ -110,7 +118,6 @@ describe('a backup set with restic', () => {
       }
       return { ...session, stream }
     })
-    await type('backup create')
     expect(await type('backup verify', 12)).toContain(problem)
     expect((await site.type('runbook backup list volumes.yml')).text.includes('damaged')).toBe(isDamaged)
   })
@@ -159,8 +166,7 @@ describe('a backup set with restic', () => {
   })
 
   it('is refused by a playbook that names no repository', async () => {
-    await openShop()
-    await type('backup create')
+    await openBackedUpShop()
     edit(RESTIC, '')
     expect(await type('restore --volume uploads', 12)).toContain('RB0571')
     expect(await type('backup trial', 12)).toContain('RB0571')
@@ -171,8 +177,7 @@ describe('a backup set with restic', () => {
 
 describe('a restic repository', () => {
   it('has its password asked for before anything runs', async () => {
-    await openShop()
-    await type('backup create')
+    await openBackedUpShop()
     edit('env:S3_SECRET', 'env:UNSET')
     for (const command of ['backup create', 'backup trial', 'restore --volume uploads'])
       expect(await type(command, exits.unanswered)).toMatch(/^(?!.*Open the restic).*a secret is missing/)
@@ -186,8 +191,7 @@ describe('a restic repository', () => {
   })
 
   it('that is gone is not created again, and status does not miss it', async () => {
-    await openShop()
-    await type('backup create')
+    await openBackedUpShop()
     Reflect.deleteProperty(site.simulation.shared, findRepositoryKey())
     await type('status')
     expect(await type('backup create', 15)).toContain('finds no restic repository at /mnt/restic')

@@ -6,7 +6,7 @@ import { findSwarmOfHost } from '../../../src/simulated/state/docker.ts'
 import { endTasksOnNode } from '../../../src/simulated/state/stacks.ts'
 import { getMutableSimulatedHostState } from '../../../src/steps/kinds/simulatedState.ts'
 import { exits } from '../../../src/adapters/terminal/exit.ts'
-import { type Operated, operateInstalled } from './operated.ts'
+import { type Operated, operateInstalled, operateOnce } from './operated.ts'
 
 const PLAYBOOK = `runbook: 1
 name: days
@@ -44,11 +44,15 @@ async function deploy(
   keys = 'deploy: { replicas: 3 }',
   spoil?: Parameters<typeof operateInstalled>[2],
 ): Promise<void> {
-  site = await operateInstalled('days', PLAYBOOK.replace(/^stacks:\n.*\n/m, ''), spoil)
-  site.simulation.shared['images'] = { ...IMAGES }
-  write('days.yml', PLAYBOOK)
-  write('compose.yml', `version: '3.8'\nservices:\n  web: { image: 'web:\${TAG}', ${keys} }\n`)
-  await release('good')
+  const prepare = async () => {
+    site = await operateInstalled('days', PLAYBOOK.replace(/^stacks:\n.*\n/m, ''))
+    site.simulation.shared['images'] = { ...IMAGES }
+    write('days.yml', PLAYBOOK)
+    write('compose.yml', `version: '3.8'\nservices:\n  web: { image: 'web:\${TAG}', ${keys} }\n`)
+    await release('good')
+    return site
+  }
+  site = await operateOnce(`first release with ${keys}`, prepare, spoil)
 }
 
 /** Answers the tag of each running task. */

@@ -1,9 +1,7 @@
-import { cpSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { rmSync } from 'node:fs'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
-import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
+import { copyExamples } from '../../support/folders.ts'
 import { serveSimulatedClusterOverSsh, type SimulationOptions } from '../../support/simulatedCluster.ts'
 import type { Simulation } from '../../../src/simulator/simulation.ts'
 import { canary } from '../../simulation/sweep/canary.ts'
@@ -27,8 +25,7 @@ export interface CommandResult {
 
 /** @param injectFaults puts itself between the servers and the hosts, to make things go wrong */
 export async function standing(name: string, injectFaults?: SimulationOptions['spoil']): Promise<Standing> {
-  const folder = mkdtempSync(join(tmpdir(), 'runbook-standing-'))
-  cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
+  const folder = copyExamples()
   const secret = canary('env:UCP_ADMIN_PASSWORD')
   let out = ''
   let err = ''

@@ -1,12 +1,10 @@
 import { randomBytes } from 'node:crypto'
-import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
-import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../support/simulatedCluster.ts'
 import { abandon } from '../../../src/cli/commands/abandon.ts'
 import { apply } from '../../../src/cli/commands/apply.ts'
@@ -17,6 +15,7 @@ import { rollback } from '../../../src/cli/commands/rollback.ts'
 import type { Connect } from '../../../src/hosts/session.ts'
 import { captureIo } from './captureIo.ts'
 import { custodyText } from '../../simulation/faults/custodyText.ts'
+import { copyExamples } from '../../support/folders.ts'
 
 /** One story of several people on one pretend cluster, over real SSH. */
 
@@ -45,8 +44,7 @@ const injectFaults =
   }
 
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'runbook-survive-'))
-  cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
+  folder = copyExamples()
   const say = (text: string): void => {
     out += text
     all += text

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { afterEach, expect, it } from 'vitest'
 import { findVolume } from '../../../src/simulated/volumeUses.ts'
 import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
-import { type Operated, operateInstalled } from './operated.ts'
+import { type Operated, operateInstalled, operateOnce } from './operated.ts'
 
 let site: Operated
 afterEach(() => site.close())
@@ -13,26 +13,37 @@ let answers: { [script: string]: { code: number; out?: string; err?: string } }
 let loaderSpec: string
 let scripts: unknown[] = []
 
-async function openShop(): Promise<void> {
+async function fillShop(backup?: string): Promise<Operated> {
+  site = await operateInstalled('volumes', '')
+  addRows(site.simulation, 'shop_orders', ['tea', 'milk'])
+  if (backup) await type(0, backup)
+  return site
+}
+
+/** @param backup the command that has backed it up, if any */
+async function openShop(backup?: string): Promise<void> {
   answers = {}
   loaderSpec = '{}'
-  site = await operateInstalled('volumes', '', connect => async host => {
-    const session = await connect(host)
-    return {
-      ...session,
-      exec(line, options) {
-        scripts.push(line.argv[3])
-        if (line.argv[3] === 'runbook-volume-loader') loaderSpec = String(line.stdin)
-        const answer = host.name === 'w1' && answers[line.argv[3]?.replace('runbook-volume-', '') ?? '']
-        if (!answer) return session.exec(line, options)
-        const { code, out: stdout = '', err: stderr = '' } = answer
-        if (stdout) options.onLine('out', stdout)
-        if (stderr) options.onLine('err', stderr)
-        return Promise.resolve({ code, stdout, stderr })
-      },
-    }
-  })
-  addRows(site.simulation, 'shop_orders', ['tea', 'milk'])
+  site = await operateOnce(
+    `shop on trial after ${backup}`,
+    () => fillShop(backup),
+    connect => async host => {
+      const session = await connect(host)
+      return {
+        ...session,
+        exec(line, options) {
+          scripts.push(line.argv[3])
+          if (line.argv[3] === 'runbook-volume-loader') loaderSpec = String(line.stdin)
+          const answer = host.name === 'w1' && answers[line.argv[3]?.replace('runbook-volume-', '') ?? '']
+          if (!answer) return session.exec(line, options)
+          const { code, out: stdout = '', err: stderr = '' } = answer
+          if (stdout) options.onLine('out', stdout)
+          if (stderr) options.onLine('err', stderr)
+          return Promise.resolve({ code, stdout, stderr })
+        },
+      }
+    },
+  )
 }
 
 function edit(before: string, after: string): void {
@@ -58,8 +69,7 @@ it('a trial follows each backup if the playbook asks for it, and names what it l
 })
 
 it("a trial's copy of a database is only in a network of its own", async () => {
-  await openShop()
-  await type(0, 'backup create FILE --yes')
+  await openShop('backup create FILE --yes')
   await type(0, 'backup trial FILE --volume orders --yes')
   expect(JSON.parse(loaderSpec)).toMatchObject({
     Name: 'loader',
@@ -68,8 +78,7 @@ it("a trial's copy of a database is only in a network of its own", async () => {
 })
 
 it('a volume that does not come back fails the trial with its cause, and the others are still tried', async () => {
-  await openShop()
-  await type(0, 'backup create FILE --yes')
+  await openShop('backup create FILE --yes')
   answers = {
     check: { code: 0, err: 'runbook: it has no table' },
     verdict: { code: 0, out: 'failed 3 volume shop_orders' },
@@ -100,8 +109,7 @@ it('a copy that is not whole ends the trial with 15, and its set is still the on
 it.each(['resume', 'resume --replan'])(
   'a trial that could not be made has no verdict, until %s',
   async resume => {
-    await openShop()
-    await type(0, 'backup create FILE --yes')
+    await openShop('backup create FILE --yes')
     answers = { check: { code: 1, err: 'Cannot connect to the Docker daemon' } }
     await type(15, 'backup trial FILE --volume orders --yes')
     expect(findVolume(site.simulation, 'w1', 'shop_orders.trial')).toBeUndefined()
@@ -112,8 +120,7 @@ it.each(['resume', 'resume --replan'])(
 )
 
 it('a restore without room stops no service', async () => {
-  await openShop()
-  await type(0, 'backup create FILE --yes')
+  await openShop('backup create FILE --yes')
   answers = { room: { code: 3, err: 'runbook: the restore needs 9 MB on /data' } }
   scripts = []
   expect(await type(15, 'restore FILE --volume orders')).toContain('needs 9 MB on /data')
@@ -147,8 +154,7 @@ it('a volume with SQLite is restored', async () => {
 })
 
 it('a service that fails after a restore is reported as in a deployment, and resume does not advise itself', async () => {
-  await openShop()
-  await type(0, 'backup create FILE --yes')
+  await openShop('backup create FILE --yes')
   site.simulation.shared['images'] = {
     'docker.io/library/postgres:17': 'crashing',
     'postgres:17': 'crashing',

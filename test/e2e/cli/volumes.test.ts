@@ -8,7 +8,7 @@ import { exit } from '../../../src/os/exit.ts'
 import { withPin } from '../../../src/products/stacks/pin.ts'
 import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import type { SimulationOptions } from '../../support/simulatedCluster.ts'
-import { type Operated, operateInstalled } from './operated.ts'
+import { type Operated, operateInstalled, operateOnce } from './operated.ts'
 
 const COMPOSE = 'files/orders/compose.yml'
 const ROWS = Array.from({ length: 20 }, (_, i) => `order ${i}`)
@@ -38,6 +38,29 @@ async function openShop(spoil?: SimulationOptions['spoil']): Promise<void> {
   site = await operateInstalled('volumes', '', spoil)
   addRows(site.simulation, 'shop_orders', ROWS)
   addRows(site.simulation, 'shop_uploads', ['photo'])
+}
+
+/** Returns a function that opens a copy of the shop as `prepare` has left it. */
+const prepareShop =
+  (key: string, prepare: () => Promise<unknown>) => async (spoil?: SimulationOptions['spoil']) => {
+    const open = async () => {
+      await openShop()
+      await prepare()
+      return site
+    }
+    site = await operateOnce(key, open, spoil)
+  }
+const openBackedUpShop = prepareShop('backed up shop', () => succeed('backup create FILE --yes'))
+const openShopWithFirstSet = prepareShop('first set', () => succeed('backup create FILE --yes --set first'))
+const openUntiedShop = prepareShop('backed up shop with an untied database', async () => {
+  untieDatabase()
+  await succeed('apply FILE --yes')
+  await succeed('backup create FILE --yes')
+})
+
+function emptyDatabaseLater(): void {
+  site.simulation.clockMs += 3_600_000
+  readEngineState(site.simulation, 'w1').volumes['shop_orders'] = newVolume(site.simulation.clockMs)
 }
 
 /** Types the last command that `status` advises. */
@@ -100,8 +123,7 @@ describe('a plan', () => {
     ],
     ['a removal', () => edit('volumes.yml', 'workers: [w1, w2]', 'workers: [w2]'), ' --prune'],
   ])('refuses %s that parts a service from its data, unless that is disposable', async (_, change, flags) => {
-    await openShop()
-    await succeed('backup create FILE --yes')
+    await openBackedUpShop()
     change()
     const refused = await run(`apply FILE --yes${flags}`)
     expect([refused.code, refused.text]).toEqual([12, expect.stringContaining('RB1442')])
@@ -179,8 +201,7 @@ describe('a volume with another name in the Compose file', () => {
 
 describe('a lost volume', () => {
   it('refuses apply while the backup store cannot be read', async () => {
-    await openShop()
-    await succeed('backup create FILE --yes')
+    await openBackedUpShop()
     const store = join(site.folder, 'backups')
     renameSync(store, `${store}.away`)
     writeFileSync(store, '')
@@ -194,20 +215,16 @@ describe('a lost volume', () => {
   })
 
   it('still counts as lost after a backup of the copy that its service has created anew', async () => {
-    await openShop()
-    await succeed('backup create FILE --yes')
-    site.simulation.clockMs += 3_600_000
-    readEngineState(site.simulation, 'w1').volumes['shop_orders'] = newVolume(site.simulation.clockMs)
+    await openBackedUpShop()
+    emptyDatabaseLater()
     addRows(site.simulation, 'shop_orders', ROWS)
     expect((await run('backup create FILE --yes')).text).toContain('shop_orders was created anew on w1')
     expect((await run('status FILE')).text).toContain('DATA LOST')
   })
 
   it('comes from the older backup set, and the lost swarm from the later one unless that is damaged', async () => {
-    await openShop()
-    await succeed('backup create FILE --yes --set first')
-    site.simulation.clockMs += 3_600_000
-    readEngineState(site.simulation, 'w1').volumes['shop_orders'] = newVolume(site.simulation.clockMs)
+    await openShopWithFirstSet()
+    emptyDatabaseLater()
     const getSwarm = () => Object.values(getSwarms(site.simulation))[0]
     Object.assign(getSwarm() ?? {}, { configs: { late: 'made by hand' } })
     await run('backup create FILE --yes --set second')
@@ -222,10 +239,8 @@ describe('a lost volume', () => {
   })
 
   it('comes from the older backup set if its later copy is damaged, and the restore says so', async () => {
-    await openShop()
-    await succeed('backup create FILE --yes --set first')
-    site.simulation.clockMs += 3_600_000
-    readEngineState(site.simulation, 'w1').volumes['shop_orders'] = newVolume(site.simulation.clockMs)
+    await openShopWithFirstSet()
+    emptyDatabaseLater()
     addRows(site.simulation, 'shop_uploads', ['late'])
     await run('backup create FILE --yes --set second')
     site.reinstall(['w2'])
@@ -238,7 +253,7 @@ describe('a lost volume', () => {
 
   it('comes from the named backup set, after a failed restore has put a later copy in its place', async () => {
     let isFailing = false
-    await openShop(connect => async host => {
+    await openShopWithFirstSet(connect => async host => {
       const session = await connect(host)
       return {
         ...session,
@@ -249,9 +264,7 @@ describe('a lost volume', () => {
         },
       }
     })
-    await succeed('backup create FILE --yes --set first')
-    site.simulation.clockMs += 3_600_000
-    readEngineState(site.simulation, 'w1').volumes['shop_orders'] = newVolume(site.simulation.clockMs)
+    emptyDatabaseLater()
     addRows(site.simulation, 'shop_uploads', ['late'])
     await run('backup create FILE --yes --set second')
     site.reinstall(['w2'])
@@ -263,8 +276,7 @@ describe('a lost volume', () => {
   })
 
   it('comes from the backup set of the swarm that runs, if a reset lies between the sets', async () => {
-    await openShop()
-    await succeed('backup create FILE --yes --set before')
+    await openShopWithFirstSet()
     await succeed('reset FILE')
     site.reinstall(['w1'])
     await succeed('apply FILE --yes')
@@ -273,13 +285,13 @@ describe('a lost volume', () => {
     expect((await run('backup create FILE --yes --set after')).text).not.toContain('marked')
     expect(await succeed('restore FILE --volume uploads --dry-run')).toContain('Restore of set after')
     await succeed('reset FILE')
-    await succeed('restore FILE --set before')
-    expect(await succeed('restore FILE --volume uploads --dry-run')).toContain('Restore of set before')
+    await succeed('restore FILE --set first')
+    expect(await succeed('restore FILE --volume uploads --dry-run')).toContain('Restore of set first')
   })
 
   it('on a worker that outlived the managers is not replaced while its engine hangs', async () => {
     let isHanging = false
-    await openShop(connect => async host => {
+    await openBackedUpShop(connect => async host => {
       const session = await connect(host)
       return {
         ...session,
@@ -289,7 +301,6 @@ describe('a lost volume', () => {
           ),
       }
     })
-    await succeed('backup create FILE --yes')
     site.reinstall(['m1'])
     isHanging = true
     const { code, text } = await run('restore FILE')
@@ -312,10 +323,8 @@ describe('a lost volume', () => {
     }
 
   it('whose restore fails beside that of an intact volume keeps its service stopped', async () => {
-    await openShop(failToLoad(() => true))
-    await succeed('backup create FILE --yes')
-    site.simulation.clockMs += 3_600_000
-    readEngineState(site.simulation, 'w1').volumes['shop_orders'] = newVolume(site.simulation.clockMs)
+    await openBackedUpShop(failToLoad(() => true))
+    emptyDatabaseLater()
     expect((await run('restore FILE --volume orders,uploads')).code).toBe(15)
     site.simulation.clockMs += 60_000
     expect(openVolumeThroughItsService(site.simulation, 'shop_orders')).toBeUndefined()
@@ -324,8 +333,7 @@ describe('a lost volume', () => {
 
   it('that cannot be loaded lets the volumes before it serve, also after a resume', async () => {
     let isFailing = true
-    await openShop(failToLoad(() => isFailing, 'unpack'))
-    await succeed('backup create FILE --yes')
+    await openBackedUpShop(failToLoad(() => isFailing, 'unpack'))
     site.reinstall(['w1', 'w2'])
     for (const command of ['restore FILE', 'resume']) {
       const { code, text } = await run(command)
@@ -341,8 +349,8 @@ describe('a lost volume', () => {
 
   it('that cannot be loaded is passed by, and comes from an older set, as the advice says', async () => {
     let isFailing = true
-    await openShop(failToLoad(() => isFailing))
-    for (const name of ['first', 'second']) await succeed(`backup create FILE --yes --set ${name}`)
+    await openShopWithFirstSet(failToLoad(() => isFailing))
+    await succeed('backup create FILE --yes --set second')
     site.reinstall(['w1', 'w2'])
     let screen = await run('restore FILE')
     for (const code of [15, 0]) {
@@ -359,18 +367,14 @@ describe('a lost volume', () => {
   })
 
   it('whose move to another node fails is served from its old node again', async () => {
-    await openShop(failToLoad(() => true))
-    untieDatabase()
-    await succeed('apply FILE --yes')
-    await succeed('backup create FILE --yes')
+    await openUntiedShop(failToLoad(() => true))
     expect((await run('restore FILE --volume orders --to w2')).code).toBe(15)
     expect(listOrders()).toEqual(ROWS)
   })
 
   it('whose restore has failed is started by no other command, and a new plan brings it back', async () => {
     let isFailing = true
-    await openShop(failToLoad(() => isFailing))
-    await succeed('backup create FILE --yes')
+    await openBackedUpShop(failToLoad(() => isFailing))
     site.reinstall(['w1'])
     expect((await run('restore FILE')).code).toBe(15)
     for (const command of ['apply FILE --yes', 'apply FILE --yes --only shop']) {
@@ -488,7 +492,7 @@ describe('a restore', () => {
     async hosts => {
       const seen = new Set<number>()
       let isWatching = false
-      await openShop(connect => async host => {
+      await openBackedUpShop(connect => async host => {
         const session = await connect(host)
         return {
           ...session,
@@ -500,7 +504,6 @@ describe('a restore', () => {
           },
         }
       })
-      await succeed('backup create FILE --yes')
       edit(COMPOSE, 'postgres:17', 'postgres:18')
       site.reinstall(hosts.split(' '))
       expect((await run('apply FILE --yes')).code).toBe(12)
@@ -515,10 +518,7 @@ describe('a restore', () => {
 
   /** Backs the shop up, moves its database to w2, and writes a row there. */
   async function moveDatabaseAfterBackup(): Promise<void> {
-    await openShop()
-    untieDatabase()
-    await succeed('apply FILE --yes')
-    await succeed('backup create FILE --yes')
+    await openUntiedShop()
     site.simulation.clockMs += 3_600_000
     await succeed('restore FILE --volume orders --to w2')
     addRows(site.simulation, 'shop_orders', ['late'])
@@ -553,8 +553,7 @@ describe('a restore', () => {
   })
 
   it('of the managers keeps the newer data of workers, and deploys no constraint that leads away from it', async () => {
-    await openShop()
-    await succeed('backup create FILE --yes')
+    await openBackedUpShop()
     addRows(site.simulation, 'shop_orders', ['late'])
     edit(COMPOSE, 'node.hostname == w1', 'node.hostname == w2')
     site.reinstall(['m1'])
@@ -601,10 +600,7 @@ describe('a restore', () => {
   })
 
   it('onto another node is advised only if the silent one will not come back', async () => {
-    await openShop()
-    untieDatabase()
-    await succeed('apply FILE --yes')
-    await succeed('backup create FILE --yes')
+    await openUntiedShop()
     damage.powerOff(site.simulation, 'w1')
     expect((await run('status FILE --verbose')).text).toMatch(
       /Bring w1 back.*Only if w1 is gone for good.*--volume shop_orders/,
@@ -614,8 +610,7 @@ describe('a restore', () => {
   })
 
   it('is advised after the old machine, which is named when it returns and before it is pruned', async () => {
-    await openShop()
-    await succeed('backup create FILE --yes')
+    await openBackedUpShop()
     damage.powerOff(site.simulation, 'w1')
     edit('volumes.yml', / {2}w1: .*\n/, '')
     edit('volumes.yml', '[w1, w2]', '[w2]')
@@ -633,8 +628,7 @@ describe('a restore', () => {
   })
 
   it('is announced while the constraint names a silent node, and advised once it names another', async () => {
-    await openShop()
-    await succeed('backup create FILE --yes')
+    await openBackedUpShop()
     damage.powerOff(site.simulation, 'w1')
     expect((await run('status FILE')).text).toMatch(
       /gone for good.*change the constraint.*comes from the backup/,
@@ -696,7 +690,7 @@ describe('a bind mount', () => {
 
 it('is at risk after a restore whose count has failed, until a backup has measured the data', async () => {
   let isEmptying = false
-  await openShop(connect => async host => {
+  await openBackedUpShop(connect => async host => {
     const session = await connect(host)
     return {
       ...session,
@@ -709,7 +703,6 @@ it('is at risk after a restore whose count has failed, until a backup has measur
       },
     }
   })
-  await succeed('backup create FILE --yes')
   isEmptying = true
   expect((await run('restore FILE --volume orders')).code).toBe(15)
   expect((await run('status FILE')).text).toMatch(/AT RISK.*its service has not shown the data/)
@@ -783,8 +776,7 @@ describe('data outside of its volume', () => {
   })
 
   it('in a mount inside of the volume is not overwritten by a load', async () => {
-    await openShop()
-    await succeed('backup create FILE --yes')
+    await openBackedUpShop()
     edit(COMPOSE, "postgresql/data']", "postgresql/data', '/srv/base:/var/lib/postgresql/data/base']")
     const { code, text } = await run('restore FILE --volume orders')
     expect([code, text]).toEqual([12, expect.stringMatching(/RB1451.*may have to write to \/srv\/base/)])

@@ -1,6 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { products } from '../../../src/procedures/catalog/products.ts'
@@ -19,12 +18,11 @@ import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { compilePlanOffline } from '../../../src/workflow/observe/observation.ts'
 import { renderPlan, buildSavedPlan } from '../../../src/workflow/plans/planFile.ts'
 import { planFormats } from '../../../src/views/planFormats.ts'
-import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { captureIo } from '../../e2e/cli/captureIo.ts'
+import { copyExamples } from '../../support/folders.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'runbook-seen-'))
+const folder = copyExamples()
 afterAll(() => rmSync(folder, { recursive: true }))
-cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
 const { io } = captureIo(folder)
 
 /** What a terminal obeys or does not show, and what a CI system takes for a command. */

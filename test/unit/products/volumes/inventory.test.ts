@@ -12,6 +12,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { checkScript, dumpScript, seedScript } from '../../../../src/products/volumes/dumpScripts.ts'
 import { beginScript, TRIAL_SCRIPTS, verdictScript } from '../../../../src/products/volumes/trialScripts.ts'
+import { rememberFolder } from '../../../support/folders.ts'
 import { findProgram } from '../../../support/programs.ts'
 import { type Bench, bench } from '../../procedures/sh.ts'
 import { ENGINE } from './engine.ts'
@@ -62,6 +63,18 @@ async function tryCopy(lines: readonly string[], check = ''): Promise<string> {
 const SERVER = ['table a|1002|7|x', 'table b|800|8|y', 'account app||1', 'login app', 'password']
 const without = (item: string) => SERVER.filter(line => !line.startsWith(item))
 
+let writeSpool: ((folder: string) => void) | undefined
+
+/** Dumps `SERVER` once. Later calls get the spool that this has left, which is all that a check reads of it. */
+async function backUpServer(): Promise<void> {
+  if (writeSpool) {
+    writeSpool(inBench('spool/copy'))
+    return
+  }
+  expect(await backUp(SERVER)).toMatch(/^megabytes \d+\ncount 1802\n$/)
+  writeSpool = rememberFolder(inBench('spool/copy'))
+}
+
 it.each([
   ['all', SERVER, 'passed: 1802 rows'],
   ['no table b', without('table b'), 'passed: 1002 rows, but not whole: table b is missing'],
@@ -80,7 +93,7 @@ it.each([
   ['a row less than half', [...without('table b'), 'table a|900'], 'failed'],
   ['less than half', without('table a'), 'failed'],
 ])('a trial judges a copy with %s', async (_, copy, verdict) => {
-  expect(await backUp(SERVER)).toMatch(/^megabytes \d+\ncount 1802\n$/)
+  await backUpServer()
   expect(await tryCopy(copy)).toMatch(verdict.startsWith('passed') ? new RegExp(`^${verdict}$`) : verdict)
 })
 
@@ -208,7 +221,7 @@ it.each([
   ['exit 2', 'failed'],
   ['exit 1', 'passed: 1802 rows, but its integrity could not be checked'],
 ])('an integrity check that ends with `%s` gives: %s', async (check, verdict) => {
-  await backUp(SERVER)
+  await backUpServer()
   expect(await tryCopy(SERVER, check)).toBe(verdict)
 })
 

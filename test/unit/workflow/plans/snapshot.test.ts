@@ -2,16 +2,15 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import type { Snapshot } from '../../../../src/workflow/plans/snapshot.ts'
-import { operate } from '../../../e2e/cli/operated.ts'
+import { operateInstalled } from '../../../e2e/cli/operated.ts'
 
 it('a snapshot of balancers with a shared address gives the live plan, and one without volatile facts has no changes either', async () => {
-  const site = await operate('registry-ha', '')
+  const site = await operateInstalled('registry-ha', '')
   onTestFinished(site.close)
   const run = async (line: string): Promise<void> => {
     const { code, text } = await site.type(`runbook ${line}`)
     expect(code, text).toBe(0)
   }
-  await run('apply registry-ha.yml --yes')
   await run('plan registry-ha.yml --detailed-exitcode -o live.json')
   await run('inspect registry-ha.yml -o snapshot.json')
   await run('plan registry-ha.yml --offline --from snapshot.json --detailed-exitcode -o offline.json')
