@@ -64,7 +64,7 @@ export function planStorageSwitch(context: DtrContext, needs: readonly StepId[])
       host: contactReplica.host,
       source: getDtrStorageToCopyImagesFrom(query.args),
       target,
-      storagesMatchCheck: copied,
+      nothingMissingCheck: copied,
       pausePushSteps: [close, ...awaitRefusals],
       pushesPausedChecks: close.goal,
       resumePushSteps: wasReadOnly ? [] : [reopen],

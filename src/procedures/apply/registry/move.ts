@@ -85,7 +85,7 @@ export function planImageMove(
     {
       ...move,
       source: getCopySource(spec),
-      storagesMatchCheck: buildNewStorageHasAllImagesCheck(move.target, move.host, false),
+      nothingMissingCheck: buildNewStorageHasAllImagesCheck(move.target, move.host, false),
       // The holds take turns by a lane, not by an order: a resume must begin with the one whose outcome is unknown.
       pausePushSteps: order.map(({ host }) => ({
         ...refusePushesStep(context, spec, host, [], isReadOnly => restart(host, isReadOnly)),

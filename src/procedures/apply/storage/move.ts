@@ -15,7 +15,8 @@ interface StorageMove {
   readonly host: HostName
   readonly source: CopySource
   readonly target: DirectStorage
-  readonly storagesMatchCheck: Check
+  /** The check that the new storage has all that the old one has. */
+  readonly nothingMissingCheck: Check
   readonly pausePushSteps: readonly Step[]
   readonly pushesPausedChecks: readonly Check[]
   /** The steps that make the registry take pushes into the old storage again. */
@@ -88,7 +89,7 @@ function buildLastCopyStep(move: StorageMove): Step {
   return {
     ...step,
     requires: move.pushesPausedChecks,
-    run: [...step.run, { await: [move.storagesMatchCheck], withinSeconds: 10 }],
+    run: [...step.run, { await: [move.nothingMissingCheck], withinSeconds: 10 }],
     // A copy that a resume finds finished may be older than the last push.
     retries: 1,
     takes: { p50Seconds: 20, p90Seconds: 600 },
