@@ -113,7 +113,7 @@ function createLaterCopyVerifier(backups: OpenBackups, { log, trustsArchives, re
 }
 
 /** Names the open registry's newest backup set, if that is marked and not the restored one. A restore only adds tags, so it can follow. */
-export async function findBackupMadeAfterImageLoss(
+export async function findImageBackupMadeAfterLoss(
   file: string,
   restoredName: string,
   io: Io,

@@ -112,8 +112,8 @@ export async function concludeRun({ at, origin, plan }: StartedRun, io: Io): Pro
 
 /** This is only advice, so a store that cannot be opened here does not fail the run. */
 async function findLaterBackup(file: string, restoredBackup: string, io: Io): Promise<string | undefined> {
-  const { findBackupMadeAfterImageLoss } = await import('../backups/laterBackups.ts')
-  return findBackupMadeAfterImageLoss(file, restoredBackup, io).catch((error: unknown) => {
+  const { findImageBackupMadeAfterLoss } = await import('../backups/laterBackups.ts')
+  return findImageBackupMadeAfterLoss(file, restoredBackup, io).catch((error: unknown) => {
     if (error instanceof CommandError || error instanceof Unreachable) return undefined
     throw error
   })
