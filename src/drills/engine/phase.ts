@@ -56,7 +56,7 @@ export async function runPhase(phase: Phase, context: PhaseContext): Promise<voi
     case 'verify': {
       const isHealthy = (): boolean =>
         monitor.servicesAreGood() &&
-        (phase.groups === 'full' ? monitor.areAsManyUpAsAtStart() : monitor.groupsHaveMajority())
+        (phase.groups === 'full' ? monitor.areQuorumsAtFullSize() : monitor.groupsHaveMajority())
       await monitor.refresh()
       const becameHealthy = await pollUntil(isHealthy, phase.withinSeconds, runtime, signal)
       const unhealthyError = (problem: string) =>

@@ -204,7 +204,7 @@ function checkQuorumsAreFull(setup: DrillContext, monitor: DrillMonitor): GuardR
   const counts = monitor.memberCounts()
   const isEveryMemberUp = Object.values(counts).every(({ up, members }) => up === members)
   const problems = [...describeMissingMembers(setup, counts), ...describeOtherVoters(counts, setup.allVoters)]
-  const isFull = isEveryMemberUp && problems.length === 0 && monitor.areAsManyUpAsAtStart()
+  const isFull = isEveryMemberUp && problems.length === 0 && monitor.areQuorumsAtFullSize()
   return [isFull, [formatQuorumMemberCounts(counts), ...problems].join('; ')]
 }
 

@@ -21,7 +21,8 @@ export interface DrillMonitor {
   readonly trackEvent: (event: DrillEvent, nowMs: number) => void
   /** True if every service has had enough consecutive successes since the last fault. */
   readonly servicesAreGood: () => boolean
-  readonly areAsManyUpAsAtStart: () => boolean
+  /** True if every quorum has as many members up as it had members, up or down, before the drill. */
+  readonly areQuorumsAtFullSize: () => boolean
   readonly groupsHaveMajority: () => boolean
   /** Returns an abort rule whose quorum has too few members up right now. */
   readonly findViolatedQuorumRule: () => AbortRule | undefined
@@ -113,7 +114,7 @@ export function createDrillMonitor(context: MonitorContext): DrillMonitor {
       }
     },
     servicesAreGood: services.areGood,
-    areAsManyUpAsAtStart: () => {
+    areQuorumsAtFullSize: () => {
       const groups = Object.entries(baseline ?? {})
       if (groups.length === 0) return false
       return groups.every(([name, { members }]) => members > 0 && (currentCounts[name]?.up ?? 0) >= members)

@@ -335,7 +335,8 @@ function translateAnsibleGroupNamesVariable(scope: Scope): CelValue {
   return { cel: `${sortedNames}.filter(group, host.name in ${hostsByGroup}[group])`, kind: 'list' }
 }
 
-function translateSetFactOfOtherHost(otherHost: CelValue, name: string, scope: Scope): CelValue {
+/** Translates a value that `register` or `set_fact` has left on another host. */
+function translateHostvarSetByTask(otherHost: CelValue, name: string, scope: Scope): CelValue {
   const scopeOfHostVariablesOnly = scope.with({ params: {}, locals: new Map() })
   const variable = scopeOfHostVariablesOnly.resolve(name)
   const [hostName, ...furtherHosts] = scope.listTexts(otherHost.cel)
@@ -359,7 +360,7 @@ function translateHostvarsLookup(host: CelValue, variableName: CelValue, scope: 
   if (builtin?.cel.startsWith('host.'))
     return { ...builtin, cel: builtin.cel.replace('host', () => otherHost) }
   const { inventory, setByTasks, facts } = scope.fields.store
-  if (setByTasks.has(name)) return translateSetFactOfOtherHost(host, name, scope)
+  if (setByTasks.has(name)) return translateHostvarSetByTask(host, name, scope)
   const asked = translateShellFact(name, (fact, shell) => {
     const hosts = scope.listTexts(host.cel)
     if (hosts.length === 0 || hosts.some(other => !inventory.has(other)))

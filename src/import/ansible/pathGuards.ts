@@ -13,6 +13,7 @@ interface PathGuard {
   readonly commandVisiblyChangesPath: boolean
 }
 
+/** Placeholder for the path in a command line, so that its blanks do not split it. */
 const PATH_AS_ONE_WORD = '\0'
 const REMOVING_PROGRAM = /^(\S*\/)?(mv|rm|rmdir|unlink)$/
 

@@ -111,6 +111,7 @@ export function omitUndefined<T extends object>(
   return Object.fromEntries(Object.entries(members).filter(([, value]) => value !== undefined)) as never
 }
 
+/** Rejects a task that runs as someone other than root or the SSH login user. */
 export function noBecomeUser(convert: ModuleConverter): ModuleConverter {
   return (args, task) => {
     const becomesOtherUser = task.user !== undefined && task.user !== LOGIN_USER

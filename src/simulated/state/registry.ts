@@ -115,6 +115,7 @@ export function isRegistryServing(simulation: Simulation, host: string, port: nu
 export const NO_SPACE =
   '{"errors":[{"code":"UNKNOWN","message":"unknown error","detail":{"DriverName":"filesystem","Enclosed":{"Op":"write","Path":"/srv/docker-registry/docker/registry/v2/repositories/runbook/check/_uploads/0/startedat","Err":28}}}]}'
 
+/** A simulated store is full while it has a file of this name. */
 export const FILLER = 'filler'
 
 export function isStoreFull(simulation: Simulation, store: string): boolean {

@@ -104,6 +104,7 @@ function readGitRefName({ read }: HostContext, text: string, keyPath: KeyPath): 
   throw invalidValue(keyPath, `'${name}' is not a valid ${isBranch ? 'branch name' : 'commit or tag'}`)
 }
 
+/** Returns the newest commit of a branch, or the branch name if the host lacks git or was not queried. */
 function resolveBranchToCommit(
   checkout: Readonly<Record<'url' | 'branch' | 'path' | 'owner', string>>,
   { host, read, facts = new Map() }: HostContext,
