@@ -123,8 +123,8 @@ export function isLimitedToNamedImages(names: RepositoryPair, selection: Selecti
 export function isTagExcludedFromCopy(names: RepositoryPair, tag: string, selection: Selection): boolean {
   if (matchesAny(selection.except, formatImageNameUsedInFlags(names, tag, selection))) return true
   if (!isLimitedToNamedImages(names, selection)) return false
-  const imageSignedByTag = findDigestThatTagDescribes(tag) ?? ''
-  return !listNamedDigests(names, selection).includes(imageSignedByTag)
+  const imageThatTagDescribes = findDigestThatTagDescribes(tag) ?? ''
+  return !listNamedDigests(names, selection).includes(imageThatTagDescribes)
 }
 
 /** True if `--except` names an image without a tag, or all tags of its repository. */

@@ -181,6 +181,7 @@ export function formatStepNumbers(plan: Plan, steps: readonly Step[]): string {
   return numbers.length <= 3 ? numbers.join(',') : `${first},${numbers[1] ?? ''}..${last}`
 }
 
+/** Counts how many of a group's steps must run one after another, because of dependencies or shared hosts. */
 export function countSequentialRounds(plan: Plan, { steps }: StepGroup): number {
   if (steps.length === 1) return 1
   const members = new Set(steps.map(({ id }) => id))

@@ -134,12 +134,12 @@ export function listPushPullTestQueries(
 function listRegistryPingsWithoutLogin(topology: Topology, spec: RegistrySpec, facts: Facts) {
   const balancers = findManagedBalancer(topology)
   if (!balancers?.registry) return []
-  const wipedMembers = spec.hosts.filter(
+  const uninstalledMembers = spec.hosts.filter(
     host => lookUpAnswer(registryMemberQuery(spec, host), facts) === null,
   )
-  const areAllMembersWiped = wipedMembers.length === spec.hosts.length
-  if (areAllMembersWiped) return []
-  const clientHost = findReachableHostToPingFrom(balancers, wipedMembers, facts)
+  const isInstalledNowhere = uninstalledMembers.length === spec.hosts.length
+  if (isInstalledNowhere) return []
+  const clientHost = findReachableHostToPingFrom(balancers, uninstalledMembers, facts)
   if (clientHost === undefined) return []
   const noTestImageDigests = { manifest: '', config: '' }
   const args = { name: new URL(spec.externalUrl).host, ...noTestImageDigests, push: 'no', anonymous: true }
@@ -149,12 +149,12 @@ function listRegistryPingsWithoutLogin(topology: Topology, spec: RegistrySpec, f
 
 function findReachableHostToPingFrom(
   { kind, hosts }: ManagedSpec,
-  wipedMembers: readonly HostName[],
+  uninstalledMembers: readonly HostName[],
   facts: Facts,
 ): HostName | undefined {
   const isBalancerRunning = (host: HostName) => Boolean(lookUpAnswer(balancerQuery(kind, host), facts))
   const hasAnswered = (host: HostName) => lookUpAnswer(balancerQuery(kind, host), facts) !== undefined
-  const anyOtherReachableHost = wipedMembers[0] ?? hosts.find(hasAnswered)
+  const anyOtherReachableHost = uninstalledMembers[0] ?? hosts.find(hasAnswered)
   return hosts.find(isBalancerRunning) ?? anyOtherReachableHost
 }
 
