@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import { quote } from '../../../src/plan/quote.ts'
 import { showValue } from '../../../src/plan/show.ts'
 import type { Command, Op } from '../../../src/plan/step.ts'
 import { findProgram } from '../../support/programs.ts'
@@ -43,7 +44,7 @@ if (OWNER !== 4321)
 export const HOST_PATH = /\/host\b|(?<![\w/.}])(?=\/(?:etc|run|var\/lib|usr\/libexec|usr\/local\/sbin)\/)/g
 
 export const HELPERS = `set -e
-put() { mkdir -p "$(dirname "$1")" && echo "$2" >"$1"; }
+put() { case $1 in */*) [ -d "\${1%/*}" ] || mkdir -p "\${1%/*}" ;; esac && echo "$2" >"$1"; }
 has() { [ "$(cat "$1")" = "$2" ]; }`
 
 /** Begins each program: notes the call as NAME.NUMBER, and fails the one that `$FAILING` names. */
@@ -51,31 +52,47 @@ const COUNT_CALL = `#!/bin/sh
 n=1; while [ -e "$CALLS/\${0##*/}.$n" ]; do n=$((n + 1)); done; : >"$CALLS/\${0##*/}.$n"
 [ "\${0##*/}.$n" != "$FAILING" ] || { echo "$FAILING: Input/output error" >&2; exit 2; }`
 
-function runOnce(trial: Trial, folder: string, failing: string) {
-  const [host, calls] = [join(folder, 'host'), join(folder, 'calls')]
-  for (const path of [host, calls]) {
-    rmSync(path, { recursive: true, force: true })
-    mkdirSync(path)
-  }
-  const place = (text: string): string => text.replaceAll(HOST_PATH, host)
-  const shell = (lines: string) =>
-    spawnSync('sh', ['-c', place(`${HELPERS}\n${lines}`)], { cwd: host, encoding: 'utf8' })
-  expect(shell(trial.given)).toMatchObject({ status: 0 })
-  const PATH = `${join(folder, 'bin')}:${process.env['PATH'] ?? ''}`
-  const env = { PATH, HOME: host, TMPDIR: host, HOST: host, CALLS: calls, FAILING: failing }
-  const argv = trial.command.argv.map(word => place(showValue(word)))
-  const { status, stderr } = spawnSync('sh', ['-c', '"$@" >out', 'sh', ...argv], {
-    cwd: host,
-    env,
-    input: '',
+/** Runs a script once for each of `failing`, in a folder of its own. One shell starts them all, as a start costs Node far more. */
+function runEach(trial: Trial, folder: string, failing: readonly string[]) {
+  const own = mkdtempSync(join(folder, 'runs-'))
+  const runs = failing.map((call, i) => {
+    const [host, calls] = [join(own, `host${i}`), join(own, `calls${i}`)]
+    for (const path of [host, calls]) mkdirSync(path)
+    const place = (text: string): string => quote(text.replaceAll(HOST_PATH, host))
+    const shell = (lines: string): string => `(eval ${place(`${HELPERS}\n${lines}`)}) >&2`
+    // Of the real programs, only the one that is to fail needs its calls counted.
+    const counted = PROGRAMS.filter(name => call === '' || call.startsWith(`${name}.`))
+    const bins = [...Object.keys(trial.standIns ?? {}), ...counted].map(name => join(folder, 'bin', name))
+    const env = { HOME: host, TMPDIR: host, HOST: host, CALLS: calls, FAILING: call }
+    const words = [
+      `PATH=${quote(bins.join(':'))}:$PATH`,
+      ...Object.entries(env).map(([name, value]) => `${name}=${quote(value)}`),
+      ...trial.command.argv.map(word => place(showValue(word))),
+    ]
+    return `cd ${quote(host)} || exit
+${shell(trial.given)}; [ $? = 0 ] || exit 1
+said=$(${words.join(' ')} 2>&1 >out); code=$?; echo "$said" >&2
+${(trial.keeps ?? []).map(text => `grep -rqF ${place(text)} .; printf '%s ' $?`).join('\n')}
+if [ $code = 0 ]; then ${shell(trial.done)}; echo done=$?; else echo failed; fi`
   })
-  return {
-    isSuccess: status === 0,
-    stderr: String(stderr),
-    isDone: () => shell(trial.done).status === 0,
-    lost: (trial.keeps ?? []).filter(text => shell(`grep -rqF '${text}' .`).status !== 0),
-    calls: readdirSync(calls),
-  }
+  writeFileSync(join(own, 'runs'), runs.join('\n'))
+  const options = { cwd: own, env: { PATH: process.env['PATH'] }, input: '', encoding: 'utf8' } as const
+  const { status, stdout, stderr } = spawnSync('sh', ['runs'], options)
+  const lines = stdout.trimEnd().split('\n')
+  expect([status, lines.length], stderr).toEqual([0, failing.length])
+  return failing.map((call, i) => {
+    const results = lines[i]?.split(' ') ?? []
+    const calls = readdirSync(join(own, `calls${i}`))
+    const lost = (trial.keeps ?? []).filter((_, kept) => results[kept] !== '0')
+    return {
+      call,
+      calls,
+      lost,
+      stderr,
+      isSuccess: !results.includes('failed'),
+      isDone: results.includes('done=0'),
+    }
+  })
 }
 
 /**
@@ -86,18 +103,18 @@ export function tryWithEachFailure(title: string, trial: Trial): void {
   it(`${title}, or fails and loses nothing`, () => {
     const folder = mkdtempSync(join(tmpdir(), 'runbook-script-'))
     onTestFinished(() => rmSync(folder, { recursive: true }))
-    mkdirSync(join(folder, 'bin'))
     const real = PROGRAMS.map(name => [name, `exec ${findProgram(name)} "$@"`] as const)
-    for (const [name, text] of [...real, ...Object.entries(trial.standIns ?? {})])
-      writeFileSync(join(folder, 'bin', name), `${COUNT_CALL}\n${text}\n`, { mode: 0o755 })
+    for (const [name, text] of [...real, ...Object.entries(trial.standIns ?? {})]) {
+      mkdirSync(join(folder, 'bin', name), { recursive: true })
+      writeFileSync(join(folder, 'bin', name, name), `${COUNT_CALL}\n${text}\n`, { mode: 0o755 })
+    }
 
-    const undisturbed = runOnce(trial, folder, '')
-    expect([undisturbed.isSuccess, undisturbed.isDone()], undisturbed.stderr).toEqual([true, true])
+    const [undisturbed = expect.fail()] = runEach(trial, folder, [''])
+    expect([undisturbed.isSuccess, undisturbed.isDone], undisturbed.stderr).toEqual([true, true])
     expect(undisturbed.calls).not.toEqual([])
-    const wrongs = undisturbed.calls.flatMap(call => {
-      const { isSuccess, isDone, lost } = runOnce(trial, folder, call)
+    const wrongs = runEach(trial, folder, undisturbed.calls).flatMap(({ call, isSuccess, isDone, lost }) => {
       const falseSuccess =
-        isSuccess && !trial.optional?.includes(call) && !isDone()
+        isSuccess && !trial.optional?.includes(call) && !isDone
           ? [`${call} fails, and the script reports success`]
           : []
       return [...falseSuccess, ...lost.map(text => `${call} fails, and '${text}' is lost`)]
