@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { digestOf, freePort } from '../../products/registry/real.ts'
+import { digestOf, freePort, THRIFTY_GO } from '../../products/registry/real.ts'
 import { whyMissing } from '../../../support/programs.ts'
 
 /** Why real registries cannot run here; undefined: they can. */
@@ -38,7 +38,8 @@ export class RealRegistry {
         ...more,
       }),
     )
-    this.child = spawn('docker-registry', ['serve', config], { stdio: 'ignore' })
+    const env = { ...process.env, ...THRIFTY_GO }
+    this.child = spawn('docker-registry', ['serve', config], { env, stdio: 'ignore' })
     for (let tries = 0; tries < 200; tries++) {
       const answer = await fetch(`${this.url}/v2/`).catch(() => undefined)
       await answer?.body?.cancel()

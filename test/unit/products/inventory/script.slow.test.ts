@@ -10,12 +10,14 @@ import { json, tokenAuth, TokenFront } from '../../adapters/imageCopy/tokenFront
 import { digestOf } from '../registry/real.ts'
 import { bench } from '../../procedures/sh.ts'
 
+/** The script waits for a push to end before it calls a tag broken. Nobody pushes meanwhile here. */
+const NO_WAIT = { sleep: '' }
 const LOGIN = 'user = "admin:pass word"\n'
 const readExample = (name: string): string =>
   readFileSync(new URL(`../../../../playbooks/files/${name}`, import.meta.url), 'utf8')
 
 describe.skipIf(missing !== undefined)('the inventory of a real registry', () => {
-  const sh = bench()
+  const sh = bench(NO_WAIT)
   const registry = new RealRegistry()
   const rootdirectory = join(registry.dir, 'images')
   const digests = new Map<string, string>()
@@ -109,6 +111,7 @@ describe.skipIf(missing !== undefined)('the inventory of a real registry', () =>
     const [log, file] = [join(registry.dir, 'requests'), join(registry.dir, 'inventory.txt')]
     rmSync(log, { force: true })
     const shell = bench({
+      ...NO_WAIT,
       curl: `tee -a ${log} | ${findProgram('curl') ?? ''} "$@" | case $* in *0-0*) ${answerForLayers} ;; *) cat ;; esac`,
     })
     onTestFinished(() => shell.done())
@@ -184,14 +187,14 @@ describe.skipIf(missing !== undefined)('the inventory of a real registry', () =>
     })
   })
 
+  let usualPage: ReturnType<typeof take> | undefined
   it.for(['busybox awk', 'mawk', 'gawk'])('is the same with %s', async (awk, { skip }) => {
     const found = await sh.run(`command -v ${awk.split(' ')[0] ?? ''}`, [])
     skip(found.code !== 0, `${awk} is not installed`)
-    const other = bench({ awk: `exec ${awk} "$@"` })
+    const other = bench({ ...NO_WAIT, awk: `exec ${awk} "$@"` })
     onTestFinished(() => other.done())
-    expect(await take(['v2', registry.url], 'page', 'team/app', other)).toEqual(
-      await take(['v2', registry.url], 'page', 'team/app'),
-    )
+    usualPage ??= take(['v2', registry.url], 'page', 'team/app')
+    expect(await take(['v2', registry.url], 'page', 'team/app', other)).toEqual(await usualPage)
   })
 
   it('says that it could not list a registry that does not answer', async () => {

@@ -2,10 +2,11 @@ import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { createHash, randomBytes } from 'node:crypto'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { request as plainRequest } from 'node:http'
-import { request } from 'node:https'
+import { Agent, request } from 'node:https'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { createSecureContext } from 'node:tls'
 import { renderRegistryConfig, renderSecretsEnvFile } from '../../../../src/products/registry/config.ts'
 import { registryPaths } from '../../../../src/products/registry/paths.ts'
 import { setUsersScript } from '../../../../src/products/registry/scripts.ts'
@@ -21,6 +22,9 @@ const LOGIN = { alice: 'al"ice $1', ci: 'ci' }
 
 /** Why real registries cannot run here; undefined: they can. */
 export const missing = whyMissing('docker-registry', 'curl', 'perl')
+
+/** Spares a program in Go a third of its processor time: it seldom collects garbage, and no idle thread looks for work. */
+export const THRIFTY_GO = { GOGC: '800', GOMAXPROCS: '1' }
 
 /** The worked example with its images in a folder of this machine. */
 export function playbookOn(folder: string): { readonly topology: Topology; readonly spec: RegistrySpec } {
@@ -52,6 +56,8 @@ export class Members {
   private readonly running = new Map<string, ChildProcess>()
   /** Those that speak no TLS. */
   private readonly plain = new Set<string>()
+  /** Each request has a connection of its own, which resumes the last TLS session. */
+  private readonly agent = new Agent({ secureContext: createSecureContext({ ca }) })
 
   constructor() {
     mkdirSync(this.images)
@@ -109,7 +115,7 @@ export class Members {
       [...secrets].map(([, name = '', text = '']) => [name, String(JSON.parse(text))] as const),
     )
     const own = isProgram ? env : { PATH: process.env['PATH'] }
-    this.running.set(host, spawn(program, words, { env: own, stdio: 'ignore' }))
+    this.running.set(host, spawn(program, words, { env: { ...own, ...THRIFTY_GO }, stdio: 'ignore' }))
     for (let tries = 0; tries < 100; tries += 1) {
       // A token server's clients have to ask there first.
       if ([200, 401].includes((await this.ask(host, 'GET', '/v2/').catch(() => undefined))?.status ?? 0))
@@ -143,7 +149,8 @@ export class Members {
     return new Promise((resolve, reject) => {
       const sent = (this.plain.has(host) ? plainRequest : request)(
         {
-          ...{ host: '127.0.0.1', port: this.ports.get(host), method, path, ca, agent: false },
+          ...{ host: '127.0.0.1', port: this.ports.get(host), method, path },
+          agent: !this.plain.has(host) && this.agent,
           servername: 'registry.example.com',
           headers: {
             accept: MANIFEST,
