@@ -60,7 +60,7 @@ function scriptsOf(spec: ActionSpec): readonly string[] {
 it.each(specs.map(spec => [spec.kind, spec] as const))('the scripts of %s are for every sh', (_, spec) => {
   const scripts = scriptsOf(spec)
   expect(scripts.length).toBeGreaterThan(0)
-  for (const script of scripts) {
+  for (const script of new Set(scripts)) {
     const input = { input: script, encoding: 'utf8' } as const
     for (const shell of [['dash'], ['busybox', 'sh'], ['bash', '--posix']]) {
       const [program = '', ...words] = shell
