@@ -1,5 +1,14 @@
 import { availableParallelism } from 'node:os'
 import { defineConfig } from 'vitest/config'
+import { BaseSequencer, type TestSpecification } from 'vitest/node'
+
+/** To count work, that file replaces methods of arrays and maps. V8 then never takes its fast paths again in that worker. */
+class GrowthLast extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const rank = ({ moduleId }: TestSpecification) => Number(moduleId.endsWith('/growth.slow.test.ts'))
+    return (await super.sort(files)).toSorted((a, b) => rank(a) - rank(b))
+  }
+}
 
 export default defineConfig({
   test: {
@@ -11,6 +20,7 @@ export default defineConfig({
     // A process takes longer to start a program the larger it is (28 ms for each GB here), and threads are large together.
     pool: 'forks',
     isolate: false,
+    sequence: { sequencer: GrowthLast },
     // Compiling the sources takes longer than most files' tests, so the result is kept, by content.
     experimental: { fsModuleCache: true },
     // Tests do many things a few times: V8 would spend a tenth of their time on functions that hardly run again. Later versions have no such flag.
