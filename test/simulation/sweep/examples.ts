@@ -140,9 +140,12 @@ async function changed(change: Change): Promise<Example> {
   }
   const [old, fresh] = [createBareSimulation(before.topology), createBareSimulation(after.topology)]
   const bare = { ...old, hosts: { ...fresh.hosts, ...old.hosts }, clockMs: NOW_MS }
-  const first = await planned(change.name, before.topology, before.digest, createSetup(bare, file))
-  const { run, simulation } = await simulateRun(first.plan, first.setup, {})
-  if (run.outcome !== 'done') throw new Error(`${change.name}: what is before it ended ${run.outcome ?? '?'}`)
+  const simulation = await installOnce(['before', before.digest, bare.hosts], async () => {
+    const first = await planned(change.name, before.topology, before.digest, createSetup(bare, file))
+    const { run, simulation: left } = await simulateRun(first.plan, first.setup, {})
+    if (run.outcome === 'done') return left
+    throw new Error(`${change.name}: what is before it ended ${run.outcome ?? '?'}`)
+  })
   for (const host of Object.values(simulation.hosts)) host.jobs = {}
   change.meanwhile?.(simulation)
   const { topology, digest } = after

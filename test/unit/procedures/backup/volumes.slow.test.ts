@@ -23,7 +23,7 @@ async function openShop(uploads: VolumeDecision = { copy: true, stop: true }) {
     ...stack,
     volumes: { ...stack.volumes, uploads },
   }))
-  const simulation = structuredClone(await installExample('volumes'))
+  const simulation = await installExample('volumes')
   addRows(simulation, 'shop_orders', ['kept'])
   return {
     topology: { ...written, stacks } as Topology,

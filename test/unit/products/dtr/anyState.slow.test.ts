@@ -243,13 +243,12 @@ describe('an upgrade', () => {
     expect(refused.observation.findings.find(one => one.code === 'RB0851')?.message).toContain(
       '2.5.14 → 2.6.15 → 2.7.6',
     )
-    const { steps } = await will(playbook(['d1', 'd2', 'd3'], { accepts }), old)
+    const { steps, observation } = await will(playbook(['d1', 'd2', 'd3'], { accepts }), old)
     expect(steps.filter(step => step.kind === 'dtr.upgrade').map(step => step.title)).toEqual([
       'Upgrade the registry from 2.5.14 to 2.6.15 with mirantis/dtr:2.6.15 (hop 1 of 2)',
       'Upgrade the registry from 2.6.15 to 2.7.6 with docker/dtr:2.7.6 (hop 2 of 2)',
     ])
     // The job that links blobs anew must not be cut off by the next hop.
-    const { observation } = await will(playbook(['d1', 'd2', 'd3'], { accepts }), old)
     const { performance } = await watched(observation.plan, old)
     const began = performance.events.flatMap(event =>
       event.kind === 'op-started' && / upgrade --ucp-url/.test(event.shown) ? [Date.parse(event.at)] : [],

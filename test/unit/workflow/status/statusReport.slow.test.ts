@@ -6,6 +6,7 @@ import { findPackageRoot } from '../../../../src/adapters/terminal/package.ts'
 import type { Connect } from '../../../../src/hosts/session.ts'
 import { ensureEngineState, findSwarmOfHost } from '../../../../src/simulated/state/docker.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
+import { cacheByText } from '../../../../src/plan/cached.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { createRedact } from '../../../../src/run/redact.ts'
@@ -65,7 +66,9 @@ async function reported(
 }
 
 /** The whole cluster after one of the matrix's changes, some time later: self-reports have grown old by then. */
-async function after(name: string, seconds = 300): Promise<StatusReport> {
+const after = cacheByText(name => reportAfter(name, 300))
+
+async function reportAfter(name: string, seconds: number): Promise<StatusReport> {
   const start = starts.find(one => one.name === name)
   if (!start || start.from !== 'three') throw new Error(`no start is called ${name}`)
   const simulation = structuredClone(whole)
@@ -95,7 +98,7 @@ describe('status queries that are sent with the first round', () => {
 
 describe('reportOf', () => {
   it('calls a cluster healthy that is as declared, with versions, ages, ends and margins', async () => {
-    const report = await after('three replicas', 40)
+    const report = await reportAfter('three replicas', 40)
     expect(statusExitCode(report)).toBe(0)
     expect(report.health.map(({ product, verdict, versions }) => [product, verdict, versions])).toEqual([
       ['Docker Engine', ['healthy'], [expect.stringMatching(/^19\.03/)]],
