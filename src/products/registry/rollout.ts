@@ -1,3 +1,4 @@
+import { cacheByPair, getOrCompute } from '../../plan/cached.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName } from '../../plan/step.ts'
@@ -43,14 +44,21 @@ const isOutOfService = ({ state }: MemberState): boolean => state === 'out'
 const hasOldSecretOnSameStorage = ({ hasOldSecret, oldStorage }: MemberState): boolean =>
   hasOldSecret && oldStorage === undefined
 
+/** One plan needs the order a dozen times, and each time would render and hash every member's files. */
+const getOrdersBySpec = cacheByPair(
+  (_: Topology, __: Facts) => new Map<RegistrySpec, readonly MemberState[]>(),
+)
+
 export function listRegistryHostsInRestartOrder(
   topology: Topology,
   spec: RegistrySpec,
   facts: Facts,
 ): readonly MemberState[] {
-  return spec.hosts
-    .map(host => readMemberState(topology, spec, facts, host))
-    .sort((a, b) => STATES_IN_RESTART_ORDER.indexOf(a.state) - STATES_IN_RESTART_ORDER.indexOf(b.state))
+  return getOrCompute(getOrdersBySpec(topology, facts), spec, () =>
+    spec.hosts
+      .map(host => readMemberState(topology, spec, facts, host))
+      .sort((a, b) => STATES_IN_RESTART_ORDER.indexOf(a.state) - STATES_IN_RESTART_ORDER.indexOf(b.state)),
+  )
 }
 
 function readMemberState(topology: Topology, spec: RegistrySpec, facts: Facts, host: HostName): MemberState {
