@@ -47,6 +47,7 @@ export const drop = (path: string): Edit => {
     playbook.deleteIn(path.split('.'))
   }
 }
+export const dropHosts = (names: string): Edit => all(...names.split(' ').map(host => drop(`hosts.${host}`)))
 export const all =
   (...edits: readonly Edit[]): Edit =>
   playbook => {

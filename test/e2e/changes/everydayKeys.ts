@@ -1,4 +1,4 @@
-import { all, drop, set } from './changes.ts'
+import { all, drop, dropHosts, set } from './changes.ts'
 import type { Change, Fate } from './keys.ts'
 
 const deed: Fate = { silent: 'what a command does; whether it is needed is told by its goal' }
@@ -15,6 +15,7 @@ export const everyday: {
 } = {
   as: all(
     ...['docker', 'ucp', 'dtr', 'storage', 'loadBalancer'].map(drop),
+    dropHosts('m2 m3 d1 d2 d3 w2 lb1'),
     set('facts', {
       one: { argv: ['echo', 'a'] },
       who: { argv: ['hostname'] },

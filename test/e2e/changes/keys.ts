@@ -1,4 +1,4 @@
-import { all, certificates, drop, type Edit, set } from './changes.ts'
+import { all, certificates, drop, dropHosts, type Edit, set } from './changes.ts'
 import { everyday } from './everydayKeys.ts'
 import { registryKeys } from './registryKeys.ts'
 import { serviceKeys } from './serviceKeys.ts'
@@ -51,11 +51,13 @@ const bucket = {
 
 /** One manager and one replica, for keys that concern no group: each plan takes a third of the time. */
 const smallest = all(
-  ...['m2', 'm3', 'd2', 'd3', 'lb1'].map(host => drop(`hosts.${host}`)),
+  dropHosts('m2 m3 d2 d3 lb1'),
   drop('loadBalancer'),
   set('ucp.managers', ['m1']),
   set('dtr.replicas', [{ host: 'd1' }]),
 )
+
+const backedUp = set('backup', { to: { directory: 'backups' }, images: { copy: true } })
 
 /** Clusters that stand, each as an edit of dtr-ha, and by keys of the schema what is changed on them. */
 export const clusters: {
@@ -339,8 +341,15 @@ export const clusters: {
       'loadBalancer(external).dtr.bind': ['loadBalancer.dtr.bind', '198.51.100.10', words],
     },
   },
+  'backed up, with groups': {
+    as: backedUp,
+    keys: {
+      'backup.swarmHost': ['backup.swarmHost', 'm2', backups],
+      'backup.replica': ['backup.replica', 'd2', backups],
+    },
+  },
   backedUp: {
-    as: set('backup', { to: { directory: 'backups' }, images: { copy: true } }),
+    as: all(smallest, backedUp),
     keys: {
       'backup.to.directory': ['backup.to.directory', 'other', backups],
       'backup.to.host.name': ['backup.to', { host: { name: 'w1', path: '/srv/backup' } }, backups],
@@ -371,8 +380,6 @@ export const clusters: {
       'backup.keep.daily': ['backup.keep', { daily: 7 }, backups],
       'backup.keep.weekly': ['backup.keep', { weekly: 4 }, backups],
       'backup.keep.monthly': ['backup.keep', { monthly: 12 }, backups],
-      'backup.swarmHost': ['backup.swarmHost', 'm2', backups],
-      'backup.replica': ['backup.replica', 'd2', backups],
       'backup.passphrase': ['backup.passphrase', 'env:OTHER', backups],
       ...Object.fromEntries(
         Object.entries({

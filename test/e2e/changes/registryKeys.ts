@@ -1,4 +1,4 @@
-import { all, drop, set } from './changes.ts'
+import { all, drop, dropHosts, set } from './changes.ts'
 import type { Change, Fate } from './keys.ts'
 
 const external = (key: string, value: unknown): Change => [
@@ -52,6 +52,7 @@ export const registryKeys: {
     drop('docker'),
     drop('ucp'),
     drop('dtr'),
+    dropHosts('m1 m2 m3 w2'),
     set('registry', { ...open, users: { alice: 'env:ALICE' } }),
     set('loadBalancer', { kind: 'haproxy', hosts: ['lb1'], registry: { name: 'registry.example.com' } }),
   ),

@@ -1,4 +1,4 @@
-import { all, drop, set } from './changes.ts'
+import { all, drop, dropHosts, set } from './changes.ts'
 import type { Fate } from './keys.ts'
 import type { plainSwarm } from './swarmKeys.ts'
 
@@ -8,6 +8,7 @@ const asked: Fate = { silent: 'how a member is asked, or what is done on its way
 export const serviceKeys: typeof plainSwarm = {
   as: all(
     ...['ucp', 'dtr', 'storage', 'loadBalancer', 'docker'].map(drop),
+    dropHosts('d1 d2 d3 lb1'),
     set('services.kv', { hosts: ['m1', 'm2', 'm3'], healthy: 'a', leader: 'b', client: { read: 'c' } }),
   ),
   keys: {

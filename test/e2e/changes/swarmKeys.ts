@@ -1,4 +1,4 @@
-import { all, drop, set } from './changes.ts'
+import { all, drop, dropHosts, set } from './changes.ts'
 import type { Change, Fate } from './keys.ts'
 
 const joined: Fate = { silent: 'a member keeps what it joined with' }
@@ -43,6 +43,8 @@ const backups = { silent: 'what `backup create` does' }
 export const swarmWithStack: typeof plainSwarm = {
   as: all(
     plainSwarm.as,
+    dropHosts('m2 m3 d1 d2 d3 lb1'),
+    set('swarm.managers', ['m1']),
     set('stacks.shop', {
       files: ['files/shop/compose.yml', 'files/password.yml'],
       variables: { TAG: '1' },
