@@ -15,6 +15,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { getXdgUserFolder } from '../../../src/hosts/login/home.ts'
 import { shipped } from '../../support/shipped.ts'
 
 const top = mkdtempSync(join(tmpdir(), 'runbook-sandbox-'))
@@ -33,6 +34,8 @@ const buildEnv = () => ({
   ...{ PATH: `${top}/bin:${process.env['PATH'] ?? ''}`, HOME: top, CI: 'true', KEY: 'key', SECRET: 'secret' },
   ...{ GITHUB_ACTIONS: 'true', GITHUB_API_URL: `http://127.0.0.1:${port}`, GITHUB_TOKEN: 'token' },
   ...{ GITHUB_REPOSITORY: 'shop/site', GITHUB_REF: 'refs/pull/1/merge' },
+  // Compiled code comes from the cache that other tests have filled.
+  XDG_CACHE_HOME: getXdgUserFolder('cache', process.env),
 })
 
 function runbook(line: string, cwd = sandbox): Promise<{ code: unknown; text: string }> {

@@ -71,7 +71,8 @@ test.runIf(isWhole)(
     const output: { readonly place: string; readonly text: string }[] = []
     const run = async (desk: string, words: readonly string[], preload = ''): Promise<number> => {
       const one = start(here.desk(desk), [...words, '--debug'], {
-        env: { UCP_ADMIN_PASSWORD: secret },
+        // The cache of compiled code stays in the desk, which is searched.
+        env: { UCP_ADMIN_PASSWORD: secret, XDG_CACHE_HOME: undefined },
         preload,
       })
       const { code } = await one.ended

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { simulators } from '../../../src/procedures/catalog/simulators.ts'
 import { createBareSimulation } from '../../../src/os/bareHost.ts'
 import { createProcessIo } from '../../../src/cli/processIo.ts'
+import { getXdgUserFolder } from '../../../src/hosts/login/home.ts'
 import type { Connect } from '../../../src/hosts/session.ts'
 import { connectSimulator } from '../../../src/simulator/connect.ts'
 import type { Simulation } from '../../../src/simulator/simulation.ts'
@@ -113,6 +114,9 @@ export interface Started {
   onLine: (line: string, count: number) => void
 }
 
+/** Without the shared cache of compiled code, each start in a new home folder would take twice as long. */
+const codeCacheHome = getXdgUserFolder('cache', process.env)
+
 /** Starts `runbook WORDS` in a folder, as a process of its own whose clock is off by so many seconds. */
 export function start(
   folder: string,
@@ -128,7 +132,14 @@ export function start(
   const preload = `data:text/javascript,${encodeURIComponent(skew)}`
   const child = spawn(process.execPath, ['--import', preload, shipped, ...words], {
     cwd: folder,
-    env: { ...env, HOME: folder, SSH_AUTH_SOCK: '', UCP_ADMIN_PASSWORD: 'Pa55-phrase', ...options.env },
+    env: {
+      ...env,
+      HOME: folder,
+      XDG_CACHE_HOME: codeCacheHome,
+      SSH_AUTH_SOCK: '',
+      UCP_ADMIN_PASSWORD: 'Pa55-phrase',
+      ...options.env,
+    },
     stdio: ['ignore', 'pipe', 'pipe'],
   })
   let output = ''
