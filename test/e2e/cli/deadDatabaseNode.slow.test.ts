@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { powerOff } from '../../../src/simulated/faults/damage.ts'
 import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
-import { operateInstalled } from './operated.ts'
+import { type Operated, operateInstalled, operateOnce } from './operated.ts'
 
 const PLAYBOOK = `runbook: 1
 name: wiki
@@ -16,12 +16,15 @@ backup: { to: { directory: backups } }
 const STACKS = 'stacks: { blog: { files: [blog.yml], volumes: { data: { dump: dump, load: load } } } }\n'
 const GIVE_UP = 'recover swarm-manager-loss wiki.yml --without m1'
 
-async function openWiki(stacks = STACKS) {
+async function installWiki(stacks = STACKS): Promise<Operated> {
   const site = await operateInstalled('wiki', PLAYBOOK)
-  onTestFinished(site.close)
   // As in a sandbox.
   site.simulation.shared['hasUnknownLabels'] = true
   appendFileSync(join(site.folder, 'wiki.yml'), stacks)
+  return site
+}
+
+function withCommands(site: Operated) {
   const place = (constraints: string) =>
     writeFileSync(
       join(site.folder, 'blog.yml'),
@@ -41,12 +44,16 @@ volumes: { data: {} }
 }
 
 async function backUpDatabaseOn(host: string) {
-  const wiki = await openWiki()
-  wiki.place(`node.hostname == ${host}`)
-  await wiki.succeed('apply wiki.yml --yes')
-  addRows(wiki.site.simulation, 'blog_data', ['tea', 'milk'])
-  expect(await wiki.succeed('backup create wiki.yml --yes --backup good')).not.toContain('RB0524')
-  return wiki
+  const site = await operateOnce(`wiki, backed up on ${host}`, async () => {
+    const wiki = withCommands(await installWiki())
+    wiki.place(`node.hostname == ${host}`)
+    await wiki.succeed('apply wiki.yml --yes')
+    addRows(wiki.site.simulation, 'blog_data', ['tea', 'milk'])
+    expect(await wiki.succeed('backup create wiki.yml --yes --backup good')).not.toContain('RB0524')
+    return wiki.site
+  })
+  onTestFinished(site.close)
+  return withCommands(site)
 }
 
 async function loseDatabaseNode() {
@@ -56,7 +63,10 @@ async function loseDatabaseNode() {
 }
 
 it('a volume without data is advised onto a worker', async () => {
-  const { place, succeed } = await openWiki('stacks: { blog: { files: [blog.yml] } }\n')
+  const { site, place, succeed } = withCommands(
+    await installWiki('stacks: { blog: { files: [blog.yml] } }\n'),
+  )
+  onTestFinished(site.close)
   place('')
   expect(await succeed('plan wiki.yml')).toMatch(/RB1441.*`node\.hostname == w1`/)
 })

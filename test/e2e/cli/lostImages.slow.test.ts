@@ -10,7 +10,7 @@ import {
   setSimulatedStore,
 } from '../../../src/simulated/state/storage.ts'
 import type { Connect } from '../../../src/hosts/session.ts'
-import { operateInstalled, type Operated, type Screen } from './operated.ts'
+import { operateInstalled, operateOnce, type Operated, type Screen } from './operated.ts'
 
 const TAGS = ['team/app:1', 'team/app:2', 'team/web:1']
 const digestOf = (tag: string): string => `sha256:${Buffer.from(tag).toString('hex').padEnd(64, '0')}`
@@ -70,11 +70,15 @@ describe('the images of DTR', { timeout: 240_000 }, () => {
     for (const tag of tags) Object.assign(dtrOf(site).tags[tag] ?? {}, { stores: [] })
   }
   const installAndBackUp = async (name: string): Promise<Operated> => {
-    const site = await install(name, BACKUP)
-    push(site, TAGS)
-    const { text } = await succeed(site, `runbook backup create ${name}.yml --set good --yes`)
-    expect(text).toContain('set good: 3 of 3 tags can be pulled')
-    return site
+    const copy = await operateOnce(`${name} with three tags in the backup set 'good'`, async () => {
+      const site = await operateInstalled(name, BACKUP)
+      push(site, TAGS)
+      const { text } = await succeed(site, `runbook backup create ${name}.yml --set good --yes`)
+      expect(text).toContain('set good: 3 of 3 tags can be pulled')
+      return site
+    })
+    onTestFinished(copy.close)
+    return copy
   }
 
   it.each([

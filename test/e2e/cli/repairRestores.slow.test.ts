@@ -4,16 +4,25 @@ import { expect, it, onTestFinished } from 'vitest'
 import { registryPaths } from '../../../src/products/registry/paths.ts'
 import { emptyStores, powerOff, replaceDisk, stopService } from '../../../src/simulated/faults/damage.ts'
 import { getSwarms } from '../../../src/simulated/state/docker.ts'
-import { type Operated, operateInstalled } from './operated.ts'
+import { type Operated, operateInstalled, operateOnce } from './operated.ts'
 
 const BACKUP = 'backup: { to: { directory: backups } }\n'
 const NO_IMAGES = 'backup: { to: { directory: backups }, images: { elsewhere: snapshots of the filer } }\n'
 
 async function installAndBackUp(name: string, more: string): Promise<Operated> {
   const site = await operateInstalled(name, more)
-  onTestFinished(site.close)
   await site.type(`runbook backup create ${name}.yml --yes`)
   return site
+}
+
+async function open(key: string, prepare: () => Promise<Operated>): Promise<Operated> {
+  const site = await operateOnce(key, prepare)
+  onTestFinished(site.close)
+  return site
+}
+
+function openBackedUp(name: string, more: string): Promise<Operated> {
+  return open(`${name}, backed up with ${more}`, () => installAndBackUp(name, more))
 }
 
 function edit({ folder, topology }: Operated, from: string | RegExp, to: string): void {
@@ -31,9 +40,12 @@ function getWebImage({ simulation }: Operated): string | undefined {
 
 /** Backs up release 1.27, deploys 1.28, and loses the manager while the checkout has `tag`. */
 async function loseManagerAfterRelease(tag: string): Promise<Operated> {
-  const site = await installAndBackUp('stack', BACKUP)
-  edit(site, 'tag: 1.27-alpine', 'tag: 1.28-alpine')
-  await site.type('runbook apply stack.yml --yes')
+  const site = await open('stack, released after its backup', async () => {
+    const backedUp = await installAndBackUp('stack', BACKUP)
+    edit(backedUp, 'tag: 1.27-alpine', 'tag: 1.28-alpine')
+    await backedUp.type('runbook apply stack.yml --yes')
+    return backedUp
+  })
   edit(site, 'tag: 1.28-alpine', `tag: ${tag}`)
   site.reinstall(['m1'])
   return site
@@ -63,7 +75,7 @@ it.each([
 })
 
 it.each([[[]], [['r2']]])('gives serving members no waiting user in a restore; wiped: %j', async wiped => {
-  const site = await installAndBackUp('registry-ha', BACKUP)
+  const site = await openBackedUp('registry-ha', BACKUP)
   const readUsers = () =>
     ['r1', 'r3'].map(host => site.simulation.hosts[host]?.files[registryPaths.users]?.content)
   const before = readUsers()
@@ -77,7 +89,7 @@ it.each([[[]], [['r2']]])('gives serving members no waiting user in a restore; w
 })
 
 it('restores UCP while an edit of the storage waits', async () => {
-  const site = await installAndBackUp('dtr-ha', NO_IMAGES)
+  const site = await openBackedUp('dtr-ha', NO_IMAGES)
   edit(site, '198.51.100.40', '198.51.100.41')
   for (const host of ['m1', 'm2', 'm3']) replaceDisk(site.simulation, host)
   expect((await site.type('runbook status dtr-ha.yml')).text).toContain('An edit is waiting: storage')
@@ -87,7 +99,7 @@ it('restores UCP while an edit of the storage waits', async () => {
 })
 
 it('names every way on if a silent host holds up a restore', async () => {
-  const site = await installAndBackUp('registry-ha', BACKUP)
+  const site = await openBackedUp('registry-ha', BACKUP)
   emptyStores(site.simulation)
   powerOff(site.simulation, 'r2')
   const { text } = await site.type('runbook repair registry-ha.yml')

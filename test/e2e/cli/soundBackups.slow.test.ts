@@ -7,7 +7,7 @@ import { stopService } from '../../../src/simulated/faults/damage.ts'
 import { readEngineState } from '../../../src/simulated/state/docker.ts'
 import { getServiceKeys, wipeOrRestoreServiceData } from '../../../src/simulated/state/customServices.ts'
 import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
-import { operateInstalled } from './operated.ts'
+import { type Operated, operateInstalled, operateOnce } from './operated.ts'
 
 const ROWS = Array.from({ length: 20 }, (_, i) => `row ${i}`)
 const KV = `runbook: 1
@@ -21,8 +21,15 @@ steps:
   - { name: kv service, service: kv }
 `
 
-async function openSite(name: string, playbook = '') {
-  const site = await operateInstalled(name, playbook)
+/** Opens a site whose backup set 'first' has the data that `fill` adds. */
+async function openSite(name: string, playbook: string, fill: (simulation: Operated['simulation']) => void) {
+  const site = await operateOnce(`first sound backup of ${name} ${playbook}`, async () => {
+    const installed = await operateInstalled(name, playbook)
+    fill(installed.simulation)
+    const { code, text } = await installed.type(`runbook backup create ${name}.yml --yes --set first`)
+    expect(code, text).toBe(0)
+    return installed
+  })
   onTestFinished(site.close)
   const pathOf = (file: string) => join(site.folder, file)
   const run = (words: string) => site.type(`runbook ${words.replace(/ -|$/, ` ${name}.yml$&`)}`)
@@ -38,20 +45,19 @@ async function openSite(name: string, playbook = '') {
 }
 
 async function openShop() {
-  const site = await openSite('volumes')
-  for (const volume of ['shop_orders', 'shop_uploads']) addRows(site.simulation, volume, ROWS)
-  await site.backUp('first')
+  const site = await openSite('volumes', '', simulation => {
+    for (const volume of ['shop_orders', 'shop_uploads']) addRows(simulation, volume, ROWS)
+  })
   const empty = (host: string, volume: string) =>
     Object.assign(readEngineState(site.simulation, host).volumes[volume] ?? {}, { files: { setup: '' } })
   return { ...site, empty }
 }
 
 async function openKv() {
-  const site = await openSite('site', KV)
-  const keys = getServiceKeys(site.simulation, 'kv')
-  keys.push('x'.repeat(100_000))
-  await site.backUp('first')
-  return { ...site, keys }
+  const site = await openSite('site', KV, simulation =>
+    getServiceKeys(simulation, 'kv').push('x'.repeat(100_000)),
+  )
+  return { ...site, keys: getServiceKeys(site.simulation, 'kv') }
 }
 
 describe('a marked backup set', () => {
@@ -229,10 +235,11 @@ it('names every loss, and brings all back', async () => {
     KV.slice(KV.indexOf('services:'))
       .replace('{ healthy', '{ hosts: [w2], healthy')
       .replaceAll('name: kv', 'hosts: [w2], name: kv'),
+    simulation => {
+      for (const volume of ['shop_orders', 'shop_uploads']) addRows(simulation, volume, ROWS)
+      getServiceKeys(simulation, 'kv').push('key')
+    },
   )
-  for (const volume of ['shop_orders', 'shop_uploads']) addRows(site.simulation, volume, ROWS)
-  getServiceKeys(site.simulation, 'kv').push('key')
-  await site.backUp('first')
   site.reinstall(['w1', 'w2'])
   const { code, text } = await site.run('apply --yes')
   expect(code).toBe(12)

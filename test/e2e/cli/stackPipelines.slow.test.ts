@@ -5,7 +5,7 @@ import { exits } from '../../../src/adapters/terminal/exit.ts'
 import { forgetSetValues } from '../../../src/adapters/terminal/setValues.ts'
 import { stopService } from '../../../src/simulated/faults/damage.ts'
 import { findSwarmOfHost } from '../../../src/simulated/state/docker.ts'
-import { type Operated, operateInstalled, type Screen } from './operated.ts'
+import { type Operated, operateInstalled, operateOnce, type Screen } from './operated.ts'
 
 const SWARM = `runbook: 1
 name: pipe
@@ -56,7 +56,7 @@ async function succeed(command: string): Promise<string> {
 
 const apply = (flags = '') => succeed(`apply pipe.yml --yes ${flags}`.trim())
 
-beforeEach(async () => {
+async function deployStacks(): Promise<Operated> {
   site = await operateInstalled('pipe', SWARM)
   site.simulation.shared['images'] = { 'web:bad': 'crashing' }
   write('pipe.yml', SWARM + STACKS)
@@ -64,6 +64,11 @@ beforeEach(async () => {
   write('shop.yml', SHOP)
   write('token', 'first-Token')
   await apply()
+  return site
+}
+
+beforeEach(async () => {
+  site = await operateOnce('stacks of a pipeline', deployStacks)
 })
 afterEach(() => site.close())
 

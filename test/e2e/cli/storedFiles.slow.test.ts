@@ -24,7 +24,7 @@ import {
   markStrings,
   recordTraffic,
 } from '../../support/markers.ts'
-import { operateInstalled } from './operated.ts'
+import { type Operated, operateInstalled, operateOnce } from './operated.ts'
 
 const REGISTRY = `runbook: 1
 name: shop
@@ -52,9 +52,19 @@ const MANY_RESTORES = { timeout: 300_000 }
 
 const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex')
 
-async function open(name: string, playbook: string) {
+/** @param prepare what happens after the installation; it is done once for all tests */
+async function open(name: string, playbook: string, prepare?: (site: Operated) => Promise<void>) {
   const { sent, spoil } = recordTraffic()
-  const site = await operateInstalled(name, playbook, spoil)
+  const installAndPrepare = async (): Promise<Operated> => {
+    const installed = await operateInstalled(name, playbook)
+    await prepare?.(installed)
+    return installed
+  }
+  const site = await operateOnce(
+    `stored files: ${prepare?.name} ${name} ${playbook}`,
+    installAndPrepare,
+    spoil,
+  )
   onTestFinished(site.close)
   const toLine = (words: string): string =>
     words.startsWith('runbook ') ? words : `runbook ${words.replace(/ -|$/, ` ${name}.yml$&`)}`
@@ -75,11 +85,14 @@ async function open(name: string, playbook: string) {
   }
 }
 
-async function openBackedUp(name: string, playbook: string) {
-  const site = await open(name, playbook)
+async function backUp({ name, simulation, type }: Operated): Promise<void> {
   if (name === 'volumes')
-    for (const volume of ['shop_orders', 'shop_uploads']) addRows(site.simulation, volume, ['a'])
-  expect((await site.type('backup create --yes')).code).toBe(0)
+    for (const volume of ['shop_orders', 'shop_uploads']) addRows(simulation, volume, ['a'])
+  expect((await type(`runbook backup create ${name}.yml --yes`)).code).toBe(0)
+}
+
+async function openBackedUp(name: string, playbook: string) {
+  const site = await open(name, playbook, backUp)
   const [backupName = ''] = readdirSync(join(site.folder, 'backups'))
   const locate = (file: string): string => join(site.folder, 'backups', backupName, file)
   const read = (file: string): string => readFileSync(locate(file), 'utf8')
@@ -115,12 +128,10 @@ async function openWipedRegistry() {
 }
 
 /** Deploys a second release of the stack, in which only the service `web` differs. */
-async function openReleased() {
-  const site = await open('volumes', '')
+async function releaseAgain(site: Operated): Promise<void> {
   const compose = join(site.folder, 'files/orders/compose.yml')
   writeFileSync(compose, readFileSync(compose, 'utf8').replace('nginx:1.27', 'nginx:1.28'))
-  expect((await site.type('apply --yes')).code).toBe(0)
-  return site
+  expect((await site.type('runbook apply volumes.yml --yes')).code).toBe(0)
 }
 
 /** A service's spec may go back to its swarm. */
@@ -221,7 +232,7 @@ describe('a marker in a stored file reaches no command, and stands beside no sec
   })
 
   it("a stack's undo record", async () => {
-    const site = await openReleased()
+    const site = await open('volumes', '', releaseAgain)
     const listRecords = () => Object.values(readSimulatedHostState(site.simulation, 'm1').undo ?? {})
     const specs = JSON.parse(listRecords().at(-1)?.text ?? '') as { shop_db: object }
     const [runs, savedRuns] = [join(site.folder, '.runbook'), join(site.folder, 'runs.saved')]
@@ -237,7 +248,7 @@ describe('a marker in a stored file reaches no command, and stands beside no sec
   })
 
   it('the kept specs of a release', async () => {
-    const site = await openReleased()
+    const site = await open('volumes', '', releaseAgain)
     const getRecord = () =>
       findSwarmOfHost(site.simulation, 'm1')?.swarm.stacks?.['shop']?.records?.['1_done']
     const [db = '', ...others] = getRecord()?.text.split('\n') ?? []
