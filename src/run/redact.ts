@@ -60,11 +60,7 @@ export function createRedact(): Redact {
   const isEmpty = (): boolean => forms.size + resolvedForms.size === 0
   /** Compiles only the patterns that might match, since long ones compile slowly. */
   const mask = (input: string): string => {
-    const candidates: [string, SecretForm][] = []
-    for (const patterns of [forms, resolvedForms])
-      for (const [source, form] of patterns)
-        if (form.requiredSubstring.length <= input.length && input.includes(form.requiredSubstring))
-          candidates.push([source, form])
+    const candidates = [...listPossibleForms(input, forms), ...listPossibleForms(input, resolvedForms)]
     return candidates.length === 0 ? input : input.replace(compileLongestFirst(candidates), MASK)
   }
   const text = (input: string): string => {
@@ -115,6 +111,14 @@ export function withOutputWithheld(redact: Redact, steps: ReadonlySet<string>): 
 
 function getSecretPatterns(secret: string): SecretPatterns {
   return getOrCompute(knownSecrets, secret, () => buildSecretPatterns(secret))
+}
+
+function listPossibleForms(input: string, patterns: SecretPatterns): readonly [string, SecretForm][] {
+  const possible: [string, SecretForm][] = []
+  for (const [source, form] of patterns)
+    if (form.requiredSubstring.length <= input.length && input.includes(form.requiredSubstring))
+      possible.push([source, form])
+  return possible
 }
 
 function compileLongestFirst(patterns: readonly (readonly [string, SecretForm])[]): RegExp {

@@ -1,5 +1,6 @@
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
+import { cacheByText } from '../../plan/cached.ts'
 import type { Exit } from '../../plan/exit.ts'
 import { stripIpv6Brackets } from '../../products/balancer/pools.ts'
 import type { Simulation } from '../../simulator/simulation.ts'
@@ -15,10 +16,15 @@ interface UcpEndpoint {
   readonly managers: readonly string[] | undefined
 }
 
+const parseUrl = cacheByText(url => {
+  const { hostname, port } = new URL(url)
+  return { hostname: stripIpv6Brackets(hostname), port: Number(port || 443) }
+})
+
 /** Follows a URL of UCP. In the simulation, every name that is no host's address leads to the balancers. */
 function findManagersBehindUcpUrl(simulation: Simulation, url: string): UcpEndpoint {
-  const port = Number(new URL(url).port || 443)
-  const addressedHost = findHostWithAddress(simulation, getHostname(url))
+  const { hostname, port } = parseUrl(url)
+  const addressedHost = findHostWithAddress(simulation, hostname)
   const balancerBackends = listServersBehindUcpPort(simulation, port, addressedHost)
   const goesStraightToHost = addressedHost !== undefined && balancerBackends === undefined
   if (goesStraightToHost) {
@@ -28,7 +34,7 @@ function findManagersBehindUcpUrl(simulation: Simulation, url: string): UcpEndpo
   const healthyBackends = balancerBackends
     ?.map(backend => findHostWithAddress(simulation, backend) ?? backend)
     .filter(manager => findControllerOnHost(simulation, manager)?.healthy === true)
-  return { balancerName: getHostname(url), managers: healthyBackends }
+  return { balancerName: hostname, managers: healthyBackends }
 }
 
 function findCaThatVerifiesManager(
@@ -90,10 +96,6 @@ export function simulateRouteTest(simulation: Simulation, host: string, address:
 function findFaultOnRouteToBalancer(simulation: Simulation, host: string): string | undefined {
   const obstacle = simulation.hosts[host]?.state['ucpNameObstacle']
   return typeof obstacle === 'string' ? obstacle : undefined
-}
-
-function getHostname(url: string): string {
-  return stripIpv6Brackets(new URL(url).hostname)
 }
 
 function findHostWithAddress(simulation: Simulation, address: string): string | undefined {
