@@ -19,9 +19,9 @@ type Comparison = 'value' | 'identity' | 'facts'
 type Lookups = Map<string, Json | undefined>
 
 const NO_FACTS: Facts = new Map()
-const MOST_KEYS = 24
+const MOST_KEYS = 64
 const MOST_CALLS_PER_KEY = 6
-const MOST_TEXTS = 4_000
+const MOST_TEXTS = 20_000
 
 /** Stands in `Lookups` for the list of all keys. */
 const ALL_KEYS = ''
@@ -121,14 +121,24 @@ export function byArguments(compute: Compute, ...comparisons: readonly Compariso
   }
 }
 
-/** Caches a function of facts and one other argument for as long as it gets the same facts. Facts may grow in place. */
+/** Caches a function of one argument and of facts, or another map, for as long as that map lasts. It may grow in place. */
 export function whileFactsLast(compute: Compute, factsIndex: 0 | 1): Compute {
-  let latest = { facts: NO_FACTS, size: 0, results: new Map<unknown, { readonly result: unknown }>() }
+  const byFacts = new WeakMap<Facts, { size: number; results: Map<unknown, { readonly result: unknown }> }>()
   return (...args) => {
     const facts = args[factsIndex] as Facts
     const size = facts instanceof WatchedFacts ? 0 : facts.size
-    if (facts !== latest.facts || size !== latest.size) latest = { facts, size, results: new Map() }
+    let latest = byFacts.get(facts)
+    if (latest?.size !== size || latest.results.size > MOST_TEXTS)
+      byFacts.set(facts, (latest = { size, results: new Map() }))
     return getOrCompute(latest.results, args[1 - factsIndex], () => ({ result: compute(...args) })).result
+  }
+}
+
+/** Makes a recipe give the same products for the same lost hosts, since plans are cached by the identity of their products. */
+export function withLastingProducts(define: Compute): Compute {
+  return definition => {
+    const recipe = define(definition) as { readonly products: Compute }
+    return { ...recipe, products: byArguments(recipe.products, 'value') }
   }
 }
 

@@ -2,6 +2,7 @@ import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { exits } from '../../../src/adapters/terminal/exit.ts'
 import { getRecordPath } from '../../../src/diagnosis/record.ts'
+import { type Beginning, saveIfShared } from './beginnings.ts'
 import { endOutages, hostDamage, listOutages, siteDamage } from './damage.ts'
 import { setAdminPassword } from './judge/byHand.ts'
 import { judgeEnd, judgeWellCluster } from './judge/checkpoints.ts'
@@ -13,6 +14,7 @@ import { noteOrderedRestores } from './judge/rows.ts'
 import type { Kind } from './kinds.ts'
 import {
   backupsFolder,
+  CHANGING_FOLDERS,
   createSite,
   fileOf,
   folder,
@@ -44,21 +46,24 @@ const PAUSE_MS = 30_000
 /**
  * Plays a life on an installed cluster. Only a dead end or a crash ends it early.
  * @param expectations what its story must show (judge/expectations.ts)
+ * @param beginning its first events, as another life has played them
  */
 export async function playLife(
   kind: Kind,
   nextEvent: (site: Site, index: number) => string | undefined,
   expectations: readonly string[] = [],
+  beginning?: Beginning,
 ): Promise<Life> {
-  const terminal = await install(kind)
+  const terminal = beginning?.resume() ?? (await install(kind))
   const { site, story, witness } = terminal
-  const [events, wellAfter] = [[] as string[], [] as number[]]
+  const [events, wellAfter] = [[...(beginning?.events ?? [])], [...(beginning?.wellAfter ?? [])]]
   let error: Error | undefined
   try {
     for (let event; (event = nextEvent(site, events.length)) !== undefined;) {
       witness.eventCount = events.push(event)
       await playEvent(terminal, event)
       if (event === 'follow-advice' && !witness.isDamaged) wellAfter.push(events.length)
+      saveIfShared(terminal, events, wellAfter)
     }
     await finishLife(terminal)
   } catch (thrown) {
@@ -89,8 +94,7 @@ const installed = new Map<Kind, Site>()
 
 /** Returns a terminal at a cluster that is installed and backed up. The installation runs once per process. */
 export async function install(kind: Kind): Promise<Terminal> {
-  for (const name of ['.runbook', 'backups', 'drills'])
-    rmSync(join(folder, name), { recursive: true, force: true })
+  for (const name of CHANGING_FOLDERS) rmSync(join(folder, name), { recursive: true, force: true })
   const known = installed.get(kind)
   const site = known ? { ...structuredClone(known), kind } : createSite(kind)
   const firstBackup = join(folder, `first-backup-${kind.name}`)

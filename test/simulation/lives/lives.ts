@@ -1,10 +1,12 @@
 import { fork } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
+import { setFlagsFromString } from 'node:v8'
 import { kinds } from './kinds.ts'
 import type { Life } from './life.ts'
 import { listChanges, type OpenList, readOpenList, withoutLongLives, writeOpenList } from './openList.ts'
 import {
+  arrangeLives,
   getCpuSeconds,
   getSeedOfDay,
   knownLives,
@@ -15,6 +17,10 @@ import {
 } from './names.ts'
 import { describeEnding, findCommand } from './story.ts'
 import { time } from './virtualTime.ts'
+
+// V8 would spend a quarter of the time on optimizing code that gains nothing by it. Later versions lack the first flag.
+if (process.version.startsWith('v20.'))
+  setFlagsFromString('--interrupt-budget=400000 --max-inlined-bytecode-size-cumulative=300')
 
 /** Plays lives of simulated clusters. README.md in this folder explains the options. */
 const { values } = parseArgs({
@@ -104,7 +110,7 @@ async function playCiLives(): Promise<boolean> {
   const regular = [...Object.keys(knownLives), ...DRAWN_IN_CI, ...[...listed.values()].flat()]
   const shortest = new Map([...listed].map(([fault, [name = '']]) => [fault, name]))
   const played = new Map<string, Life>()
-  for (const name of new Set([...regular, ...shortest.values(), ...(values.replay ?? [])]))
+  for (const name of arrangeLives([...regular, ...shortest.values(), ...(values.replay ?? [])]))
     // The screens of all lives, with their plans, would take gigabytes.
     played.set(name, { ...(await play(name)), story: [] })
   const listShowing = (fault: string, names: Iterable<string>): string[] =>
@@ -191,7 +197,7 @@ else {
   for (const signal of ['SIGINT', 'SIGTERM'])
     process.on(signal, (_: string, number?: number) => number !== undefined && process.exit(128 + number))
   if (values.ci) isListRight = await playCiLives()
-  else if (values.replay) for (const name of values.replay) await play(name)
+  else if (values.replay) for (const name of arrangeLives(values.replay)) await play(name)
   else await playDrawnLives(Number(values.share ?? 0))
   count('s of processor time', Math.round(getCpuSeconds()))
 }

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parse } from 'yaml'
 import { random } from '../faults/random.ts'
+import { findBeginning, shareBeginnings } from './beginnings.ts'
 import { drawEvent } from './draw.ts'
 import { type Kind, kinds } from './kinds.ts'
 import { type Life, playLife } from './life.ts'
@@ -32,10 +33,23 @@ export function playNamedLife(name: string): Promise<Life> {
   const [, kindName = '', seed, least, most = least] =
     /^(\S+) seed (\d+) with (\d+)(?:-(\d+))? events$/.exec(name) ?? []
   if (seed !== undefined) return drawLife(findKind(kindName), Number(seed), Number(least), Number(most))
-  const [text = name, expectations] = knownLives[name] ?? []
+  const [kind, ...events] = listKindAndEvents(name)
+  const expectations = knownLives[name]?.[1].split('; ')
+  return playLife(findKind(kind), (_, index) => events[index], expectations, findBeginning(kind, events))
+}
+
+function listKindAndEvents(name: string): readonly [kind: string, ...events: string[]] {
+  const text = knownLives[name]?.[0] ?? name
   const [, kind = text, list = ''] = /^([\w-]+):\s*(.*)$/.exec(text) ?? []
-  const events = list.split(/\s*;\s*/).filter(Boolean)
-  return playLife(findKind(kind), (_, index) => events[index], expectations?.split('; '))
+  return [kind, ...list.split(/\s*;\s*/).filter(Boolean)]
+}
+
+/** Has these lives share their common beginnings. Returns them with similar ones side by side, which the caches favour. */
+export function arrangeLives(names: Iterable<string>): readonly string[] {
+  const lives = [...new Set(names)].map(name => ({ name, words: listKindAndEvents(name) }))
+  lives.sort((a, b) => (a.words.join('; ') < b.words.join('; ') ? -1 : 1))
+  shareBeginnings(lives.map(({ words }) => words))
+  return lives.map(({ name }) => name)
 }
 
 /** Distance between the random seeds of one kind. It is fixed, so that a new kind changes no other life. */

@@ -9,7 +9,10 @@ const cachedFunctions = {
     listRequiredFacts: ['byArguments', 'value', 'identity', 'identity', 'facts'],
   },
   'src/diagnosis/dtrMembers.ts': { readDtrMembership: ['whileFactsLast', 1] },
-  'src/diagnosis/record.ts': { parseRecord: ['byText'], withAllowedKeys: ['byArguments', 'identity'] },
+  'src/diagnosis/record.ts': {
+    parseRecord: ['byText'],
+    withoutObsoleteSettings: ['byArguments', 'identity'],
+  },
   'src/playbook/resolveStacks.ts': { listNamedPaths: ['byArguments', 'value', 'value'] },
   'src/products/balancer/haproxyConfig.ts': {
     renderHaproxyConfig: ['byArguments', 'value', 'value', 'value'],
@@ -28,6 +31,10 @@ const cachedFunctions = {
   'src/plan/fact.ts': { factKey: ['byQuery'] },
   'src/playbook/shape.ts': { validatePlaybookAgainstSchema: ['byArguments', 'identity', 'value'] },
   'src/playbook/yaml.ts': { parseYaml: ['byArguments', 'value'] },
+  'src/run/redact.ts': { listPossibleForms: ['whileFactsLast', 1] },
+  'src/procedures/restore/products.ts': { productsForRestore: ['byArguments', 'value'] },
+  'src/procedures/catalog/forBackup.ts': { productsForBackup: ['byArguments', 'value', 'value', 'value'] },
+  'src/procedures/recover/defineRecipe.ts': { defineRecoveryRecipe: ['withLastingProducts'] },
   'src/run/observe.ts': { tryParseQueryOutput: ['byOutput'] },
   'src/procedures/customSteps/expand.ts': { expandSteps: ['byArguments', 'value', 'facts'] },
   'src/procedures/customSteps/rules.ts': { validatePlaybookSteps: ['byArguments', 'value'] },

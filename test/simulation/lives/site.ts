@@ -126,6 +126,8 @@ cpSync(join(root, 'playbooks/files'), join(folder, 'files'), { recursive: true }
 cpSync(join(root, 'test/simulation/lives/store.yml'), join(folder, 'files/store.yml'))
 for (const product of ['registry', 'dtr', 'ucp']) chmodSync(join(folder, `files/${product}-key.pem`), 0o600)
 
+/** What a life changes in `folder`, apart from its playbook. */
+export const CHANGING_FOLDERS = ['.runbook', 'backups', 'drills']
 export const runsFolder = join(folder, '.runbook/runs')
 export const backupsFolder = join(folder, 'backups')
 

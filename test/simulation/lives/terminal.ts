@@ -72,7 +72,7 @@ export class Terminal {
   onCall: ((controller: Controller) => void) | undefined
   /** Number of mishaps that have happened. */
   struck = 0
-  private readonly hosts: Hosts
+  readonly hosts: Hosts
   private secondOperator: Promise<Screen> | undefined
   private lastActor: object | undefined
   private wasOvertaken = false

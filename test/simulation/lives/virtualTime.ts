@@ -28,6 +28,11 @@ export class VirtualTime implements VirtualClock {
     return new Promise(resolve => this.addTimer(ms, resolve))
   }
 
+  /** True if nothing waits for the time to pass. */
+  isIdle(): boolean {
+    return this.timers.length === 0
+  }
+
   reset(nowMs: number): void {
     this.nowMs = nowMs
     this.timers = []
