@@ -34,6 +34,14 @@ export function findExpressionInputsKnownOnlyAtRunTime(
   return runtimeInputs
 }
 
+/** Where the path ends or is computed, the whole value counts. The operator `in` reads only the keys of a map. */
+export function meetsRuntimeValue(value: unknown, [name = ANY_NAME, ...rest]: readonly string[]): boolean {
+  if (value instanceof DeferredValue) return isKnownOnlyAtRunTime(value.value)
+  if (typeof value !== 'object' || value === null) return false
+  const readsAll = name === ANY_NAME || (name === 'in()' && Array.isArray(value))
+  return (readsAll ? Object.values(value) : [(value as DataMap)[name]]).some(v => meetsRuntimeValue(v, rest))
+}
+
 /**
  * Turns an expression such as `facts.token`, whose value is known only at run time, into a reference to that value.
  * Throws if the expression does more than name the value, as in `facts.port + 1`.
@@ -65,6 +73,7 @@ export function resolveRuntimeReference(
 export function snapshotInputs(
   { varNames, factNames, names }: ExpressionInputs,
   scope: Scope,
+  masksSecrets: boolean,
 ): DeferredCondition['seen'] {
   const { host, machine, hosts, roles, item, vars, facts = {} } = scope
   const pickMembers = (from: DataMap, wanted: readonly string[]): DataMap =>
@@ -83,11 +92,11 @@ export function snapshotInputs(
   return Object.fromEntries(
     Object.entries(inputs)
       .filter(([name, value]) => names.has(name) && value !== undefined)
-      .map(([name, value]) => [name, serializeConditionInputRejectingSecrets(value as Data)]),
+      .map(([name, value]) => [name, serializeConditionInput(value as Data, masksSecrets)]),
   )
 }
 
-function serializeConditionInputRejectingSecrets(value: Data): Json {
+function serializeConditionInput(value: Data, masksSecrets: boolean): Json {
   if (isDeferred(value)) {
     const { value: factOrSecret } = value
     // The whole entry of `facts:` is passed, as JSON, so that a number or a list does not turn into a string.
@@ -95,6 +104,7 @@ function serializeConditionInputRejectingSecrets(value: Data): Json {
       const [_section, _name, ...memberPath] = factOrSecret.pick.split('.')
       return { fact: { ...factOrSecret.fact }, pick: 'json', ...(memberPath.length > 0 && { memberPath }) }
     }
+    if (masksSecrets) return { secret: true }
     throw new StepError(
       'RB0906',
       [],
@@ -102,6 +112,6 @@ function serializeConditionInputRejectingSecrets(value: Data): Json {
     )
   }
   if (typeof value !== 'object' || value === null) return value
-  if (isList(value)) return value.map(serializeConditionInputRejectingSecrets)
-  return mapValues(value, serializeConditionInputRejectingSecrets)
+  if (isList(value)) return value.map(item => serializeConditionInput(item, masksSecrets))
+  return mapValues(value, member => serializeConditionInput(member, masksSecrets))
 }

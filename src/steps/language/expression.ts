@@ -1,5 +1,6 @@
 import type { ASTNode, Environment } from '@marcbachmann/cel-js'
 import { getOrCompute } from '../../plan/cached.ts'
+import { mapValues } from '../../plan/collections.ts'
 import { suggestName } from '../../plan/nearest.ts'
 import {
   findCommonType,
@@ -14,6 +15,7 @@ import { getFirstLineOfError, MissingValueError, StepError, UndecidedError } fro
 import {
   ANY_NAME,
   type ExpressionInputs,
+  meetsRuntimeValue,
   resolveRuntimeReference,
   findExpressionInputsKnownOnlyAtRunTime,
   snapshotInputs,
@@ -144,16 +146,44 @@ function buildLanguage(declarations: Declarations, hasItem = false): ExpressionL
     },
     deferConditionToRunTime(source, scope) {
       const expression = parseAndCheckInputs(source, scope)
-      return findExpressionInputsKnownOnlyAtRunTime(expression, scope).size === 0
-        ? undefined
-        : { when: source.trim(), seen: snapshotInputs(expression, scope) }
+      const isNested = findExpressionInputsKnownOnlyAtRunTime(expression, scope).size === 0
+      if (isNested && !needsNestedRuntimeValue(source, expression, scope)) return undefined
+      for (const { error } of listFailedInputs(source, expression, scope)) throw error
+      return { when: source.trim(), seen: snapshotInputs(expression, scope, isNested) }
     },
   }
 }
 
+/** False also if other variables decide the condition, as in `vars.enabled && vars.given.port == 80`. */
+function needsNestedRuntimeValue(source: string, { run }: ParsedExpression, scope: Scope): boolean {
+  if (!listMemberPaths(run.ast).some(path => meetsRuntimeValue(scope, path))) return false
+  const { proxy: throwsOnUse, revoke } = Proxy.revocable({}, {})
+  revoke()
+  const hide = (value: Data = null): unknown => (meetsRuntimeValue(value, []) ? throwsOnUse : toCel(value))
+  const context = { ...toCelContext(scope), vars: mapValues(scope.vars, hide), item: hide(scope.item) }
+  startCountingItems(source)
+  try {
+    return typeof run(context) !== 'boolean'
+  } catch {
+    return true
+  }
+}
+
+/** Lists paths such as ['vars', 'given', 'port']. One that ends in 'size()' or 'has()' reads no member's value. */
+function listMemberPaths(node: unknown, below: readonly string[] = []): readonly (readonly string[])[] {
+  if (Array.isArray(node)) return node.flatMap(child => listMemberPaths(child, below))
+  const { op, args } = (node ?? {}) as ASTNode
+  if (op === 'id') return args === 'item' || (args === 'vars' && below.length > 0) ? [[args, ...below]] : []
+  if (op === '.' || op === '.?' || op === '[]' || (op === '[?]' && args[0].op !== 'id'))
+    return [...listMemberPaths(args[0], [getMemberName(args[1]), ...below]), ...listMemberPaths(args[1])]
+  if (op === 'in') return [...listMemberPaths(args[0]), ...listMemberPaths(args[1], ['in()'])]
+  if (op === 'call' && args[0] === 'has') return listMemberPaths(args).map(path => path.with(-1, 'has()'))
+  return args ? listMemberPaths(args, Array.isArray(args) && args[0] === 'size' ? ['size()'] : []) : []
+}
+
 interface ParsedExpression extends ExpressionInputs {
   readonly type: string
-  readonly run: (context: object) => unknown
+  readonly run: ((context: object) => unknown) & { readonly ast?: ASTNode }
   readonly problem?: string
   readonly help?: string
 }

@@ -381,12 +381,55 @@ describe('facts of a playbook', () => {
       ['"${{ facts.made.tls.ca }}"', 'vars.given == null', 'changed'],
       ['"${{ facts.made }}"', 'vars.given.port == 80', 'changed'],
       ['"${{ facts.made.prot }}"', 'vars.given == 80', 'unobservable'],
+      ['{ port: "${{ facts.made.port }}" }', 'vars.given.port == 80', 'changed'],
+      ['{ port: "${{ facts.made.port }}" }', 'vars.given.port != 80', 'already'],
+      ['{ port: "${{ facts.made.port }}" }', 'has(vars.given) && vars.given["po" + "rt"] == 80', 'changed'],
+      ['{ tls: "${{ facts.made.tls }}" }', 'has(vars.given.tls.on)', 'changed'],
+      ['["${{ facts.made.port }}"]', '80 in vars.given', 'changed'],
+      ['["${{ facts.made.port }}"]', 'vars.given.exists(port, port == 80)', 'changed'],
+      ['{ port: "${{ facts.made.port }}" }', 'vars.?given.?port.orValue(1) == 80', 'changed'],
+      ['{ port: "${{ facts.made.port }}" }', 'vars["giv" + "en"].port == 80', 'changed'],
+      ['{ tls: "${{ facts.made.tls.on }}" }', 'isYes(vars.given.tls)', 'changed'],
+      ['[1, "${{ facts.made.port }}"]', 'vars.given[1] == 80', 'changed'],
+      [`["\${{ facts.made.port }}", '\${{ secret("env:KEY") }}']`, 'vars.given[0] == 80', 'changed'],
     ])('give a condition in a file of steps what is passed: %s, %s', async (given, when, expected) => {
       const file = `vars: { given: }\nsteps: [{ name: x, when: '${when}', file: { path: /x, content: x } }]\n`
       const fact = known(', format: json, default: { port: 80, tls: { on: true, ca: null } }')
       const steps = `steps: [${made}, { uses: u.yml, hosts: [b], with: { given: ${given} } }]\n`
       const on = await setUp(fact.replace('/made]', '/other]') + steps, {}, { 'u.yml': file })
       expect((await on.apply()).how['step.file@b:u.x']).toBe(expected)
+    })
+
+    const passInMap = (keys: string, port = '"${{ facts.made.port }}"') => {
+      const fact = known(', format: json, default: { port: 80 }').replace('/made]', '/other]')
+      const steps = `steps: [${made}, { uses: u.yml, hosts: [b], with: { given: { name: web, port: ${port} } } }]\n`
+      return setUp(fact + steps, {}, { 'u.yml': `vars: { given: }\nsteps: [{ name: x, ${keys} }]\n` })
+    }
+    const write = (content: string): string => `file: { path: /x, content: '\${{ ${content} }}' }`
+
+    it.each([
+      'vars.given.name == "web"',
+      'vars.given["name"] == "db"',
+      'vars.given[?"name"].hasValue()',
+      'has(vars.given.port) && "port" in vars.given && size(vars.given) == 2',
+      'has(vars.other) && vars.given.port == 80',
+    ])('leave a condition to the plan if it does not need them: %s', async when => {
+      const keys = `when: '${when}', ${write('1')}`
+      const [nested, literal] = [await passInMap(keys), await passInMap(keys, '80')]
+      const listSteps = async (on: typeof nested) =>
+        (await on.apply()).plan.steps.filter(({ host }) => host === 'b')
+      expect(await listSteps(nested)).toEqual(await listSteps(literal))
+    })
+
+    it.each([
+      write('vars.given.port'),
+      write('merge(vars.given, {}, false).port'),
+      write('vars.given.port != null ? vars.given.port : 1'),
+      `forEach: ['\${{ vars.given }}'], when: item.port == 80, ${write('item.port')}`,
+    ])('are passed on from inside a map: %s', async keys => {
+      const on = await passInMap(keys)
+      await on.apply()
+      expect(on.simulation.hosts['b']?.files['/x']?.content).toBe('80')
     })
 
     it.each([
