@@ -13,6 +13,13 @@ import { type Sshd, startSshd } from './sshd.ts'
 /** Names of the jobs that these tests leave on this machine begin so. */
 export const run = `test-${randomBytes(6).toString('hex')}`
 export const jobsFolder = userInfo().uid === 0 ? '/var/lib/runbook/jobs' : join(homedir(), '.runbook/jobs')
+let jobCount = 0
+export const newJob = (): string => `${run}/${String(++jobCount)}`
+export function removeJobs(): void {
+  if (!existsSync(jobsFolder)) return
+  for (const name of readdirSync(jobsFolder))
+    if (name.startsWith(run)) rmSync(join(jobsFolder, name), { recursive: true })
+}
 export const sh = (script: string, ...args: string[]) => ({
   argv: ['sh', '-c', script, 'sh', ...args],
   env: {},
@@ -54,9 +61,7 @@ export function opensshServers(): {
     for (const session of sessions) await session.close()
     for (const slow of lines) await slow.close()
     for (const started of servers) started.stop()
-    if (!existsSync(jobsFolder)) return
-    for (const name of readdirSync(jobsFolder))
-      if (name.startsWith(run)) rmSync(join(jobsFolder, name), { recursive: true })
+    removeJobs()
   })
   return {
     sessions,

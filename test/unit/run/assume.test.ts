@@ -3,19 +3,12 @@ import { digest } from '../../../src/plan/canonical.ts'
 import type { Event } from '../../../src/run/event.ts'
 import { applyEvent, createRunState } from '../../../src/run/fold.ts'
 import { toyPlan } from '../../support/toy.ts'
+import { runStarted } from './scripted.ts'
 
 const plan = toyPlan(['a'])
 const step = plan.steps[0]?.id ?? ''
 const at = '2026-01-01T00:00:00.000Z'
-const started: Event = {
-  at,
-  kind: 'run-started',
-  run: 'R',
-  plan: digest(plan),
-  name: 'toy',
-  steps: 2,
-  resumed: false,
-}
+const started: Event = { at, ...runStarted(plan) }
 const doubt: Event[] = [
   started,
   { at, kind: 'step-started', step, attempt: 1 },

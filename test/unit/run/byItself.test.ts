@@ -1,9 +1,8 @@
 import { expect, it } from 'vitest'
 import type { Json, Step } from '../../../src/plan/step.ts'
 import { join } from '../../support/toy.ts'
-import { effects, go, planOf, scripted, setting } from './scripted.ts'
+import { effects, go, planOf, scripted, setting, up } from './scripted.ts'
 
-const up = { joined: true, version: '1', up: true }
 const may: Step = { ...join('a', []), mayFollow: { checks: join('a', []).goal, hosts: ['a'] } }
 
 /** A host that becomes a member by itself when it has been asked so often, or by its command. */

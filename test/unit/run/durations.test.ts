@@ -2,20 +2,13 @@ import { describe, expect, it } from 'vitest'
 import type { Event } from '../../../src/run/event.ts'
 import { measureStepDurations } from '../../../src/run/durations.ts'
 import { toyPlan } from '../../support/toy.ts'
+import { runStarted } from './scripted.ts'
 
 const plan = toyPlan(['a', 'b'])
 const [join, upgrade] = plan.steps
 if (!join || !upgrade) throw new Error('the toy has lost its steps')
 const at = (seconds: number): string => new Date(Date.UTC(2026, 0, 1) + seconds * 1000).toISOString()
-const run = (resumed: boolean): Event => ({
-  at: at(0),
-  kind: 'run-started',
-  run: 'R',
-  plan: '',
-  name: '',
-  steps: 2,
-  resumed,
-})
+const run = (resumed: boolean): Event => ({ at: at(0), ...runStarted(plan), resumed })
 const began = (seconds: number, attempt = 1, step = join.id): Event => ({
   at: at(seconds),
   kind: 'step-started',

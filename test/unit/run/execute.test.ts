@@ -9,9 +9,20 @@ import type { Event } from '../../../src/run/event.ts'
 import { digest } from '../../../src/plan/canonical.ts'
 import { applyEvent, createRunState } from '../../../src/run/fold.ts'
 import { join, toyFacts, toyPlan, upgrade } from '../../support/toy.ts'
-import { bad, effects, go, kinds, ok, planOf, type Script, scripted, setting, stopped } from './scripted.ts'
+import {
+  bad,
+  effects,
+  go,
+  kinds,
+  ok,
+  planOf,
+  type Script,
+  scripted,
+  setting,
+  stopped,
+  up,
+} from './scripted.ts'
 
-const up = { joined: true, version: '1', up: true }
 const names = ['a', 'b', 'c', 'd', 'e', 'f', 'g']
 /** A host that carries out what it is told, `web upgrade` in so many virtual milliseconds. */
 function obedient(
@@ -111,12 +122,8 @@ describe('a journal that cannot be written', () => {
         if (event.kind === kind) throw new Error('disk full')
       },
     })
-    if (kind === 'run-ended') {
-      await expect(running).rejects.toThrow('disk full')
-    } else {
-      await expect(running).rejects.toThrow('disk full')
-      expect(effects(b)).toEqual([])
-    }
+    await expect(running).rejects.toThrow('disk full')
+    if (kind !== 'run-ended') expect(effects(b)).toEqual([])
     expect(seen.filter(one => one === kind)).toHaveLength(1)
     expect(seen.at(-1)).toBe(kind)
     if (kind === 'run-started' || kind === 'step-started' || kind === 'op-started')
@@ -231,30 +238,12 @@ describe('what may run at once', () => {
   const hosts = (count: number): { [name: string]: Script } =>
     Object.fromEntries(names.slice(0, count).map(name => [name, obedient(null)]))
 
-  it('runs all independent steps in parallel', async () => {
-    expect(
-      peak(
-        (
-          await go(
-            many(5, () => ({})),
-            setting(hosts(5)),
-          )
-        ).events,
-      ),
-    ).toBe(5)
-  })
-  it('no more than the width', async () => {
-    expect(
-      peak(
-        (
-          await go(
-            many(5, () => ({})),
-            setting(hosts(5)),
-            { width: 2 },
-          )
-        ).events,
-      ),
-    ).toBe(2)
+  it.each([
+    ['runs all independent steps in parallel', {}, 5],
+    ['no more than the width', { width: 2 }, 2],
+  ])('%s', async (_, options, most) => {
+    const plan = many(5, () => ({}))
+    expect(peak((await go(plan, setting(hosts(5)), options)).events)).toBe(most)
   })
   it('one step of a lane', async () => {
     const played = await go(

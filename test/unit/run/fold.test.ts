@@ -4,17 +4,10 @@ import type { Event, Failure } from '../../../src/run/event.ts'
 import { applyEvent, applyEvents, createRunState, type Run, type StepRun } from '../../../src/run/fold.ts'
 import type { UntimedEvent } from '../../../src/run/stepContext.ts'
 import { join } from '../../support/toy.ts'
-import { planOf } from './scripted.ts'
+import { planOf, runStarted } from './scripted.ts'
 
 const plan = planOf({ ...join('a', []), id: 's' }, { ...join('b', []), id: 't' })
-const begin: UntimedEvent = {
-  kind: 'run-started',
-  run: 'R',
-  plan: digest(plan),
-  name: 'toy',
-  steps: 2,
-  resumed: false,
-}
+const begin: UntimedEvent = runStarted(plan)
 const started = (attempt = 1): UntimedEvent => ({ kind: 'step-started', step: 's', attempt })
 const opStarted = (op = 0): UntimedEvent => ({ kind: 'op-started', step: 's', op, host: 'a', shown: 'x' })
 const opEnded = (op = 0, code = 0): UntimedEvent => ({ kind: 'op-ended', step: 's', op, code })

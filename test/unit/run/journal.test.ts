@@ -1,28 +1,14 @@
-import fs, {
-  existsSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  truncateSync,
-  writeFileSync,
-} from 'node:fs'
+import fs, { existsSync, readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import type { Event } from '../../../src/run/event.ts'
 import { openJournal, readJournal, JournalWriteError } from '../../../src/run/journal.ts'
+import { createTempFolder } from '../../support/tempFolder.ts'
 
-let folder = ''
+const folder = createTempFolder()
 let count = 0
 const path = (): string => join(folder, `run-${count++}`, 'journal.jsonl')
-beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), 'journal-'))
-})
-afterAll(() => {
-  rmSync(folder, { recursive: true })
-})
 
 const at = '2026-01-01T00:00:00.000Z'
 const events: readonly Event[] = [

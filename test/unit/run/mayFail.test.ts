@@ -1,34 +1,16 @@
 import { describe, expect, it } from 'vitest'
-import type { Plan, Step } from '../../../src/plan/step.ts'
-import { toyHost } from '../../support/toy.ts'
-import { bad, go, type Played, scripted, type Setting, setting } from './scripted.ts'
+import type { Step } from '../../../src/plan/step.ts'
+import { bad, commandStep, failingOn, go, planOf, type Played } from './scripted.ts'
 
 const step = (name: string, host: string, needs: readonly string[], more: Partial<Step> = {}): Step => ({
+  ...commandStep(name, host, needs),
   id: `step.command@${host}:${name}`,
   kind: 'step.command',
-  title: name,
   section: 'Own steps',
-  host,
-  needs,
-  requires: [],
-  during: [],
-  goal: [],
   opaque: true,
-  run: [{ exec: { argv: [name] }, timeoutSeconds: 600 }],
-  withinSeconds: 0,
-  takes: { p50Seconds: 1, p90Seconds: 1 },
-  risk: 'none',
   inDoubt: 'ask',
   mayFail: { group: 'all', hosts: 1 },
   ...more,
-})
-const planOf = (hosts: readonly string[], steps: readonly Step[]): Plan => ({
-  format: 'runbook.plan/1',
-  name: 'toy',
-  from: { playbook: '0', facts: '0' },
-  hosts: Object.fromEntries(hosts.map(name => [name, toyHost(name)])),
-  quorums: [],
-  steps,
 })
 const hosts = ['a', 'b', 'c']
 
@@ -39,21 +21,12 @@ const turns = (more: Partial<Step> = {}): readonly Step[] =>
     step('two', host, [`step.command@${host}:one`], more),
   ])
 
-/** Hosts on which the commands fail. */
-const failingOn = (...failed: readonly string[]): Setting => {
-  const names = [...hosts, 'd']
-  return setting(
-    Object.fromEntries(
-      names.map(name => [name, scripted(failed.includes(name) ? { exec: () => bad(1) } : {})]),
-    ),
-  )
-}
 const states = ({ run }: Played): Record<string, string> =>
   Object.fromEntries([...run.steps].map(([id, { state }]) => [id.replace('step.command@', ''), state]))
 
 describe('hosts that may fail', () => {
   it('take no further steps, and the others go on; a resume does what is missing', async () => {
-    const plan = planOf(hosts, turns())
+    const plan = planOf(...turns())
     const first = await go(plan, failingOn('a'))
     expect(states(first)).toEqual({
       'a:one': 'failed',
@@ -73,27 +46,24 @@ describe('hosts that may fail', () => {
   })
 
   it('are no more than may fail: then everything stops', async () => {
-    expect(states(await go(planOf(hosts, turns()), failingOn('a', 'b')))).toMatchObject({
+    expect(states(await go(planOf(...turns()), failingOn('a', 'b')))).toMatchObject({
       'a:one': 'failed',
       'b:one': 'failed',
       'c:one': 'waiting',
     })
     const none = turns({ mayFail: { group: 'all', hosts: 0 } })
-    expect(states(await go(planOf(hosts, none), failingOn('a')))).toMatchObject({ 'b:one': 'waiting' })
+    expect(states(await go(planOf(...none), failingOn('a')))).toMatchObject({ 'b:one': 'waiting' })
   })
 
   it('hold up what needs them: the only one to do something, and steps of products', async () => {
     const plan = planOf(
-      [...hosts, 'd'],
-      [
-        step('only', 'a', []),
-        step('next', 'b', ['step.command@a:only']),
-        step('other', 'c', []),
-        step('asks', 'c', ['step.command@c:other'], {
-          requires: [{ fact: 'web.member', host: 'a', is: null }],
-        }),
-        step('product', 'd', ['step.command@c:other'], { kind: 'web.join' }),
-      ],
+      step('only', 'a', []),
+      step('next', 'b', ['step.command@a:only']),
+      step('other', 'c', []),
+      step('asks', 'c', ['step.command@c:other'], {
+        requires: [{ fact: 'web.member', host: 'a', is: null }],
+      }),
+      step('product', 'd', ['step.command@c:other'], { kind: 'web.join' }),
     )
     expect(states(await go(plan, failingOn('a')))).toEqual({
       'a:only': 'failed',
@@ -107,7 +77,7 @@ describe('hosts that may fail', () => {
   it('do not hide that nobody knows how a command ended', async () => {
     const lost = failingOn()
     Object.assign(lost.hosts['a'] ?? {}, { exec: () => bad(undefined) })
-    const played = await go(planOf(hosts, turns()), lost)
+    const played = await go(planOf(...turns()), lost)
     expect(states(played)).toMatchObject({ 'a:one': 'in-doubt', 'b:two': 'done', 'c:two': 'done' })
     expect(played.run.outcome).toBe('in-doubt')
   })

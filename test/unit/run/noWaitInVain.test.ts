@@ -2,9 +2,8 @@ import { describe, expect, it } from 'vitest'
 import type { Fact } from '../../../src/plan/fact.ts'
 import type { Json, Step } from '../../../src/plan/step.ts'
 import { join, member, toyFacts } from '../../support/toy.ts'
-import { bad, effects, go, ok, planOf, type Script, scripted, setting } from './scripted.ts'
+import { bad, effects, go, ok, planOf, type Script, scripted, setting, up } from './scripted.ts'
 
-const up = { joined: true, version: '1', up: true }
 const joinA: Step = { ...join('a', []), withinSeconds: 600 }
 const withMember = (changes: Partial<Fact>) => ({
   facts: new Map([...toyFacts, [member.name, { ...member, ...changes }]]),

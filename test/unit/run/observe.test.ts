@@ -9,7 +9,7 @@ import { readFactsFromHosts } from '../../../src/run/observe.ts'
 import { openSessions } from '../../../src/run/runtime.ts'
 import { Unreachable } from '../../../src/hosts/session.ts'
 import { member, token, toyFacts } from '../../support/toy.ts'
-import { bad, type Script, scripted, setting } from './scripted.ts'
+import { bad, refusing, type Script, scripted, setting } from './scripted.ts'
 
 const ref = (host: string, fact = 'web.member'): FactRef => ({ fact, host })
 const observe = (hosts: { [name: string]: Script }, refs: readonly FactRef[], facts = toyFacts) => {
@@ -58,11 +58,7 @@ describe('observe', () => {
     expect(JSON.stringify([...untold])).not.toContain('SWMTKN')
   })
   it('keeps a host that is gone apart from one that said nothing, and asks the others all the same', async () => {
-    const gone = scripted({
-      connect: () => {
-        throw new Unreachable('b', 'connect', 'no route', 'look')
-      },
-    })
+    const gone = refusing(new Unreachable('b', 'connect', 'no route', 'look'))
     const {
       facts,
       failureReasons: untold,

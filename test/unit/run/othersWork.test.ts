@@ -2,9 +2,8 @@ import { describe, expect, it } from 'vitest'
 import type { Json, Step } from '../../../src/plan/step.ts'
 import type { Event } from '../../../src/run/event.ts'
 import { join } from '../../support/toy.ts'
-import { bad, effects, go, ok, planOf, scripted, setting } from './scripted.ts'
+import { bad, changingTo, effects, go, ok, planOf, scripted, setting, up } from './scripted.ts'
 
-const up = { joined: true, version: '1', up: true }
 const joinA = join('a', [])
 /** Somebody works on host b: the step must not be begun beside it. */
 const step: Step = {
@@ -25,14 +24,7 @@ const only = (events: readonly Event[]) => events.findLast(event => event.kind =
 
 describe('what others are about', () => {
   it('is waited for before a step is begun', async () => {
-    let observed: Json = null
-    const a = scripted({
-      show: () => observed,
-      exec: () => {
-        observed = up
-        return ok()
-      },
-    })
+    const a = changingTo(up)
     const { run, events } = await go(planOf(step), setting({ a, b: busyUntil(5) }))
     expect(run.outcome).toBe('done')
     expect(effects(a)).toHaveLength(1)

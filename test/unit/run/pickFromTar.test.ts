@@ -1,16 +1,15 @@
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdtempSync } from 'node:fs'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
-import { afterAll, describe, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import type { ArchiveSelection } from '../../../src/plan/step.ts'
 import { rechunk } from '../../../src/run/bytes.ts'
 import { pickFromTar } from '../../../src/run/pickFromTar.ts'
+import { createTempFolder } from '../../support/tempFolder.ts'
 
-const top = mkdtempSync(join(tmpdir(), 'runbook-pick-'))
-afterAll(() => rmSync(top, { recursive: true }))
+const top = createTempFolder()
 
 /** Runs a script in a new folder, and returns what it prints. */
 const runInNewFolder = (script: string, input?: Buffer): Buffer =>

@@ -6,9 +6,24 @@ import type { Event } from '../../../src/run/event.ts'
 import type { StepRun } from '../../../src/run/fold.ts'
 import type { Runtime } from '../../../src/run/runtime.ts'
 import { join, upgrade } from '../../support/toy.ts'
-import { bad, effects, go, kinds, ok, planOf, type Played, scripted, setting, stopped } from './scripted.ts'
+import {
+  bad,
+  changingTo,
+  effects,
+  go,
+  kinds,
+  ok,
+  planOf,
+  type Played,
+  refusing,
+  type Script,
+  scripted,
+  setting,
+  stopped,
+  until,
+  up,
+} from './scripted.ts'
 
-const up = { joined: true, version: '1', up: true }
 const joinA = join('a', [])
 const [joinOp] = joinA.run
 const only = ({ run }: Played): StepRun => {
@@ -16,12 +31,12 @@ const only = ({ run }: Played): StepRun => {
   if (!state) throw new Error('the plan has no step')
   return state
 }
+/** Runs a plan of one step on host a, and returns how the step ended. */
+const runOn = async (a: Script, step: Step, options?: Parameters<typeof go>[2]): Promise<StepRun> =>
+  only(await go(planOf(step), setting({ a }), options))
 const lost = (host: string): Unreachable => new Unreachable(host, 'lost', `${host} is gone`, 'wait')
 const withOps = (changes: Partial<Step>, ...run: readonly Op[]): Step => ({ ...joinA, ...changes, run })
 const exec = (...argv: string[]): Op => ({ exec: { argv }, timeoutSeconds: 30 })
-/** The events up to the first one of this kind, as a journal has them after a kill. */
-const until = (events: readonly Event[], kind: Event['kind']): readonly Event[] =>
-  events.slice(0, events.findIndex(event => event.kind === kind) + 1)
 
 describe('before anything is done', () => {
   it('does nothing when the goal could not be told, says why, and gives up in bounded time', async () => {
@@ -49,17 +64,13 @@ describe('before anything is done', () => {
   it('waits for a host that cannot tell just yet', async () => {
     let asked = 0
     const a = scripted({ show: () => (++asked < 3 ? undefined : up) })
-    expect(only(await go(planOf(joinA), setting({ a })))).toMatchObject({ state: 'done', how: 'already' })
+    expect(await runOn(a, joinA)).toMatchObject({ state: 'done', how: 'already' })
     expect(effects(a)).toEqual([])
   })
 
   it('does nothing when the host cannot be reached, nor when a host it asks cannot', async () => {
     const a = scripted()
-    const b = scripted({
-      connect: () => {
-        throw lost('b')
-      },
-    })
+    const b = refusing(lost('b'))
     const step = withOps({ requires: [{ fact: 'web.member', host: 'b', is: up }] }, exec('x'))
     const played = await go(planOf(step, join('b', [step.id])), setting({ a, b }))
     expect(effects(a)).toEqual([])
@@ -72,12 +83,8 @@ describe('before anything is done', () => {
   it.each(['auth', 'sudo', 'hostkey'] as const)(
     'does not try again for half a minute when %s is refused',
     async reason => {
-      const a = scripted({
-        connect: () => {
-          throw new Unreachable('a', reason, 'no', 'look')
-        },
-      })
-      expect(only(await go(planOf(joinA), setting({ a }))).failure).toMatchObject({
+      const a = refusing(new Unreachable('a', reason, 'no', 'look'))
+      expect((await runOn(a, joinA)).failure).toMatchObject({
         why: 'unreachable',
         detail: 'no',
       })
@@ -98,9 +105,7 @@ describe('before anything is done', () => {
 
   it('sees that somebody else was faster', async () => {
     const a = scripted({ show: () => up })
-    expect(only(await go(planOf(joinA), setting({ a }), { seen: { a: null } }))).toMatchObject({
-      how: 'already',
-    })
+    expect(await runOn(a, joinA, { seen: { a: null } })).toMatchObject({ how: 'already' })
     expect(effects(a)).toEqual([])
   })
 
@@ -119,9 +124,7 @@ describe('before anything is done', () => {
 
   it('asks nobody when what was read at the start says that all is done', async () => {
     const a = scripted()
-    expect(only(await go(planOf(joinA), setting({ a }), { seen: { a: up } }))).toMatchObject({
-      how: 'already',
-    })
+    expect(await runOn(a, joinA, { seen: { a: up } })).toMatchObject({ how: 'already' })
     expect(a.calls).toEqual([])
   })
 
@@ -250,7 +253,7 @@ describe('an op that ends badly', () => {
   it('fails if its values are outdated five times', async () => {
     const a = scripted({ exec: () => bad(75) })
     const step = withOps({}, { exec: { argv: ['web'] }, timeoutSeconds: 1, outdatedCode: 75 })
-    expect(only(await go(planOf(step), setting({ a }))).failure).toMatchObject({ why: 'exit', code: 75 })
+    expect((await runOn(a, step)).failure).toMatchObject({ why: 'exit', code: 75 })
     expect(effects(a)).toHaveLength(5)
   })
 
@@ -297,12 +300,11 @@ describe('an op that ends badly', () => {
       },
     })
     const step = withOps({}, { exec: { argv: ['web'] }, timeoutSeconds: 1, failsOn: '^FATA' })
-    expect(only(await go(planOf(step), setting({ a }))).failure).toMatchObject({ why: 'exit', code: 9 })
+    expect((await runOn(a, step)).failure).toMatchObject({ why: 'exit', code: 9 })
   })
 
   it('ignores output that arrives after the command has ended', async () => {
-    const a = scripted({ show: () => up })
-    a.show = () => null
+    const a = scripted()
     a.exec = (_, { onLine }) => {
       setImmediate(() => {
         onLine('out', 'too late')
@@ -394,9 +396,8 @@ describe('an op that ends badly', () => {
   })
 
   it('gives the goal its time also where the clock is put forward meanwhile', async () => {
-    const setup = setting({ a: scripted() })
-    const { a } = setup.hosts
-    if (!a) throw new Error('no host')
+    const a = scripted()
+    const setup = setting({ a })
     const { clock } = setup.runtime
     const startedMs = clock.now()
     const isLater = (): boolean => clock.now() > startedMs + 20_000
@@ -410,15 +411,8 @@ describe('an op that ends badly', () => {
   })
 
   it('fails when the goal cannot be told afterwards, and is in doubt', async () => {
-    let ran = false
-    const a = scripted({
-      show: () => (ran ? undefined : null),
-      exec: () => {
-        ran = true
-        return ok()
-      },
-    })
-    expect(only(await go(planOf(joinA), setting({ a })))).toMatchObject({
+    const a = changingTo(undefined)
+    expect(await runOn(a, joinA)).toMatchObject({
       state: 'in-doubt',
       failure: { why: 'unobservable', detail: expect.stringContaining('curl: (7) refused') as string },
     })
@@ -429,7 +423,7 @@ describe('an op whose end nobody saw', () => {
   it('does not count as done when no goal can show it', async () => {
     const a = scripted({ exec: () => bad(undefined, 'the link died\n') })
     const step = withOps({ goal: [], requires: [], inDoubt: 'ask' }, exec('one'), exec('two'))
-    expect(only(await go(planOf(step), setting({ a })))).toMatchObject({
+    expect(await runOn(a, step)).toMatchObject({
       state: 'in-doubt',
       failure: { why: 'in-doubt', op: 0, detail: 'the link died' },
     })
@@ -439,7 +433,7 @@ describe('an op whose end nobody saw', () => {
   it('is repeated under a new name where that is allowed, a bounded number of times', async () => {
     const a = scripted({ exec: () => bad(undefined) })
     const step = withOps({ goal: [], requires: [] }, exec('one'))
-    expect(only(await go(planOf(step), setting({ a })))).toMatchObject({ state: 'in-doubt', attempt: 2 })
+    expect(await runOn(a, step)).toMatchObject({ state: 'in-doubt', attempt: 2 })
     expect(effects(a)).toEqual(['exec R.web.join@a.1.0', 'exec R.web.join@a.2.0'])
   })
 
@@ -447,15 +441,14 @@ describe('an op whose end nobody saw', () => {
     const a = scripted({ exec: () => ({ ...bad(undefined), atWork: true }) })
     const first = await go(planOf(joinA), setting({ a }))
     expect(only(first)).toMatchObject({ state: 'in-doubt', attempt: 1, open: 0 })
-    expect(only(await go(planOf(joinA), setting({ a }), { past: first.events })).state).toBe('in-doubt')
+    expect((await runOn(a, joinA, { past: first.events })).state).toBe('in-doubt')
     expect(effects(a)).toEqual(['exec R.web.join@a.1.0', 'attach R.web.join@a.1.0'])
   })
 
   it('gives the effect its full time, and takes the goal for the answer', async () => {
     let shownAtMs = Number.POSITIVE_INFINITY
-    const setup = setting({ a: scripted() })
-    const { a } = setup.hosts
-    if (!a) throw new Error('no host')
+    const a = scripted()
+    const setup = setting({ a })
     a.show = () => (setup.runtime.clock.now() >= shownAtMs ? up : null)
     a.exec = () => {
       shownAtMs = setup.runtime.clock.now() + 50_000
@@ -466,13 +459,9 @@ describe('an op whose end nobody saw', () => {
   })
 
   it('is not repeated while nobody can tell whether it did its work', async () => {
-    const a = scripted()
-    a.exec = () => {
-      a.show = () => undefined
-      return bad(undefined)
-    }
+    const a = changingTo(undefined, bad(undefined))
     const step = { ...joinA, requires: [] }
-    expect(only(await go(planOf(step), setting({ a })))).toMatchObject({
+    expect(await runOn(a, step)).toMatchObject({
       state: 'in-doubt',
       failure: { why: 'unobservable' },
     })
@@ -480,15 +469,8 @@ describe('an op whose end nobody saw', () => {
   })
 
   it('asks again what the step requires before it repeats', async () => {
-    let ran = false
-    const a = scripted({
-      show: () => (ran ? { joined: true, up: false } : null),
-      exec: () => {
-        ran = true
-        return bad(undefined)
-      },
-    })
-    expect(only(await go(planOf(joinA), setting({ a }))).failure).toMatchObject({
+    const a = changingTo({ joined: true, up: false }, bad(undefined))
+    expect((await runOn(a, joinA)).failure).toMatchObject({
       why: 'diverged',
       check: { is: null },
     })
@@ -501,7 +483,7 @@ describe('an op whose end nobody saw', () => {
         throw lost('a')
       },
     })
-    expect(only(await go(planOf(joinA), setting({ a })))).toMatchObject({
+    expect(await runOn(a, joinA)).toMatchObject({
       state: 'in-doubt',
       open: 0,
       failure: { why: 'unreachable' },
@@ -510,7 +492,7 @@ describe('an op whose end nobody saw', () => {
 
   it('is in doubt when its time limit struck: what it started may go on', async () => {
     const a = scripted({ exec: () => stopped })
-    expect(only(await go(planOf(joinA), setting({ a })))).toMatchObject({
+    expect(await runOn(a, joinA)).toMatchObject({
       state: 'in-doubt',
       open: 0,
       failure: { why: 'timeout', afterSeconds: 30 },
@@ -519,7 +501,7 @@ describe('an op whose end nobody saw', () => {
 
   it('failed when the command itself ended with 124, as timeout(1) does', async () => {
     const a = scripted({ exec: () => bad(124) })
-    expect(only(await go(planOf(joinA), setting({ a })))).toMatchObject({
+    expect(await runOn(a, joinA)).toMatchObject({
       state: 'failed',
       failure: { why: 'exit', code: 124 },
     })
@@ -531,14 +513,7 @@ describe('a resume', () => {
     until((await go(planOf(step), setting({ a: scripted() }))).events, at)
 
   it('asks the host what became of the job, under the same name, and does not begin it', async () => {
-    let ran = false
-    const a = scripted({
-      show: () => (ran ? up : null),
-      exec: () => {
-        ran = true
-        return ok()
-      },
-    })
+    const a = changingTo(up)
     const played = await go(planOf(joinA), setting({ a }), { past: await killed(joinA, 'op-started') })
     expect(only(played)).toMatchObject({ state: 'done', how: 'changed', attempt: 1 })
     expect(effects(a)).toEqual(['attach R.web.join@a.1.0'])
@@ -566,9 +541,8 @@ describe('a resume', () => {
   )
 
   it('of a step that may be repeated gives the goal its full time first', async () => {
-    const setup = setting({ a: scripted() })
-    const { a } = setup.hosts
-    if (!a) throw new Error('no host')
+    const a = scripted()
+    const setup = setting({ a })
     const startedMs = setup.runtime.clock.now()
     let ranAtMs = 0
     a.show = () => (ranAtMs > 0 ? up : null)
@@ -586,9 +560,8 @@ describe('a resume', () => {
   it('goes on after the ops that ended, and asks no requirement that they may have ended', async () => {
     const step = upgrade('a', [])
     const first = await go(planOf(step), setting({ a: scripted({ show: () => up }) }))
-    const setup = setting({ a: scripted() })
-    const { a } = setup.hosts
-    if (!a) throw new Error('no host')
+    const a = scripted()
+    const setup = setting({ a })
     a.show = () => ({ joined: false })
     a.exec = () => {
       a.show = () => ({ ...up, version: '2' })
@@ -611,16 +584,14 @@ describe('a resume', () => {
 
   it('does not say "already" of what it did itself', async () => {
     const a = scripted({ show: () => up })
-    expect(
-      only(await go(planOf(joinA), setting({ a }), { past: await killed(joinA, 'op-started') })),
-    ).toMatchObject({ how: 'changed' })
-    expect(
-      only(await go(planOf(joinA), setting({ a }), { past: await killed(joinA, 'step-started') })),
-    ).toMatchObject({ how: 'already' })
-    const failed = await go(planOf(joinA), setting({ a: scripted({ exec: () => bad(1) }) }))
-    expect(only(await go(planOf(joinA), setting({ a }), { past: failed.events }))).toMatchObject({
+    expect(await runOn(a, joinA, { past: await killed(joinA, 'op-started') })).toMatchObject({
       how: 'changed',
     })
+    expect(await runOn(a, joinA, { past: await killed(joinA, 'step-started') })).toMatchObject({
+      how: 'already',
+    })
+    const failed = await go(planOf(joinA), setting({ a: scripted({ exec: () => bad(1) }) }))
+    expect(await runOn(a, joinA, { past: failed.events })).toMatchObject({ how: 'changed' })
     expect(effects(a)).toEqual([])
   })
 
@@ -647,9 +618,8 @@ describe('a resume', () => {
   })
 
   it('waits for an op that is at work while nobody can tell its goal, as when it restarts what answers', async () => {
-    const setup = setting({ a: scripted({ show: () => undefined }) })
-    const { a } = setup.hosts
-    if (!a) throw new Error('no host')
+    const a = scripted({ show: () => undefined })
+    const setup = setting({ a })
     a.exec = async () => {
       await setup.runtime.clock.sleep(600_000)
       a.show = () => up
@@ -664,11 +634,7 @@ describe('a resume', () => {
     const step = withOps({}, { exec: { argv: ['long'] }, timeoutSeconds: 600, on: 'b' })
     const plan = { ...planOf(step), hosts: planOf(step, join('b', [])).hosts }
     const past = until((await go(plan, setting({ a: scripted(), b: scripted() }))).events, 'op-started')
-    const b = scripted({
-      connect: () => {
-        throw lost('b')
-      },
-    })
+    const b = refusing(lost('b'))
     const played = await go(plan, setting({ a: scripted({ show: () => up }), b }), { past })
     expect(only(played)).toMatchObject({ state: 'done', how: 'changed' })
   })
@@ -685,9 +651,8 @@ describe('a resume', () => {
     const past = await killed(step, 'op-started')
     for (const ended of [ok(), bad(1), bad(undefined, 'no such job')]) {
       const isWell = ended.code === 0
-      const setup = setting({ a: scripted({ show: () => up }) })
-      const { a } = setup.hosts
-      if (!a) throw new Error('no host')
+      const a = scripted({ show: () => up })
+      const setup = setting({ a })
       a.exec = async () => {
         if (ended.code !== undefined) await setup.runtime.clock.sleep(60_000)
         return ended
@@ -722,7 +687,7 @@ describe('a resume on a host that nobody else held meanwhile', () => {
     const a = scripted()
     const setup = setting({ a, b })
     const { events } = await go(plan, setup)
-    const past = events.slice(0, events.findIndex(({ kind }) => kind === 'op-started') + 1)
+    const past = until(events, 'op-started')
     a.calls.length = 0
     a.show = () => (a.calls.some(call => call.startsWith('exec')) ? { joined: true, up: true } : null)
     a.exec = (_, { attachOnly }) => (attachOnly ? bad(undefined, 'no such job') : ok())
@@ -759,9 +724,8 @@ describe('a resume in the middle of what was waited for before it began', () => 
   /** The controller died while the host was at it; what the op has changed already is not as it was waited for. */
   const resumed = async (known: boolean, observed: object) => {
     const before = await go(planOf(step), setting({ a: scripted({ show: () => apart }) }))
-    const setup = setting({ a: scripted({ show: () => ({ ...observed }) }) })
-    const { a } = setup.hosts
-    if (!a) throw new Error('no host')
+    const a = scripted({ show: () => ({ ...observed }) })
+    const setup = setting({ a })
     a.exec = (_, { attachOnly }) => {
       if (!known && attachOnly) return bad(undefined, 'no such job')
       a.show = () => up
@@ -795,7 +759,7 @@ describe('a question to a person', () => {
 
   it('stops the step when nobody answers', async () => {
     const a = scripted()
-    expect(only(await go(planOf(asking), setting({ a })))).toMatchObject({
+    expect(await runOn(a, asking)).toMatchObject({
       state: 'failed',
       failure: {
         why: 'interrupted',
@@ -846,17 +810,12 @@ describe('a question to a person', () => {
 
 describe('waiting in the middle', () => {
   it('is the last look at a goal that it waited for', async () => {
-    const a = scripted({
-      exec: () => {
-        a.show = () => up
-        return ok()
-      },
-    })
+    const a = changingTo(up)
     const step = withOps({}, exec('x'), {
       await: [{ fact: 'web.member', host: 'a', is: up }],
       withinSeconds: 20,
     })
-    expect(only(await go(planOf(step), setting({ a })))).toMatchObject({ state: 'done' })
+    expect(await runOn(a, step)).toMatchObject({ state: 'done' })
     const [last, ...before] = a.calls.toReversed()
     expect(last).toMatch(/^probe /)
     expect(before[0]).toMatch(/^exec /)
@@ -885,7 +844,7 @@ describe('waiting in the middle', () => {
       { await: [{ fact: 'web.member', host: 'a', is: up }], withinSeconds: 20 },
       exec('x'),
     )
-    expect(only(await go(planOf(step), setting({ a }))).failure).toMatchObject({
+    expect((await runOn(a, step)).failure).toMatchObject({
       why: 'goal-not-met',
       afterSeconds: 20,
     })

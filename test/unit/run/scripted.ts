@@ -1,5 +1,6 @@
 import type { CommandLine } from '../../../src/hosts/commandLine.ts'
 import type { ExecOptions, Session } from '../../../src/hosts/session.ts'
+import { digest } from '../../../src/plan/canonical.ts'
 import type { Exit } from '../../../src/plan/exit.ts'
 import type { FactRef, Json, Plan, Step } from '../../../src/plan/step.ts'
 import type { Event } from '../../../src/run/event.ts'
@@ -9,8 +10,9 @@ import { createRedact } from '../../../src/run/redact.ts'
 import type { ExecuteOptions } from '../../../src/run/stepContext.ts'
 import type { Runtime } from '../../../src/run/runtime.ts'
 import { createVirtualClock } from '../../../src/simulator/clock.ts'
-import { toyFacts, toyHost, toyPlan } from '../../support/toy.ts'
+import { join, toyFacts, toyHost, toyPlan } from '../../support/toy.ts'
 
+export const up = { joined: true, version: '1', up: true }
 export const ok = (stdout = ''): Exit => ({ code: 0, stdout, stderr: '' })
 export const bad = (code: number | undefined, stderr = ''): Exit => ({ code, stdout: '', stderr })
 export const stopped: Exit = { ...bad(124), timedOut: true }
@@ -37,6 +39,24 @@ export function scripted(changes: Partial<Script> = {}): Script {
     ...changes,
   }
 }
+
+/** A host that is no member until it gets a command, which ends with `exit`; from then on it shows `after`. */
+export function changingTo(after: Json | undefined, exit = ok()): Script {
+  const script = scripted({
+    exec: () => {
+      script.show = () => after
+      return exit
+    },
+  })
+  return script
+}
+
+export const refusing = (error: Error): Script =>
+  scripted({
+    connect: () => {
+      throw error
+    },
+  })
 
 export interface Setting {
   readonly runtime: Runtime
@@ -89,6 +109,14 @@ export function setting(hosts: { readonly [name: string]: Script }, changes: Par
   return { runtime, hosts }
 }
 
+/** Hosts a to d; on the named ones every command fails. */
+export const failingOn = (...failed: readonly string[]): Setting =>
+  setting(
+    Object.fromEntries(
+      ['a', 'b', 'c', 'd'].map(name => [name, scripted(failed.includes(name) ? { exec: () => bad(1) } : {})]),
+    ),
+  )
+
 export interface Played {
   readonly run: Run
   readonly events: readonly Event[]
@@ -125,6 +153,31 @@ export const planOf = (...steps: readonly Step[]): Plan => ({
   quorums: [],
   steps,
 })
+
+/** A step without a goal that runs the program `name`. */
+export const commandStep = (name: string, host: string, needs: readonly string[]): Step => ({
+  ...join(host, needs),
+  title: name,
+  requires: [],
+  goal: [],
+  run: [{ exec: { argv: [name] }, timeoutSeconds: 600 }],
+  withinSeconds: 0,
+  takes: { p50Seconds: 1, p90Seconds: 1 },
+})
+
+export const runStarted = (plan: Plan) =>
+  ({
+    kind: 'run-started',
+    run: 'R',
+    plan: digest(plan),
+    name: plan.name,
+    steps: plan.steps.length,
+    resumed: false,
+  }) as const
+
+/** The events up to the first one of this kind, as a journal has them after a kill. */
+export const until = (events: readonly Event[], kind: Event['kind']): readonly Event[] =>
+  events.slice(0, events.findIndex(event => event.kind === kind) + 1)
 
 export const kinds = (events: readonly Event[]): string => events.map(event => event.kind).join(' ')
 export const effects = (script: Script): string[] =>

@@ -10,27 +10,30 @@ import { runTransferOp } from '../../../src/run/transfer.ts'
 import { BLOCK_BYTES as BLOCK } from '../../../src/hosts/protocol/calls.ts'
 import type { StepContext, UntimedEvent } from '../../../src/run/stepContext.ts'
 
+const createContext = (runtime: object, session: object, more = {}) =>
+  ({
+    runtime: { redact: { text: (text: string) => text }, ...runtime },
+    sessions: { to: () => Promise.resolve(session) },
+    record: () => undefined,
+    unlessBroken: <T>(doing: Promise<T>) => doing,
+    ...more,
+  }) as unknown as StepContext
+
+const createSender = (now: () => number) => ({
+  clock: { now, passedMs: () => 0, sleep: () => Promise.resolve() },
+  stream: () => Readable.from([]),
+})
+
 it('gives a large file its whole time though the clock is put forward meanwhile', async () => {
   let wallMs = 0
   const happened: UntimedEvent['kind'][] = []
-  const context = {
-    runtime: {
-      clock: { now: () => wallMs, passedMs: () => 0, sleep: () => Promise.resolve() },
-      redact: { text: (text: string) => text },
-      stream: () => Readable.from([]),
-    },
-    sessions: {
-      to: () =>
-        Promise.resolve({
-          take: () => {
-            wallMs += 3_600_000
-            return Promise.resolve({ code: 0, stdout: '', stderr: '' })
-          },
-        }),
-    },
-    record: ({ kind }: UntimedEvent) => void happened.push(kind),
-    unlessBroken: <T>(doing: Promise<T>) => doing,
-  } as unknown as StepContext
+  const take = () => {
+    wallMs += 3_600_000
+    return Promise.resolve(exit(0))
+  }
+  const record = ({ kind }: UntimedEvent) => void happened.push(kind)
+  const runtime = createSender(() => wallMs)
+  const context = createContext(runtime, { take }, { record })
   const op: FileUpload = {
     send: 'image',
     sha256: '',
@@ -46,26 +49,14 @@ it('gives a large file its whole time though the clock is put forward meanwhile'
 it('sends only the rest of a file whose beginning came before the line broke, and all of one that it cannot be', async () => {
   const sent = async (there: number | undefined): Promise<readonly (readonly [number, number])[]> => {
     const taken: (readonly [number, number])[] = []
-    const context = {
-      runtime: {
-        clock: { now: () => 0, passedMs: () => 0, sleep: () => Promise.resolve() },
-        redact: { text: (text: string) => text },
-        stream: () => Readable.from([]),
-      },
-      sessions: {
-        to: () =>
-          Promise.resolve({
-            read: () =>
-              Promise.resolve(there === undefined ? undefined : { size: there, bytes: new Uint8Array() }),
-            take: (_: string, from: number, { length }: { readonly length: number }) => {
-              taken.push([from, length])
-              return Promise.resolve({ code: 0, stdout: '', stderr: '' })
-            },
-          }),
-      },
-      record: () => undefined,
-      unlessBroken: <T>(doing: Promise<T>) => doing,
-    } as unknown as StepContext
+    const read = () =>
+      Promise.resolve(there === undefined ? undefined : { size: there, bytes: new Uint8Array() })
+    const take = (_: string, from: number, { length }: { readonly length: number }) => {
+      taken.push([from, length])
+      return Promise.resolve(exit(0))
+    }
+    const runtime = createSender(() => 0)
+    const context = createContext(runtime, { read, take })
     const op: FileUpload = {
       ...{ send: 'image', sha256: '', bytes: 10 * BLOCK + 1, to: '/srv/image', mode: '0600' },
       ...{ timeoutSeconds: 600, continues: true },
@@ -97,16 +88,7 @@ it('downloads four pieces in each round trip, and stores them in order however t
     stored.set(name, await buffer(bytes))
     return { bytes: 0, sha256: '' }
   }
-  const context = {
-    runtime: {
-      clock: { now: () => 0 },
-      redact: { text: (text: string) => text },
-      openStore: () => ({ put }),
-    },
-    sessions: { to: () => Promise.resolve({ read }) },
-    record: () => undefined,
-    unlessBroken: <T>(doing: Promise<T>) => doing,
-  } as unknown as StepContext
+  const context = createContext({ clock: { now: () => 0 }, openStore: () => ({ put }) }, { read })
   const op = { keep: '/spool/swarm.tar', as: 'swarm.tar', store: { directory: 'sets' }, timeoutSeconds: 600 }
   await runTransferOp({ id: 'keep', host: 'h1' } as Step, op, 0, context)
   expect(stored.get('swarm.tar')?.equals(file)).toBe(true)
@@ -152,17 +134,9 @@ function createTransferStage(archive: Buffer, recorded = archive) {
         ),
       ]),
   }
-  const context = {
-    runtime: {
-      clock: { now: () => 0, passedMs: () => (state.passedMs += 13 * 3_600_000) },
-      redact: { text: (text: string) => text },
-      openStore: () => store,
-    },
-    stop: new AbortController().signal,
-    sessions: { to: () => Promise.resolve(session) },
-    record: () => undefined,
-    unlessBroken: <T>(doing: Promise<T>) => doing,
-  } as unknown as StepContext
+  const clock = { now: () => 0, passedMs: () => (state.passedMs += 13 * 3_600_000) }
+  const stop = new AbortController().signal
+  const context = createContext({ clock, openStore: () => store }, session, { stop })
   const run = (op: object) =>
     runTransferOp(
       { id: 's', host: 'h1' } as Step,

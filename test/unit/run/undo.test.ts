@@ -6,6 +6,7 @@ import { applyEvent, createRunState } from '../../../src/run/fold.ts'
 import { findQuorumThatStepWouldBreak } from '../../../src/run/schedule.ts'
 import { planRollback } from '../../../src/run/undo.ts'
 import { toyPlan } from '../../support/toy.ts'
+import { runStarted } from './scripted.ts'
 
 const made = toyPlan(['a', 'b', 'c'])
 const undoOf = (step: Step): Step => ({
@@ -32,15 +33,7 @@ const done = (step: string, how: 'changed' | 'already' = 'changed'): Event[] => 
   { at: at(), kind: 'step-done', step, how },
 ]
 const after = (plan: Plan, ...events: Event[]) => {
-  const started: Event = {
-    at: at(),
-    kind: 'run-started',
-    run: 'R',
-    plan: digest(plan),
-    name: 'toy',
-    steps: 3,
-    resumed: false,
-  }
+  const started: Event = { at: at(), ...runStarted(plan) }
   const all = [started, ...events]
   return planRollback(plan, all.reduce(applyEvent, createRunState('R', plan, digest(plan))), all)
 }

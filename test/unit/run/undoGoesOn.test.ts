@@ -1,35 +1,18 @@
 import { describe, expect, it } from 'vitest'
 import type { Step } from '../../../src/plan/step.ts'
 import { planRollback } from '../../../src/run/undo.ts'
-import { bad, go, planOf, type Played, scripted, setting } from './scripted.ts'
+import { commandStep, failingOn, go, planOf, type Played } from './scripted.ts'
 
 const HOSTS = ['a', 'b', 'c']
 
 const buildStep = (name: string, host: string, more: Partial<Step>): Step => ({
+  ...commandStep(name, host, []),
   id: `web.${name}@${host}`,
   kind: `web.${name}`,
-  title: name,
   section: 'Web',
-  host,
-  needs: [],
-  requires: [],
-  during: [],
-  goal: [],
-  run: [{ exec: { argv: [name] }, timeoutSeconds: 600 }],
   undo: { goal: [], run: [{ exec: { argv: ['undo', name] }, timeoutSeconds: 600 }], withinSeconds: 0 },
-  withinSeconds: 0,
-  takes: { p50Seconds: 1, p90Seconds: 1 },
-  risk: 'none',
-  inDoubt: 'repeat',
   ...more,
 })
-
-const failingOn = (...failed: readonly string[]) =>
-  setting(
-    Object.fromEntries(
-      HOSTS.map(host => [host, scripted(failed.includes(host) ? { exec: () => bad(1) } : {})]),
-    ),
-  )
 
 /** Runs step one on all hosts, then step two, and returns the plan that undoes them. */
 async function planUndo(more: Partial<Step> = {}) {

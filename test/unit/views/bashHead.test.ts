@@ -1,21 +1,18 @@
 import { execFileSync, spawnSync } from 'node:child_process'
-import { chmodSync, chownSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
-import { tmpdir, userInfo } from 'node:os'
+import { chmodSync, chownSync, mkdtempSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { userInfo } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { beforeAll, describe, expect, it } from 'vitest'
 import { quote } from '../../../src/plan/quote.ts'
 import { BASH_HEAD } from '../../../src/views/bashHead.ts'
+import { createTempFolder } from '../../support/tempFolder.ts'
 
 /** The functions of the bash form, run: a host is this machine, and its ssh hands the last word to a login shell, as sshd does. */
-let folder = ''
+const folder = createTempFolder()
 beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), 'runbook-bash-'))
   const ssh = join(folder, 'ssh')
   writeFileSync(ssh, '#!/bin/bash\nprintf "%s\\n" "$*" >> "$0.log"\nexec sh -c "${!#}"\n')
   chmodSync(ssh, 0o755)
-})
-afterAll(() => {
-  rmSync(folder, { recursive: true })
 })
 
 const run = (lines: string) =>

@@ -1,6 +1,8 @@
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { buffer } from 'node:stream/consumers'
+import { onTestFinished } from 'vitest'
+import type { OpenImageRegistry } from '../../../../src/run/images.ts'
 import { digestOf } from '../../products/registry/real.ts'
 import { OCI_INDEX, type RealRegistry } from './real.ts'
 
@@ -85,4 +87,15 @@ export function serveReferrers(): Habit {
     const link = page + 1 < all.length && { link: `<${url.pathname}?page=${page + 1}>; rel="next"` }
     return reply(200, { manifests: all.slice(page, page + 1) }, { 'content-type': OCI_INDEX, ...link })
   }
+}
+
+const login = { username: 'ann', password: 'secret' }
+
+export const direct = ({ url }: RealRegistry): OpenImageRegistry => ({ url, members: [] })
+
+/** A front for the running test, as a copy is given it. */
+export async function open(registry: RealRegistry, habit?: Habit) {
+  const { url, seen, close } = await startFront(registry, habit)
+  onTestFinished(close)
+  return { url, members: [], login, seen }
 }

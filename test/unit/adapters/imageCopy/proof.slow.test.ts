@@ -11,21 +11,14 @@ import {
   type OpenImageRegistry,
 } from '../../../../src/run/images.ts'
 import { findViolations } from '../../workflow/migrate/harborApi.ts'
-import { type Habit, reply, startFront } from './habitFront.ts'
+import { direct, type Habit, open, reply } from './habitFront.ts'
 import { missing, OCI_INDEX, RealRegistry } from './real.ts'
 
 const copyImages = createImageCopier(createSteadyClock(), 500)
 const [old, young] = [new RealRegistry(), new RealRegistry()]
-const login = { username: 'ann', password: 'secret' }
 const isSwitch = true
 const containing = (text: string) => expect.stringContaining(text) as string
 
-const direct = ({ url }: RealRegistry): OpenImageRegistry => ({ url, members: [] })
-async function open(registry: RealRegistry, habit?: Habit): Promise<OpenImageRegistry & { seen: string[] }> {
-  const { url, seen, close } = await startFront(registry, habit)
-  onTestFinished(close)
-  return { url, members: [], login, seen }
-}
 const copy = (
   from: OpenImageRegistry,
   into: OpenImageRegistry,

@@ -7,22 +7,15 @@ import { createImageCopier } from '../../../../src/adapters/imageCopy/copyImages
 import { createSteadyClock } from '../../../../src/adapters/terminal/steadyClock.ts'
 import type { CopyOptions, OpenImageCopy, OpenImageRegistry } from '../../../../src/run/images.ts'
 import { digestOf } from '../../products/registry/real.ts'
-import { type Habit, reply, startFront } from './habitFront.ts'
+import { direct, type Habit, open, reply } from './habitFront.ts'
 import { LIST, missing, RealRegistry } from './real.ts'
 
 const copyImages = createImageCopier(createSteadyClock(), 500)
 const [old, young] = [new RealRegistry(), new RealRegistry()]
-const login = { username: 'ann', password: 'secret' }
 const cutover = { isSwitch: true } as const
 const back = { isSwitch: true, reverse: true, keepNewer: true } as const
 const containing = (text: string) => expect.stringContaining(text) as string
 
-const direct = ({ url }: RealRegistry): OpenImageRegistry => ({ url, members: [] })
-async function open(registry: RealRegistry, habit?: Habit) {
-  const { url, seen, close } = await startFront(registry, habit)
-  onTestFinished(close)
-  return { url, members: [], login, seen }
-}
 const copy = (
   from: OpenImageRegistry,
   into: OpenImageRegistry,

@@ -1,11 +1,11 @@
-import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { chmodSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { armor, Encrypter, generateX25519Identity, identityToRecipient } from 'age-encryption'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { beforeAll, describe, expect, it } from 'vitest'
 import { fetchAndMaskSecrets } from '../../../../src/adapters/secrets/secrets.ts'
+import { createTempFolder } from '../../../support/tempFolder.ts'
 
-let folder = ''
+const folder = createTempFolder()
 let env: NodeJS.ProcessEnv = {}
 
 const put = (name: string, text: string | Uint8Array, mode = 0o600): string => {
@@ -21,7 +21,6 @@ const sealed = async (text: string, ...recipients: readonly string[]): Promise<U
 }
 
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'runbook-age-'))
   const [mine, colleague, stranger] = [
     await generateX25519Identity(),
     await generateX25519Identity(),
@@ -44,7 +43,6 @@ beforeAll(async () => {
   put('cut.age', whole.subarray(0, whole.length - 5))
   env = { RUNBOOK_AGE_IDENTITIES: join(folder, 'mine.txt') }
 })
-afterAll(() => rmSync(folder, { recursive: true }))
 
 const read = (reference: string, more: NodeJS.ProcessEnv = {}) =>
   fetchAndMaskSecrets([reference], { env: { ...env, ...more }, folder })

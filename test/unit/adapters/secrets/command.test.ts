@@ -1,22 +1,20 @@
-import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { chmodSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { beforeAll, describe, expect, it } from 'vitest'
 import { readSecretCommand, promptForSecret, splitWords } from '../../../../src/adapters/secrets/command.ts'
+import { createTempFolder } from '../../../support/tempFolder.ts'
 
-let folder = ''
+const folder = createTempFolder()
 const program = (name: string, script: string): void => {
   writeFileSync(join(folder, name), `#!/bin/sh\n${script}\n`)
   chmodSync(join(folder, name), 0o755)
 }
 beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), 'runbook-secret-command-'))
   program('pass', 'printf "%s\\n" "got:$1:$2"')
   program('op', 'echo half-of-it; echo "not signed in" >&2; exit 6')
   program('vault', ':')
   program('mine', 'pwd')
 })
-afterAll(() => rmSync(folder, { recursive: true }))
 
 const read = (text: string, more: NodeJS.ProcessEnv = {}) =>
   readSecretCommand(text, { folder, env: { PATH: `${folder}:/usr/bin:/bin`, ...more } })

@@ -1,13 +1,12 @@
-import { chmodSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { chmodSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, expect, it } from 'vitest'
+import { expect, it } from 'vitest'
 import { findSecretFilePermissionProblem } from '../../../../src/adapters/secrets/fileMode.ts'
+import { createTempFolder } from '../../../support/tempFolder.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'runbook-open-'))
+const folder = createTempFolder()
 const path = join(folder, 'secret')
 writeFileSync(path, 'x')
-afterAll(() => rmSync(folder, { recursive: true }))
 
 it('refuses what others may read, unless nobody could change that: a secret that Kubernetes mounts', () => {
   chmodSync(path, 0o644)

@@ -1,12 +1,11 @@
-import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { chmodSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { beforeAll, describe, expect, it } from 'vitest'
 import { readAndMaskSecrets, listSecretReferences } from '../../../../src/adapters/secrets/secrets.ts'
+import { createTempFolder } from '../../../support/tempFolder.ts'
 
-let folder = ''
+const folder = createTempFolder()
 beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), 'runbook-secrets-'))
   const put = (name: string, text: string | Buffer, mode: number): void => {
     writeFileSync(join(folder, name), text)
     chmodSync(join(folder, name), mode)
@@ -21,7 +20,6 @@ beforeAll(() => {
   put('unmarked', Buffer.from('pass', 'utf16le'), 0o600)
   put('latin1', Buffer.from('pässword', 'latin1'), 0o600)
 })
-afterAll(() => rmSync(folder, { recursive: true }))
 
 const read = (...references: string[]) =>
   readAndMaskSecrets(references, { env: { SET: 'value', EMPTY: '' }, folder })

@@ -1,8 +1,7 @@
 import { spawn } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeEach, describe, expect, test, vi } from 'vitest'
+import { beforeEach, describe, expect, test, vi } from 'vitest'
 import {
   type LeaseAction,
   type LeaseStatus,
@@ -16,14 +15,14 @@ import { deriveLeaseStateFromStatus } from '../../../../src/run/leaseState.ts'
 import { applyLeaseAction } from '../../../../src/simulator/lease.ts'
 import type { HostLeaseState } from '../../../../src/simulator/simulation.ts'
 import { NO_SPY, prefersOwnPrograms, SHELLS } from '../localShell.ts'
+import { createTempFolder } from '../../../support/tempFolder.ts'
 
-const root = mkdtempSync(join(tmpdir(), 'runbook-custody-'))
+const root = createTempFolder()
 let home = ''
 let count = 0
 beforeEach(() => {
   home = join(root, String(++count))
 })
-afterAll(() => rmSync(root, { recursive: true }))
 
 /** The host's half with its folders elsewhere: answers by id, as text, and the words of each end mark. */
 function ask(

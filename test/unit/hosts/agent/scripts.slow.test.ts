@@ -1,16 +1,6 @@
 import { spawnSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs'
-import { homedir, tmpdir, userInfo } from 'node:os'
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import fc from 'fast-check'
 import { afterAll, describe, expect, test, vi } from 'vitest'
@@ -20,26 +10,17 @@ import { encodeCall, jobFolderName } from '../../../../src/hosts/protocol/calls.
 import { createRemoteSession } from '../../../../src/hosts/protocol/remote.ts'
 import type { Session } from '../../../../src/hosts/session.ts'
 import { localLink, NO_SPY, prefersOwnPrograms, SHELLS } from '../localShell.ts'
+import { createTempFolder } from '../../../support/tempFolder.ts'
+import { jobsFolder, newJob, quiet, removeJobs, sh } from '../opensshServers.ts'
 
-const run = `test-${randomBytes(6).toString('hex')}`
-const jobsFolder = userInfo().uid === 0 ? '/var/lib/runbook/jobs' : join(homedir(), '.runbook/jobs')
-const folder = mkdtempSync(join(tmpdir(), 'runbook-prelude-'))
-const quiet = { timeoutMs: 20_000, onLine: () => undefined }
-let count = 0
-const newJob = (): string => `${run}/${String(++count)}`
+const folder = createTempFolder()
 const folderOf = (job: string): string => join(jobsFolder, jobFolderName(job))
-const sh = (script: string, ...args: string[]) => ({ argv: ['sh', '-c', script, 'sh', ...args], env: {} })
 const alive = (pid: number): boolean => existsSync(`/proc/${String(pid)}`)
 const soon = async (what: () => boolean): Promise<void> => {
   for (let tries = 0; tries < 400 && !what(); tries++) await new Promise(resolve => setTimeout(resolve, 10))
 }
 
-afterAll(() => {
-  rmSync(folder, { recursive: true })
-  if (!existsSync(jobsFolder)) return
-  for (const name of readdirSync(jobsFolder))
-    if (name.startsWith(run)) rmSync(join(jobsFolder, name), { recursive: true })
-})
+afterAll(removeJobs)
 
 describe.each(SHELLS)('under %s', (name, command) => {
   const link = localLink(command)

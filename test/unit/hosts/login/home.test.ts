@@ -1,11 +1,10 @@
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, expect, it } from 'vitest'
+import { expect, it } from 'vitest'
 import { getHomeFolder, sshHome, getXdgUserFolder } from '../../../../src/hosts/login/home.ts'
+import { createTempFolder } from '../../../support/tempFolder.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'runbook-home-'))
-afterAll(() => rmSync(folder, { recursive: true }))
+const folder = createTempFolder()
 const account = () => '/home/me'
 const none = () => undefined
 

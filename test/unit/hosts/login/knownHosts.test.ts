@@ -1,9 +1,8 @@
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import fc from 'fast-check'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import {
   listKnownHostKeyAlgorithms,
   fingerprint,
@@ -14,8 +13,9 @@ import {
 } from '../../../../src/hosts/login/knownHosts.ts'
 import { createHostKeyStore } from '../../../../src/hosts/login/trust.ts'
 import { aWay } from '../ways.ts'
+import { createTempFolder } from '../../../support/tempFolder.ts'
 
-let folder = ''
+const folder = createTempFolder()
 let [ed, other, rsa] = ['', '', '']
 const blob = (publicKey: string): Buffer => Buffer.from(publicKey.split(' ')[1] ?? '', 'base64')
 const why = (text: string, address: string, port: number, publicKey: string): string => {
@@ -24,7 +24,6 @@ const why = (text: string, address: string, port: number, publicKey: string): st
 }
 
 beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), 'runbook-known-'))
   const make = (name: string, type: string): string => {
     execFileSync('ssh-keygen', ['-q', '-t', type, '-N', '', '-C', '', '-f', join(folder, name)])
     return readFileSync(join(folder, `${name}.pub`), 'utf8').trim()
@@ -32,9 +31,6 @@ beforeAll(() => {
   ed = make('ed', 'ed25519')
   other = make('other', 'ed25519')
   rsa = make('rsa', 'rsa')
-})
-afterAll(() => {
-  rmSync(folder, { recursive: true })
 })
 
 test('plain names, ports, wildcards and negations', () => {

@@ -1,32 +1,20 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { homedir, tmpdir, userInfo } from 'node:os'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parseHostKeyFromLog } from '../../../../src/hosts/login/pins.ts'
 import type { SshOptions } from '../../../../src/hosts/login/options.ts'
-import { type Session, Unreachable } from '../../../../src/hosts/session.ts'
+import type { Session } from '../../../../src/hosts/session.ts'
 import { connectSsh } from '../../../../src/hosts/login/ssh.ts'
 import type { Host } from '../../../../src/plan/step.ts'
 import { noSshd, type Sshd, startSshd } from '../sshd.ts'
+import { one, removeJobs, run, sh, why } from '../opensshServers.ts'
 
 if (noSshd !== undefined)
   process.stdout.write(`test/unit/hosts/login/master.slow.test.ts is skipped: ${noSshd}\n`)
 
-const run = `test-${randomBytes(6).toString('hex')}`
-const jobsFolder = userInfo().uid === 0 ? '/var/lib/runbook/jobs' : join(homedir(), '.runbook/jobs')
-const sh = (script: string, ...args: string[]) => ({ argv: ['sh', '-c', script, 'sh', ...args], env: {} })
-const one = async (session: Session, script: string): Promise<string> =>
-  (await session.probe([sh(script)], { timeoutMs: 10_000 }))[0]?.stdout ?? ''
-const why = async (promise: Promise<unknown>): Promise<Unreachable> => {
-  const error: unknown = await promise.then(
-    () => new Error('it did not fail'),
-    (reason: unknown) => reason,
-  )
-  if (error instanceof Unreachable) return error
-  throw error as Error
-}
 const print = (file: string): string =>
   execFileSync('ssh-keygen', ['-lf', file], { encoding: 'utf8' }).split(' ')[1] ?? '?'
 /** Only those to this server: others may run at the same time. */
@@ -79,9 +67,7 @@ describe.skipIf(noSshd !== undefined)("this machine's ssh as the transport", () 
   afterAll(async () => {
     for (const session of sessions) await session.close()
     for (const started of servers) started.stop()
-    if (!existsSync(jobsFolder)) return
-    for (const name of readdirSync(jobsFolder))
-      if (name.startsWith(run)) rmSync(join(jobsFolder, name), { recursive: true })
+    removeJobs()
   })
 
   test('questions, jobs and files are as with ssh2, over one master, which ends with the last session', async () => {

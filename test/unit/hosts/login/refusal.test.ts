@@ -1,9 +1,8 @@
-import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, createServer, type Server } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import ssh2 from 'ssh2'
-import { afterAll, afterEach, expect, test } from 'vitest'
+import { afterEach, expect, test } from 'vitest'
 import { createSshConfigReader } from '../../../../src/hosts/login/sshConfig.ts'
 import { explainMasterFailure } from '../../../../src/hosts/login/masterFailure.ts'
 import type { SshOptions } from '../../../../src/hosts/login/options.ts'
@@ -11,9 +10,9 @@ import { resolveRoute } from '../../../../src/hosts/login/route.ts'
 import { connectSsh } from '../../../../src/hosts/login/ssh.ts'
 import type { Host } from '../../../../src/plan/step.ts'
 import { generateParsableSshKeyPair } from '../../../../src/simulator/server.ts'
+import { createTempFolder } from '../../../support/tempFolder.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'runbook-refusal-'))
-afterAll(() => rmSync(folder, { recursive: true }))
+const folder = createTempFolder()
 let server: Pick<Server, 'close'> | undefined
 afterEach(() => void server?.close())
 
@@ -34,6 +33,8 @@ const host = (port = 22): Host => ({
 })
 const refusal = async (port: number): Promise<unknown> =>
   connectSsh(options)(host(port)).catch((e: unknown) => e)
+const explainLog = (log: string) =>
+  explainMasterFailure({ host: 'm1', where: 'm1', code: 255, late: false, log, seconds: 5 })
 
 test('a server that keeps us out for a while is told as that, not only as MaxStartups', async () => {
   // What sshd sends in place of a greeting, from OpenSSH 9.8 on (sshd.c, drop_connection).
@@ -46,14 +47,7 @@ test('a server that keeps us out for a while is told as that, not only as MaxSta
   })
   const output =
     'debug1: kex_exchange_identification: banner line 0: Not allowed at this time\nkex_exchange_identification: Connection closed by remote host\n'
-  const failed = explainMasterFailure({
-    host: 'm1',
-    where: 'm1',
-    code: 255,
-    late: false,
-    log: output,
-    seconds: 5,
-  })
+  const failed = explainLog(output)
   expect(failed.help).toContain('PerSourcePenalties')
 })
 
@@ -98,14 +92,7 @@ test.each([
     message: expect.stringContaining(output) as string,
     help: expect.stringContaining(help) as string,
   })
-  const master = explainMasterFailure({
-    host: 'm1',
-    where: 'm1',
-    code: 255,
-    late: false,
-    log: output,
-    seconds: 5,
-  })
+  const master = explainLog(output)
   expect(master.help).toContain(help)
 })
 

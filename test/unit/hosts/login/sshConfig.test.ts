@@ -1,22 +1,22 @@
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir, userInfo } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { userInfo } from 'node:os'
 import { join } from 'node:path'
 import fc from 'fast-check'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import type { SshOptions } from '../../../../src/hosts/login/options.ts'
 import { Unreachable } from '../../../../src/hosts/session.ts'
 import { expandTokens, parseSshConfig, createSshConfigReader } from '../../../../src/hosts/login/sshConfig.ts'
 import { parseJumpHop, resolveRoute } from '../../../../src/hosts/login/route.ts'
 import type { Host } from '../../../../src/plan/step.ts'
 import { whyMissing } from '../../../support/programs.ts'
+import { createTempFolder } from '../../../support/tempFolder.ts'
 
 const noSsh = whyMissing('ssh')
 
-let folder = ''
+const folder = createTempFolder()
 let file = ''
 beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), 'runbook-config-'))
   file = join(folder, 'config')
   writeFileSync(join(folder, 'more'), 'Host m1\n  Port 2201\n  HostKeyAlias the-first\n')
   writeFileSync(
@@ -40,9 +40,6 @@ Host odd
   RevokedHostKeys /etc/ssh/revoked
 `,
   )
-})
-afterAll(() => {
-  rmSync(folder, { recursive: true })
 })
 
 const host = (address: string, more: Partial<Host> = {}): Host => ({

@@ -1,7 +1,6 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
@@ -10,11 +9,9 @@ import { afterAll, describe, expect, test } from 'vitest'
 import { createRemoteSession } from '../../../../src/hosts/protocol/remote.ts'
 import { BLOCK_BYTES } from '../../../../src/hosts/protocol/calls.ts'
 import { localLink, SHELLS } from '../localShell.ts'
+import { createTempFolder } from '../../../support/tempFolder.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'runbook-big-'))
-afterAll(() => {
-  rmSync(folder, { recursive: true })
-})
+const folder = createTempFolder()
 
 describe.each(SHELLS)('big files under %s', (name, command) => {
   const link = localLink(command)

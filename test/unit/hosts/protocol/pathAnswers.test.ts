@@ -1,13 +1,13 @@
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { beforeAll, describe, expect, it } from 'vitest'
 import { splitPathResults, parseAsMergeableStatQuery } from '../../../../src/hosts/protocol/pathAnswers.ts'
 import { createRemoteSession } from '../../../../src/hosts/protocol/remote.ts'
 import { buildPathProbe, type PathProbeType } from '../../../../src/plan/pathProbe.ts'
 import { localLink, SHELLS } from '../localShell.ts'
+import { createTempFolder } from '../../../support/tempFolder.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'runbook-paths-'))
+const folder = createTempFolder()
 const names = ['file', 'empty', 'folder', 'link', 'dangling', 'nothing', 'file/below', 'a b', "it's", 'b\\c']
 const questions: readonly PathProbeType[] = ['there', 'path', 'file']
 const line = (asks: PathProbeType, name: string) => ({
@@ -21,9 +21,6 @@ beforeAll(() => {
   mkdirSync(join(folder, 'folder'), { mode: 0o750 })
   symlinkSync(join(folder, 'file'), join(folder, 'link'))
   symlinkSync(join(folder, 'nowhere'), join(folder, 'dangling'))
-})
-afterAll(() => {
-  rmSync(folder, { recursive: true })
 })
 
 describe.each(SHELLS)('under %s', (_, command) => {

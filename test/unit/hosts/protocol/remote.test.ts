@@ -5,6 +5,18 @@ import { createRemoteSession } from '../../../../src/hosts/protocol/remote.ts'
 import { type Shell, ShellLost } from '../../../../src/hosts/protocol/shell.ts'
 import type { AgentCall } from '../../../../src/hosts/protocol/calls.ts'
 
+/** A shell that stays open and takes nothing but questions. */
+const createFakeShell = (ask: Shell['ask'], greeted = true): Shell => ({
+  ask,
+  tell: () => Promise.reject(new Error('no window was expected')),
+  greeted: () => greeted,
+  pause: () => undefined,
+  resume: () => undefined,
+  endInput: () => undefined,
+  closed: () => false,
+  close: () => undefined,
+})
+
 interface Script {
   readonly sent: (readonly AgentCall[])[]
   readonly link: HostLink
@@ -21,28 +33,19 @@ function scripted(
 ): Script {
   const sent: (readonly AgentCall[])[] = []
   const left = [...answers]
-  const shell: Shell = {
-    ask(calls, wanted, sink, _limit, ends) {
-      sent.push(calls)
-      const answer = left.shift()
-      if (answer === undefined) throw new Error('more was asked than there are answers')
-      if (answer === 'lost') return Promise.reject(new ShellLost(true, ''))
-      if (answer === 'late') return Promise.resolve('late')
-      for (const id of wanted) {
-        sink(id, 'out', Buffer.from(output))
-        ends.set(id, answer)
-      }
-      return Promise.resolve('done')
-    },
-    tell: () => Promise.reject(new Error('no window was expected')),
-    greeted: () => greeted,
-    pause: () => undefined,
-    resume: () => undefined,
-    endInput: () => undefined,
-    closed: () => false,
-    close: () => undefined,
+  const ask: Shell['ask'] = (calls, wanted, sink, _limit, ends) => {
+    sent.push(calls)
+    const answer = left.shift()
+    if (answer === undefined) throw new Error('more was asked than there are answers')
+    if (answer === 'lost') return Promise.reject(new ShellLost(true, ''))
+    if (answer === 'late') return Promise.resolve('late')
+    for (const id of wanted) {
+      sink(id, 'out', Buffer.from(output))
+      ends.set(id, answer)
+    }
+    return Promise.resolve('done')
   }
-  const pool = createShellPool(() => Promise.resolve(shell))
+  const pool = createShellPool(() => Promise.resolve(createFakeShell(ask, greeted)))
   const link: HostLink = {
     connection: () => Promise.reject(new Error('none')),
     async use(task) {
@@ -70,23 +73,14 @@ test('questions are divided among shells that have nothing to do, and answered i
   const sent: string[][] = []
   const wordOf = (call: AgentCall | undefined): string =>
     call?.call === 'probe' ? (call.line.argv[0] ?? '') : '0 0\n'
-  const shell: Shell = {
-    ask(calls, wanted, sink, _limit, ends) {
-      sent.push(calls.map(wordOf))
-      for (const id of wanted) {
-        sink(id, 'out', Buffer.from(wordOf(calls.find(call => 'id' in call && call.id === id))))
-        ends.set(id, ['0'])
-      }
-      return Promise.resolve('done')
-    },
-    tell: () => Promise.reject(new Error('no window was expected')),
-    greeted: () => true,
-    pause: () => undefined,
-    resume: () => undefined,
-    endInput: () => undefined,
-    closed: () => false,
-    close: () => undefined,
-  }
+  const shell = createFakeShell((calls, wanted, sink, _limit, ends) => {
+    sent.push(calls.map(wordOf))
+    for (const id of wanted) {
+      sink(id, 'out', Buffer.from(wordOf(calls.find(call => 'id' in call && call.id === id))))
+      ends.set(id, ['0'])
+    }
+    return Promise.resolve('done')
+  })
   const pool = createShellPool(() => Promise.resolve(shell))
   const use: HostLink['use'] = task => pool.use(found => task(found, pool, () => undefined))
   const link: HostLink = {
@@ -179,23 +173,17 @@ test('a command is not sent again to a host whose uptime cannot be read', async 
 test('a command that its host does not stop at its time limit is said to be still at work', async () => {
   let nowMs = 0
   const clock = vi.spyOn(performance, 'now').mockImplementation(() => (nowMs += 30_000))
-  try {
-    const exit = await run(scripted([['run'], ['run'], ['run'], ['run'], ['run']]))
-    expect(exit).toMatchObject({ code: undefined, atWork: true })
-  } finally {
-    clock.mockRestore()
-  }
+  onTestFinished(() => clock.mockRestore())
+  const exit = await run(scripted([['run'], ['run'], ['run'], ['run'], ['run']]))
+  expect(exit).toMatchObject({ code: undefined, atWork: true })
 })
 
 test('so it is where this machine slept while the host was started anew', async () => {
   let asleepMs = 0
   const realMs = Date.now()
   const clock = vi.spyOn(Date, 'now').mockImplementation(() => realMs + (asleepMs += 300_000))
-  try {
-    expect((await run(scripted(['lost', ['0']], true, '120.00 0.00'))).stderr).toContain('rebooted')
-  } finally {
-    clock.mockRestore()
-  }
+  onTestFinished(() => clock.mockRestore())
+  expect((await run(scripted(['lost', ['0']], true, '120.00 0.00'))).stderr).toContain('rebooted')
 })
 
 test.each([
@@ -206,15 +194,12 @@ test.each([
   async (code, exitCode, note, further) => {
     let nowMs = 0
     const clock = vi.spyOn(performance, 'now').mockImplementation(() => (nowMs += 30_000))
-    try {
-      const script = scripted([['wait'], [code], ['0'], ['rc', '3']], true, '9000.00 0.00')
-      const exit = await session(script).exec(line, { job: 'j', timeoutMs: 900_000, onLine: () => undefined })
-      expect(exit.code).toBe(exitCode)
-      expect(exit.stderr).toContain(note)
-      expect(script.sent.map(kinds)).toEqual([['job', 'follow'], ['probe'], ...further])
-    } finally {
-      clock.mockRestore()
-    }
+    onTestFinished(() => clock.mockRestore())
+    const script = scripted([['wait'], [code], ['0'], ['rc', '3']], true, '9000.00 0.00')
+    const exit = await session(script).exec(line, { job: 'j', timeoutMs: 900_000, onLine: () => undefined })
+    expect(exit.code).toBe(exitCode)
+    expect(exit.stderr).toContain(note)
+    expect(script.sent.map(kinds)).toEqual([['job', 'follow'], ['probe'], ...further])
   },
 )
 

@@ -1,15 +1,6 @@
-import { createHash, randomBytes } from 'node:crypto'
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs'
-import { homedir, tmpdir, userInfo } from 'node:os'
+import { createHash } from 'node:crypto'
+import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { homedir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Fenced } from '../../../../src/hosts/agent/lease.ts'
@@ -30,17 +21,14 @@ import type { Exit } from '../../../../src/plan/exit.ts'
 import type { Json } from '../../../../src/plan/step.ts'
 import { fileFact, pathFact, existsFact } from '../../../../src/steps/kinds/paths.ts'
 import { localLink, SHELLS } from '../localShell.ts'
+import { createTempFolder } from '../../../support/tempFolder.ts'
+import { newJob, removeJobs, run } from '../opensshServers.ts'
 
-const run = `test-${randomBytes(6).toString('hex')}`
-const jobsFolder = userInfo().uid === 0 ? '/var/lib/runbook/jobs' : join(homedir(), '.runbook/jobs')
 const auditLog =
   userInfo().uid === 0 ? '/var/log/runbook/audit.jsonl' : join(homedir(), '.runbook/audit.jsonl')
-const folder = mkdtempSync(join(tmpdir(), 'runbook-ahead-'))
-let count = 0
-const newJob = (): string => `${run}/${String(++count)}`
+const folder = createTempFolder()
 
 afterAll(() => {
-  rmSync(folder, { recursive: true })
   // What the aborts of these tests told this machine's own log.
   if (existsSync(auditLog))
     writeFileSync(
@@ -50,9 +38,7 @@ afterAll(() => {
         .filter(line => !line.includes(run))
         .join('\n'),
     )
-  if (!existsSync(jobsFolder)) return
-  for (const name of readdirSync(jobsFolder))
-    if (name.startsWith(run)) rmSync(join(jobsFolder, name), { recursive: true })
+  removeJobs()
 })
 
 const there = (path: string): BatchCheck => ({

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { beforeAll, describe, expect, it } from 'vitest'
 import type { Io } from '../../../../src/adapters/terminal/io.ts'
 import { digest } from '../../../../src/plan/canonical.ts'
 import { serializeSavedPlan, createSavedPlan } from '../../../../src/plan/saved.ts'
@@ -18,10 +18,11 @@ import { loadSavedPlan } from '../../../../src/workflow/plans/planFile.ts'
 import { captureIo } from '../../../e2e/cli/captureIo.ts'
 import { converting } from '../../steps/converting.ts'
 import { bare, plan } from '../../views/sample.ts'
+import { createTempFolder } from '../../../support/tempFolder.ts'
 
 /** Real keys, real signatures, a real repository. The sample's plan has an irreversible step. */
 
-let folder = ''
+const folder = createTempFolder()
 const io = (): Io =>
   captureIo(folder, {
     out: () => undefined,
@@ -52,7 +53,6 @@ function save(name: string, steps = plan.steps, facts = bare): void {
 }
 
 beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), 'runbook-approvals-'))
   for (const name of ['ann', 'bob', 'eve'])
     execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-C', '', '-f', join(folder, name)])
   save('plan.json')
@@ -67,7 +67,6 @@ beforeAll(() => {
   git('add', 'approvals.yml')
   git('commit', '-q', '-m', 'rules')
 })
-afterAll(() => rmSync(folder, { recursive: true }))
 
 it.each([
   ['is not there', undefined, /cannot run here[^]*ENOENT/],

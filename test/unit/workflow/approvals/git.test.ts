@@ -1,14 +1,13 @@
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { beforeAll, expect, it } from 'vitest'
 import { readTeamSettings } from '../../../../src/team/settings.ts'
 import { readApprovalRules } from '../../../../src/workflow/approvals/approvalRules.ts'
 import { captureIo } from '../../../e2e/cli/captureIo.ts'
+import { createTempFolder } from '../../../support/tempFolder.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'runbook-git-'))
-afterAll(() => rmSync(folder, { recursive: true }))
+const folder = createTempFolder()
 const { io } = captureIo(folder)
 
 /** Commits two files, then deletes their content from git's store, as in a damaged or partial clone. */

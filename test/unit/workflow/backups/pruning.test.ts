@@ -1,10 +1,10 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { recordFileName } from '../../../../src/run/store.ts'
 import { concludeBackup } from '../../../../src/workflow/backups/afterBackup.ts'
 import { captureIo } from '../../../e2e/cli/captureIo.ts'
+import { createTempFolder } from '../../../support/tempFolder.ts'
 
 /** How a backup set differs from a complete one of this cluster. */
 interface Flaws {
@@ -48,8 +48,7 @@ function writeSet(
 
 /** Concludes the backup that made the last of these backup sets. Returns the numbers of those that are left, counted from 1. */
 async function listKept(keep: number | undefined, backupSets: readonly Flaws[]): Promise<string> {
-  const folder = mkdtempSync(join(tmpdir(), 'runbook-pruning-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const folder = createTempFolder(onTestFinished)
   const playbook = {
     runbook: 1,
     name: 'shop',

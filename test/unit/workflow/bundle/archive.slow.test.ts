@@ -1,14 +1,13 @@
 import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
-import { afterAll, expect, it } from 'vitest'
+import { expect, it } from 'vitest'
 import { readImageArchive } from '../../../../src/workflow/bundle/archive.ts'
+import { createTempFolder } from '../../../support/tempFolder.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'archive-'))
-afterAll(() => rmSync(folder, { recursive: true }))
+const folder = createTempFolder()
 
 function writeArchive(layer: Buffer): string {
   const files = { layer, empty: '', short: '{}', 'manifest.json': '[{"RepoTags":["docker/ucp:3.2.6"]}]' }

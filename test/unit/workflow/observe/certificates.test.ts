@@ -1,7 +1,6 @@
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { beforeAll, expect, it } from 'vitest'
 import { plan } from '../../../../src/cli/commands/plan.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { addCertificateFindings } from '../../../../src/workflow/observe/certificateFindings.ts'
@@ -9,16 +8,14 @@ import { checkPlaybook, loadValidPlaybook } from '../../../../src/workflow/obser
 import { compilePlanOffline } from '../../../../src/workflow/observe/observation.ts'
 import { findPackageRoot } from '../../../../src/adapters/terminal/package.ts'
 import { captureIo } from '../../../e2e/cli/captureIo.ts'
+import { createTempFolder } from '../../../support/tempFolder.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'runbook-own-certificates-'))
+const folder = createTempFolder()
 const file = join(folder, 'dtr-5-s3.yml')
 const right = readFileSync(join(findPackageRoot(), 'playbooks/dtr-5-s3.yml'), 'utf8')
 
 beforeAll(() => {
   cpSync(join(findPackageRoot(), 'playbooks/files'), join(folder, 'files'), { recursive: true })
-})
-afterAll(() => {
-  rmSync(folder, { recursive: true })
 })
 
 it('refuses the key of another certificate in validate, and in a plan that would install it', async () => {

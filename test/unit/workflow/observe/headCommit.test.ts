@@ -1,13 +1,10 @@
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { isCheckoutOlder, readHeadCommit } from '../../../../src/workflow/observe/headCommit.ts'
+import { createTempFolder } from '../../../support/tempFolder.ts'
 
 it('tells by the history which of two commits of one second is older', () => {
-  const cwd = mkdtempSync(join(tmpdir(), 'runbook-commits-'))
-  onTestFinished(() => rmSync(cwd, { recursive: true }))
+  const cwd = createTempFolder(onTestFinished)
   const env = { PATH: process.env['PATH'], GIT_COMMITTER_DATE: '2026-01-01T00:00:00Z' }
   const git = (line: string) =>
     execFileSync('git', `-c user.name=a -c user.email=a@example.com ${line}`.split(' '), {

@@ -1,7 +1,6 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, expect, it } from 'vitest'
+import { expect, it } from 'vitest'
 import { loadValidPlaybook } from '../../../../src/workflow/observe/load.ts'
 import {
   rehearsePlan,
@@ -9,11 +8,9 @@ import {
   planAgainstSimulatedHosts,
 } from '../../../../src/workflow/plans/rehearsal.ts'
 import type { Io } from '../../../../src/adapters/terminal/io.ts'
+import { createTempFolder } from '../../../support/tempFolder.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'runbook-makes-'))
-afterAll(() => {
-  rmSync(folder, { recursive: true })
-})
+const folder = createTempFolder()
 
 const io = {
   cwd: folder,

@@ -1,14 +1,13 @@
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, expect, it } from 'vitest'
+import { expect, it } from 'vitest'
 import { findPackageRoot } from '../../../../src/adapters/terminal/package.ts'
 import { loadSavedPlan } from '../../../../src/workflow/plans/planFile.ts'
 import { captureIo } from '../../../e2e/cli/captureIo.ts'
 import { typed } from '../../../e2e/cli/readLine.ts'
+import { createTempFolder } from '../../../support/tempFolder.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'runbook-after-'))
-afterAll(() => rmSync(folder, { recursive: true }))
+const folder = createTempFolder()
 
 /** Plans the change from one list of steps to another, and returns the text of the plan. */
 async function planChange(before: readonly string[], after: readonly string[]): Promise<string> {

@@ -1,7 +1,6 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { plan, type PlanArgs } from '../../../../src/cli/commands/plan.ts'
 import { readSavedPlan } from '../../../../src/plan/saved.ts'
 import { plainStyle } from '../../../../src/views/layout.ts'
@@ -17,13 +16,10 @@ import {
 import { CommandError } from '../../../../src/adapters/terminal/exit.ts'
 import type { Io } from '../../../../src/adapters/terminal/io.ts'
 import { findPackageRoot } from '../../../../src/adapters/terminal/package.ts'
+import { createTempFolder } from '../../../support/tempFolder.ts'
 
 const playbooks = join(findPackageRoot(), 'playbooks')
-let folder = ''
-beforeAll(() => (folder = mkdtempSync(join(tmpdir(), 'runbook-rehearsal-'))))
-afterAll(() => {
-  rmSync(folder, { recursive: true })
-})
+const folder = createTempFolder()
 
 /** Runs `plan` and keeps what it says. */
 async function planned(args: Partial<PlanArgs>): Promise<{ out: string; err: string; code: number }> {

@@ -1,7 +1,6 @@
-import { appendFileSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { appendFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { readRecentDurations } from '../../../../src/workflow/runs/durations.ts'
 import { createRunFolder } from '../../../../src/workflow/runs/runFolder.ts'
 import { digest } from '../../../../src/plan/canonical.ts'
@@ -11,14 +10,9 @@ import { renderPlanMarkdown } from '../../../../src/views/markdown.ts'
 import { renderPlanHtml } from '../../../../src/views/html.ts'
 import { renderPlanText } from '../../../../src/views/text.ts'
 import { bare, plan, report } from '../../views/sample.ts'
+import { createTempFolder } from '../../../support/tempFolder.ts'
 
-let runsDir = ''
-beforeAll(() => {
-  runsDir = mkdtempSync(join(tmpdir(), 'runbook-paces-'))
-})
-afterAll(() => {
-  rmSync(runsDir, { recursive: true })
-})
+const runsDir = createTempFolder()
 
 /** A run of the sample in which each join took so many seconds. */
 function keep(day: number, joinSeconds: number): string {

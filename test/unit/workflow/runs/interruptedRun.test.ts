@@ -1,6 +1,5 @@
-import { appendFileSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { afterAll, expect, it } from 'vitest'
+import { appendFileSync } from 'node:fs'
+import { expect, it } from 'vitest'
 import { Unreachable } from '../../../../src/hosts/session.ts'
 import type { Step } from '../../../../src/plan/step.ts'
 import { openJournal } from '../../../../src/run/journal.ts'
@@ -12,9 +11,9 @@ import { leaveOutSilentHosts } from '../../../../src/workflow/runs/silentHosts.t
 import { captureIo } from '../../../e2e/cli/captureIo.ts'
 import { join } from '../../../support/toy.ts'
 import { planOf } from '../../run/scripted.ts'
+import { createTempFolder } from '../../../support/tempFolder.ts'
 
-const runsDir = mkdtempSync(`${tmpdir()}/runbook-interrupted-`)
-afterAll(() => rmSync(runsDir, { recursive: true }))
+const runsDir = createTempFolder()
 const [a, b] = [join('a', []), join('b', [])]
 const started = { kind: 'step-started', step: a.id, attempt: 1 }
 const open = { kind: 'op-started', step: a.id, op: 0 }

@@ -1,7 +1,6 @@
 import fs, {
   existsSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
@@ -9,9 +8,8 @@ import fs, {
   writeFileSync,
 } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { readRecentDurations } from '../../../../src/workflow/runs/durations.ts'
 import {
   storeFetchedRun,
@@ -25,6 +23,7 @@ import {
 import { describeVersion, packageVersion } from '../../../../src/adapters/terminal/package.ts'
 import { openJournal } from '../../../../src/run/journal.ts'
 import { events, plan } from '../../views/sample.ts'
+import { createTempFolder } from '../../../support/tempFolder.ts'
 
 const origin: RunOrigin = {
   format: 'runbook.run/1',
@@ -34,9 +33,7 @@ const origin: RunOrigin = {
 }
 const nowMs = Date.UTC(2026, 0, 2, 15, 4, 5)
 
-let folder = ''
-beforeAll(() => (folder = mkdtempSync(join(tmpdir(), 'runbook-runs-'))))
-afterAll(() => rmSync(folder, { recursive: true }))
+const folder = createTempFolder()
 
 function start(runsDir: string, ms: number, playbook = origin.playbook): string {
   const at = createRunFolder(runsDir, plan, { ...origin, playbook }, ms)

@@ -14,6 +14,7 @@ import { captureIo } from '../../../e2e/cli/captureIo.ts'
 import { hideEarlierSigintListeners } from '../../../support/ownSignals.ts'
 import { join as joinStep } from '../../../support/toy.ts'
 import { bad, planOf, scripted, setting } from '../../run/scripted.ts'
+import { createTempFolder } from '../../../support/tempFolder.ts'
 
 hideEarlierSigintListeners()
 
@@ -105,8 +106,7 @@ it('Ctrl-C at a question stops the run as it does anywhere else: nothing more is
 })
 
 it.each(['env:UNSET', 'prompt:Key'])('withholds the output of a step that may print %s', async reference => {
-  const folder = mkdtempSync(join(tmpdir(), 'runbook-withheld-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const folder = createTempFolder(onTestFinished)
   const host = scripted({
     exec(_, { onLine }) {
       onLine('err', 'wrong password hunter2')

@@ -1,9 +1,9 @@
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { findSandbox, SANDBOX_NOTE } from '../../../../src/adapters/terminal/sandbox.ts'
 import { chooseSandboxFolder, copyOutOfSandbox } from '../../../../src/workflow/sandbox/keptFolder.ts'
+import { createTempFolder } from '../../../support/tempFolder.ts'
 
 function writeFiles(folder: string, text: string, ...names: readonly string[]): void {
   for (const name of names) {
@@ -13,8 +13,7 @@ function writeFiles(folder: string, text: string, ...names: readonly string[]): 
 }
 
 function createFolder(...names: readonly string[]): string {
-  const folder = mkdtempSync(join(tmpdir(), 'runbook-kept-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const folder = createTempFolder(onTestFinished)
   writeFiles(folder, 'mine', ...names)
   return folder
 }

@@ -1,0 +1,11 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll } from 'vitest'
+
+/** Returns a new temporary folder. `removeAt` is the hook that removes it, such as `onTestFinished` within a test. */
+export function createTempFolder(removeAt: (remove: () => void) => void = afterAll): string {
+  const folder = mkdtempSync(join(tmpdir(), 'runbook-test-'))
+  removeAt(() => rmSync(folder, { recursive: true }))
+  return folder
+}
