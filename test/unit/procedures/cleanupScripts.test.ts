@@ -4,13 +4,13 @@ import { describe, expect, it } from 'vitest'
 import { embedScript } from '../../../src/embed/script.ts'
 import { sweepScript } from '../../../src/products/dtr/scripts.ts'
 import { CLEANUP_SCRIPT } from '../../../src/products/ucp/scripts.ts'
-import { bench } from './sh.ts'
+import { testBench } from './testBench.ts'
 
 const DTR_NAME = 'dtr-rethink-0123456789ab'
 
 /** Runs a script against a docker with one container and one volume. `override` is a `case` branch that comes first. */
 async function runWithDocker(script: string, name: string, override = '') {
-  const host = bench({
+  const host = testBench({
     docker: `case "$1 $2" in
 ${override}
 "info "*) echo inactive ;;
@@ -24,7 +24,6 @@ esac`,
   writeFileSync(join(host.dir, 'removed'), '')
   const { code } = await host.run(script, [])
   const removed = readFileSync(join(host.dir, 'removed'), 'utf8').split('\n').filter(Boolean)
-  host.done()
   return { code, removed }
 }
 

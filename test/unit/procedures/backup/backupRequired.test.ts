@@ -14,14 +14,12 @@ import {
 } from '../../../../src/procedures/backup/backupRequired.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { swarmNodesQuery } from '../../../../src/products/docker/swarmFacts.ts'
-import { createRedact } from '../../../../src/run/redact.ts'
 import { openSessions } from '../../../../src/run/runtime.ts'
-import { createVirtualClock } from '../../../../src/simulator/clock.ts'
-import { connectSimulator } from '../../../../src/simulator/connect.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { observeHosts } from '../../../../src/workflow/observe/observation.ts'
 import { changes, playbooksOf } from '../../../e2e/changes/changes.ts'
 import { type Example, example } from '../../../simulation/sweep/examples.ts'
+import { createRuntime } from '../../products/simulatedRuntime.ts'
 
 const backup = { store: { directory: '/vault' }, maxAgeSeconds: 3600, spool: '/var/lib/runbook/spool' }
 const finding: Finding = {
@@ -47,12 +45,8 @@ beforeAll(async () => {
 })
 
 function observation(simulation: Simulation) {
-  const setup = { ...shrinking, simulation }
-  const clock = createVirtualClock(setup.simulation.clockMs)
-  const connect = connectSimulator(setup.simulation, setup.simulators, clock, { guardProbes: true })
-  const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
-  const runtime = { ...setup, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
-  return observeHosts(topology, 'playbook', products, runtime, openSessions(topology.hosts, connect))
+  const runtime = createRuntime(topology, shrinking, simulation)
+  return observeHosts(topology, 'playbook', products, runtime, openSessions(topology.hosts, runtime.connect))
 }
 
 const set = (ageSeconds: number, more: { readonly [key: string]: Json } = {}): Json => ({

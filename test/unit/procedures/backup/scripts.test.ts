@@ -9,26 +9,20 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, describe, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import * as scripts from '../../../../src/products/backupSets/scripts.ts'
 import { backupPartFact, backupSetFact, backupSetsFact } from '../../../../src/products/backupSets/facts.ts'
-import { type Bench, bench } from '../sh.ts'
+import { testBench } from '../testBench.ts'
 
 /** The shell texts of backup and restore, run by this machine's sh, with pretend docker, systemctl and curl that write down what they are asked. */
 
-const open: Bench[] = []
-afterEach(() => {
-  for (const one of open.splice(0)) one.done()
-})
-
 function host(answers = '', more: { readonly [program: string]: string } = {}) {
-  const one = bench({
+  const one = testBench({
     docker: `echo "docker $*" >> $BENCH/calls\ncase "$*" in\n${answers}\n*'{{.DockerRootDir}}'*) echo $BENCH/root ;;\nesac\nexit 0`,
     systemctl: 'echo "systemctl $*" >> $BENCH/calls\n[ "$1" != is-active ] || [ -e $BENCH/socket ]',
     sleep: 'echo "sleep $*" >> $BENCH/calls',
     ...more,
   })
-  open.push(one)
   const at = (path: string): string => join(one.dir, path)
   const put = (path: string, text: string): void => {
     mkdirSync(join(at(path), '..'), { recursive: true })
@@ -42,7 +36,11 @@ function host(answers = '', more: { readonly [program: string]: string } = {}) {
       : []
   const listed = async (tar: string): Promise<readonly string[]> =>
     (await one.run('tar -tf "$1"', [at(tar)])).stdout.split('\n').filter(line => /[^/]$/.test(line))
-  return { ...one, at, put, calls, listed }
+  const spoolSwarm = (from: string) =>
+    one.run('mkdir -p "$1" && tar -C "$2" -cf "$1/swarm.tar" swarm', [at('spool'), at(from)])
+  const archiveImages = (folder: string, shared: string) =>
+    one.run(scripts.ARCHIVE_DTR_IMAGES, [at('spool'), '0123456789ab', folder, shared])
+  return { ...one, at, put, calls, listed, spoolSwarm, archiveImages }
 }
 
 describe('the swarm', () => {
@@ -94,7 +92,7 @@ describe('the swarm', () => {
     const one = host(`*LocalNodeState*) if [ -e $BENCH/there ]; then echo active; else echo inactive; fi ;;
 *--force-new-cluster*) [ -e $BENCH/tried ] || { touch $BENCH/tried; echo "no leader yet" >&2; exit 1; } ;;`)
     one.put('root/swarm/state.json', '["new"]')
-    await one.run('mkdir -p "$1" && tar -C "$2" -cf "$1/swarm.tar" swarm', [one.at('spool'), one.at('root')])
+    await one.spoolSwarm('root')
     one.put('root/swarm/state.json', '["old"]')
     one.put('root/swarm/worker/left-over', 'x')
     const end = await one.run(scripts.RESTORE_SWARM, [one.at('spool'), '198.51.100.13'])
@@ -121,10 +119,7 @@ describe('the swarm', () => {
 *SnapshotInterval*) echo 5000 ;;
 "node ls") [ -e $BENCH/asked ] || { touch $BENCH/asked; exit 1; } ;;`)
       one.put('root/swarm/state.json', '[]')
-      await one.run('mkdir -p "$1" && tar -C "$2" -cf "$1/swarm.tar" swarm', [
-        one.at('spool'),
-        one.at('root'),
-      ])
+      await one.spoolSwarm('root')
       expect(await one.run(script, [one.at('spool'), '198.51.100.13'])).toMatchObject({ code: 0, stderr: '' })
       expect(one.calls(/docker swarm|node ls$|network create/)).toEqual([
         'docker swarm init --force-new-cluster --advertise-addr 198.51.100.13',
@@ -165,7 +160,7 @@ describe('the swarm', () => {
 "${failing}"*) [ -e $BENCH/failed ] || { touch $BENCH/failed; exit 1; } ;;`)
       one.put('root/swarm/state.json', '[]')
       const spool = one.at('spool')
-      await one.run('mkdir -p "$1" && tar -C "$2" -cf "$1/swarm.tar" swarm', [spool, one.at('root')])
+      await one.spoolSwarm('root')
       const restore = () => one.run(scripts.RESTORE_PLAIN_SWARM, [spool, '198.51.100.13'])
       expect((await restore()).code).toBe(1)
       expect(readdirSync(spool)).toEqual(['.finishing'])
@@ -189,7 +184,7 @@ describe('the swarm', () => {
     const restore = async (state: string) => {
       one.put('state', state)
       one.put('root/swarm/state.json', 'newer')
-      await one.run('mkdir -p "$1" && tar -C "$2" -cf "$1/swarm.tar" swarm', [one.at('spool'), one.at('set')])
+      await one.spoolSwarm('set')
       expect((await one.run(scripts.RESTORE_PLAIN_SWARM, [one.at('spool'), '198.51.100.13'])).code).toBe(1)
       return readFileSync(one.at('root/swarm/state.json'), 'utf8')
     }
@@ -332,9 +327,7 @@ it('images are taken from the volume that the replica has, or the folder of the 
     `*"volume inspect"*dtr-registry-nfs-0123456789ab) echo $BENCH/nfs ;;\n*"volume inspect"*) exit 1 ;;`,
   )
   one.put('nfs/docker/registry/v2/blob', 'blob')
-  expect(
-    await one.run(scripts.ARCHIVE_DTR_IMAGES, [one.at('spool'), '0123456789ab', '', 'shared']),
-  ).toMatchObject({
+  expect(await one.archiveImages('', 'shared')).toMatchObject({
     code: 0,
     stderr: '',
   })
@@ -359,8 +352,7 @@ it('images are taken from the volume that the replica has, or the folder of the 
 it('images are not archived from a shared storage that is not mounted: the archive would hold nothing and be called good', async () => {
   const one = host()
   mkdirSync(one.at('mnt'))
-  const archive = (shared: string) =>
-    one.run(scripts.ARCHIVE_DTR_IMAGES, [one.at('spool'), '0123456789ab', one.at('mnt'), shared])
+  const archive = (shared: string) => one.archiveImages(one.at('mnt'), shared)
   expect(await archive('shared')).toMatchObject({
     code: 3,
     stderr: expect.stringContaining('is not mounted') as string,
@@ -374,12 +366,7 @@ describe('an archive of the images', () => {
   const archive = async (programs: { readonly [program: string]: string }) => {
     const one = host('', programs)
     one.put('mnt/docker/registry/v2/blob', 'blob')
-    const end = await one.run(scripts.ARCHIVE_DTR_IMAGES, [
-      one.at('spool'),
-      '0123456789ab',
-      one.at('mnt'),
-      'shared',
-    ])
+    const end = await one.archiveImages(one.at('mnt'), 'shared')
     return { ...end, spool: existsSync(one.at('spool')) ? readdirSync(one.at('spool')) : [] }
   }
   /** Writes something, as the real one does before it ends so. */
@@ -418,12 +405,7 @@ describe('an archive of the images', () => {
     const one = host()
     one.put('mnt/blob', 'blob')
     for (const path of ['old/images.tar', 'old/dtr.tar.kept', 'mine/images.tar']) one.put(path, 'x')
-    const end = await one.run(scripts.ARCHIVE_DTR_IMAGES, [
-      one.at('spool'),
-      '0123456789ab',
-      one.at('mnt'),
-      'shared',
-    ])
+    const end = await one.archiveImages(one.at('mnt'), 'shared')
     expect(end).toMatchObject({ code: 0, stderr: '' })
     expect(
       ['old/images.tar', 'mine/images.tar', 'spool/images.tar'].map(path => existsSync(one.at(path))),
@@ -448,9 +430,7 @@ it('images that are there whole are left alone, under the hands of whoever uses 
   const one = host(`*"volume inspect"*) exit 1 ;;`)
   const blob = (name: string) => one.at(`folder/docker/registry/v2/${name}`)
   for (const name of ['whole', 'cut', 'gone']) one.put(`folder/docker/registry/v2/${name}`, 'blob')
-  expect(
-    await one.run(scripts.ARCHIVE_DTR_IMAGES, [one.at('spool'), '0123456789ab', one.at('folder'), '']),
-  ).toMatchObject({
+  expect(await one.archiveImages(one.at('folder'), '')).toMatchObject({
     code: 0,
   })
   one.put('folder/docker/registry/v2/cut', 'bl')

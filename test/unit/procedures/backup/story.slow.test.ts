@@ -4,7 +4,7 @@ import { rateNewestBackup } from '../../../../src/diagnosis/backupFreshness.ts'
 import type { BackupSet } from '../../../../src/products/backupSets/backupSet.ts'
 import { ensureEngineState, type SimulatedSwarm } from '../../../../src/simulated/state/docker.ts'
 import { withDtrVersion } from '../../../../src/products/dtr/upgradePath.ts'
-import { simulateReplicaCrash, getSimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
+import { simulateReplicaCrash } from '../../../../src/simulated/state/dtr.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { createBareSimulation, getOsState } from '../../../../src/os/bareHost.ts'
 import type { Product } from '../../../../src/compile/product.ts'
@@ -17,6 +17,8 @@ import { simulateRun, type SimulationSetup } from '../../../../src/simulator/sim
 import { checkPlaybook } from '../../../../src/workflow/observe/load.ts'
 import { example, installExample } from '../../../simulation/sweep/examples.ts'
 import * as simulator from '../../products/dtr/onSimulator.ts'
+import { findReplicaId, wipeReplica } from '../../products/rawDamage.ts'
+import { listDueSteps } from '../../products/dueSteps.ts'
 import { backedUp, creating, planned, restoring, SET, wiped } from './onSimulator.ts'
 
 const TAGS = { 'team/app:1': { digest: `sha256:${'a'.repeat(64)}`, stores: ['elsewhere'] } }
@@ -32,13 +34,16 @@ async function standing(name: string) {
   return { topology: backedUp(topology), setup: { ...setup, simulation } satisfies SimulationSetup }
 }
 
+async function backUp(name: string) {
+  const { topology, setup } = await standing(name)
+  const { plan } = await planned(topology, setup, creating(name))
+  const { simulation } = await simulateRun(plan, setup, {})
+  return { topology, setup, simulation }
+}
+
 function loseRegistry(topology: Topology, simulation: Simulation): void {
   Reflect.deleteProperty(simulation.shared, 'dtr')
-  for (const { host } of topology.dtr?.replicas ?? []) {
-    const engine = ensureEngineState(simulation, host)
-    for (const part of [engine.containers, engine.volumes])
-      for (const name of Object.keys(part)) if (name.startsWith('dtr-')) Reflect.deleteProperty(part, name)
-  }
+  for (const { host } of topology.dtr?.replicas ?? []) wipeReplica(simulation, host)
 }
 
 describe.each(['minimal', 'dtr-ha', 'msr-2.9-mke-3'])('backup, wipe, restore of %s', name => {
@@ -69,11 +74,7 @@ describe.each(['minimal', 'dtr-ha', 'msr-2.9-mke-3'])('backup, wipe, restore of 
 
     const after: SimulationSetup = { ...setup, simulation: whole.simulation }
     const apply = await planned(topology, after, products)
-    expect(
-      forecastPlan(apply.plan, apply.facts)
-        .filter(one => one.will !== 'hold')
-        .map(one => one.step),
-    ).toEqual([])
+    expect(listDueSteps(apply.plan, apply.facts)).toEqual([])
   })
 })
 
@@ -177,9 +178,7 @@ describe('a backup of a registry that is not as it should be', () => {
 
   it('is taken through a replica that is well', async () => {
     const ended = await backup(simulation => {
-      const [id] =
-        Object.entries(getSimulatedDtr(simulation)?.members ?? {}).find(([, one]) => one.host === 'd1') ?? []
-      simulateReplicaCrash(simulation, id ?? '')
+      simulateReplicaCrash(simulation, findReplicaId(simulation, 'd1'))
     })
     expect(ended).toMatchObject({ outcome: 'done', host: 'd2' })
   })
@@ -195,9 +194,7 @@ describe('a backup of a registry that is not as it should be', () => {
 })
 
 it('brings the registry alone back where swarm and UCP stand, and leaves these alone', async () => {
-  const { topology, setup } = await standing('dtr-ha')
-  const { plan } = await planned(topology, setup, creating('dtr-ha'))
-  const { simulation } = await simulateRun(plan, setup, {})
+  const { topology, setup, simulation } = await backUp('dtr-ha')
   // Every rehearsal's run has the same name: what hosts remember of jobs is the earlier one's.
   for (const host of Object.values(simulation.hosts)) host.jobs = {}
   loseRegistry(topology, simulation)
@@ -290,9 +287,7 @@ describe('a snapshot of the images', () => {
 })
 
 it('brings the managers alone back to workers and a registry that outlived them', async () => {
-  const { topology, setup } = await standing('dtr-ha')
-  const { plan } = await planned(topology, setup, creating('dtr-ha'))
-  const { simulation } = await simulateRun(plan, setup, {})
+  const { topology, setup, simulation } = await backUp('dtr-ha')
   for (const host of Object.values(simulation.hosts)) host.jobs = {}
   const bare = createBareSimulation(topology)
   for (const host of topology.ucp?.managers ?? [])
@@ -324,9 +319,7 @@ it('brings the managers alone back to workers and a registry that outlived them'
 
 describe('a restore of the managers', () => {
   async function loseManagers(change: (simulation: Simulation) => void) {
-    const { topology, setup } = await standing('dtr-ha')
-    const { plan } = await planned(topology, setup, creating('dtr-ha'))
-    const { simulation } = await simulateRun(plan, setup, {})
+    const { topology, setup, simulation } = await backUp('dtr-ha')
     for (const host of Object.values(simulation.hosts)) host.jobs = {}
     const bare = createBareSimulation(topology)
     for (const host of ['m1', 'm2', 'm3', 'd1', 'd2'])
@@ -354,9 +347,7 @@ describe('a restore of the managers', () => {
 it.each(['is a new machine', 'has its engine off'])(
   'restores no second swarm beside the one that lives, where the manager it was taken from %s',
   async how => {
-    const { topology, setup } = await standing('dtr-ha')
-    const { plan } = await planned(topology, setup, creating('dtr-ha'))
-    const { simulation } = await simulateRun(plan, setup, {})
+    const { topology, setup, simulation } = await backUp('dtr-ha')
     const { docker } = getOsState(simulation, 'm3').services
     if (how === 'has its engine off' && docker) docker.active = false
     else Object.assign(simulation.hosts, { m3: createBareSimulation(topology).hosts['m3'] })
@@ -368,9 +359,7 @@ it.each(['is a new machine', 'has its engine off'])(
 )
 
 it('is named where apply would install an empty registry: the old one was lost, or its restore broke off', async () => {
-  const { topology, setup } = await standing('minimal')
-  const { plan } = await planned(topology, setup, creating('minimal'))
-  const { simulation } = await simulateRun(plan, setup, {})
+  const { topology, setup, simulation } = await backUp('minimal')
   const refused = async (of: readonly Product[], now: Simulation): Promise<readonly string[]> =>
     (await planned(topology, { ...setup, simulation: now }, of)).findings
       .filter(one => one.severity === 'error')

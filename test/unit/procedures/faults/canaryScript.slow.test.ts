@@ -1,41 +1,33 @@
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, expect, it } from 'vitest'
 import { canaryScript } from '../../../../src/procedures/faults/canaryScript.ts'
+import { bench } from '../sh.ts'
 
 /** The real shell text, with a `curl` that answers as a registry of one image does. */
 const sha = (text: string): string => `sha256:${createHash('sha256').update(text).digest('hex')}`
 const blob = 'canary 7'
 const manifest = `{"layers":[{"digest":"${sha(blob)}"}]}`
-let folder: string
-beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), 'runbook-canary-'))
-  writeFileSync(join(folder, 'manifest'), manifest)
-  writeFileSync(
-    join(folder, 'curl'),
-    `#!/bin/sh
-for last; do :; done
+const host = bench({
+  curl: `for last; do :; done
 case "$* " in
   */v2/\\ *) exit 0 ;;
   *'-D -'*/manifests/*) printf 'Docker-Content-Digest: ${sha(manifest)}\\r\\nstatus 200\\n' ;;
-  */manifests/*) cat "${folder}/manifest" ;;
+  */manifests/*) cat "$BENCH/manifest" ;;
   */blobs/*) printf '%b' "$BLOB"; exit "$BLOB_EXIT" ;;
-esac
-`,
-  )
-  chmodSync(join(folder, 'curl'), 0o755)
+esac`,
 })
-afterAll(() => rmSync(folder, { recursive: true, force: true }))
+writeFileSync(join(host.dir, 'manifest'), manifest)
+afterAll(() => host.done())
 
 function find(output: string, exit = 0): { readonly code: number | null; readonly out: string } {
   const words = ['find', 'dtr.example.com', 'admin/runbook-drill', 'drill-7', sha(manifest)]
   const { status, stdout } = spawnSync('sh', ['-c', canaryScript, 'x', ...words], {
     encoding: 'utf8',
     input: 'user = "a:b"\n',
-    env: { PATH: `${folder}:${process.env['PATH'] ?? ''}`, BLOB: output, BLOB_EXIT: String(exit) },
+    env: { PATH: `${host.dir}/bin:${process.env['PATH'] ?? ''}`, BLOB: output, BLOB_EXIT: String(exit) },
   })
   return { code: status, out: stdout.trim() }
 }

@@ -7,6 +7,7 @@ import { rehearse } from '../../../../src/simulator/rehearse.ts'
 import type { Simulation, Simulator } from '../../../../src/simulator/simulation.ts'
 import { createFaultSampler } from '../../../../src/workflow/plans/rehearsal.ts'
 import { example } from '../../../simulation/sweep/examples.ts'
+import { withSimulator } from '../../products/simulatedRuntime.ts'
 
 const members = ['r1', 'r2', 'r3']
 const haproxy = (simulation: Simulation): string =>
@@ -48,11 +49,7 @@ describe('over to the open registry', () => {
       line.argv[3] === 'runbook-haproxy-activate'
         ? exit(1, '', 'Job for haproxy.service failed.\n')
         : undefined
-    const { run, events, simulation } = await simulateRun(
-      plan,
-      { ...setup, simulators: [failing, ...setup.simulators] },
-      {},
-    )
+    const { run, events, simulation } = await simulateRun(plan, withSimulator(setup, failing), {})
     expect(run.steps.get('loadBalancer.configure@lb1')?.failure).toMatchObject({ why: 'exit' })
     expect(planRollback(plan, run, events).noReturn?.id).toBe('loadBalancer.configure@lb1')
     expect(dtrRefuses(simulation)).toBe(true)
@@ -91,11 +88,7 @@ it('goes back by closing every member, and opens them at the end', async () => {
       seen.push(...members.map(host => memberRefuses(simulation, host)))
     return undefined
   }
-  const { run, simulation } = await simulateRun(
-    plan,
-    { ...setup, simulators: [watching, ...setup.simulators] },
-    {},
-  )
+  const { run, simulation } = await simulateRun(plan, withSimulator(setup, watching), {})
   expect([...run.steps].filter(([, { failure }]) => failure)).toEqual([])
   expect(seen).toEqual([true, true, true])
   expect(haproxy(simulation)).toContain('backend dtr_https')

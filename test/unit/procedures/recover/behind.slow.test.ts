@@ -1,27 +1,21 @@
-import { beforeAll, describe, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { ensureEngineState } from '../../../../src/simulated/state/docker.ts'
-import { simulateReplicaCrash, getSimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
+import { simulateReplicaCrash } from '../../../../src/simulated/state/dtr.ts'
 import { createBareSimulation, getOsState } from '../../../../src/os/bareHost.ts'
 import { findRecipeByName } from '../../../../src/procedures/recover/recipes.ts'
 import type { RecipeName } from '../../../../src/diagnosis/recipeName.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
-import { type Built, built, errors } from './onSimulator.ts'
+import { setEngineInactive, wipeReplica, findReplicaId } from '../../products/rawDamage.ts'
+import { built, errors } from './onSimulator.ts'
 
 /** Somebody has written newer versions into the playbook, or an upgrade broke off, and then something is lost. */
-let cluster: Built
-beforeAll(async () => {
-  cluster = await built('dtr-ha')
-})
+const cluster = await built('dtr-ha')
 
 const rebuild = (simulation: Simulation, ...hosts: readonly string[]): void => {
   const bare = createBareSimulation(cluster.topology)
   for (const host of hosts) Object.assign(simulation.hosts, { [host]: structuredClone(bare.hosts[host]) })
-}
-const engineOff = (simulation: Simulation, host: string): void => {
-  const unit = getOsState(simulation, host).services['docker']
-  if (unit) unit.active = false
 }
 const oldEngines = (simulation: Simulation): void => {
   for (const host of cluster.topology.docker.hosts)
@@ -31,13 +25,6 @@ const registryAt = (simulation: Simulation, version: string, ...hosts: readonly 
   for (const host of hosts)
     for (const { labels } of Object.values(ensureEngineState(simulation, host).containers))
       if (labels['com.docker.dtr.version'] !== undefined) labels['com.docker.dtr.version'] = version
-}
-const idOn = (simulation: Simulation, host: string): string =>
-  Object.entries(getSimulatedDtr(simulation)?.members ?? {}).find(([, one]) => one.host === host)?.[0] ?? ''
-const destroy = (simulation: Simulation, host: string): void => {
-  const { containers, volumes } = ensureEngineState(simulation, host)
-  for (const parts of [containers, volumes])
-    for (const name of Object.keys(parts)) if (name.startsWith('dtr-')) Reflect.deleteProperty(parts, name)
 }
 
 async function recover(
@@ -84,19 +71,19 @@ describe('a recovery while the playbook is ahead of what runs', () => {
     [
       'ucp-manager-loss',
       simulation => {
-        engineOff(simulation, 'm3')
+        setEngineInactive(simulation, 'm3')
       },
     ],
     [
       'dtr-node-loss',
       simulation => {
-        engineOff(simulation, 'd3')
+        setEngineInactive(simulation, 'd3')
       },
     ],
     [
       'dtr-replica-loss',
       simulation => {
-        engineOff(simulation, 'd3')
+        setEngineInactive(simulation, 'd3')
       },
     ],
     [
@@ -116,7 +103,7 @@ describe('a recovery while the playbook is ahead of what runs', () => {
   it('dtr-replica-loss leaves the upgrade of the registry alone', async () => {
     const behind = (simulation: Simulation): void => {
       registryAt(simulation, '2.7.3', 'd1', 'd2', 'd3')
-      destroy(simulation, 'd3')
+      wipeReplica(simulation, 'd3')
     }
     expect(await recover('dtr-replica-loss', behind)).toEqual(done)
   })
@@ -127,10 +114,10 @@ describe('a recovery of a registry of two versions', () => {
     const half = (simulation: Simulation): void => {
       registryAt(simulation, '2.7.3', 'd2', 'd3')
       for (const host of ['d2', 'd3']) {
-        simulateReplicaCrash(simulation, idOn(simulation, host))
+        simulateReplicaCrash(simulation, findReplicaId(simulation, host))
         Reflect.deleteProperty(
           ensureEngineState(simulation, host).volumes,
-          `dtr-rethink-${idOn(simulation, host)}`,
+          `dtr-rethink-${findReplicaId(simulation, host)}`,
         )
       }
     }
@@ -138,8 +125,8 @@ describe('a recovery of a registry of two versions', () => {
     expect(await recover('dtr-majority-loss', half, { accepts })).toEqual(done)
     const newer = (simulation: Simulation): void => {
       registryAt(simulation, '2.7.9', 'd1')
-      destroy(simulation, 'd2')
-      destroy(simulation, 'd3')
+      wipeReplica(simulation, 'd2')
+      wipeReplica(simulation, 'd3')
     }
     expect(await recover('dtr-majority-loss', newer)).toEqual(done)
   })
@@ -147,7 +134,7 @@ describe('a recovery of a registry of two versions', () => {
   it('joins nobody before the upgrade has ended, which is for apply to do', async () => {
     const half = (simulation: Simulation): void => {
       registryAt(simulation, '2.7.3', 'd2')
-      destroy(simulation, 'd3')
+      wipeReplica(simulation, 'd3')
     }
     const { refused } = await recover('dtr-replica-loss', half)
     expect(refused).toEqual([expect.stringMatching(/^RB0894 .* d3 would join/)])

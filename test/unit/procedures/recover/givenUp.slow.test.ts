@@ -7,7 +7,6 @@ import type { Product } from '../../../../src/compile/product.ts'
 import { powerOff, powerOn, stopService } from '../../../../src/simulated/faults/damage.ts'
 import { isEngineUp, readEngineState } from '../../../../src/simulated/state/docker.ts'
 import { getSimulatedDtr, simulateReplicaCrash } from '../../../../src/simulated/state/dtr.ts'
-import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { majorityLoss } from '../../../../src/procedures/recover/majorityLoss.ts'
@@ -23,12 +22,10 @@ import { READ_DATA_FOLDER_SCRIPT, stoppedEngineFact } from '../../../../src/prod
 import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { chooseRecipeToStartStoppedCluster } from '../../../../src/workflow/apply/startClusterThenRun.ts'
-import { type Built, built, errors, recovered } from './onSimulator.ts'
+import { listDueSteps } from '../../products/dueSteps.ts'
+import { built, errors, recovered } from './onSimulator.ts'
 
-let cluster: Built
-beforeAll(async () => {
-  cluster = await built('dtr-ha')
-})
+const cluster = await built('dtr-ha')
 
 function stopEngines(simulation: Simulation, hosts: readonly string[]): void {
   for (const host of hosts) stopService(simulation, host, 'docker')
@@ -71,9 +68,7 @@ async function startAsApply(simulation: Simulation): Promise<[Simulation, string
 
 async function listWork(simulation: Simulation): Promise<readonly string[]> {
   const observation = await cluster.observe(simulation, products)
-  const work = forecastPlan(observation.plan, observation.facts).flatMap(({ step, will }) =>
-    will === 'hold' ? [] : step,
-  )
+  const work = listDueSteps(observation.plan, observation.facts)
   return [...errors(observation), ...work]
 }
 

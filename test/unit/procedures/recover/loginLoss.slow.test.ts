@@ -5,7 +5,6 @@ import { dtrCanReachUcp } from '../../../../src/simulated/dtr/trust.ts'
 import { dtrPingQuery, dtrReplicaQuery } from '../../../../src/products/dtr/queries.ts'
 import { getSimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
-import { getOsState } from '../../../../src/os/bareHost.ts'
 import { loginLoss } from '../../../../src/procedures/recover/loginLoss.ts'
 import { majorityLoss } from '../../../../src/procedures/recover/majorityLoss.ts'
 import { managerLoss } from '../../../../src/procedures/recover/managerLoss.ts'
@@ -15,6 +14,7 @@ import { factKey } from '../../../../src/plan/fact.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import { findRecipes, sayRemedies } from '../../../support/remedies.ts'
+import { setEngineInactive } from '../../products/rawDamage.ts'
 import { type Built, built, errors, recovered } from './onSimulator.ts'
 
 let cluster: Built
@@ -97,7 +97,7 @@ describe('the manager that checks the logins of DTR is away', () => {
 
   it('apply starts its engine, and then moves the logins to the balancer', async () => {
     const simulation = powerOff()
-    Object.assign(getOsState(simulation, 'm1').services['docker'] ?? {}, { active: false })
+    setEngineInactive(simulation, 'm1')
     const observation = await cluster.observe(simulation, products)
     expect(errors(observation)).toEqual([])
     const { run, simulation: after } = await simulateRun(

@@ -6,21 +6,17 @@ import type { RecipeName } from '../../../../src/diagnosis/recipeName.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { canary } from '../../../simulation/sweep/canary.ts'
 import { LOCKED } from '../../products/ucp/onSimulator.ts'
+import { setEngineInactive, setHostDown, wipeReplica, findReplicaId } from '../../products/rawDamage.ts'
 
-const memberOn = (simulation: Simulation, host: string): string =>
-  Object.entries(getSimulatedDtr(simulation)?.members ?? {}).find(([, one]) => one.host === host)?.[0] ?? ''
-const wipe = (simulation: Simulation, host: string): void => {
-  const engine = ensureEngineState(simulation, host)
-  for (const kind of [engine.containers, engine.volumes])
-    for (const name of Object.keys(kind)) if (name.startsWith('dtr-')) Reflect.deleteProperty(kind, name)
-}
-const off = (simulation: Simulation, host: string): void => {
-  const found = simulation.hosts[host]
-  if (found) found.up = false
-}
 const rebuilt = (simulation: Simulation, bare: Simulation, host: string): void => {
   const fresh = bare.hosts[host]
   if (fresh) simulation.hosts[host] = fresh
+}
+const returnWithEnginesOff = (simulation: Simulation, hosts: readonly string[]): void => {
+  for (const host of hosts) {
+    Object.assign(simulation.hosts[host] ?? {}, { up: true })
+    setEngineInactive(simulation, host)
+  }
 }
 
 /** Autolock is on, and the engines of these managers were restarted. */
@@ -100,8 +96,8 @@ export const losses: readonly Loss[] = [
     recipe: 'swarm-quorum-loss',
     lost: ['m1', 'm2'],
     change: simulation => {
-      off(simulation, 'm1')
-      off(simulation, 'm2')
+      setHostDown(simulation, 'm1')
+      setHostDown(simulation, 'm2')
     },
     does: ['docker.refound@m3', 'swarm.forget@m3', 'swarm.nodesBack@m3'],
   },
@@ -110,13 +106,7 @@ export const losses: readonly Loss[] = [
     from: 'swarm-ha',
     after: 'two of three managers without UCP gone',
     recipe: 'site-rejoin',
-    change: simulation => {
-      for (const host of ['m1', 'm2']) {
-        Object.assign(simulation.hosts[host] ?? {}, { up: true })
-        const unit = getOsState(simulation, host).services['docker']
-        if (unit) unit.active = false
-      }
-    },
+    change: simulation => returnWithEnginesOff(simulation, ['m1', 'm2']),
     does: [],
   },
   {
@@ -124,7 +114,7 @@ export const losses: readonly Loss[] = [
     from: 'dtr-ha',
     recipe: 'dtr-replica-loss',
     change: simulation => {
-      simulateReplicaCrash(simulation, memberOn(simulation, 'd2'))
+      simulateReplicaCrash(simulation, findReplicaId(simulation, 'd2'))
     },
     does: ['dtr.start@d2', 'dtr.whole@d1'],
   },
@@ -133,7 +123,7 @@ export const losses: readonly Loss[] = [
     from: 'dtr-ha',
     recipe: 'dtr-replica-loss',
     change: simulation => {
-      wipe(simulation, 'd2')
+      wipeReplica(simulation, 'd2')
     },
     does: ['dtr.remove@d1', 'dtr.join@d2', 'dtr.putBack@d2', 'dtr.whole@d1'],
   },
@@ -143,7 +133,7 @@ export const losses: readonly Loss[] = [
     recipe: 'dtr-node-loss',
     lost: ['d3'],
     change: simulation => {
-      off(simulation, 'd3')
+      setHostDown(simulation, 'd3')
     },
     does: ['ucp.strike@m1', 'dtr.remove@d1', 'dtr.whole@d1'],
   },
@@ -173,7 +163,7 @@ export const losses: readonly Loss[] = [
     recipe: 'ucp-manager-loss',
     lost: ['m3'],
     change: simulation => {
-      off(simulation, 'm3')
+      setHostDown(simulation, 'm3')
     },
     does: ['ucp.demote@m1', 'ucp.strike@m1'],
   },
@@ -182,8 +172,7 @@ export const losses: readonly Loss[] = [
     from: 'dtr-ha',
     recipe: 'ucp-manager-loss',
     change: simulation => {
-      const unit = getOsState(simulation, 'm3').services['docker']
-      if (unit) unit.active = false
+      setEngineInactive(simulation, 'm3')
     },
     does: ['docker.start@m3', 'ucp.joinManager@m3'],
   },
@@ -220,8 +209,8 @@ export const losses: readonly Loss[] = [
     from: 'dtr-ha',
     recipe: 'dtr-majority-loss',
     change: simulation => {
-      wipe(simulation, 'd1')
-      wipe(simulation, 'd3')
+      wipeReplica(simulation, 'd1')
+      wipeReplica(simulation, 'd3')
     },
     does: ['dtr.repair@d2', 'dtr.join@d1', 'dtr.join@d3', 'dtr.whole@d2'],
   },
@@ -231,8 +220,8 @@ export const losses: readonly Loss[] = [
     recipe: 'dtr-majority-loss',
     lost: ['d1', 'd3'],
     change: simulation => {
-      off(simulation, 'd1')
-      off(simulation, 'd3')
+      setHostDown(simulation, 'd1')
+      setHostDown(simulation, 'd3')
     },
     does: ['dtr.repair@d2', 'dtr.whole@d2'],
   },
@@ -242,8 +231,8 @@ export const losses: readonly Loss[] = [
     recipe: 'ucp-quorum-loss',
     lost: ['m1', 'm2'],
     change: simulation => {
-      off(simulation, 'm1')
-      off(simulation, 'm2')
+      setHostDown(simulation, 'm1')
+      setHostDown(simulation, 'm2')
     },
     does: [
       'docker.refound@m3',
@@ -280,7 +269,7 @@ export const losses: readonly Loss[] = [
     recipe: 'dc-loss',
     lost: ['m1', 'm2', 'd1', 'd2', 'w1'],
     change: simulation => {
-      for (const host of ['m1', 'm2', 'd1', 'd2', 'w1']) off(simulation, host)
+      for (const host of ['m1', 'm2', 'd1', 'd2', 'w1']) setHostDown(simulation, host)
     },
     does: [
       'docker.refound@m3',
@@ -299,13 +288,7 @@ export const losses: readonly Loss[] = [
     from: 'dtr-ha',
     after: 'a site with two managers and two replicas',
     recipe: 'site-rejoin',
-    change: simulation => {
-      for (const host of ['m1', 'm2', 'd1', 'd2', 'w1']) {
-        Object.assign(simulation.hosts[host] ?? {}, { up: true })
-        const unit = getOsState(simulation, host).services['docker']
-        if (unit) unit.active = false
-      }
-    },
+    change: simulation => returnWithEnginesOff(simulation, ['m1', 'm2', 'd1', 'd2', 'w1']),
     does: [],
   },
   {
@@ -314,7 +297,7 @@ export const losses: readonly Loss[] = [
     recipe: 'storage-loss',
     change: simulation => {
       for (const host of ['d1', 'd3']) {
-        const own = getSimulatedDtr(simulation)?.members[memberOn(simulation, host)]
+        const own = getSimulatedDtr(simulation)?.members[findReplicaId(simulation, host)]
         if (own) own.staleMount = true
       }
     },

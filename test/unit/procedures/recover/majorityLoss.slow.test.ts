@@ -1,4 +1,4 @@
-import { beforeAll, describe, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { findReplicasOlderThanBackup } from '../../../../src/diagnosis/outdatedReplicas.ts'
 import { ensureEngineState } from '../../../../src/simulated/state/docker.ts'
 import {
@@ -11,18 +11,15 @@ import { clockFact } from '../../../../src/os/facts.ts'
 import { factKey, factQuery } from '../../../../src/plan/fact.ts'
 import type { BackupSet } from '../../../../src/products/backupSets/backupSet.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
-import { getOsState } from '../../../../src/os/bareHost.ts'
 import { majorityLoss } from '../../../../src/procedures/recover/majorityLoss.ts'
 import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import { findRecipes } from '../../../support/remedies.ts'
-import { type Built, built, errors, recovered } from './onSimulator.ts'
+import { setEngineInactive } from '../../products/rawDamage.ts'
+import { built, errors, recovered } from './onSimulator.ts'
 
-let cluster: Built
-beforeAll(async () => {
-  cluster = await built('dtr-ha')
-})
+const cluster = await built('dtr-ha')
 
 const dtrOf = (simulation: Simulation): SimulatedDtr => {
   const found = getSimulatedDtr(simulation)
@@ -176,10 +173,7 @@ describe('the registry has lost its majority', () => {
     ).toEqual([expect.stringMatching(/^RB0863 replicas on d1, d2 could be started/)])
     expect(
       await refusal(e => {
-        for (const host of ['d1', 'd2']) {
-          const unit = getOsState(e, host).services['docker']
-          if (unit) unit.active = false
-        }
+        for (const host of ['d1', 'd2']) setEngineInactive(e, host)
       }),
     ).toEqual([expect.stringMatching(/^RB0863 replicas on d1, d2 could be started/)])
     expect(

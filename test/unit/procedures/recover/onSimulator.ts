@@ -2,10 +2,7 @@ import type { Product } from '../../../../src/compile/product.ts'
 import type { Recipe } from '../../../../src/procedures/recover/recipe.ts'
 import type { HostName } from '../../../../src/plan/step.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
-import { createRedact } from '../../../../src/run/redact.ts'
 import { openSessions } from '../../../../src/run/runtime.ts'
-import { createVirtualClock } from '../../../../src/simulator/clock.ts'
-import { connectSimulator } from '../../../../src/simulator/connect.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import {
   type SimulatedRun,
@@ -17,6 +14,7 @@ import { checkPlaybook } from '../../../../src/workflow/observe/load.ts'
 import { type Observation, observeHosts } from '../../../../src/workflow/observe/observation.ts'
 import { findPackageRoot } from '../../../../src/adapters/terminal/package.ts'
 import { example, installExample } from '../../../simulation/sweep/examples.ts'
+import { createRuntime } from '../../products/simulatedRuntime.ts'
 
 /** A cluster that stands as its playbook says, and what planning for it sees. */
 export interface Built {
@@ -40,13 +38,8 @@ export async function built(name: string): Promise<Built> {
     topology: whole,
     setup: { ...setup, simulation },
     async observe(observed, of, lost = [], topology = whole) {
-      const clock = createVirtualClock(observed.clockMs)
-      const connect = connectSimulator(structuredClone(observed), setup.simulators, clock, {
-        guardProbes: true,
-      })
-      const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
-      const runtime = { ...setup, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
-      const sessions = openSessions(topology.hosts, connect)
+      const runtime = createRuntime(topology, setup, structuredClone(observed))
+      const sessions = openSessions(topology.hosts, runtime.connect)
       return excludeHosts(
         await observeHosts(topology, digest, of, runtime, sessions, { without: lost }),
         lost,

@@ -5,11 +5,11 @@ import { listRecoveryRecipesForTopology } from '../../../../src/procedures/recov
 import { memberLoss, openRegistryStorageLoss } from '../../../../src/procedures/recover/openRegistry.ts'
 import { openRegistryTotalLoss } from '../../../../src/procedures/recover/totalLoss.ts'
 import { setSimulatedStore, getSimulatedStore } from '../../../../src/simulated/state/storage.ts'
-import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import { rehearse } from '../../../../src/simulator/rehearse.ts'
 import { createFaultSampler } from '../../../../src/workflow/plans/rehearsal.ts'
 import { findRecipes } from '../../../support/remedies.ts'
 import { example } from '../../../simulation/sweep/examples.ts'
+import { listDueSteps } from '../../products/dueSteps.ts'
 import { losses } from './losses.ts'
 import { type Built, built, errors, recovered } from './onSimulator.ts'
 
@@ -103,7 +103,7 @@ it('changes no member but the lost one', async () => {
   if (unit) unit.active = false
   const other = { ...topology, registry: { ...registry, users: { bob: { secret: 'env:BOB' } } } }
   const { plan, facts } = await open.observe(simulation, memberLoss.products([]), [], other)
-  const does = forecastPlan(plan, facts).flatMap(one => (one.will === 'hold' ? [] : [one.step]))
+  const does = listDueSteps(plan, facts)
   expect(does).toEqual(['registry.member@r2'])
 })
 

@@ -1,24 +1,21 @@
-import { beforeAll, describe, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { stoppedEngineFact } from '../../../../src/products/docker/stoppedEngine.ts'
 import { clusterFact } from '../../../../src/products/dtr/facts.ts'
 import { getSimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
-import { createBareSimulation, getOsState } from '../../../../src/os/bareHost.ts'
+import { createBareSimulation } from '../../../../src/os/bareHost.ts'
 import { powerCut } from '../../../../src/procedures/recover/powerCut.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
-import { type Built, built, errors } from './onSimulator.ts'
+import { setEngineInactive } from '../../products/rawDamage.ts'
+import { built, errors } from './onSimulator.ts'
 
-let cluster: Built
-beforeAll(async () => {
-  cluster = await built('dtr-ha')
-})
+const cluster = await built('dtr-ha')
 
 function stopEngines(from: Simulation): Simulation {
   const simulation = structuredClone(from)
-  for (const host of Object.keys(simulation.hosts))
-    Object.assign(getOsState(simulation, host).services['docker'] ?? {}, { active: false })
+  for (const host of Object.keys(simulation.hosts)) setEngineInactive(simulation, host)
   return simulation
 }
 

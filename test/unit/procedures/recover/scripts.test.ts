@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { buildForceNewClusterStep } from '../../../../src/procedures/apply/swarm/forceNewCluster.ts'
 import {
@@ -16,24 +16,18 @@ import {
   repairCommands,
 } from '../../../../src/products/ucp/repair.ts'
 import { pendingMarkersFact } from '../../../../src/steps/kinds/markerFacts.ts'
-import { type Bench, bench } from '../sh.ts'
+import { testBench } from '../testBench.ts'
 
 /** The shell texts of recoveries, run by this machine's sh with a pretend docker that writes down what it is asked. */
 
-const open: Bench[] = []
-afterEach(() => {
-  for (const one of open.splice(0)) one.done()
-})
-
 /** @param answers lines of a shell `case` over docker's words, before the default that answers nothing and succeeds */
 function host(answers: string, programs: { readonly [name: string]: string } = {}) {
-  const one = bench({
+  const one = testBench({
     docker: `echo "docker $*" >> $BENCH/calls\ncase "$*" in\n${answers}\nesac\nexit 0`,
     systemctl: 'echo "systemctl $*" >> $BENCH/calls',
     sleep: 'echo "sleep $*" >> $BENCH/calls',
     ...programs,
   })
-  open.push(one)
   const sh = async (text: string): Promise<string> => (await one.run(text, [one.dir])).stdout
   return {
     ...one,

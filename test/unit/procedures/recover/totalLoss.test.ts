@@ -1,17 +1,14 @@
-import { beforeAll, expect, it } from 'vitest'
+import { expect, it } from 'vitest'
 import { ensureEngineState } from '../../../../src/simulated/state/docker.ts'
 import { createBareSimulation } from '../../../../src/os/bareHost.ts'
 import { managersTotalLoss, dtrTotalLoss } from '../../../../src/procedures/recover/totalLoss.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { findRecipes } from '../../../support/remedies.ts'
-import { type Built, built, errors } from './onSimulator.ts'
+import { built, errors } from './onSimulator.ts'
 
 /** What needs a backup says so, and only when nothing less will do. The restore itself is tested with the backups. */
 
-let cluster: Built
-beforeAll(async () => {
-  cluster = await built('dtr-ha')
-})
+const cluster = await built('dtr-ha')
 
 const wiped = (hosts: readonly string[], volumesToo: boolean): Simulation => {
   const simulation = structuredClone(cluster.setup.simulation)

@@ -1,47 +1,22 @@
 import { describe, expect, it } from 'vitest'
-import { findPackageRoot } from '../../../../src/adapters/terminal/package.ts'
 import { collectFindings } from '../../../../src/compile/compile.ts'
 import { ensureEngineState } from '../../../../src/simulated/state/docker.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
 import { forecastPlan } from '../../../../src/plan/forecast.ts'
-import type { Topology } from '../../../../src/playbook/topology.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { checkReset } from '../../../../src/procedures/reset/findings.ts'
 import { resetProducts } from '../../../../src/procedures/reset/index.ts'
-import { createRedact } from '../../../../src/run/redact.ts'
-import { openSessions } from '../../../../src/run/runtime.ts'
-import { createVirtualClock } from '../../../../src/simulator/clock.ts'
-import { connectSimulator } from '../../../../src/simulator/connect.ts'
-import { simulateRun, type SimulationSetup } from '../../../../src/simulator/simulateRun.ts'
+import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import { rehearse } from '../../../../src/simulator/rehearse.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
-import { checkPlaybook } from '../../../../src/workflow/observe/load.ts'
-import { type Observation, observeHosts } from '../../../../src/workflow/observe/observation.ts'
-import { example, installExample } from '../../../simulation/sweep/examples.ts'
-
-interface Built {
-  readonly topology: Topology
-  readonly setup: SimulationSetup
-  readonly observe: (simulation: Simulation, of?: typeof products) => Promise<Observation>
-}
+import { built as buildCluster } from '../recover/onSimulator.ts'
 
 /** The cluster of an example, as its installation leaves it. */
-async function built(name: string): Promise<Built> {
-  const { setup } = await example(name)
-  const { topology, digest } = await checkPlaybook(`${findPackageRoot()}/playbooks/${name}.yml`)
-  if (!topology || digest === undefined) throw new Error(`${name} is no good playbook`)
-  const whole = await installExample(name)
-  const observe: Built['observe'] = async (simulation, of = resetProducts) => {
-    const clock = createVirtualClock(simulation.clockMs)
-    const connect = connectSimulator(structuredClone(simulation), setup.simulators, clock, {
-      guardProbes: true,
-    })
-    const ask = (): Promise<never> => Promise.reject(new Error('planning asks nobody'))
-    const runtime = { ...setup, hosts: topology.hosts, connect, clock, ask, redact: createRedact() }
-    return await observeHosts(topology, digest, of, runtime, openSessions(topology.hosts, connect))
-  }
-  return { topology, setup: { ...setup, simulation: whole }, observe }
+async function built(name: string) {
+  const cluster = await buildCluster(name)
+  const observe = (simulation: Simulation, of = resetProducts) => cluster.observe(simulation, of)
+  return { ...cluster, observe }
 }
 
 const remains = (simulation: Simulation): readonly string[] =>

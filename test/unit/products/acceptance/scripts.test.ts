@@ -1,12 +1,6 @@
-import { afterEach, describe, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { pullScript } from '../../../../src/products/acceptance/scripts.ts'
-import { type Bench, bench } from '../../procedures/sh.ts'
-
-let made: Bench | undefined
-afterEach(() => {
-  made?.done()
-  made = undefined
-})
+import { testBench } from '../../procedures/testBench.ts'
 
 /**
  * A registry as curl meets it: `/v2/` with a challenge or without, a token endpoint, and the status a manifest is answered with.
@@ -17,7 +11,7 @@ function pull(status: number, grants?: string) {
     grants === undefined
       ? ''
       : 'Www-Authenticate: Bearer realm="https://dtr.example.com/auth/token",service="dtr.example.com"'
-  made = bench({
+  const made = testBench({
     curl: `config=$(cat); for word; do last=$word; done
 case $last in
   */v2/) printf '%s\\n' 'HTTP/1.1 401 Unauthorized' '${challenge}' ;;

@@ -26,15 +26,15 @@ import { listAddressRuleFindings } from '../../../../src/products/balancer/addre
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import { resetProducts } from '../../../../src/procedures/reset/index.ts'
 import { factKey, type Facts } from '../../../../src/plan/fact.ts'
-import { forecastPlan } from '../../../../src/plan/forecast.ts'
-import type { Json, Plan } from '../../../../src/plan/step.ts'
+import type { Json } from '../../../../src/plan/step.ts'
 import type { VirtualAddress } from '../../../../src/playbook/generated/schema.gen.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { buildVirtualIpSpec } from '../../../../src/playbook/virtualAddress.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
-import { bench } from '../../procedures/sh.ts'
 import { example, observe, planOf, createSetup } from '../dtr/onSimulator.ts'
+import { testBench } from '../../procedures/testBench.ts'
+import { listDueSteps } from '../dueSteps.ts'
 
 const IP = '198.51.100.8'
 
@@ -57,8 +57,6 @@ function sharing(address: VirtualAddress | undefined, balancers = ['lb1', 'lb2']
   }
 }
 
-const due = (plan: Plan, facts: Facts) =>
-  forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'hold' ? [] : [step]))
 const ofBalancers = (ids: readonly string[]) => ids.filter(id => id.startsWith('loadBalancer.'))
 
 async function applied(topology: Topology, simulation?: Simulation) {
@@ -81,7 +79,7 @@ describe('an address that balancers share', () => {
   it('is held by the first, and then nothing is left to do', async () => {
     expect(listAddressHolders(whole, IP)).toEqual(['lb1'])
     const facts = await observe(topology, createSetup(topology, whole))
-    expect(due(planOf(topology, facts), facts)).toEqual([])
+    expect(listDueSteps(planOf(topology, facts), facts)).toEqual([])
     expect(collectFindings(topology, [loadBalancer], facts).map(({ code }) => code)).toEqual([])
     expect(loadBalancer.status(topology, facts)[0]).toEqual({
       item: `load balancer: ${IP}`,
@@ -169,7 +167,7 @@ describe('an address that balancers share', () => {
       grown,
       structuredClone({ ...whole, hosts: { ...createSetup(grown).simulation.hosts, ...whole.hosts } }),
     )
-    const order = ofBalancers(due(plan, facts)).filter(id => id.startsWith('loadBalancer.address'))
+    const order = ofBalancers(listDueSteps(plan, facts)).filter(id => id.startsWith('loadBalancer.address'))
     expect(order).toEqual([
       'loadBalancer.address@lb2',
       'loadBalancer.address@lb1',
@@ -217,7 +215,7 @@ describe('an address that balancers share', () => {
     const { simulation, plan, facts } = await applied({ ...without, prune: true }, structuredClone(whole))
     expect(listAddressHolders(simulation, IP)).toEqual([])
     // Its holder is last, or it would move once more.
-    expect(ofBalancers(due(plan, facts)).filter(id => id.includes('Gone'))).toEqual([
+    expect(ofBalancers(listDueSteps(plan, facts)).filter(id => id.includes('Gone'))).toEqual([
       'loadBalancer.addressGone@lb2',
       'loadBalancer.addressGone@lb1',
     ])
@@ -385,7 +383,7 @@ describe('before keepalived first starts on a host', () => {
 
   /** With pretend programs. `has`: how the kernel knows whoever has the address. */
   async function start(ip: string, routerId: number, has: string, listens = 124) {
-    const one = bench({
+    const one = testBench({
       bash: '',
       timeout: `printf '${octal.join('')}'; exit ${listens}`,
       ip: `case $* in *neigh*) echo '${ip} dev eth0 ${has}' ;; esac`,
@@ -394,7 +392,6 @@ describe('before keepalived first starts on a host', () => {
     const script = activateKeepalivedScript.replaceAll('/etc/keepalived', one.dir)
     const { code, stderr } = await one.run(script, [ip, ip, String(routerId), 'eth0'])
     const did = existsSync(join(one.dir, 'did')) ? readFileSync(join(one.dir, 'did'), 'utf8') : ''
-    one.done()
     return { code, output: stderr.trim(), did: did.includes('start keepalived') }
   }
 

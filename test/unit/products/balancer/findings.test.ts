@@ -11,7 +11,7 @@ import type { Topology } from '../../../../src/playbook/topology.ts'
 import { buildVirtualIpSpec } from '../../../../src/playbook/virtualAddress.ts'
 import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import { example, observe, planOf, createSetup } from '../dtr/onSimulator.ts'
-import { bench } from '../../procedures/sh.ts'
+import { testBench } from '../../procedures/testBench.ts'
 
 const topology = example('dtr-ha')
 const { loadBalancer: spec } = topology
@@ -53,7 +53,7 @@ it("reads NGINX's upstream servers from its configuration file", async () => {
     ({ product }) => product === 'dtr',
   )
   const { text, description } = renderNginxConfig('dtr-ha', pools)
-  const host = bench({ curl: `echo ${description}` })
+  const host = testBench({ curl: `echo ${description}` })
   const path = join(host.dir, 'nginx.conf')
   const argv = nginxProgram.fact
     .probe(undefined)
@@ -65,7 +65,6 @@ it("reads NGINX's upstream servers from its configuration file", async () => {
   expect(await read()).toMatchObject({ description })
   writeFileSync(path, text)
   expect(await read()).toEqual({ description, upstreams: { moved_https: ['192.0.2.1', 'r2.example.com'] } })
-  host.done()
 })
 
 it.each([

@@ -16,9 +16,9 @@ import { type ManagedSpec, listPools } from '../../../../src/products/balancer/p
 import { renderBalancerConfig } from '../../../../src/products/balancer/renderConfig.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { haproxySetStateScript } from '../../../../src/products/balancer/scripts.ts'
-import { bench } from '../../procedures/sh.ts'
 import { example } from '../dtr/onSimulator.ts'
 import { whyMissing } from '../../../support/programs.ts'
+import { testBench } from '../../procedures/testBench.ts'
 
 const recorded = readFileSync(
   new URL('../../../support/fixtures/haproxy/info-and-stat-2.6.12.txt', import.meta.url),
@@ -78,7 +78,9 @@ describe('what HAProxy 2.6 says on its socket', () => {
 
 describe('setting a server by the socket', () => {
   it('fails on what the socket answers, as socat itself ends well', async () => {
-    const one = bench({ socat: 'read line; case "$line" in *d9*) echo "No such server." ;; *) echo ;; esac' })
+    const one = testBench({
+      socat: 'read line; case "$line" in *d9*) echo "No such server." ;; *) echo ;; esac',
+    })
     const script = haproxySetStateScript.replaceAll(/\/(var\/lib|etc)\/haproxy/g, one.dir)
     writeFileSync(join(one.dir, 'haproxy.cfg'), '')
     expect(await one.run(script, ['drain', 'dtr_https/d1'])).toEqual({ code: 0, stdout: '', stderr: '' })
@@ -86,7 +88,6 @@ describe('setting a server by the socket', () => {
     expect([bad.code, bad.stderr]).toEqual([1, 'dtr_https/d9: No such server.\n'])
     // What it does not know it sends nothing to, and that is all a drain is for.
     expect((await one.run(script, ['drain', 'dtr_https/d9'])).code).toBe(0)
-    one.done()
   })
 })
 

@@ -1,14 +1,13 @@
 import { expect, it } from 'vitest'
 import { replaceServiceScript } from '../../../../src/products/balancer/scripts.ts'
-import { bench } from '../../procedures/sh.ts'
+import { testBench } from '../../procedures/testBench.ts'
 
-const host = () => bench({ systemctl: 'echo "$*"' })
+const host = () => testBench({ systemctl: 'echo "$*"' })
 
 it('has the balancer of before make way for good once the new one runs', async () => {
   const one = host()
   const result = await one.run(replaceServiceScript, ['haproxy', 'echo', 'new one'])
   expect(result).toMatchObject({ code: 0, stdout: 'stop haproxy\nnew one\ndisable haproxy\n' })
-  one.done()
 })
 
 it('puts it back where the new one does not start: clients are served all the same', async () => {
@@ -19,5 +18,4 @@ it('puts it back where the new one does not start: clients are served all the sa
     stdout: 'stop haproxy\nstart haproxy\n',
     stderr: 'runbook: haproxy serves again\n',
   })
-  one.done()
 })

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest'
 import { haproxyPaths } from '../../../../src/products/balancer/haproxyConfig.ts'
 import { nginxPaths } from '../../../../src/products/balancer/nginxConfig.ts'
 import { haproxyActivate, nginxActivate } from '../../../../src/products/balancer/activation.ts'
-import { bench } from '../../procedures/sh.ts'
+import { testBench } from '../../procedures/testBench.ts'
 
 const programs = (mode: string) => ({
   getenforce: `echo ${mode}`,
@@ -18,12 +18,11 @@ const programs = (mode: string) => ({
 
 /** What the script does beside the paths of this machine, one line each. */
 async function activated(mode: string, script: string, path: string, config = ''): Promise<string[]> {
-  const one = bench(programs(mode))
+  const one = testBench(programs(mode))
   const here = script.replaceAll(path, join(one.dir, 'config')).replaceAll('/var/lib/haproxy', one.dir)
   writeFileSync(join(one.dir, 'config.runbook'), config)
   for (let time = 1; time <= 2; time++) expect(await one.run(here, [])).toMatchObject({ code: 0, stderr: '' })
   const did = readFileSync(join(one.dir, 'did'), 'utf8').split('\n')
-  one.done()
   return did.filter(line => line.startsWith('se'))
 }
 

@@ -5,14 +5,14 @@ import { stopSteeringScript, steeringLoopScript } from '../../../../src/products
 import { steerDtrTraffic } from '../../../../src/products/balancer/steering.ts'
 import { factKey, type Facts } from '../../../../src/plan/fact.ts'
 import { example } from '../dtr/onSimulator.ts'
-import { bench } from '../../procedures/sh.ts'
+import { testBench } from '../../procedures/testBench.ts'
 
 const names = ['d1', 'd2', 'd3']
 const servers = ['dtr_https', 'dtr_http'].flatMap(pool => names.map(name => `${pool}/${name}`))
 
 /** What the script did while members were as the looks say: a letter each, `u` well, `x` failing its checks, `a` refusing connections. */
 async function steered(first: string, looks: readonly string[], words: readonly string[] = servers) {
-  const one = bench({
+  const one = testBench({
     // Each sleep is the next look.
     sleep: 'read -r n < "$BENCH/n"; echo $((n + 1)) > "$BENCH/n"',
     date: 'read -r n < "$BENCH/n"; echo $((n / 4))',
@@ -43,7 +43,6 @@ esac`,
   writeFileSync(join(one.dir, 'last'), stat(looks.at(-1) ?? ''))
   const end = await one.run(steeringLoopScript, [String(Math.ceil(looks.length / 4) + 1), first, ...words])
   const told = readFileSync(join(one.dir, 'said'), 'utf8').split('\n').filter(Boolean)
-  one.done()
   expect(end.stderr).toBe('')
   const output = told.map(line => {
     const [at = '', server = '', state = ''] = line
@@ -111,7 +110,7 @@ describe('steering while members are renewed one by one', () => {
   })
 
   it('ends by having every server ready', async () => {
-    const one = bench({
+    const one = testBench({
       systemctl: 'exit 5',
       socat: 'read -r line; echo "$line" >> "$BENCH/said"; echo',
     })
@@ -122,7 +121,6 @@ describe('steering while members are renewed one by one', () => {
       // HAProxy takes nothing behind a last semicolon.
       `${servers.map(server => `set server ${server} state ready`).join(';')}\nshow servers state\n`,
     )
-    one.done()
   })
 })
 

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { nginxActivate } from '../../../../src/products/balancer/activation.ts'
 import { deliveryScript } from '../../../../src/products/balancer/addressDelivery.ts'
 import { haproxyFact } from '../../../../src/products/balancer/haproxy.ts'
@@ -11,14 +11,11 @@ import { listPools } from '../../../../src/products/balancer/pools.ts'
 import { haproxyStateScript } from '../../../../src/products/balancer/scripts.ts'
 import { type Listener, occupyPort } from '../../../../src/os/listener.ts'
 import { example, observe, createSetup } from '../dtr/onSimulator.ts'
-import { bench } from '../../procedures/sh.ts'
+import { testBench } from '../../procedures/testBench.ts'
 
 /** A folder that stands in for the balancer's own, with stand-ins for programs. */
 function hostWith(programs: { readonly [name: string]: string }) {
-  const host = bench(programs)
-  onTestFinished(() => {
-    host.done()
-  })
+  const host = testBench(programs)
   const at = (name: string) => join(host.dir, name)
   const localize = (text: string) =>
     text.replaceAll(/\/(etc|var\/lib)\/(nginx|haproxy|keepalived)/g, host.dir)

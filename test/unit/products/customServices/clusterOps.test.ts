@@ -1,16 +1,14 @@
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import { buildColdStartOps, getPositionPath } from '../../../../src/products/customServices/clusterOps.ts'
 import type { CustomService } from '../../../../src/products/customServices/declared.ts'
+import { bench } from '../../procedures/sh.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'runbook-cold-'))
-afterAll(() => rmSync(folder, { recursive: true }))
-writeFileSync(join(folder, 'systemctl'), '#!/bin/sh\n[ "$1" != is-active ] || [ -n "$ACTIVE" ]', {
-  mode: 0o755,
-})
+const shell = bench({ systemctl: '[ "$1" != is-active ] || [ -n "$ACTIVE" ]' })
+const folder = shell.dir
+afterAll(() => shell.done())
 
 /** Runs the scripts of a cold start in a real shell, and returns the hosts that ran `bootstrap`, or the first error. */
 function start(
@@ -36,7 +34,7 @@ function start(
         : read('fact' in word ? word.fact.host : ''),
     )
     const env = {
-      PATH: `${folder}:${process.env['PATH'] ?? ''}`,
+      PATH: `${folder}/bin:${process.env['PATH'] ?? ''}`,
       HOST: op.on,
       ACTIVE: op.on === healthyHost ? '1' : '',
     }

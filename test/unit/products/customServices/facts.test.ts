@@ -1,20 +1,16 @@
 import { spawnSync } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import { exit } from '../../../../src/os/exit.ts'
 import { dataFact } from '../../../../src/products/customServices/data.ts'
 import { healthFact } from '../../../../src/products/customServices/facts.ts'
 import { identityFact } from '../../../../src/products/customServices/identity.ts'
 import { rosterFact } from '../../../../src/products/customServices/roster.ts'
+import { bench } from '../../procedures/sh.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'runbook-health-'))
-afterAll(() => rmSync(folder, { recursive: true }))
 // The name of a unit gives its state.
-const SYSTEMCTL = `#!/bin/sh
-case $3 in none) printf 'LoadState=not-found\\nActiveState=inactive\\n' ;; *) printf 'LoadState=loaded\\nActiveState=%s\\n' "$3" ;; esac`
-writeFileSync(join(folder, 'systemctl'), SYSTEMCTL, { mode: 0o755 })
+const systemctl = `case $3 in none) printf 'LoadState=not-found\\nActiveState=inactive\\n' ;; *) printf 'LoadState=loaded\\nActiveState=%s\\n' "$3" ;; esac`
+const host = bench({ systemctl })
+afterAll(() => host.done())
 
 /** Runs the fact's script in a real shell, with a time limit of one second. */
 function ask(command: string, units = 'active') {
@@ -22,7 +18,7 @@ function ask(command: string, units = 'active') {
   const [program = '', ...words] = (healthFact.probe(args).argv as string[]).map(word =>
     word.replace('-k 1 10', '-k 1 1'),
   )
-  const env = { PATH: `${folder}:${process.env['PATH'] ?? ''}`, PASSWORD: 'Pa55-word' }
+  const env = { PATH: `${host.dir}/bin:${process.env['PATH'] ?? ''}`, PASSWORD: 'Pa55-word' }
   const { status, stdout, stderr } = spawnSync(program, words, { env, encoding: 'utf8' })
   return healthFact.parse({ code: status ?? undefined, stdout, stderr }, args, text =>
     text.replaceAll('Pa55-word', '*'),

@@ -1,14 +1,13 @@
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it } from 'vitest'
 import type { Fact } from '../../../../src/plan/fact.ts'
 import type { Json } from '../../../../src/plan/step.ts'
 import { dataRootFact } from '../../../../src/products/docker/dataRoot.ts'
 import { imagesFact } from '../../../../src/products/stacks/images.ts'
-import { bench } from '../../procedures/sh.ts'
+import { testBench } from '../../procedures/testBench.ts'
 
 // The real store, and containerd's labels, are in test/lab/today.lab.test.ts.
 async function ask(fact: Fact, args: Json | undefined, programs: { readonly [name: string]: string }) {
-  const host = bench(programs)
-  onTestFinished(() => host.done())
+  const host = testBench(programs)
   const [, , script = '', , ...words] = fact.probe(args).argv as string[]
   const { code, ...output } = await host.run(script, words)
   return fact.parse({ code: code ?? undefined, ...output }, args)

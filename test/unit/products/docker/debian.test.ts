@@ -1,12 +1,12 @@
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it } from 'vitest'
 import { machineQuery } from '../../../../src/os/facts.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
 import type { Json } from '../../../../src/plan/step.ts'
 import { checkEngines } from '../../../../src/procedures/apply/docker/findings.ts'
 import { engineQuery } from '../../../../src/products/docker/engineState.ts'
 import { buildEnginePackageOps } from '../../../../src/products/docker/packages.ts'
-import { bench } from '../../procedures/sh.ts'
 import { example } from '../dtr/onSimulator.ts'
+import { testBench } from '../../procedures/testBench.ts'
 
 const DEBIAN_12 = '  Candidate: 20.10.24+dfsg1-1+deb12u1\nRecommends: apparmor, git'
 const DEBIAN_13 = '  Candidate: 26.1.5+dfsg1-9\nRecommends: apparmor, docker-cli, git'
@@ -18,8 +18,7 @@ async function install(
   packages: string[],
   isUpgrade = false,
 ): Promise<string> {
-  const host = bench({ 'apt-cache': `echo '${cache}'`, 'apt-get': 'echo "$*"' })
-  onTestFinished(() => host.done())
+  const host = testBench({ 'apt-cache': `echo '${cache}'`, 'apt-get': 'echo "$*"' })
   const op = buildEnginePackageOps({}, { manager: 'apt', packages }, version, isUpgrade).install.at(-1)
   const [, , script = '', , ...words] = (op && 'exec' in op ? op.exec.argv : []) as string[]
   const { stdout, stderr } = await host.run(script, words)

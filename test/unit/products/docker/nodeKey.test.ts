@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { makeUpSecret } from '../../../../src/adapters/secrets/madeUp.ts'
 import { exit } from '../../../../src/os/exit.ts'
 import { RESTORE_SWARM } from '../../../../src/products/backupSets/scripts.ts'
@@ -9,7 +9,7 @@ import { FORCE_NEW_CLUSTER_SCRIPT } from '../../../../src/products/docker/forceN
 import { nodeKeyFact, READ_NODE_KEY_SCRIPT } from '../../../../src/products/docker/nodeKey.ts'
 import { simulateReadNodeKeyScript } from '../../../../src/simulated/docker/nodeKey.ts'
 import type { SimulatedSwarm } from '../../../../src/simulated/state/docker.ts'
-import { bench } from '../../procedures/sh.ts'
+import { testBench } from '../../procedures/testBench.ts'
 
 // Both were made by Docker 20.10.24, for a swarm that was thrown away.
 const UNLOCK_KEY = 'SWMKEY-1-dL7CwK/cwWWWSZEGZFMOxxvhCp+tnSy5lUOoDqKfwKM'
@@ -61,7 +61,7 @@ describe("a manager's key file under autolock", () => {
 
 describe('--force-new-cluster under autolock', () => {
   function createManager() {
-    const host = bench({
+    const host = testBench({
       docker: `case "$*" in
 *DockerRootDir*) echo $BENCH/root ;;
 *LocalNodeState*) echo inactive ;;
@@ -70,9 +70,6 @@ describe('--force-new-cluster under autolock', () => {
 esac`,
       systemctl: 'true',
       sleep: 'true',
-    })
-    onTestFinished(() => {
-      host.done()
     })
     const path = `${host.dir}/root/swarm/certificates/swarm-node.key`
     mkdirSync(dirname(path), { recursive: true })

@@ -11,9 +11,10 @@ import { getOsState } from '../../../../src/os/bareHost.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
-import { bench } from '../../procedures/sh.ts'
 import { observe, planOf, createSetup, standing } from '../ucp/onSimulator.ts'
 import { platform } from '../ucp/topology.ts'
+import { testBench } from '../../procedures/testBench.ts'
+import { setEngineInactive } from '../rawDamage.ts'
 
 const KEY = 'SWMKEY-1-7c37Cc8654o6p38HnroywCi19pllOnGtbdZEgtKxZu8'
 const topology = platform()
@@ -76,8 +77,7 @@ describe('a swarm with autolock', () => {
 
   it('has a manager unlocked whose engine was off, with the key of another', async () => {
     const simulation = await autolocked()
-    const unit = getOsState(simulation, 'm3').services['docker']
-    if (unit) unit.active = false
+    setEngineInactive(simulation, 'm3')
     ensureEngineState(simulation, 'm3').halted = { state: 'locked', said: 'locked' }
     simulation.clockMs += 60_000
     const { failed, simulation: after } = await applied(topology, simulation)
@@ -99,7 +99,7 @@ describe('the key', () => {
 
 describe('the script around a command that restarts the engine', () => {
   const host = (state: string) =>
-    bench({
+    testBench({
       docker: `case "$*" in
 "info "*) cat $BENCH/state ;;
 "swarm unlock") read -r key; echo "$key" >$BENCH/given; [ "$key" = bad ] && { echo 'invalid key provided' >&2; exit 1; }; echo active >$BENCH/state ;;
@@ -115,13 +115,9 @@ esac`,
     ['active', KEY, '0', 0, ''],
   ])('engine %s, key %j, command ends with %s: ends with %i', async (state, key, ends, code, given) => {
     const one = host(state)
-    try {
-      const { argv } = withSwarmUnlock({ argv: ['restart', ends] }, key)
-      const [, , script = '', , ...words] = argv as readonly string[]
-      expect((await one.run(script, words, `${key}\n`)).code).toBe(code)
-      expect((await one.run('cat $1/given 2>/dev/null || true', [one.dir])).stdout).toBe(given)
-    } finally {
-      one.done()
-    }
+    const { argv } = withSwarmUnlock({ argv: ['restart', ends] }, key)
+    const [, , script = '', , ...words] = argv as readonly string[]
+    expect((await one.run(script, words, `${key}\n`)).code).toBe(code)
+    expect((await one.run('cat $1/given 2>/dev/null || true', [one.dir])).stdout).toBe(given)
   })
 })

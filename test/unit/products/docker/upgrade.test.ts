@@ -11,16 +11,15 @@ import { showOp } from '../../../../src/plan/show.ts'
 import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import { rehearse } from '../../../../src/simulator/rehearse.ts'
-import { observe, planOf, createSetup, standing } from '../ucp/onSimulator.ts'
+import { observe, planOf, createSetup, standing, listDueOn, planOn, runOn } from '../ucp/onSimulator.ts'
 import { platform } from '../ucp/topology.ts'
+import { setHostDown } from '../rawDamage.ts'
 
 async function old(hosts: readonly string[]) {
   const simulation = await standing(platform())
   for (const host of hosts) getOsState(simulation, host).packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
   const topology = platform()
-  const setup = createSetup(topology, simulation)
-  const facts = await observe(topology, setup)
-  const plan = planOf(topology, facts)
+  const { setup, facts, plan } = await planOn(topology, simulation)
   const run = forecastPlan(plan, facts).filter(({ will }) => will !== 'hold')
   return { simulation, topology, setup, facts, plan, run }
 }
@@ -66,8 +65,7 @@ describe('an upgrade of engines', () => {
     ].map(part => words?.findIndex(line => part.test(line)))
     expect(order).toEqual([2, expect.any(Number), expect.any(Number)])
     expect(order).toEqual([...order].sort((a = 0, b = 0) => a - b))
-    const after = await observe(topology, createSetup(topology, done.simulation))
-    expect(forecastPlan(planOf(topology, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
+    expect(await listDueOn(topology, done.simulation)).toEqual([])
   })
 
   it('is refused with one of four managers down, since two are no majority', async () => {
@@ -88,8 +86,7 @@ describe('an upgrade of engines', () => {
     if (swarm && w1) swarm.nodes['0ldw1'] = { ...w1 }
     getOsState(simulation, 'w1').packages['docker-ee'] = '5:18.09.9~3-0~ubuntu-bionic'
     const topology = platform()
-    const setup = createSetup(topology, simulation)
-    const done = await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})
+    const done = await runOn(topology, simulation)
     expect([...done.run.steps].flatMap(([id, { failure }]) => (failure ? [[id, failure]] : []))).toEqual([])
     expect(getOsState(done.simulation, 'w1').packages['docker-ee']).toContain('19.03')
   })
@@ -138,8 +135,7 @@ describe('an upgrade of engines', () => {
 
   it('waits for a dead manager before it takes a live one down', async () => {
     const { setup, topology, simulation } = await old(['m1'])
-    const host = simulation.hosts['m3']
-    if (host) host.up = false
+    setHostDown(simulation, 'm3')
     const done = await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})
     expect(done.run.outcome).not.toBe('done')
     expect(getOsState(done.simulation, 'm1').packages['docker-ee']).toContain('18.09')

@@ -7,6 +7,8 @@ import type { Plan } from '../../../../src/plan/step.ts'
 import type { Simulation, Simulator } from '../../../../src/simulator/simulation.ts'
 import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import { built, observe, playbook, createSetup, watched } from '../../../simulation/matrix/pairs.ts'
+import { withSimulator } from '../simulatedRuntime.ts'
+import { findReplicaId } from '../rawDamage.ts'
 
 const topology = playbook(['d1', 'd2', 'd3'])
 let whole: Simulation
@@ -22,8 +24,6 @@ async function behind(hosts: readonly string[], wanted = topology, from = whole)
   return { simulation, plan, facts, due: forecastPlan(plan, facts).filter(({ will }) => will !== 'hold') }
 }
 
-const memberOn = (simulation: Simulation, host: string): string =>
-  Object.entries(getSimulatedDtr(simulation)?.members ?? {}).find(([, one]) => one.host === host)?.[0] ?? ''
 const words = (plan: Plan, id: string): readonly string[] =>
   plan.steps.find(step => step.id === id)?.run.map(op => showOp(op)) ?? []
 const at = (lines: readonly string[], part: RegExp): number => lines.findIndex(line => part.test(line))
@@ -57,15 +57,11 @@ describe('an engine upgrade of a host that clients are sent to', () => {
     const { plan, simulation } = await behind(['d2'])
     const leaves: Simulator = (line, host, now) => {
       if (host === 'd2' && line.argv.join(' ') === 'systemctl restart docker')
-        simulateReplicaCrash(now, memberOn(now, 'd2'))
+        simulateReplicaCrash(now, findReplicaId(now, 'd2'))
       return undefined
     }
     const setup = createSetup(simulation)
-    const { run } = await simulateRun(
-      plan,
-      { ...setup, simulators: [leaves, ...setup.simulators] },
-      { guardProbes: true },
-    )
+    const { run } = await simulateRun(plan, withSimulator(setup, leaves), { guardProbes: true })
     expect(run.outcome).toBe('done')
   })
 
@@ -88,15 +84,11 @@ describe('an engine upgrade of a host that clients are sent to', () => {
     // Somebody stops d4 while d2 is upgraded. Five could spare it, so only the step of d3 asks, right before it begins.
     const stops: Simulator = (line, host, now) => {
       if (host === 'd2' && line.argv.join(' ') === 'systemctl restart docker')
-        simulateReplicaCrash(now, memberOn(now, 'd4'))
+        simulateReplicaCrash(now, findReplicaId(now, 'd4'))
       return undefined
     }
     const setup = createSetup(simulation)
-    const done = await simulateRun(
-      plan,
-      { ...setup, simulators: [stops, ...setup.simulators] },
-      { guardProbes: true },
-    )
+    const done = await simulateRun(plan, withSimulator(setup, stops), { guardProbes: true })
     expect(done.run.steps.get('docker.upgrade@d3')).toMatchObject({ failure: { why: 'diverged' } })
     expect(getOsState(done.simulation, 'd3').packages['docker-ee']).toContain('18.09')
     expect(done.argv.join('\n')).not.toMatch(/drain \S+\/d3/)
@@ -104,7 +96,7 @@ describe('an engine upgrade of a host that clients are sent to', () => {
 
   it('is held back where a group would lose its majority', async () => {
     const { plan, simulation } = await behind(['d2'])
-    simulateReplicaCrash(simulation, memberOn(simulation, 'd3'))
+    simulateReplicaCrash(simulation, findReplicaId(simulation, 'd3'))
     const done = await simulateRun(plan, createSetup(simulation), { guardProbes: true })
     expect(done.events.at(-1)).toMatchObject({
       kind: 'run-ended',
@@ -116,7 +108,7 @@ describe('an engine upgrade of a host that clients are sent to', () => {
   it('is refused by name where a member is down already, and not where the group can spare it', async () => {
     const codes = async (hosts: readonly string[], down: string, wanted = topology, from = whole) => {
       const { simulation } = await behind(hosts, wanted, from)
-      simulateReplicaCrash(simulation, memberOn(simulation, down))
+      simulateReplicaCrash(simulation, findReplicaId(simulation, down))
       const { findings } = await observe(wanted, simulation)
       return findings.filter(({ severity }) => severity === 'error').map(({ code }) => code)
     }
@@ -138,7 +130,7 @@ describe('an engine upgrade of a host that clients are sent to', () => {
     const lost = 'cannot be upgraded safely: runbook could not list the members of the'
     expect(
       await codes(now => {
-        for (const host of ['d2', 'd3']) simulateReplicaCrash(now, memberOn(now, host))
+        for (const host of ['d2', 'd3']) simulateReplicaCrash(now, findReplicaId(now, host))
       }),
     ).toEqual([`Docker Engine on host d1 ${lost} registry`])
     expect(
@@ -151,7 +143,7 @@ describe('an engine upgrade of a host that clients are sent to', () => {
 
   it('does not wait for the balancer to find a member up that was down for another reason', async () => {
     const { simulation } = await behind(['d2'])
-    const member = getSimulatedDtr(simulation)?.members[memberOn(simulation, 'd2')]
+    const member = getSimulatedDtr(simulation)?.members[findReplicaId(simulation, 'd2')]
     Object.assign(member ?? {}, { httpPort: 8081, httpsPort: 4443 })
     const { plan } = await observe(topology, simulation)
     const { performance } = await watched(plan, simulation)

@@ -14,13 +14,14 @@ import {
 } from '../../../../src/simulated/state/dtr.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
-import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Json } from '../../../../src/plan/step.ts'
 import type { StorageSpec, Topology } from '../../../../src/playbook/topology.ts'
 import { publicStorageSettings } from '../../../../src/products/dtr/storageLocation.ts'
 import { rehearse } from '../../../../src/simulator/rehearse.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { built, observe, pair, playbook, createSetup, watched } from '../../../simulation/matrix/pairs.ts'
+import { listDueSteps } from '../dueSteps.ts'
+import { setEngineInactive, setHostDown, wipeReplica } from '../rawDamage.ts'
 import { CANARY } from './onSimulator.ts'
 
 const BUCKET = {
@@ -46,18 +47,12 @@ const changed = (simulation: Simulation, change: (simulation: Simulation) => voi
   for (const host of Object.values(copy.hosts)) host.jobs = {}
   return copy
 }
-const wipe = (simulation: Simulation, host: string): void => {
-  const engine = ensureEngineState(simulation, host)
-  for (const parts of [engine.containers, engine.volumes])
-    for (const name of Object.keys(parts)) if (name.startsWith('dtr-')) Reflect.deleteProperty(parts, name)
-}
 const will = async (topology: Topology, simulation: Simulation) => {
   const observation = await observe(
     topology,
     changed(simulation, () => undefined),
   )
-  const forecasts = forecastPlan(observation.plan, observation.facts)
-  const ids = forecasts.filter(one => one.will !== 'hold').map(one => one.step)
+  const ids = listDueSteps(observation.plan, observation.facts)
   return {
     observation,
     steps: observation.plan.steps.filter(step => ids.includes(step.id) && step.kind.startsWith('dtr.')),
@@ -107,8 +102,8 @@ describe('members that left the playbook', () => {
 describe('a failed replica', () => {
   it('goes before anything joins', async () => {
     const found = changed(five, simulation => {
-      wipe(simulation, 'd5')
-      wipe(simulation, 'd2')
+      wipeReplica(simulation, 'd5')
+      wipeReplica(simulation, 'd2')
     })
     const { steps } = await will(playbook(['d1', 'd2', 'd3', 'd4', 'd5']), found)
     const kinds = steps.map(step => step.kind)
@@ -129,8 +124,7 @@ describe('a failed replica', () => {
     }
     const found = changed(three, simulation => {
       simulateReplicaCrash(simulation, id('d3'))
-      const host = simulation.hosts['d3']
-      if (host) host.up = false
+      setHostDown(simulation, 'd3')
     })
     const { steps } = await will(without, found)
     expect(steps.map(step => step.kind).slice(0, 2)).toEqual(['dtr.remove', 'dtr.join'])
@@ -156,8 +150,8 @@ describe('a failed replica', () => {
 
   it('is not joined around while the majority is gone', async () => {
     const found = changed(three, simulation => {
-      wipe(simulation, 'd2')
-      wipe(simulation, 'd3')
+      wipeReplica(simulation, 'd2')
+      wipeReplica(simulation, 'd3')
     })
     const { codes } = await will(playbook(['d1', 'd2', 'd3'], { prune: true }), found)
     expect(codes).toContain('RB0891')
@@ -165,8 +159,8 @@ describe('a failed replica', () => {
 
   it('is called nothing but lost while its majority is gone, whatever a start may bring', async () => {
     const found = changed(three, simulation => {
-      wipe(simulation, 'd1')
-      wipe(simulation, 'd3')
+      wipeReplica(simulation, 'd1')
+      wipeReplica(simulation, 'd3')
     })
     const { observation } = await will(playbook(['d1', 'd2', 'd3']), found)
     const output = observation.findings.filter(({ severity }) => severity === 'error')
@@ -278,7 +272,7 @@ describe('an upgrade that broke off half way', () => {
 
   it('is ended between the removal of a lost member and its joining anew, another client name last', async () => {
     const found = half(simulation => {
-      wipe(simulation, 'd3')
+      wipeReplica(simulation, 'd3')
       renamed(simulation)
     })
     const { codes, steps } = await will(wanted, found)
@@ -307,8 +301,7 @@ describe('an upgrade that broke off half way', () => {
 
   it('is ended where one was off, whose version nobody could tell, and beside what is no member', async () => {
     const off = half(simulation => {
-      const unit = getOsState(simulation, 'd3').services['docker']
-      if (unit) unit.active = false
+      setEngineInactive(simulation, 'd3')
     })
     expect(await pair({ name: 'off', simulation: off }, 'three', wanted)).toMatchObject({ end: 'reached' })
     const stray = half(simulation => {
@@ -349,10 +342,7 @@ describe('a replica whose engine is off', () => {
     '%s: comes back with it, and nobody is removed',
     async hosts => {
       const found = changed(three, simulation => {
-        for (const host of hosts) {
-          const unit = getOsState(simulation, host).services['docker']
-          if (unit) unit.active = false
-        }
+        for (const host of hosts) setEngineInactive(simulation, host)
       })
       const wanted = playbook(['d1', 'd2', 'd3'])
       const { codes, steps } = await will(wanted, found)
@@ -366,10 +356,7 @@ describe('a replica whose engine is off', () => {
 
   it('with every other engine: the plan does not promise a reconfigure that is not needed', async () => {
     const simulation = changed(three, found => {
-      for (const host of Object.keys(found.hosts)) {
-        const unit = getOsState(found, host).services['docker']
-        if (unit) unit.active = false
-      }
+      for (const host of Object.keys(found.hosts)) setEngineInactive(found, host)
     })
     const ending = await pair({ name: 'off', simulation }, 'three', playbook(['d1', 'd2', 'd3']))
     expect(ending).toMatchObject({ end: 'reached', fidelity: { strays: [] } })
@@ -682,7 +669,7 @@ describe('settings that differ', () => {
 
 it('survives a sample of single faults on the way from five to three with a ghost', async () => {
   const found = changed(five, simulation => {
-    wipe(simulation, 'd2')
+    wipeReplica(simulation, 'd2')
   })
   const { observation } = await will(playbook(['d1', 'd2', 'd3'], { prune: true }), found)
   const result = await rehearse(observation.plan, createSetup(found), ({ at }) => at % 17 === 0)

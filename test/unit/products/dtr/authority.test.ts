@@ -11,6 +11,7 @@ import type { Simulator } from '../../../../src/simulator/simulation.ts'
 import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import { example } from '../../../simulation/sweep/examples.ts'
 import { platform } from '../ucp/topology.ts'
+import { withSimulator } from '../simulatedRuntime.ts'
 
 const renewing = example('change-ucp-authority')
 const moves = (steps: readonly Step[]) =>
@@ -33,11 +34,7 @@ describe('a UCP certificate of another authority beside a registry', () => {
       expect(dtrTrustsUcpCertificate(simulation)).toBe(true)
       return undefined
     }
-    const { run, simulation } = await simulateRun(
-      plan,
-      { ...setup, simulators: [watch, ...setup.simulators] },
-      {},
-    )
+    const { run, simulation } = await simulateRun(plan, withSimulator(setup, watch), {})
     expect(run.outcome).toBe('done')
     expect(calls).toBeGreaterThan(50)
     expect(dtrTrustsUcpCertificate(simulation)).toBe(true)

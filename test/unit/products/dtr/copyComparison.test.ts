@@ -5,13 +5,13 @@ import {
   copyComparisonFact,
   compareStorageScript,
 } from '../../../../src/products/dtr/copyComparison.ts'
-import { bench } from '../../procedures/sh.ts'
+import { testBench } from '../../procedures/testBench.ts'
 
 const ID = '0123456789ab'
 
 describe('whether images were copied, asked of two real folders', () => {
-  const host = async (programs: Parameters<typeof bench>[0] = {}) => {
-    const one = bench({ docker: 'echo "$BENCH/old"', ...programs })
+  const host = async (programs: Parameters<typeof testBench>[0] = {}) => {
+    const one = testBench({ docker: 'echo "$BENCH/old"', ...programs })
     const files = 'docker/registry/v2/blobs/sha256/aa/aa1 docker/registry/v2/repositories/a/b/_uploads/x/data'
     await one.run(
       `cd "$1" && mkdir -p old new && cd old && for f in ${files} docker/registry/v2/blobs/sha256/bb/bb1; do mkdir -p "$(dirname $f)"; echo "$f" > $f; done; echo m > .runbook-blue.d1`,
@@ -34,7 +34,6 @@ describe('whether images were copied, asked of two real folders', () => {
     await one.sh('echo half > new/docker/registry/v2/blobs/sha256/bb/bb1')
     const first = './docker/registry/v2/blobs/sha256/bb/bb1'
     expect(await one.observe('all')).toEqual({ looked: 2, missing: 1, first })
-    one.done()
   })
 
   it('compares files with blanks and quotes in their names', async () => {
@@ -43,7 +42,6 @@ describe('whether images were copied, asked of two real folders', () => {
     expect(await one.observe('all')).toEqual({ looked: 4, missing: 0, first: '' })
     await one.sh('mv "new/read me" "new/read on"')
     expect(await one.observe()).toEqual({ looked: 4, missing: 1, first: './read me' })
-    one.done()
   })
 
   it('does not take what it cannot read of the old storage for copied', async () => {
@@ -51,7 +49,6 @@ describe('whether images were copied, asked of two real folders', () => {
     await one.sh('cp -r old/docker new/')
     expect(await one.observe()).toBeUndefined()
     expect(await one.observe('all')).toBeUndefined()
-    one.done()
   })
 
   it('tells no folder from no answer, and an empty registry lacks nothing', async () => {
@@ -61,7 +58,6 @@ describe('whether images were copied, asked of two real folders', () => {
     expect(await one.observe()).toEqual({ looked: 0, missing: 0, first: '' })
     await one.sh('rm -r old')
     expect(await one.observe()).toBeUndefined()
-    one.done()
   })
 })
 

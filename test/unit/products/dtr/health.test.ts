@@ -1,8 +1,7 @@
-import { beforeAll, expect, it } from 'vitest'
+import { expect, it } from 'vitest'
 import { ensureEngineState } from '../../../../src/simulated/state/docker.ts'
 import { assessDtrHealth } from '../../../../src/procedures/status/dtrHealth.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
-import { getOsState } from '../../../../src/os/bareHost.ts'
 import {
   setSimulatedStore,
   getSimulatedHostStorage,
@@ -13,12 +12,10 @@ import { getSimulatedUcp } from '../../../../src/simulated/state/ucp.ts'
 import { type Margin, computeQuorumMargins } from '../../../../src/plan/quorum.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { findRecipes, sayRemedies } from '../../../support/remedies.ts'
-import { type Built, built } from '../../procedures/recover/onSimulator.ts'
+import { built } from '../../procedures/recover/onSimulator.ts'
+import { setEngineInactive } from '../rawDamage.ts'
 
-let cluster: Built
-beforeAll(async () => {
-  cluster = await built('dtr-ha')
-})
+const cluster = await built('dtr-ha')
 
 const URL = 'nfs://198.51.100.40/export/dtr'
 
@@ -103,8 +100,7 @@ it.each<[string, (simulation: Simulation) => void]>([
   [
     'answer without their engines',
     simulation => {
-      for (const host of ['d1', 'd2', 'd3'])
-        Object.assign(getOsState(simulation, host).services['docker'] ?? {}, { active: false })
+      for (const host of ['d1', 'd2', 'd3']) setEngineInactive(simulation, host)
     },
   ],
   [

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import { imageIntegrityFact, checkImagesScript } from '../../../../src/products/dtr/images.ts'
 import { awaitRefusalScript } from '../../../../src/products/dtr/move.ts'
 import { apiScript, switchStorageScript } from '../../../../src/products/dtr/scripts.ts'
-import { bench } from '../../procedures/sh.ts'
+import { testBench } from '../../procedures/testBench.ts'
 
 const pem = (name: string) =>
   readFileSync(new URL(`../../../../playbooks/files/${name}.pem`, import.meta.url))
@@ -89,13 +89,12 @@ it.each([
   'puts the settings back with another storage, the tags kept, and all else as it was: %s',
   async (given, rest) => {
     settings = given
-    const one = bench()
+    const one = testBench()
     const result = await one.run(switchStorageScript, [port], `${LOGIN}${section}\n`)
     expect(result).toMatchObject({ code: 0, stderr: '' })
     expect(put.map(text => JSON.parse(text) as unknown)).toEqual([
       { keep_metadata: true, storage: JSON.parse(section) as unknown, ...rest },
     ])
-    one.done()
   },
 )
 
@@ -103,19 +102,18 @@ it.each(['{"config":{"storage":{"filesystem":{}}}}', '{"storage":null}', '[]', '
   'changes nothing in settings of another form: %s',
   async given => {
     settings = given
-    const one = bench()
+    const one = testBench()
     const result = await one.run(switchStorageScript, [port], `${LOGIN}${section}\n`)
     expect(result.code).toBe(3)
     expect(result.stderr).toContain('nothing was changed')
     expect(put).toEqual([])
-    one.done()
   },
 )
 
 it.each(['GET', 'PUT'])('prints only the codes of a failed %s of the storage settings', async method => {
   settings = '{"storage":{}}'
   failingMethod = method
-  const one = bench()
+  const one = testBench()
   const results = [
     await one.run(switchStorageScript, [port], `${LOGIN}${section}\n`),
     await one.run(apiScript, [method, port, '/api/v0/admin/settings/registry', '200 202'], LOGIN),
@@ -125,13 +123,11 @@ it.each(['GET', 'PUT'])('prints only the codes of a failed %s of the storage set
     expect(stdout + stderr).not.toContain('k4n4ry')
     expect(stderr).toContain('HTTP 400 INVALID_SETTINGS NoSuchBucket')
   }
-  one.done()
 })
 
 async function sampleImages() {
-  const one = bench()
+  const one = testBench()
   const result = await one.run(checkImagesScript, ['dtr.example.com', port, '3'], LOGIN)
-  one.done()
   const answer = imageIntegrityFact.parse({ ...result, code: result.code ?? undefined }, undefined)
   return { answer, stderr: result.stderr }
 }
@@ -162,8 +158,7 @@ it('cannot tell, and names the tag, if no manifest is served and one fails', asy
 
 it('waits until a replica refuses a push, and takes no other failure for that', async () => {
   uploadStatuses = [202, 502, 405]
-  const one = bench()
+  const one = testBench()
   expect(await one.run(awaitRefusalScript, ['dtr.example.com', port], LOGIN)).toMatchObject({ code: 0 })
   expect(uploadStatuses).toEqual([])
-  one.done()
 })

@@ -8,20 +8,12 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import { routeScript } from '../../../../src/products/balancer/ucpRoute.ts'
 import { preferBalancedUrlScript } from '../../../../src/products/dtr/scripts.ts'
 import { FATAL_LINE } from '../../../../src/products/docker/api.ts'
-import { bench } from '../../procedures/sh.ts'
-
-function openBench(programs: Parameters<typeof bench>[0] = {}) {
-  const opened = bench(programs)
-  onTestFinished(() => {
-    opened.done()
-  })
-  return opened
-}
+import { testBench } from '../../procedures/testBench.ts'
 
 describe("the script that tries UCP's balanced name", () => {
   /** Serves UCP's two paths on loopback, with a certificate for `name`. */
   async function tryServer(name: string, pingStatus: number, isListening = true): Promise<string> {
-    const shell = openBench()
+    const shell = testBench()
     const [keyPath, certPath] = [join(shell.dir, 'key'), join(shell.dir, 'cert')]
     const request = 'req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -subj /CN=ucp'.split(
       ' ',
@@ -44,19 +36,19 @@ describe("the script that tries UCP's balanced name", () => {
     expect(await tryServer('DNS:other.test', 200)).toBe('untrusted\n')
     expect(await tryServer('IP:127.0.0.1', 500)).toBe('unhealthy\n')
     expect(await tryServer('IP:127.0.0.1', 200, false)).toBe('unreachable\n')
-    const unresolved = await openBench({ curl: 'exit 6' }).run(routeScript, ['ucp.test', 'ucp.test'])
+    const unresolved = await testBench({ curl: 'exit 6' }).run(routeScript, ['ucp.test', 'ucp.test'])
     expect(unresolved.stdout).toBe('unresolved\n')
   })
 
   it('does not believe /etc/hosts', async () => {
-    const shell = openBench({ getent: 'exit 2', curl: 'exit 0' })
+    const shell = testBench({ getent: 'exit 2', curl: 'exit 0' })
     expect((await shell.run(routeScript, ['localhost:8443', 'localhost'])).stdout).toBe('hosts-file\n')
   })
 })
 
 describe('the script that prefers the balanced URL', () => {
   async function run(routes: string, atBalancer: string) {
-    const shell = openBench({ docker: `echo "$3|$5"; [ "$3" != https://lb ] || { ${atBalancer}; }` })
+    const shell = testBench({ docker: `echo "$3|$5"; [ "$3" != https://lb ] || { ${atBalancer}; }` })
     const command = ['docker', 'reconfigure', '--ucp-url', 'https://m1', '--ucp-ca', 'a CA']
     const { code, stdout } = await shell.run(preferBalancedUrlScript, ['https://lb', routes, ...command])
     expect([code, new RegExp(FATAL_LINE).test(stdout)]).toEqual([0, false])

@@ -1,12 +1,11 @@
 import { expect, it } from 'vitest'
 import { mountFact, buildMountOptionsCheck, mountScript } from '../../../../src/products/dtr/mount.ts'
-import { bench } from '../../procedures/sh.ts'
+import { testBench } from '../../procedures/testBench.ts'
 
 const ID = '0123456789ab'
 const ask = async (docker: string) => {
-  const one = bench({ docker })
+  const one = testBench({ docker })
   const result = await one.run(mountScript, [ID])
-  one.done()
   return mountFact.parse({ ...result, code: result.code ?? undefined }, undefined)
 }
 const volume = (name: string) =>

@@ -6,14 +6,12 @@ import { createBareSimulation } from '../../../../src/os/bareHost.ts'
 import { factKey, type Facts } from '../../../../src/plan/fact.ts'
 import type { FactRef, Json } from '../../../../src/plan/step.ts'
 import { readFactsFromHosts } from '../../../../src/run/observe.ts'
-import { createRedact } from '../../../../src/run/redact.ts'
 import { openSessions } from '../../../../src/run/runtime.ts'
 import { loadPlaybook } from '../../../../src/playbook/read.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
-import { createVirtualClock } from '../../../../src/simulator/clock.ts'
-import { connectSimulator } from '../../../../src/simulator/connect.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import type { SimulationSetup } from '../../../../src/simulator/simulateRun.ts'
+import { createRuntime } from '../simulatedRuntime.ts'
 
 /** Every secret reference of a playbook gets a value that is easy to look for. */
 export const CANARY = 'k4n4ry'
@@ -54,17 +52,7 @@ export async function observe(
   setup: SimulationSetup,
   also: (facts: Facts) => readonly FactRef[] = () => [],
 ): Promise<Facts> {
-  const simulation = structuredClone(setup.simulation)
-  const clock = createVirtualClock(simulation.clockMs)
-  const connect = connectSimulator(simulation, setup.simulators, clock, { guardProbes: true })
-  const runtime = {
-    ...setup,
-    hosts: topology.hosts,
-    connect,
-    clock,
-    redact: createRedact(),
-    ask: () => Promise.reject(new Error('nobody')),
-  }
+  const runtime = createRuntime(topology, setup, structuredClone(setup.simulation))
   // As planning does: answers lead to new questions.
   let facts = new Map<string, Json>()
   const asked = new Set<string>()
@@ -75,7 +63,7 @@ export async function observe(
     ].filter(ref => !asked.has(factKey(ref)))
     if (open.length === 0) return facts
     for (const ref of open) asked.add(factKey(ref))
-    const observed = await readFactsFromHosts(open, runtime, openSessions(topology.hosts, connect))
+    const observed = await readFactsFromHosts(open, runtime, openSessions(topology.hosts, runtime.connect))
     facts = new Map([...facts, ...observed.facts])
   }
   throw new Error('the plan still asks new questions')

@@ -19,7 +19,7 @@ import {
   repositoryScript,
   tagScript,
 } from '../../../../src/products/acceptance/scripts.ts'
-import { bench } from '../../procedures/sh.ts'
+import { testBench } from '../../procedures/testBench.ts'
 
 const pem = (name: string) =>
   readFileSync(new URL(`../../../../playbooks/files/${name}.pem`, import.meta.url))
@@ -124,7 +124,7 @@ describe('our scripts against a registry', () => {
   })
 
   it('reads ping, cluster and settings with a password full of quotes', async () => {
-    const one = bench()
+    const one = testBench()
     const pinged = pingFact.probe({ port }).argv as string[]
     const answer = await one.run('exec "$@"', pinged)
     expect(pingFact.parse({ ...answer, code: answer.code ?? undefined }, { port })).toEqual({
@@ -151,20 +151,18 @@ describe('our scripts against a registry', () => {
       createOnPush: false,
       readOnly: false,
     })
-    one.done()
   })
 
   it('tells "nobody listens" from all else', async () => {
-    const one = bench()
+    const one = testBench()
     const gone = await one.run(clusterStatusScript, ['1'], LOGIN)
     expect(clusterFact.parse({ ...gone, code: gone.code ?? undefined }, {})).toBeNull()
     const none = await one.run(settingsScript, ['1'], LOGIN)
     expect(settingsFact.parse({ ...none, code: none.code ?? undefined }, {})).toBeNull()
-    one.done()
   })
 
   it('knows a member, and says how to go on', async () => {
-    const one = bench()
+    const one = testBench()
     expect((await one.run(assertNotMemberScript, [port, 'ffffffffffff'], LOGIN)).code).toBe(0)
     const known = await one.run(assertNotMemberScript, [port, 'f2277ad178f7'], LOGIN)
     expect(known.code).toBe(3)
@@ -172,7 +170,6 @@ describe('our scripts against a registry', () => {
     expect((await one.run(assertNotMemberScript, [port, 'ffffffffffff'], 'user = "admin:no"\n')).code).toBe(
       22,
     )
-    one.done()
   })
 
   it('knows a member that is named behind one whose trouble has braces in it', async () => {
@@ -181,18 +178,17 @@ describe('our scripts against a registry', () => {
       f2277ad178f7: 'OK',
     }
     const answer = JSON.stringify({ replica_health: health, gc_lock_holder: 'ffffffffffff' }, null, 1)
-    const one = bench({ curl: `cat "$BENCH/answer"` })
+    const one = testBench({ curl: `cat "$BENCH/answer"` })
     writeFileSync(join(one.dir, 'answer'), `${answer}\n200`)
     for (const [id, code] of [
       ...Object.keys(health).map(id => [id, 3] as const),
       ['ffffffffffff', 0] as const,
     ])
       expect([id, (await one.run(assertNotMemberScript, ['443', id], LOGIN)).code]).toEqual([id, code])
-    one.done()
   })
 
   it('has a member removed, is done with an id that nobody knows, and with a registry that cannot say does neither', async () => {
-    const one = bench()
+    const one = testBench()
     const leave = (id: string, login = LOGIN) =>
       one.run(removeIfMemberScript, [port, id, 'echo', 'removed', id], login)
     expect(await leave('f2277ad178f7')).toMatchObject({ code: 0, stdout: 'removed f2277ad178f7\n' })
@@ -200,21 +196,19 @@ describe('our scripts against a registry', () => {
     const untold = await leave('f2277ad178f7', 'user = "admin:no"\n')
     expect([untold.code, untold.stdout]).toEqual([22, ''])
     expect(untold.stderr).not.toBe('')
-    one.done()
   })
 
   it('sends a body with secrets inside curl’s configuration', async () => {
-    const one = bench()
+    const one = testBench()
     const data = `${LOGIN}data = ${JSON.stringify('{"a":"b\\""}')}\n`
     const words = ['PUT', port, '/api/v0/admin/settings/registry/simple', '200 202']
     expect((await one.run(apiScript, words, data)).code).toBe(0)
     const refused = await one.run(apiScript, words, `${LOGIN}data = "{}"\n`)
     expect([refused.code, refused.stderr]).toEqual([22, expect.stringContaining('with HTTP 400 (')])
-    one.done()
   })
 
   it('pulls by digest under the registry’s own name, and finds what is broken', async () => {
-    const one = bench()
+    const one = testBench()
     const pull = async (ref: string, login = LOGIN, repository = 'admin/check') => {
       const answer = await one.run(pullScript, [registry(), port, repository, ref], login)
       return testImageFact.parse({ ...answer, code: answer.code ?? undefined }, {})
@@ -233,11 +227,10 @@ describe('our scripts against a registry', () => {
     expect(seen.filter(line => line.includes('/v2/')).every(line => line.endsWith(' dtr.example.com'))).toBe(
       true,
     )
-    one.done()
   })
 
   it('verifies every blob of an image with many layers', async () => {
-    const one = bench()
+    const one = testBench()
     const pull = async () =>
       (await one.run(pullScript, [registry(), port, 'admin/check', 'large'], LOGIN)).stdout
     expect(await pull()).toBe(`digest ${sha(largeManifest)} blobs 7\n`)
@@ -246,11 +239,10 @@ describe('our scripts against a registry', () => {
       expect(await pull()).toBe(`broken ${sha(text)}\n`)
       blobs.set(sha(text), text)
     }
-    one.done()
   })
 
   it('fetches each part of an image once', async () => {
-    const one = bench()
+    const one = testBench()
     seen.length = 0
     await one.run(pullScript, [registry(), port, 'admin/check', 'proof'], LOGIN)
     const parts = [
@@ -261,11 +253,10 @@ describe('our scripts against a registry', () => {
     expect(seen.filter(line => line.includes('/v2/admin/'))).toEqual(
       parts.map(part => `GET /v2/admin/check/${part} dtr.example.com`),
     )
-    one.done()
   })
 
   it('tells whether a tag stands for the image that another replica has', async () => {
-    const one = bench()
+    const one = testBench()
     const ask = async (ref: string, ...than: readonly string[]) => {
       const answer = await one.run(tagScript, [registry(), port, 'admin/check', ref, ...than], LOGIN)
       return testTagFact.parse({ ...answer, code: answer.code ?? undefined }, {})
@@ -274,15 +265,13 @@ describe('our scripts against a registry', () => {
     expect(await ask('proof', sha(manifest))).toEqual({ digest: sha(manifest), same: true })
     expect(await ask('proof', sha(index))).toEqual({ digest: sha(manifest), same: false })
     expect(await ask('nothing', sha(manifest))).toBeNull()
-    one.done()
   })
 
   it('makes a repository once', async () => {
-    const one = bench()
+    const one = testBench()
     for (let time = 1; time <= 2; time++)
       expect((await one.run(repositoryScript, [port, 'admin', 'check'], LOGIN)).code).toBe(0)
     expect(seen.filter(line => line.startsWith('POST /api/v0/repositories'))).toHaveLength(1)
-    one.done()
   })
 
   it('pushes with a login that is gone afterwards', async () => {
@@ -293,7 +282,7 @@ case "$3 $4" in
   "push "*) exit 5 ;;
 esac
 [ "$1" != import ] || cat > $BENCH/image.tar`
-    const one = bench({ docker })
+    const one = testBench({ docker })
     const { code } = await one.run(pushScript, ['dtr.example.com', 'admin/check', 'proof', 'admin'], PASSWORD)
     expect(code).toBe(5)
     const output = (await one.run('cat "$1/said"; cat "$1/password"; tar -tf "$1/image.tar"', [one.dir]))
@@ -309,6 +298,5 @@ esac
       '',
     ])
     expect((await one.run('ls "$1"', [dir])).code).not.toBe(0)
-    one.done()
   })
 })

@@ -1,11 +1,11 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { ensureEngineState } from '../../../../src/simulated/state/docker.ts'
 import { getSimulatedDtr, type SimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
-import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Plan } from '../../../../src/plan/step.ts'
 import { registrationFact } from '../../../../src/products/dtr/registration.ts'
 import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
+import { listDueSteps } from '../dueSteps.ts'
 import { example, observe, planOf, createSetup } from './onSimulator.ts'
 
 const topology = example('minimal')
@@ -22,7 +22,7 @@ async function run(plan: Plan, before: Simulation) {
 async function planAnew(simulation: Simulation) {
   const facts = await observe(topology, createSetup(topology, simulation))
   const plan = planOf(topology, facts)
-  return { plan, work: forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'hold' ? [] : step)) }
+  return { plan, work: listDueSteps(plan, facts) }
 }
 
 describe('an installer that fails at its registration with UCP', () => {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { parseHostContainers } from '../../../../src/products/dtr/containers.ts'
 import { replicaFact } from '../../../../src/products/dtr/facts.ts'
 import { listReplicasScript, guardedRunScript, startScript } from '../../../../src/products/dtr/scripts.ts'
-import { bench } from '../../procedures/sh.ts'
+import { testBench } from '../../procedures/testBench.ts'
 
 const ID = '0123456789ab'
 /** Containers and volumes are files; the bootstrapper is a program that does what the test says. */
@@ -21,7 +21,7 @@ esac; exit 0`
 const bootstrapper = 'echo ran >> $BENCH/ran; exit $(cat $BENCH/exit 2>/dev/null || echo 0)'
 
 function host(id: string) {
-  const one = bench({
+  const one = testBench({
     docker,
     bootstrapper,
     curl: 'echo "$*" | grep -qf $BENCH/healthy',
@@ -38,7 +38,6 @@ describe('the wrapper of install and join', () => {
     const one = host(ID)
     expect((await one.go()).code).toBe(0)
     expect((await one.sh('cat $1/ran; ls $1/mark-0* 2>&1')).stdout).toMatch(/^ran\n.*No such file/s)
-    one.done()
   })
 
   it('refuses parts of the id that no run of ours explains, and touches nothing', async () => {
@@ -51,7 +50,6 @@ describe('the wrapper of install and join', () => {
     expect(stderr).toContain(`dtr-rethink-${ID}`)
     expect((await one.sh('ls $1/containers $1/volumes $1/ran 2>&1')).stdout).toContain(`dtr-nginx-${ID}`)
     expect((await one.sh('cat $1/ran')).code).not.toBe(0)
-    one.done()
   })
 
   it('clears what a failed run of ours left, of this very id only, then runs again', async () => {
@@ -67,7 +65,6 @@ describe('the wrapper of install and join', () => {
     expect((await one.sh('ls $1/containers $1/volumes; cat $1/ran')).stdout).toBe(
       `${one.dir}/containers:\n\n${one.dir}/volumes:\ndtr-rethink-ffffffffffff\nran\nran\n`,
     )
-    one.done()
   })
 
   it('starts and keeps the replica of a failed installer if that replica is healthy', async () => {
@@ -79,7 +76,6 @@ describe('the wrapper of install and join', () => {
     expect((await one.sh('ls $1/volumes; cat $1/started $1/ran')).stdout).toBe(
       `dtr-rethink-${ID}\nstart dtr-rethinkdb-${ID} dtr-nginx-${ID}\n`,
     )
-    one.done()
   })
 
   it('clears the helper of a run that has ended, also where the host has forgotten whose it was', async () => {
@@ -87,7 +83,6 @@ describe('the wrapper of install and join', () => {
     await one.sh('mkdir $1/containers; touch $1/containers/dtr-phase2; echo false > $1/helper')
     expect((await one.go()).code).toBe(0)
     expect((await one.sh('ls $1/containers; cat $1/ran')).stdout).toBe('ran\n')
-    one.done()
   })
 
   it('ends both phases when it is ended itself', async () => {
@@ -98,7 +93,6 @@ describe('the wrapper of install and join', () => {
     const { code, stderr } = await one.run(`set -- "$1"; ${script.replace('"$0"', '"$1"')}`, [one.script])
     expect([code, stderr]).toEqual([143, expect.stringContaining('ended before its time') as string])
     expect((await one.sh('ls $1/containers; ls $1/mark-0*')).stdout).toBe(`${one.dir}/mark-${ID}\n`)
-    one.done()
   })
 
   describe('when the first phase dies and the second goes on', () => {
@@ -115,7 +109,6 @@ describe('the wrapper of install and join', () => {
       await one.sh(`mkdir $1/containers; echo '${secondPhase}' >$1/phase2; echo ${ranBefore} >$1/helper`)
       expect((await one.run(one.script, [ID, ...firstPhase, one.dir])).code).toBe(code)
       expect((await one.sh('ls $1/containers')).stdout.includes('dtr-phase2')).toBe(isHelperLeft)
-      one.done()
     })
   })
 
@@ -126,7 +119,6 @@ describe('the wrapper of install and join', () => {
     )
     expect((await one.go()).code).toBe(3)
     expect((await one.sh('ls $1/volumes')).stdout).toBe(`dtr-rethink-${ID}\n`)
-    one.done()
   })
 
   it('keeps the exit code and the mark of a failed run', async () => {
@@ -134,7 +126,6 @@ describe('the wrapper of install and join', () => {
     await one.sh('echo 17 > $1/exit')
     expect((await one.go()).code).toBe(17)
     expect((await one.sh('ls $1/mark-*')).code).toBe(0)
-    one.done()
   })
 })
 
@@ -149,14 +140,12 @@ describe('the listing of a host', () => {
       replicas: { [ID]: { version: '2.7.6', running: true, containers: 9, up: 9, volumes: 1 } },
       helper: 'none',
     })
-    one.done()
   })
 
   it.each(['ps', 'volume'])('cannot be told where docker %s fails', async verb => {
-    const one = bench({ docker: `[ "$1" != ${verb} ] || { echo 'no answer' >&2; exit 1; }` })
+    const one = testBench({ docker: `[ "$1" != ${verb} ] || { echo 'no answer' >&2; exit 1; }` })
     const { code, ...result } = await one.run(listReplicasScript, [])
     expect(replicaFact.parse({ code: code ?? undefined, ...result }, undefined)).toBeUndefined()
-    one.done()
   })
 
   it('starts a stopped replica, its database first', async () => {
@@ -167,6 +156,5 @@ describe('the listing of a host', () => {
       `start dtr-rethinkdb-${ID}\nstart dtr-nginx-${ID} dtr-rethinkdb-${ID}\n`,
     )
     expect((await one.run(startScript, ['ffffffffffff'])).code).toBe(3)
-    one.done()
   })
 })

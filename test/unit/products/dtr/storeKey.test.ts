@@ -1,12 +1,11 @@
 import { expect, it } from 'vitest'
 import { storeKeyFact, storeKeyScript } from '../../../../src/products/dtr/storeKey.ts'
-import { bench } from '../../procedures/sh.ts'
+import { testBench } from '../../procedures/testBench.ts'
 
 const ask = async (key: string, accesskey: string) => {
   const answer = `{"storage": {"s3": {"bucket": "b", "accesskey": "${accesskey}", "secretkey": "x"}}}`
-  const one = bench({ curl: `cat >/dev/null; printf '%s' '${answer}'` })
+  const one = testBench({ curl: `cat >/dev/null; printf '%s' '${answer}'` })
   const result = await one.run(storeKeyScript, ['443'], `${key}\nuser = "admin:pw"\n`)
-  one.done()
   expect(result.stdout).not.toMatch(/AKIA|"/)
   return storeKeyFact.parse({ ...result, code: result.code ?? undefined }, undefined)
 }

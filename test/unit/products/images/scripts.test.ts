@@ -1,8 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs'
-import { afterEach, describe, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { releaseImagesFact } from '../../../../src/products/images/facts.ts'
 import { listScript, pullScript } from '../../../../src/products/images/scripts.ts'
-import { type Bench, bench } from '../../procedures/sh.ts'
+import type { Bench } from '../../procedures/sh.ts'
+import { testBench } from '../../procedures/testBench.ts'
 
 /** An engine whose images are lines of a file; `pull` knows those of `offered`, and the bootstrapper lists three. */
 const DOCKER = `
@@ -23,9 +24,6 @@ case $1 in
   run) echo 'time="now" level=info msg="a line of its log"'; printf 'docker/ucp:1\\ndocker/ucp-agent:1\\r\\ndocker/ucp-etcd:1\\n' ;;
 esac`
 
-let own: Bench | undefined
-afterEach(() => own?.done())
-
 describe('images on a host', () => {
   const all = ['docker/ucp:1', 'docker/ucp-agent:1', 'docker/ucp-etcd:1']
   const prepared = async (
@@ -33,7 +31,7 @@ describe('images on a host', () => {
     offered: readonly string[],
     docker = DOCKER,
   ): Promise<Bench> => {
-    const made = (own = bench({ docker }))
+    const made = testBench({ docker })
     await made.run(`cd ${made.dir}; printf '%s\\n' "$1" >there; printf '%s\\n' "$2" >offered; : >pulled`, [
       there.join('\n'),
       offered.join('\n'),

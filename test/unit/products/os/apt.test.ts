@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { aptScript } from '../../../../src/os/apt.ts'
-import { bench } from '../../procedures/sh.ts'
+import { testBench } from '../../procedures/testBench.ts'
 
 /** As apt 2.6 says it while another one fetches lists or packages; its option for dpkg's lock does not count there. */
 const HELD = `E: Could not get lock /var/cache/apt/archives/lock. It is held by process 24576 (apt-get)
@@ -11,25 +11,22 @@ if [ "$(wc -l <$BENCH/asked)" -le ${String(times)} ]; then echo '${HELD}' >&2; e
 echo "$@"`
 
 it('is waited for while another one holds its locks', async () => {
-  const one = bench({ 'apt-get': fakeLockedApt(2), sleep: 'echo >>$BENCH/slept' })
+  const one = testBench({ 'apt-get': fakeLockedApt(2), sleep: 'echo >>$BENCH/slept' })
   const { code, stdout } = await one.run(aptScript, ['--quiet', 'install', 'a b'])
   expect([code, stdout]).toEqual([0, '-o DPkg::Lock::Timeout=120 --quiet install a b\n'])
-  one.done()
 })
 
 it('is given up after two minutes, with its own words', async () => {
-  const one = bench({ 'apt-get': fakeLockedApt(99), sleep: '' })
+  const one = testBench({ 'apt-get': fakeLockedApt(99), sleep: '' })
   const { code, stderr } = await one.run(aptScript, ['update'])
   expect([code, stderr.match(/Could not get lock/g)?.length]).toEqual([100, 24])
-  one.done()
 })
 
 it('fails at once for any other reason', async () => {
-  const one = bench({ 'apt-get': 'echo "E: Unable to locate package x" >&2; exit 100', sleep: 'exit 9' })
+  const one = testBench({ 'apt-get': 'echo "E: Unable to locate package x" >&2; exit 100', sleep: 'exit 9' })
   expect(await one.run(aptScript, ['install', 'x'])).toEqual({
     code: 100,
     stdout: '',
     stderr: 'E: Unable to locate package x\n',
   })
-  one.done()
 })

@@ -7,7 +7,7 @@ import type { Json } from '../../../../src/plan/step.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { step } from '../../steps/toy.ts'
 import { example } from '../dtr/onSimulator.ts'
-import { bench } from '../../procedures/sh.ts'
+import { testBench } from '../../procedures/testBench.ts'
 import { recorded } from './recorded.ts'
 
 const rulesOf = (name: string): string => recorded('os', `firewall-${name}`).exit.stdout
@@ -72,7 +72,7 @@ describe('the script', () => {
     const lines = output.split('\n')
     const tables = lines.filter(line => line.startsWith('{'))
     const print = (text: string): string => `printf '%s\\n' ${quote(text)}`
-    const host = bench({
+    const host = testBench({
       ip: `[ $1 = route ] || ${print(lines.filter(line => /^(\d+:|default) /.test(line)).join('\n'))}`,
       'iptables-save': print(/^\*filter[^]*^COMMIT/m.exec(output)?.[0] ?? ''),
       nft: `case $1$5 in
@@ -82,7 +82,6 @@ esac`,
     })
     const { argv } = firewallFact.probe({ address: '10.85.1.1' })
     const { stdout } = await host.run('exec "$@"', argv as string[])
-    host.done()
     return stdout
   }
 

@@ -12,6 +12,7 @@ import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import type { Simulator } from '../../../../src/simulator/simulation.ts'
 import { example } from '../../../simulation/sweep/examples.ts'
 import { example as playbook } from '../dtr/onSimulator.ts'
+import { withSimulator } from '../simulatedRuntime.ts'
 
 const members = ['r1', 'r2', 'r3']
 
@@ -34,11 +35,7 @@ it('closes every member, collects once, and opens every member again', async () 
       )
     return undefined
   }
-  const { run, simulation } = await simulateRun(
-    plan,
-    { ...setup, simulators: [watching, ...setup.simulators] },
-    {},
-  )
+  const { run, simulation } = await simulateRun(plan, withSimulator(setup, watching), {})
   expect([...run.steps].filter(([, { failure }]) => failure)).toEqual([])
   expect(open).toEqual([[]])
   for (const host of members)
@@ -88,11 +85,7 @@ it('has a way back to members that take pushes, wherever it fails', async () => 
   const { plan, setup } = await example('collect registry-ha')
   const failing: Simulator = line =>
     line.argv[3] === 'runbook-registry-collect' ? exit(1, '', 'no space left on device\n') : undefined
-  const { run, events, simulation } = await simulateRun(
-    plan,
-    { ...setup, simulators: [failing, ...setup.simulators] },
-    {},
-  )
+  const { run, events, simulation } = await simulateRun(plan, withSimulator(setup, failing), {})
   expect(run.steps.get('registry.collect@r1')?.failure).toMatchObject({ why: 'exit' })
   const back = planRollback(plan, run, events)
   expect(back.noReturn).toBeUndefined()

@@ -5,7 +5,7 @@ import type { ServiceSpec } from '../../../../src/products/stacks/compose/spec.t
 import { OUTDATED_CODE, sendScript } from '../../../../src/products/stacks/scripts.ts'
 import { applyPatch, formatSpec, parseExactly } from '../../../../src/products/stacks/specPatch.ts'
 import { type ServiceChange, volumeRequestsFact } from '../../../../src/products/volumes/changes.ts'
-import { bench } from '../../procedures/sh.ts'
+import { testBench } from '../../procedures/testBench.ts'
 
 /** No number of JavaScript is this one. */
 const NANOSECONDS = '9007199254740993'
@@ -91,8 +91,7 @@ it.each([
   ['rpc error: code = Unknown desc = update out of sequence', OUTDATED_CODE],
   ['port is already in use', 1],
 ])('a request that the swarm answers with "%s" ends the script with %i', async (message, code) => {
-  const sh = bench({ docker: '', curl: `cat >/dev/null; echo '{"message":"${message}"}'` })
+  const sh = testBench({ docker: '', curl: `cat >/dev/null; echo '{"message":"${message}"}'` })
   const result = await sh.run(`echo 'update shop_web 7 {}\nsay it went on' | (${sendScript})`, [])
-  sh.done()
   expect(result).toEqual({ code, stdout: '', stderr: expect.stringContaining(message) as string })
 })

@@ -11,7 +11,7 @@ import {
   pathScript,
   s3Script,
 } from '../../../../src/products/storage/scripts.ts'
-import { bench } from '../../procedures/sh.ts'
+import { testBench } from '../../procedures/testBench.ts'
 
 const KEY = 'account:user+/=&'
 const SECRET = 'p@ss/"\\+ w:%41'
@@ -83,18 +83,17 @@ describe('the S3 proof with a real curl', () => {
   })
 
   it('writes and reads markers with signed requests, whatever is in the keys', async () => {
-    const one = bench()
+    const one = testBench()
     const words = [url, 'eu-west-1', 'no', 'site']
     const stdin = `${KEY}\n${SECRET}\n`
     const wrote = await one.run(s3Script, ['write', ...words, 'd1', 'runbook site d1'], stdin)
     expect(wrote).toEqual({ code: 0, stdout: '', stderr: '' })
     const read = await one.run(s3Script, ['read', ...words, 'd1', 'd2'], stdin)
     expect(parseMarkerFileListing(read.stdout)).toEqual({ d1: 'runbook site d1' })
-    one.done()
   })
 
   it('names other clusters with markers in the same folder, or says that it could not list them', async () => {
-    const one = bench()
+    const one = testBench()
     const read = async (folder: string) => {
       const args = ['read', folder, 'eu-west-1', 'no', 'site', 'd9']
       const exit = await one.run(s3Script, args, `${KEY}\n${SECRET}\n`)
@@ -111,32 +110,29 @@ describe('the S3 proof with a real curl', () => {
     expect(await read(url.replace('/dtr', ''))).toEqual({ marks: {}, others: ['top'] })
     mayList = false
     expect(await read(url)).toEqual({ marks: {}, unlisted: true })
-    one.done()
   })
 
   it('says what the store says to a wrong key', async () => {
-    const one = bench()
+    const one = testBench()
     const read = await one.run(s3Script, ['read', url, 'eu-west-1', 'no', 'site', 'd1'], `${KEY}\nwrong\n`)
     expect(read.code).toBe(22)
     expect(read.stderr).toContain('SignatureDoesNotMatch')
-    one.done()
   })
 })
 
 describe('the shared path', () => {
   it('tells a missing directory from an empty one, and keeps one file a host', async () => {
-    const one = bench()
+    const one = testBench()
     const path = `${one.dir}/shared`
     expect((await one.run(boundedPathScript, ['read', path, 'site'])).code).toBe(3)
     for (const host of ['d1', 'd2', 'd1'])
       await one.run(pathScript, ['write', path, 'site', host, `runbook site ${host}`])
     const read = await one.run(boundedPathScript, ['read', path, 'site'])
     expect(parseMarkerFileListing(read.stdout)).toEqual({ d1: 'runbook site d1', d2: 'runbook site d2' })
-    one.done()
   })
 
   it('names other clusters that have theirs there, and puts none beside them unless that is accepted', async () => {
-    const one = bench()
+    const one = testBench()
     const path = `${one.dir}/shared`
     await one.run(pathScript, ['write', path, 'prod', 'd1', 'runbook prod d1'])
     await one.run(': >"$1/.runbook-20260101T000000Z"', [path])
@@ -153,7 +149,6 @@ describe('the shared path', () => {
       { d1: 'runbook stage d1' },
       ['prod'],
     ])
-    one.done()
   })
 })
 
@@ -169,7 +164,7 @@ describe('the NFS trial mount', () => {
   }
 
   it('mounts read-only to look, with the playbook’s options, in a private namespace', async () => {
-    const one = bench(programs)
+    const one = testBench(programs)
     const read = await one.run(nfsScript, ['read', '10.0.0.9', '/export/dtr', 'nfsvers=4', 'no-such-cluster'])
     expect(read.code).toBe(0)
     expect(parseMarkerFileListing(read.stdout)).toEqual({})
@@ -180,11 +175,10 @@ describe('the NFS trial mount', () => {
       'umount /mnt',
       '',
     ])
-    one.done()
   })
 
   it('tells markers of this cluster and images apart, and an unreadable export from an empty one', async () => {
-    const one = bench({
+    const one = testBench({
       ...programs,
       ls: 'printf "%s\\n" .runbook-other.r1 .runbook-site.r1 docker docker.old',
     })
@@ -193,14 +187,12 @@ describe('the NFS trial mount', () => {
     expect(await observe('10.0.0.9', 'site')).toMatchObject({ code: 0, stdout: 'markers\nimages\n' })
     expect(await observe('10.0.0.9', 'new')).toMatchObject({ code: 0, stdout: 'images\n' })
     expect(await observe('refused', 'site')).toMatchObject({ code: 32, stdout: '' })
-    one.done()
   })
 
   it('says why a mount failed', async () => {
-    const one = bench(programs)
+    const one = testBench(programs)
     const read = await one.run(nfsScript, ['read', 'refused', '/export/dtr', '', 'site'])
     expect(read.code).toBe(32)
     expect(read.stderr).toContain('Connection refused')
-    one.done()
   })
 })

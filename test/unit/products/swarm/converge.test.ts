@@ -1,21 +1,15 @@
 import { describe, expect, it } from 'vitest'
-import { ensureEngineState, startSwarm, type SimulatedSwarm } from '../../../../src/simulated/state/docker.ts'
+import { ensureEngineState, startSwarm } from '../../../../src/simulated/state/docker.ts'
 import { createBareSimulation, getOsState } from '../../../../src/os/bareHost.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { rehearse } from '../../../../src/simulator/rehearse.ts'
-import { standing } from '../ucp/onSimulator.ts'
-import { applied, refused } from './onSimulator.ts'
+import { standing, getSwarm, refused } from '../ucp/onSimulator.ts'
+import { applied } from './onSimulator.ts'
 import { plainSwarm } from './topology.ts'
 
-function swarm(simulation: Simulation): SimulatedSwarm {
-  const [one] = Object.values(simulation.shared['swarms'] as unknown as { [id: string]: SimulatedSwarm })
-  if (!one) throw new Error('no swarm')
-  return one
-}
-
 const members = (simulation: Simulation): string =>
-  Object.values(swarm(simulation).nodes)
+  Object.values(getSwarm(simulation).nodes)
     .map(({ hostname, role }) => `${hostname} ${role}`)
     .sort()
     .join(', ')

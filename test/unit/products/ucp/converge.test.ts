@@ -4,13 +4,13 @@ import { factKey } from '../../../../src/plan/fact.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import type { Plan, Step } from '../../../../src/plan/step.ts'
-import { LICENSE, observe, planOf, products, createSetup } from './onSimulator.ts'
+import { setHostDown } from '../rawDamage.ts'
+import { LICENSE, observe, planOf, products, createSetup, runOn, planOn } from './onSimulator.ts'
 import { platform } from './topology.ts'
 
 async function built() {
   const topology = platform()
-  const setup = createSetup(topology)
-  const plan = planOf(topology, await observe(topology, setup))
+  const { setup, plan } = await planOn(topology)
   const { simulation } = await simulateRun(plan, setup, {})
   // Names of jobs belong to that run: the next one is another.
   for (const host of Object.values(simulation.hosts)) host.jobs = {}
@@ -82,8 +82,7 @@ describe('converge', () => {
     }
     const certificates = { ca: file, cert: file, key: { secret: 'file:key.pem' } }
     const given = { ...topology, ucp: { ...ucp, certificates } }
-    const setup = createSetup(given)
-    const plan = planOf(given, await observe(given, setup))
+    const { setup, plan } = await planOn(given)
     expect(plan.steps.find(({ id }) => id === 'ucp.install@m1')?.needs).toEqual(['ucp.certificates@m1'])
     expect((await simulateRun(plan, setup, { guardProbes: true })).run.outcome).toBe('done')
   })
@@ -91,8 +90,7 @@ describe('converge', () => {
   it('starts an engine that stands still, and nothing else', async () => {
     const { topology, simulation } = await built()
     getOsState(simulation, 'w1').services['docker'] = { active: false, enabled: false }
-    const setup = createSetup(topology, simulation)
-    const again = await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})
+    const again = await runOn(topology, simulation)
     expect(again.events.flatMap(event => (event.kind === 'op-started' ? [event.shown] : []))).toEqual([
       'systemctl enable docker',
       expect.stringMatching(/ runbook-os-start docker$/),
@@ -122,8 +120,7 @@ describe('converge', () => {
         .filter(({ state }) => state !== 'ok')
     }
     expect(await rows()).toEqual([])
-    const host = simulation.hosts['m3']
-    if (host) host.up = false
+    setHostDown(simulation, 'm3')
     expect((await rows()).map(({ host, item, state }) => `${item} ${host ?? ''}: ${state}`)).toEqual([
       'Docker Engine m3: unknown',
       'UCP manager m3: unknown',

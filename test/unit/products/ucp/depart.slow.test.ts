@@ -1,9 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import {
-  ensureEngineState,
-  findNodeOfHost,
-  type SimulatedSwarm,
-} from '../../../../src/simulated/state/docker.ts'
+import { ensureEngineState, findNodeOfHost } from '../../../../src/simulated/state/docker.ts'
 import { collectFindings } from '../../../../src/compile/compile.ts'
 import { createBareSimulation } from '../../../../src/os/bareHost.ts'
 import { forecastPlan } from '../../../../src/plan/forecast.ts'
@@ -11,17 +7,24 @@ import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation, SimulatedHost } from '../../../../src/simulator/simulation.ts'
 import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import { rehearse } from '../../../../src/simulator/rehearse.ts'
-import { observe, planOf, products, createSetup, standing } from './onSimulator.ts'
+import { setHostDown } from '../rawDamage.ts'
+import {
+  observe,
+  planOf,
+  products,
+  createSetup,
+  standing,
+  getSwarm,
+  listFindingsOn,
+  planOn,
+  runOn,
+} from './onSimulator.ts'
 import { platform } from './topology.ts'
 
-function swarm(simulation: Simulation): SimulatedSwarm {
-  const [one] = Object.values(simulation.shared['swarms'] as unknown as { [id: string]: SimulatedSwarm })
-  if (!one) throw new Error('no swarm')
-  return one
-}
+const NODES_WITH_M4 = ['m1 manager', 'm2 manager', 'm4 manager', 'w1 worker', 'w2 worker']
 
 const names = (simulation: Simulation): string[] =>
-  Object.values(swarm(simulation).nodes)
+  Object.values(getSwarm(simulation).nodes)
     .map(({ hostname, role }) => `${hostname} ${role}`)
     .sort()
 
@@ -65,9 +68,7 @@ function withHosts(simulation: Simulation, topology: Topology): Simulation {
 
 /** Plan, run, and look again: what a second apply would do. */
 async function applied(topology: Topology, simulation: Simulation) {
-  const setup = createSetup(topology, withHosts(simulation, topology))
-  const facts = await observe(topology, setup)
-  const plan = planOf(topology, facts)
+  const { setup, facts, plan } = await planOn(topology, withHosts(simulation, topology))
   const forecasts = forecastPlan(plan, facts)
   const done = await simulateRun(plan, setup, { guardProbes: true })
   const failures = [...done.run.steps].flatMap(([id, { failure }]) => (failure ? [[id, failure]] : []))
@@ -113,8 +114,7 @@ describe('a standing cluster', () => {
 
   it('counts a dead manager that the playbook does not name any more: it votes on', async () => {
     const simulation = await standing(platform())
-    const dead = simulation.hosts['m3']
-    if (dead) dead.up = false
+    setHostDown(simulation, 'm3')
     const topology = changed(['m1', 'm2', 'm4'], ['w1', 'w2'])
     const { facts, plan } = await applied(topology, simulation)
     const joined = forecastPlan(plan, facts).find(({ step }) => step === 'ucp.join@m4')
@@ -171,17 +171,17 @@ describe('a standing cluster', () => {
     const { w2: __, ...hosts } = without.hosts
     const topology = { ...without, hosts }
     const refused = async () =>
-      collectFindings(topology, products, await observe(topology, createSetup(topology, simulation)))
+      (await listFindingsOn(topology, simulation))
         .filter(({ severity }) => severity === 'error')
         .map(({ code, message }) => `${code} ${message.split(',')[0] ?? ''}`)
     expect(await refused()).toEqual([])
-    swarm(simulation).networks = ['dtr-ol']
+    getSwarm(simulation).networks = ['dtr-ol']
     expect(await refused()).toEqual(['RB0834 apply would remove w2 from the swarm'])
   })
 
   it('lets a worker go: drained, out by its own word, removed, its host clean', async () => {
     const simulation = await standing(platform())
-    const w2 = Object.values(swarm(simulation).nodes).find(({ hostname }) => hostname === 'w2')
+    const w2 = Object.values(getSwarm(simulation).nodes).find(({ hostname }) => hostname === 'w2')
     if (w2) w2.tasks = ['web.1', 'ucp-worker-agent-x.1']
     const topology = changed(['m1', 'm2', 'm3'], ['w1'], { absent: { replicas: [], nodes: ['w2'] } })
     const { done, failures, second, willRun, setup, plan } = await applied(topology, simulation)
@@ -222,13 +222,7 @@ describe('a standing cluster', () => {
       'ucp.strikeLeft',
       'ucp.sweep',
     ])
-    expect(names(done.simulation)).toEqual([
-      'm1 manager',
-      'm2 manager',
-      'm4 manager',
-      'w1 worker',
-      'w2 worker',
-    ])
+    expect(names(done.simulation)).toEqual(NODES_WITH_M4)
     expect(lowest).toBe(1)
     expect(second).toEqual([])
     const swept = await rehearse(plan, setup, ({ at }) => at % 7 === 0)
@@ -237,8 +231,7 @@ describe('a standing cluster', () => {
 
   it('replaces a manager that died: removed first, then the new one joins', async () => {
     const simulation = await standing(platform())
-    const dead = simulation.hosts['m3']
-    if (dead) dead.up = false
+    setHostDown(simulation, 'm3')
     const topology = changed(['m1', 'm2', 'm4'], ['w1', 'w2'], { absent: { replicas: [], nodes: ['m3'] } })
     const { done, failures, second, willRun, lowest } = await applied(topology, simulation)
     expect(failures).toEqual([])
@@ -247,13 +240,7 @@ describe('a standing cluster', () => {
       "Remove m3 from the swarm's list of nodes; its host is not touched: wipe it before it joins again",
       'Join m4 as a manager and wait until its UCP is healthy',
     ])
-    expect(names(done.simulation)).toEqual([
-      'm1 manager',
-      'm2 manager',
-      'm4 manager',
-      'w1 worker',
-      'w2 worker',
-    ])
+    expect(names(done.simulation)).toEqual(NODES_WITH_M4)
     expect(lowest).toBe(0)
     expect(second).toEqual([])
   })
@@ -288,12 +275,9 @@ describe('a standing cluster', () => {
 
   it('does not give up a live manager while another is down', async () => {
     const simulation = await standing(platform())
-    const down = simulation.hosts['m2']
     const topology = changed(['m1', 'm2'], ['w1', 'w2'], { absent: { replicas: [], nodes: ['m3'] } })
-    if (down) down.up = false
-    const setup = createSetup(topology, simulation)
-    const plan = planOf(topology, await observe(topology, setup))
-    const done = await simulateRun(plan, setup, {})
+    setHostDown(simulation, 'm2')
+    const done = await runOn(topology, simulation)
     expect(done.run.outcome).not.toBe('done')
     expect(names(done.simulation)).toContain('m3 manager')
   })

@@ -5,17 +5,8 @@ import { getOsState } from '../../../../src/os/bareHost.ts'
 import { getSimulatedUcp } from '../../../../src/simulated/state/ucp.ts'
 import { factKey, type Facts } from '../../../../src/plan/fact.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
-import type { Simulation } from '../../../../src/simulator/simulation.ts'
-import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
-import { observe, planOf, products, createSetup, standing } from './onSimulator.ts'
+import { observe, products, createSetup, standing, refused, runOn } from './onSimulator.ts'
 import { platform } from './topology.ts'
-
-async function refused(topology: Topology, simulation: Simulation): Promise<readonly string[]> {
-  const facts = await observe(topology, createSetup(topology, simulation))
-  return collectFindings(topology, products, facts)
-    .filter(({ severity }) => severity === 'error')
-    .map(({ code, message }) => `${code} ${message}`)
-}
 
 it('does not install UCP once more where only its port is another than the playbook says', async () => {
   const topology = platform()
@@ -84,8 +75,7 @@ describe('a manager with another address than the swarm knows', () => {
       absent: { nodes: ['m2'], replicas: [] },
     }
     for (const wanted of [without, topology]) {
-      const setup = createSetup(wanted, simulation)
-      const done = await simulateRun(planOf(wanted, await observe(wanted, setup)), setup, {})
+      const done = await runOn(wanted, simulation)
       expect(done.run.outcome).toBe('done')
       simulation = done.simulation
       for (const host of Object.values(simulation.hosts)) host.jobs = {}

@@ -1,16 +1,13 @@
-import { beforeAll, expect, it } from 'vitest'
+import { expect, it } from 'vitest'
 import { listContainersOnHost, ensureEngineState } from '../../../../src/simulated/state/docker.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { assessUcpHealth } from '../../../../src/procedures/status/ucpHealth.ts'
 import { buildUcpStatusRows } from '../../../../src/procedures/status/ucp.ts'
 import type { Facts } from '../../../../src/plan/fact.ts'
 import { sayRemedies } from '../../../support/remedies.ts'
-import { type Built, built } from '../../procedures/recover/onSimulator.ts'
+import { built } from '../../procedures/recover/onSimulator.ts'
 
-let cluster: Built
-beforeAll(async () => {
-  cluster = await built('dtr-ha')
-})
+const cluster = await built('dtr-ha')
 
 /** What `status` says of UCP after containers of it have ended on managers whose engines run. */
 async function afterStop(hosts: readonly string[], names: readonly string[]) {

@@ -1,4 +1,4 @@
-import { compilePlan, listRequiredFacts } from '../../../../src/compile/compile.ts'
+import { collectFindings, compilePlan, listRequiredFacts } from '../../../../src/compile/compile.ts'
 import { docker } from '../../../../src/procedures/catalog/docker.ts'
 import { simulators } from '../../../../src/procedures/catalog/simulators.ts'
 import { images, imagesAhead } from '../../../../src/procedures/catalog/images.ts'
@@ -12,13 +12,13 @@ import { factKey, type Facts } from '../../../../src/plan/fact.ts'
 import type { Json, Plan } from '../../../../src/plan/step.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { readFactsFromHosts } from '../../../../src/run/observe.ts'
-import { createRedact } from '../../../../src/run/redact.ts'
-import { openSessions, type Runtime } from '../../../../src/run/runtime.ts'
-import { createVirtualClock } from '../../../../src/simulator/clock.ts'
-import { connectSimulator } from '../../../../src/simulator/connect.ts'
+import { openSessions } from '../../../../src/run/runtime.ts'
+import type { SimulatedSwarm } from '../../../../src/simulated/state/docker.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { simulateRun, type SimulationSetup } from '../../../../src/simulator/simulateRun.ts'
 import { installOnce } from '../../../support/installOnce.ts'
+import { listDueSteps } from '../dueSteps.ts'
+import { createRuntime } from '../simulatedRuntime.ts'
 
 export const products: readonly Product[] = [os, imagesAhead, docker, images, ucp, swarm, departure]
 export const PASSWORD = 'canary-orange-77'
@@ -44,17 +44,7 @@ export function createSetup(
 
 /** Everything planning asks, asked of the simulator. */
 export async function observe(topology: Topology, setup: SimulationSetup): Promise<Facts> {
-  const clock = createVirtualClock(setup.simulation.clockMs)
-  const runtime: Runtime = {
-    hosts: topology.hosts,
-    connect: connectSimulator(setup.simulation, setup.simulators, clock, { guardProbes: true }),
-    facts: setup.facts,
-    secret: setup.secret,
-    file: setup.file,
-    ask: () => Promise.reject(new Error('nobody is there')),
-    clock,
-    redact: createRedact(),
-  }
+  const runtime = createRuntime(topology, setup)
   let facts = new Map<string, Json>()
   const asked = new Set<string>()
   // Answers lead to new questions, as in `observation`.
@@ -77,8 +67,7 @@ export function standing(topology: Topology): Promise<Simulation> {
 }
 
 async function install(topology: Topology): Promise<Simulation> {
-  const setup = createSetup(topology)
-  const done = await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})
+  const done = await runOn(topology)
   if (done.run.outcome !== 'done') throw new Error(`the platform ended ${done.run.outcome ?? 'nowhere'}`)
   // Names of jobs belong to that run: the next one is another.
   for (const host of Object.values(done.simulation.hosts)) host.jobs = {}
@@ -87,4 +76,40 @@ async function install(topology: Topology): Promise<Simulation> {
 
 export function planOf(topology: Topology, facts: Facts): Plan {
   return compilePlan(topology, 'f'.repeat(64), products, facts)
+}
+
+export async function planOn(topology: Topology, simulation?: Simulation) {
+  const setup = createSetup(topology, simulation)
+  const facts = await observe(topology, setup)
+  return { setup, facts, plan: planOf(topology, facts) }
+}
+
+/** Plans and runs; on bare hosts unless a simulation is given. */
+export async function runOn(topology: Topology, simulation?: Simulation) {
+  const { plan, setup } = await planOn(topology, simulation)
+  return simulateRun(plan, setup, {})
+}
+
+/** The steps that an apply would have to run. */
+export async function listDueOn(topology: Topology, simulation: Simulation): Promise<readonly string[]> {
+  const { plan, facts } = await planOn(topology, simulation)
+  return listDueSteps(plan, facts)
+}
+
+export async function listFindingsOn(topology: Topology, simulation: Simulation) {
+  return collectFindings(topology, products, await observe(topology, createSetup(topology, simulation)))
+}
+
+/** The errors that stop a plan for this simulation. */
+export async function refused(topology: Topology, simulation: Simulation): Promise<readonly string[]> {
+  const findings = await listFindingsOn(topology, simulation)
+  return findings
+    .filter(({ severity }) => severity === 'error')
+    .map(({ code, message }) => `${code} ${message}`)
+}
+
+export function getSwarm(simulation: Simulation): SimulatedSwarm {
+  const [one] = Object.values(simulation.shared['swarms'] as unknown as { [id: string]: SimulatedSwarm })
+  if (!one) throw new Error('no swarm')
+  return one
 }

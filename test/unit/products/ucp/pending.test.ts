@@ -5,24 +5,22 @@ import { ensureEngineState, findNodeOfHost } from '../../../../src/simulated/sta
 import { createBareSimulation } from '../../../../src/os/bareHost.ts'
 import { checkHolds } from '../../../../src/plan/check.ts'
 import { factKey } from '../../../../src/plan/fact.ts'
-import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import { computeQuorumMargins } from '../../../../src/plan/quorum.ts'
 import { CANCEL_JOIN_SCRIPT } from '../../../../src/procedures/apply/swarm/join.ts'
 import { swarmStateFact } from '../../../../src/products/docker/swarmFacts.ts'
 import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { findRecipes } from '../../../support/remedies.ts'
-import { bench } from '../../procedures/sh.ts'
-import { observe, planOf, products, createSetup, standing } from './onSimulator.ts'
+import { testBench } from '../../procedures/testBench.ts'
+import { listDueSteps } from '../dueSteps.ts'
+import { products, standing, planOn } from './onSimulator.ts'
 import { platform } from './topology.ts'
 
 const topology = platform()
 
 async function readActual(simulation: Simulation) {
-  const setup = createSetup(topology, simulation)
-  const facts = await observe(topology, setup)
-  const plan = planOf(topology, facts)
-  const running = forecastPlan(plan, facts).flatMap(({ step, will }) => (will === 'hold' ? [] : [step]))
+  const { setup, facts, plan } = await planOn(topology, simulation)
+  const running = listDueSteps(plan, facts)
   const refused = collectFindings(topology, products, facts).filter(({ severity }) => severity === 'error')
   const recipes = findRecipes({ topology, facts, lost: [] }).map(({ name }) => name)
   return { setup, facts, plan, running, recipes, refused: refused.map(({ code, host }) => [code, host]) }
@@ -49,17 +47,13 @@ it('asks in vain by turns pending and in error, which is one answer', () => {
 })
 
 it('is made to leave only where it has no certificate of a swarm', async () => {
-  const one = bench({
+  const one = testBench({
     docker: `case "$*" in *DockerRootDir*) echo $BENCH ;; info*) echo 'error|' ;; *) echo "$*" >>$BENCH/calls ;; esac`,
   })
-  try {
-    expect((await one.run(CANCEL_JOIN_SCRIPT, [])).code).toBe(0)
-    await one.run('mkdir -p $1/swarm/certificates && echo x >$1/swarm/certificates/swarm-node.crt', [one.dir])
-    expect((await one.run(CANCEL_JOIN_SCRIPT, [])).code).toBe(3)
-    expect((await one.run('cat $1/calls', [one.dir])).stdout).toBe('swarm leave --force\n')
-  } finally {
-    one.done()
-  }
+  expect((await one.run(CANCEL_JOIN_SCRIPT, [])).code).toBe(0)
+  await one.run('mkdir -p $1/swarm/certificates && echo x >$1/swarm/certificates/swarm-node.crt', [one.dir])
+  expect((await one.run(CANCEL_JOIN_SCRIPT, [])).code).toBe(3)
+  expect((await one.run('cat $1/calls', [one.dir])).stdout).toBe('swarm leave --force\n')
 })
 
 describe('a host whose engine is pending', () => {

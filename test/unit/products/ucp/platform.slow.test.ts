@@ -3,14 +3,13 @@ import { collectFindings } from '../../../../src/compile/compile.ts'
 import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import { rehearse } from '../../../../src/simulator/rehearse.ts'
-import { LICENSE, observe, PASSWORD, planOf, products, createSetup } from './onSimulator.ts'
+import { LICENSE, PASSWORD, products, runOn, planOn } from './onSimulator.ts'
 import { platform } from './topology.ts'
 
 describe('the platform on the simulator', () => {
   it('comes up from bare hosts in the order of the manual', async () => {
     const topology = platform()
-    const setup = createSetup(topology)
-    const plan = planOf(topology, await observe(topology, setup))
+    const { setup, plan } = await planOn(topology)
     const done = await simulateRun(plan, setup, { guardProbes: true })
     expect(
       [...done.run.steps].filter(([, step]) => step.failure).map(([id, step]) => [id, step.failure]),
@@ -27,11 +26,8 @@ describe('the platform on the simulator', () => {
 
   it('a second apply finds every goal holding and nothing to say', async () => {
     const topology = platform()
-    const setup = createSetup(topology)
-    const first = await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})
-    const again = createSetup(topology, first.simulation)
-    const facts = await observe(topology, again)
-    const plan = planOf(topology, facts)
+    const first = await runOn(topology)
+    const { setup: again, facts, plan } = await planOn(topology, first.simulation)
     expect(forecastPlan(plan, facts).filter(({ will }) => will !== 'hold')).toEqual([])
     expect(collectFindings(topology, products, facts).filter(({ severity }) => severity === 'error')).toEqual(
       [],
@@ -46,8 +42,7 @@ describe('the platform on the simulator', () => {
 
   it('keeps password, licence and tokens out of plan, events and argument lists', async () => {
     const topology = platform()
-    const setup = createSetup(topology)
-    const plan = planOf(topology, await observe(topology, setup))
+    const { setup, plan } = await planOn(topology)
     const done = await simulateRun(plan, setup, {})
     const observed = JSON.stringify([plan, done.events, done.argv])
     expect(observed).not.toContain(PASSWORD)
@@ -58,8 +53,7 @@ describe('the platform on the simulator', () => {
   // Every call is swept by `npm run test:sim sweep`; here each ninth.
   it('survives single faults, and preview promises what comes', async () => {
     const topology = platform()
-    const setup = createSetup(topology)
-    const plan = planOf(topology, await observe(topology, setup))
+    const { setup, plan } = await planOn(topology)
     const report = await rehearse(plan, setup, ({ at }) => at % 9 === 0)
     expect(report.unfaithful).toEqual([])
     expect(report.unplanned).toEqual([])

@@ -8,16 +8,14 @@ import {
   findSwarmOfHost,
 } from '../../../../src/simulated/state/docker.ts'
 import { createBareSimulation, type BareHostOptions, getOsState } from '../../../../src/os/bareHost.ts'
-import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
-import { observe, planOf, products, createSetup } from './onSimulator.ts'
+import { observe, products, createSetup, listFindingsOn, runOn } from './onSimulator.ts'
 import { platform, withEngines } from './topology.ts'
 
 /** Codes, severities and hosts of what is said about a simulation. */
 async function listFindings(topology: Topology, simulation: Simulation): Promise<readonly string[]> {
-  const facts = await observe(topology, createSetup(topology, simulation))
-  const preflight = collectFindings(topology, products, facts).filter(({ code }) => code.startsWith('RB08'))
+  const preflight = (await listFindingsOn(topology, simulation)).filter(({ code }) => code.startsWith('RB08'))
   return preflight.map(({ code, host, severity }) => `${code} ${severity} ${host ?? ''}`)
 }
 
@@ -84,8 +82,7 @@ describe('preflight', () => {
     ['anything', { freeDiskMb: 0 }, ['RB0808 error m2']],
   ])('holds a running manager to what it needs: less than %s', async (_, machine, expected) => {
     const topology = platform()
-    const setup = createSetup(topology)
-    const { simulation } = await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})
+    const { simulation } = await runOn(topology)
     Object.assign(getOsState(simulation, 'm2'), machine)
     expect(await listFindings(topology, simulation)).toEqual(expected)
   })
@@ -102,16 +99,14 @@ describe('preflight', () => {
     const simulation = bare({ w1: { engine: '19.03.15' } })
     startSwarm(simulation, 'w1', '10.0.0.14')
     expect(await listFindings(topology, simulation)).toEqual(['RB0840 error w1'])
-    const setup = createSetup(topology, simulation)
-    const done = await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})
+    const done = await runOn(topology, simulation)
     expect(done.run.steps.get('ucp.join@w1')).toMatchObject({ state: 'failed', failure: { why: 'diverged' } })
     expect(ensureEngineState(done.simulation, 'w1').swarm).toBe(ensureEngineState(simulation, 'w1').swarm)
   })
 
   it('knows another swarm also beside one of ours, from its worker too', async () => {
     const topology = platform()
-    const setup = createSetup(topology)
-    const { simulation } = await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})
+    const { simulation } = await runOn(topology)
     expect(await listFindings(topology, simulation)).toEqual([])
     const own = ensureEngineState(simulation, 'w2').swarm
     startSwarm(simulation, 'w2', '10.0.0.15')
@@ -121,17 +116,12 @@ describe('preflight', () => {
 
   it('knows a node that was removed from the swarm while it was away, and names the way back', async () => {
     const topology = platform()
-    const setup = createSetup(topology)
-    const { simulation } = await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})
+    const { simulation } = await runOn(topology)
     const own = findNodeOfHost(simulation, 'w2')
     const nodes = findSwarmOfHost(simulation, 'w2')?.swarm.nodes
     if (!own || !nodes) throw new Error('w2 is a node')
     Reflect.deleteProperty(nodes, own.id)
-    const found = collectFindings(
-      topology,
-      products,
-      await observe(topology, createSetup(topology, simulation)),
-    )
+    const found = await listFindingsOn(topology, simulation)
     expect(found.find(({ code }) => code === 'RB0840')).toMatchObject({
       host: 'w2',
       help: expect.stringContaining('recover site-rejoin') as string,
@@ -140,15 +130,10 @@ describe('preflight', () => {
 
   it('does not advise to clear what is left of a cluster whose managers were built anew', async () => {
     const topology = platform()
-    const setup = createSetup(topology)
-    const { simulation } = await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})
+    const { simulation } = await runOn(topology)
     const anew = bare()
     for (const host of ['m1', 'm2']) simulation.hosts[host] = anew.hosts[host] as Simulation['hosts'][string]
-    const found = collectFindings(
-      topology,
-      products,
-      await observe(topology, createSetup(topology, simulation)),
-    )
+    const found = await listFindingsOn(topology, simulation)
     const foreign = found.filter(({ code }) => code === 'RB0840')
     expect(foreign.map(({ host }) => host)).toEqual(['m3', 'w1', 'w2'])
     expect(foreign[0]).toMatchObject({
@@ -183,15 +168,13 @@ describe('preflight', () => {
       labels: {},
     }
     expect(await listFindings(topology, simulation)).toEqual(['RB0842 error m1'])
-    const setup = createSetup(topology, simulation)
-    const done = await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})
+    const done = await runOn(topology, simulation)
     expect(done.run.steps.get('ucp.install@m1')).toMatchObject({ failure: { why: 'diverged' } })
   })
 
   it('names another version of UCP and a password that is not taken', async () => {
     const topology = platform()
-    const setup = createSetup(topology)
-    const { simulation } = await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})
+    const { simulation } = await runOn(topology)
     const { ucp } = topology
     if (!ucp) throw new Error('the platform has UCP')
     expect(

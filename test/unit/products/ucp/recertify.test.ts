@@ -21,7 +21,7 @@ import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import { rehearse } from '../../../../src/simulator/rehearse.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { installOnce } from '../../../support/installOnce.ts'
-import { bench } from '../../procedures/sh.ts'
+import { testBench } from '../../procedures/testBench.ts'
 import { observe, planOf, createSetup } from './onSimulator.ts'
 import { platform } from './topology.ts'
 
@@ -141,7 +141,7 @@ describe('the scripts, run for real', () => {
   }
 
   it('tell whether the served certificate is the one in the volume; keep it and put it back', async () => {
-    const one = bench({ docker: 'echo "$BENCH/volume"' })
+    const one = testBench({ docker: 'echo "$BENCH/volume"' })
     const volume = join(one.dir, 'volume')
     mkdirSync(volume)
     for (const name of ['a', 'b']) made(one.dir, name)
@@ -177,6 +177,5 @@ describe('the scripts, run for real', () => {
     expect(readdirSync(volume).filter(name => name.startsWith('.before-tag'))).toEqual([])
     await new Promise(resolve => server.close(resolve))
     expect(await asked()).toEqual({ ...files('a'), served: 'none' })
-    one.done()
   })
 })

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest'
 import { dockerFacts } from '../../../../src/products/docker/facts.ts'
 import { ucpLeftoversFact } from '../../../../src/products/ucp/facts.ts'
 import { COUNT_LEFTOVERS_SCRIPT, CLEANUP_SCRIPT } from '../../../../src/products/ucp/scripts.ts'
-import { bench } from '../../procedures/sh.ts'
+import { testBench } from '../../procedures/testBench.ts'
 
 /** A docker of a few lines that has what stands in files beside it. */
 const docker = `case "$1 $2" in
@@ -16,39 +16,27 @@ esac`
 
 describe('what UCP leaves on a host', () => {
   it('counts only containers and volumes with UCP’s names', async () => {
-    const one = bench({ docker })
-    try {
-      const { code, stdout, stderr } = await one.run(COUNT_LEFTOVERS_SCRIPT, [])
-      expect(ucpLeftoversFact.parse({ code: code ?? undefined, stdout, stderr }, undefined)).toEqual({
-        containers: 0,
-        volumes: 1,
-      })
-    } finally {
-      one.done()
-    }
+    const one = testBench({ docker })
+    const { code, stdout, stderr } = await one.run(COUNT_LEFTOVERS_SCRIPT, [])
+    expect(ucpLeftoversFact.parse({ code: code ?? undefined, stdout, stderr }, undefined)).toEqual({
+      containers: 0,
+      volumes: 1,
+    })
   })
 
   it('is taken away on a host that left, volumes of others excepted', async () => {
-    const one = bench({ docker })
-    try {
-      expect((await one.run(CLEANUP_SCRIPT, [])).code).toBe(0)
-      expect(readFileSync(join(one.dir, 'done'), 'utf8')).toBe('volume rm ucp-kv\n')
-    } finally {
-      one.done()
-    }
+    const one = testBench({ docker })
+    expect((await one.run(CLEANUP_SCRIPT, [])).code).toBe(0)
+    expect(readFileSync(join(one.dir, 'done'), 'utf8')).toBe('volume rm ucp-kv\n')
   })
 
   it('stays where the host is still in a swarm', async () => {
-    const one = bench({
+    const one = testBench({
       docker: docker.replace('cat "$BENCH/state" 2>/dev/null || echo inactive', 'echo active'),
     })
-    try {
-      const { code, stderr } = await one.run(CLEANUP_SCRIPT, [])
-      expect([code, stderr]).toEqual([1, 'this host is still in a swarm (active)\n'])
-      expect(existsSync(join(one.dir, 'done'))).toBe(false)
-    } finally {
-      one.done()
-    }
+    const { code, stderr } = await one.run(CLEANUP_SCRIPT, [])
+    expect([code, stderr]).toEqual([1, 'this host is still in a swarm (active)\n'])
+    expect(existsSync(join(one.dir, 'done'))).toBe(false)
   })
 })
 

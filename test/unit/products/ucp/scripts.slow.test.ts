@@ -5,7 +5,6 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { bench } from '../../procedures/sh.ts'
 import {
   LIST_CERTIFICATES_SCRIPT,
   CONFIG_GET,
@@ -14,6 +13,7 @@ import {
   LICENSE_PUT,
 } from '../../../../src/products/ucp/scripts.ts'
 import { whyMissing } from '../../../support/programs.ts'
+import { testBench } from '../../procedures/testBench.ts'
 
 const has = (program: string): boolean => whyMissing(program) === undefined
 const shells = [['sh'], ...(has('dash') ? [['dash']] : []), ...(has('busybox') ? [['busybox', 'sh']] : [])]
@@ -198,22 +198,20 @@ describe.skipIf(!isReady)('the named scripts, run by real shells with real curl'
 })
 
 it('reads the configuration of a UCP 3.0 from the swarm, whose manual names no API for it', async () => {
-  const one = bench({
+  const one = testBench({
     curl: `case "$*" in *auth/login) echo '{"auth_token":"tok-en"}' ;; *) exit 22 ;; esac`,
     docker: `case "$*" in "service inspect"*ucp-agent) echo com.docker.ucp.config-3 ;; "config inspect"*-3) printf '[a]\\nb = 1\\n' ;; *) exit 1 ;; esac`,
   })
   expect(await one.run(CONFIG_GET, ['443', 'a'], LOGIN)).toMatchObject({ code: 0, stdout: 'b = 1\n# end\n' })
-  one.done()
-  const other = bench({
+  const other = testBench({
     curl: `case "$*" in *auth/login) echo '{"auth_token":"tok-en"}' ;; *) exit 22 ;; esac`,
     docker: 'exit 1',
   })
   expect(await other.run(CONFIG_GET, ['443', 'a'], LOGIN)).toMatchObject({ code: 22, stdout: '' })
-  other.done()
 })
 
 it('sets a key of a UCP 3.0 as its manual does: a config of its own number, which the agents get', async () => {
-  const one = bench({
+  const one = testBench({
     curl: `case "$*" in *auth/login) echo '{"auth_token":"tok-en"}' ;; *) exit 22 ;; esac`,
     docker: `case "$*" in
       "service inspect"*ucp-agent) echo com.docker.ucp.config-9 ;;
@@ -236,7 +234,6 @@ it('sets a key of a UCP 3.0 as its manual does: a config of its own number, whic
     '--detach --config-rm com.docker.ucp.config-9 --config-add source=com.docker.ucp.config-11,target=/etc/ucp/ucp.toml ucp-agent',
     '',
   ])
-  one.done()
 })
 
 describe('the certificate script', () => {

@@ -6,7 +6,8 @@ import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Topology, UcpSpec } from '../../../../src/playbook/topology.ts'
 import { simulateRun, type SimulationSetup } from '../../../../src/simulator/simulateRun.ts'
 import { rehearse } from '../../../../src/simulator/rehearse.ts'
-import { observe, planOf, createSetup, standing } from './onSimulator.ts'
+import { listDueSteps } from '../dueSteps.ts'
+import { observe, planOf, createSetup, standing, listDueOn, planOn, runOn } from './onSimulator.ts'
 import { platform } from './topology.ts'
 
 function having(more: Partial<UcpSpec>): Topology {
@@ -25,14 +26,8 @@ describe('settings of a UCP that runs', () => {
       .find(({ hostname }) => hostname === 'm2')
     if (m2) m2.labels['com.docker.ucp.SANs'] = 'byhand.example.com'
     const wanted = having({ sans: ['ucp.example.com', 'm1', 'm2', 'm3', 'new.example.com'] })
-    const setup = createSetup(wanted, simulation)
-    const facts = await observe(wanted, setup)
-    const plan = planOf(wanted, facts)
-    expect(
-      forecastPlan(plan, facts)
-        .filter(({ will }) => will !== 'hold')
-        .map(({ step }) => step),
-    ).toEqual(['ucp.sans@m1', 'ucp.sans@m2', 'ucp.sans@m3'])
+    const { setup, facts, plan } = await planOn(wanted, simulation)
+    expect(listDueSteps(plan, facts)).toEqual(['ucp.sans@m1', 'ucp.sans@m2', 'ucp.sans@m3'])
     expect(product.status(wanted, facts).filter(({ item }) => item === 'UCP certificate')[0]).toMatchObject({
       state: 'degraded',
       detail: 'ends 2031-01-01, lacks new.example.com',
@@ -40,24 +35,20 @@ describe('settings of a UCP that runs', () => {
     const done = await simulateRun(plan, setup, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
     expect(done.argv.find(line => line.includes('SANs=byhand.example.com,ucp.example.com'))).toBeDefined()
-    const after = await observe(wanted, createSetup(wanted, done.simulation))
-    expect(forecastPlan(planOf(wanted, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
+    expect(await listDueOn(wanted, done.simulation)).toEqual([])
     const swept = await rehearse(plan, setup, () => true)
     expect([swept.stuck, swept.diverged, swept.unplanned, swept.unfaithful]).toEqual([[], [], [], []])
   })
 
   it('gives a manager that is built anew the names that others have by their label', async () => {
     const wanted = having({ sans: ['ucp.example.com', 'm1', 'm2', 'm3', 'new.example.com'] })
-    const first = createSetup(wanted, await standing(platform()))
-    const { simulation } = await simulateRun(planOf(wanted, await observe(wanted, first)), first, {})
+    const { simulation } = await runOn(wanted, await standing(platform()))
     const anew = createBareSimulation(wanted).hosts['m3']
     if (anew) simulation.hosts['m3'] = anew
     for (const host of Object.values(simulation.hosts)) host.jobs = {}
-    const setup = createSetup(wanted, simulation)
-    const done = await simulateRun(planOf(wanted, await observe(wanted, setup)), setup, {})
+    const done = await runOn(wanted, simulation)
     expect(done.run.outcome).toBe('done')
-    const after = await observe(wanted, createSetup(wanted, done.simulation))
-    expect(forecastPlan(planOf(wanted, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
+    expect(await listDueOn(wanted, done.simulation)).toEqual([])
   })
 
   it('gives UCP a licence that was renewed, and never an older one', async () => {
@@ -96,15 +87,12 @@ describe('settings of a UCP that runs', () => {
     const wanted = having({
       config: { 'auth.sessions': { lifetime_minutes: 60 }, auth: { default_new_user_role: 'none' } },
     })
-    const setup = createSetup(wanted, simulation)
-    const facts = await observe(wanted, setup)
-    const plan = planOf(wanted, facts)
+    const { setup, plan } = await planOn(wanted, simulation)
     const done = await simulateRun(plan, setup, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
     expect(getSimulatedUcp(done.simulation)?.toml).toBe(
       `${before.replace('"restrictedcontrol"', '"none"')}[auth.sessions]\n  lifetime_minutes = 60\n`,
     )
-    const after = await observe(wanted, createSetup(wanted, done.simulation))
-    expect(forecastPlan(planOf(wanted, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
+    expect(await listDueOn(wanted, done.simulation)).toEqual([])
   })
 })

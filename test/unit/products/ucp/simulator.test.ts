@@ -15,6 +15,7 @@ import { getOsState } from '../../../../src/os/bareHost.ts'
 import type { Json } from '../../../../src/plan/step.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { createBareSimulation } from '../../../../src/os/bareHost.ts'
+import { setHostDown } from '../rawDamage.ts'
 import { LOCKED, PASSWORD } from './onSimulator.ts'
 import { withEngines } from './topology.ts'
 
@@ -186,8 +187,7 @@ describe("the simulator's swarm", () => {
     const simulation = installed()
     join(simulation, 'w1', 'worker')
     simulation.clockMs += 10_000
-    const host = simulation.hosts['w1']
-    if (host) host.up = false
+    setHostDown(simulation, 'w1')
     expect(ask(simulation, 'm1', 'docker.node', { name: 'w1' })).toMatchObject({ state: 'down' })
   })
 

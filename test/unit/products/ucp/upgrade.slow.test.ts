@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { collectFindings } from '../../../../src/compile/compile.ts'
 import { listContainersOnHost } from '../../../../src/simulated/state/docker.ts'
-import { getOsState } from '../../../../src/os/bareHost.ts'
 import { checkPlaybookRules } from '../../../../src/procedures/catalog/rules.ts'
 import { readTomlSetting, getSimulatedUcp, withTomlSetting } from '../../../../src/simulated/state/ucp.ts'
 import { findQuorumBreakingSteps } from '../../../../src/plan/majority.ts'
@@ -10,7 +9,20 @@ import type { Topology, UcpSpec } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import { rehearse } from '../../../../src/simulator/rehearse.ts'
-import { observe, PASSWORD, planOf, products, createSetup, standing } from './onSimulator.ts'
+import { listDueSteps } from '../dueSteps.ts'
+import { setEngineInactive, setHostDown } from '../rawDamage.ts'
+import {
+  observe,
+  PASSWORD,
+  planOf,
+  products,
+  createSetup,
+  standing,
+  listDueOn,
+  listFindingsOn,
+  planOn,
+  runOn,
+} from './onSimulator.ts'
 import { platform } from './topology.ts'
 
 function at(version: string, repository = 'docker', more: Partial<UcpSpec> = {}): Topology {
@@ -22,7 +34,7 @@ function at(version: string, repository = 'docker', more: Partial<UcpSpec> = {})
 
 const believed = { upgrade: { forceRecentBackup: true } }
 const codes = async (topology: Topology, simulation: Simulation): Promise<readonly string[]> =>
-  collectFindings(topology, products, await observe(topology, createSetup(topology, simulation)))
+  (await listFindingsOn(topology, simulation))
     .filter(({ severity }) => severity === 'error')
     .map(({ code }) => code)
 const versionsOn = (simulation: Simulation): { readonly [host: string]: string } =>
@@ -66,9 +78,7 @@ describe('an upgrade of UCP', () => {
   it('hops from minor to minor with the images of each, and a second apply does nothing', async () => {
     const simulation = await standing(at('3.1.7'))
     const wanted = at('3.3.4', 'mirantis', believed)
-    const setup = createSetup(wanted, simulation)
-    const facts = await observe(wanted, setup)
-    const plan = planOf(wanted, facts)
+    const { setup, facts, plan } = await planOn(wanted, simulation)
     const run = forecastPlan(plan, facts).filter(({ will }) => will !== 'hold')
     const titles = plan.steps
       .filter(({ id, kind }) => kind !== 'images.pull' && run.some(({ step }) => step === id))
@@ -82,8 +92,7 @@ describe('an upgrade of UCP', () => {
     expect(done.run.outcome).toBe('done')
     expect(getSimulatedUcp(done.simulation)?.version).toBe('3.3.4')
     expect(JSON.stringify([plan, done.events, done.argv])).not.toContain(PASSWORD)
-    const after = await observe(wanted, createSetup(wanted, done.simulation))
-    expect(forecastPlan(planOf(wanted, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
+    expect(await listDueOn(wanted, done.simulation)).toEqual([])
     const swept = await rehearse(plan, setup, () => true)
     expect([swept.stuck, swept.diverged, swept.unplanned, swept.unfaithful, swept.leaks]).toEqual([
       [],
@@ -129,19 +138,16 @@ describe('an upgrade of UCP', () => {
 
   it('does not begin while a manager is not healthy', async () => {
     const simulation = await standing(at('3.2.5'))
-    const host = simulation.hosts['m2']
-    if (host) host.up = false
+    setHostDown(simulation, 'm2')
     const wanted = at('3.2.6')
-    const setup = createSetup(wanted, simulation)
-    const done = await simulateRun(planOf(wanted, await observe(wanted, setup)), setup, {})
+    const done = await runOn(wanted, simulation)
     expect(done.run.outcome).not.toBe('done')
     expect(getSimulatedUcp(done.simulation)?.version).toBe('3.2.5')
   })
 
   it('waits for a manager that is started before it, and takes that one along', async () => {
     const simulation = await standing(at('3.2.5'))
-    const unit = getOsState(simulation, 'm3').services['docker']
-    if (unit) unit.active = false
+    setEngineInactive(simulation, 'm3')
     const wanted = at('3.2.6')
     const setup = createSetup(wanted, simulation)
     const done = await simulateRun(planOf(wanted, await observe(wanted, setup)), setup, { guardProbes: true })
@@ -169,15 +175,12 @@ describe('an upgrade of UCP', () => {
   it('holds workers back and lets them come in waves, hosts of replicas last', async () => {
     const simulation = await standing(at('3.1.7'))
     const wanted = at('3.2.8', 'mirantis', { upgrade: { workersAtOnce: 1 } })
-    const setup = createSetup(wanted, simulation)
-    const facts = await observe(wanted, setup)
-    const plan = planOf(wanted, facts)
-    expect(
-      forecastPlan(plan, facts)
-        .filter(({ will }) => will !== 'hold')
-        .map(({ step }) => step)
-        .filter(step => !step.startsWith('images.')),
-    ).toEqual(['ucp.upgrade@m1:3.2.8', 'ucp.upgradeWorker@w2:3.2.8', 'ucp.upgradeWorker@w1:3.2.8'])
+    const { setup, facts, plan } = await planOn(wanted, simulation)
+    expect(listDueSteps(plan, facts).filter(step => !step.startsWith('images.'))).toEqual([
+      'ucp.upgrade@m1:3.2.8',
+      'ucp.upgradeWorker@w2:3.2.8',
+      'ucp.upgradeWorker@w1:3.2.8',
+    ])
     const lastWave = plan.steps.find(({ id }) => id === 'ucp.upgradeWorker@w1:3.2.8')
     expect(lastWave?.needs).toContain('ucp.upgradeWorker@w2:3.2.8')
     const first = { ...plan, steps: plan.steps.filter(({ kind }) => kind !== 'ucp.upgradeWorker') }
@@ -205,20 +208,14 @@ describe('an upgrade of UCP', () => {
     const done = await simulateRun(plan, setup, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
     expect(new Set(Object.values(versionsOn(done.simulation)))).toEqual(new Set(['3.2.8']))
-    const after = await observe(wanted, createSetup(wanted, done.simulation))
-    expect(forecastPlan(planOf(wanted, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
+    expect(await listDueOn(wanted, done.simulation)).toEqual([])
     const swept = await rehearse(plan, setup, ({ at: call }) => call % 7 === 0)
     expect([swept.stuck, swept.diverged, swept.unplanned, swept.unfaithful]).toEqual([[], [], [], []])
   })
 
   it('from 3.3 on finds a backup of its own, is told of another, or refuses', async () => {
     const simulation = await standing(at('3.2.8', 'mirantis'))
-    const ends = async (topology: Topology, from: Simulation): Promise<string> => {
-      const setup = createSetup(topology, from)
-      return (
-        (await simulateRun(planOf(topology, await observe(topology, setup)), setup, {})).run.outcome ?? ''
-      )
-    }
+    const ends = async (topology: Topology, from: Simulation) => (await runOn(topology, from)).run.outcome
     expect(await ends(at('3.3.4', 'mirantis'), simulation)).toBe('failed')
     expect(await ends(at('3.3.4', 'mirantis', believed), simulation)).toBe('done')
     const backedUp = structuredClone(simulation)
@@ -233,15 +230,11 @@ describe('an upgrade of UCP', () => {
     expect(await codes(at('3.2.6'), simulation)).toEqual(['RB0832', 'RB0830'])
     const off = at('3.2.6', 'docker', { config: { trust_configuration: { require_content_trust: false } } })
     expect(await codes(off, simulation)).toEqual(['RB0830'])
-    const setup = createSetup(off, simulation)
-    const facts = await observe(off, setup)
-    const plan = planOf(off, facts)
-    expect(
-      forecastPlan(plan, facts)
-        .filter(({ will }) => will !== 'hold')
-        .map(({ step }) => step)
-        .filter(step => !step.startsWith('images.')),
-    ).toEqual(['ucp.config@m1:trust_configuration.require_content_trust', 'ucp.upgrade@m1:3.2.6'])
+    const { setup, facts, plan } = await planOn(off, simulation)
+    expect(listDueSteps(plan, facts).filter(step => !step.startsWith('images.'))).toEqual([
+      'ucp.config@m1:trust_configuration.require_content_trust',
+      'ucp.upgrade@m1:3.2.6',
+    ])
     const done = await simulateRun(plan, setup, { guardProbes: true })
     expect(done.run.outcome).toBe('done')
     expect(
@@ -251,8 +244,7 @@ describe('an upgrade of UCP', () => {
         'require_content_trust',
       ),
     ).toBe('false')
-    const after = await observe(off, createSetup(off, done.simulation))
-    expect(forecastPlan(planOf(off, after), after).filter(({ will }) => will !== 'hold')).toEqual([])
+    expect(await listDueOn(off, done.simulation)).toEqual([])
   })
 
   it('does not begin when content trust is switched on after the plan was made', async () => {
@@ -273,8 +265,7 @@ describe('an upgrade of UCP', () => {
       ...(all.ucp && { ucp: { ...all.ucp, version: '3.2.5', image: 'docker/ucp:3.2.5', workers: ['w1'] } }),
     })
     const simulation = await standing(small)
-    const setup = createSetup(all, simulation)
-    const done = await simulateRun(planOf(all, await observe(all, setup)), setup, {})
+    const done = await runOn(all, simulation)
     const order = done.events.flatMap(event => (event.kind === 'step-started' ? [event.step] : []))
     expect(order.indexOf('ucp.upgrade@m1:3.2.6')).toBeLessThan(order.indexOf('ucp.join@w2'))
     expect(done.run.outcome).toBe('done')

@@ -1,26 +1,26 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
+import { beforeEach, describe, expect, it } from 'vitest'
 import { exit } from '../../../../src/os/exit.ts'
 import { copyScript } from '../../../../src/products/volumes/copyScripts.ts'
 import { countScript, dumpScript, loadScript } from '../../../../src/products/volumes/dumpScripts.ts'
 import { anonymousFact } from '../../../../src/products/volumes/facts.ts'
 import * as scripts from '../../../../src/products/volumes/scripts.ts'
 import { findProgram, whyMissing } from '../../../support/programs.ts'
-import { type Bench, bench } from '../../procedures/sh.ts'
+import type { Bench } from '../../procedures/sh.ts'
+import { testBench } from '../../procedures/testBench.ts'
 import { ENGINE } from './engine.ts'
 
 const [FIRST, SECOND] = ['a'.repeat(64), 'b'.repeat(64)]
 
 let sh: Bench
 beforeEach(() => {
-  sh = bench(ENGINE)
+  sh = testBench(ENGINE)
   for (const folder of ['containers', 'image', 'volumes/db/_data/empty'])
     mkdirSync(join(sh.dir, folder), { recursive: true })
   writeFileSync(join(sh.dir, 'containers/1'), 'shop|shop_db|true\n')
 })
-afterEach(() => sh.done())
 
 function installShell(shell: string): void {
   symlinkSync(findProgram(shell) ?? '', join(sh.dir, 'image/sh'))
@@ -159,8 +159,7 @@ describe('a load', () => {
 
 it('a swap leaves a volume alone while a container runs with it', async () => {
   const docker = `case $* in ps*volume=app) echo shop_web.1; exit ;; ps*) exit ;; esac\n${ENGINE.docker}`
-  const host = bench({ ...ENGINE, docker, sleep: ':' })
-  onTestFinished(() => host.done())
+  const host = testBench({ ...ENGINE, docker, sleep: ':' })
   const table = (volume: string) => join(host.dir, 'volumes', volume, '_data/table')
   for (const volume of ['app', 'app.restoring']) {
     mkdirSync(join(table(volume), '..'), { recursive: true })
