@@ -7,6 +7,7 @@ import { simulators } from '../../src/procedures/catalog/simulators.ts'
 import { connectSimulator } from '../../src/simulator/connect.ts'
 import { serveSimulator } from '../../src/simulator/server.ts'
 import type { Simulation } from '../../src/simulator/simulation.ts'
+import { loadValidPlaybook } from '../../src/workflow/observe/load.ts'
 import { createDemoClock } from './demoClock.ts'
 
 /** A simulated cluster that is served over real SSH on this machine. */
@@ -60,6 +61,16 @@ export async function serveSimulatedClusterOverSsh(
   }
   return { io: { ...io, clock, redirect }, simulation, close: () => served.close() }
 }
+
+const forPlaybook =
+  <Cluster>(
+    simulate: (topology: Topology, io: Io, options: SimulationOptions) => Cluster | Promise<Cluster>,
+  ) =>
+  async (file: string, io: Io, spoil?: SimulationOptions['spoil']): Promise<Cluster> =>
+    simulate((await loadValidPlaybook(file, io)).topology, io, { speedFactor: 2000, ...(spoil && { spoil }) })
+
+export const simulatePlaybook = forPlaybook(simulateCluster)
+export const servePlaybookOverSsh = forPlaybook(serveSimulatedClusterOverSsh)
 
 function findHostNameByAddress(topology: Topology, { name, address }: Host): string {
   return Object.values(topology.hosts).find(member => member.address === address)?.name ?? name

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
@@ -11,13 +11,12 @@ import { recover } from '../../../src/cli/commands/recover.ts'
 import { resume } from '../../../src/cli/commands/resume.ts'
 import { show } from '../../../src/cli/commands/show.ts'
 import { status } from '../../../src/cli/commands/status.ts'
-import type { Connect } from '../../../src/hosts/session.ts'
 import { serializeSimulationWithoutJobsAndTimestamps } from '../../../src/simulator/outcomes.ts'
-import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../support/simulatedCluster.ts'
-import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
+import { servePlaybookOverSsh, type SimulatedCluster } from '../../support/simulatedCluster.ts'
 import { hideEarlierSigintListeners } from '../../support/ownSignals.ts'
 import { captureIo, SUPPORT_ENDS } from './captureIo.ts'
-import { copyExamples } from '../../support/folders.ts'
+import { interceptCommands } from './wrapSessions.ts'
+import { copyExamplesForSuite } from '../../support/temporaryFolder.ts'
 
 hideEarlierSigintListeners()
 
@@ -25,7 +24,7 @@ hideEarlierSigintListeners()
 
 const file = 'minimal.yml'
 const password = 'canary-Pa55-phrase'
-let folder = ''
+const folder = copyExamplesForSuite()
 let out = ''
 let err = ''
 let answers: string[] = []
@@ -33,23 +32,14 @@ let cluster: SimulatedCluster
 /** Called for each effect, with its words. Throws or answers an exit code to make it fail. */
 let onExec: (words: string) => number | undefined = () => undefined
 
-const injectFaults =
-  (connect: Connect): Connect =>
-  async host => {
-    const session = await connect(host)
-    return {
-      ...session,
-      exec(line, options) {
-        const code = onExec(line.argv.join(' '))
-        if (code === undefined) return session.exec(line, options)
-        options.onLine('err', 'FATA[0001] spoilt\u001B[31m')
-        return Promise.resolve({ code, stdout: '', stderr: 'FATA[0001] spoilt\n' })
-      },
-    }
-  }
+const injectFaults = interceptCommands((line, _, options) => {
+  const code = onExec(line.argv.join(' '))
+  if (code === undefined) return undefined
+  options.onLine('err', 'FATA[0001] spoilt\u001B[31m')
+  return { code, stdout: '', stderr: 'FATA[0001] spoilt\n' }
+})
 
 beforeAll(async () => {
-  folder = copyExamples()
   const io = captureIo(folder, {
     out: text => void (out += text),
     err: text => void (err += text),
@@ -60,15 +50,9 @@ beforeAll(async () => {
       return Promise.resolve(answers.shift() ?? '')
     },
   }).io
-  cluster = await serveSimulatedClusterOverSsh((await loadValidPlaybook(file, io)).topology, io, {
-    speedFactor: 2000,
-    spoil: injectFaults,
-  })
+  cluster = await servePlaybookOverSsh(file, io, injectFaults)
 })
-afterAll(async () => {
-  await cluster.close()
-  rmSync(folder, { recursive: true })
-})
+afterAll(() => cluster.close())
 
 async function run(
   command: (io: Io) => Promise<number> | number,

@@ -1,32 +1,23 @@
-import {
-  appendFileSync,
-  cpSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
+import { appendFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, it } from 'vitest'
-import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
+import { beforeAll, expect, it } from 'vitest'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
-import { simulateCluster, type DirectCluster } from '../../support/simulatedCluster.ts'
+import { simulatePlaybook, type DirectCluster } from '../../support/simulatedCluster.ts'
 import { apply, type ApplyArgs } from '../../../src/cli/commands/apply.ts'
 import { lock } from '../../../src/cli/commands/lock.ts'
 import { resume, type ResumeArgs } from '../../../src/cli/commands/resume.ts'
 import { rollback } from '../../../src/cli/commands/rollback.ts'
 import { serializeSimulationWithoutJobsAndTimestamps } from '../../../src/simulator/outcomes.ts'
-import type { Connect } from '../../../src/hosts/session.ts'
 import { captureIo } from './captureIo.ts'
 import { hideEarlierSigintListeners } from '../../support/ownSignals.ts'
+import { interceptCommands } from './wrapSessions.ts'
+import { copyExamplesForSuite } from '../../support/temporaryFolder.ts'
 
 hideEarlierSigintListeners()
 
 /** One story of ways back on one pretend cluster. Each test goes on where the one before ended. */
 
-let folder = ''
+const folder = copyExamplesForSuite()
 let out = ''
 let err = ''
 let cluster: DirectCluster
@@ -34,21 +25,13 @@ let cluster: DirectCluster
 let forcedExit: (host: string, words: string) => number | 'unseen' | undefined = () => undefined
 const ran: string[] = []
 
-const injectFaults =
-  (connect: Connect): Connect =>
-  async host => {
-    const session = await connect(host)
-    return {
-      ...session,
-      exec(line, options) {
-        const words = line.argv.join(' ')
-        if (options.attachOnly !== true) ran.push(`${host.name} ${words}`)
-        const end = forcedExit(host.name, words)
-        if (end === undefined) return session.exec(line, options)
-        return Promise.resolve({ code: end === 'unseen' ? undefined : end, stdout: '', stderr: 'spoilt\n' })
-      },
-    }
-  }
+const injectFaults = interceptCommands((line, host, options) => {
+  const words = line.argv.join(' ')
+  if (options.attachOnly !== true) ran.push(`${host.name} ${words}`)
+  const end = forcedExit(host.name, words)
+  if (end === undefined) return undefined
+  return { code: end === 'unseen' ? undefined : end, stdout: '', stderr: 'spoilt\n' }
+})
 
 const workers = (names: string): string =>
   readFileSync(join(findPackageRoot(), 'playbooks', 'dtr-ha.yml'), 'utf8')
@@ -56,20 +39,14 @@ const workers = (names: string): string =>
     .replace('  lb1: {', '  w3: { address: 198.51.100.33, site: c }\n  lb1: {')
 
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'runbook-back-'))
-  cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
   writeFileSync(join(folder, 'one.yml'), workers('w1'))
   writeFileSync(join(folder, 'three.yml'), workers('w1, w2, w3'))
   const io = captureIo(folder, {
     out: text => void (out += text),
     err: text => void (err += text),
   }).io
-  cluster = simulateCluster((await loadValidPlaybook('three.yml', io)).topology, io, {
-    speedFactor: 2000,
-    spoil: injectFaults,
-  })
+  cluster = await simulatePlaybook('three.yml', io, injectFaults)
 })
-afterAll(() => rmSync(folder, { recursive: true }))
 
 const running = { output: 'plain' as const, parallel: 10, runsDir: 'runs' }
 const applying = (file: string, more: Partial<ApplyArgs> = {}): Promise<number> => {

@@ -1,51 +1,36 @@
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { beforeAll, expect, it } from 'vitest'
 import { simulateReplicaCrash, getSimulatedDtr } from '../../../src/simulated/state/dtr.ts'
-import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
-import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
-import { simulateCluster, type DirectCluster } from '../../support/simulatedCluster.ts'
+import { simulatePlaybook, type DirectCluster } from '../../support/simulatedCluster.ts'
 import { apply } from '../../../src/cli/commands/apply.ts'
 import { rollback } from '../../../src/cli/commands/rollback.ts'
-import type { Connect } from '../../../src/hosts/session.ts'
 import { captureIo } from './captureIo.ts'
+import { interceptCommands } from './wrapSessions.ts'
+import { copyExamplesForSuite } from '../../support/temporaryFolder.ts'
 
 /** The way back from a registry that grew, on one pretend cluster. Each test goes on where the one before ended. */
 
-const folder = mkdtempSync(join(tmpdir(), 'runbook-back-registry-'))
+const folder = copyExamplesForSuite()
 const captured = captureIo(folder)
 let cluster: DirectCluster
 const ran: string[] = []
 let fails: RegExp | undefined
-const injectFaults =
-  (connect: Connect): Connect =>
-  async host => {
-    const session = await connect(host)
-    return {
-      ...session,
-      exec(line, options) {
-        const words = line.argv.join(' ')
-        ran.push(`${host.name} ${words}`)
-        if (fails?.test(`${host.name} ${words}`) !== true) return session.exec(line, options)
-        return Promise.resolve({ code: 1, stdout: '', stderr: 'spoilt\n' })
-      },
-    }
-  }
+const injectFaults = interceptCommands((line, host) => {
+  const words = line.argv.join(' ')
+  ran.push(`${host.name} ${words}`)
+  if (fails?.test(`${host.name} ${words}`) !== true) return undefined
+  return { code: 1, stdout: '', stderr: 'spoilt\n' }
+})
 
 beforeAll(async () => {
-  cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
   const three = readFileSync(join(folder, 'dtr-ha.yml'), 'utf8')
   writeFileSync(
     join(folder, 'one.yml'),
     three.replace(/\n( +)- host: d2\n[^]*?- host: d3[^\n]*(\n\1 +\S[^\n]*)*/, ''),
   )
-  cluster = simulateCluster((await loadValidPlaybook('dtr-ha.yml', captured.io)).topology, captured.io, {
-    speedFactor: 2000,
-    spoil: injectFaults,
-  })
+  cluster = await simulatePlaybook('dtr-ha.yml', captured.io, injectFaults)
 })
-afterAll(() => rmSync(folder, { recursive: true }))
 
 const running = { output: 'plain' as const, parallel: 10, runsDir: 'runs', yes: true }
 const applying = (file: string): Promise<number> => {

@@ -1,10 +1,8 @@
-import { readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { exits } from '../../../src/adapters/terminal/exit.ts'
 import { forgetSetValues } from '../../../src/adapters/terminal/setValues.ts'
 import { findSwarmOfHost } from '../../../src/simulated/state/docker.ts'
-import { type Operated, operateInstalled } from './operated.ts'
+import { editFile, operateInstalled, type Operated } from './operated.ts'
 
 const FILE = 'shop/production.yml'
 const IMAGE = 'registry.example.com/shop'
@@ -20,11 +18,6 @@ const countStarts = () => Object.keys(getStack()?.records ?? {}).filter(key => k
 async function plan(flags = ''): Promise<string> {
   forgetSetValues()
   return (await site.type(`runbook plan ${FILE}${flags}`)).text
-}
-
-function edit(name: string, from: string, to: string): void {
-  const path = join(site.folder, name)
-  writeFileSync(path, readFileSync(path, 'utf8').replace(from, to))
 }
 
 beforeEach(async () => {
@@ -87,7 +80,7 @@ it('a new plan leaves the command out after a second cut-off too, but not for an
   }
   expect(await plan(' --set tag=2')).toMatch(/^(?!.*runs: migrate).*Deploy stack shop: web/)
   expect(await plan(' --set tag=3')).toContain('runs: migrate')
-  edit('shop/base.yml', 'web: migrate', 'web: seed')
+  editFile(site, 'shop/base.yml', 'web: migrate', 'web: seed')
   expect(await plan(' --set tag=2')).toContain('runs: seed')
 })
 
@@ -132,8 +125,8 @@ it('a repair releases no image whose command has failed', async () => {
 })
 
 it('neither scaling nor the release of another service runs the command', async () => {
-  edit('shop/compose.yml', 'REPLICAS:-2', 'REPLICAS:-3')
-  edit('shop/compose.yml', 'nginx:1.27', 'nginx:1.28')
+  editFile(site, 'shop/compose.yml', 'REPLICAS:-2', 'REPLICAS:-3')
+  editFile(site, 'shop/compose.yml', 'nginx:1.27', 'nginx:1.28')
   expect(await plan()).toMatch(/^(?!.*migrate).*Deploy stack shop: proxy, web/)
 })
 
@@ -146,6 +139,6 @@ it('a first release starts the database before the command, and its rollback rem
 
 it('refuses a command for a service that the stack lacks, and an exec in a simulated task', async () => {
   expect((await site.type(`runbook exec shop_db -f ${FILE} -- psql`)).text).toContain('are simulated')
-  edit('shop/base.yml', 'web: migrate', 'wep: migrate')
+  editFile(site, 'shop/base.yml', 'web: migrate', 'wep: migrate')
   expect((await site.type(`runbook validate ${FILE}`)).text).toMatch(/RB1333.*no service 'wep'/)
 })

@@ -1,21 +1,20 @@
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { apply } from '../../../src/cli/commands/apply.ts'
 import { bundle } from '../../../src/cli/commands/bundle.ts'
-import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
-import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../support/simulatedCluster.ts'
+import { servePlaybookOverSsh, type SimulatedCluster } from '../../support/simulatedCluster.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { bucket } from '../../unit/adapters/stores/bucket.ts'
 import { captureIo } from './captureIo.ts'
+import { createSuiteFolder } from '../../support/temporaryFolder.ts'
 
 /** One story of a site without internet, over real SSH to pretended hosts. Each test goes on where the one before ended. */
 
-let folder = ''
+const folder = createSuiteFolder()
 let out = ''
 let err = ''
 let cluster: SimulatedCluster
@@ -37,7 +36,6 @@ function archive(name: string, images: readonly string[]): void {
 }
 
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'runbook-bundle-'))
   writeFileSync(join(folder, 'site.yml'), site('3.2.6'))
   writeFileSync(
     join(folder, 'later.yml'),
@@ -55,15 +53,12 @@ beforeAll(async () => {
     err: text => void (err += text),
     env: { UCP_ADMIN_PASSWORD: 'Pa55-phrase', BUCKET_KEY: 'access', BUCKET_SECRET: 'geheim/+=' },
   })
-  cluster = await serveSimulatedClusterOverSsh((await loadValidPlaybook('site.yml', io)).topology, io, {
-    speedFactor: 2000,
-  })
+  cluster = await servePlaybookOverSsh('site.yml', io)
 })
 afterAll(async () => {
   await cluster.close()
   server.close()
   server.closeAllConnections()
-  rmSync(folder, { recursive: true })
 })
 
 const applying = (file: string): Promise<number> => {

@@ -1,23 +1,11 @@
-import {
-  chmodSync,
-  existsSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  truncateSync,
-  writeFileSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
+import { chmodSync, existsSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeEach, describe, expect, it } from 'vitest'
+import { beforeEach, describe, expect, it } from 'vitest'
 import { getV8CodeCachePath, createChunkLoader } from '../../../src/cli/codeCache.ts'
+import { createSuiteFolder } from '../../support/temporaryFolder.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'runbook-pieces-'))
+const folder = createSuiteFolder()
 const kept = join(folder, 'cache', 'apply.code')
-afterAll(() => {
-  rmSync(folder, { recursive: true })
-})
 /** As scripts/build.mjs writes them. */
 const writePiece = (name: string, text: string): void => {
   writeFileSync(

@@ -1,26 +1,17 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
-import type { Connect } from '../../../src/hosts/session.ts'
 import { registryPaths } from '../../../src/products/registry/paths.ts'
 import { operate, type Operated } from './operated.ts'
+import { replaceAnswers } from './wrapSessions.ts'
 
 let site: Operated
 let isDryRunTooSlow = false
-const injectFaults =
-  (connect: Connect): Connect =>
-  async host => {
-    const session = await connect(host)
-    return {
-      ...session,
-      probe: async (lines, options) =>
-        (await session.probe(lines, options)).map((exit, i) =>
-          isDryRunTooSlow && lines[i]?.argv.includes('runbook-registry-garbage') === true
-            ? { code: 1, stdout: '', stderr: '' }
-            : exit,
-        ),
-    }
-  }
+const injectFaults = replaceAnswers(argv =>
+  isDryRunTooSlow && argv.includes('runbook-registry-garbage')
+    ? { code: 1, stdout: '', stderr: '' }
+    : undefined,
+)
 
 beforeAll(async () => {
   site = await operate('registry-ha', '', injectFaults)

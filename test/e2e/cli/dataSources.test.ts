@@ -4,26 +4,15 @@ import { expect, it, onTestFinished } from 'vitest'
 import { isOriginalCopyOrRestoredSince } from '../../../src/diagnosis/volumes.ts'
 import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import type { SimulationOptions } from '../../support/simulatedCluster.ts'
-import { operate, type Operated, operateInstalled } from './operated.ts'
+import { installForTest, operate, succeed } from './operated.ts'
+import { interceptCommands } from './wrapSessions.ts'
 
 /** Notes `SCRIPT on HOST` for each script that changes or saves something. */
 function noteScripts(notes: string[]): SimulationOptions['spoil'] {
-  return connect => async host => {
-    const session = await connect(host)
-    return {
-      ...session,
-      exec(line, options) {
-        notes.push(`${line.argv[3]} on ${host.name}`)
-        return session.exec(line, options)
-      },
-    }
-  }
-}
-
-async function succeed(site: Operated, command: string): Promise<string> {
-  const { code, text } = await site.type(`runbook ${command}`)
-  expect(code, text).toBe(0)
-  return text
+  return interceptCommands((line, host) => {
+    notes.push(`${line.argv[3]} on ${host.name}`)
+    return undefined
+  })
 }
 
 it('takes the dump of a service from its leader', async () => {
@@ -34,10 +23,9 @@ backup: { to: { directory: backups } }
 services:
   kv: { healthy: kv-health, leader: kv-leads, data: { dump: kv-dump, load: kv-load } }
 steps: [{ name: kv package, package: kv-server }, { name: kv service, service: kv }]`
-  const site = await operateInstalled('site', playbook)
-  onTestFinished(site.close)
+  const site = await installForTest('site', playbook)
   site.simulation.shared['leader of kv'] = 'e2'
-  const text = await succeed(site, 'backup create site.yml --dry-run')
+  const { text } = await succeed(site, 'runbook backup create site.yml --dry-run')
   expect(text).toMatch(/Dump service kv (on )?e2/)
 })
 
@@ -47,11 +35,11 @@ it("bars a manager's volumes before its restored swarm can start their tasks", a
   onTestFinished(site.close)
   const compose = join(site.folder, 'files/orders/compose.yml')
   writeFileSync(compose, readFileSync(compose, 'utf8').replace('node.hostname == w1', 'node.hostname == m1'))
-  await succeed(site, 'apply volumes.yml --yes')
+  await succeed(site, 'runbook apply volumes.yml --yes')
   addRows(site.simulation, 'shop_orders', ['order'])
-  await succeed(site, 'backup create volumes.yml --yes')
+  await succeed(site, 'runbook backup create volumes.yml --yes')
   site.reinstall(['m1', 'w1', 'w2'])
-  await succeed(site, 'restore volumes.yml --yes-name volumes')
+  await succeed(site, 'runbook restore volumes.yml --yes-name volumes')
   expect(notes.filter(note => /-bar |-restore-plain-swarm /.test(note))).toEqual([
     'runbook-volume-bar on m1',
     'runbook-restore-plain-swarm on m1',

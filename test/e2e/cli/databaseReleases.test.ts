@@ -1,7 +1,5 @@
-import { readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { type Operated, operateInstalled } from './operated.ts'
+import { editFile, operateInstalled, type Operated } from './operated.ts'
 
 const FILE = 'shop/production.yml'
 
@@ -9,12 +7,9 @@ let site: Operated
 const plan = async () => (await site.type(`runbook plan ${FILE}`)).text
 const apply = () => site.type(`runbook apply ${FILE} --yes`)
 
-function edit(name: string, from: string | RegExp, to: string): void {
-  const path = join(site.folder, 'shop', name)
-  writeFileSync(path, readFileSync(path, 'utf8').replace(from, to))
-}
-const setImage = (image: string): void => edit('compose.yml', /(?<=db:\n +image: ).*/, image)
-const rotateSecret = (): void => edit('production.yml', 'env:SHOP_DB_PASSWORD', 'env:CI_PASSWORD')
+const setImage = (image: string): void => editFile(site, 'shop/compose.yml', /(?<=db:\n +image: ).*/, image)
+const rotateSecret = (): void =>
+  editFile(site, 'shop/production.yml', 'env:SHOP_DB_PASSWORD', 'env:CI_PASSWORD')
 
 beforeEach(async () => {
   site = await operateInstalled('shop/production', '')
@@ -44,7 +39,7 @@ it('warns neither of a new volume, nor of the way back from a version that never
   setImage('postgres:17')
   expect(await plan()).toMatch(/^(?!.*RB1470).*postgres:18 → postgres:17/)
   setImage('postgres:19')
-  edit('compose.yml', /orders:\n/, 'orders: { name: other }\n')
+  editFile(site, 'shop/compose.yml', /orders:\n/, 'orders: { name: other }\n')
   expect(await plan()).not.toContain('RB1470')
 })
 
@@ -59,7 +54,7 @@ it('compares a database that is down with the last release that ran', async () =
 })
 
 it('warns of a new password in a secret or a variable, also on the way back', async () => {
-  edit('compose.yml', 'PGUSER: shop', 'PGUSER: other')
+  editFile(site, 'shop/compose.yml', 'PGUSER: shop', 'PGUSER: other')
   expect(await plan()).not.toContain('RB1471')
   rotateSecret()
   expect((await apply()).text).toMatch(
@@ -67,8 +62,8 @@ it('warns of a new password in a secret or a variable, also on the way back', as
   )
   expect(await plan()).not.toContain('RB1471')
   expect((await site.type(`runbook rollback --stack shop -f ${FILE} --dry-run`)).text).toContain('RB1471')
-  edit('compose.yml', /POSTGRES_PASSWORD_FILE.*/, 'POSTGRES_PASSWORD: first')
+  editFile(site, 'shop/compose.yml', /POSTGRES_PASSWORD_FILE.*/, 'POSTGRES_PASSWORD: first')
   await apply()
-  edit('compose.yml', 'PASSWORD: first', 'PASSWORD: second')
+  editFile(site, 'shop/compose.yml', 'PASSWORD: first', 'PASSWORD: second')
   expect(await plan()).toMatch(/RB1471.*another POSTGRES_PASSWORD,/)
 })

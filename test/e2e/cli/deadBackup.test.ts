@@ -1,8 +1,7 @@
-import { readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { afterEach, expect, it } from 'vitest'
 import { findVolume } from '../../../src/simulated/volumeUses.ts'
-import { type Operated, operateInstalled } from './operated.ts'
+import { editPlaybook, operateInstalled, type Operated } from './operated.ts'
+import { wrapSessions } from './wrapSessions.ts'
 
 let site: Operated
 afterEach(() => site.close())
@@ -12,17 +11,17 @@ let cut: { readonly command: RegExp; readonly meanwhile?: () => Promise<void> } 
 
 async function openShop(): Promise<void> {
   cut = undefined
-  site = await operateInstalled('volumes', '', connect => async host => {
-    const session = await connect(host)
-    return {
-      ...session,
+  site = await operateInstalled(
+    'volumes',
+    '',
+    wrapSessions(session => ({
       async exec(line, options) {
         if (!cut?.command.test(line.argv.slice(3).join(' '))) return session.exec(line, options)
         await cut.meanwhile?.()
         return { code: undefined, stdout: '', stderr: '' }
       },
-    }
-  })
+    })),
+  )
 }
 
 async function type(code: number, command: string): Promise<string> {
@@ -35,11 +34,6 @@ async function cutShort(command: RegExp): Promise<void> {
   cut = { command }
   await type(17, 'backup create --backup dead')
   cut = undefined
-}
-
-function edit(before: string, after: string): void {
-  const playbook = join(site.folder, 'volumes.yml')
-  writeFileSync(playbook, readFileSync(playbook, 'utf8').replace(before, after))
 }
 
 const listSpool = () =>
@@ -60,7 +54,7 @@ it.each([
   ['a service', /^runbook-volume-start/],
 ])('a dead backup that may have left %s stopped is not taken over', async (_, command) => {
   await openShop()
-  edit('copy: true', 'copy: true, stop: true')
+  editPlaybook(site, 'copy: true', 'copy: true, stop: true')
   await cutShort(command)
   expect(await type(14, 'backup create')).toContain('that run is unfinished')
 })
@@ -80,7 +74,7 @@ it('a backup whose controller lives is not taken over, even without its heartbea
 
 it('an abandoned trial names the commands that remove its server and its copy', async () => {
   await openShop()
-  edit('backup:\n', 'backup:\n  trial: true\n')
+  editPlaybook(site, 'backup:\n', 'backup:\n  trial: true\n')
   await cutShort(/^runbook-volume-check/)
   expect((await site.type('runbook abandon --yes')).text).toMatch(
     /run on m1: .*shop_db.*docker service rm .*run on w1: docker volume rm shop_orders.trial; rm -r \S+shop_orders.trial/,
@@ -89,7 +83,7 @@ it('an abandoned trial names the commands that remove its server and its copy', 
 
 it('a backup that died in its trial is finished by the next, with its copy', async () => {
   await openShop()
-  edit('backup:\n', 'backup:\n  trial: true\n')
+  editPlaybook(site, 'backup:\n', 'backup:\n  trial: true\n')
   await cutShort(/^runbook-volume-check/)
   await type(0, 'backup create')
   expect(findVolume(site.simulation, 'w1', 'shop_orders.trial')).toBeUndefined()

@@ -1,9 +1,8 @@
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, describe, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { createHostKeyStore } from '../../../src/hosts/login/trust.ts'
 import { decodeText, decodeIfDigestMatches } from '../../../src/plan/encoding.ts'
 import { readApprovalRules } from '../../../src/workflow/approvals/approvalRules.ts'
@@ -11,9 +10,9 @@ import { loadSavedPlan, readFileTextIfSavedPlan } from '../../../src/workflow/pl
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { captureIo } from './captureIo.ts'
 import { typed } from './readLine.ts'
+import { createSuiteFolder } from '../../support/temporaryFolder.ts'
 
-const root = mkdtempSync(join(tmpdir(), 'runbook-encodings-'))
-afterAll(() => rmSync(root, { recursive: true }))
+const root = createSuiteFolder()
 
 const asPowerShell = (text: string): Buffer =>
   Buffer.from(`\uFEFF${text.replaceAll('\n', '\r\n')}`, 'utf16le')

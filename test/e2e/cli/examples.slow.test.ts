@@ -1,13 +1,12 @@
 import { spawnSync } from 'node:child_process'
 import { createPrivateKey, X509Certificate } from 'node:crypto'
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, expect, it } from 'vitest'
+import { expect, it } from 'vitest'
 import { shipped } from '../../support/shipped.ts'
+import { createSuiteFolder } from '../../support/temporaryFolder.ts'
 
-const cwd = mkdtempSync(join(tmpdir(), 'runbook-examples-'))
-afterAll(() => rmSync(cwd, { recursive: true }))
+const cwd = createSuiteFolder()
 const runbook = (...words: string[]) =>
   spawnSync(process.execPath, [shipped, ...words], { cwd, encoding: 'utf8' })
 

@@ -1,7 +1,6 @@
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { createSteadyClock } from '../../../src/adapters/terminal/steadyClock.ts'
@@ -10,17 +9,15 @@ import { findRunningTask } from '../../../src/cli/commands/execInService.ts'
 import { exit } from '../../../src/os/exit.ts'
 import type { Sessions } from '../../../src/run/runtime.ts'
 import { captureIo } from './captureIo.ts'
+import { createTestFolder } from '../../support/temporaryFolder.ts'
 
 it("asks before it changes something in a service's task, and calls no host after a no", async () => {
   // Simulated tasks run no commands, so the host is a port that hangs up.
   let calls = 0
   const host = createServer(socket => (calls++, socket.destroy())).listen(0, '127.0.0.1')
   await once(host, 'listening')
-  const folder = mkdtempSync(join(tmpdir(), 'runbook-exec-'))
-  onTestFinished(() => {
-    host.close()
-    rmSync(folder, { recursive: true })
-  })
+  const folder = createTestFolder()
+  onTestFinished(() => void host.close())
   writeFileSync(join(folder, 'shop.yml'), "version: '3.8'\nservices: { db: { image: 'db:1' } }\n")
   writeFileSync(
     join(folder, 'site.yml'),

@@ -1,13 +1,13 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { beforeAll, expect, it } from 'vitest'
 import { checkStepsAgainstFacts } from '../../../src/procedures/customSteps/rules.ts'
 import { apply } from '../../../src/cli/commands/apply.ts'
 import { plan } from '../../../src/cli/commands/plan.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
-import { simulateCluster, type DirectCluster } from '../../support/simulatedCluster.ts'
+import { simulatePlaybook, type DirectCluster } from '../../support/simulatedCluster.ts'
 import { captureIo } from './captureIo.ts'
+import { createSuiteFolder } from '../../support/temporaryFolder.ts'
 
 /** One story on two pretend hosts. Each test goes on where the one before ended. */
 
@@ -24,19 +24,15 @@ steps:
   - { name: Release, hosts: [w1], file: { path: /srv/release, content: "\${{ facts.release }}" } }
   - { name: Token, hosts: [w1], file: { path: /srv/token, content: "\${{ facts.token }}" } }
 `
-let folder = ''
+const folder = createSuiteFolder()
 let output = ''
 let cluster: DirectCluster
 
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'runbook-facts-'))
   writeFileSync(join(folder, 'site.yml'), playbook)
   const { io } = captureIo(folder, { out: text => void (output += text), err: text => void (output += text) })
-  cluster = simulateCluster((await loadValidPlaybook('site.yml', io)).topology, io, {
-    speedFactor: 2000,
-  })
+  cluster = await simulatePlaybook('site.yml', io)
 })
-afterAll(() => rmSync(folder, { recursive: true }))
 
 const put = (path: string, content: string): void => {
   const on = cluster.simulation.hosts['k1']

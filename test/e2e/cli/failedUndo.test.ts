@@ -1,9 +1,9 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import type { Connect } from '../../../src/hosts/session.ts'
 import { powerOff, powerOn } from '../../../src/simulated/faults/damage.ts'
 import { operate } from './operated.ts'
+import { interceptCommands } from './wrapSessions.ts'
 
 const PLAYBOOK = `runbook: 1
 name: three
@@ -16,21 +16,13 @@ steps:
 /** Applies the playbook, whose last step fails. `opened` lists the hosts on which the first step was undone. */
 async function failApply(brokenHost?: string) {
   const opened: string[] = []
-  const answerOwnCommands =
-    (connect: Connect): Connect =>
-    async host => {
-      const session = await connect(host)
-      return {
-        ...session,
-        exec: (line, options) => {
-          const [program, action] = line.argv
-          if (program !== 'own') return session.exec(line, options)
-          const fails = action === 'work' || (action === 'open' && host.name === brokenHost)
-          if (action === 'open' && !fails) opened.push(host.name)
-          return Promise.resolve({ code: fails ? 1 : 0, stdout: '', stderr: '' })
-        },
-      }
-    }
+  const answerOwnCommands = interceptCommands((line, host) => {
+    const [program, action] = line.argv
+    if (program !== 'own') return undefined
+    const fails = action === 'work' || (action === 'open' && host.name === brokenHost)
+    if (action === 'open' && !fails) opened.push(host.name)
+    return { code: fails ? 1 : 0, stdout: '', stderr: '' }
+  })
   const site = await operate('three', PLAYBOOK, answerOwnCommands)
   onTestFinished(() => site.close())
   expect(await site.type('runbook apply three.yml --yes')).toMatchObject({ code: 15 })

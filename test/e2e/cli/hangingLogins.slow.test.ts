@@ -1,25 +1,16 @@
 import { expect, it, onTestFinished } from 'vitest'
-import type { Connect } from '../../../src/hosts/session.ts'
 import { dtrCanReachUcp } from '../../../src/simulated/dtr/trust.ts'
 import { getSimulatedDtr } from '../../../src/simulated/state/dtr.ts'
 import { typed } from './readLine.ts'
 import { standing } from './standing.ts'
+import { replaceAnswers } from './wrapSessions.ts'
 
 const timedOut = { code: 28, stdout: '\n000\n', stderr: 'curl: (28) Operation timed out\n' }
 
 it('moves logins that hang, because their manager is silent and refuses nothing', async () => {
-  const hangLogins =
-    (connect: Connect): Connect =>
-    async host => {
-      const session = await connect(host)
-      const hangs = (argv: readonly string[] = []): boolean =>
-        argv.includes('runbook-dtr-cluster') && !dtrCanReachUcp(site.simulation)
-      return {
-        ...session,
-        probe: async (lines, options) =>
-          (await session.probe(lines, options)).map((exit, at) => (hangs(lines[at]?.argv) ? timedOut : exit)),
-      }
-    }
+  const hangLogins = replaceAnswers(argv =>
+    argv.includes('runbook-dtr-cluster') && !dtrCanReachUcp(site.simulation) ? timedOut : undefined,
+  )
   const site = await standing('dtr-ha', hangLogins)
   onTestFinished(() => site.close())
   // A `reconfigure` by hand leaves DTR with one manager.

@@ -1,17 +1,14 @@
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, expect, it } from 'vitest'
+import { expect, it } from 'vitest'
 import { loadValidDrill } from '../../../src/drills/load.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { type ImportArgs, importFile } from '../../../src/cli/commands/import.ts'
+import { createSuiteFolder } from '../../support/temporaryFolder.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'runbook-import-'))
+const folder = createSuiteFolder()
 cpSync(join(findPackageRoot(), 'test/support/fixtures/launchpad'), folder, { recursive: true })
-afterAll(() => {
-  rmSync(folder, { recursive: true })
-})
 
 async function run(args: Partial<ImportArgs>): Promise<{ code: number; out: string; err: string }> {
   let out = ''

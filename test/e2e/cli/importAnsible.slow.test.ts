@@ -3,16 +3,14 @@ import {
   cpSync,
   lstatSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   readlinkSync,
   rmSync,
   writeFileSync,
 } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, expect, it } from 'vitest'
+import { expect, it } from 'vitest'
 import { expandSteps } from '../../../src/procedures/customSteps/expand.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
 import { type ImportArgs, importFile } from '../../../src/cli/commands/import.ts'
@@ -22,12 +20,10 @@ import { loadPlaybook } from '../../../src/playbook/read.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { runReal } from '../../unit/steps/real.ts'
+import { createSuiteFolder } from '../../support/temporaryFolder.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'runbook-ansible-'))
+const folder = createSuiteFolder()
 cpSync(join(findPackageRoot(), 'test/support/fixtures/ansible'), folder, { recursive: true })
-afterAll(() => {
-  rmSync(folder, { recursive: true })
-})
 
 async function run(
   cwd: string,

@@ -1,23 +1,18 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, it, onTestFinished } from 'vitest'
-import { type Connect, Unreachable } from '../../../src/hosts/session.ts'
+import { expect, it } from 'vitest'
+import { Unreachable } from '../../../src/hosts/session.ts'
 import { emptyStores, powerOff } from '../../../src/simulated/faults/damage.ts'
 import { getSwarms, readEngineState } from '../../../src/simulated/state/docker.ts'
 import { getSimulatedDtr, simulateReplicaCrash } from '../../../src/simulated/state/dtr.ts'
-import { operate, type Operated, operateInstalled } from './operated.ts'
-
-async function install(name: string, spoil?: (connect: Connect) => Connect): Promise<Operated> {
-  const site = await operateInstalled(name, '', spoil)
-  onTestFinished(site.close)
-  return site
-}
+import { editPlaybook, installForTest, operate, type Operated } from './operated.ts'
+import { interceptCommands } from './wrapSessions.ts'
 
 it("advises no emergency repair while only DTR's health requests time out", async () => {
   const timedOut = { code: 28, stdout: '', stderr: 'curl: (28) Operation timed out' }
   const isHealthRequest = (argv: readonly string[] = []): boolean =>
     argv.includes('runbook-dtr-cluster') || argv.at(-1)?.endsWith('/_ping') === true
-  const site = await install('dtr-ha', connect => async host => {
+  const site = await installForTest('dtr-ha', '', connect => async host => {
     const session = await connect(host)
     if (!host.name.startsWith('d')) return session
     return {
@@ -34,8 +29,9 @@ it("advises no emergency repair while only DTR's health requests time out", asyn
 })
 
 it('gives up no host that only refuses the login', async () => {
-  const site = await install(
+  const site = await installForTest(
     'swarm-ha',
+    '',
     connect => host =>
       host.name === 'm2'
         ? Promise.reject(
@@ -49,7 +45,7 @@ it('gives up no host that only refuses the login', async () => {
 })
 
 it('neither awaits the hosts of a site that was given up, nor gives them up again', async () => {
-  const site = await install('dtr-ha')
+  const site = await installForTest('dtr-ha')
   for (const host of ['m1', 'd1']) powerOff(site.simulation, host)
   expect((await site.type('runbook recover dc-loss dtr-ha.yml --give-up m1,d1 --yes')).code).toBe(0)
   const { text } = await site.type('runbook status dtr-ha.yml')
@@ -59,7 +55,7 @@ it('neither awaits the hosts of a site that was given up, nor gives them up agai
 })
 
 it('does not wait for hosts that the swarm has given up', async () => {
-  const site = await install('swarm-ha')
+  const site = await installForTest('swarm-ha')
   for (const host of ['m2', 'm3']) Object.assign(site.simulation.hosts[host] ?? {}, { up: false })
   await site.type('runbook recover swarm-quorum-loss swarm-ha.yml --without m2,m3 --yes')
   const { text } = await site.type('runbook status swarm-ha.yml')
@@ -69,21 +65,19 @@ it('does not wait for hosts that the swarm has given up', async () => {
 })
 
 it('ends a run that has failed for want of a quorum with the remedy, and not with a resume', async () => {
-  const site: Operated = await install('dtr-ha', connect => async host => {
-    const session = await connect(host)
-    return {
-      ...session,
-      exec(line, options) {
-        for (const name of options.job.includes('dtr.start') ? ['d1', 'd2'] : []) {
-          const { containers, volumes } = readEngineState(site.simulation, name)
-          for (const objects of [containers, volumes])
-            for (const key of Object.keys(objects))
-              if (key.startsWith('dtr-')) Reflect.deleteProperty(objects, key)
-        }
-        return session.exec(line, options)
-      },
-    }
-  })
+  const site: Operated = await installForTest(
+    'dtr-ha',
+    '',
+    interceptCommands((_line, _, options) => {
+      for (const name of options.job.includes('dtr.start') ? ['d1', 'd2'] : []) {
+        const { containers, volumes } = readEngineState(site.simulation, name)
+        for (const objects of [containers, volumes])
+          for (const key of Object.keys(objects))
+            if (key.startsWith('dtr-')) Reflect.deleteProperty(objects, key)
+      }
+      return undefined
+    }),
+  )
   const [id = ''] =
     Object.entries(getSimulatedDtr(site.simulation)?.members ?? {}).find(([, { host }]) => host === 'd3') ??
     []
@@ -99,10 +93,8 @@ it('ends a run that has failed for want of a quorum with the remedy, and not wit
 })
 
 it("names a stack's volume, which no backup has, in the backup, its check and status", async () => {
-  const site = await operateInstalled('stack', 'backup: { to: { directory: backups } }\n')
-  onTestFinished(site.close)
-  const path = join(site.folder, 'stack.yml')
-  writeFileSync(path, readFileSync(path, 'utf8').replace('cache: { disposable: true }', '{}'))
+  const site = await installForTest('stack', 'backup: { to: { directory: backups } }\n')
+  editPlaybook(site, 'cache: { disposable: true }', '{}')
   for (const command of ['backup create stack.yml --yes', 'backup verify stack.yml'])
     expect((await site.type(`runbook ${command}`)).text).toContain('not in the backup: volume shop_cache')
   expect((await site.type('runbook status stack.yml')).text).toMatch(
@@ -111,8 +103,7 @@ it("names a stack's volume, which no backup has, in the backup, its check and st
 })
 
 it("counts the open registry's images as backed up, which they are by default", async () => {
-  const site = await operateInstalled('registry-ha', 'backup: { to: { directory: backups } }\n')
-  onTestFinished(site.close)
+  const site = await installForTest('registry-ha', 'backup: { to: { directory: backups } }\n')
   expect((await site.type('runbook backup create registry-ha.yml --yes')).text).toMatch(
     /^(?!.*not in the backup).*done/,
   )
@@ -122,16 +113,14 @@ it("counts the open registry's images as backed up, which they are by default", 
 })
 
 it('advises to resume a run that Ctrl-C has stopped, as that run did, until it is given up', async () => {
-  const site = await operate('stack', '', connect => async host => {
-    const session = await connect(host)
-    return {
-      ...session,
-      exec(line, options) {
-        if (options.job.includes('swarm.init')) process.emit('SIGINT', 'SIGINT')
-        return session.exec(line, options)
-      },
-    }
-  })
+  const site = await operate(
+    'stack',
+    '',
+    interceptCommands((_line, _, options) => {
+      if (options.job.includes('swarm.init')) process.emit('SIGINT', 'SIGINT')
+      return undefined
+    }),
+  )
   const { next } = await site.type('runbook apply stack.yml --yes')
   expect(next).toEqual([expect.stringMatching(/^runbook resume /)])
   const status = await site.type('runbook status stack.yml')
@@ -143,7 +132,7 @@ it('advises to resume a run that Ctrl-C has stopped, as that run did, until it i
 
 it('deploys although a task that the swarm keeps replacing has changed its state since the plan', async () => {
   let onLock = (): void => undefined
-  const site = await install('stack', connect => async host => {
+  const site = await installForTest('stack', '', connect => async host => {
     const session = await connect(host)
     const lease = session.lease?.bind(session)
     if (!lease) return session
@@ -170,8 +159,7 @@ it('deploys although a task that the swarm keeps replacing has changed its state
 })
 
 it('names no restore that a silent host would keep from starting', async () => {
-  const site = await operateInstalled('registry-ha', 'backup: { to: { directory: backups } }\n')
-  onTestFinished(site.close)
+  const site = await installForTest('registry-ha', 'backup: { to: { directory: backups } }\n')
   await site.type('runbook backup create registry-ha.yml --yes')
   emptyStores(site.simulation)
   powerOff(site.simulation, 'r2')

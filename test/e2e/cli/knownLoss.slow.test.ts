@@ -1,6 +1,6 @@
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { emptyStores } from '../../../src/simulated/faults/damage.ts'
 import { getBlobStoreId, getSimulatedDtr } from '../../../src/simulated/state/dtr.ts'
 import {
@@ -10,7 +10,7 @@ import {
 } from '../../../src/simulated/state/storage.ts'
 import { getOsState } from '../../../src/os/bareHost.ts'
 import { getMutableSimulatedHostState } from '../../../src/steps/kinds/simulatedState.ts'
-import { operateInstalled, type Operated, type Screen } from './operated.ts'
+import { installForTest, rewritePlaybook, type Operated, type Screen } from './operated.ts'
 
 const EXPORT = 'nfs://198.51.100.40/export/registry'
 const BUCKET = 'https://s3.example.com/images'
@@ -26,17 +26,6 @@ async function succeed(site: Operated, command: string): Promise<Screen> {
   return screen
 }
 
-async function install(name: string, text: string): Promise<Operated> {
-  const site = await operateInstalled(name, text)
-  onTestFinished(site.close)
-  return site
-}
-
-function edit({ folder, topology }: Operated, change: (text: string) => string): void {
-  const path = join(folder, `${topology.name}.yml`)
-  writeFileSync(path, change(readFileSync(path, 'utf8')))
-}
-
 async function expectLoss(site: Operated, text: RegExp): Promise<readonly string[]> {
   const status = await site.type(`runbook status ${site.topology.name}.yml`)
   expect(status.text).toMatch(/^\S+: DATA LOST\. Gone: images\..*RB1123/)
@@ -47,7 +36,7 @@ async function expectLoss(site: Operated, text: RegExp): Promise<readonly string
 
 describe('a loss in the open registry', () => {
   const installOn = (storage: string, more = '') =>
-    install(
+    installForTest(
       'own',
       `runbook: 1
 name: own
@@ -117,7 +106,7 @@ ${more}`,
   it('marks a backup that has no list of tags, which then replaces no older backup set', async () => {
     const site = await backUpAndWipe()
     push(site, ['app:3'])
-    edit(site, text => text.replace('secret:', 'users: { ann: "env:NOT_SET" }, secret:'))
+    rewritePlaybook(site, text => text.replace('secret:', 'users: { ann: "env:NOT_SET" }, secret:'))
     expect((await succeed(site, 'backup create --set later --yes')).text).toContain('set later is marked')
     expect(readdirSync(join(site.folder, 'backups'))).toEqual(['good', 'later'])
   })
@@ -150,11 +139,11 @@ ${more}`,
       await succeed(site, 'apply --yes')
     }
     expect(await expectLoss(site, /storage was wiped/)).toEqual(['runbook explain RB1123'])
-    edit(site, text => text + ACCEPT)
+    rewritePlaybook(site, text => text + ACCEPT)
     expect((await succeed(site, 'apply --yes')).text).toMatch(
       /the loss of images is accepted.* delete the tags .* Only then delete the entry/,
     )
-    edit(site, text => text.replace(ACCEPT, ''))
+    rewritePlaybook(site, text => text.replace(ACCEPT, ''))
     await succeed(site, 'status')
   })
 
@@ -180,13 +169,13 @@ ${more}`,
     ],
   ])('is not made up for a playbook that %s', async (_, change) => {
     const site = await installOn(NFS)
-    edit(site, change)
+    rewritePlaybook(site, change)
     expect((await site.type('runbook plan own.yml')).text).not.toContain('RB1122')
   })
 })
 
 it("a wipe of DTR's storage is not hidden by apply, nor by more new tags than the sample has", async () => {
-  const site = await install('dtr-ha', BACKUP)
+  const site = await installForTest('dtr-ha', BACKUP)
   const push = (tags: readonly string[]): void => {
     const dtr = getSimulatedDtr(site.simulation)
     if (!dtr) throw new Error('no DTR is installed')
@@ -206,7 +195,7 @@ it("a wipe of DTR's storage is not hidden by apply, nor by more new tags than th
 })
 
 it("a loss of DTR's tags does not end by a backup that cannot read the list of the last good backup set", async () => {
-  const site = await install('dtr-ha', BACKUP)
+  const site = await installForTest('dtr-ha', BACKUP)
   const dtr = () => getSimulatedDtr(site.simulation) ?? expect.fail('no DTR is installed')
   const stores = [getBlobStoreId(site.simulation, dtr(), Object.keys(dtr().members)[0] ?? '')]
   dtr().tags['team/app:1'] = { digest: digestOf('first'), stores }

@@ -1,5 +1,4 @@
-import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { apply } from '../../../src/cli/commands/apply.ts'
@@ -10,6 +9,7 @@ import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { serveSimulatedClusterOverSsh } from '../../support/simulatedCluster.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { captureIo } from './captureIo.ts'
+import { createTestFolder } from '../../support/temporaryFolder.ts'
 
 const FULL_DISK = 'FATA[0007] write /var/lib/docker/tmp/x: no space left on device'
 
@@ -30,8 +30,7 @@ function failFirstJoin(connect: Connect): Connect {
 }
 
 it('logs 47 steps, one of them failing, in 40 lines that end with the reason', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'runbook-log-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const folder = createTestFolder()
   cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
   let log = ''
   const write = (text: string): void => void (log += text)

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { simulateEngineStop } from '../../../src/simulated/state/docker.ts'
@@ -9,33 +9,20 @@ import {
   listSimulatedImages,
   setSimulatedStore,
 } from '../../../src/simulated/state/storage.ts'
-import type { Connect } from '../../../src/hosts/session.ts'
-import { operateInstalled, operateOnce, type Operated, type Screen } from './operated.ts'
+import {
+  installForTest,
+  operateInstalled,
+  operateOnce,
+  rewritePlaybook,
+  succeed,
+  type Operated,
+  type Screen,
+} from './operated.ts'
+import { interceptCommands } from './wrapSessions.ts'
 
 const TAGS = ['team/app:1', 'team/app:2', 'team/web:1']
 const digestOf = (tag: string): string => `sha256:${Buffer.from(tag).toString('hex').padEnd(64, '0')}`
 const IMAGES = Object.fromEntries(TAGS.map(tag => [tag, digestOf(tag)]))
-
-async function install(
-  name: string,
-  more: string,
-  injectFaults?: (connect: Connect) => Connect,
-): Promise<Operated> {
-  const site = await operateInstalled(name, more, injectFaults)
-  onTestFinished(site.close)
-  return site
-}
-
-async function succeed(site: Operated, command: string): Promise<Screen> {
-  const screen = await site.type(command)
-  expect(screen.code, screen.text).toBe(0)
-  return screen
-}
-
-function edit({ folder, topology }: Operated, change: (text: string) => string): void {
-  const path = join(folder, `${topology.name}.yml`)
-  writeFileSync(path, change(readFileSync(path, 'utf8')))
-}
 
 /** Types `status` and then each `next:`, until `status` says that all is well. Returns the screens of what was advised. */
 async function followAdvice(site: Operated): Promise<readonly (Screen & { readonly command: string })[]> {
@@ -209,18 +196,16 @@ backup: { to: { directory: backups }, images: ${images}, keep: 1 }
   /** Installs and backs up a registry with images, whose snapshot commands keep and replace the whole store. */
   async function installAndBackUp(storage: string, store: string, images: string): Promise<Operated> {
     let snapshot = { files: {} }
-    const site: Operated = await install('own', playbookOn(storage, images), connect => async host => {
-      const session = await connect(host)
-      return {
-        ...session,
-        exec(line, options) {
-          if (line.argv[0] !== 'echo') return session.exec(line, options)
-          if (line.argv[1] === 'take') snapshot = getSimulatedStore(site.simulation, store)
-          else setSimulatedStore(site.simulation, store, snapshot)
-          return Promise.resolve({ code: 0, stdout: '', stderr: '' })
-        },
-      }
-    })
+    const site: Operated = await installForTest(
+      'own',
+      playbookOn(storage, images),
+      interceptCommands(line => {
+        if (line.argv[0] !== 'echo') return undefined
+        if (line.argv[1] === 'take') snapshot = getSimulatedStore(site.simulation, store)
+        else setSimulatedStore(site.simulation, store, snapshot)
+        return { code: 0, stdout: '', stderr: '' }
+      }),
+    )
     put(site, store, IMAGES)
     await succeed(site, 'runbook backup create own.yml --set good --yes')
     return site
@@ -291,20 +276,20 @@ backup: { to: { directory: backups }, images: ${images}, keep: 1 }
     // A controller may die between the set and its assessment.
     rmSync(join(site.folder, 'backups/third/assessment.json'))
     expect((await site.type('runbook backup verify own.yml')).text).toContain('set good is complete')
-    edit(site, text => `${text}accept: [{ code: RB1123, reason: the team has left }]\n`)
+    rewritePlaybook(site, text => `${text}accept: [{ code: RB1123, reason: the team has left }]\n`)
     await succeed(site, 'runbook backup create own.yml --set fourth --yes')
     expect(readdirSync(join(site.folder, 'backups'))).toEqual(['fourth'])
   })
 
   it('need not exist for a second backup, which needs no password of a user either', async () => {
-    const site = await install('registry-ha', 'backup: { to: { directory: backups } }\n')
+    const site = await installForTest('registry-ha', 'backup: { to: { directory: backups } }\n')
     await succeed(site, 'runbook backup create registry-ha.yml --yes')
-    edit(site, text => text.replace('env:ALICE_PASSWORD', 'env:NOT_SET'))
+    rewritePlaybook(site, text => text.replace('env:ALICE_PASSWORD', 'env:NOT_SET'))
     const { text } = await succeed(site, 'runbook backup create registry-ha.yml --set second --yes')
     expect(text).toContain('the set gets no list of tags, because the secret env:NOT_SET is missing')
     put(site, EXPORT, IMAGES)
     await succeed(site, 'runbook backup create registry-ha.yml --set third --yes')
-    edit(site, text => text.replace('env:NOT_SET', 'env:ALICE_PASSWORD'))
+    rewritePlaybook(site, text => text.replace('env:NOT_SET', 'env:ALICE_PASSWORD'))
     wipe(site, EXPORT)
     const restore = await succeed(site, 'runbook restore registry-ha.yml')
     expect(restore.text).toContain("3 of 3 tags can be pulled (by the registry's own list)")

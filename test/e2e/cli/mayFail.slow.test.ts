@@ -1,12 +1,16 @@
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { apply } from '../../../src/cli/commands/apply.ts'
 import { resume } from '../../../src/cli/commands/resume.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
-import { serveSimulatedClusterOverSsh, type SimulatedCluster } from '../../support/simulatedCluster.ts'
+import {
+  servePlaybookOverSsh,
+  serveSimulatedClusterOverSsh,
+  type SimulatedCluster,
+} from '../../support/simulatedCluster.ts'
 import { captureIo } from './captureIo.ts'
+import { createSuiteFolder } from '../../support/temporaryFolder.ts'
 
 /** One story on three pretend hosts. Each test goes on where the one before ended. */
 
@@ -23,22 +27,16 @@ steps:
   - name: Patch
     file: { path: /srv/patched, content: "1" }
 `
-let folder = ''
+const folder = createSuiteFolder()
 let output = ''
 let cluster: SimulatedCluster
 
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'runbook-may-fail-'))
   writeFileSync(join(folder, file), playbook)
   const { io } = captureIo(folder, { out: text => void (output += text), err: text => void (output += text) })
-  cluster = await serveSimulatedClusterOverSsh((await loadValidPlaybook(file, io)).topology, io, {
-    speedFactor: 2000,
-  })
+  cluster = await servePlaybookOverSsh(file, io)
 })
-afterAll(async () => {
-  await cluster.close()
-  rmSync(folder, { recursive: true })
-})
+afterAll(() => cluster.close())
 
 const running = { output: 'plain' as const, parallel: 10, runsDir: 'runs' }
 const applying = (mayFail?: number): Promise<number> => {

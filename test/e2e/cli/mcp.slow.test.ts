@@ -1,5 +1,4 @@
-import { appendFileSync, cpSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { appendFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Client } from '@modelcontextprotocol/sdk/client/index.js'
 import { StdioClientTransport } from '@modelcontextprotocol/sdk/client/stdio.js'
@@ -9,9 +8,9 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { serveMcp } from '../../../src/cli/mcpServer.ts'
 import { mcpTools } from '../../../src/cli/mcpTools.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
-import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { shipped } from '../../support/shipped.ts'
 import { type Standing, standing } from './standing.ts'
+import { copyExamplesForSuite } from '../../support/temporaryFolder.ts'
 
 interface Answer {
   readonly text: string
@@ -95,11 +94,7 @@ describe('an assistant beside a cluster', () => {
 })
 
 describe('the server as it is shipped', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'runbook-mcp-'))
-  cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
-  afterAll(() => {
-    rmSync(folder, { recursive: true })
-  })
+  const folder = copyExamplesForSuite()
 
   it('talks to a client over stdio, and plans texts without their files', async () => {
     const transport = new StdioClientTransport({

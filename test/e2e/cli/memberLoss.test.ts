@@ -1,11 +1,10 @@
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it } from 'vitest'
 import { changeStores, emptyStores, powerOff, powerOn } from '../../../src/simulated/faults/damage.ts'
 import { registryPaths } from '../../../src/products/registry/paths.ts'
-import { operateInstalled } from './operated.ts'
+import { installForTest } from './operated.ts'
 
 it('does not repair a member that cannot start for lack of its marker', async () => {
-  const site = await operateInstalled('registry-ha', '')
-  onTestFinished(site.close)
+  const site = await installForTest('registry-ha')
   emptyStores(site.simulation)
   powerOff(site.simulation, 'r2')
   powerOn(site.simulation, 'r2')
@@ -17,8 +16,7 @@ it('does not repair a member that cannot start for lack of its marker', async ()
 it.each(['unit', 'config', 'unfinished'] as const)(
   'sees a wipe by the last old member, whatever has happened to its file: %s',
   async name => {
-    const site = await operateInstalled('registry-ha', '')
-    onTestFinished(site.close)
+    const site = await installForTest('registry-ha')
     changeStores(site.simulation, { files: { 'team/new:1': `sha256:${'c'.repeat(64)}` } })
     site.reinstall(['r1', 'r2'])
     const { files = {} } = site.simulation.hosts['r3'] ?? {}

@@ -1,21 +1,20 @@
-import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, expect, it } from 'vitest'
+import { expect, it } from 'vitest'
 import { CommandError } from '../../../src/adapters/terminal/exit.ts'
 import { createSteadyClock } from '../../../src/adapters/terminal/steadyClock.ts'
 import { missing, RealRegistry } from '../../unit/adapters/imageCopy/real.ts'
 import { captureIo } from './captureIo.ts'
 import { typed } from './readLine.ts'
-import { copyExamples } from '../../support/folders.ts'
+import { copyExamplesForSuite } from '../../support/temporaryFolder.ts'
 
-const folder = copyExamples()
+const folder = copyExamplesForSuite()
 // Should a check of the flags fail to stop the command, it finds no host but this machine.
 writeFileSync(
   join(folder, 'dtr.yml'),
   readFileSync(join(folder, 'dtr-ha.yml'), 'utf8').replaceAll('198.51.100.', '127.0.1.'),
 )
 const captured = captureIo(folder, { clock: createSteadyClock(), env: {} })
-afterAll(() => rmSync(folder, { recursive: true }))
 
 const migrate = (line: string): Promise<number> => {
   captured.clear()

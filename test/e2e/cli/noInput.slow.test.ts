@@ -1,20 +1,17 @@
 import { spawn } from 'node:child_process'
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, it } from 'vitest'
-import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
+import { beforeAll, expect, it } from 'vitest'
 import { readSecretCommand } from '../../../src/adapters/secrets/command.ts'
 import { shipped } from '../../support/shipped.ts'
 import { whyMissing } from '../../support/programs.ts'
+import { copyExamplesForSuite } from '../../support/temporaryFolder.ts'
 
 /** Real processes behind a real terminal, which util-linux' `script` makes. */
 const hasTerminal = whyMissing('script') === undefined
 
-let folder = ''
+const folder = copyExamplesForSuite()
 beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), 'runbook-no-input-'))
-  cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
   const minimal = readFileSync(join(folder, 'minimal.yml'), 'utf8')
   const asks = minimal
     .replace('env:UCP_ADMIN_PASSWORD', 'prompt:UCP password')
@@ -22,7 +19,6 @@ beforeAll(() => {
     .replaceAll(/address: 198.51.100/g, 'port: 1, address: 127.0.0')
   writeFileSync(join(folder, 'asks.yml'), asks)
 })
-afterAll(() => rmSync(folder, { recursive: true }))
 
 /** What a person at a terminal sees who types `typed` half a second after being asked. */
 async function atTerminal(

@@ -1,7 +1,6 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { beforeAll, expect, it } from 'vitest'
 import { abandon } from '../../../src/cli/commands/abandon.ts'
 import { apply } from '../../../src/cli/commands/apply.ts'
 import { plan } from '../../../src/cli/commands/plan.ts'
@@ -10,8 +9,9 @@ import { getOsState } from '../../../src/os/bareHost.ts'
 import { readSimulatedHostState } from '../../../src/steps/kinds/simulatedState.ts'
 import { parseOnlyFlag } from '../../../src/workflow/observe/onlyFlag.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
-import { simulateCluster, type DirectCluster } from '../../support/simulatedCluster.ts'
+import { simulatePlaybook, type DirectCluster } from '../../support/simulatedCluster.ts'
 import { captureIo } from './captureIo.ts'
+import { createSuiteFolder } from '../../support/temporaryFolder.ts'
 
 /** One story on four pretend hosts. Each test goes on where the one before ended. */
 
@@ -39,20 +39,16 @@ steps:
     hosts: [w1]
     file: { path: /srv/data, content: "1" }
 `
-let folder = ''
+const folder = createSuiteFolder()
 let out = ''
 let err = ''
 let cluster: DirectCluster
 
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'runbook-only-'))
   writeFileSync(join(folder, file), playbook)
   const { io } = captureIo(folder, { out: text => void (out += text), err: text => void (err += text) })
-  cluster = simulateCluster((await loadValidPlaybook(file, io)).topology, io, {
-    speedFactor: 2000,
-  })
+  cluster = await simulatePlaybook(file, io)
 })
-afterAll(() => rmSync(folder, { recursive: true }))
 
 const running = { output: 'plain' as const, parallel: 10, runsDir: 'runs' }
 const planning = (only?: string, more: { readonly out?: string; readonly without?: string } = {}) => {

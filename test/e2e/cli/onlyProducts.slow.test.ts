@@ -1,20 +1,18 @@
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { beforeAll, expect, it } from 'vitest'
 import { apply } from '../../../src/cli/commands/apply.ts'
 import { plan } from '../../../src/cli/commands/plan.ts'
 import { readSimulatedHostState } from '../../../src/steps/kinds/simulatedState.ts'
-import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
-import { simulateCluster, type DirectCluster } from '../../support/simulatedCluster.ts'
+import { simulatePlaybook, type DirectCluster } from '../../support/simulatedCluster.ts'
 import type { CommandError } from '../../../src/adapters/terminal/exit.ts'
-import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { captureIo } from './captureIo.ts'
+import { copyExamplesForSuite } from '../../support/temporaryFolder.ts'
 
 /** One story on a pretend cluster whose playbook has custom steps too. */
 
 const file = 'own.yml'
-let folder = ''
+const folder = copyExamplesForSuite()
 let out = ''
 let cluster: DirectCluster
 
@@ -25,8 +23,6 @@ const readWithSpareHosts = (): string =>
   )
 
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'runbook-only-products-'))
-  cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
   const own = `
 steps:
   - name: First
@@ -39,11 +35,8 @@ steps:
 `
   writeFileSync(join(folder, file), readWithSpareHosts() + own)
   const { io } = captureIo(folder, { out: text => void (out += text), err: text => void (out += text) })
-  cluster = simulateCluster((await loadValidPlaybook(file, io)).topology, io, {
-    speedFactor: 2000,
-  })
+  cluster = await simulatePlaybook(file, io)
 })
-afterAll(() => rmSync(folder, { recursive: true }))
 
 const applying = (only?: string): Promise<number> => {
   out = ''

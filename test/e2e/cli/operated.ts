@@ -1,6 +1,7 @@
-import { appendFileSync, chmodSync, mkdirSync } from 'node:fs'
+import { appendFileSync, chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { expect, onTestFinished } from 'vitest'
 import { extractSetOptions } from '../../../src/cli/setOptions.ts'
 import { createBareSimulation } from '../../../src/os/bareHost.ts'
 import { getOrCompute } from '../../../src/plan/cached.ts'
@@ -74,6 +75,40 @@ export async function operateInstalled(
     return site.simulation
   })
   return openSite(name, more, injectFaults, installed)
+}
+
+/** Like `operateInstalled`, and closes the site when the test ends. */
+export async function installForTest(
+  name: string,
+  more = '',
+  injectFaults?: SimulationOptions['spoil'],
+): Promise<Operated> {
+  const site = await operateInstalled(name, more, injectFaults)
+  onTestFinished(site.close)
+  return site
+}
+
+/** Runs a command line. Fails the test unless it ends with 0. */
+export async function succeed(site: Operated, command: string): Promise<Screen> {
+  const screen = await site.type(command)
+  expect(screen.code, screen.text).toBe(0)
+  return screen
+}
+
+/** Replaces `from` in a file of the site. Fails the test if the file does not have it. */
+export function editFile({ folder }: Operated, file: string, from: string | RegExp, to: string): void {
+  const path = join(folder, file)
+  const text = readFileSync(path, 'utf8')
+  expect(text).toMatch(from)
+  writeFileSync(path, text.replace(from, to))
+}
+
+export const editPlaybook = (site: Operated, from: string | RegExp, to: string): void =>
+  editFile(site, `${site.name}.yml`, from, to)
+
+export function rewritePlaybook({ folder, name }: Operated, change: (text: string) => string): void {
+  const path = join(folder, `${name}.yml`)
+  writeFileSync(path, change(readFileSync(path, 'utf8')))
 }
 
 const prepared = new Map<string, Promise<{ site: Operated; writeFiles: (folder: string) => void }>>()

@@ -11,6 +11,7 @@ import {
 } from '../../../src/simulated/state/storage.ts'
 import type { SimulationOptions } from '../../support/simulatedCluster.ts'
 import { type Operated, operateInstalled, operateOnce } from './operated.ts'
+import { interceptCommands, wrapSessions } from './wrapSessions.ts'
 
 let site: Operated
 afterEach(() => site.close())
@@ -64,16 +65,9 @@ it('restores one repository from the newest set that has it, and leaves other de
 })
 
 it('fails if a tag of the restored repository cannot be pulled', async () => {
-  await openRegistry(connect => async host => {
-    const session = await connect(host)
-    return {
-      ...session,
-      exec: (line, options) =>
-        line.argv[3] === 'runbook-restore-open-images'
-          ? Promise.resolve(exit(0))
-          : session.exec(line, options),
-    }
-  })
+  await openRegistry(
+    interceptCommands(line => (line.argv[3] === 'runbook-restore-open-images' ? exit(0) : undefined)),
+  )
   setImages({ 'team/app:1': 'sha256:a1', 'team/app:2': 'sha256:a2' })
   await type(0, 'backup create site.yml --yes')
   setImages({ 'team/app:1': 'sha256:a1' })
@@ -84,14 +78,15 @@ it('fails if a tag of the restored repository cannot be pulled', async () => {
 
 it.each(['', ' --repository team/app'])('fails `restore%s` if a tag gets no verdict', async flag => {
   let isOverloaded = false
-  await openRegistry(connect => async host => {
-    const session = await connect(host)
-    const spoil = (text: string) =>
-      isOverloaded ? text.replace(/^ok (team\/app:1 \S+)/m, 'broken $1 manifest 503') : text
-    const probe: typeof session.probe = async (...args) =>
-      (await session.probe(...args)).map(answer => ({ ...answer, stdout: spoil(answer.stdout) }))
-    return { ...session, probe }
-  })
+  await openRegistry(
+    wrapSessions(session => {
+      const spoil = (text: string) =>
+        isOverloaded ? text.replace(/^ok (team\/app:1 \S+)/m, 'broken $1 manifest 503') : text
+      const probe: typeof session.probe = async (...args) =>
+        (await session.probe(...args)).map(answer => ({ ...answer, stdout: spoil(answer.stdout) }))
+      return { probe }
+    }),
+  )
   setImages({ 'team/app:1': 'sha256:a1', 'team/app:2': 'sha256:a2' })
   await type(0, 'backup create site.yml --yes')
   isOverloaded = true
@@ -107,17 +102,15 @@ async function backUpImagesWithRestic(spoil?: SimulationOptions['spoil']): Promi
 
 it('says how it has checked the layers beside restic, and checks only a repository that it has restored', async () => {
   const scopes: string[] = []
-  const created = await backUpImagesWithRestic(connect => async host => {
-    const session = await connect(host)
-    return {
-      ...session,
+  const created = await backUpImagesWithRestic(
+    wrapSessions(session => ({
       probe(lines, options) {
         for (const { argv } of lines)
           if (argv[3] === 'runbook-inventory') scopes.push(argv.slice(9, 13).join(' '))
         return session.probe(lines, options)
       },
-    }
-  })
+    })),
+  )
   setImages({})
   const restored = await type(0, 'restore site.yml')
   expect(scopes.at(-1)).toBe('page   /srv/images')
@@ -150,16 +143,11 @@ it('warns of a note of damage that cannot be read, and goes on', async () => {
 
 it('resumes a restore of lost images from restic that broke off before the first blob', async () => {
   let isCutOff = true
-  await backUpImagesWithRestic(connect => async host => {
-    const session = await connect(host)
-    return {
-      ...session,
-      exec: (line, options) =>
-        isCutOff && line.argv[3] === 'runbook-restic-fetch-file'
-          ? Promise.resolve(exit(3))
-          : session.exec(line, options),
-    }
-  })
+  await backUpImagesWithRestic(
+    interceptCommands(line =>
+      isCutOff && line.argv[3] === 'runbook-restic-fetch-file' ? exit(3) : undefined,
+    ),
+  )
   setSimulatedStore(site.simulation, getStoreName(), {
     ...getSimulatedStore(site.simulation, getStoreName()),
     files: {},
@@ -172,17 +160,12 @@ it('resumes a restore of lost images from restic that broke off before the first
 
 it('refuses images that turn out damaged while they download to a registry that runs', async () => {
   const file = () => join(site.folder, 'backups/first/images.tar')
-  await openRegistry(connect => async host => {
-    const session = await connect(host)
-    return {
-      ...session,
-      exec(line, options) {
-        if (line.argv[3] === 'runbook-restore-room')
-          writeFileSync(file(), readFileSync(file()).fill('w', 0, 1))
-        return session.exec(line, options)
-      },
-    }
-  })
+  await openRegistry(
+    interceptCommands(line => {
+      if (line.argv[3] === 'runbook-restore-room') writeFileSync(file(), readFileSync(file()).fill('w', 0, 1))
+      return undefined
+    }),
+  )
   setImages({ 'team/app:1': 'sha256:a1', 'team/app:2': 'sha256:a2' })
   await type(0, 'backup create site.yml --yes --backup first')
   setImages({ 'team/app:1': 'sha256:a1' })
@@ -198,17 +181,13 @@ it('points to restic in the plan once the last set is large', async () => {
 })
 
 it('advises a new backup at once if the spool is too small', async () => {
-  await openRegistry(connect => async host => {
-    const session = await connect(host)
-    return {
-      ...session,
-      exec(line, options) {
-        if (line.argv[3] !== 'runbook-backup-open-images') return session.exec(line, options)
-        options.onLine('err', 'runbook: the images need 117 MB: name a larger disk as backup.spool')
-        return Promise.resolve(exit(3))
-      },
-    }
-  })
+  await openRegistry(
+    interceptCommands((line, _, options) => {
+      if (line.argv[3] !== 'runbook-backup-open-images') return undefined
+      options.onLine('err', 'runbook: the images need 117 MB: name a larger disk as backup.spool')
+      return exit(3)
+    }),
+  )
   expect(await type(15, 'backup create site.yml --yes')).toContain('next: runbook backup create site.yml')
 })
 
@@ -223,20 +202,22 @@ async function backUpLargeVolume(beforeScript?: (name: string) => void): Promise
     await type(0, 'backup create volumes.yml --yes --backup first')
     return site
   }
-  site = await operateOnce('large volume', prepare, connect => async host => {
-    const session = await connect(host)
-    const take = session.take?.bind(session)
-    return {
-      ...session,
-      exec(line, options) {
-        const name = line.argv[3] ?? ''
-        calls.push(name)
-        beforeScript?.(name)
-        return session.exec(line, options)
-      },
-      ...(take && { take: (...piece) => (calls.push('upload'), take(...piece)) }),
-    }
-  })
+  site = await operateOnce(
+    'large volume',
+    prepare,
+    wrapSessions(session => {
+      const take = session.take?.bind(session)
+      return {
+        exec(line, options) {
+          const name = line.argv[3] ?? ''
+          calls.push(name)
+          beforeScript?.(name)
+          return session.exec(line, options)
+        },
+        ...(take && { take: (...piece) => (calls.push('upload'), take(...piece)) }),
+      }
+    }),
+  )
   return calls
 }
 

@@ -1,20 +1,15 @@
-import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
+import { appendFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { powerOff, powerOn } from '../../../src/simulated/faults/damage.ts'
 import { getSwarms } from '../../../src/simulated/state/docker.ts'
 import { findPin, withPin } from '../../../src/products/stacks/pin.ts'
 import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
-import { type Operated, operateInstalled, operateOnce } from './operated.ts'
+import { editFile, editPlaybook, operateInstalled, operateOnce, type Operated } from './operated.ts'
 
 const COMPOSE = 'files/orders/compose.yml'
 let site: Operated
 
-function edit(file: string, before: string | RegExp, after: string): void {
-  const text = readFileSync(join(site.folder, file), 'utf8')
-  expect(text).toMatch(before)
-  writeFileSync(join(site.folder, file), text.replace(before, after))
-}
 const run = (command: string) => site.type(`runbook ${command.replace('FILE', 'volumes.yml')}`)
 async function succeed(command: string): Promise<string> {
   const { code, text } = await run(command)
@@ -30,7 +25,7 @@ beforeEach(async () => {
   site = await operateOnce('pinned database', async () => {
     site = await operateInstalled('volumes', '')
     addRows(site.simulation, 'shop_orders', ['tea'])
-    edit(COMPOSE, 'node.hostname == w1', 'node.role == worker')
+    editFile(site, COMPOSE, 'node.hostname == w1', 'node.role == worker')
     expect(await succeed('apply FILE --yes')).not.toContain('RB1441')
     return site
   })
@@ -61,7 +56,7 @@ it('is pinned by its first deployment', async () => {
 
 it('stays with its moved data through a release, its rollback and a return', async () => {
   await succeed('backup create FILE --yes')
-  edit(COMPOSE, 'postgres:17', 'postgres:18')
+  editFile(site, COMPOSE, 'postgres:17', 'postgres:18')
   await succeed('apply FILE --yes')
   expect(getPin()).toBe('w1')
   await succeed('restore FILE --volume orders --to w2')
@@ -77,7 +72,7 @@ it('stays with its moved data through a release, its rollback and a return', asy
 })
 
 it('is let go once its volume is disposable', async () => {
-  edit('volumes.yml', / {6}orders:.*\n( {8}.*\n)*/, '      orders: { disposable: true }\n')
+  editPlaybook(site, / {6}orders:.*\n( {8}.*\n)*/, '      orders: { disposable: true }\n')
   await succeed('apply FILE --yes')
   expect(getPin()).toBeUndefined()
 })
@@ -85,8 +80,8 @@ it('is let go once its volume is disposable', async () => {
 it('starts on another node only if the loss of its data is accepted', async () => {
   await succeed('backup create FILE --yes')
   powerOff(site.simulation, 'w1')
-  edit('volumes.yml', /  w1: .*\n/, '')
-  edit('volumes.yml', '[w1, w2]', '[w2]')
+  editPlaybook(site, /  w1: .*\n/, '')
+  editPlaybook(site, '[w1, w2]', '[w2]')
   expect((await run('apply FILE --yes --prune')).code).toBe(12)
   appendFileSync(join(site.folder, 'volumes.yml'), 'accept: [{ code: RB1443, reason: test data }]\n')
   await succeed('apply FILE --yes --prune')

@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir, userInfo } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { userInfo } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, expect, test } from 'vitest'
 import { CommandError } from '../../../src/adapters/terminal/exit.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { apply } from '../../../src/cli/commands/apply.ts'
@@ -10,10 +10,11 @@ import { plan } from '../../../src/cli/commands/plan.ts'
 import type { SavedPlan } from '../../../src/plan/saved.ts'
 import { noSshd, type Sshd, startSshd } from '../../unit/hosts/sshd.ts'
 import { captureIo } from './captureIo.ts'
+import { createSuiteFolder } from '../../support/temporaryFolder.ts'
 
 if (noSshd !== undefined) process.stdout.write(`test/e2e/cli/pins.slow.test.ts is skipped: ${noSshd}\n`)
 
-let folder = ''
+const folder = createSuiteFolder()
 let servers: Sshd[] = []
 const io = (): Io =>
   captureIo(folder, {
@@ -21,12 +22,8 @@ const io = (): Io =>
     err: () => undefined,
     env: { UCP_ADMIN_PASSWORD: 'long enough' },
   }).io
-beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), 'runbook-pins-'))
-})
 afterAll(() => {
   for (const server of servers) server.stop()
-  rmSync(folder, { recursive: true })
 })
 
 const print = (file: string): string =>

@@ -1,7 +1,6 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { beforeAll, describe, expect, it } from 'vitest'
 import { CommandError } from '../../../src/adapters/terminal/exit.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { joinRepeatedListFlags } from '../../../src/cli/flags.ts'
@@ -10,9 +9,9 @@ import { importFile } from '../../../src/cli/commands/import.ts'
 import { plan } from '../../../src/cli/commands/plan.ts'
 import { resume } from '../../../src/cli/commands/resume.ts'
 import type { SavedPlan } from '../../../src/plan/saved.ts'
-import { simulateCluster, type DirectCluster } from '../../support/simulatedCluster.ts'
-import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
+import { simulatePlaybook, type DirectCluster } from '../../support/simulatedCluster.ts'
 import { captureIo } from './captureIo.ts'
+import { createSuiteFolder } from '../../support/temporaryFolder.ts'
 
 const file = 'site.yml'
 const head = `runbook: 1
@@ -22,7 +21,7 @@ hosts:
   w1: { address: 198.51.100.11, roles: [web] }
   w2: { address: 198.51.100.12, roles: [web] }
 `
-const folder = mkdtempSync(join(tmpdir(), 'runbook-procedures-'))
+const folder = createSuiteFolder()
 const write = (rest: string): void => writeFileSync(join(folder, file), head + rest)
 const put = (name: string, more = ''): string =>
   `{ name: ${name}, file: { path: /srv/${name}, content: x }, ${more} }`
@@ -32,11 +31,8 @@ let cluster: DirectCluster
 beforeAll(async () => {
   write(`steps: [${put('first')}]`)
   const { io } = captureIo(folder, { out: text => void (output += text), err: text => void (output += text) })
-  cluster = simulateCluster((await loadValidPlaybook(file, io)).topology, io, {
-    speedFactor: 2000,
-  })
+  cluster = await simulatePlaybook(file, io)
 })
-afterAll(() => rmSync(folder, { recursive: true }))
 
 const running = { output: 'plain' as const, parallel: 10, runsDir: 'runs' }
 const applying = (more: Partial<ApplyArgs> = {}, io: Partial<Io> = {}): Promise<number> => {

@@ -1,24 +1,11 @@
-import { appendFileSync, chmodSync, readFileSync, writeFileSync } from 'node:fs'
+import { appendFileSync, chmodSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it } from 'vitest'
 import { getRecordPath } from '../../../src/diagnosis/record.ts'
-import type { Connect } from '../../../src/hosts/session.ts'
 import { changeStores, powerOff, powerOn, stopService } from '../../../src/simulated/faults/damage.ts'
 import { getSimulatedDtr } from '../../../src/simulated/state/dtr.ts'
-import { type Operated, operateInstalled } from './operated.ts'
-
-async function install(name: string, more = '', spoil?: (connect: Connect) => Connect): Promise<Operated> {
-  const site = await operateInstalled(name, more, spoil)
-  onTestFinished(site.close)
-  return site
-}
-
-function edit({ folder }: Operated, file: string, from: string, to: string): void {
-  const path = join(folder, file)
-  const text = readFileSync(path, 'utf8')
-  expect(text).toContain(from)
-  writeFileSync(path, text.replace(from, to))
-}
+import { editPlaybook, installForTest, type Operated } from './operated.ts'
+import { wrapSessions } from './wrapSessions.ts'
 
 function deleteRecord({ simulation, topology }: Operated): void {
   for (const { files } of Object.values(simulation.hosts))
@@ -28,8 +15,8 @@ function deleteRecord({ simulation, topology }: Operated): void {
 const NO = 'no'
 
 it('gives up hosts only if they are named, and takes them back later, without the waiting upgrade', async () => {
-  const site = await install('dtr-ha')
-  edit(site, 'dtr-ha.yml', '2.7.6', '2.7.8')
+  const site = await installForTest('dtr-ha')
+  editPlaybook(site, '2.7.6', '2.7.8')
   for (const host of ['d2', 'd3']) powerOff(site.simulation, host)
   const countReplicas = () => Object.keys(getSimulatedDtr(site.simulation)?.members ?? {}).length
 
@@ -53,7 +40,7 @@ it('gives up hosts only if they are named, and takes them back later, without th
 })
 
 it('mends what loses nothing while a host is awaited', async () => {
-  const site = await install('swarm-ha')
+  const site = await installForTest('swarm-ha')
   powerOff(site.simulation, 'm3')
   stopService(site.simulation, 'w1', 'docker')
   const { code, text } = await site.type('runbook repair swarm-ha.yml --yes', NO)
@@ -64,7 +51,7 @@ it('mends what loses nothing while a host is awaited', async () => {
 })
 
 it('leaves a storage that is away to a person', async () => {
-  const site = await install('registry-ha')
+  const site = await installForTest('registry-ha')
   changeStores(site.simulation, { down: true })
   const away = await site.type('runbook repair registry-ha.yml --yes')
   expect(away.text).toMatch(/Repair the storage .* Then run `runbook repair registry-ha.yml` again/)
@@ -72,7 +59,7 @@ it('leaves a storage that is away to a person', async () => {
 })
 
 it('goes back to a backup only if the set is named', async () => {
-  const site = await install('swarm-ha', 'backup: { to: { directory: backups } }\n')
+  const site = await installForTest('swarm-ha', 'backup: { to: { directory: backups } }\n')
   await site.type('runbook backup create swarm-ha.yml --yes')
   site.reinstall(['m1', 'm2', 'm3'])
   const refused = await site.type('runbook repair swarm-ha.yml --yes', NO)
@@ -86,15 +73,17 @@ it('goes back to a backup only if the set is named', async () => {
 
 it('does not repeat a stage that has failed, and ends with its exit code', async () => {
   let starts = 0
-  const site = await install('swarm-ha', '', connect => async host => {
-    const session = await connect(host)
-    const failure = { code: 1, stdout: '', stderr: 'Input/output error' }
-    return {
-      ...session,
-      exec: (line, options) =>
-        host.name === 'w1' ? (starts++, Promise.resolve(failure)) : session.exec(line, options),
-    }
-  })
+  const site = await installForTest(
+    'swarm-ha',
+    '',
+    wrapSessions((session, host) => {
+      const failure = { code: 1, stdout: '', stderr: 'Input/output error' }
+      return {
+        exec: (line, options) =>
+          host.name === 'w1' ? (starts++, Promise.resolve(failure)) : session.exec(line, options),
+      }
+    }),
+  )
   stopService(site.simulation, 'w1', 'docker')
   const { code, text, next } = await site.type('runbook repair swarm-ha.yml --yes')
   expect(starts).toBeLessThanOrEqual(2)
@@ -103,7 +92,7 @@ it('does not repeat a stage that has failed, and ends with its exit code', async
 })
 
 it('runs a saved first stage, and prints JSON that ends with the status', async () => {
-  const site = await install('swarm-ha')
+  const site = await installForTest('swarm-ha')
   stopService(site.simulation, 'w1', 'docker')
   const saved = await site.type('runbook repair swarm-ha.yml --dry-run --out back.json')
   expect(saved.next).toEqual(['runbook repair swarm-ha.yml --plan back.json'])
@@ -120,7 +109,7 @@ it('runs a saved first stage, and prints JSON that ends with the status', async 
 })
 
 it('keeps a host that --give-up names, if it answers', async () => {
-  const site = await install('swarm-ha')
+  const site = await installForTest('swarm-ha')
   powerOff(site.simulation, 'm3')
   const { text } = await site.type('runbook repair swarm-ha.yml --give-up m3,w2 --dry-run')
   expect(text).toContain('Remove m3 from')
@@ -128,10 +117,10 @@ it('keeps a host that --give-up names, if it answers', async () => {
 })
 
 it('gives no healthy manager a certificate that waits', async () => {
-  const site = await install('dtr-ha')
+  const site = await installForTest('dtr-ha')
   const certificates =
     'certificates: { ca: files/ca.pem, cert: files/ucp-cert.pem, key: file:files/ucp-key.pem }'
-  edit(site, 'dtr-ha.yml', 'adminUsername: admin', certificates)
+  editPlaybook(site, 'adminUsername: admin', certificates)
   chmodSync(join(site.folder, 'files/ucp-key.pem'), 0o600)
   site.reinstall(['w1'])
   const { text } = await site.type('runbook repair dtr-ha.yml --dry-run')
@@ -140,12 +129,12 @@ it('gives no healthy manager a certificate that waits', async () => {
 })
 
 it('retires no healthy member that the playbook lists as absent', async () => {
-  const site = await install('dtr-ha')
+  const site = await installForTest('dtr-ha')
   const ids = site.topology.dtr?.replicas.map(({ id }) => id) ?? []
-  edit(site, 'dtr-ha.yml', '- host: d3', '- host: w2')
-  edit(site, 'dtr-ha.yml', 'workers: [w1, w2]', 'workers: [w1]')
-  edit(site, 'dtr-ha.yml', '  d3: { address: 198.51.100.23, site: c }\n', '')
-  edit(site, 'dtr-ha.yml', 'storage:', `absent: { replicas: ['${ids.at(-1) ?? ''}'] }\nstorage:`)
+  editPlaybook(site, '- host: d3', '- host: w2')
+  editPlaybook(site, 'workers: [w1, w2]', 'workers: [w1]')
+  editPlaybook(site, '  d3: { address: 198.51.100.23, site: c }\n', '')
+  editPlaybook(site, 'storage:', `absent: { replicas: ['${ids.at(-1) ?? ''}'] }\nstorage:`)
   site.reinstall(['w1'])
   const { text } = await site.type('runbook repair dtr-ha.yml --yes --commands')
   expect(text).toMatch(/Join as a worker \[w1\].*An edit is waiting: absent/)
@@ -153,9 +142,9 @@ it('retires no healthy member that the playbook lists as absent', async () => {
 })
 
 it('takes a recipe if setting up would promote a healthy worker', async () => {
-  const site = await install('swarm-ha')
+  const site = await installForTest('swarm-ha')
   deleteRecord(site)
-  edit(site, 'swarm-ha.yml', 'm3]\n  workers: [w1, w2]', 'w1]\n  workers: [m3, w2]')
+  editPlaybook(site, 'm3]\n  workers: [w1, w2]', 'w1]\n  workers: [m3, w2]')
   site.reinstall(['w2'])
   const { text } = await site.type('runbook repair swarm-ha.yml --yes')
   expect(text).toContain('Stage 1: set the worker up again')
@@ -163,9 +152,9 @@ it('takes a recipe if setting up would promote a healthy worker', async () => {
 })
 
 it('advises no apply that would change a custom step while all is served', async () => {
-  const site = await install('dtr-ha')
+  const site = await installForTest('dtr-ha')
   deleteRecord(site)
-  edit(site, 'dtr-ha.yml', 'adminUsername: admin', 'sans: [new.example.com]')
+  editPlaybook(site, 'adminUsername: admin', 'sans: [new.example.com]')
   const step = '{ name: motd, hosts: [m1], file: { path: /etc/motd, content: new } }'
   appendFileSync(join(site.folder, 'dtr-ha.yml'), `steps: [${step}]\n`)
   const { next, text } = await site.type('runbook status dtr-ha.yml')

@@ -1,35 +1,22 @@
 import { execSync } from 'node:child_process'
-import { chmodSync, readFileSync, writeFileSync } from 'node:fs'
+import { chmodSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it } from 'vitest'
 import { changeStores, powerOff, stopService } from '../../../src/simulated/faults/damage.ts'
-import { type Operated, operateInstalled } from './operated.ts'
-
-async function install(name: string, more = ''): Promise<Operated> {
-  const site = await operateInstalled(name, more)
-  onTestFinished(site.close)
-  return site
-}
-
-function edit({ folder, topology }: Operated, from: string | RegExp, to: string): void {
-  const path = join(folder, `${topology.name}.yml`)
-  const text = readFileSync(path, 'utf8')
-  expect(text).toMatch(from)
-  writeFileSync(path, text.replace(from, to))
-}
+import { editPlaybook, installForTest } from './operated.ts'
 
 const BACKUP = 'backup: { to: { directory: backups }, images: { elsewhere: snapshots of the filer } }\n'
 const MOTD = `${BACKUP}steps: [{ name: motd, hosts: [m1], file: { path: /etc/motd, content: old } }]\n`
 
 it('restores DTR, and leaves settings, certificates and custom steps of healthy managers', async () => {
-  const site = await install('dtr-ha', MOTD)
+  const site = await installForTest('dtr-ha', MOTD)
   await site.type('runbook backup create dtr-ha.yml --yes')
   const settings = [
     'certificates: { ca: files/ca.pem, cert: files/ucp-cert.pem, key: file:files/ucp-key.pem }',
     'config: { auth: { default_new_user_role: viewonly } }',
   ]
-  edit(site, 'adminUsername: admin', settings.join('\n  '))
-  edit(site, 'content: old', 'content: new')
+  editPlaybook(site, 'adminUsername: admin', settings.join('\n  '))
+  editPlaybook(site, 'content: old', 'content: new')
   chmodSync(join(site.folder, 'files/ucp-key.pem'), 0o600)
   site.reinstall(['d1', 'd2', 'd3'])
   const { code, text } = await site.type('runbook repair dtr-ha.yml --commands')
@@ -39,17 +26,17 @@ it('restores DTR, and leaves settings, certificates and custom steps of healthy 
 })
 
 it('advises no apply during an outage if a custom step may have been edited', async () => {
-  const site = await install('dtr-ha', MOTD)
-  edit(site, 'content: old', 'content: new')
+  const site = await installForTest('dtr-ha', MOTD)
+  editPlaybook(site, 'content: old', 'content: new')
   site.reinstall(['lb1'])
   expect(await site.adviseByHand()).toEqual(['runbook repair dtr-ha.yml'])
 })
 
 it('promotes no worker that an edit puts in the place of a lost manager', async () => {
-  const site = await install('dtr-ha', MOTD)
-  edit(site, 'managers: [m1, m2, m3]', 'managers: [m1, m2, w2]')
-  edit(site, 'workers: [w1, w2]', 'workers: [w1]')
-  edit(site, 'storage:', 'absent: { nodes: [m3] }\nstorage:')
+  const site = await installForTest('dtr-ha', MOTD)
+  editPlaybook(site, 'managers: [m1, m2, m3]', 'managers: [m1, m2, w2]')
+  editPlaybook(site, 'workers: [w1, w2]', 'workers: [w1]')
+  editPlaybook(site, 'storage:', 'absent: { nodes: [m3] }\nstorage:')
   powerOff(site.simulation, 'm3')
   const recipe = await site.type('runbook recover ucp-manager-loss dtr-ha.yml --give-up m3 --dry-run')
   expect(recipe.text).toContain('Remove m3 from')
@@ -61,8 +48,8 @@ it.each([
   ['another export', '{ kind: nfs, url: nfs://198.51.100.41/export/registry }'],
   ['a folder', '{ kind: path, path: /mnt/images }'],
 ])('gives a wiped member the export that the others serve, while a move to %s waits', async (_, storage) => {
-  const site = await install('registry-ha')
-  edit(site, /^storage:\n( {2}.*\n)+/m, `storage: ${storage}\n`)
+  const site = await installForTest('registry-ha')
+  editPlaybook(site, /^storage:\n( {2}.*\n)+/m, `storage: ${storage}\n`)
   site.reinstall(['r2'])
   const { code, text } = await site.type('runbook repair registry-ha.yml --yes --commands')
   expect(text).toMatch(/Mount 198.51.100.40:\/export\/registry \[r2\].*An edit is waiting: storage/)
@@ -70,7 +57,7 @@ it.each([
 })
 
 it('names the storage and the host if both are away, and tries no stage', async () => {
-  const site = await install('dtr-ha', MOTD)
+  const site = await installForTest('dtr-ha', MOTD)
   changeStores(site.simulation, { down: true })
   powerOff(site.simulation, 'd2')
   const { text } = await site.type('runbook repair dtr-ha.yml --yes --give-up d2')
@@ -79,7 +66,7 @@ it('names the storage and the host if both are away, and tries no stage', async 
 })
 
 it('needs approvals for its stages', async () => {
-  const site = await install('registry-ha')
+  const site = await installForTest('registry-ha')
   const rules = 'people: { ann: ssh-ed25519 AAAA }\napprovals: { changes: { count: 1, of: [ann] } }\n'
   writeFileSync(join(site.folder, 'approvals.yml'), rules)
   const commit = 'git -c user.name=t -c user.email=t@example.com commit -qm rules'

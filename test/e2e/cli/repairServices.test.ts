@@ -1,11 +1,11 @@
 // An edit of `services` can make members that work look broken.
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, it, onTestFinished } from 'vitest'
-import type { Connect } from '../../../src/hosts/session.ts'
+import { expect, it } from 'vitest'
 import { exit } from '../../../src/os/exit.ts'
 import { stopService } from '../../../src/simulated/faults/damage.ts'
-import { operateInstalled } from './operated.ts'
+import { installForTest } from './operated.ts'
+import { replaceAnswers } from './wrapSessions.ts'
 
 const HOSTS = ['n1', 'n2', 'n3']
 const DB = 'db: { healthy: ask-old-port }'
@@ -20,22 +20,12 @@ steps:
   - { name: Restart, service: { name: db, state: restarted }, onChange: Settings }
 ${more}`
 
-const refuseNewPort =
-  (connect: Connect): Connect =>
-  async host => {
-    const session = await connect(host)
-    return {
-      ...session,
-      probe: async (lines, options) =>
-        (await session.probe(lines, options)).map((one, i) =>
-          lines[i]?.argv[4]?.includes('ask-new-port') ? exit(0, '\nrunning 1\n') : one,
-        ),
-    }
-  }
+const refuseNewPort = replaceAnswers(argv =>
+  argv[4]?.includes('ask-new-port') ? exit(0, '\nrunning 1\n') : undefined,
+)
 
 async function repairWithEdit(playbook: string, stopped: readonly string[] = []) {
-  const site = await operateInstalled('site', writePlaybook(DB, 'old'), refuseNewPort)
-  onTestFinished(site.close)
+  const site = await installForTest('site', writePlaybook(DB, 'old'), refuseNewPort)
   writeFileSync(join(site.folder, 'site.yml'), playbook)
   for (const host of stopped) stopService(site.simulation, host, 'db')
   const { text } = await site.type('runbook repair site.yml --yes')

@@ -10,19 +10,14 @@ import { exit } from '../../../src/os/exit.ts'
 import { readEngineState } from '../../../src/simulated/state/docker.ts'
 import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import type { SimulationOptions } from '../../support/simulatedCluster.ts'
-import { type Operated, operateInstalled, operateOnce } from './operated.ts'
+import { editPlaybook, operateInstalled, operateOnce, type Operated } from './operated.ts'
+import { wrapSessions } from './wrapSessions.ts'
 
 const RESTIC = '  restic: { repository: /mnt/restic, password: env:S3_SECRET }\n'
 
 let site: Operated
 afterEach(() => site.close())
 
-function edit(before: string, after: string): void {
-  const path = join(site.folder, 'volumes.yml')
-  const text = readFileSync(path, 'utf8')
-  expect(text).toContain(before)
-  writeFileSync(path, text.replace(before, after))
-}
 async function type(command: string, code = 0): Promise<string> {
   const screen = await site.type(`runbook ${command} volumes.yml`)
   expect(screen.code, screen.text).toBe(code)
@@ -37,7 +32,7 @@ async function openShop(spoil?: SimulationOptions['spoil']): Promise<void> {
   site = await operateInstalled('volumes', '', spoil)
   addRows(site.simulation, 'shop_orders', ['order'])
   addRows(site.simulation, 'shop_uploads', ['photo'])
-  edit('backup:\n', `backup:\n${RESTIC}`)
+  editPlaybook(site, 'backup:\n', `backup:\n${RESTIC}`)
 }
 
 async function openBackedUpShop(spoil?: SimulationOptions['spoil']): Promise<void> {
@@ -83,19 +78,19 @@ describe('a backup set with restic', () => {
 
   it('loses its snapshots when it is pruned, unless the repository is append-only', async () => {
     await openShop()
-    edit('backup:\n', 'backup:\n  keep: 1\n')
+    editPlaybook(site, 'backup:\n', 'backup:\n  keep: 1\n')
     const listSets = () => [...new Set(Object.values(getSnapshots()).map(({ tags }) => tags.split(',')[0]))]
     await type('backup create --backup one')
     await type('backup create --backup two')
     expect(listSets()).toEqual(['set=two'])
-    edit('/mnt/restic,', '/mnt/restic, prune: false,')
+    editPlaybook(site, '/mnt/restic,', '/mnt/restic, prune: false,')
     await type('backup create --backup three')
     expect(listSets()).toEqual(['set=two', 'set=three'])
   })
 
   it('keeps its snapshots while a copy of its folder names them', async () => {
     await openShop()
-    edit('backup:\n', 'backup:\n  keep: 1\n')
+    editPlaybook(site, 'backup:\n', 'backup:\n  keep: 1\n')
     await type('backup create --backup one')
     const saved = Object.keys(getSnapshots())
     cpSync(join(site.folder, 'backups/one'), join(site.folder, 'backups/one (keep!)'), { recursive: true })
@@ -108,16 +103,17 @@ describe('a backup set with restic', () => {
     { printed: 'errors', code: 0, problem: 'the restic repository has errors', isDamaged: false },
     { printed: '', code: 3, problem: 'its snapshots could not be checked', isDamaged: false },
   ])('is not verified if the check finds: $problem', async ({ printed, code, problem, isDamaged }) => {
-    await openBackedUpShop(connect => async host => {
-      const session = await connect(host)
-      const stream: typeof session.stream = async (line, output, timeoutMs) => {
-        if (line.argv[3] !== 'runbook-restic-check')
-          return (await session.stream?.(line, output, timeoutMs)) ?? exit(1)
-        output.write(printed.replace('ID', line.argv.at(-1) ?? ''))
-        return exit(code)
-      }
-      return { ...session, stream }
-    })
+    await openBackedUpShop(
+      wrapSessions(session => {
+        const stream: typeof session.stream = async (line, output, timeoutMs) => {
+          if (line.argv[3] !== 'runbook-restic-check')
+            return (await session.stream?.(line, output, timeoutMs)) ?? exit(1)
+          output.write(printed.replace('ID', line.argv.at(-1) ?? ''))
+          return exit(code)
+        }
+        return { stream }
+      }),
+    )
     expect(await type('backup verify', 12)).toContain(problem)
     expect((await site.type('runbook backup list volumes.yml')).text.includes('damaged')).toBe(isDamaged)
   })
@@ -144,9 +140,9 @@ describe('a backup set with restic', () => {
     ['without restic', ''],
   ])('that is marked no longer counts as a loss after a restore from a set %s', async (_, section) => {
     await openShop()
-    edit(RESTIC, section)
+    editPlaybook(site, RESTIC, section)
     await type('backup create --backup good')
-    if (section === '') edit('backup:\n', `backup:\n${RESTIC}`)
+    if (section === '') editPlaybook(site, 'backup:\n', `backup:\n${RESTIC}`)
     Object.assign(readEngineState(site.simulation, 'w1').volumes['shop_orders'] ?? {}, {
       files: { setup: '' },
     })
@@ -157,7 +153,7 @@ describe('a backup set with restic', () => {
 
   it('is not pruned by its own backup, although another set is dated later', async () => {
     await openShop()
-    edit('backup:\n', 'backup:\n  keep: { daily: 1 }\n')
+    editPlaybook(site, 'backup:\n', 'backup:\n  keep: { daily: 1 }\n')
     await type('backup create --backup future')
     const record = join(site.folder, 'backups/future/set.json.record.json')
     writeFileSync(record, readFileSync(record, 'utf8').replace(/("keptAt": ")\d{4}/, '$12999'))
@@ -167,7 +163,7 @@ describe('a backup set with restic', () => {
 
   it('is refused by a playbook that names no repository', async () => {
     await openBackedUpShop()
-    edit(RESTIC, '')
+    editPlaybook(site, RESTIC, '')
     expect(await type('restore --volume uploads', 12)).toContain('RB0571')
     expect(await type('backup trial', 12)).toContain('RB0571')
     expect(await type('backup verify', 12)).toContain("has no 'backup.restic'")
@@ -178,7 +174,7 @@ describe('a backup set with restic', () => {
 describe('a restic repository', () => {
   it('has its password asked for before anything runs', async () => {
     await openBackedUpShop()
-    edit('env:S3_SECRET', 'env:UNSET')
+    editPlaybook(site, 'env:S3_SECRET', 'env:UNSET')
     for (const command of ['backup create', 'backup trial', 'restore --volume uploads'])
       expect(await type(command, exits.unanswered)).toMatch(/^(?!.*Open the restic).*a secret is missing/)
   })
@@ -201,31 +197,28 @@ describe('a restic repository', () => {
 
 describe('a host whose distribution has an old restic', () => {
   const SHA256 = 'a'.repeat(64)
-  const offerOldVersion: SimulationOptions['spoil'] = connect => async host => {
-    const session = await connect(host)
-    return {
-      ...session,
-      async probe(lines, options) {
-        const exits = await session.probe(lines, options)
-        return exits.map(answer =>
-          answer.stdout === 'version=\nend=1\n' ? exit(0, 'version=\noffered=0.14.0\nend=1\n') : answer,
-        )
-      },
-    }
-  }
+  const offerOldVersion = wrapSessions(session => ({
+    async probe(lines, options) {
+      const exits = await session.probe(lines, options)
+      return exits.map(answer =>
+        answer.stdout === 'version=\nend=1\n' ? exit(0, 'version=\noffered=0.14.0\nend=1\n') : answer,
+      )
+    },
+  }))
 
   it('refuses the backup until the playbook names a program, which a bundle must have', async () => {
     await openShop(offerOldVersion)
     expect(await type('backup create', 12)).toContain(
       'w1 needs restic 0.18.0 or later, and its distribution has 0.14.0',
     )
-    edit(
+    editPlaybook(
+      site,
       '/mnt/restic,',
       `/mnt/restic, program: { url: 'https://example.com/restic.bz2', sha256: ${SHA256} },`,
     )
-    edit('backup:\n', 'bundle: bundle\nbackup:\n')
+    editPlaybook(site, 'backup:\n', 'bundle: bundle\nbackup:\n')
     expect(await type('backup create', 12)).toContain('the bundle lacks it')
-    edit('bundle: bundle\n', '')
+    editPlaybook(site, 'bundle: bundle\n', '')
     expect(await type('backup create')).toContain('Install restic, from https://example.com/restic.bz2')
   })
 
@@ -237,8 +230,8 @@ describe('a host whose distribution has an old restic', () => {
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/restic`
     const sha256 = createHash('sha256').update('restic').digest('hex')
     await openShop(offerOldVersion)
-    edit('/mnt/restic,', `/mnt/restic, program: { url: '${url}', sha256: ${sha256} },`)
-    edit('backup:\n', 'bundle: bundle\nbackup:\n')
+    editPlaybook(site, '/mnt/restic,', `/mnt/restic, program: { url: '${url}', sha256: ${sha256} },`)
+    editPlaybook(site, 'backup:\n', 'bundle: bundle\nbackup:\n')
     expect(await type('bundle', 15)).toContain(`and ${sha256} is expected`)
     served = 'restic'
     await type('bundle')

@@ -1,8 +1,7 @@
 import { spawnSync } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { extractSetOptions } from '../../../src/cli/setOptions.ts'
 import { drillCommand } from '../../../src/cli/drillCommand.ts'
 import { getCommandName, commandTable } from '../../../src/cli/commandTable.ts'
@@ -11,6 +10,7 @@ import type { SavedPlan } from '../../../src/plan/saved.ts'
 import { COMMANDS_WITH_SET_FLAG, rememberSetValues } from '../../../src/adapters/terminal/setValues.ts'
 import { shipped } from '../../support/shipped.ts'
 import { operate } from './operated.ts'
+import { createSuiteFolder } from '../../support/temporaryFolder.ts'
 
 describe('--set', () => {
   it('may stand often and anywhere; without = it names a set of backups', () => {
@@ -89,9 +89,8 @@ steps: [{ name: x, line: { path: /etc/level, line: 'level \${{ vars.level }}', c
 })
 
 describe('--set as it is typed', () => {
-  let folder = ''
+  const folder = createSuiteFolder()
   beforeAll(() => {
-    folder = mkdtempSync(join(tmpdir(), 'set-'))
     const playbook = `runbook: 1
 name: toy
 hosts: { a: { address: 127.0.0.1, port: 1 } }
@@ -100,7 +99,6 @@ steps: [{ name: x, file: { path: /x, content: '\${{ vars.release }}' } }]
 `
     writeFileSync(join(folder, 'toy.yml'), playbook)
   })
-  afterAll(() => rmSync(folder, { recursive: true }))
   const run = (...words: readonly string[]) =>
     spawnSync(process.execPath, [shipped, ...words], { cwd: folder, encoding: 'utf8' })
 

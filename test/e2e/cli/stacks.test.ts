@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { powerOff } from '../../../src/simulated/faults/damage.ts'
 import { findSwarmOfHost } from '../../../src/simulated/state/docker.ts'
-import { type Operated, operate, operateInstalled } from './operated.ts'
+import { editFile, operate, operateInstalled, type Operated } from './operated.ts'
 
 const COMPOSE = 'files/shop/compose.yml'
 const [OLD_DIGEST, NEW_DIGEST] = [`sha256:${'a'.repeat(64)}`, `sha256:${'b'.repeat(64)}`]
@@ -13,8 +13,6 @@ const TOKENS = ['first-Token-value', 'second-Token-value', 'third-Token-value'] 
 let site: Operated
 const write = (name: string, text: string): void =>
   writeFileSync(join(site.folder, name), text, { mode: 0o600 })
-const edit = (name: string, from: string | RegExp, to: string): void =>
-  write(name, readFileSync(join(site.folder, name), 'utf8').replace(from, to))
 const getShop = () => findSwarmOfHost(site.simulation, 'm1')?.swarm.stacks?.['shop']
 const getImage = () => getShop()?.services['shop_web']?.spec.TaskTemplate.ContainerSpec.Image
 const listSecrets = () => Object.keys(getShop()?.objects ?? {}).filter(name => name.includes('api_token'))
@@ -37,7 +35,7 @@ it('status names a service that is not deployed beside another problem', async (
 describe('the life of a stack', () => {
   beforeAll(async () => {
     site = await operate('stack', 'backup: { to: { directory: backups } }\n')
-    edit('stack.yml', 'env:SHOP_API_TOKEN', 'file:token')
+    editFile(site, 'stack.yml', 'env:SHOP_API_TOKEN', 'file:token')
     write('token', TOKENS[0])
     site.simulation.shared['images'] = { 'nginx:1.27-alpine': OLD_DIGEST }
     await apply()
@@ -86,9 +84,9 @@ describe('the life of a stack', () => {
 
   it('a broken image fails with the error of its task, and is rolled back', async () => {
     site.simulation.shared['images'] = { 'nginx:broken': 'crashing' }
-    edit('stack.yml', 'tag: 1.27-alpine', 'tag: broken')
+    editFile(site, 'stack.yml', 'tag: 1.27-alpine', 'tag: broken')
     const { code, text } = await site.type('runbook apply stack.yml --yes')
-    edit('stack.yml', 'tag: broken', 'tag: 1.27-alpine')
+    editFile(site, 'stack.yml', 'tag: broken', 'tag: 1.27-alpine')
     expect(code).toBe(15)
     expect(text).toContain('service web is rolled back by the swarm: task: non-zero exit (1)')
     expect((await site.type('runbook rollback --yes')).code).toBe(0)
@@ -96,9 +94,9 @@ describe('the life of a stack', () => {
   })
 
   it('a rollback says that it takes a new service away', async () => {
-    edit(COMPOSE, 'services:\n', 'services:\n  extra: { image: nginx }\n')
+    editFile(site, COMPOSE, 'services:\n', 'services:\n  extra: { image: nginx }\n')
     await apply()
-    edit(COMPOSE, / {2}extra.*\n/, '')
+    editFile(site, COMPOSE, / {2}extra.*\n/, '')
     const { code, text } = await site.type('runbook rollback --yes')
     expect(code, text).toBe(0)
     expect(text).toMatch(/interrupts: Undo: Deploy stack shop: extra \(step 1\) /)
@@ -106,10 +104,10 @@ describe('the life of a stack', () => {
 
   it('the plan names an external network or secret that the swarm lacks', async () => {
     const before = readFileSync(join(site.folder, COMPOSE), 'utf8')
-    edit(COMPOSE, '[api_token]', '[api_token, key]\n    networks: [proxy, there, host]')
-    edit(COMPOSE, /^secrets:/m, 'secrets:\n  key: { external: true }\n  unused: { external: true }')
+    editFile(site, COMPOSE, '[api_token]', '[api_token, key]\n    networks: [proxy, there, host]')
+    editFile(site, COMPOSE, /^secrets:/m, 'secrets:\n  key: { external: true }\n  unused: { external: true }')
     const networks = ['proxy', 'there', 'host'].map(name => `${name}: { external: true }`).join()
-    edit(COMPOSE, /^volumes:/m, `networks: { ${networks} }\nvolumes:`)
+    editFile(site, COMPOSE, /^volumes:/m, `networks: { ${networks} }\nvolumes:`)
     site.simulation.shared['absentObjects'] = ['secret key', 'secret unused']
     Object.assign(findSwarmOfHost(site.simulation, 'm1')?.swarm ?? {}, { sharedNetworks: { there: {} } })
     const text = await plan()
@@ -123,8 +121,8 @@ describe('the life of a stack', () => {
   it('an offline plan compares with the base branch', async () => {
     cpSync(join(site.folder, 'files'), join(site.folder, 'base/files'), { recursive: true })
     cpSync(join(site.folder, 'stack.yml'), join(site.folder, 'base/stack.yml'))
-    edit(COMPOSE, 'replicas: 2', 'replicas: 3')
-    edit(COMPOSE, 'redis:7', 'redis:8')
+    editFile(site, COMPOSE, 'replicas: 2', 'replicas: 3')
+    editFile(site, COMPOSE, 'redis:7', 'redis:8')
     const text = await plan(' --offline --after base/stack.yml')
     expect(text).toContain('web: no task restarts replicas: 2 → 3')
     expect(text).toContain('cache: tasks restart 1 at a time; the service is away meanwhile')
@@ -132,7 +130,7 @@ describe('the life of a stack', () => {
   })
 
   it('a service that has left the file stays until --prune', async () => {
-    edit(COMPOSE, / {2}cache:\n {4}image.*\n.*\n/, '')
+    editFile(site, COMPOSE, / {2}cache:\n {4}image.*\n.*\n/, '')
     await apply()
     expect(await plan()).toContain('service cache of stack shop is in no Compose file, and stays')
     await apply(' --prune')
@@ -150,7 +148,7 @@ describe('the life of a stack', () => {
   })
 
   it('a stack that has left the playbook stays until --prune', async () => {
-    edit('stack.yml', /^stacks:[^]*(?=^backup)/m, 'stacks: {}\n')
+    editFile(site, 'stack.yml', /^stacks:[^]*(?=^backup)/m, 'stacks: {}\n')
     expect(await plan()).toContain('stack shop has left the playbook, and stays')
     await apply(' --prune')
     expect(getShop()).toBeUndefined()

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, expect, it } from 'vitest'
@@ -12,39 +12,30 @@ import { history } from '../../../src/cli/commands/history.ts'
 import { lock } from '../../../src/cli/commands/lock.ts'
 import { resume } from '../../../src/cli/commands/resume.ts'
 import { rollback } from '../../../src/cli/commands/rollback.ts'
-import type { Connect } from '../../../src/hosts/session.ts'
 import { captureIo } from './captureIo.ts'
 import { custodyText } from '../../simulation/faults/custodyText.ts'
-import { copyExamples } from '../../support/folders.ts'
+import { interceptCommands } from './wrapSessions.ts'
+import { copyExamplesForSuite } from '../../support/temporaryFolder.ts'
 
 /** One story of several people on one pretend cluster, over real SSH. */
 
 const file = 'minimal.yml'
 const password = `canary-${randomBytes(9).toString('hex')} '$&%`
-let folder = ''
+const folder = copyExamplesForSuite()
 let all = ''
 let out = ''
 let cluster: SimulatedCluster
 let fail = false
 const sent: string[] = []
 
-const injectFaults =
-  (connect: Connect): Connect =>
-  async host => {
-    const session = await connect(host)
-    return {
-      ...session,
-      exec(line, options) {
-        sent.push(line.argv.join(' '))
-        if (!fail || !/dtr:\S+ install/.test(line.argv.join(' '))) return session.exec(line, options)
-        options.onLine('err', `FATA[0001] password was ${password}`)
-        return Promise.resolve({ code: 1, stdout: '', stderr: `FATA[0001] password was ${password}\n` })
-      },
-    }
-  }
+const injectFaults = interceptCommands((line, _, options) => {
+  sent.push(line.argv.join(' '))
+  if (!fail || !/dtr:\S+ install/.test(line.argv.join(' '))) return undefined
+  options.onLine('err', `FATA[0001] password was ${password}`)
+  return { code: 1, stdout: '', stderr: `FATA[0001] password was ${password}\n` }
+})
 
 beforeAll(async () => {
-  folder = copyExamples()
   const say = (text: string): void => {
     out += text
     all += text
@@ -59,10 +50,7 @@ beforeAll(async () => {
   const { topology } = await loadValidPlaybook(file, io)
   cluster = await serveSimulatedClusterOverSsh(topology, io, { speedFactor: 2000, spoil: injectFaults })
 })
-afterAll(async () => {
-  await cluster.close()
-  rmSync(folder, { recursive: true })
-})
+afterAll(() => cluster.close())
 
 const run = async (command: (io: Io) => Promise<number>): Promise<number> => {
   out = ''

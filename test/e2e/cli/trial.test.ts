@@ -1,9 +1,8 @@
-import { readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { afterEach, expect, it } from 'vitest'
 import { findVolume } from '../../../src/simulated/volumeUses.ts'
 import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
-import { type Operated, operateInstalled, operateOnce } from './operated.ts'
+import { editPlaybook, operateInstalled, operateOnce, type Operated } from './operated.ts'
+import { interceptCommands } from './wrapSessions.ts'
 
 let site: Operated
 afterEach(() => site.close())
@@ -27,28 +26,17 @@ async function openShop(backup?: string): Promise<void> {
   site = await operateOnce(
     `shop on trial after ${backup}`,
     () => fillShop(backup),
-    connect => async host => {
-      const session = await connect(host)
-      return {
-        ...session,
-        exec(line, options) {
-          scripts.push(line.argv[3])
-          if (line.argv[3] === 'runbook-volume-loader') loaderSpec = String(line.stdin)
-          const answer = host.name === 'w1' && answers[line.argv[3]?.replace('runbook-volume-', '') ?? '']
-          if (!answer) return session.exec(line, options)
-          const { code, out: stdout = '', err: stderr = '' } = answer
-          if (stdout) options.onLine('out', stdout)
-          if (stderr) options.onLine('err', stderr)
-          return Promise.resolve({ code, stdout, stderr })
-        },
-      }
-    },
+    interceptCommands((line, host, options) => {
+      scripts.push(line.argv[3])
+      if (line.argv[3] === 'runbook-volume-loader') loaderSpec = String(line.stdin)
+      const answer = host.name === 'w1' && answers[line.argv[3]?.replace('runbook-volume-', '') ?? '']
+      if (!answer) return undefined
+      const { code, out: stdout = '', err: stderr = '' } = answer
+      if (stdout) options.onLine('out', stdout)
+      if (stderr) options.onLine('err', stderr)
+      return { code, stdout, stderr }
+    }),
   )
-}
-
-function edit(before: string, after: string): void {
-  const path = join(site.folder, 'volumes.yml')
-  writeFileSync(path, readFileSync(path, 'utf8').replace(before, after))
 }
 
 async function type(code: number, command: string): Promise<string> {
@@ -60,7 +48,7 @@ async function type(code: number, command: string): Promise<string> {
 it('a trial follows each backup if the playbook asks for it, and names what it leaves out', async () => {
   await openShop()
   expect(await type(0, 'backup create FILE --yes')).not.toContain('on trial')
-  edit('backup:\n', 'backup:\n  trial: true\n')
+  editPlaybook(site, 'backup:\n', 'backup:\n  trial: true\n')
   const text = await type(0, 'backup create FILE --yes')
   expect(text).toMatch(/volume shop_orders: restored on trial in 1s, with 2 rows.*not tried: swarm; practise/)
   expect(text.match(/warning\[RB0523]/g)).toHaveLength(1)
@@ -132,12 +120,12 @@ it('a restore without room stops no service', async () => {
 it("a backup set is loaded as it was made, and never by a known database's commands if it has another dump", async () => {
   await openShop()
   await type(0, 'backup create FILE --backup known --yes')
-  edit('{ database: postgresql }', '{ dump: a, load: b }')
+  editPlaybook(site, '{ database: postgresql }', '{ dump: a, load: b }')
   await type(0, 'backup create FILE --backup own --yes')
   expect(await type(0, 'restore FILE --backup known --volume orders --dry-run')).toContain(
     'loaded as postgresql',
   )
-  edit('{ dump: a, load: b }', '{ database: postgresql }')
+  editPlaybook(site, '{ dump: a, load: b }', '{ database: postgresql }')
   expect(await type(12, 'restore FILE --backup own --volume orders')).toMatch(
     /'database' cannot load.*write 'dump' and 'load'/,
   )
@@ -146,7 +134,7 @@ it("a backup set is loaded as it was made, and never by a known database's comma
 
 it('a volume with SQLite is restored', async () => {
   await openShop()
-  edit('postgresql }', 'sqlite }')
+  editPlaybook(site, 'postgresql }', 'sqlite }')
   expect(await type(0, 'backup create FILE --yes')).toContain('volume shop_orders (2 rows)')
   addRows(site.simulation, 'shop_orders', ['late'])
   await type(0, 'restore FILE --volume orders')

@@ -1,16 +1,10 @@
-import { readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it } from 'vitest'
 import { powerOff, stopService } from '../../../src/simulated/faults/damage.ts'
-import { operateInstalled } from './operated.ts'
+import { editPlaybook, installForTest } from './operated.ts'
 
 async function openEditedSite(name: string, before: string, after: string) {
-  const site = await operateInstalled(name, '')
-  onTestFinished(site.close)
-  const path = join(site.folder, `${name}.yml`)
-  const text = readFileSync(path, 'utf8')
-  expect(text).toContain(before)
-  writeFileSync(path, text.replace(before, after))
+  const site = await installForTest(name)
+  editPlaybook(site, before, after)
   return site
 }
 
@@ -39,8 +33,7 @@ it('sets a wiped worker up again without the release of an edited stack', async 
 })
 
 it("only starts a stopped engine while another service's node is away", async () => {
-  const site = await operateInstalled('volumes', '')
-  onTestFinished(site.close)
+  const site = await installForTest('volumes')
   powerOff(site.simulation, 'w1')
   stopService(site.simulation, 'w2', 'docker')
   const next = await site.adviseByHand()
@@ -49,8 +42,7 @@ it("only starts a stopped engine while another service's node is away", async ()
 })
 
 async function openBackedUpVolumes() {
-  const site = await operateInstalled('volumes', '')
-  onTestFinished(site.close)
+  const site = await installForTest('volumes')
   expect((await site.type('runbook backup create volumes.yml --yes')).code).toBe(0)
   return site
 }

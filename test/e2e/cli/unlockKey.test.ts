@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it } from 'vitest'
 import { exits } from '../../../src/adapters/terminal/exit.ts'
 import { ensureEngineState } from '../../../src/simulated/state/docker.ts'
-import { operateInstalled } from './operated.ts'
+import { installForTest } from './operated.ts'
 
 const PLAYBOOK = `runbook: 1
 name: wiki
@@ -13,17 +13,11 @@ swarm: { managers: [m1, m2, m3], autolock: true, unlockKey: env:UNSET }
 `
 const MISSING = /a secret is missing.*UNSET is not set/
 
-async function openWiki() {
-  const site = await operateInstalled('wiki', PLAYBOOK)
-  onTestFinished(site.close)
-  return site
-}
-
 it.each([
   ['is missed before a run that needs it', ['m1', 'm2', 'm3'], exits.unanswered],
   ['is not missed while a manager tells it', ['m3'], exits.ok],
 ])('the unlock key %s', async (_, locked, wanted) => {
-  const site = await openWiki()
+  const site = await installForTest('wiki', PLAYBOOK)
   for (const host of locked)
     ensureEngineState(site.simulation, host).halted = { state: 'locked', said: 'locked' }
   site.simulation.clockMs += 60_000
@@ -32,7 +26,7 @@ it.each([
 })
 
 it('the unlock key is missed before a drill stops the majority of the managers', async () => {
-  const site = await openWiki()
+  const site = await installForTest('wiki', PLAYBOOK)
   const drill = `drill: 1
 name: majority
 cluster: wiki.yml

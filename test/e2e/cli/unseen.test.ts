@@ -1,23 +1,13 @@
 import { expect, it, onTestFinished } from 'vitest'
-import type { Connect } from '../../../src/hosts/session.ts'
 import { stopService } from '../../../src/simulated/faults/damage.ts'
-import { operate, operateInstalled } from './operated.ts'
+import { installForTest, operate, operateInstalled } from './operated.ts'
+import { replaceAnswers } from './wrapSessions.ts'
 
 const NO_ANSWER = { code: undefined, stdout: '', stderr: 'the question was not answered in time' }
 
 /** Makes the queries time out whose host and command match. */
-const timeOut =
-  (pattern: RegExp) =>
-  (connect: Connect): Connect =>
-  async host => {
-    const session = await connect(host)
-    const isLate = (argv: readonly string[] = []) => pattern.test(`${host.name} ${argv.join(' ')}`)
-    return {
-      ...session,
-      probe: async (lines, options) =>
-        (await session.probe(lines, options)).map((exit, i) => (isLate(lines[i]?.argv) ? NO_ANSWER : exit)),
-    }
-  }
+const timeOut = (pattern: RegExp) =>
+  replaceAnswers((argv, host) => (pattern.test(`${host} ${argv.join(' ')}`) ? NO_ANSWER : undefined))
 
 it.each([
   ['minimal', /^/, 'UCP and DTR'],
@@ -26,8 +16,7 @@ it.each([
   ['swarm-ha', /^m\d docker info/, 'the swarm'],
   ['registry-ha', /runbook-registry-/, 'the registry'],
 ])('%s offers no installation while %s times out', async (name, pattern, parts) => {
-  const site = await operateInstalled(name, '', timeOut(pattern))
-  onTestFinished(site.close)
+  const site = await installForTest(name, '', timeOut(pattern))
   const plan = await site.type(`runbook plan ${name}.yml`)
   const markdown = await site.type(`runbook plan ${name}.yml --format md`)
   const apply = await site.type(`runbook apply ${name}.yml`)
@@ -42,8 +31,7 @@ it.each([
 })
 
 it('only warns a script, whose apply installs nothing on a guess', async () => {
-  const site = await operateInstalled('minimal', '', timeOut(/^d1 .*runbook-dtr-replica/s))
-  onTestFinished(site.close)
+  const site = await installForTest('minimal', '', timeOut(/^d1 .*runbook-dtr-replica/s))
   const readHost = () => ({ ...structuredClone(site.simulation.hosts['d1']), custody: undefined })
   const before = readHost()
   const { code, text } = await site.type('runbook apply minimal.yml --yes')
@@ -53,8 +41,7 @@ it('only warns a script, whose apply installs nothing on a guess', async () => {
 })
 
 it('keeps the exit code and the JSON for scripts', async () => {
-  const site = await operateInstalled('minimal', '', timeOut(/^/))
-  onTestFinished(site.close)
+  const site = await installForTest('minimal', '', timeOut(/^/))
   const { code, text } = await site.type('runbook plan minimal.yml --json --detailed-exitcode')
   expect(text).toMatch(/"counts":.*"RB1148".*"steps":\[\{/)
   expect(code).toBe(2)

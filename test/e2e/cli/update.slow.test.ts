@@ -3,7 +3,6 @@ import {
   appendFileSync,
   existsSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   renameSync,
@@ -11,20 +10,19 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { afterAll, expect, it } from 'vitest'
+import { expect, it } from 'vitest'
 import { bundle } from '../../../src/cli/commands/bundle.ts'
 import { update, type UpdateArgs } from '../../../src/cli/commands/update.ts'
 import { plainStyle } from '../../../src/views/layout.ts'
 import { checkPlaybook } from '../../../src/workflow/observe/load.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { ioIn } from '../changes/changes.ts'
+import { createSuiteFolder } from '../../support/temporaryFolder.ts'
 
 /** One story of a site that uses steps from a local git repository. Each test goes on where the one before ended. */
 
-const root = mkdtempSync(join(tmpdir(), 'runbook-update-'))
-afterAll(() => rmSync(root, { recursive: true }))
+const root = createSuiteFolder()
 const site = join(root, 'site')
 const url = (name: string): string => `file://${root}/${name}`
 

@@ -1,15 +1,14 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, expect, it } from 'vitest'
+import { expect, it } from 'vitest'
 import { apply } from '../../../src/cli/commands/apply.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { serveSimulatedClusterOverSsh } from '../../support/simulatedCluster.ts'
 import { captureIo } from './captureIo.ts'
 import { typed } from './readLine.ts'
+import { createSuiteFolder } from '../../support/temporaryFolder.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'runbook-url-passwords-'))
-afterAll(() => rmSync(folder, { recursive: true }))
+const folder = createSuiteFolder()
 const site = join(folder, 'site.yml')
 writeFileSync(
   site,

@@ -8,7 +8,8 @@ import { exit } from '../../../src/os/exit.ts'
 import { withPin } from '../../../src/products/stacks/pin.ts'
 import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import type { SimulationOptions } from '../../support/simulatedCluster.ts'
-import { type Operated, operateInstalled, operateOnce } from './operated.ts'
+import { editFile, editPlaybook, operateInstalled, operateOnce, type Operated } from './operated.ts'
+import { interceptCommands, replaceAnswers, wrapSessions } from './wrapSessions.ts'
 
 const COMPOSE = 'files/orders/compose.yml'
 const ROWS = Array.from({ length: 20 }, (_, i) => `order ${i}`)
@@ -16,12 +17,6 @@ const ROWS = Array.from({ length: 20 }, (_, i) => `order ${i}`)
 let site: Operated
 afterEach(() => site.close())
 
-function edit(file: string, before: string | RegExp, after: string): void {
-  const path = join(site.folder, file)
-  const text = readFileSync(path, 'utf8')
-  expect(text).toMatch(before)
-  writeFileSync(path, text.replace(before, after))
-}
 const addToPlaybook = (text: string) => appendFileSync(join(site.folder, 'volumes.yml'), text)
 const run = (command: string) => site.type(`runbook ${command.replace('FILE', 'volumes.yml')}`)
 async function succeed(command: string): Promise<string> {
@@ -32,7 +27,7 @@ async function succeed(command: string): Promise<string> {
 const listOrders = () => listRows(site.simulation, 'shop_orders')
 const getService = (name: string) =>
   Object.values(getSwarms(site.simulation))[0]?.stacks?.['shop']?.services[name]
-const untieDatabase = () => edit(COMPOSE, 'node.hostname == w1', 'node.role == worker')
+const untieDatabase = () => editFile(site, COMPOSE, 'node.hostname == w1', 'node.role == worker')
 
 async function openShop(spoil?: SimulationOptions['spoil']): Promise<void> {
   site = await operateInstalled('volumes', '', spoil)
@@ -75,66 +70,62 @@ describe('a plan', () => {
     'warns of start-first in %s, unless the volume is only read',
     async key => {
       await openShop()
-      edit(COMPOSE, '== w1] }', `== w1] }\n      ${key}: { order: start-first }`)
+      editFile(site, COMPOSE, '== w1] }', `== w1] }\n      ${key}: { order: start-first }`)
       expect(await succeed('plan FILE')).toMatch(new RegExp(`RB1454.*shop_orders.*stop-first. in its ${key}`))
-      edit(COMPOSE, 'postgres:17', 'postgres:18')
+      editFile(site, COMPOSE, 'postgres:17', 'postgres:18')
       expect(await succeed('plan FILE')).toContain('this update of service db may run two tasks')
-      edit(COMPOSE, "postgresql/data']", "postgresql/data:ro']")
+      editFile(site, COMPOSE, "postgresql/data']", "postgresql/data:ro']")
       expect(await succeed('plan FILE')).not.toContain('RB1454')
     },
   )
 
   it('warns with the constraint if a restart may move a service, and the run fails if it does', async () => {
-    await openShop(connect => async host => {
-      const session = await connect(host)
-      return {
-        ...session,
-        exec(line, options) {
-          if (line.argv[3] === 'runbook-stack-deploy')
-            Object.assign(getService('shop_db') ?? {}, { firstOn: 'w2' })
-          return session.exec(line, options)
-        },
-      }
-    })
+    await openShop(
+      interceptCommands(line => {
+        if (line.argv[3] === 'runbook-stack-deploy')
+          Object.assign(getService('shop_db') ?? {}, { firstOn: 'w2' })
+        return undefined
+      }),
+    )
     untieDatabase()
-    edit('volumes.yml', / {6}orders:.*\n( {8}.*\n)*/, '')
+    editPlaybook(site, / {6}orders:.*\n( {8}.*\n)*/, '')
     const moved = await run('apply FILE --yes --only shop')
     expect(moved.code, moved.text).toBe(15)
     expect(moved.text).toMatch(/RB1441.*shop_orders lies on w1.*node\.hostname == w1/)
     expect(moved.text).toContain('lies on w1, but its service now runs on w2')
     expect(listOrders()).toEqual([])
     expect((await run('status FILE')).text).toMatch(/DATA LOST.*constraint `node\.hostname == w1`/)
-    edit('volumes.yml', '      uploads:', '      orders: { copy: true }\n      uploads:')
+    editPlaybook(site, '      uploads:', '      orders: { copy: true }\n      uploads:')
     expect((await run('backup create FILE --yes')).text).toContain('RB1445')
-    edit(COMPOSE, 'node.role == worker', 'node.hostname == w1')
+    editFile(site, COMPOSE, 'node.role == worker', 'node.hostname == w1')
     await succeed('apply FILE --yes')
     expect(listOrders()).toEqual(ROWS)
   })
 
   it.each([
-    ['a new constraint', () => edit(COMPOSE, 'node.hostname == w1', 'node.hostname == w2'), ''],
+    ['a new constraint', () => editFile(site, COMPOSE, 'node.hostname == w1', 'node.hostname == w2'), ''],
     [
       'a drain',
       () => {
         untieDatabase()
-        edit('volumes.yml', 'swarm:\n', 'swarm:\n  nodes: { w1: { availability: drain } }\n')
+        editPlaybook(site, 'swarm:\n', 'swarm:\n  nodes: { w1: { availability: drain } }\n')
       },
       '',
     ],
-    ['a removal', () => edit('volumes.yml', 'workers: [w1, w2]', 'workers: [w2]'), ' --prune'],
+    ['a removal', () => editPlaybook(site, 'workers: [w1, w2]', 'workers: [w2]'), ' --prune'],
   ])('refuses %s that parts a service from its data, unless that is disposable', async (_, change, flags) => {
     await openBackedUpShop()
     change()
     const refused = await run(`apply FILE --yes${flags}`)
     expect([refused.code, refused.text]).toEqual([12, expect.stringContaining('RB1442')])
     expect(listOrders()).toEqual(ROWS)
-    edit('volumes.yml', 'database: postgresql', 'disposable: true')
+    editPlaybook(site, 'database: postgresql', 'disposable: true')
     expect((await run(`plan FILE${flags}`)).text).not.toMatch(/RB144\d/)
   })
 
   it('lets a service wait for its drained node only if that is accepted, and forgets data whose loss is accepted', async () => {
     await openShop()
-    edit('volumes.yml', 'swarm:\n', 'swarm:\n  nodes: { w1: { availability: drain } }\n')
+    editPlaybook(site, 'swarm:\n', 'swarm:\n  nodes: { w1: { availability: drain } }\n')
     const refused = await run('apply FILE --yes')
     expect([refused.code, refused.text]).toEqual([12, expect.stringContaining('keep w1 active')])
     addToPlaybook('accept: [{ code: RB1442, reason: test data }]\n')
@@ -152,7 +143,7 @@ describe('a plan', () => {
     ['volume: shop_orders, host: w2', 12],
   ])('with RB1442 accepted for %s, a drain of the database ends with %i', async (scope, code) => {
     await openShop()
-    edit('volumes.yml', 'swarm:\n', 'swarm:\n  nodes: { w1: { availability: drain } }\n')
+    editPlaybook(site, 'swarm:\n', 'swarm:\n  nodes: { w1: { availability: drain } }\n')
     untieDatabase()
     addToPlaybook(`accept: [{ code: RB1442, ${scope}, reason: test data }]\n`)
     const plan = await run('plan FILE')
@@ -180,7 +171,7 @@ describe('a plan', () => {
     ['uploads: { copy: true }', 'uploads: { dump: a, load: b, service: db }', "under 'service': web"],
   ])('of %s as %s is invalid', async (before, after, message) => {
     await openShop()
-    edit('volumes.yml', before, after)
+    editPlaybook(site, before, after)
     const { code, text } = await run('validate FILE')
     expect([code, text]).toEqual([10, expect.stringContaining(message)])
   })
@@ -189,11 +180,11 @@ describe('a plan', () => {
 describe('a volume with another name in the Compose file', () => {
   it('is refused, and keeps its data as the refusal says', async () => {
     await openShop()
-    edit(COMPOSE, /orders:/g, 'sales:')
-    edit('volumes.yml', 'orders: {', 'sales: {')
+    editFile(site, COMPOSE, /orders:/g, 'sales:')
+    editPlaybook(site, 'orders: {', 'sales: {')
     const refused = await run('apply FILE --yes')
     expect([refused.code, refused.text]).toEqual([12, expect.stringMatching(/RB1448.*`name: shop_orders`/)])
-    edit(COMPOSE, '  sales:\n', '  sales: { name: shop_orders }\n')
+    editFile(site, COMPOSE, '  sales:\n', '  sales: { name: shop_orders }\n')
     await succeed('apply FILE --yes')
     expect(listOrders()).toEqual(ROWS)
   })
@@ -253,17 +244,15 @@ describe('a lost volume', () => {
 
   it('comes from the named backup set, after a failed restore has put a later copy in its place', async () => {
     let isFailing = false
-    await openShopWithFirstSet(connect => async host => {
-      const session = await connect(host)
-      return {
-        ...session,
+    await openShopWithFirstSet(
+      wrapSessions(session => ({
         exec(line, options) {
           const isUploads = line.argv.join().includes('shop_web')
           const fails = isFailing && isUploads && line.argv[3] === 'runbook-volume-rehome'
           return session.exec(fails ? { ...line, argv: ['false'] } : line, options)
         },
-      }
-    })
+      })),
+    )
     emptyDatabaseLater()
     addRows(site.simulation, 'shop_uploads', ['late'])
     await run('backup create FILE --yes --set second')
@@ -291,16 +280,11 @@ describe('a lost volume', () => {
 
   it('on a worker that outlived the managers is not replaced while its engine hangs', async () => {
     let isHanging = false
-    await openBackedUpShop(connect => async host => {
-      const session = await connect(host)
-      return {
-        ...session,
-        probe: async (lines, options) =>
-          (await session.probe(lines, options)).map((answer, i) =>
-            isHanging && host.name === 'w1' && lines[i]?.argv.join().includes('docker') ? exit(124) : answer,
-          ),
-      }
-    })
+    await openBackedUpShop(
+      replaceAnswers((argv, host) =>
+        isHanging && host === 'w1' && argv.join().includes('docker') ? exit(124) : undefined,
+      ),
+    )
     site.reinstall(['m1'])
     isHanging = true
     const { code, text } = await run('restore FILE')
@@ -308,19 +292,12 @@ describe('a lost volume', () => {
     expect(text).toMatch(/RB1446.*w1 may still have newer data/)
   })
 
-  const failToLoad =
-    (isFailing: () => boolean, script = 'load'): SimulationOptions['spoil'] =>
-    connect =>
-    async host => {
-      const session = await connect(host)
-      return {
-        ...session,
-        exec: (line, options) =>
-          isFailing() && line.argv[3] === `runbook-volume-${script}`
-            ? Promise.resolve(exit(3, '', 'psql: out of memory\n'))
-            : session.exec(line, options),
-      }
-    }
+  const failToLoad = (isFailing: () => boolean, script = 'load'): SimulationOptions['spoil'] =>
+    interceptCommands(line =>
+      isFailing() && line.argv[3] === `runbook-volume-${script}`
+        ? exit(3, '', 'psql: out of memory\n')
+        : undefined,
+    )
 
   it('whose restore fails beside that of an intact volume keeps its service stopped', async () => {
     await openBackedUpShop(failToLoad(() => true))
@@ -391,17 +368,15 @@ describe('a lost volume', () => {
 
 describe('a backup', () => {
   it("shows the warning of a copy, and records it without the files' names", async () => {
-    await openShop(connect => async host => {
-      const session = await connect(host)
-      return {
-        ...session,
+    await openShop(
+      wrapSessions(session => ({
         async stream(line, output, timeoutMs) {
           const result = (await session.stream?.(line, output, timeoutMs)) ?? exit(1)
           const warning = line.argv[3] === 'runbook-volume-copy' ? 'warning[RB1452] ./n.db changed\n' : ''
           return { ...result, stderr: warning + result.stderr }
         },
-      }
-    })
+      })),
+    )
     expect(await succeed('backup create FILE --yes --set busy')).toContain('warning[RB1452] ./n.db changed')
     for (const command of ['backup list FILE', 'restore FILE --volume uploads --dry-run'])
       expect(await succeed(command)).toContain('(2 files, changed during the copy: RB1452)')
@@ -413,7 +388,7 @@ describe('a backup', () => {
 
   it('that lacks a volume of the last backup set is marked, and prunes nothing', async () => {
     await openShop()
-    edit('volumes.yml', 'backup:\n', 'backup:\n  keep: 1\n')
+    editPlaybook(site, 'backup:\n', 'backup:\n  keep: 1\n')
     await succeed('backup create FILE --yes --set good')
     damage.powerOff(site.simulation, 'w1')
     addToPlaybook('accept: [{ code: RB1445, reason: w1 is being repaired }]\n')
@@ -424,7 +399,7 @@ describe('a backup', () => {
 
   it('names each volume that it lacks, in every command', async () => {
     await openShop()
-    edit('volumes.yml', '      uploads: { copy: true }\n', '')
+    editPlaybook(site, '      uploads: { copy: true }\n', '')
     expect(await succeed('backup create FILE --yes')).toContain(
       'in the backup: volume shop_orders (20 rows) not in the backup: volume shop_uploads',
     )
@@ -437,10 +412,8 @@ describe('a backup', () => {
 
   it('whose copy fails is incomplete, and starts its services again', async () => {
     let isFailing = true
-    await openShop(connect => async host => {
-      const session = await connect(host)
-      return {
-        ...session,
+    await openShop(
+      wrapSessions(session => ({
         async stream(line, output, timeoutMs) {
           if (!isFailing || line.argv[3] !== 'runbook-volume-copy')
             return (await session.stream?.(line, output, timeoutMs)) ?? exit(1)
@@ -448,9 +421,9 @@ describe('a backup', () => {
           output.write('half')
           return exit(2, '', 'tar: Input/output error\n')
         },
-      }
-    })
-    edit('volumes.yml', '{ copy: true }', '{ copy: true, stop: true }')
+      })),
+    )
+    editPlaybook(site, '{ copy: true }', '{ copy: true, stop: true }')
     const failed = await run('backup create FILE --yes')
     expect([failed.code, failed.text]).toEqual([
       15,
@@ -468,7 +441,7 @@ describe('a backup', () => {
 
   it('of data that has shrunk is marked and prunes nothing, and the backup set before brings the data back', async () => {
     await openShop()
-    edit('volumes.yml', 'backup:\n', 'backup:\n  keep: 1\n')
+    editPlaybook(site, 'backup:\n', 'backup:\n  keep: 1\n')
     await succeed('backup create FILE --yes --set good')
     Object.assign(readEngineState(site.simulation, 'w1').volumes['shop_orders'] ?? {}, {
       files: { setup: '' },
@@ -492,19 +465,17 @@ describe('a restore', () => {
     async hosts => {
       const seen = new Set<number>()
       let isWatching = false
-      await openBackedUpShop(connect => async host => {
-        const session = await connect(host)
-        return {
-          ...session,
+      await openBackedUpShop(
+        wrapSessions(session => ({
           probe(lines, options) {
             const files =
               isWatching && openVolumeThroughItsService(structuredClone(site.simulation), 'shop_orders')
             if (files) seen.add(Object.keys(files).length)
             return session.probe(lines, options)
           },
-        }
-      })
-      edit(COMPOSE, 'postgres:17', 'postgres:18')
+        })),
+      )
+      editFile(site, COMPOSE, 'postgres:17', 'postgres:18')
       site.reinstall(hosts.split(' '))
       expect((await run('apply FILE --yes')).code).toBe(12)
       isWatching = true
@@ -526,7 +497,7 @@ describe('a restore', () => {
 
   it('of the managers is refused while a volume has moved to a node that no longer fits', async () => {
     await moveDatabaseAfterBackup()
-    edit(COMPOSE, 'node.role == worker', 'node.hostname == w1')
+    editFile(site, COMPOSE, 'node.role == worker', 'node.hostname == w1')
     site.reinstall(['m1'])
     const { code, text } = await run('restore FILE')
     expect([code, text]).toEqual([12, expect.stringMatching(/RB1446.*w2 has newer data/)])
@@ -546,7 +517,7 @@ describe('a restore', () => {
     expect((await run('status FILE')).text).toMatch(
       /DATA LOST.*shop_orders lies on w2, but its service runs on w1/s,
     )
-    edit(COMPOSE, 'node.role == worker', 'node.hostname == w2')
+    editFile(site, COMPOSE, 'node.role == worker', 'node.hostname == w2')
     await succeed('apply FILE --yes')
     expect(listOrders()).toEqual([...ROWS, 'late'])
     await succeed('status FILE')
@@ -555,7 +526,7 @@ describe('a restore', () => {
   it('of the managers keeps the newer data of workers, and deploys no constraint that leads away from it', async () => {
     await openBackedUpShop()
     addRows(site.simulation, 'shop_orders', ['late'])
-    edit(COMPOSE, 'node.hostname == w1', 'node.hostname == w2')
+    editFile(site, COMPOSE, 'node.hostname == w1', 'node.hostname == w2')
     site.reinstall(['m1'])
     expect(await followStatus()).toContain('stays as it is: volume shop_orders')
     expect(listOrders()).toEqual([...ROWS, 'late'])
@@ -564,8 +535,8 @@ describe('a restore', () => {
   it('moves no service away from its other volume, and says which rows stay behind', async () => {
     await openShop()
     untieDatabase()
-    edit(COMPOSE, "postgresql/data']", "postgresql/data', 'log:/log']")
-    edit(COMPOSE, '  orders:\n', '  orders:\n  log:\n')
+    editFile(site, COMPOSE, "postgresql/data']", "postgresql/data', 'log:/log']")
+    editFile(site, COMPOSE, '  orders:\n', '  orders:\n  log:\n')
     addToPlaybook('      log: { copy: true }\n')
     await succeed('apply FILE --yes')
     addRows(site.simulation, 'shop_log', ['entry'])
@@ -612,9 +583,9 @@ describe('a restore', () => {
   it('is advised after the old machine, which is named when it returns and before it is pruned', async () => {
     await openBackedUpShop()
     damage.powerOff(site.simulation, 'w1')
-    edit('volumes.yml', / {2}w1: .*\n/, '')
-    edit('volumes.yml', '[w1, w2]', '[w2]')
-    edit(COMPOSE, /== w1/g, '== w2')
+    editPlaybook(site, / {2}w1: .*\n/, '')
+    editPlaybook(site, '[w1, w2]', '[w2]')
+    editFile(site, COMPOSE, /== w1/g, '== w2')
     expect((await run('status FILE')).text).toMatch(/If w1 can still be started.*Otherwise `runbook restore/)
     await followStatus()
     await succeed('restore FILE --volume orders')
@@ -633,14 +604,14 @@ describe('a restore', () => {
     expect((await run('status FILE')).text).toMatch(
       /gone for good.*change the constraint.*comes from the backup/,
     )
-    edit(COMPOSE, 'node.hostname == w1', 'node.hostname == w2')
+    editFile(site, COMPOSE, 'node.hostname == w1', 'node.hostname == w2')
     await followStatus()
     expect(listOrders()).toEqual(ROWS)
   })
 
   it('moves a database as the refusal of its new constraint says', async () => {
     await openShop()
-    edit(COMPOSE, 'node.hostname == w1', 'node.hostname == w2')
+    editFile(site, COMPOSE, 'node.hostname == w1', 'node.hostname == w2')
     const { text } = await run('apply FILE --yes')
     for (const [, command = ''] of [...text.matchAll(/`runbook ((?:backup|restore)[^`]*)`/g)].slice(0, 2))
       await succeed(command)
@@ -652,12 +623,17 @@ describe('a restore', () => {
 
 describe('a bind mount', () => {
   const mountFolder = () =>
-    edit(COMPOSE, "'uploads:/usr/share/nginx/html'", "'/srv/html/:/html', '/run/a.sock:/a', '/srv/ca:/ca:ro'")
+    editFile(
+      site,
+      COMPOSE,
+      "'uploads:/usr/share/nginx/html'",
+      "'/srv/html/:/html', '/run/a.sock:/a', '/srv/ca:/ca:ro'",
+    )
 
   it('is named if it is writable and has no decision, and refuses nothing', async () => {
     await openShop()
     mountFolder()
-    edit('volumes.yml', / +uploads: .*\n/, '')
+    editPlaybook(site, / +uploads: .*\n/, '')
     await succeed('apply FILE --yes')
     expect(await succeed('backup create FILE --yes')).toContain('not in the backup: volume /srv/html next:')
     expect(await succeed('status FILE')).toContain('does NOT cover volume /srv/html')
@@ -666,7 +642,7 @@ describe('a bind mount', () => {
   it('is backed up, tried, missed and restored', async () => {
     await openShop()
     mountFolder()
-    edit('volumes.yml', 'uploads:', '/srv/html:')
+    editPlaybook(site, 'uploads:', '/srv/html:')
     expect((await run('apply FILE --yes')).code).toBe(0)
     addRows(site.simulation, '/srv/html', ['page'])
     await succeed('backup create FILE --yes')
@@ -679,8 +655,8 @@ describe('a bind mount', () => {
 
   it.each(['/etc', '/srv/my files'])('cannot be backed up at %s', async path => {
     await openShop()
-    edit(COMPOSE, 'uploads:/usr', `${path}:/usr`)
-    edit('volumes.yml', 'uploads:', `${path}:`)
+    editFile(site, COMPOSE, 'uploads:/usr', `${path}:/usr`)
+    editPlaybook(site, 'uploads:', `${path}:`)
     expect(await run('plan FILE')).toMatchObject({
       code: 10,
       text: expect.stringContaining('RB1440') as string,
@@ -690,19 +666,15 @@ describe('a bind mount', () => {
 
 it('is at risk after a restore whose count has failed, until a backup has measured the data', async () => {
   let isEmptying = false
-  await openBackedUpShop(connect => async host => {
-    const session = await connect(host)
-    return {
-      ...session,
-      exec(line, options) {
-        if (isEmptying && line.argv[3] === 'runbook-volume-count')
-          Object.assign(readEngineState(site.simulation, 'w1').volumes['shop_orders'] ?? {}, {
-            files: { setup: '' },
-          })
-        return session.exec(line, options)
-      },
-    }
-  })
+  await openBackedUpShop(
+    interceptCommands(line => {
+      if (isEmptying && line.argv[3] === 'runbook-volume-count')
+        Object.assign(readEngineState(site.simulation, 'w1').volumes['shop_orders'] ?? {}, {
+          files: { setup: '' },
+        })
+      return undefined
+    }),
+  )
   isEmptying = true
   expect((await run('restore FILE --volume orders')).code).toBe(15)
   expect((await run('status FILE')).text).toMatch(/AT RISK.*its service has not shown the data/)
@@ -715,23 +687,23 @@ describe('data outside of its volume', () => {
   /** Lets w1 report an anonymous volume of the database, and lists the volume scripts that change a host. */
   async function openShopWithAnonymousVolume(path: string, hasAppeared = () => true): Promise<string[]> {
     const scripts: string[] = []
-    await openShop(connect => async host => {
-      const session = await connect(host)
-      const isAsked = (name: unknown) => name === 'runbook-volume-anonymous' && host.name === 'w1'
-      return {
-        ...session,
-        probe: async (lines, options) =>
-          (await session.probe(lines, options)).map((answer, i) =>
-            isAsked(lines[i]?.argv[3]) && hasAppeared()
-              ? exit(0, `0a1b shop shop_db current written ${path}\n`)
-              : answer,
-          ),
-        exec(line, options) {
-          scripts.push(`${line.argv[3]?.replace('runbook-volume-', '')}@${host.name}`)
-          return session.exec(line, options)
-        },
-      }
-    })
+    await openShop(
+      wrapSessions((session, host) => {
+        const isAsked = (name: unknown) => name === 'runbook-volume-anonymous' && host.name === 'w1'
+        return {
+          probe: async (lines, options) =>
+            (await session.probe(lines, options)).map((answer, i) =>
+              isAsked(lines[i]?.argv[3]) && hasAppeared()
+                ? exit(0, `0a1b shop shop_db current written ${path}\n`)
+                : answer,
+            ),
+          exec(line, options) {
+            scripts.push(`${line.argv[3]?.replace('runbook-volume-', '')}@${host.name}`)
+            return session.exec(line, options)
+          },
+        }
+      }),
+    )
     return scripts
   }
 
@@ -739,7 +711,7 @@ describe('data outside of its volume', () => {
     const isDeployed = () =>
       getService('shop_db')?.spec.TaskTemplate.ContainerSpec.Image.includes(':18') === true
     await openShopWithAnonymousVolume('/pg', isDeployed)
-    edit(COMPOSE, 'postgres:17', 'postgres:18')
+    editFile(site, COMPOSE, 'postgres:17', 'postgres:18')
     for (const command of ['apply FILE --yes', 'backup create FILE --yes'])
       expect(await succeed(command)).toContain(
         '[RB1450] service shop_db keeps /pg in an anonymous volume on w1',
@@ -760,8 +732,8 @@ describe('data outside of its volume', () => {
       'what shop_db has written to /pg on w1 is set aside',
     )
     expect(scripts.filter(name => /^(aside|hold)@/.test(name)).slice(0, 2)).toEqual(['aside@w1', 'hold@m1'])
-    edit('volumes.yml', /accept: .*/, '')
-    edit('volumes.yml', 'database: postgresql', 'copy: true, stop: true')
+    editPlaybook(site, /accept: .*/, '')
+    editPlaybook(site, 'database: postgresql', 'copy: true, stop: true')
     const backup = await run('backup create FILE --yes')
     expect([backup.code, backup.text]).toEqual([12, expect.stringContaining('RB1451')])
   })
@@ -777,7 +749,12 @@ describe('data outside of its volume', () => {
 
   it('in a mount inside of the volume is not overwritten by a load', async () => {
     await openBackedUpShop()
-    edit(COMPOSE, "postgresql/data']", "postgresql/data', '/srv/base:/var/lib/postgresql/data/base']")
+    editFile(
+      site,
+      COMPOSE,
+      "postgresql/data']",
+      "postgresql/data', '/srv/base:/var/lib/postgresql/data/base']",
+    )
     const { code, text } = await run('restore FILE --volume orders')
     expect([code, text]).toEqual([12, expect.stringMatching(/RB1451.*may have to write to \/srv\/base/)])
   })

@@ -1,36 +1,29 @@
-import { copyFileSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { copyFileSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, it } from 'vitest'
-import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
+import { beforeAll, expect, it } from 'vitest'
 import { apply } from '../../../src/cli/commands/apply.ts'
 import { history } from '../../../src/cli/commands/history.ts'
 import { plan } from '../../../src/cli/commands/plan.ts'
-import { simulateCluster, type DirectCluster } from '../../support/simulatedCluster.ts'
-import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
+import { simulatePlaybook, type DirectCluster } from '../../support/simulatedCluster.ts'
 import { captureIo, SUPPORT_ENDS } from './captureIo.ts'
+import { copyExamplesForSuite } from '../../support/temporaryFolder.ts'
 
 /** One story on one pretend cluster with a worker that is dead at first. Each test goes on where the one before ended. */
 
 const file = 'dtr-ha.yml'
-let folder = ''
+const folder = copyExamplesForSuite()
 let out = ''
 let err = ''
 let cluster: DirectCluster
 
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'runbook-without-'))
-  cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
   const io = captureIo(folder, {
     out: text => void (out += text),
     err: text => void (err += text),
   }).io
-  cluster = simulateCluster((await loadValidPlaybook(file, io)).topology, io, {
-    speedFactor: 2000,
-  })
+  cluster = await simulatePlaybook(file, io)
   up('w2', false)
 })
-afterAll(() => rmSync(folder, { recursive: true }))
 
 function up(name: string, is: boolean): void {
   const host = cluster.simulation.hosts[name]

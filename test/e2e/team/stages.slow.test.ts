@@ -1,5 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import type { ChangeEvent } from '../../../src/team/change.ts'
@@ -10,6 +9,7 @@ import { toRelativePathInsideFolder, runOrResume } from '../../../src/team/stage
 import { formatLossWarning } from '../../../src/workflow/backups/afterBackup.ts'
 import { captureIo } from '../cli/captureIo.ts'
 import { operate } from '../cli/operated.ts'
+import { createTestFolder } from '../../support/temporaryFolder.ts'
 
 it.each(['u:x@h/db', 'u@h/db?password=x', 'u@h/db?sslmode=require&sslpassword=x'])(
   'refuses a database password on the command line: %s',
@@ -26,21 +26,23 @@ it('takes a name that begins with two dots for a file inside the folder', () => 
     expect(() => toRelativePathInsideFolder(outside, '/srv/team')).toThrow('is not in')
 })
 
+/** The worker starts its own program again. Puts `script` in its place, and returns the script's folder. */
+function replaceOwnProgram(script: string): string {
+  const cwd = createTestFolder()
+  const ownProgram = process.argv[1] ?? ''
+  onTestFinished(() => void (process.argv[1] = ownProgram))
+  process.argv[1] = join(cwd, 'runbook.cjs')
+  writeFileSync(process.argv[1], script)
+  return cwd
+}
+
 it.each([
   [19, '', 'lock'],
   [11, '{"hosts":[]}', 'lock'],
   [11, '{"hosts":[{"host":"h1","state":"free"}]}', 'lock apply'],
 ])('starts a run only if a host told its lock: exit %i with %j', async (code, out, commands) => {
-  // The worker starts its own program again. Here that is a script which records its command and fails.
-  const cwd = mkdtempSync(join(tmpdir(), 'runbook-stages-'))
-  const ownProgram = process.argv[1] ?? ''
-  onTestFinished(() => {
-    process.argv[1] = ownProgram
-    rmSync(cwd, { recursive: true })
-  })
-  process.argv[1] = join(cwd, 'runbook.cjs')
-  writeFileSync(
-    process.argv[1],
+  // The script records its command and fails.
+  const cwd = replaceOwnProgram(
     `require('node:fs').appendFileSync('commands', process.argv[2] + ' ')
     process.stdout.write(${JSON.stringify(out)})
     process.stderr.write('why')
@@ -52,15 +54,8 @@ it.each([
 })
 
 it('reports a scheduled backup that is marked, although it ends with 0', async () => {
-  const cwd = mkdtempSync(join(tmpdir(), 'runbook-stages-'))
-  const ownProgram = process.argv[1] ?? ''
-  onTestFinished(() => {
-    process.argv[1] = ownProgram
-    rmSync(cwd, { recursive: true })
-  })
-  process.argv[1] = join(cwd, 'runbook.cjs')
   const warning = formatLossWarning('s1', 'volume a has 1 rows', true)
-  writeFileSync(process.argv[1], `process.stderr.write(${JSON.stringify(warning)})`)
+  const cwd = replaceOwnProgram(`process.stderr.write(${JSON.stringify(warning)})`)
   const schedule = { name: 'nightly', does: 'backup', file: 'site.yml', at: '0 2 * * *' } as const
   expect(await runScheduledTask(schedule, 'id', captureIo(cwd).io)).toMatchObject({
     code: 0,

@@ -1,11 +1,9 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline/promises'
 import { PassThrough } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { stripVTControlCharacters } from 'node:util'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { beforeAll, describe, expect, it } from 'vitest'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { writeAbovePrompt } from '../../../src/cli/processIo.ts'
 import { drillRun } from '../../../src/cli/commands/drill.ts'
@@ -13,9 +11,10 @@ import { readSavedDrill } from '../../../src/drills/folder.ts'
 import { buildSavedDrillReport, renderSavedDrill } from '../../../src/drills/reports.ts'
 import { plainStyle } from '../../../src/views/layout.ts'
 import { captureIo } from '../../e2e/cli/captureIo.ts'
+import { createSuiteFolder } from '../../support/temporaryFolder.ts'
 
 describe('a rehearsal at a terminal', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'runbook-drill-display-'))
+  const folder = createSuiteFolder()
   const stream = new PassThrough()
   const questions: string[] = []
   let [drawn, drawnWhileAsking] = ['', '']
@@ -38,7 +37,6 @@ describe('a rehearsal at a terminal', () => {
     const file = join(findPackageRoot(), 'playbooks/drills/dtr-majority-loss.yml')
     expect(await drillRun({ file, yes: false, drillsDir: 'drills' }, captured.io)).toBe(0)
   })
-  afterAll(() => rmSync(folder, { recursive: true }))
 
   it('asks for the decision before the name, in real time', () => {
     expect(questions).toEqual([

@@ -1,7 +1,6 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, describe, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { drillRun } from '../../../src/cli/commands/drill.ts'
 import { getAnswer } from '../../../src/drills/answers.ts'
 import { checkDrill, loadValidDrill } from '../../../src/drills/load.ts'
@@ -10,9 +9,9 @@ import { buildDrillReport } from '../../../src/drills/report/report.ts'
 import { plainStyle } from '../../../src/views/layout.ts'
 import { captureIo } from '../../e2e/cli/captureIo.ts'
 import { drills, io, rehearse } from './onSimulator.ts'
+import { createSuiteFolder } from '../../support/temporaryFolder.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'runbook-own-drills-'))
-afterAll(() => rmSync(folder, { recursive: true }))
+const folder = createSuiteFolder()
 
 const stopManager = `
   - fault: { faults: [{ do: stop-engine, on: { host: m3 } }] }

@@ -1,7 +1,5 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { afterAll, expect, it } from 'vitest'
+import { writeFileSync } from 'node:fs'
+import { expect, it } from 'vitest'
 import { createDrillFolder, readSavedDrill } from '../../../src/drills/folder.ts'
 import { loadValidDrill } from '../../../src/drills/load.ts'
 import { listFaultsRemainingAfterAutoUndo } from '../../../src/drills/rehearseFailures.ts'
@@ -11,9 +9,9 @@ import { createSimulatedRuntime } from '../../../src/drills/runSegment.ts'
 import { createBareSimulation } from '../../../src/os/bareHost.ts'
 import type { Event } from '../../../src/run/event.ts'
 import { io } from './onSimulator.ts'
+import { createSuiteFolder } from '../../support/temporaryFolder.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'runbook-reports-'))
-afterAll(() => rmSync(folder, { recursive: true }))
+const folder = createSuiteFolder()
 const { drill, identity, playbook } = await loadValidDrill('lb-loss.yml', io)
 
 it('reports a drill that was killed after a resume as not ended, and its phase as stopped', () => {

@@ -1,12 +1,11 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
-import { expect, it, onTestFinished } from 'vitest'
+import { expect, it } from 'vitest'
 import { embedScript, fillConstants } from '../../../src/embed/script.ts'
+import { createTestFolder } from '../../support/temporaryFolder.ts'
 
 it('drops comment lines, and includes files by their path from the including file', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'runbook-embed-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const folder = createTestFolder()
   mkdirSync(join(folder, 'lib'))
   writeFileSync(
     join(folder, 'main.sh'),

@@ -1,18 +1,15 @@
 import { spawnSync } from 'node:child_process'
-import { lstatSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { lstatSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, describe, expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { importPlays } from '../../../src/import/ansible/convert/plays.ts'
 import type { PlaybookFiles } from '../../../src/import/ansible/task.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
 import { createExampleHosts } from '../../support/exampleHosts.ts'
+import { createSuiteFolder } from '../../support/temporaryFolder.ts'
 
 await loadStepTools()
-const folder = mkdtempSync(join(tmpdir(), 'runbook-modules-'))
-afterAll(() => {
-  rmSync(folder, { recursive: true })
-})
+const folder = createSuiteFolder()
 
 const FILES: { readonly [path: string]: string } = {
   'run.sh': '#!/bin/sh\nprintf "[%s]" "$@"\n',

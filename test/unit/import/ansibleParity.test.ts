@@ -1,10 +1,10 @@
 // Places where a step means something else than the task that it looks like.
 import { spawnSync } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { importFiles } from './importFiles.ts'
+import { createTestFolder } from '../../support/temporaryFolder.ts'
 
 const toPlaybook = (tasks: readonly string[]): string => `- { hosts: all, tasks: [${tasks.join(', ')}] }`
 const importTasks = (...tasks: readonly string[]) => importFiles({ 'site.yml': toPlaybook(tasks) })
@@ -74,8 +74,7 @@ describe('the exit code of a missing program', () => {
     ['no-such-program', '2'],
     ["sh -c 'exit 127'", '127'],
   ])('is that of Ansible where a step keeps the result of %s', (line, code) => {
-    const folder = mkdtempSync(join(tmpdir(), 'runbook-result-'))
-    onTestFinished(() => rmSync(folder, { recursive: true }))
+    const folder = createTestFolder()
     const { command } = importProbe(`command: ${line}`).steps[0] ?? {}
     const argv = typeof command === 'object' ? command.argv : []
     run(argv?.map(word => word.replace(/^\/var\/lib\/runbook\/results\/.*/, folder)))

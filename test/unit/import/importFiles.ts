@@ -1,7 +1,5 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { onTestFinished } from 'vitest'
 import { stringify } from 'yaml'
 import { importAnsiblePlaybook, writeTemplates } from '../../../src/cli/commands/importPlaybook.ts'
 import { showValue } from '../../../src/plan/show.ts'
@@ -10,6 +8,7 @@ import { loadPlaybook } from '../../../src/playbook/read.ts'
 import { expandSteps } from '../../../src/procedures/customSteps/expand.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
+import { createTestFolder } from '../../support/temporaryFolder.ts'
 
 await loadStepTools()
 
@@ -23,8 +22,7 @@ const HOSTS = '[web]\nw1 ansible_user=root size=5\nw2 ansible_user=root\n'
 
 /** Imports `site.yml` from these files. `expand` gives the steps after the user has changed some values. */
 export function importFiles(files: { readonly [path: string]: string }, flags: object = {}) {
-  const cwd = mkdtempSync(join(tmpdir(), 'runbook-meaning-'))
-  onTestFinished(() => rmSync(cwd, { recursive: true }))
+  const cwd = createTestFolder()
   for (const [path, text] of Object.entries({ 'hosts.ini': HOSTS, ...files })) {
     mkdirSync(dirname(join(cwd, path)), { recursive: true })
     writeFileSync(join(cwd, path), text)

@@ -1,9 +1,8 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { ci, type CiArgs } from '../../../../src/cli/commands/ci.ts'
 import { digest } from '../../../../src/plan/canonical.ts'
 import type { Facts } from '../../../../src/plan/fact.ts'
@@ -15,17 +14,14 @@ import { formatWorkflowCommand } from '../../../../src/views/workflowCommand.ts'
 import { bare, built, half, plan } from '../../../unit/views/sample.ts'
 import { captureIo } from '../captureIo.ts'
 import { environments, type ForgeName, standIn } from './standIn.ts'
+import { createSuiteFolder } from '../../../support/temporaryFolder.ts'
 
 const sha = 'a'.repeat(40)
 const forges = Object.keys(environments) as ForgeName[]
 
-let folder = ''
+const folder = createSuiteFolder()
 let out = ''
 let err = ''
-beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), 'runbook-ci-'))
-})
-afterAll(() => rmSync(folder, { recursive: true }))
 
 function write(
   name: string,
