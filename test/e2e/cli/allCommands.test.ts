@@ -16,7 +16,7 @@ import { servePlaybookOverSsh, type SimulatedCluster } from '../../support/simul
 import { hideEarlierSigintListeners } from '../../support/ownSignals.ts'
 import { captureIo, SUPPORT_ENDS } from './captureIo.ts'
 import { interceptCommands } from './wrapSessions.ts'
-import { copyExamplesForSuite } from '../../support/temporaryFolder.ts'
+import { copyExamplesForSuite } from '../../support/tempFolder.ts'
 
 hideEarlierSigintListeners()
 

@@ -11,7 +11,7 @@ import { serializeSimulationWithoutJobsAndTimestamps } from '../../../src/simula
 import { captureIo } from './captureIo.ts'
 import { hideEarlierSigintListeners } from '../../support/ownSignals.ts'
 import { interceptCommands } from './wrapSessions.ts'
-import { copyExamplesForSuite } from '../../support/temporaryFolder.ts'
+import { copyExamplesForSuite } from '../../support/tempFolder.ts'
 
 hideEarlierSigintListeners()
 

@@ -7,7 +7,7 @@ import { apply } from '../../../src/cli/commands/apply.ts'
 import { rollback } from '../../../src/cli/commands/rollback.ts'
 import { captureIo } from './captureIo.ts'
 import { interceptCommands } from './wrapSessions.ts'
-import { copyExamplesForSuite } from '../../support/temporaryFolder.ts'
+import { copyExamplesForSuite } from '../../support/tempFolder.ts'
 
 /** The way back from a registry that grew, on one pretend cluster. Each test goes on where the one before ended. */
 

@@ -10,11 +10,11 @@ import { servePlaybookOverSsh, type SimulatedCluster } from '../../support/simul
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { bucket } from '../../unit/adapters/stores/bucket.ts'
 import { captureIo } from './captureIo.ts'
-import { createSuiteFolder } from '../../support/temporaryFolder.ts'
+import { createTempFolder } from '../../support/tempFolder.ts'
 
 /** One story of a site without internet, over real SSH to pretended hosts. Each test goes on where the one before ended. */
 
-const folder = createSuiteFolder()
+const folder = createTempFolder()
 let out = ''
 let err = ''
 let cluster: SimulatedCluster

@@ -2,9 +2,9 @@ import { chmodSync, existsSync, readFileSync, rmSync, statSync, truncateSync, wr
 import { join } from 'node:path'
 import { beforeEach, describe, expect, it } from 'vitest'
 import { getV8CodeCachePath, createChunkLoader } from '../../../src/cli/codeCache.ts'
-import { createSuiteFolder } from '../../support/temporaryFolder.ts'
+import { createTempFolder } from '../../support/tempFolder.ts'
 
-const folder = createSuiteFolder()
+const folder = createTempFolder()
 const kept = join(folder, 'cache', 'apply.code')
 /** As scripts/build.mjs writes them. */
 const writePiece = (name: string, text: string): void => {

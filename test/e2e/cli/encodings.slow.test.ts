@@ -10,9 +10,9 @@ import { loadSavedPlan, readFileTextIfSavedPlan } from '../../../src/workflow/pl
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { captureIo } from './captureIo.ts'
 import { typed } from './readLine.ts'
-import { createSuiteFolder } from '../../support/temporaryFolder.ts'
+import { createTempFolder } from '../../support/tempFolder.ts'
 
-const root = createSuiteFolder()
+const root = createTempFolder()
 
 const asPowerShell = (text: string): Buffer =>
   Buffer.from(`\uFEFF${text.replaceAll('\n', '\r\n')}`, 'utf16le')

@@ -4,9 +4,9 @@ import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'no
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { shipped } from '../../support/shipped.ts'
-import { createSuiteFolder } from '../../support/temporaryFolder.ts'
+import { createTempFolder } from '../../support/tempFolder.ts'
 
-const cwd = createSuiteFolder()
+const cwd = createTempFolder()
 const runbook = (...words: string[]) =>
   spawnSync(process.execPath, [shipped, ...words], { cwd, encoding: 'utf8' })
 

@@ -9,14 +9,14 @@ import { findRunningTask } from '../../../src/cli/commands/execInService.ts'
 import { exit } from '../../../src/os/exit.ts'
 import type { Sessions } from '../../../src/run/runtime.ts'
 import { captureIo } from './captureIo.ts'
-import { createTestFolder } from '../../support/temporaryFolder.ts'
+import { createTempFolder } from '../../support/tempFolder.ts'
 
 it("asks before it changes something in a service's task, and calls no host after a no", async () => {
   // Simulated tasks run no commands, so the host is a port that hangs up.
   let calls = 0
   const host = createServer(socket => (calls++, socket.destroy())).listen(0, '127.0.0.1')
   await once(host, 'listening')
-  const folder = createTestFolder()
+  const folder = createTempFolder(onTestFinished)
   onTestFinished(() => void host.close())
   writeFileSync(join(folder, 'shop.yml'), "version: '3.8'\nservices: { db: { image: 'db:1' } }\n")
   writeFileSync(

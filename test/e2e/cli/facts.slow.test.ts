@@ -7,7 +7,7 @@ import { plan } from '../../../src/cli/commands/plan.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { simulatePlaybook, type DirectCluster } from '../../support/simulatedCluster.ts'
 import { captureIo } from './captureIo.ts'
-import { createSuiteFolder } from '../../support/temporaryFolder.ts'
+import { createTempFolder } from '../../support/tempFolder.ts'
 
 /** One story on two pretend hosts. Each test goes on where the one before ended. */
 
@@ -24,7 +24,7 @@ steps:
   - { name: Release, hosts: [w1], file: { path: /srv/release, content: "\${{ facts.release }}" } }
   - { name: Token, hosts: [w1], file: { path: /srv/token, content: "\${{ facts.token }}" } }
 `
-const folder = createSuiteFolder()
+const folder = createTempFolder()
 let output = ''
 let cluster: DirectCluster
 

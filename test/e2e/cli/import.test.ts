@@ -5,9 +5,9 @@ import { loadValidDrill } from '../../../src/drills/load.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { type ImportArgs, importFile } from '../../../src/cli/commands/import.ts'
-import { createSuiteFolder } from '../../support/temporaryFolder.ts'
+import { createTempFolder } from '../../support/tempFolder.ts'
 
-const folder = createSuiteFolder()
+const folder = createTempFolder()
 cpSync(join(findPackageRoot(), 'test/support/fixtures/launchpad'), folder, { recursive: true })
 
 async function run(args: Partial<ImportArgs>): Promise<{ code: number; out: string; err: string }> {

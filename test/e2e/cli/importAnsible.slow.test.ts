@@ -20,9 +20,9 @@ import { loadPlaybook } from '../../../src/playbook/read.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { runReal } from '../../unit/steps/real.ts'
-import { createSuiteFolder } from '../../support/temporaryFolder.ts'
+import { createTempFolder } from '../../support/tempFolder.ts'
 
-const folder = createSuiteFolder()
+const folder = createTempFolder()
 cpSync(join(findPackageRoot(), 'test/support/fixtures/ansible'), folder, { recursive: true })
 
 async function run(

@@ -4,9 +4,9 @@ import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { expect, it } from 'vitest'
 import { shipped } from '../../support/shipped.ts'
-import { createSuiteFolder } from '../../support/temporaryFolder.ts'
+import { createTempFolder } from '../../support/tempFolder.ts'
 
-const folder = createSuiteFolder()
+const folder = createTempFolder()
 
 /** Runs the built program, and returns the chunks and the modules of Node that it has loaded. */
 function listLoaded(...args: readonly string[]) {

@@ -9,7 +9,7 @@ import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { serveSimulatedClusterOverSsh } from '../../support/simulatedCluster.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { captureIo } from './captureIo.ts'
-import { createTestFolder } from '../../support/temporaryFolder.ts'
+import { createTempFolder } from '../../support/tempFolder.ts'
 
 const FULL_DISK = 'FATA[0007] write /var/lib/docker/tmp/x: no space left on device'
 
@@ -30,7 +30,7 @@ function failFirstJoin(connect: Connect): Connect {
 }
 
 it('logs 47 steps, one of them failing, in 40 lines that end with the reason', async () => {
-  const folder = createTestFolder()
+  const folder = createTempFolder(onTestFinished)
   cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
   let log = ''
   const write = (text: string): void => void (log += text)

@@ -10,7 +10,7 @@ import {
   type SimulatedCluster,
 } from '../../support/simulatedCluster.ts'
 import { captureIo } from './captureIo.ts'
-import { createSuiteFolder } from '../../support/temporaryFolder.ts'
+import { createTempFolder } from '../../support/tempFolder.ts'
 
 /** One story on three pretend hosts. Each test goes on where the one before ended. */
 
@@ -27,7 +27,7 @@ steps:
   - name: Patch
     file: { path: /srv/patched, content: "1" }
 `
-const folder = createSuiteFolder()
+const folder = createTempFolder()
 let output = ''
 let cluster: SimulatedCluster
 

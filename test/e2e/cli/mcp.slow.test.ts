@@ -10,7 +10,7 @@ import { mcpTools } from '../../../src/cli/mcpTools.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { shipped } from '../../support/shipped.ts'
 import { type Standing, standing } from './standing.ts'
-import { copyExamplesForSuite } from '../../support/temporaryFolder.ts'
+import { copyExamplesForSuite } from '../../support/tempFolder.ts'
 
 interface Answer {
   readonly text: string

@@ -6,7 +6,7 @@ import { createSteadyClock } from '../../../src/adapters/terminal/steadyClock.ts
 import { missing, RealRegistry } from '../../unit/adapters/imageCopy/real.ts'
 import { captureIo } from './captureIo.ts'
 import { typed } from './readLine.ts'
-import { copyExamplesForSuite } from '../../support/temporaryFolder.ts'
+import { copyExamplesForSuite } from '../../support/tempFolder.ts'
 
 const folder = copyExamplesForSuite()
 // Should a check of the flags fail to stop the command, it finds no host but this machine.

@@ -5,7 +5,7 @@ import { beforeAll, expect, it } from 'vitest'
 import { readSecretCommand } from '../../../src/adapters/secrets/command.ts'
 import { shipped } from '../../support/shipped.ts'
 import { whyMissing } from '../../support/programs.ts'
-import { copyExamplesForSuite } from '../../support/temporaryFolder.ts'
+import { copyExamplesForSuite } from '../../support/tempFolder.ts'
 
 /** Real processes behind a real terminal, which util-linux' `script` makes. */
 const hasTerminal = whyMissing('script') === undefined

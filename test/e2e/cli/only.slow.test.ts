@@ -11,7 +11,7 @@ import { parseOnlyFlag } from '../../../src/workflow/observe/onlyFlag.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { simulatePlaybook, type DirectCluster } from '../../support/simulatedCluster.ts'
 import { captureIo } from './captureIo.ts'
-import { createSuiteFolder } from '../../support/temporaryFolder.ts'
+import { createTempFolder } from '../../support/tempFolder.ts'
 
 /** One story on four pretend hosts. Each test goes on where the one before ended. */
 
@@ -39,7 +39,7 @@ steps:
     hosts: [w1]
     file: { path: /srv/data, content: "1" }
 `
-const folder = createSuiteFolder()
+const folder = createTempFolder()
 let out = ''
 let err = ''
 let cluster: DirectCluster

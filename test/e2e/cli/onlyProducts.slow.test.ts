@@ -7,7 +7,7 @@ import { readSimulatedHostState } from '../../../src/steps/kinds/simulatedState.
 import { simulatePlaybook, type DirectCluster } from '../../support/simulatedCluster.ts'
 import type { CommandError } from '../../../src/adapters/terminal/exit.ts'
 import { captureIo } from './captureIo.ts'
-import { copyExamplesForSuite } from '../../support/temporaryFolder.ts'
+import { copyExamplesForSuite } from '../../support/tempFolder.ts'
 
 /** One story on a pretend cluster whose playbook has custom steps too. */
 

@@ -10,11 +10,11 @@ import { plan } from '../../../src/cli/commands/plan.ts'
 import type { SavedPlan } from '../../../src/plan/saved.ts'
 import { noSshd, type Sshd, startSshd } from '../../unit/hosts/sshd.ts'
 import { captureIo } from './captureIo.ts'
-import { createSuiteFolder } from '../../support/temporaryFolder.ts'
+import { createTempFolder } from '../../support/tempFolder.ts'
 
 if (noSshd !== undefined) process.stdout.write(`test/e2e/cli/pins.slow.test.ts is skipped: ${noSshd}\n`)
 
-const folder = createSuiteFolder()
+const folder = createTempFolder()
 let servers: Sshd[] = []
 const io = (): Io =>
   captureIo(folder, {

@@ -11,7 +11,7 @@ import { resume } from '../../../src/cli/commands/resume.ts'
 import type { SavedPlan } from '../../../src/plan/saved.ts'
 import { simulatePlaybook, type DirectCluster } from '../../support/simulatedCluster.ts'
 import { captureIo } from './captureIo.ts'
-import { createSuiteFolder } from '../../support/temporaryFolder.ts'
+import { createTempFolder } from '../../support/tempFolder.ts'
 
 const file = 'site.yml'
 const head = `runbook: 1
@@ -21,7 +21,7 @@ hosts:
   w1: { address: 198.51.100.11, roles: [web] }
   w2: { address: 198.51.100.12, roles: [web] }
 `
-const folder = createSuiteFolder()
+const folder = createTempFolder()
 const write = (rest: string): void => writeFileSync(join(folder, file), head + rest)
 const put = (name: string, more = ''): string =>
   `{ name: ${name}, file: { path: /srv/${name}, content: x }, ${more} }`

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished } from 'vitest'
 import { stringify } from 'yaml'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
@@ -8,7 +8,7 @@ import { serveSimulatedClusterOverSsh } from '../../support/simulatedCluster.ts'
 import { apply } from '../../../src/cli/commands/apply.ts'
 import { plainStyle } from '../../../src/views/layout.ts'
 import { slowLine } from '../../unit/hosts/flights.ts'
-import { createTestFolder } from '../../support/temporaryFolder.ts'
+import { createTempFolder } from '../../support/tempFolder.ts'
 
 /** What the bench measures in seconds, as a count: it is the same on every machine, busy or not. */
 
@@ -17,7 +17,7 @@ const halfMs = 15
 
 /** Applies a playbook of these steps to one pretended host behind real SSH, over and over. Answers the round trips of each run. */
 async function roundTrips(steps: readonly object[], runs: number): Promise<readonly number[]> {
-  const folder = createTestFolder()
+  const folder = createTempFolder(onTestFinished)
   writeFileSync(
     join(folder, 'site.yml'),
     stringify({ runbook: 1, name: 'trips', hosts: { h1: { address: '198.51.100.11' } }, steps }),

@@ -10,7 +10,7 @@ import type { SavedPlan } from '../../../src/plan/saved.ts'
 import { COMMANDS_WITH_SET_FLAG, rememberSetValues } from '../../../src/adapters/terminal/setValues.ts'
 import { shipped } from '../../support/shipped.ts'
 import { operate } from './operated.ts'
-import { createSuiteFolder } from '../../support/temporaryFolder.ts'
+import { createTempFolder } from '../../support/tempFolder.ts'
 
 describe('--set', () => {
   it('may stand often and anywhere; without = it names a set of backups', () => {
@@ -89,7 +89,7 @@ steps: [{ name: x, line: { path: /etc/level, line: 'level \${{ vars.level }}', c
 })
 
 describe('--set as it is typed', () => {
-  const folder = createSuiteFolder()
+  const folder = createTempFolder()
   beforeAll(() => {
     const playbook = `runbook: 1
 name: toy

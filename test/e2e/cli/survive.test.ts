@@ -15,7 +15,7 @@ import { rollback } from '../../../src/cli/commands/rollback.ts'
 import { captureIo } from './captureIo.ts'
 import { custodyText } from '../../simulation/faults/custodyText.ts'
 import { interceptCommands } from './wrapSessions.ts'
-import { copyExamplesForSuite } from '../../support/temporaryFolder.ts'
+import { copyExamplesForSuite } from '../../support/tempFolder.ts'
 
 /** One story of several people on one pretend cluster, over real SSH. */
 

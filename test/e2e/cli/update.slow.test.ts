@@ -18,11 +18,11 @@ import { plainStyle } from '../../../src/views/layout.ts'
 import { checkPlaybook } from '../../../src/workflow/observe/load.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { ioIn } from '../changes/changes.ts'
-import { createSuiteFolder } from '../../support/temporaryFolder.ts'
+import { createTempFolder } from '../../support/tempFolder.ts'
 
 /** One story of a site that uses steps from a local git repository. Each test goes on where the one before ended. */
 
-const root = createSuiteFolder()
+const root = createTempFolder()
 const site = join(root, 'site')
 const url = (name: string): string => `file://${root}/${name}`
 

@@ -6,9 +6,9 @@ import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { serveSimulatedClusterOverSsh } from '../../support/simulatedCluster.ts'
 import { captureIo } from './captureIo.ts'
 import { typed } from './readLine.ts'
-import { createSuiteFolder } from '../../support/temporaryFolder.ts'
+import { createTempFolder } from '../../support/tempFolder.ts'
 
-const folder = createSuiteFolder()
+const folder = createTempFolder()
 const site = join(folder, 'site.yml')
 writeFileSync(
   site,

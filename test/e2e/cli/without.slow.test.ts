@@ -6,7 +6,7 @@ import { history } from '../../../src/cli/commands/history.ts'
 import { plan } from '../../../src/cli/commands/plan.ts'
 import { simulatePlaybook, type DirectCluster } from '../../support/simulatedCluster.ts'
 import { captureIo, SUPPORT_ENDS } from './captureIo.ts'
-import { copyExamplesForSuite } from '../../support/temporaryFolder.ts'
+import { copyExamplesForSuite } from '../../support/tempFolder.ts'
 
 /** One story on one pretend cluster with a worker that is dead at first. Each test goes on where the one before ended. */
 

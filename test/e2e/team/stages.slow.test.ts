@@ -9,7 +9,7 @@ import { toRelativePathInsideFolder, runOrResume } from '../../../src/team/stage
 import { formatLossWarning } from '../../../src/workflow/backups/afterBackup.ts'
 import { captureIo } from '../cli/captureIo.ts'
 import { operate } from '../cli/operated.ts'
-import { createTestFolder } from '../../support/temporaryFolder.ts'
+import { createTempFolder } from '../../support/tempFolder.ts'
 
 it.each(['u:x@h/db', 'u@h/db?password=x', 'u@h/db?sslmode=require&sslpassword=x'])(
   'refuses a database password on the command line: %s',
@@ -28,7 +28,7 @@ it('takes a name that begins with two dots for a file inside the folder', () => 
 
 /** The worker starts its own program again. Puts `script` in its place, and returns the script's folder. */
 function replaceOwnProgram(script: string): string {
-  const cwd = createTestFolder()
+  const cwd = createTempFolder(onTestFinished)
   const ownProgram = process.argv[1] ?? ''
   onTestFinished(() => void (process.argv[1] = ownProgram))
   process.argv[1] = join(cwd, 'runbook.cjs')

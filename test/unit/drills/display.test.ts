@@ -11,10 +11,10 @@ import { readSavedDrill } from '../../../src/drills/folder.ts'
 import { buildSavedDrillReport, renderSavedDrill } from '../../../src/drills/reports.ts'
 import { plainStyle } from '../../../src/views/layout.ts'
 import { captureIo } from '../../e2e/cli/captureIo.ts'
-import { createSuiteFolder } from '../../support/temporaryFolder.ts'
+import { createTempFolder } from '../../support/tempFolder.ts'
 
 describe('a rehearsal at a terminal', () => {
-  const folder = createSuiteFolder()
+  const folder = createTempFolder()
   const stream = new PassThrough()
   const questions: string[] = []
   let [drawn, drawnWhileAsking] = ['', '']

@@ -9,9 +9,9 @@ import { buildDrillReport } from '../../../src/drills/report/report.ts'
 import { plainStyle } from '../../../src/views/layout.ts'
 import { captureIo } from '../../e2e/cli/captureIo.ts'
 import { drills, io, rehearse } from './onSimulator.ts'
-import { createSuiteFolder } from '../../support/temporaryFolder.ts'
+import { createTempFolder } from '../../support/tempFolder.ts'
 
-const folder = createSuiteFolder()
+const folder = createTempFolder()
 
 const stopManager = `
   - fault: { faults: [{ do: stop-engine, on: { host: m3 } }] }

@@ -9,9 +9,9 @@ import { createSimulatedRuntime } from '../../../src/drills/runSegment.ts'
 import { createBareSimulation } from '../../../src/os/bareHost.ts'
 import type { Event } from '../../../src/run/event.ts'
 import { io } from './onSimulator.ts'
-import { createSuiteFolder } from '../../support/temporaryFolder.ts'
+import { createTempFolder } from '../../support/tempFolder.ts'
 
-const folder = createSuiteFolder()
+const folder = createTempFolder()
 const { drill, identity, playbook } = await loadValidDrill('lb-loss.yml', io)
 
 it('reports a drill that was killed after a resume as not ended, and its phase as stopped', () => {

@@ -1,11 +1,11 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished } from 'vitest'
 import { embedScript, fillConstants } from '../../../src/embed/script.ts'
-import { createTestFolder } from '../../support/temporaryFolder.ts'
+import { createTempFolder } from '../../support/tempFolder.ts'
 
 it('drops comment lines, and includes files by their path from the including file', () => {
-  const folder = createTestFolder()
+  const folder = createTempFolder(onTestFinished)
   mkdirSync(join(folder, 'lib'))
   writeFileSync(
     join(folder, 'main.sh'),

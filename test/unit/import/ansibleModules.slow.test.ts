@@ -6,10 +6,10 @@ import { importPlays } from '../../../src/import/ansible/convert/plays.ts'
 import type { PlaybookFiles } from '../../../src/import/ansible/task.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
 import { createExampleHosts } from '../../support/exampleHosts.ts'
-import { createSuiteFolder } from '../../support/temporaryFolder.ts'
+import { createTempFolder } from '../../support/tempFolder.ts'
 
 await loadStepTools()
-const folder = createSuiteFolder()
+const folder = createTempFolder()
 
 const FILES: { readonly [path: string]: string } = {
   'run.sh': '#!/bin/sh\nprintf "[%s]" "$@"\n',

@@ -2,9 +2,9 @@
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished } from 'vitest'
 import { importFiles } from './importFiles.ts'
-import { createTestFolder } from '../../support/temporaryFolder.ts'
+import { createTempFolder } from '../../support/tempFolder.ts'
 
 const toPlaybook = (tasks: readonly string[]): string => `- { hosts: all, tasks: [${tasks.join(', ')}] }`
 const importTasks = (...tasks: readonly string[]) => importFiles({ 'site.yml': toPlaybook(tasks) })
@@ -74,7 +74,7 @@ describe('the exit code of a missing program', () => {
     ['no-such-program', '2'],
     ["sh -c 'exit 127'", '127'],
   ])('is that of Ansible where a step keeps the result of %s', (line, code) => {
-    const folder = createTestFolder()
+    const folder = createTempFolder(onTestFinished)
     const { command } = importProbe(`command: ${line}`).steps[0] ?? {}
     const argv = typeof command === 'object' ? command.argv : []
     run(argv?.map(word => word.replace(/^\/var\/lib\/runbook\/results\/.*/, folder)))

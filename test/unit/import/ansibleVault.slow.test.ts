@@ -2,11 +2,11 @@ import { spawnSync } from 'node:child_process'
 import { createCipheriv, createHmac, pbkdf2Sync } from 'node:crypto'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished } from 'vitest'
 import { importAnsibleInventoryFile } from '../../../src/cli/commands/importInventory.ts'
 import { whyMissing } from '../../support/programs.ts'
 import { importFiles, placeholder } from './importFiles.ts'
-import { createTestFolder } from '../../support/temporaryFolder.ts'
+import { createTempFolder } from '../../support/tempFolder.ts'
 
 type Files = { readonly [path: string]: string }
 
@@ -69,7 +69,7 @@ function buildProject(encryptedLevel: number, how: 'file' | 'value'): Files {
 
 /** Returns what Ansible writes for each host. It runs on this machine, and writes into the project's folder. */
 function runAnsible(files: Files): readonly string[] {
-  const cwd = createTestFolder()
+  const cwd = createTempFolder(onTestFinished)
   for (const [path, text] of Object.entries({ ...files, password: 'pw' })) {
     mkdirSync(dirname(join(cwd, path)), { recursive: true })
     writeFileSync(join(cwd, path), text.replace(/^- copy: .*content: (".*"), mode.*/, '- debug: { msg: $1 }'))
@@ -209,7 +209,7 @@ it('keeps the values that --vault-vars leaves out, and those of hosts without a 
 })
 
 it('copies no value of an inventory that something encrypted may override', () => {
-  const cwd = createTestFolder()
+  const cwd = createTempFolder(onTestFinished)
   const files = {
     'hosts.ini': 'w1 own=kept\nw2\n[all:vars]\nlogin=factory\n',
     'group_vars/all/a.yml': VAULT,

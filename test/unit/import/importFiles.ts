@@ -8,7 +8,8 @@ import { loadPlaybook } from '../../../src/playbook/read.ts'
 import { expandSteps } from '../../../src/procedures/customSteps/expand.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
-import { createTestFolder } from '../../support/temporaryFolder.ts'
+import { createTempFolder } from '../../support/tempFolder.ts'
+import { onTestFinished } from 'vitest'
 
 await loadStepTools()
 
@@ -22,7 +23,7 @@ const HOSTS = '[web]\nw1 ansible_user=root size=5\nw2 ansible_user=root\n'
 
 /** Imports `site.yml` from these files. `expand` gives the steps after the user has changed some values. */
 export function importFiles(files: { readonly [path: string]: string }, flags: object = {}) {
-  const cwd = createTestFolder()
+  const cwd = createTempFolder(onTestFinished)
   for (const [path, text] of Object.entries({ 'hosts.ini': HOSTS, ...files })) {
     mkdirSync(dirname(join(cwd, path)), { recursive: true })
     writeFileSync(join(cwd, path), text)

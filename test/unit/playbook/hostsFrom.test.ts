@@ -1,11 +1,11 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished } from 'vitest'
 import { mapValues } from '../../../src/plan/collections.ts'
 import { loadPlaybook, readPlaybook } from '../../../src/playbook/read.ts'
 import { copyPlaybook } from '../../../src/workflow/sandbox/create.ts'
 import { listPlaybookFiles } from '../../../src/workflow/observe/playbookFiles.ts'
-import { createTestFolder } from '../../support/temporaryFolder.ts'
+import { createTempFolder } from '../../support/tempFolder.ts'
 
 const readRecorded = (name: string): string =>
   readFileSync(join(import.meta.dirname, '../../support/fixtures/hostsFrom', name), 'utf8')
@@ -256,7 +256,7 @@ describe.each([
   })
 
   it('is one of the files of a review, and reaches a sandbox without its secrets', async () => {
-    const folder = createTestFolder()
+    const folder = createTempFolder(onTestFinished)
     const [path, sandbox] = [join(folder, 'site.yml'), join(folder, 'sandbox')]
     writeFileSync(path, toPlaybook(names))
     writeFileSync(join(folder, 'hosts.json'), text)

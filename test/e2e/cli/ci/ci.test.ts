@@ -14,12 +14,12 @@ import { formatWorkflowCommand } from '../../../../src/views/workflowCommand.ts'
 import { bare, built, half, plan } from '../../../unit/views/sample.ts'
 import { captureIo } from '../captureIo.ts'
 import { environments, type ForgeName, standIn } from './standIn.ts'
-import { createSuiteFolder } from '../../../support/temporaryFolder.ts'
+import { createTempFolder } from '../../../support/tempFolder.ts'
 
 const sha = 'a'.repeat(40)
 const forges = Object.keys(environments) as ForgeName[]
 
-const folder = createSuiteFolder()
+const folder = createTempFolder()
 let out = ''
 let err = ''
 
