@@ -2,7 +2,7 @@ import { availableParallelism } from 'node:os'
 import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 
-/** To count work, that file replaces methods of arrays and maps. V8 then never takes its fast paths again in that worker. */
+/** Runs growth.slow.test.ts last. It replaces methods of arrays and maps, after which V8 never takes its fast paths again in that worker. */
 class GrowthLast extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const rank = ({ moduleId }: TestSpecification) => Number(moduleId.endsWith('/growth.slow.test.ts'))

@@ -34,7 +34,7 @@ function omitsMostOfOtherList(list: MemberList, other: MemberList): boolean {
   return !includesMember(list.listedNames, other.member) && missing.length > other.listedNames.length / 2
 }
 
-/** One list is enough to part two: etcd goes on listing a member that was forced out. */
+/** False if either list omits most of the other, since etcd goes on listing a member that was forced out. */
 function areOfSameCluster(a: MemberList, b: MemberList): boolean {
   return !omitsMostOfOtherList(a, b) && !omitsMostOfOtherList(b, a)
 }

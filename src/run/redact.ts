@@ -191,7 +191,7 @@ function buildRegexMatchingEscapedSecret(secret: string): string {
   ).join('')
 }
 
-/** One pattern for a character and the backslashes before it avoids slow backtracking. */
+/** Builds one pattern for a character and the backslashes before it, since separate ones would backtrack slowly. */
 function buildEscapedCharPattern({ length: backslashCount }: string, char: string): string {
   if (/^[A-Za-z0-9]?$/.test(char)) return buildBackslashPattern(backslashCount) + char
   const bytes = [...Buffer.from(char)]

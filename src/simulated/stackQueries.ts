@@ -1,4 +1,4 @@
-// What a simulated swarm answers about the services, networks, images and external objects of stacks.
+// Answers a simulated swarm's queries about the services, networks, images and external objects of stacks.
 import type { Simulation } from '../simulator/simulation.ts'
 import { getImages, mayHaveHandMadeSetup } from './stackTasks.ts'
 import type { SimulatedSwarm } from './state/docker.ts'

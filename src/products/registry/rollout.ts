@@ -44,7 +44,7 @@ const isOutOfService = ({ state }: MemberState): boolean => state === 'out'
 const hasOldSecretOnSameStorage = ({ hasOldSecret, oldStorage }: MemberState): boolean =>
   hasOldSecret && oldStorage === undefined
 
-/** One plan needs the order a dozen times, and each time would render and hash every member's files. */
+/** Caches the restart order. A plan needs it a dozen times, and computing it renders and hashes every member's files. */
 const getOrdersBySpec = cacheByPair(
   (_: Topology, __: Facts) => new Map<RegistrySpec, readonly MemberState[]>(),
 )

@@ -34,7 +34,10 @@ export function findExpressionInputsKnownOnlyAtRunTime(
   return runtimeInputs
 }
 
-/** Where the path ends or is computed, the whole value counts. The operator `in` reads only the keys of a map. */
+/**
+ * True if reading a member path of the value reaches a fact that is known only at run time.
+ * Where the path ends or is computed, the whole value counts. The operator `in` reads only the keys of a map.
+ */
 export function meetsRuntimeValue(value: unknown, [name = ANY_NAME, ...rest]: readonly string[]): boolean {
   if (value instanceof DeferredValue) return isKnownOnlyAtRunTime(value.value)
   if (typeof value !== 'object' || value === null) return false

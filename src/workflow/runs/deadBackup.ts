@@ -39,7 +39,7 @@ function mayHaveLeftServiceStopped(run: StoredRun): boolean {
   return findDueCleanup(run.plan, journal).steps.length > 0
 }
 
-/** What a snapshot command does is unknown. */
+/** True also for the user's snapshot command, whose effects are unknown. */
 function mayStopService({ risk, inDoubt: policyIfCutOff }: Step): boolean {
   const hasUnknownEffects = policyIfCutOff === 'ask'
   return risk === 'interrupts' || hasUnknownEffects

@@ -26,7 +26,7 @@ import {
 
 type Pin = ReturnType<typeof choosePins>[number]
 
-/** As the host of a change, it takes the service's pin away. */
+/** The host name with which a change removes the service's pin. */
 const UNPIN = ''
 
 /** Without a record, a worker may have outlived its managers. And a task starts only where its bind mount's folder exists. */
