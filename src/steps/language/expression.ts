@@ -156,7 +156,7 @@ function buildLanguage(declarations: Declarations, hasItem = false): ExpressionL
 
 /** False also if other variables decide the condition, as in `vars.enabled && vars.given.port == 80`. */
 function needsNestedRuntimeValue(source: string, { run }: ParsedExpression, scope: Scope): boolean {
-  if (!listMemberPaths(run.ast).some(path => meetsRuntimeValue(scope, path))) return false
+  if (!listMemberPaths(run.ast, scope).some(path => meetsRuntimeValue(scope, path))) return false
   const { proxy: throwsOnUse, revoke } = Proxy.revocable({}, {})
   revoke()
   const hide = (value: Data = null): unknown => (meetsRuntimeValue(value, []) ? throwsOnUse : toCel(value))
@@ -169,16 +169,50 @@ function needsNestedRuntimeValue(source: string, { run }: ParsedExpression, scop
   }
 }
 
-/** Lists paths such as ['vars', 'given', 'port']. One that ends in 'size()' or 'has()' reads no member's value. */
-function listMemberPaths(node: unknown, below: readonly string[] = []): readonly (readonly string[])[] {
-  if (Array.isArray(node)) return node.flatMap(child => listMemberPaths(child, below))
+/** The last name of a path that reads the type, size or keys of a value, and no member's value. */
+const SHAPE = 'size()'
+const SHAPE_FUNCTIONS: readonly unknown[] = ['size', 'type', 'hasValue']
+const LOOP_MACROS = ['all', 'exists', 'exists_one', 'filter', 'map']
+
+/** Lists the paths that an expression reads, such as ['vars', 'given', 'port']. */
+function listMemberPaths(
+  node: unknown,
+  scope: Scope,
+  below: readonly string[] = [],
+): readonly (readonly string[])[] {
+  const list = (child: unknown, ...names: readonly string[]) => listMemberPaths(child, scope, names)
+  if (Array.isArray(node)) return node.flatMap(child => list(child, ...below))
   const { op, args } = (node ?? {}) as ASTNode
   if (op === 'id') return args === 'item' || (args === 'vars' && below.length > 0) ? [[args, ...below]] : []
   if (op === '.' || op === '.?' || op === '[]' || (op === '[?]' && args[0].op !== 'id'))
-    return [...listMemberPaths(args[0], [getMemberName(args[1]), ...below]), ...listMemberPaths(args[1])]
-  if (op === 'in') return [...listMemberPaths(args[0]), ...listMemberPaths(args[1], ['in()'])]
-  if (op === 'call' && args[0] === 'has') return listMemberPaths(args).map(path => path.with(-1, 'has()'))
-  return args ? listMemberPaths(args, Array.isArray(args) && args[0] === 'size' ? ['size()'] : []) : []
+    return [...list(args[0], getMemberName(args[1]), ...below), ...list(args[1])]
+  if ((op === '==' || op === '!=') && isComparedByShape(args[0], args[1], scope)) return list(args, SHAPE)
+  if (op === 'in' && args[1].op === 'list')
+    return list(args[1].args.map(item => ({ op: '==', args: [args[0], item] })))
+  if (op === 'in') return [...list(args[0]), ...list(args[1], 'in()')]
+  if (op === 'call' && args[0] === 'has') return list(args).map(path => path.with(-1, SHAPE))
+  if (op === 'rcall' && args[0] === 'orValue') return list(args, ...below)
+  if (op === 'rcall' && LOOP_MACROS.includes(args[0])) return [...list(args[1], 'in()'), ...list(args[2])]
+  if (Array.isArray(args) && SHAPE_FUNCTIONS.includes(args[0])) return list(args, SHAPE)
+  return args ? list(args) : []
+}
+
+/** True if a comparison needs no member's value: one side has no members, or fewer than the other. */
+function isComparedByShape(left: ASTNode, right: ASTNode, scope: Scope): boolean {
+  const counts = [countMembers(left, scope), countMembers(right, scope)]
+  return counts.includes(0) || (!counts.includes(undefined) && counts[0] !== counts[1])
+}
+
+/** Counts the members of a literal or a variable. Returns undefined for a value that is computed. */
+function countMembers(node: ASTNode, scope: Scope): number | undefined {
+  if (node.op === 'map' || node.op === 'list') return node.args.length
+  const lookUp = ({ op, args }: ASTNode): unknown => {
+    if (op === '.') return (lookUp(args[0]) as DataMap | undefined)?.[args[1]]
+    return op === 'id' && args === 'vars' ? scope.vars : undefined
+  }
+  const value = node.op === 'value' ? node.args : lookUp(node)
+  if (value === undefined) return undefined
+  return typeof value === 'object' && value !== null ? Object.keys(value).length : 0
 }
 
 interface ParsedExpression extends ExpressionInputs {

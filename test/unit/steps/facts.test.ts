@@ -384,6 +384,9 @@ describe('facts of a playbook', () => {
       ['{ port: "${{ facts.made.port }}" }', 'vars.given.port == 80', 'changed'],
       ['{ port: "${{ facts.made.port }}" }', 'vars.given.port != 80', 'already'],
       ['{ port: "${{ facts.made.port }}" }', 'has(vars.given) && vars.given["po" + "rt"] == 80', 'changed'],
+      ['{ port: "${{ facts.made.port }}" }', 'vars.given == {"port": 80}', 'changed'],
+      ['{ port: "${{ facts.made.port }}" }', 'vars.given in [{}, {"port": 80}]', 'changed'],
+      ['{ ca: "${{ facts.made.tls.ca }}" }', 'vars.given.ca == null', 'changed'],
       ['{ tls: "${{ facts.made.tls }}" }', 'has(vars.given.tls.on)', 'changed'],
       ['["${{ facts.made.port }}"]', '80 in vars.given', 'changed'],
       ['["${{ facts.made.port }}"]', 'vars.given.exists(port, port == 80)', 'changed'],
@@ -413,6 +416,11 @@ describe('facts of a playbook', () => {
       'vars.given[?"name"].hasValue()',
       'has(vars.given.port) && "port" in vars.given && size(vars.given) == 2',
       'has(vars.other) && vars.given.port == 80',
+      'vars.given == {} || null == vars.given || vars.given == [] || vars.given == ""',
+      'vars.given != {"name": "web"} && vars.given != vars.given.name',
+      'vars.given in [{}, null]',
+      'vars.?given.hasValue() && vars.?given.orValue({}) != {}',
+      'type(vars.given) == map && vars.given.exists(key, key == "port")',
     ])('leave a condition to the plan if it does not need them: %s', async when => {
       const keys = `when: '${when}', ${write('1')}`
       const [nested, literal] = [await passInMap(keys), await passInMap(keys, '80')]
