@@ -17,7 +17,7 @@ export const restoreDocs = {
     title: "The backup's host, IP address or DTR replica id does not match the playbook",
     severity: 'error',
     why: 'A swarm backup can only be restored on a manager with the same IP address. A DTR backup can only be restored with the same replica id, because the id is part of the volume names.',
-    fix: 'In the playbook, use the host name, address and replica id from the time of the backup.',
+    fix: 'In the playbook, use the host name, address and replica id from the time of the backup. To practise beside production, use spare hosts with those names and addresses in a network of their own, from which neither production nor its storage can be reached.',
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/backup/back-up-swarm.md'],
   },
   RB0533: {

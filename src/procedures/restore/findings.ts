@@ -103,7 +103,7 @@ function checkBackedUpManagerIsInPlaybook(topology: Topology, backupSet: BackupS
   const today = currentAddress === undefined ? 'the playbook has no such host' : `${host} is ${role}`
   const message = `the swarm was archived on ${host} at ${address}, and ${today}`
   const help =
-    'give a manager that name and address: the raft log of the swarm only works with the original address'
+    'give a manager that name and address: the raft log of the swarm only works with the original address. To practise beside production, give spare hosts its names and addresses in a network of their own, and run the restore from inside that network'
   return [createFinding('RB0532', [getClusterSectionName(topology), 'managers'], message, help)]
 }
 

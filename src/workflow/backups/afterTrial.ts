@@ -125,7 +125,7 @@ export function describePartsWithoutRestoreTrial(
   const howToTestByPart = {
     swarm: parts.includes('ucp')
       ? adviseExampleDrill('ucp-total-loss')
-      : 'practise `runbook restore` on spare hosts',
+      : 'practise `runbook restore` in an isolated network',
     ucp: adviseExampleDrill('ucp-total-loss'),
     dtr: adviseExampleDrill('dtr-total-loss'),
     images: adviseExampleDrill(registry ? 'registry-total-loss' : 'dtr-total-loss'),

@@ -58,7 +58,9 @@ export async function readCurrentFiles(
     ...edits.flatMap(({ before, after }) => [before, after]),
     ...remarkQueries.map(({ ref }) => ref),
   ]
-  const { facts } = await readFactsFromHosts(queries, runtime, sessions)
+  // A restore plans on the host of its backup. If the playbook lacks that host, a finding refuses the plan.
+  const ofKnownHosts = queries.filter(({ host }) => Object.hasOwn(plan.hosts, host))
+  const { facts } = await readFactsFromHosts(ofKnownHosts, runtime, sessions)
   /** Returns a file's text with secrets redacted: null if the file does not exist, undefined if it could not be read. */
   const getText = (ref: FactRef): string | null | undefined => {
     const answer = facts.get(factKey(ref))
