@@ -9,7 +9,7 @@ import { warnOfQuorumLoss } from '../../procedures/backup/rules.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { productsForRestore } from '../../procedures/restore/products.ts'
 import { hasSnapshots, type RestoreSource } from '../../procedures/restore/steps.ts'
-import { summarizeRestore } from '../../procedures/restore/summary.ts'
+import { listRestorableData, summarizeRestore } from '../../procedures/restore/summary.ts'
 import { listBackedUpServices, nameServiceData } from '../../products/customServices/data.ts'
 import { listTrackedVolumes, nameVolumeData } from '../../products/volumes/declared.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
@@ -58,6 +58,8 @@ export async function restore(args: RestoreArgs, io: Io): Promise<number> {
     products: productsForRestore({ ...restoreSource, isStage: args.stage !== undefined }),
     by: { verb: 'restore', set: backupName, ...(only && { only }) },
     ...(only && { skipsUnneededHosts: true, excludedHostsHelp: 'this restore does not need them' }),
+    // A stage of `repair` carries out no edit.
+    ...(!args.stage && { listRestorable: topology => listRestorableData(topology, restoreSource) }),
     introduce: report => describeRestore(playbook, restoreSource, report, io),
     alsoNeeded: hasSnapshots(restoreSource) && restoreSource.restic,
     brief,

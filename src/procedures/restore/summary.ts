@@ -5,6 +5,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { describeDataPart } from '../../products/backupSets/assessment.ts'
 import type { PartName } from '../../products/backupSets/backupSet.ts'
 import { findDownloadedFile } from '../../products/backupSets/snapshot.ts'
+import { listTrackedVolumes, nameVolumeData } from '../../products/volumes/declared.ts'
 import { isJoinStep } from '../apply/swarm/join.ts'
 import { listDataOutsideBackups } from '../catalog/endpoints.ts'
 import { LEFT_BEHIND, getDataPathInStore, type RestoreSource, SET_ASIDE } from './steps.ts'
@@ -53,6 +54,19 @@ export function summarizeRestore(
   if (untouched.length > 0 && !isBrief) lines.push(`stays as it is: ${untouched.join('; ')}`)
   if (missing.length > 0 && !only) lines.push(`is not in the set: ${missing.join('; ')}`)
   return lines
+}
+
+/** Names the registry and the volumes that a restore is asked for, and that both its backup set and the topology have. */
+export function listRestorableData(
+  topology: Topology,
+  { set: backupSet, data = [], only }: RestoreSource,
+): readonly string[] {
+  const registries = (['dtr', 'registry'] as const).filter(name => !only && topology[name] && backupSet[name])
+  const volumes = listTrackedVolumes(topology).filter(({ name }) => !only || only.volumes.includes(name))
+  return [
+    ...registries.map(name => (name === 'dtr' ? 'DTR' : 'the registry')),
+    ...volumes.map(nameVolumeData).filter(name => data.some(part => part.name === name)),
+  ]
 }
 
 /** Names each part of the backup set, and says whether a pending step restores it. */

@@ -57,6 +57,8 @@ export interface PlanRequest {
   readonly excludedHostsHelp?: Observation['excludedHostsHelp']
   /** Data with the secret references of steps that appear only once the hosts have answered. They are read in advance too. */
   readonly alsoNeeded?: unknown
+  /** Lists the data of a restore's backup set that a topology has a place for. */
+  readonly listRestorable?: (topology: Topology) => readonly string[]
   /** Returns text to print before the plan. */
   readonly introduce?: (report: PlanReport, observation: Observation) => string
   readonly brief?: boolean

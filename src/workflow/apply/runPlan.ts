@@ -34,7 +34,7 @@ export async function runPlan(planned: PlannedRun): Promise<number> {
   const code = await lockAndRun(playbook, report, { ...args, products }, buildJob(planned, run))
   if (code !== exits.ok) return rollBackRunIfRequested(code, planned, run.at.id)
   await warnOfNewAnonymousVolumes(playbook, run.plan, hosts, io)
-  await concludeRun(run, io)
+  await concludeRun(run, io, playbook)
   return code
 }
 

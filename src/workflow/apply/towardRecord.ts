@@ -1,5 +1,5 @@
 import { usedHosts } from '../../compile/usedHosts.ts'
-import { means } from '../../findings/finding.ts'
+import { createFinding, type Finding, means } from '../../findings/finding.ts'
 import { listInvolvedHosts } from '../../plan/namedHosts.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
 import { withStorageStillInUse } from '../../procedures/backup/openRegistry.ts'
@@ -40,9 +40,10 @@ export async function planTowardBaseline(
       : chosen
   if (baseline.topology === playbook.topology) {
     const findings = baseline.findings?.filter(finding => !playbook.findings?.includes(finding)) ?? []
-    const observation = { ...hosts.observation, findings: [...hosts.observation.findings, ...findings] }
-    return { playbook: baseline, hosts: { ...hosts, observation } }
+    return withFindings({ playbook: baseline, hosts }, findings)
   }
+  const neededEdit = warnIfRestoreNeedsEdit(request, baseline)
+  if (neededEdit) return withFindings(asWritten, [neededEdit])
   const planned = withLockAgainstConcurrentApply(await read(baseline), asWritten)
   // A backup that is older than the baseline may need other hosts or ids, which only the playbook can name.
   // And `apply` is refused until a removed host that the edit lists again has rejoined.
@@ -50,6 +51,22 @@ export async function planTowardBaseline(
   const fitsOnlyPlaybook = mayNeedEdit && isRefused(planned) && !isRefused(asWritten)
   await (fitsOnlyPlaybook ? planned : asWritten).hosts.sessions.closeAll()
   return fitsOnlyPlaybook ? asWritten : planned
+}
+
+function withFindings({ playbook, hosts }: Planned, findings: readonly Finding[]): Planned {
+  const observation = { ...hosts.observation, findings: [...hosts.observation.findings, ...findings] }
+  return { playbook, hosts: { ...hosts, observation } }
+}
+
+/** Returns a warning if the backup set has data for a part that the playbook declares, and that was never applied to these hosts. */
+function warnIfRestoreNeedsEdit(
+  { playbook, listRestorable }: PlanRequest,
+  { topology, baseline }: ValidPlaybook,
+): Finding | undefined {
+  const added = listRestorable?.(playbook.topology).filter(data => !listRestorable(topology).includes(data))
+  if (!added?.length) return undefined
+  const message = `this plan carries out the edit of ${baseline?.edit?.keys.join(', ') ?? 'the playbook'}, to bring back ${added.join(', ')}`
+  return createFinding('RB1284', [], message, 'if a part of that edit should wait, take that part back first')
 }
 
 const requiringSecrets = ({ lacksSecrets: _mayDoWithoutSecrets, ...stack }: StackSpec): StackSpec => stack

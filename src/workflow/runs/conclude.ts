@@ -9,7 +9,7 @@ import type { Plan, Step } from '../../plan/step.ts'
 import { listRegistryAccesses } from '../../products/inventory/facts.ts'
 import { findDownloadedFile } from '../../products/backupSets/snapshot.ts'
 import { readPlaybookWithoutUnappliedEdits } from '../observe/appliedPlaybook.ts'
-import { loadValidPlaybook } from '../observe/load.ts'
+import { loadValidPlaybook, type ValidPlaybook } from '../observe/load.ts'
 import { getWithoutAndOnlyFlagValues } from '../observe/onlyFlag.ts'
 import {
   readRunJournal,
@@ -28,14 +28,16 @@ const REMINDERS = new Map([
   ['restore.dtr', 'DTR was restored: download its vulnerability database again.'],
 ])
 
-/** Reads the journal, as an earlier attempt of a resumed run may have done the step. */
-function listReminders({ at, plan }: Pick<StartedRun, 'at' | 'plan'>): readonly string[] {
-  const stepsWithReminder = plan.steps.filter(({ kind }) => REMINDERS.has(kind))
-  if (stepsWithReminder.length === 0) return []
-  const { events } = readRunJournal(at)
-  const hasRun = ({ id }: Step) => events.some(event => event.kind === 'op-started' && event.step === id)
-  return stepsWithReminder.filter(hasRun).flatMap(({ kind }) => REMINDERS.get(kind) ?? [])
+/** Lists the kinds of the steps that have acted. Reads the journal, as an earlier attempt of a resumed run may have done a step. */
+function listKindsThatRan({ at, plan }: Pick<StartedRun, 'at' | 'plan'>): readonly Step['kind'][] {
+  const started = new Set(
+    readRunJournal(at).events.flatMap(event => (event.kind === 'op-started' ? event.step : [])),
+  )
+  return plan.steps.filter(({ id }) => started.has(id)).map(({ kind }) => kind)
 }
+
+const hasRegistry = ({ topology }: ValidPlaybook): boolean =>
+  listRegistryAccesses(topology, new Map()).length > 0
 
 function mayLoseImages({ by: command }: RunOrigin): boolean {
   const isFullRestore = command?.verb === 'restore' && !command.only
@@ -51,9 +53,14 @@ export function suggestCommandInSummary(origin: RunOrigin, plan: Plan): string {
 
 /**
  * Looks at the result of a run whose steps have all ended well: the images after a restore or recovery, each new backup, and a trial.
+ * @param planned the playbook as the plan followed it, which lacks a registry that only a waiting edit adds
  * @throws CommandError 'failed' if images are missing, or a trial has failed
  */
-export async function concludeRun({ at, origin, plan }: StartedRun, io: Io): Promise<void> {
+export async function concludeRun(
+  { at, origin, plan }: StartedRun,
+  io: Io,
+  planned?: ValidPlaybook,
+): Promise<void> {
   const { by } = origin
   const isCurrentFolder = resolve(io.cwd, origin.named) === origin.playbook
   const file = isCurrentFolder ? origin.named : origin.playbook
@@ -66,7 +73,8 @@ export async function concludeRun({ at, origin, plan }: StartedRun, io: Io): Pro
     const { concludeBackup } = await import('../backups/afterBackup.ts')
     await concludeBackup(file, by?.verb === 'backup' ? by.set : undefined, io, plan.without?.hosts)
   }
-  if (by?.verb === 'restore') for (const reminder of listReminders({ at, plan })) io.err(`${reminder}\n`)
+  const kindsOfRestore = by?.verb === 'restore' ? listKindsThatRan({ at, plan }) : []
+  for (const reminder of kindsOfRestore.flatMap(kind => REMINDERS.get(kind) ?? [])) io.err(`${reminder}\n`)
   if (by?.verb === 'restore' && by.only?.repository !== undefined) {
     const { checkRestoredRepository } = await import('../backups/repository.ts')
     const skippedHosts = plan.without?.hosts ?? []
@@ -88,11 +96,11 @@ export async function concludeRun({ at, origin, plan }: StartedRun, io: Io): Pro
     await clearLossMarksOfRestoredFiles(playbook, restoredFiles, io)
   }
   if (!mayLoseImages(origin)) return
-  if (playbook && listRegistryAccesses(playbook.topology, new Map()).length > 0) {
+  if (playbook && hasRegistry(playbook) && hasRegistry(planned ?? playbook)) {
     const { compareRegistryWithBackup } = await import('../backups/compare.ts')
     const restoredBackup = by?.verb === 'restore' ? by.set : undefined
     const isDtrPostponed =
-      restoredBackup !== undefined &&
+      kindsOfRestore.includes('restore.ucp') &&
       !!playbook.topology.dtr &&
       !plan.steps.some(({ kind }) => kind.startsWith('dtr.'))
     const baseline = await readPlaybookWithoutUnappliedEdits(playbook, io)
