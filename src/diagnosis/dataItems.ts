@@ -46,7 +46,10 @@ interface RestoreOption<Backup> {
   readonly volumes?: readonly string[]
 }
 
-/** Lists the missing data whose loss the playbook does not accept: volumes, then services. */
+/**
+ * Lists the missing data whose loss the playbook does not accept: volumes, then services.
+ * @param silentHosts the hosts that did not answer, or were declared lost. A host that was only left out is not among them.
+ */
 export function listMissingData(
   topology: Topology,
   facts: Facts,

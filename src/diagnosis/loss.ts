@@ -42,6 +42,8 @@ export interface Loss {
   readonly kindsThatHideIt: readonly KindName[]
   /** True if a host has seen that the registry's storage lacks its images. */
   readonly isStorageEmptied?: boolean
+  /** The excluded hosts that may still have the component. */
+  readonly mayRemainOn?: readonly HostName[]
   readonly isRestorableFrom: (backupSet: BackupSet) => boolean
 }
 
@@ -125,6 +127,7 @@ function findLostSwarmToRestore(
     recipe: `${getClusterSectionName(topology)}-total-loss`,
     code: 'RB1120',
     symptom: 'no manager belongs to a swarm',
+    mayRemainOn: listClusterManagers(topology).filter(host => excludedHosts.includes(host)),
     part: 'cluster',
     is: 'gone',
     kindsThatHideIt: [...UCP_SETUP_KINDS, 'swarm.init'],

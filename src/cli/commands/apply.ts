@@ -49,7 +49,13 @@ export async function apply(typed: ApplyArgs, io: Io): Promise<number> {
   rememberSetValues(resolve(io.cwd, playbook), playbook, saved?.set)
   const loaded = await loadValidPlaybook(playbook, io, prune, without, only)
   const topology = args.continues ? { ...loaded.topology, isResumed: true as const } : loaded.topology
-  const validPlaybook = applyMayFailFlag({ ...loaded, topology }, args.mayFail ?? saved?.mayFail)
+  // A saved plan keeps its manager, even if an earlier one in the list is back.
+  const rank = (host: string) => Number(saved?.plan.without?.hosts.includes(host) === true)
+  const spareManagers = loaded.spareManagers?.toSorted((a, b) => rank(a) - rank(b)) ?? []
+  const validPlaybook = applyMayFailFlag(
+    { ...loaded, topology, spareManagers },
+    args.mayFail ?? saved?.mayFail,
+  )
   // The hosts must present the SSH host keys recorded in the saved plan, unless `--replan` was given.
   const pins = args.replan === true ? undefined : saved?.hostKeys
   const style = args.output === 'json' ? io.errStyle : io.outStyle

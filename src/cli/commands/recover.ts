@@ -108,7 +108,8 @@ async function recoverFromBackup(recipe: Recipe, file: string, args: RecoverArgs
 
 /** Prints all recovery procedures and marks those that fit the cluster's state. Unreachable hosts count as lost. */
 async function listRecipes({ scenario: file, without, output }: RecoverArgs, io: Io): Promise<number> {
-  const playbook = await loadValidPlaybook(file, io, false, without)
+  const written = await loadValidPlaybook(file, io, false, without)
+  const playbook = { ...written, declaredLost: written.without }
   const hosts = await readHosts(playbook, products, 'look', io)
   const { observation } = hosts
   const readOnly = { ...playbook, topology: { ...playbook.topology, withoutPush: true as const } }

@@ -42,6 +42,10 @@ export interface ValidPlaybook {
   readonly set: readonly string[]
   /** Sorted list of the excluded hosts, which are neither queried nor changed. */
   readonly without: readonly HostName[]
+  /** The excluded hosts that the operator has declared lost. Nothing is known of the other excluded hosts. */
+  readonly declaredLost?: readonly HostName[]
+  /** The unselected managers, if a selection needs any one of them. `without` has all but the first, until `readHosts` chooses. */
+  readonly spareManagers?: readonly HostName[]
   /** The warnings and notes that `validate` reports, except those about certificates. */
   readonly findings?: readonly Finding[]
   /** True if the playbook sets `ssh.connectTimeoutSeconds`. The topology has the default in the same place. */
@@ -140,7 +144,7 @@ export async function loadValidPlaybook(
   const { findings = [] } = loaded
   const common = { file, path, folder, digest, set, place, cluster, findings, hasOwnConnectTimeout }
   if (only === undefined) return { ...common, topology, without: excluded }
-  const chosen = await parseOnlyFlag(only, topology)
+  const chosen = await parseOnlyFlag(only, topology, excluded)
   const allExcluded = [...new Set([...excluded, ...chosen.out])].sort()
   const flags = nameFlagsThatSelectHosts(chosen.only.chosen)
   if (chosen.only.hosts.every(host => allExcluded.includes(host)))
@@ -149,7 +153,8 @@ export async function loadValidPlaybook(
       `--without leaves none of the hosts of ${flags}`,
       `remove either --without or ${flags}`,
     )
-  return { ...common, topology: { ...topology, only: chosen.only }, without: allExcluded }
+  const { spareManagers = [] } = chosen
+  return { ...common, topology: { ...topology, only: chosen.only }, without: allExcluded, spareManagers }
 }
 
 /** Returns the playbook for a backup set: the file in UTF-8, or its merged text if it cannot be used without a base. */

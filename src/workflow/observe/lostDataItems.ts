@@ -18,9 +18,9 @@ export async function addLostDataItems(
   connection: Connection,
   io: Io,
 ): Promise<Observation> {
-  const { topology, without, folder, file } = playbook
+  const { topology, without, declaredLost = [], folder, file } = playbook
   const { facts, losses: earlier = [] } = observation
-  const silentHosts = [...without, ...observation.unreachable.keys()]
+  const silentHosts = [...declaredLost, ...observation.unreachable.keys()]
   const missing = listMissingData(topology, facts, silentHosts)
   if (!topology.backup || missing.length === 0) return observation
   const backupSets = await listBackups(topology.backup.store, folder, connection, io)
@@ -29,9 +29,11 @@ export async function addLostDataItems(
       ? missing.flatMap(one =>
           one.needsStore ? reportUnreadableStore(one, backupSets.unreadable, file) : [],
         )
-      : chooseRestoreOptions({ topology, facts, lost: silentHosts }, missing, backupSets).map(one =>
-          reportLoss(one, playbook, facts),
-        )
+      : chooseRestoreOptions(
+          { topology, facts, lost: [...without, ...silentHosts] },
+          missing,
+          backupSets,
+        ).map(one => reportLoss(one, playbook, facts))
   const losses = [...earlier, ...found]
   const lossFindings = losses.map(({ finding }) => finding)
   return { ...observation, losses, findings: withLossFindingsFirst(observation.findings, lossFindings) }

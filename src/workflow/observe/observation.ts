@@ -96,7 +96,9 @@ export async function observeHosts(
       ...facts,
       ...[...(earlier?.facts ?? []), ...observed.facts].filter(([key]) => asked.has(key)),
     ])
-    for (const [host, error] of observed.unreachable) unreachable.set(host, error)
+    // A query may take an argument from an excluded host. That query stays open, but the host has not failed to answer.
+    for (const [host, error] of observed.unreachable)
+      if (!without.includes(host)) unreachable.set(host, error)
   }
   throw new Error(`the plan still needs more facts after ${MAX_ROUNDS} rounds of queries`)
 }

@@ -16,6 +16,8 @@ import { mapStackAndServiceNamesToSelections, resolveStackTerm, selectStacks } f
 export interface OnlySelection {
   readonly only: SelectedScope
   readonly out: readonly HostName[]
+  /** The unselected managers, if the run needs any one of them. All but the first are in `out`. */
+  readonly spareManagers?: readonly HostName[]
 }
 
 /** One term of `--only`, resolved to hosts, a step or a stack. `--tags`, `--skip-tags` and `--limit` become terms too. */
@@ -29,7 +31,11 @@ type OnlyTerm = { readonly word: string } & (
 const TAG_OR_LIMIT_TERM = /^(tag|skip-tag|limit):(.*)$/
 
 /** Parses the `--only` flag, a comma-separated list of host, role, step and stack names that limits a run. */
-export async function parseOnlyFlag(text: string, topology: Topology): Promise<OnlySelection> {
+export async function parseOnlyFlag(
+  text: string,
+  topology: Topology,
+  excluded: readonly HostName[] = [],
+): Promise<OnlySelection> {
   const terms = splitOnlyFlagAtCommasOutsideNames(text, topology).map(word => resolveOnlyTerm(word, topology))
   if (terms.length === 0)
     throw new CommandError('usage', '--only is empty', 'list hosts, roles or step names, separated by commas')
@@ -93,8 +99,11 @@ export async function parseOnlyFlag(text: string, topology: Topology): Promise<O
     ...(leftOut && { leftOut }),
   }
   const areHostsSelected = wanted.length < all.length || named.size > 0
-  const involved = new Set([...hosts, ...(await findSupportingHosts(only, topology, areHostsSelected))])
-  return { only, out: all.filter(host => !involved.has(host)) }
+  const { needed, anyManagerOf } = await findSupportingHosts(only, topology, areHostsSelected)
+  const involved = new Set([...hosts, ...needed])
+  const managers = anyManagerOf.filter(host => !excluded.includes(host))
+  const spareManagers = managers.some(host => involved.has(host)) ? [] : managers
+  return { only, out: all.filter(host => !involved.has(host) && host !== spareManagers[0]), spareManagers }
 }
 
 function requireKnownTags(tags: readonly string[], { steps = [] }: Topology): void {
@@ -126,8 +135,8 @@ async function findSupportingHosts(
   only: SelectedScope,
   topology: Topology,
   isDrainOnly: boolean,
-): Promise<readonly HostName[]> {
-  if ((topology.steps ?? []).length === 0) return []
+): Promise<{ readonly needed: readonly HostName[]; readonly anyManagerOf: readonly HostName[] }> {
+  if ((topology.steps ?? []).length === 0) return { needed: [], anyManagerOf: [] }
   const { expandSteps } = await import('../../procedures/customSteps/expand.ts')
   const { listHostsThatMayGoDown } = await import('../../procedures/customSteps/outages.ts')
   const { products } = await import('../../procedures/catalog/products.ts')
@@ -145,11 +154,11 @@ async function findSupportingHosts(
   // A manager moves the stacks' tasks off a node that goes down.
   const managers = goingDown.size > 0 && topology.stacks ? (topology.swarm ?? topology.ucp)?.managers : []
   // Also include the hosts that have to be queried in order to plan the selected steps.
-  return [
-    ...listInvolvedHosts({ hosts, steps, quorums }),
-    ...(managers ?? []).slice(0, 1),
-    ...expansion.undecided.map(({ asked }) => asked),
-  ]
+  const queried = expansion.undecided.map(({ asked }) => asked)
+  return {
+    needed: [...listInvolvedHosts({ hosts, steps, quorums }), ...queried],
+    anyManagerOf: managers ?? [],
+  }
 }
 
 export function getWithoutAndOnlyFlagValues(plan: Plan): {

@@ -4,17 +4,20 @@ import { insertPlaybookPath } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { Product } from '../../compile/product.ts'
+import { diagnoseHost } from '../../diagnosis/hosts.ts'
 import { listRecordHosts, listRecordQueries } from '../../diagnosis/record.ts'
 import type { PinnedHostKeys } from '../../hosts/login/pins.ts'
 import type { Unreachable } from '../../hosts/session.ts'
-import type { FactRef } from '../../plan/step.ts'
+import type { FactRef, HostName } from '../../plan/step.ts'
 import { listLostHostsRemovedBySteps } from '../../procedures/removals.ts'
+import { swarmQuery } from '../../products/docker/swarmFacts.ts'
+import { readFactsFromHosts } from '../../run/observe.ts'
 import { openSessions, type Sessions, type Runtime } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { prefixWithHost } from '../../views/layout.ts'
 import { groupBy } from '../../views/lists.ts'
 import { checkRecord } from './checkRecord.ts'
-import { connectRuntime, indexFactDefinitions } from './connect.ts'
+import { connectRuntime, indexFactDefinitions, type RuntimeOptions } from './connect.ts'
 import { excludeHosts } from './excludeHosts.ts'
 import { checkWipedVolumeHostsAboutToJoin } from './emptyVolumeHosts.ts'
 import { warnOfVolumesOnRemovedNodes } from './givenUpVolumes.ts'
@@ -78,11 +81,11 @@ export async function readHosts(
   io: Io,
   { purpose = 'apply', pins, alsoNeeded, prefetch = [], excludedHostsHelp, isUrgent }: ReadOptions = {},
 ): Promise<HostsRead> {
-  const { topology, folder, without } = playbook
+  const { topology, folder, spareManagers = [] } = playbook
   const { hosts } = topology
   const offlineObservation = excludeHosts(
     { ...planForEmptyHosts(topology, playbook.digest, products), findings: [] },
-    without,
+    playbook.without,
   )
   const definitions = indexFactDefinitions(products)
   const queries = offlineObservation.refs.map(ref => definitions.get(ref.fact)?.probe(ref.args))
@@ -98,12 +101,17 @@ export async function readHosts(
     ...(pins !== undefined && { pins }),
     ...(isHurried && { tcpTimeoutSeconds: URGENT_TCP_SECONDS }),
   }
-  const runtime = connectRuntime({ hosts, without, ssh, folder, products, secret, may: access, io })
+  const runtimeOptions = { hosts, ssh, folder, products, secret, may: access, io }
+  const manager = await findManagerWithLeader(spareManagers, runtimeOptions)
+  const without = [...new Set([...playbook.without, ...spareManagers])]
+    .filter(host => host !== manager)
+    .sort()
+  const runtime = connectRuntime({ ...runtimeOptions, without })
   const sessions = openSessions(hosts, runtime.connect)
   // Start connecting now, while the plan is still being compiled.
   const queriedHosts = new Set(offlineObservation.refs.map(ref => ref.host))
   for (const host of queriedHosts) if (!without.includes(host)) sessions.to(host).catch(() => undefined)
-  const recordHosts = listRecordHosts(topology).filter(host => queriedHosts.has(host))
+  const recordHosts = listRecordHosts(topology).filter(host => queriedHosts.has(host) || host === manager)
   const firstQueries = [...prefetch, ...listRecordQueries(topology.name, recordHosts)]
   const observation = await reportSlowHostsDuring(sessions, io.err, watched =>
     observeHosts(topology, playbook.digest, products, runtime, watched, { without, prefetch: firstQueries }),
@@ -111,7 +119,7 @@ export async function readHosts(
   const connection = { runtime, sessions }
   const guarded = await guardPlan(
     { ...observation, excludedHostsHelp },
-    playbook,
+    { ...playbook, without },
     purpose,
     connection,
     io,
@@ -126,6 +134,20 @@ export async function readHosts(
     observation: guarded,
     hostKeys: await collectHostKeys(observation, sessions, warnOfUnreadKey),
   }
+}
+
+/** Asks the managers in turn, so that the run neither waits for the later ones nor locks them. */
+async function findManagerWithLeader(managers: readonly HostName[], options: RuntimeOptions) {
+  for (const host of managers) {
+    const runtime = connectRuntime({ ...options, may: 'look' })
+    const sessions = openSessions(options.hosts, runtime.connect)
+    const ask = (watched: Sessions) => readFactsFromHosts([swarmQuery(host)], runtime, watched)
+    const { facts } = await reportSlowHostsDuring(sessions, options.io.err, ask).finally(() =>
+      sessions.closeAll(),
+    )
+    if (diagnoseHost(facts, host).seesLeader) return host
+  }
+  return undefined
 }
 
 /** Drops the steps of excluded hosts, and adds the findings that depend on the whole plan. */

@@ -26,7 +26,7 @@ import { type Finding, means } from '../../findings/finding.ts'
 import { DATA_LOST } from '../../findings/volumes.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import type { Facts } from '../../plan/fact.ts'
-import type { StoreAddress } from '../../plan/step.ts'
+import type { HostName, StoreAddress } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import {
   reportRestorableBackup,
@@ -67,8 +67,22 @@ async function findLossThatPlanWouldHide(
   if (losses.length === 0) return undefined
 
   const backupSets = await listBackups(topology.backup.store, playbook.folder, connection, io)
-  const verdicts = losses.flatMap(loss => reportLossAndItsBackup(loss, backupSets, playbook, facts) ?? [])
+  const isUnasked = (host: HostName) =>
+    !observation.unreachable.has(host) && !playbook.declaredLost?.includes(host)
+  const verdicts = losses.flatMap(loss => {
+    const report = reportLossAndItsBackup(loss, backupSets, playbook, facts)
+    return report ? withoutClaimAboutUnaskedHosts(report, loss.mayRemainOn?.filter(isUnasked) ?? []) : []
+  })
   return findLossToRepairFirst(verdicts)
+}
+
+/** Keeps a loss's refusal, but claims no loss and advises no restore, if hosts that may have the data were not asked. */
+function withoutClaimAboutUnaskedHosts(report: DataLossReport, unasked: readonly HostName[]): DataLossReport {
+  if (unasked.length === 0 || report.data.is === 'intact') return report
+  const hosts = unasked.join(', ')
+  const message = `this plan would make a new, empty installation, but ${hosts} ${unasked.length === 1 ? 'was' : 'were'} not asked, and may still have the old one`
+  const help = '`runbook status FILE` asks every host, and says what to do'
+  return { ...report, finding: { ...report.finding, message, help } }
 }
 
 /** A damaged backup set shows that data is lost, and so keeps `apply` from starting empty. But it is no way back. */

@@ -32,9 +32,12 @@ async function compileEditedPlaybook({ at, plan, origin }: StoredRun, io: Io): P
   const flags = getWithoutAndOnlyFlagValues(plan)
   try {
     const loaded = await loadValidPlaybook(origin.playbook, io, origin.prune, flags.without, flags.only)
-    const { topology, digest, without } = applyMayFailFlag(loaded, origin.mayFail)
+    const { topology, digest, without, spareManagers = [] } = applyMayFailFlag(loaded, origin.mayFail)
     const facts = readPlanningFacts(at) ?? compilePlanOffline(topology, digest, products).facts
-    return planWithoutHosts(compilePlan(topology, digest, products, facts), without, facts).plan
+    const isRunsManager = (host: string) =>
+      spareManagers.includes(host) && !plan.without?.hosts.includes(host)
+    const excluded = [...without, ...spareManagers].filter(host => !isRunsManager(host))
+    return planWithoutHosts(compilePlan(topology, digest, products, facts), excluded, facts).plan
   } catch (error) {
     if (error instanceof CommandError) return undefined
     throw error
