@@ -3,6 +3,7 @@
 // Without a pattern of script names, each version runs the scripts that lack its code.
 import { execFileSync } from 'node:child_process'
 import {
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -34,6 +35,9 @@ async function loadProgram(version: string): Promise<Program> {
     .map(name => join(folder, name))
     .map(path => ({ path, text: readFileSync(path, 'utf8') }))
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
+  // The validators are not committed since 86ba71fe.
+  if (existsSync(join(folder, 'scripts/validators.ts')))
+    execFileSync(process.execPath, ['--import', 'tsx', 'scripts/validators.ts'], { cwd: folder })
   // Functions were renamed and moved between the versions, so each is looked up by all its names.
   const find = (names: string) => {
     const declaration = new RegExp(`export (?:async )?function (${names})\\((?!estate)`)
@@ -44,8 +48,9 @@ async function loadProgram(version: string): Promise<Program> {
   const load = async <T>({ path, name }: { readonly path: string; readonly name: string }): Promise<T> =>
     ((await import(path)) as Record<string, T>)[name] as T
   const io = find('createProcessIo|processIo')
+  // Before 86ba71fe, `redirect` was called `detour`.
   const seam = `let overrides = {}
-export const overrideIo = given => { overrides = given }
+export const overrideIo = given => { overrides = { ...given, detour: given.redirect } }
 export const $1 = (...args) => ({ ...createRealIo(...args), ...overrides })
 function createRealIo(`
   writeFileSync(io.path, io.text.replace(io.declaration, seam))
@@ -59,7 +64,9 @@ function createRealIo(`
     loadPlaybook: await load(find('loadValidPlaybook|loadGood')),
     async serveHosts(topology, baseIo, options) {
       const underBothNames = { ...options, faster: options.speedFactor }
-      const cluster = await serve(topology, baseIo, underBothNames)
+      const served = await serve(topology, baseIo, underBothNames)
+      const renamed = 'detour' in served.io && { redirect: served.io.detour as never }
+      const cluster = { ...served, io: { ...served.io, ...renamed } }
       return 'estate' in cluster ? { ...cluster, simulation: cluster.estate as never } : cluster
     },
   }

@@ -67,9 +67,10 @@ export async function runScript(
           words.slice(0, at).map(word => word.split('=') as [string, string]),
         )
         const { clock, redirect } = hosts.cluster.io
+        if (!redirect) throw new Error("without a redirect, the command would dial the playbook's addresses")
         const io = { env: { ...env, ...variables }, interactive: false, terminal: undefined }
-        const options = { ...redirect?.options, ...(hosts.dial && { dial: hosts.dial }) }
-        program.overrideIo({ ...io, clock, ...(redirect && { redirect: { ...redirect, options } }) })
+        const options = { ...redirect.options, ...(hosts.dial && { dial: hosts.dial }) }
+        program.overrideIo({ ...io, clock, redirect: { ...redirect, options } })
         results.push({ line, ...(await captureCommand(() => program.start(words.slice(at + 1)))) })
       }
     }
