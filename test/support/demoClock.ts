@@ -10,7 +10,7 @@ export function createDemoClock(startMs: number, factor: number): VirtualClock {
   const now = (): number => {
     const next = sleepers[0]
     return next === undefined
-      ? baseMs
+      ? Math.round(baseMs)
       : Math.round(Math.min(next.atMs, baseMs + (performance.now() - realBaseMs) * factor))
   }
   const advanceTo = (ms: number): void => {
