@@ -7,6 +7,7 @@ import { usedHosts } from '../compile/usedHosts.ts'
 import { findPossiblyWipedRegistry } from '../diagnosis/loss.ts'
 import { means } from '../findings/finding.ts'
 import type { Drill } from '../plan/drill.ts'
+import type { Facts } from '../plan/fact.ts'
 import { computeQuorumMargins } from '../plan/quorum.ts'
 import type { HostName } from '../plan/step.ts'
 import { products } from '../procedures/catalog/products.ts'
@@ -16,9 +17,13 @@ import type { DrillOutcome } from '../run/drillEvent.ts'
 import { wrapSessionsWithLockCheck } from '../run/lease.ts'
 import { lockHosts, unlockHosts } from '../workflow/runs/lock.ts'
 import { indexFactDefinitions } from '../workflow/observe/connect.ts'
+import { type Connection, disconnectAfter } from '../workflow/observe/hostSessions.ts'
 import { recordImageLossBeforeRun } from '../workflow/observe/knownLoss.ts'
 import { readHosts, requireNoErrorFindings } from '../workflow/observe/readHosts.ts'
-import { doesDrillUseBackups } from './load.ts'
+import { compareRegistryWithBackup } from '../workflow/backups/compare.ts'
+import { type DrillContext, PhaseEnd } from './engine/context.ts'
+import { doesDrillUseBackups, type ValidDrill } from './load.ts'
+import { forecastLosses, judgeLoss } from './losses.ts'
 import { type DrillSegment, runDrillSegment } from './runSegment.ts'
 
 /** Interval for renewing the host locks. Well below the time after which a lock counts as abandoned. */
@@ -32,6 +37,45 @@ function wouldLoseQuorum({ mode, phases }: Drill, managers: readonly HostName[])
     const stopped = phase.faults.filter(fault => fault.do === 'stop-engine').flatMap(({ hosts }) => hosts)
     return 2 * managers.filter(host => stopped.includes(host)).length >= managers.length
   })
+}
+
+/** Says which data the drill would cost, for the person who confirms it. */
+export async function describeLosses({ drill, playbook }: ValidDrill, io: Io): Promise<readonly string[]> {
+  const { topology } = playbook
+  if (forecastLosses(drill, topology).length === 0) return []
+  const hostsRead = await readHosts(playbook, products, 'change', io, { alsoNeeded: topology.backup })
+  return disconnectAfter(hostsRead, async ({ observation: { facts }, ...connection }) => {
+    const check = { playbook, facts, connection, io, trustsArchives: true }
+    const results = await Promise.all(
+      forecastLosses(drill, topology, facts).map(loss => judgeLoss(loss, check)),
+    )
+    return results.map(([, detail]) => detail)
+  })
+}
+
+function createBackupChecks(
+  { id: drillId, validDrill: { drill, playbook }, io }: DrillSegment,
+  facts: Facts,
+  connection: Connection,
+): Pick<DrillContext, 'judgeLosses' | 'pullTagsOf'> {
+  const losses = forecastLosses(drill, playbook.topology, facts)
+  let wereArchivesRead = false
+  return {
+    judgeLosses(donePhases, phase) {
+      // The archives are read once. A backup phase reads its own set back.
+      const check = { playbook, facts, connection, io, drillId, donePhases, trustsArchives: wereArchivesRead }
+      const due = losses.filter(({ faultPhase }) => !phase || faultPhase === phase)
+      wereArchivesRead ||= due.length > 0
+      return Promise.all(due.map(loss => judgeLoss(loss, check)))
+    },
+    async pullTagsOf(backupName) {
+      try {
+        return (await compareRegistryWithBackup(playbook, backupName, io)).replaceAll('\n', '; ')
+      } catch (error) {
+        throw error instanceof CommandError ? new PhaseEnd('failed', error.message) : error
+      }
+    },
+  }
 }
 
 /**
@@ -48,7 +92,8 @@ export async function runDrillWithLocks(
 ): Promise<DrillOutcome> {
   const { playbook, drill } = job.validDrill
   const isFirstStart = job.past.length === 0
-  const backupSpec = doesDrillUseBackups(drill) ? playbook.topology.backup : undefined
+  const mayRestore = doesDrillUseBackups(drill) || forecastLosses(drill, playbook.topology).length > 0
+  const backupSpec = mayRestore ? playbook.topology.backup : undefined
   const {
     runtime: base,
     sessions,
@@ -109,8 +154,9 @@ export async function runDrillWithLocks(
     try {
       job.onHeld()
       const signal = AbortSignal.any([job.signal, lockLost.signal])
+      const backupChecks = createBackupChecks(job, observation.facts, { runtime, sessions })
       const outcome = await runDrillSegment(
-        { ...job, signal, allVoters, continued: lock.lease.continued },
+        { ...job, ...backupChecks, signal, allVoters, continued: lock.lease.continued },
         runtime,
         wrapSessionsWithLockCheck(sessions, lock.lease),
       )

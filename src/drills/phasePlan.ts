@@ -13,6 +13,7 @@ import { buildFaultSteps, buildUndoFaultStep } from '../procedures/faults/faults
 import { checkHealthyMembersStay } from '../procedures/recover/healthyMembers.ts'
 import { findRecipeByName } from '../procedures/recover/recipes.ts'
 import { productsForRestore } from '../procedures/restore/products.ts'
+import type { RestoreSource } from '../procedures/restore/steps.ts'
 import { monotonicMs } from '../run/runtime.ts'
 import { chooseRecipeToStartStoppedCluster } from '../workflow/apply/startClusterThenRun.ts'
 import {
@@ -87,18 +88,38 @@ export async function buildPhasePlan(
   // Plan the recovery once without a backup, as a quick check: planning fails if the cluster does not need a restore. Only
   // then is the backup verified, which is slow.
   await planRecovery(recipeProducts)
-  const backups = openBackupsOfDrill(playbook, connection)
+  const source = await verifyBackupOfDrill(openBackupsOfDrill(playbook, connection), drillId)
+  return withEarlierBackup(await planRecovery(productsForRestore(source)), source, drillId)
+}
+
+/** Verifies the set that the drill has made, or else the one that a restore chooses. */
+export const verifyBackupOfDrill: typeof verifyBackupForRestore = async (backups, drillId, ...options) => {
   const ownBackup = (await failOnStoreError(backups.store.folders())).find(name => name === drillId)
-  return planRecovery(productsForRestore(await verifyBackupForRestore(backups, ownBackup)))
+  return verifyBackupForRestore(backups, ownBackup, ...options)
+}
+
+function withEarlierBackup(
+  planned: PhasePlan,
+  source: RestoreSource | undefined,
+  drillId: string,
+): PhasePlan {
+  if (!source || source.set.set === drillId) return planned
+  return { ...planned, restores: { set: source.set.set, ...(source.keptAt && { madeAt: source.keptAt }) } }
 }
 
 /**
  * Builds the plan of a stage of `runbook repair`. The drill's file stands for the consent to its losses.
  * @throws Error if the plan is refused
  */
-export async function buildStagePlan({ repair, say }: Stage, context: StatusContext, phase: Phase) {
+export async function buildStagePlan(
+  { repair, say }: Stage,
+  context: StatusContext,
+  phase: Phase,
+  drillId: string,
+) {
   const { playbook, connection, facts, diagnosis } = context
   const lost = diagnosis.silent
+  let source: RestoreSource | undefined
   const chooseProducts = async (): Promise<readonly Product[]> => {
     if (repair.verb === 'recover') return findRecipeByName(repair.recipe)?.products(lost) ?? []
     if (repair.verb !== 'restore')
@@ -106,7 +127,7 @@ export async function buildStagePlan({ repair, say }: Stage, context: StatusCont
         chooseRecipeToStartStoppedCluster({ topology: playbook.topology, facts, lost })?.products(lost) ??
         productsForConverge
       )
-    const source = await verifyBackupForRestore(openBackupsOfDrill(playbook, connection), repair.set)
+    source = await verifyBackupForRestore(openBackupsOfDrill(playbook, connection), repair.set)
     return productsForRestore({
       ...source,
       isStage: true,
@@ -117,7 +138,7 @@ export async function buildStagePlan({ repair, say }: Stage, context: StatusCont
   const planned = await observeAndPlan(playbook, phase, `the stage '${say}'`, involved, connection)
   const [violation] = checkHealthyMembersStay(planned.plan, planned.observed.facts, playbook.topology)
   if (violation) throw new Error(`${violation.code} ${violation.message}`)
-  return withSplitBrainPrevented(planned, playbook, connection)
+  return withSplitBrainPrevented(withEarlierBackup(planned, source, drillId), playbook, connection)
 }
 
 export function openBackupsOfDrill(playbook: ValidPlaybook, { runtime, sessions }: Connection) {

@@ -12,17 +12,12 @@ import {
   injectFault,
 } from '../simulator/faults.ts'
 import type { Simulation } from '../simulator/simulation.ts'
-import {
-  type FaultSampling,
-  sampleIntegers,
-  createSeededRandom,
-  createSimulatedHosts,
-} from '../workflow/plans/rehearsal.ts'
+import { type FaultSampling, sampleIntegers, createSeededRandom } from '../workflow/plans/rehearsal.ts'
 import { buildSimulatedOperatorAnswers } from './answers.ts'
 import { computeDrillState } from './engine/state.ts'
 import { getObservedFaults, listActiveFaults, readHostFaults } from './engine/watch.ts'
 import type { ValidDrill } from './load.ts'
-import { createSimulatedRuntime, runDrillSegment } from './runSegment.ts'
+import { createSimulatedRuntime, runDrillSegment, simulateClusterBeforeDrill } from './runSegment.ts'
 
 interface SimulationResult {
   readonly events: readonly Event[]
@@ -43,7 +38,7 @@ export async function rehearseDrillFaults(
   sampling: FaultSampling,
   io: Io,
 ): Promise<{ readonly events: readonly Event[]; readonly rehearsed: RehearsalResult }> {
-  const { simulation } = await createSimulatedHosts(loaded.playbook, loaded.playbook)
+  const simulation = await simulateClusterBeforeDrill(loaded)
   const baseline = await simulateDrill(loaded, simulation, [], io)
   const faults = baseline.calls * faultKinds.length
   const sampledIndexes = [

@@ -7,6 +7,7 @@ import type { HostName, Plan } from '../plan/step.ts'
 import { buildCanaries, buildClientCanary, buildUrlCanary } from '../procedures/faults/canaries.ts'
 import type { DrillOutcome } from '../run/drillEvent.ts'
 import type { Event } from '../run/event.ts'
+import { executePlan } from '../run/execute.ts'
 import { createRedact } from '../run/redact.ts'
 import type { Store } from '../run/store.ts'
 import { openSessions, type Sessions, type Runtime } from '../run/runtime.ts'
@@ -21,13 +22,14 @@ import type { DrillContext, PhasePlan } from './engine/context.ts'
 import { runDrill } from './engine/runDrill.ts'
 import { listQuorumsToMonitor } from './file/quorums.ts'
 import type { ValidDrill } from './load.ts'
+import { forecastLosses } from './losses.ts'
 import { buildPhasePlan, buildStagePlan, buildUndoFaultsPlan, openBackupsOfDrill } from './phasePlan.ts'
 import { findNextStage } from './repairStages.ts'
 
 /** Input for one uninterrupted stretch of a drill, from its start or resume point until it ends or stops. */
 export interface DrillSegment extends Pick<
   DrillContext,
-  'id' | 'past' | 'emit' | 'signal' | 'allVoters' | 'continued'
+  'id' | 'past' | 'emit' | 'signal' | 'allVoters' | 'continued' | 'judgeLosses' | 'pullTagsOf'
 > {
   readonly validDrill: ValidDrill
   readonly answers: Answers
@@ -60,7 +62,7 @@ export async function runDrillSegment(
     const attempts = getOrCompute(attemptsByPhase, phase.id, () => new Set<string>())
     const search = { drillId: id, lost, isFirstStage, attempts }
     const found = await findNextStage(playbook, search, { runtime, sessions, ...backupStore }, io)
-    return found && buildStagePlan(found.stage, found.context, phase)
+    return found && buildStagePlan(found.stage, found.context, phase, id)
   }
   const resumeOrBuildPlan = async (phase: Phase, name: string): Promise<PhasePlan | undefined> => {
     const savedPlan = readPhasePlan(name)
@@ -117,10 +119,33 @@ export function createSimulatedRuntime(
   return { hosts, connect, facts, secret, file, ask, clock, redact: createRedact(), openStore }
 }
 
+/** Installs the playbook on simulated hosts, and backs them up if the drill relies on an existing set. */
+export async function simulateClusterBeforeDrill({ playbook, drill }: ValidDrill): Promise<Simulation> {
+  const { simulation } = await createSimulatedHosts(playbook, playbook)
+  const needsEarlierBackup = forecastLosses(drill, playbook.topology).some(({ backupPhase }) => !backupPhase)
+  if (!needsEarlierBackup || !playbook.topology.backup) return simulation
+  const runtime = createSimulatedRuntime(playbook, simulation)
+  const sessions = openSessions(runtime.hosts, runtime.connect)
+  const runId = 'before-the-drill'
+  const phase = { kind: 'backup', id: 'backup', title: '' } as const
+  // If the backup is refused, the drill's recovery reports that it finds no set.
+  const planned = await buildPhasePlan(playbook, drill, runId, phase, { runtime, sessions }).catch(
+    () => undefined,
+  )
+  const options = {
+    runId,
+    width: MAX_PARALLEL_STEPS,
+    signal: new AbortController().signal,
+    emit: () => undefined,
+  }
+  if (planned) await executePlan(planned.plan, runtime, { ...options, observed: planned.observed })
+  return simulation
+}
+
 /** Runs a drill on simulated hosts that match the playbook. Needs no real hosts or secrets. */
 export async function rehearseDrill(segment: DrillSegment): Promise<DrillOutcome> {
   const { playbook } = segment.validDrill
-  const { simulation } = await createSimulatedHosts(playbook, playbook)
+  const simulation = await simulateClusterBeforeDrill(segment.validDrill)
   const clock = createVirtualClock(simulation.clockMs)
   const runtime = createSimulatedRuntime(playbook, simulation, clock)
   const { io } = segment

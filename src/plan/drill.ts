@@ -6,7 +6,7 @@ import type { Command, Digest, HostName } from './step.ts'
  * - tabletop: people decide and take notes, and no host is contacted.
  * - readiness: hosts are only checked for whether the drill could start.
  * - rehearse: the drill runs on simulated hosts.
- * - isolated: the drill runs on disposable hosts.
+ * - isolated: the same as live. The user's label for a playbook that declares a test cluster.
  * - live: the drill runs on the real cluster.
  */
 export const drillModes = ['tabletop', 'readiness', 'rehearse', 'isolated', 'live'] as const

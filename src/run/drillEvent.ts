@@ -5,6 +5,13 @@ import type { Digest, HostName, Json, StepId } from '../plan/step.ts'
 export type PhaseOutcome = 'done' | 'failed' | 'stopped'
 export type DrillOutcome = 'done' | 'failed' | 'stopped' | 'aborted'
 
+/** A backup set that a drill restores, and has not made itself. */
+export interface EarlierBackup {
+  readonly set: string
+  /** The time at which the backup began. Absent if it is unknown. */
+  readonly madeAt?: string
+}
+
 /** The events that a disaster-recovery drill writes to its journal. The drill report is computed from them. */
 export type DrillEvent =
   | {
@@ -69,6 +76,7 @@ export type DrillEvent =
       readonly phase: string
       readonly plan: Digest
       readonly steps: readonly { readonly step: StepId; readonly host: HostName; readonly title: string }[]
+      readonly restores?: EarlierBackup
     }
   | { readonly kind: 'drill-ended'; readonly outcome: DrillOutcome; readonly detail?: string }
 

@@ -20,7 +20,7 @@ import {
   readPhasePlan,
   createDrillFolder,
 } from '../../drills/folder.ts'
-import { runDrillWithLocks } from '../../drills/live.ts'
+import { describeLosses, runDrillWithLocks } from '../../drills/live.ts'
 import { withLastAppliedPlaybook, loadValidDrill, type ValidDrill } from '../../drills/load.ts'
 import { openDrillDisplay, wrapForTerminal } from '../../drills/report/display.ts'
 import { renderSavedDrill, writeDrillReports } from '../../drills/reports.ts'
@@ -67,6 +67,7 @@ export async function drillRun(args: DrillRunArgs, io: Io): Promise<number> {
     )
   const loaded = await withLastAppliedPlaybook(written, io)
   const { drill, playbook } = loaded
+  if (drill.mode === 'isolated') warnThatNothingIsIsolated(loaded, io)
   if (needsConfirmation) await confirmDrill(loaded, io)
   const commit = readHeadCommit(playbook.folder)?.id
   const record = {
@@ -303,18 +304,27 @@ function getDrillExitCode(
 ): number {
   if (outcome === 'done') return missedObjectives === 0 ? exits.ok : exits.unsteady
   if (outcome === 'aborted') return exits.unsteady
-  const hasFailedPrecondition = events.some(event => event.kind === 'guard' && event.ok === false)
+  const sinceLastStart = events.slice(events.findLastIndex(({ kind }) => kind === 'drill-started'))
+  const hasFailedPrecondition = sinceLastStart.some(event => event.kind === 'guard' && event.ok === false)
   if (hasFailedPrecondition) return exits.refused
   if (outcome === 'failed') return exits.failed
   if (stoppedBy === undefined) return exits.unanswered
   return stoppedBy === 'SIGTERM' ? exits.terminated : exits.interrupted
 }
 
-async function confirmDrill({ drill, playbook }: ValidDrill, io: Io): Promise<void> {
+function warnThatNothingIsIsolated({ playbook: { topology } }: ValidDrill, io: Io): void {
+  const message = `the mode 'isolated' isolates nothing: like 'live', it breaks the playbook's own hosts, those of ${topology.name}`
+  const help = "if that cluster has users, name the playbook of a test cluster under 'cluster' in the drill"
+  io.err(wrapForTerminal(`warning: ${message}\n  = help: ${help}\n`, io))
+}
+
+async function confirmDrill(loaded: ValidDrill, io: Io): Promise<void> {
+  const { drill, playbook } = loaded
+  const losses = (await describeLosses(loaded, io)).map(loss => `${escapeToOneLine(loss)}\n`).join('')
   const faults = drill.phases.flatMap(phase => (phase.kind === 'fault' ? phase.faults : []))
   const faultList = faults.map(fault => `  ${fault.do} on ${fault.hosts.join(', ')}`).join('\n')
   const questionCount = drill.phases.filter(phase => needsHumanAnswer(phase, drill.mode)).length
-  const warning = `${escapeToOneLine(drill.title)}, on ${playbook.topology.name}, will inject these faults on ${io.simulation ? 'simulated' : 'real'} hosts:\n${faultList}\n${questionCount} questions will be asked\n`
+  const warning = `${escapeToOneLine(drill.title)}, on ${playbook.topology.name}, will inject these faults on ${io.simulation ? 'simulated' : 'real'} hosts:\n${faultList}\n${losses}${questionCount} questions will be asked\n`
   io.err(wrapForTerminal(warning, io))
   const answer = (await io.question(`Type ${playbook.topology.name} to begin: `)).trim()
   if (answer !== playbook.topology.name)

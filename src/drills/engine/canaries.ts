@@ -3,7 +3,7 @@ import { Fenced } from '../../hosts/agent/lease.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import { resolveCommandPlaceholders } from '../../run/bind.ts'
 import type { DrillContext, PhaseContext } from './context.ts'
-import type { DrillState } from './state.ts'
+import { type DrillState, listRestoredBackups } from './state.ts'
 
 /** Context for the test clients ("canaries") that use the registry and an application throughout a drill. */
 export type CanaryContext = DrillContext & Pick<PhaseContext, 'record'>
@@ -37,7 +37,7 @@ export async function runCanaryOnce(
 
 /** Starts one loop of test requests per service, and returns the function that stops them. Unexpected errors go to `fail`. */
 export function startCanaries(
-  context: CanaryContext,
+  context: CanaryContext & Pick<PhaseContext, 'events'>,
   before: DrillState,
   fail: (error: unknown) => void,
 ): () => Promise<void> {
@@ -47,6 +47,13 @@ export function startCanaries(
   const isStopped = (): boolean => stopped
   // The test client pulls the image of the first push that succeeded.
   let digest = before.written.find(write => write.service === 'push')?.digest
+  let newestDigest = digest
+  /** Replaces the test image and its repository once a set from before the drill is restored, which has neither. */
+  const replaceLostTestData = async (failed: Service, seq: number): Promise<void> => {
+    if (!canaries || listRestoredBackups(context.events, 'registry').length === 0) return
+    if (failed === 'pull') digest = newestDigest
+    if (failed === 'push') await runCanaryOnce(canaries.prepare, context, `${id}.canary-prepare-again.${seq}`)
+  }
   const buildRequest = (service: Service, tag: string): CanaryRequest | undefined => {
     if (service === 'url') return urlCanary
     if (service === 'read' || service === 'write') return context.clientCanary?.(service, tag)
@@ -65,7 +72,8 @@ export function startCanaries(
         const writeJob = isWrite ? `${id}.canary-${service}.${seq}` : undefined
         const result = await runCanaryOnce(request, context, writeJob)
         if (isStopped()) return
-        if (service === 'push' && result?.ok === true) digest ??= result.digest
+        if (service === 'push' && result?.ok === true) newestDigest = result.digest
+        digest ??= newestDigest
         record({
           kind: 'canary',
           service,
@@ -77,6 +85,7 @@ export function startCanaries(
           ...(result === undefined && { detail: `${drill.canaries.from} could not be asked` }),
           ...(result?.detail !== undefined && { detail: result.detail }),
         })
+        if (result?.ok === false) await replaceLostTestData(service, seq)
         seq += 1
       }
       // If a request took longer than the interval, start the next one immediately.

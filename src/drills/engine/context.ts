@@ -1,7 +1,7 @@
 import type { Canaries, CanaryRequest, ClientCanary, Drill, DrillIdentity, Phase } from '../../plan/drill.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName, Json, Plan, Quorum, StepId } from '../../plan/step.ts'
-import type { DrillEvent, PhaseOutcome } from '../../run/drillEvent.ts'
+import type { DrillEvent, EarlierBackup, PhaseOutcome } from '../../run/drillEvent.ts'
 import type { ActiveFault, DrillState } from './state.ts'
 import type { DrillMonitor, GroupCounts } from './watch.ts'
 import type { Event } from '../../run/event.ts'
@@ -11,7 +11,10 @@ export interface PhasePlan {
   readonly plan: Plan
   readonly observed: { readonly facts: Facts; readonly refs: readonly FactRef[] }
   readonly faults: readonly { readonly step: StepId; readonly fault: string; readonly host: HostName }[]
+  readonly restores?: EarlierBackup
 }
+
+export type GuardResult = readonly [ok: boolean | null, detail: string]
 
 export interface Answer {
   readonly by: string
@@ -53,6 +56,10 @@ export interface DrillContext {
    * @throws Error if no plan can be made, for example if the recovery does not fit the state of the hosts
    */
   readonly planOf: (phase: Phase, name: string) => Promise<PhasePlan | undefined>
+  /** Judges whether the data that one fault phase destroys, or else that all do, can be restored. Absent in a rehearsal. */
+  readonly judgeLosses?: (donePhases: ReadonlySet<string>, phase?: Phase) => Promise<readonly GuardResult[]>
+  /** Pulls the tags of a restored set, and returns the result. Absent in a rehearsal. @throws PhaseEnd if tags are missing */
+  readonly pullTagsOf?: (backupName: string) => Promise<string>
   readonly undoPlan: (faults: readonly ActiveFault[]) => Plan
   /** @throws Unanswered */
   readonly answer: (phase: Phase) => Promise<Answer>

@@ -1,6 +1,12 @@
 import { countSuccessesNeeded, type Drill, drillServices, type Service } from '../../plan/drill.ts'
 import type { Event } from '../../run/event.ts'
-import { type EventOfKind, filterByKind, secondsBetween } from './state.ts'
+import {
+  type EventOfKind,
+  filterByKind,
+  listRestoredBackups,
+  RESTORING_STEPS,
+  secondsBetween,
+} from './state.ts'
 
 /** Downtime of one service during a drill. */
 export interface ServiceMetrics {
@@ -31,7 +37,7 @@ export interface DataLossMetrics {
   readonly unknown: number
   /** Recovery point (RPO): how many seconds of writes before the fault were lost. Null if unknown. */
   readonly rpoSeconds: number | null
-  /** True if even the drill's oldest test write was lost, so the real data loss may exceed `rpoSeconds`. */
+  /** True if even the drill's oldest test write was lost and the backup's age is unknown, so the real data loss may exceed `rpoSeconds`. */
   readonly atLeast?: true
 }
 
@@ -45,7 +51,7 @@ export interface DrillMetrics {
   readonly failbackAt?: string
   readonly services: readonly ServiceMetrics[]
   readonly losses: readonly DataLossMetrics[]
-  /** Seconds from the backup of an application's data until the fault. Absent unless the drill has made and restored that backup. */
+  /** Seconds from the backup of an application's data until the fault. Absent unless the drill has restored such data. */
   readonly dataRpoSeconds?: number
   /** Seconds from the fault until it was detected. Null if there was no fault, or it was never detected. */
   readonly detectionSeconds: number | null
@@ -114,13 +120,22 @@ function findFaultStartTime(
   return undefined
 }
 
-/** Returns when the drill began to back up applications' data, if it has restored such data since. Steps' ids are KIND@HOST. */
+/** Returns when the oldest restored set from before the drill was made, if all their times are known. */
+function findTimeOfEarlierBackup(
+  events: readonly Event[],
+  of: keyof typeof RESTORING_STEPS,
+): string | undefined {
+  const [oldest] = listRestoredBackups(events, of)
+    .map(({ madeAt = '' }) => madeAt)
+    .sort()
+  return oldest === '' ? undefined : oldest
+}
+
+/** Returns when the applications' data that the drill has restored was backed up. */
 function findBackupTimeOfRestoredData(events: readonly Event[]): string | undefined {
+  if (listRestoredBackups(events, 'data').length > 0) return findTimeOfEarlierBackup(events, 'data')
   const isRestored = events.some(
-    event =>
-      event.kind === 'step-done' &&
-      event.how === 'changed' &&
-      /(volume\.restore|service\.load)@/.test(event.step),
+    event => event.kind === 'step-done' && event.how === 'changed' && RESTORING_STEPS.data.test(event.step),
   )
   if (!isRestored) return undefined
   return events.find(event => event.kind === 'step-started' && event.step.includes('backup.data@'))?.at
@@ -258,9 +273,11 @@ function computeDataLoss(
   if (before.slice(firstMissingIndex).every(write => isPresent(write.tag) === null))
     return { ...counts, rpoSeconds: null }
   const lastSurvivingWrite = before[firstMissingIndex - 1]
-  return lastSurvivingWrite === undefined
-    ? { ...counts, rpoSeconds: secondsBetweenIfKnown(before[0]?.at, faultAt), atLeast: true }
-    : { ...counts, rpoSeconds: secondsBetweenIfKnown(lastSurvivingWrite.at, faultAt) }
+  if (lastSurvivingWrite) return { ...counts, rpoSeconds: secondsBetween(lastSurvivingWrite.at, faultAt) }
+  const backupAt = findTimeOfEarlierBackup(events, of === 'data' ? 'data' : 'registry')
+  const isBackupOlderThanWrites = secondsBetweenIfOrdered(backupAt, before[0]?.at) !== null
+  if (isBackupOlderThanWrites) return { ...counts, rpoSeconds: secondsBetweenIfKnown(backupAt, faultAt) }
+  return { ...counts, rpoSeconds: secondsBetweenIfKnown(before[0]?.at, faultAt), atLeast: true }
 }
 
 function secondsBetweenIfKnown(from: string | undefined, to: string | undefined): number | null {
@@ -297,7 +314,9 @@ export function evaluateObjectives(figures: DrillMetrics, { objectives }: Drill)
       const result = judgeObjective(`RPO ${of}`, target, getRpoSeconds(figures, of))
       // The seconds count only writes from before the first fault. A service with a target of 0 may lose no later one either.
       const hasLostAny = figures.losses.some(loss => loss.of === 'data' && loss.lost.length > 0)
-      return of === 'data' && target === 0 && hasLostAny ? { ...result, met: false } : result
+      if (of === 'data' && target === 0 && hasLostAny) return { ...result, met: false }
+      const isLowerBound = figures.losses.some(loss => loss.of === of && loss.atLeast)
+      return isLowerBound && result.met ? { ...result, seconds: null, met: null } : result
     }),
     ...(detectSeconds === undefined
       ? []

@@ -59,8 +59,11 @@ export async function runPhase(phase: Phase, context: PhaseContext): Promise<voi
         (phase.groups === 'full' ? monitor.areQuorumsAtFullSize() : monitor.groupsHaveMajority())
       await monitor.refresh()
       const becameHealthy = await pollUntil(isHealthy, phase.withinSeconds, runtime, signal)
-      const unhealthyError = (problem: string) =>
-        new PhaseEnd('failed', `${problem}: ${formatQuorumMemberCounts(monitor.memberCounts())}`)
+      const unhealthyError = (problem: string) => {
+        const clients = monitor.listBadServices().map(service => `the test client '${service}' is not served`)
+        const signs = [...clients, formatQuorumMemberCounts(monitor.memberCounts())]
+        return new PhaseEnd('failed', `${problem}: ${signs.join('; ')}`)
+      }
       if (!becameHealthy) throw unhealthyError(`not healthy after ${phase.withinSeconds} s`)
       const endMs = monotonicMs(runtime.clock) + phase.soakSeconds * 1000
       while (monotonicMs(runtime.clock) < endMs) {
@@ -111,6 +114,7 @@ async function executePhasePlan(
     phase: phase.id,
     plan: planDigest(plan),
     steps: plan.steps.map(({ id, host, title }) => ({ step: id, host, title })),
+    ...(planned.restores && { restores: planned.restores }),
   })
   const faultsByStep = new Map(planned.faults.map(fault => [fault.step, fault]))
   const past = filterEventsOfRun(events, run)

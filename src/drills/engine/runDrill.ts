@@ -6,13 +6,14 @@ import { runPhase, undoActiveFaults } from './phase.ts'
 import {
   type DrillContext,
   formatQuorumMemberCounts,
+  type GuardResult,
   type PhaseContext,
   PhaseEnd,
   Unanswered,
   pollUntil,
 } from './context.ts'
 import { DrillRecorder } from './recorder.ts'
-import { computeDrillState, filterEventsOfRun } from './state.ts'
+import { computeDrillState, filterEventsOfRun, listRestoredBackups } from './state.ts'
 import { createDrillMonitor, type DrillMonitor, formatAbortRule, type GroupCounts } from './watch.ts'
 import type { Event } from '../../run/event.ts'
 import { isObject } from '../../plan/check.ts'
@@ -33,7 +34,7 @@ export async function runDrill(setup: DrillContext): Promise<DrillOutcome> {
   const startedMs = before.startedAt === undefined ? runtime.clock.now() : Date.parse(before.startedAt)
   const signal = AbortSignal.any([setup.signal, recorder.signal])
   const context: PhaseContext = { setup, events, record, emit, state, signal, monitor }
-  const canaryContext = { ...setup, record }
+  const canaryContext = { ...setup, record, events }
   const backgroundChecks: Promise<void>[] = []
   let isOver = false
   let stopCanaries: (() => Promise<void>) | undefined
@@ -46,6 +47,8 @@ export async function runDrill(setup: DrillContext): Promise<DrillOutcome> {
       await checkPreconditions(context, recorder)
     for (const phase of drill.mode === 'readiness' ? [] : drill.phases) {
       if (state().done.has(phase.id)) continue
+      if (phase.kind === 'fault' && !hasStartedInjectingFault(setup, [phase]))
+        await requireRestorableBackups(context, phase)
       await runPhaseAndRecordOutcome(phase, context, recorder)
       // Check the cluster in the background, because waiting for dead hosts would delay the recovery.
       backgroundChecks.push(monitor.refresh().catch(fail))
@@ -57,6 +60,10 @@ export async function runDrill(setup: DrillContext): Promise<DrillOutcome> {
     // Stop the drill's test clients before checking for lost data, so that no test write is missed.
     await stopCanaries()
     await verifyCanaryWrites(canaryContext, state())
+    // An earlier set has no test image, so only its own tags show that the restore has worked.
+    const restored = listRestoredBackups(events, 'registry').at(-1)
+    if (restored && setup.pullTagsOf)
+      ending = { outcome: 'done', detail: await setup.pullTagsOf(restored.set) }
   } catch (error) {
     if (!isPhaseEndError(error)) throw error
     const { abortReason } = recorder
@@ -144,8 +151,8 @@ async function prepareCanariesWithRetry(context: CanaryContext, sequence: number
 }
 
 /** True if the drill began to inject a fault before it was interrupted. If so, the cluster may be unhealthy on purpose. */
-function hasStartedInjectingFault({ id, drill, past }: DrillContext): boolean {
-  const faultRuns = drill.phases.filter(({ kind }) => kind === 'fault').map(phase => `${id}.${phase.id}`)
+function hasStartedInjectingFault({ id, drill, past }: DrillContext, phases = drill.phases): boolean {
+  const faultRuns = phases.filter(({ kind }) => kind === 'fault').map(phase => `${id}.${phase.id}`)
   return faultRuns.some(run => filterEventsOfRun(past, run).some(event => event.kind === 'op-started'))
 }
 
@@ -159,13 +166,20 @@ function wereFaultsUndoneExternallyBeforeRecovery({ id, kind }: Phase, events: r
   )
 }
 
-type GuardResult = readonly [ok: boolean | null, detail: string]
+/** Records the result of a guard. @throws PhaseEnd if the guard does not hold */
+function requireGuard(guard: string, [ok, detail]: GuardResult, { record }: PhaseContext): void {
+  record({ kind: 'guard', guard, ok, detail })
+  if (ok === false) throw new PhaseEnd('failed', `${guard} is not so: ${detail}`)
+}
+
+async function requireRestorableBackups(context: PhaseContext, phase?: Phase): Promise<void> {
+  const results = (await context.setup.judgeLosses?.(context.state().done, phase)) ?? []
+  for (const result of results) requireGuard('backup-restorable', result, context)
+}
 
 /** Checks the drill's preconditions (`guards.require` in the drill file). @throws PhaseEnd if one does not hold */
-async function checkPreconditions(
-  { setup, record, monitor, signal }: PhaseContext,
-  recorder: DrillRecorder,
-): Promise<void> {
+async function checkPreconditions(context: PhaseContext, recorder: DrillRecorder): Promise<void> {
+  const { setup, monitor, signal } = context
   const { drill, runtime } = setup
   await monitor.refresh()
   let isGood: boolean | undefined
@@ -184,11 +198,8 @@ async function checkPreconditions(
         return confirmOnCallInformed(setup)
     }
   }
-  for (const guard of drill.require) {
-    const [ok, detail] = await checkGuard(guard)
-    record({ kind: 'guard', guard, ok, detail })
-    if (ok === false) throw new PhaseEnd('failed', `${guard} is not so: ${detail}`)
-  }
+  for (const guard of drill.require) requireGuard(guard, await checkGuard(guard), context)
+  await requireRestorableBackups(context)
   const willInjectFault = drill.mode !== 'readiness' && drill.phases.some(({ kind }) => kind === 'fault')
   const rule = monitor.findViolatedQuorumRule()
   if (rule && willInjectFault) {

@@ -1,6 +1,6 @@
 import type { Service } from '../../plan/drill.ts'
 import type { HostName } from '../../plan/step.ts'
-import { isDrillEvent } from '../../run/drillEvent.ts'
+import { type EarlierBackup, isDrillEvent } from '../../run/drillEvent.ts'
 import type { Event } from '../../run/event.ts'
 
 /** An image or metadata record that a drill's test client wrote, and that the registry acknowledged. */
@@ -84,6 +84,32 @@ export function computeDrillState(events: readonly Event[]): DrillState {
     ...(startedAt !== undefined && { startedAt }),
     ...(ended !== undefined && { ended }),
   }
+}
+
+/** Matches the ids of the steps that bring each kind of data back. Steps' ids are KIND@HOST. */
+export const RESTORING_STEPS = {
+  registry: /restore\.(dtr|images|snapshot)@/,
+  data: /(volume\.restore|service\.load)@/,
+}
+
+/** Lists the sets from before the drill from which a step has restored this kind of data. */
+export function listRestoredBackups(
+  events: readonly Event[],
+  of: keyof typeof RESTORING_STEPS,
+): readonly EarlierBackup[] {
+  // A resumed drill records its plan again, without the set.
+  const backupsByPlan = new Map<string, EarlierBackup>()
+  const restored: EarlierBackup[] = []
+  let backup: EarlierBackup | undefined
+  for (const event of events) {
+    if (event.kind === 'planned') {
+      if (event.restores) backupsByPlan.set(event.plan, event.restores)
+      backup = backupsByPlan.get(event.plan)
+    }
+    if (!backup || event.kind !== 'step-done' || event.how === 'already') continue
+    if (RESTORING_STEPS[of].test(event.step)) restored.push(backup)
+  }
+  return restored
 }
 
 export type EventOfKind<K extends Event['kind']> = Extract<Event, { kind: K }>

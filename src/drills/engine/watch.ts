@@ -21,6 +21,7 @@ export interface DrillMonitor {
   readonly trackEvent: (event: DrillEvent, nowMs: number) => void
   /** True if every service has had enough consecutive successes since the last fault. */
   readonly servicesAreGood: () => boolean
+  readonly listBadServices: () => readonly Service[]
   /** True if every quorum has as many members up as it had members, up or down, before the drill. */
   readonly areQuorumsAtFullSize: () => boolean
   readonly groupsHaveMajority: () => boolean
@@ -113,7 +114,8 @@ export function createDrillMonitor(context: MonitorContext): DrillMonitor {
         else if (!violatedSinceMs.has(rule)) violatedSinceMs.set(rule, nowMs)
       }
     },
-    servicesAreGood: services.areGood,
+    servicesAreGood: () => services.listBad().length === 0,
+    listBadServices: services.listBad,
     areQuorumsAtFullSize: () => {
       const groups = Object.entries(baseline ?? {})
       if (groups.length === 0) return false
@@ -201,8 +203,8 @@ function createServiceTracker({ everySeconds, goodRun }: Drill['canaries']) {
     },
     forgetSuccesses: () => successStreaks.clear(),
     isFailing: (service: Service) => failing.has(service),
-    areGood: () =>
-      tested.every(service => (successStreaks.get(service) ?? 0) >= countSuccessesNeeded(service, goodRun)),
+    listBad: () =>
+      tested.filter(service => (successStreaks.get(service) ?? 0) < countSuccessesNeeded(service, goodRun)),
   }
 }
 

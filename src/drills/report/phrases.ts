@@ -15,7 +15,7 @@ const modeDescriptions: { readonly [mode in Drill['mode']]: string } = {
   tabletop: 'tabletop: no host was touched',
   readiness: 'readiness check: nothing was broken',
   rehearse: 'rehearsal on simulated hosts, in simulated time',
-  isolated: 'functional test on disposable hosts',
+  isolated: "functional test on the playbook's own hosts",
   live: 'full test on the cluster itself',
 }
 
