@@ -277,4 +277,11 @@ export const hostsDocs = {
     why: 'Before a node goes down, runbook keeps services off it, or holds them at their volumes, by constraints that begin with `NODE.hostname`. The run has ended before it removed them, or is still at work.',
     fix: 'Bring the node back, then resume the run. `runbook apply` removes the constraints too, and restarts no task for that.',
   },
+  RB1255: {
+    severity: 'warning',
+    acceptable: true,
+    title: 'A step cannot wait for the step before it on the other hosts',
+    why: 'A `when` that uses a fact with `after` may hold on any host, so runbook takes the members down one at a time. One host then runs all steps from the stop to the start before the next host begins.',
+    fix: "If the order across hosts matters, as in a switchover, choose the steps' hosts with `hosts`, or with a fact that has no `after`. Otherwise accept this finding.",
+  },
 } satisfies HostFindingDocs

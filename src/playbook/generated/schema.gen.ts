@@ -796,7 +796,7 @@ export interface Playbook {
     [k: string]: FactSpec
   }
   /**
-   * Your own steps, for what runbook does not cover. Steps at the same point run in this order.
+   * Your own steps, for what runbook does not cover. Each host runs the steps at the same point in this order; docs/steps.md says when hosts wait for each other.
    */
   steps?: CustomStep[]
   absent?: Absent

@@ -13,6 +13,9 @@ export interface Placement {
   readonly findings: readonly Finding[]
 }
 
+/** Consecutive entries that have the same hosts. */
+export type Stretch = readonly ExpandedEntry[]
+
 /**
  * Inserts the user's steps among the built-in steps, by adding dependencies. Below, X is a product, such as UCP, or a step kind.
  * - A step with `before: X` runs just before X, once everything that X depends on is done.
@@ -27,7 +30,8 @@ export function insertPlaybookSteps(
   expanded: readonly ExpandedEntry[],
   kinds: () => ReadonlySet<string>,
   rank: RankHosts = () => 0,
-): Placement {
+): Placement & { readonly stretches: readonly Stretch[] } {
+  const stretches: Stretch[] = []
   const findings: Finding[] = []
   const productSteps = products.flatMap(({ steps }) => steps)
   const graph = new StepGraph(productSteps)
@@ -78,10 +82,10 @@ export function insertPlaybookSteps(
       findings.push(...reportOnGroup('RB0911', 'before', message, help))
       continue
     }
-    insertGroup(orderByBatch(group, rank), graph, after, before)
+    stretches.push(...insertGroup(orderByBatch(group, rank), graph, after, before))
   }
   const steps = graph.steps().toSorted((a, b) => Number(following.has(a.id)) - Number(following.has(b.id)))
-  return { steps, findings }
+  return { steps, findings, stretches }
 }
 
 /** If linking two sets of steps directly needs more dependencies than this, one intermediate step is inserted between them instead. */
@@ -122,16 +126,19 @@ function insertGroup(
   graph: StepGraph,
   after: readonly StepId[] | undefined,
   before: readonly StepId[] | undefined,
-): void {
+): readonly Stretch[] {
   const group = expanded.filter(({ steps }) => steps.length > 0)
   const lastEntry = group.at(-1)
-  if (lastEntry === undefined) return
+  if (lastEntry === undefined) return []
+  const stretches: ExpandedEntry[][] = []
   const { dependencies, dependents } = graph.neighboursOfGap(after, before)
   /** The most recently inserted step on each host. */
   let previous = new Map<HostName, Step>()
   for (const stage of mergeLoopIterationsIntoOneEntry(group)) {
     const hosts = new Set(stage.steps.map(({ host }) => host))
     const sameHosts = isSameHostList([...hosts], [...previous.keys()])
+    if (!sameHosts) stretches.push([])
+    stretches.at(-1)?.push(stage)
     const predecessors = previous.size === 0 ? dependencies : idsOf([...previous.values()])
     const needs = sameHosts
       ? []
@@ -151,6 +158,7 @@ function insertGroup(
     createBarrierStep('after', lastEntry, exits),
   )
   for (const dependent of dependents) graph.addDependencies(dependent, needs)
+  return stretches
 }
 
 /** Merges the iterations of a `forEach` step into one entry, so that hosts need not wait for each other after every item. */
@@ -177,7 +185,7 @@ function isSameHostList(hosts: readonly HostName[], others: readonly HostName[])
   return hosts.length === others.length && hosts.every((host, i) => host === others[i])
 }
 
-class StepGraph {
+export class StepGraph {
   readonly #steps: Map<StepId, Step>
   constructor(steps: readonly Step[]) {
     this.#steps = new Map(steps.map(step => [step.id, step]))
@@ -220,7 +228,7 @@ class StepGraph {
   }
   /** Returns the steps that run first among `ids`: those that depend on no other step in `ids`. */
   firstOf(ids: readonly StepId[]): readonly StepId[] {
-    const later = this.#transitiveDependents(ids)
+    const later = this.transitiveDependents(ids)
     return ids.filter(id => !later.has(id))
   }
   /** Returns the steps that run last among `ids`: those on which no other step in `ids` depends. */
@@ -235,7 +243,7 @@ class StepGraph {
   firstDependentsOf(ids: readonly StepId[]): readonly StepId[] {
     const set = new Set(ids)
     const before = this.#transitiveDependencies(ids)
-    const behind = this.#transitiveDependents(ids)
+    const behind = this.transitiveDependents(ids)
     const isAfter = (id: StepId): boolean => behind.has(id) && !set.has(id)
     return [...this.#steps.values()]
       .filter(
@@ -255,7 +263,7 @@ class StepGraph {
   #transitiveDependencies(ids: readonly StepId[]): ReadonlySet<StepId> {
     return findReachable(ids, id => this.#steps.get(id)?.needs ?? [])
   }
-  #transitiveDependents(ids: readonly StepId[]): ReadonlySet<StepId> {
+  transitiveDependents(ids: readonly StepId[]): ReadonlySet<StepId> {
     return findReachable(ids, indexDirectDependents(this.#steps.values()))
   }
 }

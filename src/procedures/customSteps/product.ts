@@ -3,6 +3,7 @@
  * 1. `stepKind.ts` defines what a kind of step provides. `sysctl.ts` is a short example, and `kindTable.ts` lists all kinds.
  * 2. `expand.ts` turns each playbook entry into one step per host and loop item.
  * 3. `place.ts` orders those steps among the built-in steps, and `oneAtATime.ts` keeps their outages apart.
+ *    `hostOrder.ts` says where hosts wait for each other.
  * 4. `rules.ts` reports errors in the playbook, and `caveats.ts` what the kinds forecast on the hosts.
  */
 import { buildProductSteps } from '../../compile/compile.ts'
@@ -16,6 +17,7 @@ import { hasStepTools } from '../../steps/language/interpreters.ts'
 import type { RankHosts } from './batches.ts'
 import { listQueriesForStepWarnings, reportCaveats } from './caveats.ts'
 import { decidedFact, listQueriesNeededToBuildSteps, expandSteps } from './expand.ts'
+import { addWaitsAcrossHosts } from './hostOrder.ts'
 import { linkRuntimeFacts } from './knownAfter.ts'
 import { markStartOfNewUnitAsMaybeNeeded } from './newUnits.ts'
 import { takeMembersDownOneAtATime } from './oneAtATime.ts'
@@ -86,14 +88,15 @@ function insertUserStepsAmongBuiltInSteps(
   )
   const rank: RankHosts = hosts =>
     rankForRollingRestartLowestFirst(members.filter(({ host }) => hosts.includes(host)))
-  const { steps, findings } = insertPlaybookSteps(stepsByProduct, expanded, listStepKinds, rank)
+  const { steps, findings, stretches } = insertPlaybookSteps(stepsByProduct, expanded, listStepKinds, rank)
   const reordered = moveMembershipStepsBeforeStarts(steps, expanded, members, facts)
   const linked = linkRuntimeFacts(reordered, expanded, stepsByProduct, topology, listStepKinds)
   const guarded = takeMembersDownOneAtATime(linked.steps, expanded, topology, facts, products, members)
+  const ordered = addWaitsAcrossHosts(guarded.steps, stretches, members.length > 0)
   return {
-    steps: guarded.steps.map(step => markStartOfNewUnitAsMaybeNeeded(step, topology, facts)),
+    steps: ordered.steps.map(step => markStartOfNewUnitAsMaybeNeeded(step, topology, facts)),
     findings: [...findings, ...linked.findings],
-    outages: guarded.findings,
+    outages: [...guarded.findings, ...ordered.findings],
   }
 }
 

@@ -82,7 +82,7 @@ interface PlaybookPlace {
 }
 
 const OWN_PACE =
-  'hosts wait for each other only where the next step has other hosts or reads their facts, and in Ansible after every task'
+  'hosts wait for each other only where the next step may have other hosts, reads their facts, is irreversible or follows a wait, and in Ansible after every task'
 
 const IMPORT = /^(ansible\.builtin\.)?(import_playbook|include)$/
 

@@ -1,0 +1,74 @@
+/**
+ * The order across hosts. Consecutive steps with the same hosts form a stretch, which each host goes through at its own pace.
+ * `mustWaitForAllHosts` names the exceptions. They are added last, since taking members down one at a time has priority.
+ */
+import { createFinding, type Finding } from '../../findings/finding.ts'
+import type { Step } from '../../plan/step.ts'
+import { CONDITION_FACT } from '../../steps/language/data.ts'
+import { createBarrierStep } from './barrier.ts'
+import type { ExpandedEntry } from './expansion.ts'
+import { idsOf, type Placement, StepGraph, type Stretch } from './place.ts'
+
+function mustWaitForAllHosts(entry: ExpandedEntry, previous: ExpandedEntry): boolean {
+  const mayHaveOtherHosts = (findRuntimeCondition(entry) ?? findRuntimeCondition(previous)) !== undefined
+  const isIrreversible = entry.steps.some(({ risk }) => risk === 'irreversible')
+  const followsCheck = previous.steps.some(({ kind }) => kind === 'step.waitFor')
+  return mayHaveOtherHosts || isIrreversible || followsCheck
+}
+
+function findRuntimeCondition({ steps }: ExpandedEntry): string | undefined {
+  return steps.find(({ onlyFor }) => onlyFor?.some(({ fact }) => fact === CONDITION_FACT))?.given?.condition
+}
+
+/** True for a cleanup or a drain. Another host's failure must not keep a host closed, or out of its balancer. */
+const keepsOwnPace = ({ steps: [step] }: ExpandedEntry): boolean =>
+  step?.cleanup !== undefined || step?.kind === 'steps.drain'
+
+const listLastOfEachHost = (steps: readonly Step[]): readonly Step[] => [
+  ...new Map(steps.map(step => [step.host, step])).values(),
+]
+
+export function addWaitsAcrossHosts(
+  steps: readonly Step[],
+  stretches: readonly Stretch[],
+  hasCustomServices: boolean,
+): Placement {
+  const graph = new StepGraph(steps)
+  const mayHostsTakeTurns = hasCustomServices || steps.some(({ interrupts }) => interrupts !== undefined)
+  const findings: Finding[] = []
+  for (const stretch of stretches) {
+    const entries = stretch.filter(entry => !keepsOwnPace(entry))
+    for (const [i, entry] of entries.entries()) {
+      const previous = entries[i - 1]
+      if (!previous || !mustWaitForAllHosts(entry, previous)) continue
+      const earlier = stretch.slice(0, stretch.indexOf(entry))
+      const starts = idsOf(listLastOfEachHost(entry.steps.toReversed()))
+      const ends = idsOf(listLastOfEachHost(earlier.at(-1)?.steps ?? []))
+      if (mayHostsTakeTurns && graph.runsBefore(starts, ends)) {
+        for (const start of starts) waitAsFarAsTurnsAllow(start, earlier, graph)
+        findings.push(...warnIfConditionsDiffer(entry, previous))
+        continue
+      }
+      const createBarrier = () => createBarrierStep('before', entry, ends)
+      const needs = graph.joinWithBarrierIfMany(ends, starts.length, createBarrier)
+      for (const start of starts) graph.addDependencies(start, needs)
+    }
+  }
+  return { steps: graph.steps(), findings }
+}
+
+/** Makes a step wait for the earlier steps that do not themselves wait for it. */
+function waitAsFarAsTurnsAllow(start: Step['id'], earlier: Stretch, graph: StepGraph): void {
+  const dependents = graph.transitiveDependents([start])
+  const possible = earlier.flatMap(({ steps }) => steps).filter(({ id }) => !dependents.has(id))
+  graph.addDependencies(start, idsOf(listLastOfEachHost(possible)))
+}
+
+/** Warns if two steps may be meant for different hosts, as in a switchover. */
+function warnIfConditionsDiffer(entry: ExpandedEntry, previous: ExpandedEntry): readonly Finding[] {
+  if (findRuntimeCondition(entry) === findRuntimeCondition(previous)) return []
+  const message = `'${entry.name}' may run on one host before '${previous.name}' has run on another, because members go down one at a time`
+  const help =
+    "if that order matters, choose the steps' hosts with 'hosts', or with a fact that has no 'after'"
+  return [createFinding('RB1255', entry.path, message, help)]
+}
