@@ -334,6 +334,7 @@ export type FactName =
   | 'step.command'
   | 'step.commit'
   | 'step.condition'
+  | 'step.confirmed'
   | 'step.cron'
   | 'step.decided'
   | 'step.dependencies'

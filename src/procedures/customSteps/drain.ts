@@ -289,7 +289,7 @@ function buildDrainCommands(target: DrainTarget): DrainCommands {
       isOut: on.map(balancer => serverStateCheck(balancer, member, { out: true })),
     }
   }
-  const context: HostContext = { host, slug, read }
+  const context: HostContext = { playbookName: topology.name, host, slug, read }
   const runOnBalancers = (line: CommandLine | undefined, key: string): readonly Op[] => {
     const exec: Command = buildCommand(line ?? {}, {}, context, [...path, key])
     return on.map(balancer => ({ exec, on: balancer, timeoutSeconds: USER_COMMAND_SECONDS }))

@@ -145,7 +145,14 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
       try {
         const trigger = findChangeTriggerOfHandler(entry, { host, slug }, entries, topology.name)
         const createdPaths = isPruneStep(entry) ? listPathsCreatedOnHost(host, otherEntries) : undefined
-        const site = { host, slug, facts, ...(trigger && { trigger }), createdPaths }
+        const site = {
+          playbookName: topology.name,
+          host,
+          slug,
+          facts,
+          ...(trigger && { trigger }),
+          createdPaths,
+        }
         const hostLanguage = selectExpressionLanguage(scope, language)
         const onUndecided = (error: UndecidedError) => reportUndecided(path, host, error)
         return buildHostStep(instance, site, topology, scope, hostLanguage, onUndecided)

@@ -14,7 +14,7 @@ import { MACHINE_TYPES } from '../../steps/language/scope.ts'
 /** Drafts a step's operations for display when its host was not queried. Expressions about the host stay unevaluated. */
 export function draftUnresolvedOps(
   action: ActionSpec,
-  { host, slug, trigger, read: { scope } }: HostContext,
+  { playbookName, host, slug, trigger, read: { scope } }: HostContext,
   language: ExpressionLanguage,
 ): readonly Op[] {
   const placeholders = new Placeholders(machineQuery(host))
@@ -23,6 +23,7 @@ export function draftUnresolvedOps(
     Object.keys(MACHINE_TYPES).map(name => [name, new DeferredValue(placeholders.mark(`machine.${name}`))]),
   )
   const context: HostContext = {
+    playbookName,
     host,
     slug,
     ...(trigger && { trigger }),

@@ -11,6 +11,7 @@ import type { CreatedPath } from './createdPaths.ts'
 import type { Disruption } from './disruptions.ts'
 
 export interface HostContext {
+  readonly playbookName: string
   readonly host: HostName
   readonly slug: string
   readonly read: ValueReader

@@ -1,6 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import type { PauseSpec } from '../../../../src/playbook/steps.ts'
+import { reportCaveats } from '../../../../src/procedures/customSteps/caveats.ts'
 import { made, createSetup, step, topologyOf } from '../toy.ts'
 
 const pause = (more: Partial<PauseSpec> = {}): PauseSpec => ({
@@ -16,13 +17,30 @@ describe('a pause', () => {
   it('asks a person, who can only say yes or stop', () => {
     expect(made(pause()).run).toEqual([
       { ask: 'Is m1 in the rack?', answer: { enum: ['yes'] } },
-      { write: '/var/lib/runbook/answers/try-it', content: 'Is m1 in the rack?\n', mode: '0644' },
+      { write: '/var/lib/runbook/answers/try-it@toy', content: 'Is m1 in the rack?\n', mode: '0644' },
     ])
     expect(made(pause({ always: true }))).toMatchObject({
       opaque: true,
       goal: [],
       run: [{ ask: 'Is m1 in the rack?' }],
     })
+  })
+
+  it('does not take the answer of another playbook, and leaves it in place', async () => {
+    const patch = createSetup(topologyOf([step(pause())], { name: 'patch' }))
+    const purge = createSetup(topologyOf([step(pause())], { name: 'purge' }), patch.simulation)
+    for (const setup of [patch, purge, patch, purge]) await setup.apply()
+    expect([patch.asked.length, purge.asked.length]).toEqual([1, 1])
+  })
+
+  it('takes the answer that an earlier version has stored, with a warning', async () => {
+    const topology = topologyOf([step(pause())])
+    const setup = createSetup(topology)
+    const files = setup.simulation.hosts['m1']?.files ?? {}
+    files['/var/lib/runbook/answers/try-it'] = { content: 'Is m1 in the rack?\n', mode: '0644' }
+    expect((await setup.apply()).how).toEqual({ 'step.pause@m1:try-it': 'already' })
+    const { facts, plan } = await setup.plan()
+    expect(reportCaveats(topology, facts, plan.steps)).toMatchObject([{ code: 'RB1279' }])
   })
 
   it('asks once, however many hosts, and again when the question is another', async () => {
