@@ -249,3 +249,14 @@ it.each([
   const events = [...strikes(0), ...detection, { at: at(9000), kind: 'drill-ended', outcome: 'done' }]
   expect(buildDrillReport(source as never, events as Event[]).passed).toBe(passed)
 })
+
+it("counts a volume's RPO from the set that was restored, also after a resume", () => {
+  const planned = { at: at(9000), kind: 'planned', phase: 'recover', plan: 'p', steps: [] } as const
+  const events: Event[] = [
+    ...strikes(5000),
+    { ...planned, restores: { set: 'night', madeAt: at(-60_000) } },
+    planned,
+    { at: at(9000), kind: 'step-done', step: 'volume.restore@w1:orders', how: 'changed' },
+  ]
+  expect(computeDrillMetrics(events, drill).dataRpoSeconds).toBe(65)
+})
