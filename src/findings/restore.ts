@@ -1,5 +1,7 @@
 import type { FindingDocs } from './doc.ts'
 
+export const BROKEN_BLOBS = 'RB0574'
+
 /** Docs about restores. */
 export const restoreDocs = {
   RB0531: {
@@ -104,6 +106,12 @@ export const restoreDocs = {
     title: "The set's data is in a restic repository that the playbook does not name",
     why: 'The set only names its snapshots. The repository and its password always come from the playbook, never from the store.',
     fix: "Add `backup.restic` again. The playbook in the set's papers.tar has that section.",
+  },
+  RB0574: {
+    severity: 'warning',
+    title: 'Layers in the storage did not match their digests',
+    why: 'restic writes layers in place, so a restore that fails leaves some with holes. A registry would serve such a layer, and would keep it even if a client pushed it again. Each of these files was renamed from `data` to `data.broken`, and the layer now counts as missing.',
+    fix: 'Finish the restore. If it then names tags that cannot be pulled, restore a set that has them, or push them again. The files `data.broken` can be deleted.',
   },
   RB0575: {
     title: 'A repository cannot be restored alone',

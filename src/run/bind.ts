@@ -38,7 +38,11 @@ export async function resolveCommandPlaceholders(
     ),
     command.stdin === undefined ? undefined : resolve(command.stdin),
   ])
-  return { argv, env: Object.fromEntries(env), ...(stdin !== undefined && { stdin }) }
+  return {
+    argv: runtime.withCurrentScript?.(argv) ?? argv,
+    env: Object.fromEntries(env),
+    ...(stdin !== undefined && { stdin }),
+  }
 }
 
 export async function bindValue(value: Value, runtime: Runtime, readFact: LateFactReader): Promise<string> {

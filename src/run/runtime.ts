@@ -60,6 +60,8 @@ export interface Runtime {
   readonly maskSecretsAndListUnreadable?: (references: readonly string[]) => Promise<readonly string[]>
   /** True if a command that ended with these lines has changed nothing, and may succeed a moment later. */
   readonly isTransientError?: (lastLines: readonly string[]) => boolean
+  /** Replaces a faulty script that an earlier version has stored in its plan. */
+  readonly withCurrentScript?: (argv: readonly string[]) => readonly string[]
   /** Opens a backup store. Required for backup and restore steps. @throws StoreError if the store is unusable */
   readonly openStore?: (store: StoreAddress, sessions: Sessions) => Store
   /** Copies images between registries. Required for steps that copy images. */

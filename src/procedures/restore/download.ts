@@ -1,8 +1,9 @@
+import { scriptOp } from '../../os/scriptCall.ts'
 import type { Op, Step } from '../../plan/step.ts'
 import { archiveFileName, namePartFile, type StoredDataPart } from '../../products/backupSets/backupSet.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
 import { findDownloadedFile } from '../../products/backupSets/snapshot.ts'
-import { buildFetchSnapshotOp } from '../../products/restic/commands.ts'
+import { buildFetchSnapshotOp, CHECK_BLOBS } from '../../products/restic/commands.ts'
 import { buildFetchArchiveOp, getDataPathInStore, restoreFolderOf, type RestoreSource } from './steps.ts'
 
 export function buildFetchDataOp(source: RestoreSource, part: StoredDataPart, to: string): Op {
@@ -36,7 +37,8 @@ export function buildFetchImagesOps(
   archive = `${restoreFolderOf(source)}/${archiveFileName('images')}`,
 ): readonly Op[] {
   const { restic, imagesSnapshot: resticSnapshot, set: manifest } = source
-  if (!resticSnapshot) return [buildFetchArchiveOp(source, 'images')]
+  if (!resticSnapshot)
+    return [buildFetchArchiveOp(source, 'images'), ...buildCheckBlobsOps(source, storageArgs)]
   const { set: backupName } = manifest
   const pointerFile = `${backupName}/${namePartFile(manifest, 'images')}`
   const archiveArgs = [archive, resticSnapshot.path]
@@ -44,6 +46,11 @@ export function buildFetchImagesOps(
   const doesArchiveIncludeLayers = resticSnapshot.kind !== 'images'
   if (doesArchiveIncludeLayers) return [fetchArchive]
   return [fetchArchive, buildFetchSnapshotOp(restic, 'fetch-blobs', resticSnapshot, pointerFile, storageArgs)]
+}
+
+/** Builds the op that precedes the unpacking of images, if the playbook's restic may have left half-written layers. */
+export function buildCheckBlobsOps({ restic }: RestoreSource, storageArgs: readonly string[]): readonly Op[] {
+  return restic ? [scriptOp(CHECK_BLOBS, 'runbook-check-blobs', storageArgs, ARCHIVE_TIMEOUT_SECONDS)] : []
 }
 
 /**

@@ -20,7 +20,7 @@ import { toPlainName } from '../../products/volumes/folders.ts'
 import { volumeScriptOp } from '../../products/volumes/ops.ts'
 import { listVolumeQueries } from '../apply/volumes/converge.ts'
 import { planRegistryBackup } from '../backup/openRegistry.ts'
-import { buildFetchImagesOps, buildFetchVolumeOp } from './download.ts'
+import { buildCheckBlobsOps, buildFetchImagesOps, buildFetchVolumeOp } from './download.ts'
 import { buildUnpackImagesOp } from './openImages.ts'
 import {
   buildRequireDiskSpaceOp,
@@ -104,6 +104,7 @@ function planRepositoryRestore(
   const folder = `${source.spool}/repository-${backupName}`
   const archive = { fetch: `${backupName}/images.tar`, sha256: source.sha256.images ?? '' }
   const file = `${folder}/images.tar`
+  const storageArgs = ['', storageFolder, String(spec.uid)]
   return {
     ...partialDefaults,
     id: `restore.repository@${host}`,
@@ -115,8 +116,11 @@ function planRepositoryRestore(
     run: [
       buildRequireDiskSpaceOp(folder),
       ...(source.imagesSnapshot
-        ? buildFetchImagesOps(source, ['', storageFolder, String(spec.uid), '', file, repository], file)
-        : [buildExtractFromBackupArchiveOp(source, archive, { repository }, file)]),
+        ? buildFetchImagesOps(source, [...storageArgs, '', file, repository], file)
+        : [
+            buildExtractFromBackupArchiveOp(source, archive, { repository }, file),
+            ...buildCheckBlobsOps(source, storageArgs),
+          ]),
       buildUnpackImagesOp([folder, storageFolder, String(spec.uid), repository]),
     ],
   }

@@ -1,6 +1,7 @@
 // The commands that run restic on a host: https://restic.readthedocs.io/en/stable/075_scripting.html
 import { embedScript } from '../../embed/script.ts'
-import { scriptCommand } from '../../os/scriptCall.ts'
+import { BROKEN_BLOBS } from '../../findings/restore.ts'
+import { parseScriptCall, scriptCommand } from '../../os/scriptCall.ts'
 import { digest } from '../../plan/canonical.ts'
 import { showValue } from '../../plan/show.ts'
 import type { Command, Op, Value } from '../../plan/step.ts'
@@ -11,7 +12,7 @@ import { VOLUME_CONSTANTS } from '../volumes/scripts.ts'
 import { PROGRAM_FOLDER } from './facts.ts'
 import { type Snapshot, stripFileEnding } from '../backupSets/snapshot.ts'
 
-const CONSTANTS = { ...VOLUME_CONSTANTS, PROGRAM_FOLDER }
+const CONSTANTS = { ...VOLUME_CONSTANTS, PROGRAM_FOLDER, BROKEN_BLOBS }
 
 const SCRIPTS = {
   open: embedScript('products/restic/open.sh', CONSTANTS),
@@ -26,8 +27,16 @@ const SCRIPTS = {
 }
 
 export const INSTALL_PROGRAM = embedScript('products/restic/installProgram.sh', CONSTANTS)
+export const CHECK_BLOBS = embedScript('products/restic/checkBlobs.sh', CONSTANTS)
 
 type ScriptName = keyof typeof SCRIPTS
+
+/** Puts this version's script into a stored restic command. The scripts of 0.5.0 would keep half-written layers when they are resumed. */
+export function withCurrentResticScript(argv: readonly string[]): readonly string[] {
+  const { name = '' } = parseScriptCall({ argv, env: {} }) ?? {}
+  const [, script] = Object.entries(SCRIPTS).find(([key]) => name === `runbook-restic-${key}`) ?? []
+  return script === undefined ? argv : argv.with(2, script)
+}
 
 /** @param restic undefined if the playbook lacks the section. A plan with such a command is refused (RB0571). */
 export function buildResticCommand(

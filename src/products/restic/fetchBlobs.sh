@@ -1,12 +1,12 @@
 # Puts the blobs of a snapshot into a registry's storage: all, or those of `$repository`. Tags follow later, from the archive `$links`,
 # which then keeps only that repository's.
-# restic keeps a blob that is whole, and completes one that an interrupted restore has left.
+# A blob that restic has failed to write still gets its size and time. So `--overwrite always` compares the content, and writes what differs.
 # With `$uid`, restic runs as the registry's user, since NFS may refuse root, and clients may push meanwhile.
 # That user keeps root's access to restic's cache. Only if it cannot read a repository on NFS does root restore.
 id=$1 place=$2 uid=$3 begun_marker=$4 links=$5 repository=$6
 . ../backupSets/findImageFolder.sh
 . ./restic.sh
-blobs=$at/docker/registry/v2/blobs
+. ./blobs.sh
 set --
 if [ -n "$repository" ]; then
   # The name of a nested repository cannot begin with an underscore.
@@ -23,6 +23,13 @@ capabilities=+dac_override,+fowner
 cd / && $as_user mkdir -p "$blobs" || exit
 [ -z "$begun_marker" ] || $as_user touch "$at/$begun_marker" || exit
 case $RESTIC_REPOSITORY in /*) $as_user head -c 1 "$RESTIC_REPOSITORY/config" >/dev/null 2>&1 || as_user= ;; esac
-try_with_progress restore --json --no-lock --overwrite if-changed --exclude-xattr '*' --target "$blobs" "$@" \
-  "$RB_RESTIC_SNAPSHOT:/docker/registry/v2/blobs" >/dev/null || explain_failure $?
+[ -n "$repository" ] || list_blobs >"$notes/earlier" || exit
+try_with_progress restore --json --no-lock --overwrite always --exclude-xattr '*' --target "$blobs" "$@" \
+  "$RB_RESTIC_SNAPSHOT:/docker/registry/v2/blobs" >/dev/null
+code=$?
+[ $code = 0 ] || { pick_blobs <"$notes/errors" | set_broken_aside; explain_failure $code; }
+# Blobs that this snapshot lacks may come from an interrupted restore of another set.
+if [ -s "$notes/earlier" ]; then
+  try_restic ls --no-lock "$RB_RESTIC_SNAPSHOT" | pick_blobs | comm -13 - "$notes/earlier" | set_broken_aside || exit
+fi
 [ -z "$uid" ] || [ -n "$as_user" ] || find "$blobs" ! -uid "$uid" -exec chown -h "$uid:$uid" {} +

@@ -5,7 +5,7 @@ volume=$1 archive=$2 path=$3 wanted=$4
 . ../volumes/volumes.sh
 [ -z "$RB_RESTIC_REUSES" ] || [ ! -e "$archive" ] || ! find_volume "$volume" || exit 0
 . ./restic.sh
-docker volume create "$volume" >/dev/null && find_volume "$volume" || exit
+rm -f "$archive" && docker volume create "$volume" >/dev/null && find_volume "$volume" || exit
 beside=${data%/*}/restoring
 # In a pattern, restic takes these characters for wildcards.
 set -- --include "$(printf %s "$path${wanted:+/$wanted}" | sed 's/[][*?\\]/\\&/g')"

@@ -24,6 +24,7 @@ export const resticSimulator: Simulator = (line, host, simulation) => {
     (name === 'runbook-install' && ['restic', 'bzip2'].includes(args[0] ?? ''))
   if (isInstallation)
     return args[0] === 'bzip2' ? exit(0) : simulateFileWrite(simulation, host, PROGRAM, 'restic')
+  if (name === 'runbook-check-blobs') return exit(0)
   if (!name.startsWith('runbook-restic-')) return undefined
   const script = name.replace('runbook-restic-', '')
   const isInstalled = simulation.hosts[host]?.files[PROGRAM] !== undefined

@@ -20,6 +20,7 @@ import type { ReportBadFile } from '../../plan/stored.ts'
 import { escapeToOneLine } from '../../plan/visible.ts'
 import type { SshSpec } from '../../playbook/topology.ts'
 import { isSwarmUpdateConflict } from '../../products/errorHints.ts'
+import { withCurrentResticScript } from '../../products/restic/commands.ts'
 import { MAX_POLL_PAUSE_MS } from '../../run/longPoll.ts'
 import { createRedact } from '../../run/redact.ts'
 import type { Runtime } from '../../run/runtime.ts'
@@ -71,6 +72,7 @@ export function connectRuntime(options: RuntimeOptions): Runtime {
     redact: createRedact(),
     reportBadFile,
     isTransientError: isSwarmUpdateConflict,
+    withCurrentScript: withCurrentResticScript,
     openStore: (store, sessions) =>
       openStore(store, { folder, secret, sessions, env: io.env, reportBadFile }),
     copyImages: async (request, options) =>
