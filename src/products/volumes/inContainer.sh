@@ -18,7 +18,7 @@ print_dump() {
   {
     seen=$({
       docker exec --env CONTAINER_ARGUMENTS "$container" sh -c "$run_user"' && printf "\n%s\n%1048576s" "$2" "" || echo "the dump command ended with $?" >&2' sh "$1" "$dump_end" |
-        { sed "/^$dump_end\$/Q7"; echo $? >&4; cat >/dev/null; } | head -c -1 >&3
+        { sed "/^$dump_end\$/Q7"; code=$?; echo $code >&4; [ $code != 7 ] || cat >/dev/null; } | head -c -1 >&3
     } 4>&1)
   } 3>&1
   [ "$seen" = 7 ]
