@@ -1,5 +1,6 @@
 import type { FindingDocs } from './doc.ts'
 
+export const PASSWORD_OF_HOST = 'RB0573'
 export const BROKEN_BLOBS = 'RB0574'
 
 /** Docs about restores. */
@@ -106,6 +107,12 @@ export const restoreDocs = {
     title: "The set's data is in a restic repository that the playbook does not name",
     why: 'The set only names its snapshots. The repository and its password always come from the playbook, never from the store.',
     fix: "Add `backup.restic` again. The playbook in the set's papers.tar has that section.",
+  },
+  RB0573: {
+    severity: 'warning',
+    title: "Only a host's own password opens the restic repository",
+    why: 'The host has RESTIC_PASSWORD_FILE or RESTIC_PASSWORD_COMMAND in its environment, and runbook 0.5.0 created the repository with that password. It is still used while `backup.restic.password` is refused. If the host is lost, nothing may open the backups.',
+    fix: "On that host, run `restic --repo REPOSITORY key add`, and enter the playbook's password as the new one. If runbook has installed restic from a file, it is /usr/local/lib/runbook/restic.",
   },
   RB0574: {
     severity: 'warning',

@@ -3,6 +3,8 @@
 purpose=$1
 shift
 . ./restic.sh
+[ -z "$uses_host_password" ] ||
+  echo "warning[@PASSWORD_OF_HOST@] backup.restic.password does not open $RB_RESTIC_LOCATION. Only this host's RESTIC_PASSWORD_FILE or RESTIC_PASSWORD_COMMAND does, which is lost with the host. Add the playbook's password there with \`restic key add\`" >&2
 time_limit=$short_limit
 if [ "$purpose" = read ]; then
   run_restic list snapshots --no-lock >"$notes/snapshots"

@@ -9,6 +9,12 @@
 # shellcheck disable=SC2086,SC2154
 PATH=@PROGRAM_FOLDER@:$PATH
 home=$RB_RESTIC_FOLDER options=$RB_RESTIC_OPTIONS as_user='' time_limit=''
+# Variables of the host's own restic jobs would override the playbook. Only those for the cache and for reaching a server are kept.
+host_password_file=$RESTIC_PASSWORD_FILE host_password_command=$RESTIC_PASSWORD_COMMAND uses_host_password=''
+for variable in $(env | sed -n 's/^\(RESTIC_[A-Z0-9_]*\)=.*/\1/p'); do
+  case ${variable#RESTIC_} in REPOSITORY | PASSWORD | CACHE_DIR | CACERT | TLS_CLIENT_CERT | REST_*) continue ;; esac
+  case " $RB_RESTIC_SECRETS " in *" $variable "*) ;; *) unset "$variable" ;; esac
+done
 export RESTIC_CACHE_DIR="${RESTIC_CACHE_DIR:-$home/cache}"
 fail() { echo "runbook: $*" >&2; exit 3; }
 (umask 077 && mkdir -p "$home") && notes=$(mktemp -d) || exit
@@ -57,3 +63,10 @@ try_with_progress() {
   (export RESTIC_PROGRESS_FPS=0.1; try_restic "$@"; echo $? >"$notes/code") | follow_progress || exit
   return "$(cat "$notes/code")"
 }
+# A repository that 0.5.0 has created may open only with the host's password.
+if [ -n "$host_password_file$host_password_command" ]; then
+  try_password() { $short_limit restic $options cat config --no-lock </dev/null >/dev/null 2>&1; }
+  use_host_password() { export RESTIC_PASSWORD_FILE="$host_password_file" RESTIC_PASSWORD_COMMAND="$host_password_command"; }
+  try_password
+  if [ $? = 12 ] && (use_host_password && try_password); then use_host_password && uses_host_password=yes; fi
+fi
