@@ -1,5 +1,6 @@
 import type { FindingDocs } from './doc.ts'
 
+export const REPOSITORY_ON_SAME_DISK = 'RB0572'
 export const PASSWORD_OF_HOST = 'RB0573'
 export const BROKEN_BLOBS = 'RB0574'
 
@@ -107,6 +108,12 @@ export const restoreDocs = {
     title: "The set's data is in a restic repository that the playbook does not name",
     why: 'The set only names its snapshots. The repository and its password always come from the playbook, never from the store.',
     fix: "Add `backup.restic` again. The playbook in the set's papers.tar has that section.",
+  },
+  RB0572: {
+    severity: 'warning',
+    title: 'The restic repository is on a disk that it should protect',
+    why: "A folder in `backup.restic.repository` is a path on the hosts, and is created if nothing is mounted there. This one is on the file system of the host's system, of its volumes or of the images. The loss of that disk would take the backups too.",
+    fix: "Move the repository's folder to a file server or another disk, and mount that at the same path on every host with data. Or name a repository on another machine, and make a backup.",
   },
   RB0573: {
     severity: 'warning',

@@ -19,6 +19,7 @@ export const backupStepKinds: readonly KindDoc[] = [
   {
     kind: 'restic.open',
     title: 'Open the restic repository',
+    printsResult: true,
     when: 'Before a host writes or reads snapshots.',
     does: 'Checks that the host reaches the repository, that the password opens it, and that it has the snapshots to restore. Removes stale locks, and indexes what an interrupted backup has uploaded. Creates the repository only if no host remembers a backup into it.',
     care: "The host has the repository's password and keys while its jobs run.",

@@ -16,6 +16,8 @@ else
   . ../backupSets/requireMountedImages.sh
   tar -C "$at" --exclude='_uploads/*' --exclude="./$blobs" -cf "$tmp" . || [ $? -eq 1 ] || exit 2
 fi
+. ./sameDisk.sh
+warn_of_data_disk "$at"
 cd "$at" || exit
 if [ -d $blobs ]; then kind=images; set -- $blobs "$tmp"; else kind='file'; set -- "$tmp"; fi
 take_snapshot --ignore-inode "$@" >/dev/null || explain_failure $?

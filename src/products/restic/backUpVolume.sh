@@ -7,6 +7,8 @@ find_volume "$volume" || fail "there is no volume $volume on this host"
 [ -z "$must_be_unused" ] || await_unused "$volume"
 # restic would save a symbolic link, and not the folder on another disk to which it leads.
 data=$(readlink -e "$data") || fail "the folder of volume $volume is not there"
+. ./sameDisk.sh
+warn_of_data_disk "$data"
 saved=$home/saved.${RB_RESTIC_PART##*/}
 # A restore gives each file a new inode and ctime. The next backup goes by size and mtime, unless a file has changed and kept its mtime.
 is_just_restored() {

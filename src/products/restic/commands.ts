@@ -1,6 +1,6 @@
 // The commands that run restic on a host: https://restic.readthedocs.io/en/stable/075_scripting.html
 import { embedScript } from '../../embed/script.ts'
-import { BROKEN_BLOBS, PASSWORD_OF_HOST } from '../../findings/restore.ts'
+import { BROKEN_BLOBS, PASSWORD_OF_HOST, REPOSITORY_ON_SAME_DISK } from '../../findings/restore.ts'
 import { parseScriptCall, scriptCommand } from '../../os/scriptCall.ts'
 import { digest } from '../../plan/canonical.ts'
 import { showValue } from '../../plan/show.ts'
@@ -12,7 +12,13 @@ import { VOLUME_CONSTANTS } from '../volumes/scripts.ts'
 import { PROGRAM_FOLDER } from './facts.ts'
 import { type Snapshot, stripFileEnding } from '../backupSets/snapshot.ts'
 
-const CONSTANTS = { ...VOLUME_CONSTANTS, PROGRAM_FOLDER, PASSWORD_OF_HOST, BROKEN_BLOBS }
+const CONSTANTS = {
+  ...VOLUME_CONSTANTS,
+  PROGRAM_FOLDER,
+  REPOSITORY_ON_SAME_DISK,
+  PASSWORD_OF_HOST,
+  BROKEN_BLOBS,
+}
 
 const SCRIPTS = {
   open: embedScript('products/restic/open.sh', CONSTANTS),

@@ -22,6 +22,8 @@ if [ $code = 10 ] && [ "$purpose" = create ]; then
 elif [ $code != 0 ]; then
   explain_failure $code
 fi
+. ./sameDisk.sh
+warn_of_host_disk
 time_limit=
 . ./beginBackup.sh
 exit 0
