@@ -1,53 +1,14 @@
 // restic's scripts with the real program.
-import { join } from 'node:path'
 import { quote } from '../../../src/plan/quote.ts'
 import { showValue } from '../../../src/plan/show.ts'
 import type { Command } from '../../../src/plan/step.ts'
 import type { ResticSpec } from '../../../src/playbook/restic.ts'
 import { type BackupDestination, buildCaptureStep } from '../../../src/procedures/backup/data.ts'
-import { buildResticCommand, INSTALL_PROGRAM } from '../../../src/products/restic/commands.ts'
+import { buildResticCommand } from '../../../src/products/restic/commands.ts'
 import { describe } from 'vitest'
-import { findProgram, whyMissing } from '../../support/programs.ts'
+import { whyMissing } from '../../support/programs.ts'
+import { given, programs } from './resticHost.ts'
 import { tryCases } from './shellCases.ts'
-
-const SCRIPTS = [
-  'open',
-  'save-output',
-  'save-volume',
-  'save-images',
-  'fetch-file',
-  'fetch-volume',
-  'fetch-blobs',
-  'check',
-  'forget',
-] as const
-
-const programs = {
-  ...Object.fromEntries(
-    SCRIPTS.map(name => [name, showValue(buildResticCommand(undefined, name, []).argv[2] ?? '')]),
-  ),
-  'install-restic': INSTALL_PROGRAM.replaceAll('/usr/local/lib/runbook', '/host/bin'),
-  curl: `for url; do :; done; [ -d "/host/volumes/\${url##*/}" ] || exec printf ' 404'
-    printf '{"Driver":"local","Mountpoint":"/host/volumes/%s/_data"} 200' "\${url##*/}"`,
-  docker: 'if [ "$2" = create ]; then mkdir -p "/host/volumes/$3/_data"; else rm -r "/host/volumes/$3"; fi',
-}
-
-const REPOSITORY = join(import.meta.dirname, '../../support/fixtures/restic/repository')
-
-/** `prepare` opens an empty repository whose key is cheap. With one that restic has made, each call takes half a second. */
-const given = `export RESTIC_REPOSITORY=/host/repository RESTIC_PASSWORD=secret RB_RESTIC_FOLDER=/host/home RB_RESTIC_MAY_DELETE=yes
-export RB_RESTIC_OPTIONS=--retry-lock=1s RB_RESTIC_SECRETS=RESTIC_PASSWORD RB_RESTIC_PART=site/part RB_RESTIC_TAGS=set=one
-real=${quote(findProgram('restic') ?? '')}
-prepare() { cp -R ${quote(REPOSITORY)} .; (cd repository; mkdir data index locks snapshots); ends 0 open create; }
-id_in() { sed -n 's/.*"id":"\\([0-9a-f]*\\)".*/\\1/p' "$1"; }
-count() { [ "$(find "repository/$1" -type f | wc -l)" = "$2" ]; }
-v2=storage/docker/registry/v2
-blob() { sum=$(echo "$1" | sha256sum | cut -c 1-64); put "$v2/blobs/sha256/$(echo $sum | cut -c 1-2)/$sum/data" "$1"; }
-link() { mkdir -p "$v2/repositories/$1"; printf "sha256:$sum" >"$v2/repositories/$1/link"; }
-push() {
-  blob "layer of $1"; link "$1/_layers/sha256/$sum"
-  blob '{"layers":[{"digest":"sha256:'$sum'"}]}'; link "$1/_manifests/revisions/sha256/$sum"; link "$1/_manifests/tags/1/current"
-}`
 
 const restic: ResticSpec = {
   ...{ repository: { secret: 'env:LOCATION' }, password: { secret: 'env:PASSWORD' }, env: {} },
@@ -177,7 +138,7 @@ describe.skipIf(whyMissing('restic', 'perl') !== undefined)('restic', () => {
       ends 0 save-volume v; says 'count 3'; export RB_RESTIC_SNAPSHOT=$(id_in out)
       ends 0 fetch-volume new /host/spool/v.tar /_data; diff -r volumes/v volumes/new; mode volumes/new/_data 2750; tar -xf spool/v.tar
       ends 0 fetch-volume part /host/spool/v.tar /_data 'a [1]'; has 'volumes/part/_data/a [1]/f' one; gone volumes/part/_data/g
-      ends 3 fetch-volume none /host/spool/v.tar /_data h; says "no path 'h'"; gone volumes/none
+      ends 3 fetch-volume none /host/spool/none.tar /_data h; says "no path 'h'"; gone volumes/none
       export RB_RESTIC_REUSES=yes RESTIC_PASSWORD=other; ends 0 fetch-volume new /host/spool/v.tar /_data; ends 3 fetch-volume none /host/spool/v.tar /_data`,
       'is saved with its files if its folder is a symbolic link': `mv volumes/v/_data disk; ln -s /host/disk volumes/v/_data
       ends 0 save-volume v; says 'count 2'; export RB_RESTIC_SNAPSHOT=$(id_in out)

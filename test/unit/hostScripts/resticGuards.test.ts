@@ -1,0 +1,66 @@
+// restic's scripts with the real program, after an interruption and on a host that is set up badly.
+import { describe } from 'vitest'
+import { CHECK_BLOBS } from '../../../src/products/restic/commands.ts'
+import { whyMissing } from '../../support/programs.ts'
+import { given, programs } from './resticHost.ts'
+import { tryCases } from './shellCases.ts'
+
+/** `spoil FILE` leaves the file as a failed restore does: with a hole, and with its size and time. */
+const prepared = `${given}
+prepare
+spoil() { touch -r "$1" time; dd if=/dev/zero of="$1" bs=1 count=3 conv=notrunc; touch -r time "$1"; }
+find_layer() { grep -rl "layer of $1" storage; }
+save() { ends 0 save-images /host/pointer '' /host/storage '' 0; export RB_RESTIC_SNAPSHOT=$(id_in pointer); }`
+
+describe.skipIf(whyMissing('restic', 'perl') !== undefined)('restic', () => {
+  tryCases('a half-written layer', { ...programs, 'check-blobs': CHECK_BLOBS }, `${prepared}\npush a`, {
+    'is completed, although it has its size and time': `save; layer=$(find_layer a); spoil $layer
+      ends 0 fetch-blobs '' /host/storage; has $layer 'layer of a'; never warning err`,
+    'of another set is set aside, and a whole one stays': `save; push b; push c; layer=$(find_layer b); whole=$(find_layer c); spoil $layer
+      ends 0 fetch-blobs '' /host/storage; says RB0574; gone $layer; has $whole 'layer of c'`,
+    'is set aside before an archive is unpacked': `push b; layer=$(find_layer a); whole=$(find_layer b); spoil $layer
+      ends 0 check-blobs '' /host/storage; gone $layer; has $whole 'layer of b'
+      mkdir new; ends 0 check-blobs '' /host/new; never . err`,
+    'does not stay after a read error': `layer=$(find_layer a); save; spoil $layer
+      pack=$(restic find --json --show-pack-id --blob $(basename \${layer%/data}) | sed -n 's/.*belongs to pack //p')
+      rm -f repository/data/*/$pack; ends 3 fetch-blobs '' /host/storage; gone $layer`,
+  })
+
+  tryCases(
+    'a half-written volume',
+    programs,
+    `${prepared}\nput volumes/v/_data/f content; ln volumes/v/_data/f volumes/v/_data/g; ends 0 save-volume v; export RB_RESTIC_SNAPSHOT=$(id_in out)`,
+    {
+      'is completed, although its files have their sizes and times': `mkdir volumes/new; cp -a volumes/v volumes/new/restoring; spoil volumes/new/restoring/_data/f
+      ends 0 fetch-volume new /host/v.tar /_data; diff -r volumes/v volumes/new`,
+      'is not taken for an earlier download': `: >v.tar; export RB_RESTIC_REUSES=yes
+      (RESTIC_PASSWORD=other; ends 3 fetch-volume new /host/v.tar /_data)
+      ends 0 fetch-volume new /host/v.tar /_data; diff -r volumes/v volumes/new`,
+    },
+  )
+
+  tryCases('a dump', programs, prepared, {
+    'is ended when restic cannot write': `stub restic "TMPDIR=/host/missing exec $real \\"\\$@\\""
+      ends 3 timeout -s KILL 10 save-output a.dump sh -c 'cat /dev/urandom; : >ended'; says /missing
+      until [ -e ended ]; do /bin/sleep 0.1; done; count snapshots 0; count locks 0`,
+    'whose shell is killed gets no pointer': `ends 1 save-output a.dump sh -c 'echo half; kill -9 $PPID'; never snapshot/1 out`,
+  })
+
+  tryCases("the host's variables", programs, prepared, {
+    'name neither password nor repository': `put own other; export RESTIC_PASSWORD_FILE=/host/own RESTIC_REPOSITORY_FILE=/host/own RESTIC_COMPRESSION=odd
+      ends 0 open write; never RB0573 err
+      unset RESTIC_PASSWORD_FILE; export RESTIC_PASSWORD_COMMAND='echo other'; ends 0 open write`,
+    "leave the playbook's alone": `export RESTIC_COMPRESSION=odd RB_RESTIC_SECRETS='RESTIC_COMPRESSION RESTIC_PASSWORD'
+      stub restic 'echo $RESTIC_COMPRESSION >seen'; ends 0 open write; has seen odd`,
+    'still open a repository that 0.5.0 has created with them': `put own secret; export RESTIC_PASSWORD=other RESTIC_PASSWORD_FILE=/host/own
+      ends 0 open read; says RB0573
+      put own third; ends 3 open read; says 'password does not open'; never RB0573 err`,
+  })
+
+  tryCases('a repository in a folder', programs, `${prepared}\npush a; put volumes/v/_data/f one`, {
+    "gets a warning on the host's own disk, at each backup": `stub df 'echo; echo /dev/sda1 9'; ends 0 open write; says RB0572
+      RESTIC_REPOSITORY=local:/host/repository; ends 0 open write; says RB0572; ends 0 open read; never RB0572 err`,
+    'gets a warning on the disk of the data': `stub df 'echo; case $2 in /host/repository | /host/storage) echo /dev/sdb 9 ;; *) echo /dev/sda1 9 ;; esac'
+      ends 0 open write; never RB0572 err; ends 0 save-volume v; never RB0572 err; save; says RB0572`,
+  })
+})
