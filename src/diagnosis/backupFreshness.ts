@@ -6,7 +6,11 @@ import { lookUpAnswer, factKey, factQuery, type Facts } from '../plan/fact.ts'
 import type { Topology } from '../playbook/topology.ts'
 import type { Caveat } from '../products/backupSets/assessment.ts'
 import { type BackupRecord, backupSetsFact } from '../products/backupSets/facts.ts'
-import { describeFailedTrial, hasRestoreTrialPassed } from '../products/backupSets/trials.ts'
+import {
+  describeFailedTrial,
+  hasRestoreTrialPassed,
+  isCopyIncomplete,
+} from '../products/backupSets/trials.ts'
 import { engineQuery, getSwarmField } from '../products/docker/engineState.ts'
 import {
   listBackedUpServices,
@@ -168,7 +172,10 @@ function listLastRestoreTrials(records: readonly BackupRecord[], dataName: strin
 /** A failure stands until that set or a later one passes. A later backup set that was not tried proves nothing. */
 function listFailedTrials(topology: Topology, records: readonly BackupRecord[]): readonly BackupFlaw[] {
   return listDataNamesToBackUp(topology).flatMap((dataName): BackupFlaw | [] => {
-    const { backupName = '', failure } = listLastRestoreTrials(records, dataName)[0] ?? {}
+    const [last] = listLastRestoreTrials(records, dataName)
+    if (!last) return []
+    const { backupName } = last
+    const failure = isCopyIncomplete(last) ? last.warning : last.failure
     if (failure === undefined) return []
     const text = `in set ${backupName}, ${describeFailedTrial(dataName, failure)}`
     return { is: 'trial', set: backupName, text, data: dataName }

@@ -171,7 +171,7 @@ export const volumeDocs = {
     severity: 'error',
     blocks: [],
     title: 'A volume or service did not come back in a trial restore',
-    why: 'Its checksum is right, but its dump could not be loaded, its service did not start again with the data, or the data was missing or corrupt. The message names the cause, and output.log of the run has all lines. The live data is untouched. A `copy` also fails if it has a database that changed meanwhile. `status` reports the failure until that set or a later one passes. `restore` takes the volume from an older set, and warns if it has to use this copy.',
+    why: 'Its checksum is right, but its dump could not be loaded, its service did not start again with the data, or the data was missing or corrupt. The message names the cause, and output.log of the run has all lines. The live data is untouched. A `copy` also fails if it has a database that changed meanwhile. `status` reports the failure until that set or a later one passes. `restore` takes the volume from an older set, and warns if it has to use this copy. A copy that loaded and is only "not whole" is reported too, but `restore` still takes it: see RB1465 and RB1466.',
     fix: 'For PostgreSQL, MariaDB, MySQL, Redis, Valkey, MongoDB and SQLite, write `database: NAME` in place of your own commands or `copy`. Mount the volume at the very path at which the image keeps its data. A health check must pass without other services. For a declared service, correct `dump`, `load` or `trial`. Then run `runbook backup create FILE` and `runbook backup trial FILE`. If you have changed only `load` or the service, the trial alone will do.',
   },
   RB1462: {

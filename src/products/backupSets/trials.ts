@@ -13,6 +13,11 @@ export type Trial = {
   readonly warning?: string
 }
 
+/** Begins the warning of a trial whose copy lacks data or a login. */
+export const NOT_WHOLE = 'not whole: '
+
+export const isCopyIncomplete = ({ warning }: Trial): boolean => warning?.startsWith(NOT_WHOLE) === true
+
 export const hasRestoreTrialPassed = (result: Trial | undefined): boolean =>
   result !== undefined && result.failure === undefined && result.warning === undefined
 

@@ -11,6 +11,7 @@ import {
 } from '../../findings/volumes.ts'
 import { RUN_USER_COMMAND } from '../backupSets/dataScripts.ts'
 import { SPARE_MB } from '../backupSets/scripts.ts'
+import { NOT_WHOLE } from '../backupSets/trials.ts'
 import { SOCKET_CURL } from '../docker/engineApi.ts'
 import { STACK_LABEL } from '../stacks/compose/spec.ts'
 import { API, SEND_REQUESTS, SHOW_FAILED_TASK } from '../stacks/scripts.ts'
@@ -23,9 +24,6 @@ export const VOLUME_RECORD_LABEL = 'runbook.volume'
 export const RESTART_LABEL = 'runbook.held'
 
 export const SERVICE_LABEL = 'com.docker.swarm.service.name'
-
-/** Begins the warning of a trial whose copy lacks data or a login. */
-export const NOT_WHOLE = 'not whole: '
 
 export const VOLUME_CONSTANTS = {
   ...{ SOCKET_CURL, RUN_USER_COMMAND, SPARE_MB, VOLUME_MB },

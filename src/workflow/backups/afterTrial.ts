@@ -5,9 +5,8 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { COPY_DIFFERS, TRIAL_FAILED } from '../../findings/volumes.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { type BackupSet, MAX_NAMED_PARTS } from '../../products/backupSets/backupSet.ts'
-import { describeFailedTrial, type Trial } from '../../products/backupSets/trials.ts'
+import { describeFailedTrial, isCopyIncomplete, type Trial } from '../../products/backupSets/trials.ts'
 import { listServicesWithRestoreTrial, nameServiceData } from '../../products/customServices/data.ts'
-import { NOT_WHOLE } from '../../products/volumes/scripts.ts'
 import { parseVerdict } from '../../products/volumes/trialScripts.ts'
 import type { Event } from '../../run/event.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
@@ -53,7 +52,7 @@ export async function concludeTrial(
       `the live data is untouched. Remove the cause, and make a new backup\nnext: runbook explain ${TRIAL_FAILED}`,
     )
   // Such a set is not noted as failed, or `restore` would prefer an older one, which is likely to lack the same.
-  const incomplete = [...results].filter(([, { warning }]) => warning?.startsWith(NOT_WHOLE))
+  const incomplete = [...results].filter(([, result]) => isCopyIncomplete(result))
   if (incomplete.length > 0)
     throw new CommandError(
       'failed',
