@@ -12,6 +12,7 @@ export const COUNT_FAILED = 'RB1464'
 export const DUMP_LACKS = 'RB1465'
 export const COPY_DIFFERS = 'RB1466'
 export const NEW_SERVER = 'RB1467'
+export const LOGIN_REFUSED = 'RB1468'
 
 export const volumeRulesDocs = {
   RB1440: {
@@ -215,5 +216,11 @@ export const volumeDocs = {
     why: 'A dump is loaded into a new cluster, which numbers its WAL from the start and has no replication slots. Archiving fails for good if the archive has files with the same names, and standbys cannot follow.',
     fix: 'Move the old WAL archive aside, make a new base backup, and set up standbys and subscribers again.',
     sources: ['https://github.com/pgbackrest/pgbackrest/issues/1616'],
+  },
+  RB1468: {
+    severity: 'warning',
+    title: 'A database refuses the password that its service has',
+    why: "The image reads its password variables only for a new volume, and the account has been changed since, or the variable has. A dump keeps the password that such an account really had, since clients may use that one. So after a restore, clients with the variable's password are refused. The set records this warning, and its trial is no proof. A server that cannot be dumped without the password fails the backup instead, as Redis, Valkey and MongoDB do.",
+    fix: "Give the account the service's password, or the service the account's. In PostgreSQL, enter `\\password` in `psql -U USER -d postgres` in the container. In MariaDB and MySQL, enter `alter user USER identified by 'NEW';` as root. Then make a new backup.",
   },
 } as const satisfies HostFindingDocs

@@ -129,3 +129,34 @@ test.skipIf(!canRun).each(WITH_STATEMENTS)(
     await node.ask(isMongo ? '1' : 'do 1', 'NEW')
   },
 )
+
+/** Statements that change a password by hand. PostgreSQL's image trusts its socket. */
+const CHANGE_PASSWORD = {
+  postgresql: `\\! sed -i '1i local all all trust' pg_hba.conf\nselect pg_reload_conf(); alter role shop password 'by hand'`,
+  mariadb: "alter user app identified by 'by hand', root identified by 'by hand'",
+  mysql: "alter user app identified by 'by hand', root identified by 'by hand'",
+  redis: 'acl setuser default >by-hand',
+  valkey: 'acl setuser default >by-hand',
+  mongodb: "db.changeUserPassword('root', 'by hand')",
+}
+
+test.skipIf(!canRun).each(REAL_SERVERS)(
+  "$name is reported if it refuses the service's password",
+  async server => {
+    const node = new ServerNode(server)
+    onTestFinished(() => node.remove())
+    await node.startLive()
+    await node.ask(CHANGE_PASSWORD[server.database])
+    const doesDumpNeedPassword = ['redis', 'valkey', 'mongodb'].includes(server.database)
+    if (doesDumpNeedPassword) {
+      await expect(node.backUp('refused')).rejects.toThrow(/WRONGPASS|Authentication failed/)
+      return
+    }
+    const warning =
+      server.database === 'postgresql' ? /RB1468.*POSTGRES_PASSWORD/ : /RB1468.*ROOT_PASSWORD.*MYSQL_PASSWORD/
+    expect(await node.backUp('refused')).toMatch(warning)
+    const { verdict, messages } = await node.tryDump('refused')
+    expect(verdict, messages).toMatch(/^passed: \d+ rows, but it refuses /)
+    expect(messages).toMatch(warning)
+  },
+)

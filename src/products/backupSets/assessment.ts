@@ -1,4 +1,10 @@
-import { CHANGED_DURING_COPY, COUNT_FAILED, DUMP_LACKS, UNCHECKED_PIPE } from '../../findings/volumes.ts'
+import {
+  CHANGED_DURING_COPY,
+  COUNT_FAILED,
+  DUMP_LACKS,
+  LOGIN_REFUSED,
+  UNCHECKED_PIPE,
+} from '../../findings/volumes.ts'
 import {
   compareInventories,
   formatTagShare,
@@ -86,6 +92,7 @@ const CAVEATS = new Map([
   [UNCHECKED_PIPE, 'from an unchecked pipe'],
   [DUMP_LACKS, 'without some of its data'],
   [COUNT_FAILED, 'not fully counted'],
+  [LOGIN_REFUSED, "refuses its service's password"],
 ])
 
 /** A warning of a copy or dump, which matching checksums do not rule out. */

@@ -16,6 +16,7 @@ if [ -n "$inventory" ]; then
   append_inventory "$comment_mark" "$(printf '%s\n' "$items" && list_settings "$settings" "$version_file")" || exit
   printf '%s\n' "$items" | awk -F '\t' '$1 == "omitted" { print $2 " (" $3 ")" }' | warn @DUMP_LACKS@ "the dump of volume $volume lacks"
   printf '%s\n' "$items" | awk -F '\t' '$2 == "?" && !seen[$1]++ { print $1 }' | warn @COUNT_FAILED@ "in volume $volume, this could not be checked"
+  warn_of_refused_logins "volume $volume" "$after"
   [ -n "$count" ] || rows=$(printf '%s\n' "$items" | awk -F '\t' '{ total += $2 } END { printf "%.0f", total }')
 fi
 note_count "$volume" a-x

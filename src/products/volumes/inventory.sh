@@ -3,6 +3,7 @@
 # - ROWS is a number, empty, or `?` if the item could not be read. CHECKSUM may be empty.
 # - STAMP is anything that a write changes, or `busy`. It is `derived` if a load computes the content anew.
 # A line `omitted ITEM REASON` names what no dump has, and `note TEXT` what somebody must do after a restore.
+# A line `refused VARIABLE` names a password of the service that the server refuses. It is not stored, since a copy is asked itself.
 #
 # The inventory follows the dump in its file, as comments. So it is encrypted and verified with the dump, and is in no log.
 # Its last line gives its size. In there, STAMP is `busy` for what changed during the dump, and empty otherwise.
@@ -10,7 +11,7 @@ inventory_end='runbook-inventory/1'
 # `merge_inventories BEFORE AFTER` prints what was there both before and after the dump, with the lesser number of rows.
 merge_inventories() {
   printf '%s\n=\n%s\n' "$1" "$2" | LC_ALL=C awk -F '\t' -v OFS='\t' '
-    !NF { next }
+    !NF || $1 == "refused" { next }
     $0 == "=" { isAfter = 1; next }
     $1 == "omitted" || $1 == "note" { if (isAfter) print; next }
     !isAfter { before[$1] = $0; next }
@@ -37,3 +38,8 @@ extract_inventory() {
 read_inventory() { LC_ALL=C sed '$d; s/^[^ ]* //' "$1.inventory"; }
 # Joins the first three lines of its input, and says how many more there are.
 summarize() { awk 'NF && ++count <= 3 { text = text (count > 1 ? "; " : "") substr($0, 1, 200) } END { printf "%s%s", text, (count > 3 ? "; and " count - 3 " more" : "") }'; }
+# `warn_of_refused_logins PART LINES` also sets `$refused` to their variables.
+warn_of_refused_logins() {
+  refused=$(printf '%s\n' "$2" | sed -n 's/^refused\t//p' | summarize)
+  [ -z "$refused" ] || echo "warning[@LOGIN_REFUSED@] the server of $1 refuses the service's $refused. Clients with that password cannot log in. Give the account that password, and make a new backup" >&2
+}

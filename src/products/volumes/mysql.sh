@@ -19,11 +19,12 @@ quote() { printf "concat('\140', replace(%s, '\140', '\140\140'), '\140')" "$1";
 literal() { printf "'%s'" "$(printf %s "$1" | sed "s/[\\\\']/&&/g")"; }
 run_all() { printf '%s\n' "$1" | sql --force; }
 # `log_in USER PASSWORD` logs in over TCP, or through the socket if the server has no port. It prints the host of the account that it gets.
-log_in() (
+log_in() { log_in_with_errors "$@" 2>/dev/null; }
+log_in_with_errors() (
   port=$(sql --execute 'select if(@@skip_networking, 0, @@port)')
   name=$1 MYSQL_PWD=$2 HOME=/nonexistent
   if [ "$port" = 0 ]; then set --; else set -- --protocol=tcp --host="$own_address" --port="$port" --connect-timeout=60; fi
-  [ -n "$name" ] && sql "$@" --user="$name" --execute "select substring_index(current_user(), '@', -1)" 2>/dev/null
+  [ -n "$name" ] && sql "$@" --user="$name" --execute "select substring_index(current_user(), '@', -1)"
 )
 # MariaDB dumps the history of system-versioned tables from 10.11 on, but fails if a table is versioned by transaction.
 can_dump_history() {

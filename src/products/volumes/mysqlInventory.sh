@@ -41,8 +41,14 @@ else
     printf '%s\n' "$readable" | grep -qxF "$(echo "$name" | simplify)" || printf 'omitted\tdatabase %s\twithout a password for root, it is dumped as %s\n' "$name" "$user"
   done
 fi
-! log_in root "$root_password" >/dev/null || echo 'login root'
-! log_in "$app_user" "$app_password" >/dev/null || echo 'login MARIADB_USER or MYSQL_USER'
+# Arguments: user, password, and the names of both. An account that is only for certain hosts may refuse this address with any password.
+list_login() {
+  if answer=$(log_in_with_errors "$1" "$2" 2>&1); then echo "login $3" && return; fi
+  case $answer in *'Access denied'* | *expired* | *'SET PASSWORD'*) ;; *) return 0 ;; esac
+  [ -z "$2" ] || [ "$(sql --execute "select max(host = '%') from mysql.user where user = $(literal "$1")" 2>/dev/null)" = 0 ] || printf 'refused\t%s\n' "$4"
+}
+list_login root "$root_password" root 'MARIADB_ROOT_PASSWORD or MYSQL_ROOT_PASSWORD'
+list_login "$app_user" "$app_password" 'MARIADB_USER or MYSQL_USER' 'MARIADB_PASSWORD or MYSQL_PASSWORD'
 log_in root '' >/dev/null || echo password
 # The time of a table's last change has whole seconds. InnoDB forgets it at a restart, so in a copy it shows the work of an event.
 is_busy="update_time > now() - interval 2 second"

@@ -23,6 +23,7 @@ select 'note', 'has subscription ' || subname || ' disabled: refresh and enable 
 END
 # A copy has another address than the service, for which pg_hba.conf may have no line. That file is compared itself.
 if answer=$(log_in) || { [ -n "${IS_COPY:-}" ] && [ "$answer" != "${answer#*pg_hba.conf}" ]; }; then echo 'login POSTGRES_USER'; fi
+case $answer in *'password authentication failed'*) printf 'refused\tPOSTGRES_PASSWORD\n' ;; esac
 (PGPASSWORD='' PGPASSFILE=/nonexistent && log_in >/dev/null) || echo password
 # Objects below this number belong to the server itself.
 first_oid=16384

@@ -19,6 +19,9 @@ export PGHOST=live POSTGRES_PASSWORD_FILE=file; ends 0 dump; says '^postgres:sec
   "keeps the service's password, unless the server had another": `stub pg_dumpall "echo \\"ALTER ROLE admin WITH LOGIN PASSWORD 'old';\\""
 dump >file; load <file; never old sent
 LOGIN='password authentication failed' dump >file; load <file; grep -q old sent`,
+  'names a refused password, and no other failure to connect': `stub psql 'case $* in *--host*) echo "$LOGIN"; exit 2 ;; esac'
+export LOGIN='password authentication failed'; ends 0 inventory; says '^refused.POSTGRES_PASSWORD'
+LOGIN='Connection refused'; ends 0 inventory; never ^refused out`,
   'stops its load at an error': 'echo broken | ends 1 load',
   'guards the refresh of a view, and leaves a row with the same text alone': `view='-- Name: a; Type: MATERIALIZED VIEW DATA; \n--\n\nREFRESH MATERIALIZED VIEW a;'
 printf '%s\n' 'ALTER ROLE admin WITH LOGIN;' 'COPY t FROM stdin;' "$view" '\\.' "$view" | load
@@ -54,6 +57,9 @@ export MYSQL_USER=app MYSQL_PASSWORD=own; ends 0 dump; says '^.own.*user=app'; n
   "lists the application's login only if its own password works": `stub mariadb 'case $* in *--user=app*) [ "$MYSQL_PWD" = own ] ;; esac'
 export MYSQL_USER=app MYSQL_PASSWORD=own; ends 0 inventory; says 'login MARIADB_USER'
 MYSQL_PASSWORD=other; ends 0 inventory; says 'login root'; never 'login MARIADB_USER' out`,
+  'names a refused password, unless the account is only for certain hosts': `stub mariadb 'case $* in *--user=app*) echo Access denied >&2; exit 1 ;; *"max(host"*) echo $ANY_HOST ;; esac'
+export MYSQL_USER=app MYSQL_PASSWORD=own ANY_HOST=1; ends 0 inventory; says '^refused.MARIADB_PASSWORD'; never ROOT_PASSWORD out
+ANY_HOST=0; ends 0 inventory; never ^refused out`,
   'drops what was there before it loads': `echo row | load; [ "$(tail -n 2 sent)" = 'statement;\nrow' ]`,
   'stops its load at an error, as root or not': `stub mariadb 'case $* in *--force*) ;; *--binary-mode* | *"do 1") exit 1 ;; esac'; echo row | ends 1 load
 unset MYSQL_ROOT_PASSWORD; export MYSQL_USER=app MYSQL_PASSWORD=own; echo row | ends 1 load`,

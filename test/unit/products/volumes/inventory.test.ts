@@ -155,6 +155,20 @@ it('what the dump lacks is named at once, and by the trial even if an init scrip
   expect(await tryCopy(['database old'])).toContain('not whole: database old is not in the dump')
 })
 
+it('a login that the live server refuses is named by the backup, the trial and the restore', async () => {
+  const server = [...without('login'), 'refused|POSTGRES_PASSWORD']
+  const warning = /warning\[RB1468] .*POSTGRES_PASSWORD/
+  expect(await backUp(server)).toMatch(warning)
+  expect(await tryCopy(server)).toBe('passed: 1802 rows, but it refuses POSTGRES_PASSWORD')
+  // The trial has removed the inventory, so this dump is like one of an earlier version.
+  expect(await runInLoader(checkScript)).toMatchObject({ code: 0, stderr: expect.stringMatching(warning) })
+})
+
+it('a login that only the live server has refused is not missed in the copy', async () => {
+  await backUp([...without('login'), 'refused|POSTGRES_PASSWORD'])
+  expect(await tryCopy(SERVER)).toBe('passed: 1802 rows')
+})
+
 it('10,000 missing tables give a short verdict', async () => {
   await backUp(Array.from({ length: 10_000 }, (_, n) => `table t${n}|0`))
   expect(await tryCopy([])).toMatch(/t2 is missing; and 9997 more$/)
