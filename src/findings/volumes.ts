@@ -13,6 +13,7 @@ export const DUMP_LACKS = 'RB1465'
 export const COPY_DIFFERS = 'RB1466'
 export const NEW_SERVER = 'RB1467'
 export const LOGIN_REFUSED = 'RB1468'
+export const MAY_NOT_FIT = 'RB1469'
 
 export const volumeRulesDocs = {
   RB1440: {
@@ -222,5 +223,11 @@ export const volumeDocs = {
     title: 'A database refuses the password that its service has',
     why: "The image reads its password variables only for a new volume, and the account has been changed since, or the variable has. A dump keeps the password that such an account really had, since clients may use that one. So after a restore, clients with the variable's password are refused. The set records this warning, and its trial is no proof. A server that cannot be dumped without the password fails the backup instead, as Redis, Valkey and MongoDB do.",
     fix: "Give the account the service's password, or the service the account's. In PostgreSQL, enter `\\password` in `psql -U USER -d postgres` in the container. In MariaDB and MySQL, enter `alter user USER identified by 'NEW';` as root. Then make a new backup.",
+  },
+  RB1469: {
+    severity: 'warning',
+    title: 'A loaded database may not fit on its disk',
+    why: 'The dump fits, but the volume that it was made of would not. That size is only an estimate, since logs and unused space do not come back. So the load goes on, and is ended if the disk gets nearly full. Its copy is then deleted, and the live volume is untouched.',
+    fix: 'If the load is ended, make room on that disk and resume, or restore onto another node with `--to`. Do not delete the live volume to make room.',
   },
 } as const satisfies HostFindingDocs

@@ -244,8 +244,6 @@ describe.skipIf(reason !== undefined)('known databases on a real swarm', () => {
     expect(await withWriters(type(15, ...trial))).toMatch(
       /the trial needs \d+ MB on \/var\/lib\/docker\/volumes/,
     )
-    // The dump would fit, and the loaded database would not.
-    await leaveFree(140)
     const refused = await withWriters(type(15, ...restore))
     expect(refused).toMatch(/the restore needs \d+ MB on \/var\/lib\/docker\/volumes/)
 

@@ -86,7 +86,9 @@ export function listDiskSpaceArgs({ volume, part, staging, archive }: VolumeRest
   const dataMegabytes = part.megabytes ?? (part.how === 'copy' ? archiveMegabytes : unknownSize)
   const streamsStraightIntoVolume = part.snapshot?.kind === 'folder'
   const spaceForDownload = [archive, streamsStraightIntoVolume ? 0 : archiveMegabytes]
-  const spaceForData = [volume.name, dataMegabytes]
+  // A dump or a snapshot of SQLite leaves out the logs and the unused space of its volume.
+  const estimateMark = part.unit === 'files' ? '' : '~'
+  const spaceForData = [volume.name, `${estimateMark}${dataMegabytes}`]
   return [staging, ...spaceForDownload, ...spaceForData].map(String)
 }
 

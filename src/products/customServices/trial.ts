@@ -26,7 +26,7 @@ ${ROOM}
 rm -rf "$1" && (umask 077 && mkdir -p "$1/data") && mkdir -m 1777 "$1/tmp" || exit
 chown "$(stat -L -c %u:%g "$folder")" "$1/data" && chmod "$(stat -L -c %a "$folder")" "$1/data" || exit
 size=$(du -sm "$folder/" 2>/dev/null | cut -f 1)
-claims=$(claim "$1" $((\${size:-0} + $2))) && echo "$claims" | require_room 'the trial'`,
+claims=$(claim "$1" "$2" "$size") && echo "$claims" | require_room 'the trial'`,
   /** Takes the arguments of `LOAD_DUMP_AND_COUNT_ROWS`, whose end takes the server with it. A dump that does not load is a verdict. */
   try: `find "$4/data" -mindepth 1 -delete || exit
 ${AWAIT_TRIAL}

@@ -1,13 +1,18 @@
-# `await_trial JOB FOLDER` waits for a background job, and returns its code. Sizes are estimates, and the live data grows too.
-# So once half of the spare room on the folder's disk is used, it calls `end_trial`, and exits with 1, which is no verdict.
+# Sizes are estimates, and the live data grows too. So these wait for a background job, return its code, and watch the folder's disk.
+# - `await_load JOB FOLDER END [MB]` calls END and sets `$full` once less than MB is free, or else less than half of the spare room.
+# - `await_trial JOB FOLDER` then calls `end_trial`, and exits with 1, which is no verdict.
 . ./room.sh
-describe_full_disk() { claim "$1" 0 | { read -r _ free spare _ mount && [ $((free * 2)) -lt "$spare" ] && echo "only $free MB were free on $mount"; }; }
-await_trial() {
-  full=$(describe_full_disk "$2")
-  while [ -z "$full" ] && kill -0 "$1" 2>/dev/null; do sleep 0.2; full=$(describe_full_disk "$2"); done
-  [ -n "$full" ] || { wait "$1"; return; }
-  end_trial >/dev/null 2>&1
+describe_full_disk() { claim "$1" 0 | { read -r _ free spare _ mount && [ "$free" -lt "${2:-$((spare / 2))}" ] && echo "only $free MB were free on $mount"; }; }
+await_load() {
+  full=$(describe_full_disk "$2" "${4:-}")
+  while [ -z "$full" ] && kill -0 "$1" 2>/dev/null; do sleep 0.2; full=$(describe_full_disk "$2" "${4:-}"); done
+  [ -z "$full" ] || "$3" >/dev/null 2>&1
   wait "$1"
+}
+await_trial() {
+  await_load "$1" "$2" end_trial
+  code=$?
+  [ -n "$full" ] || return $code
   echo "runbook: the trial was ended, since $full. That says nothing about the set. Make room there" >&2
   exit 1
 }

@@ -5,9 +5,9 @@
 . ./sizeCopy.sh
 claim_folder() {
   if mountpoint -q "$data"; then
-    claim "$data" "$size" && claim "${data%/*}/" "@VOLUME_MB@"
+    claim "$data" "$size" "$more" && claim "${data%/*}/" "@VOLUME_MB@"
   elif [ "$(claim "${data%/*}/" 0 | cut -d ' ' -f 4-)" != "$(claim "$volumes" 0 | cut -d ' ' -f 4-)" ]; then
-    claim "${data%/*}/" "$size"
+    claim "${data%/*}/" "$size" "$more"
   fi
 }
 claims=$(
@@ -18,7 +18,7 @@ claims=$(
     ! find_volume "$staging" || staged=@VOLUME_MB@
     if ! { find_volume "$volume" && grep -qsxF -e "$copy_id" "$mark"; }; then
       [ "$archive_mb" -le $largest ] || [ -e "$archive" ] || largest=$archive_mb
-      size_copy "$volume" "$data_mb" "$archive_mb" && claim "$volumes" $((size - ${staged:-0})) || exit
+      size_copy "$volume" "$data_mb" "$archive_mb" && claim "$volumes" $((size - ${staged:-0})) "$more" || exit
       [ "$volume" = "${volume#/}" ] || claim_folder || exit
     fi
     shift 6

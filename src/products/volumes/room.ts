@@ -1,10 +1,11 @@
 // Shell functions that keep a copy of data from filling a disk.
 import { embedScript } from '../../embed/script.ts'
+import { MAY_NOT_FIT } from '../../findings/volumes.ts'
 import { SPARE_MB } from '../backupSets/scripts.ts'
 
 /** The megabytes that the folder `$data` takes on its disk. */
 export const VOLUME_MB = '$(du -sm "$data" 2>/dev/null | cut -f 1)'
 
-export const ROOM = embedScript('products/volumes/room.sh', { SPARE_MB })
-export const AWAIT_TRIAL = embedScript('products/volumes/awaitTrial.sh', { SPARE_MB })
-export const SIZE_COPY = embedScript('products/volumes/sizeCopy.sh', { SPARE_MB, VOLUME_MB })
+export const ROOM = embedScript('products/volumes/room.sh', { SPARE_MB, MAY_NOT_FIT })
+export const AWAIT_TRIAL = embedScript('products/volumes/awaitTrial.sh', { SPARE_MB, MAY_NOT_FIT })
+export const SIZE_COPY = embedScript('products/volumes/sizeCopy.sh', { SPARE_MB, MAY_NOT_FIT, VOLUME_MB })

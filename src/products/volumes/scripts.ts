@@ -9,6 +9,7 @@ import {
   LOAD_COMPLAINED,
   NEW_SERVER,
   LOGIN_REFUSED,
+  MAY_NOT_FIT,
 } from '../../findings/volumes.ts'
 import { RUN_USER_COMMAND } from '../backupSets/dataScripts.ts'
 import { SPARE_MB } from '../backupSets/scripts.ts'
@@ -30,7 +31,7 @@ export const VOLUME_CONSTANTS = {
   ...{ SOCKET_CURL, RUN_USER_COMMAND, SPARE_MB, VOLUME_MB },
   ...{ STACK_LABEL, SERVICE_LABEL, HOME_LABEL: VOLUME_RECORD_LABEL, NO_STACK },
   ...{ CHANGED_DURING_COPY, COPY_HAS_LESS, COUNT_FAILED, LOAD_COMPLAINED },
-  ...{ DUMP_LACKS, COPY_DIFFERS, NEW_SERVER, LOGIN_REFUSED, NOT_WHOLE },
+  ...{ DUMP_LACKS, COPY_DIFFERS, NEW_SERVER, LOGIN_REFUSED, MAY_NOT_FIT, NOT_WHOLE },
 }
 
 export const VOLUMES = embedScript('products/volumes/volumes.sh', VOLUME_CONSTANTS)

@@ -14,7 +14,7 @@ remove_volume "$1" && rm -rf "\${2%/*}"`
 export const beginScript = `${discardScript} || exit
 ${SIZE_COPY}
 size_copy "$4" "$5" "$3"
-claims=$(claim "$2" "$3" && claim "$volumes" "$size") && echo "$claims" | require_room 'the trial' || exit
+claims=$(claim "$2" "$3" && claim "$volumes" "$size" "$more") && echo "$claims" | require_room 'the trial' || exit
 (umask 077 && mkdir -p "\${2%/*}") || exit
 date +%s >"$2.began"`
 

@@ -194,6 +194,6 @@ WRITTEN=/srv/uploads/a; unpacking empty 0; verdict failed`,
 stub docker 'case $* in "ps --quiet"*) echo "\${4#*=}" | tee asked ;; *) exec engine "$@" ;; esac'
 export COUNT_redis=unused COUNT_postgresql='cat rows.$(cat asked)' FRESH_UNTIL=9999999999
 for row in '890 passed.*rows$' '889 passed.*but' '500 passed.*but' '499 failed'; do put rows.new \${row% *}; checking 10; verdict "\${row#* }"; done`,
-  'begins anew, in private, with room for the live size': `USED=; put t/a.verdict passed; stub df 'echo; echo disk 99999999 0 $((1100 * 1024)) 0 /'; stub du 'echo 500'
-begin new t/a 1 db 1; gone t/a.verdict v/new; mode t 700; ends 3 begin new t/a 1 db`,
+  'begins anew, in private, and warns without room for the live size': `USED=; put t/a.verdict passed; stub df 'echo; echo disk 99999999 0 $((1100 * 1024)) 0 /'; stub du 'echo 500'
+begin new t/a 1 db 1; gone t/a.verdict v/new; mode t 700; ends 0 begin new t/a 1 db; says 'RB1469.*needs 501 MB'`,
 })

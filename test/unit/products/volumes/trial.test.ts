@@ -113,6 +113,30 @@ esac`
     expect(await checkRoom(['db', ''])).toContain('the restore needs 3 MB on /volumes')
   })
 
+  it.each(['', '~3'])("that a loaded dump may take, given as '%s', refuses nothing", async size => {
+    mountDisks(1026)
+    writeFileSync(live('table'), Buffer.alloc(3e6, 1))
+    for (const script of [roomScript, beginScript]) {
+      const check = (archiveMb: string) => sh.run(script, ['new', archive, archiveMb, 'db', size, 'id'])
+      expect(await check('1')).toMatchObject({ code: 0, stderr: expect.stringContaining('warning[RB1469]') })
+      expect((await check('3')).code).toBe(3)
+    }
+  })
+
+  it('running out under the load of a restore ends it, and frees the disk for the old data', async () => {
+    mountDisks(999)
+    for (const name of ['sh', 'sleep']) symlinkSync(findProgram(name) ?? '', inBench(`image/${name}`))
+    writeFileSync(inBench('containers/1'), 'shop|shop_db|true\n')
+    mkdirSync(tried(''), { recursive: true })
+    writeFileSync(live('table'), 'rows')
+    writeFileSync(archive, '')
+    const load = `echo 50 1<>${inBench('free')}; sleep 1`
+    const args = ['db.trial', archive, '1', 'volume db', '', load, '', 'rows', 'true', '9', 'restart']
+    const { code, stderr } = await sh.run(loadScript, args)
+    expect([code, stderr]).toEqual([3, expect.stringContaining('only 50 MB were free on /volumes')])
+    expect([existsSync(tried('')), existsSync(live('table'))]).toEqual([false, true])
+  })
+
   it('that an interrupted restore has filled counts, and stays filled for its resume', async () => {
     mountDisks(1026)
     mkdirSync(inBench('volumes/new/_data'), { recursive: true })
