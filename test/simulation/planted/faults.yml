@@ -575,8 +575,8 @@
 - name: status forgets a failed trial as soon as a later untried set exists
   area: status
   blind: true
-  right: listLastRestoreTrials(records, dataName)[0] ?? {}
-  wrong: listLastRestoreTrials(records.filter(one => one.set === records[0]?.set), dataName)[0] ?? {}
+  right: const [last] = listLastRestoreTrials(records, dataName)
+  wrong: const [last] = listLastRestoreTrials(records.filter(one => one.set === records[0]?.set), dataName)
   test: trialResults.test.ts
   title: is at risk after a failed trial
 
@@ -923,8 +923,8 @@
 - name: a trial of MariaDB or MySQL tries root's login in place of the application's
   area: restore
   blind: true
-  right: log_in "$app_user" "$app_password" >/dev/null || echo 'login MARIADB_USER or MYSQL_USER'
-  wrong: log_in root "$root_password" >/dev/null || echo 'login MARIADB_USER or MYSQL_USER'
+  right: list_login "$app_user" "$app_password" 'MARIADB_USER or MYSQL_USER'
+  wrong: list_login root "$root_password" 'MARIADB_USER or MYSQL_USER'
   test: databaseGuards.test.ts
   title: login only if its own password works
 
