@@ -161,7 +161,8 @@ it('a login that the live server refuses is named by the backup, the trial and t
   expect(await backUp(server)).toMatch(warning)
   expect(await tryCopy(server)).toBe('passed: 1802 rows, but it refuses POSTGRES_PASSWORD')
   // The trial has removed the inventory, so this dump is like one of an earlier version.
-  expect(await runInLoader(checkScript)).toMatchObject({ code: 0, stderr: expect.stringMatching(warning) })
+  const { code, stderr } = await runInLoader(checkScript)
+  expect([code, stderr]).toEqual([0, expect.stringMatching(warning)])
 })
 
 it('a login that only the live server has refused is not missed in the copy', async () => {

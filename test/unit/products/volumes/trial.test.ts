@@ -118,7 +118,8 @@ esac`
     writeFileSync(live('table'), Buffer.alloc(3e6, 1))
     for (const script of [roomScript, beginScript]) {
       const check = (archiveMb: string) => sh.run(script, ['new', archive, archiveMb, 'db', size, 'id'])
-      expect(await check('1')).toMatchObject({ code: 0, stderr: expect.stringContaining('warning[RB1469]') })
+      const { code, stderr } = await check('1')
+      expect([code, stderr]).toEqual([0, expect.stringContaining('warning[RB1469]')])
       expect((await check('3')).code).toBe(3)
     }
   })
