@@ -45,7 +45,7 @@ function simulateCreateRepository(
   if (!dtr || !ping) return connectionRefusedExit(Number(port))
   if (ping.code !== 200) return exit(22, '', `internal server error\n${ping.code}\n`)
   if (!isAdminLogin(simulation, curlConfig))
-    return exit(22, '', '{"errors":[{"code":"UNAUTHORIZED"}]}\n401\n')
+    return exit(22, '', '{"errors":[{"code":"NOT_AUTHENTICATED"}]}\n401\n')
   const fullName = `${namespace}/${name}`
   if (!dtr.repositories.includes(fullName)) dtr.repositories.push(fullName)
   return exit(0)

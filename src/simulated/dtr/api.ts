@@ -60,7 +60,7 @@ export function simulateApiRequest(
       body: '{"errors":[{"code":"INTERNAL_ERROR","message":"An internal server error occurred."}]}',
     }
   if (!isAdminLogin(simulation, curlConfig))
-    return { code: 401, body: '{"errors":[{"code":"UNAUTHORIZED","message":"Invalid credentials"}]}' }
+    return { code: 401, body: '{"errors":[{"code":"NOT_AUTHENTICATED","message":"Invalid credentials"}]}' }
   if (method === 'GET' && path === '/api/v0/meta/cluster_status')
     return { code: 200, body: renderClusterStatus(simulation, dtr) }
   if (method === 'GET' && path === '/api/v0/meta/settings')
@@ -78,7 +78,7 @@ export function simulateApiRequest(
   if (method === 'GET' && path === '/api/v0/admin/settings/registry')
     return { code: 200, body: JSON.stringify({ storage: renderStorageSettings(dtr) }) }
   if (method === 'GET' && path.startsWith('/api/v0/repositories?'))
-    return { code: 200, body: JSON.stringify({ repositories: dtr.repositories.map(name => ({ name })) }) }
+    return { code: 200, body: JSON.stringify({ repositories: dtr.repositories.map(renderRepository) }) }
   if (method === 'PUT' && path === '/api/v0/admin/settings/registry/simple')
     return simulateSetStorageRequest(dtr, parseCurlData(curlConfig))
   if (method === 'PUT' && path === '/api/v0/admin/settings/registry')
@@ -89,6 +89,12 @@ export function simulateApiRequest(
     return { code: 202, body: '{}' }
   }
   return { code: 404, body: '{"errors":[{"code":"NOT_FOUND"}]}' }
+}
+
+function renderRepository(fullName: string): object {
+  const [namespace, name] = fullName.split('/')
+  const settings = { visibility: 'private', scanOnPush: false, immutableTags: false, tagLimit: 0 }
+  return { namespace, name, namespaceType: 'user', shortDescription: '', ...settings }
 }
 
 function parseCurlData(config: string): string {

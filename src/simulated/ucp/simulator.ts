@@ -81,7 +81,7 @@ export const ucpSimulator: Simulator = (line, host, simulation) => {
     if (!isEngineUp(simulation, host)) return commandNotFound('docker')
     const controller = listContainersOnHost(simulation, host)['ucp-controller']
     const publishedPort = getSimulatedUcp(simulation)?.controllerPort ?? 443
-    const ports = controller?.exitCode === null ? `0.0.0.0:${publishedPort}->8443/tcp` : ''
+    const ports = controller?.exitCode === null ? `0.0.0.0:${publishedPort}->8080/tcp` : ''
     return exit(0, `${controller ? `ucp-controller|${ports}\n` : ''}end\n`)
   }
   if (scriptName === 'runbook-ucp-license') return simulateLicenseRead(simulation, host)

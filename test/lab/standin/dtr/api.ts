@@ -7,7 +7,7 @@ import type { Data, Repository, Settings } from './data.ts'
 import { databaseOf } from './database.ts'
 import { ownHealth } from './health.ts'
 import { basic, digestOf, signIn } from './signIn.ts'
-import { tagsOf } from './tags.ts'
+import { describeTags, tagsOf } from './tags.ts'
 
 const id = process.env['DTR_REPLICA_ID'] ?? ''
 const database = databaseOf(id)
@@ -24,6 +24,14 @@ interface Question {
 interface Reply {
   readonly status: number
   readonly body?: unknown
+  readonly nextPageStart?: string
+}
+
+/** Cuts the requested page out of a list of keys. The next page's start is empty on the last one. */
+function pageOf(keys: readonly string[], { searchParams }: URL, start = 'pageStart', size = 'pageSize') {
+  const rest = keys.filter(key => key >= (searchParams.get(start) ?? '')).sort()
+  const count = Number(searchParams.get(size) ?? 10)
+  return { page: rest.slice(0, count), nextPageStart: rest[count] ?? '' }
 }
 
 const refuse = (status: number, code: string, message: string): Reply => ({
@@ -44,7 +52,8 @@ export function api(): void {
   void report()
 }
 
-function send(response: ServerResponse, { status, body }: Reply): void {
+function send(response: ServerResponse, { status, body, nextPageStart }: Reply): void {
+  if (nextPageStart !== undefined) response.setHeader('x-next-page-start', nextPageStart)
   response.writeHead(status, { 'content-type': 'application/json; charset=utf-8' })
   response.end(body === undefined ? '' : JSON.stringify(body))
 }
@@ -66,7 +75,7 @@ async function report(): Promise<void> {
   }
 }
 
-async function answer(message: IncomingMessage, response: ServerResponse): Promise<void> {
+export async function answer(message: IncomingMessage, response: ServerResponse): Promise<void> {
   const url = new URL(message.url ?? '/', 'http://api')
   if (url.pathname === '/_ping') {
     const { status, error } = await ownHealth()
@@ -116,7 +125,7 @@ const routes: readonly (readonly [
   [/^\/api\/v0\/api_tokens$/, apiTokens],
   [
     /^\/api\/v0\/repositories\/?$/,
-    ({ data }) => ({ status: 200, body: { repositories: Object.values(data.repositories).map(shown) } }),
+    ({ data, url }) => listRepositories(data, url, Object.values(data.repositories)),
   ],
   [/^\/api\/v0\/repositories\/([^/]+)\/?$/, repositories],
   [/^\/api\/v0\/repositories\/([^/]+)\/([^/]+)$/, repository],
@@ -140,12 +149,14 @@ const namespaceExists = (data: Data, name: string): boolean =>
 function account(data: Data, name: string): Reply {
   if (!namespaceExists(data, name)) return refuse(404, 'NO_SUCH_ACCOUNT', `account ${name} does not exist`)
   const isOrg = data.accounts[name]?.isOrg ?? false
-  return { status: 200, body: { name, isOrg, isAdmin: !isOrg, isActive: true } }
+  return { status: 200, body: { name, isOrg, isAdmin: name === 'admin', isActive: true } }
 }
 
-async function accounts({ data, method, message }: Question): Promise<Reply> {
-  if (method !== 'POST')
-    return { status: 200, body: { accounts: Object.keys(data.accounts).map(name => ({ name })) } }
+async function accounts({ data, method, message, url }: Question): Promise<Reply> {
+  if (method !== 'POST') {
+    const { page, nextPageStart } = pageOf(['admin', ...Object.keys(data.accounts)], url, 'start', 'limit')
+    return { status: 200, body: { accounts: page.map(name => account(data, name).body), nextPageStart } }
+  }
   const { name = '', isOrg = false } = await bodyJson<{ readonly name?: string; readonly isOrg?: boolean }>(
     message,
   )
@@ -222,21 +233,30 @@ async function apiTokens({ data, user, method, message }: Question): Promise<Rep
   return { status: 201, body: { hashedToken: digestOf(token), token, tokenLabel, isActive: true } }
 }
 
-const shown = (each: Repository): object => ({
+const shown = (data: Data, each: Repository): object => ({
   ...each,
-  namespaceType: 'user',
+  namespaceType: data.accounts[each.namespace]?.isOrg ? 'organization' : 'user',
   longDescription: '',
   immutableTags: false,
+  scanOnPush: false,
+  tagLimit: 0,
 })
 
+function listRepositories(data: Data, url: URL, all: readonly Repository[]): Reply {
+  const nameOf = (each: Repository): string => `${each.namespace}/${each.name}`
+  const { page, nextPageStart } = pageOf(all.map(nameOf), url)
+  const listed = all.filter(each => page.includes(nameOf(each)))
+  return { status: 200, body: { repositories: listed.map(each => shown(data, each)) }, nextPageStart }
+}
+
 async function repositories(
-  { data, method, message }: Question,
+  { data, method, message, url }: Question,
   [namespace = '']: readonly string[],
 ): Promise<Reply> {
   if (!namespaceExists(data, namespace))
     return refuse(404, 'NO_SUCH_ACCOUNT', `account ${namespace} does not exist`)
   const here = Object.values(data.repositories).filter(each => each.namespace === namespace)
-  if (method !== 'POST') return { status: 200, body: { repositories: here.map(shown) } }
+  if (method !== 'POST') return listRepositories(data, url, here)
   const {
     name = '',
     visibility = 'private',
@@ -255,7 +275,7 @@ async function repositories(
     shortDescription,
   }
   await database.write([{ path: ['repositories', full], value: made }])
-  return { status: 201, body: shown(made) }
+  return { status: 201, body: shown(data, made) }
 }
 
 async function repository(
@@ -265,18 +285,18 @@ async function repository(
   const found = data.repositories[`${namespace}/${name}`]
   if (found === undefined)
     return refuse(404, 'NO_SUCH_REPOSITORY', `repository ${namespace}/${name} does not exist`)
-  if (method !== 'DELETE') return { status: 200, body: shown(found) }
+  if (method !== 'DELETE') return { status: 200, body: shown(data, found) }
   await database.write([{ path: ['repositories', `${namespace}/${name}`] }])
   return { status: 204 }
 }
 
 async function tags(
-  { data, user }: Question,
+  { data, user, url }: Question,
   [namespace = '', name = '']: readonly string[],
 ): Promise<Reply> {
   const full = `${namespace}/${name}`
   if (data.repositories[full] === undefined)
     return refuse(404, 'NO_SUCH_REPOSITORY', `repository ${full} does not exist`)
-  const names = await tagsOf(id, data, user, full)
-  return { status: 200, body: names.map(each => ({ name: each, inNotary: false })) }
+  const { page, nextPageStart } = pageOf(await tagsOf(id, data, user, full), url)
+  return { status: 200, body: await describeTags(id, data, user, full, page), nextPageStart }
 }

@@ -6,12 +6,45 @@ import { tokenFor } from './garant.ts'
 import type { Replica } from './replica.ts'
 import { blobSource, bootstrapper } from './replica.ts'
 
+function registryOf(id: string, data: Data, user: string, full: string): Target {
+  const token = tokenFor(data, user, [{ type: 'repository', name: full, actions: ['pull'] }])
+  return { url: `http://dtr-registry-${id}.dtr-ol:5000`, headers: { authorization: `Bearer ${token}` } }
+}
+
+const manifestTypes = [
+  'application/vnd.docker.distribution.manifest.v2+json',
+  'application/vnd.docker.distribution.manifest.list.v2+json',
+  'application/vnd.oci.image.manifest.v1+json',
+  'application/vnd.oci.image.index.v1+json',
+]
+
+/** Describes tags as the API does. The open registry does not tell the time of a push, so all get the same. */
+export async function describeTags(
+  id: string,
+  data: Data,
+  user: string,
+  full: string,
+  names: readonly string[],
+): Promise<readonly object[]> {
+  const registry = registryOf(id, data, user, full)
+  const described: object[] = []
+  for (const name of names) {
+    const { headers } = await call(registry, `/v2/${full}/manifests/${name}`, {
+      headers: { accept: manifestTypes.join(', ') },
+    })
+    described.push({
+      name,
+      digest: headers['docker-content-digest'] ?? '',
+      updatedAt: '2020-01-01T00:00:00Z',
+      inNotary: false,
+    })
+  }
+  return described
+}
+
 /** Tags of a repository. In the product they are rows of the database; here the open registry keeps them in the storage. */
 export async function tagsOf(id: string, data: Data, user: string, full: string): Promise<readonly string[]> {
-  const token = tokenFor(data, user, [{ type: 'repository', name: full, actions: ['pull'] }])
-  const headers = { authorization: `Bearer ${token}` }
-  const target = { url: `http://dtr-registry-${id}.dtr-ol:5000` }
-  const answered = await call(target, `/v2/${full}/tags/list`, { headers })
+  const answered = await call(registryOf(id, data, user, full), `/v2/${full}/tags/list`)
   if (answered.status === 404) return []
   return (JSON.parse(answered.text) as { readonly tags?: readonly string[] | null }).tags ?? []
 }

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { chownSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import type { ContainerSpec, EngineInfo, ListedContainer, SwarmNode } from '../common/engine.ts'
 import { idle, localEngine, nodeAddress, removeContainer, start } from '../common/engine.ts'
 import { info, warn } from '../common/log.ts'
@@ -55,9 +55,9 @@ const managerContainers = (address: string): Wanted => ({
     Image: image('controller'),
     Entrypoint: program,
     Cmd: ['controller', address],
-    ExposedPorts: { '8443/tcp': {} },
+    ExposedPorts: { '8080/tcp': {} },
     HostConfig: {
-      PortBindings: { '8443/tcp': [{ HostPort: String(port) }] },
+      PortBindings: { '8080/tcp': [{ HostPort: String(port) }] },
       RestartPolicy: always,
       Binds: [
         '/var/run/docker.sock:/var/run/docker.sock',
@@ -182,6 +182,8 @@ async function putControllerFiles(engine: EngineInfo): Promise<void> {
         ...issue(state.clientAuthority, engine.Name, names),
       },
     )
+    // The files belong to `nobody`, as a published listing of a backup of MKE 3.4.5 shows.
+    for (const name of ['ca', 'cert', 'key']) chownSync(`/server-certs/${name}.pem`, 65_534, 65_534)
     writeFileSync(issuedFor, JSON.stringify(names))
   }
   if (isNew || readFileSync(path, 'utf8') !== text) writeFileSync(path, text, { mode: 0o600 })

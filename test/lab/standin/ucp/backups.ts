@@ -1,13 +1,15 @@
-import { randomBytes } from 'node:crypto'
+import { randomUUID } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
-import { localEngine, removeContainer, runOnce } from '../common/engine.ts'
-import { bodyOf } from '../common/wire.ts'
+import { type EngineInfo, localEngine, removeContainer, runOnce } from '../common/engine.ts'
+import { bodyOf, json } from '../common/wire.ts'
 
 /** One backup as the API tells it. */
 interface Backup {
   readonly id: string
   readonly fileName: string
+  readonly logFileName: string
   readonly backupPath: string
+  readonly nodeLocation: string
   readonly encrypted: boolean
   backupState: 'IN_PROGRESS' | 'SUCCESS' | 'FAILED'
   shortError: string
@@ -38,12 +40,15 @@ export async function backups(
   }
   if (asked.hostPath === undefined || (asked.passphrase === undefined && asked.noPassphrase !== true))
     return { status: 400, body: { message: 'hostPath, and passphrase or noPassphrase, are required' } }
+  const { Name: nodeLocation } = await json<EngineInfo>(localEngine, '/info')
   if ([...known.values()].some(one => one.backupState === 'IN_PROGRESS'))
     return { status: 500, body: { message: 'another backup is in progress' } }
   const one: Backup = {
-    id: randomBytes(8).toString('hex'),
+    id: randomUUID(),
     fileName: asked.fileName ?? 'ucp-backup.tar',
+    logFileName: '',
     backupPath: asked.hostPath,
+    nodeLocation,
     encrypted: asked.noPassphrase !== true,
     backupState: 'IN_PROGRESS',
     shortError: '',
@@ -52,7 +57,7 @@ export async function backups(
   }
   known.set(one.id, one)
   void make(one, image)
-  return { status: 200, body: { id: one.id } }
+  return { status: 200, body: { backupId: one.id } }
 }
 
 /** The bootstrapper does it, on this node. */

@@ -75,7 +75,7 @@ export function controller(address: string): void {
   watchFile('/server-certs/key.pem', { interval: 1000 }, () => {
     server.setSecureContext({ cert: file('/server-certs/cert.pem'), key: file('/server-certs/key.pem') })
   })
-  server.listen(8443, '0.0.0.0')
+  server.listen(8080, '0.0.0.0')
   process.once('SIGTERM', () => process.exit(0))
 }
 
@@ -90,7 +90,7 @@ const openPaths: Readonly<Record<string, Handler>> = {
   },
 }
 
-async function handle(question: Question): Promise<void> {
+export async function handle(question: Question): Promise<void> {
   const free = openPaths[question.path]
   if (free !== undefined) return free(question)
   const token = /^Bearer (.+)$/.exec(question.message.headers.authorization ?? '')?.[1]
