@@ -233,7 +233,13 @@ function buildBackUpUcpStep(backup: BackupContext, ucp: UcpSpec): Step {
     requires: [buildUcpHealthyCheck(ucp, host), { ...bootstrapperQuery(host), is: null }],
     takes: { p50Seconds: 120, p90Seconds: 900 },
   } as const
+  const { image } = ucpSpecAtVersion(ucp, version)
+  const saveStdout = ['sh', '-c', SAVE_STDOUT, 'runbook-backup-printed', folder, archiveFileName('ucp')]
+  const installerBackup = [...buildInstallerRunArgs(['--log-driver', 'none']), image, 'backup']
   if (isVersionAtLeast(version, '3.2.0')) {
+    const byApi = ['sh', '-c', BACK_UP_UCP_BY_API, 'runbook-backup-ucp', String(ucp.controllerPort), folder]
+    // The installer takes a passphrase only as an argument, which every user of the host could read.
+    const fallback = spec.passphrase ? [] : [...saveStdout, ...installerBackup, '--no-passphrase']
     const request: Value = {
       join: [
         '{',
@@ -249,16 +255,16 @@ function buildBackUpUcpStep(backup: BackupContext, ucp: UcpSpec): Step {
       run: [
         {
           exec: {
-            argv: ['sh', '-c', BACK_UP_UCP_BY_API, 'runbook-backup-ucp', String(ucp.controllerPort), folder],
+            argv: [...byApi, ...fallback],
             stdin: { join: [login, '\n', request, '\n'] },
           },
           timeoutSeconds: 7200,
+          failsOn: FATAL_LINE,
         },
         ...buildUploadArchiveOps(backup, 'ucp'),
       ],
     })
   }
-  const { image } = ucpSpecAtVersion(ucp, version)
   const healthy = [buildUcpHealthyCheck(ucp, host)]
   return buildStepForBackupPart(backup, 'ucp', host, {
     ...common,
@@ -268,10 +274,9 @@ function buildBackUpUcpStep(backup: BackupContext, ucp: UcpSpec): Step {
       {
         exec: {
           argv: [
-            ...['sh', '-c', SAVE_STDOUT, 'runbook-backup-printed', folder, archiveFileName('ucp')],
+            ...saveStdout,
             ...['sh', '-c', ADD_NO_PASSPHRASE_FLAG, 'runbook-backup-opts-out', image],
-            ...buildInstallerRunArgs(['--log-driver', 'none']),
-            ...[image, 'backup', '--id', buildSwarmIdRef(host)],
+            ...[...installerBackup, '--id', buildSwarmIdRef(host)],
           ],
         },
         timeoutSeconds: 7200,

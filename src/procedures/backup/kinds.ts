@@ -45,7 +45,7 @@ export const backupStepKinds: readonly KindDoc[] = [
     kind: 'backup.ucp',
     title: "Make UCP's own backup",
     when: '`runbook backup create FILE`.',
-    does: 'Creates a UCP backup on one manager. UCP 3.2 and later is backed up through its API (POST /api/ucp/backup), which keeps the passphrase off the command line. Older versions are backed up with the UCP installer.',
+    does: 'Creates a UCP backup on one manager. UCP 3.2 and later is backed up through its API (POST /api/ucp/backup), which keeps the passphrase off the command line. Older versions are backed up with the UCP installer. So is a later one whose API has chosen another manager, unless backup.passphrase is set.',
     care: 'Causes no downtime from UCP 3.2 on. Before that, UCP on that manager stops meanwhile, so the manager is taken out of the balancer.',
     mayInterrupt: 'UCP on the manager that makes the backup',
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/backup/back-up-ucp.md'],

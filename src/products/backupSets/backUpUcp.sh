@@ -1,5 +1,6 @@
 # Backs up UCP through its API. Stdin: the login, then the request, one line each. UCP writes
 # the file itself, into a folder that must be owned by the user `nobody`.
+# Arguments: PORT FOLDER [COMMAND...]. The command makes the backup on this manager if UCP has chosen another one.
 set -u; umask 077
 port=$1 folder=$2
 IFS= read -r body
@@ -12,17 +13,25 @@ asked=$(mktemp) || exit
 trap 'rm -f "$asked"' EXIT
 printf '%s' "$want" >"$asked"
 . ../ucp/logIn.sh
+shift 2
 said=$(as_admin -X POST -H 'Content-Type: application/json' --data-binary "@$asked" "$url/api/ucp/backup") || exit
-id=$(printf '%s' "$said" | sed -n 's/.*"id": *"\([^"]*\)".*/\1/p')
+field() { printf '%s' "$said" | sed -n 's/.*"'"$1"'" *: *"\([^"]*\)".*/\1/p'; }
+id=$(field backupId)
+[ -n "$id" ] || id=$(field id)
 [ -n "$id" ] || id=$(printf '%s' "$said" | tr -d '" \n')
 case $id in '' | *[!A-Za-z0-9_-]*) echo "runbook: UCP named no backup: $said" >&2; exit 1 ;; esac
 while :; do
   said=$(as_admin "$url/api/ucp/backup/$id") || exit
-  case $(printf '%s' "$said" | sed -n 's/.*"backupState": *"\([^"]*\)".*/\1/p') in
-    SUCCESS) break ;;
-    FAILED) printf 'runbook: UCP could not make its backup: %s\n' "$said" >&2; exit 1 ;;
-  esac
+  state=$(field backupState)
+  case $state in SUCCESS | FAILED) break ;; esac
   sleep 3
 done
-[ -s "$made/ucp.tar" ] || { echo "runbook: UCP says that its backup is made, and $made/ucp.tar is not there" >&2; exit 1; }
+node=$(field nodeLocation)
+if [ ! -s "$made/ucp.tar" ] && [ -n "$node" ] && here=$(docker info --format '{{.Name}}') && [ "$node" != "$here" ]; then
+  echo "runbook: UCP ran its backup on $node, not on $here. Delete $made there, since it may hold UCP's keys" >&2
+  [ $# -eq 0 ] || { rm -rf "$made" && "$@"; exit; }
+  echo "runbook: replace backup.passphrase by backup.encrypt, and back up again. UCP's installer can then make the backup on $here" >&2
+fi
+[ "$state" = SUCCESS ] || { printf 'runbook: UCP could not make its backup: %s\n' "$said" >&2; exit 1; }
+[ -s "$made/ucp.tar" ] || { echo "runbook: UCP says that its backup is made${node:+ on $node}, and $made/ucp.tar is not there on this host" >&2; exit 1; }
 chown 0:0 "$made/ucp.tar" && chmod 0600 "$made/ucp.tar" && mv -f "$made/ucp.tar" "$folder/ucp.tar" && rm -rf "$made"

@@ -50,7 +50,7 @@ tryWithEachFailure('the backup that UCP writes itself is moved into the set', {
     chown: '',
     curl: `case $* in
 */auth/login) echo '{"auth_token": "t"} 200' ;;
-*POST*) echo archive >$HOST/set/ucp/ucp.tar; echo '{"id": "1"}' ;;
+*POST*) echo archive >$HOST/set/ucp/ucp.tar; echo '{"backupId": "1"}' ;;
 *) echo '{"backupState": "SUCCESS"}' ;;
 esac`,
   },

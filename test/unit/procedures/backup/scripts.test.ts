@@ -246,7 +246,7 @@ describe('UCP by its API', () => {
   const curl = (state: string): string => `echo "curl $*" >> $BENCH/calls
 case "$*" in
 */auth/login) cat >/dev/null; echo '{"auth_token":"T"}' ;;
-*/api/ucp/backup) cat >/dev/null; for word in "$@"; do case $word in @*) cat "\${word#@}" > $BENCH/asked ;; esac; done; echo '{"id":"abc-1"}' ;;
+*/api/ucp/backup) cat >/dev/null; for word in "$@"; do case $word in @*) cat "\${word#@}" > $BENCH/asked ;; esac; done; echo '{"backupId":"abc-1"}' ;;
 */api/ucp/backup/abc-1) cat >/dev/null; n=$(cat $BENCH/n 2>/dev/null); echo x$n > $BENCH/n
   if [ -z "$n" ]; then echo '{"backupState":"IN_PROGRESS"}'; else ${state}; fi ;;
 esac`
@@ -264,6 +264,20 @@ esac`
     expect(existsSync(one.at('spool/ucp'))).toBe(false)
     expect(one.calls(/k4n4ry/)).toEqual([])
     expect(one.calls(/sleep/)).toEqual(['sleep 3'])
+  })
+
+  it.each(['SUCCESS', 'FAILED'])('backs up here if UCP has chosen another node, and says %s', async state => {
+    const one = host('info*) echo m1 ;;', {
+      curl: curl(`echo '{"backupState":"${state}","nodeLocation":"m2"}'`),
+      chown: 'exit 0',
+    })
+    const run = (...command: string[]) =>
+      one.run(scripts.BACK_UP_UCP_BY_API, ['443', one.at('spool'), ...command], `${login}\n${request}\n`)
+    expect(await run('echo', 'made here')).toMatchObject({ code: 0, stdout: 'made here\n' })
+    expect((await run('false')).code).toBe(1)
+    const withPassphrase = await run()
+    expect(withPassphrase.code).toBe(1)
+    expect(withPassphrase.stderr).toMatch(/on m2, not on m1[^]*backup\.encrypt/)
   })
 
   it('fails with its words when UCP could not', async () => {
