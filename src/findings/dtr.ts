@@ -332,6 +332,13 @@ export const dtrDocs = {
     fix: "Set 'loadBalancer.ucp'. Its name must be in DNS, since containers do not read the host's /etc/hosts, and in UCP's certificate. Every replica must reach its port, and the balancer must pass TLS through. Then run apply. If DTR does not say which address it uses, run by hand, with UCP's CA in CA: docker run --rm -e UCP_USERNAME -e UCP_PASSWORD DTR_IMAGE reconfigure --ucp-url https://NAME:PORT --ucp-ca \"$CA\" --existing-replica-id ID.",
     sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/reconfigure.md'],
   },
+  RB1149: {
+    title: "DTR's database reports a notice",
+    severity: 'warning',
+    why: 'RethinkDB has used swap, cannot write its log, or has an outdated index. All replicas and tables are available, so nothing is refused.',
+    fix: 'For swap, give the host more memory; the notice stays for a while afterwards. For the log, free disk space on that host. For an index, ask the vendor.',
+    sources: ['https://rethinkdb.com/docs/system-issues/'],
+  },
   RB1126: {
     title: 'DTR checks logins at an address that the playbook does not name',
     severity: 'warning',

@@ -112,7 +112,7 @@ function summarizeCluster(
     tablesReady &&
     allHaveTableCopies &&
     connected &&
-    issues.length === 0
+    reportedIssues.every(isOnlyNotice)
   const count = ids.length
   const even = count % 2 === 0
   return { members, ids, count, healthy, even, tablesReady, writable, connected, issues, whole }
@@ -133,6 +133,15 @@ function listServersPerTable(tables: Json | undefined): readonly ReadonlySet<Jso
 function getReportAgeSeconds(clusterStatus: Json | undefined, replicaId: string, nowSeconds: number): number {
   const timestamp = getProperty(getProperty(clusterStatus, 'replica_timestamp'), replicaId)
   return nowSeconds - Date.parse(stringOrEmpty(timestamp)) / 1000
+}
+
+/**
+ * True for an issue that leaves all copies of all tables available, such as recent swapping. `critical` alone does not tell,
+ * since it is also false for an unreachable replica. Source: https://rethinkdb.com/docs/system-issues/
+ */
+function isOnlyNotice(issue: Json): boolean {
+  const noticeTypes = ['memory_error', 'outdated_index', 'log_write_error']
+  return noticeTypes.includes(stringOrEmpty(getProperty(issue, 'type'))) && !getProperty(issue, 'critical')
 }
 
 function describeIssue(issue: Json): string {

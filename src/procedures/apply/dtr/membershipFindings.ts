@@ -10,6 +10,8 @@ import { compareVersions } from '../../../plan/version.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { engineQuery } from '../../../products/docker/engineState.ts'
 import {
+  chooseContactReplica,
+  dtrClusterQuery,
   dtrReplicaQuery,
   getReplicaRunState,
   wasInstallOrJoinInterrupted,
@@ -30,7 +32,18 @@ export function checkMembership(observed: ObservedDtr): readonly Finding[] {
     ...checkUnlistedReplicas(observed),
     ...checkDatabaseMatchesHosts(observed),
     ...checkShrinkToOneReplica(observed),
+    ...checkDatabaseNotices(observed),
   ]
+}
+
+function checkDatabaseNotices(observed: ObservedDtr): readonly Finding[] {
+  const { facts } = observed
+  const cluster = lookUpAnswer(dtrClusterQuery(observed, chooseContactReplica(observed, facts)), facts)
+  if (cluster?.whole !== true) return []
+  const help = "the registry works; check the memory and the disk of the replicas' hosts"
+  return cluster.issues.map(issue =>
+    createFinding('RB1149', ['dtr'], `DTR's database reports: ${issue}`, help),
+  )
 }
 
 function checkLostMajority({ dtr, changes, facts }: ObservedDtr): readonly Finding[] {

@@ -69,6 +69,19 @@ describe('cluster_status', () => {
       })
   })
 
+  it.each([
+    ['memory_error', false, true],
+    ['outdated_index', false, true],
+    ['log_write_error', false, true],
+    ['memory_error', true, false],
+    ['table_availability', false, false],
+    ['non_transitive_error', false, false],
+    ['unheard_of', false, false],
+  ])('shows the issue %s (critical: %s), and is whole: %s', (type, critical, whole) => {
+    const seen = changed(document => Object.assign(document, { current_issues: [{ type, critical }] }))
+    expect(parseClusterStatus(seen)).toMatchObject({ issues: [type], whole })
+  })
+
   it('is not whole with a server missing, a table not ready, or no tables at all', () => {
     const tables = (document: Any) =>
       document['rethink_system_tables'] as unknown as { [key: string]: unknown[] }
