@@ -28,19 +28,13 @@ printf '%s\\n' "$all" | awk -v want="[$2]" '{ line = $0; gsub(/[ \\t\\r]/, "", l
 
 export const CONFIG_SET = embedScript('products/ucp/setConfig.sh', { LOGIN_REFUSED, LOGIN_ERROR })
 
-/** Uploads a licence to UCP on port $1. Stdin has the credentials on the first line, then the licence. */
-export const LICENSE_PUT = `set -u; umask 077
-IFS= read -r body
-new=$(mktemp) || exit
-trap 'rm -f "$new"' EXIT
-{ printf '{"auto_refresh":true,"license_config":'; cat; printf '}'; } > "$new"
-${UCP_LOGIN_SCRIPT}
-as_admin -X POST -H 'Content-Type: application/json' --data-binary "@$new" "$url/api/config/license"`
+export const LICENSE_PUT = embedScript('products/ucp/putLicense.sh', { LOGIN_REFUSED, LOGIN_ERROR })
 
-/** Writes stdin to the file $1 in UCP's certificate volume, creating the volume if needed. */
+/** Writes stdin to the file $1 in UCP's certificate volume, creating the volume if needed. A replaced file keeps its owner and mode. */
 export const CERTIFICATE_PUT = `set -u; umask 077
 docker volume create ucp-controller-server-certs >/dev/null || exit
 folder=$(docker volume inspect --format '{{.Mountpoint}}' ucp-controller-server-certs) || exit
+[ ! -f "$folder/$1" ] || cp -p "$folder/$1" "$folder/.$1.new" || exit
 cat > "$folder/.$1.new" && mv -f "$folder/.$1.new" "$folder/$1"`
 
 /** Prints the SHA-256 of ca.pem and cert.pem, and whether key.pem exists. */

@@ -6,6 +6,7 @@ import * as dtr from '../../../src/products/dtr/scripts.ts'
 import { memberScript } from '../../../src/products/registry/scripts.ts'
 import { REBUILD_ETCD_SCRIPT } from '../../../src/products/ucp/repair.ts'
 import * as ucp from '../../../src/products/ucp/scripts.ts'
+import { OWNER } from './failingPrograms.ts'
 import { tryCases } from './shellCases.ts'
 
 const engine = { halt: STOP_ENGINE_SCRIPT, look: READ_DATA_FOLDER_SCRIPT, autolock: SET_AUTOLOCK_SCRIPT }
@@ -36,6 +37,8 @@ esac`,
 tryCases('UCP', controller, '', {
   'gets its key in private, and never half of one': `stub docker 'echo /host'; echo whole | put_certificate key.pem; mode key.pem 600
 stub cat 'echo half; exit 1'; ends 1 put_certificate key.pem; grep -q whole key.pem`,
+  'can read a renewed certificate as it could the old one': `stub docker 'echo /host'; put cert.pem old; chown ${OWNER} cert.pem; chmod 640 cert.pem
+echo new | put_certificate cert.pem; has cert.pem new; mode cert.pem 640; [ $(stat -c %u cert.pem) = ${OWNER} ]`,
   'gets no configuration if the present one cannot be read':
     'export READING=22; ends 22 configure 1 a b c; gone sent',
   'leaves no copy of its configuration or licence':
