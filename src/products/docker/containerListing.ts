@@ -56,3 +56,12 @@ export function formatPorts(container: Json): string {
     )
     .join(', ')
 }
+
+/** Lists the published TCP ports in the Ports column of `docker ps`, ordered by the port inside the container. */
+export function listPublishedPorts(
+  column: string,
+): readonly { readonly host: number; readonly inner: number }[] {
+  return [...column.matchAll(/(?:^|[ :|])(\d+)->(\d+)\/tcp/g)]
+    .map(([, host, inner]) => ({ host: Number(host), inner: Number(inner) }))
+    .sort((a, b) => a.inner - b.inner)
+}

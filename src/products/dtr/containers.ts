@@ -1,4 +1,5 @@
 import { getOrCompute } from '../../plan/cached.ts'
+import { listPublishedPorts } from '../docker/containerListing.ts'
 import { COMPONENTS } from './messages.ts'
 
 export type ReplicaContainers = {
@@ -40,10 +41,15 @@ interface ReplicaTally {
   httpsPort: number | null
 }
 
-/** Returns the host port that maps to a container port, given the Ports column of `docker ps`. */
-export function findPublishedPort(ports: string, containerPort: number): number | null {
-  const port = new RegExp(`(?:^|[ :])(\\d+)->${containerPort}/tcp`).exec(ports)?.[1]
-  return port === undefined ? null : Number(port)
+/**
+ * Finds a replica's host ports in the Ports column of its nginx container. The inner ports 80 and 443 are confirmed only for DTR 2.6,
+ * so HTTPS is the inner port that ends in 443, or else the highest.
+ */
+export function findReplicaPorts(column: string) {
+  const published = listPublishedPorts(column)
+  const https = published.find(({ inner }) => inner % 1000 === 443) ?? published.at(-1)
+  const http = published.find(({ inner }) => inner !== https?.inner)
+  return { httpPort: http?.host ?? null, httpsPort: https?.host ?? null }
 }
 
 /** Parses the list of DTR's containers and volumes on a host. Returns undefined if the list is truncated. */
@@ -71,7 +77,7 @@ export function parseHostContainers(stdout: string): HostContainers | undefined 
     const tally = tallyFor(id)
     tally.names.push(component)
     if (up) tally.up += 1
-    if (component === 'nginx') tally.httpsPort = findPublishedPort(ports, 443)
+    if (component === 'nginx') tally.httpsPort = findReplicaPorts(ports).httpsPort
     if (version !== '' && (tally.version === '' || component === 'rethinkdb')) tally.version = version
   }
   for (const name of lines.slice(volumesIndex + 1, -1)) {

@@ -28,7 +28,7 @@ import {
   parseHealthReports,
   type HealthReports,
 } from './clusterStatus.ts'
-import { type ReplicaContainers, findPublishedPort, parseHostContainers } from './containers.ts'
+import { type ReplicaContainers, findReplicaPorts, parseHostContainers } from './containers.ts'
 import {
   clusterStatusScript,
   readMarkerScript,
@@ -345,9 +345,7 @@ export const portsFact: Fact<{
       const id = /^dtr-nginx-([0-9a-f]{12})$/.exec(name)?.[1]
       if (id === undefined) return []
       const repository = image.split('/').slice(0, -1).join('/')
-      const httpPort = findPublishedPort(ports, 80)
-      const httpsPort = findPublishedPort(ports, 443)
-      return [[id, { httpPort, httpsPort, repository }] as const]
+      return [[id, { ...findReplicaPorts(ports), repository }] as const]
     })
     return parsed.length === 0 ? null : Object.fromEntries(parsed)
   },

@@ -25,11 +25,11 @@ if [ -n "$c$v" ]; then
   case "$0 $c" in runbook-dtr-join*) ;; *dtr-nginx-*)
     docker start "dtr-rethinkdb-$id" $c >/dev/null
     for try in $(seq 24); do
-      port=$(docker port "dtr-nginx-$id" 443 2>/dev/null | sed -n '1s/.*://p')
-      if [ -n "$port" ] && curl -sfk -o /dev/null --max-time 5 "https://127.0.0.1:$port/_ping"; then
+      for port in $(docker port "dtr-nginx-$id" 2>/dev/null | sed 's/.*://' | sort -u); do
+        curl -sfk -o /dev/null --max-time 5 "https://127.0.0.1:$port/_ping" || continue
         echo "runbook: replica $id of an interrupted run is healthy, and is kept"
         exit 0
-      fi
+      done
       sleep 5
     done
   esac

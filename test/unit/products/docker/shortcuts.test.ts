@@ -5,7 +5,7 @@ import type { Exit } from '../../../../src/plan/exit.ts'
 import { errorHints } from '../../../../src/products/errorHints.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { formatPorts } from '../../../../src/products/docker/containerListing.ts'
-import { findPublishedPort } from '../../../../src/products/dtr/containers.ts'
+import { findReplicaPorts } from '../../../../src/products/dtr/containers.ts'
 import {
   combineHttpQueries,
   splitCurlOutputIntoQueryResults,
@@ -175,7 +175,7 @@ describe('responses that are not understood', () => {
 
 it('lists ports in the order of the client, which decides between two mappings of one port', () => {
   const port = (IP: string, PublicPort: number) => ({ IP, PublicPort, PrivatePort: 443, Type: 'tcp' })
-  const first = (...Ports: readonly Json[]) => findPublishedPort(formatPorts({ Ports }), 443)
+  const first = (...Ports: readonly Json[]) => findReplicaPorts(formatPorts({ Ports })).httpsPort
   expect(first(port('0.0.0.0', 80), port('0.0.0.0', 443))).toBe(443)
   expect(first(port('::', 1443), port('0.0.0.0', 4443))).toBe(4443)
   expect(first({ PrivatePort: 443, Type: 'tcp' })).toBeNull()

@@ -15,7 +15,7 @@ case "$1 $2" in
   "run "*) shift; [ "$1" = --cidfile ] && { echo first >$2; shift 2; }; touch $BENCH/containers/dtr-phase2; exec /bin/sleep 5 >/dev/null 2>&1 ;;
   "inspect "*) cat $BENCH/helper 2>/dev/null || exit 1 ;;
   "wait "*) [ -e $BENCH/containers/$2 ] || exit 1; sh $BENCH/phase2 $BENCH ;;
-  "port "*) echo 0.0.0.0:8443 ;;
+  "port "*) [ $# = 2 ] && echo '8080/tcp -> 0.0.0.0:80' && echo '8443/tcp -> 0.0.0.0:8443' ;;
   "start "*) echo "$@" >> $BENCH/started ;;
 esac; exit 0`
 const bootstrapper = 'echo ran >> $BENCH/ran; exit $(cat $BENCH/exit 2>/dev/null || echo 0)'
