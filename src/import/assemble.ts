@@ -36,7 +36,11 @@ export interface LaunchpadState {
     controllerPort?: number
     podCidr?: string
     certificates?: Certificates
-    config?: { readonly [section: string]: { readonly [key: string]: boolean | number | string } }
+    config?: {
+      readonly [section: string]: {
+        readonly [key: string]: boolean | number | string | string[]
+      }
+    }
     readonly sans: string[]
     readonly flags: string[]
   }

@@ -1,3 +1,4 @@
+import { parseJson } from '../os/text.ts'
 import type { Leaf } from './leaves.ts'
 import { containsSecret, isSecretName } from './secrets.ts'
 import { splitShellWords } from './shellWords.ts'
@@ -37,37 +38,39 @@ export function parseInstallFlags(list: readonly Leaf[]): readonly Flag[] {
   return flags
 }
 
-type TomlScalar = boolean | number | string
+type TomlValue = boolean | number | string | string[]
 
 /** Matches a TOML table header or a key with its value. Strings and arrays may span lines. */
 const STATEMENT =
   /^[ \t]*(?:(\[[^\n]*)|([\w.-]+|"[^"\n]*"|'[^'\n]*')[ \t]*=[ \t]*("""[^]*?(?:"""|$(?![^]))|'''[^]*?(?:'''|$(?![^]))|\[(?:"(?:[^"\\\n]|\\.)*"|'[^'\n]*'|#[^\n]*|[^\]"'#])*\]|[^\n]*)[^\n]*)$/gm
 
-/** Extracts the scalar settings of a TOML file. Skipped settings are listed by name only, as their values may be passwords. */
+/** Extracts the scalars and the lists of strings of a TOML file. Skipped settings are listed by name only, as their values may be passwords. */
 export function parseTomlSettings(text: string): {
-  readonly settings: { readonly [section: string]: { readonly [key: string]: TomlScalar } }
+  readonly settings: { readonly [section: string]: { readonly [key: string]: TomlValue } }
   readonly left: readonly string[]
 } {
-  const settings: { [section: string]: { [key: string]: TomlScalar } } = {}
+  const settings: { [section: string]: { [key: string]: TomlValue } } = {}
   const left: string[] = []
   let section: string | undefined = ''
   for (const [, head, key = '', value = ''] of text.replaceAll('\r\n', '\n').matchAll(STATEMENT)) {
     if (head !== undefined) {
-      section = /^\[[ \t]*([a-z][a-z0-9_]*(?:\.[a-z][a-z0-9_]*)*)[ \t]*\][ \t]*(?:#.*)?$/.exec(head)?.[1]
+      section = /^\[[ \t]*([A-Za-z]\w*(?:\.[A-Za-z]\w*)*)[ \t]*\][ \t]*(?:#.*)?$/.exec(head)?.[1]
       if (section === undefined) left.push('a section that is a list, or has an unusual name')
       continue
     }
-    const plain = parseTomlScalar(value)
+    const plain = parseTomlValue(value)
     const index = section === undefined || section === '' ? key : `${section}.${key}`
     if (isSecretName(key) || containsSecret(value)) left.push(`${index} (a secret is not copied)`)
-    else if (plain === undefined || section === undefined || section === '' || !/^[a-z][a-z0-9_]*$/.test(key))
+    else if (plain === undefined || section === undefined || section === '' || !/^[A-Za-z]\w*$/.test(key))
       left.push(index)
     else settings[section] = { ...settings[section], [key]: plain }
   }
   return { settings, left }
 }
 
-function parseTomlScalar(text: string): TomlScalar | undefined {
+function parseTomlValue(text: string): TomlValue | undefined {
+  const list = parseJson(text.replace(/,\s*\]$/, ']'))
+  if (Array.isArray(list)) return list.every(entry => typeof entry === 'string') ? list : undefined
   const [, unquoted, doubleQuoted, singleQuoted] =
     /^(?:([\w+-]+)|"([^"\\]*)"|'([^'"\\]*)')[ \t]*(?:#.*)?$/.exec(text) ?? []
   if (unquoted === 'true' || unquoted === 'false') return unquoted === 'true'

@@ -30,12 +30,12 @@ const MAPPINGS: readonly (KeyNames & { readonly at: RegExp })[] = [
   {
     at: /^ucp\.config$/,
     of: "a table of UCP's configuration",
-    form: "small letters, digits, '_' and '.', as in 'auth.sessions'",
+    form: "letters, digits, '_' and '.', as in 'auth.sessions'",
   },
   {
     at: /^ucp\.config\./,
     of: 'a setting of UCP',
-    form: "small letters, digits and '_', as in 'lifetime_minutes'",
+    form: "letters, digits and '_', as in 'lifetime_minutes'",
   },
 ]
 

@@ -246,7 +246,7 @@ export interface UcpSpec {
   }
   readonly podCidr: string
   /** Desired values for UCP's configuration file, by section and key. */
-  readonly config?: { readonly [section: string]: { readonly [key: string]: boolean | number | string } }
+  readonly config?: { readonly [section: string]: { readonly [key: string]: Json } }
   readonly license?: LocalFile
   readonly certificates?: CertificateSpec
   readonly extraFlags: readonly string[]

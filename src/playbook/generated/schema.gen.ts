@@ -1101,9 +1101,9 @@ export interface UcpSection {
      */
     [k: string]: {
       /**
-       * The value. Strings must not contain quotes, backslashes or line breaks.
+       * The value. A list replaces the whole list.
        */
-      [k: string]: boolean | number | string
+      [k: string]: boolean | number | string | (number | string)[]
     }
   }
   /**

@@ -91,7 +91,7 @@ export function listProductQueries(
 /** Queries the section of UCP's configuration that contains the address range of Kubernetes pods. */
 export function queryPodRange(host: HostName, port: number, { username, password }: Admin) {
   const login = { port, username, password: { ...password } }
-  return factQuery(ucpConfigFact, host, { ...login, section: 'cluster_config' })
+  return factQuery(ucpConfigFact, host, { ...login, section: 'cluster_config', key: 'pod_cidr' })
 }
 
 export function queryDtrSettings(host: HostName, port: number, { username, password }: Admin) {

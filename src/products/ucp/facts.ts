@@ -14,6 +14,7 @@ import { parseCidr, formatCidr } from '../../plan/ip.ts'
 import type { HostName, Json, Value } from '../../plan/step.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { UcpSpec } from '../../playbook/topology.ts'
+import { listPublishedPorts } from '../docker/containerListing.ts'
 import { wakeOnContainerEvent } from '../docker/engineApi.ts'
 import { isNotSwarmManager, isObjectMissing } from '../dockerMessages.ts'
 import { REFUSED_PASSWORD_ADVICE } from '../errorHints.ts'
@@ -96,7 +97,7 @@ export function wakeOnPing(port: string): readonly string[] {
 
 type Config = {
   readonly login: 'ok' | 'refused'
-  /** Values of the requested section; empty if the section does not exist. */
+  /** The value of the requested key, or all values of the section if the query names no key. */
   readonly settings?: { readonly [key: string]: Json }
   readonly podCidr?: string
 }
@@ -106,7 +107,7 @@ export const ucpConfigFact: Fact<Config> = {
   name: 'ucp.config',
   subject: (_, host) => `UCP's settings on ${host}`,
   about:
-    "One section of UCP's configuration, args {port, username, password, section}: null, {login: 'refused'} or {login: 'ok', settings, podCidr}. podCidr: the address range of the pods, whatever the section.",
+    "One section of UCP's configuration, args {port, username, password, section, key}: null, {login: 'refused'} or {login: 'ok', settings, podCidr}. With a key, settings has only that one, as null if it is unset or an empty list. podCidr: the address range of the pods, whatever the section.",
   scope: 'cluster',
   costly: true,
   findDeadEnd: (check, facts) =>
@@ -118,20 +119,29 @@ export const ucpConfigFact: Fact<Config> = {
     }),
     shortcut: imitateUcpConfigScript(requireStringArg(args, 'port'), requireStringArg(args, 'section')),
   }),
-  parse(exit) {
+  parse(exit, args) {
     if (exit.code === CURL_CANNOT_CONNECT) return null
     if (exit.code === 22 && exit.stderr.includes('UCP refused the login')) return { login: 'refused' }
     if (exit.code !== 0 || !/^# end$/m.test(exit.stdout)) return undefined
-    const settings: Record<string, Json> = {}
+    const section: Record<string, Json> = {}
     for (const [, key = '', value = ''] of exit.stdout.matchAll(/^\s*([A-Za-z0-9_-]+)\s*=\s*(.*?)\s*$/gm))
-      settings[key] = parseTomlValue(value)
+      section[key] = parseTomlValue(value)
+    const asked = getProperty(args, 'key')
+    const settings =
+      typeof asked === 'string' ? { [asked]: normalizeSetting(getProperty(section, asked)) } : section
     // UCP stores the pod address range as it was typed, possibly with host bits set, so normalize it before comparing.
     const pods = parseCidr(/^# pod_cidr="([^"]*)"$/m.exec(exit.stdout)?.[1] ?? '')
     return { login: 'ok', settings, ...(pods && { podCidr: formatCidr(pods) }) }
   },
 }
 
+/** Returns null for an unset key and for an empty list, because UCP leaves empty lists out of its configuration. */
+export function normalizeSetting(value: Json = null): Json {
+  return Array.isArray(value) && value.length === 0 ? null : value
+}
+
 function parseTomlValue(literal: string): Json {
+  if (literal.startsWith('[')) return parseJson(literal) ?? literal
   if (literal === 'true' || literal === 'false') return literal === 'true'
   if (/^-?\d+$/.test(literal)) return Number(literal)
   // In TOML, double-quoted strings use the same escapes as JSON, and single-quoted strings have none.
@@ -223,8 +233,7 @@ export const controllerPortFact: Fact<{ readonly port: number | null }> = {
     if (exit.code !== 0 || lines.pop() !== 'end') return undefined
     const line = lines.find(text => text.startsWith('ucp-controller|'))
     if (line === undefined) return null
-    const port = /[:| ](\d+)->8443\/tcp/.exec(line)?.[1]
-    return { port: port === undefined ? null : Number(port) }
+    return { port: listPublishedPorts(line)[0]?.host ?? null }
   },
 }
 
@@ -330,10 +339,19 @@ export function ucpPingQuery({ controllerPort }: UcpSpec, host: HostName) {
   return factQuery(ucpPingFact, host, { port: controllerPort })
 }
 
-export function ucpConfigQuery(ucp: UcpSpec, host: HostName, section: string) {
+/** Keys that runbook's own checks read. Their sections hold no secrets, and all checks of such a section share one query. */
+const SHARED_KEYS = [
+  'scheduling_configuration.enable_admin_ucp_scheduling',
+  'trust_configuration.require_content_trust',
+]
+
+/** Queries UCP's configuration. Name the key if the section may hold secrets, because the answer is saved with plans and runs. */
+export function ucpConfigQuery(ucp: UcpSpec, host: HostName, section: string, key?: string) {
   const { adminPassword, adminUsername, controllerPort } = ucp
   const password = { ...adminPassword }
-  return factQuery(ucpConfigFact, host, { port: controllerPort, username: adminUsername, password, section })
+  const args = { port: controllerPort, username: adminUsername, password, section }
+  const isShared = key === undefined || SHARED_KEYS.includes(`${section}.${key}`)
+  return factQuery(ucpConfigFact, host, isShared ? args : { ...args, key })
 }
 
 /** Returns a placeholder for UCP's CA certificate, which is read from `manager` when the step runs. */

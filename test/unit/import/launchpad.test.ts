@@ -126,6 +126,9 @@ describe('secrets', () => {
       [scheduling_configuration]
         default_node_orchestrator = "kubernetes" # as the team wants
         enable_admin_ucp_scheduling = true
+      [auth.samlProxy]
+        spHosts = ["a", "b"]
+        clientSecret = "hunter2"
       [auth.ldap]
         reader_dn = 'cn=reader'
         reader_password = "hunter2"
@@ -147,6 +150,7 @@ describe('secrets', () => {
         default_node_orchestrator: 'kubernetes',
         enable_admin_ucp_scheduling: true,
       },
+      'auth.samlProxy': { spHosts: ['a', 'b'] },
       'auth.ldap': { reader_dn: 'cn=reader' },
     })
     const told = output.filter(({ at }) => at === 'spec.mke.configData').map(({ text }) => text)

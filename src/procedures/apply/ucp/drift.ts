@@ -55,23 +55,21 @@ function checkControllerPort(ucp: UcpSpec, facts: Facts): readonly Finding[] {
 
 /**
  * Returns the query that reads UCP's Kubernetes pod address range.
- * No query is needed if the playbook has `dtr` or `ucp.config`: UCP's configuration, which holds the range, is then read anyway.
+ * No query is needed if the playbook has `dtr`: UCP's configuration, which holds the range, is then read anyway.
  */
 export function listPodRangeQueries({ ucp, dtr }: Topology): readonly FactRef[] {
   const [first] = ucp?.managers ?? []
-  return ucp && first !== undefined && !dtr && !ucp.config ? [ucpConfigQuery(ucp, first, POD_SECTION)] : []
+  return ucp && first !== undefined && !dtr ? [podRangeQuery(ucp, first)] : []
 }
 
-const POD_SECTION = 'cluster_config'
+const podRangeQuery = (ucp: UcpSpec, host: string) => ucpConfigQuery(ucp, host, 'cluster_config', 'pod_cidr')
 export const DEFAULT_POD_CIDR = '192.168.0.0/16'
 
 /** Reports a Kubernetes pod address range that differs from the playbook. It cannot be changed after installation. */
 function checkPodRange(ucp: UcpSpec, facts: Facts): readonly Finding[] {
-  const sections = ['scheduling_configuration', POD_SECTION, ...Object.keys(ucp.config ?? {})]
   const installedCidr = ucp.managers
-    .flatMap(host =>
-      sections.map(section => lookUpAnswer(ucpConfigQuery(ucp, host, section), facts)?.podCidr),
-    )
+    .flatMap(host => [ucpConfigQuery(ucp, host, 'scheduling_configuration'), podRangeQuery(ucp, host)])
+    .map(query => lookUpAnswer(query, facts)?.podCidr)
     .find(range => range !== undefined)
   if (installedCidr === undefined || installedCidr === ucp.podCidr) return []
   return [

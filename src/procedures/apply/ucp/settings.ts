@@ -7,7 +7,7 @@ import { buildNodeIdRef } from '../../../products/docker/swarmChecks.ts'
 import { nodeLabelsQuery } from '../../../products/docker/swarmFacts.ts'
 import { buildUcpHealthyCheck } from '../../../products/ucp/cluster.ts'
 import { buildSetConfigCommand } from '../../../products/ucp/commands.ts'
-import { ucpConfigQuery, ucpWebCertificateQuery } from '../../../products/ucp/facts.ts'
+import { normalizeSetting, ucpConfigQuery, ucpWebCertificateQuery } from '../../../products/ucp/facts.ts'
 import { getContentTrustSetting, getContentTrustOffConfig } from '../../../products/ucp/trust.ts'
 
 const SECTION = 'UCP settings'
@@ -26,7 +26,7 @@ export function buildSetUcpConfigSteps(
   for (const [section, keys] of Object.entries(ucp.config ?? {}).sort(([a], [b]) => (a < b ? -1 : 1))) {
     for (const [key, value] of Object.entries(keys).sort(([a], [b]) => (a < b ? -1 : 1))) {
       if (hasDtr && `${section}.${key}` === ADMIN_SCHEDULING_KEY) continue
-      const toml = typeof value === 'string' ? JSON.stringify(value) : String(value)
+      const toml = JSON.stringify(value)
       const command = buildSetConfigCommand(ucp.controllerPort, { section, key, value: toml }, ucp)
       steps.push({
         ...stepDefaults,
@@ -39,8 +39,8 @@ export function buildSetUcpConfigSteps(
         requires: [buildUcpHealthyCheck(ucp, primaryManager)],
         goal: [
           {
-            ...ucpConfigQuery(ucp, primaryManager, section),
-            is: { login: 'ok', settings: { [key]: value } },
+            ...ucpConfigQuery(ucp, primaryManager, section, key),
+            is: { login: 'ok', settings: { [key]: normalizeSetting(value) } },
           },
         ],
         run: [{ exec: command, timeoutSeconds: 120 }],

@@ -81,6 +81,29 @@ describe('settings of a UCP that runs', () => {
     expect((await moves(read(old), after)).moving).toEqual([])
   })
 
+  it('sets lists and keys with capitals, and keeps no other value of their sections', async () => {
+    const simulation = await standing(platform())
+    const running = getSimulatedUcp(simulation)
+    if (running)
+      running.toml = `${running.toml.replace('[cluster_config]', '$&\n  proxy = "hunter2"')}[auth.scim]\n  token = "hunter2"\n`
+    const wanted = having({
+      config: {
+        'auth.scim': { orgName: 'a\n"b"' },
+        cluster_config: { dns: ['192.0.2.1', '192.0.2.2'], dns_opt: [] },
+      },
+    })
+    const { setup, plan, facts } = await planOn(wanted, simulation)
+    expect(JSON.stringify([...facts])).not.toContain('hunter2')
+    // UCP leaves an empty list out of its configuration, so `dns_opt` is as wanted.
+    expect(listDueSteps(plan, facts)).toEqual([
+      'ucp.config@m1:auth.scim.orgName',
+      'ucp.config@m1:cluster_config.dns',
+    ])
+    const done = await simulateRun(plan, setup, { guardProbes: true })
+    expect(getSimulatedUcp(done.simulation)?.toml).toContain('dns = ["192.0.2.1","192.0.2.2"]')
+    expect(await listDueOn(wanted, done.simulation)).toEqual([])
+  })
+
   it('edits only the keys the playbook names', async () => {
     const simulation = await standing(platform())
     const before = getSimulatedUcp(simulation)?.toml ?? ''
