@@ -66,7 +66,7 @@ export function createDtrApi(client: VendorClient, path: string): RepositoryApi 
     async prepare(repository) {
       if (await mayExist(repository)) return
       const [namespace = '', ...rest] = repository.split('/')
-      const json = { name: rest.join('/'), visibility: 'private' }
+      const json = { name: rest.join('/'), visibility: 'private', enableManifestLists: true }
       await discardBody(request(VENDOR_API, { method: 'POST', at: `${path}/${namespace}`, json }, [200, 201]))
     },
   }

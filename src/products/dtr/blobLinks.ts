@@ -23,6 +23,7 @@ export const blobLinksFact: Fact<{ readonly done: boolean }> = {
   parse(exit) {
     if (exit.code === CURL_CANNOT_CONNECT) return null
     const jobs = exit.code === 0 ? getProperty(parseJson(exit.stdout), 'jobs') : undefined
+    if (jobs === null) return { done: false }
     if (!Array.isArray(jobs)) return undefined
     return { done: jobs.some(job => getProperty(job as never, 'status') === 'done') }
   },

@@ -7,8 +7,8 @@ import { FATAL_LINE } from '../docker/api.ts'
 import { guardedRunScript, sweepScript, wipeScript } from './scripts.ts'
 
 /**
- * The DTR commands and API calls that runbook uses, each with its documentation and DTR versions.
- * A test compares the generated commands with this list.
+ * The DTR commands that runbook uses, each with its documentation and DTR versions.
+ * A test compares the generated commands with this list. The API calls are in test/unit/vendorApi/calls.yml.
  */
 export const dtrVendorCommands = [
   {
@@ -69,62 +69,6 @@ export const dtrVendorCommands = [
     source:
       'docker/docs reference/dtr/2.7/cli/restore.md, ee/dtr/admin/disaster-recovery/restore-from-backup.md; no --nfs-options. Whether certificates of the archive or of the flags count is unconfirmed',
     versions: '2.6 to 2.10',
-  },
-  {
-    name: 'ping',
-    form: 'GET /_ping',
-    source: 'docker/docs ee/dtr/admin/configure/use-a-load-balancer.md',
-    versions: '2.3 and later',
-  },
-  {
-    name: 'cluster_status',
-    form: 'GET /api/v0/meta/cluster_status (basic authentication, administrator)',
-    source: 'docker/docs ee/dtr/admin/monitor-and-troubleshoot/index.md, API of DTR 2.7, joeabbey/diver',
-    versions: '2.6 to 2.10',
-  },
-  {
-    name: 'settings',
-    form: 'GET /api/v0/meta/settings',
-    source: 'docker/docs API of DTR 2.7, joeabbey/diver',
-    versions: '2.6 to 2.10',
-  },
-  {
-    name: 'storage',
-    form: 'PUT /api/v0/admin/settings/registry/simple while the registry is empty',
-    source: 'several public install scripts',
-    versions: '2.2 to 2.5 seen; later unconfirmed, so what GET then says decides',
-  },
-  {
-    name: 'keep-metadata',
-    form: 'GET, then PUT /api/v0/admin/settings/registry with another storage and keep_metadata: true at the top',
-    source:
-      'docker/docs ee/dtr/admin/configure/external-storage/storage-backend-migration.md, release notes; no capture of the document: where it has no storage at its top nothing is changed',
-    versions: '2.6.6 and later',
-  },
-  {
-    name: 'read-only',
-    form: 'POST /api/v0/meta/settings {readOnlyRegistry}',
-    source: 'docker/docs ee/dtr/admin/configure/external-storage/storage-backend-migration.md',
-    versions: '2.6 to 2.10',
-  },
-  {
-    name: 'features',
-    form: 'GET /api/v0/meta/features, whose ucpHost is the UCP that is asked',
-    source: 'joeabbey/diver, its tests hold an answer of 2.4 or 2.5 (db_version 290)',
-    versions: '2.4 and later, unconfirmed for each: without ucpHost nothing is changed',
-  },
-  {
-    name: 'jobs',
-    form: 'GET /api/v0/jobs?action=metadatastoremigration&worker=any&running=any',
-    source: 'docker/docs ee/dtr/admin/configure/garbage-collection.md, manage-jobs/audit-jobs-via-api.md',
-    versions: '2.6, on the way from 2.5 to 2.7',
-  },
-  { name: 'ca', form: 'GET /ca', source: 'docker/docs ee/dtr/user/access-dtr/index.md', versions: '2.x' },
-  {
-    name: 'repository',
-    form: 'GET, POST /api/v0/repositories/NAMESPACE {name, shortDescription, visibility}',
-    source: 'public push scripts',
-    versions: '2.x',
   },
 ] as const
 

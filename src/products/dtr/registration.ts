@@ -8,7 +8,7 @@ import { normalizeHostName } from './settings.ts'
 /** UCP's configuration has one `[[registries]]` block for each DTR. The script adds the outer brackets. */
 export const REGISTRIES_SECTION = '[registries]'
 
-/** Source: docker/docs ee/ucp/admin/configure/ucp-configuration-file.md, "registries array". */
+/** Source: docker/docs ee/ucp/admin/configure/ucp-configuration-file.md, "registries array". The API description spells the key `hostAddress`. */
 export const registrationFact: Fact<{ readonly registered: boolean }> = {
   name: 'dtr.registration',
   subject: () => "DTR's registration with UCP",
@@ -21,7 +21,7 @@ export const registrationFact: Fact<{ readonly registered: boolean }> = {
     const config = ucpConfigFact.parse(exit, args)
     if (config === null) return null
     if (config?.login !== 'ok') return undefined
-    const addresses = [...exit.stdout.matchAll(/^\s*host_address\s*=\s*["'](?:https:\/\/)?([^"'/]*)/gm)]
+    const addresses = [...exit.stdout.matchAll(/^\s*host(?:_a|A)ddress\s*=\s*["'](?:https:\/\/)?([^"'/]*)/gm)]
     const name = requireStringArg(args, 'name')
     return { registered: addresses.some(([, address = '']) => normalizeHostName(address) === name) }
   },

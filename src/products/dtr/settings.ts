@@ -63,11 +63,12 @@ export function parseDtrSettings(stdout: string): OrRefused<DtrSettings> | undef
   if (failure) return { code: failure.code }
   const [meta, registry, repositories] = answers.map(response => response.body)
   const listed = getProperty(repositories, 'repositories')
-  if (!isObject(meta) || !isObject(registry) || !Array.isArray(listed)) return undefined
+  // Servers written in Go may return null for an empty list.
+  if (!isObject(meta) || !isObject(registry) || !(listed === null || Array.isArray(listed))) return undefined
   return {
     host: normalizeHostName(stringOrEmpty(getProperty(meta, 'dtrHost'))),
     storage: parseStorageSettings(meta, registry),
-    empty: listed.length === 0,
+    empty: listed === null || listed.length === 0,
     createOnPush: getProperty(meta, 'createRepositoryOnPush') === true,
     readOnly: getProperty(meta, 'readOnlyRegistry') === true,
     replicas: parseReplicaSettings(getProperty(meta, 'replicaSettings')),

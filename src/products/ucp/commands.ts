@@ -14,7 +14,7 @@ import {
   RELEASE_WORKER_SCRIPT,
 } from './scripts.ts'
 
-/** Vendor commands used for UCP, with sources and versions. A test compares the command builders with this list. */
+/** Vendor commands used for UCP, with sources and versions. The API calls are in test/unit/vendorApi/calls.yml. */
 export const ucpVendorCommands = [
   {
     name: 'install',
@@ -46,30 +46,6 @@ export const ucpVendorCommands = [
     form: 'docker swarm join, as POST /swarm/join on the engine of the new node so that the token is no argument',
     source: 'docker/docs engine/swarm/admin_guide.md, the API of the engine',
     versions: 'all engines with swarm mode',
-  },
-  {
-    name: 'ping',
-    form: 'GET /_ping, never HEAD (404)',
-    source: 'docker/docs ee/ucp/admin/monitor-and-troubleshoot/index.md',
-    versions: '2.x and later',
-  },
-  {
-    name: 'login',
-    form: 'POST /auth/login {username, password} answers auth_token',
-    source: 'docker/docs ee/ucp/user-access/cli.md',
-    versions: '2.x and later',
-  },
-  {
-    name: 'config-toml',
-    form: 'GET and PUT /api/ucp/config-toml',
-    source: 'docker/docs ee/ucp/admin/configure/ucp-configuration-file.md',
-    versions: '3.1 and later; 3.0 has the document as a config of the swarm, which service ucp-agent reads',
-  },
-  {
-    name: 'license',
-    form: 'POST /api/config/license {auto_refresh, license_config}',
-    source: 'two public install scripts; not in the manual: unconfirmed for 3.x',
-    versions: '2.x; 3.x unconfirmed. A licence given to install does not need it',
   },
   {
     name: 'certificates',
@@ -225,7 +201,7 @@ export function buildUploadLicenseCommand(
   }
 }
 
-/** Builds the command that writes a PEM file to UCP's certificate volume, readable only by root. */
+/** Builds the command that writes a PEM file to UCP's certificate volume. */
 export function buildWriteCertificateCommand(
   name: 'ca.pem' | 'cert.pem' | 'key.pem',
   content: Value,

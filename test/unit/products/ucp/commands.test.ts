@@ -23,10 +23,6 @@ describe('vendor commands', () => {
       'release',
       'uninstall-ucp',
       'join',
-      'ping',
-      'login',
-      'config-toml',
-      'license',
       'certificates',
     ])
     for (const { source, versions } of ucpVendorCommands) {
