@@ -38,12 +38,14 @@ async function loadProgram(version: string): Promise<Program> {
   // The validators are not committed since 86ba71fe.
   if (existsSync(join(folder, 'scripts/validators.ts')))
     execFileSync(process.execPath, ['--import', 'tsx', 'scripts/validators.ts'], { cwd: folder })
-  // Functions were renamed and moved between the versions, so each is looked up by all its names.
+  // Functions were renamed and moved between the versions, so each is looked up by all its names, the newest first.
   const find = (names: string) => {
-    const declaration = new RegExp(`export (?:async )?function (${names})\\((?!estate)`)
-    const source = sources.find(({ text }) => declaration.test(text))
-    if (source === undefined) throw new Error(`${version} exports none of ${names}`)
-    return { ...source, declaration, name: declaration.exec(source.text)?.[1] ?? '' }
+    for (const name of names.split('|')) {
+      const declaration = new RegExp(`export (?:async )?function (${name})\\((?!estate)`)
+      const source = sources.find(({ text }) => declaration.test(text))
+      if (source) return { ...source, declaration, name }
+    }
+    throw new Error(`${version} exports none of ${names}`)
   }
   const load = async <T>({ path, name }: { readonly path: string; readonly name: string }): Promise<T> =>
     ((await import(path)) as Record<string, T>)[name] as T
