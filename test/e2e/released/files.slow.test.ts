@@ -8,6 +8,7 @@ import { makeUpSecret } from '../../../src/adapters/secrets/madeUp.ts'
 import { openStore } from '../../../src/adapters/stores/open.ts'
 import { listBackupSummaries } from '../../../src/adapters/stores/backupSets.ts'
 import { listRecordQueries, readRecordCopies } from '../../../src/diagnosis/record.ts'
+import { embedScript } from '../../../src/embed/script.ts'
 import { getServiceKeys } from '../../../src/simulated/state/customServices.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import { identityFact, NOTES_DIR } from '../../../src/products/customServices/identity.ts'
@@ -91,9 +92,11 @@ it.each(releasesWith('migrate/harbor.yml'))('the Harbor settings of %s are read 
   expect(loadSettingsFile('migrate/harbor.yml', released)).toMatchObject(projects)
 })
 
-const LEDGER_DIGESTS: { readonly [version: string]: readonly string[] } = {
-  '62d1fbdd': ['sha256:6fe9b70b', 'sha256:76d445d3', 'sha256:84a49fe8'],
-  d4e1e101: ['sha256:6f19eaff', 'sha256:64a44d9f', 'sha256:7f0c80bb'],
+const LEDGER_DIGESTS: { readonly [version: string]: { readonly [image: string]: string | undefined } } = {
+  '62d1fbdd': { 'api:1.0': '6fe9b70b', 'web:1.0': '76d445d3', 'web:latest': '84a49fe8' },
+  d4e1e101: { 'api:1.0': '6f19eaff', 'web:1.0': '64a44d9f', 'web:latest': '7f0c80bb' },
+  // This copy was killed before it came to tag 1.
+  '86ba71fe': { 'web:3': '153d0df0', 'web:2': '66603756', 'web:1': undefined },
 }
 
 it.each(releasesWith('migrate/.runbook/runs/ledgers'))(
@@ -105,13 +108,12 @@ it.each(releasesWith('migrate/.runbook/runs/ledgers'))(
     }
     const runsDir = join(released, 'migrate/.runbook/runs')
     const ledger = openLedger(registries as OpenImageCopy, { runsDir, isReadOnly: true })
-    const findDigest = (name: string, tag: string) =>
-      ledger.get({ source: name, target: name }, tag, '', '')?.slice(0, 15)
-    expect([
-      findDigest('team/api', '1.0'),
-      findDigest('team/web', '1.0'),
-      findDigest('team/web', 'latest'),
-    ]).toEqual(LEDGER_DIGESTS[version])
+    for (const [image, digest] of Object.entries(LEDGER_DIGESTS[version] ?? expect.fail('no digests'))) {
+      const [name = '', tag = ''] = `team/${image}`.split(':')
+      expect(ledger.get({ source: name, target: name }, tag, '', '')?.slice(0, 15)).toBe(
+        digest && `sha256:${digest}`,
+      )
+    }
     expect(ledger.problem()).toBeUndefined()
   },
 )
@@ -245,6 +247,30 @@ it.each(releasesWith('service-host'))(
         sets: [{ set: backupName, trials }],
       })
     }
+  },
+)
+
+it.each(releasesWith('notes/config.extends-staging.yml'))(
+  'an environment of %s is merged as it was',
+  async (_, released) => {
+    const printed = await openFolder(join(released, 'playbooks')).run('config extends-staging.yml')
+    expect(parse(printed)).toEqual(
+      parse(readFileSync(join(released, 'notes/config.extends-staging.yml'), 'utf8')),
+    )
+  },
+)
+
+it.each(releasesWith('notes/inventory.postgresql.dump'))(
+  'a dump of %s gives its inventory and settings',
+  (_, released) => {
+    const script = `${embedScript('products/volumes/settings.sh')}
+    archive=inventory.postgresql.dump data=volume
+    mkdir volume && echo 15 >volume/PG_VERSION && extract_inventory $archive && put_settings PG_VERSION && read_inventory $archive`
+    const cwd = join(released, 'notes')
+    expect(execFileSync('sh', ['-c', script], { cwd, encoding: 'utf8' })).toContain(
+      '\ntable shop.public.orders\t2\t10543898\t',
+    )
+    expect(readFileSync(join(cwd, 'volume/postgresql.auto.conf'), 'utf8')).toContain("work_mem = '8MB'")
   },
 )
 

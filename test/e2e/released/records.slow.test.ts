@@ -28,8 +28,9 @@ describe.each(unpackReleases())('what %s recorded', { timeout: 60_000 }, (versio
   it.each([
     ['runs/.runbook/runs', 'done'],
     ['backups/runs', 'done'],
-    ...(existsSync(join(here, 'demo')) ? [['demo/.runbook/runs', 'done']] : []),
-    ...(existsSync(join(here, 'service-host')) ? [['service-host/.runbook/runs', 'done']] : []),
+    ...['demo', 'service-host', 'backups-restic']
+      .filter(name => existsSync(join(here, name)))
+      .map(name => [`${name}/.runbook/runs`, 'done']),
     ...interrupted.map((name): [string, string] => [`interrupted/${name}/.runbook/runs`, 'not ended']),
   ])('the runs in %s: %s', async (runsDir, outcome) => {
     const ids = readdirSync(join(here, runsDir)).sort()

@@ -14,6 +14,7 @@ import { tmpdir, uptime, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { createDemoClock } from '../../support/demoClock.ts'
+import { whyMissing } from '../../support/programs.ts'
 import type { RunOrigin } from '../../../src/workflow/runs/runFolder.ts'
 import { captureIo } from '../cli/captureIo.ts'
 import { typed } from '../cli/readLine.ts'
@@ -245,6 +246,44 @@ it
     await expect(rollBack()).rejects.toThrow(/frozen by root@(vm|ops).*(audit|release)/)
     expect(await rollBack('--despite-freeze', 'test'), output.out + output.err).toBe(0)
     expect(readFileSync(join(root, 'srv/app/conf'), 'utf8')).toBe('a=1\nswap on\n')
+  },
+  120_000,
+)
+
+/** Stands in for systemd, with one unit that is active while a file exists. */
+const SYSTEMCTL = `#!/bin/sh
+state=inactive; [ ! -e /srv/app/db.up ] || state=active
+case $1 in
+  start) : >/srv/app/db.up ;;
+  stop) rm -f /srv/app/db.up ;;
+  is-active) [ "$2" = --quiet ] || echo $state; [ $state = active ] ;;
+  show) if [ "$2" = --value ]; then echo loaded; else printf 'LoadState=loaded\\nActiveState=%s\\n' $state; fi ;;
+esac
+`
+
+it
+  .skipIf((why ?? whyMissing('restic')) !== undefined)
+  .each(releases.filter(([, released]) => existsSync(join(released, 'backups-restic'))))(
+  'a service is restored from the real restic repository of %s',
+  async (_, released) => {
+    const root = join(released, 'backups-restic')
+    for (const folder of ['lib', 'log', 'tmp', 'sbin']) mkdirSync(join(root, folder))
+    execFileSync('tar', ['-xzf', join(root, 'host-folder.tar.gz'), '-C', join(root, 'lib')])
+    execFileSync('tar', ['-xzf', join(root, 'host-files.tar.gz'), '-C', root])
+    cpSync(join(root, 'repository'), join(root, 'srv/ops/backups-restic/repository'), { recursive: true })
+    writeFileSync(join(root, 'sbin/systemctl'), SYSTEMCTL, { mode: 0o755 })
+    const { output } = await serveHost(
+      root,
+      'mount --bind "$0/srv" /srv && mount --bind "$0/sbin" /usr/local/sbin || exit',
+    )
+    const io = { ...output.io, env: { RESTIC_PASSWORD: 'throw-away' } }
+    const [first = ''] = readdirSync(join(root, 'backups')).sort()
+    for (const line of [
+      'backup verify site.yml --backup second',
+      `restore site.yml --service db --backup ${first} --yes-name site`,
+    ])
+      expect(await typed(line.split(' '), io), output.out + output.err).toBe(0)
+    expect(readFileSync(join(root, 'srv/app/db/rows'), 'utf8')).toBe('tea\nmilk\n')
   },
   120_000,
 )

@@ -49,7 +49,7 @@ it.each(releasesWith('sandbox'))(
 
 it.each(releasesWith('backups-volumes'))(
   'the dumped and the copied volume in a backup set of %s are restored on new hosts',
-  (_, released) => {
+  (version, released) => {
     const { cwd, run } = startSandbox(released, 'backups-volumes', 'sandbox up stack.yml --bare')
     cpSync(join(released, 'backups-volumes/backups'), join(cwd, 'backups'), { recursive: true })
     const [soundSet = ''] = readdirSync(join(cwd, 'backups')).sort()
@@ -58,10 +58,12 @@ it.each(releasesWith('backups-volumes'))(
     expect(run('sandbox data shop_orders')).toMatch(/milk[^]*tea|tea[^]*milk/)
     expect(run('sandbox data shop_uploads')).toMatch(/a\.png[^]*b\.png/)
     if (!existsSync(join(cwd, 'backups/damaged'))) return
-    // The later backup set has `sugar` too, and only its dump of shop_jobs is damaged.
+    // The later backup set has `sugar` too. Its damaged dump is that of shop_jobs in 0779a06d, and since then that of shop_orders.
     const volumes = ['shop_orders', 'shop_jobs', 'shop_pages', '/srv/reports']
     const contents = volumes.map(volume => run(`sandbox data ${volume}`))
-    expect(contents.join('')).toMatch(/sugar[^]*mail[^]*home[^]*q1\.pdf/)
+    expect(contents[0]?.includes('sugar')).toBe(version === '0779a06d')
+    expect(contents.join('')).toMatch(/mail[^]*home[^]*q1\.pdf/)
+    if (version !== '0779a06d') expect(run('sandbox data shop_events')).toContain('login')
   },
   120_000,
 )
@@ -125,70 +127,112 @@ describe.each(releasesWith('status/stack-down.json'))(
   },
 )
 
-describe.each(releasesWith('sandboxes.tar.br'))('a sandbox of %s', { timeout: 120_000 }, (_, released) => {
-  const read = (name: string): string => readFileSync(join(released, 'status', name), 'utf8')
-  beforeAll(() => {
-    const input = brotliDecompressSync(readFileSync(join(released, 'sandboxes.tar.br')))
-    mkdirSync(join(released, 'sandboxes'))
-    execFileSync('tar', ['-x', '-C', join(released, 'sandboxes')], { input })
-  })
+describe.each(releasesWith('sandboxes.tar.br'))(
+  'a sandbox of %s',
+  { timeout: 120_000 },
+  (version, released) => {
+    /** Later versions have a volume of MongoDB too, and four more sandboxes. */
+    const isFirstArchive = version === '0779a06d'
+    const read = (name: string): string => readFileSync(join(released, 'status', name), 'utf8')
+    beforeAll(() => {
+      const input = brotliDecompressSync(readFileSync(join(released, 'sandboxes.tar.br')))
+      mkdirSync(join(released, 'sandboxes'))
+      execFileSync('tar', ['-x', '-C', join(released, 'sandboxes')], { input })
+    })
 
-  /** Starts a sandbox, and tells its only run where the playbook is now. */
-  function startInterrupted(name: string) {
-    const { cwd, run } = startSandbox(released, `sandboxes/${name}/sandbox`)
-    const [id = ''] = readdirSync(join(cwd, '.runbook/runs'))
-    const origin = join(cwd, '.runbook/runs', id, 'run.json')
-    writeFileSync(origin, readFileSync(origin, 'utf8').replaceAll(`/srv/ops/${name}/sandbox`, cwd))
-    return run
-  }
+    /** Starts a sandbox, and tells its only run where the playbook is now. */
+    function startInterrupted(name: string) {
+      const { cwd, run } = startSandbox(released, `sandboxes/${name}/sandbox`)
+      const [id = ''] = readdirSync(join(cwd, '.runbook/runs'))
+      const origin = join(cwd, '.runbook/runs', id, 'run.json')
+      writeFileSync(origin, readFileSync(origin, 'utf8').replaceAll(`/srv/ops/${name}/sandbox`, cwd))
+      return run
+    }
 
-  it('has its releases, pins and series, and the trials and damage of its backup sets', () => {
-    const { greeting, run } = startSandbox(released, 'sandboxes/shop/sandbox')
-    expect(greeting).toMatch(/w1: .*off/)
-    run('sandbox repair')
-    expect(parseLines(run('history stack.yml --stack shop --json'))).toMatchObject(
-      parseLines(read('releases.jsonl')),
-    )
-    expect(JSON.parse(run('backup list stack.yml --json'))).toMatchObject(
-      JSON.parse(read('backups.json')) as object,
-    )
-    expect(listSeries(run('status stack.yml --format prometheus'))).toEqual(
-      expect.arrayContaining([...listSeries(read('stack-damaged.prom'))]),
-    )
-    run('plan stack.yml --detailed-exitcode')
-  })
+    it('has its releases, pins and series, and the trials and damage of its backup sets', () => {
+      const { greeting, run } = startSandbox(released, 'sandboxes/shop/sandbox')
+      expect(greeting).toMatch(/w1: .*off/)
+      run('sandbox repair')
+      expect(parseLines(run('history stack.yml --stack shop --json'))).toMatchObject(
+        parseLines(read('releases.jsonl')),
+      )
+      expect(JSON.parse(run('backup list stack.yml --json'))).toMatchObject(
+        JSON.parse(read('backups.json')) as object,
+      )
+      expect(listSeries(run('status stack.yml --format prometheus'))).toEqual(
+        expect.arrayContaining([...listSeries(read('stack-damaged.prom'))]),
+      )
+      run('plan stack.yml --detailed-exitcode')
+    })
 
-  it('finishes the trial that was killed', () => {
-    const run = startInterrupted('trial')
-    const listTrialTimes = (): string[] => run('backup list stack.yml --json').match(/"at":"[^"]*"/g) ?? []
-    const earlierTimes = listTrialTimes()
-    run('resume')
-    expect(listTrialTimes().filter(time => !earlierTimes.includes(time))).toHaveLength(5)
-    expect(run('sandbox data shop_orders')).toBe('shop_orders: tea, milk\n')
-  })
+    it('finishes the trial that was killed', () => {
+      const run = startInterrupted('trial')
+      const listTrialTimes = (): string[] => run('backup list stack.yml --json').match(/"at":"[^"]*"/g) ?? []
+      const earlierTimes = listTrialTimes()
+      run('resume')
+      expect(listTrialTimes().filter(time => !earlierTimes.includes(time))).toHaveLength(
+        isFirstArchive ? 5 : 6,
+      )
+      expect(run('sandbox data shop_orders')).toBe('shop_orders: tea, milk\n')
+    })
 
-  it('finishes the restore that was killed while its service was stopped', () => {
-    const run = startInterrupted('restore')
-    expect(run('resume')).toContain('2 rows in service shop_db; the backup had 2')
-    expect(run('sandbox data shop_orders')).toBe('shop_orders: tea, milk\n')
-  })
+    it('finishes the restore that was killed while its service was stopped', () => {
+      const run = startInterrupted('restore')
+      expect(run('resume')).toContain('2 rows in service shop_db; the backup had 2')
+      expect(run('sandbox data shop_orders')).toBe('shop_orders: tea, milk\n')
+    })
 
-  it("has a service whose members' notes need no change", () => {
-    startSandbox(released, 'sandboxes/etcd/sandbox').run('plan site.yml --detailed-exitcode')
-  })
+    it("has a service whose members' notes need no change", () => {
+      startSandbox(released, 'sandboxes/etcd/sandbox').run('plan site.yml --detailed-exitcode')
+    })
 
-  it('serves without the replicas that were given up', () => {
-    const { run } = startSandbox(released, 'sandboxes/dtr/sandbox')
-    expect(run('status site.yml', 11)).toMatch(/All is served[^]*1 of 1 replica/)
-  })
-})
+    it('serves without the replicas that were given up', () => {
+      const { run } = startSandbox(released, 'sandboxes/dtr/sandbox')
+      expect(run('status site.yml', 11)).toMatch(/All is served[^]*1 of 1 replica/)
+    })
+
+    if (isFirstArchive) return
+
+    it('finishes the repair that was killed as it began to restore a volume', () => {
+      const run = startInterrupted('repair')
+      run('resume')
+      expect(run('sandbox data shop_orders')).toBe('shop_orders: tea, milk\n')
+    })
+
+    it('finishes the release that was killed after its migration', () => {
+      const run = startInterrupted('migration')
+      run('resume')
+      run('plan production.yml --set tag=2 --detailed-exitcode')
+    })
+
+    it('restores volumes from their snapshots', () => {
+      const { run } = startSandbox(released, 'sandboxes/restic/sandbox')
+      expect(JSON.parse(run('backup list stack.yml --json'))).toMatchObject(
+        JSON.parse(read('backups-restic.json')) as object,
+      )
+      for (const volume of ['shop_orders', 'shop_uploads']) run(`sandbox data ${volume} late`)
+      run('restore stack.yml --volume orders,uploads --yes-name volumes')
+      expect(run('sandbox data shop_orders')).toBe('shop_orders: tea, milk\n')
+      expect(run('sandbox data shop_uploads')).toBe('shop_uploads: a.png\n')
+    })
+
+    it('restores images from their snapshot', () => {
+      const { run } = startSandbox(released, 'sandboxes/restic-registry/sandbox')
+      run('sandbox break images')
+      expect(run('restore registry-ha.yml --backup restic --yes-name registry-ha')).toContain(
+        'comes back: the images',
+      )
+      run('sandbox pull team/app:1')
+    })
+  },
+)
 
 describe.each(releasesWith('status'))('the status that %s printed', (_, released) => {
   const schema = JSON.parse(
     readFileSync(join(findPackageRoot(), 'schemas/status.schema.json'), 'utf8'),
   ) as object
   const reports = readdirSync(join(released, 'status')).filter(
-    name => name.endsWith('.json') && name !== 'backups.json',
+    name => name.endsWith('.json') && !name.startsWith('backups'),
   )
   it.each(reports)("in %s fits today's schema", name => {
     const validate = new Ajv2020({ strict: true, strictRequired: false }).compile(schema)
@@ -196,3 +240,16 @@ describe.each(releasesWith('status'))('the status that %s printed', (_, released
     expect(validate(report), JSON.stringify(validate.errors)).toBe(true)
   })
 })
+
+it.each(releasesWith('status/repair.jsonl'))(
+  "the events of a repair by %s fit today's schema",
+  (_, released) => {
+    const schema = JSON.parse(
+      readFileSync(join(findPackageRoot(), 'schemas/events.schema.json'), 'utf8'),
+    ) as object
+    const validate = new Ajv2020({ strict: false }).compile(schema)
+    // The last line is the status after the repair.
+    for (const event of parseLines(readFileSync(join(released, 'status/repair.jsonl'), 'utf8')).slice(0, -1))
+      expect(validate(event), JSON.stringify(event)).toBe(true)
+  },
+)
