@@ -149,7 +149,7 @@ const trials: readonly Trial[] = [
     what: 'is understood, and understands',
     held: root => {
       // As the engine would run it in UCP's container, where nothing listens here.
-      const docker = `#!/bin/sh\nshift\n[ "$1" != --env ] || { export "$2"; shift 2; }\nshift\nexec "$@"\n`
+      const docker = `#!/bin/sh\nshift\nwhile [ "$1" = --env ]; do export "$2"; shift 2; done\nshift\nexec "$@"\n`
       put(root, '/usr/local/bin/docker', docker, 0o755)
       put(root, '/usr/local/sbin/.keep', '')
       for (const name of ['ca', 'cert', 'key'])

@@ -254,6 +254,22 @@ describe("UCP's databases alone", () => {
     },
   )
 
+  it.each(['', 'ETCDCTL_ENDPOINTS=x ETCDCTL_CACERT=x ETCDCTL_CERT=x ETCDCTL_KEY=x ETCDCTL_DIAL_TIMEOUT=9s'])(
+    'etcd: its health is read in a container with the variables "%s"',
+    async variables => {
+      // Like etcdctl 3.4, it refuses a flag that repeats a variable.
+      const etcdctl = `for word; do case $word in
+  --endpoint) echo 'Error: unknown flag: --endpoint'; exit 1 ;;
+  --*) ! printenv "ETCDCTL_$(echo "\${word#--}" | tr a-z- A-Z_)" || { echo 'conflicting environment variable'; exit 1; } ;;
+esac; done
+case "$* $ETCDCTL_KEY" in *health*/key.pem | */key.pem*health*) echo 'https://127.0.0.1:2379 is healthy: committed' ;; esac`
+      const exec = `exec*) shift; export A=1 ${variables}; while [ "$1" = --env ]; do export "$2"; shift 2; done; shift; exec "$@" ;;`
+      const [, , script = ''] = etcdHealthFact.probe(undefined).argv.map(String)
+      const { code, ...output } = await host(exec, { etcdctl }).run(script, [])
+      expect(etcdHealthFact.parse({ code: code ?? 1, ...output }, undefined)).toEqual({ healthy: true })
+    },
+  )
+
   it('auth store: restarted and asked again for what is known to happen, given up for anything else', async () => {
     const words = ['docker/ucp-auth:3.2.6', '198.51.100.13', '1', retryableErrors.authStore]
     const one = host(`
