@@ -117,7 +117,11 @@ export function findSwarmIfManagerWithQuorum(
 function simulateListObjects(host: string, simulation: Simulation): Exit {
   const swarm = findSwarmIfManagerWithQuorum(simulation, host)?.swarm
   if (!swarm) return daemonError(NOT_A_MANAGER)
+  const homes = [swarm, ...Object.values(swarm.stacks ?? {})].flatMap(owner =>
+    Object.values(owner.homes ?? {}),
+  )
   return exitWithLines([
+    ...homes.map(({ createdMs = 0 }) => `config runbook_volume_${Math.floor(createdMs)}`),
     ...listServiceNames(swarm).map(name => `service ${name}`),
     ...Object.keys(swarm.configs).map(name => `config ${name}`),
     ...(swarm.networks ?? []).map(name => `network ${name}`),
