@@ -93,7 +93,7 @@ export const suites: readonly Suite[] = [
     ['galera', 'release', 26, runLabFiles('galera'), long],
     ['earlier-versions', 'release', 30, runLabFiles('newestVersion earlierData'), long],
     ['restore', 'release', 20, runLabFiles('apply totalLossRegistry'), long],
-    ['volumes', 'release', 17, runLabFiles('volumes folders'), long],
+    ['volumes', 'release', 21, runLabFiles('volumes folders secondSwarm'), long],
     ['quorum', 'release', 15, runLabFiles('quorum'), long],
     ['application', 'release', 14, runLabFiles('application'), long],
     ['databases', 'release', 25, runLabFiles('databases oddDatabases'), long],

@@ -56,8 +56,23 @@ function explainWhySecondSwarmCannotBeDissolved(
   const secondObjects = lookUpAnswer(swarmObjectsQuery(secondSwarmHost), facts)
   if (!primaryObjects || !secondObjects)
     return `its content could not be compared with the swarm of ${primary}`
-  const wouldBeLost = secondObjects.filter(name => !primaryObjects.includes(name))
+  const wouldBeLost = secondObjects.filter(
+    name => !primaryObjects.includes(name) && !isOwnLeftover(name, primaryObjects),
+  )
   if (wouldBeLost.length > 0) return `has what the swarm of ${primary} lacks: ${wouldBeLost.join(', ')}`
   const cannotBeMadeLeaderless = secondSwarmManagers.length === 1
   return cannotBeMadeLeaderless ? 'runbook never clears a manager that sees a leader' : undefined
+}
+
+const OWN_RECORD_OR_HELPER = /^(config runbook_volume_\d+|\w+ runbook-loader-\d+|network runbook-temporary)$/
+const RELEASE_RECORD = /^config (.+)_release_(\d+)(?:_done|_failed|_undone)?$/
+
+/** True for runbook's own records and helpers. The record of a newer release does count: somebody has deployed to the second swarm. */
+function isOwnLeftover(object: string, primaryObjects: readonly string[]): boolean {
+  const [, stack, release] = RELEASE_RECORD.exec(object) ?? []
+  if (stack === undefined) return OWN_RECORD_OR_HELPER.test(object)
+  return primaryObjects.some(other => {
+    const [, otherStack, otherRelease] = RELEASE_RECORD.exec(other) ?? []
+    return otherStack === stack && Number(otherRelease) >= Number(release)
+  })
 }
