@@ -21,6 +21,7 @@ describe.skipIf(reason !== undefined)(
   () => {
     let site: Site
     let pushed: readonly PushedImage[]
+    let isUpgradeWaiting = false
     stopAtFirstFailure()
 
     async function backUp(): Promise<void> {
@@ -42,7 +43,7 @@ describe.skipIf(reason !== undefined)(
       const { code, out, err } = await site.run(['repair', example, '--yes', ...flags])
       console.info(`${out}\n${err}`)
       expect(code).toBe(0)
-      expect(err).toContain('An edit is waiting')
+      expect(err.includes('An edit is waiting')).toBe(isUpgradeWaiting)
       expect(await findLostImages(site.lab.host('w1'), pushed)).toEqual([])
       const listImages = (host: string, name: string) =>
         site.lab.host(host).must(`docker ps --filter name=${name} --format '{{.Image}}'`)
@@ -51,8 +52,10 @@ describe.skipIf(reason !== undefined)(
       return out + err
     }
 
-    async function restoreWithSurvivor(): Promise<void> {
-      await loseEverything(site, { d3: 'docker docker.socket' })
+    const restoreWithSurvivor = () => loseAndRestore({ d3: 'docker docker.socket' })
+
+    async function loseAndRestore(survivors = {}): Promise<void> {
+      await loseEverything(site, survivors)
       await repair('--restore', readdirSync(join(site.directory, 'backups')).sort().at(-1) ?? '')
       expect(await site.run(['status', example, '--verbose']).then(({ out }) => out)).toContain(
         '3 of 3 replicas',
@@ -73,11 +76,16 @@ describe.skipIf(reason !== undefined)(
       pushed = await pushImages(site, 'w2', ['1', '2', '3'])
       await backUp()
       expect(await site.done('status', example, '--verbose')).toMatch(/own images +d1 +6 of 6 tags/)
-      site.set('ucp.version', '3.2.7')
-      site.set('dtr.version', '2.7.8')
     })
 
+    test('all hosts and the storage are lost: one repair brings all six tags back', () => loseAndRestore())
+
     test('two of three replicas are destroyed: the survivor is repaired, and they join again', async () => {
+      await site.done('apply', example, '--yes')
+      await backUp()
+      site.set('ucp.version', '3.2.7')
+      site.set('dtr.version', '2.7.8')
+      isUpgradeWaiting = true
       const destroy =
         'docker rm -f $(docker ps -aq -f name=dtr-); docker volume rm $(docker volume ls -q -f name=dtr-)'
       for (const host of ['d1', 'd2']) await site.lab.host(host).exec(destroy)
