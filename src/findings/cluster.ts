@@ -9,7 +9,7 @@ export const clusterDocs = {
     blocks: ['recover'],
     title: 'Managers that were given up have formed a second swarm with its own data',
     acceptable: true,
-    why: 'Managers that were given up have returned together and elected a leader among themselves. Clients may have written to this second swarm. Two swarms cannot be merged, so rejoining these managers discards those writes. runbook compares the services, configs, secrets and networks of the two swarms, by name only.',
+    why: 'Managers that were given up have returned together and elected a leader among themselves. Clients may have written to this second swarm. Two swarms cannot be merged, so rejoining these managers discards those writes. runbook compares the services, configs, secrets and networks of the two swarms, by name only. Its own records do not count, except that of a newer release.',
     fix: 'Create what you still need in the swarm that goes on. Then run `docker swarm leave --force` on each host of the second swarm, or accept the finding, and run `runbook recover site-rejoin FILE`. To keep the second swarm instead, make the managers of the other one leave.',
     sources: swarmAdminGuide,
   },
@@ -50,7 +50,7 @@ export const clusterDocs = {
     title: 'The swarm has lost its quorum, and too few managers are left to regain it',
     severity: 'error',
     blocks: ['apply', 'restore'],
-    why: "At least half of the swarm's managers are missing: they were rebuilt, are unreachable or left out, or are stopped and were removed from the playbook. The remaining managers cannot elect a leader, and no node can join a swarm without a leader.",
+    why: "At least half of the swarm's managers are missing: they were rebuilt, are unreachable or left out, or are stopped and were removed from the playbook. The remaining managers cannot elect a leader, and no node can join a swarm without a leader. As a warning: the swarm was rebuilt from one manager, and UCP's databases still count on the others.",
     fix: 'Bring back the managers that still exist. If that is not enough, run `runbook recover FILE`. It names the recipe that rebuilds the swarm from a surviving manager.',
   },
   RB0810: {
@@ -73,7 +73,7 @@ export const clusterDocs = {
     severity: 'error',
     blocks: ['apply', 'restore'],
     why: 'After Docker starts, a swarm node is pending for a few seconds until it reaches a manager. The node is still a member of the swarm, so runbook neither rejoins it nor treats it as lost.',
-    fix: 'Run the command again in half a minute. If the node stays pending, see whether it reaches port 2377 of the managers. If it cannot come back, run `docker swarm leave --force` on it: `runbook apply` then removes the old node and joins the host again. A manager may only be given up while the others have their quorum.',
+    fix: 'Run the command again in half a minute. If the node stays pending, see whether it reaches port 2377 of the managers. If it cannot come back, and other managers have their quorum, run `docker swarm leave --force` on it: `runbook apply` then removes the old node and joins the host again. Without that quorum it may have the last copy of the swarm: run `runbook repair FILE`.',
   },
   RB0813: {
     title: 'The swarm was created with network settings that differ from the playbook',
@@ -81,7 +81,7 @@ export const clusterDocs = {
     blocks: ['apply'],
     acceptable: true,
     why: 'The address ranges and the port for container traffic are fixed when a swarm is created, and cannot be changed later.',
-    fix: 'Set the key to the current value shown in the message, or delete the key. Other settings need a new swarm: `runbook reset`, then apply, which stops all workloads of the current cluster.',
+    fix: 'Set the key to the current value shown in the message, or delete the key. Other settings need a new swarm: `runbook reset`, then apply, which stops all workloads and deletes the services, secrets and configs. Make a backup first.',
     sources: ['https://docs.docker.com/reference/cli/docker/swarm/init/'],
   },
   RB0814: {
@@ -139,7 +139,7 @@ export const clusterDocs = {
     blocks: ['apply'],
     acceptable: true,
     why: "`podCidr` can only be set when UCP is installed. Pods, routes and the hosts' network rules depend on that range, so it cannot be changed later.",
-    fix: 'Set `ucp.podCidr` to the range that UCP currently uses. Another range needs a new cluster, or `runbook reset` and an apply, which stops all workloads of the current cluster.',
+    fix: 'Set `ucp.podCidr` to the range that UCP currently uses. Another range needs a new cluster, or `runbook reset` and an apply, which stops all workloads and deletes the data of the swarm, UCP and DTR. Make a backup first.',
     sources: ['https://github.com/docker/docs/commits/main/reference/ucp/3.2/cli/install.md'],
   },
   RB0830: {

@@ -42,7 +42,7 @@ export const dtrDocs = {
     severity: 'error',
     blocks: ['apply', 'restore', 'recover'],
     why: "A host can run only one DTR replica, and this host has containers or volumes of another one. A new replica would conflict with them over ports. runbook does not delete them, because they may have the only copy of DTR's metadata.",
-    fix: 'To keep it, write its id in the playbook. To drop it, destroy that id on its host (after `remove`, if the database still knows it).',
+    fix: 'To keep it, write its id in the playbook. Drop it only while other replicas or a backup have the metadata: destroy that id on its host (after `remove`, if the database still knows it).',
   },
   RB0851: {
     title: 'The plan upgrades the registry to a newer DTR version',

@@ -35,7 +35,7 @@ export const restoreDocs = {
     title: 'The backup cannot be restored while a swarm or UCP is running',
     severity: 'error',
     why: 'Restoring a backup while a swarm is running would create a second, separate swarm. UCP also cannot be restored over an existing UCP installation.',
-    fix: 'Remove what is there (`runbook reset FILE`), or repair it instead: `runbook status FILE` says what it is.',
+    fix: '`runbook status FILE` says what is there, and how to repair it. It may have the only copy of what was written since the backup. To discard it, first check the set with `runbook backup verify FILE`, then run `runbook reset FILE`.',
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/restore/restore-ucp.md'],
   },
   RB0535: {

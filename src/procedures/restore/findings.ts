@@ -168,16 +168,19 @@ function checkRunningCluster(topology: Topology, backupSet: BackupSet, facts: Fa
       const message = `${host} is in a swarm (${state}), so a restore would create a second swarm`
       const help =
         listAdviceForSwarmOutages(facts, [host], getClusterSectionName(topology))[0] ??
-        'remove the old cluster with `runbook reset`, or what is left of it with `docker swarm leave --force`'
+        `${KEEP_OR_DISCARD}, or \`docker swarm leave --force\` on ${host}`
       findings.push({ ...createFinding('RB0534', ['hosts', host], message, help), host })
     }
     if (lookUpAnswer(ucpNodeQuery(host), facts)) {
-      const help = 'uninstall UCP first: no part of UCP may run on any node'
+      const help = `no part of UCP may run on any node, but ${KEEP_OR_DISCARD}`
       findings.push({ ...createFinding('RB0534', ['hosts', host], `UCP is on ${host} already`, help), host })
     }
     return findings
   })
 }
+
+const KEEP_OR_DISCARD =
+  'it may have data that no backup has: see `runbook status FILE`. To discard it, first check the set with `runbook backup verify FILE`, then run `runbook reset FILE`'
 
 /** Reports a manager whose Docker Engine is not answering and might still be in the old swarm. Skips unreachable and lost hosts. */
 function reportUnresponsiveManager(host: HostName, facts: Facts): readonly Finding[] {

@@ -274,7 +274,7 @@ export const ucpDeployingFact: Fact<{ readonly atWork: boolean }> = {
   subject: (_, host) => `an installation of UCP on ${host}`,
   reason: (state, host) =>
     state?.atWork
-      ? `containers of UCP run there, so an installation may be at work. A minute or two is usual. Where \`docker ps\` on ${host} shows no change it hangs: \`docker logs\` of them tells why. If they say "port is already allocated" after a power cut, restart Docker there; if the swarm has other managers, first check that they keep its quorum. Otherwise \`uninstall-ucp\` clears what it left`
+      ? `containers of UCP run there, so an installation may be at work. A minute or two is usual. Where \`docker ps\` on ${host} shows no change it hangs: \`docker logs\` of them tells why. If they say "port is already allocated" after a power cut, restart Docker there; if the swarm has other managers, first check that they keep its quorum. If UCP has ever worked there, remove nothing: it may have the only copy of the accounts, and \`runbook status\` names the repair. A first installation can begin again after \`runbook reset\`, which also dissolves the swarm`
       : undefined,
   about: 'Whether containers of UCP run on a host, those of an installation included: {atWork}.',
   scope: 'cluster',
