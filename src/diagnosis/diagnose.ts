@@ -37,8 +37,10 @@ import {
 import type { ClusterRecord } from './record.ts'
 import { type RecoveryContext, isSiteLost } from './recoveryContext.ts'
 import { diagnoseOpenRegistry, withoutNewOrRetiredRegistryHosts } from './registry.ts'
+import { findReplacedMembers } from './replacedMembers.ts'
 import { findEnginesToStart, isClusterAsleep } from './sleepingCluster.ts'
 import { isDtrStorageFailing, listHostsRefusedByStorage } from './storage.ts'
+import { findManagerWithUnrepairedUcp } from './survivingManager.ts'
 import { diagnoseSwarm } from './swarm.ts'
 import { hasEvenManagerCount } from './swarmHealth.ts'
 import { isMissingFromNodeList } from './swarmNodes.ts'
@@ -71,8 +73,12 @@ export function diagnose(
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
   const { diagnosis: ofDtr, membership } = assessDtr(context) ?? {}
   const { givenUp: recorded = [] } = record ?? {}
+  // A rebuilt swarm shows its former managers as workers until they are removed.
+  const isListedAsManager = (host: HostName) =>
+    nodes.some(node => node.hostname === host && node.role === 'manager')
   const isUnlisted = (host: HostName): boolean =>
-    nodes.length > 0 ? isMissingFromNodeList(nodes, host) : managers.includes(host) && recorded.includes(host)
+    isMissingFromNodeList(nodes, host) ||
+    (managers.includes(host) && recorded.includes(host) && !isListedAsManager(host))
   const hostsWithoutReplica =
     membership?.database === 'listed'
       ? listHostsWhoseReplicaIsNoMember(context)
@@ -88,6 +94,7 @@ export function diagnose(
     unlisted: [...managers, ...workers].filter(host => isSilent(host) && isUnlisted(host)),
     areSilentHomesUnlisted: silentVolumeHosts.length > 0 && silentVolumeHosts.every(isUnlisted),
     givenUp: hostsWithoutReplica.filter(isSilent),
+    replaced: findReplacedMembers(givenContext, record),
     areAllSilent: lost.length > 0 && usedHosts(fullTopology).every(isSilent),
     fullDisks: topology.docker.hosts.filter(host => describeFullDataRoot(host, facts) !== undefined),
     section: getClusterSectionName(topology),
@@ -95,6 +102,7 @@ export function diagnose(
     enginesToStart: findEnginesToStart(topology, facts).map(({ host }) => host),
     swarm: diagnoseSwarmQuorum(context),
     nodes: diagnoseNodes(context),
+    isUcpUnrepaired: findManagerWithUnrepairedUcp(topology, facts) !== undefined,
     ucpStarts: listUcpStartCommands(context),
     dtr: diagnoseDtr(context),
     mayDtrLackQuorum: mayDtrLackQuorum(context, recorded),

@@ -4,6 +4,7 @@ import type { BalancerState } from './balancer.ts'
 import type { Verdict } from './dtrVerdict.ts'
 import type { RecipeName } from './recipeName.ts'
 import type { RegistryState } from './registry.ts'
+import type { Members } from './replacedMembers.ts'
 
 /** Whether the users' data is on the hosts. Only the backup store tells lost data from data that never was. */
 export type DataState =
@@ -38,6 +39,8 @@ export interface Diagnosis {
   readonly areSilentHomesUnlisted: boolean
   /** The silent hosts whose replica DTR has dropped. */
   readonly givenUp: readonly HostName[]
+  /** The members whose machines the playbook no longer has. */
+  readonly replaced: Members
   readonly areAllSilent: boolean
   /** Advice for a silent host that runs, and refuses only runbook's login. */
   readonly loginHelp: string | undefined
@@ -60,6 +63,8 @@ export interface Diagnosis {
     /** True if hosts answer that the swarm has removed or given up. */
     readonly areRemovedBack: boolean
   }
+  /** True if the swarm was rebuilt from one manager, and UCP's databases still count on the lost ones. */
+  readonly isUcpUnrepaired: boolean
   /** For each manager with stopped containers of UCP, the command that starts them. */
   readonly ucpStarts: readonly string[]
   /** 'noBalancer': the replicas work, and logins fail only because their balancer is stopped. */

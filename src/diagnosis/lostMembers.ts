@@ -15,7 +15,7 @@ import {
 import { reportsNoSwarm, diagnoseHost, wasGivenUp, getHaltReason, isEngineStopped } from './hosts.ts'
 import { isOrphanedNode, listKnownManagers } from './orphans.ts'
 import type { RecoveryContext } from './recoveryContext.ts'
-import { findSoleManagerWhileAnotherIsDown } from './survivingManager.ts'
+import { findSurvivorOfUnfinishedRecovery } from './survivingManager.ts'
 import { diagnoseSwarm } from './swarm.ts'
 import { assessSwarm } from './swarmHealth.ts'
 import { listSwarmNodes, isMissingFromNodeList } from './swarmNodes.ts'
@@ -153,7 +153,7 @@ export function listReplicaHostsMissingFromDtr(context: RecoveryContext): readon
 
 /** True if the managers have no leader, or an earlier quorum recovery was interrupted. */
 export function needsNewManagerCluster(context: RecoveryContext): boolean {
-  return getSwarmHealth(context) === 'lost' || findSoleManagerWhileAnotherIsDown(context) !== undefined
+  return getSwarmHealth(context) === 'lost' || findSurvivorOfUnfinishedRecovery(context) !== undefined
 }
 
 /** Returns the managers that Docker's autolock has locked. Skips hosts that this swarm does not list: they may be in another swarm. */

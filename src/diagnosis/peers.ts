@@ -10,7 +10,7 @@ import { type Swarm, swarmNodesQuery, swarmQuery } from '../products/docker/swar
 
 type Member = Swarm & { readonly host: HostName }
 
-const withoutPort = (peer: string): string => normalizeIp(peer.replace(/^\[?(.*?)\]?:\d+$/, '$1'))
+export const withoutPort = (peer: string): string => normalizeIp(peer.replace(/^\[?(.*?)\]?:\d+$/, '$1'))
 
 function listsAsManager({ managers }: Swarm, address: string | null | undefined): boolean {
   return managers.some(peer => withoutPort(peer) === normalizeIp(address ?? ''))

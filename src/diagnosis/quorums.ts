@@ -18,13 +18,14 @@ import {
 import { findReplicasWithStorageErrors } from '../products/dtr/withoutStorage.ts'
 import { buildNodeByNameCheck } from '../products/swarm/checks.ts'
 import { ucpPingQuery } from '../products/ucp/facts.ts'
+import { buildEtcdHealthCheck } from '../products/ucp/repair.ts'
 import { readDtrMembership } from './dtrMembers.ts'
 import { diagnoseRegistry } from './dtrVerdict.ts'
 import { diagnoseHost, getHaltReason } from './hosts.ts'
 import { listSwarmManagersNotInPlaybook } from './nodesToRemove.ts'
 import { lacksManagerState } from './orphans.ts'
 import { pickPrimaryManager } from './primaryManager.ts'
-import { chooseSurvivingManager } from './survivingManager.ts'
+import { chooseSurvivingManager, findManagerWithUnrepairedUcp } from './survivingManager.ts'
 import { diagnoseSwarm } from './swarm.ts'
 
 type VoterChecks = Omit<Voter, 'name'>
@@ -100,14 +101,20 @@ export function getUcpQuorums(topology: Topology, facts: Facts): readonly Quorum
         up: { ...query, is: { [container]: { up: true } } },
       }
     }
-  const askEtcd = (host: HostName, healthy: boolean): Check => ({ fact: 'ucp.etcd', host, is: { healthy } })
   const askUcp = (host: HostName, healthy: boolean): Check => ({
     ...ucpPingQuery(ucp, host),
     is: { healthy },
   })
+  const survivor = findManagerWithUnrepairedUcp(topology, facts)
+  const buildQuorum = (name: string, container: string, ask: typeof askUcp): Quorum => {
+    const quorum = buildManagerQuorum(name, topology, facts, askContainer(container), ask)
+    if (survivor === undefined) return quorum
+    const lost = { name: 'the lost managers', member: ask(survivor, false), up: ask(survivor, true) }
+    return { name, voters: [...quorum.voters, lost] }
+  }
   return [
-    buildManagerQuorum('UCP etcd', topology, facts, askContainer('ucp-kv'), askEtcd),
-    buildManagerQuorum('UCP auth store', topology, facts, askContainer('ucp-auth-store'), askUcp),
+    buildQuorum('UCP etcd', 'ucp-kv', buildEtcdHealthCheck),
+    buildQuorum('UCP auth store', 'ucp-auth-store', askUcp),
   ]
 }
 

@@ -86,7 +86,8 @@ export function readRecordCopies(cluster: string, hosts: readonly HostName[], fa
 
 const isUsableCopy = (copy: unknown): copy is ClusterRecord => isObject(copy)
 
-const listUsableCopies = (copies: RecordCopies): ClusterRecord[] => [...copies.values()].filter(isUsableCopy)
+export const listUsableCopies = (copies: RecordCopies): ClusterRecord[] =>
+  [...copies.values()].filter(isUsableCopy)
 
 /** Returns a playbook version without the keys that the record may not carry. Version 0.4.0 has written more. */
 function withoutObsoleteSettings(playbookVersion: PlaybookVersion): PlaybookVersion {

@@ -84,6 +84,7 @@ const abandonLostSite: Omit<Remedy, 'when'> = {
   repair: recover('dc-loss'),
   say: () => 'go on with the hosts that are left',
   givesUp: true,
+  alsoGivesUp: d => [...d.replaced.managers, ...(d.mayDtrLackQuorum ? d.replaced.replicas : [])],
 }
 
 const replaceManager: Omit<Remedy, 'when'> = {
@@ -204,11 +205,19 @@ const remedies: readonly Remedy[] = [
     ...abandonLostSite,
     when: d => d.nodes.isSiteLost && !isDtrGone(d) && (d.swarm === 'noQuorum' || d.dtr === 'lost'),
   },
+  // Every later row would wait for UCP in vain.
+  {
+    when: d => d.isUcpUnrepaired,
+    repair: recoverSwarm('quorum-loss'),
+    say: () => "finish the rebuild of UCP's databases on the manager that is left",
+    isLast: 'always',
+  },
   {
     when: d => d.swarm === 'noQuorum',
     repair: recoverSwarm('quorum-loss'),
     say: () => 'rebuild the swarm from a manager that is left',
     givesUp: true,
+    alsoGivesUp: d => d.replaced.managers,
   },
   {
     when: d => d.nodes.areRemovedBack,
@@ -241,6 +250,7 @@ const remedies: readonly Remedy[] = [
     repair: recover('dtr-majority-loss'),
     say: () => 'rebuild DTR from the replica with the newest data',
     givesUp: true,
+    alsoGivesUp: d => d.replaced.replicas,
   },
 
   // `apply` would let a service go on without its data.

@@ -10,6 +10,8 @@ export interface Remedy {
   readonly repair?: (d: Diagnosis) => Repair
   /** The remedy takes the silent hosts for lost, so it stands behind the condition that they are. */
   readonly givesUp?: true
+  /** Lists the members outside the playbook that the remedy gives up too. */
+  readonly alsoGivesUp?: (d: Diagnosis) => readonly string[]
   /** No later row is looked at: 'always', or only 'ifShownToUser', which takes a plan that is accepted and has work. */
   readonly isLast?: 'always' | 'ifShownToUser'
   /** The remedy is a guess, so the help of any error comes first. */

@@ -1,7 +1,12 @@
 import { listClusterManagers } from '../compile/clusterSpec.ts'
 import { checkHolds } from '../plan/check.ts'
-import type { HostName } from '../plan/step.ts'
+import { type Facts, lookUpAnswer } from '../plan/fact.ts'
+import { markerPresentCheck } from '../plan/markers.ts'
+import type { FactRef, HostName } from '../plan/step.ts'
+import type { Topology } from '../playbook/topology.ts'
 import { buildDatabasesRunningCheck } from '../products/ucp/cluster.ts'
+import { ucpNodeQuery, ucpPingQuery } from '../products/ucp/facts.ts'
+import { buildEtcdHealthCheck, DATABASES_MARKER } from '../products/ucp/repair.ts'
 import { diagnoseHost, wasGivenUp } from './hosts.ts'
 import type { RecoveryContext } from './recoveryContext.ts'
 import { diagnoseSwarm } from './swarm.ts'
@@ -12,16 +17,53 @@ export function findSurvivingManagers({ topology, facts, lost }: RecoveryContext
   )
 }
 
-/** Returns the swarm's only reachable manager if the others are still listed as down. An interrupted quorum recovery leaves this state. */
-export function findSoleManagerWhileAnotherIsDown(context: RecoveryContext): HostName | undefined {
-  const { topology, facts, lost } = context
+function findSoleManager(topology: Topology, facts: Facts): HostName | undefined {
   const { nodes } = diagnoseSwarm(topology, facts)
   const [sole, ...others] = nodes.filter(node => node.role === 'manager' && node.reachability === 'reachable')
-  if (!sole || others.length > 0 || lost.includes(sole.hostname)) return undefined
+  return others.length === 0 ? sole?.hostname : undefined
+}
+
+function findSoleManagerWhoseUcpFails(topology: Topology, facts: Facts): HostName | undefined {
+  const { ucp } = topology
+  const sole = findSoleManager(topology, facts)
+  if (!ucp || sole === undefined || !lookUpAnswer(ucpNodeQuery(sole), facts)) return undefined
+  const ping = lookUpAnswer(ucpPingQuery(ucp, sole), facts)
+  return ping === undefined || ping?.healthy ? undefined : sole
+}
+
+export function listQueriesAboutUnrepairedUcp(topology: Topology, facts?: Facts): readonly FactRef[] {
+  const host = facts && findSoleManagerWhoseUcpFails(topology, facts)
+  if (host === undefined) return []
+  return [markerPresentCheck(host, DATABASES_MARKER), buildEtcdHealthCheck(host)].map(
+    ({ is: _, ...query }) => query,
+  )
+}
+
+/** Returns the manager from which the swarm was rebuilt, if UCP's databases there still count on the lost managers. */
+export function findManagerWithUnrepairedUcp(topology: Topology, facts: Facts): HostName | undefined {
+  const host = findSoleManagerWhoseUcpFails(topology, facts)
+  if (host === undefined) return undefined
+  const hasRepairBegun = checkHolds(markerPresentCheck(host, DATABASES_MARKER), facts)
+  const others = topology.roles['manager']?.filter(other => other !== host) ?? []
+  const doesEtcdMissOthers = others.length > 0 && checkHolds(buildEtcdHealthCheck(host, false), facts)
+  const { nodes } = diagnoseSwarm(topology, facts)
+  const areOthersDropped = nodes.some(({ hostname, state }) => others.includes(hostname) && state !== 'ready')
+  return hasRepairBegun || doesEtcdMissOthers || areOthersDropped ? host : undefined
+}
+
+/** Returns the swarm's only manager if a quorum recovery has stopped half way: UCP is not repaired, or the others are listed as down. */
+export function findSurvivorOfUnfinishedRecovery({
+  topology,
+  facts,
+  lost,
+}: RecoveryContext): HostName | undefined {
+  const sole = findSoleManager(topology, facts)
+  if (sole === undefined || lost.includes(sole)) return undefined
+  const { nodes } = diagnoseSwarm(topology, facts)
   const downHosts = nodes.filter(({ state }) => state !== 'ready').map(({ hostname }) => hostname)
-  const otherManagers = listClusterManagers(topology).filter(host => host !== sole.hostname)
+  const otherManagers = listClusterManagers(topology).filter(host => host !== sole)
   const isCutOff = (host: HostName) => downHosts.includes(host) && !diagnoseHost(facts, host).seesLeader
-  return otherManagers.some(isCutOff) ? sole.hostname : undefined
+  return otherManagers.some(isCutOff) ? sole : findManagerWithUnrepairedUcp(topology, facts)
 }
 
 /**
@@ -35,7 +77,7 @@ export function chooseSurvivingManager(context: RecoveryContext): HostName | und
   const current = running.filter(host => !wasGivenUp(facts, host))
   const survivors = current.length > 0 ? current : running
   return (
-    findSoleManagerWhileAnotherIsDown(context) ??
+    findSurvivorOfUnfinishedRecovery(context) ??
     survivors.find(host => diagnoseHost(facts, host).seesLeader) ??
     survivors.find(host => checkHolds(buildDatabasesRunningCheck(host), facts)) ??
     survivors[0]

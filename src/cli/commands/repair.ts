@@ -3,13 +3,17 @@ import { CommandError, exits } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
+import { listUsableCopies } from '../../diagnosis/record.ts'
+import { type Members, readAppliedMembers } from '../../diagnosis/replacedMembers.ts'
 import { means } from '../../findings/finding.ts'
 import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
+import { isIpAddress } from '../../plan/ip.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import { renderBriefStages, renderRepairEnd, renderStageHeading, renderStages } from '../../views/repair.ts'
 import { renderStatusJson, type StatusReport } from '../../views/status.ts'
 import { requireRunnable } from '../../workflow/apply/planAndRun.ts'
 import { choosePlanStream, type RunArgs } from '../../workflow/apply/planRequest.ts'
+import { getRecordOfLastApplyByHost } from '../../workflow/observe/checkRecord.ts'
 import { parseWithoutFlag } from '../../workflow/observe/excludeHosts.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/observe/load.ts'
 import {
@@ -58,6 +62,8 @@ interface ClusterStatus {
   readonly silentHosts: readonly string[]
   /** The silent hosts that the swarm or DTR has removed already. */
   readonly removedHosts: readonly string[]
+  /** The members by each host's copy of the record. */
+  readonly appliedMembers: readonly Members[]
 }
 
 const POLL_INTERVAL_MS = 10_000
@@ -79,8 +85,8 @@ interface RepairProgress {
 export async function repair(args: RepairArgs, io: Io): Promise<number> {
   requireConfirmableAndRunnable(args, io)
   const written = await loadValidPlaybook(args.file, io)
-  const namedHosts = parseWithoutFlag(args.giveUp, written.topology, '--give-up')
   let status = await readStatusAfterActiveRun(written, args, io)
+  const namedHosts = parseGiveUpFlag(args.giveUp, written, status.appliedMembers)
   const consent: Consent = {
     isUnattended: args.yes,
     hasAgreedToRepair: false,
@@ -101,6 +107,15 @@ export async function repair(args: RepairArgs, io: Io): Promise<number> {
       progress.exitCodeByFailedStage.set(identifyFailedStage(stage, status.report), code)
     status = await pollStatusUntil(({ report }) => isSettled(report), SETTLE_MS, written, io)
   }
+}
+
+/** Resolves `--give-up`, which also takes a member that has left the playbook, by its former name or its address. */
+function parseGiveUpFlag(text: string | undefined, { topology }: ValidPlaybook, applied: readonly Members[]) {
+  const names = text?.split(',').map(name => name.trim()) ?? []
+  const members = applied.flatMap(({ managers, replicas }) => [...managers, ...replicas])
+  const former = names.filter(name => !topology.hosts[name] && (members.includes(name) || isIpAddress(name)))
+  const others = names.filter(name => !former.includes(name))
+  return [...(others.length > 0 ? parseWithoutFlag(others.join(), topology, '--give-up') : []), ...former]
 }
 
 /** Chooses the most urgent stage that has neither failed nor been tried in vain. After one "no" to a loss, no other is asked for. */
@@ -165,6 +180,9 @@ async function pollStatusUntil(
       playbook: context.playbook,
       silentHosts: context.diagnosis.silent,
       removedHosts: [...context.diagnosis.unlisted, ...context.diagnosis.givenUp],
+      appliedMembers: listUsableCopies(getRecordOfLastApplyByHost(written, context.observation)).map(
+        readAppliedMembers,
+      ),
     }))
     if (isReady(status) || io.clock.now() >= deadlineMs) return status
     await io.clock.sleep(POLL_INTERVAL_MS)

@@ -16,8 +16,9 @@ import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
 import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import {
   chooseSurvivingManager,
-  findSoleManagerWhileAnotherIsDown,
+  findSurvivorOfUnfinishedRecovery,
   findSurvivingManagers,
+  listQueriesAboutUnrepairedUcp,
 } from '../../diagnosis/survivingManager.ts'
 import { diagnoseSwarm } from '../../diagnosis/swarm.ts'
 import { findDecryptedKeyForNewCluster } from '../../diagnosis/unlockKey.ts'
@@ -125,8 +126,9 @@ export function listSwarmQuorumRecoveries(
         ...recovery,
         planner: planNewManagerCluster(lostHosts),
         findings: noFindings,
-        listQueries: topology => [
+        listQueries: (topology, facts) => [
           ...(recovery.listQueries?.(topology) ?? []),
+          ...listQueriesAboutUnrepairedUcp(topology, facts),
           ...listDataFolderQueries(topology),
         ],
       }
@@ -147,7 +149,7 @@ export function checkNewClusterPreconditions(
   const path = [getClusterSectionName(topology), 'managers']
   const state = getSwarmHealth(context)
   if (allManagers.length === 0) return refuseRecovery(recipe, 'the playbook has no managers', ['ucp'])
-  const isResuming = findSoleManagerWhileAnotherIsDown(context) !== undefined
+  const isResuming = findSurvivorOfUnfinishedRecovery(context) !== undefined
   // If any manager sees a swarm leader, the quorum is intact and forcing a new cluster is refused.
   if (!isResuming && findManagersWithQuorum(allManagers, context.facts).length > 0)
     return refuseRecovery(recipe, 'a manager sees a leader', path)
@@ -187,7 +189,7 @@ export function checkNewClusterPreconditions(
     host => !lost.includes(host) && diagnoseHost(context.facts, host).runsAsManager,
   )
   const wouldHaveQuorum = running.length + startable.length > voters.length / 2
-  const gone = allManagers.filter(host => lost.includes(host))
+  const gone = [...new Set([...allManagers, ...voters])].filter(host => lost.includes(host))
   const findings = [
     ...checkFormerManagers(topology, context.facts),
     // With the old state accepted, this recipe is also the one to advise.

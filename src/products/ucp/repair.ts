@@ -1,6 +1,6 @@
 import { embedScript } from '../../embed/script.ts'
 import type { Fact } from '../../plan/fact.ts'
-import type { Command, HostName, Value } from '../../plan/step.ts'
+import type { Check, Command, HostName, Value } from '../../plan/step.ts'
 import { LEAVE_STALE_SWARM_SCRIPT } from '../docker/forceNewCluster.ts'
 import { hasMessage } from '../dockerMessages.ts'
 import { CLEANUP_SCRIPT } from './scripts.ts'
@@ -9,7 +9,7 @@ import { CLEANUP_SCRIPT } from './scripts.ts'
 export const repairCommands = [
   {
     name: 'etcd health',
-    form: 'docker exec ucp-kv etcdctl --endpoint https://127.0.0.1:2379 --ca-file --cert-file --key-file cluster-health; from etcd 3.4 on: --endpoints --cacert --cert --key endpoint health',
+    form: 'docker exec ucp-kv etcdctl --endpoint https://127.0.0.1:2379 --ca-file --cert-file --key-file cluster-health; from etcd 3.4 on: endpoint health, with ETCDCTL_ENDPOINTS, ETCDCTL_CACERT, ETCDCTL_CERT and ETCDCTL_KEY',
     source: 'docker/docs ee/ucp/admin/monitor-and-troubleshoot/troubleshoot-configurations.md',
     versions: '3.x',
   },
@@ -63,6 +63,13 @@ export const etcdHealthFact: Fact = {
       : undefined
   },
 }
+
+export function buildEtcdHealthCheck(host: HostName, healthy = true): Check {
+  return { fact: etcdHealthFact.name, host, is: { healthy } }
+}
+
+/** Marks the rebuild of UCP's databases as unfinished. No known answer of the auth store shows that it lacks its quorum. */
+export const DATABASES_MARKER = 'ucp-databases'
 
 export function buildRebuildEtcdCommand(image: string, swarmUnlockKey: Value): Command {
   return {

@@ -21,6 +21,7 @@ import { connectRuntime, indexFactDefinitions, type RuntimeOptions } from './con
 import { excludeHosts } from './excludeHosts.ts'
 import { checkWipedVolumeHostsAboutToJoin } from './emptyVolumeHosts.ts'
 import { warnOfVolumesOnRemovedNodes } from './givenUpVolumes.ts'
+import { warnOfReplacedMembers } from './replacedMembers.ts'
 import type { Connection } from './hostSessions.ts'
 import { readKnownImageLoss } from './knownLoss.ts'
 import { addLostDataItems } from './lostDataItems.ts'
@@ -191,6 +192,7 @@ export async function guardPlan(
   // Insert the playbook's path into the commands that the help texts suggest, so that they can be copied and run.
   const findings = [
     ...givenUpVolumes,
+    ...(purpose === 'recover' ? warnOfReplacedMembers(playbook, observation) : []),
     ...checked.findings,
     ...emptyVolumeHosts,
     ...checkRecord(playbook, observation),

@@ -159,7 +159,8 @@ async function selectUsefulRemedies(
       if (errors.length > 0 || !hasWork) continue
     }
     if (repair || !remedies.some(earlier => earlier.say === remedy.say)) remedies.push(remedy)
-    if (remedy.isLast) break
+    // Later remedies would build on the successors of members that may still come back.
+    if (remedy.isLast || remedy.alsoGivesUp?.(diagnosis).length) break
   }
   // A refusal after a useful repair does not matter yet. A refusal before one matters only for `apply` and `restore`.
   const matters = (repair: Repair) =>
@@ -191,7 +192,8 @@ function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, context: AdviceCon
       ],
     }
   // Hosts that were named with `--without` have been given up already.
-  const hostsToGiveUp = diagnosis.silent.filter(host => !without.includes(host))
+  const hostsAtStake = [...diagnosis.silent, ...(remedy.alsoGivesUp?.(diagnosis) ?? [])]
+  const hostsToGiveUp = hostsAtStake.filter(host => !without.includes(host))
   const ofVolumes =
     remedy.givesUp && repair?.verb !== 'restore' ? adviseOnFirstVolumeOfLostHosts(hostsToGiveUp, context) : []
   return {

@@ -4,6 +4,7 @@ import { listRemedies } from '../../../src/diagnosis/remedies.ts'
 
 const healthy = {
   ...{ silent: [], unlisted: [], givenUp: [], fullDisks: [], enginesToStart: [], ucpStarts: [] },
+  ...{ isUcpUnrepaired: false, replaced: { managers: [], replicas: [] } },
   ...{ servicesWithoutQuorum: [], unlistedMembers: {}, nodes: { inError: [] }, data: { is: 'intact' } },
   ...{ section: 'ucp', swarm: 'healthy', dtr: 'healthy', registry: 'unused', backup: 'fresh' },
 }

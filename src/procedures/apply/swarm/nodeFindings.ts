@@ -48,7 +48,7 @@ export function checkQuorumCanReturn(
   const peers = diagnoseSwarm(topology, facts).voters
   const rebuilt = peers.filter(host => lacksManagerState(topology, facts, host))
   const silent = peers.filter(
-    host => spec.managers.includes(host) && diagnoseHost(facts, host).engine === 'unknown',
+    host => host in topology.hosts && diagnoseHost(facts, host).engine === 'unknown',
   )
   const wouldLackMajorityWithout = (missing: readonly HostName[]): boolean =>
     missing.length > 0 && missing.length >= peers.length / 2

@@ -131,6 +131,10 @@ function checkNodeRoles(
     const isManager = node.role === 'manager'
     const isStaleEntry = isNodeIdStaleForHost(facts, host, node.id)
     if (isStaleEntry || !(isManager ? ucp.workers : ucp.managers).includes(host)) return []
+    const promotionHelp =
+      node.state === 'ready'
+        ? `on ${primaryManager}: docker node promote ${node.id}; wait until its UCP answers, then run this again`
+        : `do not promote ${host} while it is down, and run \`runbook repair FILE\``
     return [
       {
         code: 'RB0844',
@@ -142,7 +146,7 @@ function checkNodeRoles(
         host,
         help: isManager
           ? `once all other managers are healthy, run on ${primaryManager}: docker node demote ${node.id}; wait until the node has no ucp-controller, then run this command again`
-          : `on ${primaryManager}: docker node promote ${node.id}; wait until its UCP answers, then run this again`,
+          : promotionHelp,
       },
     ]
   })

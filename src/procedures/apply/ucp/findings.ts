@@ -1,5 +1,9 @@
 import { findHostsToRemove } from '../../../diagnosis/nodesToRemove.ts'
 import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
+import {
+  findManagerWithUnrepairedUcp,
+  listQueriesAboutUnrepairedUcp,
+} from '../../../diagnosis/survivingManager.ts'
 import { getUcpVersion, getOldestUcpVersion, planUcpUpgradePath } from '../../../diagnosis/ucpNodes.ts'
 import { type Finding, createFinding } from '../../../findings/finding.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
@@ -40,7 +44,7 @@ import { listPodRangeQueries, dtrContainersQuery, dtrNetworkQuery, checkUcpDrift
 import { checkHostResources } from './minimums.ts'
 
 /** Lists the extra host queries needed to plan UCP, beyond the queries that its steps already contain. */
-export function listUcpPreflightQueries(topology: Topology): readonly FactRef[] {
+export function listUcpPreflightQueries(topology: Topology, facts?: Facts): readonly FactRef[] {
   const { ucp } = topology
   if (!ucp) return []
   const leaving = findHostsToRemove(topology, ucp)
@@ -54,6 +58,7 @@ export function listUcpPreflightQueries(topology: Topology): readonly FactRef[] 
     ...listBackupQueries(topology),
     ...(topology.backup ? ucp.managers.map(host => factQuery(backupNamesFact, host)) : []),
     ...listPodRangeQueries(topology),
+    ...listQueriesAboutUnrepairedUcp(topology, facts),
     ...ucp.managers.flatMap(host => [
       swarmNodesQuery(host),
       factQuery(swarmMembersFact, host),
@@ -65,6 +70,14 @@ export function listUcpPreflightQueries(topology: Topology): readonly FactRef[] 
   ]
 }
 
+function checkDatabasesAreRepaired(topology: Topology, facts: Facts): readonly Finding[] {
+  const host = findManagerWithUnrepairedUcp(topology, facts)
+  if (host === undefined) return []
+  const message = `UCP's databases on ${host} still count on lost managers, so apply would wait for UCP in vain`
+  const help = `remove nothing on ${host}, and run \`runbook repair FILE\``
+  return [{ ...createFinding('RB0809', ['ucp', 'managers'], message, help), severity: 'warning' }]
+}
+
 export function checkUcp(topology: Topology, facts: Facts): readonly Finding[] {
   const { ucp } = topology
   if (!ucp) return []
@@ -72,6 +85,7 @@ export function checkUcp(topology: Topology, facts: Facts): readonly Finding[] {
   return [
     ...checkSwarmOutages(topology, facts),
     ...checkQuorumCanReturn(topology, ucp, facts),
+    ...checkDatabasesAreRepaired(topology, facts),
     ...checkForeignSwarms(topology, ucp, primary, facts),
     ...checkUcpDrift(topology, ucp, primary, facts),
     ...checkVersionChange(topology, ucp, primary, facts),

@@ -1,14 +1,17 @@
 import { stepDefaults } from '../../../os/steps.ts'
-import type { Check, HostName, Step, StepId } from '../../../plan/step.ts'
+import { buildOpToClearPendingHandler, buildOpToMarkHandlersPending } from '../../../plan/markers.ts'
+import type { Step, StepId } from '../../../plan/step.ts'
 import type { UcpSpec } from '../../../playbook/topology.ts'
 import { engineRunningCheck } from '../../../products/docker/engine.ts'
 import { buildHasQuorumCheck } from '../../../products/docker/swarmChecks.ts'
 import { buildUnlockKeyRef, withSwarmUnlock } from '../../../products/docker/unlock.ts'
 import { buildDatabasesRunningCheck, buildUcpHealthyCheck } from '../../../products/ucp/cluster.ts'
 import {
+  buildEtcdHealthCheck,
   buildNodeAddressRef,
   buildRepairAuthStoreCommand,
   buildRebuildEtcdCommand,
+  DATABASES_MARKER,
 } from '../../../products/ucp/repair.ts'
 import { type SurvivingManager, SURVIVOR_SECTION } from '../swarm/forceNewCluster.ts'
 
@@ -18,8 +21,6 @@ export interface DatabaseRepairContext extends SurvivingManager {
   readonly repository: string
   readonly version: string
 }
-
-const buildEtcdHealthyCheck = (host: HostName): Check => ({ fact: 'ucp.etcd', host, is: { healthy: true } })
 
 export function buildRebuildEtcdStep(
   { host, repository, version }: DatabaseRepairContext,
@@ -38,12 +39,13 @@ export function buildRebuildEtcdStep(
       { fact: 'docker.container', host, args: { name: 'ucp-kv' }, is: {} },
     ],
     run: [
+      buildOpToMarkHandlersPending('etcd', [DATABASES_MARKER]),
       {
         exec: buildRebuildEtcdCommand(`${repository}/ucp-etcd:${version}`, buildUnlockKeyRef(host)),
         timeoutSeconds: 900,
       },
     ],
-    goal: [buildEtcdHealthyCheck(host)],
+    goal: [buildEtcdHealthCheck(host)],
     withinSeconds: 300,
     risk: 'irreversible',
     takes: { p50Seconds: 60, p90Seconds: 300 },
@@ -61,7 +63,7 @@ export function buildRepairAuthStoreStep(context: DatabaseRepairContext, needs: 
     section: SURVIVOR_SECTION,
     host,
     needs,
-    requires: [buildHasQuorumCheck(host), buildEtcdHealthyCheck(host)],
+    requires: [buildHasQuorumCheck(host), buildEtcdHealthCheck(host)],
     run: [
       {
         exec: buildRepairAuthStoreCommand(`${repository}/ucp-auth:${version}`, buildNodeAddressRef(host)),
@@ -73,8 +75,10 @@ export function buildRepairAuthStoreStep(context: DatabaseRepairContext, needs: 
         timeoutSeconds: 420,
       },
       { await: [engineRunningCheck(topology.docker, host), buildHasQuorumCheck(host)], withinSeconds: 300 },
+      { await: [buildUcpHealthyCheck(ucp, host)], withinSeconds: 900 },
+      buildOpToClearPendingHandler(host, DATABASES_MARKER),
     ],
-    goal: [buildUcpHealthyCheck(ucp, host), buildDatabasesRunningCheck(host), buildEtcdHealthyCheck(host)],
+    goal: [buildUcpHealthyCheck(ucp, host), buildDatabasesRunningCheck(host), buildEtcdHealthCheck(host)],
     withinSeconds: 900,
     risk: 'irreversible',
     takes: { p50Seconds: 120, p90Seconds: 600 },

@@ -1,0 +1,43 @@
+/** Finds the members whose machines have left the playbook before they left the cluster. Nobody can ask whether they are only off. */
+import { listClusterManagers } from '../compile/clusterSpec.ts'
+import { getProperty } from '../os/text.ts'
+import { isIpAddress } from '../plan/ip.ts'
+import { withoutPort } from './peers.ts'
+import type { ClusterRecord } from './record.ts'
+import type { RecoveryContext } from './recoveryContext.ts'
+import { diagnoseSwarm } from './swarm.ts'
+import { isMissingFromNodeList } from './swarmNodes.ts'
+
+export interface Members {
+  readonly managers: readonly string[]
+  /** The hosts of DTR's replicas. */
+  readonly replicas: readonly string[]
+}
+
+const isHostName = (name: unknown): name is string => typeof name === 'string' && /^\w[\w.-]*$/.test(name)
+
+export function readAppliedMembers(record: ClusterRecord | undefined): Members {
+  const { ucp, swarm, dtr } = record?.applied?.sections ?? {}
+  const managers: readonly unknown[] = [(ucp ?? swarm)?.['managers']].flat()
+  const replicas = [dtr?.['replicas']].flat().map(replica => getProperty(replica, 'host'))
+  return { managers: managers.filter(isHostName), replicas: replicas.filter(isHostName) }
+}
+
+/** Returns the replaced members that the rebuild of a lost quorum would drop. A manager without a recorded name goes by its address. */
+export function findReplacedMembers(context: RecoveryContext, record: ClusterRecord | undefined): Members {
+  const { topology, facts } = context
+  const { quorum, voters, nodes } = diagnoseSwarm(topology, facts)
+  const isReplaced = (host: string): boolean => !topology.hosts[host] && !record?.givenUp?.includes(host)
+  const applied = readAppliedMembers(record)
+  const replicas = applied.replicas.filter(host => isReplaced(host) && !isMissingFromNodeList(nodes, host))
+  if (quorum !== 'lost') return { managers: [], replicas }
+  const names = applied.managers.filter(isReplaced)
+  const addresses = voters.filter(isReplaced).map(withoutPort).sort()
+  const usesPlaybookAddresses =
+    addresses.length < voters.length &&
+    listClusterManagers(topology).every(host => isIpAddress(topology.hosts[host]?.address ?? ''))
+  return {
+    managers: usesPlaybookAddresses && names.length !== addresses.length ? addresses : names,
+    replicas,
+  }
+}
