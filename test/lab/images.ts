@@ -83,7 +83,7 @@ ENTRYPOINT ["/usr/bin/node", "/app/ucp.mjs", "enzi"]
       // Published sessions call the third without certificate flags, from which its variables are inferred.
       dockerfile: `FROM lab/base
 COPY etcd etcdctl /bin/
-ENV ETCD_ENABLE_V2=true ETCDCTL_API=2
+ENV ETCD_ENABLE_V2=true
 ENV ETCDCTL_CACERT=/etc/docker/ssl/ca.pem ETCDCTL_CERT=/etc/docker/ssl/cert.pem ETCDCTL_KEY=/etc/docker/ssl/key.pem
 ENTRYPOINT ["/bin/etcd"]
 `,

@@ -25,7 +25,7 @@ export const etcdctl = (lab: Lab, host: string, words: string): Promise<Result> 
   lab
     .host(host)
     .exec(
-      `docker exec ucp-kv etcdctl --endpoint https://127.0.0.1:2379 --ca-file /etc/docker/ssl/ca.pem --cert-file /etc/docker/ssl/cert.pem --key-file /etc/docker/ssl/key.pem ${words}`,
+      `docker exec --env ETCDCTL_API=2 ucp-kv etcdctl --endpoint https://127.0.0.1:2379 --ca-file /etc/docker/ssl/ca.pem --cert-file /etc/docker/ssl/cert.pem --key-file /etc/docker/ssl/key.pem ${words}`,
     )
 
 /** Looks at UCP's auth store on a manager, or changes how many replicas it has, with the product's tool. */
