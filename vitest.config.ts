@@ -1,6 +1,7 @@
 import { availableParallelism } from 'node:os'
 import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
+import { listUnitTests } from './scripts/testImports.ts'
 
 /** Runs growth.slow.test.ts last. It replaces methods of arrays and maps, after which V8 never takes its fast paths again in that worker. */
 class GrowthLast extends BaseSequencer {
@@ -10,9 +11,15 @@ class GrowthLast extends BaseSequencer {
   }
 }
 
+const quickTests = [...listUnitTests(), 'test/e2e/journey.test.ts']
+
 export default defineConfig({
   test: {
-    include: ['test/**/*.test.ts'],
+    projects: [
+      { extends: true, test: { name: 'quick', include: quickTests } },
+      { extends: true, test: { name: 'integration', include: ['test/**/*.test.ts'], exclude: quickTests } },
+    ],
+    coverage: { include: ['src/**/*.ts'], exclude: ['**/*.gen.*'], reporter: ['text-summary', 'html'] },
     globalSetup: ['scripts/updateValidators.mjs', 'test/support/buildIfNeeded.ts'],
     setupFiles: 'test/support/forgetSecrets.ts',
     // The lab needs root and real engines; it has its own configuration.
