@@ -1,9 +1,9 @@
 import { factDocs, kindDocs } from '../src/cli/commands/explainDocs.ts'
 
-const formatKeys = (names: readonly string[]): string =>
+const formatUnion = (names: readonly string[]): string =>
   [...new Set(names)]
     .sort()
-    .map(name => `  '${name}': true\n`)
+    .map(name => `  | '${name}'\n`)
     .join('')
 
 /** Returns the text of src/plan/names.gen.ts. Tests add their toy kinds to its interface. */
@@ -13,9 +13,10 @@ export function generateNames(): string {
 /** The kind of a step. A stored plan may have one that this version no longer makes. */
 export type KindName = keyof KindNames
 
-export interface KindNames {
-${formatKeys(kindDocs.map(({ kind }) => kind))}}
+export interface KindNames extends Record<BuiltInKindName, true> {}
 
+export type BuiltInKindName =
+${formatUnion(kindDocs.map(({ kind }) => kind))}
 export type FactName =
-${[...new Set(factDocs.map(({ name }) => `  | '${name}'\n`))].join('')}`
+${formatUnion(factDocs.map(({ name }) => name))}`
 }

@@ -91,3 +91,7 @@ export interface Product {
 export interface ProductSteps extends Pick<Product, 'name' | 'followsCustomSteps'> {
   readonly steps: readonly Step[]
 }
+
+export function withPlanner(product: Product, converge: StepPlanner): Product {
+  return { ...product, planners: { ...product.planners, converge } }
+}

@@ -11,6 +11,7 @@ import type { HostName, Plan } from '../plan/step.ts'
 import { parseStored } from '../plan/stored.ts'
 import { type ClusterSections, pickClusterSections } from './clusterSections.ts'
 import type { Topology } from '../playbook/topology.ts'
+import { getEffects } from '../products/stepEffects.ts'
 
 /** Version 0.4.0 wrote format 1, with all keys. It would repair without the keys that format 2 omits. */
 const FORMAT = 'runbook.record/2'
@@ -232,17 +233,10 @@ function findStacksSparedByPrune({ steps }: Plan): unknown {
   return getProperty(noOtherStacksCheck?.args, 'listed')
 }
 
-const DROPS_MANAGER = /^(docker\.refound|(swarm|ucp)\.(strike|forget))$/
-const DROPS_REPLICA = /^dtr\.(repair|remove)$/
-const JOINS = /^((swarm|ucp)\.(joinManager|rejoin)|dtr\.join)$/
-
 /** Lists the members that a plan drops from their group while it leaves their hosts out. */
 export function listHostsGivenUpBy({ steps, without }: Plan, { roles }: Topology): readonly HostName[] {
-  const hasStep = (kinds: RegExp): boolean => steps.some(step => kinds.test(step.kind))
-  const isDroppedAsManager = (host: HostName) => hasStep(DROPS_MANAGER) && roles['manager']?.includes(host)
-  const isDroppedAsReplica = (host: HostName) => hasStep(DROPS_REPLICA) && roles['dtr']?.includes(host)
-  const hostsLeftOutOfPlan = without?.hosts ?? []
-  return hostsLeftOutOfPlan.filter(host => isDroppedAsManager(host) || isDroppedAsReplica(host))
+  const droppedRoles = steps.flatMap(step => getEffects(step).givesUp ?? [])
+  return (without?.hosts ?? []).filter(host => droppedRoles.some(role => roles[role]?.includes(host)))
 }
 
 export function withHostsGivenUp(
@@ -259,7 +253,7 @@ export function withHostsGivenUp(
 /** Returns the record after a plan has ended well, without the given-up hosts that it has joined again. */
 export function withHostsRejoined(record: ClusterRecord | undefined, { steps }: Plan, nowMs: number) {
   const isRejoined = (host: HostName): boolean =>
-    steps.some(step => step.host === host && JOINS.test(step.kind))
+    steps.some(step => step.host === host && ['manager', 'dtr'].includes(getEffects(step).joins ?? ''))
   if (!record?.givenUp?.some(isRejoined)) return record
   const givenUp = record.givenUp.filter(host => !isRejoined(host))
   return { ...record, revision: getNextRevision(record, nowMs), givenUp }

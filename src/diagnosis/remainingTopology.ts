@@ -1,10 +1,6 @@
 import { getClusterSpec, type ClusterSpec } from '../compile/clusterSpec.ts'
-import type { Facts } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
-import { ucpSpecAtVersion } from '../products/ucp/upgradePath.ts'
-import { pickPrimaryManager } from './primaryManager.ts'
-import { getUcpVersion } from './ucpNodes.ts'
 
 /** Removes the lost hosts from the cluster description, and lists their swarm nodes and DTR replicas for removal (`absent`). */
 export function withoutLostHosts(topology: Topology, lostHosts: readonly HostName[]): Topology {
@@ -40,12 +36,4 @@ export function withoutLostHosts(topology: Topology, lostHosts: readonly HostNam
           : { ...loadBalancer, hosts: loadBalancer.hosts.filter(isRemaining) },
     }),
   }
-}
-
-/** Sets the topology's UCP version to the running version, because a recovery never upgrades. */
-export function withRunningUcpVersion(topology: Topology, facts: Facts): Topology {
-  const { ucp } = topology
-  if (!ucp) return topology
-  const version = getUcpVersion(pickPrimaryManager(ucp, facts), facts)
-  return typeof version === 'string' ? { ...topology, ucp: ucpSpecAtVersion(ucp, version) } : topology
 }

@@ -1,6 +1,6 @@
 /** The values that the running members show themselves, which count before the record's and the playbook's. */
 import { getProperty } from '../os/text.ts'
-import { type Facts, lookUpAnswer } from '../plan/fact.ts'
+import { type Facts, lookUpAnswer, factKey } from '../plan/fact.ts'
 import type { FactRef, HostName, Json } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { dtrReplicaQuery } from '../products/dtr/queries.ts'
@@ -9,6 +9,10 @@ import { sharedMountQuery, toNfsUrl } from '../products/registry/mount.ts'
 import { registryPaths } from '../products/registry/paths.ts'
 import { listRegistryHostsInRestartOrder } from '../products/registry/rollout.ts'
 import { getUcpVersion } from './ucpNodes.ts'
+import { cacheByPair } from '../plan/cached.ts'
+import { engineQuery } from '../products/docker/engineState.ts'
+import { pickPrimaryManager } from './primaryManager.ts'
+import { ucpSpecAtVersion } from '../products/ucp/upgradePath.ts'
 
 /** Lists the different versions of UCP's managers, and of DTR's running replicas. */
 export function listRunningVersions({ ucp, dtr }: Topology, facts: Facts) {
@@ -19,6 +23,30 @@ export function listRunningVersions({ ucp, dtr }: Topology, facts: Facts) {
   const ofReplicas = replicas.filter(({ running }) => running).map(({ version }) => version)
   return { ucp: [...new Set(ofManagers)], dtr: [...new Set(ofReplicas)] }
 }
+
+/** Leaves to `apply` the two changes that even a baseline can have: the rest of an upgrade of UCP, and a move of the images. */
+export const withoutWaitingChanges = cacheByPair((topology: Topology, facts: Facts): Topology => {
+  const { ucp, dtr, registry } = topology
+  const version = ucp && getUcpVersion(pickPrimaryManager(ucp, facts), facts)
+  const withoutMove = <Spec extends { readonly moveImages?: true }>({ moveImages: _, ...spec }: Spec) => spec
+  const running = {
+    ...(ucp && version && version !== ucp.version && { ucp: ucpSpecAtVersion(ucp, version) }),
+    ...(dtr?.moveImages && { dtr: withoutMove(dtr) }),
+    ...(registry?.moveImages && { registry: withoutMove(registry) }),
+  }
+  return Object.keys(running).length === 0 ? topology : { ...topology, ...running }
+})
+
+/** Takes every installed engine for the wanted one, so that none is upgraded, and none refuses the plan. */
+export const withEnginesAsWanted = cacheByPair((topology: Topology, facts: Facts): Facts => {
+  const outdated = topology.docker.hosts.flatMap(host => {
+    const query = engineQuery(topology, host)
+    const engine = lookUpAnswer(query, facts)
+    if (!engine || engine.asWanted) return []
+    return [[factKey(query), { ...engine, asWanted: true, version: topology.docker.version }] as const]
+  })
+  return outdated.length === 0 ? facts : new Map([...facts, ...outdated])
+})
 
 /** Returns the HTTPS port of each host whose running replica listens on another one than the topology says. */
 export function findOtherReplicaPorts({ dtr }: Topology, facts: Facts): ReadonlyMap<HostName, number> {

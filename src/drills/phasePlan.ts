@@ -10,7 +10,6 @@ import {
   listHostsLeftOutOfRebuiltCluster,
 } from '../procedures/faults/abandonedHosts.ts'
 import { buildFaultSteps, buildUndoFaultStep } from '../procedures/faults/faults.ts'
-import { checkHealthyMembersStay } from '../procedures/recover/healthyMembers.ts'
 import { findRecipeByName } from '../procedures/recover/recipes.ts'
 import { productsForRestore } from '../procedures/restore/products.ts'
 import type { RestoreSource } from '../procedures/restore/steps.ts'
@@ -31,6 +30,7 @@ import type { StatusContext } from '../workflow/status/observeCluster.ts'
 import type { PhasePlan } from './engine/context.ts'
 import type { ActiveFault } from './engine/state.ts'
 import { listActiveFaults, readHostFaults } from './engine/watch.ts'
+import { checkHealthyMembersStay } from '../procedures/catalog/healthyMembers.ts'
 
 function wrapStepsInPlan({ topology, digest }: ValidPlaybook, name: string, steps: readonly Step[]): Plan {
   return {

@@ -10,28 +10,14 @@ import { findNodesToRemove } from '../../diagnosis/nodesToRemove.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
 import { type Finding, means } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
-import type { KindName } from '../../plan/names.gen.ts'
 import { forecastPlan } from '../../plan/forecast.ts'
-import type { FactRef, Plan } from '../../plan/step.ts'
+import type { FactRef, Plan, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { classifyNodeState } from '../../products/docker/nodeState.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
 import { planInterleavedUpgrade } from '../upgrade/interleaved.ts'
+import { getEffects } from '../../products/stepEffects.ts'
 
-/** The upgrade steps of UCP and DTR. They have their own check for a recent backup, so the general check skips them. */
-const UPGRADE_KINDS: readonly KindName[] = ['ucp.upgrade', 'ucp.upgradeWorker', 'dtr.upgrade']
-/** These steps delete only configuration that a playbook can write again, so no backup would help. */
-const STATELESS_KINDS: readonly KindName[] = ['registry.remove', 'loadBalancer.addressGone']
-const REMOVAL_KINDS: readonly KindName[] = ['ucp.strike', 'swarm.strike', 'dtr.remove']
-const NODE_REMOVAL_KINDS: readonly KindName[] = [
-  'swarm.leave',
-  'swarm.strike',
-  'swarm.strikeLeft',
-  'ucp.leave',
-  'ucp.strike',
-  'ucp.strikeLeft',
-  'ucp.sweep',
-]
 /** Switching DTR's storage can lose all tags, so it needs a backup even without a `backup` section. */
 const STORAGE_SWITCH_KIND = 'dtr.migrate'
 
@@ -142,17 +128,17 @@ export function checkBackupRequired(topology: Topology, plan: Plan, facts: Facts
   if (plan.steps.every(step => step.risk !== 'irreversible')) return []
   const stepsToRun = forecastPlan(plan, facts).filter(forecast => forecast.will !== 'hold')
   const deadIds = listDeadMemberIds(topology, facts)
-  const steps = plan.steps.filter(
-    step =>
-      step.risk === 'irreversible' &&
-      // Do not demand a backup for user-defined steps that delete data, because runbook's backups do not cover that data.
-      step.inferredRisk !== true &&
-      stepsToRun.some(forecast => forecast.step === step.id) &&
-      ![...UPGRADE_KINDS, ...STATELESS_KINDS].includes(step.kind) &&
-      // Removing a dead member is a repair. A backup may be impossible until it is done.
-      !(REMOVAL_KINDS.includes(step.kind) && deadIds.some(id => step.id.endsWith(`:${id}`))) &&
-      (topology.backup !== undefined || step.kind === STORAGE_SWITCH_KIND),
-  )
+  const needsBackup = (step: Step): boolean => {
+    const { changes, removes, givesUp } = getEffects(step)
+    // Upgrades have a check of their own. No backup of runbook has configuration, or the data that a custom step deletes.
+    if (changes === 'version' || removes === 'configuration' || step.inferredRisk) return false
+    // Removing a dead member is a repair. A backup may be impossible until it is done.
+    if (givesUp && deadIds.some(id => step.id.endsWith(`:${id}`))) return false
+    return (
+      step.risk === 'irreversible' && (topology.backup !== undefined || step.kind === STORAGE_SWITCH_KIND)
+    )
+  }
+  const steps = plan.steps.filter(step => needsBackup(step) && stepsToRun.some(due => due.step === step.id))
   const [first] = steps
   if (first === undefined) return []
   const more = steps.length > 1 ? ` and ${String(steps.length - 1)} more` : ''
@@ -167,7 +153,7 @@ export function checkBackupRequired(topology: Topology, plan: Plan, facts: Facts
         : 'accept RB0869 with the reason why no backup is needed',
   }
   const adjusted = adjustFindingToBackupState(finding, topology, facts)
-  const onlyRemovesNodes = steps.every(({ kind }) => NODE_REMOVAL_KINDS.includes(kind))
+  const onlyRemovesNodes = steps.every(step => getEffects(step).removes === 'node')
   if (adjusted.severity !== 'error' || !onlyRemovesNodes || !isBackupBlockedByDeadManager(topology, facts))
     return [adjusted]
   const help =

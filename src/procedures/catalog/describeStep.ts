@@ -6,8 +6,8 @@ import { unwrapExternalBalancerCommand } from '../../products/balancer/facts.ts'
 import { listProbedUserCommands } from '../../products/customServices/facts.ts'
 import { listFactCommands } from '../../steps/language/factCommands.ts'
 import { describeGoal, listPlaybookStepCommands } from '../customSteps/describe.ts'
-import { isRemoval } from '../removals.ts'
 import { products } from './products.ts'
+import { isRemoval } from '../../products/stepEffects.ts'
 
 const docsByKind = new Map(products.flatMap(product => product.kinds).map(doc => [doc.kind, doc]))
 

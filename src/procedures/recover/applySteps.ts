@@ -1,5 +1,5 @@
 import { listStoppedReplicasDroppedByDtr, findGivenUpHostsAtRest } from '../../diagnosis/givenUpAtRest.ts'
-import { withRunningUcpVersion, withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
+import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { selectApplyFindingsRelevantTo } from '../../findings/finding.ts'
 import type { BlockedCommand } from '../../findings/doc.ts'
 import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
@@ -9,10 +9,9 @@ import type { KindName } from '../../plan/names.gen.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { swarmNodesQuery } from '../../products/docker/swarmFacts.ts'
-import { MANAGER_JOIN_KINDS } from '../apply/swarm/join.ts'
-import { withoutPendingStorageMove } from '../apply/storage/move.ts'
 import { products } from '../catalog/products.ts'
 import type { ProductRecovery } from './defineRecipe.ts'
+import { getEffects } from '../../products/stepEffects.ts'
 
 /** Marks lost hosts as down in the swarm's node lists, because Docker still reports a dead node as ready for about 15 seconds. */
 function markLostNodesDown(facts: Facts, lostHosts: readonly HostName[]): Facts {
@@ -41,16 +40,15 @@ export function reuseApplySteps(
   lostHosts: readonly HostName[],
   adjustTopology: (topology: Topology, facts: Facts) => Topology = topology => topology,
 ): readonly ProductRecovery[] {
-  const withoutLost = (topology: Topology): Topology =>
-    withoutLostHosts(withoutPendingStorageMove(topology), lostHosts)
+  const withoutLost = (topology: Topology): Topology => withoutLostHosts(topology, lostHosts)
   const effectiveTopology = (topology: Topology, facts: Facts): Topology =>
-    adjustTopology(withoutDroppedReplicas(withRunningUcpVersion(withoutLost(topology), facts), facts), facts)
+    adjustTopology(withoutDroppedReplicas(withoutLost(topology), facts), facts)
   return products.flatMap((product): ProductRecovery | [] => {
     const allowedKinds = kinds[product.name]
     if (!allowedKinds) return []
     const work: BlockedCommand[] = ['recover']
     if (allowedKinds.length > 0) work.push('rebuild')
-    if (allowedKinds.some(kind => MANAGER_JOIN_KINDS.includes(kind))) work.push('joinManager')
+    if (allowedKinds.some(kind => getEffects({ kind }).joins === 'manager')) work.push('joinManager')
     const isWanted = (topology: Topology): boolean => product.wanted(withoutLost(topology))
     // A recovery must not upgrade Docker, nor leave a replica drained, so prefer a product's planner 'present'.
     const planner = product.planners['present'] ?? product.planners.converge

@@ -29,7 +29,6 @@ import { getUrlScheme, registryMemberQuery } from '../../products/registry/facts
 import { listOldMembersToCompareStorageWith } from '../../products/registry/newMembers.ts'
 import { endpointQuery, runningQuery } from '../../products/registry/running.ts'
 import { buildUcpHealthyCheck } from '../../products/ucp/cluster.ts'
-import { withoutPendingStorageMove } from '../apply/storage/move.ts'
 import { balancerKinds, reuseApplySteps } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
 import type { Recipe } from './recipe.ts'
@@ -91,8 +90,7 @@ function withDeadPoolsLeftInBalancerConfig(topology: Topology, lostHosts: readon
 function withBalancerConfigOmitting(topology: Topology, omittedHosts: readonly HostName[]): Topology {
   const { loadBalancer } = topology
   if (!loadBalancer || loadBalancer.kind === 'external') return topology
-  const deployedTopology = withoutPendingStorageMove(topology)
-  const topologyToRender = withoutLostHosts(deployedTopology, omittedHosts)
+  const topologyToRender = withoutLostHosts(topology, omittedHosts)
   return { ...topology, loadBalancer: { ...loadBalancer, configuredFrom: topologyToRender } }
 }
 

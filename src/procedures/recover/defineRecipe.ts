@@ -3,8 +3,8 @@ import type { StepPlanner, Product } from '../../compile/product.ts'
 import type { HostName } from '../../plan/step.ts'
 import { tolerateAnyDockerVersion } from '../apply/docker/anyVersion.ts'
 import { products } from '../catalog/products.ts'
-import { withoutDrainOrUpgradeOfDataNodes } from '../catalog/spareNodes.ts'
 import type { Recipe } from './recipe.ts'
+import { asItRuns } from '../catalog/healthyMembers.ts'
 
 /** The steps and checks that one product contributes to a recovery procedure. */
 export interface ProductRecovery {
@@ -37,7 +37,7 @@ function replaceInstallStepsByRecovery(
     const recovery = recoveries.find(({ productName }) => productName === product.name)
     if (!recovery) return disableProduct(product)
     const isLastProduct = product.name === last
-    return withoutDrainOrUpgradeOfDataNodes({
+    return asItRuns({
       ...disableProduct(product),
       wanted: () => true,
       listPlanningQueries: recovery.listQueries ?? (() => []),

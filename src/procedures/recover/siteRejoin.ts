@@ -12,7 +12,7 @@ import {
   listReplicaHostsMissingFromDtr,
 } from '../../diagnosis/lostMembers.ts'
 import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
-import { withRunningUcpVersion, withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
+import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
 import { listMissingVolumes } from '../../diagnosis/volumes.ts'
 import { createFinding } from '../../findings/finding.ts'
@@ -72,7 +72,7 @@ function listWorkersWithLostVolume(topology: Topology, facts: Facts): readonly H
 function planNodeRejoin(lost: readonly HostName[]): StepPlanner {
   return context => {
     const { facts, after } = context
-    const topology = withRunningUcpVersion(withoutLostHosts(context.topology, lost), facts)
+    const topology = withoutLostHosts(context.topology, lost)
     const spec = getClusterSpec(topology)
     if (!spec) return []
     const section = getClusterSectionName(topology)

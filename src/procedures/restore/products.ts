@@ -1,17 +1,15 @@
 import { isRefusal } from '../../compile/accept.ts'
 import { disableProduct } from '../../compile/idle.ts'
-import type { Context, StepPlanner, Product } from '../../compile/product.ts'
+import { type Context, type Product, withPlanner } from '../../compile/product.ts'
 import { isActiveNode } from '../../diagnosis/hosts.ts'
 import { findOutdatedEngineHosts } from '../../diagnosis/outdatedEngines.ts'
 import { findReplicasOlderThanBackup, listReplicaAgeQueries } from '../../diagnosis/outdatedReplicas.ts'
-import { withRunningUcpVersion } from '../../diagnosis/remainingTopology.ts'
 import { createFinding, type Finding, selectApplyFindingsRelevantTo, means } from '../../findings/finding.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
 import { comesFromPlaybook } from '../../plan/only.ts'
-import { sortByDependencies } from '../../plan/order.ts'
 import type { Step } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { asDtrTopology, chooseContactReplica, getReplicaRunState } from '../../products/dtr/queries.ts'
@@ -21,21 +19,16 @@ import { hasOutdatedFilesOrUsers, listRegistryHostsInRestartOrder } from '../../
 import { buildHostSeesMarkerFilesCheck } from '../../products/storage/facts.ts'
 import { toDirectlyAccessibleStorage } from '../../products/storage/target.ts'
 import { ucpNodeQuery } from '../../products/ucp/facts.ts'
-import { tolerateAnyDockerVersion } from '../apply/docker/anyVersion.ts'
 import { buildPushTestImageOp } from '../apply/registry/member.ts'
 import { observeStacks } from '../apply/stacks/observation.ts'
-import { withoutPendingStorageMove } from '../apply/storage/move.ts'
 import { withResticSetup } from '../backup/restic.ts'
 import { acceptance } from '../catalog/acceptance.ts'
 import { backup } from '../catalog/backup.ts'
 import { loadBalancer } from '../catalog/balancer.ts'
-import { classifyChange } from '../catalog/changingKinds.ts'
 import { dtr as dtrProduct } from '../catalog/dtr.ts'
 import { dtrLogins } from '../catalog/dtrLogins.ts'
-import { spareHealthyMembers, withEnginesAsWanted } from '../catalog/forConverge.ts'
 import { inventory } from '../catalog/inventory.ts'
 import { products } from '../catalog/products.ts'
-import { withoutDrainOrUpgradeOfDataNodes } from '../catalog/spareNodes.ts'
 import { registry } from '../catalog/registry.ts'
 import { stacks } from '../catalog/stacks.ts'
 import { swarm as swarmProduct } from '../catalog/swarm.ts'
@@ -76,6 +69,8 @@ import {
   replaceDtrInstall,
   replaceSteps,
 } from './replaceInstalls.ts'
+import { asItRuns, spareHealthyMembers } from '../catalog/healthyMembers.ts'
+import { getEffects } from '../../products/stepEffects.ts'
 
 /** How a restore changes the products of `apply`. The others stay as they are. */
 const ADAPTERS = new Map<string, (product: Product, source: RestoreSource) => Product>([
@@ -113,70 +108,34 @@ function adaptProductsToRestoreScope(source: RestoreSource): readonly Product[] 
     )
   const wholeRestore = withServiceRestore(products, source)
     .map(withoutFindingsIrrelevantToRestore)
-    .map(withoutDrainOrUpgradeOfDataNodes)
+    .map(asItRuns)
     .map(product => ADAPTERS.get(product.name)?.(product, source) ?? product)
     .map(product => leaveOutOutdatedManagers(product, source.set))
-  if (!isPartOfRepair) return wholeRestore
-  return wholeRestore
-    .map(product => withoutEngineUpgrades(product, source))
-    .map(product => withoutChangesToHealthyMembers(product, source))
+  return isPartOfRepair ? wholeRestore.map(product => adaptToRepair(product, source)) : wholeRestore
 }
 
-/** Leaves the rest of a half-applied engine upgrade to `apply`, unless the swarm itself has to be restored. */
-function withoutEngineUpgrades(product: Product, source: RestoreSource): Product {
+function adaptToRepair(product: Product, source: RestoreSource): Product {
   const isSwarmWorking = (topology: Topology, facts: Facts): boolean =>
     hasClusterSurvived(topology, facts, source.set) ||
     (!topology.ucp && buildSwarmRestoredChecks(topology, source).every(check => checkHolds(check, facts)))
-  const mustPostpone = (topology: Topology, facts: Facts): boolean =>
-    findOutdatedEngineHosts(topology, facts).some(host => isActiveNode(facts, host)) &&
-    isSwarmWorking(topology, facts)
-  const { converge } = product.planners
-  return {
-    ...withPlanner(product, context => {
-      const { topology, facts } = context
-      if (!mustPostpone(topology, facts)) return converge(context)
-      return converge({ ...context, facts: withEnginesAsWanted(topology, facts) }).map(
-        tolerateAnyDockerVersion,
-      )
-    }),
-    findings(topology, facts) {
-      const findings = product.findings(topology, facts)
-      if (!mustPostpone(topology, facts)) return findings
-      // The assumed versions only tell which findings remain: a message must name the real ones.
-      const remaining = product.findings(topology, withEnginesAsWanted(topology, facts))
-      return findings.filter(({ code }) => remaining.some(other => other.code === code))
+  return spareHealthyMembers(product, {
+    // The rest of a half-applied engine upgrade is left to `apply`, unless the swarm itself has to be restored.
+    keepsEngines: (topology, facts) =>
+      findOutdatedEngineHosts(topology, facts).some(host => isActiveNode(facts, host)) &&
+      isSwarmWorking(topology, facts),
+    canWait(step, { topology, facts }) {
+      const { waitsInRestore } = getEffects(step)
+      if (waitsInRestore === 'partial') return hasClusterSurvived(topology, facts, source.set)
+      return waitsInRestore === 'always' || comesFromPlaybook(step)
     },
-  }
-}
-
-function withoutChangesToHealthyMembers(product: Product, { set: backupSet }: RestoreSource): Product {
-  const { place: insertCustomSteps, planners } = product
-  const dropChanges = (context: Context, steps: readonly Step[]): readonly Step[] => {
-    const isClusterRunning = hasClusterSurvived(context.topology, context.facts, backupSet)
-    const canWaitForNextApply = (step: Step): boolean => {
-      const { waitsInRestore: postponedIn } = classifyChange(step.kind)
-      const isPostponed = postponedIn === 'always' || (postponedIn === 'partial' && isClusterRunning)
-      return comesFromPlaybook(step) || isPostponed
-    }
-    return spareHealthyMembers(context, steps, canWaitForNextApply)
-  }
-  return {
-    ...withPlanner(product, context => dropChanges(context, planners.converge(context))),
-    ...(insertCustomSteps && {
-      place: (context, builtIn) =>
-        dropChanges(context, sortByDependencies(insertCustomSteps(context, builtIn))),
-    }),
-  }
+  })
 }
 
 function adaptRegistryToRestore(product: Product, source: RestoreSource): Product {
   const { converge: planInstall } = product.planners
   const isRegistryInBackup = source.set.registry !== undefined
   const plan = isRegistryInBackup ? withImageRestoreStep(source, planInstall) : planInstall
-  return withPlanner(product, context => {
-    const steps = plan({ ...context, topology: withoutPendingStorageMove(context.topology) })
-    return postponeRestartsOfServingMembers(context, source, steps)
-  })
+  return withPlanner(product, context => postponeRestartsOfServingMembers(context, source, plan(context)))
 }
 
 function adaptDtrLoginsToRestore(loginsViaBalancer: Product, { set: backupSet }: RestoreSource): Product {
@@ -217,15 +176,9 @@ const isProductOfCustomSteps = ({ place: insertCustomSteps }: Product) => insert
 
 function withoutFindingsIrrelevantToRestore(product: Product): Product {
   if (isProductOfCustomSteps(product)) return product
-  const findings = (topology: Topology, facts: Facts) => {
-    const findingsOfApply = product.findings(withoutPendingStorageMove(topology), facts)
-    return selectApplyFindingsRelevantTo(['restore'], findingsOfApply)
-  }
+  const findings = (topology: Topology, facts: Facts) =>
+    selectApplyFindingsRelevantTo(['restore'], product.findings(topology, facts))
   return { ...product, findings }
-}
-
-function withPlanner(product: Product, converge: StepPlanner): Product {
-  return { ...product, planners: { ...product.planners, converge } }
 }
 
 function adaptClusterToRestore(product: Product, source: RestoreSource): Product {
@@ -235,7 +188,7 @@ function adaptClusterToRestore(product: Product, source: RestoreSource): Product
     ...withPlanner(product, context => {
       const { topology, facts } = context
       const steps = hasClusterSurvived(topology, facts, source.set)
-        ? converge({ ...context, topology: withRunningUcpVersion(topology, facts) })
+        ? converge(context)
         : planWithoutWaitingForStoppedWorkers(context, restore).map(step =>
             forecastVoteLossOfDemotedManager(context, step),
           )
@@ -243,7 +196,7 @@ function adaptClusterToRestore(product: Product, source: RestoreSource): Product
     }),
     findings(topology, facts) {
       const adapted = hasClusterSurvived(topology, facts, source.set)
-        ? withRunningUcpVersion(topology, facts)
+        ? topology
         : putBackedUpManagerAndReplicaFirst(topology, source)
       return product
         .findings(adapted, facts)

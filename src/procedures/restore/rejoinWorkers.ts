@@ -3,7 +3,6 @@ import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { Context } from '../../compile/product.ts'
 import { reportsNoSwarm } from '../../diagnosis/hosts.ts'
 import { findNodesToRemove } from '../../diagnosis/nodesToRemove.ts'
-import { withRunningUcpVersion } from '../../diagnosis/remainingTopology.ts'
 import { listMissingVolumes } from '../../diagnosis/volumes.ts'
 import { type Finding, selectApplyFindingsRelevantTo } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
@@ -17,6 +16,7 @@ import { os } from '../catalog/os.ts'
 import { swarm } from '../catalog/swarm.ts'
 import { ucp } from '../catalog/ucp.ts'
 import type { RestoreSource } from './steps.ts'
+import { withoutWaitingChanges } from '../../diagnosis/runningValues.ts'
 
 const listNodeInstallers = (topology: Topology) =>
   [os, docker, images, ucp, swarm].filter(product => product.wanted(topology))
@@ -67,7 +67,7 @@ export function buildRejoinSteps(
   workers: readonly HostName[],
 ): readonly Step[] {
   if (workers.length === 0) return []
-  const context = { topology: withRunningUcpVersion(topology, facts), facts, after: [] }
+  const context = { topology: withoutWaitingChanges(topology, facts), facts, after: [] }
   const steps = listNodeInstallers(topology).flatMap(({ planners }) => {
     const planWithoutUpgrades = planners['present'] ?? planners.converge
     return planWithoutUpgrades(context)

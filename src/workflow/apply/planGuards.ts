@@ -8,7 +8,6 @@ import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { isPlaceholderCommand, PLACEHOLDER_TAG } from '../../plan/placeholder.ts'
 import { findBackupThatPlanReliesOn } from '../../procedures/backup/backupRequired.ts'
-import { checkHealthyMembersStay } from '../../procedures/recover/healthyMembers.ts'
 import { listPendingSteps } from '../../views/overview.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import {
@@ -22,6 +21,7 @@ import { listHostsToLock } from '../runs/runLocked.ts'
 import { requireNoErrorFindings } from '../observe/readHosts.ts'
 
 import { choosePlanStream, type PlannedRun } from './planRequest.ts'
+import { checkHealthyMembersStay } from '../../procedures/catalog/healthyMembers.ts'
 
 /** Throws if the plan is wrong in itself. A dry run ends with the same error. */
 export async function requireValidPlan(planned: PlannedRun): Promise<void> {

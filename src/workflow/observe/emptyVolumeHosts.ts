@@ -12,6 +12,7 @@ import { readMissingFacts } from './knownLoss.ts'
 import type { ValidPlaybook } from './load.ts'
 import { addLostDataItems } from './lostDataItems.ts'
 import type { Observation } from './observation.ts'
+import { isJoinStep } from '../../procedures/apply/swarm/join.ts'
 
 /** A pin names its node, so a wiped host that a recovery lets join would start the service empty. Reports such a loss as `apply` does. */
 export async function checkWipedVolumeHostsAboutToJoin(
@@ -21,7 +22,7 @@ export async function checkWipedVolumeHostsAboutToJoin(
   io: Io,
 ): Promise<readonly Finding[]> {
   const { topology, without } = playbook
-  const joins = observation.plan.steps.filter(({ kind }) => /^(swarm|ucp)\.(re)?join/.test(kind))
+  const joins = observation.plan.steps.filter(isJoinStep)
   const wiped = joins
     .map(({ host }) => host)
     .filter(host => diagnoseHost(observation.facts, host).is === 'empty')

@@ -5,13 +5,13 @@ import { findNodesToRemove } from '../../diagnosis/nodesToRemove.ts'
 import type { Finding } from '../../findings/finding.ts'
 import { listVolumesOnHosts } from '../../procedures/apply/volumes/otherNode.ts'
 import { reportDataOutOfReach } from '../../procedures/apply/volumes/placement.ts'
-import { isRemoval } from '../../procedures/removals.ts'
 import { isBackedUp, listTrackedVolumes } from '../../products/volumes/declared.ts'
 import { volumeUsageQuery } from '../../products/volumes/facts.ts'
 import type { Connection } from './hostSessions.ts'
 import { readMissingFacts } from './knownLoss.ts'
 import type { ValidPlaybook } from './load.ts'
 import type { Observation } from './observation.ts'
+import { isRemoval } from '../../products/stepEffects.ts'
 
 /** Warns of the volumes on the dead nodes that a plan gives up, unless the plan reports them already. */
 export async function warnOfVolumesOnRemovedNodes(

@@ -12,6 +12,7 @@ import { listPendingSteps } from '../../views/overview.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import type { Stage } from './stages.ts'
+import { getEffects } from '../../products/stepEffects.ts'
 
 /** What the operator has agreed to, by flags or by answers. */
 export interface Consent {
@@ -106,9 +107,9 @@ function describeLossOfHosts(hosts: readonly HostName[]): readonly string[] {
 }
 
 function describeRestore(backupName: string, report: PlanReport | undefined): string {
-  const kinds = (report ? listPendingSteps(report) : []).map(({ kind }) => kind)
-  const replacesData = kinds.some(kind => /^restore\.(swarm|ucp|dtr)$|\.restore/.test(kind))
-  return kinds.includes('restore.images') && !replacesData
+  const steps = report ? listPendingSteps(report) : []
+  const replacesData = steps.some(step => getEffects(step).restores)
+  return steps.some(({ kind }) => kind === 'restore.images') && !replacesData
     ? `This adds the images of backup set ${backupName} to the storage; newer tags stay`
     : `This goes back to backup set ${backupName}: what was written since to the restored data is lost`
 }

@@ -9,7 +9,6 @@ import { forecastPlan, type StepForecast } from '../../plan/forecast.ts'
 import { comesFromPlaybook } from '../../plan/only.ts'
 import type { FactRef, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { listBrokenHosts } from '../../procedures/catalog/forConverge.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import type { StatusReport } from '../../views/status.ts'
@@ -24,6 +23,7 @@ import { type Observation, observeHosts, type DataLossReport } from '../observe/
 import { guardPlan, readHosts } from '../observe/readHosts.ts'
 import { addDamageOfBackups } from './damagedBackups.ts'
 import { readForStatus } from './readForStatus.ts'
+import { listBrokenHosts } from '../../procedures/catalog/healthyMembers.ts'
 
 /** One observation of a cluster, with its diagnosis and the open connection on which further plans can be made. */
 export interface StatusContext extends Pick<Observation, 'facts' | 'unreachable'> {

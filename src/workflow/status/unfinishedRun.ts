@@ -22,7 +22,6 @@ import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
 import { isGoalMet, isObject } from '../../plan/check.ts'
 import { isUndo } from '../../plan/reversible.ts'
 import type { Step } from '../../plan/step.ts'
-import { listBrokenHosts } from '../../procedures/catalog/forConverge.ts'
 import { drillFaultsFact } from '../../procedures/faults/facts.ts'
 import { deriveLeaseStateFromStatus, type HostLease } from '../../run/leaseState.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
@@ -54,6 +53,7 @@ import {
   readHostEvidence,
   explainChangedFile,
 } from '../runs/runEvidence.ts'
+import { listBrokenHosts } from '../../procedures/catalog/healthyMembers.ts'
 
 interface StoppedRunContext extends ObservedPlaybook, RunConnection {
   readonly diagnosis: Diagnosis

@@ -1,4 +1,5 @@
 /** Plays plans step by step on simulated hosts, and compares what the disks lose with what each step says that it deletes. */
+import { getEffects } from '../../../src/products/stepEffects.ts'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import type { RecipeName } from '../../../src/diagnosis/recipeName.ts'
 import { ensureEngineState, readEngineState } from '../../../src/simulated/state/docker.ts'
@@ -86,6 +87,8 @@ async function play({ setup }: Built, observation: Observation, from: Simulation
     const lost = before.filter(data => !after.includes(data))
     const isMarked = listDeletions(step).length > 0 && cannotBeUndone(step) && !idle.includes(step.id)
     expect(isMarked ? [] : lost, `${step.id} does not say that it deletes`).toEqual([])
+    const { removes, clears, restores, joins } = getEffects(step)
+    expect((removes ?? clears ?? restores ?? joins) ? [] : lost, `${step.kind} lacks its effect`).toEqual([])
     if (lost.length > 0) losing.push(step.id)
   }
   for (const host of Object.values(simulation.hosts)) host.jobs = {}

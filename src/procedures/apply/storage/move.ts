@@ -2,7 +2,6 @@ import { createFinding, type Finding } from '../../../findings/finding.ts'
 import type { Code } from '../../../findings/registry.ts'
 import { stepDefaults, NO_UNDO } from '../../../os/steps.ts'
 import type { Check, HostName, Step, StepId } from '../../../plan/step.ts'
-import type { Topology } from '../../../playbook/topology.ts'
 import { buildStorageCommand, type Comparison, type CopySource } from '../../../products/storage/copy.ts'
 import type { DirectStorage } from '../../../products/storage/target.ts'
 
@@ -56,14 +55,6 @@ export function checkStorageMove(
   const message = `${host} cannot move the images: ${readError}`
   const help = `check the address, the keys and the network path from ${host}. A bucket needs curl 7.87 or later, and the right to list it`
   return [createFinding(code, ['storage'], message, help, host)]
-}
-
-/** Drops `moveImages`, for a restore or recovery: only `apply` moves images. */
-export function withoutPendingStorageMove(topology: Topology): Topology {
-  const drop = <Spec extends { readonly moveImages?: true }>({ moveImages: _, ...spec }: Spec) => spec
-  const { dtr, registry } = topology
-  if (dtr?.moveImages) return { ...topology, dtr: drop(dtr) }
-  return registry?.moveImages ? { ...topology, registry: drop(registry) } : topology
 }
 
 const NOTHING_TO_VERIFY = { goal: [], opaque: true, withinSeconds: 0 } as const

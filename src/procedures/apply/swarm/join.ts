@@ -3,7 +3,6 @@ import { findManagersWithQuorum, getHaltReason } from '../../../diagnosis/hosts.
 import { stepDefaults, execOp } from '../../../os/steps.ts'
 import { type Facts, isFact } from '../../../plan/fact.ts'
 import { isIpAddress } from '../../../plan/ip.ts'
-import type { KindName } from '../../../plan/names.gen.ts'
 import type { Change, HostName, Op, Step, StepId } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { postToEngineApi, buildJsonBody } from '../../../products/docker/api.ts'
@@ -16,6 +15,7 @@ import {
 } from '../../../products/docker/swarmChecks.ts'
 import { buildNodeByNameCheck } from '../../../products/swarm/checks.ts'
 import { getDataPathInterface } from '../../../products/swarm/networkRules.ts'
+import { getEffects } from '../../../products/stepEffects.ts'
 
 export const SWARM_LISTEN_ADDRESS = '0.0.0.0:2377'
 
@@ -37,11 +37,9 @@ export function dropUnavailableNodesIfSafe<Spec extends ClusterSpec>(
   return { ...cluster, managers: managers.filter(isAvailable), workers: workers.filter(isAvailable) }
 }
 
-export const MANAGER_JOIN_KINDS: readonly KindName[] = ['ucp.joinManager', 'swarm.joinManager']
-const JOIN_KINDS: readonly KindName[] = [...MANAGER_JOIN_KINDS, 'ucp.joinWorker', 'swarm.joinWorker']
-
-export function isJoinStep({ kind }: Pick<Step, 'kind'>): boolean {
-  return JOIN_KINDS.includes(kind)
+export function isJoinStep(step: Pick<Step, 'kind'>): boolean {
+  const { joins } = getEffects(step)
+  return joins === 'manager' || joins === 'worker'
 }
 
 export function buildSwarmInitOrJoinRequestFields(

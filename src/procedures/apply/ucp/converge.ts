@@ -39,7 +39,6 @@ import {
   isJoinStep,
   buildJoinSwarmStep,
   dropUnavailableNodesIfSafe,
-  MANAGER_JOIN_KINDS,
 } from '../swarm/join.ts'
 import { withSkipIfNodeReconnectsByItself } from '../swarm/returning.ts'
 import { joinByPromotion, listWorkersToPromote } from './promote.ts'
@@ -50,6 +49,7 @@ import {
   buildDisableContentTrustSteps,
 } from './settings.ts'
 import { buildUpgradeUcpSteps } from './upgrade.ts'
+import { getEffects } from '../../../products/stepEffects.ts'
 
 const MANAGERS = 'UCP managers'
 const WORKERS = 'UCP workers'
@@ -158,7 +158,7 @@ function prependSweepOfLeftovers(step: Step, ucp: UcpSpec, facts: Facts): Step {
 function assumeDtrReachesUcpAfterNewManager(step: Step, topology: Topology, facts: Facts): Step {
   const blockedReplicas = listReplicasCutOffFromUcpBalancer(topology, facts)
   const hasBalancerNoHealthyManager = blockedReplicas.some(({ obstacle }) => obstacle === 'unhealthy')
-  const addsManager = step.kind === 'ucp.install' || MANAGER_JOIN_KINDS.includes(step.kind)
+  const addsManager = step.kind === 'ucp.install' || getEffects(step).joins === 'manager'
   if (!hasBalancerNoHealthyManager || !addsManager) return step
   const checksAssumedToPassAfterStep = listRouteOpenChecks(topology)
   return { ...step, afterwards: checksAssumedToPassAfterStep }

@@ -3,7 +3,7 @@ import { stepDefaults } from '../../../../src/os/steps.ts'
 import type { KindName } from '../../../../src/plan/names.gen.ts'
 import type { Plan } from '../../../../src/plan/step.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
-import { checkHealthyMembersStay } from '../../../../src/procedures/recover/healthyMembers.ts'
+import { checkHealthyMembersStay } from '../../../../src/procedures/catalog/healthyMembers.ts'
 
 function check(...kinds: readonly KindName[]): readonly string[] {
   const steps = kinds.map(kind => ({

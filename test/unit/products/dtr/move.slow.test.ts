@@ -4,13 +4,13 @@ import { ensureEngineState } from '../../../../src/simulated/state/docker.ts'
 import { getBlobStoreId, getSimulatedDtr, type SimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
 import { exit } from '../../../../src/os/exit.ts'
 import type { StorageSpec, Topology } from '../../../../src/playbook/topology.ts'
-import { withoutPendingStorageMove } from '../../../../src/procedures/apply/storage/move.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import { rehearse } from '../../../../src/simulator/rehearse.ts'
 import type { Simulator, Simulation } from '../../../../src/simulator/simulation.ts'
 import { createFaultSampler } from '../../../../src/workflow/plans/rehearsal.ts'
 import { built, observe, playbook, createSetup } from '../../../simulation/matrix/pairs.ts'
+import { withoutWaitingChanges } from '../../../../src/diagnosis/runningValues.ts'
 
 const keys = { accessKey: { secret: 'env:KEY' }, secretKey: { secret: 'env:SECRET' } }
 const bucket: StorageSpec = {
@@ -78,7 +78,7 @@ async function move(topology: Topology, from: Simulation): Promise<Simulation> {
 
 describe("a move of DTR's images", () => {
   it('is named by the refusal, which stays for a playbook that does not ask for it', async () => {
-    expect(await listRefusals(withoutPendingStorageMove(moveTo(bucket)), three)).toEqual([
+    expect(await listRefusals(withoutWaitingChanges(moveTo(bucket), new Map()), three)).toEqual([
       expect.stringMatching(/^RB0858 write 'moveImages: true' under 'dtr'/),
     ])
   })

@@ -1,0 +1,203 @@
+/**
+ * The law of a repair: it changes no healthy member's version, storage, port, release or place, and takes no quorum away.
+ * The filters here leave such steps out of a plan, and the guard refuses a plan that still has one.
+ */
+
+import { listHealthyMembersToRemove } from '../../diagnosis/absentMembers.ts'
+import { isActiveNode, diagnoseHost } from '../../diagnosis/hosts.ts'
+import { createFinding, type Finding } from '../../findings/finding.ts'
+import { type Facts, factKey, isBeforeFirstQuery, lookUpAnswer } from '../../plan/fact.ts'
+import { forecastPlan } from '../../plan/forecast.ts'
+import { findQuorumBreakingSteps } from '../../plan/majority.ts'
+import type { Plan, Step, HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { type Context, type Product, type StepPlanner, withPlanner } from '../../compile/product.ts'
+import type { Member } from '../../compile/member.ts'
+import { type ServiceObservation, observeStacks } from '../apply/stacks/observation.ts'
+import { asDtrTopology } from '../../products/dtr/queries.ts'
+import { cacheByPair } from '../../plan/cached.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { comesFromPlaybook } from '../../plan/only.ts'
+import { compareLiveServicesWithWanted } from '../apply/stacks/returning.ts'
+import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
+import { findReachable } from '../customSteps/place.ts'
+import { getEffects } from '../../products/stepEffects.ts'
+import { isPreReleaseCommandDue } from '../apply/stacks/beforeRelease.ts'
+import { listHostsWithData, listNodeHosts, locateVolumes } from '../../diagnosis/volumes.ts'
+import { listManagersUnsafeToAddToBalancer } from '../../products/dtr/loginAddress.ts'
+import { listMembersToRestartSoUploadsWork } from '../../products/registry/rollout.ts'
+import { listStacksNeedingNewRelease, wouldMoveAwayFromItsVolume } from '../apply/stacks/rollout.ts'
+import { listWorkersToPromote } from '../apply/ucp/promote.ts'
+import { products } from './products.ts'
+import { registryMemberQuery } from '../../products/registry/facts.ts'
+import { sortByDependencies } from '../../plan/order.ts'
+import { tolerateAnyDockerVersion } from '../apply/docker/anyVersion.ts'
+import { willChangeCertificate } from '../apply/dtr/weakPoint.ts'
+import { withEnginesAsWanted, withoutWaitingChanges } from '../../diagnosis/runningValues.ts'
+
+const listMembers = cacheByPair((topology: Topology, facts: Facts) =>
+  products.flatMap(product => product.listMembers?.(topology, facts) ?? []),
+)
+
+/** Lists the hosts with a member that is seen to be down, out of service, closed to pushes, or in no swarm. */
+export const listBrokenHosts = cacheByPair((topology: Topology, facts: Facts): readonly HostName[] => {
+  const members = listMembers(topology, facts).filter(({ mayFailDueToEdit }) => !mayFailDueToEdit)
+  const broken = members.filter(({ running, up = [], inService = [] }) =>
+    [running, ...up, ...inService].some(check => facts.has(factKey(check)) && !checkHolds(check, facts)),
+  )
+  const emptyNodes = listNodeHosts(topology).filter(host => diagnoseHost(facts, host).is === 'empty')
+  const { registry } = topology
+  const closedHosts =
+    registry?.hosts.filter(host => lookUpAnswer(registryMemberQuery(registry, host), facts)?.readOnly) ?? []
+  return [...broken.map(({ host }) => host), ...closedHosts, ...emptyNodes]
+})
+
+function wouldChangeWorkingService({ progress, difference }: ServiceObservation): boolean {
+  const hasHealthyTasks = progress?.ready === true && progress.wanted > 0
+  return hasHealthyTasks && Boolean(difference?.changes.length)
+}
+
+const listStacksThatRepairMustNotDeploy = cacheByPair((topology: Topology, facts: Facts) => {
+  const riskyToDeploy = (topology.stacks ?? []).filter(spec => {
+    const { services } = compareLiveServicesWithWanted(topology, facts, spec)
+    return services.some(service => wouldMoveAwayFromItsVolume(service) || wouldChangeWorkingService(service))
+  })
+  const editedInPlaybook = listStacksNeedingNewRelease(topology, facts)
+  const withPendingHook = observeStacks(topology, facts).filter(isPreReleaseCommandDue)
+  const withNewRelease = [...editedInPlaybook, ...withPendingHook].map(({ spec }) => spec)
+  return [...riskyToDeploy, ...withNewRelease].map(({ name }) => name)
+})
+
+/** Decides on the steps that harm other members than those that they reach, or help them. Returns undefined for all others. */
+function wouldHarmOtherMembers({ kind, host }: Step, { topology, facts }: Context): boolean | undefined {
+  const dtr = asDtrTopology(topology)
+  // Logins at the balanced name count on the managers' new certificates, whose steps are left out.
+  if (kind === 'dtr.balanceLogins') return dtr && willChangeCertificate(dtr, facts)
+  // DTR's logins fail at a manager with another CA. Only `apply` moves them off the balancers before it adds one.
+  if (kind === 'loadBalancer.configure' && !listBrokenHosts(topology, facts).includes(host))
+    return dtr && listManagersUnsafeToAddToBalancer(dtr, facts).length > 0
+  if (kind === 'ucp.joinManager' && topology.ucp)
+    return listWorkersToPromote(topology, topology.ucp, facts).some(({ hostname }) => hostname === host)
+  const mendsUploads =
+    kind === 'registry.member' && listMembersToRestartSoUploadsWork(topology, facts).includes(host)
+  return mendsUploads ? false : undefined
+}
+
+function reachesHealthyMember(step: Step, { topology, facts }: Context): boolean {
+  const reaches = comesFromPlaybook(step) ? 'its host' : getEffects(step).reaches
+  const isAbout = (name: string | undefined): boolean => step.id.endsWith(`:${name}`)
+  if (reaches === 'all managers') return true
+  if (reaches === 'its stack') return listStacksThatRepairMustNotDeploy(topology, facts).some(isAbout)
+  if (reaches === undefined || listBrokenHosts(topology, facts).includes(step.host)) return false
+  const isOfEditedService = ({ mayFailDueToEdit, group }: Member) => mayFailDueToEdit && isAbout(group?.name)
+  return reaches === 'its host' || listMembers(topology, facts).some(isOfEditedService)
+}
+
+/** The limits of the filter in a restore, which needs some of the steps that another repair leaves out. */
+interface RestoreLimits {
+  readonly canWait: (step: Step, context: Context) => boolean
+  readonly keepsEngines: (topology: Topology, facts: Facts) => boolean
+}
+
+/** Leaves out a product's steps that would change a healthy member, and upgrades no engine. */
+export function spareHealthyMembers(product: Product, limits?: RestoreLimits): Product {
+  const { canWait = () => true, keepsEngines = () => true } = limits ?? {}
+  const { place, planners } = product
+  const filter = (context: Context, steps: readonly Step[]): readonly Step[] => {
+    if (isBeforeFirstQuery(context.facts)) return steps
+    const isSpared = (step: Step): boolean =>
+      canWait(step, context) && (wouldHarmOtherMembers(step, context) ?? reachesHealthyMember(step, context))
+    // A custom step may use a value that a step on another host registers.
+    const sources = new Map(steps.map(({ id, knownAfter = [] }) => [id, knownAfter]))
+    const kept = new Set(steps.filter(step => !isSpared(step)).map(({ id }) => id))
+    const needed = findReachable([...kept], id => sources.get(id) ?? [])
+    return filterStepsKeepingDependencies(steps, ({ id }) => kept.has(id) || needed.has(id))
+  }
+  const plan: StepPlanner = context => {
+    const { topology, facts } = context
+    if (!keepsEngines(topology, facts)) return planners.converge(context)
+    return planners
+      .converge({ ...context, facts: withEnginesAsWanted(topology, facts) })
+      .map(tolerateAnyDockerVersion)
+  }
+  return {
+    ...withPlanner(product, context => filter(context, plan(context))),
+    findings: (topology, facts) =>
+      product.findings(
+        topology,
+        keepsEngines(topology, facts) ? withEnginesAsWanted(topology, facts) : facts,
+      ),
+    ...(place && {
+      place: (context, builtIn) => filter(context, sortByDependencies(place(context, builtIn))),
+    }),
+  }
+}
+
+/** Makes a product of a recovery or a restore go by what runs. */
+export function asItRuns(product: Product): Product {
+  return spareDataNodes({
+    ...withPlanner(product, context =>
+      product.planners.converge({
+        ...context,
+        topology: withoutWaitingChanges(context.topology, context.facts),
+      }),
+    ),
+    quorums: (topology, facts) => product.quorums(withoutWaitingChanges(topology, facts), facts),
+    findings: (topology, facts) => product.findings(withoutWaitingChanges(topology, facts), facts),
+  })
+}
+
+/** Leaves it to `apply`, which has the guards for that, to drain or upgrade a node that still has a service's data. */
+export function spareDataNodes(product: Product): Product {
+  return withPlanner(product, context => {
+    const hosts = listActiveNodesWithVolumeData(context)
+    const steps = product.planners.converge({ ...context, topology: withoutDrains(context.topology, hosts) })
+    const isKept = (step: Step) => getEffects(step).changes !== 'engine version' || !hosts.includes(step.host)
+    return steps.every(isKept) ? steps : filterStepsKeepingDependencies(steps, isKept)
+  })
+}
+
+function listActiveNodesWithVolumeData({ topology, facts }: Context): readonly HostName[] {
+  const hosts = locateVolumes(topology, facts).flatMap(location => {
+    const isAssignedToOneHost = location.is === 'home' || location.is === 'stranded'
+    if (isAssignedToOneHost) return location.host
+    const isUnknownToSwarm = location.is === 'none'
+    return isUnknownToSwarm ? listHostsWithData(topology, facts, location.volume) : []
+  })
+  return hosts.filter(host => isActiveNode(facts, host))
+}
+
+/** Drops the settings of these hosts if they drain them. Dropping a step is not enough, since a join sets the availability too. */
+function withoutDrains(topology: Topology, hosts: readonly HostName[]): Topology {
+  const { swarm } = topology
+  if (!swarm?.nodes) return topology
+  const nodes = Object.entries(swarm.nodes).filter(
+    ([host, { availability }]) => availability !== 'drain' || !hosts.includes(host),
+  )
+  return { ...topology, swarm: { ...swarm, nodes: Object.fromEntries(nodes) } }
+}
+
+/** Refuses the pending steps that break the law. A playbook's `accept:` does not lift it. */
+export function checkHealthyMembersStay(plan: Plan, facts: Facts, topology: Topology): readonly Finding[] {
+  const forecasts = forecastPlan(plan, facts)
+  const pending = plan.steps.filter((_, i) => forecasts[i]?.will !== 'hold')
+  const restored = pending.map(step => getEffects(step).restores)
+  const isAboutBrokenMember = (step: Step): boolean => {
+    const { changes, removes } = getEffects(step)
+    if (removes === 'replica')
+      return !listHealthyMembersToRemove(topology, facts).some(replicaId => step.id.endsWith(`:${replicaId}`))
+    // A node that has outlived its managers is not healthy. The versions and images of the registries still count.
+    if (restored.includes('cluster')) return !/^(dtr\.(upgrade|migrate)|registry\.)/.test(step.kind)
+    if (changes === 'engine version') return !isActiveNode(facts, step.host)
+    return step.kind === 'dtr.reconfigure' && restored.includes('dtr')
+  }
+  const changes = pending
+    .filter(step => getEffects(step).changes && !isAboutBrokenMember(step))
+    .map(step => `this stage would change the ${getEffects(step).changes} of a healthy member: ${step.title}`)
+  const quorumLosses = findQuorumBreakingSteps(plan, facts).map(
+    ({ step, groups }) =>
+      `${step} would cost ${groups.map(({ quorum }) => quorum.name).join(', ')} the quorum`,
+  )
+  const help = 'take the edit out of the playbook until the repair is done, or carry it out with apply'
+  return [...changes, ...quorumLosses].map(message => createFinding('RB1289', [], message, help))
+}

@@ -1,0 +1,92 @@
+/** The one table of what each kind of step changes and removes. Plans store only the kind, so it holds for older plans too. */
+
+import type { BuiltInKindName, KindName } from '../plan/names.gen.ts'
+
+interface StepEffects {
+  /** The property of a healthy member that the step changes. A repair refuses a stage in which such a step is due. */
+  readonly changes?: 'engine version' | 'version' | 'storage' | 'port or name' | 'release' | 'place'
+  /** The members to which the step would bring an edit. A repair leaves the step out if they are healthy. */
+  readonly reaches?: 'its host' | 'all managers' | 'its stack' | 'its service'
+  /** The restores that leave it out too: all, or those of a part, such as DTR, in a cluster that has survived. */
+  readonly waitsInRestore?: 'always' | 'partial'
+  /** The thing whose removal is the step's purpose. A playbook can write 'configuration' again. */
+  readonly removes?: 'node' | 'replica' | 'configuration' | 'data'
+  /** The leftovers that the step deletes on its way, if its host has any. */
+  readonly clears?: 'dropped replica'
+  /** The role of the lost members that the step drops from their group, without asking their hosts. */
+  readonly givesUp?: 'manager' | 'dtr'
+  /** The role in which the step's host joins. Its data from an earlier membership may be deleted. */
+  readonly joins?: 'manager' | 'worker' | 'dtr'
+  /** The data that the step replaces by the older copy of a backup set. */
+  readonly restores?: 'cluster' | 'dtr' | 'images' | 'application'
+}
+
+function row<Kind extends BuiltInKindName>(
+  effects: StepEffects,
+  ...kinds: Kind[]
+): Record<NoInfer<Kind>, StepEffects> {
+  return Object.fromEntries(kinds.map(kind => [kind, effects])) as Record<Kind, StepEffects>
+}
+
+/** The steps of a drill are the damage itself, and custom steps declare their effects one by one (`Step.touches`). */
+type ProductKindName = Exclude<BuiltInKindName, `${'drill' | 'step' | 'steps'}.${string}`>
+
+const EFFECTS: { readonly [kind in KindName]?: StepEffects } = {
+  ...row({ changes: 'engine version' }, 'docker.upgrade'),
+  ...row({ changes: 'version', reaches: 'its host' }, 'ucp.upgrade', 'ucp.upgradeWorker', 'dtr.upgrade'),
+  ...row({ changes: 'storage' }, 'dtr.migrate', 'registry.move'),
+  ...row({ changes: 'port or name', reaches: 'its host', waitsInRestore: 'partial' }, 'dtr.reconfigure'),
+  ...row({ changes: 'port or name', removes: 'configuration' }, 'loadBalancer.addressGone'),
+  ...row({ changes: 'release', reaches: 'its stack', removes: 'data' }, 'stack.prune', 'stack.remove'),
+  ...row({ changes: 'place' }, 'swarm.promote', 'swarm.drain', 'ucp.drain', 'loadBalancer.remove'),
+  ...row({ changes: 'place', removes: 'configuration' }, 'registry.remove'),
+  ...row({ changes: 'place', removes: 'replica', givesUp: 'dtr' }, 'dtr.remove'),
+
+  ...row({ reaches: 'its host' }, 'ucp.certificates', 'acceptance.trust', 'registry.member'),
+  ...row({ reaches: 'its host', waitsInRestore: 'partial' }, 'ucp.sans'),
+  ...row({ reaches: 'all managers', waitsInRestore: 'always' }, 'ucp.config'),
+  ...row({ reaches: 'all managers', waitsInRestore: 'partial' }, 'ucp.license', 'ucp.recertify'),
+  ...row({ reaches: 'all managers', waitsInRestore: 'partial' }, 'swarm.autolock'),
+  ...row({ waitsInRestore: 'partial' }, 'dtr.balanceLogins'),
+  ...row({ reaches: 'its stack' }, 'stack.deploy', 'stack.pin', 'stack.wait'),
+  ...row({ reaches: 'its service' }, 'service.add', 'service.remove', 'service.bootstrap', 'service.start'),
+  ...row({ reaches: 'its service' }, 'service.answer', 'service.wait', 'service.note', 'service.clear'),
+
+  ...row({ removes: 'node', givesUp: 'manager' }, 'swarm.strike', 'swarm.forget', 'ucp.strike', 'ucp.forget'),
+  ...row({ removes: 'node' }, 'swarm.leave', 'swarm.strikeLeft', 'ucp.leave', 'ucp.strikeLeft', 'ucp.sweep'),
+  ...row({ removes: 'node' }, 'docker.leave', 'restore.leave'),
+  ...row({ removes: 'replica' }, 'dtr.clear', 'dtr.destroy', 'dtr.sweep'),
+  ...row({ removes: 'data' }, 'ucp.uninstall', 'registry.collect', 'migrate.clear'),
+  ...row({ clears: 'dropped replica' }, 'docker.start'),
+  ...row({ givesUp: 'manager' }, 'docker.refound'),
+  ...row({ givesUp: 'dtr' }, 'dtr.repair'),
+  ...row({ joins: 'manager' }, 'swarm.joinManager', 'swarm.rejoin', 'ucp.joinManager', 'ucp.rejoin'),
+  ...row({ joins: 'worker' }, 'swarm.joinWorker', 'ucp.joinWorker'),
+  ...row({ joins: 'dtr' }, 'dtr.join'),
+  ...row({ restores: 'cluster' }, 'restore.swarm', 'restore.ucp'),
+  ...row({ restores: 'dtr' }, 'restore.dtr'),
+  ...row({ restores: 'images' }, 'restore.snapshot'),
+  ...row({ restores: 'application' }, 'volume.restore', 'service.load', 'restore.path'),
+
+  // The remaining steps check, add what is missing, or set a member as the baseline has it.
+  ...row({}, 'acceptance.pull', 'acceptance.push', 'images.load', 'images.pull', 'images.ready'),
+  ...row({}, 'backup.data', 'backup.dtr', 'backup.images', 'backup.inventory', 'backup.papers'),
+  ...row({}, 'backup.reset', 'backup.snapshot', 'backup.swarm', 'backup.ucp', 'backup.verify'),
+  ...row({}, 'docker.awake', 'docker.install', 'docker.unlock'),
+  ...row({}, 'dtr.awake', 'dtr.close', 'dtr.install', 'dtr.login', 'dtr.open', 'dtr.putBack', 'dtr.refusing'),
+  ...row({}, 'dtr.restart', 'dtr.start', 'dtr.storage', 'dtr.whole', 'migrate.arrive', 'migrate.note'),
+  ...row({}, 'loadBalancer.add', 'loadBalancer.address', 'loadBalancer.configure', 'loadBalancer.finish'),
+  ...row({}, 'loadBalancer.install', 'loadBalancer.try', 'registry.close', 'registry.copy', 'registry.mount'),
+  ...row({}, 'registry.install', 'registry.reopen', 'registry.trust', 'restic.install', 'restic.open'),
+  ...row({}, 'restore.claim', 'restore.download', 'restore.export', 'restore.images', 'restore.login'),
+  ...row({}, 'restore.repository', 'service.discard', 'service.trial', 'storage.client', 'storage.mark'),
+  ...row({}, 'storage.prove', 'swarm.demote', 'swarm.init', 'swarm.network', 'swarm.node', 'swarm.nodesBack'),
+  ...row({}, 'ucp.authStore', 'ucp.demote', 'ucp.etcd', 'ucp.install', 'ucp.nodesBack', 'ucp.scheduling'),
+  ...row({}, 'volume.check', 'volume.count', 'volume.discard', 'volume.forget', 'volume.record'),
+  ...row({}, 'volume.start', 'volume.stop', 'volume.trial'),
+} satisfies Record<ProductKindName, StepEffects>
+
+export const getEffects = ({ kind }: { readonly kind: KindName }): StepEffects => EFFECTS[kind] ?? {}
+
+export const isRemoval = (step: { readonly kind: KindName }): boolean =>
+  getEffects(step).removes !== undefined
