@@ -15,8 +15,9 @@ import { listSwarmIds } from './backupFreshness.ts'
 import { isActiveNode } from './hosts.ts'
 import { describeSurvivors, explainMissingServiceData } from './customServices.ts'
 import type { RecoveryContext } from './recoveryContext.ts'
-import { chooseBackupWithData, explainDamage, type ListedBackup, type WantedData } from './soundBackups.ts'
+import { explainDamage, type ListedBackup, type WantedData } from './soundBackups.ts'
 import { listMissingVolumes, locateVolumes, readVolumeUses, type MissingVolume } from './volumes.ts'
+import { chooseRestore } from './chooseRestore.ts'
 
 /** Data that the hosts lack. Only a backup tells it from data that is still to come. */
 export interface MissingData {
@@ -95,7 +96,7 @@ export function chooseRestoreOptions<Backup extends ListedBackup>(
   const swarmIds = listSwarmIds(topology, facts)
   const restoreTogether = (all: readonly MissingData[], isAlone: boolean, candidates = backupSets) => {
     const wanted = { parts: all.map(({ part }) => part), isAlone, swarmIds }
-    const source = chooseBackupWithData(topology, candidates, wanted)
+    const source = chooseRestore(topology, candidates, { wanted })?.source
     if (!source) return []
     const soundParts = source.data.filter(copy => !copy.doubt).map(copy => copy.name)
     const found = all.filter(({ part }) => soundParts.includes(part))

@@ -28,6 +28,7 @@ import {
 } from './outdatedReplicas.ts'
 import type { RecipeName } from './recipeName.ts'
 import type { RecoveryContext } from './recoveryContext.ts'
+import { isBackupOf } from './backupOwner.ts'
 
 /** A component that is missing on the hosts and may have to be restored from a backup. */
 export interface Loss {
@@ -166,7 +167,7 @@ function findLostUcpToRestore(topology: Topology, facts: Facts): Loss | undefine
     is: 'gone',
     kindsThatHideIt: UCP_SETUP_KINDS,
     isRestorableFrom: backupSet =>
-      backupSet.parts.includes('ucp') && swarmIds.includes(backupSet.swarm.clusterId),
+      backupSet.parts.includes('ucp') && isBackupOf(topology, backupSet, { swarmIds }),
   }
 }
 
@@ -183,7 +184,7 @@ function findDtrLoss(topology: Topology, facts: Facts): Loss | undefined {
     kindsThatHideIt: ['dtr.install'],
     // Only a backup of this same swarm can restore DTR into it.
     isRestorableFrom: backupSet =>
-      backupSet.parts.includes('dtr') && swarmIds.includes(backupSet.swarm.clusterId),
+      backupSet.parts.includes('dtr') && isBackupOf(topology, backupSet, { swarmIds }),
   }
 }
 
@@ -198,7 +199,7 @@ function findDtrPossiblyOlderThanBackup(topology: Topology, facts: Facts): Loss 
     is: 'outdated',
     kindsThatHideIt: ['dtr.install', 'dtr.join', 'dtr.repair'],
     isRestorableFrom: backupSet =>
-      listSwarmIds(topology, facts).includes(backupSet.swarm.clusterId) &&
+      isBackupOf(topology, backupSet, { swarmIds: listSwarmIds(topology, facts) }) &&
       findReplicasOlderThanBackup(topology, facts, backupSet).length > 0,
   }
 }

@@ -1,17 +1,11 @@
-/** Decides which backup set has the newest sound copy of some data. `status`, the guards and `restore` all ask here. */
-import { listClusterManagers } from '../compile/clusterSpec.ts'
-import type { Damage } from '../plan/stored.ts'
-import type { Topology } from '../playbook/topology.ts'
+/** Tells whether a backup set's copy of some data is sound: complete, and neither marked nor damaged. */
+
 import type { Assessment, Mark } from '../products/backupSets/assessment.ts'
-import {
-  archiveFileName,
-  type BackupSet,
-  namePartFile,
-  nameStorage,
-  type StoredDataPart,
-} from '../products/backupSets/backupSet.ts'
-import { describeFailedTrial, hasRestoreTrialPassed, type Trials } from '../products/backupSets/trials.ts'
+import { type BackupSet, type StoredDataPart, namePartFile } from '../products/backupSets/backupSet.ts'
+import type { Damage } from '../plan/stored.ts'
+import { type Trials, describeFailedTrial, hasRestoreTrialPassed } from '../products/backupSets/trials.ts'
 import { formatCount } from '../products/inventory/inventory.ts'
+import { isBackupOf } from './backupOwner.ts'
 
 /** A set as the store lists it. Lists of sets are sorted newest first. */
 export interface ListedBackup {
@@ -42,7 +36,7 @@ const explainDataLossShownBy = ({ assessment }: ListedBackup): string | undefine
 
 export const isMarked = (backupSet: ListedBackup): boolean => explainDataLossShownBy(backupSet) !== undefined
 
-const showsDataLossOf = ({ assessment }: ListedBackup, parts: readonly string[]): boolean =>
+export const showsDataLossOf = ({ assessment }: ListedBackup, parts: readonly string[]): boolean =>
   assessment?.marks?.some(({ part }) => parts.includes(part)) === true
 
 /** Returns why one of these parts, by default of all, did not come back in its last trial. */
@@ -57,7 +51,7 @@ export function explainFailedRestoreTrial(
   return undefined
 }
 
-const isTrustedFor = (backupSet: ListedBackup, parts: readonly string[]): boolean =>
+export const isTrustedFor = (backupSet: ListedBackup, parts: readonly string[]): boolean =>
   !showsDataLossOf(backupSet, parts) && explainFailedRestoreTrial(backupSet, parts) === undefined
 
 /** Returns what speaks against restoring the wanted data, by default everything, from a backup set. */
@@ -101,129 +95,6 @@ export function explainDamage(backupSet: ListedBackup, wanted?: WantedData): str
   return damagedFile === undefined ? undefined : backupSet.damage[damagedFile]
 }
 
-/** Lists the complete backup sets with this cluster's name, in the order in which a restore prefers them. */
-export function listCompleteBackupsBestFirst<Backup extends ListedBackup>(
-  topology: Topology,
-  backupSets: readonly Backup[],
-  wanted?: WantedData,
-): readonly Backup[] {
-  const rank = (backupSet: Backup): number => {
-    const flawsWorstFirst = [
-      !isFromPlaybookHosts(topology, backupSet),
-      showsDataLossOf(backupSet, wanted?.parts ?? []),
-      explainDamage(backupSet, wanted) !== undefined,
-      explainFailedRestoreTrial(backupSet, wanted?.parts) !== undefined,
-      isMarked(backupSet),
-    ]
-    return flawsWorstFirst.reduce((sum, hasFlaw) => sum * 2 + Number(hasFlaw), 0)
-  }
-  return backupSets
-    .filter(({ set: backupSet, missing }) => missing.length === 0 && backupSet?.cluster === topology.name)
-    .sort((a, b) => rank(a) - rank(b))
-}
-
-/**
- * Returns the backup set from which to rebuild DTR: the best one, or a later one that lacks only layers. Layers can be added from an
- * older set afterwards, whereas two databases cannot be merged. A snapshot would replace the storage with the damaged one.
- */
-export function chooseBackupWithNewestDtrDatabase<Backup extends ListedBackup>(
-  newestFirst: readonly Backup[],
-  bestForImageLayers: Backup,
-): Backup {
-  const hasSameDtr = ({ set: manifest }: Backup): boolean =>
-    manifest?.dtr !== undefined && areOfSameRegistry(manifest, bestForImageLayers.set)
-  const wouldOverwriteLayers = ({ set: manifest }: Backup): boolean => manifest?.images?.kind === 'snapshot'
-  const newerBackups = newestFirst.slice(0, newestFirst.indexOf(bestForImageLayers))
-  const candidates = newerBackups.filter(backup => hasSameDtr(backup) && !wouldOverwriteLayers(backup))
-  return candidates.find(isIntactExceptForImageLayers) ?? bestForImageLayers
-}
-
-function isIntactExceptForImageLayers(backup: ListedBackup): boolean {
-  const { keepsTags: isDtrDatabaseIntact, marks: lostVolumesAndServices = [] } = backup.assessment ?? {}
-  if (!isDtrDatabaseIntact || lostVolumesAndServices.length > 0) return false
-  const isComplete = backup.missing.length === 0
-  return isComplete && (explainDamage(backup) ?? explainFailedRestoreTrial(backup)) === undefined
-}
-
-/**
- * Lists the later backup sets of the same plain swarm that were passed over only for their volumes or services, newest first. They have
- * the newer configs and secrets.
- */
-export function listNewerBackupsToTakeSwarmFrom<Backup extends ListedBackup>(
-  { swarm }: Topology,
-  newestFirst: readonly Backup[],
-  chosen: BackupSet,
-): readonly Backup[] {
-  const newerBackups = listNewerBackupsOfSameSwarm(newestFirst, chosen)
-  const isSwarmRestoredWithoutUcp = swarm !== undefined
-  const wasOlderOneChosenOnPurpose = newerBackups.some(isSoundBackup)
-  if (!isSwarmRestoredWithoutUcp || wasOlderOneChosenOnPurpose) return []
-  return newerBackups.filter(hasIntactSwarmFiles)
-}
-
-function listNewerBackupsOfSameSwarm<Backup extends ListedBackup>(
-  newestFirst: readonly Backup[],
-  { set: chosenName, swarm: { clusterId } }: BackupSet,
-): readonly Backup[] {
-  const chosenIndex = newestFirst.findIndex(({ name }) => name === chosenName)
-  const newerBackups = newestFirst.slice(0, Math.max(chosenIndex, 0))
-  return newerBackups.filter(({ set: manifest }) => manifest?.swarm.clusterId === clusterId)
-}
-
-function hasIntactSwarmFiles({ missing, damage }: ListedBackup): boolean {
-  return missing.length === 0 && SWARM_FILES.every(file => damage[file] === undefined)
-}
-
-/** True if the backup set's swarm can come back: that takes a manager with the name and address that it was archived on. */
-export function isFromPresentManager(topology: Topology, backup: Pick<ListedBackup, 'set'>): boolean {
-  if (!backup.set) return false
-  const { host, address } = backup.set.swarm
-  return listClusterManagers(topology).includes(host) && topology.hosts[host]?.address === address
-}
-
-/** The files of a backup set from which its swarm is restored. The papers have the unlock key. */
-export const SWARM_FILES = ['set.json', archiveFileName('papers'), archiveFileName('swarm')]
-
-export function withSwarmOf(later: ListedBackup | undefined, backupSet: BackupSet): BackupSet {
-  if (!later?.set) return backupSet
-  return { ...backupSet, versions: later.set.versions, swarm: { ...later.set.swarm, laterSet: later.name } }
-}
-
-/**
- * Returns the newest backup set that has the wanted data sound, even if it is marked for other data. If there is none, returns the
- * best that has some of the data, which may be damaged.
- */
-export function chooseBackupWithData<Backup extends ListedBackup>(
-  topology: Topology,
-  backupSets: readonly Backup[],
-  wanted: WantedData,
-): Backup | undefined {
-  const listCopies = ({ data }: Backup) =>
-    data.filter(({ name, doubt }) => wanted.parts.includes(name) && !doubt)
-  const completeBackups = listCompleteBackupsBestFirst(topology, backupSets, wanted)
-  const withCopies = completeBackups.filter(backupSet => listCopies(backupSet).length > 0)
-  const isOfRunningSwarm = ({ set: backupSet }: Backup): boolean =>
-    wanted.swarmIds?.includes(backupSet?.swarm.clusterId ?? '') === true
-  const best = withCopies.find(isOfRunningSwarm) ?? withCopies[0]
-  if (!best) return undefined
-  const swarmIds = [best.set?.swarm.clusterId, ...(wanted.swarmIds ?? [])]
-  const isOfSameCluster = (listed: Backup): boolean =>
-    listed.set?.swarm.clusterId
-      ? swarmIds.includes(listed.set.swarm.clusterId)
-      : isFromPlaybookHosts(topology, listed)
-  const hasAllSound = (backupSet: Backup): boolean =>
-    listCopies(backupSet).length === wanted.parts.length &&
-    explainDamage(backupSet, wanted) === undefined &&
-    isTrustedFor(backupSet, wanted.parts) &&
-    // The mark of an earlier release does not say which part it is about.
-    listCopies(backupSet).every(part => explainShrinking(part, [best]) === undefined)
-  return backupSets.find(
-    backupSet =>
-      backupSet === best ||
-      (completeBackups.includes(backupSet) && isOfSameCluster(backupSet) && hasAllSound(backupSet)),
-  )
-}
-
 /**
  * Judges each volume and service of a new backup set by its last copy without a mark.
  * @param declaredParts the parts that the playbook wants in each set
@@ -234,9 +105,9 @@ export function listMarks(
   declaredParts: readonly string[],
 ): readonly Mark[] {
   // A new swarm, such as after a reset, begins with its own data. A restore keeps the swarm's id.
-  const isOfSameSwarm = (older: ListedBackup): boolean =>
-    older.set?.cluster === backupSet?.cluster && older.set?.swarm.clusterId === backupSet?.swarm.clusterId
-  const sameSwarmBackups = olderBackups.filter(older => isOfSameSwarm(older) && older.missing.length === 0)
+  const sameSwarmBackups = olderBackups.filter(
+    older => isBackupOf(backupSet, older.set, 'swarm') && older.missing.length === 0,
+  )
   const listBackupsWithoutMarkFor = (part: string) =>
     sameSwarmBackups.filter(older =>
       older.assessment?.marks ? !showsDataLossOf(older, [part]) : !isMarked(older),
@@ -258,35 +129,13 @@ export function listMarks(
 }
 
 /** Says that a part has less than a tenth of what the newest of these backup sets has of it. */
-function explainShrinking(part: StoredDataPart, earlierBackups: readonly ListedBackup[]): string | undefined {
+export function explainShrinking(
+  part: StoredDataPart,
+  earlierBackups: readonly ListedBackup[],
+): string | undefined {
   const isSamePart = ({ name, unit }: StoredDataPart): boolean => name === part.name && unit === part.unit
   const lastBackup = earlierBackups.find(backupSet => backupSet.data.some(isSamePart))
   const lastCount = lastBackup?.data.find(isSamePart)?.count ?? 0
   if (!lastBackup || part.count * 10 >= lastCount) return undefined
   return `${part.name} has ${formatCount(part.count)} ${part.unit}, and had ${formatCount(lastCount)} in set ${lastBackup.name}`
-}
-
-function isFromPlaybookHosts({ registry, storage, hosts }: Topology, { set: backup }: ListedBackup): boolean {
-  if (backup?.addresses)
-    return Object.values(hosts).some(({ address }) => backup.addresses?.includes(address))
-  if (!backup) return false
-  const isBackupOfSwarm = backup.swarm.host !== ''
-  if (isBackupOfSwarm) return hosts[backup.swarm.host]?.address === backup.swarm.address
-  return isSameRegistry(backup, { externalUrl: registry?.externalUrl ?? '', storage: nameStorage(storage) })
-}
-
-/** True if the backup has the open registry's name or its export. Port and scheme may have been edited since. */
-function isSameRegistry(
-  { registry: backedUp }: BackupSet,
-  { externalUrl, storage }: { readonly externalUrl: string; readonly storage: string },
-): boolean {
-  const hostNameOf = (url = ''): string => url.replace(/^\w+:\/\/|(:\d+)?\/?$/g, '')
-  const hasSameExport = storage.startsWith('nfs://') && storage === backedUp?.storage
-  return hasSameExport || hostNameOf(backedUp?.externalUrl) === hostNameOf(externalUrl)
-}
-
-/** True if both sets were made of one registry. A DTR in a new swarm is another registry, whatever its name. */
-export function areOfSameRegistry(a: BackupSet | undefined, b: BackupSet | undefined): boolean {
-  if (!a || a.cluster !== b?.cluster) return false
-  return b.registry ? isSameRegistry(a, b.registry) : a.swarm.clusterId === b.swarm.clusterId
 }

@@ -15,12 +15,7 @@ import { productsForRestore } from '../procedures/restore/products.ts'
 import type { RestoreSource } from '../procedures/restore/steps.ts'
 import { monotonicMs } from '../run/runtime.ts'
 import { chooseRecipeToStartStoppedCluster } from '../workflow/apply/startClusterThenRun.ts'
-import {
-  failOnStoreError,
-  listProductsForBackup,
-  requireBackupSpec,
-  verifyBackupForRestore,
-} from '../workflow/backups/backups.ts'
+import { failOnStoreError, listProductsForBackup, requireBackupSpec } from '../workflow/backups/backups.ts'
 import { excludeHosts } from '../workflow/observe/excludeHosts.ts'
 import type { Connection } from '../workflow/observe/hostSessions.ts'
 import type { ValidPlaybook } from '../workflow/observe/load.ts'
@@ -31,6 +26,7 @@ import type { PhasePlan } from './engine/context.ts'
 import type { ActiveFault } from './engine/state.ts'
 import { listActiveFaults, readHostFaults } from './engine/watch.ts'
 import { checkHealthyMembersStay } from '../procedures/catalog/healthyMembers.ts'
+import { verifyBackupForRestore } from '../workflow/backups/restoreSource.ts'
 
 function wrapStepsInPlan({ topology, digest }: ValidPlaybook, name: string, steps: readonly Step[]): Plan {
   return {

@@ -3,7 +3,6 @@ import { requireClusterName } from '../../adapters/terminal/consent.ts'
 import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
-import { listSwarmIds } from '../../diagnosis/backupFreshness.ts'
 import { suggestName } from '../../plan/nearest.ts'
 import { warnOfQuorumLoss } from '../../procedures/backup/rules.ts'
 import { products } from '../../procedures/catalog/products.ts'
@@ -18,17 +17,15 @@ import { listPendingSteps } from '../../views/overview.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import { planAndRun, requireRunnable } from '../../workflow/apply/planAndRun.ts'
 import type { RunArgs, PlanRequest } from '../../workflow/apply/planRequest.ts'
-import {
-  type CheckOptions,
-  failOnStoreError,
-  openBackups,
-  rememberCheck,
-  verifyBackupForRestore,
-} from '../../workflow/backups/backups.ts'
-import { withDataOfLaterBackups } from '../../workflow/backups/laterBackups.ts'
+import { failOnStoreError, openBackups, rememberCheck } from '../../workflow/backups/backups.ts'
 import { findBackupWithRepository } from '../../workflow/backups/repository.ts'
 import type { ValidPlaybook } from '../../workflow/observe/load.ts'
 import { readHosts } from '../../workflow/observe/readHosts.ts'
+import { type CheckOptions, verifyBackupForRestore } from '../../workflow/backups/restoreSource.ts'
+import type { Facts } from '../../plan/fact.ts'
+import { disconnectAfter } from '../../workflow/observe/hostSessions.ts'
+import { listQueriesToDetectRegistryLoss } from '../../diagnosis/loss.ts'
+import { readMissingFacts } from '../../workflow/observe/knownLoss.ts'
 
 export interface RestoreArgs extends RunArgs {
   readonly file: string
@@ -118,10 +115,10 @@ async function openVerifiedBackupSet(args: RestoreArgs, io: Io) {
       parts: [...volumes.map(nameVolumeData), ...services.map(nameServiceData)],
       isAlone: true,
       hasImages: only.repository !== undefined,
-      readSwarmIds: () => readRunningSwarmIds(backups.playbook, io),
     }
     const options: CheckOptions = {
       ...args,
+      readFacts: () => readWhatIsLost(backups.playbook, io),
       log: line => io.err(`${line}\n`),
       ...(!args.dryRun && {
         remember: (backupSet, problems) => rememberCheck(backups, backupSet, problems, io),
@@ -132,19 +129,17 @@ async function openVerifiedBackupSet(args: RestoreArgs, io: Io) {
         ? args.set
         : await failOnStoreError(findBackupWithRepository(backups, args.set, only.repository))
     const source = await verifyBackupForRestore(backups, backupName, options, wanted)
-    const restoreSource = only
-      ? { ...source, only }
-      : await withDataOfLaterBackups(backups, source, { ...options, isBackupNamed: args.set !== undefined })
-    return { playbook: backups.playbook, restoreSource }
+    return { playbook: backups.playbook, restoreSource: only ? { ...source, only } : source }
   } finally {
     await backups.sessions.closeAll()
   }
 }
 
-async function readRunningSwarmIds(playbook: ValidPlaybook, io: Io): Promise<readonly string[]> {
-  const { observation, sessions } = await readHosts(playbook, products, 'look', io)
-  await sessions.closeAll()
-  return listSwarmIds(playbook.topology, observation.facts)
+async function readWhatIsLost(playbook: ValidPlaybook, io: Io): Promise<Facts> {
+  const hosts = await readHosts(playbook, products, 'look', io, { purpose: 'restore' })
+  const { facts, unreachable } = hosts.observation
+  const queries = listQueriesToDetectRegistryLoss(playbook.topology, facts)
+  return disconnectAfter(hosts, () => readMissingFacts(queries, facts, [...unreachable.keys()], hosts))
 }
 
 function parseScopeFlags(args: RestoreArgs, playbook: ValidPlaybook): RestoreSource['only'] {

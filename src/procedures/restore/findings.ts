@@ -1,6 +1,5 @@
 import { getClusterSectionName, getClusterSpec } from '../../compile/clusterSpec.ts'
 import { diagnoseHost, getHaltReason, isActiveNode, isEngineStopped } from '../../diagnosis/hosts.ts'
-import { isFromPresentManager } from '../../diagnosis/soundBackups.ts'
 import { listAdviceForSwarmOutages } from '../../diagnosis/swarmHealth.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { machineQuery } from '../../os/facts.ts'
@@ -16,6 +15,7 @@ import { ucpNodeQuery } from '../../products/ucp/facts.ts'
 import { listNodesThatMustLeaveLostSwarm } from './leaveLostSwarm.ts'
 import { hasDtrSurvived, hasUcpSurvived, mustRestoreVolumesIntoRunningSwarm } from './scope.ts'
 import type { RestoreSource } from './steps.ts'
+import { isFromPresentManager, isBackupOf } from '../../diagnosis/backupOwner.ts'
 
 export function listRestoreQueries(topology: Topology): readonly FactRef[] {
   const spec = getClusterSpec(topology)
@@ -75,7 +75,7 @@ export function checkPlaybookFitsBackup(
   }
   if (ucp && restoresCluster) checkVersion('UCP', ucp.version, backupSet.versions.ucp)
   if (dtr) checkVersion('DTR', dtr.version, backupSet.versions.dtr)
-  if (backupSet.cluster !== topology.name) {
+  if (!isBackupOf(topology, backupSet, 'name')) {
     const message = `backup set ${backupSet.set} belongs to the cluster ${backupSet.cluster}, but the playbook is for ${topology.name}`
     const help = 'use the playbook of the cluster that was backed up'
     findings.push(createFinding('RB0531', ['name'], message, help))
@@ -96,7 +96,7 @@ export function checkPlaybookFitsBackup(
 }
 
 function checkBackedUpManagerIsInPlaybook(topology: Topology, backupSet: BackupSet): readonly Finding[] {
-  if (isFromPresentManager(topology, { set: backupSet })) return []
+  if (isFromPresentManager(topology, backupSet)) return []
   const { host, address } = backupSet.swarm
   const currentAddress = topology.hosts[host]?.address
   const role = getClusterSpec(topology)?.managers.includes(host) ? `at ${currentAddress}` : 'no manager'

@@ -28,6 +28,7 @@ import { openBackups, type OpenBackups, failOnStoreError } from './backups.ts'
 import { recordBackupFlawsOnHosts } from './hostRecords.ts'
 import { discardInterruptedUploads, pruneOlderBackups } from './prune.ts'
 import { withConnectionToHosts } from './registryHosts.ts'
+import { isBackupOf } from '../../diagnosis/backupOwner.ts'
 
 /**
  * Assesses the backup sets that a run has made, and says what they show.
@@ -94,7 +95,7 @@ async function assessNewBackups(
       return []
     },
   )
-  const newestOfCluster = backupSets.find(({ set: backupSet }) => backupSet?.cluster === topology.name)
+  const newestOfCluster = backupSets.find(({ set: backupSet }) => isBackupOf(topology, backupSet, 'name'))
   const continueOrBeginLoss = (symptom: string) =>
     knownLoss.loss ?? buildDetectedImageLoss(topology, knownLoss, symptom, connection)
   for (const backupSet of backupSets.toReversed()) {

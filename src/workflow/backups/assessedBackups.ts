@@ -2,7 +2,7 @@ import { text as readText } from 'node:stream/consumers'
 import { listBackupSummaries, type BackupSummary } from '../../adapters/stores/backupSets.ts'
 import { isAccepted } from '../../compile/accept.ts'
 import { acceptsLostImages, provesNoImageIsLost } from '../../diagnosis/imageLoss.ts'
-import { areOfSameRegistry, listMarks } from '../../diagnosis/soundBackups.ts'
+import { listMarks } from '../../diagnosis/soundBackups.ts'
 import { DATA_LOST } from '../../findings/volumes.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listDataItems } from '../../procedures/catalog/endpoints.ts'
@@ -21,6 +21,7 @@ import {
   type InventoryFailure,
 } from '../../products/inventory/inventory.ts'
 import { ignoreStoreError, type Store, StoreError, streamText } from '../../run/store.ts'
+import { isBackupOf } from '../../diagnosis/backupOwner.ts'
 
 /** Reads the tags of a backup set. Returns undefined for a set that has no inventory. @throws StoreError */
 export async function readInventory(
@@ -53,11 +54,11 @@ export async function listAssessedBackups(
 ): Promise<readonly AssessedBackup[]> {
   const backupSets: AssessedBackup[] = []
   const summaries = await listBackupSummaries(store)
-  const newest = summaries.find(({ set: backupSet }) => backupSet?.cluster === topology.name)
+  const newest = summaries.find(({ set: backupSet }) => isBackupOf(topology, backupSet, 'name'))
   for (const summary of summaries.toReversed()) {
     const { set: backupSet, missing, assessment } = summary
     const needsAssessment =
-      backupSet?.cluster === topology.name && missing.length === 0 && assessment === undefined
+      isBackupOf(topology, backupSet, 'name') && missing.length === 0 && assessment === undefined
     const followsLoss = isLossOpen && summary === newest
     // A backup set whose inventory cannot be read stays unassessed. `backup verify` and `restore` say what is wrong with it.
     const assessed = needsAssessment
@@ -98,7 +99,7 @@ async function assessBackup(
   const inventory = await readInventory(store, summary)
   if (inventory === undefined && !followsLoss) return undefined
   const lastSoundBackup = olderBackups.find(
-    older => hasSoundInventory(older) && areOfSameRegistry(older.set, summary.set),
+    older => hasSoundInventory(older) && isBackupOf(summary.set, older.set, 'registry'),
   )
   const lastInventory =
     lastSoundBackup && (await readInventory(store, lastSoundBackup).catch(ignoreStoreError))

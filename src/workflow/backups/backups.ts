@@ -7,19 +7,11 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { Product } from '../../compile/product.ts'
-import {
-  chooseBackupWithData,
-  explainDamage,
-  explainFailedRestoreTrial,
-  explainFlaw,
-  isFileNeeded,
-  listCompleteBackupsBestFirst,
-  type WantedData,
-} from '../../diagnosis/soundBackups.ts'
+import { explainDamage, explainFlaw, type WantedData, isMarked } from '../../diagnosis/soundBackups.ts'
 import { getOwn } from '../../plan/collections.ts'
 import { formatBackupLocation } from '../../plan/show.ts'
 import { formatBytes } from '../../plan/size.ts'
-import type { BackupSpec, Topology } from '../../playbook/topology.ts'
+import type { BackupSpec } from '../../playbook/topology.ts'
 import { productsForBackup } from '../../procedures/catalog/forBackup.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import type { RestoreSource } from '../../procedures/restore/steps.ts'
@@ -49,6 +41,11 @@ import { disconnectAfter } from '../observe/hostSessions.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../observe/load.ts'
 import { listAssessedBackups } from './assessedBackups.ts'
 import { recordBackupDamageOnHosts } from './hostRecords.ts'
+import type { Facts } from '../../plan/fact.ts'
+import { type RestoreNeed, chooseRestore } from '../../diagnosis/chooseRestore.ts'
+import { findLosses } from '../../diagnosis/loss.ts'
+import { listSwarmIds } from '../../diagnosis/backupFreshness.ts'
+import { isBackupOf } from '../../diagnosis/backupOwner.ts'
 
 export interface OpenBackups {
   readonly playbook: ValidPlaybook
@@ -245,64 +242,11 @@ export async function rememberCheck(
   if ('s3' in spec.store) await recordBackupDamageOnHosts(playbook, name, Object.values(damage)[0], io)
 }
 
-interface WantedParts extends WantedData {
-  /** Asks the hosts, so it is called only if the sets are of several swarms. */
-  readonly readSwarmIds: () => Promise<readonly string[]>
-}
-
-type ChoiceOptions = { readonly wanted?: WantedParts | undefined; readonly retriesDamaged?: true }
-
-export interface CheckOptions {
-  readonly log?: (line: string) => void
-  readonly trustsArchives?: boolean | undefined
-  readonly verbose?: boolean | undefined
-  /** Gets the result of each check. Absent in a dry run, which writes nothing. */
-  readonly remember?: (summary: BackupSummary, problems: readonly FileProblem[]) => Promise<void>
-}
-
-/** Verifies the named backup set, or else the best one. Throws with the set's problems if the restore needs a file that has any. */
-export async function verifyBackupForRestore(
-  opened: Pick<OpenBackups, 'store' | 'spec' | 'secret' | 'playbook'>,
-  name: string | undefined,
-  { log, trustsArchives = false, verbose = false, remember }: CheckOptions = {},
-  wanted?: WantedParts,
-): Promise<RestoreSource> {
-  const { spec, store, playbook } = opened
-  const summary = await failOnStoreError(findNamedOrBestBackup(opened, name, log, { wanted }))
-  const { set: backupSet, assessment } = summary
-  const skipped = listLargeFilesToSkipInPrecheck(spec.store, summary, wanted?.isAlone)
-  const isChecked = !trustsArchives || summary.missing.length > 0
-  const allProblems = isChecked
-    ? await failOnStoreError(findBackupProblems(opened, summary, log, verbose, skipped))
-    : []
-  if (isChecked) await remember?.(summary, allProblems)
-  if (assessment?.marked !== undefined)
-    log?.(`set ${summary.name} is marked, because ${sanitizeOutput(assessment.marked)}`)
-  const failedTrial = explainFailedRestoreTrial(summary, wanted?.parts)
-  if (failedTrial !== undefined) log?.(`warning: in set ${summary.name}, ${sanitizeOutput(failedTrial)}`)
-  const problems = allProblems.filter(({ file }) => isFileNeeded(summary, file, wanted))
-  if (backupSet !== undefined && problems.length === 0) return describeRestoreSource(spec, summary, backupSet)
-
-  const backupSets = (await listAssessedBackups(store, playbook.topology).catch(ignoreStoreError)) ?? []
-  const usableBackups = backupSets.filter(
-    other => other.name !== summary.name && explainDamage(other, wanted) === undefined,
-  )
-  const nextBest = chooseBackup(playbook.topology, usableBackups, wanted)
-  const choice = nextBest ? `the next best with --backup ${nextBest.name}` : 'one with --backup NAME'
-  throw new CommandError(
-    'refused',
-    `set ${summary.name} is refused, and nothing was touched\n${problems.map(({ text }) => `  ${text}`).join('\n')}`,
-    `${formatCommand({ verb: 'backup list', file: playbook.file })} lists the other sets; choose ${choice}`,
-  )
-}
-
-function chooseBackup(
-  topology: Topology,
-  backupSets: readonly BackupSummary[],
-  wanted?: WantedData,
-): BackupSummary | undefined {
-  const withWantedData = wanted && chooseBackupWithData(topology, backupSets, wanted)
-  return withWantedData ?? listCompleteBackupsBestFirst(topology, backupSets)[0]
+export interface ChoiceOptions {
+  readonly wanted?: WantedData | undefined
+  readonly retriesDamaged?: true
+  /** Asks the hosts what is lost. It is called only if the choice may depend on that. */
+  readonly readFacts?: () => Promise<Facts>
 }
 
 /** @throws CommandError if the backup set's name is not safe in paths on hosts, and in a snapshot's command */
@@ -343,7 +287,7 @@ export async function findNamedOrBestBackup(
   { store, playbook: { file, topology } }: Pick<OpenBackups, 'store' | 'playbook'>,
   name: string | undefined,
   log: (line: string) => void = () => undefined,
-  { wanted, retriesDamaged }: ChoiceOptions = {},
+  { wanted, retriesDamaged, readFacts }: ChoiceOptions = {},
 ): Promise<BackupSummary> {
   const listCommand = formatCommand({ verb: 'backup list', file })
   if (name !== undefined) {
@@ -357,12 +301,16 @@ export async function findNamedOrBestBackup(
   const allBackups = retriesDamaged
     ? listed.map(backupSet => ({ ...backupSet, damage: {}, trials: {} }))
     : listed
-  const completeBackups = listCompleteBackupsBestFirst(topology, allBackups)
-  const areOfSeveralSwarms =
-    new Set(completeBackups.map(({ set: backupSet }) => backupSet?.swarm.clusterId)).size > 1
-  const swarmIds = areOfSeveralSwarms ? await wanted?.readSwarmIds() : []
-  const best =
-    chooseBackup(topology, allBackups, wanted && { ...wanted, swarmIds: swarmIds ?? [] }) ?? allBackups[0]
+  const choose = (need: RestoreNeed) => chooseRestore(topology, allBackups, need)?.source
+  const own = allBackups.filter(({ set }) => isBackupOf(topology, set, 'name'))
+  const isLikeNewest = ({ set }: BackupSummary): boolean =>
+    isBackupOf(own[0]?.set, set, 'swarm') && set?.parts.join() === own[0]?.set?.parts.join()
+  const isObvious = own.every(isLikeNewest) && !own.some(isMarked)
+  const facts = isObvious || !readFacts ? new Map() : await readFacts()
+  const need = wanted
+    ? { wanted: { ...wanted, swarmIds: listSwarmIds(topology, facts) } }
+    : { loss: findLosses({ topology, facts, lost: [] }).find(loss => choose({ loss })) }
+  const best = choose(need) ?? allBackups[0]
   for (const newer of allBackups.slice(0, best ? allBackups.indexOf(best) : 0)) {
     const reason = explainFlaw(newer, wanted)
     if (reason !== undefined)

@@ -4,7 +4,6 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { isAccepted } from '../../compile/accept.ts'
 import { acceptsLostImages, provesNoImageIsLost } from '../../diagnosis/imageLoss.ts'
-import { listCompleteBackupsBestFirst } from '../../diagnosis/soundBackups.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { type BackupSet, nameStorage } from '../../products/backupSets/backupSet.ts'
 import {
@@ -35,6 +34,8 @@ import type { ValidPlaybook } from '../observe/load.ts'
 import { hasSoundInventory, listAssessedBackups, readInventory } from './assessedBackups.ts'
 import { readBackupsQuietly } from './backups.ts'
 import { pullAllTags, withConnectionToHosts } from './registryHosts.ts'
+import { chooseRestore } from '../../diagnosis/chooseRestore.ts'
+import { isMarked } from '../../diagnosis/soundBackups.ts'
 
 /** Number of attempts to list the tags. A registry that has just started may refuse logins for some seconds. */
 const LIST_ATTEMPTS = 4
@@ -225,12 +226,15 @@ async function readBackupToCompareWith(
   if (!topology.backup) return {}
   try {
     return await readBackupsQuietly<Expectation>(path, io, async ({ store }) => {
-      const backupSets = listCompleteBackupsBestFirst(topology, await listAssessedBackups(store, topology))
+      const backupSets = await listAssessedBackups(store, topology)
       const summary =
-        name === undefined ? backupSets.find(hasSoundInventory) : await readBackupSummary(store, name)
+        name === undefined
+          ? chooseRestore(topology, backupSets.filter(hasSoundInventory))?.source
+          : await readBackupSummary(store, name)
       if (!summary?.set) return {}
       const tags = (await readInventory(store, summary))?.tags
-      const isBest = summary.name === backupSets[0]?.name && backupSets[0].assessment?.marked === undefined
+      const best = chooseRestore(topology, backupSets)?.source
+      const isBest = summary.name === best?.name && !isMarked(best)
       const showsLoss = summary.assessment?.keepsTags === true
       return { set: summary.set, isBest, showsLoss, ...(tags && { tags }) }
     })

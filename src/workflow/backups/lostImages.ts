@@ -5,7 +5,6 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { listSwarmIds } from '../../diagnosis/backupFreshness.ts'
 import type { DataState } from '../../diagnosis/diagnosis.ts'
 import { acceptsLostImages, provesNoImageIsLost } from '../../diagnosis/imageLoss.ts'
-import { listCompleteBackupsBestFirst } from '../../diagnosis/soundBackups.ts'
 import { IMAGES_LOST } from '../../findings/backups.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
@@ -39,9 +38,11 @@ import type { Connection } from '../observe/hostSessions.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import { listBackups, adviseToMendBackupFirstIfDamaged } from '../observe/restorable.ts'
 import type { DataLossReport } from '../observe/observation.ts'
-import { readInventory } from './assessedBackups.ts'
+import { readInventory, hasSoundInventory } from './assessedBackups.ts'
 import { readBackupsQuietly } from './backups.ts'
 import { pullAllTags } from './registryHosts.ts'
+import { chooseRestore } from '../../diagnosis/chooseRestore.ts'
+import { isBackupOf } from '../../diagnosis/backupOwner.ts'
 
 /**
  * Tells whether the users' images are lost, and how they come back. Three things can show a loss: a sample that cannot be
@@ -68,8 +69,8 @@ export async function findLostImages(
   const backupSets = listSoundBackupsOfRunningRegistry(topology, facts, listing).filter(
     backupSet => !mayLackLostImagesUnnoticed(backupSet, loss),
   )
-  const source =
-    backupSets.find(({ set: backupSet }) => backupSet?.images?.kind !== 'elsewhere') ?? backupSets[0]
+  const withImages = backupSets.filter(({ set }) => set?.images?.kind !== 'elsewhere')
+  const source = (chooseRestore(topology, withImages) ?? chooseRestore(topology, backupSets))?.source
   const tagsOfBackup = source && (await readPullableTags(playbook, source, io))
   // A sample without a fault may have only the tags that were pushed since the loss.
   const isUnclear = loss && unpullableTags?.length === 0
@@ -80,12 +81,12 @@ export async function findLostImages(
 
   const symptom =
     unexpectedPullError ??
-    (isEmpty ? describeEmptiedRegistry(backupSets) : describeMissingTags(comparison, source))
+    (isEmpty ? describeEmptiedRegistry(topology, backupSets) : describeMissingTags(comparison, source))
   const message = [symptom, loss && describeImageLoss(loss)].filter(Boolean).join('; ')
   if (message === '') return undefined
   const brokenSampleTags = unexpectedPullError === undefined ? undefined : unpullableTags
   const lostTags = comparison ? listRestorableTags(topology, comparison) : brokenSampleTags
-  if (source?.set && source.name !== loss?.triedSet && mayBackupContainLostImages(tagsOfBackup, lostTags))
+  if (source && source.name !== loss?.triedSet && mayBackupContainLostImages(tagsOfBackup, lostTags))
     return adviseToMendBackupFirstIfDamaged(
       { ...reportLoss(message, chooseRestoreOption(topology, source.set, isEmpty, file)), source },
       file,
@@ -133,9 +134,12 @@ function reportThatImageLossIsOver(loss: ImageLoss, backup: BackupSummary | unde
   return { finding: { ...finding, severity: 'note' }, data: { is: 'intact' } }
 }
 
-function describeEmptiedRegistry(backupSets: readonly BackupSummary[]): string | undefined {
+function describeEmptiedRegistry(
+  topology: Topology,
+  backupSets: readonly BackupSummary[],
+): string | undefined {
   const { name = '', assessment } =
-    backupSets.find(backupSet => backupSet.assessment?.tags !== undefined) ?? {}
+    chooseRestore(topology, backupSets.filter(hasSoundInventory))?.source ?? {}
   if (!assessment?.tags) return undefined
   return `the registry has no images, but had ${formatCount(assessment.tags)} tags when set ${name} was made: its storage was emptied`
 }
@@ -190,19 +194,19 @@ function reportUnreadableStore(reason: string, file: string): Finding {
   }
 }
 
-/** Lists the backup sets without a mark that were made of the registry that runs now, best first. */
+/** Lists the backup sets without a mark that were made of the registry that runs now. */
 function listSoundBackupsOfRunningRegistry(
   topology: Topology,
   facts: Facts,
   backupSets: readonly BackupSummary[],
 ): readonly BackupSummary[] {
   const swarmIds = listSwarmIds(topology, facts)
-  return listCompleteBackupsBestFirst(topology, backupSets).filter(({ name, set: backupSet, assessment }) => {
+  return backupSets.filter(({ name, set: backupSet, assessment }) => {
     const showsDataLoss = assessment?.marked !== undefined
     if (showsDataLoss) return false
     // A reset removes DTR's tags, but leaves the open registry's images in its storage.
     if (!topology.dtr) return Boolean(backupSet?.registry)
-    const isOfRunningDtr = backupSet?.dtr && swarmIds.includes(backupSet.swarm.clusterId)
+    const isOfRunningDtr = backupSet?.dtr && isBackupOf(topology, backupSet, { swarmIds })
     return isOfRunningDtr && !wasClusterResetSinceBackup(topology, facts, name)
   })
 }

@@ -2,10 +2,11 @@ import type { BackupSummary } from '../../adapters/stores/backupSets.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { listExpiredBackups } from '../../diagnosis/retention.ts'
 import type { Retention } from '../../playbook/topology.ts'
-import { identifyCluster, isSetName, listBackupFiles } from '../../products/backupSets/backupSet.ts'
+import { isSetName, listBackupFiles } from '../../products/backupSets/backupSet.ts'
 import { formatCount } from '../../products/inventory/inventory.ts'
 import { type Store, StoreError } from '../../run/store.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
+import { isBackupOf } from '../../diagnosis/backupOwner.ts'
 
 /**
  * Lists the backup sets of the same cluster as the new set, since other clusters may share the store.
@@ -15,10 +16,7 @@ function listBackupsOfCluster(
   backupSets: readonly BackupSummary[],
   { set: created }: BackupSummary,
 ): readonly BackupSummary[] {
-  if (!created || identifyCluster(created) === '') return []
-  const isOfSameCluster = ({ set: backupSet }: BackupSummary): boolean =>
-    backupSet?.cluster === created.cluster && identifyCluster(backupSet) === identifyCluster(created)
-  return backupSets.filter(summary => isSetName(summary.name) && isOfSameCluster(summary))
+  return backupSets.filter(({ name, set }) => isSetName(name) && isBackupOf(created, set, 'exactly'))
 }
 
 /** Removes what killed uploads have left in the cluster's incomplete backup sets. The cluster has one backup at a time. */

@@ -1,9 +1,8 @@
 // What `restore --repository` does before and after its run.
-import { readBackupSummary } from '../../adapters/stores/backupSets.ts'
+import { readBackupSummary, type BackupSummary } from '../../adapters/stores/backupSets.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { listCompleteBackupsBestFirst } from '../../diagnosis/soundBackups.ts'
 import { suggestName } from '../../plan/nearest.ts'
 import {
   compareInventories,
@@ -14,6 +13,7 @@ import {
 import { listAssessedBackups, readInventory } from './assessedBackups.ts'
 import { findNamedOrBestBackup, type OpenBackups, readBackupsQuietly } from './backups.ts'
 import { pullRegistryTags } from './compare.ts'
+import { chooseRestore } from '../../diagnosis/chooseRestore.ts'
 
 const getRepository = ({ tag }: ListedTag): string => tag.slice(0, tag.lastIndexOf(':'))
 
@@ -27,18 +27,19 @@ export async function findBackupWithRepository(
   repository: string,
 ): Promise<string | undefined> {
   const { store, playbook } = backups
-  const candidates =
-    name === undefined
-      ? listCompleteBackupsBestFirst(playbook.topology, await listAssessedBackups(store, playbook.topology))
-      : [await findNamedOrBestBackup(backups, name)]
+  const named = name === undefined ? undefined : await findNamedOrBestBackup(backups, name)
+  const untried = new Set(named ? [] : await listAssessedBackups(store, playbook.topology))
+  const chooseNext = () => chooseRestore(playbook.topology, [...untried])?.source
+  const first = named ?? chooseNext()
+  if (!first) return undefined
   const known = new Set<string>()
-  for (const summary of candidates) {
+  for (let summary: BackupSummary | undefined = first; summary; summary = chooseNext()) {
     const isListReadable = summary.missing.length === 0 && Object.keys(summary.damage).length === 0
     const tags = isListReadable ? (await readInventory(store, summary))?.tags : undefined
     if (!tags || tags.some(tag => getRepository(tag) === repository)) return summary.name
     for (const tag of tags) known.add(getRepository(tag))
+    untried.delete(summary)
   }
-  if (candidates.length === 0) return undefined
   const subject = name === undefined ? 'no backup set has a' : `set ${name} has no`
   const help = suggestName(repository, [...known], 'repositories')
   throw new CommandError('usage', `--repository: ${subject} tag in '${repository}'`, help)

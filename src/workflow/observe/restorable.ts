@@ -13,14 +13,7 @@ import {
   findLosses,
   wouldHideLoss,
 } from '../../diagnosis/loss.ts'
-import {
-  chooseBackupWithNewestDtrDatabase,
-  explainDamage,
-  listNewerBackupsToTakeSwarmFrom,
-  listCompleteBackupsBestFirst,
-  type WantedData,
-  withSwarmOf,
-} from '../../diagnosis/soundBackups.ts'
+import { explainDamage, type WantedData } from '../../diagnosis/soundBackups.ts'
 import { BACKUP_DAMAGED } from '../../findings/backups.ts'
 import { type Finding, means } from '../../findings/finding.ts'
 import { DATA_LOST } from '../../findings/volumes.ts'
@@ -44,6 +37,7 @@ import type { Connection } from './hostSessions.ts'
 import { readMissingFacts } from './knownLoss.ts'
 import type { ValidPlaybook } from './load.ts'
 import type { Observation, DataLossReport } from './observation.ts'
+import { chooseRestore, withSwarmOf } from '../../diagnosis/chooseRestore.ts'
 
 /** Returns advice to restore a backup if the plan would install an empty cluster or registry whose data is in a backup. */
 async function findLossThatPlanWouldHide(
@@ -195,17 +189,12 @@ function reportLossAndItsBackup(
       data: { is: 'unknown' },
     })
   }
-  const candidates = backupSets.filter(({ set: backupSet }) => backupSet && loss.isRestorableFrom(backupSet))
-  const [best] = listCompleteBackupsBestFirst(topology, candidates)
-  if (best === undefined) return undefined
-  const chosen = chooseBackupWithNewestDtrDatabase(candidates, best)
+  const choice = chooseRestore(topology, backupSets, { loss })
+  if (choice === undefined) return undefined
   // If the newest swarm is from a host that is no manager any more, the advice is to make it one again, as for a sound set.
-  const manifest =
-    chosen.set &&
-    withSwarmOf(listNewerBackupsToTakeSwarmFrom(topology, backupSets, chosen.set)[0], chosen.set)
-  const newest = { ...chosen, ...(manifest && { set: manifest }) }
+  const newest = { ...choice.source, set: withSwarmOf(choice.newestSwarm, choice.source.set) }
   const restore = formatCommand({ verb: 'restore', file, flags: { backup: newest.name } })
-  const mismatches = newest.set ? checkBackupIsRestorable(topology, newest.set, facts) : []
+  const mismatches = checkBackupIsRestorable(topology, newest.set, facts)
   const report = reportRestorableBackup(loss, newest, restore, mismatches)
   const [mismatch] = mismatches
   const wayBack = mismatch ? { explain: mismatch.code, help: report.help ?? '' } : { set: newest.name }

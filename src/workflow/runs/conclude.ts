@@ -120,7 +120,7 @@ export async function concludeRun(
 
 /** This is only advice, so a store that cannot be opened here does not fail the run. */
 async function findLaterBackup(file: string, restoredBackup: string, io: Io): Promise<string | undefined> {
-  const { findImageBackupMadeAfterLoss } = await import('../backups/laterBackups.ts')
+  const { findImageBackupMadeAfterLoss } = await import('../backups/restoreSource.ts')
   return findImageBackupMadeAfterLoss(file, restoredBackup, io).catch((error: unknown) => {
     if (error instanceof CommandError || error instanceof Unreachable) return undefined
     throw error

@@ -100,7 +100,7 @@
 - name: the backup set of another cluster may be restored
   area: restore
   right: |-
-    if (backupSet.cluster !== topology.name) {
+    if (!isBackupOf(topology, backupSet, 'name')) {
         const message = `backup set ${backupSet.set} belongs
   wrong: |-
     if (false) {

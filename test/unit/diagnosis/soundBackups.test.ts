@@ -1,12 +1,7 @@
 import { expect, it } from 'vitest'
 import { chooseRestoreOptions, type MissingData } from '../../../src/diagnosis/dataItems.ts'
 import {
-  areOfSameRegistry,
-  chooseBackupWithData,
-  chooseBackupWithNewestDtrDatabase,
   explainDamage,
-  isFromPresentManager,
-  listNewerBackupsToTakeSwarmFrom,
   type ListedBackup,
   listBackupsWithLastPassedTrial,
   listMarks,
@@ -18,6 +13,8 @@ import {
   type StoredDataPart,
 } from '../../../src/products/backupSets/backupSet.ts'
 import { example } from '../products/dtr/onSimulator.ts'
+import { chooseRestore } from '../../../src/diagnosis/chooseRestore.ts'
+import { isBackupOf } from '../../../src/diagnosis/backupOwner.ts'
 
 type Sets = readonly Partial<ListedBackup>[]
 
@@ -57,7 +54,7 @@ it.each<[string, string, Sets]>([
   ['is damaged, and the old one has failed its trial', 'old', [damaged('db'), failed]],
 ])('if the new backup set %s, a volume comes from the %s one', (_, name, backupSets) => {
   const wanted = { parts: ['db'], isAlone: true, swarmIds: ['ours'] }
-  expect(chooseBackupWithData(topology, list(backupSets), wanted)?.name).toBe(name)
+  expect(chooseRestore(topology, list(backupSets), { wanted })?.source.name).toBe(name)
 })
 
 it.each<[string, Sets]>([
@@ -66,7 +63,9 @@ it.each<[string, Sets]>([
   ['a mark and only one of its parts', [{ ...marked(), ...withoutDb }, {}]],
   ['the address of another manager', [manifest({ swarm: { host: 'm1', address: '198.51.100.99' } }), {}]],
 ])('a whole restore passes over a backup set with %s', (_, backupSets) => {
-  expect(chooseBackupWithData(topology, list(backupSets), { parts: ['db', 'web'] })?.name).toBe('old')
+  expect(chooseRestore(topology, list(backupSets), { wanted: { parts: ['db', 'web'] } })?.source.name).toBe(
+    'old',
+  )
 })
 
 it.each<[Partial<ListedBackup>, string]>([
@@ -95,7 +94,10 @@ it.each<[string, string, Partial<ListedBackup>]>([
 ])('if the new backup set lacks layers and %s, DTR comes from the %s one', (_, name, changes) => {
   const best = { ...sound, name: 'old' }
   const later = { ...sound, name: 'new', ...marked({ keepsTags: true }), ...changes }
-  expect(chooseBackupWithNewestDtrDatabase([later, best, { ...later, name: 'oldest' }], best).name).toBe(name)
+  const loss = { isRestorableFrom: () => true }
+  expect(chooseRestore(topology, [later, best, { ...later, name: 'oldest' }], { loss })?.source.name).toBe(
+    name,
+  )
 })
 
 it.each<[string, Sets]>([
@@ -106,10 +108,7 @@ it.each<[string, Sets]>([
   ['is from a worker of today', [{ ...markedFor('db'), ...manifest({ swarm: { ...swarm, ...worker } }) }]],
   ['is sound, and so was passed over on purpose', [{}]],
 ])('does not take the swarm from a later backup set that %s', (_, later) => {
-  const find = (sets: Sets) =>
-    listNewerBackupsToTakeSwarmFrom(topology, list([...sets, {}]), manifest({ set: 'old' }).set).find(
-      backupSet => isFromPresentManager(topology, backupSet),
-    )?.name
+  const find = (sets: Sets) => chooseRestore(topology, list([...sets, {}]), { name: 'old' })?.laterSwarm?.name
   expect([find([markedFor('db')]), find(later)]).toEqual(['new', undefined])
 })
 
@@ -119,7 +118,7 @@ it.each([
   ['https://b', 'local', false],
 ])('backup sets of https://a and %s, both on %s, are of one registry: %s', (externalUrl, storage, isSame) => {
   const { set: backupSet } = manifest({ registry: { externalUrl: 'https://a', storage } })
-  expect(areOfSameRegistry(manifest({ registry: { externalUrl, storage } }).set, backupSet)).toBe(isSame)
+  expect(isBackupOf(backupSet, manifest({ registry: { externalUrl, storage } }).set, 'registry')).toBe(isSame)
 })
 
 it('counts damaged images against a restore of images alone', () => {

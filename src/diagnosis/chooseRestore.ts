@@ -1,0 +1,149 @@
+/** The one choice of what is restored from which backup set. `status`, `repair`, `recover`, `restore` and drills all ask here. */
+
+import { type BackupSet, archiveFileName } from '../products/backupSets/backupSet.ts'
+import {
+  type ListedBackup,
+  type WantedData,
+  explainDamage,
+  explainFailedRestoreTrial,
+  explainShrinking,
+  isMarked,
+  isSoundBackup,
+  isTrustedFor,
+  showsDataLossOf,
+} from './soundBackups.ts'
+import type { Loss } from './loss.ts'
+import type { Topology } from '../playbook/topology.ts'
+import { isFromPresentManager, isBackupOf } from './backupOwner.ts'
+
+/** The purpose of a restore. An empty one asks for the cluster's best set. */
+export interface RestoreNeed {
+  /** The set that was named, or was chosen before. */
+  readonly name?: string
+  readonly wanted?: WantedData | undefined
+  /** The part of the cluster that is lost. */
+  readonly loss?: Pick<Loss, 'isRestorableFrom'> | undefined
+}
+
+type Complete<Backup> = Backup & { readonly set: BackupSet }
+
+/** A set that is marked or damaged in one part may still have the newest copy of another, so a restore can have several sources. */
+interface RestoreChoice<Backup> {
+  /** The set from which everything comes that no later set gives. It may be damaged, if no other has the data. */
+  readonly source: Backup
+  /** The later sets with a newer sound copy, by the name of the volume's or service's part. */
+  readonly laterData: ReadonlyMap<string, Backup>
+  /** The later set with the newest configs and secrets of a plain swarm, and the newest whose manager the playbook still has. */
+  readonly newestSwarm: Backup | undefined
+  readonly laterSwarm: Backup | undefined
+  /** A later set from after a loss of images. A restore only adds tags, so that set can follow. */
+  readonly laterImages: Backup | undefined
+}
+
+/** The files of a backup set from which its swarm is restored. The papers have the unlock key. */
+export const SWARM_FILES = ['set.json', archiveFileName('papers'), archiveFileName('swarm')]
+
+export function chooseRestore<Backup extends ListedBackup>(
+  topology: Topology,
+  newestFirst: readonly Backup[],
+  need: RestoreNeed = {},
+): RestoreChoice<Complete<Backup>> | undefined {
+  const sets = newestFirst.filter(
+    (backup): backup is Complete<Backup> =>
+      backup.missing.length === 0 && isBackupOf(topology, backup.set, 'name'),
+  )
+  const source = chooseSource(topology, sets, need)
+  if (!source) return undefined
+  const later = sets.slice(0, sets.indexOf(source))
+  // Whoever passes over a sound set wants the older data.
+  const usable = later.some(isSoundBackup) ? [] : later
+  const laterData = new Map<string, Complete<Backup>>()
+  for (const { name } of source.data) {
+    const newest = findNewestCopy(topology, sets, { parts: [name], isAlone: true })
+    if (newest && usable.includes(newest)) laterData.set(name, newest)
+  }
+  const swarms = usable.filter(
+    ({ set, damage }) =>
+      topology.swarm && isBackupOf(source.set, set, 'swarm') && SWARM_FILES.every(file => !damage[file]),
+  )
+  const undamaged = later.find(backup => explainDamage(backup) === undefined)
+  return {
+    source,
+    laterData,
+    newestSwarm: swarms[0],
+    laterSwarm: swarms.find(({ set }) => isFromPresentManager(topology, set)),
+    laterImages:
+      source.set.images?.kind === 'copy' && undamaged && isMarked(undamaged) ? undamaged : undefined,
+  }
+}
+
+export function withSwarmOf(later: Complete<ListedBackup> | undefined, backupSet: BackupSet): BackupSet {
+  if (!later) return backupSet
+  return { ...backupSet, versions: later.set.versions, swarm: { ...later.set.swarm, laterSet: later.name } }
+}
+
+function chooseSource<Backup extends Complete<ListedBackup>>(
+  topology: Topology,
+  sets: readonly Backup[],
+  { name, wanted, loss }: RestoreNeed,
+): Backup | undefined {
+  if (name !== undefined) return sets.find(backup => backup.name === name)
+  if (!loss) return (wanted && findNewestCopy(topology, sets, wanted)) ?? sortBestFirst(topology, sets)[0]
+  const candidates = sets.filter(({ set }) => loss.isRestorableFrom(set))
+  const [best] = sortBestFirst(topology, candidates)
+  return candidates.find(
+    backup => backup === best || (isBackupOf(best?.set, backup.set, 'registry') && lacksOnlyLayers(backup)),
+  )
+}
+
+/**
+ * True if a marked set is still the one to rebuild DTR from. Layers can be added from an older set afterwards, whereas two databases
+ * cannot be merged. A snapshot would replace the storage with the damaged one.
+ */
+function lacksOnlyLayers(backup: Complete<ListedBackup>): boolean {
+  const { set, assessment } = backup
+  if (!set.dtr || set.images?.kind === 'snapshot' || !assessment?.keepsTags || assessment.marks?.length)
+    return false
+  return (explainDamage(backup) ?? explainFailedRestoreTrial(backup)) === undefined
+}
+
+function sortBestFirst<Backup extends ListedBackup>(
+  topology: Topology,
+  sets: readonly Backup[],
+  wanted?: WantedData,
+): readonly Backup[] {
+  const rank = (backup: Backup): number => {
+    const flawsWorstFirst = [
+      !isBackupOf(topology, backup.set, 'hosts'),
+      wanted !== undefined && showsDataLossOf(backup, wanted.parts),
+      explainDamage(backup, wanted) !== undefined,
+      explainFailedRestoreTrial(backup, wanted?.parts) !== undefined,
+      isMarked(backup),
+    ]
+    return flawsWorstFirst.reduce((sum, hasFlaw) => sum * 2 + Number(hasFlaw), 0)
+  }
+  return sets.toSorted((a, b) => rank(a) - rank(b))
+}
+
+/** Returns the newest set that has the wanted data sound, even if it is marked for other data, or else the best that has some of it. */
+function findNewestCopy<Backup extends Complete<ListedBackup>>(
+  topology: Topology,
+  sets: readonly Backup[],
+  wanted: WantedData,
+): Backup | undefined {
+  const { parts, swarmIds = [] } = wanted
+  const listCopies = ({ data }: Backup) => data.filter(({ name, doubt }) => parts.includes(name) && !doubt)
+  const withCopies = sortBestFirst(topology, sets, wanted).filter(backup => listCopies(backup).length > 0)
+  const best = withCopies.find(({ set }) => isBackupOf(topology, set, { swarmIds })) ?? withCopies[0]
+  if (!best) return undefined
+  const isAsGoodAsBest = (backup: Backup): boolean =>
+    (best.set.swarm.clusterId
+      ? isBackupOf(best.set, backup.set, 'swarm')
+      : isBackupOf(topology, backup.set, 'hosts')) &&
+    listCopies(backup).length === parts.length &&
+    explainDamage(backup, wanted) === undefined &&
+    isTrustedFor(backup, parts) &&
+    // The mark of an earlier release does not say which part it is about.
+    listCopies(backup).every(part => explainShrinking(part, [best]) === undefined)
+  return sets.find(backup => backup === best || isAsGoodAsBest(backup))
+}

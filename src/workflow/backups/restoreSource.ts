@@ -1,0 +1,166 @@
+// Reads and verifies the backup sets that `chooseRestore` names.
+import type { BackupSummary } from '../../adapters/stores/backupSets.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import {
+  explainDamage,
+  isFileNeeded,
+  type WantedData,
+  explainFailedRestoreTrial,
+} from '../../diagnosis/soundBackups.ts'
+import { canRestoreVolumeFromPart } from '../../procedures/restore/fillVolume.ts'
+import type { RestoreSource } from '../../procedures/restore/steps.ts'
+import type { StoredDataPart } from '../../products/backupSets/backupSet.ts'
+import { listVolumes, nameVolumeData } from '../../products/volumes/declared.ts'
+import { ignoreStoreError } from '../../run/store.ts'
+import { listAssessedBackups } from './assessedBackups.ts'
+import {
+  describeRestoreSource,
+  findBackupProblems,
+  listLargeFilesToSkipInPrecheck,
+  type OpenBackups,
+  readBackupsQuietly,
+  type ChoiceOptions,
+  type FileProblem,
+  failOnStoreError,
+  findNamedOrBestBackup,
+} from './backups.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
+import { SWARM_FILES, chooseRestore, withSwarmOf } from '../../diagnosis/chooseRestore.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
+
+type Backups = Pick<OpenBackups, 'store' | 'spec' | 'secret' | 'playbook'>
+
+export interface CheckOptions extends Pick<ChoiceOptions, 'readFacts'> {
+  readonly log?: (line: string) => void
+  readonly trustsArchives?: boolean | undefined
+  readonly verbose?: boolean | undefined
+  /** Gets the result of each check. Absent in a dry run, which writes nothing. */
+  readonly remember?: (summary: BackupSummary, problems: readonly FileProblem[]) => Promise<void>
+}
+
+/** Verifies the named backup set, or else the best one. Throws with the set's problems if the restore needs a file that has any. */
+export async function verifyBackupForRestore(
+  opened: Backups,
+  name: string | undefined,
+  options: CheckOptions = {},
+  wanted?: WantedData,
+): Promise<RestoreSource> {
+  const { spec, playbook } = opened
+  const { log, trustsArchives = false, verbose = false, remember } = options
+  const summary = await failOnStoreError(findNamedOrBestBackup(opened, name, log, { ...options, wanted }))
+  const { set: backupSet, assessment } = summary
+  const skipped = listLargeFilesToSkipInPrecheck(spec.store, summary, wanted?.isAlone)
+  const isChecked = !trustsArchives || summary.missing.length > 0
+  const allProblems = isChecked
+    ? await failOnStoreError(findBackupProblems(opened, summary, log, verbose, skipped))
+    : []
+  if (isChecked) await remember?.(summary, allProblems)
+  if (assessment?.marked !== undefined)
+    log?.(`set ${summary.name} is marked, because ${sanitizeOutput(assessment.marked)}`)
+  const failedTrial = explainFailedRestoreTrial(summary, wanted?.parts)
+  if (failedTrial !== undefined) log?.(`warning: in set ${summary.name}, ${sanitizeOutput(failedTrial)}`)
+  const problems = allProblems.filter(({ file }) => isFileNeeded(summary, file, wanted))
+  if (backupSet !== undefined && problems.length === 0) {
+    const source = describeRestoreSource(spec, summary, backupSet)
+    return wanted ? source : withLaterCopies(opened, source, options, name !== undefined)
+  }
+
+  const backupSets = await listBackupsIfPossible(opened)
+  const usableBackups = backupSets.filter(
+    other => other.name !== summary.name && explainDamage(other, wanted) === undefined,
+  )
+  const nextBest = chooseRestore(playbook.topology, usableBackups, { wanted })?.source
+  const choice = nextBest ? `the next best with --backup ${nextBest.name}` : 'one with --backup NAME'
+  throw new CommandError(
+    'refused',
+    `set ${summary.name} is refused, and nothing was touched\n${problems.map(({ text }) => `  ${text}`).join('\n')}`,
+    `${formatCommand({ verb: 'backup list', file: playbook.file })} lists the other sets; choose ${choice}`,
+  )
+}
+
+/** A store that cannot be listed stops no restore of a named set. */
+async function listBackupsIfPossible({ store, playbook }: Backups): Promise<readonly BackupSummary[]> {
+  return (await listAssessedBackups(store, playbook.topology).catch(ignoreStoreError)) ?? []
+}
+
+/** Takes a plain swarm, and each volume and service, from a later set, if that has a newer copy whose files are intact. */
+async function withLaterCopies(
+  backups: Backups,
+  source: RestoreSource,
+  options: CheckOptions,
+  isBackupNamed: boolean,
+): Promise<RestoreSource> {
+  const { topology } = backups.playbook
+  if (!source.data?.length && !topology.swarm) return source
+  const choice = chooseRestore(topology, await listBackupsIfPossible(backups), { name: source.set.set })
+  if (!choice) return source
+  const { laterData, laterSwarm: withSwarm, newestSwarm } = choice
+  const canUse = createLaterCopyVerifier(backups, options)
+  const data: StoredDataPart[] = []
+  for (const part of source.data ?? []) {
+    const wanted = { parts: [part.name], isAlone: true }
+    const later = laterData.get(part.name)
+    const copy = later?.data.find(({ name }) => name === part.name)
+    const volume = listVolumes(topology).find(one => nameVolumeData(one) === part.name)
+    // The playbook may no longer have the commands that load the later dump.
+    const isLoadable = later && copy && (!volume || canRestoreVolumeFromPart(volume, copy))
+    const isUsable = isLoadable && (await canUse(later, part.name, file => isFileNeeded(later, file, wanted)))
+    data.push(isUsable ? { ...copy, laterSet: later.name } : part)
+  }
+
+  const leftOut = newestSwarm === withSwarm ? undefined : newestSwarm?.set
+  if (leftOut && isBackupNamed) {
+    const { host, address } = leftOut.swarm
+    options.log?.(
+      `the later set ${leftOut.set} has a newer copy of the swarm, whose new configs and secrets this restore leaves out. To get them, first list ${host} (${address}) in swarm.managers again`,
+    )
+  }
+  const withData = {
+    ...source,
+    data,
+    ...(leftOut && !isBackupNamed && { newerSwarmLeftOut: leftOut }),
+  }
+  const isSwarmUsable =
+    withSwarm && (await canUse(withSwarm, 'the swarm', file => SWARM_FILES.includes(file)))
+  if (!isSwarmUsable) return withData
+  const { papers = '', swarm = '' } = describeRestoreSource(backups.spec, withSwarm, withSwarm.set).sha256
+  const backupSet = withSwarmOf(withSwarm, source.set)
+  return { ...withData, set: backupSet, sha256: { ...source.sha256, papers, swarm } }
+}
+
+/** Returns a function that tells whether the files of a later copy are intact, and reports it if not. Each backup set is read once. */
+function createLaterCopyVerifier(backups: Backups, { log, trustsArchives, remember }: CheckOptions) {
+  const listBadFiles = async (later: BackupSummary): Promise<readonly string[]> => {
+    if (trustsArchives) return []
+    const skipped = listLargeFilesToSkipInPrecheck(backups.spec.store, later)
+    const problems = await findBackupProblems(backups, later, undefined, false, skipped).catch(
+      ignoreStoreError,
+    )
+    if (problems) await remember?.(later, problems)
+    return problems?.map(problem => problem.file) ?? ['set.json']
+  }
+  const badFilesByBackup = new Map<BackupSummary, readonly string[]>()
+  return async (
+    later: BackupSummary,
+    subject: string,
+    isNeeded: (file: string) => boolean,
+  ): Promise<boolean> => {
+    const badFiles = badFilesByBackup.get(later) ?? (await listBadFiles(later))
+    badFilesByBackup.set(later, badFiles)
+    if (!badFiles.some(isNeeded)) return true
+    const { file } = backups.playbook
+    const verify = formatCommand({ verb: 'backup verify', file, flags: { backup: later.name } })
+    log?.(
+      `the later set ${later.name} has a newer copy of ${subject}, but cannot be used; \`${verify}\` says why`,
+    )
+    return false
+  }
+}
+
+export function findImageBackupMadeAfterLoss(file: string, restoredName: string, io: Io) {
+  return readBackupsQuietly(file, io, async backups => {
+    const backupSets = await listBackupsIfPossible(backups)
+    return chooseRestore(backups.playbook.topology, backupSets, { name: restoredName })?.laterImages?.name
+  })
+}
