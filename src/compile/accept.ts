@@ -2,17 +2,17 @@ import type { Finding } from '../findings/finding.ts'
 import { type Code, getFindingDoc } from '../findings/registry.ts'
 import type { Acceptance, Topology } from '../playbook/topology.ts'
 
-/** Returns the playbook's entry under `accept` for a code. An entry that names a volume or host counts only for that `data`. */
+/** Returns the playbook's entry under `accept` for a code. An entry that names a volume, query or host counts only for that `data`. */
 export function findAcceptance(
   { accepts }: Topology,
   code: Code,
   data?: Finding['data'],
 ): Acceptance | undefined {
-  return accepts?.find(entry => {
-    const coversVolume = entry.volume === undefined || entry.volume === data?.volume
-    const coversHost = entry.host === undefined || entry.host === data?.host
-    return entry.code === code && coversVolume && coversHost
-  })
+  const limits = ['volume', 'query', 'host'] as const
+  return accepts?.find(
+    entry =>
+      entry.code === code && limits.every(key => entry[key] === undefined || entry[key] === data?.[key]),
+  )
 }
 
 export function isAccepted(topology: Topology, code: Code, data?: Finding['data']): boolean {

@@ -28,10 +28,13 @@ export function reachVerdict(
   services: readonly ServiceReport[],
   data: readonly DataReport[],
   hosts: 'well' | 'unwell' | 'silent',
+  hasFailedChecks = false,
 ): Verdict {
   const states = services.filter(({ hasClients }) => hasClients).map(({ state }) => state)
   if (data.some(({ state }) => state === 'lost')) return 'data lost'
   if (states.includes('down')) return 'down'
   if (states.includes('unknown') || hosts === 'silent') return 'cannot tell'
+  if (hasFailedChecks && (hosts === 'well' || data.some(({ state }) => state === 'unknown')))
+    return 'cannot tell'
   return hosts === 'well' ? 'ok' : 'at risk'
 }

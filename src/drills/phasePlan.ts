@@ -27,6 +27,7 @@ import type { ActiveFault } from './engine/state.ts'
 import { listActiveFaults, readHostFaults } from './engine/watch.ts'
 import { checkHealthyMembersStay } from '../procedures/catalog/healthyMembers.ts'
 import { verifyBackupForRestore } from '../workflow/backups/restoreSource.ts'
+import { checkQueriesAnswered } from '../diagnosis/unanswered.ts'
 
 function wrapStepsInPlan({ topology, digest }: ValidPlaybook, name: string, steps: readonly Step[]): Plan {
   return {
@@ -182,7 +183,8 @@ async function observeAndPlan(
     throw new Error(
       `${unreachable.join(', ')} cannot be reached; list lost hosts under 'on' of the phase ${phase.id}`,
     )
-  const errors = observed.findings.filter(({ severity }) => severity === 'error')
+  const unanswered = checkQueriesAnswered(topology, observed, observed.unanswered ?? [])
+  const errors = [...unanswered, ...observed.findings].filter(({ severity }) => severity === 'error')
   if (errors.length > 0)
     throw new Error(
       `${subject} is refused: ${errors.map(finding => `${finding.code} ${finding.message}`).join('; ')}`,

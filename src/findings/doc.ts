@@ -48,6 +48,8 @@ export type Meaning =
   | 'hostsLeftOut'
   /** The host did not answer a query. */
   | 'unanswered'
+  /** A reachable host has failed to answer a query twice. */
+  | 'queryFailed'
   /** The plan's steps rest on queries that got no answer, so no view offers them. */
   | 'clusterUnseen'
   /** An expression failed with the values of one host, and may work on another. */
@@ -81,8 +83,8 @@ export interface FindingDoc {
   readonly fix: string
   /** True if a playbook may downgrade this error or warning to a note, by listing its code and a reason under `accept:`. */
   readonly acceptable?: true
-  /** True if an entry under `accept:` may be limited to one volume or host. Each such finding must have `data`. */
-  readonly acceptablePerVolume?: true
+  /** The key by which an entry under `accept:` may be limited, besides `host`. Each such finding must have `data`. */
+  readonly acceptablePer?: 'volume' | 'query'
   /** References for the rule: public URLs, or titles of documents that have none. */
   readonly sources?: readonly string[]
 }

@@ -37,7 +37,7 @@ export const volumeDocs = {
     severity: 'error',
     blocks: ['apply'],
     acceptable: true,
-    acceptablePerVolume: true,
+    acceptablePer: 'volume',
     title: 'The plan would part a service from its data',
     why: "The node with the volume is drained or removed, or no longer meets the service's constraints. The service would start with an empty volume on another node. For a volume with `copy` or `dump`, the plan is also refused if a drain would keep its pinned service down, or if its node has left the playbook's lists and does not answer. A recovery that gives up a dead node only warns.",
     fix: 'To move the data along, make a backup and restore the volume onto the new node with `runbook restore FILE --volume NAME --to HOST`. To let the service wait during an upgrade, tie it to its node by a constraint. To drain the node of a pinned service, or to go on without the data, accept this code for one `apply`, and name the `volume` or the `host` in that entry. After an accepted drain, the service starts elsewhere with an empty volume; it stays down if your own constraint names that node.',

@@ -10,8 +10,8 @@ export interface StoredFinding<Code extends string = string> {
   readonly host?: string
   /** The id of the step that this finding forbids. */
   readonly step?: string
-  /** The volume that the finding is about, and the host with its data. An entry under `accept` may name either. */
-  readonly data?: { readonly volume: string; readonly host: string }
+  /** The volume or query that the finding is about, and its host. An entry under `accept` may name each. */
+  readonly data?: { readonly volume?: string; readonly query?: string; readonly host: string }
   /** The backup set thanks to which this finding is no error. */
   readonly reliesOnBackup?: string
 }

@@ -155,6 +155,7 @@ export interface Acceptance {
   readonly reason: string
   /** Limits the entry to the findings about this volume, by Docker's name. */
   readonly volume?: string
+  readonly query?: string
   /** Limits the entry to the findings about data on this host. */
   readonly host?: string
 }

@@ -18,6 +18,7 @@ export interface Observed {
   readonly failureReasons: ReadonlyMap<string, string>
   /** The queries whose command ran to its end, whether or not its output was usable. */
   readonly completed: ReadonlySet<string>
+  readonly timedOut: ReadonlySet<string>
   readonly unreachable: ReadonlyMap<HostName, Unreachable>
 }
 
@@ -43,6 +44,7 @@ export async function readFactsFromHosts(
   const leases = new Map<HostName, LeaseStatus>()
   const failureReasons = new Map<string, string>()
   const completed = new Set<string>()
+  const timedOut = new Set<string>()
   const unreachable = new Map<HostName, Unreachable>()
   const unique = uniqueQueries(refs)
   const byHost = groupByKey(unique, ref => ref.host)
@@ -89,6 +91,7 @@ export async function readFactsFromHosts(
         for (const { ref, key, fact, commandKey } of queries) {
           const exit = exitsByCommand.get(commandKey)
           if (exit?.code !== undefined) completed.add(key)
+          else timedOut.add(key)
           const answer =
             exit?.code === undefined
               ? undefined
@@ -112,6 +115,7 @@ export async function readFactsFromHosts(
     facts: pickInKeyOrder(unique.map(factKey), facts),
     failureReasons,
     completed,
+    timedOut,
     // A query for the argument of another may have gone to a further host.
     unreachable: pickInKeyOrder([...byHost.keys(), ...[...unreachable.keys()].sort()], unreachable),
   }

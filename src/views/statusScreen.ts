@@ -79,7 +79,7 @@ function clipLines(lines: readonly string[], limit: number, columns: number): re
 
 /** Words the verdict, such as 'shop: DOWN. Nobody can push to registry.example.com.' */
 export function formatVerdict(
-  { name, verdict, services, data, backupFlaws = [] }: StatusReport,
+  { name, verdict, services, data, rows, unreachable, backupFlaws = [] }: StatusReport,
   maxNames = Infinity,
 ): string {
   if (verdict === 'ok') return `${name}: ok`
@@ -92,18 +92,23 @@ export function formatVerdict(
   }
   const backupShowsDataLoss = listUnder('The backup is marked', 'marked')
   const failedRestoreTrials = listUnder('The trial restore failed', 'trial')
-  const impact = describeImpactOnClients(services, verdict)
+  const hasAnswers = rows.some(({ host }) => host !== undefined && !(host in unreachable))
+  const impact = describeImpactOnClients(services, verdict, hasAnswers)
   return `${name}: ${verdict.toUpperCase()}.${loss} ${impact}${backupShowsDataLoss}${failedRestoreTrials}`
 }
 
-function describeImpactOnClients(bottomUp: readonly ServiceReport[], verdict: Verdict): string {
+function describeImpactOnClients(
+  bottomUp: readonly ServiceReport[],
+  verdict: Verdict,
+  hasAnswers: boolean,
+): string {
   const clientFacing = bottomUp.toReversed().filter(({ hasClients }) => hasClients)
   const impossibleActions = clientFacing.flatMap(service => service.refused ?? [])
   if (impossibleActions.length > 0) return `Nobody can ${impossibleActions.join(', or ')}.`
   const inUnknownState = clientFacing.filter(({ state }) => state === 'unknown').map(({ name }) => name)
   if (inUnknownState.length > 0) return `Clients may or may not be served by ${inUnknownState.join(', ')}.`
-  if (clientFacing.length === 0)
-    return verdict === 'cannot tell' ? 'No host answers.' : 'Some hosts need attention.'
+  if (verdict === 'cannot tell') return hasAnswers ? 'A check got no answer.' : 'No host answers.'
+  if (clientFacing.length === 0) return 'Some hosts need attention.'
   if (verdict === 'data lost') return 'No client can get that data.'
   const groups = bottomUp.flatMap(service => service.members ?? [])
   const rolesWithoutSpare = groups.filter(hasLostLastSpare).map(({ noun }) => noun)

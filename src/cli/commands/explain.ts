@@ -50,12 +50,12 @@ function renderCodeDoc(doc: RuleDoc, width: number): string {
 }
 
 function renderHowToAcceptFinding(doc: RuleDoc, width: number): string {
-  const { code, severity, acceptable, acceptablePerVolume } = doc
+  const { code, severity, acceptable, acceptablePer } = doc
   if (severity === 'note')
     return wrapParagraphs('This finding is only a note, so it needs no `accept` entry.', width)
   if (acceptable !== true) return wrapParagraphs('This finding cannot be waived with `accept`.', width)
   const instruction = 'If this is intended, accept the finding in the playbook, with your reason:'
-  const scope = acceptablePerVolume ? '\n    volume: NAME # or host: NAME; with neither, all volumes' : ''
+  const scope = acceptablePer ? `\n    ${acceptablePer}: NAME # or host: NAME; with neither, for all` : ''
   return `${wrapParagraphs(instruction, width)}\n\naccept:\n  - code: ${code}\n    reason: why this is intended${scope}`
 }
 

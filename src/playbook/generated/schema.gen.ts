@@ -2643,7 +2643,11 @@ export interface Acceptance {
    */
   volume?: string
   /**
-   * For RB1442: accepts it only for the volumes on this host.
+   * For RB1151: accepts it only for this query, named as in the finding.
+   */
+  query?: string
+  /**
+   * For RB1442 and RB1151: accepts it only for the volumes or queries of this host.
    */
   host?: string
 }

@@ -51,7 +51,7 @@ function checkAcceptances(topology: Topology, findings: readonly Finding[]): rea
           : `there is no rule ${code} that could be accepted`
       return [createFinding('RB0209', path, message, 'delete the entry')]
     }
-    if (entry.volume !== undefined || entry.host !== undefined)
+    if ((entry.volume ?? entry.query ?? entry.host) !== undefined)
       return checkLimitedAcceptance(topology, entry, doc, ['accept', i])
     if (code in hostDocs || findings.some(finding => finding.code === code)) return []
     const message = `${code} is accepted in the playbook, but is no longer reported`
@@ -59,14 +59,16 @@ function checkAcceptances(topology: Topology, findings: readonly Finding[]): rea
   })
 }
 
-/** Checks an entry that names a volume or host. The host is not checked, since it may have left the playbook. */
+/** Checks an entry that names a volume, query or host. The host is not checked, since it may have left the playbook. */
 function checkLimitedAcceptance(
   topology: Topology,
-  { code, volume }: Acceptance,
+  { code, volume, query }: Acceptance,
   doc: FindingDoc,
   path: Finding['path'],
 ): readonly Finding[] {
-  if (!doc.acceptablePerVolume) {
+  if (query !== undefined && doc.acceptablePer !== 'query')
+    return [createFinding('RB0209', path, `${code} cannot be accepted for one query`, "delete 'query'")]
+  if (!doc.acceptablePer || (volume !== undefined && doc.acceptablePer !== 'volume')) {
     const message = `${code} cannot be accepted for one volume or host`
     return [createFinding('RB0209', path, message, "delete 'volume' and 'host' to accept it for all")]
   }

@@ -19,13 +19,14 @@ export function rankSurvivorsByLastWrite({ dtr }: DtrTopology, facts: Facts): re
     const running = getReplicaRunState(replica, facts) === 'running'
     return [{ replica, writtenSeconds: lastWrite?.writtenSeconds, running }]
   })
-  return survivors.sort(
-    (a, b) => (b.writtenSeconds ?? 0) - (a.writtenSeconds ?? 0) || Number(b.running) - Number(a.running),
-  )
+  // A replica that runs has taken part in the last writes, even if it cannot tell their time.
+  const getTime = ({ writtenSeconds, running }: Survivor) =>
+    writtenSeconds ?? (running ? Number.MAX_VALUE : 0)
+  return survivors.sort((a, b) => getTime(b) - getTime(a) || Number(b.running) - Number(a.running))
 }
 
 /** True if it is unclear which DTR replica has the newest data: another one's last write is equally recent or unknown. */
 export function isNewestReplicaAmbiguous(newestFirst: readonly Survivor[]): boolean {
   const [newestWrite, ...otherWrites] = newestFirst.map(({ writtenSeconds: lastWriteTime }) => lastWriteTime)
-  return otherWrites.some(time => time === undefined || time === newestWrite)
+  return otherWrites.some(time => time === undefined || newestWrite === undefined || time === newestWrite)
 }

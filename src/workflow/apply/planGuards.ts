@@ -18,10 +18,13 @@ import {
   requireUnlocked,
 } from '../runs/lock.ts'
 import { listHostsToLock } from '../runs/runLocked.ts'
-import { requireNoErrorFindings } from '../observe/readHosts.ts'
+import { requireNoErrorFindings, guardPlan } from '../observe/readHosts.ts'
 
-import { choosePlanStream, type PlannedRun } from './planRequest.ts'
+import { choosePlanStream, type PlannedRun, getPurpose } from './planRequest.ts'
 import { checkHealthyMembersStay } from '../../procedures/catalog/healthyMembers.ts'
+import type { Observation } from '../observe/observation.ts'
+import { collectFindings } from '../../compile/compile.ts'
+import { factKey } from '../../plan/fact.ts'
 
 /** Throws if the plan is wrong in itself. A dry run ends with the same error. */
 export async function requireValidPlan(planned: PlannedRun): Promise<void> {
@@ -34,6 +37,28 @@ export async function requireValidPlan(planned: PlannedRun): Promise<void> {
   }
   request.compareWithSavedPlan?.(saved, choosePlanStream(args, io))
   await requireReadableBackups(planned)
+}
+
+/** Runs the guards again under the lock. The same steps may have become dangerous, or a host may only now say so. */
+export async function requireGuardsStillAgree(
+  { request, hosts, io }: PlannedRun,
+  read: Pick<Observation, 'plan' | 'facts' | 'unanswered'>,
+): Promise<void> {
+  const { playbook, products } = request
+  const { plan, refs, unreachable, findingFacts = [], knownLoss } = hosts.observation
+  // The answers that only the guards have asked for are kept, so that a healthy cluster needs no further round trip.
+  const rereadKeys = new Set(refs.map(factKey))
+  const kept = [...findingFacts, ...(knownLoss?.facts ?? [])].filter(([key]) => !rereadKeys.has(key))
+  const facts = new Map([...kept, ...read.facts])
+  const current = {
+    ...read,
+    facts,
+    refs,
+    unreachable,
+    findings: collectFindings(playbook.topology, products, facts),
+  }
+  const without = plan.without?.hosts ?? []
+  requireNoErrorFindings(await guardPlan(current, { ...playbook, without }, getPurpose(request), hosts, io))
 }
 
 /** Throws if a valid plan cannot run here and now. */

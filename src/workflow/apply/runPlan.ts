@@ -24,6 +24,7 @@ import { isImageLossRecordedOnSomeHost, recordImageLossUnlessOutdated } from '..
 import { warnOfNewAnonymousVolumes } from './afterDeployment.ts'
 
 import { getPurpose, type PlannedRun } from './planRequest.ts'
+import { requireGuardsStillAgree } from './planGuards.ts'
 
 /** Runs an approved plan, and rolls back after a failure if requested. Returns the exit code. */
 export async function runPlan(planned: PlannedRun): Promise<number> {
@@ -98,6 +99,8 @@ function buildJob(planned: PlannedRun, run: StartedRun): NewJob {
       remedy: createFailedRunAdviser(run, request.consultRemedies),
     },
     recording: planRecording(request.playbook, getPurpose(request), observation, at.id, io),
+    hasUnansweredQueries: Boolean(observation.unanswered?.length),
+    guardAgain: read => requireGuardsStillAgree(planned, read),
     beforeSteps: () => recordKnownImageLossOnHosts(planned),
     io,
   }

@@ -6,12 +6,15 @@ import { listStackSecrets } from '../../products/stacks/declared.ts'
 import { openSessions, type Sessions, type Runtime } from '../../run/runtime.ts'
 import type { Store } from '../../run/store.ts'
 import { connectRuntime, type RuntimeOptions } from './connect.ts'
+import type { UnansweredQuery } from '../../diagnosis/unanswered.ts'
 
 export interface Connection {
   readonly runtime: Runtime
   readonly sessions: Sessions
   /** Stands in for the playbook's backup store, if the hosts are simulated. */
   readonly backupStore?: Store
+  /** Collects the unanswered queries of a plan's guards. */
+  readonly unanswered?: UnansweredQuery[]
 }
 
 /** Opens sessions to the hosts. Reads the login secrets, plus those in `dataWithSecretRefs`. */

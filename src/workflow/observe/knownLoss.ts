@@ -21,9 +21,9 @@ import {
   LOSS_NOTE_FORMAT,
   type LossNote,
 } from '../../products/inventory/lossNote.ts'
-import { readFactsFromHosts } from '../../run/observe.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import type { Connection } from './hostSessions.ts'
+import { askTwice } from './askTwice.ts'
 
 export interface KnownImageLoss {
   /** The loss that the hosts remember or show. */
@@ -36,13 +36,18 @@ export async function readMissingFacts(
   queries: readonly FactRef[],
   facts: Facts,
   skippedHosts: readonly HostName[],
-  { runtime, sessions }: Connection,
+  connection: Connection,
 ): Promise<Facts> {
+  const { runtime, unanswered = [] } = connection
+  const isOpen = (key: string): boolean =>
+    !facts.has(key) && !unanswered.some(query => factKey(query) === key)
   const missingQueries = queries.filter(
-    query => query.host in runtime.hosts && !skippedHosts.includes(query.host) && !facts.has(factKey(query)),
+    query => query.host in runtime.hosts && !skippedHosts.includes(query.host) && isOpen(factKey(query)),
   )
   if (missingQueries.length === 0) return facts
-  return new Map([...facts, ...(await readFactsFromHosts(missingQueries, runtime, sessions)).facts])
+  const answers = await askTwice(missingQueries, facts, connection)
+  unanswered.push(...answers.unanswered)
+  return new Map([...facts, ...answers.facts])
 }
 
 export function readFactsAfresh(queries: readonly FactRef[], connection: Connection): Promise<Facts> {

@@ -12,6 +12,8 @@ import type { LeaseSnapshot } from '../../run/lease.ts'
 import { type Observed, readFactsFromHosts } from '../../run/observe.ts'
 import type { Sessions, Runtime } from '../../run/runtime.ts'
 import type { KnownImageLoss } from './knownLoss.ts'
+import type { UnansweredQuery } from '../../diagnosis/unanswered.ts'
+import { askTwice, repeatFailedQueries } from './askTwice.ts'
 
 /** A plan together with the facts that it was compiled from. */
 export interface Observation {
@@ -19,6 +21,7 @@ export interface Observation {
   readonly facts: Facts
   readonly refs: readonly FactRef[]
   readonly unreachable: ReadonlyMap<HostName, Unreachable>
+  readonly unanswered?: readonly UnansweredQuery[]
   readonly findings: readonly Finding[]
   /** The answers to `Product.listFindingQueries`. */
   readonly findingFacts?: Facts
@@ -47,7 +50,7 @@ interface ObserveOptions {
   /** Further queries for the first round. The plan does not see their answers. */
   readonly prefetch?: readonly FactRef[] | undefined
   /** A look at the same hosts, whose queries are not sent again. */
-  readonly earlier?: Pick<Observation, 'facts' | 'refs' | 'unreachable'>
+  readonly earlier?: Pick<Observation, 'facts' | 'refs' | 'unreachable' | 'unanswered'>
 }
 
 /** Queries the hosts and compiles the plan, repeating until the plan needs no further information. */
@@ -64,6 +67,7 @@ export async function observeHosts(
   const asked = new Map<string, FactRef>()
   const answered = new Set(earlier?.refs.map(factKey))
   const unreachable = new Map<HostName, Unreachable>(earlier?.unreachable)
+  const failed = [...(earlier?.unanswered ?? [])]
   const leases = new Map<HostName, LeaseStatus>()
   const before: LeaseSnapshot = { atMs: runtime.clock.now(), leases }
   const mayAsk = ({ host }: FactRef): boolean => !unreachable.has(host) && !without.includes(host)
@@ -75,15 +79,19 @@ export async function observeHosts(
       const forFindings = products
         .flatMap(product => product.listFindingQueries?.(topology, facts) ?? [])
         .filter(ref => !asked.has(factKey(ref)) && mayAsk(ref))
-      const further = forFindings.length > 0 && (await readFactsFromHosts(forFindings, runtime, sessions))
+      const further = forFindings.length > 0 && (await askTwice(forFindings, facts, { runtime, sessions }))
       const allFacts = further ? new Map([...facts, ...further.facts]) : facts
       const findings = collectFindings(topology, products, allFacts)
       const refs = [...asked.values()]
-      const observation = { plan, facts, refs, unreachable, findings, before, firstRound }
+      const unanswered = [
+        ...failed.filter(query => asked.has(factKey(query))),
+        ...(further ? further.unanswered : []),
+      ]
+      const observation = { plan, facts, refs, unreachable, unanswered, findings, before, firstRound }
       return further ? { ...observation, findingFacts: further.facts } : observation
     }
     for (const ref of unread) asked.set(factKey(ref), ref)
-    const observed = await readFactsFromHosts(
+    const first = await readFactsFromHosts(
       [...unread, ...(round === 0 ? prefetch : [])].filter(ref => mayAsk(ref) && !answered.has(factKey(ref))),
       runtime,
       sessions,
@@ -91,7 +99,9 @@ export async function observeHosts(
         if (!leases.has(host)) leases.set(host, lease)
       },
     )
-    firstRound ??= observed
+    firstRound ??= first
+    const observed = await repeatFailedQueries(unread, first, earlier?.facts ?? facts, { runtime, sessions })
+    failed.push(...observed.unanswered)
     facts = new Map([
       ...facts,
       ...[...(earlier?.facts ?? []), ...observed.facts].filter(([key]) => asked.has(key)),

@@ -31,6 +31,7 @@ import { addSafetyFindings } from './quorumGuard.ts'
 import { addLostDataFinding } from './restorable.ts'
 import { reportSlowHostsDuring } from './slowHosts.ts'
 import { planForEmptyHosts, type Observation, observeHosts } from './observation.ts'
+import { checkQueriesAnswered } from '../../diagnosis/unanswered.ts'
 
 export interface HostsRead {
   readonly runtime: Runtime
@@ -156,10 +157,12 @@ export async function guardPlan(
   observation: Observation,
   playbook: ValidPlaybook,
   purpose: Purpose,
-  connection: Connection,
+  hosts: Connection,
   io: Io,
   secret?: (reference: string) => string,
 ): Promise<Observation> {
+  const unanswered = [...(observation.unanswered ?? [])]
+  const connection = { ...hosts, unanswered }
   const isApplyOrConverge = purpose === 'apply' || purpose === 'converge'
   const { topology, without } = playbook
   const givenUp =
@@ -191,6 +194,7 @@ export async function guardPlan(
     purpose === 'recover' ? await checkWipedVolumeHostsAboutToJoin(playbook, checked, connection, io) : []
   // Insert the playbook's path into the commands that the help texts suggest, so that they can be copied and run.
   const findings = [
+    ...checkQueriesAnswered(topology, checked, unanswered),
     ...givenUpVolumes,
     ...(purpose === 'recover' ? warnOfReplacedMembers(playbook, observation) : []),
     ...checked.findings,
@@ -201,7 +205,7 @@ export async function guardPlan(
       ? finding
       : { ...finding, help: insertPlaybookPath(finding.help, playbook.file) },
   )
-  return { ...checked, findings }
+  return { ...checked, findings, unanswered }
 }
 
 async function collectHostKeys(

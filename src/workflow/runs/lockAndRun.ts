@@ -19,6 +19,7 @@ import { runPlanWithJournal } from './runJournaled.ts'
 import { createRecordUpdater } from './updateRecord.ts'
 
 import { listHostsToLock, type LockedRun, runLocked } from './runLocked.ts'
+import type { Observation } from '../observe/observation.ts'
 
 const WORK_CHANGES: { readonly [how in WorkChange['how']]: string } = {
   undone: 'the plan showed this step as done, but it would run now',
@@ -36,7 +37,11 @@ interface LockAndRunOptions extends Partial<
 }
 
 /** A run that has not begun before. */
-export type NewJob = JournaledRun & Pick<LockedRun, 'beforeSteps' | 'recording'>
+export type NewJob = JournaledRun &
+  Pick<LockedRun, 'beforeSteps' | 'recording' | 'hasUnansweredQueries'> & {
+    /** Runs the plan's guards on what was read under the lock, and throws if one refuses. */
+    readonly guardAgain?: (read: Pick<Observation, 'plan' | 'facts' | 'unanswered'>) => Promise<void>
+  }
 
 /** Locks the hosts, verifies that they still match the new plan, and runs it. Returns the exit code. */
 export async function lockAndRun(
@@ -56,11 +61,11 @@ export async function lockAndRun(
     ...(onFailure && { onFailure }),
     lockTimeout,
     despiteFreeze,
-    async requireStillFits(current) {
+    async requireStillFits(current, unanswered) {
       const facts = withUnstableFactsAsPlanned(current, job)
       const recompiled = compilePlan(topology, digest, products, facts)
       const changes = await listStepsChangedSinceApproval({ plan, forecasts }, recompiled, facts, job)
-      if (changes.length === 0) return
+      if (changes.length === 0) return job.guardAgain?.({ plan: recompiled, facts, unanswered })
       throw createStalePlanError(changes, withoutVolatileOrSecretFacts(products, job.observed.facts), facts)
     },
   })

@@ -22,7 +22,6 @@ import { isUndo } from '../../plan/reversible.ts'
 import type { FactRef, HostName, Plan } from '../../plan/step.ts'
 import type { JournalContents } from '../../run/journal.ts'
 import { type LeaseEndResult, wrapSessionsWithLockCheck } from '../../run/lease.ts'
-import { readFactsFromHosts } from '../../run/observe.ts'
 import { createJournalReplicator, type JournalReplica, chooseJournalCopyHosts } from '../../run/replicate.ts'
 import { requireReachable } from '../observe/readHosts.ts'
 import { reportSlowHostsDuring } from '../observe/slowHosts.ts'
@@ -43,6 +42,8 @@ import { runPlanWithJournal } from './runJournaled.ts'
 import { requireNoRunningCommands, requireUnknownStepOutcome } from './runningCommands.ts'
 import { canReuseFactsWithoutRereading } from './stableFacts.ts'
 import { createRecordUpdater, type Recording, type UpdateRecord } from './updateRecord.ts'
+import type { UnansweredQuery } from '../../diagnosis/unanswered.ts'
+import { askTwice } from '../observe/askTwice.ts'
 
 export interface LockedRun extends Omit<JournaledRun, 'guard'> {
   readonly lockedHosts: readonly HostName[]
@@ -54,7 +55,9 @@ export interface LockedRun extends Omit<JournaledRun, 'guard'> {
   /** The operator's reason for running despite a change freeze on the hosts. */
   readonly despiteFreeze?: string | undefined
   /** Called with the hosts' state as read after locking. Throws if the plan no longer matches that state. */
-  readonly requireStillFits?: (facts: Facts) => Promise<void> | void
+  readonly requireStillFits?: (facts: Facts, unanswered: readonly UnansweredQuery[]) => Promise<void> | void
+  /** True if planning lacked answers, so that the hosts are read again in any case. */
+  readonly hasUnansweredQueries?: boolean
   /** Called under the lock, once it is certain that the plan runs. */
   readonly beforeSteps?: (() => Promise<void>) | undefined
   /** Absent for a resume or a rollback. */
@@ -186,12 +189,24 @@ function markEarlierRunsAsReplacedOnHosts(job: LockedRun): readonly JournalRepli
 async function readFactsUnderLock(
   refs: readonly FactRef[],
   { untouched }: LockedHosts,
-  { plan, observed, runtime, sessions, lockedHosts, recording, requireStillFits }: LockedRun,
+  {
+    plan,
+    observed,
+    runtime,
+    sessions,
+    lockedHosts,
+    recording,
+    requireStillFits,
+    hasUnansweredQueries,
+  }: LockedRun,
 ): Promise<{ readonly facts: Facts; readonly copies: RecordCopies }> {
   const { before } = observed
   const isTooOld = before === undefined || runtime.clock.now() - before.atMs >= REUSE_FACTS_MS
   const canReuse =
-    !isTooOld && untouched && canReuseFactsWithoutRereading(observed.refs, observed.facts, runtime.facts)
+    !isTooOld &&
+    untouched &&
+    !hasUnansweredQueries &&
+    canReuseFactsWithoutRereading(observed.refs, observed.facts, runtime.facts)
   const reusedKeys = new Set(canReuse ? observed.refs.map(factKey) : [])
   const recordHosts = recording ? [...recording.copies.keys()] : lockedHosts
   const lockedRecordHosts = canReuse ? [] : recordHosts.filter(host => lockedHosts.includes(host))
@@ -199,13 +214,13 @@ async function readFactsUnderLock(
     runtime.facts.has(fact),
   )
   const planQueries = refs.filter(ref => !reusedKeys.has(factKey(ref)))
-  const current = await readFactsFromHosts([...planQueries, ...recordQueries], runtime, sessions)
+  const current = await askTwice([...planQueries, ...recordQueries], new Map(), { runtime, sessions })
   const unreachable = new Map([...current.unreachable].filter(([host]) => lockedHosts.includes(host)))
   requireReachable({ unreachable })
   const facts = new Map([...(canReuse ? observed.facts : []), ...current.facts])
   const plannedKeys = new Set(observed.refs.map(factKey))
   for (const key of recordQueries.map(factKey)) if (!plannedKeys.has(key)) facts.delete(key)
-  if (!canReuse) await requireStillFits?.(facts)
+  if (!canReuse) await requireStillFits?.(facts, current.unanswered)
   // Without a new plan, only a copy shows that a host keeps the record.
   const readCopies = [...readRecordCopies(plan.name, recordHosts, current.facts)]
   const currentCopies = recording ? readCopies : readCopies.filter(([, copy]) => copy)

@@ -72,7 +72,7 @@ export async function adviseOnCluster(
   const isCauseKnown =
     usefulRepairs.length + waits.length > 0 && (diagnosis.isAsleep || diagnosis.data.is !== 'intact')
   const mustPersonAct = diagnosis.isStorageAway || mustPullFirst(diagnosis)
-  const errors = isCauseKnown || mustPersonAct ? [] : [...refusals, ...knownErrors]
+  const errors = isCauseKnown || mustPersonAct ? [] : [...refusals, ...knownErrors, ...context.unchecked]
   const mayResumeCarryOutEdit = edit || (diagnosis.mayStepsBeEdited && usefulRepairs[0]?.verb === 'converge')
   const resumeAdvice =
     isApplyOrConverge(usefulRepairs[0]) && !mayResumeCarryOutEdit
@@ -85,7 +85,7 @@ export async function adviseOnCluster(
   const recoveryContext = { topology: playbook.topology, facts, lost: diagnosis.silent }
   const fittingRecipes = findApplicableRecoveryRecipes(recoveryContext, diagnosis).map(({ name }) => name)
   const isKnown = (error: ReportedFinding): boolean =>
-    knownErrors.some(({ message }) => message === error.message)
+    [...knownErrors, ...context.unchecked].some(({ message }) => message === error.message)
   const urgent = remedies.filter(one => !one.isHint).map(one => (one === awaitHosts && waits[0]) || one)
   const hints = remedies.filter(remedy => remedy.isHint)
   const firstErrorOfEachCode = groupBy(errors, error => error.code).map(([first]) => first)

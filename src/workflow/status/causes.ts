@@ -64,6 +64,7 @@ function chooseProblems(
     ...listUnreachableHostProblems(context),
     ...errors.filter(isAdvised).map(errorToProblem),
     ...productProblems.filter(problem => !problem.isSymptom && !repeatsLoss(problem)),
+    ...context.unchecked.map(errorToProblem),
   ]
   const symptoms = productProblems.filter(problem => problem.isSymptom)
   const isExplained = causes.some(({ host }) => host !== undefined) || context.diagnosis.data.is === 'lost'

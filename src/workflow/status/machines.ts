@@ -52,6 +52,7 @@ export function describeMachines(context: StatusContext): MachineReport {
     findings: downgradeAcceptedFindings(topology, [
       ...wantedProducts.flatMap(product => product.findings(topology, facts)),
       ...support.findings,
+      ...context.unchecked,
     ]).map(finding =>
       toReportedFinding({
         ...finding,

@@ -10,7 +10,6 @@ import { comesFromPlaybook } from '../../plan/only.ts'
 import type { FactRef, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { products } from '../../procedures/catalog/products.ts'
-import { readFactsFromHosts } from '../../run/observe.ts'
 import type { StatusReport } from '../../views/status.ts'
 import { findLostImages } from '../backups/lostImages.ts'
 import type { TryNewPlan } from '../runs/outdated.ts'
@@ -24,6 +23,9 @@ import { guardPlan, readHosts } from '../observe/readHosts.ts'
 import { addDamageOfBackups } from './damagedBackups.ts'
 import { readForStatus } from './readForStatus.ts'
 import { listBrokenHosts } from '../../procedures/catalog/healthyMembers.ts'
+import type { Finding } from '../../findings/finding.ts'
+import { askTwice, repeatFailedQueries } from '../observe/askTwice.ts'
+import { warnOfUnansweredQueries } from '../../diagnosis/unanswered.ts'
 
 /** One observation of a cluster, with its diagnosis and the open connection on which further plans can be made. */
 export interface StatusContext extends Pick<Observation, 'facts' | 'unreachable'> {
@@ -34,6 +36,8 @@ export interface StatusContext extends Pick<Observation, 'facts' | 'unreachable'
   /** The plan of `apply` toward the baseline. Its facts lack those that only `status` reads. */
   readonly observation: Observation
   readonly losses: readonly DataLossReport[]
+  /** The warnings about the queries that the hosts have left unanswered. */
+  readonly unchecked: readonly Finding[]
   readonly diagnosis: Diagnosis
   readonly connection: Connection
   readonly io: Io
@@ -117,7 +121,11 @@ export async function observeCluster(
     },
   )
   const drift = listDrift(asWritten)
-  return { playbook, drift, observation, facts, unreachable, losses, diagnosis, connection, io }
+  // The queries of custom steps tell only how the hosts differ from the playbook.
+  const unchecked = warnOfUnansweredQueries(
+    observed.unanswered.filter(({ fact }) => !fact.startsWith('step.')),
+  )
+  return { playbook, drift, unchecked, observation, facts, unreachable, losses, diagnosis, connection, io }
 }
 
 /** True if the cluster is lost, and its way back is a backup set, or an obstacle to explain. */
@@ -140,21 +148,28 @@ export function isLoginRefused({ reason }: Unreachable): boolean {
 /** Adds to an observation the facts that only `status` reads. */
 async function readStatusFacts(
   topology: Topology,
-  { facts: planFacts, findingFacts, unreachable, firstRound }: Observation,
-  { runtime, sessions }: Connection,
-): Promise<Pick<Observation, 'facts' | 'unreachable'>> {
+  { facts: planFacts, findingFacts, unreachable, firstRound, unanswered = [] }: Observation,
+  connection: Connection,
+) {
   const wantedProducts = products.filter(product => product.wanted(topology))
   const refs = wantedProducts.flatMap(product => product.listStatusQueries?.(topology, planFacts) ?? [])
   const neededKeys = new Set(refs.map(factKey))
   const prefetched = [...(firstRound?.facts ?? [])].filter(([key]) => neededKeys.has(key))
-  const observed = await readFactsFromHosts(
-    refs.filter(ref => !unreachable.has(ref.host) && !firstRound?.completed.has(factKey(ref))),
-    runtime,
-    sessions,
-  )
+  const wasAsked = (ref: FactRef) =>
+    firstRound?.completed.has(factKey(ref)) || firstRound?.timedOut.has(factKey(ref))
+  const [repeated, observed] = await Promise.all([
+    firstRound &&
+      repeatFailedQueries(refs, { ...firstRound, facts: new Map(prefetched) }, planFacts, connection),
+    askTwice(
+      refs.filter(ref => !unreachable.has(ref.host) && !wasAsked(ref)),
+      planFacts,
+      connection,
+    ),
+  ])
   return {
-    facts: new Map([...planFacts, ...(findingFacts ?? []), ...prefetched, ...observed.facts]),
+    facts: new Map([...planFacts, ...(findingFacts ?? []), ...(repeated?.facts ?? []), ...observed.facts]),
     unreachable: new Map([...unreachable, ...observed.unreachable]),
+    unanswered: [...unanswered, ...(repeated?.unanswered ?? []), ...observed.unanswered],
   }
 }
 

@@ -68,7 +68,7 @@ export async function reportStatus(
   const runOrClusterAdvice = await adviseOnRunOrCluster(adviceContext, machines, options)
   const isWell = machineState === 'ok' && runOrClusterAdvice.run?.interrupted !== true
   const hostsState = diagnosis.areAllSilent ? 'silent' : isWell ? 'well' : 'unwell'
-  const verdict = reachVerdict(services, data, hostsState)
+  const verdict = reachVerdict(services, data, hostsState, context.unchecked.length > 0)
   const isNothingElseToDo = runOrClusterAdvice.advice.length === 0 && verdict === 'ok'
   const advice = isNothingElseToDo ? adviseDrill(overdue) : runOrClusterAdvice.advice
   const adviceText = chooseAdviceToShow(advice).map(quoteAdvice).join('; ')

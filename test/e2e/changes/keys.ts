@@ -199,6 +199,11 @@ export const clusters: {
         [{ code: 'RB1442', host: 'd1', reason: 'test data' }],
         { silent: 'what is known' },
       ],
+      'accept[].query': [
+        'accept',
+        [{ code: 'RB1151', query: 'volume.uses', reason: 'test data' }],
+        { silent: 'what is known' },
+      ],
       'accept[].reason': ['accept', [{ code: 'RB0326', reason: 'until May' }], { silent: 'what is known' }],
       'docker.upgrade.through[].version': [
         'docker.upgrade',

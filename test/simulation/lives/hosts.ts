@@ -5,7 +5,7 @@ import { getRecordPath } from '../../../src/diagnosis/record.ts'
 import { runBatchSequentially } from '../../../src/hosts/protocol/batch.ts'
 import { type Connect, type Session, Unreachable } from '../../../src/hosts/session.ts'
 import { exit } from '../../../src/os/exit.ts'
-import { connectSimulator } from '../../../src/simulator/connect.ts'
+import { connectSimulator, PROBE_TIMEOUT_RESULT } from '../../../src/simulator/connect.ts'
 import type { Simulator, PendingCommand } from '../../../src/simulator/simulation.ts'
 import type { Site } from './site.ts'
 import { time } from './virtualTime.ts'
@@ -45,8 +45,14 @@ const backupAgeSimulator: Simulator = ({ argv: [, , , script, folder = ''] }, ho
   return { code: 0, stdout: `now=${Math.floor(clockMs / 1000)}\n${records.join('')}end=1\n`, stderr: '' }
 }
 
+/** Names a query by its host and its arguments, without the text of a script. */
+const nameQuery = (host: string, { argv }: CommandLine): string =>
+  [host, ...(argv[1] === '-c' && argv.length > 3 ? argv.slice(3) : argv)].join(' ')
+
 /** The simulated hosts of one life. Their jobs outlive controllers, but not a loss of power. */
 export class Hosts {
+  /** Tells whether a query, named by its host and command, is to time out. */
+  isUnanswered: ((query: string) => boolean) | undefined
   private readonly site: Site
   private readonly witness: Witness
   private readonly simulator: Connect
@@ -115,7 +121,10 @@ export class Hosts {
             'a command line',
             lines.flatMap(({ argv }) => argv),
           )
-          return send(simulator.probe(lines, options))
+          const lost = lines.map(line => this.isUnanswered?.(nameQuery(name, line)))
+          return send(simulator.probe(lines, options)).then(exits =>
+            exits.map((answer, i) => (lost[i] ? PROBE_TIMEOUT_RESULT : answer)),
+          )
         },
         exec: (line, options) => {
           if (

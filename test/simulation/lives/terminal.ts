@@ -25,6 +25,7 @@ export const mishapKinds = [
   'link-lost',
   'host-dies',
   'second-operator',
+  'query-times-out',
 ] as const
 
 /** Something that goes wrong after `effects` more commands or file writes, and `calls` further calls. */
@@ -56,6 +57,8 @@ export interface Screen {
   readonly longestWaitSeconds: number
   readonly hadMishap: boolean
 }
+
+const isExposedToMishaps = (command: string): boolean => !/^runbook (status|plan) | --dry-run/.test(command)
 
 /** Exit code of a process that got SIGKILL. */
 export const KILLED = 137
@@ -91,7 +94,9 @@ export class Terminal {
   /** Runs a command line, and judges how it ends. @param advisedBy the command whose `next:` named it */
   async type(command: string, advisedBy?: string): Promise<Screen> {
     const judgeOutcome = watchCommandLine(this.site, this.witness, command)
+    const answerAgain = this.silenceOneQuery(command)
     const screen = await time.advanceUntil(this.run(command, new Controller(this.site)))
+    answerAgain?.()
     const wasAdviserOvertaken = this.wasOvertaken
     this.wasOvertaken =
       this.secondOperator !== undefined && (await time.advanceUntil(this.secondOperator)).effects > 0
@@ -104,6 +109,21 @@ export class Terminal {
 
   wait(ms: number): Promise<void> {
     return time.pass(ms)
+  }
+
+  /** Lets one query time out, from when it is first asked until the command has ended. Returns the function that ends that. */
+  private silenceOneQuery(command: string): (() => void) | undefined {
+    const { mishap, hosts } = this
+    if (mishap?.kind !== 'query-times-out' || !isExposedToMishaps(command)) return undefined
+    let [queriesBefore, silenced] = [12 * mishap.effects + mishap.calls, '']
+    hosts.isUnanswered = query => {
+      if (queriesBefore-- === 0) {
+        silenced = query
+        this.takeMishap()
+      }
+      return query === silenced
+    }
+    return () => (hosts.isUnanswered = undefined)
   }
 
   private async run(command: string, controller: Controller): Promise<Screen> {
@@ -161,7 +181,7 @@ export class Terminal {
   }
 
   private createHooks(controller: Controller, command: string): CallHooks {
-    const isExposed = !/^runbook (status|plan) | --dry-run/.test(command)
+    const isExposed = isExposedToMishaps(command)
     return {
       onJob: (name, line) => {
         controller.steps.add(name.replace(/^[^.]+\.|\.\d+\.\d+$/g, ''))
@@ -177,7 +197,8 @@ export class Terminal {
           this.wasInterleaved = true
         this.lastActor = controller
         const { mishap } = this
-        if (mishap === undefined || --mishap.effects > 0) return undefined
+        if (mishap === undefined || mishap.kind === 'query-times-out' || --mishap.effects > 0)
+          return undefined
         if (mishap.kind !== 'fails' && mishap.kind !== 'hangs') return undefined
         this.takeMishap()
         return mishap.kind
@@ -185,7 +206,7 @@ export class Terminal {
       afterSending: host => {
         this.onCall?.(controller)
         const { mishap } = this
-        if (!isExposed || !mishap || mishap.effects > 0 || /fails|hangs/.test(mishap.kind)) return false
+        if (!isExposed || !mishap || mishap.effects > 0 || /fails|hangs|query/.test(mishap.kind)) return false
         if (mishap.calls-- > 0) return false
         this.takeMishap()
         this.strike(mishap.kind, controller, host)

@@ -1,0 +1,125 @@
+/** The one gate for queries without an answer. A guard returns its objections, so one that knows nothing would agree. */
+
+import type { FactName } from '../plan/names.gen.ts'
+import type { FactRef, HostName, Plan, Step } from '../plan/step.ts'
+import type { Facts } from '../plan/fact.ts'
+import { type Finding, createFinding } from '../findings/finding.ts'
+import type { Topology } from '../playbook/topology.ts'
+import { diagnoseHost, isEngineStopped } from './hosts.ts'
+import { downgradeAcceptedFindings } from '../compile/accept.ts'
+import { forecastPlan } from '../plan/forecast.ts'
+import { getEffects } from '../products/stepEffects.ts'
+import { groupByKey } from '../plan/collections.ts'
+import { hasFailedToReadSharedStorage } from './storage.ts'
+import { listClusterManagers } from '../compile/clusterSpec.ts'
+import { listTrackedVolumes } from '../products/volumes/declared.ts'
+import { locateVolumes } from './volumes.ts'
+
+/** A query that a reachable host has failed to answer twice, although nothing that it needs is seen to be down. */
+export interface UnansweredQuery extends FactRef {
+  readonly reason: string
+}
+
+interface Situation {
+  readonly topology: Topology
+  readonly facts: Facts
+  /** The host that has not answered. */
+  readonly host: HostName
+  /** The due steps that change something. */
+  readonly work: readonly Step[]
+}
+
+interface GuardingFact {
+  /** The part without which the host cannot answer. Other guards see that it is down. */
+  readonly needs?: 'engine' | 'leader'
+  /** Tells whether a guard of this plan rests on the answer. By default one does. */
+  readonly matters?: (situation: Situation) => boolean
+}
+
+const hasWorkOnHost = ({ work, host }: Situation): boolean => work.some(step => step.host === host)
+
+/** A release alone is made through any manager that has a leader. */
+function decidesMembership(situation: Situation): boolean {
+  const { topology, host } = situation
+  return !topology.only?.stacks && (listClusterManagers(topology).includes(host) || hasWorkOnHost(situation))
+}
+
+/** A restore onto another node is the way out if a volume's node hangs, and leaves that node's copy alone. */
+function mayHideLostVolume(situation: Situation): boolean {
+  const { topology, facts, host, work } = situation
+  if (work.some(step => getEffects(step).restores === 'application')) return hasWorkOnHost(situation)
+  return locateVolumes(topology, facts).some(located => !('host' in located) || located.host === host)
+}
+
+const isStorageReadable = ({ topology, facts, host }: Situation) =>
+  !hasFailedToReadSharedStorage(topology, facts, host)
+
+/** The facts on which a guard of data or of a quorum rests. test/simulation/lives/knowingLess.ts looks for further ones. */
+const GUARDING_FACTS: { readonly [fact: string]: GuardingFact } = {
+  'docker.swarm': { needs: 'engine', matters: decidesMembership },
+  'docker.asleep': {},
+  'docker.nodes': { needs: 'leader', matters: decidesMembership },
+  'docker.members': { needs: 'leader', matters: decidesMembership },
+  'docker.objects': { needs: 'leader' },
+  'ucp.node': { needs: 'engine', matters: decidesMembership },
+  // A single replica has no quorum to lose, and without a backup no guard keeps it from being installed anew.
+  'dtr.replica': {
+    needs: 'engine',
+    matters: ({ topology }) => !!topology.backup || topology.dtr?.replicas.length !== 1,
+  },
+  'dtr.data': { needs: 'engine' },
+  'inventory.loss': {},
+  // Only the verdict of `status` on the images rests on this one.
+  'inventory.sample': { matters: () => false },
+  'storage.images': { matters: isStorageReadable },
+  'stack.nodes': { needs: 'leader', matters: ({ topology }) => listTrackedVolumes(topology).length > 0 },
+  'volume.uses': { needs: 'leader' },
+  'volume.copies': { needs: 'engine', matters: mayHideLostVolume },
+  'service.data': {},
+  'service.identity': {},
+} satisfies { readonly [fact in FactName]?: GuardingFact }
+
+/** True if a query without an answer should have had one. The error of a fact that guards nothing is left to the steps that need it. */
+export function isAnswerOwed({ fact, host }: FactRef, hasTimedOut: boolean, facts: Facts): boolean {
+  const guarding = GUARDING_FACTS[fact]
+  if (!guarding) return hasTimedOut
+  if (guarding.needs === 'leader') return diagnoseHost(facts, host).seesLeader
+  return guarding.needs !== 'engine' || !isEngineStopped(facts, host)
+}
+
+/** Refuses a plan with work for each unanswered query on which a guard rests, and warns of the others. */
+export function checkQueriesAnswered(
+  topology: Topology,
+  { plan, facts }: { readonly plan: Plan; readonly facts: Facts },
+  unanswered: readonly UnansweredQuery[],
+): readonly Finding[] {
+  if (unanswered.length === 0) return []
+  const forecasts = forecastPlan(plan, facts)
+  const work = plan.steps.filter(
+    ({ run }, i) => forecasts[i]?.will !== 'hold' && run.some(op => !('await' in op)),
+  )
+  const isGuarding = ({ fact, host }: FactRef): boolean => {
+    const guarding = GUARDING_FACTS[fact]
+    return work.length > 0 && !!guarding && (guarding.matters?.({ topology, facts, host, work }) ?? true)
+  }
+  const refusals = unanswered.filter(isGuarding).map(({ fact, host, reason }): Finding => {
+    const message = `cannot tell whether this plan would lose data or a quorum: ${host} was asked twice for ${fact}, and ${reason}`
+    const help = `${LOOK_AT_HOST}. To go on without that answer, add to \`accept\`: { code: RB1151, query: ${fact}, host: ${host}, reason: WHY }`
+    return { ...createFinding('RB1151', [], message, help), data: { query: fact, host } }
+  })
+  const others = unanswered.filter(query => !isGuarding(query))
+  return [...downgradeAcceptedFindings(topology, refusals), ...warnOfUnansweredQueries(others)]
+}
+
+const LOOK_AT_HOST = 'look at the load, Docker and the storage on that host, then try again'
+const MAX_NAMED_QUERIES = 3
+
+/** Returns one warning for each host. */
+export function warnOfUnansweredQueries(unanswered: readonly UnansweredQuery[]): readonly Finding[] {
+  return [...groupByKey(unanswered, ({ host }) => host)].map(([host, queries]) => {
+    const names = [...new Set(queries.map(({ fact }) => fact))]
+    const more = names.length > MAX_NAMED_QUERIES ? ' and others' : ''
+    const message = `${host} was asked twice for ${names.slice(0, MAX_NAMED_QUERIES).join(', ')}${more}, and ${queries[0]?.reason}`
+    return createFinding('RB1152', [], message, LOOK_AT_HOST)
+  })
+}

@@ -1,0 +1,38 @@
+import type { Connection } from './hostSessions.ts'
+import type { FactRef } from '../../plan/step.ts'
+import { type Facts, factKey } from '../../plan/fact.ts'
+import { type Observed, readFactsFromHosts } from '../../run/observe.ts'
+import { type UnansweredQuery, isAnswerOwed } from '../../diagnosis/unanswered.ts'
+import { uniqueQueries } from '../../plan/refs.ts'
+
+/** Sends the queries again that should have had an answer. `unanswered` lists those that have failed again. */
+export async function repeatFailedQueries(
+  queries: readonly FactRef[],
+  first: Pick<Observed, 'facts' | 'failureReasons' | 'timedOut' | 'unreachable'>,
+  known: Facts,
+  { runtime, sessions }: Connection,
+): Promise<Pick<Observed, 'facts' | 'unreachable'> & { readonly unanswered: readonly UnansweredQuery[] }> {
+  const listOwed = (
+    { failureReasons, timedOut }: typeof first,
+    answers: Facts,
+  ): readonly UnansweredQuery[] => {
+    if (failureReasons.size === 0) return []
+    const facts = new Map([...known, ...answers])
+    return uniqueQueries(queries).flatMap(query => {
+      const reason = failureReasons.get(factKey(query))
+      return reason && isAnswerOwed(query, timedOut.has(factKey(query)), facts) ? { ...query, reason } : []
+    })
+  }
+  const owed = listOwed(first, first.facts)
+  if (owed.length === 0) return { ...first, unanswered: [] }
+  const second = await readFactsFromHosts(owed, runtime, sessions)
+  const facts = new Map([...first.facts, ...second.facts])
+  const unreachable = new Map([...first.unreachable, ...second.unreachable])
+  const cutOff = owed.filter(({ host }) => unreachable.has(host))
+  return { facts, unreachable, unanswered: [...listOwed(second, facts), ...cutOff] }
+}
+
+export async function askTwice(queries: readonly FactRef[], known: Facts, connection: Connection) {
+  const first = await readFactsFromHosts(queries, connection.runtime, connection.sessions)
+  return repeatFailedQueries(queries, first, known, connection)
+}
