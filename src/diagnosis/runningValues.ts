@@ -13,6 +13,11 @@ import { cacheByPair } from '../plan/cached.ts'
 import { engineQuery } from '../products/docker/engineState.ts'
 import { pickPrimaryManager } from './primaryManager.ts'
 import { ucpSpecAtVersion } from '../products/ucp/upgradePath.ts'
+import { ucpNodeQuery } from '../products/ucp/facts.ts'
+
+export function listRunningValueQueries({ ucp, dtr }: Topology): readonly FactRef[] {
+  return [...(ucp?.managers.map(ucpNodeQuery) ?? []), ...(dtr?.replicas.map(dtrReplicaQuery) ?? [])]
+}
 
 /** Lists the different versions of UCP's managers, and of DTR's running replicas. */
 export function listRunningVersions({ ucp, dtr }: Topology, facts: Facts) {

@@ -24,7 +24,7 @@ import { findReachable } from '../customSteps/place.ts'
 import { getEffects } from '../../products/stepEffects.ts'
 import { isPreReleaseCommandDue } from '../apply/stacks/beforeRelease.ts'
 import { listHostsWithData, listNodeHosts, locateVolumes } from '../../diagnosis/volumes.ts'
-import { listManagersUnsafeToAddToBalancer } from '../../products/dtr/loginAddress.ts'
+import { listManagersUnsafeToAddToBalancer, wouldJoinBreakLogins } from '../../products/dtr/loginAddress.ts'
 import { listMembersToRestartSoUploadsWork } from '../../products/registry/rollout.ts'
 import { listStacksNeedingNewRelease, wouldMoveAwayFromItsVolume } from '../apply/stacks/rollout.ts'
 import { listWorkersToPromote } from '../apply/ucp/promote.ts'
@@ -71,11 +71,16 @@ const listStacksThatRepairMustNotDeploy = cacheByPair((topology: Topology, facts
 /** Decides on the steps that harm other members than those that they reach, or help them. Returns undefined for all others. */
 function wouldHarmOtherMembers({ kind, host }: Step, { topology, facts }: Context): boolean | undefined {
   const dtr = asDtrTopology(topology)
+  const wouldBreakLogins = (manager: HostName) => dtr && wouldJoinBreakLogins(dtr, facts, manager)
   // Logins at the balanced name count on the managers' new certificates, whose steps are left out.
   if (kind === 'dtr.balanceLogins') return dtr && willChangeCertificate(dtr, facts)
   // DTR's logins fail at a manager with another CA. Only `apply` moves them off the balancers before it adds one.
   if (kind === 'loadBalancer.configure' && !listBrokenHosts(topology, facts).includes(host))
-    return dtr && listManagersUnsafeToAddToBalancer(dtr, facts).length > 0
+    return (
+      dtr &&
+      (listManagersUnsafeToAddToBalancer(dtr, facts).length > 0 || dtr.ucp.managers.some(wouldBreakLogins))
+    )
+  if ((kind === 'ucp.joinManager' || kind === 'ucp.sans') && wouldBreakLogins(host)) return true
   if (kind === 'ucp.joinManager' && topology.ucp)
     return listWorkersToPromote(topology, topology.ucp, facts).some(({ hostname }) => hostname === host)
   const mendsUploads =

@@ -38,6 +38,7 @@ import { buildDtrRecovery } from './majorityLoss.ts'
 import type { Recipe } from './recipe.ts'
 import { reportDtrJoinDuringUnfinishedUpgrade, formatHostList, refuseRecovery } from './refusals.ts'
 import { checkStateOfGivenUpManagers, listManagersOfOwnSwarm } from './secondSwarm.ts'
+import { withServicesLedToMovedVolumes } from './movedVolumes.ts'
 
 /** Starts all engines but those of removed managers, which start when they rejoin. */
 function planEngineStartsOfReturningHosts(lost: readonly HostName[]): StepPlanner {
@@ -115,7 +116,11 @@ function planNodeRejoin(lost: readonly HostName[]): StepPlanner {
       clusterSteps,
       ({ kind, host }) => joinKinds.includes(kind) && !waiting.includes(host),
     ).map(step => (listedHosts.includes(step.host) ? step : withLeaveOldSwarmFirst(step, topology, facts)))
-    return [...leaveSteps, ...managerSteps, ...joinSteps]
+    return [
+      ...leaveSteps,
+      ...managerSteps,
+      ...withServicesLedToMovedVolumes({ ...context, topology }, joinSteps),
+    ]
   }
 }
 

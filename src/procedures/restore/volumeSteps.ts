@@ -247,12 +247,7 @@ function buildRestoreStep(
     title: target.hasMovedHere
       ? `Keep the newer copy of volume ${name} on ${host}`
       : `Use the copy of volume ${name} on ${host} again, of which the set was made`,
-    notes: [
-      'it also has what was written there after the backup; a second restore replaces it by the set',
-      ...(target.hasMovedHere
-        ? [`until its service is stopped, the restored swarm may start it on ${part.host}`]
-        : []),
-    ],
+    notes: ['it also has what was written there after the backup; a second restore replaces it by the set'],
     run: [hold, rehome],
     takes: { p50Seconds: 5, p90Seconds: 60 },
   }

@@ -130,6 +130,16 @@ export function willManagersDifferInCa(dtrTopology: DtrTopology, facts: Facts): 
   return authorities.some(isCustomCa) && (willOneJoinWithBuiltInCa || authorities.length > 1)
 }
 
+/** True if the balancers would send DTR's logins to a manager as soon as it has joined, with a CA that DTR does not trust. */
+export function wouldJoinBreakLogins(dtrTopology: DtrTopology, facts: Facts, host: HostName): boolean {
+  return (
+    lookUpAnswer(ucpNodeQuery(host), facts) === null &&
+    willManagersDifferInCa(dtrTopology, facts) &&
+    findBalancerAddressUsedForLogins(dtrTopology, facts) !== undefined &&
+    listServersInBalancers(dtrTopology.topology, facts, 'ucp_https').includes(host)
+  )
+}
+
 /** True for a CA that UCP has not made itself. UCP calls its own "UCP Client Root CA" or "swarm-ca", and MKE likewise. */
 function isCustomCa(pem: string): boolean {
   try {

@@ -15,7 +15,7 @@ import { stackScriptOp } from '../stacks/deployOps.ts'
 import { isAlwaysRestarted, isJob, mayFinish, type Task } from '../stacks/judge.ts'
 import { parseApiLines } from '../stacks/liveStack.ts'
 import { listLiveNodes } from '../stacks/nodes.ts'
-import { findPin, namesNode } from '../stacks/pin.ts'
+import { findPin, namesNode, TEMPORARY_HOSTNAME_KEY, listTemporaryConstraints } from '../stacks/pin.ts'
 import { API, reviveScript, sendScript, withRetryOnVersionConflict } from '../stacks/scripts.ts'
 import { applyPatch, parseExactly, requestSpec, type StoredService, toLines } from '../stacks/specPatch.ts'
 import { mayHoldData } from '../volumes/folders.ts'
@@ -25,17 +25,10 @@ const SWARM_SCRIPT = `${API}
 api http://localhost/services 'http://localhost/tasks?${filterParameter({ 'desired-state': ['running', 'ready'] })}' http://localhost/nodes &&
   printf %s "$NODE_TASKS"`
 
-/** Begins each temporary constraint. A swarm ignores the case of keys, so this differs from a pin and from the user's own. */
-const TEMPORARY_HOSTNAME_KEY = 'NODE.hostname'
-
 const keepOff = (node: HostName): string => `${TEMPORARY_HOSTNAME_KEY}!=${node}`
 const keepOn = (node: HostName): string => `${TEMPORARY_HOSTNAME_KEY}==${node}`
 
 const listConstraints = ({ TaskTemplate }: ServiceSpec) => TaskTemplate.Placement?.Constraints ?? []
-
-export function listTemporaryConstraints(spec: ServiceSpec): readonly string[] {
-  return listConstraints(spec).filter(constraint => constraint.startsWith(TEMPORARY_HOSTNAME_KEY))
-}
 
 function withTemporaryConstraints(spec: ServiceSpec, temporary: readonly string[]): ServiceSpec {
   const Constraints = [

@@ -28,7 +28,7 @@ import {
   readDeclaredStack,
   splitAtPlaceholders,
 } from './declared.ts'
-import { findPin } from './pin.ts'
+import { findPin, listTemporaryConstraints } from './pin.ts'
 import { ownedScript, servicesScript } from './scripts.ts'
 import { imitateServicesScript } from './shortcuts.ts'
 
@@ -88,7 +88,7 @@ export const servicesFact: Fact<LiveStack> = {
   name: 'stack.services',
   subject: args => `the services of stack ${requireStringArg(args, 'stack')}`,
   about:
-    "A stack's services, secrets and configs, read on a manager, args {stack} and what is wanted: null on a host that is no manager, or {services: {name: {spec, fingerprint, digest}}, extra, missing, old, unused, adoptedConfigs, pins, networks, volumes}. In a spec, values that may be passwords are replaced by marks. extra: services that are not wanted. missing, old: secrets and configs that are wanted and not there, or the other way round; the arg `among` limits old. unused: the old ones that no service has. pins: by service, null or the {constraint} by which runbook holds it on a node.",
+    "A stack's services, secrets and configs, read on a manager, args {stack} and what is wanted: null on a host that is no manager, or {services: {name: {spec, fingerprint, digest}}, extra, missing, old, unused, adoptedConfigs, pins, networks, volumes}. In a spec, values that may be passwords are replaced by marks. extra: services that are not wanted. missing, old: secrets and configs that are wanted and not there, or the other way round; the arg `among` limits old. unused: the old ones that no service has. pins: by service, null or the {constraint} by which runbook holds it on a node. isAmidOutage: true if a service has a constraint for a node's outage.",
   scope: 'cluster',
   probe(args) {
     const { stack, secrets, configs, variables, lacksSecrets } = args as ServicesArgs
@@ -182,6 +182,7 @@ function describeLiveStack(
       ...lackingConfigs.filter(name => !Object.hasOwn(adoptedConfigs, name)).map(name => `config ${name}`),
     ],
     ...(Object.keys(adoptedConfigs).length > 0 && { adoptedConfigs }),
+    ...(specs.flatMap(listTemporaryConstraints).length > 0 && { isAmidOutage: true }),
     old,
     unused: old.filter(object => !used.includes(object)),
     pins: Object.fromEntries(

@@ -31,3 +31,10 @@ export function withPinToSameNodeAs(live: ServiceSpec, spec: ServiceSpec): Servi
   const host = findPin(live)
   return host === undefined ? spec : withPin(spec, host)
 }
+
+/** Begins each constraint that lasts for a node's outage. A swarm ignores the case of keys, so this differs from a pin and from the user's own. */
+export const TEMPORARY_HOSTNAME_KEY = 'NODE.hostname'
+
+export function listTemporaryConstraints({ TaskTemplate }: ServiceSpec): readonly string[] {
+  return (TaskTemplate.Placement?.Constraints ?? []).filter(one => one.startsWith(TEMPORARY_HOSTNAME_KEY))
+}

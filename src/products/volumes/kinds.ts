@@ -11,7 +11,7 @@ export const volumeStepKinds: readonly KindDoc[] = [
   {
     kind: 'volume.record',
     title: 'Record where the volumes lie',
-    when: 'Before a backup of a volume that is new, has moved, or has got its first data.',
+    when: 'Before a backup of a volume that is new, has moved, or has got its first data. Also in `recover site-rejoin`, if the swarm has forgotten a move.',
     does: 'Notes in the swarm on which node each volume lies, when it was created, and whether it is empty.',
     care: 'Changes no data. `status` tells by this record that a volume was replaced or emptied.',
   },

@@ -15,7 +15,11 @@ import {
   listRecordQueries,
   readRecordCopies,
 } from '../../diagnosis/record.ts'
-import { listEditsThatBlockNewRegistryHosts, listClashQueries } from '../../diagnosis/runningValues.ts'
+import {
+  listEditsThatBlockNewRegistryHosts,
+  listClashQueries,
+  listRunningValueQueries,
+} from '../../diagnosis/runningValues.ts'
 import { findManagersAwaitingNewCa } from '../../diagnosis/ucpNodes.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { checkHolds } from '../../plan/check.ts'
@@ -68,7 +72,10 @@ export async function chooseBaseline(
   const written = { ...playbook, cluster, isOlder }
   const witness = createWitness(written, observation, connection)
   const { contradiction, ...recorded } = await chooseUncontradictedBaseline(written, record ?? {}, witness)
-  const { sections, effective, topology } = await withRunningValues(written, recorded, facts, witness)
+  // The baseline must not depend on which facts the command has asked for.
+  const ofMembers =
+    recordedKeys.length > 0 ? await witness.read(listRunningValueQueries(recorded.topology)) : facts
+  const { sections, effective, topology } = await withRunningValues(written, recorded, ofMembers, witness)
 
   const settings = findSettingsOfStorageThatDtrUses(asWritten, facts)
   const listStorageKey = ({ storage }: Topology) =>

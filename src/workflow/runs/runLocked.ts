@@ -223,7 +223,10 @@ async function readFactsUnderLock(
   if (!canReuse) await requireStillFits?.(facts, current.unanswered)
   // Without a new plan, only a copy shows that a host keeps the record.
   const readCopies = [...readRecordCopies(plan.name, recordHosts, current.facts)]
-  const currentCopies = recording ? readCopies : readCopies.filter(([, copy]) => copy)
+  // A wiped host stays one, or the last copy would be outvoted by the hosts that this run builds after it.
+  const currentCopies = readCopies.filter(
+    ([host, copy]) => copy || (recording && recording.copies.get(host) !== 'wiped'),
+  )
   return { facts, copies: new Map([...(recording?.copies ?? []), ...currentCopies]) }
 }
 

@@ -1233,9 +1233,9 @@ a former manager's record does not hide that the playbook fits the backup:
 a restored UCP that refuses its upgrade gets the backup that the hint names:
   - 'dtr-ha: next-run fails 6 0; reset; follow-advice; set ucp.version "3.3.2"; stop-replica d1'
   - apply 15; person makes backup; apply 0 ucp.upgrade
-an upgrade leads a service back to a copy that a stale swarm has forgotten:
+a rejoin leads a service to the copy that a stale swarm has forgotten:
   - 'volumes: set stacks.store.variables.ORDERS_ON "node.role == worker"; power-off m3; power-off m1; power-off w1; follow-advice; power-on m3; replace-disk m2; power-on w1; follow-advice; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}'
-  - status RB1444; apply 0 docker.upgrade@w2 stack.deploy; never apply 12 RB1442
+  - site-rejoin 0 volume.record swarm.join@w1; never status RB1444; apply 0 docker.upgrade@w2; never apply 12 RB1442
 a repair that deploys the present release again does not hide a waiting edit:
   - 'volumes: backup create; set stacks.store.variables.TAG "17"; next-run controller-lost 5 0; restore --volume store_uploads; stop-engines; follow-advice'
   - converge 0 stack.deploy; apply 0 stack.deploy; never RB1334
@@ -1260,3 +1260,24 @@ a lost swarm comes from a later marked set whose manager has left the playbook:
 a restore that names no set is refused if it would leave out the later swarm of a former manager:
   - 'volumes: set swarm.managers ["m1"]; apply --prune; backup create; set swarm.managers ["m1","m2","m3"]; apply; days-pass 1; delete-volume w2 store_uploads; backup create; restore --volume store_uploads; set swarm.managers ["m1"]; apply --prune; set hosts.m3 null; replace-disk m1; restore'
   - restore 12 RB0532; person fit backup; restore 0 restore.swarm@m3
+a repair joins no manager whose CA would break the logins of DTR:
+  - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; set ucp.managers ["m1"]; apply; stop d3 docker; set ucp.managers ["m3","m4","m5"]'
+  - apply 0 dtr.reconfigure ucp.join@m4; never converge
+a rollback does not wait for a replica that was stopped:
+  - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; next-run fails 2 1; apply; storage-down; stop-replica d1; rollback'
+  - rollback 15; converge 0 dtr.start@d1
+status names no recipe for a stray replica while DTR accepts no join:
+  - 'dtr-ha: power-off d2; follow-advice; power-off m3; follow-advice; stop-engines; power-on d2; power-off m1; power-on m3; stop-replica d1; follow-advice'
+  - status RB0857; site-rejoin 0 dtr.join@d2
+a restored swarm starts no service on the copy from before a move:
+  - 'volumes: set swarm.managers ["m1"]; set stacks.store.variables.UPLOADS_ON "node.role == worker"; apply; backup create; apply --prune; backup create; restore --volume store_uploads --to w1; replace-disk m1'
+  - restore 0 restore.leave@w2 restore.swarm@m1
+a recovery has the baseline that status had:
+  - 'dtr-ha: set dtr.replicas.1.httpsPort 4443; apply; set loadBalancer.ucp.port 8443; apply; replace-disk d3; next-run fails 5 1; apply; drain-by-hand d2; set dtr.replicas [{"host":"d2"},{"host":"d4"},{"host":"d5"}]'
+  - lb-loss 0; never RB0862
+the hosts that a repair builds get the last copy of the record:
+  - 'registry-ha: replace-disk r1; replace-disk r2; replace-disk r3; replace-disk lb2; lose-storage; set loadBalancer.registry.port 8443'
+  - restore 0 RB1280 registry.member@r1; apply 0 loadBalancer.configure@lb1
+a resume keeps the constraints of a node's outage:
+  - 'swarm-ha: set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.27"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}; set swarm.workers ["w1"]; set swarm.nodes.w1.availability "drain"; own-steps 3; apply --prune; delete-file m2 /etc/app/release; next-run controller-lost 5 0; apply'
+  - status RB1254; resume 0; never resume stack.deploy

@@ -2,7 +2,12 @@ import {
   findUnlistedInstalledReplicas,
   mayHaveReplicaOnStoppedEngine,
 } from '../../../diagnosis/dtrMembers.ts'
-import { describeDtrHealthVerdict, ADVICE_BY_VERDICT, type Verdict } from '../../../diagnosis/dtrVerdict.ts'
+import {
+  describeDtrHealthVerdict,
+  ADVICE_BY_VERDICT,
+  type Verdict,
+  ALLOWED_OPERATIONS,
+} from '../../../diagnosis/dtrVerdict.ts'
 import { type Finding, createFinding } from '../../../findings/finding.ts'
 import { lookUpAnswer } from '../../../plan/fact.ts'
 import type { FactRef } from '../../../plan/step.ts'
@@ -136,8 +141,9 @@ function checkDatabaseMatchesHosts({ dtr, changes, facts }: ObservedDtr): readon
     if (!membership.leftovers.some(leftover => leftover.id === id && leftover.host === host)) return []
     if (hasId(leftoversToDestroy, id) || wasInstallOrJoinInterrupted(replica, facts)) return []
     const message = `replica ${id} exists on ${host}, but the registry does not list it as a member (a stray)`
-    const help =
-      'its data is no longer in use: `runbook recover site-rejoin FILE`, or apply with --prune, deletes it and joins a new replica'
+    const help = ALLOWED_OPERATIONS[diagnosis.verdict].includes('destroy')
+      ? 'its data is no longer in use: `runbook recover site-rejoin FILE`, or apply with --prune, deletes it and joins a new replica'
+      : 'leave that replica as it is until most of the others are healthy. `runbook repair FILE` then replaces it'
     return [createFinding('RB0857', [...path, index], message, help, host)]
   })
 }

@@ -9,11 +9,15 @@ import {
   willManagersDifferInCa,
   findBalancerAddressUsedForLogins,
 } from '../../../products/dtr/loginAddress.ts'
-import { asDtrTopology, queryUcpManagerUsedForDtrLogins } from '../../../products/dtr/queries.ts'
+import {
+  asDtrTopology,
+  queryUcpManagerUsedForDtrLogins,
+  dtrReplicaQuery,
+} from '../../../products/dtr/queries.ts'
 import { buildUcpHealthyCheck } from '../../../products/ucp/cluster.ts'
 import { buildCertificateServedCheck } from '../../../products/ucp/customCertificate.ts'
 import { buildReplaceCertificateStep } from '../ucp/recertify.ts'
-import { createDtrContext, type DtrContext, withTargetVersion } from './context.ts'
+import { createDtrContext, type DtrContext, withTargetVersion, hasId } from './context.ts'
 import { buildFixLoginsStep } from './login.ts'
 import { DTR_SECTION } from './preconditions.ts'
 import { reconfigureStepDefaults, buildRollingReconfigureOps } from './reconfigure.ts'
@@ -124,6 +128,11 @@ function buildSwitchLoginsStep(context: DtrContext, manager: HostName, previousM
     run: buildSwitchOps({ manager, ucpAddress }),
   }
   const undo = backToManager || backToBalancer
+  // An undo has no preconditions, and would wait ten minutes for the health of a replica that somebody has stopped.
+  const running = context.changes.membership.installed
+    .filter(({ id }) => hasId(context.dtr.replicas, id))
+    .map(one => ({ ...dtrReplicaQuery(one), is: { [one.id]: { running: true } } }))
+  const requireRunning = { await: running, withinSeconds: 30 }
   return {
     ...step,
     section,
@@ -137,6 +146,6 @@ function buildSwitchLoginsStep(context: DtrContext, manager: HostName, previousM
         ? { ...query, is: { direct: true } }
         : buildUsesLoginManagerCheck(context, manager),
     ],
-    ...(undo && { undo: { ...undo, withinSeconds: step.withinSeconds } }),
+    ...(undo && { undo: { ...undo, run: [requireRunning, ...undo.run], withinSeconds: step.withinSeconds } }),
   }
 }

@@ -7,7 +7,6 @@ import { allServicesQuery } from '../../../products/stacks/allServices.ts'
 import { absentQuery } from '../../../products/stacks/external.ts'
 import { formerStacksQuery } from '../../../products/stacks/liveStack.ts'
 import type { Release } from '../../../products/stacks/releases.ts'
-import { listTemporaryConstraints } from '../../../products/maintenance/nodeOutage.ts'
 import { checkClient } from './client.ts'
 import { describeRiskOfRepeatedFailure } from './notes.ts'
 import { checkRevertedOverrides, noteReleasedValues } from './preservedValues.ts'
@@ -22,6 +21,7 @@ import { checkPlacement } from './placement.ts'
 import { checkRollbacks, listServicesAfterPlan } from './returning.ts'
 import { fingerprintSpecs } from './rollout.ts'
 import { pickStackManager, type StackObservation, observeStacks } from './observation.ts'
+import { listTemporaryConstraints } from '../../../products/stacks/pin.ts'
 
 /** Names the playbook's steps that stand before or after the deployment, which `--only` with a stack does not run. */
 export function warnOfUnselectedSteps({ only, steps = [] }: Topology): readonly Finding[] {

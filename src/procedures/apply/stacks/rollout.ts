@@ -1,7 +1,7 @@
 // The steps that bring a stack's services to new specs, whether these come from the playbook or from a kept release.
 import { digest } from '../../../plan/canonical.ts'
 import { getOwn, mapValues } from '../../../plan/collections.ts'
-import type { Facts } from '../../../plan/fact.ts'
+import { type Facts, isFact } from '../../../plan/fact.ts'
 import type { Change, Check, HostName, Op, Step, Value } from '../../../plan/step.ts'
 import type { StackSpec } from '../../../playbook/stacks.ts'
 import type { Topology } from '../../../playbook/topology.ts'
@@ -163,6 +163,9 @@ export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
     ...(awayInUndo.length > 0 && { undoInterrupts: [awayInUndo.join(', ')] }),
   }
   const notUndone = rollout.commands.map(command => `the command of ${spec.name}_${command}`)
+  const amidOutage = rollout.goal
+    .filter(({ fact }) => isFact(fact, 'stack.services'))
+    .map(check => ({ ...check, is: { isAmidOutage: true } }))
   const deployStep: Step = {
     ...stackStepDefaults,
     ...common,
@@ -189,6 +192,8 @@ export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
       // Without a deployment in the plan, tasks that an earlier step stops must not cause one.
       ...(isDeploying ? [buildReleaseCheck(query, { mayRetry: false })] : []),
     ],
+    // A resume must not take back the constraints with which a later step has prepared a node's outage.
+    ...(!isDeploying && amidOutage.length > 0 && { onlyFor: amidOutage }),
     // A resume passes over this step once the specs are there, and then the next step sees the release come up.
     afterwards: [buildReleaseCheck(query, { isUnfinished: true })],
     ...(away.length > 0 && { risk: 'interrupts', interrupts: [away.join(', ')] }),
