@@ -251,7 +251,7 @@ a refused port does not hold up the recovery of a manager:
   - status RB0813 next:recover:swarm-manager-loss; recover swarm-manager-loss 0
 a refused port does not hold up the upgrade that a recovery has begun:
   - 'swarm-ha: set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; set swarm.dataPathPort 7789; replace-disk m1; replace-disk m2'
-  - docker.refound@m3; status RB0813; apply 0 docker.upgrade@m3
+  - docker.refound@m3; repair 0; apply 12 RB0813; apply 0 docker.upgrade@m3
 a failed restore onto a newer engine is finished by the next repair:
   - 'swarm-ha: set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; lose-all-hosts; next-run fails 22 0; follow-advice; replace-disk w1'
   - restore 15 RB0543; restore 0
