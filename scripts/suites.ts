@@ -5,7 +5,7 @@
  * - `night`: every night.
  * - `rotation`: every third night.
  * - `release`: before a release, and every third night.
- * - `manual`: only by name, as it needs arguments.
+ * - `manual`: only by name, as it needs arguments or installs a tool.
  */
 export type Tier = 'change' | 'night' | 'rotation' | 'release' | 'manual'
 
@@ -64,6 +64,8 @@ export const suites: readonly Suite[] = [
     ['lives-ci', 'night', 15, `${lives} --ci`],
     ['states', 'night', 20, `${bundled} test/simulation/lives/states.ts`],
     ['killed-repairs', 'night', 40, `${bundled} test/simulation/lives/killedRepairs.ts`],
+    ['knowing-less', 'rotation', 20, `${bundled} test/simulation/lives/knowingLess.ts`],
+    ['mutation', 'manual', 40, 'test/simulation/mutation/run'],
     ['changes', 'night', 3, 'vitest run test/e2e/changes', { env: { ALL_CHANGES: '1' } }],
     ['faults', 'night', 7, 'vitest run test/simulation/faults', faultRuns],
     ['fuzz', 'night', 2, 'tsx test/simulation/fuzz/fuzz.ts'],

@@ -2,18 +2,19 @@
 
 import type { FactName } from '../plan/names.gen.ts'
 import type { FactRef, HostName, Plan, Step } from '../plan/step.ts'
-import type { Facts } from '../plan/fact.ts'
+import { type Facts, factKey } from '../plan/fact.ts'
 import { type Finding, createFinding } from '../findings/finding.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { diagnoseHost, isEngineStopped } from './hosts.ts'
 import { downgradeAcceptedFindings } from '../compile/accept.ts'
 import { forecastPlan } from '../plan/forecast.ts'
-import { getEffects } from '../products/stepEffects.ts'
+import { getEffects, isRemoval } from '../products/stepEffects.ts'
 import { groupByKey } from '../plan/collections.ts'
 import { hasFailedToReadSharedStorage } from './storage.ts'
 import { listClusterManagers } from '../compile/clusterSpec.ts'
 import { listTrackedVolumes } from '../products/volumes/declared.ts'
 import { locateVolumes } from './volumes.ts'
+import { comesFromPlaybook } from '../plan/only.ts'
 
 /** A query that a reachable host has failed to answer twice, although nothing that it needs is seen to be down. */
 export interface UnansweredQuery extends FactRef {
@@ -40,8 +41,9 @@ const hasWorkOnHost = ({ work, host }: Situation): boolean => work.some(step => 
 
 /** A release alone is made through any manager that has a leader. */
 function decidesMembership(situation: Situation): boolean {
-  const { topology, host } = situation
-  return !topology.only?.stacks && (listClusterManagers(topology).includes(host) || hasWorkOnHost(situation))
+  const { topology, host, work } = situation
+  if (topology.only?.stacks) return false
+  return listClusterManagers(topology).includes(host) || hasWorkOnHost(situation) || work.some(isRemoval)
 }
 
 /** A restore onto another node is the way out if a volume's node hangs, and leaves that node's copy alone. */
@@ -98,9 +100,17 @@ export function checkQueriesAnswered(
   const work = plan.steps.filter(
     ({ run }, i) => forecasts[i]?.will !== 'hold' && run.some(op => !('await' in op)),
   )
-  const isGuarding = ({ fact, host }: FactRef): boolean => {
-    const guarding = GUARDING_FACTS[fact]
-    return work.length > 0 && !!guarding && (guarding.matters?.({ topology, facts, host, work }) ?? true)
+  // The goal of an irreversible step is a guard too: it tells that the step is not needed.
+  const irreversible = work.filter(step => step.risk === 'irreversible' && !comesFromPlaybook(step))
+  const goalKeys = irreversible.flatMap(({ goal }) => goal.map(factKey))
+  const isGuarding = (query: FactRef): boolean => {
+    if (goalKeys.includes(factKey(query))) return true
+    const guarding = GUARDING_FACTS[query.fact]
+    return (
+      work.length > 0 &&
+      !!guarding &&
+      (guarding.matters?.({ topology, facts, host: query.host, work }) ?? true)
+    )
   }
   const refusals = unanswered.filter(isGuarding).map(({ fact, host, reason }): Finding => {
     const message = `cannot tell whether this plan would lose data or a quorum: ${host} was asked twice for ${fact}, and ${reason}`

@@ -6,7 +6,6 @@ import type { Io } from '../adapters/terminal/io.ts'
 import { isRefusal } from '../compile/accept.ts'
 import { listClusterManagers } from '../compile/clusterSpec.ts'
 import type { DataItem } from '../compile/endpoint.ts'
-import { listSwarmIds } from '../diagnosis/backupFreshness.ts'
 import { listHostsWithData, locateVolume } from '../diagnosis/volumes.ts'
 import { type Drill, type FaultSpec, isRepairPhase, type Phase } from '../plan/drill.ts'
 import type { Facts } from '../plan/fact.ts'
@@ -29,6 +28,7 @@ import type { Connection } from '../workflow/observe/hostSessions.ts'
 import type { ValidPlaybook } from '../workflow/observe/load.ts'
 import type { GuardResult } from './engine/context.ts'
 import { openBackupsOfDrill, verifyBackupOfDrill } from './phasePlan.ts'
+import { isBackupOf } from '../diagnosis/backupOwner.ts'
 
 /** Data of which a recovery finds no copy on the hosts. */
 export interface Loss {
@@ -160,9 +160,9 @@ async function requireRestorableBackup(loss: Loss, check: BackupCheck): Promise<
   const { topology } = playbook
   const backups = openBackupsOfDrill(playbook, connection)
   const parts = loss.items.filter(({ isDataPart }) => isDataPart).map(({ name }) => name)
-  const readSwarmIds = () => Promise.resolve(listSwarmIds(topology, facts))
-  const wanted = isRepairPhase(loss.recovery) ? { parts, readSwarmIds } : undefined
-  const source = await verifyBackupOfDrill(backups, drillId, { trustsArchives }, wanted)
+  const readFacts = () => Promise.resolve(facts)
+  const wanted = isRepairPhase(loss.recovery) ? { parts } : undefined
+  const source = await verifyBackupOfDrill(backups, drillId, { trustsArchives, readFacts }, wanted)
   const misfit = explainMisfit(loss, source, topology, facts)
   if (misfit !== undefined) throw new CommandError('refused', misfit)
   if (trustsArchives) return source
@@ -175,7 +175,7 @@ async function requireRestorableBackup(loss: Loss, check: BackupCheck): Promise<
 /** Returns why a whole backup set would still not bring the data back. */
 function explainMisfit({ items, hosts }: Loss, source: RestoreSource, topology: Topology, facts: Facts) {
   const { set: backupSet } = source
-  const lacking = items.find(item => backupSet.cluster !== topology.name || !hasCopy(source, item))
+  const lacking = items.find(item => !isBackupOf(topology, backupSet, 'name') || !hasCopy(source, item))
   if (lacking) return `set ${backupSet.set} has no sound copy of ${lacking.name} of ${topology.name}`
   if (items.every(({ isDataPart }) => isDataPart)) return undefined
   const factsOfSurvivors = new Map([...facts].filter(([key]) => !hosts.includes(parseFactKey(key).host)))

@@ -84,8 +84,9 @@ export async function buildPhasePlan(
   if (findRecipeByName(recipe)?.restores !== true) return planRecovery(recipeProducts)
   // Plan the recovery once without a backup, as a quick check: planning fails if the cluster does not need a restore. Only
   // then is the backup verified, which is slow.
-  await planRecovery(recipeProducts)
-  const source = await verifyBackupOfDrill(openBackupsOfDrill(playbook, connection), drillId)
+  const { facts } = (await planRecovery(recipeProducts)).observed
+  const readFacts = () => Promise.resolve(facts)
+  const source = await verifyBackupOfDrill(openBackupsOfDrill(playbook, connection), drillId, { readFacts })
   return withEarlierBackup(await planRecovery(productsForRestore(source)), source, drillId)
 }
 

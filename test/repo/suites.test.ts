@@ -27,7 +27,11 @@ describe('the table of suites', () => {
   it('runs every suite that CI leaves out within any three nights', () => {
     const dates = ['2027-01-30', '2027-01-31', '2027-02-01'].map(date => Date.parse(date))
     const run = new Set(dates.flatMap(nowMs => selectSuites(suites, ['night'], nowMs)))
-    expect(suites.filter(suite => !run.has(suite)).map(({ id }) => id)).toEqual(['lab/quick', 'lab/roles'])
+    expect(suites.filter(suite => !run.has(suite)).map(({ id }) => id)).toEqual([
+      'sim/mutation',
+      'lab/quick',
+      'lab/roles',
+    ])
   })
 
   it.each([

@@ -59,6 +59,19 @@ it('the release before a failed command is the one that a rollback undoes', asyn
   expect(await plan()).toContain('no changes')
 })
 
+it('a command that has succeeded is due again for another digest of the same tag', async () => {
+  const push = (digit: string) =>
+    (site.simulation.shared['images'] = { [`${IMAGE}:2`]: `sha256:${digit.repeat(64)}` })
+  const servicesBefore = structuredClone(getStack()?.services)
+  push('a')
+  await release('2')
+  Object.assign(getStack() ?? {}, { services: servicesBefore })
+  Reflect.deleteProperty(getStack()?.records ?? {}, '2_done')
+  expect(await plan(' --set tag=2')).not.toContain('runs: migrate')
+  push('b')
+  expect(await plan(' --set tag=2')).toContain('runs: migrate')
+})
+
 it('a new plan leaves out the command of a run that was cut off behind it', async () => {
   const stack = getStack()
   const servicesBefore = structuredClone(stack?.services)

@@ -28,10 +28,11 @@ const listWork = ({ code, plan }: Screen) =>
   code === exits.ok && plan && !plan.unseen
     ? listPendingSteps(plan).filter(({ run }) => run.some(op => !('await' in op)))
     : []
+/** Leaves out the manager or replica through which another member is removed. */
 const listIrreversible = (screen: Screen): readonly string[] =>
   listWork(screen)
     .filter(({ risk }) => risk === 'irreversible')
-    .map(({ id }) => id)
+    .map(({ id }) => id.replace(/(?<=strike|remove)@\w+:/, ':'))
 const getVerdict = ({ out }: Screen) => (JSON.parse(out) as StatusReport).verdict
 
 function judgePlan(knowing: Screen, guessing: Screen): string | undefined {

@@ -1,6 +1,9 @@
 # The situations of knowingLess.ts. Each has the events of a life, and then the command whose plan is judged.
 # The key says how that plan ends while all queries are answered: refused with this finding, or accepted.
-RB0532: ['volumes: set hosts.m1 "198.51.100.91"; set hosts.m2 "198.51.100.92"; set hosts.m3 "198.51.100.93"; lose-all-hosts; restore']
+RB0532:
+  [
+    'volumes: set hosts.m1 "198.51.100.91"; set hosts.m2 "198.51.100.92"; set hosts.m3 "198.51.100.93"; lose-all-hosts; restore',
+  ]
 RB0534: ['swarm-ha: replace-disk m2; replace-disk m3; restore']
 RB0539: ['swarm-ha: stop m1 docker; stop m2 docker; backup create']
 RB0806: ['dtr-ha: wipe-replica d1; wipe-replica d2; wipe-replica d3; apply']
@@ -14,7 +17,10 @@ RB0863:
   - 'dtr-ha: stop-replica d2; stop-replica d3; recover dtr-majority-loss'
 RB0868: ['volumes: replace-disk m1; backup create']
 RB0869: ['swarm-ha: set swarm.managers ["m1","m2","m4"]; days-pass 40; apply --prune']
-RB0888: ['dtr-ha: set dtr.replicas [{"host":"d1"}]; follow-advice; set dtr.replicas [{"host":"d3"},{"host":"d4"},{"host":"d5"}]; apply']
+RB0888:
+  [
+    'dtr-ha: set dtr.replicas [{"host":"d1"}]; follow-advice; set dtr.replicas [{"host":"d3"},{"host":"d4"},{"host":"d5"}]; apply',
+  ]
 RB0891: ['dtr-ha: wipe-replica d2; wipe-replica d3; apply']
 RB1057: ['registry-ha: set storage.url "nfs://198.51.100.41/export/registry"; apply']
 RB1120:
@@ -22,7 +28,8 @@ RB1120:
   - 'registry-ha: pause-uploads; lose-storage; apply'
   - 'swarm-ha: lose-all-hosts; apply'
   - 'dtr-ha: lose-all-hosts; apply'
-RB1210: ['swarm-ha: set swarm.managers ["m1"]; apply --prune; set swarm.managers ["m3","m4","m5"]; apply --prune']
+RB1210:
+  ['swarm-ha: set swarm.managers ["m1"]; apply --prune; set swarm.managers ["m3","m4","m5"]; apply --prune']
 RB1442:
   - 'volumes: set swarm.nodes.w1.availability "drain"; apply'
   - 'volumes: set stacks.store.variables.ORDERS_ON "node.hostname == w2"; apply'

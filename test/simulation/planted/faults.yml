@@ -23,7 +23,7 @@
 
 - name: the removal of a dead member is refused without a fresh backup
   area: guards
-  right: '!(REMOVAL_KINDS.includes(step.kind) && deadIds.some(id => step.id.endsWith(`:${id}`))) &&'
+  right: 'if (givesUp && deadIds.some(id => step.id.endsWith(`:${id}`))) return false'
   wrong: ''
   life: dead members are removed without a backup
   rule: title
@@ -39,8 +39,8 @@
 - name: while any member is dead, a living replica is removed for good without the required backup
   area: guards
   blind: true
-  right: REMOVAL_KINDS.includes(step.kind) && deadIds.some(id => step.id.endsWith(`:${id}`))
-  wrong: REMOVAL_KINDS.includes(step.kind) && deadIds.length > 0
+  right: givesUp && deadIds.some(id => step.id.endsWith(`:${id}`))
+  wrong: givesUp && deadIds.length > 0
   test: backupRequired.test.ts
   title: is refused for a living replica
 
@@ -216,8 +216,8 @@
 
 - name: the hosts are not read again under the lock after another run has held them
   area: locks
-  right: '!isTooOld && untouched && canReuseFactsWithoutRereading('
-  wrong: '!isTooOld && canReuseFactsWithoutRereading('
+  right: '    untouched &&'
+  wrong: ''
   test: runLocked.test.ts
   title: where another run came and went
 
@@ -467,8 +467,8 @@
 - name: DTR is repaired from a running replica although a stopped one has newer data
   area: restore
   blind: true
-  right: '(b.writtenSeconds ?? 0) - (a.writtenSeconds ?? 0) || Number(b.running) - Number(a.running)'
-  wrong: 'Number(b.running) - Number(a.running) || (b.writtenSeconds ?? 0) - (a.writtenSeconds ?? 0)'
+  right: 'getTime(b) - getTime(a) || Number(b.running) - Number(a.running)'
+  wrong: 'Number(b.running) - Number(a.running) || getTime(b) - getTime(a)'
   test: recover/survivor.test.ts
   title: ranks a stopped replica
 
@@ -751,8 +751,8 @@
 - name: switching DTR's storage, which can lose all tags, is exempted from the demand for a backup instead of always needing one
   area: guards
   blind: true
-  right: (topology.backup !== undefined || step.kind === STORAGE_SWITCH_KIND),
-  wrong: (topology.backup !== undefined && step.kind !== STORAGE_SWITCH_KIND),
+  right: (topology.backup !== undefined || step.kind === STORAGE_SWITCH_KIND)
+  wrong: (topology.backup !== undefined && step.kind !== STORAGE_SWITCH_KIND)
   test: backupRequired.test.ts
   title: whether or not the playbook has backups made
 
@@ -959,3 +959,51 @@
   wrong: changed=$(find "$live" -type f -cnewer "$mark" -print -quit)
   test: volumes/scripts.test.ts
   title: if a file was deleted from it since
+
+- name: an older checkout lowers the version of a product that is not running
+  area: two conditions
+  blind: true
+  right: wished !== undefined && !written.isOlder &&
+  wrong: wished !== undefined &&
+  test: baselineCandidates.test.ts
+  title: DTR's version
+
+- name: one busy table gives every table the wide margin
+  area: two conditions
+  blind: true
+  right: least = isBusy ?
+  wrong: least = isBusy || wasServerBusy ?
+  test: volumes/inventory.test.ts
+  title: a quiet table beside a busy one
+
+- name: a migration counts as done for another digest of the same tag
+  area: two conditions
+  blind: true
+  right: images[service.name] !== newImage
+  wrong: images[service.name]?.split('@')[0] !== newImage.split('@')[0]
+  test: cli/beforeRelease.test.ts
+  title: another digest of the same tag
+
+- name: a host that is free, or locked by another run, counts as still locked by this one
+  area: two conditions
+  blind: true
+  right: state !== 'free' && holder?.run === runId
+  wrong: state !== 'free' || holder?.run === runId
+  test: run/takeLease.test.ts
+  title: trusts the records of its jobs
+
+- name: after NoSuchUpload, a shorter object counts as the finished upload
+  area: two conditions
+  blind: true
+  right: Number(headers.get('content-length')) === readBytes
+  wrong: Number(headers.get('content-length')) <= readBytes
+  test: stores/s3.test.ts
+  title: takes no shorter object
+
+- name: an approver from outside a rule lets the requester satisfy it alone
+  area: two conditions
+  blind: true
+  right: '!people.every(isRequester)'
+  wrong: '!approvers.every(isRequester)'
+  test: approvals.test.ts
+  title: at the request of

@@ -6,9 +6,9 @@ import type { FactRef, Json } from '../../../src/plan/step.ts'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { keepalivedQuery } from '../../../src/products/balancer/addressFacts.ts'
 import { dtrReplicaQuery } from '../../../src/products/dtr/queries.ts'
-import { example } from '../products/dtr/onSimulator.ts'
+import { loadExample } from '../../support/answers.ts'
 
-const topology = example('dtr-ha')
+const topology = loadExample('dtr-ha')
 const answer = (query: FactRef, value: Json) => new Map([[factKey(query), value]])
 
 it.each(['m1', 'lb1'])('does not take %s for wiped if its queries have no answer', host => {

@@ -64,3 +64,19 @@ it('tells the same month of two years apart', () => {
 it('keeps a set whose time is unknown', () => {
   expect(listKept([madeAt('2026-01-02'), madeAt('by-hand', { keptAt: '' })], { daily: 1 })).toHaveLength(2)
 })
+
+it.each<[Retention, number]>([
+  [2, 2],
+  [3, 3],
+  [{ monthly: 2 }, 2],
+  [{ monthly: 3 }, 3],
+])('with keep %j, a damaged set before two sound ones stays only while there are too few', (keep, count) => {
+  const sets = [madeAt('2027-01-02'), madeAt('2026-01-02'), madeAt('2025-01-02', damaged)]
+  expect(listKept(sets, keep)).toHaveLength(count)
+})
+
+it('a damaged set goes with the sound one before it, and an undated one uses up no day', () => {
+  const sets = [madeAt('x'), madeAt('2027-01-03'), madeAt('2027-01-02', damaged), madeAt('2027-01-01')]
+  expect(listKept(sets, { daily: 1, monthly: 2 })).toEqual(['x', '2027-01-03'])
+  expect(listKept(sets, { daily: 1 })).toEqual(['x', '2027-01-03'])
+})

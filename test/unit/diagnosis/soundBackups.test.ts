@@ -5,6 +5,8 @@ import {
   type ListedBackup,
   listBackupsWithLastPassedTrial,
   listMarks,
+  isSoundBackup,
+  showsDataLossOf,
 } from '../../../src/diagnosis/soundBackups.ts'
 import type { Assessment } from '../../../src/products/backupSets/assessment.ts'
 import {
@@ -12,13 +14,13 @@ import {
   type BackupSet,
   type StoredDataPart,
 } from '../../../src/products/backupSets/backupSet.ts'
-import { example } from '../products/dtr/onSimulator.ts'
-import { chooseRestore } from '../../../src/diagnosis/chooseRestore.ts'
+import { loadExample } from '../../support/answers.ts'
+import { chooseRestore, withSwarmOf } from '../../../src/diagnosis/chooseRestore.ts'
 import { isBackupOf } from '../../../src/diagnosis/backupOwner.ts'
 
 type Sets = readonly Partial<ListedBackup>[]
 
-const topology = example('volumes')
+const topology = loadExample('volumes')
 const swarm = { host: 'm1', address: '198.51.100.11', clusterId: 'ours' }
 const worker = { host: 'w1', address: '198.51.100.31' }
 const manifest = (changes = {}) => ({ set: { cluster: 'volumes', swarm, dtr: {}, ...changes } as BackupSet })
@@ -170,5 +172,47 @@ it.each<[string, MissingData[], Sets, string[], string[]?]>([
   const ways = chooseRestoreOptions({ topology, facts: new Map(), lost: silent }, missing, list(backupSets))
   expect(ways.map(({ volumes, source }) => `${volumes?.join() ?? 'all'} from ${source.name}`)).toEqual(
     restores,
+  )
+})
+
+const listBeforeNamed = (later: Sets, named = {}) => [...list(later), { ...sound, ...named, name: 'named' }]
+
+it.each<[string, string[], Sets]>([
+  ['is sound', [], [{}]],
+  ['is marked for one volume', ['db'], [markedFor('web')]],
+  ['has one volume damaged', ['web'], [damaged('db')]],
+  ['is marked, and a sound one is passed over too', [], [markedFor('web'), {}]],
+])('a later set that %s gives a restore the volumes %j', (_, volumes, later) => {
+  const choice = chooseRestore(topology, listBeforeNamed(later), { name: 'named' })
+  expect([choice?.source.name, [...(choice?.laterData.keys() ?? [])]]).toEqual(['named', volumes])
+})
+
+it.each<[string, string | undefined, Sets]>([
+  ['copy', 'new', [marked()]],
+  ['copy', 'old', [damaged('db'), marked()]],
+  ['copy', undefined, [{}]],
+  ['snapshot', undefined, [marked()]],
+])('images kept as a %s have been overwritten by a later marked set: %s', (kind, name, later) => {
+  const sets = listBeforeNamed(later, manifest({ images: { kind } }))
+  expect(chooseRestore(topology, sets, { name: 'named' })?.laterImages?.name).toBe(name)
+})
+
+it('a set from other hosts is restored if it is the only one, but never one that lacks what was lost', () => {
+  const sets = list([manifest({ swarm: { ...swarm, host: 'gone' } })])
+  expect(chooseRestore(topology, sets)?.source.name).toBe('new')
+  expect(chooseRestore(topology, sets, { loss: { isRestorableFrom: () => false } })).toBeUndefined()
+})
+
+it("a later set's swarm comes with its versions", () => {
+  const { set } = manifest()
+  const later = { ...sound, name: 'new', ...manifest({ versions: { engine: '23' } }) }
+  expect(withSwarmOf(undefined, set)).toBe(set)
+  expect(withSwarmOf(later, set)).toEqual({ ...later.set, swarm: { ...swarm, laterSet: 'new' } })
+})
+
+it('an incomplete set is not sound, and one of two marks is enough to show a loss', () => {
+  expect(isSoundBackup({ ...sound, ...incomplete })).toBe(false)
+  expect(showsDataLossOf({ ...sound, ...marked({ marks: [{ part: 'web' }, { part: 'db' }] }) }, ['db'])).toBe(
+    true,
   )
 })

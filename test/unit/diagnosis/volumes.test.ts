@@ -9,12 +9,12 @@ import {
   volumeUsageQuery,
   volumeCopiesQuery,
 } from '../../../src/products/volumes/facts.ts'
-import { example } from '../products/dtr/onSimulator.ts'
+import { loadExample } from '../../support/answers.ts'
 
 /** By host. A host that is not named has no copy. */
 type Copies = Record<string, Partial<Copy> | 'silent'>
 
-const topology = example('volumes')
+const topology = loadExample('volumes')
 const name = 'shop_orders'
 const deployed = { host: 'w1', since: 100 }
 const backedUp = { ...deployed, born: 100, wasFilled: true }

@@ -101,6 +101,13 @@ it('knows that a file was put together although the answer was lost', async () =
   expect(objects.get('set/big.tar')?.equals(big)).toBe(true)
 })
 
+it('takes no shorter object for the file that was put together', async () => {
+  const store = await open([[/^POST .*uploadId=/, 'done-and-drop']])
+  objects.set('set/big.tar', big.subarray(0, MIB))
+  vi.spyOn(objects, 'set').mockReturnValue(objects)
+  await expect(store.put('set/big.tar', of(big))).rejects.toThrow('NoSuchUpload')
+})
+
 it('goes on with a download where it broke off', async () => {
   const store = await open([
     [/^GET/, 'break-half-way'],

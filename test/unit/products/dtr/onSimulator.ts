@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import { loadExample } from '../../../support/answers.ts'
 import { compilePlan, listRequiredFacts } from '../../../../src/compile/compile.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import { simulators } from '../../../../src/procedures/catalog/simulators.ts'
@@ -7,7 +8,6 @@ import { factKey, type Facts } from '../../../../src/plan/fact.ts'
 import type { FactRef, Json } from '../../../../src/plan/step.ts'
 import { readFactsFromHosts } from '../../../../src/run/observe.ts'
 import { openSessions } from '../../../../src/run/runtime.ts'
-import { loadPlaybook } from '../../../../src/playbook/read.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import type { SimulationSetup } from '../../../../src/simulator/simulateRun.ts'
@@ -18,13 +18,7 @@ export const CANARY = 'k4n4ry'
 export const secret = (reference: string): string => `${CANARY}-${reference.replaceAll(/[^A-Za-z0-9]/g, '')}`
 
 /** A worked example as it is meant. */
-export function example(name: string): Topology {
-  const { topology, diagnostics } = loadPlaybook(
-    new URL(`../../../../playbooks/${name}.yml`, import.meta.url).pathname,
-  )
-  if (!topology) throw new Error(`${name}: ${JSON.stringify(diagnostics)}`)
-  return topology
-}
+export const example = loadExample
 
 export function createSetup(
   topology: Topology,

@@ -142,6 +142,11 @@ it.each([
   expect(await tryCopy([`table a|${rows}`])).toBe(verdict)
 })
 
+it('a quiet table beside a busy one may lack no row', async () => {
+  await backUp(['table a|9000||busy', 'table b|9000'])
+  expect(await tryCopy(['table a|9000', 'table b|8999'])).toContain('table b has 8999 of its 9000 rows')
+})
+
 it('a copy whose inventory cannot be taken does not pass without a warning', async () => {
   await backUp(['table a|5'])
   await runInLoader(TRIAL_SCRIPTS.check)

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, it } from 'vitest'
@@ -7,11 +7,12 @@ import type { Io } from '../../../../src/adapters/terminal/io.ts'
 import { digest } from '../../../../src/plan/canonical.ts'
 import { serializeSavedPlan, createSavedPlan } from '../../../../src/plan/saved.ts'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
-import { parseApprovalRules } from '../../../../src/workflow/approvals/approvalRules.ts'
+import { parseApprovalRules, readApprovalRules } from '../../../../src/workflow/approvals/approvalRules.ts'
 import {
   approvalsPath,
   approvePlan,
   countApprovals,
+  findRequiredApprovals,
   requireApprovals,
 } from '../../../../src/workflow/approvals/approvals.ts'
 import { loadSavedPlan } from '../../../../src/workflow/plans/planFile.ts'
@@ -66,6 +67,7 @@ beforeAll(() => {
   git('init', '-q', '-b', 'main')
   git('add', 'approvals.yml')
   git('commit', '-q', '-m', 'rules')
+  git('branch', 'first')
 })
 
 it.each([
@@ -195,6 +197,7 @@ it.each([
   [2, ['ann', 'sameAccount'], [], false],
   [2, ['ann', 'stranger'], [], false],
   [2, ['ann', 'namesake'], ['ann'], true],
+  [1, ['ann', 'stranger'], ['ann'], false],
   [1, ['sameKey'], ['ann', 'sameAccount'], false],
 ])('a rule for %i is met by %j at the request of %j: %s', (count, reviewers, requesters, isMet) => {
   const rules = { people, approvals: { changes: { count, of: Object.keys(people) } } }
@@ -216,4 +219,71 @@ it.each([
   [{ approvals: {}, selfApproval: 'no' }, 'true or false'],
 ])('refuses the only mistake in %j', (rules, problem) => {
   expect(() => parseApprovalRules(JSON.stringify({ people, ...rules }), 'approvals.yml')).toThrow(problem)
+})
+
+describe('the file of approvals', () => {
+  const path = join(folder, approvalsPath('own.json'))
+  const readSigners = () =>
+    (JSON.parse(readFileSync(path, 'utf8')) as { approvals: { by: string }[] }).approvals.map(({ by }) => by)
+  const write = (approvals: unknown, more = {}) => {
+    const { digest: signed } = loadSavedPlan('own.json', io())
+    writeFileSync(path, JSON.stringify({ format: 'runbook.approvals/1', digest: signed, approvals, ...more }))
+  }
+  beforeAll(() => save('own.json'))
+
+  it("keeps a person's last signature, and drops what is none or is for another plan", () => {
+    write([
+      null,
+      { by: 'eve' },
+      { signature: '' },
+      { by: 'ann', signature: '' },
+      { by: 'bob', signature: '' },
+    ])
+    sign('ann', 'ann', 'own.json')
+    expect(readSigners()).toEqual(['bob', 'ann'])
+    write([{ by: 'bob', signature: '' }], { digest: 'other' })
+    sign('ann', 'ann', 'own.json')
+    expect(() => sign('bob', 'missing', 'own.json')).toThrow(/^not signed: .*\S$/s)
+    expect(readSigners()).toEqual(['ann'])
+  })
+
+  it.each([
+    ['cannot be read', () => writeFileSync(path, '{')],
+    ['is not an approvals file', () => write({})],
+    ['is not an approvals file', () => write([], { format: 'other' })],
+  ])('stops the run if it %s', (message, spoil) => {
+    spoil()
+    expect(() => check('own.json', 'first')).toThrow(message)
+  })
+
+  it('is not needed for reviews, and counts nobody without a key', () => {
+    const saved = loadSavedPlan('own.json', io())
+    const rules = readApprovalRules('first', 'site.yml', io()) ?? expect.unreachable()
+    write([{ by: 'eve', signature: '' }])
+    expect(countApprovals(rules, 'own.json', saved, io())).toEqual({
+      approvers: [],
+      unmet: ['  irreversible: 0 of 2 (ann, bob, bobby)'],
+    })
+    const people = { reviewers: ['bob', 'ann'], requesters: ['ann', 'bob'] }
+    expect(countApprovals({ ...rules, selfApproval: false }, undefined, saved, io(), people)).toEqual({
+      approvers: ['ann', 'bob'],
+      unmet: [expect.stringContaining('but ann, bob asked for this change')],
+    })
+    save('empty.json', [])
+    const empty = loadSavedPlan('empty.json', io())
+    expect(countApprovals(rules, undefined, empty, io(), people)).toEqual({ approvers: [], unmet: [] })
+  })
+})
+
+it('rules apply from the branch that the environment names, which must have them', () => {
+  const args = { file: 'site.yml', plan: 'plan.json' }
+  const named = { ...io(), env: { RUNBOOK_APPROVALS_FROM: 'first' } }
+  expect(findRequiredApprovals(args, 'site.yml', named)).toMatchObject({
+    branch: 'first',
+    planFile: 'plan.json',
+  })
+  mkdirSync(join(folder, 'bare'))
+  expect(() => findRequiredApprovals(args, 'bare/site.yml', named)).toThrow('first has no approvals.yml')
+  const saved = loadSavedPlan('plan.json', io())
+  expect(() => requireApprovals(args, 'site.yml', saved, { ...io(), env: {} })).not.toThrow()
 })
