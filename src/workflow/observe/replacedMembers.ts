@@ -4,14 +4,18 @@ import { createFinding, type Finding } from '../../findings/finding.ts'
 import { getRecordOfLastApplyByHost } from './checkRecord.ts'
 import type { ValidPlaybook } from './load.ts'
 import type { Observation } from './observation.ts'
+import { getEffects, isRemoval } from '../../products/stepEffects.ts'
 
 /** Warns of the members that a recovery drops, and that its recipe cannot name since only the hosts' record has them. */
 export function warnOfReplacedMembers(playbook: ValidPlaybook, observation: Observation): readonly Finding[] {
   const { plan, facts } = observation
   const record = findAgreedRecord(getRecordOfLastApplyByHost(playbook, observation))
   const { managers, replicas } = findReplacedMembers({ topology: playbook.topology, facts, lost: [] }, record)
-  const hasStep = (kind: string): boolean => plan.steps.some(step => step.kind === kind)
-  const dropped = [...(hasStep('docker.refound') ? managers : []), ...(hasStep('dtr.repair') ? replicas : [])]
+  const rebuiltRoles = plan.steps.filter(step => !isRemoval(step)).map(step => getEffects(step).givesUp)
+  const dropped = [
+    ...(rebuiltRoles.includes('manager') ? managers : []),
+    ...(rebuiltRoles.includes('dtr') ? replicas : []),
+  ]
   if (dropped.length === 0) return []
   const message = `${dropped.join(', ')} must not come back with the old state, which could form a second cluster`
   const help = 'keep Docker stopped there. runbook cannot see or clear a machine that has left the playbook'
