@@ -21,6 +21,7 @@ import { serveSimulatedClusterOverSsh } from '../../support/simulatedCluster.ts'
 import { readSnapshot } from '../../../src/workflow/plans/snapshot.ts'
 import { captureIo } from '../cli/captureIo.ts'
 import { typed } from '../cli/readLine.ts'
+import { VOLUME_CONSTANTS } from '../../../src/products/volumes/scripts.ts'
 import { unpackReleases } from './versions.ts'
 
 const releases = unpackReleases()
@@ -263,7 +264,7 @@ it.each(releasesWith('notes/config.extends-staging.yml'))(
 it.each(releasesWith('notes/inventory.postgresql.dump'))(
   'a dump of %s gives its inventory and settings',
   (_, released) => {
-    const script = `${embedScript('products/volumes/settings.sh')}
+    const script = `${embedScript('products/volumes/settings.sh', VOLUME_CONSTANTS)}
     archive=inventory.postgresql.dump data=volume
     mkdir volume && echo 15 >volume/PG_VERSION && extract_inventory $archive && put_settings PG_VERSION && read_inventory $archive`
     const cwd = join(released, 'notes')
