@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import type { Context, Product } from '../../../src/compile/product.ts'
 import { lookUpAnswer } from '../../../src/plan/fact.ts'
@@ -12,6 +13,11 @@ import {
   spareHealthyMembers,
 } from '../../../src/procedures/catalog/healthyMembers.ts'
 import { engineQuery } from '../../../src/products/docker/engineState.ts'
+import { haproxyQuery } from '../../../src/products/balancer/facts.ts'
+import { swarmNodesQuery, swarmQuery } from '../../../src/products/docker/swarmFacts.ts'
+import { listManagerCaQueries, loginAddressQuery } from '../../../src/products/dtr/loginAddress.ts'
+import { asDtrTopology } from '../../../src/products/dtr/queries.ts'
+import { ucpNodeQuery, ucpWebCertificateQuery } from '../../../src/products/ucp/facts.ts'
 import { registryMemberQuery } from '../../../src/products/registry/facts.ts'
 import { volumeCopiesQuery, volumeUsageQuery } from '../../../src/products/volumes/facts.ts'
 import {
@@ -140,7 +146,7 @@ it('a member of the registry is broken if it is gone or closed to pushes, not if
   const member = (host: string) => registryMemberQuery(registryHa.registry ?? expect.unreachable(), host)
   const facts = toFacts([
     [member('r1'), null],
-    [member('r2'), { running: true, readOnly: true }],
+    [member('r2'), { serves: true, readOnly: true }],
   ])
   expect(new Set(listBrokenHosts(registryHa, facts))).toEqual(new Set(['r1', 'r2']))
   expect(listBrokenHosts(volumes, toFacts([isLeading('m1')]))).toEqual([])
@@ -174,4 +180,61 @@ it.each<[string, string[], Answer[]]>([
   const { planned, told } = planWrapped(spareDataNodes, topology, [copy, isWorking('w2'), ...answers], steps)
   expect(planned).toEqual(['docker.start@w1', ...hosts.map(host => `docker.upgrade@${host}`)])
   expect(Object.keys(told[0]?.topology.swarm?.nodes ?? {})).toEqual(hosts)
+})
+
+const dtr = asDtrTopology(dtrHa) ?? expect.fail()
+const CUSTOM_CA = readFileSync('playbooks/files/ca.pem', 'utf8')
+const balancedLogins = (authorities: string[], managers: Record<string, string>): Answer[] => [
+  ...dtr.dtr.replicas.map((one): Answer => [
+    loginAddressQuery(dtr, one),
+    { works: true, at: 'ucp.example.com' },
+  ]),
+  ...listManagerCaQueries(dtr).map((query, i): Answer => [query, { pem: authorities[i] ?? CUSTOM_CA }]),
+  [haproxyQuery('lb1'), { servers: { ucp_https: managers } }],
+]
+
+it.each<[string, Answer[], string[]]>([
+  [
+    'm3 would join with a CA that DTR does not trust',
+    [...balancedLogins([], { m1: 'up', m3: 'down' }), [ucpNodeQuery('m3'), null]],
+    ['loadBalancer.configure@lb2', 'ucp.joinManager@m3', 'ucp.sans@m3'],
+  ],
+  ['m2 has such a CA', balancedLogins([CUSTOM_CA, 'other'], { m1: 'up' }), ['loadBalancer.configure@lb2']],
+  [
+    "m1's certificate is to change",
+    [[ucpWebCertificateQuery(dtr.ucp, 'm1'), { missing: ['ucp.example.com'] }]],
+    ['dtr.balanceLogins@d1'],
+  ],
+  [
+    'm2 is a worker',
+    [
+      isWorking('m2'),
+      [ucpNodeQuery('m1'), { version: '3.2.6' }],
+      [swarmNodesQuery('m1'), [{ id: '2', hostname: 'm2', role: 'worker' }]],
+    ],
+    ['ucp.joinManager@m2'],
+  ],
+])('if %s, the repair of m3 leaves out what would harm the others', (_, answers, leftOut) => {
+  const ids = [
+    'loadBalancer.configure@lb2',
+    'docker.start@m3',
+    'ucp.joinManager@m2',
+    'ucp.joinManager@m3',
+    'ucp.sans@m3',
+    'dtr.balanceLogins@d1',
+  ]
+  const steps = ids.map(id => buildStep(id))
+  const { planned } = planWrapped(
+    spareHealthyMembers,
+    dtrHa,
+    [isLeading('m1'), isInNoSwarm('m3'), ...answers],
+    steps,
+  )
+  expect(ids.filter(id => !planned.includes(id))).toEqual(leftOut)
+})
+
+it('does not refuse a step that has nothing to do', () => {
+  const done = buildStep('docker.upgrade@w1', { goal: [{ ...swarmQuery('w1'), is: { state: 'active' } }] })
+  const plan = { steps: [done], quorums: [] } as unknown as Plan
+  expect(checkHealthyMembersStay(plan, toFacts([isWorking('w1')]), volumes)).toEqual([])
 })

@@ -253,7 +253,15 @@ describe('the file of approvals', () => {
     ['is not an approvals file', () => write([], { format: 'other' })],
   ])('stops the run if it %s', (message, spoil) => {
     spoil()
-    expect(() => check('own.json', 'first')).toThrow(message)
+    expect(() => check('own.json', 'first')).toThrow(
+      expect.objectContaining({ exit: 'unanswered', message: expect.stringContaining(message) as string }),
+    )
+  })
+
+  it('is asked for with the command that writes it', () => {
+    write([])
+    const help = 'runbook approve own.json, run by each missing approver; nothing was changed'
+    expect(() => check('own.json', 'first')).toThrow(expect.objectContaining({ exit: 'unanswered', help }))
   })
 
   it('is not needed for reviews, and counts nobody without a key', () => {
