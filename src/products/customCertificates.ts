@@ -206,13 +206,21 @@ function isIssuedFor(certificate: X509Certificate, name: string): boolean {
   return match !== undefined
 }
 
+const MOST_SHOWN_NAMES = 8
+
+function abridgeNames(subjectAltName: string): string {
+  const names = subjectAltName.split(', ')
+  const more = names.splice(MOST_SHOWN_NAMES).length
+  return more === 0 ? subjectAltName : `${names.join(', ')} and ${more} more`
+}
+
 function checkHostNames({ path, names }: SuppliedCertificate, leaf: X509Certificate): readonly Finding[] {
   const missing = names.filter(name => !isIssuedFor(leaf, name))
   if (missing.length === 0) return []
   const message =
     leaf.subjectAltName === undefined
       ? `the certificate is not for ${missing.join(', ')}: it has no subject alternative names, and Docker ignores its common name ${formatSubject(leaf)}`
-      : `the certificate is not for ${missing.join(', ')}, but for ${leaf.subjectAltName}`
+      : `the certificate is not for ${missing.join(', ')}, but for ${abridgeNames(leaf.subjectAltName)}`
   const help = 'get a certificate that lists these names as subject alternative names'
   return [createFinding('RB0216', [...path, 'cert'], message, help)]
 }

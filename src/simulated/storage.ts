@@ -43,6 +43,7 @@ function simulateMarkerFileScriptOnPath(
 ): Exit {
   const { ownDisk: isUnshared } = getSimulatedHostStorage(simulation, host)
   const store = `path:${path}${isUnshared ? `@${host}` : ''}`
+  if (getSimulatedStore(simulation, store).down) return exit(1, '', `${path}: Input/output error\n`)
   if (mode === 'write') return simulateWriteMarkerFile(simulation, store, cluster, writerHost, content)
   return simulateListMarkerFiles(getSimulatedStore(simulation, store), cluster)
 }

@@ -38,7 +38,7 @@ function listVolumesMountedByTasksOfService(
   return listTasks(service, swarm, simulation).flatMap(({ NodeID = '', Status: { State }, Spec }) => {
     const node = swarm.nodes[NodeID]
     if (!node || !['starting', 'running'].includes(State)) return []
-    const host = findHostByHostname(simulation, node.hostname)
+    const host = findHostByHostname(simulation, node.hostname, node)
     if (!host) return []
     const createdMs = inferWhenTaskCreatedItsVolumes(service, node, readEngineState(simulation, host))
     const dataMounts = Spec.ContainerSpec.Mounts?.filter(mayHoldData) ?? []

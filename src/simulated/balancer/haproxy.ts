@@ -40,7 +40,7 @@ export const haproxySimulator: ProgramSimulator = {
   listUpServers: (simulation, host, pool) =>
     (parseHaproxyServersByPool(getSimulatedBalancer(simulation, host)?.config ?? '')[pool] ?? [])
       .filter(server => simulateServerStatus(simulation, host, pool, server) === 'UP')
-      .map(server => server.host),
+      .map(server => findMachine(simulation, server)),
 }
 
 /** A `server` line of haproxy.cfg. */
@@ -73,6 +73,13 @@ const parseHaproxyServersByPool = cacheByText(
   },
 )
 
+/** Goes by the address, since a successor may have the name of an earlier machine. */
+function findMachine(simulation: Simulation, { host, endpoint = '' }: CheckedServer): string {
+  const hasAddress = (id: string) =>
+    id in simulation.hosts && endpoint.startsWith(`${getOsState(simulation, id).address}:`)
+  return hasAddress(host) ? host : (Object.keys(simulation.hosts).find(hasAddress) ?? host)
+}
+
 /** Returns the status that HAProxy would report for a server, from its admin state and its simulated health check. */
 export function simulateServerStatus(
   simulation: Simulation,
@@ -89,11 +96,9 @@ export function simulateServerStatus(
   return passesHealthCheck(simulation, pool, server) ? 'UP' : 'DOWN'
 }
 
-function passesHealthCheck(
-  simulation: Simulation,
-  pool: string,
-  { host, port, checksOverTls }: CheckedServer,
-) {
+function passesHealthCheck(simulation: Simulation, pool: string, server: CheckedServer) {
+  const { port, checksOverTls } = server
+  const host = findMachine(simulation, server)
   if (pool.startsWith('dtr')) return simulateDtrHealthCheck(simulation, host, port)?.code === 200
   if (pool !== 'registry') return findControllerOnHost(simulation, host)?.healthy === true
   const usesTls = /^ +tls:/m.test(getLoadedRegistryConfig(simulation, host) ?? '')

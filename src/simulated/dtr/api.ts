@@ -64,7 +64,10 @@ export function simulateApiRequest(
   if (method === 'GET' && path === '/api/v0/meta/cluster_status')
     return { code: 200, body: renderClusterStatus(simulation, dtr) }
   if (method === 'GET' && path === '/api/v0/meta/settings')
-    return { code: 200, body: renderSettings(dtr, findRunningReplicaIdOnPort(simulation, host, port) ?? '') }
+    return {
+      code: 200,
+      body: renderSettings(simulation, dtr, findRunningReplicaIdOnPort(simulation, host, port) ?? ''),
+    }
   if (method === 'GET' && path === '/api/v0/meta/features')
     return {
       code: 200,
@@ -177,7 +180,7 @@ function renderClusterStatus(simulation: Simulation, dtr: SimulatedDtr): string 
   })
 }
 
-function renderSettings(dtr: SimulatedDtr, id: string): string {
+function renderSettings(simulation: Simulation, dtr: SimulatedDtr, id: string): string {
   const url = /^nfs:\/\/([^/]+)(\/.*)$/.exec(stringOrEmpty(dtr.storage['url']))
   return JSON.stringify({
     dtrHost: dtr.externalHost,
@@ -187,7 +190,7 @@ function renderSettings(dtr: SimulatedDtr, id: string): string {
     replicaSettings: mapValues(dtr.members, member => ({
       HTTPPort: member.httpPort,
       HTTPSPort: member.httpsPort,
-      node: member.host,
+      node: simulation.hosts[member.host] ? getOsState(simulation, member.host).hostname : member.host,
     })),
     // DTR serves a self-generated certificate unless a custom one was set.
     webTLSCert: dtr.webCertificate ?? dtr.ca,

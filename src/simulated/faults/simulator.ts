@@ -130,6 +130,8 @@ function keepGivenUpHostOff(simulation: Simulation, host: string, id: string): E
   return exit(0)
 }
 
+const EXPIRED = 'Jan  2 00:00:00 2020 GMT'
+
 /** Returns the state needed to undo the fault, or an error message (a string) if the fault cannot be injected. */
 function injectFault(
   simulation: Simulation,
@@ -195,7 +197,7 @@ function injectFault(
       const ucp = getSimulatedUcp(simulation)
       if (!ucp) return 'there is no cert.pem and key.pem here'
       const before = ucp.certificateEnds ?? null
-      ucp.certificateEnds = 'Jan  2 00:00:00 2020 GMT'
+      ucp.certificateEnds = EXPIRED
       return [before]
     }
     default:
@@ -317,6 +319,8 @@ function undoFault(simulation: Simulation, host: string, fault: SimulatedFault, 
       break
     }
     case 'expire-certificate': {
+      // The simulated managers share one certificate, so only the first fault has saved the valid one.
+      if (saved[0] === EXPIRED) break
       const ucp = getSimulatedUcp(simulation)
       if (ucp && typeof saved[0] === 'string') ucp.certificateEnds = saved[0]
       else if (ucp) Reflect.deleteProperty(ucp, 'certificateEnds')

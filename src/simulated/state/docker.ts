@@ -204,13 +204,22 @@ export function findNodeOfHost(
   return node && { id, node }
 }
 
-export function findHostByHostname(simulation: Simulation, hostname: string): string | undefined {
-  return Object.keys(simulation.hosts).find(host => getOsState(simulation, host).hostname === hostname)
+/** A machine and its successor may have the same hostname. Then the one that is `node` counts, or else the later one. */
+export function findHostByHostname(
+  simulation: Simulation,
+  hostname: string,
+  node?: SimulatedNode,
+): string | undefined {
+  const hosts = Object.keys(simulation.hosts).filter(
+    host => getOsState(simulation, host).hostname === hostname,
+  )
+  if (hosts.length < 2 || !node) return hosts.at(-1)
+  return hosts.find(host => findNodeOfHost(simulation, host)?.node === node)
 }
 
 /** True if the node's engine is running, reachable and an active swarm member. */
 export function isNodeUp(simulation: Simulation, node: SimulatedNode): boolean {
-  const host = findHostByHostname(simulation, node.hostname)
+  const host = findHostByHostname(simulation, node.hostname, node)
   if (host === undefined || simulation.hosts[host]?.state['cutOff'] === true) return false
   const isEngineInSwarm =
     isEngineUp(simulation, host) && readEngineState(simulation, host).halted === undefined

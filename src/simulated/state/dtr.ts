@@ -141,10 +141,12 @@ export function canReachStorage(simulation: Simulation, dtr: SimulatedDtr, host:
   // Tests can list S3 endpoints here that the simulated DTR cannot reach.
   const unreachableEndpoints = (simulation.shared['unreachable'] ?? []) as readonly MutableJson[]
   if (unreachableEndpoints.includes(dtr.storage['regionendpoint'] ?? '')) return false
-  return (
-    dtr.storage.kind !== 'nfs' ||
-    getSimulatedStore(simulation, stringOrEmpty(dtr.storage['url'])).down !== true
+  const id = getBlobStoreId(simulation, dtr, '')
+  // Hosts know a bucket by its URL.
+  const url = Object.keys(simulation.shared['storage'] ?? {}).findLast(name =>
+    name.endsWith(id.replace(/^s3:/, '/')),
   )
+  return getSimulatedStore(simulation, url ?? id).down !== true
 }
 
 export function simulateSetReadOnlyAndCopyImages(

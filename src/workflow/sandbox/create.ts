@@ -69,6 +69,7 @@ function makeUpFiles(folder: string, playbook: string, set: readonly string[] = 
   )
   const { cert, key } = makeUpCertificate([
     ...urls,
+    ...(ucp?.sans ?? []),
     ...[balancer?.ucp, balancer?.dtr, balancer?.registry].flatMap(pool => pool?.name ?? []),
     ...Object.values(hosts).map(({ address }) => address),
     // UCP's certificate must also name the managers that are added later.

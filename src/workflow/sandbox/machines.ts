@@ -19,7 +19,6 @@ export function addMachines(hosts: SandboxHosts, topology: Topology, playbook?: 
     if (fresh === undefined) continue
     const id = known?.id ?? (ids.has(name) ? `${name}-${ids.size}` : name)
     ids.add(id)
-    getOsState(bare, name).hostname = id
     Reflect.deleteProperty(machines, getMachineKey(host))
     machines[getMachineKey(host)] = { id, name, site, playbook, fresh }
     simulation.hosts[id] ??= structuredClone(fresh)
