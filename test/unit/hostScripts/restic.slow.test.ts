@@ -51,7 +51,7 @@ tryCases('a backup with restic', standIn, `${given}\n${SUMMARY}; put volumes/v/_
     'ends 1 save-volume v; never count err; never snapshot/1 out',
   'waits for the job of an earlier backup': `stub flock '[ $1 != -n ] && echo waited >>/host/calls'; ends 0 save-output a.dump true; [ "$(head -n 1 calls)" = waited ]`,
   'that breaks off has its uploads indexed by the next': `export CODE=1; ends 3 save-volume v; CODE=0; ends 0 open write; says 'used again'`,
-  'of DTR has the blobs, and the tags in an archive of their own': `push team/a; stub restic 'echo "$*" >/host/calls; cp /host/home/links.tar /host; cat /host/answer'
+  'of DTR has the blobs, and the tags in an archive of their own': `push team/a; stub restic 'echo "$*" >>/host/calls; cp /host/home/links.tar /host; cat /host/answer'
     ends 0 save-images /host/pointer dtr1 /host/storage shared 0; grep -q 'v2/blobs /host/home/links.tar' calls
     tar -tf links.tar >names; grep -q tags/1/current/link names; never blobs names`,
   'calls no snapshot unreadable if the repository is away': `stub restic '[ ! -e away ] || exit 1; echo 0123; case $* in *" check") : >away; echo repository contains errors >&2; exit 1 ;; esac'
