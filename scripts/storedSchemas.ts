@@ -161,7 +161,7 @@ const runPlan = object(
 )
 
 const planCommand = object(
-  { verb: oneOf('reset', 'collect', 'converge', 'recover', 'backup', 'restore', 'migrate') },
+  { verb: oneOf('reset', 'collect', 'converge', 'fetch', 'recover', 'backup', 'restore', 'migrate') },
   {
     ...{
       recipe: word,
@@ -201,10 +201,13 @@ export const storedSchemas: Properties = {
     },
   ),
   backupSet,
-  snapshot: object({
-    ...{ format: oneOf('runbook.snapshot/1'), id: sha256, kind: oneOf('file', 'folder', 'images') },
-    ...{ path: matching(/^(\/(?!\.\.?(\/|$))[^/\n]+)+$/), bytes: number, addedBytes: number },
-  }),
+  snapshot: object(
+    {
+      ...{ format: oneOf('runbook.snapshot/1'), id: sha256, kind: oneOf('file', 'folder', 'images') },
+      ...{ path: matching(/^(\/(?!\.\.?(\/|$))[^/\n]+)+$/), bytes: number, addedBytes: number },
+    },
+    { tree: sha256 },
+  ),
   assessment: object(
     { format: oneOf('runbook.assessment/1') },
     { tags: number, unchecked: number, marked: text, keepsTags: boolean, marks },

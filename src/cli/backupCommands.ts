@@ -19,6 +19,10 @@ export const backupCommand = defineCommand({
       description: "Verify a backup's files and checksums",
       ignores: [...planFlags, 'volume', 'service'],
     },
+    fetch: {
+      description: "Copy the restic repository's backups into `backup.to`, as on a new controller",
+      ignores: ['json', 'volume', 'service', 'read-data'],
+    },
     list: {
       description: 'List the backups, with their age and whether they are complete',
       ignores: [...planFlags.filter(flag => flag !== 'verbose'), 'volume', 'service', 'read-data'],
@@ -26,7 +30,7 @@ export const backupCommand = defineCommand({
   },
   description: 'Create a backup, verify it, restore it on trial, or list the backups',
   positionals: {
-    what: { describe: 'What to do', choices: ['create', 'verify', 'trial', 'list'] },
+    what: { describe: 'What to do', choices: ['create', 'verify', 'trial', 'list', 'fetch'] },
     file: { describe: 'The playbook' },
   },
   flags: ['set', 'volume', 'service', 'read-data', 'dry-run', 'commands', 'yes', 'json', ...runFlags],
@@ -39,7 +43,7 @@ export const backupCommand = defineCommand({
     volume: { describe: 'Try only these volumes (a,b); may be repeated' },
     service: { describe: 'Try only these declared services (a,b)' },
   },
-  requiredArguments: 'create, verify, trial or list, and a playbook',
+  requiredArguments: 'create, verify, trial, list or fetch, and a playbook',
   load: async () => (await import('./commands/backup.ts')).backup,
 })
 

@@ -35,7 +35,7 @@ export type Repair =
   /** Takes an unfinished run further. `by` is the command that began it. */
   | { readonly verb: 'windUp'; readonly command: AdvisedCommand; readonly by: string }
   | { readonly verb: 'apply'; readonly prune?: true }
-  | { readonly verb: 'backup create' | 'backup list' | 'plan' }
+  | { readonly verb: 'backup create' | 'backup fetch' | 'backup list' | 'plan' }
   | { readonly verb: 'recover'; readonly recipe: RecipeName }
   | { readonly verb: 'restore'; readonly set: string; readonly volumes?: readonly string[] }
   | { readonly verb: 'explain'; readonly code: string }
@@ -49,8 +49,8 @@ export interface Edit {
   readonly upgrades?: { readonly [key: string]: string }
 }
 
-const AUTOMATIC_REPAIR_VERBS = ['converge', 'recover', 'restore']
-const VERBS_THAT_SPARE_HEALTHY_MEMBERS = [...AUTOMATIC_REPAIR_VERBS, 'backup', 'collect']
+const AUTOMATIC_REPAIR_VERBS = ['converge', 'recover', 'restore', 'backup fetch']
+const VERBS_THAT_SPARE_HEALTHY_MEMBERS = [...AUTOMATIC_REPAIR_VERBS, 'backup', 'fetch', 'collect']
 
 /** True if `runbook repair` carries the repair out. The others change more than what is broken, or nothing. */
 export function isAutomaticRepair(repair: Repair): boolean {

@@ -10,8 +10,8 @@ import type { Members } from './replacedMembers.ts'
 export type DataState =
   /** Nothing is missing that a backup has, or the playbook accepts the loss. */
   | { readonly is: 'intact' }
-  /** Could not tell: data may be missing, and the backup store cannot be read. */
-  | { readonly is: 'unknown' }
+  /** Could not tell: data may be missing, and the backup store cannot be read, or may lack the restic repository's sets. */
+  | { readonly is: 'unknown'; readonly mayBeInRepository?: true }
   | {
       readonly is: 'lost'
       /** 'images': the registry runs, but its users' images cannot be pulled. */

@@ -39,11 +39,12 @@ const listHostsToBringBack = (d: Diagnosis) =>
 const bringDataBack: Omit<Remedy, 'when'> = {
   isLast: 'always',
   repair({ data }) {
-    if (data.is !== 'lost') return { verb: 'backup list' }
+    if (data.is !== 'lost') return { verb: 'mayBeInRepository' in data ? 'backup fetch' : 'backup list' }
     const { wayBack } = data
     return 'set' in wayBack ? { verb: 'restore', ...wayBack } : { verb: 'explain', code: wayBack.explain }
   },
   say({ data }) {
+    if ('mayBeInRepository' in data) return 'fetch the backup sets from the restic repository'
     if (data.is !== 'lost') return 'make the backup store readable, and install nothing until it is'
     if ('help' in data.wayBack) return data.wayBack.help
     const risk = data.failedTrial

@@ -44,6 +44,8 @@ export type Meaning =
   | 'notOneCluster'
   /** No node can take a service, so waiting for its tasks is in vain. */
   | 'noPlace'
+  /** Only the restic repository can tell whether missing data is lost. */
+  | 'setsNotFetched'
   /** Hosts are skipped or given up, which a repair says in its own words. */
   | 'hostsLeftOut'
   /** The host did not answer a query. */

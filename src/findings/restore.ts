@@ -3,6 +3,7 @@ import type { FindingDocs } from './doc.ts'
 export const REPOSITORY_ON_SAME_DISK = 'RB0572'
 export const PASSWORD_OF_HOST = 'RB0573'
 export const BROKEN_BLOBS = 'RB0574'
+export const SETS_NOT_FETCHED = 'RB0576'
 
 /** Docs about restores. */
 export const restoreDocs = {
@@ -133,5 +134,13 @@ export const restoreDocs = {
     blocks: ['restore'],
     why: 'A single repository is added to a registry that works, from a backup set with a copy of its images.',
     fix: 'Repair the registry first, as `runbook status` advises, or choose another set with `--backup`.',
+  },
+  RB0576: {
+    severity: 'warning',
+    acceptable: true,
+    means: 'setsNotFetched',
+    title: 'The hosts lack data, and the restic repository may have backup sets',
+    why: 'This is a first installation or a loss. `backup.to` has no recent set, as on a new controller, so only the repository can tell. A host needs restic to read it. `apply` installs that and looks first: it stops if a set has the data, and goes on if it cannot look.',
+    fix: 'After a loss, run `runbook repair FILE`, or only `runbook backup fetch FILE`. Hosts must reach the repository or a copy of it, so mount a folder first. A set of an earlier version needs its files back in `backup.to`. For a first installation, apply. Accept this finding to go on without the repository.',
   },
 } satisfies FindingDocs

@@ -309,6 +309,7 @@ export type FactName =
   | 'registry.upstream'
   | 'registry.used'
   | 'registry.users'
+  | 'restic.folder'
   | 'restic.program'
   | 'service.data'
   | 'service.health'

@@ -98,7 +98,7 @@ export async function readBackupSummary(store: TextReader, name: string): Promis
     backupSet && (await readStoredFile<Assessment>(store, 'assessment', `${name}/${ASSESSMENT_FILE}`))
   return {
     name,
-    damage: backupSet ? await readDamage(withReadErrorsAsWarnings(store), name) : {},
+    damage: await readDamage(withReadErrorsAsWarnings(store), name),
     trials: data.length > 0 ? await readTrials(withReadErrorsAsWarnings(store), name) : {},
     ...(assessment && { assessment }),
     ...(backupSet && { set: backupSet }),

@@ -8,6 +8,7 @@ import type { SavedPlan } from '../../plan/saved.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import { planAndRun, requireRunnable } from '../../workflow/apply/planAndRun.ts'
+import { requireNoBackupInRepository } from '../../workflow/apply/fetchBackups.ts'
 import type { PlanRequest, RunArgs } from '../../workflow/apply/planRequest.ts'
 import { startClusterThenRun } from '../../workflow/apply/startClusterThenRun.ts'
 import { findRequiredApprovals } from '../../workflow/approvals/approvals.ts'
@@ -69,6 +70,7 @@ export async function apply(typed: ApplyArgs, io: Io): Promise<number> {
     optionalHosts,
     consultRemedies: createRemedyConsultant(io),
     ...(args.brief !== undefined && { brief: args.brief }),
+    afterApproval: requireNoBackupInRepository,
     compareWithSavedPlan(currentPlan, show) {
       if (saved === undefined) return
       if (isReplanned(currentPlan)) show(describePlanChanges(saved, currentPlan, style))

@@ -23,6 +23,7 @@ import { chooseTestAccount } from '../../products/registry/facts.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { wrapText } from '../../views/layout.ts'
 import type { PlanReport } from '../../views/planReport.ts'
+import { fetchBackups } from '../../workflow/apply/fetchBackups.ts'
 import { planAndRun, requireRunnable } from '../../workflow/apply/planAndRun.ts'
 import type { PlanRequest } from '../../workflow/apply/planRequest.ts'
 import { adviseRestic } from '../../workflow/backups/afterBackup.ts'
@@ -41,10 +42,11 @@ import { discardUnfinishedFiles } from '../../workflow/backups/prune.ts'
 import { findSnapshotProblems } from '../../workflow/backups/restic.ts'
 import { findDeadBackupSafeToTakeOver } from '../../workflow/runs/deadBackup.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/observe/load.ts'
+import { mayStoreLackSets } from '../../workflow/observe/repositorySets.ts'
 import { type TrialArgs, trialRestoreBackupSet, trialRestoreNewBackupSet } from './backupTrial.ts'
 
 export interface BackupArgs extends TrialArgs {
-  readonly what: 'create' | 'verify' | 'trial' | 'list'
+  readonly what: 'create' | 'verify' | 'trial' | 'list' | 'fetch'
   /** The percentage of a restic repository's data that `verify` reads. */
   readonly readData?: number
   readonly yes: boolean
@@ -55,6 +57,7 @@ export async function backup(args: BackupArgs, io: Io): Promise<number> {
   if (args.what === 'create') return createBackupSet(args, io)
   if (args.what === 'trial') return trialRestoreBackupSet(args, io)
   if (args.what === 'verify') return verifyBackupSet(args, io)
+  if (args.what === 'fetch') return fetchBackupSets(args, io)
   return withOpenBackups(args.file, io, backups => printBackupSets(backups, args, io))
 }
 
@@ -199,6 +202,14 @@ function createBackupNameTakenError(backupName: string, conflict: string): Comma
   )
 }
 
+async function fetchBackupSets(args: BackupArgs, io: Io): Promise<number> {
+  requireRunnable(args, io)
+  await withOpenBackups(args.file, io, backups => fetchBackups(backups, args, io))
+  if (!args.stage && !args.dryRun)
+    io.err(`next: ${formatCommand({ verb: 'backup list', file: args.file })}\n`)
+  return exits.ok
+}
+
 async function printBackupSets(
   { store, spec, playbook }: OpenBackups,
   args: BackupArgs,
@@ -206,6 +217,11 @@ async function printBackupSets(
 ): Promise<number> {
   const backupSets = await failOnStoreError(listBackupSummaries(store))
   const location = formatBackupLocation(spec.store)
+  const isPartial = mayStoreLackSets(playbook.topology, backupSets, io.clock.now())
+  if (isPartial) {
+    const fetch = formatCommand({ verb: 'backup fetch', file: args.file })
+    io.err(`the restic repository may have sets that ${location} lacks; \`${fetch}\` gets them\n`)
+  }
   if (args.json) {
     const sets = backupSets.map(toBackupSetJson)
     io.out(`${JSON.stringify({ format: 'runbook.backups/1', store: location, sets })}\n`)

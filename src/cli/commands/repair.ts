@@ -38,6 +38,7 @@ import { requireNoRunningCommands } from '../../workflow/runs/runningCommands.ts
 import { inspectCluster } from '../../workflow/status/observeCluster.ts'
 import { reportStatus, statusExitCode } from '../../workflow/status/statusReport.ts'
 import { abandon } from './abandon.ts'
+import { backup } from './backup.ts'
 import { recover } from './recover.ts'
 import { createDryRunReplanner } from './replan.ts'
 import { restore } from './restore.ts'
@@ -261,6 +262,7 @@ async function runRepairStage(
   if (repair.verb === 'converge') return converge({ ...stageArgs, ...without }, io)
   if (args.plan ?? args.out)
     throw new CommandError('usage', `the first stage cannot be saved as a plan: ${say}`, 'leave the flag out')
+  if (repair.verb === 'backup fetch') return backup({ ...stageArgs, what: 'fetch', json: false }, io)
   if (repair.verb === 'restore') {
     if (args.approvalsFrom !== undefined)
       throw new CommandError('usage', 'a restore cannot be approved', 'leave --approvals-from out')

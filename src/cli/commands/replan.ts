@@ -87,6 +87,8 @@ async function repeatCommandOfRun(
       const { converge } = await import('../../workflow/repair/converge.ts')
       return converge({ ...common, yes, ...scopeFlags }, io)
     }
+    case 'fetch':
+      return (await import('./backup.ts')).backup({ ...common, what: 'fetch', yes, json: false }, io)
     case 'reset':
       return (await import('./reset.ts')).reset({ ...common, ...confirmation }, io)
     case 'collect':

@@ -15,6 +15,7 @@ import { sanitizeOutput } from '../../views/clean.ts'
 import { formatUtcTime, wrapText } from '../../views/layout.ts'
 import { listPendingSteps } from '../../views/overview.ts'
 import type { PlanReport } from '../../views/planReport.ts'
+import { fetchBackupsIfStoreLacksThem } from '../../workflow/apply/fetchBackups.ts'
 import { planAndRun, requireRunnable } from '../../workflow/apply/planAndRun.ts'
 import type { RunArgs, PlanRequest } from '../../workflow/apply/planRequest.ts'
 import { failOnStoreError, openBackups, rememberCheck } from '../../workflow/backups/backups.ts'
@@ -124,6 +125,8 @@ async function openVerifiedBackupSet(args: RestoreArgs, io: Io) {
         remember: (backupSet, problems) => rememberCheck(backups, backupSet, problems, io),
       }),
     }
+    if (!args.stage && !args.continues)
+      await fetchBackupsIfStoreLacksThem(backups, { ...args, yes: args.yesName === topology.name }, io)
     const backupName =
       only?.repository === undefined
         ? args.set

@@ -18,6 +18,7 @@ import { BUNDLE_HELP } from '../../products/images/bundled.ts'
 import { buildResticCommand, findResticUse, INSTALL_PROGRAM } from '../../products/restic/commands.ts'
 import {
   BUNDLED_RESTIC,
+  findRepositoryFolder,
   MIN_VERSION,
   PROGRAM_FOLDER,
   resticProgramFact,
@@ -75,7 +76,11 @@ function listResticUses(steps: readonly Step[]): readonly ResticUse[] {
   return uses
 }
 
-function checkResticCanRun(topology: Topology, facts: Facts, uses: readonly ResticUse[]): readonly Finding[] {
+export function checkResticCanRun(
+  topology: Topology,
+  facts: Facts,
+  uses: readonly Pick<ResticUse, 'host'>[],
+): readonly Finding[] {
   const hosts = [...new Set(uses.map(({ host }) => host))]
   const isBackupInRestic = hosts.length > 0
   if (isBackupInRestic && !topology.backup?.restic) {
@@ -132,6 +137,36 @@ function chooseInstallation({ backup, bundle }: Topology, facts: Facts, host: Ho
 const buildInstallPackageOp = (name: string): Op =>
   installByFamilyOp({ debian: [name], redHat: [name], suse: [name] }, 900)
 
+export function buildInstallResticStep(
+  { topology, facts }: Pick<Context, 'topology' | 'facts'>,
+  host: HostName,
+  owner: string,
+): Step {
+  const installation = chooseInstallation(topology, facts, host)
+  const { from = '', run = [] } = 'obstacle' in installation ? {} : installation
+  return {
+    ...stepDefaults,
+    id: `restic.install@${host}:${owner}`,
+    kind: 'restic.install',
+    title: `Install restic on ${host}, ${from}`,
+    section: 'Backup',
+    host,
+    needs: [],
+    run,
+    goal: [{ ...factQuery(resticProgramFact, host), is: { isUsable: true } }],
+    withinSeconds: 10,
+    takes: { p50Seconds: 10, p90Seconds: 120 },
+  }
+}
+
+/** Lists the playbook's own steps that mount the repository's folder. */
+export function listRepositoryMounts({ backup }: Topology, steps: readonly Step[]): readonly Step[] {
+  const folder = backup?.restic && findRepositoryFolder(backup.restic)
+  if (folder === undefined) return []
+  const hasFolder = (path: string): boolean => `${folder}/`.startsWith(`${path}/`)
+  return steps.filter(({ kind, touches }) => kind === 'step.mount' && touches?.paths?.some(hasFolder))
+}
+
 function buildSetupSteps(
   { topology, facts }: Context,
   uses: readonly ResticUse[],
@@ -150,8 +185,6 @@ function buildSetupSteps(
       undo: NO_UNDO,
       ...(goals.every(goal => goal.length > 0) && { onlyFor: goals.flat() }),
     }
-    const installation = chooseInstallation(topology, facts, host)
-    const { from = '', run = [] } = 'obstacle' in installation ? {} : installation
     const snapshots = [...new Set(usesOnHost.flatMap(({ snapshot }) => snapshot ?? []))]
     // A further host that finds no repository sees another folder than the first.
     const mayCreate = index === 0 && !wasRepositoryUsed(topology, facts, restic)
@@ -159,15 +192,7 @@ function buildSetupSteps(
     const purpose = snapshots.length > 0 ? 'read' : writeAccess
     const open = buildResticCommand(restic, 'open', [purpose, ...snapshots])
     return [
-      {
-        ...common,
-        id: `restic.install@${host}:${owner}`,
-        kind: 'restic.install',
-        title: `Install restic on ${host}, ${from}`,
-        run,
-        goal: [{ ...factQuery(resticProgramFact, host), is: { isUsable: true } }],
-        takes: { p50Seconds: 10, p90Seconds: 120 },
-      },
+      { ...buildInstallResticStep({ topology, facts }, host, owner), ...common },
       {
         ...common,
         id: `restic.open@${host}:${owner}`,

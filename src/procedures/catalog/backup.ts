@@ -2,7 +2,7 @@ import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
 import { listBackupRecordQueries, listBackupQueriesBeforePrune } from '../../diagnosis/backupFreshness.ts'
 import { backupFacts } from '../../products/backupSets/facts.ts'
-import { resticProgramFact } from '../../products/restic/facts.ts'
+import { resticFolderFact, resticProgramFact } from '../../products/restic/facts.ts'
 import { backupStepKinds } from '../backup/kinds.ts'
 import { checkBackupSpec } from '../backup/rules.ts'
 import { buildBackupStatusRows, listBackupProblems } from '../status/backup.ts'
@@ -12,7 +12,7 @@ export const backup: Product = {
   ...emptyProduct,
   name: 'backup',
   wanted: topology => topology.backup !== undefined,
-  facts: [...backupFacts, resticProgramFact],
+  facts: [...backupFacts, resticFolderFact, resticProgramFact],
   listPlanningQueries: topology => [
     ...listBackupRecordQueries(topology),
     ...listBackupQueriesBeforePrune(topology),

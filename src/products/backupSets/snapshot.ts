@@ -7,6 +7,8 @@ import type { ResticSpec } from '../../playbook/restic.ts'
 /** The content of a pointer file. */
 export interface Snapshot {
   readonly id: string
+  /** The id of the content, which a copy of the snapshot has too. Older sets lack it. */
+  readonly tree?: string
   /** The kind of content at `path`: a file such as a dump, a volume's folder, or the archive of links beside a registry's blobs. */
   readonly kind: 'file' | 'folder' | 'images'
   readonly path: string

@@ -4,11 +4,11 @@
 percent=$1
 shift
 . ./restic.sh
-list_snapshots() { run_briefly list snapshots --no-lock >"$notes/snapshots"; }
+. ./findSnapshot.sh
 list_snapshots
 present=
-for snapshot; do
-  if grep -qx "$snapshot" "$notes/snapshots"; then present="$present $snapshot"; else echo "missing $snapshot"; fi
+for reference; do
+  if find_snapshot "$reference"; then present="$present $reference=$found"; else echo "missing $reference"; fi
 done
 if [ "$percent" = 0 ]; then set --; else set -- "--read-data-subset=$percent%"; fi
 try_with_progress check "$@"
@@ -20,7 +20,7 @@ echo errors
 # The usual cache would hide damaged folders.
 trap 'rm -rf "$notes" "$home/check"' EXIT
 for snapshot in $present; do
-  { try_restic dump --no-lock --cache-dir "$home/check" "$snapshot" /; echo $? >"$notes/code"; } |
+  { try_restic dump --no-lock --cache-dir "$home/check" "${snapshot#*=}" /; echo $? >"$notes/code"; } |
     while [ "$(head -c 100M | wc -c)" != 0 ]; do echo; done
-  [ "$(cat "$notes/code")" = 0 ] || { list_snapshots && echo "unreadable $snapshot"; }
+  [ "$(cat "$notes/code")" = 0 ] || { list_snapshots && echo "unreadable ${snapshot%=*}"; }
 done

@@ -12,7 +12,13 @@ import { VOLUME_CONSTANTS } from '../volumes/scripts.ts'
 import { PROGRAM_FOLDER } from './facts.ts'
 import { type Snapshot, stripFileEnding } from '../backupSets/snapshot.ts'
 
+const DAMAGE_MESSAGE = 'data in the restic repository is missing or damaged'
+
+/** True if a script has failed because of the repository's content, and not on the way to it. */
+export const showsDamage = (messages: string): boolean => messages.includes(DAMAGE_MESSAGE)
+
 const CONSTANTS = {
+  DAMAGE_MESSAGE,
   ...VOLUME_CONSTANTS,
   PROGRAM_FOLDER,
   REPOSITORY_ON_SAME_DISK,
@@ -28,6 +34,9 @@ const SCRIPTS = {
   'fetch-file': embedScript('products/restic/fetchFile.sh', CONSTANTS),
   'fetch-volume': embedScript('products/restic/fetchVolume.sh', CONSTANTS),
   'fetch-blobs': embedScript('products/restic/fetchBlobs.sh', CONSTANTS),
+  'list-sets': embedScript('products/restic/listSets.sh', CONSTANTS),
+  'save-set': embedScript('products/restic/saveSet.sh', CONSTANTS),
+  'print-set': embedScript('products/restic/printSet.sh', CONSTANTS),
   check: embedScript('products/restic/check.sh', CONSTANTS),
   forget: embedScript('products/restic/forget.sh', CONSTANTS),
 }
@@ -89,22 +98,25 @@ export function renameDumpVariables(env: Command['env'] = {}): Command['env'] {
   return { ...Object.fromEntries(renamed), RB_DUMP_NAMES: Object.keys(env).join(' ') }
 }
 
+/** Returns the name by which findSnapshot.sh finds a snapshot, also in a copy of the repository. */
+export const referToSnapshot = ({ id, tree, bytes }: Snapshot): string => `${id}:${tree ?? bytes}`
+
 /** @param pointerPath the path in the store of the file that names the snapshot */
 export function buildFetchSnapshotOp(
   restic: ResticSpec | undefined,
   script: Extract<ScriptName, `fetch-${string}`>,
-  { id }: Snapshot,
+  snapshot: Snapshot,
   pointerPath: string,
   args: readonly string[],
 ): Op {
   const exec = buildResticCommand(restic, script, args, {
-    RB_RESTIC_SNAPSHOT: id,
+    RB_RESTIC_SNAPSHOT: referToSnapshot(snapshot),
     RB_RESTIC_POINTER: pointerPath,
   })
   return { exec, timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS }
 }
 
-/** Returns undefined unless the op runs restic. `snapshot` is the id of the one that it downloads. */
+/** Returns undefined unless the op runs restic. `snapshot` refers to the one that it downloads. */
 export function findResticUse(op: Op): { readonly snapshot: string | undefined } | undefined {
   const { env = {} } = 'exec' in op ? op.exec : 'capture' in op ? op.capture : {}
   const { RB_RESTIC_FOLDER: folder, RB_RESTIC_SNAPSHOT: snapshot } = env

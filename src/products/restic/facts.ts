@@ -1,8 +1,9 @@
 import { embedScript } from '../../embed/script.ts'
-import { scriptCommand } from '../../os/scriptCall.ts'
+import { createScriptProbe, scriptCommand } from '../../os/scriptCall.ts'
 import { parseKeyValueLines } from '../../os/text.ts'
 import type { Fact } from '../../plan/fact.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
+import type { ResticSpec } from '../../playbook/restic.ts'
 
 /** The first version with all that the scripts use. `--stdin-from-command` came with 0.17, and `--exclude-xattr` with 0.18. */
 export const MIN_VERSION = '0.18.0'
@@ -29,5 +30,21 @@ export const resticProgramFact: Fact<{ readonly isUsable: boolean; readonly offe
       isUsable: Boolean(version) && isVersionAtLeast(version ?? '', MIN_VERSION),
       ...(offered && { offered }),
     }
+  },
+}
+
+/** Returns the repository's path on the hosts, unless it is on a server, or its location is a secret. */
+export function findRepositoryFolder({ repository }: ResticSpec): string | undefined {
+  return typeof repository === 'string' ? /^(?:local:)?(\/.*)$/.exec(repository)?.[1] : undefined
+}
+
+export const resticFolderFact: Fact<boolean> = {
+  name: 'restic.folder',
+  about: 'Whether the host sees a restic repository in a folder, args {folder}.',
+  scope: 'host',
+  probe: createScriptProbe('LC_ALL=C ls "$1/config"', 'runbook-restic-folder', ['folder']),
+  parse({ code, stderr }) {
+    if (code === 0) return true
+    return stderr.includes('No such file') ? false : undefined
   },
 }

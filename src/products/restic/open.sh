@@ -7,10 +7,12 @@ shift
   echo "warning[@PASSWORD_OF_HOST@] backup.restic.password does not open $RB_RESTIC_LOCATION. Only this host's RESTIC_PASSWORD_FILE or RESTIC_PASSWORD_COMMAND does, which is lost with the host. Add the playbook's password there with \`restic key add\`" >&2
 time_limit=$short_limit
 if [ "$purpose" = read ]; then
-  run_restic list snapshots --no-lock >"$notes/snapshots"
-  for snapshot; do
-    grep -qx "$snapshot" "$notes/snapshots" ||
-      fail "the restic repository at $RB_RESTIC_LOCATION has no snapshot $snapshot. Name the repository that this set was made with, or restore another set"
+  . ./findSnapshot.sh
+  list_snapshots
+  for reference; do
+    find_snapshot "$reference" ||
+      fail "the restic repository at $RB_RESTIC_LOCATION has no snapshot ${reference%:*}. Name the repository that this set was made with or a copy of it, or restore another set"
+    mkdir -p "$home/found" && echo "$found" >"$home/found/${reference%:*}" || exit
   done
   exit 0
 fi

@@ -3,10 +3,11 @@
 #   `$as_user` is a command to run restic with, and `$time_limit` one for the first attempt. restic does not end at SIGTERM while NFS hangs.
 # - `explain_failure CODE` ends the script with restic's errors, and with what to do about them.
 # - `run_restic ARGUMENT…` does both, and `run_briefly` does so for a command whose time does not grow with the data.
+# - `describe_snapshots` prints a line of JSON for each snapshot, of which `pick_ids` keeps the ids.
 # - `follow_progress` reads restic's status lines, JSON or text. It prints an empty line for each advance, so that a long copy is not taken for a stalled one.
 # Messages stay in the job's files, and so name the repository by `$RB_RESTIC_LOCATION`, which has no password.
 # The exit codes: https://restic.readthedocs.io/en/stable/075_scripting.html#exit-codes
-# shellcheck disable=SC2086,SC2154
+# shellcheck disable=SC2086,SC2120,SC2154
 PATH=@PROGRAM_FOLDER@:$PATH
 home=$RB_RESTIC_FOLDER options=$RB_RESTIC_OPTIONS as_user='' time_limit=''
 # Variables of the host's own restic jobs would override the playbook. Only those for the cache and for reaching a server are kept.
@@ -28,21 +29,28 @@ try_restic() {
   restic $options unlock >/dev/null 2>&1
   $as_user restic --retry-lock 2m $options "$@" 2>"$notes/errors"
 }
+signs_of_damage='ciphertext verification failed|invalid data returned|not found in (the )?(index|repo)|missing from the (index|repository)|index is not complete|packs from index missing|pack size does not match|data/[0-9a-f]{10}.*(no such file|does not exist|too short)'
 explain_failure() {
-  tail -n 8 "$notes/errors" | sed 's/^{.*"message":"\(.*\)"}.*/\1/; s/\\n/ /g' >&2
+  tail -n 8 "$notes/errors" | sed 's/^{.*"message":"\(\([^"\\]\|\\.\)*\)".*/\1/; s/\\n/ /g; s/\\"/"/g; s/\\u003c/</g; s/\\u003e/>/g' >&2
   case $1 in
   10) fail "this host finds no restic repository at $RB_RESTIC_LOCATION. Check backup.restic.repository; a folder must be mounted on every host that has data. If the repository is lost for good, create it again with \`restic init\`" ;;
   11) fail "another job has locked the restic repository. Wait until that job has ended, and try again. The lock of a job that died on another host is removed after 30 minutes" ;;
-  12) fail "backup.restic.password does not open the restic repository at $RB_RESTIC_LOCATION. Give the password with which the repository was created" ;;
+  12) fail "backup.restic.password does not open the restic repository at $RB_RESTIC_LOCATION. Give its present password, also if that was changed with \`restic key passwd\`" ;;
   124) fail "the restic repository at $RB_RESTIC_LOCATION does not answer. Check that this host reaches it, and the variables under backup.restic.env" ;;
   esac
   ! grep -Eiq 'no space left|quota|insufficient storage|minimum free' "$notes/errors" ||
     fail "the disk or bucket that restic writes to is full. No earlier backup was changed. Make room there, and try again"
+  ! grep -Eq "$signs_of_damage" "$notes/errors" || fail '@DAMAGE_MESSAGE@'
   fail "restic has failed with exit code $1"
 }
 run_restic() { try_restic "$@" || explain_failure $?; }
 short_limit='timeout -k 10 90'
 run_briefly() { time_limit=$short_limit; run_restic "$@"; time_limit=; }
+split_snapshots() { sed 's/,{"time":/\n&/g' "$notes/json"; }
+describe_snapshots() { run_briefly snapshots --json --no-lock "$@" >"$notes/json"; split_snapshots; }
+pick_ids() { grep -o '"id":"[0-9a-f]\{64\}"' | cut -d '"' -f 4; }
+# open.sh has noted the id that the snapshot has in this repository.
+RB_RESTIC_SNAPSHOT=$(cat "$home/found/${RB_RESTIC_SNAPSHOT%:*}" 2>/dev/null || echo "${RB_RESTIC_SNAPSHOT%:*}")
 follow_progress() {
   last=0 advances=0
   while IFS= read -r line; do

@@ -20,6 +20,7 @@ take_snapshot() {
   echo "restic has added $(read_summary data_added_packed) bytes for snapshot $(printf %.8s "$snapshot")" >&2
 }
 print_pointer() {
-  printf '{"format":"runbook.snapshot/1","id":"%s","kind":"%s","path":"%s","bytes":%s,"addedBytes":%s}\n' "$snapshot" "$1" \
+  tree=$(try_restic snapshots --json --no-lock "$snapshot" | grep -o '"tree":"[0-9a-f]\{64\}",')
+  printf '{"format":"runbook.snapshot/1","id":"%s",%s"kind":"%s","path":"%s","bytes":%s,"addedBytes":%s}\n' "$snapshot" "$tree" "$1" \
     "$(printf %s "$2" | sed 's/["\\]/\\&/g')" "$(read_summary total_bytes_processed)" "$(read_summary data_added_packed)"
 }

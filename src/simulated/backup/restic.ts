@@ -12,9 +12,14 @@ import { volumesSimulator } from '../volumes.ts'
 import { simulateFileWrite } from './archives.ts'
 import { archiveSimulatedImages } from './images.ts'
 
-type Repository = { key: string; snapshots: { [id: string]: { tags: string; content: string } } }
+type Repository = {
+  key: string
+  snapshots: { [id: string]: { tags: string; content: string; part?: string } }
+}
 
 const PROGRAM = `${PROGRAM_FOLDER}/restic`
+const nameState = (location: string): string => `restic ${digest(location)}`
+const pickId = (reference: string): string => reference.replace(/:.*/, '')
 const fail = (text: string): Exit => exit(3, '', `runbook: ${text}\n`)
 
 export const resticSimulator: Simulator = (line, host, simulation) => {
@@ -29,16 +34,21 @@ export const resticSimulator: Simulator = (line, host, simulation) => {
   const script = name.replace('runbook-restic-', '')
   const isInstalled = simulation.hosts[host]?.files[PROGRAM] !== undefined
   if (script === 'program') return exitWithLines([`version=${isInstalled ? MIN_VERSION : ''}`, 'end=1'])
+  if (script === 'folder')
+    return ['', 'local:'].some(prefix => simulation.shared[nameState(`${prefix}${args[0]}`)])
+      ? exit(0)
+      : exit(2, '', 'No such file or directory')
   if (!isInstalled) return fail('restic has failed with exit code 127')
   const {
     RB_RESTIC_LOCATION: shownLocation = '',
     RESTIC_REPOSITORY: location = '',
     RESTIC_PASSWORD: password = '',
   } = line.env
-  const stateKey = `restic ${digest(location)}`
+  const stateKey = nameState(location)
   if (script === 'open' && args[0] === 'create')
     simulation.shared[stateKey] ??= { key: digest(password), snapshots: {} }
   const repository = simulation.shared[stateKey] as Repository | undefined
+  if (!repository && script === 'list-sets') return exitWithLines(['absent'])
   if (!repository) return fail(`this host finds no restic repository at ${shownLocation}`)
   if (repository.key !== digest(password))
     return fail(`backup.restic.password does not open the restic repository at ${shownLocation}`)
@@ -54,11 +64,11 @@ function simulateScript(
   { snapshots }: Repository,
 ): Exit | undefined {
   const [first = '', ...rest] = args
-  const { RB_RESTIC_TAGS: tags = '', RB_RESTIC_PART: part, RB_RESTIC_SNAPSHOT: wanted = '' } = line.env
+  const { RB_RESTIC_TAGS: tags = '', RB_RESTIC_PART: part = '', RB_RESTIC_SNAPSHOT: wanted = '' } = line.env
   const save = (kind: Snapshot['kind'], content: string): string => {
-    const id = digest([tags, part ?? '', content])
+    const id = digest([tags, part, content])
     const isKnown = Object.values(snapshots).some(snapshot => snapshot.content === content)
-    snapshots[id] = { tags, content }
+    snapshots[id] = { tags, content, part }
     const sizes = { bytes: content.length, addedBytes: isKnown ? 0 : content.length }
     return JSON.stringify({ format: 'runbook.snapshot/1', id, kind, path: '/data', ...sizes })
   }
@@ -70,12 +80,12 @@ function simulateScript(
     return result.code === 0 ? { ...result, stdout: save(kind, result.stdout) } : result
   }
   const fetchTo = (path: string): Exit => {
-    const content = snapshots[wanted]?.content
+    const content = snapshots[pickId(wanted)]?.content
     return content === undefined
       ? fail(`there is no snapshot ${wanted}`)
       : simulateFileWrite(simulation, host, path, content)
   }
-  const missing = rest.filter(id => !snapshots[id])
+  const missing = rest.filter(reference => !snapshots[pickId(reference)])
   switch (script) {
     case 'open':
       return missing.length > 0
@@ -92,6 +102,20 @@ function simulateScript(
       const archive = archiveSimulatedImages(simulation, host, replicaId, folder)
       return simulateFileWrite(simulation, host, first, save('images', archive))
     }
+    case 'save-set': {
+      const files = simulation.hosts[host]?.files ?? {}
+      save('folder', files[first]?.content ?? '')
+      Reflect.deleteProperty(files, first)
+      return exit(0)
+    }
+    case 'list-sets': {
+      const own = Object.entries(snapshots).filter(([, one]) => one.part?.startsWith(`${first}/`))
+      return exitWithLines(
+        own.map(([id, one]) => (one.part === `${first}/set` ? `${id} ${one.tags}` : 'data')),
+      )
+    }
+    case 'print-set':
+      return exit(0, snapshots[first]?.content ?? '')
     case 'fetch-file':
       return fetchTo(first)
     case 'fetch-volume':
@@ -101,7 +125,8 @@ function simulateScript(
       return exit(0)
     case 'forget':
       for (const [id, snapshot] of Object.entries(snapshots))
-        if (args.includes(snapshot.tags) && !line.stdin?.includes(id)) Reflect.deleteProperty(snapshots, id)
+        if (args.some(removed => snapshot.tags.startsWith(removed)) && !line.stdin?.includes(id))
+          Reflect.deleteProperty(snapshots, id)
       return exit(0)
   }
   return undefined

@@ -64,6 +64,7 @@ export async function planAndRun(
     await requireReadyToRun(planned)
     await request.requireApproval(planned.report, planned.saved)
     await args.stage?.requireConsent(planned.report)
+    await request.afterApproval?.(planned)
     const code = await runPlan(planned)
     return { code: reportSkippedHosts(planned, code), steps }
   } catch (error) {

@@ -74,6 +74,8 @@ export interface PlanRequest {
   readonly compareWithSavedPlan?: (current: SavedPlan, show: (text: string) => void) => void
   /** Asks for the plan's approval, and throws if it is not given. */
   readonly requireApproval: (report: PlanReport, current: SavedPlan) => Promise<void> | void
+  /** A last guard, which may change hosts to get its answer. Throws to refuse the plan. */
+  readonly afterApproval?: (planned: PlannedRun) => Promise<void>
 }
 
 /** A request with its plan, which each phase after the planning gets. */

@@ -29,6 +29,7 @@ import { recordBackupFlawsOnHosts } from './hostRecords.ts'
 import { discardInterruptedUploads, pruneOlderBackups } from './prune.ts'
 import { withConnectionToHosts } from './registryHosts.ts'
 import { isBackupOf } from '../../diagnosis/backupOwner.ts'
+import { saveSetsInRepository } from './savedSets.ts'
 
 /**
  * Assesses the backup sets that a run has made, and says what they show.
@@ -47,11 +48,14 @@ export async function concludeBackup(
     const backupSets = await withConnectionToHosts(reachable, [], io, connection =>
       failOnStoreError(assessNewBackups(backups, connection, io)),
     )
+    const unsaved = await saveSetsInRepository({ ...backups, playbook: reachable }, io)
+    if (unsaved !== undefined)
+      io.err(`warning: the set's own files are not in the restic repository: ${sanitizeOutput(unsaved)}\n`)
     const created = backupSets.find(({ name }) => name === createdName)
     if (!created) return
     await discardInterruptedUploads(store, backupSets, created)
     const mayReplaceOlderBackups = await failOnStoreError(reportTagsAndJudgeIfMayPrune(backups, created, io))
-    if (mayReplaceOlderBackups && spec.keep !== undefined) {
+    if (mayReplaceOlderBackups && unsaved === undefined && spec.keep !== undefined) {
       const removed = await pruneOlderBackups(store, backupSets, created, spec.keep, io)
       if (spec.restic) await (await import('./restic.ts')).forgetSnapshots(reachable, backupSets, removed, io)
     }

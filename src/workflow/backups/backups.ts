@@ -318,7 +318,9 @@ export async function findNamedOrBestBackup(
   }
   const found = listed.find(backupSet => backupSet.name === best?.name)
   if (found) return found
-  const help = `${formatCommand({ verb: 'backup create', file })} makes one`
+  const help = topology.backup?.restic
+    ? `${formatCommand({ verb: 'backup fetch', file })} gets the sets of the restic repository`
+    : `${formatCommand({ verb: 'backup create', file })} makes one`
   throw new CommandError('refused', 'the backup store contains no backup set', help)
 }
 

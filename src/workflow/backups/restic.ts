@@ -7,7 +7,7 @@ import { Unreachable } from '../../hosts/session.ts'
 import { factQuery, lookUpAnswer } from '../../plan/fact.ts'
 import { STALL_SECONDS } from '../../plan/limits.ts'
 import type { Command, HostName } from '../../plan/step.ts'
-import { buildResticCommand, formatTags } from '../../products/restic/commands.ts'
+import { buildResticCommand, formatTags, referToSnapshot } from '../../products/restic/commands.ts'
 import { MIN_VERSION, resticProgramFact } from '../../products/restic/facts.ts'
 import { resolveCommandPlaceholders } from '../../run/bind.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
@@ -36,12 +36,16 @@ export async function findSnapshotProblems(
   const unchecked = (text: string) => [{ file: 'set.json', text, mayBeWhole: true }]
   if (!restic)
     return unchecked("the set has data in a restic repository, and the playbook has no 'backup.restic'")
-  const command = buildResticCommand(restic, 'check', [String(percent), ...snapshots.map(([, { id }]) => id)])
+  const command = buildResticCommand(restic, 'check', [
+    String(percent),
+    ...snapshots.map(([, one]) => referToSnapshot(one)),
+  ])
   io.err(`checking the restic repository, and reading ${percent} % of its data\n`)
   const { lines, messages, hasFailed } = await runRestic(playbook, summary, command, io)
   if (hasFailed) return unchecked(`its snapshots could not be checked: ${messages}`)
   const problems: FileProblem[] = []
-  for (const [file, { id }] of snapshots) {
+  for (const [file, snapshot] of snapshots) {
+    const id = referToSnapshot(snapshot)
     const subject = `snapshot ${id.slice(0, 8)} of ${summary.name}/${file}`
     if (lines.includes(`missing ${id}`))
       problems.push({ file, text: `${subject} is not in the restic repository` })
@@ -60,12 +64,19 @@ export async function forgetSnapshots(
   io: Io,
 ): Promise<void> {
   const restic = playbook.topology.backup?.restic
-  const tags = removed.flatMap(({ set: backupSet }) => (backupSet?.restic ? formatTags(backupSet) : []))
+  const listIds = ({ snapshots }: BackupSummary) => Object.values(snapshots).map(({ id }) => id)
   const remaining = backupSets.filter(backupSet => !removed.includes(backupSet))
+  const named = remaining.flatMap(listIds)
+  const isCopied = (backupSet: BackupSummary) => listIds(backupSet).some(id => named.includes(id))
+  const tags = removed
+    .filter(one => !isCopied(one))
+    .flatMap(({ set }) => (set?.restic ? formatTags(set) : []))
   const [newest] = remaining
   if (!restic?.mayDelete || !newest || tags.length === 0) return
-  const named = remaining.flatMap(({ snapshots }) => Object.values(snapshots).map(({ id }) => `${id}\n`))
-  const command = { ...buildResticCommand(restic, 'forget', tags), stdin: named.join('') }
+  const command = {
+    ...buildResticCommand(restic, 'forget', tags),
+    stdin: named.map(id => `${id}\n`).join(''),
+  }
   const { lines, messages, hasFailed } = await runRestic(playbook, newest, command, io)
   for (const line of lines) io.err(`${line}\n`)
   if (!hasFailed) return
@@ -89,22 +100,37 @@ function runRestic(
     const host =
       (await findHostWithRestic(sources, connection)) ?? (await findHostWithRestic(hosts, connection))
     if (host === undefined) return fail(`no host that answers has restic ${MIN_VERSION} or later`)
-    const { runtime, sessions } = connection
-    const line = await resolveCommandPlaceholders(command, runtime, () => Promise.resolve(undefined))
     const output = new PassThrough()
-    const printed = readText(output)
-    const clean = (text: string): string[] =>
-      runtime.redact.text(text).split('\n').filter(Boolean).map(sanitizeOutput)
-    try {
-      const exit = await (await sessions.to(host)).stream?.(line, output, STALL_SECONDS * 1000)
-      output.end()
-      const messages = `on ${host}: ${clean(exit?.stderr ?? '').join('\n')}`
-      return { lines: clean(await printed), messages, hasFailed: exit?.code !== 0 }
-    } catch (error) {
-      if (error instanceof Unreachable) return fail(error.message)
-      throw error
-    }
+    const [printed, ending] = await Promise.all([
+      readText(output),
+      streamRestic(command, host, connection, output),
+    ])
+    return { ...ending, lines: listCleanLines(printed, connection) }
   })
+}
+
+const listCleanLines = (text: string, { runtime }: Connection): readonly string[] =>
+  runtime.redact.text(text).split('\n').filter(Boolean).map(sanitizeOutput)
+
+/** Runs a command on a host, and ends `output` after it. */
+export async function streamRestic(
+  command: Command,
+  host: HostName,
+  connection: Connection,
+  output: PassThrough,
+): Promise<Omit<ResticResult, 'lines'>> {
+  const { runtime, sessions } = connection
+  try {
+    const line = await resolveCommandPlaceholders(command, runtime, () => Promise.resolve(undefined))
+    const exit = await (await sessions.to(host)).stream?.(line, output, STALL_SECONDS * 1000)
+    const messages = `on ${host}: ${listCleanLines(exit?.stderr ?? '', connection).join('\n')}`
+    return { messages, hasFailed: exit?.code !== 0 }
+  } catch (error) {
+    if (error instanceof Unreachable) return { messages: error.message, hasFailed: true }
+    throw error
+  } finally {
+    output.end()
+  }
 }
 
 async function findHostWithRestic(hosts: readonly HostName[], { runtime, sessions }: Connection) {

@@ -30,6 +30,7 @@ import { addPlaybookFindings } from './playbookFindings.ts'
 import { addSafetyFindings } from './quorumGuard.ts'
 import { addLostDataFinding } from './restorable.ts'
 import { reportSlowHostsDuring } from './slowHosts.ts'
+import { addUnfetchedSets } from './unfetchedSets.ts'
 import { planForEmptyHosts, type Observation, observeHosts } from './observation.ts'
 import { checkQueriesAnswered } from '../../diagnosis/unanswered.ts'
 
@@ -49,6 +50,7 @@ export type Purpose =
   | 'recover'
   | 'restore'
   | 'backup'
+  | 'fetch'
   | 'collect'
   | 'reset'
   | 'migrate'
@@ -184,7 +186,9 @@ export async function guardPlan(
       : guarded
   const checked =
     hasAllProducts && isApplyOrConverge
-      ? await addLostDataItems(playbook, withLoss, connection, io)
+      ? await addLostDataItems(playbook, withLoss, connection, io).then(withItems =>
+          addUnfetchedSets(playbook, withItems, connection, io),
+        )
       : withLoss
   const givenUpVolumes =
     isApplyOrConverge || purpose === 'recover'

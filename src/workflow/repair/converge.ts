@@ -3,6 +3,7 @@ import { confirmPlan } from '../../adapters/terminal/consent.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
 import { productsForConverge } from '../../procedures/catalog/forConverge.ts'
+import { requireNoBackupInRepository } from '../apply/fetchBackups.ts'
 import type { PlanRequest, RunArgs } from '../apply/planRequest.ts'
 import { startClusterThenRun } from '../apply/startClusterThenRun.ts'
 import { type ApprovalArgs, requireApprovals } from '../approvals/approvals.ts'
@@ -32,6 +33,7 @@ export async function converge(args: ConvergeArgs, io: Io): Promise<number> {
     excludedHostsHelp: 'repeat this command when they are back',
     ...(saved?.hostKeys && { pins: saved.hostKeys }),
     ...(args.out !== undefined && { out: args.out }),
+    afterApproval: requireNoBackupInRepository,
     compareWithSavedPlan(current) {
       if (expected) requireSamePlan(expected, current)
       expected = undefined

@@ -48,7 +48,9 @@ function mayLoseImages({ by: command }: RunOrigin): boolean {
 /** Returns the command that a run's summary suggests on success; '' if `concludeRun` has the last word. */
 export function suggestCommandInSummary(origin: RunOrigin, plan: Plan): string {
   if (origin.by === undefined && plan.steps.some(isUndo)) return suggestCommandAfterRollback(origin)
-  return origin.by?.verb === 'backup' || mayLoseImages(origin) ? '' : suggestCommandAfterRun(origin)
+  return origin.by?.verb === 'backup' || origin.by?.verb === 'fetch' || mayLoseImages(origin)
+    ? ''
+    : suggestCommandAfterRun(origin)
 }
 
 /**

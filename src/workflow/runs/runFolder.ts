@@ -62,6 +62,8 @@ export interface PlanInputs {
 export type PlanCommand =
   /** 'converge' is the stage of `runbook repair` that sets up what is missing. */
   | { readonly verb: 'reset' | 'collect' | 'converge' }
+  /** Gets a host ready to read the restic repository. */
+  | { readonly verb: 'fetch' }
   | { readonly verb: 'recover'; readonly recipe: string }
   /** With `trial`, the run makes no backup set, but tries these volumes of it, and `services`. */
   | {

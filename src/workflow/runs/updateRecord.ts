@@ -38,7 +38,7 @@ export interface Recording {
   readonly givenUp: readonly HostName[]
 }
 
-const WITHOUT_NEW_SETTINGS: readonly Purpose[] = ['backup', 'start', 'migrate']
+const WITHOUT_NEW_SETTINGS: readonly Purpose[] = ['backup', 'fetch', 'start', 'migrate']
 
 export function planRecording(
   playbook: ValidPlaybook,

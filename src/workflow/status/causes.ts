@@ -1,5 +1,6 @@
 import type { Problem } from '../../compile/endpoint.ts'
 import { IMAGES_LOST } from '../../findings/backups.ts'
+import { means } from '../../findings/finding.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -61,6 +62,7 @@ function chooseProblems(
   const repeatsLoss = ({ text }: Problem) => losses.some(({ message }) => message.startsWith(text))
   const causes = [
     ...errors.filter(({ code }) => lossCodes.includes(code)).map(errorToProblem),
+    ...findings.filter(finding => means(finding, 'setsNotFetched')).map(errorToProblem),
     ...listUnreachableHostProblems(context),
     ...errors.filter(isAdvised).map(errorToProblem),
     ...productProblems.filter(problem => !problem.isSymptom && !repeatsLoss(problem)),

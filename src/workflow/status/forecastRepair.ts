@@ -100,6 +100,7 @@ export async function forecastRepair(repair: Repair, context: StatusContext): Pr
       return costsQuorum ? NOT_WORTH_ADVISING : assessIfRepairHelps(planned)
     }
     case 'windUp':
+    case 'backup fetch':
     case 'backup list':
     case 'explain':
     case 'plan':

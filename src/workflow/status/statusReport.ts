@@ -110,13 +110,15 @@ function canTellDriftFromEdit({ baseline: lastApplied }: StatusContext['playbook
   return !isPartlyOnHosts && !isPartlyInPlan && !removesMembers
 }
 
-function reportBackups({ playbook: { topology }, facts }: StatusContext, nowMs: number) {
+function reportBackups({ playbook: { topology }, facts, diagnosis }: StatusContext, nowMs: number) {
   if (!topology.backup) return {}
   const backupFlaws = listBackupFlaws(topology, facts)
   const backupCaveats = listBackupCaveats(topology, facts).map(one => ({ ...one, text: describeCaveat(one) }))
   const backupTrials = summarizeRestoreTrials(topology, facts, nowMs)
+  const newest = rateNewestBackup(topology, facts)
+  const isUnknown = newest.is === 'none' && 'mayBeInRepository' in diagnosis.data
   return {
-    backup: rateNewestBackup(topology, facts),
+    backup: isUnknown ? ({ is: 'unknown' } as const) : newest,
     ...(backupFlaws.length > 0 && { backupFlaws }),
     ...(backupCaveats.length > 0 && { backupCaveats }),
     ...(backupTrials.length > 0 && { backupTrials }),

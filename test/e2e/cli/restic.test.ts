@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
-import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
@@ -192,6 +192,42 @@ describe('a restic repository', () => {
     await type('status')
     expect(await type('backup create', 15)).toContain('finds no restic repository at /mnt/restic')
     expect(findRepositoryKey()).toBe('')
+  })
+})
+
+describe('a new controller with empty hosts', () => {
+  function loseSite(): void {
+    for (const folder of ['backups', '.runbook'])
+      rmSync(join(site.folder, folder), { recursive: true, force: true })
+    site.reinstall(Object.keys(site.topology.hosts))
+  }
+
+  it('is pointed to the repository without a change, and one repair brings the data back', async () => {
+    await openBackedUpShop()
+    loseSite()
+    const before = JSON.stringify(site.simulation.hosts)
+    const status = await site.type('runbook status volumes.yml')
+    expect(status.next).toEqual(['runbook repair volumes.yml'])
+    expect(status.text).toContain('may have backup sets')
+    expect(await type('backup list')).toContain('runbook backup fetch volumes.yml')
+    expect(await type('repair --dry-run')).toContain('Install restic')
+    expect(await type('apply --dry-run')).toContain('RB0576')
+    expect(JSON.stringify(site.simulation.hosts)).toBe(before)
+    await type('repair')
+    expect(listRows(site.simulation, 'shop_orders')).toEqual(['order'])
+  })
+
+  it('gets no empty cluster from apply', async () => {
+    await openBackedUpShop()
+    loseSite()
+    expect(await type('apply --yes', 12)).toMatch(/fetched set.*RB1120/)
+  })
+
+  it('makes a first installation, if there is no repository yet', async () => {
+    await openShop()
+    loseSite()
+    editPlaybook(site, '/mnt/restic', "'s3:https://s3.example.com/new'")
+    await type('apply --yes')
   })
 })
 

@@ -39,6 +39,26 @@ describe.skipIf(whyMissing('restic', 'perl') !== undefined)('restic', () => {
     },
   )
 
+  tryCases(
+    'a copy of the repository',
+    programs,
+    `${prepared}
+    cp -R repository second; ends 0 save-output a.dump head -c 100000 /dev/urandom; id=$(id_in out); tree=$(sed -n 's/.*"tree":"\\([0-9a-f]*\\).*/\\1/p' out)
+    copy() { RESTIC_REPOSITORY=/host/second; RESTIC_FROM_PASSWORD=secret restic copy --from-repo repository; }`,
+    {
+      'has the snapshots of new and old sets, unless a repair has dropped their data': `copy; restic tag --add keep
+      for content in $tree 100000; do
+        rm -rf a home/found; ends 0 open read $id:$content; (export RB_RESTIC_SNAPSHOT=$id:$content; ends 0 fetch-file /host/a /a.dump)
+      done
+      find second/data -size +90k -delete; restic repair index; restic repair snapshots --forget
+      ends 3 open read $id:$tree; ends 3 open read $id:100000`,
+      "has a set's files, which are read without a lock": `printf 'file empty\\nfile set.json\\nAAH/\\n' | tee sent >upload
+      RB_RESTIC_PART=site/set; ends 0 save-set /host/upload one; gone upload home/set; copy; rmdir second/locks; : >second/locks
+      ends 0 list-sets other; never . out; ends 0 list-sets site; says ' set=one$'
+      ends 0 print-set $(head -c 64 out) one; grep . out | diff - sent`,
+    },
+  )
+
   tryCases('a dump', programs, prepared, {
     'is ended when restic cannot write': `stub restic "TMPDIR=/host/missing exec $real \\"\\$@\\""
       ends 3 timeout -s KILL 10 save-output a.dump sh -c 'cat /dev/urandom; : >ended'; says /missing

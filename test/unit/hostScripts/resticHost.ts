@@ -13,6 +13,9 @@ const SCRIPTS = [
   'fetch-file',
   'fetch-volume',
   'fetch-blobs',
+  'list-sets',
+  'save-set',
+  'print-set',
   'check',
   'forget',
 ] as const

@@ -1,0 +1,182 @@
+// Copies the files of backup sets between the store and the restic repository, through a host. They stay as `backup.encrypt` has left them.
+import { createInterface } from 'node:readline'
+import { PassThrough } from 'node:stream'
+import { text as readText } from 'node:stream/consumers'
+import { type BackupSummary, listBackupSummaries } from '../../adapters/stores/backupSets.ts'
+import { openHostFolderStore } from '../../adapters/stores/hostFolder.ts'
+import { openStore } from '../../adapters/stores/open.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { isBackupOf } from '../../diagnosis/backupOwner.ts'
+import { explainDamage } from '../../diagnosis/soundBackups.ts'
+import { Unreachable } from '../../hosts/session.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { ResticSpec } from '../../playbook/restic.ts'
+import { ASSESSMENT_FILE } from '../../products/backupSets/assessment.ts'
+import { type BackupSet, isSetName, listBackupFiles } from '../../products/backupSets/backupSet.ts'
+import { identifyRepository } from '../../products/backupSets/snapshot.ts'
+import { TRIALS_FILE } from '../../products/backupSets/trials.ts'
+import { buildResticCommand, formatTags, nameSnapshot, showsDamage } from '../../products/restic/commands.ts'
+import { formatSavedSetTags, type SavedSet } from '../../products/restic/savedSets.ts'
+import { rechunk } from '../../run/bytes.ts'
+import {
+  type Bytes,
+  DamagedFileError,
+  readDamage,
+  recordFileName,
+  type Store,
+  StoreError,
+  streamText,
+  writeDamage,
+} from '../../run/store.ts'
+import type { Connection } from '../observe/hostSessions.ts'
+import { explainUnfetchedSets, listRepositorySets } from '../observe/repositorySets.ts'
+import type { OpenBackups } from './backups.ts'
+import { withConnectionToHosts } from './registryHosts.ts'
+import { streamRestic } from './restic.ts'
+
+/** The way between a store and a repository. */
+interface Route {
+  /** Neither encrypts nor decrypts. */
+  readonly store: Store
+  readonly restic: ResticSpec
+  readonly host: HostName
+  readonly connection: Connection
+}
+
+const CHECKSUM_FILE = 'SHA256SUMS'
+/** A multiple of three, so that only a file's last line of base64 is padded. */
+const LINE_BYTES = 12_288
+
+export function openStoreWithoutCipher(
+  { spec, playbook, secret, sessions }: OpenBackups,
+  { env }: Io,
+): Store {
+  const { age: _, ...address } = spec.store
+  return openStore(address, { folder: playbook.folder, secret, sessions, env })
+}
+
+const summarizeForTags = ({ keptAt = '', trials }: BackupSummary) => ({
+  madeMs: Date.parse(keptAt) || 0,
+  failedTrials: Object.values(trials).filter(({ failure }) => failure !== undefined).length,
+})
+
+/** Saves the cluster's complete sets that the repository lacks, also those of earlier versions. Returns why that has failed, if it has. */
+export async function saveSetsInRepository(backups: OpenBackups, io: Io): Promise<string | undefined> {
+  const {
+    playbook,
+    spec: { restic },
+  } = backups
+  if (!restic) return undefined
+  const store = openStoreWithoutCipher(backups, io)
+  const belongsThere = (summary: BackupSummary): boolean => {
+    const { name, set, missing } = summary
+    const isWhole = missing.length === 0 && explainDamage(summary) === undefined
+    return (
+      isWhole &&
+      isSetName(name) &&
+      isBackupOf(playbook.topology, set, 'name') &&
+      set?.restic === identifyRepository(restic)
+    )
+  }
+  try {
+    const wanted = (await listBackupSummaries(store)).filter(belongsThere)
+    if (wanted.length === 0) return undefined
+    return await withConnectionToHosts(playbook, restic, io, async connection => {
+      const listing = await listRepositorySets(playbook, restic, connection, io)
+      if (listing.is !== 'read') return explainUnfetchedSets(playbook.topology, listing, [])
+      for (const summary of wanted) {
+        const saved = listing.sets.find(({ name }) => name === summary.name)
+        const isSaved = saved && formatSavedSetTags(saved) === formatSavedSetTags(summarizeForTags(summary))
+        if (!summary.set || isSaved) continue
+        await saveSet(summary, summary.set, { store, restic, host: listing.host, connection }).catch(
+          (error: unknown) => {
+            const hasOlderSetLostFile = error instanceof DamagedFileError && summary !== wanted[0]
+            if (!hasOlderSetLostFile) throw error
+          },
+        )
+      }
+      return undefined
+    })
+  } catch (error) {
+    if (error instanceof StoreError || error instanceof Unreachable || error instanceof CommandError)
+      return error.message
+    throw error
+  }
+}
+
+async function saveSet(
+  summary: BackupSummary,
+  set: BackupSet,
+  { store, restic, host, connection }: Route,
+): Promise<void> {
+  const { name, assessment, trials } = summary
+  const files = [...listBackupFiles(set).flatMap(({ file }) => [file, recordFileName(file)]), CHECKSUM_FILE]
+  if (assessment) files.push(ASSESSMENT_FILE)
+  if (Object.keys(trials).length > 0) files.push(TRIALS_FILE)
+  const spool = openHostFolderStore(host, restic.folder, () => connection.sessions.to(host))
+  await spool.put(`${name}.upload`, encodeFiles(store, name, files))
+  const command = buildResticCommand(restic, 'save-set', [`${restic.folder}/${name}.upload`, name], {
+    ...nameSnapshot(set, 'set.json'),
+    RB_RESTIC_TAGS: `${formatTags(set)},${formatSavedSetTags(summarizeForTags(summary))}`,
+  })
+  const { hasFailed, messages } = await streamRestic(command, host, connection, new PassThrough().resume())
+  if (hasFailed) throw new StoreError(messages, 'make another backup')
+}
+
+async function* encodeFiles(store: Store, name: string, files: readonly string[]): Bytes {
+  for (const file of files) {
+    yield Buffer.from(`file ${file}\n`)
+    for await (const piece of rechunk(store.get(`${name}/${file}`), LINE_BYTES))
+      yield Buffer.from(`${Buffer.from(piece).toString('base64')}\n`)
+  }
+}
+
+/**
+ * Copies a set into the store. Its checksums come last, so it is incomplete until all has arrived.
+ * @throws DamagedFileError if its snapshot is damaged, which the store then remembers; StoreError for other failures
+ */
+export async function fetchSet(
+  { snapshot, name }: SavedSet,
+  { store, restic, host, connection }: Route,
+): Promise<void> {
+  const output = new PassThrough()
+  const [checksums, { hasFailed, messages }] = await Promise.all([
+    decodeFiles(output, store, name).finally(() => output.destroy()),
+    streamRestic(buildResticCommand(restic, 'print-set', [snapshot, name]), host, connection, output),
+  ])
+  if (hasFailed && !showsDamage(messages))
+    throw new StoreError(
+      `set ${name} was not fetched: ${messages}`,
+      'remove the cause, and repeat this command',
+    )
+  if (hasFailed || checksums === undefined) {
+    const problem = `the files of set ${name} cannot be read whole from the restic repository`
+    await writeDamage(store, name, { 'set.json': problem })
+    throw new DamagedFileError(problem, 'name another copy of the repository')
+  }
+  if ('set.json' in (await readDamage(store, name))) await writeDamage(store, name, {})
+  await store.put(`${name}/${CHECKSUM_FILE}`, streamText(checksums))
+}
+
+/** Stores all files but that of the checksums, whose text is returned. Hosts can write to the repository, so a name must be one word. */
+async function decodeFiles(input: PassThrough, store: Store, name: string): Promise<string | undefined> {
+  const lines = createInterface({ input })[Symbol.asyncIterator]()
+  let nextFile: string | undefined
+  async function* readUpToNextFile(): Bytes {
+    nextFile = undefined
+    for (let line = await lines.next(); !line.done; line = await lines.next()) {
+      nextFile = /^file (.*)$/.exec(line.value)?.[1]
+      if (nextFile !== undefined) return
+      yield Buffer.from(line.value, 'base64')
+    }
+  }
+  let checksums: string | undefined
+  await readText(readUpToNextFile())
+  for (let file = nextFile; file !== undefined; file = nextFile) {
+    if (!isSetName(file)) return undefined
+    if (file === CHECKSUM_FILE) checksums = await readText(readUpToNextFile())
+    else await store.put(`${name}/${file}`, readUpToNextFile())
+  }
+  return checksums
+}

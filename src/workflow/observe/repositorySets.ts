@@ -1,0 +1,173 @@
+// Asks a restic repository for its backup sets. Only hosts reach it, and new hosts have no restic yet.
+import { fetchAndMaskSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
+import type { BackupSummary } from '../../adapters/stores/backupSets.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import { isBackupOf } from '../../diagnosis/backupOwner.ts'
+import { Unreachable } from '../../hosts/session.ts'
+import { factQuery, lookUpAnswer } from '../../plan/fact.ts'
+import { showValue } from '../../plan/show.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { ResticSpec } from '../../playbook/restic.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { listHostsWithServiceData } from '../../products/customServices/data.ts'
+import { buildResticCommand } from '../../products/restic/commands.ts'
+import { findRepositoryFolder, resticFolderFact, resticProgramFact } from '../../products/restic/facts.ts'
+import { parseSavedSets, type SavedSet } from '../../products/restic/savedSets.ts'
+import { resolveCommandPlaceholders } from '../../run/bind.ts'
+import { readFactsFromHosts } from '../../run/observe.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
+import type { Connection } from './hostSessions.ts'
+import type { ValidPlaybook } from './load.ts'
+
+export type RepositoryListing =
+  /** `hasData` is true if the repository has any snapshot of the cluster. */
+  | {
+      readonly is: 'read'
+      readonly host: HostName
+      readonly sets: readonly SavedSet[]
+      readonly hasData: boolean
+    }
+  | { readonly is: 'lacksRestic'; readonly host: HostName }
+  | { readonly is: 'absent' }
+  | { readonly is: 'unreadable'; readonly why: string }
+
+type Playbook = Pick<ValidPlaybook, 'topology' | 'folder' | 'without'>
+
+/** Each host that cannot reach the repository costs this time. */
+const LIST_TIMEOUT_MS = 60_000
+const MAX_ASKED_HOSTS = 2
+
+/** Lists the sets of the playbook's cluster. Changes neither a host nor the repository. */
+export async function listRepositorySets(
+  playbook: Playbook,
+  restic: ResticSpec,
+  connection: Connection,
+  io: Io,
+): Promise<RepositoryListing> {
+  const hosts = listHostsWithDataFirst(playbook.topology).filter(host => !playbook.without.includes(host))
+  const folder = findRepositoryFolder(restic)
+  const programQueries = hosts.map(host => factQuery(resticProgramFact, host))
+  const folderQueries = folder ? hosts.map(host => factQuery(resticFolderFact, host, { folder })) : []
+  const { facts } = await readFactsFromHosts(
+    [...programQueries, ...folderQueries],
+    connection.runtime,
+    connection.sessions,
+  )
+  const withoutFolder = folderQueries
+    .filter(query => lookUpAnswer(query, facts) === false)
+    .map(({ host }) => host)
+  const candidates = programQueries.filter(
+    query => lookUpAnswer(query, facts) && !withoutFolder.includes(query.host),
+  )
+  const [first] = candidates
+  if (!first)
+    return withoutFolder.length > 0 ? { is: 'absent' } : { is: 'unreadable', why: 'no host answers' }
+  const withRestic = candidates.filter(query => lookUpAnswer(query, facts)?.isUsable)
+  let listing: RepositoryListing = { is: 'lacksRestic', host: first.host }
+  for (const { host } of withRestic.slice(0, MAX_ASKED_HOSTS)) {
+    listing = await askHost(host, playbook, restic, connection, io)
+    if (listing.is === 'read') break
+  }
+  return listing
+}
+
+/** A host with data has to reach the repository, and gets its password anyway. */
+function listHostsWithDataFirst(topology: Topology): readonly HostName[] {
+  const { workers = [], managers = [] } = getClusterSpec(topology) ?? {}
+  const withImages = topology.dtr?.replicas.map(({ host }) => host) ?? topology.registry?.hosts ?? []
+  return [...new Set([...withImages, ...listHostsWithServiceData(topology), ...workers, ...managers])]
+}
+
+async function askHost(
+  host: HostName,
+  { topology, folder }: Playbook,
+  restic: ResticSpec,
+  { runtime, sessions }: Connection,
+  { env }: Io,
+): Promise<RepositoryListing> {
+  const fail = (why: string): RepositoryListing => ({
+    is: 'unreadable',
+    why: sanitizeOutput(
+      runtime.redact
+        .text(why)
+        .trim()
+        .replaceAll(/\n\s*(runbook: )?/g, ': '),
+    ),
+  })
+  try {
+    const secret = await fetchAndMaskSecrets(listSecretReferences(restic), { env, folder })
+    const command = buildResticCommand(restic, 'list-sets', [topology.name])
+    const line = await resolveCommandPlaceholders(command, { ...runtime, secret }, () =>
+      Promise.resolve(undefined),
+    )
+    const [exit] = await (await sessions.to(host)).probe([line], { timeoutMs: LIST_TIMEOUT_MS })
+    if (exit?.code !== 0) return fail(`on ${host}\n${exit?.stderr ?? 'no answer'}`)
+    const lines = exit.stdout.split('\n')
+    if (lines.includes('absent')) return { is: 'absent' }
+    return { is: 'read', host, sets: parseSavedSets(lines), hasData: lines.includes('data') }
+  } catch (error) {
+    if (error instanceof Unreachable || error instanceof CommandError) return fail(error.message)
+    throw error
+  }
+}
+
+/** Returns the time of the cluster's newest complete set in the store, or undefined if it has none. */
+export function findNewestStoredMs(
+  topology: Topology,
+  newestFirst: readonly BackupSummary[],
+): number | undefined {
+  const newest = newestFirst.find(
+    ({ set, missing }) => missing.length === 0 && isBackupOf(topology, set, 'name'),
+  )
+  return newest && (Date.parse(newest.keptAt ?? '') || 0)
+}
+
+/** True if the store has no set of the cluster, or is a folder that has missed backups, as another controller has made them. */
+export function mayStoreLackSets(
+  topology: Topology,
+  stored: readonly BackupSummary[],
+  nowMs: number,
+): boolean {
+  const { backup } = topology
+  if (!backup?.restic) return false
+  const newestMs = findNewestStoredMs(topology, stored)
+  if (newestMs === undefined) return true
+  return 'directory' in backup.store && nowMs - newestMs > backup.maxAgeSeconds * 1000
+}
+
+/** Lists the repository's sets that are newer than the store's, unless they were found damaged. Older ones may have been pruned. */
+export function listUnfetchedSets(
+  topology: Topology,
+  listing: RepositoryListing,
+  stored: readonly BackupSummary[],
+): readonly SavedSet[] {
+  if (listing.is !== 'read') return []
+  const newestMs = findNewestStoredMs(topology, stored) ?? -1
+  const settled = stored.filter(
+    ({ missing, damage }) => missing.length === 0 || Object.keys(damage).length > 0,
+  )
+  return listing.sets.filter(
+    ({ name, madeMs }) => madeMs > newestMs && !settled.some(one => one.name === name),
+  )
+}
+
+/** Says what the repository has, or may have, beyond the store. Returns undefined if that is nothing. */
+export function explainUnfetchedSets(
+  topology: Topology,
+  listing: RepositoryListing,
+  stored: readonly BackupSummary[],
+): string | undefined {
+  const repository = `restic repository at ${showValue(topology.backup?.restic?.repository ?? '')}`
+  if (listing.is === 'absent')
+    return `no host finds a ${repository}. If there is one, mount it or correct its address`
+  if (listing.is === 'lacksRestic')
+    return `the ${repository} may have backup sets, but no host has restic yet to read it`
+  if (listing.is === 'unreadable')
+    return `the ${repository} may have backup sets, but cannot be read: ${listing.why}`
+  const newest = listUnfetchedSets(topology, listing, stored).at(-1)
+  if (newest) return `the ${repository} has backup set ${newest.name}, which backup.to lacks`
+  if (!listing.hasData || findNewestStoredMs(topology, stored) !== undefined) return undefined
+  return `the ${repository} has data of ${topology.name}, but no whole set. Earlier versions of runbook kept a set's own files only in backup.to`
+}

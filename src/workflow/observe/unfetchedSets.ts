@@ -1,0 +1,72 @@
+import type { Io } from '../../adapters/terminal/io.ts'
+import { isAccepted } from '../../compile/accept.ts'
+import { listMissingData } from '../../diagnosis/dataItems.ts'
+import { findLosses, listQueriesToDetectRegistryLoss, wouldHideLoss } from '../../diagnosis/loss.ts'
+import { createFinding } from '../../findings/finding.ts'
+import { SETS_NOT_FETCHED } from '../../findings/restore.ts'
+import { forecastPlan } from '../../plan/forecast.ts'
+import { listRepositoryMounts } from '../../procedures/backup/restic.ts'
+import { listPendingSteps } from '../../views/overview.ts'
+import type { Connection } from './hostSessions.ts'
+import { readMissingFacts } from './knownLoss.ts'
+import type { ValidPlaybook } from './load.ts'
+import type { Observation } from './observation.ts'
+import {
+  explainUnfetchedSets,
+  findNewestStoredMs,
+  listRepositorySets,
+  mayStoreLackSets,
+} from './repositorySets.ts'
+import { listBackups } from './restorable.ts'
+
+const FETCH_HELP =
+  '`runbook repair FILE` fetches the sets and restores. apply looks there first too, for which it installs restic, and stops if a set has the data'
+const ABSENT_HELP =
+  'that is right for a first installation. After a loss, do not apply: run `runbook repair FILE` once the hosts reach the repository'
+
+/** Warns if the hosts lack data, and only the restic repository can tell whether that is a loss. It may be a first installation. */
+export async function addUnfetchedSets(
+  playbook: ValidPlaybook,
+  observation: Observation,
+  connection: Connection,
+  io: Io,
+): Promise<Observation> {
+  const { topology, folder } = playbook
+  const { backup } = topology
+  if (!backup?.restic || isAccepted(topology, SETS_NOT_FETCHED)) return observation
+  const { plan, facts, findings, losses = [], unreachable } = observation
+  const reachable = { ...playbook, without: [...playbook.without, ...unreachable.keys()] }
+  if (!(await isDataMissing(reachable, observation, connection))) return observation
+  const stored = await listBackups(backup.store, folder, connection, io)
+  if ('unreadable' in stored || !mayStoreLackSets(topology, stored, io.clock.now())) return observation
+  const listing = await listRepositorySets(reachable, backup.restic, connection, io)
+  const message = explainUnfetchedSets(topology, listing, stored)
+  const goesByStore = listing.is === 'unreadable' && findNewestStoredMs(topology, stored) !== undefined
+  if (message === undefined || goesByStore) return observation
+  const dueMounts = listRepositoryMounts(
+    topology,
+    listPendingSteps({ plan, forecasts: forecastPlan(plan, facts) }),
+  )
+  const isAbsent = listing.is === 'absent' && dueMounts.length === 0
+  const finding = createFinding(
+    SETS_NOT_FETCHED,
+    ['backup', 'restic'],
+    message,
+    isAbsent ? ABSENT_HELP : FETCH_HELP,
+  )
+  const data = isAbsent ? ({ is: 'intact' } as const) : ({ is: 'unknown', mayBeInRepository: true } as const)
+  return { ...observation, findings: [finding, ...findings], losses: [{ finding, data }, ...losses] }
+}
+
+async function isDataMissing(
+  { topology, without }: ValidPlaybook,
+  { plan, facts: planFacts, knownLoss }: Observation,
+  connection: Connection,
+): Promise<boolean> {
+  if (knownLoss?.loss || listMissingData(topology, planFacts, []).some(({ needsStore }) => needsStore))
+    return true
+  const queries = listQueriesToDetectRegistryLoss(topology, planFacts)
+  const facts = await readMissingFacts(queries, knownLoss?.facts ?? planFacts, without, connection)
+  const losses = findLosses({ topology, facts, lost: without })
+  return losses.some(loss => wouldHideLoss(loss, plan, facts) && !isAccepted(topology, loss.code))
+}
