@@ -13,6 +13,7 @@ import {
 } from './data.ts'
 import { forgetRowsLostTo, lacksOwedRows } from './rows.ts'
 import type { Site } from '../site.ts'
+import type { BackupSet } from '../../../../src/products/backupSets/backupSet.ts'
 
 /** Decides which acknowledged uploads the program still owes: all but those whose last copy an event has destroyed. */
 
@@ -57,6 +58,17 @@ export function forgetUploadsLostTo<T>(site: Site, damage: () => T, { isIntended
   if (isIntended && (isGone('swarm') || isGone('dtr')))
     site.acknowledged = site.acknowledged.filter(name => after.has(name))
   return result
+}
+
+/** A lost swarm's configs lie only in its raft logs, and each of those works only on the host where it was archived. */
+export function forgetUploadsOfUnusableRaftLogs(site: Site): void {
+  if (!site.playbook.swarm || listDataHosts(site).swarm.length > 0) return
+  const isUsable = ({ swarm }: BackupSet) => site.playbook.hosts[swarm.host]?.address === swarm.address
+  const usable = listCompleteBackups()
+    .filter(isUsable)
+    .flatMap(({ set }) => site.backups[set]?.uploads ?? [])
+  const unusable = listBackedUpData(site).filter(name => !usable.includes(name))
+  site.acknowledged = site.acknowledged.filter(name => !unusable.includes(name))
 }
 
 /** Notes what each new backup set holds, and whether images were lost when it was made. Called after each command line. */

@@ -58,7 +58,9 @@ export const afterEffect: Rules<Effect> = {
           ({ group, members }) =>
             members >= SMALLEST_TOLERANT_GROUP && !after.some(left => left.group === group),
         )
-        .map(({ group }) => group),
+        .map(({ group }) => group)
+        // The replicas' network ends with its swarm, which is lost if DTR is the only group left.
+        .filter(group => !(group === 'dtr' && step === 'restore.leave' && before.length === 1)),
       `${step} costs a majority: `,
     ),
   'given up': ({ step, before, after, droppedReplicas }) => {

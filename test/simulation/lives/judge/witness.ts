@@ -7,7 +7,7 @@ import { findSecretLeaks } from '../../../../src/simulator/leaks.ts'
 import type { PlanReport } from '../../../../src/views/planReport.ts'
 import type { RunOrigin } from '../../../../src/workflow/runs/runFolder.ts'
 import { folder, runsFolder, type Site } from '../site.ts'
-import { forgetUploadsLostTo } from './copies.ts'
+import { forgetUploadsLostTo, forgetUploadsOfUnusableRaftLogs } from './copies.ts'
 import { listDataHosts } from './data.ts'
 import { listChangedProperties, type Properties, readHealthyMembers } from './healthyMembers.ts'
 import { listAnnouncedRequests } from './interruptions.ts'
@@ -30,6 +30,7 @@ export interface Job {
 
 const INSTALLS: { readonly [kind: string]: 'dtr' | 'swarm' } = {
   'dtr.install': 'dtr',
+  'restore.newSwarm': 'swarm',
   'swarm.init': 'swarm',
   'ucp.install': 'swarm',
 }
@@ -164,6 +165,7 @@ export class Witness {
       !this.isDamagedSince(step, since)
     const completedAt = this.completed.get(`${run} ${id}`)
     const kind = step?.kind ?? id.replace(/@.*/, '')
+    if (kind === 'restore.swarm' || kind === 'restore.newSwarm') forgetUploadsOfUnusableRaftLogs(this.site)
     const installed = this.site.acknowledged.length > 0 ? INSTALLS[kind] : undefined
     this.judge(atHostCommand, {
       step: kind,
