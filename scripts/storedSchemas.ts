@@ -62,7 +62,13 @@ const backupSet = object(
     versions: object({ engine: version, ucp: version, dtr: version }),
     swarm: object(
       { host: wordOrEmpty, address, clusterId: wordOrEmpty },
-      { withoutManagers: listOf(word), laterSet: false },
+      {
+        withoutManagers: listOf(word),
+        origin: word,
+        followsReset: boolean,
+        undeclared: listOf(text),
+        laterSet: false,
+      },
     ),
     ucp: object({ encrypted: boolean }),
   },
@@ -81,6 +87,7 @@ const backupSet = object(
     data: listOf(dataPart),
     addresses: listOf(text),
     services: mapOf(text),
+    variables: mapOf(mapOf(word)),
   },
 )
 

@@ -11,7 +11,7 @@ import {
   hasRestoreTrialPassed,
   isCopyIncomplete,
 } from '../products/backupSets/trials.ts'
-import { engineQuery, getSwarmField } from '../products/docker/engineState.ts'
+import { engineQuery } from '../products/docker/engineState.ts'
 import {
   listBackedUpServices,
   listServicesWithRestoreTrial,
@@ -22,6 +22,7 @@ import { isBackedUp, listTrackedVolumes, nameVolumeData } from '../products/volu
 import { findDtrMembership } from './dtrMembers.ts'
 import { listSwarmNodes } from './swarmNodes.ts'
 import { getUcpVersion } from './ucpNodes.ts'
+import { listSwarmIdsOfManager } from './backupOwner.ts'
 
 export type BackupFreshness =
   /** The backup is complete, verified, and younger than `backup.maxAgeHours`. */
@@ -237,7 +238,7 @@ function includesDtr({ parts }: BackupRecord): boolean {
 }
 
 export function listSwarmIds(topology: Topology, facts: Facts): readonly string[] {
-  return listClusterManagers(topology).flatMap(host => getSwarmField(facts, host, 'clusterId') ?? [])
+  return listClusterManagers(topology).flatMap(host => listSwarmIdsOfManager(facts, host))
 }
 
 /** Returns the name of the newest complete backup that includes DTR and was made of the swarm that runs now. */

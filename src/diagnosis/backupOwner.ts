@@ -1,14 +1,22 @@
 /** Decides whose a backup set is. Clusters may share a store and even a name, and a cluster outlives its hosts and its swarm. */
 
-import { type BackupSet, identifyCluster, nameStorage } from '../products/backupSets/backupSet.ts'
+import {
+  type BackupSet,
+  identifyCluster,
+  nameStorage,
+  getSwarmOrigin,
+} from '../products/backupSets/backupSet.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { listClusterManagers } from '../compile/clusterSpec.ts'
+import type { Facts } from '../plan/fact.ts'
+import type { HostName } from '../plan/step.ts'
+import { getSwarmField } from '../products/docker/engineState.ts'
 
 /**
  * True if a backup set was made of this cluster, which a playbook or another set describes. Its name must always match, and:
  * - `hosts`: the playbook still has the manager, a member or the registry that was backed up.
- * - `swarm`, `swarmIds`: the swarm is the same one. A restore keeps its id, and a reset does not.
- * - `registry`: the images are the same registry's. The open registry may have got another port; a DTR in a new swarm is another.
+ * - `swarm`, `swarmIds`: the swarm is the same one, or a restore has made one in the other's place. A reset begins another.
+ * - `registry`: the images are the same registry's. The open registry may have got another port; a DTR in another swarm is another.
  * - `exactly`: nothing that identifies the cluster differs. Only such a set may be deleted.
  */
 export function isBackupOf(
@@ -28,12 +36,12 @@ export function isBackupOf(
 ): boolean {
   if (!cluster || set?.cluster !== ('name' in cluster ? cluster.name : cluster.cluster)) return false
   if (by === 'name') return true
-  if (typeof by === 'object') return by.swarmIds.includes(set.swarm.clusterId)
+  if (typeof by === 'object') return by.swarmIds.includes(getSwarmOrigin(set))
   if ('name' in cluster) return isFromPlaybookHosts(cluster, set)
   if (by === 'exactly')
     return identifyCluster(set) !== '' && identifyCluster(set) === identifyCluster(cluster)
   if (by === 'registry' && cluster.registry) return isSameRegistry(set, cluster.registry)
-  return set.swarm.clusterId === cluster.swarm.clusterId
+  return getSwarmOrigin(set) === getSwarmOrigin(cluster)
 }
 
 function isFromPlaybookHosts({ registry, storage, hosts }: Topology, set: BackupSet): boolean {
@@ -55,7 +63,23 @@ function isSameRegistry(
   return hasSameExport || hostNameOf(backedUp.externalUrl) === hostNameOf(externalUrl)
 }
 
-/** True if the backup set's swarm can come back: that takes a manager with the name and address that it was archived on. */
+/** True if the backup set's raft log can come back: that takes a manager with the name and address that it was archived on. */
 export function isFromPresentManager(topology: Topology, set: BackupSet): boolean {
-  return listClusterManagers(topology).includes(set.swarm.host) && isFromPlaybookHosts(topology, set)
+  return listClusterManagers(topology).includes(set.swarm.host) && isBackupOf(topology, set, 'hosts')
+}
+
+/** Returns the id of the swarm that a host manages, and that of the swarm in whose place a restore has made it. */
+export function listSwarmIdsOfManager(facts: Facts, host: HostName): readonly string[] {
+  return (['clusterId', 'origin'] as const).flatMap(field => getSwarmField(facts, host, field) ?? [])
+}
+
+export const managesSwarmOf = (facts: Facts, host: HostName, set: BackupSet): boolean =>
+  listSwarmIdsOfManager(facts, host).includes(getSwarmOrigin(set))
+
+/** True if a restore goes without the set's raft log: it makes a new swarm from the playbook, or has made one already. */
+export function needsNewSwarm(topology: Topology, facts: Facts, set: BackupSet): boolean {
+  const managesSuccessor = (host: HostName): boolean =>
+    managesSwarmOf(facts, host, set) && getSwarmField(facts, host, 'clusterId') !== set.swarm.clusterId
+  if (!set.parts.includes('swarm')) return false
+  return !isFromPresentManager(topology, set) || listClusterManagers(topology).some(managesSuccessor)
 }

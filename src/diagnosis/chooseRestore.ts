@@ -1,6 +1,6 @@
 /** The one choice of what is restored from which backup set. `status`, `repair`, `recover`, `restore` and drills all ask here. */
 
-import { type BackupSet, archiveFileName } from '../products/backupSets/backupSet.ts'
+import { type BackupSet, archiveFileName, getSwarmOrigin } from '../products/backupSets/backupSet.ts'
 import {
   type ListedBackup,
   type WantedData,
@@ -112,9 +112,12 @@ function sortBestFirst<Backup extends ListedBackup>(
   sets: readonly Backup[],
   wanted?: WantedData,
 ): readonly Backup[] {
+  // The manager of the newest set may be gone, and that of an older one not.
+  const ofOwnHosts = sets.filter(({ set }) => isBackupOf(topology, set, 'hosts'))
+  const swarmIds = ofOwnHosts.flatMap(({ set }) => (set && getSwarmOrigin(set)) || [])
   const rank = (backup: Backup): number => {
     const flawsWorstFirst = [
-      !isBackupOf(topology, backup.set, 'hosts'),
+      !ofOwnHosts.includes(backup) && !isBackupOf(topology, backup.set, { swarmIds }),
       wanted !== undefined && showsDataLossOf(backup, wanted.parts),
       explainDamage(backup, wanted) !== undefined,
       explainFailedRestoreTrial(backup, wanted?.parts) !== undefined,
@@ -134,7 +137,9 @@ function findNewestCopy<Backup extends Complete<ListedBackup>>(
   const { parts, swarmIds = [] } = wanted
   const listCopies = ({ data }: Backup) => data.filter(({ name, doubt }) => parts.includes(name) && !doubt)
   const withCopies = sortBestFirst(topology, sets, wanted).filter(backup => listCopies(backup).length > 0)
-  const best = withCopies.find(({ set }) => isBackupOf(topology, set, { swarmIds })) ?? withCopies[0]
+  const withoutLoss = withCopies.filter(backup => !showsDataLossOf(backup, parts))
+  const candidates = withoutLoss.length > 0 ? withoutLoss : withCopies
+  const best = candidates.find(({ set }) => isBackupOf(topology, set, { swarmIds })) ?? candidates[0]
   if (!best) return undefined
   const isAsGoodAsBest = (backup: Backup): boolean =>
     (best.set.swarm.clusterId

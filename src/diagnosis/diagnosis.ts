@@ -109,6 +109,8 @@ export interface Diagnosis {
   readonly mayVolumeBeLost: boolean
   /** Advice on a node that is back with the copy that a restore has replaced. */
   readonly formerCopyAdvice: string | undefined
+  /** Advice on a volume that was begun anew, although the store has its data. */
+  readonly unrestoredAdvice?: string | undefined
   /** True if a restore has not found a volume's data in its service. */
   readonly doesRestoredDatabaseLackData: boolean
   /** 'required': `apply` is refused without a new backup. 'showsDataLoss': a new backup would be marked again. */

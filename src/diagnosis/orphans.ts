@@ -1,8 +1,10 @@
-import type { Facts } from '../plan/fact.ts'
+import { type Facts, lookUpAnswer } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
-import { diagnoseHost, getHaltReason } from './hosts.ts'
+import { diagnoseHost, getHaltReason, hasManagerState } from './hosts.ts'
 import { namePeer } from './peers.ts'
+import { getClusterSpec } from '../compile/clusterSpec.ts'
+import { managerPortQuery } from '../products/docker/managerPort.ts'
 
 /** True if the host is known to have no copy of a swarm's state, which only managers keep. */
 export function lacksManagerState(topology: Topology, facts: Facts, host: HostName): boolean {
@@ -22,10 +24,27 @@ function isWorkerByItsOwnManagerList(topology: Topology, facts: Facts, host: Hos
   return knownManagers.length > 0 && !knownManagers.includes(host)
 }
 
-/** True if the host is still a node of a swarm whose managers have all lost their state. */
+/** True if the host is still a node of a swarm whose managers have all lost their state, or were replaced and do not answer it. */
 export function isOrphanedNode(topology: Topology, facts: Facts, host: HostName): boolean {
-  const managers = listKnownManagers(topology, facts, host)
-  return managers.length > 0 && [host, ...managers].every(name => lacksManagerState(topology, facts, name))
+  const isGone = (peer: string): boolean => {
+    const name = namePeer(topology, peer)
+    if (lacksManagerState(topology, facts, name)) return true
+    return !hasManagerState(facts, name) && lookUpAnswer(managerPortQuery(host, peer), facts)?.open === false
+  }
+  const { peers } = diagnoseHost(facts, host)
+  return peers.length > 0 && lacksManagerState(topology, facts, host) && peers.every(isGone)
+}
+
+/** If no manager of the playbook has a swarm, asks each surviving node whether its other managers answer it. */
+export function listOrphanQueries(topology: Topology, facts: Facts) {
+  const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
+  if (!managers.every(host => lacksManagerState(topology, facts, host))) return []
+  return [...managers, ...workers].flatMap(host => {
+    const others = diagnoseHost(facts, host).peers.filter(
+      peer => !managers.includes(namePeer(topology, peer)),
+    )
+    return others.map(peer => managerPortQuery(host, peer))
+  })
 }
 
 /** Returns the managers that a running node knows, by their names in the playbook. */

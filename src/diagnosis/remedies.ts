@@ -379,6 +379,7 @@ const remedies: readonly Remedy[] = [
     repair: () => ({ verb: 'explain', code: ANONYMOUS_DATA }),
     say: () => 'move the data from the anonymous volume into a named one, before its service restarts',
   },
+  { when: d => d.unrestoredAdvice !== undefined, say: d => d.unrestoredAdvice ?? '' },
   {
     when: d => d.backup === 'required' || (d.backup === 'due' && isAllHealthy(d)),
     repair: () => ({ verb: 'backup create' }),

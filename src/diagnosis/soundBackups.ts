@@ -104,14 +104,17 @@ export function listMarks(
   olderBackups: readonly ListedBackup[],
   declaredParts: readonly string[],
 ): readonly Mark[] {
-  // A new swarm, such as after a reset, begins with its own data. A restore keeps the swarm's id.
-  const sameSwarmBackups = olderBackups.filter(
-    older => isBackupOf(backupSet, older.set, 'swarm') && older.missing.length === 0,
-  )
-  const listBackupsWithoutMarkFor = (part: string) =>
-    sameSwarmBackups.filter(older =>
-      older.assessment?.marks ? !showsDataLossOf(older, [part]) : !isMarked(older),
+  const listBackupsWithoutMarkFor = (part: string) => {
+    const unmarked = olderBackups.filter(
+      older =>
+        older.missing.length === 0 &&
+        !(older.assessment?.marks ? showsDataLossOf(older, [part]) : isMarked(older)),
     )
+    const ofSameSwarm = unmarked.filter(older => isBackupOf(backupSet, older.set, 'swarm'))
+    // A swarm that was installed anew owes the data of the one before it, unless that was removed on purpose.
+    if (ofSameSwarm.length > 0 || backupSet?.swarm.followsReset) return ofSameSwarm
+    return unmarked.filter(older => isBackupOf(backupSet, older.set, 'name'))
+  }
   const absentParts = declaredParts.filter(part => !data.some(({ name }) => name === part))
   const ofAbsentParts = absentParts.flatMap((part): Mark | [] => {
     const [lastBackup] = listBackupsWithoutMarkFor(part)

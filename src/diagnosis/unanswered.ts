@@ -60,6 +60,7 @@ const isStorageReadable = ({ topology, facts, host }: Situation) =>
 const GUARDING_FACTS: { readonly [fact: string]: GuardingFact } = {
   'docker.swarm': { needs: 'engine', matters: decidesMembership },
   'docker.asleep': {},
+  'docker.managerPort': {},
   'docker.nodes': { needs: 'leader', matters: decidesMembership },
   'docker.members': { needs: 'leader', matters: decidesMembership },
   'docker.objects': { needs: 'leader' },

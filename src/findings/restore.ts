@@ -19,10 +19,11 @@ export const restoreDocs = {
     ],
   },
   RB0532: {
-    title: "The backup's host, IP address or DTR replica id does not match the playbook",
+    title: "The backup's manager or DTR replica does not have that role in the playbook",
     severity: 'error',
-    why: 'A swarm backup can only be restored on a manager with the same IP address. A DTR backup can only be restored with the same replica id, because the id is part of the volume names.',
-    fix: 'In the playbook, use the host name, address and replica id from the time of the backup. To practise beside production, use spare hosts with those names and addresses in a network of their own, from which neither production nor its storage can be reached.',
+    acceptable: true,
+    why: "A swarm's raft log works only on the host where it was archived. That host is still there, so nothing needs to be lost to a new swarm (RB0590). And images on a replica's own disk, of which the set has no copy, are found only under that replica's id.",
+    fix: 'List that host among the managers, or give a replica that id. Accept this finding to go on without what only they bring back.',
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/backup/back-up-swarm.md'],
   },
   RB0533: {
@@ -142,5 +143,26 @@ export const restoreDocs = {
     title: 'The hosts lack data, and the restic repository may have backup sets',
     why: 'This is a first installation or a loss. `backup.to` has no recent set, as on a new controller, so only the repository can tell. A host needs restic to read it. `apply` installs that and looks first: it stops if a set has the data, and goes on if it cannot look.',
     fix: 'After a loss, run `runbook repair FILE`, or only `runbook backup fetch FILE`. Hosts must reach the repository or a copy of it, so mount a folder first. A set of an earlier version needs its files back in `backup.to`. For a first installation, apply. Accept this finding to go on without the repository.',
+  },
+  RB0590: {
+    severity: 'warning',
+    title: "The swarm's newest raft log cannot come back",
+    why: "A raft log works only on a manager with the name and address that it was archived on, and the playbook has none. So the restore takes an earlier log, or makes a new swarm. That gets its nodes, labels, networks, stacks and their secrets from the playbook, and UCP, DTR, the images' tags and the data from the set.",
+    fix: 'Go on, and afterwards create again what was made by hand. To get that back instead, give one manager the old name and address.',
+    sources: ['https://github.com/docker/docs/commits/main/ee/admin/restore/restore-ucp.md'],
+  },
+  RB0591: {
+    severity: 'error',
+    acceptable: true,
+    title: 'A manager of the swarm that a restore would replace still answers',
+    why: 'Something listens on port 2377 at the address of the backed-up manager. If the old cluster lives, it has newer data than the set, and two clusters would share one storage and one address.',
+    fix: 'List that manager in the playbook again, and run `runbook repair FILE`. Accept this finding only if the address now belongs to another swarm.',
+  },
+  RB0592: {
+    severity: 'warning',
+    acceptable: true,
+    title: 'Part of the swarm would not come back on other machines',
+    why: 'On managers with other names or addresses, a restore makes a new swarm from the playbook. These services, networks, secrets or configs are in no playbook, and only the raft log has them.',
+    fix: "Declare them under `stacks`, `swarm.networks` or a stack's `secrets`. Accept this finding if something else creates them again.",
   },
 } satisfies FindingDocs

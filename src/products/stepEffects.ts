@@ -63,7 +63,7 @@ const EFFECTS: { readonly [kind in KindName]?: StepEffects } = {
   ...row({ joins: 'manager' }, 'swarm.joinManager', 'swarm.rejoin', 'ucp.joinManager', 'ucp.rejoin'),
   ...row({ joins: 'worker' }, 'swarm.joinWorker', 'ucp.joinWorker'),
   ...row({ joins: 'dtr' }, 'dtr.join'),
-  ...row({ restores: 'cluster' }, 'restore.swarm', 'restore.ucp'),
+  ...row({ restores: 'cluster' }, 'restore.swarm', 'restore.newSwarm', 'restore.ucp'),
   ...row({ restores: 'dtr' }, 'restore.dtr'),
   ...row({ restores: 'images' }, 'restore.snapshot'),
   ...row({ restores: 'application' }, 'volume.restore', 'service.load', 'restore.path'),
@@ -83,7 +83,7 @@ const EFFECTS: { readonly [kind in KindName]?: StepEffects } = {
   ...row({}, 'storage.prove', 'swarm.demote', 'swarm.init', 'swarm.network', 'swarm.node', 'swarm.nodesBack'),
   ...row({}, 'ucp.authStore', 'ucp.demote', 'ucp.etcd', 'ucp.install', 'ucp.nodesBack', 'ucp.scheduling'),
   ...row({}, 'volume.check', 'volume.count', 'volume.discard', 'volume.forget', 'volume.record'),
-  ...row({}, 'volume.start', 'volume.stop', 'volume.trial'),
+  ...row({}, 'volume.start', 'volume.stop', 'volume.trial', 'restore.network'),
 } satisfies Record<ProductKindName, StepEffects>
 
 export const getEffects = ({ kind }: { readonly kind: KindName }): StepEffects => EFFECTS[kind] ?? {}

@@ -6,6 +6,7 @@ import type { Simulation } from '../simulator/simulation.ts'
 import { findRunningBalancer } from './state/balancer.ts'
 import { simulateDtrHealthCheck } from './state/dtr.ts'
 import { findControllerOnHost } from './state/ucp.ts'
+import { findNodeOfHost, isEngineUp } from './state/docker.ts'
 
 export const simulateNetwork: InstantSimulator = ({ argv }, host, simulation) => {
   const [program] = argv
@@ -67,6 +68,9 @@ function findSimulatedHostByAddress(
 
 function isListening(host: string, port: number, simulation: Simulation): boolean {
   return (
+    (port === 2377 &&
+      isEngineUp(simulation, host) &&
+      findNodeOfHost(simulation, host)?.node.role === 'manager') ||
     findControllerOnHost(simulation, host)?.ucp.controllerPort === port ||
     simulateDtrHealthCheck(simulation, host, port) !== undefined ||
     listPortsOfActiveSystemdUnits(host, simulation).includes(port)

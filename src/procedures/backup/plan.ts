@@ -6,7 +6,7 @@ import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
 import { listSwarmNodes } from '../../diagnosis/swarmNodes.ts'
 import { getUcpVersion } from '../../diagnosis/ucpNodes.ts'
 import { machineQuery } from '../../os/facts.ts'
-import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import { lookUpAnswer, type Facts, factQuery } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { BackupSpec, ReplicaSpec, Topology, UcpSpec } from '../../playbook/topology.ts'
 import type { BackupSet, PartName } from '../../products/backupSets/backupSet.ts'
@@ -31,6 +31,8 @@ import type { DataBackup } from './data.ts'
 import { planServiceBackup } from './customServices.ts'
 import { planVolumeBackup } from './volumes.ts'
 import { type RegistryBackup, planRegistryBackup, listReachableRegistryHosts } from './openRegistry.ts'
+import { backupSetsFact } from '../../products/backupSets/facts.ts'
+import { listUndeclaredObjects, readKeptValues } from './undeclared.ts'
 
 /** Inputs for planning one backup: the hosts to read from, and the manifest of the backup. */
 export interface BackupContext {
@@ -85,6 +87,7 @@ function withVolumeAndServiceData(backup: BackupContext): BackupContext {
   const manifestEntries = {
     ...(dataFiles.length > 0 && { data: dataFiles }),
     ...(imageByService.length > 0 && { services: Object.fromEntries(imageByService) }),
+    ...readKeptValues(topology, facts, manager),
   }
   return { ...backup, data: dataBackups, set: { ...manifest, ...manifestEntries } }
 }
@@ -125,6 +128,9 @@ function chooseBackupSources(topology: Topology, facts: Facts, name: string): Ba
   const ucpVersion = getUcpVersion(manager, facts)
   const engine = lookUpAnswer(engineQuery(topology, swarmHost), facts)?.version
   const clusterId = getSwarmField(facts, manager, 'clusterId')
+  const origin = getSwarmField(facts, manager, 'origin')
+  const undeclared = listUndeclaredObjects(topology, facts, manager)
+  const followsReset = lookUpAnswer(factQuery(backupSetsFact, manager), facts)?.some(({ reset }) => reset)
   const withoutManagers = listRemovedManagersWithOldState(topology, facts)
   const { images } = spec
   const parts: readonly PartName[] = [
@@ -145,6 +151,9 @@ function chooseBackupSources(topology: Topology, facts: Facts, name: string): Ba
       host: swarmHost,
       address: topology.hosts[swarmHost]?.address ?? '',
       clusterId: clusterId ?? '',
+      ...(origin && { origin }),
+      ...(followsReset && { followsReset }),
+      ...(undeclared.length > 0 && { undeclared }),
       ...(withoutManagers.length > 0 && { withoutManagers }),
     },
     ucp: { encrypted: ucp !== undefined && spec.passphrase !== undefined },

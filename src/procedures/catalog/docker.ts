@@ -33,6 +33,8 @@ import {
 } from '../apply/swarm/givenUp.ts'
 import { listNodeDowntimeQueries, listNodeProblems } from '../status/swarmEndpoint.ts'
 import { checkUpgradeKeepsQuorum } from '../upgrade/engineQuorum.ts'
+import { listOrphanQueries } from '../../diagnosis/orphans.ts'
+import { managerPortFact } from '../../products/docker/managerPort.ts'
 
 export const docker: Product = {
   name: 'docker',
@@ -50,10 +52,12 @@ export const docker: Product = {
     dataRootFact,
     clientFact,
     nodeDowntimeFact,
+    managerPortFact,
   ],
   listPlanningQueries: (topology, facts) => [
     ...listDockerPreflightQueries(topology),
     ...listQueriesToDetectFormerManagers(topology),
+    ...(facts ? listOrphanQueries(topology, facts) : []),
     ...(facts && findOutdatedEngineHosts(topology, facts).length > 0 ? listWorkloadQueries(topology) : []),
   ],
   planners: { converge: convergeEngines, present: ensureEnginesRunning },

@@ -27,6 +27,7 @@ import { type BackupContext, createBackupContext } from '../backup/plan.ts'
 import { withResticSetup } from '../backup/restic.ts'
 import { warnOfQuorumLoss } from '../backup/rules.ts'
 import { products } from './products.ts'
+import { listKeptValueQueries, warnOfUndeclaredObjects } from '../backup/undeclared.ts'
 
 /** The products whose quorum is checked before a backup, because the backup briefly stops one of their members. */
 const quorumProducts = ['docker', 'ucp', 'swarm', 'dtr', 'services']
@@ -55,7 +56,7 @@ export function productsForBackup(
           ...listEngineStopQueries(topology),
           ...listVolumeQueries(topology, facts),
           ...listAnonymousQueries(topology),
-          allServicesQuery(pickStackManager(topology, facts)),
+          ...listKeptValueQueries(topology, pickStackManager(topology, facts)),
         ],
         findings(topology, facts) {
           const host = createBackupContext(topology, facts, backupName)?.swarmHost
@@ -81,7 +82,7 @@ export function productsForBackup(
   })
 }
 
-function listQueriesOfBackedUpProducts(topology: Topology): readonly FactRef[] {
+function listQueriesOfBackedUpProducts(topology: Topology, facts: Facts = new Map()): readonly FactRef[] {
   const noFactsYet: Facts = new Map()
   const registry = planRegistryBackup(topology, noFactsYet)?.spec
   const names = registry ? [...quorumProducts, 'registry'] : quorumProducts
@@ -90,7 +91,8 @@ function listQueriesOfBackedUpProducts(topology: Topology): readonly FactRef[] {
     .flatMap(product => product.listPlanningQueries(topology))
     .concat(registry?.hosts.map(sharedMountQuery) ?? [])
     .concat(listHostsWithServiceData(topology).map(machineQuery))
-    .concat(topology.backup?.restic ? listBackupRecordQueries(topology) : [])
+    .concat(listBackupRecordQueries(topology))
+    .concat(getClusterSpec(topology) ? allServicesQuery(pickStackManager(topology, facts)) : [])
 }
 
 function checkBackupIsPossible(topology: Topology, facts: Facts, backupName: string): readonly Finding[] {
@@ -100,6 +102,7 @@ function checkBackupIsPossible(topology: Topology, facts: Facts, backupName: str
     ...checkSwarmExists(topology, facts),
     ...checkManagerCount(topology, facts),
     ...(backup?.data ?? []).flatMap(data => data.findings),
+    ...(backup ? warnOfUndeclaredObjects(backup.set) : []),
     ...(backup ? checkManagerHealth(topology, facts, backup) : []),
     ...(backup ? checkReplicaHealth(topology, facts, backup) : []),
   ]

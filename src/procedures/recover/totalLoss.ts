@@ -19,7 +19,7 @@ export const dtrTotalLoss: Recipe = defineRecoveryRecipe({
   when: 'Swarm and UCP stand, and no host has the database of a replica. The hosts cannot tell this from a registry that never was.',
   outline: [
     'look for a disk that still has volumes dtr-rethink-ID: then it is dtr-majority-loss',
-    'restore the registry from the newest complete set: metadata into a new replica of the same id and version, images, then joins (`runbook restore`)',
+    'restore the registry from the newest complete set: metadata into a new replica of the same version, images, then joins (`runbook restore`)',
     'the vulnerability database is downloaded again; new backups',
   ],
   source: 'docker/docs ee/dtr/admin/disaster-recovery/restore-from-backup.md',
@@ -96,12 +96,12 @@ function totalLossRecipe(section: ClusterSection): Recipe {
     outline: isUcp
       ? [
           'start the engine of any manager whose disk is there: then it is ucp-quorum-loss',
-          'restore in this order: swarm on a host of the address it was backed up from, UCP of the same version, managers and workers, then the registry (`runbook restore`)',
+          'restore in this order: swarm, UCP of the same version, managers and workers, then the registry (`runbook restore`)',
           'old client bundles do not work on the new swarm, so download new ones; take new backups',
         ]
       : [
           'start the engine of any manager whose disk is there: then it is swarm-quorum-loss',
-          'restore the swarm on a host of the address it was backed up from, then managers and workers join (`runbook restore`)',
+          'restore the swarm, or make it anew at other addresses; then managers and workers join (`runbook restore`)',
           'new backups',
         ],
     source: 'docker/docs ee/admin/restore/*',

@@ -6,7 +6,7 @@ import { machineQuery } from '../../os/facts.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { type BackupSet, getBackupName } from '../../products/backupSets/backupSet.ts'
+import type { BackupSet } from '../../products/backupSets/backupSet.ts'
 import { engineQuery, getSwarmField } from '../../products/docker/engineState.ts'
 import { swarmQuery } from '../../products/docker/swarmFacts.ts'
 import { classifyVersionChange } from '../../products/docker/versions.ts'
@@ -14,8 +14,8 @@ import { dtrReplicaQuery } from '../../products/dtr/queries.ts'
 import { ucpNodeQuery } from '../../products/ucp/facts.ts'
 import { listNodesThatMustLeaveLostSwarm } from './leaveLostSwarm.ts'
 import { hasDtrSurvived, hasUcpSurvived, mustRestoreVolumesIntoRunningSwarm } from './scope.ts'
-import type { RestoreSource } from './steps.ts'
-import { isFromPresentManager, isBackupOf } from '../../diagnosis/backupOwner.ts'
+import { isBackupOf, managesSwarmOf, needsNewSwarm } from '../../diagnosis/backupOwner.ts'
+import { checkRaftLogIsNotPassedOver } from './raftLogFindings.ts'
 
 export function listRestoreQueries(topology: Topology): readonly FactRef[] {
   const spec = getClusterSpec(topology)
@@ -27,7 +27,7 @@ export function listRestoreQueries(topology: Topology): readonly FactRef[] {
   )
 }
 
-/** Checks that the playbook's versions and addresses match the backup, and that no other cluster runs on the hosts. */
+/** Checks that the playbook's versions match the backup, and that no other cluster runs on the hosts. */
 export function checkSwarmRestore(
   topology: Topology,
   backupSet: BackupSet,
@@ -80,10 +80,17 @@ export function checkPlaybookFitsBackup(
     const help = 'use the playbook of the cluster that was backed up'
     findings.push(createFinding('RB0531', ['name'], message, help))
   }
-  if (restoresCluster) findings.push(...checkBackedUpManagerIsInPlaybook(topology, backupSet))
-  if (dtr && backupSet.dtr && !dtr.replicas.some(replica => replica.id === backupSet.dtr?.replicaId)) {
+  if (restoresCluster) findings.push(...checkRaftLogIsNotPassedOver(topology, facts, backupSet))
+  // Images that the set lacks are found only in the volume that has their replica's id in its name.
+  const needsOwnVolume = storage.kind === 'local' && backupSet.images?.kind !== 'copy'
+  if (
+    needsOwnVolume &&
+    dtr &&
+    backupSet.dtr &&
+    !dtr.replicas.some(({ id }) => id === backupSet.dtr?.replicaId)
+  ) {
     const message = `the registry was archived from replica ${backupSet.dtr.replicaId} on ${backupSet.dtr.host}, which the playbook does not name`
-    const help = `write {host: ${backupSet.dtr.host}, id: ${backupSet.dtr.replicaId}} among the replicas`
+    const help = `write {host: ${dtr.replicas[0]?.host}, id: ${backupSet.dtr.replicaId}} among the replicas`
     findings.push(createFinding('RB0532', ['dtr', 'replicas'], message, help))
   }
   if (dtr && storage.kind === 'nfs' && /^2\.6\.[0-3]$/.test(dtr.version)) {
@@ -92,35 +99,8 @@ export function checkPlaybookFitsBackup(
       'this backup cannot be restored with 2.6.4: restore onto a volume that you mount yourself (storage: {kind: path})'
     findings.push(createFinding('RB0533', ['storage'], message, help))
   }
-  return [...findings, ...(restoresCluster ? checkEngineVersion(topology, backupSet, facts) : [])]
-}
-
-function checkBackedUpManagerIsInPlaybook(topology: Topology, backupSet: BackupSet): readonly Finding[] {
-  if (isFromPresentManager(topology, backupSet)) return []
-  const { host, address } = backupSet.swarm
-  const currentAddress = topology.hosts[host]?.address
-  const role = getClusterSpec(topology)?.managers.includes(host) ? `at ${currentAddress}` : 'no manager'
-  const today = currentAddress === undefined ? 'the playbook has no such host' : `${host} is ${role}`
-  const message = `the swarm was archived on ${host} at ${address}, and ${today}`
-  const help =
-    'give a manager that name and address: the raft log of the swarm only works with the original address. To practise beside production, give spare hosts its names and addresses in a network of their own, and run the restore from inside that network'
-  return [createFinding('RB0532', [getClusterSectionName(topology), 'managers'], message, help)]
-}
-
-/** Refuses to replace a lost swarm by an older copy that the operator has not named: the later configs and secrets would be lost. */
-export function checkNewestSwarmIsRestored(
-  topology: Topology,
-  { set: chosen, newerSwarmLeftOut: newerButUnusable }: RestoreSource,
-  facts: Facts,
-): readonly Finding[] {
-  if (!newerButUnusable || doesRestoreKeepRunningCluster(topology, facts, chosen)) return []
-  const isSwarmStillRunning = getSwarmField(facts, chosen.swarm.host, 'clusterId') === chosen.swarm.clusterId
-  if (isSwarmStillRunning) return []
-  return checkBackedUpManagerIsInPlaybook(topology, newerButUnusable).map(whyUnusable => ({
-    ...whyUnusable,
-    message: `set ${getBackupName(newerButUnusable)} has the newest configs and secrets, but ${whyUnusable.message}`,
-    help: `${whyUnusable.help}. To lose those configs and secrets instead, add --backup ${getBackupName(chosen)}`,
-  }))
+  const restoresRaftLog = restoresCluster && !needsNewSwarm(topology, facts, backupSet)
+  return [...findings, ...(restoresRaftLog ? checkEngineVersion(topology, backupSet, facts) : [])]
 }
 
 /** Compares the backup's Docker Engine with the one that the restored manager will have: its own, or else the playbook's. */
@@ -143,11 +123,11 @@ function checkEngineVersion(topology: Topology, backupSet: BackupSet, facts: Fac
 function checkRunningCluster(topology: Topology, backupSet: BackupSet, facts: Facts): readonly Finding[] {
   const spec = getClusterSpec(topology)
   if (!spec) return []
-  const isInBackedUpSwarm = (host: HostName): boolean =>
-    getSwarmField(facts, host, 'clusterId') === backupSet.swarm.clusterId
+  const isInBackedUpSwarm = (host: HostName): boolean => managesSwarmOf(facts, host, backupSet)
   const survivors = spec.managers.filter(isInBackedUpSwarm)
   // Refuse to restore a manager while other managers still run the backed-up swarm, since that would create a second swarm.
-  if (survivors.length > 0 && !survivors.includes(backupSet.swarm.host)) {
+  const restoredOn = needsNewSwarm(topology, facts, backupSet) ? undefined : backupSet.swarm.host
+  if (restoredOn && survivors.length > 0 && !survivors.includes(restoredOn)) {
     const path = [getClusterSectionName(topology), 'managers']
     const message = `the swarm of backup set ${backupSet.set} still runs on ${survivors.join(', ')}, so a restore on ${backupSet.swarm.host} would create a second swarm`
     const help = `run \`runbook apply\` to rejoin ${backupSet.swarm.host} to the running swarm; \`runbook recover\` shows what is lost`
@@ -161,7 +141,7 @@ function checkRunningCluster(topology: Topology, backupSet: BackupSet, facts: Fa
     if (is === 'unknown' || is === 'unreadable' || is === 'asleep') {
       // A manager that does not answer may still be in the old swarm, so report it.
       // The manager being restored needs no report: the restore script itself refuses to run on a swarm member.
-      if (survivors.length === 0 && host !== backupSet.swarm.host)
+      if (survivors.length === 0 && host !== restoredOn)
         findings.push(...reportUnresponsiveManager(host, facts))
     } else if (is !== 'empty') {
       const state = getHaltReason(facts, host) ?? (isActiveNode(facts, host) ? 'active' : 'pending')

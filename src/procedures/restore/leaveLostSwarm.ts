@@ -10,6 +10,7 @@ import type { BackupSet } from '../../products/backupSets/backupSet.ts'
 import { buildLeaveAnySwarmOp } from '../../products/docker/forceNewCluster.ts'
 import { swarmQuery } from '../../products/docker/swarmFacts.ts'
 import { sweepUcpOp } from '../../products/ucp/commands.ts'
+import { needsNewSwarm } from '../../diagnosis/backupOwner.ts'
 
 /** True for a swarm worker that still contacts the backed-up manager's address, and so rejoins by itself after the restore. */
 export function isWorkerOfBackedUpManager(host: HostName, backupSet: BackupSet, facts: Facts): boolean {
@@ -29,9 +30,11 @@ export function listNodesThatMustLeaveLostSwarm(
   if (!isSwarmLost) return []
   const { orphans: stillInLostSwarm } = diagnoseSwarm(topology, facts)
   const isStoppedSwarmNode = (host: HostName) => diagnoseHost(facts, host).is === 'asleep'
+  const mustLeave = (host: HostName) => stillInLostSwarm.includes(host) || isStoppedSwarmNode(host)
+  if (needsNewSwarm(topology, facts, backupSet)) return [...managers, ...workers].filter(mustLeave)
   const reconnectsByItself = (host: HostName) => isWorkerOfBackedUpManager(host, backupSet, facts)
   return [
-    ...managers.filter(host => stillInLostSwarm.includes(host) || isStoppedSwarmNode(host)),
+    ...managers.filter(mustLeave),
     ...workers.filter(host => stillInLostSwarm.includes(host) && !reconnectsByItself(host)),
   ]
 }

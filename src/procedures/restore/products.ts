@@ -10,7 +10,7 @@ import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
 import { comesFromPlaybook } from '../../plan/only.ts'
-import type { Step } from '../../plan/step.ts'
+import type { Step, HostName } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { asDtrTopology, chooseContactReplica, getReplicaRunState } from '../../products/dtr/queries.ts'
 import { listImageSampleQueriesOfAllHosts } from '../../products/inventory/facts.ts'
@@ -36,7 +36,7 @@ import { ucp as ucpProduct } from '../catalog/ucp.ts'
 import { volumes } from '../catalog/volumes.ts'
 import { buildRestoreImageSteps } from './dtrImages.ts'
 import { forecastVoteLossOfDemotedManager } from './endOfVote.ts'
-import { checkNewestSwarmIsRestored, checkSwarmRestore, listRestoreQueries } from './findings.ts'
+import { checkSwarmRestore, listRestoreQueries } from './findings.ts'
 import { listNodesThatMustLeaveLostSwarm, isWorkerOfBackedUpManager } from './leaveLostSwarm.ts'
 import { planWithoutWaitingForStoppedWorkers } from './managersFirst.ts'
 import { listImageRestoreQueries, checkRegistryRestore, withImageRestoreStep } from './openImages.ts'
@@ -59,6 +59,8 @@ import {
   type RestoreSource,
   buildSnapshotPendingCheck,
   buildSwarmRestoredChecks,
+  pickFirstManager,
+  pickFirstReplicaHost,
 } from './steps.ts'
 import { checkRestoreStorage } from './storage.ts'
 import { adaptVolumesToRestore, planStacksOfRestore, stopServicesFirst } from './volumes.ts'
@@ -71,6 +73,9 @@ import {
 } from './replaceInstalls.ts'
 import { asItRuns, spareHealthyMembers } from '../catalog/healthyMembers.ts'
 import { getEffects } from '../../products/stepEffects.ts'
+import { restoreIntoNewSwarm, startSurvivingReplicas } from './newSwarm.ts'
+import { needsNewSwarm } from '../../diagnosis/backupOwner.ts'
+import { checkRestoreWithoutRaftLog, listFormerManagerQueries } from './raftLogFindings.ts'
 
 /** How a restore changes the products of `apply`. The others stay as they are. */
 const ADAPTERS = new Map<string, (product: Product, source: RestoreSource) => Product>([
@@ -152,18 +157,19 @@ function adaptBackupToRestore(product: Product, source: RestoreSource): Product 
   return {
     ...product,
     wanted: () => true,
-    listPlanningQueries: topology => [
+    listPlanningQueries: (topology, facts = new Map()) => [
       ...listRestoreQueries(topology),
       ...listImageRestoreQueries(topology, source),
       ...(topology.dtr ? listImageSampleQueriesOfAllHosts(topology) : []),
       ...listReplicaAgeQueries(topology.dtr?.replicas ?? []),
-      ...(source.set.dtr && topology.hosts[source.set.dtr.host]
-        ? [buildSnapshotPendingCheck(source.set.dtr.host, source)]
+      ...(source.set.dtr && topology.dtr
+        ? [buildSnapshotPendingCheck(pickFirstReplicaHost(topology, source.set), source)]
         : []),
+      ...listFormerManagerQueries(topology, facts, source.set),
     ],
     findings: (topology, facts) => [
       ...(source.set.parts.includes('swarm') ? checkSwarmRestore(topology, source.set, facts) : []),
-      ...checkNewestSwarmIsRestored(topology, source, facts),
+      ...checkRestoreWithoutRaftLog(topology, facts, source),
       ...checkRestoreStorage(topology, source.set, facts),
       ...checkRegistryRestore(topology, facts, source),
       ...checkDtrSnapshot(topology, facts, source),
@@ -183,10 +189,11 @@ function withoutFindingsIrrelevantToRestore(product: Product): Product {
 
 function adaptClusterToRestore(product: Product, source: RestoreSource): Product {
   const { converge } = product.planners
-  const restore = replaceSteps(source, converge, replaceClusterInstall)
   return {
     ...withPlanner(product, context => {
       const { topology, facts } = context
+      const replace = needsNewSwarm(topology, facts, source.set) ? restoreIntoNewSwarm : replaceClusterInstall
+      const restore = replaceSteps(source, converge, replace)
       const steps = hasClusterSurvived(topology, facts, source.set)
         ? converge(context)
         : planWithoutWaitingForStoppedWorkers(context, restore).map(step =>
@@ -212,7 +219,7 @@ function adaptDtrToRestore(product: Product, source: RestoreSource): Product {
       const { topology, facts, after } = context
       const outdated = findReplicasOlderThanBackup(topology, facts, source.set)
       const steps = mustDtrChangesWaitForUcp(topology, facts, source.set)
-        ? []
+        ? startSurvivingReplicas(context, source)
         : restore({ topology, facts: factsWithoutReplicas(facts, outdated), after })
       return [
         ...steps.map(step => deleteOutdatedReplicasFirst(step, outdated)),
@@ -227,7 +234,9 @@ function adaptDtrToRestore(product: Product, source: RestoreSource): Product {
       const outdated = findReplicasOlderThanBackup(topology, facts, source.set)
       return product
         .findings(topology, factsWithoutReplicas(facts, outdated))
-        .filter(finding => !isDtrFindingResolvedByRestore(finding, source, facts))
+        .filter(
+          finding => !isDtrFindingResolvedByRestore(finding, pickFirstManager(topology, source.set), facts),
+        )
     },
   }
 }
@@ -308,7 +317,8 @@ function postponeRestartsOfServingMembers(
 function leavesDtrReplicaStopped({ topology, facts }: Context, { set: backupSet }: RestoreSource): boolean {
   const leavesDtrUntouched = mustDtrChangesWaitForUcp(topology, facts, backupSet)
   const isStopped = (replica: ReplicaSpec) => getReplicaRunState(replica, facts) !== 'running'
-  return leavesDtrUntouched && (topology.dtr?.replicas ?? []).some(isStopped)
+  const startsReplicas = needsNewSwarm(topology, facts, backupSet)
+  return leavesDtrUntouched && !startsReplicas && (topology.dtr?.replicas ?? []).some(isStopped)
 }
 
 function adaptBalancersToRestore(product: Product, source: RestoreSource): Product {
@@ -342,14 +352,14 @@ function isClusterFindingResolvedByRestore(
   return (
     means(finding, 'nodeOfOtherCluster') &&
     host !== undefined &&
-    (isWorkerOfBackedUpManager(host, backupSet, facts) ||
+    ((!needsNewSwarm(topology, facts, backupSet) && isWorkerOfBackedUpManager(host, backupSet, facts)) ||
       listNodesThatMustLeaveLostSwarm(topology, backupSet, facts).includes(host))
   )
 }
 
 /** True for DTR errors that the restore will fix. For example, DTR refuses logins for as long as UCP is missing. */
-function isDtrFindingResolvedByRestore(finding: Finding, { set: backupSet }: RestoreSource, facts: Facts) {
-  const isUcpMissing = lookUpAnswer(ucpNodeQuery(backupSet.swarm.host), facts) === null
+function isDtrFindingResolvedByRestore(finding: Finding, manager: HostName, facts: Facts) {
+  const isUcpMissing = lookUpAnswer(ucpNodeQuery(manager), facts) === null
   return isUcpMissing && means(finding, 'followsFromLostUcp')
 }
 
@@ -361,15 +371,15 @@ function checkDtrSnapshot(topology: Topology, facts: Facts, source: RestoreSourc
 }
 
 /** Lets the plan show a step as "only if still needed", because the restored backup may already contain its result. */
-function markOnlyIfStillNeeded(step: Step, { set: backupSet }: RestoreSource): Step {
-  return { ...step, mayFollow: { checks: step.goal, hosts: [backupSet.swarm.host] } }
+function markOnlyIfStillNeeded(step: Step, { topology }: Context, { set: backupSet }: RestoreSource): Step {
+  return { ...step, mayFollow: { checks: step.goal, hosts: [pickFirstManager(topology, backupSet)] } }
 }
 
 function adaptRegistrySmokeTestToRestore(smokeTest: Product, source: RestoreSource): Product {
   return withPlanner(smokeTest, context => {
     if (isRegistryLeftForRepair(context, source)) return []
     const pushAndPullSteps = smokeTest.planners.converge(context)
-    return pushAndPullSteps.map(step => markOnlyIfStillNeeded(step, source))
+    return pushAndPullSteps.map(step => markOnlyIfStillNeeded(step, context, source))
   })
 }
 
@@ -385,8 +395,8 @@ function adaptStacksToRestore(product: Product, source: RestoreSource): Product 
     const isSwarmLost =
       source.set.parts.includes('swarm') && observeStacks(topology, facts).some(({ live }) => !live)
     return planStacksOfRestore(context, source).deployments.map((step): Step => {
-      if (!isSwarmLost) return step
-      const marked = markOnlyIfStillNeeded({ ...step, notes }, source)
+      if (!isSwarmLost || needsNewSwarm(topology, facts, source.set)) return step
+      const marked = markOnlyIfStillNeeded({ ...step, notes }, context, source)
       if (step.kind !== 'stack.deploy') return marked
       return { ...marked, risk: 'interrupts', interrupts: ['the services that differ from the set'] }
     })

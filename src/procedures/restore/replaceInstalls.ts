@@ -25,6 +25,8 @@ import {
   buildSnapshotPendingCheck,
   buildLoginStep,
   withNfsExport,
+  pickFirstManager,
+  pickFirstReplicaHost,
 } from './steps.ts'
 import { listRunningImagesLostByRestore } from './volumes.ts'
 
@@ -42,7 +44,11 @@ const RESTORED_SETTING_KINDS: readonly KindName[] = [
   'dtr.reconfigure',
 ]
 
-type StepReplacer = (context: Context, source: RestoreSource, step: Step) => readonly Step[] | undefined
+export type StepReplacer = (
+  context: Context,
+  source: RestoreSource,
+  step: Step,
+) => readonly Step[] | undefined
 
 /** Wraps a step planner so that installation steps are replaced by restore steps, and updates the dependencies between the steps. */
 export function replaceSteps(
@@ -57,18 +63,21 @@ export function replaceSteps(
       const replacements = replace(context, source, step)
       const last = replacements?.at(-1)
       if (replacements === undefined || last === undefined) return [step]
-      replacementIds.set(step.id, last.id)
+      if (last.id !== step.id) replacementIds.set(step.id, last.id)
       return replacements
     })
     const restored = [...replacementIds.values()]
     return steps.map(step => ({
       ...step,
-      needs: step.needs.map(id => replacementIds.get(id) ?? id),
+      needs: step.needs.map(id => (replacementIds.get(id) === step.id ? id : (replacementIds.get(id) ?? id))),
       // Mark a step that changes a setting as possibly unnecessary, since the restored backup may already contain that setting.
       ...(restored.length > 0 &&
         !restored.includes(step.id) &&
         RESTORED_SETTING_KINDS.includes(step.kind) && {
-          mayFollow: { checks: step.goal, hosts: [source.set.swarm.host, step.host] },
+          mayFollow: {
+            checks: step.goal,
+            hosts: [pickFirstManager(context.topology, source.set), step.host],
+          },
         }),
     }))
   }
@@ -91,7 +100,7 @@ export const replaceClusterInstall: StepReplacer = ({ topology, facts }, source,
   const lostReleases = listRunningImagesLostByRestore(topology, facts, source)
   const swarm = buildRestoreSwarmStep(topology, { ...source, lostReleases }, needs, survivingWorkers)
   if (!ucp) return [...leaves, swarm]
-  const restored = buildRestoreUcpStep(topology, ucp, source, [swarm.id], survivingWorkers)
+  const restored = buildRestoreUcpStep(topology, ucp, source, swarm, survivingWorkers)
   return [...leaves, swarm, restored, ...(topology.dtr ? [buildLoginStep(ucp, restored)] : [])]
 }
 
@@ -142,7 +151,10 @@ export function mustSkipImageSnapshotRestore(
   const dtrTopology = asDtrTopology(topology)
   const { dtr, images } = source.set
   if (!dtrTopology || !dtr || images?.kind !== 'snapshot') return false
-  const isOwedByInterruptedRestore = checkHolds(buildSnapshotPendingCheck(dtr.host, source), facts)
+  const isOwedByInterruptedRestore = checkHolds(
+    buildSnapshotPendingCheck(pickFirstReplicaHost(topology, source.set), source),
+    facts,
+  )
   const { verdict } = diagnoseRegistry(readDtrMembership(dtrTopology, facts))
   return VERDICTS_OF_RUNNING_DTR.includes(verdict) && !isOwedByInterruptedRestore
 }

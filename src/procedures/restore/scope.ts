@@ -1,6 +1,6 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { mayHaveReplicaOnStoppedEngine, readDtrMembership } from '../../diagnosis/dtrMembers.ts'
-import { diagnoseHost } from '../../diagnosis/hosts.ts'
+import { diagnoseHost, findManagersWithQuorum } from '../../diagnosis/hosts.ts'
 import { findReplicasOlderThanBackup } from '../../diagnosis/outdatedReplicas.ts'
 import { diagnoseSwarm } from '../../diagnosis/swarm.ts'
 import { getUcpVersion } from '../../diagnosis/ucpNodes.ts'
@@ -16,6 +16,7 @@ import {
   interruptedRunQuery,
 } from '../../products/dtr/queries.ts'
 import { nameVolumeData, type Volume } from '../../products/volumes/declared.ts'
+import { managesSwarmOf, needsNewSwarm } from '../../diagnosis/backupOwner.ts'
 
 /** A restore brings back only the part that is lost. The other part may have changed in any way since the backup. */
 
@@ -23,7 +24,7 @@ import { nameVolumeData, type Volume } from '../../products/volumes/declared.ts'
 export function hasUcpSurvived({ ucp }: Topology, facts: Facts, backupSet: BackupSet): boolean {
   return (ucp?.managers ?? []).some(
     host =>
-      getSwarmField(facts, host, 'clusterId') === backupSet.swarm.clusterId &&
+      managesSwarmOf(facts, host, backupSet) &&
       diagnoseHost(facts, host).seesLeader &&
       getUcpVersion(host, facts) !== undefined,
   )
@@ -47,8 +48,18 @@ export function mustRestoreVolumesIntoRunningSwarm(
   return mustKeepSwarm && listMissingVolumes(topology, facts).some(({ volume }) => isInBackup(volume))
 }
 
+/** True if a plain swarm works, and has no use for the set's raft log. */
+function worksWithoutRaftLog(topology: Topology, facts: Facts, backupSet: BackupSet): boolean {
+  const working = findManagersWithQuorum(topology.swarm?.managers ?? [], facts)
+  return (
+    needsNewSwarm(topology, facts, backupSet) && working.some(host => managesSwarmOf(facts, host, backupSet))
+  )
+}
+
 export const hasClusterSurvived = (topology: Topology, facts: Facts, backupSet: BackupSet): boolean =>
-  hasUcpSurvived(topology, facts, backupSet) || mustRestoreVolumesIntoRunningSwarm(topology, facts, backupSet)
+  hasUcpSurvived(topology, facts, backupSet) ||
+  worksWithoutRaftLog(topology, facts, backupSet) ||
+  mustRestoreVolumesIntoRunningSwarm(topology, facts, backupSet)
 
 /** True if a host has a DTR replica that the restore must keep. */
 export function hasDtrSurvived(topology: Topology, facts: Facts, backupSet: BackupSet): boolean {
@@ -73,7 +84,10 @@ export function mustDtrChangesWaitForUcp(topology: Topology, facts: Facts, backu
   if (!dtrTopology) return false
   const hasDtrOutlivedUcp =
     !hasUcpSurvived(topology, facts, backupSet) && hasDtrSurvived(topology, facts, backupSet)
-  return hasDtrOutlivedUcp && !doDtrReplicasMatchPlaybook(dtrTopology, facts)
+  return (
+    hasDtrOutlivedUcp &&
+    (needsNewSwarm(topology, facts, backupSet) || !doDtrReplicasMatchPlaybook(dtrTopology, facts))
+  )
 }
 
 function doDtrReplicasMatchPlaybook(dtrTopology: DtrTopology, facts: Facts): boolean {

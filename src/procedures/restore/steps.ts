@@ -46,6 +46,7 @@ import { ucpConfigQuery } from '../../products/ucp/facts.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
 import type { Snapshot } from '../../products/backupSets/snapshot.ts'
 import { buildBackupRecord } from '../backup/verify.ts'
+import { listClusterManagers } from '../../compile/clusterSpec.ts'
 
 /** The data to restore alone, whether it is lost or not. */
 export interface RestoreScope {
@@ -67,8 +68,10 @@ export interface RestoreSource {
   readonly sha256: { readonly [part in PartName]?: string }
   readonly data?: readonly StoredDataPart[]
   readonly only?: RestoreScope
-  /** A later backup set whose swarm cannot come back, since its manager is gone. Absent if the operator named the set to restore. */
+  /** A later backup set whose swarm cannot come back, since its manager is gone. */
   readonly newerSwarmLeftOut?: BackupSet
+  /** True if the operator has chosen the set. */
+  readonly isNamed?: boolean
   /** True for a stage of a repair, which carries out no edit on a healthy member. */
   readonly isStage?: boolean
   readonly imagesMb?: number
@@ -125,6 +128,27 @@ export function buildFetchArchiveOp(source: RestoreSource, part: PartName): Op {
   }
 }
 
+/** Returns the manager on which a lost swarm comes back. */
+export function pickFirstManager(topology: Topology, { swarm }: BackupSet): HostName {
+  const managers = listClusterManagers(topology)
+  return managers.includes(swarm.host) ? swarm.host : (managers[0] ?? swarm.host)
+}
+
+/** Returns the host on which a lost DTR comes back. */
+export function pickFirstReplicaHost({ dtr }: Topology, backupSet: BackupSet): HostName {
+  return (dtr?.replicas.find(({ id }) => id === backupSet.dtr?.replicaId) ?? dtr?.replicas[0])?.host ?? ''
+}
+
+/** Records which backup is being restored. If the restore stops before DTR is back, `apply` then refuses to install an empty one. */
+export function buildRecordRestoreOp(backupSet: BackupSet, lostReleases: readonly object[] = []): Op {
+  const record = { ...buildBackupRecord(backupSet, true), ...(lostReleases.length > 0 && { lostReleases }) }
+  return {
+    write: `${BACKUP_RECORDS_DIR}/${backupSet.set}.json`,
+    content: `${JSON.stringify(record)}\n`,
+    mode: '0600',
+  }
+}
+
 /** Builds the step that restores the swarm on the host where it was backed up. That host becomes the only manager. */
 export function buildRestoreSwarmStep(
   topology: Topology,
@@ -132,7 +156,6 @@ export function buildRestoreSwarmStep(
   needs: readonly StepId[],
   survivingWorkers: readonly HostName[],
 ): Step {
-  const record = { ...buildBackupRecord(source.set, true), ...(lostReleases.length > 0 && { lostReleases }) }
   const { host, address } = source.set.swarm
   const folder = restoreFolderOf(source)
   const args = [folder, address]
@@ -155,13 +178,7 @@ export function buildRestoreSwarmStep(
       buildFetchArchiveOp(source, PART_WITH_UNLOCK_KEY),
       scriptOp(EXTRACT_UNLOCK_KEY, 'runbook-restore-key', [folder], 60),
       buildFetchArchiveOp(source, 'swarm'),
-      // Record on the manager which backup is being restored. If the restore stops before DTR is back,
-      // a later `apply` finds this record and refuses to install an empty DTR.
-      {
-        write: `${BACKUP_RECORDS_DIR}/${source.set.set}.json`,
-        content: `${JSON.stringify(record)}\n`,
-        mode: '0600',
-      },
+      buildRecordRestoreOp(source.set, lostReleases),
       // Nothing may follow, because a resumed run finds the goal met.
       {
         exec: { ...restore, stdin: buildNodeKeyRef(host, { folder }) },
@@ -198,10 +215,10 @@ export function buildRestoreUcpStep(
   topology: Topology,
   ucp: UcpSpec,
   source: RestoreSource,
-  needs: readonly StepId[],
+  { id: swarmStepId, host }: Step,
   survivingWorkers: readonly HostName[],
+  sans: readonly string[] = [],
 ): Step {
-  const { host } = source.set.swarm
   const folder = restoreFolderOf(source)
   return {
     ...stepDefaults,
@@ -210,7 +227,7 @@ export function buildRestoreUcpStep(
     title: `Restore UCP ${ucp.version} from set ${source.set.set} on ${host}`,
     section: 'Restore',
     host,
-    needs,
+    needs: [swarmStepId],
     requires: [
       engineRunningCheck(topology.docker, host),
       { fact: 'docker.swarm', host, is: { state: 'active', manager: true, quorum: true } },
@@ -231,6 +248,7 @@ export function buildRestoreUcpStep(
             ...['sh', '-c', FEED_ARCHIVE, 'runbook-restore-ucp', `${folder}/${archiveFileName('ucp')}`],
             ...buildInstallerRunArgs(['-i', '--log-driver', 'none']),
             ...[ucp.image, 'restore', ...pickExtraFlags(ucp, ['--force-minimums'])],
+            ...sans.flatMap(san => ['--san', san]),
           ],
         },
         timeoutSeconds: 3600,

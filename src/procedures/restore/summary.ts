@@ -77,6 +77,8 @@ function listContents(source: RestoreSource, pending: readonly Step[]) {
     ({ part }) => backupSet.parts.includes(part) || (part === 'images' && hasSnapshot),
   )
   const clusterContents = partsInBackup.map(({ part, data: name, kinds }) => {
+    if (part === 'swarm' && pending.some(({ kind }) => kind === 'restore.newSwarm'))
+      return { name: 'the swarm, made anew from the playbook', isRestored: true }
     const isRestored = pending.some(step => kinds.includes(step.kind))
     const laterSet = isRestored && part === 'swarm' && backupSet.swarm.laterSet
     return { name: laterSet ? `${name}, from the later set ${laterSet}` : name, isRestored }

@@ -36,7 +36,7 @@ import { pickStackManager } from '../apply/stacks/observation.ts'
 import { isWithItsService } from '../apply/volumes/placement.ts'
 import { splitOffDownload } from './download.ts'
 import { buildFillOps, type VolumeRestore, findDumpLoadCommands, listDiskSpaceArgs } from './fillVolume.ts'
-import { LEFT_BEHIND, restoreFolderOf, type RestoreSource, SET_ASIDE } from './steps.ts'
+import { LEFT_BEHIND, restoreFolderOf, type RestoreSource, SET_ASIDE, pickFirstManager } from './steps.ts'
 import { chooseVolumeTargets, isSwarmLost, type VolumeTarget } from './volumeTargets.ts'
 
 const LONG_TIMEOUT = { timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS }
@@ -44,8 +44,7 @@ const LONG_TIMEOUT = { timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS }
 /** Returns the manager through which the volumes are restored. A restored swarm has only one at first. */
 export function pickRestoreManager(topology: Topology, facts: Facts, source: RestoreSource): HostName {
   if (!isSwarmLost(topology, facts)) return pickStackManager(topology, facts)
-  const { host: backedUpManager } = source.set.swarm
-  return topology.docker.hosts.includes(backedUpManager) ? backedUpManager : pickStackManager(topology, facts)
+  return pickFirstManager(topology, source.set)
 }
 
 /** Builds the steps that stop the services, restore the volumes, start the services and count their data, without their order. */

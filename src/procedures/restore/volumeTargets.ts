@@ -27,6 +27,7 @@ import { fitsNode } from '../apply/volumes/placement.ts'
 import { canRestoreVolumeFromPart, explainWhyDumpCannotBeLoaded } from './fillVolume.ts'
 import { listWipedWorkersSafeToRejoin } from './rejoinWorkers.ts'
 import { type RestoreSource, SEE_OTHER_SETS } from './steps.ts'
+import { needsNewSwarm } from '../../diagnosis/backupOwner.ts'
 
 type Located = ReturnType<typeof locateVolumes>[number]
 
@@ -35,7 +36,7 @@ export interface VolumeTarget {
   readonly volume: Located['volume']
   readonly part: StoredDataPart
   readonly host: HostName
-  /** True if the data has moved to this host since the backup. It stays, and the restored swarm is told of it. */
+  /** True if this host has newer data, of which the restored swarm does not know. The data stays, and the swarm is told. */
   readonly hasMovedHere?: true
 }
 
@@ -89,7 +90,8 @@ function chooseTarget(
   const unread = mayHaveSurvived && findHostWithUnreadableCopy(topology, facts, located, part, eligibleHosts)
   if (unread) return explainWhyHostMayHideNewerData(facts, located, unread)
   const survivor = findHostWithNewerDataThanBackup(topology, facts, located, part, source)
-  if (survivor === part.host && listNodeHosts(topology).includes(survivor)) return undefined
+  const doesSwarmKnowHost = survivor === part.host && !needsNewSwarm(topology, facts, source.set)
+  if (doesSwarmKnowHost && listNodeHosts(topology).includes(survivor)) return undefined
   if (survivor && eligibleHosts.includes(survivor))
     return { located, volume, part, host: survivor, hasMovedHere: true }
   if (survivor)

@@ -37,6 +37,8 @@ import type { RestoreSource } from './steps.ts'
 import { buildVolumeRestoreSteps, listServicesToStopForRestore, pickRestoreManager } from './volumeSteps.ts'
 import { chooseVolumeTargets } from './volumeTargets.ts'
 import { buildLeaveLostSwarmStep, isWorkerOfBackedUpManager } from './leaveLostSwarm.ts'
+import { isMissingFromNewSwarm, withReleaseOfBackup } from './releaseOfBackup.ts'
+import { needsNewSwarm } from '../../diagnosis/backupOwner.ts'
 
 const isStop = ({ kind }: Step): boolean => kind === 'volume.stop'
 
@@ -109,7 +111,8 @@ export function stopServicesFirst(
 ): readonly Step[] {
   const { topology, facts, after } = context
   const stop = buildVolumeRestoreSteps(topology, facts, source).find(isStop)
-  if (!stop) return steps
+  // A new swarm gets its services without tasks.
+  if (!stop || steps.some(({ kind }) => kind === 'restore.newSwarm')) return steps
   const swarm = steps.find(({ kind }) => kind === 'restore.swarm')
   const mustWait = ({ needs }: Step): boolean => !swarm || needs.includes(swarm.id)
   // The restored manager starts its tasks at once.
@@ -171,8 +174,11 @@ export function planStacksOfRestore(context: Context, source: RestoreSource) {
   const unsafeStacks = listStacksUnsafeToRedeploy(topology, facts, source)
   const targets = isBeforeFirstQuery(facts) ? [] : chooseVolumeTargets(topology, facts, source).targets
   const stacks = (topology.stacks ?? []).map((written): StackSpec => {
+    const released = isMissingFromNewSwarm(topology, facts, source.set, written)
+      ? withReleaseOfBackup(topology, written, source.set, listServicesOutlivingManagers(topology, facts))
+      : written
     // A command before a release would not find its database, which is yet to be restored.
-    const stack = written.beforeRelease ? { ...written, beforeRelease: {} } : written
+    const stack = written.beforeRelease ? { ...released, beforeRelease: {} } : released
     const held = listServicesToStopForRestore(targets).filter(service => service.stack.name === stack.name)
     if (held.length === 0 || unsafeStacks.includes(written)) return stack
     return { ...stack, stopped: Object.fromEntries(held.map(one => [one.key, buildHeldLabel(one)])) }
@@ -215,6 +221,7 @@ function listStacksUnsafeToRedeploy(
     Object.keys(source.set.services ?? {}).some(service => service.startsWith(`${name}_`))
   return (topology.stacks ?? []).filter(stack => {
     if (stack.release !== undefined) return true
+    if (isMissingFromNewSwarm(topology, facts, source.set, stack)) return false
     if (source.isStage && isInSet(stack) && edited.some(one => one.stack === stack.name)) return true
     const lacksData = stackNames.includes(stack.name)
     if (runningServices) return lacksData && runningServices.some(service => service.stack === stack.name)
@@ -249,7 +256,7 @@ const withoutDigest = (image: string | undefined) => image?.split('@')[0]
 export function listRunningImagesLostByRestore(topology: Topology, facts: Facts, source: RestoreSource) {
   const { services: imagesInBackup } = source.set
   const isWholeRestore = source.only === undefined
-  if (!isWholeRestore || !imagesInBackup) return []
+  if (!isWholeRestore || !imagesInBackup || needsNewSwarm(topology, facts, source.set)) return []
   const notRedeployed = listStacksUnsafeToRedeploy(topology, facts, source).map(({ name }) => name)
   const services = listServicesOutlivingManagers(topology, facts)
   return services.flatMap(({ stack, service, playbookImage, runningImages }) => {
@@ -268,7 +275,7 @@ function warnOfOtherRelease(topology: Topology, facts: Facts, source: RestoreSou
   const isSwarmLost = running === null || readVolumeUses(topology, facts) === null
   return observeStacks(topology, facts).flatMap(({ spec, services }) => {
     const stack = spec.name
-    const isKept = keeping.includes(stack)
+    const isKept = keeping.includes(stack) || isMissingFromNewSwarm(topology, facts, source.set, spec)
     const differences = services.flatMap(({ name, image: declared }) => {
       const fullName = `${stack}_${name}`
       const next = isSwarmLost ? declared : running?.find(service => service.name === fullName)?.image

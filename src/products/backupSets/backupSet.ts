@@ -38,11 +38,17 @@ export interface BackupSet {
   readonly parts: readonly PartName[]
   /** The product versions that ran when the backup was made; '' if unknown. */
   readonly versions: { readonly engine: string; readonly ucp: string; readonly dtr: string }
-  /** The manager that was backed up; a restore needs the same address. All fields are '' without a swarm. */
+  /** The manager that was backed up; its raft log works only at that address. All fields are '' without a swarm. */
   readonly swarm: {
     readonly host: string
     readonly address: string
     readonly clusterId: string
+    /** The id of the cluster's first swarm, if a restore has made this one in its place. */
+    readonly origin?: string
+    /** True if the cluster was reset before this swarm was made, which so owes no earlier data. */
+    readonly followsReset?: true
+    /** What only the raft log has, and no playbook, such as 'service cron'. Older backup sets do not say. */
+    readonly undeclared?: readonly string[]
     /** The playbook's managers that the swarm had gone on without. Their state is older than this backup. */
     readonly withoutManagers?: readonly string[]
     /** The later backup set from which a restore takes the swarm. It is never stored. */
@@ -72,6 +78,8 @@ export interface BackupSet {
   readonly addresses?: readonly string[]
   /** The images that the stacks ran with, by service. */
   readonly services?: { readonly [service: string]: string }
+  /** The values that the swarm had for `keep.variables`, by stack. Only single words, such as tags, are stored. */
+  readonly variables?: { readonly [stack: string]: { readonly [variable: string]: string } }
 }
 
 /** A data part with the checksum, size and count from its record in the store. */
@@ -90,6 +98,9 @@ export interface StoredDataPart extends DataPart {
 }
 
 export const getBackupName = ({ set: name }: BackupSet): string => name
+
+/** Returns the id that the backed-up swarm shares with those that restores have made in its place; '' without a swarm. */
+export const getSwarmOrigin = ({ swarm }: BackupSet): string => swarm.origin ?? swarm.clusterId
 
 /** Returns an id of the cluster that was backed up, or '' if the backup has none. Two clusters may have the same name. */
 export function identifyCluster({ swarm, registry, addresses }: BackupSet): string {

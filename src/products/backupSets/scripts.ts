@@ -141,3 +141,5 @@ export const EXTRACT_UNLOCK_KEY = `umask 077
 names=$(tar -tf "$1/papers.tar") || exit
 if printf '%s\\n' "$names" | grep -qx 'unlock-key'; then tar -C "$1" -xf "$1/papers.tar" unlock-key || exit; fi
 rm -f "$1/papers.tar"`
+
+export const DETACH_REPLICA = embedScript('products/backupSets/detachReplica.sh')

@@ -13,10 +13,8 @@ export function engineQuery({ docker }: Pick<Topology, 'docker'>, host: HostName
 }
 
 /** Returns an id, address or setting of the host's swarm node. The node's state is for the diagnosis to judge. */
-export function getSwarmField<Name extends 'nodeId' | 'nodeAddr' | 'clusterId' | 'autolock' | 'error'>(
-  facts: Facts,
-  host: HostName,
-  name: Name,
-): Swarm[Name] | undefined {
+export function getSwarmField<
+  Name extends 'nodeId' | 'nodeAddr' | 'clusterId' | 'origin' | 'autolock' | 'error',
+>(facts: Facts, host: HostName, name: Name): Swarm[Name] | undefined {
   return lookUpAnswer(swarmQuery(host), facts)?.[name]
 }

@@ -33,6 +33,8 @@ export type Swarm = {
   readonly nodeAddr: string | null
   /** The swarm's cluster id. Null on workers, because only managers know it. */
   readonly clusterId: string | null
+  /** The id of the cluster's first swarm, if a restore has made this one in its place. */
+  readonly origin?: string
   readonly manager: boolean
   readonly worker: boolean
   /** True if the host is a manager and sees a leader. */
@@ -43,6 +45,9 @@ export type Swarm = {
   /** The engine's error message while the swarm is locked or failed. */
   readonly error?: string | null
 }
+
+/** The label of a swarm that has `Swarm.origin`. */
+export const ORIGIN_LABEL = 'runbook.origin'
 
 const NOT_IN_SWARM: Swarm = {
   state: 'inactive',
@@ -59,7 +64,7 @@ export const swarmStateFact: Fact<Swarm> = {
   name: 'docker.swarm',
   subject: (_, host) => `the swarm on ${host}`,
   about:
-    'The swarm as this host knows it: {state, nodeId, nodeAddr, clusterId, manager, worker, quorum, managers}, where state is locked or error also {error}, and on managers of a swarm with autolock {autolock: true}.',
+    'The swarm as this host knows it: {state, nodeId, nodeAddr, clusterId, manager, worker, quorum, managers}, where state is locked or error also {error}, on managers of a swarm with autolock {autolock: true}, and of one that a restore has made anew {origin}.',
   scope: 'cluster',
   picks: {
     nodeAddr: `sed -n 's/.*"NodeAddr":"\\([^"]*\\)".*/\\1/p'`,
@@ -79,11 +84,13 @@ export const swarmStateFact: Fact<Swarm> = {
     const managers = (Array.isArray(remote) ? (remote as readonly Json[]) : []).flatMap(
       peer => nonEmptyStringOrNull(getProperty(peer, 'Addr')) ?? [],
     )
+    const origin = stringOrEmpty(objectOrEmpty(getNestedField(info, 'Cluster.Spec.Labels'))[ORIGIN_LABEL])
     return {
       state,
       nodeId: nonEmptyStringOrNull(getProperty(info, 'NodeID')),
       nodeAddr: nonEmptyStringOrNull(getProperty(info, 'NodeAddr')),
       clusterId: nonEmptyStringOrNull(getNestedField(info, 'Cluster.ID')),
+      ...(/^\w+$/.test(origin) && { origin }),
       manager,
       worker: state === 'active' && !manager,
       quorum: manager && nonEmptyStringOrNull(getProperty(info, 'Error')) === null,

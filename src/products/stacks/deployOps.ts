@@ -147,7 +147,7 @@ function renderEnvWrapper(names: readonly string[], { secretVariables }: Declare
  * Puts the digests into a Compose file's text. A further file cannot do this: Docker's client would merge each service with
  * it, and then keep only one of the ports that have the same number, such as 53/tcp and 53/udp.
  */
-function pinImages(text: string, pins: readonly Pin[]): string {
+export function pinImages(text: string, pins: readonly Pin[]): string {
   const edits = new Map(pins.map(({ start, end, image }) => [start, { end, value: image }]))
   if (edits.size > 0 && text.includes('&')) {
     const document = parseDocument(text, { schema: 'failsafe', uniqueKeys: false, logLevel: 'silent' })

@@ -135,11 +135,7 @@ export function simulateUcpRestore(
   if (engine.containers['ucp']) return exit(125, '', nameConflictMessage())
   const membership = findSwarmOfHost(simulation, host)
   if (!membership) return fatalExit('not modelled: a restore that makes a swarm')
-  // The UCP of managers that were given up runs in their own swarm, where the installer does not look.
-  const runsInFormerSwarm = Object.keys(simulation.hosts).some(name =>
-    findSwarmOfHost(simulation, name)?.id.startsWith(`${membership.id}-as-it-was`),
-  )
-  if (membership.swarm.agents.length > 0 || (simulation.shared['ucp'] !== undefined && !runsInFormerSwarm))
+  if (membership.swarm.agents.length > 0)
     return fatalExit('UCP is already installed on this cluster: uninstall it first')
   const state = readJsonFromTar(simulation, host, file, /etcd\.backup\.db$/) as SimulatedUcp | undefined
   if (state === undefined) return fatalExit('unable to parse the backup file')

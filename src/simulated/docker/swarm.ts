@@ -81,6 +81,7 @@ export function simulateSwarmInfo(simulation: Simulation, host: string): object 
       ID: id.replace(/(-as-it-was)+$/, ''),
       Version: { Index: 10 },
       Spec: {
+        ...(swarm.labels && { Labels: swarm.labels }),
         Raft: { SnapshotInterval: 10_000 },
         EncryptionConfig: { AutoLockManagers: swarm.unlockKey !== undefined },
       },
@@ -109,7 +110,11 @@ export function simulateSwarmCommand(
   const swarm = findSwarmOfHost(simulation, host)?.swarm
   const toRow = (Name: string) => ({ Name })
   const printNames = (names: readonly string[]): Exit => printRows(args, names.map(toRow), ['Name'])
-  if (noun === 'network' && verb === 'ls') return printNames(['bridge', ...(swarm?.networks ?? [])])
+  if (noun === 'network' && verb === 'ls')
+    return printNames([
+      'bridge',
+      ...new Set([...(swarm?.networks ?? []), ...Object.keys(swarm?.sharedNetworks ?? {})]),
+    ])
   const createsNetwork = noun === 'network' && verb === 'create'
   if (!createsNetwork && !['swarm', 'node', 'config', 'service'].includes(noun ?? '')) return undefined
   const rejection = rejectUnlessActiveManager(host, simulation)
@@ -220,6 +225,7 @@ function simulateSwarmInit(args: readonly string[], host: string, simulation: Si
 }
 
 interface SwarmRequest {
+  Spec?: { Labels: { [name: string]: string } }
   readonly AdvertiseAddr?: string
   readonly Availability?: SimulatedNode['availability']
   readonly DefaultAddrPool?: string[]
@@ -237,6 +243,7 @@ function simulateSwarmInitApi(body: string, host: string, simulation: Simulation
   const { DefaultAddrPool, SubnetSize, DataPathPort } = request
   startSwarm(simulation, host, resolveAdvertiseAddress(request, host, simulation))
   const swarm = findSwarmOfHost(simulation, host)?.swarm
+  if (swarm && request.Spec) swarm.labels = request.Spec.Labels
   if (swarm && DefaultAddrPool) swarm.pools = DefaultAddrPool
   if (swarm && SubnetSize !== undefined) swarm.subnetSize = SubnetSize
   if (swarm && DataPathPort !== undefined) swarm.dataPathPort = DataPathPort

@@ -95,6 +95,7 @@ export interface SimulatedSwarm {
   configs: { [name: string]: string }
   /** Address pools given to `swarm init`; undefined means Docker's default. */
   pools?: string[]
+  labels?: { [name: string]: string }
   subnetSize?: number
   dataPathPort?: number
   agents: SimulatedGlobalService[]

@@ -5,27 +5,17 @@ import type { WaitForSpec } from '../../playbook/steps.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { buildCommandCheck } from './command.ts'
 import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
+import { createPortProbe } from '../../os/openPort.ts'
 
 const PROBE_SECONDS = 5
 const FINAL_RECHECK_SECONDS = 5
 
-/** Requires bash on the host. */
 export const portFact: Fact = {
   name: 'step.port',
   subject: (args, host) => `port ${formatJsonValue(getProperty(args, 'port'))}, seen from ${host}`,
   about: 'Whether args {address} accepts TCP connections on args {port}, as seen from the host: {open}.',
   scope: 'cluster',
-  probe: args => ({
-    argv: [
-      ...['timeout', String(PROBE_SECONDS), 'bash', '-c', 'exec 3<>"/dev/tcp/$0/$1"'],
-      ...[requireStringArg(args, 'address'), requireStringArg(args, 'port')],
-    ],
-  }),
-  parse({ code, stderr }) {
-    if (code === 0) return { open: true }
-    // A timeout (124) or a connection error means closed. Other failures, such as a missing bash, are inconclusive.
-    return code === 124 || (code === 1 && /\/dev\/tcp\/|connect/.test(stderr)) ? { open: false } : undefined
-  },
+  ...createPortProbe(PROBE_SECONDS),
 }
 
 /** Requires curl on the host. */

@@ -62,8 +62,8 @@ export async function verifyBackupForRestore(
   if (failedTrial !== undefined) log?.(`warning: in set ${summary.name}, ${sanitizeOutput(failedTrial)}`)
   const problems = allProblems.filter(({ file }) => isFileNeeded(summary, file, wanted))
   if (backupSet !== undefined && problems.length === 0) {
-    const source = describeRestoreSource(spec, summary, backupSet)
-    return wanted ? source : withLaterCopies(opened, source, options, name !== undefined)
+    const source = { ...describeRestoreSource(spec, summary, backupSet), isNamed: name !== undefined }
+    return wanted ? source : withLaterCopies(opened, source, options)
   }
 
   const backupSets = await listBackupsIfPossible(opened)
@@ -89,7 +89,6 @@ async function withLaterCopies(
   backups: Backups,
   source: RestoreSource,
   options: CheckOptions,
-  isBackupNamed: boolean,
 ): Promise<RestoreSource> {
   const { topology } = backups.playbook
   if (!source.data?.length && !topology.swarm) return source
@@ -110,17 +109,7 @@ async function withLaterCopies(
   }
 
   const leftOut = newestSwarm === withSwarm ? undefined : newestSwarm?.set
-  if (leftOut && isBackupNamed) {
-    const { host, address } = leftOut.swarm
-    options.log?.(
-      `the later set ${leftOut.set} has a newer copy of the swarm, whose new configs and secrets this restore leaves out. To get them, first list ${host} (${address}) in swarm.managers again`,
-    )
-  }
-  const withData = {
-    ...source,
-    data,
-    ...(leftOut && !isBackupNamed && { newerSwarmLeftOut: leftOut }),
-  }
+  const withData = { ...source, data, ...(leftOut && { newerSwarmLeftOut: leftOut }) }
   const isSwarmUsable =
     withSwarm && (await canUse(withSwarm, 'the swarm', file => SWARM_FILES.includes(file)))
   if (!isSwarmUsable) return withData

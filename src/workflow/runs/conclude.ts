@@ -24,6 +24,14 @@ const PARTIAL_RESTORE_KINDS = ['restore.path', 'restore.repository', 'restore.im
 
 /** Reminders for users after a restore, by the kind of step. */
 const REMINDERS = new Map([
+  [
+    'restore.newSwarm',
+    'The swarm is new: point DNS, firewalls and monitoring at its machines, and keep the old ones off.',
+  ],
+  [
+    'swarm.autolock',
+    'The unlock key is new: store what `docker swarm unlock-key` prints, before a manager restarts.',
+  ],
   ['restore.ucp', 'UCP was restored: every user must download a new client bundle.'],
   ['restore.dtr', 'DTR was restored: download its vulnerability database again.'],
 ])

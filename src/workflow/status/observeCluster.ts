@@ -26,6 +26,7 @@ import { listBrokenHosts } from '../../procedures/catalog/healthyMembers.ts'
 import type { Finding } from '../../findings/finding.ts'
 import { askTwice, repeatFailedQueries } from '../observe/askTwice.ts'
 import { warnOfUnansweredQueries } from '../../diagnosis/unanswered.ts'
+import { adviseOnUnrestoredVolumes } from './unrestoredVolumes.ts'
 
 /** One observation of a cluster, with its diagnosis and the open connection on which further plans can be made. */
 export interface StatusContext extends Pick<Observation, 'facts' | 'unreachable'> {
@@ -117,6 +118,7 @@ export async function observeCluster(
       hasDrift: listDrift(observation).length > 0,
       edit: playbook.baseline?.edit,
       isEditEntangled: hasClash || playbook.baseline?.isEntangled,
+      unrestoredAdvice: await adviseOnUnrestoredVolumes(playbook, facts, connection, io),
       loginHelp: [...unreachable.values()].find(isLoginRefused)?.help,
     },
   )

@@ -379,18 +379,11 @@ it('builds the cluster from it when all is gone: same tags, login works, a secon
   Object.assign(cluster.simulation.shared, bare.shared)
   const path = join(cluster.folder, 'minimal.yml')
   const playbook = readFileSync(path, 'utf8')
-  for (const [from, to, code] of [
-    [/version: 2\.7\.6/, 'version: 2.7.5', 'RB0531'],
-    [/198\.51\.100\.11/, '198.51.100.99', 'RB0532'],
-  ] as const) {
-    const changed = playbook.replace(from, to)
-    expect(changed).not.toBe(playbook)
-    writeFileSync(path, changed)
-    await expect(cluster.run(io => restore({ ...back, dryRun: true }, io))).rejects.toMatchObject({
-      exit: 'refused',
-      message: expect.stringContaining(code) as string,
-    })
-  }
+  writeFileSync(path, playbook.replace('version: 2.7.6', 'version: 2.7.5'))
+  await expect(cluster.run(io => restore({ ...back, dryRun: true }, io))).rejects.toMatchObject({
+    exit: 'refused',
+    message: expect.stringContaining('RB0531') as string,
+  })
   writeFileSync(path, playbook)
   await expect(cluster.run(io => restore({ ...back, yesName: 'other' }, io))).rejects.toMatchObject({
     exit: 'unanswered',

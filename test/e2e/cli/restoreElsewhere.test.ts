@@ -66,16 +66,3 @@ it('a restore that changes nothing claims nothing, and leaves out a DTR that its
   expect(text).toMatch(/comes back: nothing.*leaves out the edit of dtr/)
   expect(text).not.toContain('restored')
 })
-
-it.each([
-  ['UCP', UCP, DTR],
-  ['a swarm', SWARM, STACK],
-])('a restore of %s on hosts with other names is refused, and names a way', async (_, cluster, addition) => {
-  const site = await openSecondSite(cluster, addition, asSpareHosts)
-  rewritePlaybook(site, text => text + asSpareHosts(addition))
-  for (const flags of ['--dry-run --commands', '--dry-run --output json', '--yes-name site']) {
-    const { code, text } = await site.type(`runbook restore site.yml ${flags}`)
-    expect(code, text).toBe(12)
-    expect(text).toMatch(/RB0532.*in a network of their own/)
-  }
-})

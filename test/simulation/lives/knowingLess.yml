@@ -1,9 +1,6 @@
 # The situations of knowingLess.ts. Each has the events of a life, and then the command whose plan is judged.
 # The key says how that plan ends while all queries are answered: refused with this finding, or accepted.
-RB0532:
-  [
-    'volumes: set hosts.m1 "198.51.100.91"; set hosts.m2 "198.51.100.92"; set hosts.m3 "198.51.100.93"; lose-all-hosts; restore',
-  ]
+RB0532: ['swarm-ha: set swarm.managers ["m1","m2","m4"]; apply --prune; lose-all-hosts; restore']
 RB0534: ['swarm-ha: replace-disk m2; replace-disk m3; restore']
 RB0539: ['swarm-ha: stop m1 docker; stop m2 docker; backup create']
 RB0806: ['dtr-ha: wipe-replica d1; wipe-replica d2; wipe-replica d3; apply']

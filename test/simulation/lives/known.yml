@@ -1254,12 +1254,18 @@ stopped managers that a failed apply has joined are started by a repair:
 a lost swarm comes from a later marked set whose manager was removed since:
   - 'volumes: set swarm.managers ["m1"]; apply --prune; backup create; set swarm.managers ["m1","m2","m3"]; apply; days-pass 1; delete-volume w2 store_uploads; backup create; restore --volume store_uploads; set swarm.managers ["m1"]; apply --prune; replace-disk m1'
   - status RB1120 next:explain:RB0532; person fit backup; restore 0 restore.swarm@m3
-a lost swarm comes from a later marked set whose manager has left the playbook:
-  - 'volumes: set swarm.managers ["m1"]; apply --prune; backup create; set swarm.managers ["m1","m2","m3"]; apply; days-pass 1; delete-volume w2 store_uploads; backup create; restore --volume store_uploads; set swarm.managers ["m1"]; apply --prune; set hosts.m3 null; replace-disk m1'
-  - status RB1120 next:explain:RB0532; person fit backup; restore 0 restore.swarm@m3
+a lost swarm comes from the earlier set if the later one's manager has left the playbook:
+  - 'volumes: set swarm.managers ["m1"]; apply --prune; backup create; set swarm.managers ["m1","m2","m3"]; apply; days-pass 1; delete-volume w2 store_uploads; backup create; restore --volume store_uploads; set swarm.managers ["m1"]; apply --prune; set hosts.m3 "198.51.100.99"; replace-disk m1'
+  - restore 0 restore.swarm@m1; never person fit backup
 a restore that names no set is refused if it would leave out the later swarm of a former manager:
-  - 'volumes: set swarm.managers ["m1"]; apply --prune; backup create; set swarm.managers ["m1","m2","m3"]; apply; days-pass 1; delete-volume w2 store_uploads; backup create; restore --volume store_uploads; set swarm.managers ["m1"]; apply --prune; set hosts.m3 null; replace-disk m1; restore'
+  - 'volumes: set swarm.managers ["m1"]; apply --prune; backup create; set swarm.managers ["m1","m2","m3"]; apply; days-pass 1; delete-volume w2 store_uploads; backup create; restore --volume store_uploads; set swarm.managers ["m1"]; apply --prune; replace-disk m1; restore'
   - restore 12 RB0532; person fit backup; restore 0 restore.swarm@m3
+a swarm with volumes comes back without the manager that was backed up:
+  - 'volumes: backup create; lose-all-hosts; set swarm.managers ["m1"]; set hosts.m3 null; set hosts.m2 null'
+  - restore 0 restore.newSwarm@m1 volume.restore; never person
+DTR outlives all its managers, and gets others:
+  - 'dtr-ha: replace-disk m1; replace-disk m2; replace-disk m3; set ucp.managers ["m1","m4","m5"]; set hosts.m3 null; set hosts.m2 null'
+  - restore 0 restore.newSwarm@m1; never restore.dtr; never apply ucp.sans
 a repair joins no manager whose CA would break the logins of DTR:
   - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; set ucp.managers ["m1"]; apply; stop d3 docker; set ucp.managers ["m3","m4","m5"]'
   - apply 0 dtr.reconfigure ucp.join@m4; never converge

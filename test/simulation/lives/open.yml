@@ -1,7 +1,5 @@
 # The open lives: each fault as "RULE: WORDS" (judge/rules.ts), its shortest life, then the other lives of CI that show it.
 # CI fails if a listed life no longer shows its fault, or if any life shows a fault that is not listed for it.
 # `npm run lives -- --ci --update` rewrites this file.
-'refusal: a permitted edit has to be taken back: status reports RB0840 and RB1120':
-  - 'volumes: set swarm.managers ["m1"]; apply --prune; backup create; set swarm.managers ["m1","m2","m3"]; apply; days-pass 1; delete-volume w2 store_uploads; backup create; restore --volume store_uploads; set swarm.managers ["m1"]; apply --prune; set hosts.m3 "198.51.100.99"; replace-disk m1'
 'refusal: a permitted edit has to be taken back: status reports RB1442 and RB1445, and repair fails at swarm.join':
   - 'volumes: backup create; set stacks.store.variables.ORDERS_ON "node.role == worker"; lose-all-hosts; stop-engines; power-off m1; follow-advice; power-cut; set stacks.store.variables.UPLOADS_ON "node.role == worker"; set swarm.workers ["w2","w3"]; replace-disk w2; stop-engines; replace-disk w3; next-run fails 24 0; follow-advice'

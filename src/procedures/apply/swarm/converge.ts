@@ -39,7 +39,7 @@ export const convergeSwarm: StepPlanner = ({ topology, facts, after }) => {
   const nodes = indexCurrentSwarmNodesByHostname(swarm, facts)
   const removalSteps = buildRemoveDeadNodeSteps({ topology, facts }, after)
   const afterRemovals = removalSteps.length > 0 ? removalSteps.slice(-1).map(step => step.id) : after
-  const memberSteps = [buildInitSwarmStep(topology, swarm, primary, afterRemovals)]
+  const memberSteps = [buildInitSwarmStep(topology, primary, afterRemovals)]
   const afterPrevious = (): readonly StepId[] => memberSteps.slice(-1).map(step => step.id)
   for (const host of swarm.managers.filter(manager => manager !== primary)) {
     const node = nodes.get(host)
@@ -96,15 +96,16 @@ function buildJoinStep(
 }
 
 /** Creates the swarm through the Docker Engine API, because `docker swarm init` would print the secret join token. */
-function buildInitSwarmStep(
+export function buildInitSwarmStep(
   topology: Topology,
-  spec: SwarmSpec,
   host: HostName,
   needs: readonly StepId[],
+  labels?: { readonly [name: string]: string },
 ): Step {
-  const { dataPathPort, defaultAddrPool, defaultAddrPoolMaskLength: maskLength } = spec
+  const { dataPathPort, defaultAddrPool, defaultAddrPoolMaskLength: maskLength } = topology.swarm ?? {}
   const body = {
     ListenAddr: SWARM_LISTEN_ADDRESS,
+    ...(labels && { Spec: { Labels: labels } }),
     ...buildSwarmInitOrJoinRequestFields(topology, host),
     ...(dataPathPort !== undefined && { DataPathPort: dataPathPort }),
     ...(defaultAddrPool && { DefaultAddrPool: defaultAddrPool }),

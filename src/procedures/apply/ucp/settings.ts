@@ -89,33 +89,37 @@ export function buildAddCertificateNamesSteps(
     wereNamesAddedAfterInstall && certificateOf(host) === null
   const toReissue = ucp.managers.filter(host => lacksNames(host) || willJoinWithoutNames(host))
   const steps = toReissue.map((host): Step => {
-    const names = [...new Set([...addedNamesOf(host), ...ucp.sans])]
-    const label = `com.docker.ucp.SANs=${names.join(',')}`
-    const goal = [
-      { ...ucpWebCertificateQuery(ucp, host), is: { missing: [] } },
-      buildUcpHealthyCheck(ucp, host),
-    ]
-    return {
-      ...stepDefaults,
-      id: `ucp.sans@${host}`,
-      kind: 'ucp.sans',
-      title: `Reissue ${host}'s certificate with all names in the playbook`,
-      section: SECTION,
-      host,
-      needs: [],
-      requires: [buildUcpHealthyCheck(ucp, host)],
-      goal,
-      ...(willJoinWithoutNames(host) && { mayFollow: { checks: goal, hosts: [host] } }),
-      run: [
-        {
-          exec: { argv: ['docker', 'node', 'update', '--label-add', label, buildNodeIdRef(host)] },
-          timeoutSeconds: 60,
-          ...(host === primaryManager ? {} : { on: primaryManager }),
-        },
-      ],
-      withinSeconds: 600,
-      takes: { p50Seconds: 60, p90Seconds: 300 },
-    }
+    const step = buildReissueCertificateStep(ucp, host, primaryManager, addedNamesOf(host))
+    return willJoinWithoutNames(host) ? { ...step, mayFollow: { checks: step.goal, hosts: [host] } } : step
   })
   return chainSteps(after, steps)
+}
+
+export function buildReissueCertificateStep(
+  ucp: UcpSpec,
+  host: HostName,
+  primaryManager: HostName,
+  addedNames: readonly string[] = [],
+): Step {
+  const label = `com.docker.ucp.SANs=${[...new Set([...addedNames, ...ucp.sans])].join(',')}`
+  return {
+    ...stepDefaults,
+    id: `ucp.sans@${host}`,
+    kind: 'ucp.sans',
+    title: `Reissue ${host}'s certificate with all names in the playbook`,
+    section: SECTION,
+    host,
+    needs: [],
+    requires: [buildUcpHealthyCheck(ucp, host)],
+    goal: [{ ...ucpWebCertificateQuery(ucp, host), is: { missing: [] } }, buildUcpHealthyCheck(ucp, host)],
+    run: [
+      {
+        exec: { argv: ['docker', 'node', 'update', '--label-add', label, buildNodeIdRef(host)] },
+        timeoutSeconds: 60,
+        ...(host === primaryManager ? {} : { on: primaryManager }),
+      },
+    ],
+    withinSeconds: 600,
+    takes: { p50Seconds: 60, p90Seconds: 300 },
+  }
 }

@@ -1,0 +1,64 @@
+// The guards of a restore that goes without the newest raft log.
+import { type RestoreSource, pickFirstManager } from './steps.ts'
+import type { BackupSet } from '../../products/backupSets/backupSet.ts'
+import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { getClusterSectionName, getClusterSpec } from '../../compile/clusterSpec.ts'
+import { isBackupOf, managesSwarmOf, needsNewSwarm } from '../../diagnosis/backupOwner.ts'
+import { lacksManagerState } from '../../diagnosis/orphans.ts'
+import { listAnsweringHosts } from '../../plan/factChanges.ts'
+import { managerPortQuery } from '../../products/docker/managerPort.ts'
+
+const isSwarmGone = (topology: Topology, facts: Facts): boolean =>
+  getClusterSpec(topology)?.managers.every(host => lacksManagerState(topology, facts, host)) === true
+
+/** Asks whether the swarm that a new one would replace is still there. A copy under another name replaces nothing. */
+export function listFormerManagerQueries(topology: Topology, facts: Facts, backupSet: BackupSet) {
+  const replacesSwarm = needsNewSwarm(topology, facts, backupSet) && isBackupOf(topology, backupSet, 'name')
+  if (!replacesSwarm || !isSwarmGone(topology, facts)) return []
+  return [managerPortQuery(pickFirstManager(topology, backupSet), `${backupSet.swarm.address}:2377`)]
+}
+
+/** The raft log is the first choice, as long as its host is there under the old name and address. */
+export function checkRaftLogIsNotPassedOver(
+  topology: Topology,
+  facts: Facts,
+  backupSet: BackupSet,
+): readonly Finding[] {
+  const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
+  const { host, address } = backupSet.swarm
+  const isThere =
+    isBackupOf(topology, backupSet, 'hosts') &&
+    (workers.includes(host) || listAnsweringHosts(facts).has(host))
+  if (!isThere || managers.some(one => one === host || managesSwarmOf(facts, one, backupSet))) return []
+  const message = `in set ${backupSet.set}, the swarm was archived on ${host} at ${address}, and ${host} is no manager`
+  const help = `list ${host} among the managers, so that all configs and secrets come back. To do without them, accept RB0532`
+  return [createFinding('RB0532', [getClusterSectionName(topology), 'managers'], message, help)]
+}
+
+/** Says what is lost with the newest raft log, and refuses to replace a swarm whose manager still answers. */
+export function checkRestoreWithoutRaftLog(
+  topology: Topology,
+  facts: Facts,
+  { set: chosen, newerSwarmLeftOut, isNamed }: RestoreSource,
+): readonly Finding[] {
+  const isNew = needsNewSwarm(topology, facts, chosen)
+  if (!isSwarmGone(topology, facts) || !(isNew || newerSwarmLeftOut)) return []
+  const path = [getClusterSectionName(topology), 'managers']
+  if (listFormerManagerQueries(topology, facts, chosen).some(query => lookUpAnswer(query, facts)?.open)) {
+    const { host, address } = chosen.swarm
+    const message = `a swarm manager still answers at ${address}, where ${host} was, so a restore would make a second cluster with older data`
+    const help = `if that is ${host}, list it among the managers again, and run \`runbook repair FILE\`. If it must go, switch it off. If it is another's machine, accept RB0591`
+    return [createFinding('RB0591', path, message, help)]
+  }
+  const { set: name, swarm } = newerSwarmLeftOut ?? chosen
+  const named = swarm.undeclared?.length ? `${swarm.undeclared.join(', ')}, and ` : ''
+  const loss = isNew
+    ? `the swarm is made anew from the playbook. Only the old one had: ${named}earlier releases, and secrets, configs or labels that were made by hand`
+    : `the swarm comes back without the configs and secrets of the later set ${name}`
+  const help = `those come back only on a manager ${swarm.host} at ${swarm.address}`
+  const refusals =
+    newerSwarmLeftOut && !isNamed ? checkRaftLogIsNotPassedOver(topology, facts, newerSwarmLeftOut) : []
+  return [...refusals, createFinding('RB0590', path, loss, help)]
+}

@@ -1,0 +1,166 @@
+import { readdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, it, onTestFinished } from 'vitest'
+import { createBareSimulation } from '../../../src/os/bareHost.ts'
+import { sha256Hex } from '../../../src/plan/canonical.ts'
+import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
+import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
+import { captureIo } from './captureIo.ts'
+import {
+  editFile,
+  editPlaybook,
+  installForTest,
+  type Operated,
+  operateInstalled,
+  operateOnce,
+  rewritePlaybook,
+  succeed,
+} from './operated.ts'
+import { simulateDtrCanary } from '../../../src/simulated/faults/dtrCanary.ts'
+
+const SWARM = `runbook: 1
+name: site
+hosts: { m1: 198.51.100.11, w1: 198.51.100.21, w2: 198.51.100.22 }
+docker: { version: '26.1', install: { manager: apt, packages: [docker.io] } }
+swarm: { managers: [m1], workers: [w1, w2] }
+backup: { to: { directory: backups } }
+`
+const STACK = `stacks:
+  shop:
+    files: [shop.yml]
+    variables: { TAG: '2' }
+    keep: { variables: [TAG] }
+    volumes: { orders: { database: postgresql } }
+`
+const COMPOSE = `version: '3.8'
+services:
+  web: { image: 'web:\${TAG}' }
+  db: { image: 'postgres:16', volumes: ['orders:/var/lib/postgresql/data'], deploy: { placement: { constraints: [node.role == worker] } } }
+volumes: { orders: {} }
+`
+const ENTERPRISE = `runbook: 1
+name: site
+hosts: { m1: 198.51.100.11, d1: 198.51.100.21, lb1: 198.51.100.51 }
+docker: { version: '19.03', install: { manager: apt, packages: [docker-ee] } }
+ucp: { version: 3.2.6, managers: [m1], adminPassword: env:UCP_ADMIN_PASSWORD, license: files/docker_subscription.lic }
+dtr: { version: 2.7.6, replicas: [d1], externalUrl: https://dtr.example.com }
+storage: { kind: nfs, url: nfs://198.51.100.40/export/images }
+loadBalancer: { kind: haproxy, hosts: [lb1], ucp: ucp.example.com, dtr: dtr.example.com }
+backup: { to: { directory: backups }, images: { copy: true } }
+`
+
+/** A shop at release 2, which only the swarm knows. Its backup has the row 'tea', and 'milk' came later. */
+async function openShop(): Promise<Operated> {
+  const shop = await operateOnce('a shop that moves', async () => {
+    const site = await operateInstalled('site', SWARM)
+    writeFileSync(join(site.folder, 'shop.yml'), COMPOSE)
+    rewritePlaybook(site, text => text + STACK)
+    await succeed(site, 'runbook apply site.yml --yes')
+    editPlaybook(site, "TAG: '2'", "TAG: '1'")
+    addRows(site.simulation, 'shop_orders', ['tea'])
+    await succeed(site, 'runbook backup create site.yml --yes')
+    addRows(site.simulation, 'shop_orders', ['milk'])
+    return site
+  })
+  onTestFinished(shop.close)
+  return shop
+}
+
+/** Writes a new machine into the playbook for each host: m1 at 198.51.100.11 becomes m11 at 198.51.101.11. */
+async function replaceHosts(site: Operated, hosts: readonly string[], { up } = { up: false }) {
+  for (const host of hosts) {
+    Object.assign(site.simulation.hosts[host] ?? {}, { up })
+    editPlaybook(site, new RegExp(`(?<=${host}: 198.51.)\\d+`), String(99 + host.length))
+    editPlaybook(site, new RegExp(`\\b${host}\\b`, 'g'), `${host}1`)
+  }
+  const { topology } = await loadValidPlaybook('site.yml', captureIo(site.folder).io)
+  site.simulation.hosts = { ...createBareSimulation(topology).hosts, ...site.simulation.hosts }
+}
+
+function requestImage({ simulation }: Operated, action: 'prepare' | 'push' | 'find', tag: string): void {
+  const client = Object.keys(simulation.hosts).find(host => simulation.hosts[host]?.up) ?? ''
+  const args = [action, 'dtr.example.com', 'team/app', tag, `sha256:${sha256Hex(`team/app:${tag}`)}`]
+  const answer = simulateDtrCanary(simulation, client, args, 'user = "admin:Pa55-phrase"')
+  expect('finish' in answer ? answer.finish(simulation) : answer).toMatchObject({ code: 0 })
+}
+
+const repair = (site: Operated) => succeed(site, 'runbook repair site.yml')
+const rowsOf = ({ simulation }: Operated) => listRows(simulation, 'shop_orders')
+
+it("a lost shop comes back on fewer hosts with other names, with the set's release, and does so again", async () => {
+  const site = await openShop()
+  await replaceHosts(site, ['m1', 'w1', 'w2'])
+  editPlaybook(site, /, w21(: [\d.]+)?/g, '')
+  editFile(site, 'shop.yml', 'postgres:16', 'postgres:17')
+  const { text } = await repair(site)
+  expect(text).toMatch(/RB0590.*Only the old one had.*point DNS.*An edit is waiting/)
+  expect(rowsOf(site)).toEqual(['tea'])
+  const { stdout } = await site.type('runbook plan site.yml')
+  expect(stdout).toMatch(/postgres:16.*postgres:17/)
+  expect(stdout).not.toContain('web:1')
+
+  addRows(site.simulation, 'shop_orders', ['rice'])
+  await succeed(site, 'runbook backup create site.yml --yes')
+  await replaceHosts(site, ['m11', 'w11'])
+  await repair(site)
+  expect(rowsOf(site)).toEqual(['tea', 'rice'])
+})
+
+it('a worker that has outlived the managers keeps its newer rows in the new swarm', async () => {
+  const site = await openShop()
+  await replaceHosts(site, ['m1'])
+  await repair(site)
+  expect(rowsOf(site)).toEqual(['tea', 'milk'])
+})
+
+it.each([[['m1']], [['m1', 'w1', 'w2']]])(
+  'no new swarm replaces %j while the old manager answers',
+  async hosts => {
+    const site = await openShop()
+    await replaceHosts(site, hosts, { up: true })
+    const { code, text } = await site.type('runbook restore site.yml --yes-name site')
+    expect([code, text]).toEqual([12, expect.stringContaining('RB0591')])
+    expect(rowsOf(site)).toEqual(['tea', 'milk'])
+  },
+)
+
+it('after a start without the data, status names the set that has it, and the empty backup is marked', async () => {
+  const site = await openShop()
+  const [full = ''] = readdirSync(join(site.folder, 'backups'))
+  await replaceHosts(site, ['m1', 'w1', 'w2'])
+  rewritePlaybook(site, text => `${text}accept: [{ code: RB1120, reason: the site is gone }]\n`)
+  await succeed(site, 'runbook apply site.yml --yes')
+  expect
+    .soft((await site.type('runbook status site.yml')).text)
+    .toContain(`--backup ${full} --volume shop_orders`)
+  expect((await site.type('runbook backup create site.yml --yes')).text).toContain('is marked')
+  await succeed(site, 'runbook restore site.yml --volume orders --yes-name site')
+  expect(rowsOf(site)).toEqual(['tea'])
+})
+
+it('a backup and a restore name a stack that is in no playbook', async () => {
+  const site = await openShop()
+  rewritePlaybook(site, () => SWARM)
+  expect((await succeed(site, 'runbook backup create site.yml --yes')).text).toMatch(
+    /RB0592.*would not bring back stack shop/,
+  )
+  await replaceHosts(site, ['m1', 'w1', 'w2'])
+  expect((await succeed(site, 'runbook repair site.yml --dry-run')).text).toContain(
+    'Only the old one had: stack shop',
+  )
+})
+
+it.each([
+  ['every host', ['m1', 'd1', 'lb1'], ['1']],
+  ['the manager', ['m1'], ['1', '2']],
+])('Docker Enterprise comes back after %s has got a successor', async (_, hosts, tags) => {
+  const site = await installForTest('site', ENTERPRISE)
+  requestImage(site, 'prepare', '1')
+  requestImage(site, 'push', '1')
+  await succeed(site, 'runbook backup create site.yml --yes')
+  requestImage(site, 'push', '2')
+  if (hosts.includes('d1')) editPlaybook(site, '100.40', '101.40')
+  await replaceHosts(site, hosts)
+  expect((await repair(site)).text).toMatch(/new client bundle.*All is served/)
+  for (const tag of tags) requestImage(site, 'find', tag)
+})
