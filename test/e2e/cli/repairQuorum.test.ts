@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
-import { createBareSimulation } from '../../../src/os/bareHost.ts'
 import type { Exit } from '../../../src/plan/exit.ts'
 import { powerOff } from '../../../src/simulated/faults/damage.ts'
 import { expectNoDeletingAdvice, failInOneRun } from './failedRepair.ts'
-import { installForTest, type Operated, rewritePlaybook, succeed } from './operated.ts'
+import { installForTest, rewritePlaybook, succeed } from './operated.ts'
+import { replaceHosts } from './replaceHosts.ts'
 import { replaceAnswers } from './wrapSessions.ts'
 
 const REPAIR = 'runbook repair dtr-ha.yml --yes'
@@ -32,18 +32,6 @@ it('a repair that cannot read etcd stops there, and calls no given-up manager ba
   refusal = undefined
   await succeed(site, `${REPAIR} --give-up m2,m3`)
 })
-
-/** Switches hosts off, and puts new machines in their place in the playbook. */
-function replaceHosts(site: Operated, successors: { readonly [host: string]: string }): void {
-  for (const [host, successor] of Object.entries(successors)) {
-    const old = site.topology.hosts[host] ?? expect.unreachable()
-    const address = old.address.replace(/\d+$/, '1$&')
-    rewritePlaybook(site, text => text.replaceAll(host, successor).replace(old.address, address))
-    powerOff(site.simulation, host)
-    const hosts = { [successor]: { ...old, name: successor, address } }
-    Object.assign(site.simulation.hosts, createBareSimulation({ ...site.topology, hosts }).hosts)
-  }
-}
 
 it.each([
   ['swarm-ha', { m2: 'm4', m3: 'm5' }, 'm2,m3'],
