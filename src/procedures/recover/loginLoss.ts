@@ -28,6 +28,8 @@ export function buildDtrLoginRecovery(lostHosts: readonly HostName[]): ProductRe
       const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
       const dtrContext = dtrTopology && createDtrContext(dtrTopology, facts)
       if (!dtrContext) return []
+      // DTR's installer needs the engine of every replica. A later stage starts it, and then mends the logins.
+      if (dtrContext.installer.dtr.replicas.some(({ host }) => isEngineStopped(facts, host))) return []
       const { database } = dtrContext.changes.membership
       // Only the whole cluster shows that a manager is away, and so why a login hangs.
       const ofWholeCluster = assessDtr({ topology, facts, lost: lostHosts })?.membership.database
