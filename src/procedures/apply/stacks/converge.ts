@@ -15,8 +15,9 @@ import { planBeforeRelease } from './beforeRelease.ts'
 import { listPreservedVariables, collectVariablesOfNewRelease } from './preservedValues.ts'
 import { describeDeployment, describeService } from './notes.ts'
 import { planStackRollback } from './returning.ts'
-import { buildRolloutSteps, identifySpecs, type Rollout } from './rollout.ts'
+import { buildRolloutSteps, identifySpecs, type Rollout, wouldMoveAwayFromItsVolume } from './rollout.ts'
 import { listSelectedStacks, pickStackManager, type StackObservation, observeStack } from './observation.ts'
+import { buildWaitStep } from '../../../products/stacks/wait.ts'
 
 /** Plans the stacks in the playbook's order, since one may use the network of another. Those that leave free their ports first. */
 export const convergeStacks: StepPlanner = ({ topology, facts, after }) =>
@@ -25,6 +26,9 @@ export const convergeStacks: StepPlanner = ({ topology, facts, after }) =>
     ...listSelectedStacks(topology).flatMap(({ spec, rollbackTarget }) => {
       if (rollbackTarget !== undefined) {
         const rollout = planStackRollback(topology, facts, spec, rollbackTarget)
+        // A restore moves a service to its volume without a release, so the baseline's release still has the former node.
+        if (spec.release !== undefined && rollout?.services.some(wouldMoveAwayFromItsVolume))
+          return buildWaitStep(spec, rollout.tasksQuery)
         return rollout ? buildRolloutSteps(rollout) : []
       }
       const stack = observeStack(topology, facts, spec)
