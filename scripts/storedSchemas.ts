@@ -102,6 +102,19 @@ const backupRecord = object(
   },
 )
 
+const machine = (required: Properties = {}, optional: Properties = {}): Schema =>
+  object(
+    {
+      name: word,
+      address: text,
+      port: { type: 'integer', minimum: 1, maximum: 65535 },
+      roles: listOf(text),
+      ...required,
+    },
+    { replicaId: word, ...optional },
+  )
+const formerMachine = machine({ givenUpAt: text }, { successors: listOf(machine()), isStopped: boolean })
+
 /** diagnosis/recordRules.ts says which keys of the sections are used. The playbook's schema checks their values. */
 const playbookVersion = object(
   {
@@ -111,11 +124,11 @@ const playbookVersion = object(
     by: text,
     isWhole: { type: 'boolean' },
   },
-  { commit: object({ id: text, seconds: number }), stacks: listOf(text) },
+  { commit: object({ id: text, seconds: number }), stacks: listOf(text), machines: listOf(machine()) },
 )
 const clusterRecord = object(
   { revision: { type: 'integer', minimum: 0, maximum: 8.64e15 } },
-  { applied: playbookVersion, begun: playbookVersion, givenUp: listOf(text) },
+  { applied: playbookVersion, begun: playbookVersion, givenUp: listOf(text), former: listOf(formerMachine) },
 )
 
 const leaseHolder = (more: Properties): Schema =>

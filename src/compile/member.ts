@@ -57,6 +57,8 @@ export interface Member {
   readonly isDownInLiveGroup?: boolean
   /** True if an edit of its declaration would explain why the member fails its checks. A repair then leaves it alone. */
   readonly mayFailDueToEdit?: boolean
+  /** True if the member can neither be healthy nor join until stopped members run again. A repair starts those first. */
+  readonly awaitsQuorum?: boolean
   /** The built-in steps that found the group or change its members, in order. They come before custom steps start any member. */
   readonly membershipStepIds?: readonly StepId[]
   /** Says why the member's state is not understood. No other member may go down before a step has brought this one back. */

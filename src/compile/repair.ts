@@ -32,6 +32,10 @@ export type RecipeName =
 export type Repair =
   /** Sets the broken members up again as the baseline has them (procedures/catalog/forConverge.ts). */
   | { readonly verb: 'converge' }
+  /** Gives machines up for their successors. `set` has the volumes that lay on them, and is restored by a later stage. */
+  | { readonly verb: 'replace'; readonly hosts: readonly string[]; readonly set?: string }
+  /** Stops the machines that were given up, and serve again. */
+  | { readonly verb: 'stopReturned' }
   /** Takes an unfinished run further. `by` is the command that began it. */
   | { readonly verb: 'windUp'; readonly command: AdvisedCommand; readonly by: string }
   | { readonly verb: 'apply'; readonly prune?: true }
@@ -52,10 +56,15 @@ export interface Edit {
 const AUTOMATIC_REPAIR_VERBS = ['converge', 'recover', 'restore', 'backup fetch']
 const VERBS_THAT_SPARE_HEALTHY_MEMBERS = [...AUTOMATIC_REPAIR_VERBS, 'backup', 'fetch', 'collect']
 
+/** True if the repair is about machines outside the playbook. It has neither a plan nor a command of its own. */
+export const concernsFormerMachines = ({ verb }: Repair): boolean =>
+  verb === 'replace' || verb === 'stopReturned'
+
 /** True if `runbook repair` carries the repair out. The others change more than what is broken, or nothing. */
 export function isAutomaticRepair(repair: Repair): boolean {
   const endsUnfinishedRun = repair.verb === 'windUp'
-  if (!endsUnfinishedRun) return AUTOMATIC_REPAIR_VERBS.includes(repair.verb)
+  if (!endsUnfinishedRun)
+    return AUTOMATIC_REPAIR_VERBS.includes(repair.verb) || concernsFormerMachines(repair)
   return isSafeWayToEndRun(repair.command, repair.by)
 }
 

@@ -71,6 +71,37 @@ export function withMembersOf(other: ClusterSections, sections: ClusterSections)
   return { ...sections, ...Object.fromEntries(names.map(name => [name, merge(name)])) }
 }
 
+/** Puts successors into each list that has the host, with their entries and in their order in the playbook. */
+export function withMemberReplaced(
+  sections: ClusterSections,
+  host: HostName,
+  successors: readonly HostName[],
+  declared: ClusterSections,
+): ClusterSections {
+  const getHost = (entry: Json) => (isObject(entry) ? entry['host'] : entry) as HostName
+  const isKept = (name: HostName): boolean => name !== host && !successors.includes(name)
+  const replaceInList = (list: readonly Json[], wanted: readonly Json[]): Json => {
+    if (!list.map(getHost).includes(host)) return list
+    const order = wanted.map(getHost)
+    const added = wanted.filter(entry => successors.includes(getHost(entry)))
+    const entries = [...list.filter(entry => isKept(getHost(entry))), ...added]
+    return entries.sort((a, b) => order.indexOf(getHost(a)) - order.indexOf(getHost(b)))
+  }
+  const replaceIn = (section: Section = {}, wanted: Section = {}): Section => {
+    const changed = { ...section }
+    for (const key of MEMBER_KEYS.filter(one => Array.isArray(section[one])))
+      changed[key] = replaceInList(section[key] as Json[], (wanted[key] ?? []) as Json[])
+    const nodes = {
+      ...filterKeys((section['nodes'] ?? {}) as Section, isKept),
+      ...filterKeys(wanted['nodes'] as Section | undefined, name => successors.includes(name)),
+    }
+    if (Object.keys(nodes).length > 0 || (section['nodes'] && wanted['nodes'])) return { ...changed, nodes }
+    return filterKeys(changed, key => key !== 'nodes')
+  }
+  const names = SECTION_NAMES.filter(name => sections[name])
+  return Object.fromEntries(names.map(name => [name, replaceIn(sections[name], declared[name])]))
+}
+
 export function withReplicaPorts(
   httpsPorts: ReadonlyMap<HostName, number>,
   sections: ClusterSections,

@@ -20,6 +20,8 @@ import { endpointQuery } from '../products/registry/running.ts'
 import { buildNodeByNameCheck } from '../products/swarm/checks.ts'
 import { ucpNodeQuery } from '../products/ucp/facts.ts'
 import { diagnoseHost } from './hosts.ts'
+import { listCustomServices } from '../products/customServices/declared.ts'
+import { healthQuery } from '../products/customServices/facts.ts'
 
 /** A value that a topology gives a member, and that can be read without a secret. */
 interface Setting {
@@ -235,7 +237,8 @@ export function listDoubtsThatOldVirtualIpIsInUse(
 }
 
 /** True if a host is seen to have no part of the cluster, like a new machine. */
-export function isWiped({ docker, registry, loadBalancer }: Topology, facts: Facts, host: HostName): boolean {
+export function isWiped(topology: Topology, facts: Facts, host: HostName): boolean {
+  const { docker, registry, loadBalancer } = topology
   const installationQueries: FactRef[] = []
   if (registry?.hosts.includes(host)) installationQueries.push(registryMemberQuery(registry, host))
   if (loadBalancer?.kind !== 'external' && loadBalancer?.hosts.includes(host))
@@ -243,5 +246,11 @@ export function isWiped({ docker, registry, loadBalancer }: Topology, facts: Fac
   const isNothingInstalled = installationQueries.every(query => facts.get(factKey(query)) === null)
   const isSwarmNode = docker.hosts.includes(host) && !registry?.hosts.includes(host)
   if (isSwarmNode) return diagnoseHost(facts, host).is === 'empty' && isNothingInstalled
-  return installationQueries.length > 0 && isNothingInstalled
+  if (installationQueries.length > 0) return isNothingInstalled
+  const units = listCustomServices(topology).flatMap(service =>
+    service.members
+      .filter(member => member.host === host)
+      .map(member => lookUpAnswer(healthQuery(service, member), facts)),
+  )
+  return units.length > 0 && units.every(unit => unit === null)
 }

@@ -67,7 +67,8 @@ export function listMissingData(
     canComeAlone:
       !!host && isActiveNode(facts, host) && volume.users.every(({ spec }) => deployed[spec.Name]),
     ...(host &&
-      !Object.hasOwn(topology.hosts, host) && {
+      !Object.hasOwn(topology.hosts, host) &&
+      !topology.givenUp?.some(({ name }) => name === host) && {
         survivors: `if ${host} can still be started, put it back into the playbook first: it has all the data`,
       }),
   })

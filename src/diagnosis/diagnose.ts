@@ -56,7 +56,15 @@ import {
 /** The states that need more than the hosts' facts: the plan of `apply`, the backup store, the record and the connections. */
 interface ExternalState extends Pick<
   Diagnosis,
-  'data' | 'hasDrift' | 'edit' | 'mayStepsBeEdited' | 'isEditEntangled' | 'loginHelp' | 'unrestoredAdvice'
+  | 'unrestoredAdvice'
+  | 'data'
+  | 'hasDrift'
+  | 'edit'
+  | 'mayStepsBeEdited'
+  | 'isEditEntangled'
+  | 'loginHelp'
+  | 'successions'
+  | 'returned'
 > {
   readonly record?: ClusterRecord | undefined
 }

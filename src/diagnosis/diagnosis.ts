@@ -5,6 +5,8 @@ import type { Verdict } from './dtrVerdict.ts'
 import type { RecipeName } from './recipeName.ts'
 import type { RegistryState } from './registry.ts'
 import type { Members } from './replacedMembers.ts'
+import type { FormerMachine } from './machines.ts'
+import type { ReplacedMachine } from './successors.ts'
 
 /** Whether the users' data is on the hosts. Only the backup store tells lost data from data that never was. */
 export type DataState =
@@ -41,6 +43,18 @@ export interface Diagnosis {
   readonly givenUp: readonly HostName[]
   /** The members whose machines the playbook no longer has. */
   readonly replaced: Members
+  /** The machines that have a successor in the playbook, and are not given up yet. `--give-up` takes the label. */
+  readonly successions?: readonly {
+    readonly machine: ReplacedMachine
+    readonly label: string
+    readonly isWorking: boolean
+  }[]
+  /** The machines that were given up, and serve again by these systemd units. */
+  readonly returned?: readonly {
+    readonly machine: FormerMachine
+    readonly label: string
+    readonly units: readonly string[]
+  }[]
   readonly areAllSilent: boolean
   /** Advice for a silent host that runs, and refuses only runbook's login. */
   readonly loginHelp: string | undefined

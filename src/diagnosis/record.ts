@@ -12,6 +12,7 @@ import { parseStored } from '../plan/stored.ts'
 import { type ClusterSections, pickClusterSections } from './clusterSections.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { getEffects } from '../products/stepEffects.ts'
+import { type FormerMachine, hasSameAddress, isSameMachine, isWatched, type Machine } from './machines.ts'
 
 /** Version 0.4.0 wrote format 1, with all keys. It would repair without the keys that format 2 omits. */
 const FORMAT = 'runbook.record/2'
@@ -30,6 +31,8 @@ export interface PlaybookVersion {
   readonly commit?: { readonly id: string; readonly seconds: number }
   /** The names of the playbook's stacks, and of former ones until they are pruned. Absent before version 0.5.0. */
   readonly stacks?: readonly string[]
+  /** Absent in the records of earlier versions. */
+  readonly machines?: readonly Machine[]
   /** True if the run carries out all of the sections. A repair, `--only` or `--without` carries out a part. */
   readonly isWhole: boolean
 }
@@ -42,6 +45,8 @@ export interface ClusterRecord {
   readonly begun?: PlaybookVersion
   /** The managers and replica hosts that a recovery has gone on without. It counts only while facts cannot tell. */
   readonly givenUp?: readonly HostName[]
+  /** The machines that were given up for others, oldest first. */
+  readonly former?: readonly FormerMachine[]
 }
 
 /** A host's copy of the record: null if it has none, or why it cannot be used. A wiped host has no say. */
@@ -53,9 +58,10 @@ export type RecordCopies = ReadonlyMap<HostName, RecordCopy>
 export const getRecordPath = (cluster: string): string => `/var/lib/runbook/applied.${cluster}.json`
 
 /** Lists the hosts that keep the record. Workers keep none, so it costs the same in a swarm of any size. */
-export function listRecordHosts({ roles, registry }: Topology): readonly HostName[] {
+export function listRecordHosts({ roles, registry, services = [] }: Topology): readonly HostName[] {
   const members = ['manager', 'dtr', 'loadBalancer'].flatMap(role => roles[role] ?? [])
-  return [...new Set([...members, ...(registry?.hosts ?? [])])].sort()
+  const hosts = [...members, ...(registry?.hosts ?? [])]
+  return [...new Set(hosts.length > 0 ? hosts : services.flatMap(service => service.hosts))].sort()
 }
 
 export function listRecordQueries(cluster: string, hosts: readonly HostName[]) {
@@ -92,18 +98,24 @@ export const listUsableCopies = (copies: RecordCopies): ClusterRecord[] =>
 
 /** Returns a playbook version without the keys that the record may not carry. Version 0.4.0 has written more. */
 function withoutObsoleteSettings(playbookVersion: PlaybookVersion): PlaybookVersion {
-  const { sections, run, at, by, commit, stacks, isWhole } = playbookVersion
+  const { sections, run, at, by, commit, stacks, machines, isWhole } = playbookVersion
   const source = {
     ...(commit && { commit: { id: commit.id, seconds: commit.seconds } }),
     ...(stacks && { stacks }),
+    ...(machines && { machines }),
   }
   return { sections: pickClusterSections(sections), run, at, by, ...source, isWhole }
 }
 
-function pickPlaybookVersions({ applied, begun }: ClusterRecord): Pick<ClusterRecord, 'applied' | 'begun'> {
+function pickPlaybookVersions({
+  applied,
+  begun,
+  former,
+}: ClusterRecord): Omit<ClusterRecord, 'revision' | 'givenUp'> {
   return {
     ...(applied && { applied: withoutObsoleteSettings(applied) }),
     ...(begun && { begun: withoutObsoleteSettings(begun) }),
+    ...(former && { former }),
   }
 }
 
@@ -187,10 +199,21 @@ export function hasSameCommitAndStacks(a: Pick<PlaybookVersion, 'commit' | 'stac
   return a.commit?.id === b.commit?.id && a.stacks?.join() === b.stacks?.join()
 }
 
+/** True if the record has these machines, and no successor waits to be recorded among them. */
+export function areMachinesRecorded(
+  record: ClusterRecord | undefined,
+  machines: readonly Machine[] = [],
+): boolean {
+  const hasSuccessors = record?.former?.some(({ successors }) => successors)
+  return !hasSuccessors && canonicalJson(record?.applied?.machines ?? []) === canonicalJson(machines)
+}
+
 /** Returns the record for the time of a run. Only a whole `apply` gives a cluster its first one. */
 export function withRunBegun(record: ClusterRecord | undefined, target: PlaybookVersion, nowMs: number) {
   const appliesWholePlaybook = target.isWhole
-  const isAppliedAlready = isRecorded(record, target.sections)
+  const isAppliedAlready =
+    isRecorded(record, target.sections) &&
+    (!appliesWholePlaybook || areMachinesRecorded(record, target.machines))
   if (isAppliedAlready) return appliesWholePlaybook ? withNewCommitAndStacks(record, target, nowMs) : record
   const wouldFirstEntryClaimTooMuch = !appliesWholePlaybook && !record?.applied && !record?.begun
   if (wouldFirstEntryClaimTooMuch) return record
@@ -213,8 +236,11 @@ export function withRunUndone(record: ClusterRecord | undefined, runs: readonly 
 export function withRunDone(record: ClusterRecord | undefined, run: string, nowMs: number) {
   const hasAppliedWholePlaybook = record?.begun?.run === run && record.begun.isWhole
   if (!record?.begun || !hasAppliedWholePlaybook) return record
-  const { begun: applied, ...rest } = record
-  return { ...rest, revision: getNextRevision(record, nowMs), applied }
+  const { begun: applied, former: earlier = [], ...rest } = record
+  const former = earlier
+    .filter(old => isWatched(old, nowMs) && !applied.machines?.some(one => hasSameAddress(one, old)))
+    .map(({ successors: _, ...old }) => old)
+  return { ...rest, revision: getNextRevision(record, nowMs), applied, ...(former.length > 0 && { former }) }
 }
 
 /** Returns the record after a plan has ended well, without the former stacks that it has removed. */
@@ -257,4 +283,23 @@ export function withHostsRejoined(record: ClusterRecord | undefined, { steps }: 
   if (!record?.givenUp?.some(isRejoined)) return record
   const givenUp = record.givenUp.filter(host => !isRejoined(host))
   return { ...record, revision: getNextRevision(record, nowMs), givenUp }
+}
+
+/** Notes machines that are gone for good. `status` then watches for their return, and `repair` stops them. */
+export function withMachinesGivenUp(
+  record: ClusterRecord | undefined,
+  machines: readonly Omit<FormerMachine, 'givenUpAt'>[],
+  nowMs: number,
+): ClusterRecord | undefined {
+  if (machines.length === 0) return record
+  const givenUpAt = new Date(nowMs).toISOString()
+  const earlier = (record?.former ?? []).filter(old => !machines.some(one => isSameMachine(one, old)))
+  const former = [...earlier, ...machines.map(machine => ({ ...machine, givenUpAt }))]
+  return { ...record, revision: getNextRevision(record, nowMs), former }
+}
+
+export function withMachineStopped(record: ClusterRecord | undefined, machine: Machine, nowMs: number) {
+  if (!record?.former) return record
+  const former = record.former.map(old => (isSameMachine(old, machine) ? { ...old, isStopped: true } : old))
+  return { ...record, revision: getNextRevision(record, nowMs), former }
 }

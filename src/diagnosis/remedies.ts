@@ -6,6 +6,14 @@ import type { Diagnosis } from './diagnosis.ts'
 import { describeWayToQuorum } from './customServices.ts'
 import type { RecipeName } from './recipeName.ts'
 import type { Remedy } from './remedy.ts'
+import {
+  formatUnlistedMembers,
+  keepWorkingMembers,
+  replaceUnlisted,
+  RETIRE_NODE,
+  stopReturned,
+  takeInSuccessors,
+} from './machineRemedies.ts'
 
 export type { Remedy, Repair }
 
@@ -69,11 +77,6 @@ const isRepairable = (d: Diagnosis): boolean => d.hasDrift && d.data.is === 'int
 const lacksProduct = (d: Diagnosis): boolean => listProductStates(d).some(isMissing)
 const INSTALLS_ANEW = 'That installs anew: if these hosts had data, restore a backup instead'
 
-function formatUnlistedMembers({ unlistedMembers }: Diagnosis): string {
-  const lists = Object.entries(unlistedMembers).filter(([, names]) => names.length > 0)
-  return lists.map(([kind, names]) => `${kind}: ${JSON.stringify(names)}`).join(', ')
-}
-
 const findUnappliedEdit = ({ edit }: Diagnosis) => (edit?.is === 'older checkout' ? undefined : edit)
 const isStackEdited = (d: Diagnosis): boolean =>
   findUnappliedEdit(d)?.keys.some(key => key.startsWith('stacks.')) === true
@@ -97,21 +100,12 @@ const replaceManager: Omit<Remedy, 'when'> = {
   givesUp: true,
 }
 
-/** The edit of the playbook for a swarm node that is gone for good. */
-export const RETIRE_NODE =
-  'take it out of `hosts` and `managers` or `workers`, write `absent: { nodes: [ITS_NAME] }`, and add any successor'
-
 const replaceMachine: Omit<Remedy, 'when'> = {
   say: d =>
     isVolumeUnseen(d)
       ? 'replace the machine, or go on with the other nodes'
       : `put a new machine in its place, or name another in the playbook. What lay only on its disk is lost then${['healthy', 'degraded'].includes(d.swarm) ? `. To retire a node, ${RETIRE_NODE}` : ''}`,
   givesUp: true,
-}
-
-const replaceUnlisted: Omit<Remedy, 'when'> = {
-  say: d =>
-    `replace ${d.unlisted.join(', ')}, which the swarm does not list: put a new machine at the same address. Or, to retire a host, ${RETIRE_NODE}. If an old machine returns, keep Docker stopped there. Then run \`runbook repair FILE\``,
 }
 
 export const awaitHosts: Remedy = {
@@ -165,6 +159,7 @@ const remedies: readonly Remedy[] = [
       `run \`git pull\`, since a repair from this checkout would undo a later change${mentionHostsToBringBack(d)}`,
     isLast: 'always',
   },
+  stopReturned,
   awaitHosts,
   {
     when: d => listHostsDroppedOnlyByDtr(d).length > 0,
@@ -186,6 +181,9 @@ const remedies: readonly Remedy[] = [
     when: d => d.fullDisks.length > 0,
     say: d => `make room on ${d.fullDisks.join(', ')}: \`docker system df\` there says what fills the disk`,
   },
+  takeInSuccessors,
+  { ...startCluster, when: d => keepWorkingMembers.when(d), repair: recover('power-cut') },
+  keepWorkingMembers,
   // Other failures can be told only once the cluster runs.
   // The rest of an `apply` would wait for the services of silent hosts, or be refused for a lost volume.
   {

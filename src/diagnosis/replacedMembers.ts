@@ -14,7 +14,8 @@ export interface Members {
   readonly replicas: readonly string[]
 }
 
-const isHostName = (name: unknown): name is string => typeof name === 'string' && /^\w[\w.-]*$/.test(name)
+export const isHostName = (name: unknown): name is string =>
+  typeof name === 'string' && /^\w[\w.-]*$/.test(name)
 
 export function readAppliedMembers(record: ClusterRecord | undefined): Members {
   const { ucp, swarm, dtr } = record?.applied?.sections ?? {}

@@ -6,6 +6,7 @@ import type { ValidPlaybook } from '../workflow/observe/load.ts'
 import { identifyAttempt, isSettled, listRepairStages, type Stage } from '../workflow/repair/stages.ts'
 import { observeAgain, observeCluster, type StatusContext } from '../workflow/status/observeCluster.ts'
 import { reportStatus } from '../workflow/status/statusReport.ts'
+import { concernsFormerMachines } from '../compile/repair.ts'
 
 /** Time in which the hosts must show a fault, or settle after a stage. */
 const PATIENCE_MS = 120_000
@@ -37,7 +38,9 @@ export async function findNextStage(
     const observation = await observeAgain(playbook, connection, io)
     const context = await observeCluster(playbook, observation, connection, io)
     const report = await reportStatus(context, { ownRun: drillId })
-    const stage = listRepairStages(report).find(one => !attempts.has(identifyAttempt(one, report)))
+    const stage = listRepairStages(report).find(
+      one => !concernsFormerMachines(one.repair) && !attempts.has(identifyAttempt(one, report)),
+    )
     if (stage) {
       attempts.add(identifyAttempt(stage, report))
       return { stage, context }

@@ -79,6 +79,7 @@ export type BuiltInKindName =
   | 'registry.close'
   | 'registry.collect'
   | 'registry.copy'
+  | 'registry.forget'
   | 'registry.install'
   | 'registry.member'
   | 'registry.mount'

@@ -2,6 +2,7 @@ import type { Host, HostName, Json, PlanSelection, StoreAddress, Value } from '.
 import type { SwarmNetwork } from './generated/schema.gen.ts'
 import type { LocalFile } from './localFile.ts'
 import type { CustomServiceSpec } from './customServices.ts'
+import type { AbsentSpec, GivenUpHost } from './removals.ts'
 import type { ResticSpec } from './restic.ts'
 import type { StackSelection, StackSpec } from './stacks.ts'
 import type { FactSpec, StepSpec } from './steps.ts'
@@ -28,6 +29,8 @@ export interface Topology {
   readonly bundle?: BundleSpec
   /** DTR replicas and swarm nodes that the playbook marks for removal. */
   readonly absent?: AbsentSpec
+  /** Set in a baseline: the machines that were given up for successors. Balancers, registry and services forget them. */
+  readonly givenUp?: readonly GivenUpHost[]
   /** The playbook's file or merged text, which each backup set has. Absent if backups are not set up. */
   readonly playbook?: Value
   /** Set by `--prune`: cluster members that the playbook no longer lists are removed, not just reported. */
@@ -141,13 +144,6 @@ export interface BackupSpec {
         readonly restore: readonly string[]
       }
     | { readonly kind: 'elsewhere'; readonly where: string }
-}
-
-export interface AbsentSpec {
-  /** Ids of DTR replicas. */
-  readonly replicas: readonly string[]
-  /** Names of swarm nodes. */
-  readonly nodes: readonly string[]
 }
 
 export interface Acceptance {

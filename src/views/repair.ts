@@ -10,7 +10,7 @@ import {
 } from './status.ts'
 import { formatCause, formatVerdict, renderShortStatus } from './statusScreen.ts'
 
-type Stage = Pick<Advice, 'say' | 'givesUp'>
+type Stage = Pick<Advice, 'say' | 'givesUp' | 'repair'>
 
 const MAX_CAUSES = 3
 const MAX_NAMES_IN_VERDICT = 3
@@ -20,6 +20,7 @@ const wrapLines = (lines: readonly string[], { columns }: Style, indent = '  '):
 
 function describeStage(stage: Stage): string {
   const { say, givesUp } = escapeStringsDeep(stage)
+  if (givesUp && stage.repair?.verb === 'replace') return `give up ${givesUp.join(', ')}, and ${say}`
   return givesUp ? `${say} (gives up ${givesUp.join(', ')})` : say
 }
 

@@ -3,8 +3,8 @@ import { CommandError, exits } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
-import { listUsableCopies } from '../../diagnosis/record.ts'
-import { type Members, readAppliedMembers } from '../../diagnosis/replacedMembers.ts'
+import { findAgreedRecord, listUsableCopies, type RecordCopies } from '../../diagnosis/record.ts'
+import { readAppliedMembers } from '../../diagnosis/replacedMembers.ts'
 import { means } from '../../findings/finding.ts'
 import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
 import { isIpAddress } from '../../plan/ip.ts'
@@ -43,6 +43,11 @@ import { recover } from './recover.ts'
 import { createDryRunReplanner } from './replan.ts'
 import { restore } from './restore.ts'
 import { resume } from './resume.ts'
+import { concernsFormerMachines } from '../../compile/repair.ts'
+import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
+import { labelMachine } from '../../diagnosis/machines.ts'
+import { listSucceededMachines } from '../../diagnosis/successors.ts'
+import { giveUpReplacedMachines, stopReturnedMachines } from '../../workflow/repair/formerMachines.ts'
 
 interface RepairArgs extends RunArgs {
   readonly file: string
@@ -60,11 +65,8 @@ interface RepairArgs extends RunArgs {
 interface ClusterStatus {
   readonly report: StatusReport
   readonly playbook: ValidPlaybook
-  readonly silentHosts: readonly string[]
-  /** The silent hosts that the swarm or DTR has removed already. */
-  readonly removedHosts: readonly string[]
-  /** The members by each host's copy of the record. */
-  readonly appliedMembers: readonly Members[]
+  readonly diagnosis: Diagnosis
+  readonly copies: RecordCopies
 }
 
 const POLL_INTERVAL_MS = 10_000
@@ -87,19 +89,22 @@ export async function repair(args: RepairArgs, io: Io): Promise<number> {
   requireConfirmableAndRunnable(args, io)
   const written = await loadValidPlaybook(args.file, io)
   let status = await readStatusAfterActiveRun(written, args, io)
-  const namedHosts = parseGiveUpFlag(args.giveUp, written, status.appliedMembers)
+  const namedHosts = parseGiveUpFlag(args.giveUp, written, status)
   const consent: Consent = {
     isUnattended: args.yes,
     hasAgreedToRepair: false,
-    givenUp: [...new Set([...namedHosts, ...status.removedHosts])],
+    givenUp: [...new Set([...namedHosts, ...listHostsGivenUpEarlier(status)])],
     backupNames: args.restore?.split(',') ?? [],
   }
   const progress: RepairProgress = { attemptedStages: new Set(), exitCodeByFailedStage: new Map(), consent }
   for (;;) {
-    const stage = chooseNextRepairStage(status.report, progress)
+    const stage = chooseNextRepairStage(status.report, progress, args)
     if (stage === undefined) return reportOutcome(status.report, progress, args, io)
     const code = await announceAndRunStage(stage, status, progress, args, io)
     if (args.dryRun) return concludeDryRun(stage, status.report, args, io)
+    // A script that names no host still gets the stages that lose nothing. They would set up a successor that a person has refused.
+    if (code === undefined && stage.repair.verb === 'replace' && !args.yes)
+      return reportOutcome(status.report, progress, args, io)
     if (code === undefined) continue
     if (code !== exits.ok && !RECOVERABLE_EXITS.includes(code)) return code
     // An abandoned run ends with 'unreachable' if a host is silent, and has freed the others.
@@ -110,20 +115,47 @@ export async function repair(args: RepairArgs, io: Io): Promise<number> {
   }
 }
 
+function listHostsGivenUpEarlier({
+  playbook: { topology },
+  diagnosis,
+  copies,
+}: ClusterStatus): readonly string[] {
+  const succeeded = listSucceededMachines(topology, findAgreedRecord(copies))
+  return [...diagnosis.unlisted, ...diagnosis.givenUp, ...succeeded.map(old => labelMachine(topology, old))]
+}
+
 /** Resolves `--give-up`, which also takes a member that has left the playbook, by its former name or its address. */
-function parseGiveUpFlag(text: string | undefined, { topology }: ValidPlaybook, applied: readonly Members[]) {
-  const names = text?.split(',').map(name => name.trim()) ?? []
-  const members = applied.flatMap(({ managers, replicas }) => [...managers, ...replicas])
+function parseGiveUpFlag(text: string | undefined, { topology }: ValidPlaybook, status: ClusterStatus) {
+  const records = listUsableCopies(status.copies)
+  const replaced = [
+    ...(status.diagnosis.successions ?? []).map(({ machine }) => machine),
+    ...records.flatMap(record => record.former ?? []),
+  ]
+  const toLabel = (word: string): string => {
+    const machine = replaced.find(({ name, address }) => word === name || word === address)
+    return machine && !status.diagnosis.silent.includes(word) ? labelMachine(topology, machine) : word
+  }
+  const names = text?.split(',').map(name => toLabel(name.trim())) ?? []
+  const members = [
+    ...records.map(readAppliedMembers).flatMap(({ managers, replicas }) => [...managers, ...replicas]),
+    ...replaced.map(machine => labelMachine(topology, machine)),
+  ]
   const former = names.filter(name => !topology.hosts[name] && (members.includes(name) || isIpAddress(name)))
   const others = names.filter(name => !former.includes(name))
   return [...(others.length > 0 ? parseWithoutFlag(others.join(), topology, '--give-up') : []), ...former]
 }
 
 /** Chooses the most urgent stage that has neither failed nor been tried in vain. After one "no" to a loss, no other is asked for. */
-function chooseNextRepairStage(report: StatusReport, progress: RepairProgress): Stage | undefined {
+function chooseNextRepairStage(
+  report: StatusReport,
+  progress: RepairProgress,
+  args: RepairArgs,
+): Stage | undefined {
   const { attemptedStages, exitCodeByFailedStage, consent, declinedLossError } = progress
   if (attemptedStages.size >= MAX_REPAIR_STAGES) return undefined
   return listRepairStages(report).find(stage => {
+    const needsPlan = attemptedStages.size === 0 && (args.plan ?? args.out) !== undefined
+    if (needsPlan && concernsFormerMachines(stage.repair)) return false
     const wasTriedInSameState = attemptedStages.has(identifyAttempt(stage, report))
     if (wasTriedInSameState || exitCodeByFailedStage.has(identifyFailedStage(stage, report))) return false
     const wouldAskAgainAfterUserSaidNo = declinedLossError !== undefined && needsConsentToLoss(stage, consent)
@@ -179,11 +211,8 @@ async function pollStatusUntil(
     const status = await inspectCluster(written, io, async context => ({
       report: await reportStatus(context, { tryNewPlan: createDryRunReplanner(io) }),
       playbook: context.playbook,
-      silentHosts: context.diagnosis.silent,
-      removedHosts: [...context.diagnosis.unlisted, ...context.diagnosis.givenUp],
-      appliedMembers: listUsableCopies(getRecordOfLastApplyByHost(written, context.observation)).map(
-        readAppliedMembers,
-      ),
+      diagnosis: context.diagnosis,
+      copies: getRecordOfLastApplyByHost(context.playbook, context.observation),
     }))
     if (isReady(status) || io.clock.now() >= deadlineMs) return status
     await io.clock.sleep(POLL_INTERVAL_MS)
@@ -241,7 +270,8 @@ async function runRepairStage(
   io: Io,
 ): Promise<number> {
   const { repair, say } = stage
-  const { playbook, report, silentHosts } = status
+  const { playbook, report } = status
+  const { silent: silentHosts } = status.diagnosis
   const knownFindings = [...(playbook.findings ?? []), ...report.findings]
   const isShownAgain = (code: string) => repair.verb === 'restore' && means({ code }, 'editTaken')
   const ask = (plan?: PlanReport) =>
@@ -269,8 +299,11 @@ async function runRepairStage(
     const volume = repair.volumes && { volume: repair.volumes.join() }
     return restore({ ...stageArgs, ...volume, set: repair.set, yesName: playbook.topology.name }, io)
   }
-  if (repair.verb !== 'windUp' || args.dryRun) return exits.ok
+  if (args.dryRun) return exits.ok
   await ask()
+  if (repair.verb === 'replace') return giveUpReplacedMachines(status, args, io)
+  if (repair.verb === 'stopReturned') return stopReturnedMachines(status, args, io)
+  if (repair.verb !== 'windUp') return exits.ok
   // The commands of a run that comes from a host are confirmed, as by `resume`.
   const isFetched = repair.command.flags?.['fromHost'] !== undefined
   return resumeOrAbandonUnfinishedRun(repair.command, { ...stageArgs, yes: args.yes || !isFetched }, io)
@@ -291,7 +324,7 @@ async function resumeOrAbandonUnfinishedRun(advisedCommand: AdvisedCommand, args
 
 function concludeDryRun(stage: Stage, report: StatusReport, args: RepairArgs, io: Io): number {
   const { file, output, giveUp, restore: backupNames, out: savedPlanFile } = args
-  const hasStagePrintedPlan = stage.repair.verb !== 'windUp'
+  const hasStagePrintedPlan = stage.repair.verb !== 'windUp' && !concernsFormerMachines(stage.repair)
   if (output === 'json' && !hasStagePrintedPlan) io.out(renderStatusJson(report))
   const flags = { giveUp, restore: backupNames, plan: savedPlanFile }
   io.err(`next: ${formatCommand({ verb: 'repair', file, flags })}\n`)

@@ -34,14 +34,17 @@ import { sortByDependencies } from '../../plan/order.ts'
 import { tolerateAnyDockerVersion } from '../apply/docker/anyVersion.ts'
 import { willChangeCertificate } from '../apply/dtr/weakPoint.ts'
 import { withEnginesAsWanted, withoutWaitingChanges } from '../../diagnosis/runningValues.ts'
+import { ucpWebCertificateQuery } from '../../products/ucp/facts.ts'
 
 const listMembers = cacheByPair((topology: Topology, facts: Facts) =>
   products.flatMap(product => product.listMembers?.(topology, facts) ?? []),
 )
 
+const isLeftAlone = ({ mayFailDueToEdit, awaitsQuorum }: Member) => mayFailDueToEdit || awaitsQuorum
+
 /** Lists the hosts with a member that is seen to be down, out of service, closed to pushes, or in no swarm. */
 export const listBrokenHosts = cacheByPair((topology: Topology, facts: Facts): readonly HostName[] => {
-  const members = listMembers(topology, facts).filter(({ mayFailDueToEdit }) => !mayFailDueToEdit)
+  const members = listMembers(topology, facts).filter(member => !isLeftAlone(member))
   const broken = members.filter(({ running, up = [], inService = [] }) =>
     [running, ...up, ...inService].some(check => facts.has(factKey(check)) && !checkHolds(check, facts)),
   )
@@ -68,6 +71,18 @@ const listStacksThatRepairMustNotDeploy = cacheByPair((topology: Topology, facts
   return [...riskyToDeploy, ...withNewRelease].map(({ name }) => name)
 })
 
+function lacksOnlyNamesOfSuccessors(
+  { ucp, givenUp = [] }: Topology,
+  facts: Facts,
+  manager: HostName,
+): boolean {
+  const names = givenUp.flatMap(({ successors = [] }) =>
+    successors.flatMap(({ name, address }) => [name, address]),
+  )
+  const certificate = ucp && lookUpAnswer(ucpWebCertificateQuery(ucp, manager), facts)
+  return certificate?.missing.every(name => names.includes(name)) === true
+}
+
 /** Decides on the steps that harm other members than those that they reach, or help them. Returns undefined for all others. */
 function wouldHarmOtherMembers({ kind, host }: Step, { topology, facts }: Context): boolean | undefined {
   const dtr = asDtrTopology(topology)
@@ -81,6 +96,7 @@ function wouldHarmOtherMembers({ kind, host }: Step, { topology, facts }: Contex
       (listManagersUnsafeToAddToBalancer(dtr, facts).length > 0 || dtr.ucp.managers.some(wouldBreakLogins))
     )
   if ((kind === 'ucp.joinManager' || kind === 'ucp.sans') && wouldBreakLogins(host)) return true
+  if (kind === 'ucp.sans' && lacksOnlyNamesOfSuccessors(topology, facts, host)) return false
   if (kind === 'ucp.joinManager' && topology.ucp)
     return listWorkersToPromote(topology, topology.ucp, facts).some(({ hostname }) => hostname === host)
   const mendsUploads =
@@ -94,8 +110,8 @@ function reachesHealthyMember(step: Step, { topology, facts }: Context): boolean
   if (reaches === 'all managers') return true
   if (reaches === 'its stack') return listStacksThatRepairMustNotDeploy(topology, facts).some(isAbout)
   if (reaches === undefined || listBrokenHosts(topology, facts).includes(step.host)) return false
-  const isOfEditedService = ({ mayFailDueToEdit, group }: Member) => mayFailDueToEdit && isAbout(group?.name)
-  return reaches === 'its host' || listMembers(topology, facts).some(isOfEditedService)
+  const isOfSparedService = (member: Member) => isLeftAlone(member) && isAbout(member.group?.name)
+  return reaches === 'its host' || listMembers(topology, facts).some(isOfSparedService)
 }
 
 /** The limits of the filter in a restore, which needs some of the steps that another repair leaves out. */

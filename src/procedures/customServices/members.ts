@@ -3,6 +3,7 @@ import {
   diagnoseColdStart,
   diagnoseCustomService,
   doFollowersServeClients,
+  explainMissingServiceData,
   listLeaders,
 } from '../../diagnosis/customServices.ts'
 import { compareClusters, findClusterIdOfMember } from '../../diagnosis/serviceIdentity.ts'
@@ -13,6 +14,7 @@ import type { Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listBackedUpServices } from '../../products/customServices/data.ts'
 import {
+  hasCommand,
   listCustomServices,
   type CustomService,
   type ServiceMember,
@@ -34,12 +36,28 @@ export function listServiceMembers(topology: Topology, facts: Facts): readonly M
   return listCustomServices(topology).flatMap(service => {
     const membershipStepIds = idsOf(planMembershipStepsBeforeStart(topology, service, facts))
     const failingDueToEdit = listHostsThatMayFailDueToPlaybookEdit(topology, service, facts)
+    const awaitingQuorum = listHostsAwaitingQuorum(service, facts)
     return describeMembers(service, facts).map(member => ({
       ...member,
       membershipStepIds,
+      awaitsQuorum: awaitingQuorum.includes(member.host),
       mayFailDueToEdit: failingDueToEdit.includes(member.host),
     }))
   })
+}
+
+/** While too few members run, those that do cannot be healthy, and nobody can add an empty one. */
+function listHostsAwaitingQuorum(service: CustomService, facts: Facts) {
+  const readHealth = (member: ServiceMember) => lookUpAnswer(healthQuery(service, member), facts)
+  const running = service.members.filter(member => readHealth(member)?.unit === 'running')
+  const startsAnew =
+    diagnoseColdStart(service, facts) === 'due' || explainMissingServiceData(service, facts) !== undefined
+  if (running.length >= service.needed || startsAnew || running.some(member => readHealth(member)?.healthy))
+    return []
+  const toAdd = hasCommand(service, 'members.add')
+    ? service.members.filter(member => readHealth(member) === null)
+    : []
+  return [...running, ...toAdd].map(({ host }) => host)
 }
 
 /** No record has `services`. An edit shows as a unit that no host has, or as a quorum that runs without a healthy member. */

@@ -30,7 +30,8 @@ interface MemberChanges {
 }
 
 /** Former members that are not known to run leave before any joins, if the others keep the quorum. The rest leave last. */
-export function planMemberChanges({ prune }: Topology, service: CustomService, facts: Facts): MemberChanges {
+export function planMemberChanges(topology: Topology, service: CustomService, facts: Facts): MemberChanges {
+  const { prune, givenUp = [] } = topology
   const membership = diagnoseMembership(service, facts)
   if (!membership || explainMissingServiceData(service, facts) !== undefined)
     return { first: [], last: [], findings: [] }
@@ -41,7 +42,10 @@ export function planMemberChanges({ prune }: Topology, service: CustomService, f
   const quorum = buildServiceQuorum(service, facts)
   const { up, members } = countQuorum(quorum, facts)
   const hasVotes = hasCommand(service, 'members.remove')
-  const leaving = former.filter(({ host }) => prune && (hasVotes || host !== undefined))
+  const isGivenUp = (word: string) => givenUp.some(({ name, address }) => word === name || word === address)
+  const leaving = former.filter(({ host, word }) =>
+    prune ? hasVotes || host !== undefined : hasVotes && isGivenUp(word),
+  )
   const dead = leaving.filter(({ running }) => hasVotes && !(running && checkHolds(running, facts)))
   const leavingFirst = up >= countNeededMembers(quorum, members - 1) ? dead : []
   const staying = former.filter(member => !leaving.includes(member))

@@ -51,7 +51,7 @@ export function listFormerBalancers(
     }
   }
   return [...ipByHost.keys()]
-    .filter(host => !spec.hosts.includes(host))
+    .filter(host => !spec.hosts.includes(host) && !topology.givenUp?.some(({ name }) => name === host))
     .sort()
     .map(host => ({ host, ip: ipByHost.get(host) ?? '' }))
 }

@@ -58,6 +58,7 @@ function reportUnreadableStorageMarkers(topology: Topology, facts: Facts): reado
 export function reportFormerRegistryHostsLeftRunning(topology: Topology, facts: Facts): readonly Finding[] {
   return findFormerRegistryHosts(topology, facts)
     .filter(host => !listHostsToRemoveRegistryFrom(topology).includes(host))
+    .filter(host => !topology.givenUp?.some(({ name }) => name === host))
     .map(host => reportFormerRegistryHost(topology, host, 'RB1054', 'warning'))
 }
 

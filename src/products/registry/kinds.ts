@@ -56,6 +56,13 @@ export const registryStepKinds: readonly KindDoc[] = [
     sources: ['https://distribution.github.io/distribution/about/garbage-collection/'],
   },
   {
+    kind: 'registry.forget',
+    title: 'Forget a member that was given up',
+    when: '`runbook repair`, when a successor takes the place of a member.',
+    does: "Deletes the member's marker file from the storage, so that `runbook collect` no longer waits for it.",
+    care: 'Interrupts nobody. Without its marker, the registry on the old machine does not start again.',
+  },
+  {
     kind: 'registry.remove',
     title: 'Remove the registry from a host permanently',
     when: '`runbook reset`, on every member of an open registry; `runbook apply FILE --prune`, on a host of the playbook that is no member any more.',

@@ -11,6 +11,7 @@ import type { PlanCommand } from '../runs/runFolder.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import type { HostsRead, Purpose } from '../observe/readHosts.ts'
 import type { Observation } from '../observe/observation.ts'
+import type { Recording } from '../runs/updateRecord.ts'
 
 /** Options shared by all commands that show a plan and run it. */
 export interface RunArgs extends DisplayFlags {
@@ -59,6 +60,8 @@ export interface PlanRequest {
   readonly alsoNeeded?: unknown
   /** Lists the data of a restore's backup set that a topology has a place for. */
   readonly listRestorable?: (topology: Topology) => readonly string[]
+  /** Lists the machines that the run gives up. `status` then watches for their return, and `repair` stops them. */
+  readonly listFormerMachines?: (observation: Observation) => Recording['formerMachines']
   /** Returns text to print before the plan. */
   readonly introduce?: (report: PlanReport, observation: Observation) => string
   readonly brief?: boolean

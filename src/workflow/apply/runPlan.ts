@@ -98,7 +98,10 @@ function buildJob(planned: PlannedRun, run: StartedRun): NewJob {
       failed: createNextCommandSuggesterForFailedRun(run, io.cwd),
       remedy: createFailedRunAdviser(run, request.consultRemedies),
     },
-    recording: planRecording(request.playbook, getPurpose(request), observation, at.id, io),
+    recording: {
+      ...planRecording(request.playbook, getPurpose(request), observation, at.id, io),
+      formerMachines: request.listFormerMachines?.(observation),
+    },
     hasUnansweredQueries: Boolean(observation.unanswered?.length),
     guardAgain: read => requireGuardsStillAgree(planned, read),
     beforeSteps: () => recordKnownImageLossOnHosts(planned),

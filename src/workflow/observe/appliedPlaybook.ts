@@ -42,6 +42,7 @@ import { type Connection, disconnectAfter, openHostSessions } from './hostSessio
 import type { ValidPlaybook } from './load.ts'
 import type { Observation } from './observation.ts'
 import type { HostsRead } from './readHosts.ts'
+import { listSucceededMachines, withRemovalOf, withSuccessors } from '../../diagnosis/successors.ts'
 
 export interface Planned {
   readonly playbook: ValidPlaybook
@@ -61,8 +62,21 @@ export async function chooseBaseline(
   connection: Connection,
   record = findAgreedRecord(getRecordOfLastApplyByHost(playbook, observation)),
 ): Promise<ValidPlaybook> {
-  const { cluster, ...rest } = playbook
+  const { cluster } = playbook
   if (playbook.baseline || !cluster) return playbook
+  const succeeded = listSucceededMachines(playbook.topology, record)
+  const current = record && withSuccessors(record, cluster.sections, playbook.topology, observation.facts)
+  const baseline = await leaveOutEdits({ ...playbook, cluster }, observation, connection, current)
+  return { ...baseline, topology: withRemovalOf(succeeded, baseline.topology, observation.facts) }
+}
+
+async function leaveOutEdits(
+  playbook: ValidPlaybook & Required<Pick<ValidPlaybook, 'cluster'>>,
+  observation: Pick<Observation, 'facts' | 'unreachable'>,
+  connection: Connection,
+  record: ClusterRecord | undefined,
+): Promise<ValidPlaybook> {
+  const { cluster, ...rest } = playbook
   const { topology: asWritten, folder } = playbook
   const { facts } = observation
   const { stacks, leftOutPlaybookKeys: stackKeys } = leaveOutUnappliedStackEdits(asWritten, facts, record)

@@ -59,7 +59,7 @@ export type Purpose =
 const MAY_HIDE_LOSS: readonly Purpose[] = ['apply', 'converge', 'recover', 'collect', 'backup']
 
 /** Time for TCP to send its first packet again, once or twice. */
-const URGENT_TCP_SECONDS = 2.5
+export const URGENT_TCP_SECONDS = 2.5
 
 interface ReadOptions {
   /** Default: 'apply'. */

@@ -18,6 +18,6 @@ export function warnOfReplacedMembers(playbook: ValidPlaybook, observation: Obse
   ]
   if (dropped.length === 0) return []
   const message = `${dropped.join(', ')} must not come back with the old state, which could form a second cluster`
-  const help = 'keep Docker stopped there. runbook cannot see or clear a machine that has left the playbook'
+  const help = 'keep Docker stopped there'
   return [createFinding('RB0865', ['hosts'], message, help)]
 }

@@ -19,6 +19,8 @@ export interface Consent {
   /** True if `--yes` was given. */
   readonly isUnattended: boolean
   hasAgreedToRepair: boolean
+  /** That answer covers all later stages that give up no further host and restore no further set. */
+  hasAgreedToSuccessors?: true
   readonly givenUp: HostName[]
   readonly backupNames: string[]
 }
@@ -59,7 +61,7 @@ export async function requireConsent(
   const stages = !io.interactive && needsConsentToLoss(current, consent) ? [current, ...foreseen] : [current]
   const hostsAtStake = new Set(stages.flatMap(({ givesUp = [] }) => givesUp))
   const hosts = [...hostsAtStake].filter(host => !consent.givenUp.includes(host))
-  const backups = new Set(stages.flatMap(({ repair }) => (repair.verb === 'restore' ? repair.set : [])))
+  const backups = new Set(stages.flatMap(({ repair }) => ('set' in repair ? repair.set : [])))
   const backupNames = [...backups].filter(name => !consent.backupNames.includes(name))
   const restores = backupNames.map(name => describeRestore(name, report))
   const releases = report?.findings.filter(({ finding }) => means(finding, 'releaseLost')) ?? []
@@ -83,6 +85,7 @@ export async function requireConsent(
     consent.backupNames.push(...backupNames)
   }
   consent.hasAgreedToRepair = true
+  if (stage.repair.verb === 'replace') consent.hasAgreedToSuccessors = true
 }
 
 /** Asks once for the whole repair, and again for each plan that cannot be undone. */
@@ -93,7 +96,7 @@ async function askWhetherRepairMayGoOn(
 ): Promise<void> {
   const isIrreversible = report !== undefined && countIrreversible(report) > 0
   const isCoveredByEarlierYes = consent.hasAgreedToRepair && !isIrreversible
-  if (consent.isUnattended || isCoveredByEarlierYes) return
+  if (consent.isUnattended || consent.hasAgreedToSuccessors || isCoveredByEarlierYes) return
   const wasOnlySummaryShown = true
   if (report) return confirmPlan(report, io, wasOnlySummaryShown)
   if (!/^y(es)?$/i.test((await io.question('Go on? [y/N] ')).trim()))

@@ -9,6 +9,7 @@ import {
   type RecordCopies,
   withHostsGivenUp,
   withHostsRejoined,
+  withMachinesGivenUp,
   withRunBegun,
   withRunDone,
   withRunUndone,
@@ -138,11 +139,12 @@ async function recordIfRollback({ plan, continues: undoneIds = [] }: LockedRun, 
   if (isRollback) await update((record, nowMs) => withRunUndone(record, undoneIds, nowMs))
 }
 
-async function recordNewRunOnHosts({ playbookVersion, givenUp: lostHosts }: Recording, update: UpdateRecord) {
-  if (!playbookVersion && lostHosts.length === 0) return
+async function recordNewRunOnHosts(recording: Recording, update: UpdateRecord) {
+  const { playbookVersion, givenUp: lostHosts, formerMachines = [] } = recording
+  if (!playbookVersion && lostHosts.length + formerMachines.length === 0) return
   await update((record, nowMs) => {
     const updated = playbookVersion ? withRunBegun(record, playbookVersion, nowMs) : record
-    return withHostsGivenUp(updated, lostHosts, nowMs)
+    return withMachinesGivenUp(withHostsGivenUp(updated, lostHosts, nowMs), formerMachines, nowMs)
   })
 }
 

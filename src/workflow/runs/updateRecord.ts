@@ -4,6 +4,7 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import {
   type ClusterRecord,
   type PlaybookVersion,
+  areMachinesRecorded,
   findAgreedRecord,
   hasSameCommitAndStacks,
   isGivenUpListUnconfirmed,
@@ -30,12 +31,14 @@ import { writeNote } from '../observe/knownLoss.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import type { Purpose } from '../observe/readHosts.ts'
 import type { Observation } from '../observe/observation.ts'
+import { type FormerMachine, listMachines } from '../../diagnosis/machines.ts'
 
 /** The hosts' copies when a plan was made, and the playbook version that its run leads to, unless the record has that already. */
 export interface Recording {
   readonly copies: RecordCopies
   readonly playbookVersion?: PlaybookVersion
   readonly givenUp: readonly HostName[]
+  readonly formerMachines?: readonly Omit<FormerMachine, 'givenUpAt'>[] | undefined
 }
 
 const WITHOUT_NEW_SETTINGS: readonly Purpose[] = ['backup', 'fetch', 'start', 'migrate']
@@ -69,8 +72,10 @@ export function planRecording(
     (record?.begun ?? record?.applied)?.stacks ??
     []
   const stacks = [...new Set([...(topology.stacks ?? []).map(({ name }) => name), ...formerStacks])]
-  const source = { ...(commit && { commit }), stacks }
-  const isSourceRecorded = !isWhole || hasSameCommitAndStacks(record?.applied ?? {}, source)
+  const source = { ...(commit && { commit }), stacks, machines: listMachines(topology) }
+  const isSourceRecorded =
+    !isWhole ||
+    (hasSameCommitAndStacks(record?.applied ?? {}, source) && areMachinesRecorded(record, source.machines))
   if (isRecorded(record, sections) && areCopiesAlike && isSourceRecorded) return { copies, givenUp }
   const playbookVersion = {
     sections,

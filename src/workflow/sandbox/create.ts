@@ -17,6 +17,7 @@ import { listPlaybookFiles } from '../observe/playbookFiles.ts'
 import { makeUpCertificate } from './certificate.ts'
 import { addMachines } from './machines.ts'
 import { createStateFolder, type SandboxHosts, writeState } from './state.ts'
+import { listMachines } from '../../diagnosis/machines.ts'
 
 const NOTE = `This folder is a sandbox. Each runbook command that starts in it works on simulated hosts,
 with made-up secrets, and cannot reach anything real. To remove it: runbook sandbox down, then delete the folder.
@@ -120,7 +121,15 @@ export async function createSandboxHosts(
 function addRecordOfApplyToHosts({ hosts }: Simulation, { topology, cluster }: ValidPlaybook, io: Io): void {
   if (!cluster) return
   const at = new Date(io.clock.now()).toISOString()
-  const applied = { sections: cluster.sections, run: 'sandbox', at, by: 'sandbox up', isWhole: true }
+  const machines = listMachines(topology)
+  const applied = {
+    sections: cluster.sections,
+    machines,
+    run: 'sandbox',
+    at,
+    by: 'sandbox up',
+    isWhole: true,
+  }
   const content = `${canonicalJson(sealRecord({ revision: 1, applied }))}\n`
   for (const { files } of listRecordHosts(topology).flatMap(host => hosts[host] ?? []))
     files[getRecordPath(topology.name)] = { content, mode: '0600' }

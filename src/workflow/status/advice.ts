@@ -192,7 +192,10 @@ function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, context: AdviceCon
       ],
     }
   // Hosts that were named with `--without` have been given up already.
-  const hostsAtStake = [...diagnosis.silent, ...(remedy.alsoGivesUp?.(diagnosis) ?? [])]
+  const hostsAtStake =
+    repair?.verb === 'replace'
+      ? repair.hosts
+      : [...diagnosis.silent, ...(remedy.alsoGivesUp?.(diagnosis) ?? [])]
   const hostsToGiveUp = hostsAtStake.filter(host => !without.includes(host))
   const ofVolumes =
     remedy.givesUp && repair?.verb !== 'restore' ? adviseOnFirstVolumeOfLostHosts(hostsToGiveUp, context) : []
@@ -278,6 +281,9 @@ function listCommandsOfRepair(
       return [
         { verb, file, assignments: assignments ?? [], flags: { backup: repair.set, volume: repair.volumes } },
       ]
+    case 'replace':
+    case 'stopReturned':
+      return [{ verb: 'repair', file }]
     case 'explain':
       return [{ verb, subject: repair.code }]
     default:

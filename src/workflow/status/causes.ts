@@ -16,6 +16,7 @@ import {
 } from '../../views/status.ts'
 import { readMissingFacts } from '../observe/knownLoss.ts'
 import { isLoginRefused, type StatusContext } from './observeCluster.ts'
+import { describeFormerMachines } from './machines.ts'
 
 /** Lists why the cluster is not well. Products come in the order of their dependencies, so a host's first problem is its cause. */
 export async function findCauses(
@@ -63,6 +64,7 @@ function chooseProblems(
   const causes = [
     ...errors.filter(({ code }) => lossCodes.includes(code)).map(errorToProblem),
     ...findings.filter(finding => means(finding, 'setsNotFetched')).map(errorToProblem),
+    ...describeFormerMachines(context),
     ...listUnreachableHostProblems(context),
     ...errors.filter(isAdvised).map(errorToProblem),
     ...productProblems.filter(problem => !problem.isSymptom && !repeatsLoss(problem)),

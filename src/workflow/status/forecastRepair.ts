@@ -99,6 +99,8 @@ export async function forecastRepair(repair: Repair, context: StatusContext): Pr
         planned.findings.some(finding => means(finding, 'backupCostsQuorum'))
       return costsQuorum ? NOT_WORTH_ADVISING : assessIfRepairHelps(planned)
     }
+    case 'replace':
+    case 'stopReturned':
     case 'windUp':
     case 'backup fetch':
     case 'backup list':

@@ -45,6 +45,12 @@ export function describeMachines(context: StatusContext): MachineReport {
           unmetKeys.some(key => row.item === ROW_OF_KEY[key]) ? { ...row, state: 'ok' as const } : row,
         )
         .map(row => degradeStatusRowIfExpiringSoon(row, nowMs)),
+      ...describeFormerMachines(context).map(({ host, text }): StatusRow => ({
+        item: 'machine',
+        host,
+        state: 'degraded',
+        detail: text,
+      })),
       ...support.rows,
     ],
     quorums: computeQuorumMargins(observation.plan.quorums, facts),
@@ -66,6 +72,19 @@ export function describeMachines(context: StatusContext): MachineReport {
     ),
   }
   return addLossesToReport(report, context.losses)
+}
+
+/** Names the machines that serve, although the playbook does not have them. */
+export function describeFormerMachines({ diagnosis: { successions = [], returned = [] } }: StatusContext) {
+  return [
+    ...returned.map(({ label, units }) => ({
+      host: label,
+      text: `given up, but back with ${units.join(', ')}`,
+    })),
+    ...successions
+      .filter(({ isWorking }) => isWorking)
+      .map(({ label }) => ({ host: label, text: 'a working member that the playbook lacks' })),
+  ]
 }
 
 /** Adds the findings about missing data. Lost images also degrade the registry, which the products alone would call healthy. */

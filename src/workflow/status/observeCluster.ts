@@ -27,6 +27,7 @@ import type { Finding } from '../../findings/finding.ts'
 import { askTwice, repeatFailedQueries } from '../observe/askTwice.ts'
 import { warnOfUnansweredQueries } from '../../diagnosis/unanswered.ts'
 import { adviseOnUnrestoredVolumes } from './unrestoredVolumes.ts'
+import { observeFormerMachines } from '../observe/formerMachines.ts'
 
 /** One observation of a cluster, with its diagnosis and the open connection on which further plans can be made. */
 export interface StatusContext extends Pick<Observation, 'facts' | 'unreachable'> {
@@ -114,6 +115,7 @@ export async function observeCluster(
     {
       data: restorable?.data ?? { is: 'intact' },
       record,
+      ...(await observeFormerMachines(written, asWritten, record, io)),
       mayStepsBeEdited: !isInstalling && isCustomStepDueOnHealthyHost(topology, observation),
       hasDrift: listDrift(observation).length > 0,
       edit: playbook.baseline?.edit,

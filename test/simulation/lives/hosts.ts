@@ -139,7 +139,7 @@ export class Hosts {
         },
         write: (...file) => {
           // Like a lease or a journal's copy, the record of what was applied changes nothing in the cluster.
-          if (file[0] === getRecordPath(this.site.kind.name))
+          if (file[0] === getRecordPath(this.site.playbook.name))
             return this.site.keepsNoRecord ? Promise.resolve(exit(0)) : simulator.write(...file)
           const job = isUp() ? this.startCaptureMark(name, file[0], hooks) : undefined
           if (hooks.beforeEffect()) return send(Promise.resolve(FAILURE))

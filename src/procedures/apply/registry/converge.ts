@@ -13,7 +13,7 @@ import { pullScript, registryScriptOp } from '../../../products/registry/scripts
 import { readStorageChange } from '../../../products/registry/storageChange.ts'
 import { buildInstallOp, buildMemberStep } from './member.ts'
 import { buildCopyIsStillCurrentChecks, findPendingStorageMove, planImageMove } from './move.ts'
-import { pruneMembers } from './remove.ts'
+import { forgetGivenUpMembers, pruneMembers } from './remove.ts'
 import { buildImagesAreCopiedChecks } from './storageGuard.ts'
 
 const section = 'Registry'
@@ -47,6 +47,7 @@ export const convergeRegistry: StepPlanner = context => {
     ...prepared,
     ...moving,
     ...chainSteps([...preparedIds, ...moving.map(step => step.id)], restarts),
+    ...forgetGivenUpMembers({ ...context, after: lastRestartId }),
     ...pruneMembers({ ...context, after: lastRestartId }),
   ]
 }

@@ -12,6 +12,7 @@ import {
 } from '../../../products/registry/formerMembers.ts'
 import { loadedCopyPath, registryPaths } from '../../../products/registry/paths.ts'
 import { removeScript, registryScriptOp } from '../../../products/registry/scripts.ts'
+import { findHostsWithStorageMarker } from '../../../diagnosis/registry.ts'
 
 /** Plans stopping and disabling the registry on all its hosts in parallel. Packages, mounts and images are kept. */
 export const removeMembers: StepPlanner = context =>
@@ -45,6 +46,31 @@ export const pruneMembers: StepPlanner = context => {
     const deleteMarker = { ...registryScriptOp('rm -f "$1"', 'unmark', [marker]), on: member }
     const markerIsGone = { fact: 'os.file', host: member, args: { path: marker }, is: null }
     return [{ ...step, run: [...stop.run, deleteMarker], goal: [...stop.goal, markerIsGone] }]
+  })
+}
+
+/** Deletes the marker files of members that were given up, which would hold up each garbage collection. */
+export const forgetGivenUpMembers: StepPlanner = ({ topology, facts, after }) => {
+  const { name, givenUp = [], registry, storage } = topology
+  const [folder, host] = [getStorageFolder(storage), registry?.hosts[0]]
+  if (folder === undefined || host === undefined) return []
+  const isGivenUp = (old: HostName) => givenUp.some(one => one.name === old) && !registry?.hosts.includes(old)
+  return [...new Set(findHostsWithStorageMarker(topology, facts))].filter(isGivenUp).map(old => {
+    const path = `${folder}/.runbook-${name}.${old}`
+    return {
+      ...stepDefaults,
+      id: `registry.forget@${host}:${old}`,
+      kind: 'registry.forget',
+      title: `Delete the marker file of ${old} from the storage`,
+      section: 'Registry',
+      host,
+      needs: after,
+      run: [registryScriptOp('rm -f "$1"', 'unmark', [path])],
+      // No check can ask for a missing marker, so the step is planned only while a member sees it.
+      goal: [],
+      withinSeconds: 10,
+      takes: { p50Seconds: 1, p90Seconds: 5 },
+    }
   })
 }
 

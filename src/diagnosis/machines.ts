@@ -1,0 +1,71 @@
+/** The machines that a cluster consists of, and those that it has given up, as the hosts' record has them. */
+import type { HostName } from '../plan/step.ts'
+import type { Topology } from '../playbook/topology.ts'
+
+export interface Machine {
+  readonly name: HostName
+  /** Empty if it is not known, as of a host that an earlier version has recorded. */
+  readonly address: string
+  readonly port: number
+  /** Built-in roles, and `service:NAME`. A replica's host does not count as a worker. */
+  readonly roles: readonly string[]
+  readonly replicaId?: string
+}
+
+export interface FormerMachine extends Machine {
+  /** In RFC 3339 format. */
+  readonly givenUpAt: string
+  /** The machines in its place, until a whole `apply` has recorded them. */
+  readonly successors?: readonly Machine[]
+  /** Set once a repair has stopped it. Whatever runs there later was started by a person. */
+  readonly isStopped?: boolean
+}
+
+export const NODE_ROLES: readonly string[] = ['manager', 'worker', 'dtr']
+export const nameServiceRole = (service: { readonly name: string }): string => `service:${service.name}`
+
+/** Each look at a dead address costs `status` some seconds. */
+const WATCH_MS = 30 * 86_400_000
+
+/** Lists the hosts that are a member of something, by role and then in the playbook's order. */
+export function listMachines({ hosts, roles, dtr, registry, services = [] }: Topology): readonly Machine[] {
+  const { manager = [], worker = [], dtr: replicas = [], loadBalancer = [] } = roles
+  const groups = Object.entries({
+    manager,
+    dtr: replicas,
+    worker: worker.filter(host => !replicas.includes(host)),
+    registry: registry?.hosts ?? [],
+    loadBalancer,
+    ...Object.fromEntries(services.map(service => [nameServiceRole(service), service.hosts])),
+  })
+  const machines = new Map<HostName, Machine>()
+  for (const [role, names] of groups)
+    for (const { name, address, port } of names.flatMap(host => hosts[host] ?? [])) {
+      const replicaId = dtr?.replicas.find(({ host }) => host === name)?.id
+      const earlierRoles = machines.get(name)?.roles ?? []
+      machines.set(name, {
+        name,
+        address,
+        port,
+        roles: [...earlierRoles, role],
+        ...(replicaId && { replicaId }),
+      })
+    }
+  return [...machines.values()]
+}
+
+export const hasSameAddress = (a: Pick<Machine, 'address' | 'port'>, b: typeof a): boolean =>
+  a.address === b.address && a.port === b.port
+
+export const isSameMachine = (a: Machine, b: Machine): boolean => a.name === b.name && hasSameAddress(a, b)
+
+/** A machine whose name has gone to another one goes by its address. */
+export function labelMachine({ hosts }: Topology, machine: Machine): string {
+  const namesake = hosts[machine.name]
+  if (!namesake || machine.address === '' || hasSameAddress(namesake, machine)) return machine.name
+  return namesake.address === machine.address ? `${machine.address}:${machine.port}` : machine.address
+}
+
+export function isWatched({ givenUpAt, isStopped }: FormerMachine, nowMs: number): boolean {
+  return !isStopped && nowMs - Date.parse(givenUpAt) < WATCH_MS
+}

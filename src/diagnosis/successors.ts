@@ -1,0 +1,192 @@
+/**
+ * A successor is a host of the playbook that stands in the place of a machine of the cluster. Once the operator has given that
+ * machine up, the record says so, and the baseline has the successor. The usual stages of a repair then do the work.
+ */
+import { getClusterSpec } from '../compile/clusterSpec.ts'
+import { getProperty } from '../os/text.ts'
+import { factQuery, type Facts, lookUpAnswer } from '../plan/fact.ts'
+import { isIpAddress } from '../plan/ip.ts'
+import type { Topology } from '../playbook/topology.ts'
+import { listCustomServices } from '../products/customServices/declared.ts'
+import { classifyNodeState } from '../products/docker/nodeState.ts'
+import { swarmMembersFact } from '../products/docker/swarmFacts.ts'
+import { type ClusterSections, withMemberReplaced } from './clusterSections.ts'
+import { isWiped } from './contradictions.ts'
+import { findDtrMembership } from './dtrMembers.ts'
+import {
+  type FormerMachine,
+  hasSameAddress,
+  isSameMachine,
+  listMachines,
+  type Machine,
+  nameServiceRole,
+  NODE_ROLES,
+} from './machines.ts'
+import { pickPrimaryManager } from './primaryManager.ts'
+import type { ClusterRecord, PlaybookVersion } from './record.ts'
+import { isHostName } from './replacedMembers.ts'
+import { diagnoseMembership } from './serviceRoster.ts'
+import { listSwarmNodes } from './swarmNodes.ts'
+
+export interface ReplacedMachine extends Machine {
+  readonly successors: readonly Machine[]
+}
+
+/** Lists the cluster's machines that have no role in the playbook, while another host is new in one of their roles. */
+export function listReplacedMachines(
+  topology: Topology,
+  facts: Facts,
+  record: ClusterRecord | undefined,
+): readonly ReplacedMachine[] {
+  const wanted = listMachines(topology)
+  const known = listKnownMachines(topology, facts, record)
+  const wantedByName = new Map(wanted.map(one => [one.name, one]))
+  const moved = known.filter(old => {
+    const namesake = wantedByName.get(old.name)
+    return !namesake || !hasSameAddress(namesake, old)
+  })
+  // A host that has kept its name or its address is the same machine, unless it is empty.
+  const isSame = (old: Machine, host: Machine): boolean =>
+    isSameMachine(old, host) ||
+    ((old.name === host.name || hasSameAddress(old, host)) && !isWiped(topology, facts, host.name))
+  const gone = moved.filter(old => !wanted.some(host => isSame(old, host)))
+  const findSuccessor = (old: Machine, role: string): Machine | undefined => {
+    const hasRole = ({ roles }: Machine): boolean => roles.includes(role)
+    const added = wanted.filter(
+      host => hasRole(host) && !known.some(one => hasRole(one) && isSame(one, host)),
+    )
+    const withNewName = added.filter(host => !gone.some(({ name }) => name === host.name))
+    const place = gone.filter(one => hasRole(one) && !wantedByName.has(one.name)).indexOf(old)
+    return added.find(({ name }) => name === old.name) ?? withNewName[place] ?? added.at(-1)
+  }
+  return gone
+    .map(old => ({
+      ...old,
+      successors: [...new Set(old.roles.flatMap(role => findSuccessor(old, role) ?? []))],
+    }))
+    .filter(({ successors }) => successors.length > 0)
+}
+
+function listKnownMachines(topology: Topology, facts: Facts, record: ClusterRecord | undefined) {
+  const { applied, former = [] } = record ?? {}
+  let machines = applied?.machines ?? inferMachines(topology, facts, applied?.sections ?? {})
+  for (const { name, successors } of former) {
+    if (!successors) continue
+    const names = [name, ...successors.map(one => one.name)]
+    machines = [...machines.filter(one => !names.includes(one.name)), ...successors]
+  }
+  return machines
+}
+
+/** Earlier versions have recorded only names, and none of services. The swarm and the services know some addresses. */
+function inferMachines(topology: Topology, facts: Facts, sections: ClusterSections): readonly Machine[] {
+  const spec = getClusterSpec(topology)
+  const nodes = spec && lookUpAnswer(factQuery(swarmMembersFact, pickPrimaryManager(spec, facts)), facts)
+  const cluster = sections.ucp ?? sections.swarm
+  const replicas = [sections.dtr?.['replicas']].flat()
+  const replicaHosts = replicas.map(replica => getProperty(replica, 'host'))
+  const membersByRole: { [role: string]: readonly unknown[] } = {
+    manager: [cluster?.['managers']].flat(),
+    dtr: replicaHosts,
+    worker: [cluster?.['workers']].flat().filter(host => !replicaHosts.includes(host)),
+    registry: [sections.registry?.['hosts']].flat(),
+    loadBalancer: [sections.loadBalancer?.['hosts']].flat(),
+  }
+  for (const service of listCustomServices(topology)) {
+    const { former = [], newcomers = [] } = diagnoseMembership(service, facts) ?? {}
+    const joined = service.members.filter(one => !newcomers.includes(one)).map(({ host }) => host)
+    membersByRole[nameServiceRole(service)] = [...joined, ...former.map(({ host, word }) => host ?? word)]
+  }
+  const rolesByName = new Map<string, readonly string[]>()
+  for (const [role, members] of Object.entries(membersByRole))
+    for (const name of members.filter(isHostName))
+      rolesByName.set(name, [...(rolesByName.get(name) ?? []), role])
+  return [...rolesByName].map(([name, roles]) => {
+    const findAddress = () =>
+      [name, nodes?.find(({ hostname }) => hostname === name)?.address ?? ''].find(isIpAddress) ?? ''
+    const { address = findAddress(), port = Object.values(topology.hosts)[0]?.port ?? 22 } =
+      topology.hosts[name] ?? {}
+    const id = getProperty(replicas[replicaHosts.indexOf(name)], 'id')
+    return { name, address, port, roles, ...(isHostName(id) && { replicaId: id }) }
+  })
+}
+
+/** Returns undefined if the machine is no node, or no leader can tell. */
+export function isUpInSwarm(topology: Topology, facts: Facts, { name, roles }: Machine): boolean | undefined {
+  const spec = getClusterSpec(topology)
+  const nodes = spec && roles.some(role => NODE_ROLES.includes(role)) ? listSwarmNodes(spec, facts) : []
+  if (nodes.length === 0) return undefined
+  return nodes.some(node => node.hostname === name && classifyNodeState(node) !== 'down')
+}
+
+/** Lists the machines that were given up since the last whole `apply`, unless the playbook has taken them back. */
+export function listSucceededMachines(
+  topology: Topology,
+  record: ClusterRecord | undefined,
+): readonly FormerMachine[] {
+  const isWanted = (old: Machine): boolean =>
+    listMachines(topology).some(host =>
+      old.address === '' ? host.name === old.name : isSameMachine(host, old),
+    )
+  return (record?.former ?? []).filter(old => old.successors && !isWanted(old))
+}
+
+/** True if a baseline can do without the machine while it works: it has no vote, no balancer lists it, and no host has its name. */
+export function canBeLeftAside({ hosts }: Topology, { name, roles }: Machine): boolean {
+  return roles.join() === 'worker' && !hosts[name]
+}
+
+/** Returns the record with each successor in its place. That of a worker which still works is an edit, so both are left out. */
+export function withSuccessors(
+  record: ClusterRecord,
+  declared: ClusterSections,
+  topology: Topology,
+  facts: Facts,
+): ClusterRecord {
+  const leftAside = listReplacedMachines(topology, facts, record).filter(
+    old => canBeLeftAside(topology, old) && isUpInSwarm(topology, facts, old) !== false,
+  )
+  const successorsByName = new Map<string, readonly string[]>(leftAside.map(({ name }) => [name, []]))
+  // A successor may have been replaced in its turn.
+  for (const { name, successors } of listSucceededMachines(topology, record).toReversed())
+    if (successors)
+      successorsByName.set(
+        name,
+        successors.flatMap(one => successorsByName.get(one.name) ?? one.name),
+      )
+  const update = (version: PlaybookVersion): PlaybookVersion => {
+    let { sections } = version
+    for (const [name, successors] of successorsByName)
+      sections = withMemberReplaced(sections, name, successors, declared)
+    return { ...version, sections }
+  }
+  const { applied, begun } = record
+  return { ...record, ...(applied && { applied: update(applied) }), ...(begun && { begun: update(begun) }) }
+}
+
+/** Marks for removal what the products still have of machines that were given up. */
+export function withRemovalOf(machines: readonly Machine[], topology: Topology, facts: Facts): Topology {
+  if (machines.length === 0) return topology
+  const { absent, dtr } = topology
+  const spec = getClusterSpec(topology)
+  // The node of a host that has kept its name is removed as that of any reinstalled host.
+  const nodes = (spec ? listSwarmNodes(spec, facts) : [])
+    .filter(node => classifyNodeState(node) === 'down' && !topology.docker.hosts.includes(node.hostname))
+    .map(({ hostname }) => hostname)
+    .filter(host => machines.some(({ name }) => name === host))
+  const { database, members = [] } = findDtrMembership(topology, facts) ?? {}
+  const replicas = machines
+    .flatMap(({ replicaId }) => replicaId ?? [])
+    .filter(id => dtr?.replicas.every(replica => replica.id !== id))
+    .filter(id => database !== 'listed' || members.some(one => one.id === id && one.state !== 'healthy'))
+  return {
+    ...topology,
+    givenUp: machines,
+    ...(nodes.length + replicas.length > 0 && {
+      absent: {
+        nodes: [...new Set([...(absent?.nodes ?? []), ...nodes])],
+        replicas: [...new Set([...(absent?.replicas ?? []), ...replicas])],
+      },
+    }),
+  }
+}

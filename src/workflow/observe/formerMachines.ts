@@ -1,0 +1,135 @@
+/** Looks at the machines that have left the playbook. Their addresses come from the hosts' record, and may be a stranger's by now. */
+import type { Io } from '../../adapters/terminal/io.ts'
+import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
+import {
+  hasSameAddress,
+  isWatched,
+  labelMachine,
+  listMachines,
+  type Machine,
+  nameServiceRole,
+  NODE_ROLES,
+} from '../../diagnosis/machines.ts'
+import { type ClusterRecord, listRecordQueries } from '../../diagnosis/record.ts'
+import { canBeLeftAside, isUpInSwarm, listReplacedMachines } from '../../diagnosis/successors.ts'
+import { serviceFact } from '../../os/facts.ts'
+import { factQuery, lookUpAnswer } from '../../plan/fact.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { listCustomServices } from '../../products/customServices/declared.ts'
+import { REGISTRY_UNIT } from '../../products/registry/paths.ts'
+import { deriveLeaseStateFromStatus, type Holder } from '../../run/leaseState.ts'
+import { readFactsFromHosts } from '../../run/observe.ts'
+import { type Connection, disconnectAfter, openHostSessions } from './hostSessions.ts'
+import type { ValidPlaybook } from './load.ts'
+import type { Observation } from './observation.ts'
+import { URGENT_TCP_SECONDS } from './readHosts.ts'
+
+/** Finds the machines that the playbook replaces, and those that were given up and serve again. */
+export async function observeFormerMachines(
+  playbook: ValidPlaybook,
+  { facts, unreachable }: Observation,
+  record: ClusterRecord | undefined,
+  io: Io,
+): Promise<Required<Pick<Diagnosis, 'successions' | 'returned'>>> {
+  const { topology } = playbook
+  const readUnits = async (machine: Machine) => {
+    const connection = await connectToFormerMachine(playbook, machine, 'look', io)
+    return connection
+      ? disconnectAfter(connection, () => readServingUnits(topology, machine, connection))
+      : []
+  }
+  // The baseline keeps a member whose host is still in the playbook, for as long as that answers.
+  const isListed = (machine: Machine): boolean => labelMachine(topology, machine) in topology.hosts
+  const { nodes = [], replicas = [] } = topology.absent ?? {}
+  const isAbsent = ({ name, replicaId = '' }: Machine) => nodes.includes(name) || replicas.includes(replicaId)
+  const successions = listReplacedMachines(topology, facts, record)
+    .filter(machine => !isListed(machine) || unreachable.has(machine.name))
+    .map(async machine => ({
+      machine,
+      label: labelMachine(topology, machine),
+      isWorking:
+        isUpInSwarm(topology, facts, machine) ?? (await readUnits(machine)).some(({ active }) => active),
+    }))
+  const watched = (record?.former ?? [])
+    .filter(machine => isWatched(machine, io.clock.now()))
+    .map(async machine => ({
+      machine,
+      label: labelMachine(topology, machine),
+      units: (await readUnits(machine)).map(({ name }) => name),
+    }))
+  const [replaced, former] = await Promise.all([Promise.all(successions), Promise.all(watched)])
+  return {
+    successions: replaced.filter(
+      ({ machine, isWorking }) =>
+        !isWorking || !(isListed(machine) || isAbsent(machine) || canBeLeftAside(topology, machine)),
+    ),
+    returned: former.filter(({ units }) => units.length > 0),
+  }
+}
+
+/** Logs in as at a host with the same role. Returns undefined if the address is unknown, or is that of a host of the playbook. */
+export async function connectToFormerMachine(
+  { topology, folder, hasOwnConnectTimeout }: ValidPlaybook,
+  machine: Machine,
+  access: 'look' | 'change',
+  io: Io,
+): Promise<Connection | undefined> {
+  const { address, port, roles } = machine
+  const hosts = Object.values(topology.hosts)
+  const peer = listMachines(topology).find(one => one.roles.some(role => roles.includes(role)))
+  const login = hosts.find(({ name }) => name === peer?.name) ?? hosts[0]
+  if (!login || !/^[\w:][\w.:-]*$/.test(address) || hosts.some(host => hasSameAddress(host, machine)))
+    return undefined
+  const name = labelMachine(topology, machine)
+  const sendsPassword = login.password !== undefined || typeof login.sudo === 'object'
+  const ssh = {
+    ...topology.ssh,
+    open: { ...topology.ssh.open, [name]: topology.ssh.open?.[login.name] ?? [] },
+    ...(sendsPassword && { hostKeys: 'strict' as const }),
+    ...(!hasOwnConnectTimeout && { tcpTimeoutSeconds: URGENT_TCP_SECONDS }),
+  }
+  const withMachine = { ...topology.hosts, [name]: { ...login, name, address, port } }
+  return openHostSessions({ hosts: withMachine, ssh }, folder, io, undefined, access)
+}
+
+/** Lists the units of a machine's roles. The shared address comes first, and a socket before the engine that it would start. */
+export function listUnitQueries(topology: Topology, machine: Machine) {
+  const { roles } = machine
+  const services = listCustomServices(topology).filter(service => roles.includes(nameServiceRole(service)))
+  const units = [
+    ...(roles.includes('loadBalancer') ? ['keepalived', 'haproxy', 'nginx'] : []),
+    ...(roles.includes('registry') ? [REGISTRY_UNIT] : []),
+    ...services.flatMap(service => service.units),
+    ...(roles.some(role => NODE_ROLES.includes(role)) ? ['docker.socket', 'docker'] : []),
+  ]
+  return units.map(name => ({
+    name,
+    query: factQuery(serviceFact, labelMachine(topology, machine), { name }),
+  }))
+}
+
+/**
+ * Reads the units that run, or would after a boot, on a machine that proves to be the cluster's: its last lock was the cluster's,
+ * and is from before it was given up. One that was never locked must have the cluster's record.
+ */
+export async function readServingUnits(
+  topology: Topology,
+  machine: Machine & { readonly givenUpAt?: string },
+  { runtime, sessions }: Connection,
+) {
+  const units = listUnitQueries(topology, machine)
+  const records = listRecordQueries(topology.name, [labelMachine(topology, machine)])
+  const last: { holder?: Holder | undefined } = {}
+  const queries = [...records, ...units.map(({ query }) => query)]
+  const { facts } = await readFactsFromHosts(queries, runtime, sessions, (host, status) => {
+    last.holder = deriveLeaseStateFromStatus(host, status).holder
+  })
+  const givenUpMs = machine.givenUpAt === undefined ? Infinity : Date.parse(machine.givenUpAt)
+  const isOurs = last.holder
+    ? last.holder.name === topology.name && Date.parse(last.holder.since) <= givenUpMs
+    : records.some(query => lookUpAnswer(query, facts))
+  if (!isOurs) return []
+  return units
+    .map(({ name, query }) => ({ name, ...lookUpAnswer(query, facts) }))
+    .filter(({ active, enabled }) => active || enabled)
+}

@@ -1,0 +1,133 @@
+/** The two stages that have no plan, since they change no host of the playbook, apart from its record. */
+import { CommandError, exits } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
+import { type FormerMachine, labelMachine, type Machine } from '../../diagnosis/machines.ts'
+import {
+  listRecordQueries,
+  readRecordCopies,
+  type RecordCopies,
+  withMachinesGivenUp,
+  withMachineStopped,
+} from '../../diagnosis/record.ts'
+import { Unreachable } from '../../hosts/session.ts'
+import { lookUpAnswer } from '../../plan/fact.ts'
+import { readFactsFromHosts } from '../../run/observe.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
+import type { RunArgs } from '../apply/planRequest.ts'
+import { type ApprovalArgs, findRequiredApprovals } from '../approvals/approvals.ts'
+import { connectToFormerMachine, listUnitQueries, readServingUnits } from '../observe/formerMachines.ts'
+import { disconnectAfter, openHostSessions } from '../observe/hostSessions.ts'
+import type { ValidPlaybook } from '../observe/load.ts'
+import { createFreezeExemption, newNonce, requireUnlocked } from '../runs/lock.ts'
+import { createRecordUpdater, type UpdateRecord } from '../runs/updateRecord.ts'
+import { assignReplicaIds } from '../../playbook/replicaIds.ts'
+
+interface Cluster {
+  readonly playbook: ValidPlaybook
+  readonly diagnosis: Diagnosis
+  readonly copies: RecordCopies
+}
+
+const STOP_TIMEOUT_MS = 300_000
+
+/** Notes that the replaced machines are given up. From then on, the baseline has their successors. */
+export function giveUpReplacedMachines(cluster: Cluster, args: RunArgs, io: Io): Promise<number> {
+  const { successions = [] } = cluster.diagnosis
+  const machines = successions
+    .filter(({ isWorking }) => !isWorking)
+    .map(({ machine }) => withReplicaId(cluster.playbook.topology.name, machine))
+  // The time is compared with that of locks, which have this machine's even in a simulation.
+  return changeRecord(cluster, args, io, update =>
+    update((record, nowMs) => withMachinesGivenUp(record, machines, Math.max(nowMs, Date.now()))),
+  )
+}
+
+/** The record of an earlier version has only the ids that the playbook wrote out. */
+function withReplicaId(cluster: string, machine: Machine): Machine {
+  const replicaId = assignReplicaIds(cluster, [{ host: machine.name }]).get(machine.name)
+  return replicaId && machine.roles.includes('dtr') ? { replicaId, ...machine } : machine
+}
+
+export function stopReturnedMachines(
+  cluster: Cluster,
+  args: RunArgs & ApprovalArgs,
+  io: Io,
+): Promise<number> {
+  const { playbook, diagnosis } = cluster
+  const { returned = [] } = diagnosis
+  if (findRequiredApprovals(args, args.file, io)) {
+    const commands = returned.map(
+      ({ label, units }) => `on ${label}: systemctl disable --now ${units.join(' ')}`,
+    )
+    throw new CommandError('refused', `it has no plan that could be approved. Run ${commands.join('; ')}`)
+  }
+  return changeRecord(cluster, args, io, async update => {
+    const failures: string[] = []
+    for (const { machine, label } of returned) {
+      const failure = await stopMachine(playbook, machine, io).catch((error: unknown) => {
+        if (error instanceof Unreachable) return error.message
+        throw error
+      })
+      if (failure === undefined) await update((record, nowMs) => withMachineStopped(record, machine, nowMs))
+      else failures.push(`${label} may still serve: ${failure}. Switch that machine off`)
+    }
+    if (failures.length > 0) throw new CommandError('failed', sanitizeOutput(failures.join('. ')))
+  })
+}
+
+/** Returns why the machine is not seen to have stopped, if so. */
+async function stopMachine(
+  playbook: ValidPlaybook,
+  machine: FormerMachine,
+  io: Io,
+): Promise<string | undefined> {
+  const { topology } = playbook
+  const label = labelMachine(topology, machine)
+  const connection = await connectToFormerMachine(playbook, machine, 'change', io)
+  if (!connection) return 'its address is not known'
+  return disconnectAfter(connection, async ({ runtime, sessions }) => {
+    const session = await sessions.to(label)
+    const units = (await readServingUnits(topology, machine, connection)).map(({ name }) => name)
+    const errors: string[] = []
+    for (const unit of units) {
+      const options = { job: `stop-${newNonce()}`, timeoutMs: STOP_TIMEOUT_MS, onLine: () => undefined }
+      const { code, stderr } = await session.exec(
+        { argv: ['systemctl', 'disable', '--now', unit], env: {} },
+        options,
+      )
+      if (code !== 0) errors.push(stderr.trim())
+    }
+    const queries = listUnitQueries(topology, machine)
+    const { facts } = await readFactsFromHosts(
+      queries.map(({ query }) => query),
+      runtime,
+      sessions,
+    )
+    const left = queries.find(({ query }) => {
+      const unit = lookUpAnswer(query, facts)
+      return unit === undefined || unit?.active || unit?.enabled
+    })
+    if (left) return [`${left.name} is not seen to be stopped and disabled`, ...errors].join(': ')
+    if (units.length > 0) io.err(`${label}: stopped and disabled ${units.join(', ')}\n`)
+    return undefined
+  })
+}
+
+/** Reads the record anew, since a question may have been open for long. Throws if a run or a freeze holds the hosts. */
+async function changeRecord(
+  { playbook, copies }: Cluster,
+  args: RunArgs,
+  io: Io,
+  change: (update: UpdateRecord) => Promise<void>,
+): Promise<number> {
+  const { topology, folder } = playbook
+  const hosts = [...copies.keys()]
+  return disconnectAfter(await openHostSessions(topology, folder, io), async ({ runtime, sessions }) => {
+    await requireUnlocked(hosts, sessions, [], createFreezeExemption(args))
+    const { facts } = await readFactsFromHosts(listRecordQueries(topology.name, hosts), runtime, sessions)
+    const current = [...readRecordCopies(topology.name, hosts, facts)].filter(([, copy]) => copy !== null)
+    await change(createRecordUpdater(topology.name, new Map([...copies, ...current]), sessions, io))
+    return exits.ok
+  })
+}
