@@ -64,6 +64,7 @@ export const suites: readonly Suite[] = [
     ['lives-ci', 'night', 15, `${lives} --ci`],
     ['states', 'night', 20, `${bundled} test/simulation/lives/states.ts`],
     ['killed-repairs', 'night', 40, `${bundled} test/simulation/lives/killedRepairs.ts`],
+    ['other-machines', 'night', 4, 'vitest run newStorageKilled', { env: { KILL_EVERY: '2' } }],
     ['knowing-less', 'rotation', 20, `${bundled} test/simulation/lives/knowingLess.ts`],
     ['mutation', 'manual', 40, 'test/simulation/mutation/run'],
     ['changes', 'night', 3, 'vitest run test/e2e/changes', { env: { ALL_CHANGES: '1' } }],

@@ -117,6 +117,7 @@ export function diagnose(
     hasStrayReplica: (ofDtr?.leftoverIds.length ?? 0) > 0,
     hasEvenGroup: ofDtr?.hasEvenReplicaCount === true || hasEvenManagerCount(topology, facts),
     isRemovedReplicaBack: listReplicaHostsMissingFromDtr(context).length > 0,
+    isReplicaSilent: topology.dtr?.replicas.some(({ host }) => isSilent(host)) === true,
     isDtrStorageFailing: isDtrStorageFailing(context),
     isStorageAway: isSharedStorageDown(context),
     isStorageFull: isStorageFull(topology, facts),

@@ -21,6 +21,8 @@ export type DataState =
       readonly recipe?: RecipeName
       /** True if nobody has seen the storage, which may still have the images. */
       readonly isUnseen?: true
+      /** The failed storage whose successor the restore fills. */
+      readonly lostStorage?: string
       /** Advice on the hosts that may still have the data. */
       readonly survivors?: string
       /** Why the backup set may not restore, if it is advised although it has failed its trial. */
@@ -90,6 +92,7 @@ export interface Diagnosis {
   readonly hasEvenGroup: boolean
   /** True if a host answers whose replica DTR has removed. */
   readonly isRemovedReplicaBack: boolean
+  readonly isReplicaSilent: boolean
   readonly isDtrStorageFailing: boolean
   /** True if a host of the registry cannot read the storage at this moment. */
   readonly isStorageAway: boolean

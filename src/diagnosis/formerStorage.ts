@@ -37,5 +37,6 @@ export function checkFormerStorage(topology: Topology, facts: Facts): readonly F
   const help = couldBeMounted
     ? `mount ${url} at OLD and the present storage at NEW, then run \`${COPY_MISSING_FILES}\`. To do without these images, accept RB0560`
     : `bring ${url} back. If it is gone for good, accept RB0560`
-  return [createFinding('RB0560', ['storage'], message, help)]
+  const finding = createFinding('RB0560', ['storage'], message, help)
+  return [couldBeMounted ? finding : { ...finding, severity: 'warning' }]
 }

@@ -7,12 +7,12 @@ import { BE_SKIPPED, forecastPlan } from '../plan/forecast.ts'
 import type { FactRef, HostName, Plan } from '../plan/step.ts'
 import type { RegistrySpec, Topology } from '../playbook/topology.ts'
 import { anyStoredImagesQuery, storedImagesQuery } from '../products/backupSets/facts.ts'
-import type { BackupSet } from '../products/backupSets/backupSet.ts'
+import { type BackupSet, nameStorage } from '../products/backupSets/backupSet.ts'
 import { getSwarmField } from '../products/docker/engineState.ts'
 import { registryMemberQuery, buildSeesTestImageCheck } from '../products/registry/facts.ts'
 import { registryStepKinds } from '../products/registry/kinds.ts'
 import { planNfsMount, findOutdatedNfsExport } from '../products/registry/mount.ts'
-import { listOldMembersToCompareStorageWith } from '../products/registry/newMembers.ts'
+import { listOldMembersToCompareStorageWith, areOldMembersDown } from '../products/registry/newMembers.ts'
 import { imagesLeftInNfsExportQuery, storageMarkersQuery } from '../products/storage/facts.ts'
 import { toDirectlyAccessibleStorage } from '../products/storage/target.ts'
 import { ucpNodeQuery } from '../products/ucp/facts.ts'
@@ -217,6 +217,8 @@ function findImageLoss(topology: Topology, facts: Facts): Loss | undefined {
   const registry = findPossiblyWipedRegistry(topology, facts)
   const storage = registry && classifyStorage(topology, registry, facts)
   if (storage === undefined) return undefined
+  // Successors that keep the storage look for the old members' markers in it, and need no backup.
+  const needsOtherStorage = storage === 'unseen' && areOldMembersDown(topology, facts)
   return {
     recipe: 'registry-total-loss',
     code: 'RB1120',
@@ -232,6 +234,7 @@ function findImageLoss(topology: Topology, facts: Facts): Loss | undefined {
     // Restoring a snapshot would overwrite surviving images, so a snapshot is usable only if the storage is empty.
     isRestorableFrom: ({ registry: backedUp, images }) =>
       backedUp !== undefined &&
+      !(needsOtherStorage && backedUp.storage === nameStorage(topology.storage)) &&
       (images?.kind === 'copy' || (images?.kind === 'snapshot' && storage === 'empty')),
   }
 }
@@ -280,7 +283,7 @@ function classifyStorage(
   if (remains && lookUpAnswer(remains, facts)?.isEmpty) return 'empty'
   // Every apply leaves marker files in the registry's storage, so a storage without any has been wiped.
   if (markerCounts.length > 0) return markerCounts.every(count => count === 0) ? 'empty' : undefined
-  if (!isUninstalled || listOldMembersToCompareStorageWith(topology, registry, facts).length > 0)
-    return undefined
+  const hasOldMembers = listOldMembersToCompareStorageWith(topology, registry, facts).length > 0
+  if (!isUninstalled || (hasOldMembers && !areOldMembersDown(topology, facts))) return undefined
   return folders.some(({ images }) => images === null) ? 'unseen' : undefined
 }

@@ -14,6 +14,7 @@ import {
   stopReturned,
   takeInSuccessors,
 } from './machineRemedies.ts'
+import { listRemediesForLostStorage } from './storageRemedies.ts'
 
 export type { Remedy, Repair }
 
@@ -231,6 +232,7 @@ const remedies: readonly Remedy[] = [
 
   // Losses at which `apply` would only wait.
   waitForStorageRepair,
+  ...listRemediesForLostStorage(bringDataBack),
   { ...repairStorage, when: d => d.isDtrStorageFailing, repair: recover('storage-loss') },
   { ...repairStorage, when: d => d.registry === 'storageFailing', repair: recover('registry-storage-loss') },
   {

@@ -14,6 +14,7 @@ import { engineQuery } from '../products/docker/engineState.ts'
 import { pickPrimaryManager } from './primaryManager.ts'
 import { ucpSpecAtVersion } from '../products/ucp/upgradePath.ts'
 import { ucpNodeQuery } from '../products/ucp/facts.ts'
+import { findLostStorage } from './lostStorage.ts'
 
 export function listRunningValueQueries({ ucp, dtr }: Topology): readonly FactRef[] {
   return [...(ucp?.managers.map(ucpNodeQuery) ?? []), ...(dtr?.replicas.map(dtrReplicaQuery) ?? [])]
@@ -73,7 +74,7 @@ export function listEditsThatBlockNewRegistryHosts(topology: Topology, facts: Fa
   const members = registry ? listRegistryHostsInRestartOrder(topology, registry, facts) : []
   // Once a member has the playbook's settings, the others are behind, which is damage.
   const isEditAlreadyRollingOut = members.some(({ state }) => state === 'done')
-  if (isEditAlreadyRollingOut) return []
+  if (isEditAlreadyRollingOut || findLostStorage(topology, facts)) return []
   const serving = members.filter(({ state }) => state === 'serving')
   return [
     ...(serving.some(({ oldStorage }) => oldStorage !== undefined) ? ['storage'] : []),
@@ -88,7 +89,9 @@ export function listQueriesForFormerNfsExport(topology: Topology, facts: Facts):
   const members = registry ? listRegistryHostsInRestartOrder(topology, registry, facts) : []
   const inService = members.filter(({ state }) => state === 'serving' || state === 'done')
   const areAllOnFormerExport = inService.every(({ oldStorage = '' }) => isNfsLocation(oldStorage))
-  return areAllOnFormerExport ? inService.map(({ host }) => sharedMountQuery(host)) : []
+  return areAllOnFormerExport && !findLostStorage(topology, facts)
+    ? inService.map(({ host }) => sharedMountQuery(host))
+    : []
 }
 
 function isNfsLocation(storage: string): boolean {

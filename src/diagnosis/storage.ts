@@ -8,6 +8,7 @@ import { storageStatus } from '../products/storage/status.ts'
 import { replicaHosts, toDirectlyAccessibleStorage } from '../products/storage/target.ts'
 import type { RecoveryContext } from './recoveryContext.ts'
 import { withoutLostHosts } from './remainingTopology.ts'
+import { findLostStorage } from './lostStorage.ts'
 
 /** Skips hosts without a replica yet, which may just lack the storage client. */
 function isStorageBrokenOnReplicaHost(topology: Topology, facts: Facts): boolean {
@@ -43,6 +44,7 @@ export function isDtrStorageFailing({ topology, facts, lost }: RecoveryContext):
   const remainingTopology = withoutLostHosts(topology, lost)
   if (!asDtrTopology(remainingTopology) || topology.storage.kind === 'local') return false
   return (
+    findLostStorage(topology, facts) !== undefined ||
     findReplicasWithStorageErrors(remainingTopology, facts).length > 0 ||
     isStorageBrokenOnReplicaHost(remainingTopology, facts)
   )

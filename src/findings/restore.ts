@@ -81,7 +81,7 @@ export const restoreDocs = {
     severity: 'warning',
     title: 'The backup was made of another storage than the playbook names',
     why: 'The restore fills the storage in the playbook with the images of the backup. If the earlier storage has survived, it also has the images that were pushed since. The restore is refused while that NFS export answers and has images (RB1057).',
-    fix: 'If the earlier storage is gone, go on: `status` then asks about an NFS export until you accept RB0560. Otherwise name it under `storage` and run `runbook apply FILE`.',
+    fix: 'If the earlier storage is gone, go on: `status` tells you if an NFS export returns (RB0560). Otherwise name it under `storage` and run `runbook apply FILE`.',
   },
   RB0554: {
     severity: 'warning',
@@ -93,7 +93,7 @@ export const restoreDocs = {
     severity: 'error',
     acceptable: true,
     title: 'The storage from before a restore may have newer images',
-    why: 'A backup was restored into a new storage while its own was away. The images that were pushed after that backup are only in the former storage. Only `status` reports this, and looks for the export for two seconds each time.',
+    why: 'A backup was restored into a new storage while its own was away. The images that were pushed after that backup are only in the former storage. Only `status` reports this: as a warning while the export stays away, and as an error once it is back. It looks for the export for two seconds each time.',
     fix: 'With both storages mounted, `cp -an OLD/docker NEW/` adds the missing files and replaces none, so a tag that both have keeps its present image. Then rename OLD/docker. To go on without the images in the former storage, accept this code, which also ends the looking.',
   },
   RB0570: {

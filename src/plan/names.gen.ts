@@ -146,6 +146,7 @@ export type BuiltInKindName =
   | 'steps.forget'
   | 'steps.services'
   | 'storage.client'
+  | 'storage.leave'
   | 'storage.mark'
   | 'storage.prove'
   | 'swarm.autolock'

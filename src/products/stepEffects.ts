@@ -80,6 +80,7 @@ const EFFECTS: { readonly [kind in KindName]?: StepEffects } = {
   ...row({}, 'registry.install', 'registry.reopen', 'registry.trust', 'restic.install', 'restic.open'),
   ...row({}, 'restore.claim', 'restore.download', 'restore.export', 'restore.images', 'restore.login'),
   ...row({}, 'restore.repository', 'service.discard', 'service.trial', 'storage.client', 'storage.mark'),
+  ...row({}, 'storage.leave'),
   ...row({}, 'storage.prove', 'swarm.demote', 'swarm.init', 'swarm.network', 'swarm.node', 'swarm.nodesBack'),
   ...row({}, 'ucp.authStore', 'ucp.demote', 'ucp.etcd', 'ucp.install', 'ucp.nodesBack', 'ucp.scheduling'),
   ...row({}, 'volume.check', 'volume.count', 'volume.discard', 'volume.forget', 'volume.record'),

@@ -25,6 +25,7 @@ import { listRegistryFindings } from '../apply/registry/findings.ts'
 import { listRegistryMembers } from '../apply/registry/members.ts'
 import { registryHealth, buildRegistryStatusRows } from '../status/registry.ts'
 import { listRegistryEndpoints, listRegistryProblems } from '../status/registryEndpoint.ts'
+import { listLostStorageQueries } from '../../diagnosis/lostStorage.ts'
 
 /** The plugin for the open-source registry (CNCF Distribution), which runs on identical hosts that share one storage. */
 export const registry: Product = {
@@ -41,7 +42,7 @@ export const registry: Product = {
     comparisonFact,
     usedStorageFact,
   ],
-  listPlanningQueries: topology => {
+  listPlanningQueries: (topology, facts) => {
     const { registry: spec } = topology
     if (!spec) return []
     return [
@@ -54,6 +55,7 @@ export const registry: Product = {
       ...listHostsToRemoveRegistryFrom(topology).map(host => hasPlaybookRegistryQuery(topology, host)),
       ...listQueriesForPreinstalledEngines(topology),
       ...listUpstreamQueries(topology),
+      ...(facts ? listLostStorageQueries(topology, facts) : []),
     ]
   },
   planners: { converge: convergeRegistry },

@@ -14,11 +14,16 @@ import { defineRecoveryRecipe } from './defineRecipe.ts'
 import { buildDtrRecovery } from './majorityLoss.ts'
 import type { Recipe } from './recipe.ts'
 import { formatHostList, refuseRecovery, withWarningWhileStorageIsAway } from './refusals.ts'
+import { findLostStorage } from '../../diagnosis/lostStorage.ts'
+import { isImageCopyConfirmed } from '../apply/dtr/changes.ts'
+import { planLeavingLostStorage, createSwitchContext } from '../apply/dtr/leaveLostStorage.ts'
 
 function planRestartsOfUnhealthyReplicas(lostHosts: readonly HostName[]): StepPlanner {
   return ({ topology, facts, after }) => {
     const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
     if (!dtrTopology) return []
+    if (findLostStorage(topology, facts) && isImageCopyConfirmed(topology))
+      return chainSteps(after, planLeavingLostStorage(createSwitchContext(dtrTopology, facts)))
     const context = createDtrContext(dtrTopology, facts)
     const restartable = dtrTopology.dtr.replicas.filter(
       replica => getReplicaRunState(replica, facts) !== 'absent',
@@ -47,7 +52,8 @@ export const storageLoss: Recipe = defineRecoveryRecipe({
     'each host writes its marker and sees those of all others again, which is also the proof that it can be written: until then the recipe stops here and says what each host was told',
     'replicas that do not become healthy by themselves are restarted, one after another, so that they mount anew',
     'an image is pushed and pulled by digest through every replica (`runbook apply`, section of the check)',
-    'the server has another address, even under the same name: by hand, `reconfigure --nfs-storage-url "" --storage-migrated`, which lets go of the old one, then `reconfigure --nfs-storage-url URL --storage-migrated`; both erase every tag before DTR 2.6.4',
+    'it is gone for good: name another in the playbook, and `runbook repair` restores the images there. Without a backup set, copy them there and accept RB0858: this recipe then switches DTR',
+    'the server has another address under the same name: by hand, `reconfigure --nfs-storage-url "" --storage-migrated`, which lets go of the old one, then `reconfigure --nfs-storage-url URL --storage-migrated`; both erase every tag before DTR 2.6.4',
     'its content is gone: the images of a backup set (`runbook restore`); metadata without blobs gives pulls that fail',
   ],
   source: 'docker/docs ee/dtr/admin/configure/external-storage/nfs.md, use-a-load-balancer.md',

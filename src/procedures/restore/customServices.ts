@@ -6,7 +6,7 @@ import { createFinding, type Finding, means } from '../../findings/finding.ts'
 import { digest } from '../../plan/canonical.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
 import { type Facts, isBeforeFirstQuery, lookUpAnswer } from '../../plan/fact.ts'
-import type { Op, Step } from '../../plan/step.ts'
+import type { Op, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { describeDataPart } from '../../products/backupSets/assessment.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
@@ -19,7 +19,12 @@ import {
   listBackedUpServices,
   nameServiceData,
 } from '../../products/customServices/data.ts'
-import { hasCommand, type CustomService, type ServiceMember } from '../../products/customServices/declared.ts'
+import {
+  hasCommand,
+  type CustomService,
+  type ServiceMember,
+  listCustomServices,
+} from '../../products/customServices/declared.ts'
 import { buildHealthyCheck, healthQuery } from '../../products/customServices/facts.ts'
 import { buildRecordClusterIdOp, readIdAtRunTime } from '../../products/customServices/identity.ts'
 import { customServices } from '../catalog/customServices.ts'
@@ -27,6 +32,8 @@ import { buildServiceStep } from '../customServices/steps.ts'
 import { buildFetchDataOp, splitOffDownload } from './download.ts'
 import { restoreFolderOf, type RestoreSource, SEE_OTHER_SETS, SET_ASIDE } from './steps.ts'
 import { isBackupOf } from '../../diagnosis/backupOwner.ts'
+import { comesFromPlaybook } from '../../plan/only.ts'
+import { findReachable, idsOf } from '../customSteps/place.ts'
 
 /** Adds two products in front of that of the services: one before the playbook's custom steps, and one after them. */
 export function withServiceRestore(products: readonly Product[], source: RestoreSource): readonly Product[] {
@@ -59,8 +66,48 @@ export function withServiceRestore(products: readonly Product[], source: Restore
   return products.flatMap(product =>
     product.name === customServices.name
       ? [buildProduct('early'), buildProduct('late'), withoutFindingsOfTargets(product)]
-      : product,
+      : withClientsAfterData(product),
   )
+}
+
+/**
+ * Puts off the last custom steps until the data is back, if they are for hosts without data or a vote. They may set up a balancer
+ * or an application, whose writes to the empty service would be lost.
+ */
+function withClientsAfterData(product: Product): Product {
+  const { place } = product
+  if (!place) return product
+  return {
+    ...product,
+    place(context, builtIn) {
+      const steps = place(context, builtIn)
+      const loads = builtIn.find(({ name }) => name === 'service data, late')?.steps ?? []
+      const [first, last] = [loads[0]?.id, loads.at(-1)?.id]
+      if (first === undefined || last === undefined) return steps
+      const needsById = new Map(steps.map(({ id, needs }) => [id, needs]))
+      const findEarlier = (ids: readonly StepId[]) => findReachable(ids, id => needsById.get(id) ?? [])
+      const stateful = listCustomServices(context.topology).filter(
+        ({ data, needed }) => data !== undefined || needed > 1,
+      )
+      const hosts = stateful.flatMap(({ members }) => members.map(({ host }) => host))
+      const beforeLoad = findEarlier([first])
+      const setup = idsOf(
+        steps.filter(
+          step => beforeLoad.has(step.id) && (hosts.includes(step.host) || !comesFromPlaybook(step)),
+        ),
+      )
+      const staying = new Set([...setup, ...findEarlier(setup)])
+      const postponed = [...beforeLoad].filter(id => !staying.has(id))
+      if (postponed.length === 0) return steps
+      return steps.map(step => {
+        if (step.id === first) return { ...step, needs: setup }
+        if (postponed.includes(step.id)) return { ...step, needs: [...step.needs, last] }
+        return step.needs.includes(last)
+          ? { ...step, needs: [...new Set([...step.needs, ...postponed])] }
+          : step
+      })
+    },
+  }
 }
 
 const isInstalled = (service: CustomService, facts: Facts): boolean =>
@@ -209,4 +256,9 @@ function buildSteps(service: CustomService, part: StoredDataPart, facts: Facts, 
   return isStopped && isInstalled(service, facts)
     ? { early: [...clear, ...load, start], late: [] }
     : { early: clear, late: [...load, start] }
+}
+
+/** True if no member has an address of the set any more. The other hosts then need their custom steps too, to find the new ones. */
+export function haveServicesMoved({ hosts }: Topology, { set: { addresses } }: RestoreSource): boolean {
+  return addresses !== undefined && !Object.values(hosts).some(({ address }) => addresses.includes(address))
 }

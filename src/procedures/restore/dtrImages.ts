@@ -1,8 +1,8 @@
 import type { Context } from '../../compile/product.ts'
 import { findRecordedImageLoss } from '../../diagnosis/imageLoss.ts'
 import { scriptOp } from '../../os/scriptCall.ts'
-import type { Step, StepId } from '../../plan/step.ts'
-import type { ReplicaSpec } from '../../playbook/topology.ts'
+import type { Step, StepId, Op } from '../../plan/step.ts'
+import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { MARK_IMAGES_RESTORED, RESTORE_IMAGES } from '../../products/backupSets/scripts.ts'
 import { findImageSample } from '../../products/inventory/facts.ts'
 import { listBrokenTags } from '../../products/inventory/inventory.ts'
@@ -16,6 +16,9 @@ import {
   restoreFolderOf,
   type RestoreSource,
 } from './steps.ts'
+import { nameStorage } from '../../products/backupSets/backupSet.ts'
+import { toDirectlyAccessibleStorage } from '../../products/storage/target.ts'
+import { MOUNT_SCRIPT } from '../../steps/kinds/mount.ts'
 
 /** Builds the step that restores DTR's images. Unless they are kept in a path of the host, the replica must run by then. */
 export function buildRestoreImageSteps(
@@ -49,12 +52,51 @@ export function buildRestoreImageSteps(
       host,
       needs,
       goal: isDamaged ? [] : goal,
-      run: [
-        buildRequireDiskSpaceOp(folder, source.imagesMb),
-        ...buildFetchImagesOps(source, storageArgs),
-        scriptOp(RESTORE_IMAGES, 'runbook-restore-images', [folder, ...storageArgs], ARCHIVE_TIMEOUT_SECONDS),
-      ],
+      run: buildUnpackOps(source, storageArgs),
       withinSeconds: 10,
     },
   ]
+}
+
+function buildUnpackOps(source: RestoreSource, storageArgs: readonly string[]): readonly Op[] {
+  const folder = restoreFolderOf(source)
+  return [
+    buildRequireDiskSpaceOp(folder, source.imagesMb),
+    ...buildFetchImagesOps(source, storageArgs),
+    scriptOp(RESTORE_IMAGES, 'runbook-restore-images', [folder, ...storageArgs], ARCHIVE_TIMEOUT_SECONDS),
+  ]
+}
+
+const TEMPORARY_MOUNT = '/run/runbook-new-storage'
+
+/** Builds the step that adds the images to a folder or export which DTR does not use yet. */
+export function buildFillNewStorageStep(
+  { storage }: Topology,
+  source: RestoreSource,
+  { host, id }: ReplicaSpec,
+): Step {
+  const target = toDirectlyAccessibleStorage(storage)
+  const mount = (...args: readonly string[]) =>
+    scriptOp(MOUNT_SCRIPT, 'runbook-step-mount', [TEMPORARY_MOUNT, ...args], 120)
+  const unmount = mount('', '', '')
+  const unpack = buildUnpackOps(source, [id, target?.kind === 'path' ? target.path : TEMPORARY_MOUNT])
+  return {
+    ...imageRestoreDefaults,
+    id: `restore.images@${host}`,
+    kind: 'restore.images',
+    title: `Add the images of set ${source.set.set} to ${nameStorage(storage)}`,
+    host,
+    needs: [],
+    run:
+      target?.kind === 'nfs'
+        ? [
+            unmount,
+            mount(`${target.server}:${target.export}`, 'nfs', `${target.options || 'defaults'},noauto`),
+            ...unpack,
+            unmount,
+          ]
+        : unpack,
+    goal: [],
+    withinSeconds: 10,
+  }
 }

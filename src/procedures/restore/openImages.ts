@@ -1,6 +1,6 @@
 import { isAccepted } from '../../compile/accept.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
-import type { Context, StepPlanner } from '../../compile/product.ts'
+import { type Context, type StepPlanner, type Product, withPlanner } from '../../compile/product.ts'
 import {
   describeSignOfRegistryWipe,
   findRecordedImageLoss,
@@ -31,6 +31,11 @@ import {
   buildRequireDiskSpaceOp,
   imageRestoreDefaults,
 } from './steps.ts'
+import {
+  areOldMembersDown,
+  withoutStorageGuard,
+  isAboutDeadMembers,
+} from '../../products/registry/newMembers.ts'
 
 export function listImageRestoreQueries(topology: Topology, source: RestoreSource): readonly FactRef[] {
   const imagesQuery = storedImagesQuery(topology, source.set.set)
@@ -44,7 +49,7 @@ export function listImageRestoreQueries(topology: Topology, source: RestoreSourc
 }
 
 /** A backup set must not take the place of the export that it was made of while that still has images: they may be newer. */
-function listFormerStorageIsEmptyChecks(
+export function listFormerStorageIsEmptyChecks(
   topology: Topology,
   { set: { registry } }: RestoreSource,
 ): readonly Check[] {
@@ -93,7 +98,11 @@ export function checkRegistryRestore(
   return [...checkSnapshotCommand(topology, source.set), ...checkFormerStorage(topology, facts, source)]
 }
 
-function checkFormerStorage(topology: Topology, facts: Facts, source: RestoreSource): readonly Finding[] {
+export function checkFormerStorage(
+  topology: Topology,
+  facts: Facts,
+  source: RestoreSource,
+): readonly Finding[] {
   const { set: backupName, registry } = source.set
   if (!registry || registry.storage === nameStorage(topology.storage)) return []
   const message = `set ${backupName} was made of ${registry.storage}, but the playbook names ${nameStorage(topology.storage)}`
@@ -102,6 +111,20 @@ function checkFormerStorage(topology: Topology, facts: Facts, source: RestoreSou
   )
   const help = `${hasSurvived ? `${registry.storage} still exists, and` : `if ${registry.storage} still exists, it`} may have newer images: name it in the playbook instead of restoring`
   return [createFinding(hasSurvived ? 'RB1057' : 'RB0552', ['storage'], message, help)]
+}
+
+/** Lets new members begin on the restored images, although the balancers remember dead members of another storage. */
+export function withoutGuardOfDeadMembers(product: Product, { set }: RestoreSource): Product {
+  if (set.images?.kind !== 'copy') return product
+  return {
+    ...withPlanner(product, context => {
+      const { topology, facts } = context
+      const unguarded = areOldMembersDown(topology, facts) ? withoutStorageGuard(topology) : topology
+      return product.planners.converge({ ...context, topology: unguarded })
+    }),
+    findings: (topology, facts) =>
+      product.findings(topology, facts).filter(finding => !isAboutDeadMembers(finding, topology, facts)),
+  }
 }
 
 /**

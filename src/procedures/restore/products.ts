@@ -39,9 +39,14 @@ import { forecastVoteLossOfDemotedManager } from './endOfVote.ts'
 import { checkSwarmRestore, listRestoreQueries } from './findings.ts'
 import { listNodesThatMustLeaveLostSwarm, isWorkerOfBackedUpManager } from './leaveLostSwarm.ts'
 import { planWithoutWaitingForStoppedWorkers } from './managersFirst.ts'
-import { listImageRestoreQueries, checkRegistryRestore, withImageRestoreStep } from './openImages.ts'
+import {
+  listImageRestoreQueries,
+  checkRegistryRestore,
+  withImageRestoreStep,
+  withoutGuardOfDeadMembers,
+} from './openImages.ts'
 import { createPartialRestore } from './partial.ts'
-import { withServiceRestore } from './customServices.ts'
+import { withServiceRestore, haveServicesMoved } from './customServices.ts'
 import {
   deleteOutdatedReplicasFirst,
   factsWithoutReplicas,
@@ -76,6 +81,7 @@ import { getEffects } from '../../products/stepEffects.ts'
 import { restoreIntoNewSwarm, startSurvivingReplicas } from './newSwarm.ts'
 import { needsNewSwarm } from '../../diagnosis/backupOwner.ts'
 import { checkRestoreWithoutRaftLog, listFormerManagerQueries } from './raftLogFindings.ts'
+import { withRestoreIntoNewStorage } from './newStorage.ts'
 
 /** How a restore changes the products of `apply`. The others stay as they are. */
 const ADAPTERS = new Map<string, (product: Product, source: RestoreSource) => Product>([
@@ -95,7 +101,8 @@ const ADAPTERS = new Map<string, (product: Product, source: RestoreSource) => Pr
 
 /** Returns the product definitions for `runbook restore`: those of `apply`, with install steps replaced by restore steps. */
 export function productsForRestore(source: RestoreSource): readonly Product[] {
-  const adapted = adaptProductsToRestoreScope(source)
+  const inScope = adaptProductsToRestoreScope(source)
+  const adapted = source.only ? inScope : inScope.map(product => withRestoreIntoNewStorage(product, source))
   return hasSnapshots(source) ? adapted.map(withResticSetup) : adapted
 }
 
@@ -131,12 +138,13 @@ function adaptToRepair(product: Product, source: RestoreSource): Product {
     canWait(step, { topology, facts }) {
       const { waitsInRestore } = getEffects(step)
       if (waitsInRestore === 'partial') return hasClusterSurvived(topology, facts, source.set)
-      return waitsInRestore === 'always' || comesFromPlaybook(step)
+      return waitsInRestore === 'always' || (comesFromPlaybook(step) && !haveServicesMoved(topology, source))
     },
   })
 }
 
-function adaptRegistryToRestore(product: Product, source: RestoreSource): Product {
+function adaptRegistryToRestore(guarded: Product, source: RestoreSource): Product {
+  const product = withoutGuardOfDeadMembers(guarded, source)
   const { converge: planInstall } = product.planners
   const isRegistryInBackup = source.set.registry !== undefined
   const plan = isRegistryInBackup ? withImageRestoreStep(source, planInstall) : planInstall

@@ -4,9 +4,12 @@ import type { Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { BackupSet } from '../../products/backupSets/backupSet.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
-import { buildStorageLocationSettings } from '../../products/dtr/storageLocation.ts'
-import { isSameStorageLocation, STORAGE_DIFFERS } from '../apply/dtr/changes.ts'
-import { describeStorage } from '../apply/dtr/storageFindings.ts'
+import {
+  buildStorageLocationSettings,
+  isSameStorageLocation,
+  describeStorage,
+} from '../../products/dtr/storageLocation.ts'
+import { STORAGE_DIFFERS } from '../apply/dtr/changes.ts'
 
 /**
  * A backup without images relies on the images still being in DTR's old storage.

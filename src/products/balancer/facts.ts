@@ -54,7 +54,7 @@ export function listServersInBalancers(topology: Topology, facts: Facts, pool: s
 }
 
 /** NGINX tells no states, so all its servers may get clients. */
-function listPoolEntries({ loadBalancer, hosts }: Topology, facts: Facts, pool: string) {
+export function listPoolEntries({ loadBalancer, hosts }: Topology, facts: Facts, pool: string) {
   if (loadBalancer === undefined || loadBalancer.kind === 'external') return []
   const toHostName = (address: string): string =>
     Object.keys(hosts).find(name => hosts[name]?.address === address) ?? address

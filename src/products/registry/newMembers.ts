@@ -1,10 +1,10 @@
 import { isAccepted } from '../../compile/accept.ts'
-import type { Finding } from '../../findings/finding.ts'
+import { type Finding, means } from '../../findings/finding.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
-import { listServersInBalancers } from '../balancer/facts.ts'
+import { listServersInBalancers, listPoolEntries } from '../balancer/facts.ts'
 import { buildHostSeesMarkerFilesCheck, storageMarkersQuery } from '../storage/facts.ts'
 import { toDirectlyAccessibleStorage } from '../storage/target.ts'
 import { runningQuery } from './running.ts'
@@ -82,4 +82,24 @@ export function checkNewMembersUseOldStorage(
   const message = `the balancers send clients to ${names}, but the storage has no marker of theirs: it is another storage, or was wiped`
   const help = `${advice}, so that runbook can compare the storages. If the earlier members are gone for good, accept RB1057 ('runbook explain accept' shows how)`
   return [{ code: STORAGE_LACKS_OLD_MARKERS, severity: 'error', path: ['storage'], message, help }]
+}
+
+/** True if only the balancers remember earlier members, and see all of them down. */
+export function areOldMembersDown(topology: Topology, facts: Facts): boolean {
+  const { registry } = topology
+  const earlier = registry ? listOldMembersToCompareStorageWith(topology, registry, facts) : []
+  const entries = listPoolEntries(topology, facts, 'registry').filter(({ host }) => earlier.includes(host))
+  return entries.length > 0 && entries.every(({ mayGetClients }) => !mayGetClients)
+}
+
+/** Lets a restore plan members for a storage that no earlier member has used. */
+export function withoutStorageGuard(topology: Topology): Topology {
+  const acceptance = { code: STORAGE_LACKS_OLD_MARKERS, reason: 'a backup is restored into it' }
+  return { ...topology, accepts: [...(topology.accepts ?? []), acceptance] }
+}
+
+/** True for the refusal of a storage without the markers of members that are down. A restore is the way past it. */
+export function isAboutDeadMembers(finding: Finding, topology: Topology, facts: Facts): boolean {
+  const isAboutStorage = means(finding, 'dataElsewhere') && finding.path[0] === 'storage'
+  return isAboutStorage && finding.host === undefined && areOldMembersDown(topology, facts)
 }

@@ -69,6 +69,11 @@ rm -f ${registryPaths.unfinished}`
 export const unmountScript = `if systemctl is-active --quiet ${REGISTRY_UNIT}.service; then systemctl stop ${REGISTRY_UNIT}.service || exit; fi
 ! grep -q ' ${registryPaths.shared} ' /proc/self/mounts || umount ${registryPaths.shared}`
 
+/** Like `unmountScript`, without a word to the server. A registry that waits for a dead one would not end by itself. */
+export const detachScript = `systemctl stop --no-block ${REGISTRY_UNIT}.service; systemctl kill --signal=KILL ${REGISTRY_UNIT}.service 2>/dev/null
+! grep -q ' ${registryPaths.shared} ' /proc/self/mounts || umount --internal-only --no-canonicalize --force --lazy ${registryPaths.shared} || exit
+[ ! -e ${registryPaths.unit} ] || systemctl stop ${REGISTRY_UNIT}.service`
+
 /** Reloads systemd's unit files and restarts the registry. Running transfers get 60 seconds to finish (`draintimeout`). */
 export const startScript = `${START_UNIT}
 systemctl daemon-reload && systemctl enable --quiet ${REGISTRY_UNIT}.service && start_unit restart ${REGISTRY_UNIT}.service`

@@ -23,4 +23,11 @@ export const storageStepKinds: readonly KindDoc[] = [
     does: 'Checks that all DTR hosts share one storage: each host must see the marker files that the others wrote. If one does not, the run stops before DTR is installed.',
     care: 'Interrupts nobody and changes nothing.',
   },
+  {
+    kind: 'storage.leave',
+    title: 'Give a lost storage up',
+    when: "The registry's storage fails, and the playbook names another.",
+    does: 'Stops a member of the open registry, and detaches its mount. DTR is made read-only, switched to the new storage with its tags, and opened again.',
+    care: 'Images that only the old storage has can no longer be pulled. Nothing in it is deleted.',
+  },
 ]

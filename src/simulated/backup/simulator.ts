@@ -34,6 +34,7 @@ import {
   simulateSwarmRestore,
   simulateUcpRestore,
 } from './restore.ts'
+import { resolveFolderStore } from '../state/registry.ts'
 
 /** Simulates the backup and restore scripts. The archives are real tar files that hold the simulated state. */
 export const backupSimulator: Simulator = (line, host, simulation) => {
@@ -146,7 +147,8 @@ function simulateDockerScript(
     case 'runbook-restore-images': {
       const archive = unpackTextTar(files[`${folder}/images.tar`]?.content ?? '')
       if (!archive) return exit(2, '', 'tar: not a tar archive\n')
-      simulateUnpackingDtrImages(simulation, subject, archive['docker/registry/v2/tags'] ?? '{}')
+      const folderStore = args[2] ? resolveFolderStore(simulation, host, args[2]) : undefined
+      simulateUnpackingDtrImages(simulation, subject, archive['docker/registry/v2/tags'] ?? '{}', folderStore)
       Reflect.deleteProperty(files, `${folder}/images.tar`)
       return markImagesRestoredUntilReplicaIsWiped(folder, subject, simulation, host)
     }
@@ -157,10 +159,15 @@ function simulateDockerScript(
   return undefined
 }
 
-function simulateUnpackingDtrImages(simulation: Simulation, replicaId: string, archivedTags: string): void {
+function simulateUnpackingDtrImages(
+  simulation: Simulation,
+  replicaId: string,
+  archivedTags: string,
+  folderStore?: string,
+): void {
   const dtr = getSimulatedDtr(simulation)
   if (!dtr) return
-  const store = getBlobStoreId(simulation, dtr, replicaId)
+  const store = folderStore ?? getBlobStoreId(simulation, dtr, replicaId)
   const archived = Object.values(JSON.parse(archivedTags) as SimulatedDtr['tags'])
   const digests = new Set(archived.map(({ digest }) => digest))
   for (const { digest, stores } of Object.values(dtr.tags))

@@ -16,7 +16,7 @@ import { readRecentDurations } from '../runs/durations.ts'
 import { loadReplacedRun } from '../runs/runFolder.ts'
 import { requireNoRunningCommands } from '../runs/runningCommands.ts'
 import type { Planned } from '../observe/appliedPlaybook.ts'
-import { excludeUnneededUnreachable } from '../observe/excludeHosts.ts'
+import { excludeUnneededUnreachable, leavesLostStorage } from '../observe/excludeHosts.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import { excludeUnreachableHostsThatMayFail, listSkippedUnreachable } from '../observe/mayFail.ts'
 import { formatOnlyFlagValueForHosts } from '../observe/onlyFlag.ts'
@@ -74,6 +74,9 @@ export async function planAndRun(
   }
 }
 
+const skipsUnneededHosts = (request: PlanRequest, { observation }: HostsRead): boolean =>
+  request.skipsUnneededHosts === true || leavesLostStorage(observation)
+
 /** Reads the hosts. Throws if a required host is unreachable or is still running a command of an interrupted run. */
 async function readRequiredHosts(request: PlanRequest, args: RunArgs, io: Io): Promise<Planned> {
   const { optionalHosts, pins, excludedHostsHelp } = request
@@ -86,10 +89,9 @@ async function readRequiredHosts(request: PlanRequest, args: RunArgs, io: Io): P
   })
   const { playbook, hosts } = await planTowardBaseline(request, read)
   try {
-    const observation =
-      request.skipsUnneededHosts === true
-        ? excludeUnneededUnreachable(hosts.observation)
-        : excludeUnreachableHostsThatMayFail(hosts.observation)
+    const observation = skipsUnneededHosts(request, hosts)
+      ? excludeUnneededUnreachable(hosts.observation)
+      : excludeUnreachableHostsThatMayFail(hosts.observation)
     const replacedRun = loadReplacedRun(resolve(io.cwd, args.runsDir), args.continues)
     if (replacedRun) await requireNoRunningCommands(replacedRun, hosts.sessions)
     if (optionalHosts)
@@ -149,7 +151,7 @@ async function printAndSavePlan({ request, args, hosts, saved, report, io }: Pla
 }
 
 function reportSkippedHosts({ request, hosts, io }: PlannedRun, exitCode: number): number {
-  const skippedHosts = request.skipsUnneededHosts === true ? [] : listSkippedUnreachable(hosts.observation)
+  const skippedHosts = skipsUnneededHosts(request, hosts) ? [] : listSkippedUnreachable(hosts.observation)
   if (exitCode !== exits.ok || skippedHosts.length === 0) return exitCode
   const isApply = request.by === undefined
   const onlyFlag = quote(formatOnlyFlagValueForHosts(skippedHosts, request.playbook.topology))

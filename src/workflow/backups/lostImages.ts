@@ -1,6 +1,6 @@
 import type { BackupSummary } from '../../adapters/stores/backupSets.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
-import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
+import { formatCommand, insertPlaybookPath } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { listSwarmIds } from '../../diagnosis/backupFreshness.ts'
 import type { DataState } from '../../diagnosis/diagnosis.ts'
@@ -43,6 +43,7 @@ import { readBackupsQuietly } from './backups.ts'
 import { pullAllTags } from './registryHosts.ts'
 import { chooseRestore } from '../../diagnosis/chooseRestore.ts'
 import { isBackupOf } from '../../diagnosis/backupOwner.ts'
+import { findLostStorage, reportLostStorage } from '../../diagnosis/lostStorage.ts'
 
 /**
  * Tells whether the users' images are lost, and how they come back. Three things can show a loss: a sample that cannot be
@@ -56,6 +57,8 @@ export async function findLostImages(
   io: Io,
 ): Promise<DataLossReport | undefined> {
   const { topology, folder, file } = playbook
+  const lostStorage = findLostStorage(topology, facts)
+  if (lostStorage) return findBackupForNewStorage(playbook, lostStorage, facts, connection, io)
   const signs = collectSignsOfImageLoss(topology, facts, knownLoss)
   const { unpullableTags, unexpectedPullError, isUnexpectedlyEmpty: isEmpty, unacceptedLoss: loss } = signs
   if (!loss && (!topology.backup || (unexpectedPullError === undefined && !isEmpty))) return undefined
@@ -69,8 +72,7 @@ export async function findLostImages(
   const backupSets = listSoundBackupsOfRunningRegistry(topology, facts, listing).filter(
     backupSet => !mayLackLostImagesUnnoticed(backupSet, loss),
   )
-  const withImages = backupSets.filter(({ set }) => set?.images?.kind !== 'elsewhere')
-  const source = (chooseRestore(topology, withImages) ?? chooseRestore(topology, backupSets))?.source
+  const source = chooseImageBackup(topology, backupSets)
   const tagsOfBackup = source && (await readPullableTags(playbook, source, io))
   // A sample without a fault may have only the tags that were pushed since the loss.
   const isUnclear = loss && unpullableTags?.length === 0
@@ -93,6 +95,36 @@ export async function findLostImages(
     )
   // A broken sample has a finding of its own.
   return loss || isEmpty ? reportLoss(message, adviseManualRepair(NO_BACKUP_HELP)) : undefined
+}
+
+/** The old storage may only be away, so its images do not count as lost yet. */
+async function findBackupForNewStorage(
+  { topology, folder, file }: ValidPlaybook,
+  lostStorage: string,
+  facts: Facts,
+  connection: Connection,
+  io: Io,
+): Promise<DataLossReport | undefined> {
+  const listing = topology.backup ? await listBackups(topology.backup.store, folder, connection, io) : []
+  if ('unreadable' in listing)
+    return { finding: reportUnreadableStore(listing.unreadable, file), data: { is: 'unknown' } }
+  const source = chooseImageBackup(topology, listSoundBackupsOfRunningRegistry(topology, facts, listing))
+  if (!source) return undefined
+  const data: DataState = {
+    is: 'lost',
+    part: 'images',
+    isUnseen: true,
+    lostStorage,
+    wayBack: { set: source.name },
+  }
+  const finding = reportLostStorage(topology, lostStorage)
+  const help = insertPlaybookPath(finding.help ?? '', file)
+  return adviseToMendBackupFirstIfDamaged({ finding: { ...finding, help }, data, source }, file)
+}
+
+function chooseImageBackup(topology: Topology, backupSets: readonly BackupSummary[]) {
+  const withImages = backupSets.filter(({ set }) => set?.images?.kind !== 'elsewhere')
+  return (chooseRestore(topology, withImages) ?? chooseRestore(topology, backupSets))?.source
 }
 
 /** `unpullableTags` is undefined if no sample could be taken. */

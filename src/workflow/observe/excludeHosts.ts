@@ -136,3 +136,7 @@ export function excludeUnneededUnreachable(observed: Observation): Observation {
   const reduced = excludeHosts(observed, [...observed.unreachable.keys()].sort())
   return reduced.plan.without?.left.length === 0 ? reduced : observed
 }
+
+/** True for a restore into the successor of a lost storage, which is planned without the silent hosts. */
+export const leavesLostStorage = ({ plan }: Observation): boolean =>
+  plan.steps.some(({ kind }) => kind === 'storage.leave')

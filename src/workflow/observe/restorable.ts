@@ -38,6 +38,7 @@ import { readMissingFacts } from './knownLoss.ts'
 import type { ValidPlaybook } from './load.ts'
 import type { Observation, DataLossReport } from './observation.ts'
 import { chooseRestore, withSwarmOf } from '../../diagnosis/chooseRestore.ts'
+import { isAboutDeadMembers, areOldMembersDown } from '../../products/registry/newMembers.ts'
 
 /** Returns advice to restore a backup if the plan would install an empty cluster or registry whose data is in a backup. */
 async function findLossThatPlanWouldHide(
@@ -48,7 +49,10 @@ async function findLossThatPlanWouldHide(
 ): Promise<DataLossReport | undefined> {
   const { topology, without } = playbook
   const runsElsewhere = observation.findings.some(
-    finding => means(finding, 'dataElsewhere') && finding.severity === 'error',
+    finding =>
+      means(finding, 'dataElsewhere') &&
+      finding.severity === 'error' &&
+      !isAboutDeadMembers(finding, topology, observation.facts),
   )
   if (topology.backup === undefined || runsElsewhere) return undefined
   const skipped = [...without, ...observation.unreachable.keys()]
@@ -204,6 +208,9 @@ function reportLossAndItsBackup(
   const lossReport = asIntactIfAccepted(
     adviseToMendBackupFirstIfDamaged({ data, source: newest, finding: report }, file),
   )
+  // `apply` starts no member on a storage without the old members' markers, and a replica has them.
+  if (isStorageEmptied === false && areOldMembersDown(topology, facts))
+    return { ...lossReport, finding: { ...lossReport.finding, severity: 'warning' } }
   const isUninstalled = loss.part === 'cluster' || listRegistryAccesses(topology, facts).length === 0
   if (loss.part === 'dtr' || !isUninstalled || !wasClusterResetSinceBackup(topology, facts, newest.name))
     return lossReport

@@ -111,6 +111,8 @@ function describeLossOfHosts(hosts: readonly HostName[]): readonly string[] {
 
 function describeRestore(backupName: string, report: PlanReport | undefined): string {
   const steps = report ? listPendingSteps(report) : []
+  if (steps.some(({ kind }) => kind === 'storage.leave'))
+    return `This gives up the old storage: images that neither the new one nor backup set ${backupName} has are lost`
   const replacesData = steps.some(step => getEffects(step).restores)
   return steps.some(({ kind }) => kind === 'restore.images') && !replacesData
     ? `This adds the images of backup set ${backupName} to the storage; newer tags stay`

@@ -15,7 +15,7 @@ import { listPendingSteps } from '../../views/overview.ts'
 import { chooseRecipeToStartStoppedCluster } from '../apply/startClusterThenRun.ts'
 import { describeRestoreSource } from '../backups/backups.ts'
 import { indexFactDefinitions } from '../observe/connect.ts'
-import { excludeUnneededUnreachable } from '../observe/excludeHosts.ts'
+import { excludeUnneededUnreachable, leavesLostStorage } from '../observe/excludeHosts.ts'
 import { type Purpose, guardPlan } from '../observe/readHosts.ts'
 import { findLossToRepairFirst } from '../observe/restorable.ts'
 import { type Observation, observeHosts } from '../observe/observation.ts'
@@ -86,7 +86,9 @@ export async function forecastRepair(repair: Repair, context: StatusContext): Pr
         ...(only && { only }),
       })
       const planned = await planRepair(context, restoreProducts, 'restore')
-      return assessIfRepairHelps(only ? excludeUnneededUnreachable(planned) : planned)
+      return assessIfRepairHelps(
+        only || leavesLostStorage(planned) ? excludeUnneededUnreachable(planned) : planned,
+      )
     }
     case 'backup create': {
       const playbookCopy = { file: playbook.file, sha256: playbook.digest }

@@ -894,6 +894,9 @@ the peers are asked right before a member's restart:
 status asks for a former storage that was away during the restore:
   - 'registry-ha: lose-all-hosts; storage-down; set storage.url "nfs://198.51.100.41/export/registry"; follow-advice'
   - restore 0 RB0552; status 18 RB0560; person copies; status 0
+a member that returns with the storage that was given up follows the others:
+  - 'registry-ha: storage-down; set storage.url "nfs://198.51.100.41/export/registry"; power-off r2; follow-advice'
+  - restore 0 storage.leave@r1; converge 0 registry.member@r2; person copies
 a backup names the export that it was made of, and not the one of a waiting edit:
   - 'registry-ha: set storage.url "nfs://198.51.100.41/export/registry"; backup create; days-pass 1; lose-all-hosts; follow-advice'
   - restore RB0552; status 18 RB1057; person edits; never restore.images@r1

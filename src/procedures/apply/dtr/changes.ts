@@ -6,22 +6,14 @@ import {
   type LeftoverReplica,
 } from '../../../diagnosis/dtrMembers.ts'
 import { diagnoseRegistry, type DtrDiagnosis } from '../../../diagnosis/dtrVerdict.ts'
-import { formatJsonValue } from '../../../os/text.ts'
-import { contradictsExpectedJson, matchesSubset } from '../../../plan/check.ts'
-import { mapValues } from '../../../plan/collections.ts'
+import { contradictsExpectedJson } from '../../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
-import type { Json } from '../../../plan/step.ts'
 import { isVersionAtLeast } from '../../../plan/version.ts'
 import type { StorageSpec, ReplicaSpec, Topology } from '../../../playbook/topology.ts'
 import { buildMountOptionsCheck, mountQuery } from '../../../products/dtr/mount.ts'
 import { dtrSettingsQuery, chooseContactReplica, type DtrTopology } from '../../../products/dtr/queries.ts'
-import {
-  normalizeHostName,
-  type DtrSettings,
-  type SettingsAnswer,
-  type StorageSettings,
-} from '../../../products/dtr/settings.ts'
-import { buildStorageLocationSettings } from '../../../products/dtr/storageLocation.ts'
+import { normalizeHostName, type DtrSettings, type SettingsAnswer } from '../../../products/dtr/settings.ts'
+import { isSameStorageLocation } from '../../../products/dtr/storageLocation.ts'
 import { findDtrUpgradePath } from '../../../products/dtr/upgradePath.ts'
 import { findReplicasWithStorageErrors } from '../../../products/dtr/withoutStorage.ts'
 import type { UpgradePath } from '../../../products/hops.ts'
@@ -207,36 +199,6 @@ export function needsStorageMigration(
     settings.empty && isObjectStore(target) && !['nfs', 'path'].includes(current.kind)
   return !canSetStorageDirectly
 }
-
-export function isSameStorageLocation(target: StorageSpec, current: StorageSettings): boolean {
-  return matchesSubset(normalizeStorage(buildStorageLocationSettings(target)), normalizeStorage(current))
-}
-
-/** Normalizes storage settings for comparison: removes outer slashes, URL schemes and default ports. */
-function normalizeStorage(storage: { readonly [name: string]: Json }): { readonly [name: string]: Json } {
-  const trimSlashes = (value: Json): string => formatJsonValue(value).replace(/^\/+|\/+$/g, '')
-  const normalizers: { readonly [name: string]: (value: Json) => string } = {
-    rootdirectory: trimSlashes,
-    path: trimSlashes,
-    // In an NFS URL the server name is case-insensitive, but the path is not.
-    url: value =>
-      trimSlashes(value).replace(/^nfs:\/\/[^/]+/i, server => server.toLowerCase().replace(/[[\]]/g, '')),
-    regionendpoint: value => {
-      const endpoint = formatJsonValue(value).toLowerCase()
-      const port = endpoint.startsWith('http:') ? /:80$/ : /:443$/
-      const server = trimSlashes(endpoint.replace(/^https?:\/\//, '')).replace(port, '')
-      return AWS_ENDPOINT.test(server) ? '' : server
-    },
-  }
-  return {
-    ...(storage['kind'] === 's3' && { regionendpoint: '' }),
-    ...('bucket' in storage && { rootdirectory: '' }),
-    ...mapValues(storage, (value, name) => normalizers[name]?.(value) ?? value),
-  }
-}
-
-/** Matches Amazon's own S3 endpoints. Naming one of them is the same as setting no endpoint. */
-const AWS_ENDPOINT = /(^|\.)amazonaws\.com(\.cn)?$/
 
 function isObjectStore({ kind }: StorageSpec): boolean {
   return !['local', 'path', 'nfs'].includes(kind)

@@ -44,6 +44,7 @@ import { allowsRemovingMembers, checkMembership, checkForbiddenSteps } from './m
 import { checkMovedReplicas, checkRegistryOnUnlistedNodes, checkReplicaPorts } from './placementFindings.ts'
 import { checkLocalImageLoss, checkStorageSettings } from './storageFindings.ts'
 import { checkDtrUpgrade } from './upgradeFindings.ts'
+import { listSwitchBegunChecks } from '../../../diagnosis/lostStorage.ts'
 
 /** The last writes can show which stopped replicas were dropped. The record helps while DTR's database does not work. */
 function listQueriesWhetherStoppedReplicasAreMembers(
@@ -95,6 +96,7 @@ export function listDtrQueries(topology: Topology, facts?: Facts): readonly Fact
   return [
     ...containers,
     ...(facts ? listQueriesWhetherStoppedReplicasAreMembers(dtrTopology, facts) : []),
+    ...(facts ? listSwitchBegunChecks(dtrTopology, facts) : []),
     ...engines,
     ...stoppedEngines,
     ...clocks,

@@ -1,7 +1,7 @@
 import { stepDefaults, NO_UNDO } from '../../../os/steps.ts'
 import { formatJsonValue } from '../../../os/text.ts'
 import { lookUpAnswer } from '../../../plan/fact.ts'
-import type { Check, Command, Step, StepId } from '../../../plan/step.ts'
+import type { Check, Command, Step, StepId, Op } from '../../../plan/step.ts'
 import type { ReplicaSpec, StorageSpec } from '../../../playbook/topology.ts'
 import { curlLoginConfig } from '../../../products/curlLogin.ts'
 import { buildNfsMigrationFlags, buildReconfigureCommand } from '../../../products/dtr/commands.ts'
@@ -111,20 +111,9 @@ function buildMigrateStorageStep(
   const compareAll = copyQuery && compareAllFilesCommand(target, contactReplica)
   const isReadOnly = moved !== undefined || settings?.readOnly === true
   const imagesIntact = moved ? buildIntactAfterMoveCheck(context) : buildNoNewDamageCheck(context)
-  const adminLogin = curlLoginConfig(ucp.adminUsername, ucp.adminPassword)
-  const objectStoreJson = storageSectionJson(target)
-  const switchOps = objectStoreJson
-    ? [
-        ...buildOpsBeforeReconfigure(context),
-        {
-          exec: {
-            argv: ['sh', '-c', switchStorageScript, 'runbook-dtr-keep', String(contactReplica.httpsPort)],
-            stdin: { join: [adminLogin, ...objectStoreJson, '\n'] },
-          },
-          timeoutSeconds: 180,
-        },
-        buildWaitForHealthyReplicasOp(context),
-      ]
+  const objectStoreOp = buildObjectStoreSwitchOp(context)
+  const switchOps = objectStoreOp
+    ? [...buildOpsBeforeReconfigure(context), objectStoreOp, buildWaitForHealthyReplicasOp(context)]
     : storageSwitchCommands(context, target, settings?.storage).flatMap(command =>
         buildRollingReconfigureOps(context, command),
       )
@@ -132,7 +121,7 @@ function buildMigrateStorageStep(
   return {
     ...defaults,
     // An object store is switched through DTR's API, which leaves the address for logins as it is.
-    ...(leaves && !objectStoreJson && { leaves }),
+    ...(leaves && !objectStoreOp && { leaves }),
     id: `dtr.migrate@${contactReplica.host}`,
     kind: 'dtr.migrate',
     title: `Move the registry to ${target.kind} storage and keep its tags (${(moved ?? copyQuery) ? 'first checks that every file is there' : 'the playbook says that the files were copied'})`,
@@ -156,6 +145,15 @@ function buildMigrateStorageStep(
     ],
     risk: 'irreversible',
   }
+}
+
+/** Returns undefined unless the playbook's storage is an object store. */
+export function buildObjectStoreSwitchOp({ topology, ucp, contactReplica }: DtrContext): Op | undefined {
+  const settings = storageSectionJson(topology.storage)
+  if (!settings) return undefined
+  const argv = ['sh', '-c', switchStorageScript, 'runbook-dtr-keep', String(contactReplica.httpsPort)]
+  const stdin = { join: [curlLoginConfig(ucp.adminUsername, ucp.adminPassword), ...settings, '\n'] }
+  return { exec: { argv, stdin }, timeoutSeconds: 180 }
 }
 
 /** Returns a check that the sample images which had all their layers at planning time still have them. */
@@ -203,7 +201,7 @@ export function planRemounts(context: DtrContext): readonly Step[] {
  * Builds the commands that move DTR's storage to a path or an NFS export.
  * When DTR moves from one NFS server to another, the first command detaches it from the old server.
  */
-function storageSwitchCommands(
+export function storageSwitchCommands(
   { contactReplica, otherReplicas, installer }: DtrContext,
   target: StorageSpec,
   currentStorage?: StorageSettings,

@@ -10,8 +10,11 @@ import {
   buildPingHealthyCheck,
 } from '../../../products/dtr/queries.ts'
 import { apiScript, awaitStableHealthScript } from '../../../products/dtr/scripts.ts'
-import { buildStorageLocationSettings, publicStorageSettings } from '../../../products/dtr/storageLocation.ts'
-import { isSameStorageLocation } from './changes.ts'
+import {
+  buildStorageLocationSettings,
+  publicStorageSettings,
+  isSameStorageLocation,
+} from '../../../products/dtr/storageLocation.ts'
 import type { DtrContext } from './context.ts'
 import { DTR_SECTION } from './preconditions.ts'
 

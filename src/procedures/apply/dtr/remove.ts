@@ -34,14 +34,13 @@ export function buildRemoveReplicaStep(
   remainingIds: readonly string[],
   needs: readonly StepId[],
   willRejoin = false,
+  healthyIds = member.state === 'healthy' ? remainingIds : [context.contactReplica.id],
 ): Step {
   const { contactReplica, installer, topology, facts } = context
   const onHost = member.host === undefined ? '' : ` on ${member.host}`
   const isHealthy = member.state === 'healthy'
   const notMemberCheck: Check = { ...dtrMemberQuery(context, contactReplica, member.id), is: null }
-  const healthyChecks = (isHealthy ? remainingIds : [contactReplica.id]).map(id =>
-    buildMemberHealthyCheck(context, contactReplica, id),
-  )
+  const healthyChecks = healthyIds.map(id => buildMemberHealthyCheck(context, contactReplica, id))
   return {
     id: `dtr.remove@${contactReplica.host}:${member.id}`,
     kind: 'dtr.remove',

@@ -2,7 +2,6 @@ import { type Finding, createFinding } from '../../../findings/finding.ts'
 import { formatJsonValue } from '../../../os/text.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import { isIpAddress } from '../../../plan/ip.ts'
-import type { Json } from '../../../plan/step.ts'
 import type { StorageSpec, Topology, ReplicaSpec } from '../../../playbook/topology.ts'
 import {
   queryStorageCopyComparison,
@@ -19,7 +18,11 @@ import {
   type DtrTopology,
 } from '../../../products/dtr/queries.ts'
 import type { SettingsAnswer, StorageSettings } from '../../../products/dtr/settings.ts'
-import { buildStorageLocationSettings } from '../../../products/dtr/storageLocation.ts'
+import {
+  buildStorageLocationSettings,
+  isSameStorageLocation,
+  describeStorage,
+} from '../../../products/dtr/storageLocation.ts'
 import { s3AccessKeyQuery } from '../../../products/dtr/storeKey.ts'
 import { type DirectStorage, parseNfsUrl } from '../../../products/storage/target.ts'
 import { checkStorageMove } from '../storage/move.ts'
@@ -31,19 +34,22 @@ import {
   canMigrateStorage,
   STORAGE_DIFFERS,
   isImageCopyConfirmed,
-  isSameStorageLocation,
   type ObservedDtr,
 } from './changes.ts'
 import { hasId } from './context.ts'
+import { findLostStorage, reportLostStorage } from '../../../diagnosis/lostStorage.ts'
 
 const path = ['storage']
 
 /** Reports differences between DTR's storage and the playbook. Switching storage needs the operator's confirmation. */
 export function checkStorageSettings(observed: ObservedDtr): readonly Finding[] {
-  const { topology, dtr, changes, facts } = observed
+  const { topology, changes, facts } = observed
   const contactReplica = changes.membership.reportingReplica ?? chooseContactReplica(observed, facts)
   const target = topology.storage
   const settings = lookUpAnswer(dtrSettingsQuery(observed, contactReplica), facts)
+  const lostStorage = findLostStorage(topology, facts)
+  if (lostStorage)
+    return [reportLostStorage(topology, lostStorage), ...checkSwitchKeepsTags(observed, contactReplica.host)]
   if (!settings?.storage && !isImageCopyConfirmed(topology)) {
     const other = findMountedNfsExportNotInPlaybook(observed, facts)
     return other ? [reportOtherStorage(other.storage, target, other.host)] : []
@@ -65,7 +71,15 @@ export function checkStorageSettings(observed: ObservedDtr): readonly Finding[] 
   if (!isImageCopyConfirmed(topology)) return [mismatch]
   if (changes.migrationOrder !== undefined)
     return [mismatch, ...checkMigrationReadiness(observed, settings, facts)]
+  return [mismatch, ...checkSwitchKeepsTags(observed, contactReplica.host)]
+}
+
+export function checkSwitchKeepsTags(
+  { topology: { storage: target }, dtr, changes }: ObservedDtr,
+  host: string,
+): readonly Finding[] {
   const version = changes.membership.version ?? dtr.version
+  if (canMigrateStorage(version, target)) return []
   const isLocal = target.kind === 'local'
   const message = isLocal
     ? 'DTR cannot switch back to local disk storage'
@@ -73,7 +87,7 @@ export function checkStorageSettings(observed: ObservedDtr): readonly Finding[] 
   const help = isLocal
     ? 'set the storage that the registry currently uses in the playbook'
     : `upgrade to ${minVersionKeepingTags(target)} or later first`
-  return [mismatch, createFinding('RB0887', path, message, help, contactReplica.host)]
+  return [createFinding('RB0887', path, message, help, host)]
 }
 
 function reportOtherStorage(
@@ -102,7 +116,7 @@ function checkImageMove(dtrTopology: DtrTopology, target: DirectStorage, facts: 
 /** Returns the settings that tell DTR's storage, even while logins fail. A storage that fails counts only if its images are to move. */
 export function findSettingsOfStorageThatDtrUses(topology: Topology, facts: Facts) {
   const dtrTopology = asDtrTopology(topology)
-  if (!dtrTopology) return undefined
+  if (!dtrTopology || findLostStorage(topology, facts)) return undefined
   const { replicas, moveImages: willMoveImages } = dtrTopology.dtr
   const replicasToAsk = replicas.filter(replica => willMoveImages || reportsWorkingStorage(replica, facts))
   if (replicasToAsk.length === 0) return undefined
@@ -238,10 +252,4 @@ function checkReadOnlyMode(settings: SettingsAnswer, host: string): readonly Fin
   const help =
     'after the cutover of a migration, leave the registry read-only; otherwise allow pushes with POST /api/v0/meta/settings {"readOnlyRegistry": false}'
   return [createFinding('RB0896', ['dtr'], message, help, host)]
-}
-
-export function describeStorage({ kind, ...settings }: { readonly [name: string]: Json }): string {
-  const details = Object.values(settings).filter(value => typeof value === 'string' && value !== '')
-  if (details.length === 0) return formatJsonValue(kind)
-  return `${formatJsonValue(kind)} (${details.map(formatJsonValue).join(', ')})`
 }

@@ -10,7 +10,6 @@ import { planNfsMount, findOutdatedNfsExport } from '../../../products/registry/
 import { REGISTRY_UNIT } from '../../../products/registry/paths.ts'
 import { listRegistryHostsInRestartOrder } from '../../../products/registry/rollout.ts'
 import { pullScript, registryScriptOp } from '../../../products/registry/scripts.ts'
-import { readStorageChange } from '../../../products/registry/storageChange.ts'
 import { buildInstallOp, buildMemberStep } from './member.ts'
 import { buildCopyIsStillCurrentChecks, findPendingStorageMove, planImageMove } from './move.ts'
 import { forgetGivenUpMembers, pruneMembers } from './remove.ts'
@@ -39,7 +38,7 @@ export const convergeRegistry: StepPlanner = context => {
     if (host !== firstToRestart) return step
     // The step drains the other members, so a second attempt must not ask that they are in service. The move has checked that.
     if (move) return { ...step, requires: buildCopyIsStillCurrentChecks(registry, move, host) }
-    const switchChecks = buildImagesAreCopiedChecks(topology, readStorageChange(registry, facts, order))
+    const switchChecks = buildImagesAreCopiedChecks(topology, registry, facts, order)
     return { ...step, requires: [...step.requires, ...switchChecks] }
   })
   const lastRestartId = restarts.slice(-1).map(step => step.id)

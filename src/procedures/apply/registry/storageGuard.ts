@@ -4,7 +4,7 @@ import { checkHolds } from '../../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { Check } from '../../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../../playbook/topology.ts'
-import { planNfsMount } from '../../../products/registry/mount.ts'
+import { planNfsMount, toNfsUrl } from '../../../products/registry/mount.ts'
 import { getDesiredStorageLocation, type MemberState } from '../../../products/registry/rollout.ts'
 import {
   buildNewStorageHasAllImagesCheck,
@@ -17,16 +17,37 @@ import { describeComparison } from '../../../products/storage/copy.ts'
 import { buildHostSeesMarkerFilesCheck } from '../../../products/storage/facts.ts'
 import { checkStorageMove } from '../storage/move.ts'
 import { findPendingStorageMove, explainWhyRegistryCannotMoveImages, type Move } from './move.ts'
+import { findLostStorage, reportLostStorage, hasLostOldStorage } from '../../../diagnosis/lostStorage.ts'
+import { findNewestImageLossNote } from '../../../diagnosis/imageLoss.ts'
 
 /** Builds the checks that must pass before the first member switches to a new storage. Empty if the playbook accepts the loss. */
 export function buildImagesAreCopiedChecks(
   topology: Topology,
-  { sources, hasSwitched }: StorageChange,
+  spec: RegistrySpec,
+  facts: Facts,
+  order: readonly MemberState[],
 ): readonly Check[] {
+  const { sources, hasSwitched } = readStoragesToCompare(topology, spec, facts, order)
   const target = getNewStorage(topology)
   const isImageLossAccepted = isAccepted(topology, 'RB1057')
   if (!target || isImageLossAccepted) return []
   return sources.map(({ host }) => buildNewStorageHasAllImagesCheck(target, host, hasSwitched))
+}
+
+/** A member that was away while the others left a lost storage follows them. If that storage is back, RB0560 names its images. */
+function readStoragesToCompare(
+  topology: Topology,
+  spec: RegistrySpec,
+  facts: Facts,
+  order: readonly MemberState[],
+): StorageChange {
+  const { sources, hasSwitched } = readStorageChange(spec, facts, order)
+  if (!hasSwitched) return { sources, hasSwitched }
+  const { formerStorage } = findNewestImageLossNote(topology, facts) ?? {}
+  const hasMissedSwitch = ({ host, state, oldStorage = '' }: MemberState): boolean =>
+    toNfsUrl(oldStorage) === formerStorage ||
+    (state === 'out' && hasLostOldStorage(topology, spec, facts, host))
+  return { sources: sources.filter(source => !hasMissedSwitch(source)), hasSwitched }
 }
 
 export function checkNoImagesAreLeftBehind(
@@ -35,9 +56,11 @@ export function checkNoImagesAreLeftBehind(
   facts: Facts,
   order: readonly MemberState[],
 ): readonly Finding[] {
+  const lostStorage = findLostStorage(topology, facts)
+  if (lostStorage) return [reportLostStorage(topology, lostStorage)]
   const move = findPendingStorageMove(topology, spec, facts, order)
   if (move) return checkMove(move, facts)
-  const { sources, hasSwitched } = readStorageChange(spec, facts, order)
+  const { sources, hasSwitched } = readStoragesToCompare(topology, spec, facts, order)
   const target = getNewStorage(topology)
   return sources.flatMap(({ host, oldStorage = '' }) => {
     const answer = target && lookUpAnswer(comparisonQuery(target, host), facts)

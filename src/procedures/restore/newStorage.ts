@@ -1,0 +1,204 @@
+// The restore of a registry that has outlived its storage, into the one that the playbook names instead.
+// It changes nothing else, and goes on without the hosts that do not answer.
+import { type Product, withPlanner, type Context } from '../../compile/product.ts'
+import { usedHosts } from '../../compile/usedHosts.ts'
+import { isBackupOf } from '../../diagnosis/backupOwner.ts'
+import { findLostStorage } from '../../diagnosis/lostStorage.ts'
+import { findHostsWithStorageMarker } from '../../diagnosis/registry.ts'
+import { withoutLostHosts } from '../../diagnosis/remainingTopology.ts'
+import { type Finding, createFinding } from '../../findings/finding.ts'
+import { stepDefaults } from '../../os/steps.ts'
+import { chainSteps, filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
+import { type Facts, lookUpAnswer, factKey } from '../../plan/fact.ts'
+import { parseFactKey } from '../../plan/factChanges.ts'
+import type { HostName, Step } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { createSwitchContext, planLeavingLostStorage } from '../apply/dtr/leaveLostStorage.ts'
+import { checkSwitchKeepsTags } from '../apply/dtr/storageFindings.ts'
+import { convergeRegistry } from '../apply/registry/converge.ts'
+import { buildFillNewStorageStep } from './dtrImages.ts'
+import { listFormerStorageIsEmptyChecks, withImageRestoreStep, checkFormerStorage } from './openImages.ts'
+import type { RestoreSource } from './steps.ts'
+import { nameStorage } from '../../products/backupSets/backupSet.ts'
+import { storedImagesQuery } from '../../products/backupSets/facts.ts'
+import { asDtrTopology } from '../../products/dtr/queries.ts'
+import { getStorageFolder } from '../../products/registry/config.ts'
+import { registryMemberQuery } from '../../products/registry/facts.ts'
+import { sharedMountQuery } from '../../products/registry/mount.ts'
+import { runningQuery } from '../../products/registry/running.ts'
+import { registryScriptOp, detachScript } from '../../products/registry/scripts.ts'
+import { isRemoval } from '../../products/stepEffects.ts'
+import { replicaHosts } from '../../products/storage/target.ts'
+import { planBalancedLogins } from '../apply/dtr/balanceLogins.ts'
+import { withoutStorageGuard } from '../../products/registry/newMembers.ts'
+import { willChangeCertificate } from '../apply/dtr/weakPoint.ts'
+
+function isRestoreIntoNewStorage(topology: Topology, facts: Facts, { set }: RestoreSource): boolean {
+  const { dtr, registry, storage } = topology
+  if (!(dtr ? set.dtr : set.registry)) return false
+  if (findLostStorage(topology, facts)) return true
+  if (!registry || set.parts.includes('swarm') || set.images?.kind !== 'copy') return false
+  // After a reboot or an interrupted restore, the members no longer show their old storage.
+  const members = registry.hosts.flatMap(
+    host => lookUpAnswer(registryMemberQuery(registry, host), facts) ?? [],
+  )
+  const areAllStopped = members.length > 0 && members.every(({ code }) => code === 0)
+  return (
+    areAllStopped &&
+    set.registry?.storage !== nameStorage(storage) &&
+    listSilentHosts(topology, facts).length > 0
+  )
+}
+
+/** Lets a product of the whole restore do only its share of this one, if the facts call for that. */
+export function withRestoreIntoNewStorage(product: Product, source: RestoreSource): Product {
+  const isDue = (topology: Topology, facts: Facts) => isRestoreIntoNewStorage(topology, facts, source)
+  const { name, place, planners } = product
+  return {
+    ...withPlanner(product, context => {
+      const { topology, facts } = context
+      if (!isDue(topology, facts)) return planners.converge(context)
+      const isLeftToApply = name === 'dtrLogins' && !canBalanceLogins(topology, facts)
+      return isLeftToApply
+        ? []
+        : planShare(product, { ...context, topology: withSurvivorsOnly(topology, facts) }, source)
+    }),
+    quorums: (topology, facts) =>
+      product.quorums(isDue(topology, facts) ? withoutSilentHosts(topology, facts) : topology, facts),
+    findings(topology, facts) {
+      if (!isDue(topology, facts)) return product.findings(topology, facts)
+      if (name !== 'storage') return []
+      const remaining = withSurvivorsOnly(topology, facts)
+      return [
+        ...product.findings(remaining, facts),
+        ...checkNewStorage(remaining, facts, source),
+        ...checkDtrCanSwitch(remaining, facts),
+      ]
+    },
+    ...(place && {
+      place: (context, builtIn) =>
+        isDue(context.topology, context.facts)
+          ? builtIn.flatMap(({ steps }) => steps)
+          : place(context, builtIn),
+    }),
+  }
+}
+
+function planShare({ name, planners }: Product, context: Context, source: RestoreSource): readonly Step[] {
+  if (name === 'dtr') return planDtrSwitch(context, source)
+  if (name === 'registry') return planRegistrySwitch(context, source)
+  if (name === 'storage') return planners.converge(context)
+  if (name === 'dtrLogins') return planBalancedLogins(context)
+  if (name !== 'docker') return []
+  const startsMember = ({ kind, host }: Step) =>
+    kind === 'docker.start' && replicaHosts(context.topology).includes(host)
+  return filterStepsKeepingDependencies(planners.converge(context), startsMember)
+}
+
+/** The switch points DTR's logins at one manager. The way back to the balanced name must not wait for a host or an edit. */
+function canBalanceLogins(topology: Topology, facts: Facts): boolean {
+  const dtrTopology = asDtrTopology(topology)
+  return (
+    !!dtrTopology &&
+    !willChangeCertificate(dtrTopology, facts) &&
+    listSilentHosts(topology, facts).length === 0
+  )
+}
+
+const withoutSilentHosts = (topology: Topology, facts: Facts) =>
+  withoutLostHosts(topology, listSilentHosts(topology, facts))
+
+/** Leaves out the silent hosts, and the members that a later stage has to set up. */
+function withSurvivorsOnly(topology: Topology, facts: Facts): Topology {
+  const answering = withoutSilentHosts(topology, facts)
+  const dtrTopology = asDtrTopology(answering)
+  if (dtrTopology) return { ...answering, dtr: createSwitchContext(dtrTopology, facts).dtr }
+  const { registry } = answering
+  if (!registry) return answering
+  const hosts = registry.hosts.filter(
+    host => lookUpAnswer(registryMemberQuery(registry, host), facts) !== null,
+  )
+  return { ...answering, registry: { ...registry, hosts } }
+}
+
+function listSilentHosts(topology: Topology, facts: Facts): readonly HostName[] {
+  const answering = new Set([...facts.keys()].map(key => parseFactKey(key).host))
+  return usedHosts(topology).filter(host => !answering.has(host))
+}
+
+const canFill = ({ storage }: Topology, { set }: RestoreSource): boolean =>
+  set.images?.kind === 'copy' && getStorageFolder(storage) !== undefined
+
+function planDtrSwitch({ topology, facts, after }: Context, source: RestoreSource): readonly Step[] {
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology) return []
+  const context = createSwitchContext(dtrTopology, facts)
+  const fill = canFill(topology, source)
+    ? [buildFillNewStorageStep(topology, source, context.contactReplica)]
+    : []
+  return chainSteps(after, [...fill, ...planLeavingLostStorage(context)])
+}
+
+function checkDtrCanSwitch(topology: Topology, facts: Facts): readonly Finding[] {
+  const dtrTopology = asDtrTopology(topology)
+  const context = dtrTopology && createSwitchContext(dtrTopology, facts)
+  return context ? checkSwitchKeepsTags(context, context.contactReplica.host) : []
+}
+
+/** All members let go of the old storage first: its mount would hold up every later check, and it may return meanwhile. */
+function planRegistrySwitch({ topology, facts, after }: Context, source: RestoreSource): readonly Step[] {
+  const { registry } = topology
+  if (!registry) return []
+  const leaves = registry.hosts.map((host): Step => ({
+    ...stepDefaults,
+    id: `storage.leave@${host}`,
+    kind: 'storage.leave',
+    title: `Stop the registry on ${host}, and let go of its old storage`,
+    section: 'Registry',
+    host,
+    needs: after,
+    requires: listFormerStorageIsEmptyChecks(topology, source),
+    run: [registryScriptOp(detachScript, 'unmount', [], { timeoutSeconds: 150 })],
+    goal: [],
+    withinSeconds: 10,
+    risk: 'interrupts',
+    takes: { p50Seconds: 2, p90Seconds: 90 },
+  }))
+  const factsAfterLeaving = new Map(facts)
+  for (const host of registry.hosts) {
+    const member = registryMemberQuery(registry, host)
+    factsAfterLeaving.set(factKey(member), { ...lookUpAnswer(member, facts), serves: false, code: 0 })
+    const gone = [
+      runningQuery(registry, host),
+      sharedMountQuery(host),
+      storedImagesQuery(topology, source.set.set, host),
+    ]
+    for (const query of gone) if (query) factsAfterLeaving.set(factKey(query), null)
+  }
+  const plan = canFill(topology, source) ? withImageRestoreStep(source, convergeRegistry) : convergeRegistry
+  const steps = plan({
+    topology: withoutStorageGuard(topology),
+    facts: factsAfterLeaving,
+    after: leaves.map(({ id }) => id),
+  })
+  return [...leaves, ...filterStepsKeepingDependencies(steps, step => !isRemoval(step))]
+}
+
+/** Refuses a switch to a storage that would be without the images. */
+function checkNewStorage(topology: Topology, facts: Facts, source: RestoreSource): readonly Finding[] {
+  const { set } = source
+  if (!isBackupOf(topology, set, 'name')) {
+    const message = `set ${set.set} is of ${set.cluster}, the playbook of ${topology.name}`
+    return [createFinding('RB0531', ['name'], message, 'use the playbook of the cluster that was backed up')]
+  }
+  const hasMarkers = (findHostsWithStorageMarker(topology, facts) ?? []).length > 0
+  if (canFill(topology, source) || hasMarkers) return checkFormerStorage(topology, facts, source)
+  const code = topology.dtr ? 'RB0858' : 'RB1057'
+  const message = `set ${set.set} cannot put images into ${nameStorage(topology.storage)}, and no marker there shows a copy of the old storage`
+  const origin = set.images?.kind === 'elsewhere' ? set.images.where : 'a replica or snapshot'
+  const help =
+    set.images?.kind === 'copy'
+      ? 'name a folder or an NFS export, and move the images on after the repair'
+      : `fill it from ${origin}, with the files .runbook-* at the top. If it has the images without them, accept ${code}`
+  return [createFinding(code, ['storage'], message, help)]
+}
