@@ -21,6 +21,7 @@ import {
 import { getSimulatedUcp } from '../../../../src/simulated/state/ucp.ts'
 import type { Site } from '../site.ts'
 import { findWorkingSwarm } from './data.ts'
+import { getSimulatedStore } from '../../../../src/simulated/state/storage.ts'
 
 /** One property of a member, such as 'the version of the engine on m1'. */
 interface Property {
@@ -62,9 +63,10 @@ function listOfDtr({ simulation }: Site): readonly Property[] {
   if (!dtr) return []
   const members = Object.entries(dtr.members)
   const isAnyRunning = members.some(([id, { host }]) => isReplicaRunning(simulation, id, host))
+  const isStorageUp = members.some(([id]) => !getReplicaHealthError(simulation, dtr, id))
   return [
     { name: 'the version of DTR', value: dtr.version, isHealthy: isAnyRunning },
-    { name: 'the storage of DTR', value: dtr.storage['url'], isHealthy: isAnyRunning },
+    { name: 'the storage of DTR', value: dtr.storage['url'], isHealthy: isAnyRunning && isStorageUp },
     ...members.map(([id, { host, httpsPort }]) => ({
       name: `the port of the replica on ${host}`,
       value: httpsPort,
@@ -73,19 +75,28 @@ function listOfDtr({ simulation }: Site): readonly Property[] {
   ]
 }
 
-function listOfRegistryAndBalancers({ simulation }: Site): readonly Property[] {
+function listOfRegistryAndBalancers({ simulation, playbook }: Site): readonly Property[] {
+  const { url = '' } = playbook.storage ?? {}
+  const isRestoredStorage = Object.keys(getSimulatedStore(simulation, url).files).some(file =>
+    file.startsWith('.runbook-restore-'),
+  )
   return Object.keys(simulation.hosts).flatMap(host => {
     const config = getFilesLoadedByRegistry(simulation, host)?.[registryPaths.config]
     const port = config && /addr: ':(\d+)'/.exec(config)?.[1]
     const isHealthy = !!port && simulateRegistryHttpStatus(simulation, host, Number(port)) === 401
     const version = getOsState(simulation, host).packages['docker-registry']
     const storage = config && resolveStorageName(simulation, host, config)
+    const hasGivenUpStorage = isRestoredStorage && storage !== url
     const balancer = findRunningBalancer(simulation, host)
     const ports = balancer?.config.match(/\*:\d+/g)?.toSorted()
     return [
       { name: `the version of the registry on ${host}`, value: version, isHealthy },
       { name: `the port of the registry on ${host}`, value: port, isHealthy },
-      { name: `the storage of the registry on ${host}`, value: storage, isHealthy },
+      {
+        name: `the storage of the registry on ${host}`,
+        value: storage,
+        isHealthy: isHealthy && !hasGivenUpStorage,
+      },
       { name: `the ports of the balancer on ${host}`, value: ports, isHealthy: true },
     ]
   })

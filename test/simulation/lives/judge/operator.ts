@@ -17,6 +17,8 @@ import { fileOf, listUsedHosts, savePlaybook, type Site, withKey } from '../site
 import { describeEnding, findCommand } from '../story.ts'
 import type { Screen, Terminal } from '../terminal.ts'
 import { readPlanningCommand } from './witness.ts'
+import { listStores } from '../../../../src/simulated/faults/damage.ts'
+import { getSimulatedStore } from '../../../../src/simulated/state/storage.ts'
 
 /** Ends a life in which the operator cannot go on. */
 export class DeadEnd extends Error {}
@@ -119,7 +121,7 @@ function judgeStatus({ site, witness }: Terminal, report: StatusReport, code: nu
       dtr: volumes.some(name => name.startsWith('dtr-rethink-')),
     },
     refused: witness.traffic.listRefused(),
-    missingUploads: listMissingData(site),
+    missingUploads: listMissingData(site).filter(name => !isOnGivenUpStorage(site, name)),
   })
 }
 
@@ -305,4 +307,13 @@ function summarize(screens: readonly Screen[]): string {
   const [complaints = []] = [status?.errors ?? [], unwell, items].filter(list => list.length > 0)
   const reported = `status reports ${[...new Set(complaints)].join(' and ') || 'work'}`
   return other ? `${reported}, and ${findCommand(other.command)} ${describeEnding(other)}` : reported
+}
+
+/** True if an upload lies on a storage that is down, and that the playbook has replaced. It counts again once that is back. */
+function isOnGivenUpStorage({ simulation, playbook }: Site, upload: string): boolean {
+  const others = listStores(simulation).filter(
+    url => url.startsWith('nfs://') && url !== playbook.storage?.url,
+  )
+  const stores = others.map(url => getSimulatedStore(simulation, url))
+  return stores.some(({ down, files }) => down && Object.keys(files).some(tag => tag.endsWith(`:${upload}`)))
 }
