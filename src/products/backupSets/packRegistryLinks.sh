@@ -16,10 +16,20 @@ while :; do
   cut=$(awk 'length($2) < 64 { print $1; exit }' "$tmp.links")
   [ -n "$cut" ] || break
   tries=$((tries + 1))
-  [ "$tries" -lt 10 ] || { echo "runbook: this tag names no image: $cut" >&2; exit 1; }
+  [ "$tries" -lt 10 ] || { echo "runbook: this tag names no image: $cut. A full disk leaves such a tag. Push it again, or delete that folder in $at; then resume" >&2; exit 1; }
   sleep 1
 done
-sleep "$seconds"
+# `$seconds` is NFS's default. The kernel lists the times of a mount that has others.
+seconds=$(findmnt -no OPTIONS -T "$at" 2>/dev/null | tail -n 1 | tr , '\n' |
+  awk -F = -v usual="$seconds" '/^ac(reg|dir)max=/ { count++; if ($2 > most) most = $2 } END { print (count == 2 || most > usual ? most + 0 : usual) }') || exit
+# The file `$awaited`, if the caller names one, has the tags for which an earlier backup on this host has waited.
+if [ -z "${awaited:-}" ]; then
+  sleep "$seconds"
+else
+  tar --full-time -tvf "$tags.tar" >"$tags/times" || exit
+  state=$(grep '/current/link$' "$tags/times" | sort - "$tmp.links" | sha256sum) || exit
+  [ "$state" = "$(cat "$awaited" 2>/dev/null)" ] || { sleep "$seconds" && echo "$state" >"$awaited"; }
+fi
 pack --exclude='*/_manifests/tags' -cvf "$tmp" --index-file="$tags/names" docker/registry/v2/repositories
 awk 'NR == FNR { there[$0]; next }
 { repository = $1; sub("/_manifests/tags/[^/]*$", "", repository)

@@ -6,7 +6,7 @@ pointer=$1 id=$2 place=$3 is_shared=$4 seconds=$5
 blobs=docker/registry/v2/blobs
 . ../backupSets/findImageFolder.sh
 . ./takeSnapshot.sh
-tmp=$home/links.tar tags=$home/tags
+tmp=$home/links.tar tags=$home/tags awaited=$home/awaited
 trap 'rm -rf "$notes" "$tmp" "$tmp.gone" "$tmp.links" "$tags" "$tags.tar"' EXIT
 [ ! -L "$at/$blobs" ] || fail "$at/$blobs is a symbolic link, which restic would not follow. Mount its target there instead"
 if [ -z "$id" ]; then

@@ -40,6 +40,10 @@ tryCases('a backup with restic', standIn, `${given}\n${SUMMARY}; put volumes/v/_
     for replica in '' dtr1; do ends 3 save-images /host/pointer "$replica" /host/storage shared 0; says 'not mounted'; done`,
   'refuses blobs behind a symbolic link': `push team/a; mv $v2/blobs disk; ln -s /host/disk $v2/blobs
     ends 3 save-images /host/pointer '' /host/storage '' 0; says 'symbolic link'`,
+  "waits for NFS only if a tag is new, and only for the mount's own time": `stub sleep 'printf "$1 " >>/host/waits'
+    night() { ends 0 save-images /host/pointer '' /host/storage '' 60; }
+    push a; night; night; push b; stub findmnt 'echo rw,acdirmax=1'; night
+    push c; stub findmnt 'echo rw,acregmax=1,acdirmax=2'; night; has waits '60 60 2 '`,
   'leaves no pointer to images that were not saved': `push team/a; export CODE=1
     ends 3 save-images /host/pointer '' /host/storage '' 0; gone pointer`,
   'leaves the index of an append-only repository alone': `put home/unfinished ''; RB_RESTIC_MAY_DELETE=; ends 0 open write; never repair calls`,
