@@ -235,6 +235,10 @@ export const storedSchemas: Properties = {
   damage: object({ files: mapOf(text) }),
   trials: object({ parts: trials }),
   backupRecord,
+  repositoryHealth: object({
+    ...{ revision: number, checkedAtMs: number, damageFoundBy: text },
+    ...{ failedPrunings: number, lostSets: number, lacksSetFiles: boolean },
+  }),
   lossNote: object(
     { format: oneOf('runbook.loss/1'), revision: number },
     {

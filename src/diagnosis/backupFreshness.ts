@@ -19,6 +19,12 @@ import {
   nameServiceData,
 } from '../products/customServices/data.ts'
 import { isBackedUp, listTrackedVolumes, nameVolumeData } from '../products/volumes/declared.ts'
+import {
+  getHealthNotePath,
+  type RepositoryHealth,
+  resticHealthFact,
+  UNCHECKED_REPOSITORY,
+} from '../products/restic/health.ts'
 import { findDtrMembership } from './dtrMembers.ts'
 import { listSwarmNodes } from './swarmNodes.ts'
 import { getUcpVersion } from './ucpNodes.ts'
@@ -40,7 +46,7 @@ export type BackupFreshness =
 
 /** Something that is wrong with the last backup, however recent a usable one is. */
 export interface BackupFlaw {
-  readonly is: 'marked' | 'damaged' | 'failed' | 'trial'
+  readonly is: 'marked' | 'damaged' | 'failed' | 'trial' | 'repository'
   readonly set: string
   readonly text: string
   /** The volume or service that a mark or a failed trial is about. */
@@ -56,6 +62,32 @@ export function listBackupRecordQueries(topology: Topology) {
   const hosts =
     getClusterSpec(topology)?.managers ?? topology.registry?.hosts ?? listHostsWithServiceData(topology)
   return hosts.map(host => factQuery(backupSetsFact, host))
+}
+
+export function listRepositoryHealthQueries(topology: Topology) {
+  const restic = topology.backup?.restic
+  if (!restic) return []
+  const path = getHealthNotePath(topology.name, restic)
+  return listBackupRecordQueries(topology).map(({ host }) => factQuery(resticHealthFact, host, { path }))
+}
+
+/** Returns the newest note on the restic repository; undefined if there is no repository, or no host answered. */
+export function findRepositoryHealth(topology: Topology, facts: Facts): RepositoryHealth | undefined {
+  const answers = listRepositoryHealthQueries(topology).map(query => lookUpAnswer(query, facts))
+  const notes = answers.filter(note => note !== undefined).map(note => note ?? UNCHECKED_REPOSITORY)
+  return notes.sort((a, b) => b.revision - a.revision)[0]
+}
+
+/** One failed pruning is no flaw, since the next makes up for it. */
+function explainRepositoryFlaw(topology: Topology, facts: Facts): string | undefined {
+  const { damageFoundBy, lacksSetFiles, failedPrunings } =
+    findRepositoryHealth(topology, facts) ?? UNCHECKED_REPOSITORY
+  if (damageFoundBy) return `${damageFoundBy} has found damage in the restic repository`
+  if (lacksSetFiles) return "the restic repository lacks the last set's own files"
+  const isPruned = topology.backup?.keep !== undefined && topology.backup.restic?.mayDelete
+  return isPruned && failedPrunings > 1
+    ? `the last ${failedPrunings} prunings of the restic repository have failed`
+    : undefined
 }
 
 /** Queries the other hosts if the plan prunes, since the managers that are about to leave may have the only records. */
@@ -147,6 +179,8 @@ export function listBackupFlaws(topology: Topology, facts: Facts): readonly Back
   const { set: backupName = '', damage } = records.find(({ complete }) => complete) ?? {}
   if (damage !== undefined)
     flaws.push({ is: 'damaged', set: backupName, text: `set ${backupName} is damaged: ${damage}` })
+  const ofRepository = explainRepositoryFlaw(topology, facts)
+  if (ofRepository !== undefined) flaws.push({ is: 'repository', set: backupName, text: ofRepository })
   return flaws
 }
 
@@ -303,7 +337,8 @@ export function rateNewestBackup(topology: Topology, facts: Facts): BackupFreshn
   const usable = createdBackups.find(
     record => record.complete && record.verified && (topology.dtr === undefined || includesDtr(record)),
   )
-  if (usable === undefined) return { is: 'unverified', set: newest.set }
+  const mayShareDamage = usable?.restic && findRepositoryHealth(topology, facts)?.damageFoundBy
+  if (usable === undefined || mayShareDamage) return { is: 'unverified', set: newest.set }
   const replacedComponent =
     findOutdatedVersion(topology, facts, usable) ?? describeDepartedBackupSource(topology, facts, usable)
   if (replacedComponent !== undefined) return { is: 'outdated', set: usable.set, madeWith: replacedComponent }

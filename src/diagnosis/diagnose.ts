@@ -229,9 +229,10 @@ function mayDtrLackQuorum(context: RecoveryContext, givenUp: readonly HostName[]
 
 function diagnoseBackup({ topology, facts }: RecoveryContext, isVolumeMissing: boolean): Diagnosis['backup'] {
   if (!topology.backup) return 'unused'
+  const flaws = listBackupFlaws(topology, facts)
+  if (flaws.some(flaw => flaw.is === 'repository')) return 'badRepository'
   const { is: freshness } = rateNewestBackup(topology, facts)
   if (freshness !== 'fresh') return freshness === 'unknown' ? 'unknown' : 'due'
-  const flaws = listBackupFlaws(topology, facts)
   if (flaws.length === 0) return 'fresh'
   const hasRestoreTrialFailed = flaws.some(flaw => flaw.is === 'trial')
   if (hasRestoreTrialFailed) return 'failedTrial'

@@ -131,7 +131,15 @@ export interface Diagnosis {
   /** True if a restore has not found a volume's data in its service. */
   readonly doesRestoredDatabaseLackData: boolean
   /** 'required': `apply` is refused without a new backup. 'showsDataLoss': a new backup would be marked again. */
-  readonly backup: 'unused' | 'fresh' | 'due' | 'showsDataLoss' | 'failedTrial' | 'required' | 'unknown'
+  readonly backup:
+    | 'unused'
+    | 'fresh'
+    | 'due'
+    | 'showsDataLoss'
+    | 'failedTrial'
+    | 'badRepository'
+    | 'required'
+    | 'unknown'
   /** True if a service with a backed-up volume keeps data in an anonymous one. */
   readonly hasHiddenData: boolean
   /** True if the hosts differ from the baseline. */

@@ -1,7 +1,8 @@
 /** The one table from a diagnosis to what a person should do. */
 import type { Repair } from '../compile/repair.ts'
 import { NOT_ONE_CLUSTER } from '../findings/customServices.ts'
-import { ANONYMOUS_DATA, DATA_LOST, TRIAL_FAILED } from '../findings/volumes.ts'
+import { ANONYMOUS_DATA, DATA_LOST } from '../findings/volumes.ts'
+import { badBackupRemedies } from './backupRemedies.ts'
 import type { Diagnosis } from './diagnosis.ts'
 import { describeWayToQuorum } from './customServices.ts'
 import type { RecipeName } from './recipeName.ts'
@@ -385,17 +386,7 @@ const remedies: readonly Remedy[] = [
     repair: () => ({ verb: 'backup create' }),
     say: d => (d.backup === 'due' ? 'make a backup' : 'make a backup, which the next change needs'),
   },
-  {
-    when: d => d.backup === 'failedTrial' && d.data.is === 'intact',
-    repair: () => ({ verb: 'explain', code: TRIAL_FAILED }),
-    say: () => 'correct what the trial restore names, then make a backup and try it',
-  },
-  {
-    when: d => d.backup === 'showsDataLoss' && d.data.is === 'intact',
-    repair: () => ({ verb: 'explain', code: DATA_LOST }),
-    say: () =>
-      `look at the data. If it is lost, restore it with --volume or --service. If it is back, make a backup. If it was deleted on purpose, accept ${DATA_LOST} for one backup`,
-  },
+  ...badBackupRemedies,
 
   // Differences that no repair may change, such as a setting of a healthy member.
   {

@@ -4,6 +4,8 @@ export const REPOSITORY_ON_SAME_DISK = 'RB0572'
 export const PASSWORD_OF_HOST = 'RB0573'
 export const BROKEN_BLOBS = 'RB0574'
 export const SETS_NOT_FETCHED = 'RB0576'
+export const REPOSITORY_UNHEALTHY = 'RB0577'
+export const ONLY_ON_CONTROLLER = 'RB0578'
 
 /** Docs about restores. */
 export const restoreDocs = {
@@ -143,6 +145,20 @@ export const restoreDocs = {
     title: 'The hosts lack data, and the restic repository may have backup sets',
     why: 'This is a first installation or a loss. `backup.to` has no recent set, as on a new controller, so only the repository can tell. A host needs restic to read it. `apply` installs that and looks first: it stops if a set has the data, and goes on if it cannot look.',
     fix: 'After a loss, run `runbook repair FILE`, or only `runbook backup fetch FILE`. Hosts must reach the repository or a copy of it, so mount a folder first. A set of an earlier version needs its files back in `backup.to`. For a first installation, apply. Accept this finding to go on without the repository.',
+  },
+  RB0577: {
+    severity: 'warning',
+    title: 'The restic repository is damaged, or cannot be kept in order',
+    why: 'Sets share their data, so a new set may reuse what is damaged. After a check, a pruning or a restore has met damage, no set counts as verified, none is pruned, and `backup create` ends with 15. `status` also reports two failed prunings in a row, and a set whose own files did not reach the repository.',
+    fix: 'For damage, run `restic check --read-data` on a host, and the `restic repair` commands that it names. Or name a whole copy in `backup.restic.repository`. Then run `runbook backup verify FILE`: only a passed check of all data clears the damage. Make a new backup after it. For the other two, remove the cause that the last backup has printed, and make another.',
+    sources: ['https://restic.readthedocs.io/en/stable/077_troubleshooting.html'],
+  },
+  RB0578: {
+    severity: 'note',
+    acceptable: true,
+    title: 'The backup sets would be lost with the controller',
+    why: '`backup.to` is a folder on the machine that runs runbook, and no restic repository has the set. The loss of a site often takes that machine too.',
+    fix: 'Name a bucket in `backup.to.s3`, or add `backup.restic`, which takes each set that has images, volumes or services. If the folder is mounted from another site or copied there, accept this finding.',
   },
   RB0590: {
     severity: 'warning',

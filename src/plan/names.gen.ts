@@ -315,6 +315,7 @@ export type FactName =
   | 'registry.used'
   | 'registry.users'
   | 'restic.folder'
+  | 'restic.health'
   | 'restic.program'
   | 'service.data'
   | 'service.health'

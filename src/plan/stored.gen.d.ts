@@ -11,6 +11,7 @@ export declare const assessment: Validate
 export declare const damage: Validate
 export declare const trials: Validate
 export declare const backupRecord: Validate
+export declare const repositoryHealth: Validate
 export declare const lossNote: Validate
 export declare const release: Validate
 export declare const serviceSpec: Validate

@@ -3,7 +3,7 @@ import { isObject, matchesSubset } from '../plan/check.ts'
 import { showCheck } from '../plan/show.ts'
 import type { Json } from '../plan/step.ts'
 import type { Failure } from '../run/event.ts'
-import { collapseMultilineArguments, formatDuration } from './layout.ts'
+import { collapseMultilineArguments, collapseVariables, formatDuration } from './layout.ts'
 
 export function describeFailure(failure: Failure): string {
   switch (failure.why) {
@@ -63,7 +63,7 @@ export function listFailureDetails(failure: Failure): readonly string[] {
     case 'timeout':
     case 'fatal-line':
     case 'in-doubt':
-      return [`ran: ${collapseMultilineArguments(failure.shown)}`]
+      return [`ran: ${collapseMultilineArguments(collapseVariables(failure.shown))}`]
   }
 }
 

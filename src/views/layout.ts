@@ -97,6 +97,15 @@ export function collapseMultilineArguments(command: string): string {
     .join(' ')
 }
 
+const MAX_SHOWN_VARIABLES = 6
+
+/** Replaces a long list of variables before a command by their number. */
+export function collapseVariables(command: string): string {
+  const words = splitShellWords(command)
+  const count = words.findIndex(word => !/^\w+=/.test(word))
+  return count > MAX_SHOWN_VARIABLES ? [`(${count} variables)`, ...words.slice(count)].join(' ') : command
+}
+
 /** Splits a shell command at the spaces outside quotes. Each word keeps its quotes. */
 function splitShellWords(command: string): readonly string[] {
   const words: string[] = []

@@ -41,12 +41,18 @@ export interface StatusReport extends MachineReport {
     | { readonly is: 'unverified'; readonly set: string }
     | { readonly is: 'none' | 'unknown'; readonly restored?: string }
   readonly backupFlaws?: readonly {
-    readonly is: 'marked' | 'damaged' | 'failed' | 'trial'
+    readonly is: 'marked' | 'damaged' | 'failed' | 'trial' | 'repository'
     readonly set: string
     readonly text: string
     /** The volume or service that a mark or a failed trial is about. */
     readonly data?: string
   }[]
+  /** The restic repository. `checkAgeSeconds` is absent if it has passed no check. */
+  readonly backupRepository?: {
+    readonly isDamaged: boolean
+    readonly lostSets: number
+    readonly checkAgeSeconds?: number
+  }
   /** The warnings with which data was copied or dumped into the newest backup set, each with its text. */
   readonly backupCaveats?: readonly { readonly data: string; readonly code: string; readonly text: string }[]
   /** The data that can be restored on trial, with the newest backup set that has passed. `seconds` is the time that this took. */

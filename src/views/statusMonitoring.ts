@@ -61,6 +61,7 @@ export function renderStatusMetrics(report: StatusReport, hosts: readonly string
       help,
       samples.map(([labels, value]) => [{ cluster, ...labels }, value]),
     )
+  const checkAgeSeconds = report.backupRepository?.checkAgeSeconds
   const expiries = new Map(
     rows.flatMap(({ item, host = '', endsAt, source }): [string, Sample][] =>
       endsAt === undefined || source !== undefined
@@ -112,11 +113,15 @@ export function renderStatusMetrics(report: StatusReport, hosts: readonly string
       'backup_flaw',
       '1 if the last backup is marked for a volume or service, is damaged, has failed, or has failed its trial restore.',
       backup && backup.is !== 'unknown'
-        ? ['marked', 'damaged', 'failed', 'trial'].map(flaw => [
-            { flaw },
-            backupFlaws.some(({ is }) => is === flaw),
-          ])
+        ? ['marked', 'damaged', 'failed', 'trial', ...(report.backupRepository ? ['repository'] : [])].map(
+            flaw => [{ flaw }, backupFlaws.some(({ is }) => is === flaw)],
+          )
         : [],
+    ),
+    gauge(
+      'backup_check_age_seconds',
+      'Age of the last check that the restic repository has passed.',
+      checkAgeSeconds === undefined ? [] : [[{}, checkAgeSeconds]],
     ),
     gauge(
       'backup_tried',

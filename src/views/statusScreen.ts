@@ -272,13 +272,29 @@ function describeBackup(report: StatusReport): readonly RowPart[] {
   const wereRecordsLostWithData = verdict === 'data lost' && !('set' in backup)
   if (wereRecordsLostWithData) return []
   const missing = data.filter(({ inBackup }) => inBackup === 'no').map(({ name }) => name)
-  const flaws = new Set(backupFlaws.map(({ is, set: backupName }) => `${FLAW_LABELS[is]}: ${backupName}`))
+  const flaws = new Set(
+    backupFlaws.flatMap(({ is, set }) => (is === 'repository' ? [] : `${FLAW_LABELS[is]}: ${set}`)),
+  )
   return [
     ...(missing.length === 0 ? [] : [['does NOT cover ', missing] as const]),
     ...[...flaws, describeNewestBackup(backup)].map(text => [text] as const),
+    ...describeRepository(report),
     ...('ageSeconds' in backup ? describeRestoreTrials(backupTrials, backup.set) : []),
     ...backupCaveats.map(({ text }) => [text] as const),
   ]
+}
+
+/** A weekly check, with a day to spare. */
+const MAX_CHECK_AGE_SECONDS = 8 * 86_400
+
+function describeRepository({ backupRepository }: StatusReport): readonly RowPart[] {
+  if (!backupRepository) return []
+  const { isDamaged, checkAgeSeconds, lostSets } = backupRepository
+  if (isDamaged) return [['repository DAMAGED']]
+  if (checkAgeSeconds === undefined) return [['repository never verified']]
+  const overdue = checkAgeSeconds > MAX_CHECK_AGE_SECONDS ? ', OVERDUE' : ''
+  const loss = lostSets > 0 ? `; it had lost ${pluralize(lostSets, 'set')}` : ''
+  return [[`repository verified ${formatAge(checkAgeSeconds)} ago${overdue}${loss}`]]
 }
 
 function describeRestoreTrials(

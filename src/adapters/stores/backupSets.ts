@@ -31,6 +31,8 @@ export interface BackupSummary extends ListedBackup {
 }
 
 const BACKUPS_READ_AT_ONCE = 16
+/** A restic repository may lie in the same place as the store. */
+const RESTIC_FOLDERS = ['data', 'index', 'keys', 'locks', 'snapshots']
 
 /** Lists the backup sets in a store, newest first. Sorts by creation time, because a set can have any name. */
 export async function listBackupSummaries(store: Store): Promise<readonly BackupSummary[]> {
@@ -43,7 +45,9 @@ export async function listBackupSummaries(store: Store): Promise<readonly Backup
     summaries[i] = await readBackupSummary(reader, name)
   })
   const getSavedAtMs = (summary: BackupSummary): number => Date.parse(summary.keptAt ?? '') || 0
-  return summaries.sort((a, b) => getSavedAtMs(b) - getSavedAtMs(a))
+  return summaries
+    .filter(({ name, set }) => set !== undefined || !RESTIC_FOLDERS.includes(name))
+    .sort((a, b) => getSavedAtMs(b) - getSavedAtMs(a))
 }
 
 export async function readBackupSummary(store: TextReader, name: string): Promise<BackupSummary> {

@@ -10,10 +10,12 @@ import { confirmPlan } from '../../adapters/terminal/consent.ts'
 import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
 import { explainDamage } from '../../diagnosis/soundBackups.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import { formatBackupLocation } from '../../plan/show.ts'
 import { formatBytes } from '../../plan/size.ts'
+import { withResticLockTimeout } from '../../procedures/backup/restic.ts'
 import { describeDataOutsideBackups, listDataOutsideBackups } from '../../procedures/catalog/endpoints.ts'
 import { describeCaveat, describeDataPart, listCaveats } from '../../products/backupSets/assessment.ts'
 import { MAX_NAMED_PARTS, type StoredDataPart } from '../../products/backupSets/backupSet.ts'
@@ -37,9 +39,9 @@ import {
   findBackupProblems,
   rememberCheck,
 } from '../../workflow/backups/backups.ts'
-import { recordFailedBackupOnHosts } from '../../workflow/backups/hostRecords.ts'
+import { readRepositoryHealth, recordFailedBackupOnHosts } from '../../workflow/backups/hostRecords.ts'
 import { discardUnfinishedFiles } from '../../workflow/backups/prune.ts'
-import { findSnapshotProblems } from '../../workflow/backups/restic.ts'
+import { MEND_REPOSITORY_HELP, verifyRepository } from '../../workflow/backups/restic.ts'
 import { findDeadBackupSafeToTakeOver } from '../../workflow/runs/deadBackup.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/observe/load.ts'
 import { mayStoreLackSets } from '../../workflow/observe/repositorySets.ts'
@@ -81,11 +83,16 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
   const hasLogin = await hasRegistryLogin(playbook, io)
   const isPlanRead = args.dryRun || !args.yes
   const advice = isPlanRead ? await tryOptionalStoreWork(args.file, io, adviseOnLastBackup) : undefined
+  const lockSeconds = parseDurationFlag(args.lockTimeout ?? '0s', '--lock-timeout')
+  const listProducts = (killedName?: string) =>
+    listProductsForBackup(playbook, backupName, hasLogin, killedName).map(one =>
+      withResticLockTimeout(one, lockSeconds),
+    )
   let shownBefore: PlanReport | undefined
   const request: PlanRequest = {
     playbook,
     introduce: () => wrapText(advice ?? '', io.outStyle.columns, '  ').join('\n'),
-    products: listProductsForBackup(playbook, backupName, hasLogin),
+    products: listProducts(),
     by: { verb: 'backup', set: backupName },
     // Skip unreachable hosts that the backup does not need, so that one dead worker node cannot block the backup.
     skipsUnneededHosts: true,
@@ -111,7 +118,7 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
       await tryOptionalStoreWork(args.file, io, async ({ store }) =>
         discardUnfinishedFiles(store, await readBackupSummary(store, dead.set)),
       )
-    const products = listProductsForBackup(playbook, backupName, hasLogin, dead.set)
+    const products = listProducts(dead.set)
     return planAndRun({ ...request, products }, { ...args, continues: [dead.run] }, io)
   })
   const { code, steps } = await attempt.catch(async (error: unknown) => {
@@ -331,15 +338,22 @@ async function verifyBackupSet(args: BackupArgs, io: Io): Promise<number> {
     const backupSet = await failOnStoreError(
       findNamedOrBestBackup(opened, args.set, log, { retriesDamaged: true }),
     )
-    const percent = args.readData ?? (explainDamage(backupSet) === undefined ? DEFAULT_READ_PERCENT : 100)
+    const isRepositoryDamaged = async (): Promise<boolean> =>
+      backupSet.set?.restic !== undefined &&
+      (await readRepositoryHealth(opened.playbook, io)).damageFoundBy !== ''
+    const isDamageKnown = explainDamage(backupSet) !== undefined || (await isRepositoryDamaged())
+    const percent = args.readData ?? (isDamageKnown ? 100 : DEFAULT_READ_PERCENT)
     // Only reading all data can clear the known damage of a snapshot.
     const checked = percent === 100 ? { ...backupSet, damage: {} } : backupSet
     const fileProblems = [
       ...(await failOnStoreError(findBackupProblems(opened, checked, log))),
-      ...(await findSnapshotProblems(opened.playbook, backupSet, percent, io)),
+      ...(await verifyRepository(opened, backupSet, percent, io)),
     ]
     await rememberCheck(opened, backupSet, fileProblems, io)
     const problems = fileProblems.map(({ text }) => text)
+    const mustMendRepository = await isRepositoryDamaged()
+    if (mustMendRepository && problems.length === 0)
+      problems.push('the restic repository has known damage, which only --read-data 100 can clear')
     const without = listDataOutsideBackups(opened.playbook.topology, backupSet.set)
     const caveats = listCaveats(backupSet.data)
     for (const caveat of caveats)
@@ -356,7 +370,9 @@ async function verifyBackupSet(args: BackupArgs, io: Io): Promise<number> {
     throw new CommandError(
       'refused',
       `set ${backupSet.name} is refused\n${problems.map(problem => `  ${problem}`).join('\n')}`,
-      `take another: ${formatCommand({ verb: 'backup create', file: args.file })}`,
+      mustMendRepository
+        ? MEND_REPOSITORY_HELP
+        : `take another: ${formatCommand({ verb: 'backup create', file: args.file })}`,
     )
   })
 }

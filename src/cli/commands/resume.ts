@@ -10,7 +10,7 @@ import type { Step } from '../../plan/step.ts'
 import { loadToolsToRun } from '../../steps/language/interpreters.ts'
 import type { RunArgs } from '../../workflow/apply/planRequest.ts'
 import { answerOpenQuestions } from '../../workflow/runs/answerFlag.ts'
-import { concludeRun, suggestCommandInSummary } from '../../workflow/runs/conclude.ts'
+import { concludeFailedRun, concludeRun, suggestCommandInSummary } from '../../workflow/runs/conclude.ts'
 import type { DisplayFlags } from '../../workflow/runs/display.ts'
 import { loadOrFetchRun } from '../../workflow/runs/fetchRun.ts'
 import { confirmFetchedWork } from '../../workflow/runs/fetchedWork.ts'
@@ -133,6 +133,7 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
       despiteFreeze: args.despiteFreeze,
       ...(onFailure && { onFailure }),
     })
+    if (code === exits.failed) await concludeFailedRun(storedRun, io)
     if (code === exits.ok) await concludeRun(storedRun, io)
     if (code === exits.ok && origin.by?.verb === 'backup' && !origin.by.trial) {
       const { trialRestoreNewBackupSet } = await import('./backupTrial.ts')

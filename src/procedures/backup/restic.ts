@@ -65,6 +65,24 @@ export function withResticSetup(product: Product): Product {
   }
 }
 
+/** The time for which restic.sh waits for a lock by itself. */
+const DEFAULT_LOCK_SECONDS = 120
+
+/** Lets the opening of the repository wait longer for a lock, such as that of a check. Later steps may have stopped a service. */
+export function withResticLockTimeout(product: Product, seconds: number): Product {
+  if (seconds <= DEFAULT_LOCK_SECONDS) return product
+  const withWait = (op: Op): Op => {
+    if (!('exec' in op)) return op
+    const env = { ...op.exec.env, RB_RESTIC_LOCK_WAIT: `${seconds}s` }
+    return { ...op, exec: { ...op.exec, env }, timeoutSeconds: op.timeoutSeconds + seconds }
+  }
+  const converge = (context: Context) =>
+    product.planners
+      .converge(context)
+      .map(step => (step.kind === 'restic.open' ? { ...step, run: step.run.map(withWait) } : step))
+  return { ...product, planners: { ...product.planners, converge } }
+}
+
 function listResticUses(steps: readonly Step[]): readonly ResticUse[] {
   const uses: ResticUse[] = []
   for (const step of steps)

@@ -1,8 +1,13 @@
 import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
-import { listBackupRecordQueries, listBackupQueriesBeforePrune } from '../../diagnosis/backupFreshness.ts'
+import {
+  listBackupRecordQueries,
+  listBackupQueriesBeforePrune,
+  listRepositoryHealthQueries,
+} from '../../diagnosis/backupFreshness.ts'
 import { backupFacts } from '../../products/backupSets/facts.ts'
 import { resticFolderFact, resticProgramFact } from '../../products/restic/facts.ts'
+import { resticHealthFact } from '../../products/restic/health.ts'
 import { backupStepKinds } from '../backup/kinds.ts'
 import { checkBackupSpec } from '../backup/rules.ts'
 import { buildBackupStatusRows, listBackupProblems } from '../status/backup.ts'
@@ -12,10 +17,11 @@ export const backup: Product = {
   ...emptyProduct,
   name: 'backup',
   wanted: topology => topology.backup !== undefined,
-  facts: [...backupFacts, resticFolderFact, resticProgramFact],
+  facts: [...backupFacts, resticFolderFact, resticHealthFact, resticProgramFact],
   listPlanningQueries: topology => [
     ...listBackupRecordQueries(topology),
     ...listBackupQueriesBeforePrune(topology),
+    ...listRepositoryHealthQueries(topology),
   ],
   status: buildBackupStatusRows,
   listProblems: listBackupProblems,

@@ -27,14 +27,14 @@ try_restic() {
   [ $code != 137 ] || [ -z "$time_limit" ] || code=124
   [ $code = 11 ] || return $code
   restic $options unlock >/dev/null 2>&1
-  $as_user restic --retry-lock 2m $options "$@" 2>"$notes/errors"
+  $as_user restic --retry-lock "${RB_RESTIC_LOCK_WAIT:-2m}" $options "$@" 2>"$notes/errors"
 }
 signs_of_damage='ciphertext verification failed|invalid data returned|not found in (the )?(index|repo)|missing from the (index|repository)|index is not complete|packs from index missing|pack size does not match|data/[0-9a-f]{10}.*(no such file|does not exist|too short)'
 explain_failure() {
-  tail -n 8 "$notes/errors" | sed 's/^{.*"message":"\(\([^"\\]\|\\.\)*\)".*/\1/; s/\\n/ /g; s/\\"/"/g; s/\\u003c/</g; s/\\u003e/>/g' >&2
+  tail -n 8 "$notes/errors" | sed 's/^{.*"message":"\(\([^"\\]\|\\.\)*\)".*/\1/; s/\\n/ /g; s/\\"/"/g; s/\\u003c/</g; s/\\u003e/>/g; s/repository does not exist: //' >&2
   case $1 in
   10) fail "this host finds no restic repository at $RB_RESTIC_LOCATION. Check backup.restic.repository; a folder must be mounted on every host that has data. If the repository is lost for good, create it again with \`restic init\`" ;;
-  11) fail "another job has locked the restic repository. Wait until that job has ended, and try again. The lock of a job that died on another host is removed after 30 minutes" ;;
+  11) fail "another job has locked the restic repository. Wait until that job has ended, and try again; a backup waits as long as its --lock-timeout. The lock of a job that died on another host is removed after 30 minutes" ;;
   12) fail "backup.restic.password does not open the restic repository at $RB_RESTIC_LOCATION. Give its present password, also if that was changed with \`restic key passwd\`" ;;
   124) fail "the restic repository at $RB_RESTIC_LOCATION does not answer. Check that this host reaches it, and the variables under backup.restic.env" ;;
   esac

@@ -34,6 +34,7 @@ export const resticSimulator: Simulator = (line, host, simulation) => {
   const script = name.replace('runbook-restic-', '')
   const isInstalled = simulation.hosts[host]?.files[PROGRAM] !== undefined
   if (script === 'program') return exitWithLines([`version=${isInstalled ? MIN_VERSION : ''}`, 'end=1'])
+  if (script === 'health') return exit(0, simulation.hosts[host]?.files[args[0] ?? '']?.content ?? '')
   if (script === 'folder')
     return ['', 'local:'].some(prefix => simulation.shared[nameState(`${prefix}${args[0]}`)])
       ? exit(0)
@@ -85,7 +86,7 @@ function simulateScript(
       ? fail(`there is no snapshot ${wanted}`)
       : simulateFileWrite(simulation, host, path, content)
   }
-  const missing = rest.filter(reference => !snapshots[pickId(reference)])
+  const missing = rest.filter(reference => reference !== '--' && !snapshots[pickId(reference)])
   switch (script) {
     case 'open':
       return missing.length > 0

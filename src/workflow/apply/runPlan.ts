@@ -2,7 +2,7 @@ import { resolve } from 'node:path'
 import { countPendingSteps } from '../../adapters/terminal/consent.ts'
 import { exits } from '../../adapters/terminal/exit.ts'
 import { withoutSecretFacts } from '../../compile/compile.ts'
-import { concludeRun, suggestCommandInSummary } from '../runs/conclude.ts'
+import { concludeFailedRun, concludeRun, suggestCommandInSummary } from '../runs/conclude.ts'
 import { releaseRun } from '../runs/lock.ts'
 import {
   createFailedRunAdviser,
@@ -33,6 +33,7 @@ export async function runPlan(planned: PlannedRun): Promise<number> {
   await releaseHostsLeftBehind(planned)
   const run = createRun(planned)
   const code = await lockAndRun(playbook, report, { ...args, products }, buildJob(planned, run))
+  if (code === exits.failed) await concludeFailedRun(run, io)
   if (code !== exits.ok) return rollBackRunIfRequested(code, planned, run.at.id)
   await warnOfNewAnonymousVolumes(playbook, run.plan, hosts, io)
   await concludeRun(run, io, playbook)

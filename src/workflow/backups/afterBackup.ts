@@ -1,8 +1,11 @@
 import type { BackupSummary } from '../../adapters/stores/backupSets.ts'
+import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import { isAccepted } from '../../compile/accept.ts'
 import { isMarked } from '../../diagnosis/soundBackups.ts'
 import { IMAGES_LOST } from '../../findings/backups.ts'
+import { ONLY_ON_CONTROLLER } from '../../findings/restore.ts'
 import { DATA_LOST } from '../../findings/volumes.ts'
 import { formatBytes } from '../../plan/size.ts'
 import type { HostName } from '../../plan/step.ts'
@@ -25,10 +28,11 @@ import { type Connection, disconnectAfter } from '../observe/hostSessions.ts'
 import { buildDetectedImageLoss, readRecordedImageLoss, writeImageLossRecord } from '../observe/knownLoss.ts'
 import { type AssessedBackup, listAssessedBackups, readInventory, saveAssessment } from './assessedBackups.ts'
 import { openBackups, type OpenBackups, failOnStoreError } from './backups.ts'
-import { recordBackupFlawsOnHosts } from './hostRecords.ts'
+import { readRepositoryHealth, recordBackupFlawsOnHosts } from './hostRecords.ts'
 import { discardInterruptedUploads, pruneOlderBackups } from './prune.ts'
 import { withConnectionToHosts } from './registryHosts.ts'
 import { isBackupOf } from '../../diagnosis/backupOwner.ts'
+import { forgetSnapshots, MEND_REPOSITORY_HELP } from './restic.ts'
 import { saveSetsInRepository } from './savedSets.ts'
 
 /**
@@ -48,19 +52,32 @@ export async function concludeBackup(
     const backupSets = await withConnectionToHosts(reachable, [], io, connection =>
       failOnStoreError(assessNewBackups(backups, connection, io)),
     )
-    const unsaved = await saveSetsInRepository({ ...backups, playbook: reachable }, io)
-    if (unsaved !== undefined)
-      io.err(`warning: the set's own files are not in the restic repository: ${sanitizeOutput(unsaved)}\n`)
+    const { damageFoundBy, lacksSetFiles } = await saveSetsInRepository(
+      { ...backups, playbook: reachable },
+      io,
+    )
     const created = backupSets.find(({ name }) => name === createdName)
     if (!created) return
     await discardInterruptedUploads(store, backupSets, created)
     const mayReplaceOlderBackups = await failOnStoreError(reportTagsAndJudgeIfMayPrune(backups, created, io))
-    if (mayReplaceOlderBackups && unsaved === undefined && spec.keep !== undefined) {
+    if (mayReplaceOlderBackups && !damageFoundBy && !lacksSetFiles && spec.keep !== undefined) {
       const removed = await pruneOlderBackups(store, backupSets, created, spec.keep, io)
-      if (spec.restic) await (await import('./restic.ts')).forgetSnapshots(reachable, backupSets, removed, io)
+      if (spec.restic) await forgetSnapshots(reachable, backupSets, removed, io)
     }
+    if (created.set?.restic && (await readRepositoryHealth(reachable, io)).damageFoundBy)
+      throw new CommandError(
+        'failed',
+        `set ${created.name} was made, but may share damaged data of the restic repository`,
+        MEND_REPOSITORY_HELP,
+      )
     const wrap = (text: string): string => wrapText(text, io.errStyle.columns, '  ').join('\n')
     if (created.data.length > 0) io.err(wrap(summarizeDataParts(created.data)))
+    if (
+      'directory' in spec.store &&
+      !created.set?.restic &&
+      !isAccepted(playbook.topology, ONLY_ON_CONTROLLER)
+    )
+      io.err(`note[${ONLY_ON_CONTROLLER}] the set is only in a folder of this machine\n`)
     io.err(wrap(adviseRestic(spec, created)))
     io.err(wrap(describeDataOutsideBackups(playbook.topology, created.set)))
     io.err(`next: ${formatCommand({ verb: isMarked(created) ? 'status' : 'backup list', file })}\n`)

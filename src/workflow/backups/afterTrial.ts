@@ -14,6 +14,7 @@ import { formatDuration } from '../../views/layout.ts'
 import { disconnectAfter } from '../observe/hostSessions.ts'
 import { openBackups, failOnStoreError } from './backups.ts'
 import { rememberTrials } from './rememberTrials.ts'
+import { saveSetsInRepository } from './savedSets.ts'
 
 const MAX_CAUSE_LENGTH = 600
 const ERROR_PREFIX = 'runbook: '
@@ -37,6 +38,7 @@ export async function concludeTrial(
   await disconnectAfter(await openBackups(file, io), async backups => {
     const trials = Object.fromEntries([...results].map(([part, { count: _, ...trial }]) => [part, trial]))
     await rememberTrials(backups, backupName, trials, io)
+    if (Object.values(trials).some(({ failure }) => failure)) await saveSetsInRepository(backups, io)
     io.err(describePassedRestoreTrials(results))
     const { set: backupSet } = await failOnStoreError(readBackupSummary(backups.store, backupName))
     if (backupSet)

@@ -1,14 +1,24 @@
 // `status` may run where the store cannot be read. So marks, damage, trials and failures are added to the hosts' records of the backup sets.
 import { basename } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { listBackupRecordQueries } from '../../diagnosis/backupFreshness.ts'
+import {
+  findRepositoryHealth,
+  listBackupRecordQueries,
+  listRepositoryHealthQueries,
+} from '../../diagnosis/backupFreshness.ts'
 import { lookUpAnswer } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { Caveat, Mark } from '../../products/backupSets/assessment.ts'
 import { BACKUP_RECORDS_DIR, type BackupRecord } from '../../products/backupSets/facts.ts'
 import { stripFileEnding } from '../../products/backupSets/snapshot.ts'
 import type { Trials } from '../../products/backupSets/trials.ts'
+import {
+  getHealthNotePath,
+  type RepositoryHealth,
+  UNCHECKED_REPOSITORY,
+} from '../../products/restic/health.ts'
 import type { Connection } from '../observe/hostSessions.ts'
 import { readFactsAfresh, writeNote } from '../observe/knownLoss.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
@@ -102,6 +112,35 @@ export function recordFailedBackupOnHosts(
     return isAlreadyRecorded || isHostUntouchedByBackups ? [] : [failure]
   })
 }
+
+/** Changes the hosts' note on the restic repository, and returns it. A host that is new or was away gets it too. */
+export async function updateRepositoryHealth(
+  playbook: ValidPlaybook,
+  change: (health: RepositoryHealth) => Partial<RepositoryHealth>,
+  io: Io,
+): Promise<RepositoryHealth> {
+  const { topology } = playbook
+  if (!topology.backup?.restic) return UNCHECKED_REPOSITORY
+  const path = getHealthNotePath(topology.name, topology.backup.restic)
+  return withConnectionToHosts(playbook, [], io, async connection => {
+    const queries = listRepositoryHealthQueries(topology)
+    const facts = await readFactsAfresh(queries, connection)
+    const before = findRepositoryHealth(topology, facts) ?? UNCHECKED_REPOSITORY
+    const changed = { ...before, ...change(before) }
+    const content = isDeepStrictEqual(changed, before)
+      ? before
+      : { ...changed, revision: before.revision + 1 }
+    for (const query of queries) {
+      const note = lookUpAnswer(query, facts)
+      const isOutdated = note !== undefined && (note?.revision ?? 0) < content.revision
+      if (isOutdated) await writeNote(query.host, { path, content, mode: '0600' }, connection, io)
+    }
+    return content
+  })
+}
+
+export const readRepositoryHealth = (playbook: ValidPlaybook, io: Io) =>
+  updateRepositoryHealth(playbook, () => ({}), io)
 
 /** The command's own result stands, even if this machine cannot log in to the hosts. */
 async function tryToUpdateRecords(playbook: ValidPlaybook, io: Io, change: RecordChange): Promise<void> {

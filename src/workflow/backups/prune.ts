@@ -61,7 +61,7 @@ export async function pruneOlderBackups(
       // The new backup set is complete, so keys that may not delete must not make the backup look failed.
       if (!(error instanceof StoreError)) throw error
       io.err(
-        `warning: the new set is complete, but set ${name} and older ones were not removed: ${sanitizeOutput(error.message)}\n  = help: allow runbook to delete in the store, or leave out backup.keep and let the store expire old sets\n`,
+        `warning: the new set is complete, but set ${name} and older ones were not removed: ${sanitizeOutput(error.message)}\n  = help: allow runbook to delete in the store, or leave out backup.keep and let the store expire old sets, but never the files of a restic repository\n`,
       )
       return expired.slice(0, index)
     }

@@ -1,21 +1,34 @@
 // Checks and prunes a restic repository. That happens on a host, since the repository's location is the one that hosts see.
 import { PassThrough } from 'node:stream'
 import { text as readText } from 'node:stream/consumers'
-import type { BackupSummary } from '../../adapters/stores/backupSets.ts'
+import { type BackupSummary, listBackupSummaries } from '../../adapters/stores/backupSets.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import { isBackupOf } from '../../diagnosis/backupOwner.ts'
+import { REPOSITORY_UNHEALTHY } from '../../findings/restore.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import { factQuery, lookUpAnswer } from '../../plan/fact.ts'
 import { STALL_SECONDS } from '../../plan/limits.ts'
 import type { Command, HostName } from '../../plan/step.ts'
-import { buildResticCommand, formatTags, referToSnapshot } from '../../products/restic/commands.ts'
+import { identifyRepository, isPointerFile } from '../../products/backupSets/snapshot.ts'
+import {
+  buildResticCommand,
+  formatTags,
+  referToSnapshot,
+  showsDamage,
+} from '../../products/restic/commands.ts'
 import { MIN_VERSION, resticProgramFact } from '../../products/restic/facts.ts'
 import { resolveCommandPlaceholders } from '../../run/bind.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
+import { ignoreStoreError } from '../../run/store.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import type { Connection } from '../observe/hostSessions.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
-import type { FileProblem } from './backups.ts'
+import { type FileProblem, type OpenBackups, rememberCheck } from './backups.ts'
+import type { BadSnapshot } from './badSnapshots.ts'
+import { updateRepositoryHealth } from './hostRecords.ts'
 import { withConnectionToHosts } from './registryHosts.ts'
+
+export const MEND_REPOSITORY_HELP = `mend the repository, and verify all of it before the next backup\nnext: runbook explain ${REPOSITORY_UNHEALTHY}`
 
 type ResticResult = {
   readonly lines: readonly string[]
@@ -23,40 +36,113 @@ type ResticResult = {
   readonly hasFailed: boolean
 }
 
-/** Checks the repository's structure and `percent` of its data, and returns what is wrong with a backup set's snapshots. */
+export function describeBadSnapshot(
+  { name, snapshots }: BackupSummary,
+  file: string,
+  is: BadSnapshot['is'],
+): string {
+  const problem = is === 'missing' ? 'is not in the restic repository' : 'cannot be read whole'
+  return `snapshot ${snapshots[file]?.id.slice(0, 8)} of ${name}/${file} ${problem}`
+}
+
+/** @param lines the output of check.sh */
+function listSnapshotProblems(summary: BackupSummary, lines: readonly string[]): readonly FileProblem[] {
+  return Object.entries(summary.snapshots).flatMap(([file, snapshot]) =>
+    (['missing', 'unreadable'] as const)
+      .filter(is => lines.includes(`${is} ${referToSnapshot(snapshot)}`))
+      .map(is => ({ file, text: describeBadSnapshot(summary, file, is) })),
+  )
+}
+
+/** Checks the repository's structure and `percent` of its data. `problems` are those of `summary`; `lines` is absent if nothing was checked. */
+async function checkRepository(
+  playbook: ValidPlaybook,
+  summary: BackupSummary,
+  others: readonly BackupSummary[],
+  percent: number,
+  io: Io,
+): Promise<{ readonly problems: readonly FileProblem[]; readonly lines?: readonly string[] }> {
+  const listReferences = ({ snapshots }: BackupSummary) => Object.values(snapshots).map(referToSnapshot)
+  if (listReferences(summary).length === 0) return { problems: [] }
+  const restic = playbook.topology.backup?.restic
+  const doubt = (text: string) => [{ file: 'set.json', text, mayBeWhole: true }]
+  if (!restic)
+    return {
+      problems: doubt("the set has data in a restic repository, and the playbook has no 'backup.restic'"),
+    }
+  const ofOthers = others.flatMap(other => ['--', ...listReferences(other)])
+  const command = buildResticCommand(restic, 'check', [
+    String(percent),
+    ...listReferences(summary),
+    ...ofOthers,
+  ])
+  io.err(`checking the restic repository, and reading ${percent} % of its data\n`)
+  const { lines, messages, hasFailed } = await runRestic(playbook, summary, command, io)
+  const hasErrors = lines.includes('errors')
+  if (hasFailed && !hasErrors) return { problems: doubt(`its snapshots could not be checked: ${messages}`) }
+  const errors = hasErrors ? doubt(`the restic repository has errors ${messages}`) : []
+  return { problems: [...listSnapshotProblems(summary, lines), ...errors], lines }
+}
+
+/** Checks the repository, and returns what is wrong with a backup set's snapshots. Notes nothing. */
 export async function findSnapshotProblems(
   playbook: ValidPlaybook,
   summary: BackupSummary,
   percent: number,
   io: Io,
 ): Promise<readonly FileProblem[]> {
-  const snapshots = Object.entries(summary.snapshots)
-  if (snapshots.length === 0) return []
-  const restic = playbook.topology.backup?.restic
-  const unchecked = (text: string) => [{ file: 'set.json', text, mayBeWhole: true }]
-  if (!restic)
-    return unchecked("the set has data in a restic repository, and the playbook has no 'backup.restic'")
-  const command = buildResticCommand(restic, 'check', [
-    String(percent),
-    ...snapshots.map(([, one]) => referToSnapshot(one)),
-  ])
-  io.err(`checking the restic repository, and reading ${percent} % of its data\n`)
-  const { lines, messages, hasFailed } = await runRestic(playbook, summary, command, io)
-  if (hasFailed) return unchecked(`its snapshots could not be checked: ${messages}`)
-  const problems: FileProblem[] = []
-  for (const [file, snapshot] of snapshots) {
-    const id = referToSnapshot(snapshot)
-    const subject = `snapshot ${id.slice(0, 8)} of ${summary.name}/${file}`
-    if (lines.includes(`missing ${id}`))
-      problems.push({ file, text: `${subject} is not in the restic repository` })
-    if (lines.includes(`unreadable ${id}`)) problems.push({ file, text: `${subject} cannot be read whole` })
-  }
-  if (!lines.includes('errors')) return problems
-  const advice = 'Mend it as `restic check` advises, or new sets may use the damaged data too'
-  return [...problems, ...unchecked(`the restic repository has errors. ${advice}:\n${messages}`)]
+  return (await checkRepository(playbook, summary, [], percent, io)).problems
 }
 
-/** Deletes the snapshots of the removed backup sets. A failure is only a warning, since the new set is complete. */
+/** Like `findSnapshotProblems`, and notes what the check says of the repository and of the cluster's other sets. */
+export async function verifyRepository(
+  backups: OpenBackups,
+  summary: BackupSummary,
+  percent: number,
+  io: Io,
+): Promise<readonly FileProblem[]> {
+  const { playbook, store, spec } = backups
+  const repositoryIds = [summary.set?.restic, spec.restic && identifyRepository(spec.restic)]
+  const listed = summary.set?.restic ? await listBackupSummaries(store).catch(ignoreStoreError) : []
+  const others = (listed ?? [])
+    .filter(
+      ({ name, set, missing }) =>
+        name !== summary.name && missing.length === 0 && isBackupOf(summary.set, set, 'name'),
+    )
+    .filter(({ set }) => set?.restic && repositoryIds.includes(set.restic))
+  const { problems, lines } = await checkRepository(playbook, summary, others, percent, io)
+  if (!lines) return problems
+  const hasPassed = !lines.includes('errors')
+  const isAllWhole = hasPassed && percent === 100
+  for (const other of others) {
+    const found = listSnapshotProblems(other, lines)
+    if (found[0]) io.err(`warning: set ${sanitizeOutput(`${other.name} is damaged: ${found[0].text}`)}\n`)
+    await rememberSnapshotProblems(backups, other, found, isAllWhole, io)
+  }
+  const lostSets = [summary, ...others].filter(one => listSnapshotProblems(one, lines).length > 0).length
+  const result = hasPassed ? { checkedAtMs: io.clock.now() } : { damageFoundBy: 'a check' }
+  await updateRepositoryHealth(
+    playbook,
+    () => ({ lostSets, ...result, ...(isAllWhole && { damageFoundBy: '' }) }),
+    io,
+  )
+  return problems
+}
+
+/** Adds to a set's known damage. @param isRestWhole true if its other snapshots have just been read */
+export function rememberSnapshotProblems(
+  backups: OpenBackups,
+  summary: BackupSummary,
+  found: readonly FileProblem[],
+  isRestWhole: boolean,
+  io: Io,
+): Promise<void> {
+  const known = Object.entries(summary.damage).map(([file, text]) => ({ file, text }))
+  const standing = known.filter(({ file }) => !isRestWhole || !isPointerFile(file))
+  return rememberCheck(backups, summary, [...found, ...standing], io)
+}
+
+/** Deletes the snapshots of the removed backup sets. Notes in the repository's health how that has ended. */
 export async function forgetSnapshots(
   playbook: ValidPlaybook,
   backupSets: readonly BackupSummary[],
@@ -79,7 +165,14 @@ export async function forgetSnapshots(
   }
   const { lines, messages, hasFailed } = await runRestic(playbook, newest, command, io)
   for (const line of lines) io.err(`${line}\n`)
-  if (!hasFailed) return
+  const damage = showsDamage(messages) && { damageFoundBy: 'a pruning' }
+  await updateRepositoryHealth(
+    playbook,
+    ({ failedPrunings }) => ({ failedPrunings: hasFailed ? failedPrunings + 1 : 0, ...damage }),
+    io,
+  )
+  if (damage) io.err(`the restic repository was not pruned: ${messages}\n`)
+  if (!hasFailed || damage) return
   io.err(
     `warning: the new set is complete, but the restic repository was not pruned: ${messages}\n  = help: the next pruning makes up for it. If this login may not delete, write 'prune: false' under backup.restic\n`,
   )

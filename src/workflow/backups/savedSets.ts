@@ -9,6 +9,7 @@ import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { isBackupOf } from '../../diagnosis/backupOwner.ts'
 import { explainDamage } from '../../diagnosis/soundBackups.ts'
+import { REPOSITORY_UNHEALTHY } from '../../findings/restore.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { ResticSpec } from '../../playbook/restic.ts'
@@ -17,11 +18,13 @@ import { type BackupSet, isSetName, listBackupFiles } from '../../products/backu
 import { identifyRepository } from '../../products/backupSets/snapshot.ts'
 import { TRIALS_FILE } from '../../products/backupSets/trials.ts'
 import { buildResticCommand, formatTags, nameSnapshot, showsDamage } from '../../products/restic/commands.ts'
+import type { RepositoryHealth } from '../../products/restic/health.ts'
 import { formatSavedSetTags, type SavedSet } from '../../products/restic/savedSets.ts'
 import { rechunk } from '../../run/bytes.ts'
 import {
   type Bytes,
   DamagedFileError,
+  ignoreStoreError,
   readDamage,
   recordFileName,
   type Store,
@@ -29,9 +32,11 @@ import {
   streamText,
   writeDamage,
 } from '../../run/store.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
 import type { Connection } from '../observe/hostSessions.ts'
 import { explainUnfetchedSets, listRepositorySets } from '../observe/repositorySets.ts'
 import type { OpenBackups } from './backups.ts'
+import { updateRepositoryHealth } from './hostRecords.ts'
 import { withConnectionToHosts } from './registryHosts.ts'
 import { streamRestic } from './restic.ts'
 
@@ -61,8 +66,18 @@ const summarizeForTags = ({ keptAt = '', trials }: BackupSummary) => ({
   failedTrials: Object.values(trials).filter(({ failure }) => failure !== undefined).length,
 })
 
-/** Saves the cluster's complete sets that the repository lacks, also those of earlier versions. Returns why that has failed, if it has. */
-export async function saveSetsInRepository(backups: OpenBackups, io: Io): Promise<string | undefined> {
+/** Saves the cluster's complete sets that the repository lacks, also those of earlier versions. Returns its health after that. */
+export async function saveSetsInRepository(backups: OpenBackups, io: Io): Promise<RepositoryHealth> {
+  const failure = await tryToSaveSets(backups, io)
+  if (failure !== undefined)
+    io.err(
+      `warning[${REPOSITORY_UNHEALTHY}] the set's own files are not in the restic repository: ${sanitizeOutput(failure)}\n`,
+    )
+  return updateRepositoryHealth(backups.playbook, () => ({ lacksSetFiles: failure !== undefined }), io)
+}
+
+/** Returns the reason of a failure. */
+async function tryToSaveSets(backups: OpenBackups, io: Io): Promise<string | undefined> {
   const {
     playbook,
     spec: { restic },
@@ -80,7 +95,8 @@ export async function saveSetsInRepository(backups: OpenBackups, io: Io): Promis
     )
   }
   try {
-    const wanted = (await listBackupSummaries(store)).filter(belongsThere)
+    // A key that may not list its bucket is enough for a backup. Those sets do not depend on the controller.
+    const wanted = ((await listBackupSummaries(store).catch(ignoreStoreError)) ?? []).filter(belongsThere)
     if (wanted.length === 0) return undefined
     return await withConnectionToHosts(playbook, restic, io, async connection => {
       const listing = await listRepositorySets(playbook, restic, connection, io)

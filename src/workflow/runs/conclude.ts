@@ -8,9 +8,11 @@ import { isUndo } from '../../plan/reversible.ts'
 import type { Plan, Step } from '../../plan/step.ts'
 import { listRegistryAccesses } from '../../products/inventory/facts.ts'
 import { findDownloadedFile } from '../../products/backupSets/snapshot.ts'
+import { listBadSnapshots } from '../backups/badSnapshots.ts'
 import { readPlaybookWithoutUnappliedEdits } from '../observe/appliedPlaybook.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../observe/load.ts'
 import { getWithoutAndOnlyFlagValues } from '../observe/onlyFlag.ts'
+import { replayJournal } from './openCommands.ts'
 import {
   readRunJournal,
   type RunOrigin,
@@ -72,8 +74,7 @@ export async function concludeRun(
   planned?: ValidPlaybook,
 ): Promise<void> {
   const { by } = origin
-  const isCurrentFolder = resolve(io.cwd, origin.named) === origin.playbook
-  const file = isCurrentFolder ? origin.named : origin.playbook
+  const file = namePlaybook(origin, io)
   if (by?.verb === 'backup' && by.trial) {
     const { concludeTrial } = await import('../backups/afterTrial.ts')
     return concludeTrial(file, by.set, readRunJournal(at).events, io)
@@ -127,6 +128,25 @@ export async function concludeRun(
     : suggestCommandAfterRun(origin)
   if (laterBackup || !io.isStage) io.err(`next: ${next}\n`)
 }
+
+/** Notes the damaged snapshots on which a run has failed. The run's own result stands, even if the store cannot be opened here. */
+export async function concludeFailedRun({ at, origin, plan }: StartedRun, io: Io): Promise<void> {
+  if (!plan.steps.some(({ kind }) => kind === 'restic.open')) return
+  const badSnapshots = listBadSnapshots(plan, replayJournal({ at, plan, past: readRunJournal(at) }))
+  if (badSnapshots.length === 0) return
+  const { noteBadSnapshots } = await import('../backups/afterFailedRestore.ts')
+  const { failOnStoreError, readBackupsQuietly } = await import('../backups/backups.ts')
+  const restore = origin.by?.verb === 'restore' ? origin.by : undefined
+  await readBackupsQuietly(namePlaybook(origin, io), io, backups =>
+    failOnStoreError(noteBadSnapshots(backups, badSnapshots, restore, io)),
+  ).catch((error: unknown) => {
+    if (!(error instanceof CommandError || error instanceof Unreachable)) throw error
+    io.err(`warning: the damage of the set was not noted: ${error.message}\n`)
+  })
+}
+
+const namePlaybook = ({ named, playbook }: RunOrigin, { cwd }: Io): string =>
+  resolve(cwd, named) === playbook ? named : playbook
 
 /** This is only advice, so a store that cannot be opened here does not fail the run. */
 async function findLaterBackup(file: string, restoredBackup: string, io: Io): Promise<string | undefined> {

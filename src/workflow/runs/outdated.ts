@@ -25,6 +25,7 @@ import { getUnfinishedWork, mayHaveStepsStillRunning } from './openCommands.ts'
 import { isRollbackAdvised } from './rollbackAdvice.ts'
 import { formatRunArgument, type PlanInputs, type PlanWithOrigin, type StartedRun } from './runFolder.ts'
 import { adviseIfVolumeRestoreFailed } from './unloadedVolume.ts'
+import { listBadSnapshots } from '../backups/badSnapshots.ts'
 
 /** Lists the git branches that the plan uses, each with the commit that it pointed to at planning time. */
 export function listPinnedBranches(refs: readonly FactRef[], facts: Facts): PlanInputs['branches'] {
@@ -232,6 +233,8 @@ export function createFailedRunAdviser(
     const { run, quorums = {}, next: suggestedCommand } = report
     const isRollback = startedRun.plan.steps.some(isUndo)
     if (run.outcome !== 'failed' || isRollback || mayHaveStepsStillRunning(startedRun)) return undefined
+    // `concludeFailedRun` names another set.
+    if (listBadSnapshots(startedRun.plan, run).length > 0) return []
     const onlySuggestsStatus = suggestedCommand.startsWith('runbook status ')
     if (onlySuggestsStatus) return adviseAsStatusWould?.(startedRun)
     const suggestsResume = suggestedCommand.startsWith('runbook resume ')

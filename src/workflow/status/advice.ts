@@ -60,6 +60,7 @@ export async function adviseOnCluster(
   const forecast = createCachedRepairForecaster(context)
   const isBackupRequired =
     playbook.topology.backup !== undefined &&
+    context.diagnosis.backup !== 'badRepository' &&
     hasDrift &&
     lacksOnlyBackup(await forecast({ verb: edit ? 'converge' : 'apply' }))
   const diagnosis: Diagnosis = { ...context.diagnosis, ...(isBackupRequired && { backup: 'required' }) }

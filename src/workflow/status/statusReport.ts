@@ -1,6 +1,7 @@
 import { exits } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import {
+  findRepositoryHealth,
   listBackupCaveats,
   listBackupFlaws,
   listDataOfNewestBackup,
@@ -12,6 +13,7 @@ import { judgeDataItem, judgeEndpoint, reachVerdict } from '../../diagnosis/verd
 import { listDataItems, listEndpoints } from '../../procedures/catalog/endpoints.ts'
 import { listReleasesToRedeploy } from '../../procedures/status/stacks.ts'
 import { describeCaveat } from '../../products/backupSets/assessment.ts'
+import type { RepositoryHealth } from '../../products/restic/health.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import {
   type Advice,
@@ -116,13 +118,20 @@ function reportBackups({ playbook: { topology }, facts, diagnosis }: StatusConte
   const backupCaveats = listBackupCaveats(topology, facts).map(one => ({ ...one, text: describeCaveat(one) }))
   const backupTrials = summarizeRestoreTrials(topology, facts, nowMs)
   const newest = rateNewestBackup(topology, facts)
+  const health = 'set' in newest ? findRepositoryHealth(topology, facts) : undefined
   const isUnknown = newest.is === 'none' && 'mayBeInRepository' in diagnosis.data
   return {
     backup: isUnknown ? ({ is: 'unknown' } as const) : newest,
+    ...(health && { backupRepository: reportRepository(health, nowMs) }),
     ...(backupFlaws.length > 0 && { backupFlaws }),
     ...(backupCaveats.length > 0 && { backupCaveats }),
     ...(backupTrials.length > 0 && { backupTrials }),
   }
+}
+
+function reportRepository({ damageFoundBy, checkedAtMs, lostSets }: RepositoryHealth, nowMs: number) {
+  const checkAgeSeconds = Math.max(0, Math.round((nowMs - checkedAtMs) / 1000))
+  return { isDamaged: damageFoundBy !== '', lostSets, ...(checkedAtMs > 0 && { checkAgeSeconds }) }
 }
 
 /** Advises on the run that holds the hosts, or else on the cluster. While a run holds them, no other change is accepted. */

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
-import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
@@ -141,7 +141,7 @@ describe('a backup set with restic', () => {
   ])('that is marked no longer counts as a loss after a restore from a set %s', async (_, section) => {
     await openShop()
     editPlaybook(site, RESTIC, section)
-    await type('backup create --backup good')
+    expect((await type('backup create --backup good')).includes('RB0578')).toBe(section === '')
     if (section === '') editPlaybook(site, 'backup:\n', `backup:\n${RESTIC}`)
     Object.assign(readEngineState(site.simulation, 'w1').volumes['shop_orders'] ?? {}, {
       files: { setup: '' },
@@ -192,6 +192,67 @@ describe('a restic repository', () => {
     await type('status')
     expect(await type('backup create', 15)).toContain('finds no restic repository at /mnt/restic')
     expect(findRepositoryKey()).toBe('')
+  })
+})
+
+describe("a restic repository's health", () => {
+  const DAMAGE = 'runbook: data in the restic repository is missing or damaged\n'
+  const failScripts = (failures: Map<string, string>) =>
+    wrapSessions(session => {
+      const fail = ({ argv }: { argv: readonly string[] }) => {
+        const message = failures.get(argv[3]?.replace('runbook-restic-', '') ?? '')
+        return message === undefined ? undefined : exit(3, '', message)
+      }
+      return {
+        stream: async (line, ...rest) => fail(line) ?? (await session.stream?.(line, ...rest)) ?? exit(1),
+        async exec(line, options) {
+          const failure = fail(line)
+          if (failure) options.onLine('err', failure.stderr.trim())
+          return failure ?? session.exec(line, options)
+        },
+      }
+    })
+
+  it('has the damage that a restore meets, through a new backup, until all data is checked', async () => {
+    const failures = new Map([['fetch-volume', DAMAGE]])
+    await openBackedUpShop(failScripts(failures))
+    const [older] = readdirSync(join(site.folder, 'backups'))
+    await type('backup create --backup newer')
+    expect(await type('status')).toContain('repository never verified')
+    const { next, text } = await site.type('runbook restore volumes.yml --volume uploads')
+    expect(next).toEqual([`runbook restore volumes.yml --backup ${older} --volume shop_uploads`])
+    expect(text).not.toContain('RB_RESTIC')
+    failures.clear()
+    expect(await type('restore --volume uploads')).toContain(`Restore of set ${older}`)
+    editPlaybook(site, 'backup:\n', 'backup:\n  keep: 1\n')
+    expect(await type('backup create', 15)).not.toContain('removed the old')
+    await type('backup verify --read-data 10', 12)
+    expect(await type('status', exits.unsteady)).toMatch(/repository DAMAGED.*explain RB0577/)
+    await type('backup verify')
+    expect(await type('status')).toContain('repository verified')
+  })
+
+  it('has repeated failures to prune, and a set whose files were not saved', async () => {
+    const failures = new Map([['forget', 'locked']])
+    await openBackedUpShop(failScripts(failures))
+    editPlaybook(site, 'backup:\n', 'backup:\n  keep: 1\n')
+    await type('backup create')
+    await type('backup create')
+    expect(await type('status', exits.unsteady)).toContain('last 2 prunings')
+    failures.set('save-set', 'full')
+    expect(await type('backup create')).not.toContain('removed the old')
+    expect(await type('status', exits.unsteady)).toContain("lacks the last set's own files")
+  })
+
+  it('has the older sets whose snapshots another job has forgotten', async () => {
+    await openBackedUpShop()
+    const older = Object.keys(getSnapshots())
+    expect(await type('backup create --lock-timeout 1h --commands')).toContain('RB_RESTIC_LOCK_WAIT=3600s')
+    for (const id of older) Reflect.deleteProperty(getSnapshots(), id)
+    await type('backup verify')
+    mkdirSync(join(site.folder, 'backups/index'))
+    expect(await type('backup list')).toMatch(/^(?!.*index).*damaged/)
+    expect(await type('status')).toContain('it had lost 1 set')
   })
 })
 

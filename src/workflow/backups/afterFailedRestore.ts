@@ -1,0 +1,52 @@
+import { listBackupSummaries, readBackupSummary } from '../../adapters/stores/backupSets.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { chooseRestore } from '../../diagnosis/chooseRestore.ts'
+import { explainDamage } from '../../diagnosis/soundBackups.ts'
+import { REPOSITORY_UNHEALTHY } from '../../findings/restore.ts'
+import type { RestoreSource } from '../../procedures/restore/steps.ts'
+import type { OpenBackups } from './backups.ts'
+import type { BadSnapshot } from './badSnapshots.ts'
+import { updateRepositoryHealth } from './hostRecords.ts'
+import { describeBadSnapshot, rememberSnapshotProblems } from './restic.ts'
+
+/** Notes the damage that a restore has met, so that its set is not taken again, and names the best other set. */
+export async function noteBadSnapshots(
+  backups: OpenBackups,
+  badSnapshots: readonly BadSnapshot[],
+  restore: Pick<RestoreSource, 'only'> | undefined,
+  io: Io,
+): Promise<void> {
+  const { store, playbook } = backups
+  const parts: string[] = []
+  for (const { pointer, is } of badSnapshots) {
+    const [name = '', file = ''] = pointer.split('/')
+    const summary = await readBackupSummary(store, name)
+    if (!summary.set) return
+    const text = describeBadSnapshot(summary, file, is)
+    await rememberSnapshotProblems(backups, summary, [{ file, text }], false, io)
+    io.err(`Set ${name} is damaged: ${text}.\n`)
+    parts.push(...summary.data.filter(part => part.file === file).map(part => part.name))
+  }
+  if (badSnapshots.some(({ is }) => is === 'unreadable'))
+    await updateRepositoryHealth(playbook, () => ({ damageFoundBy: 'a restore' }), io)
+  const scope = restore?.only
+  const wanted = scope && { parts, isAlone: true, hasImages: scope.repository !== undefined }
+  const undamaged = (await listBackupSummaries(store)).filter(one => explainDamage(one, wanted) === undefined)
+  const best = chooseRestore(playbook.topology, undamaged, { wanted })?.source
+  io.err(
+    best
+      ? `The best set without known damage is ${best.name}.\n`
+      : 'No other set has that data. Name a copy of the repository.\n',
+  )
+  const { volumes: volume, service, repository, path, to } = scope ?? {}
+  const next =
+    best && restore
+      ? formatCommand({
+          verb: 'restore',
+          file: playbook.file,
+          flags: { backup: best.name, volume, service, repository, path, to },
+        })
+      : formatCommand({ verb: 'explain', subject: REPOSITORY_UNHEALTHY })
+  if (!io.isStage) io.err(`next: ${next}\n`)
+}

@@ -1,0 +1,28 @@
+import type { Plan } from '../../plan/step.ts'
+import type { Run } from '../../run/fold.ts'
+import { findDownloadedFile } from '../../products/backupSets/snapshot.ts'
+import { findResticUse, showsDamage } from '../../products/restic/commands.ts'
+
+export interface BadSnapshot {
+  /** The path of its pointer in the store. */
+  readonly pointer: string
+  readonly is: 'missing' | 'unreadable'
+}
+
+/** Lists the snapshots on which a run has failed. Repeating it would not help. */
+export function listBadSnapshots({ steps }: Plan, run: Run): readonly BadSnapshot[] {
+  const found: BadSnapshot[] = []
+  for (const step of steps) {
+    const { failure } = run.steps.get(step.id) ?? {}
+    if (failure?.why !== 'exit') continue
+    const messages = failure.lastLines.join('\n')
+    const missingId = /has no snapshot ([0-9a-f]{64})/.exec(messages)?.[1]
+    if (missingId === undefined && !showsDamage(messages)) continue
+    const download = missingId
+      ? steps.flatMap(other => other.run).find(op => findResticUse(op)?.snapshot?.startsWith(missingId))
+      : step.run.find(op => findResticUse(op)?.snapshot)
+    const pointer = download && findDownloadedFile(download)
+    if (pointer) found.push({ pointer, is: missingId ? 'missing' : 'unreadable' })
+  }
+  return found
+}
