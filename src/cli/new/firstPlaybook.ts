@@ -118,22 +118,24 @@ async function askRegistry(ask: Ask): Promise<Parts> {
   }
 }
 
-const RESTIC_HINT =
-  '# Above some 10 GB, `backup.restic` stores only what is new; see `runbook explain backup.restic`'
+const BACKUP_EXAMPLE = `# backup:
+#   to: { directory: backups }
+#   # Has each whole set, and so outlives this machine; see \`runbook explain backup.restic\`
+#   restic: { repository: 'sftp:backup.example.com:site', password: env:RESTIC_PASSWORD }`
 
 const IMAGES_EXAMPLE = `# To back up the images:
-# backup: { to: { directory: backups }, images: { copy: true } }
-${RESTIC_HINT}`
+${BACKUP_EXAMPLE}
+#   images: { copy: true }`
 
 const STACK_EXAMPLE = `# To deploy a Compose file and back up its database:
-# backup: { to: { directory: backups }, trial: true }
+${BACKUP_EXAMPLE}
+#   trial: true
 # stacks:
 #   shop:
 #     files: [compose.yml]
 #     # .env is not read. For \${DB_PASSWORD}, export it and add:
 #     # secretVariables: { DB_PASSWORD: env:DB_PASSWORD }
-#     volumes: { orders: { database: postgresql } }
-${RESTIC_HINT}`
+#     volumes: { orders: { database: postgresql } }`
 
 async function askSwarm(ask: Ask): Promise<Parts> {
   const managers = await askHosts('managers', ask)
