@@ -2131,7 +2131,7 @@ export interface BackupEncryption {
   identity: string
 }
 /**
- * Hosts send images, volumes and dumps straight into a restic repository, which stores only what is new. The rest of each set stays in `to`, and names the snapshots. The first backup creates the repository.
+ * Hosts send images, volumes and dumps straight into a restic repository, which stores only what is new. The rest of each set goes into `to` and into the repository, which is therefore a whole backup. The first backup creates the repository.
  */
 export interface ResticSection {
   /**

@@ -26,8 +26,13 @@ import { planAndRun } from './planAndRun.ts'
 import { requireGuardsStillAgree } from './planGuards.ts'
 import type { PlannedRun, PlanRequest, RunArgs } from './planRequest.ts'
 
+interface FetchArgs extends RunArgs {
+  /** Also fetches the sets that are older than the store's newest. */
+  readonly wantsAll?: boolean
+}
+
 /** Copies the repository's sets that the store lacks. A dry run only names them. */
-export async function fetchBackups(backups: OpenBackups, args: RunArgs, io: Io): Promise<void> {
+export async function fetchBackups(backups: OpenBackups, args: FetchArgs, io: Io): Promise<void> {
   const {
     playbook,
     spec: { restic },
@@ -127,14 +132,15 @@ async function copySets(
   backups: OpenBackups,
   restic: ResticSpec,
   listing: RepositoryListing,
-  { dryRun }: RunArgs,
+  { dryRun, wantsAll }: FetchArgs,
   io: Io,
 ): Promise<void> {
   const { playbook, spec } = backups
   const store = openStoreWithoutCipher(backups, io)
   const stored = await failOnStoreError(listBackupSummaries(store))
   const complete = stored.filter(({ missing }) => missing.length === 0)
-  const wanted = listUnfetchedSets(playbook.topology, listing, complete)
+  const candidates = listUnfetchedSets(playbook.topology, listing, wantsAll ? [] : complete)
+  const wanted = candidates.filter(({ name }) => !complete.some(one => one.name === name))
   const location = formatBackupLocation(spec.store)
   if (dryRun || listing.is !== 'read' || wanted.length === 0) {
     const obstacle = explainUnfetchedSets(playbook.topology, listing, complete)

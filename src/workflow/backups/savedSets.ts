@@ -101,7 +101,7 @@ async function tryToSaveSets(backups: OpenBackups, io: Io): Promise<string | und
     return await withConnectionToHosts(playbook, restic, io, async connection => {
       const listing = await listRepositorySets(playbook, restic, connection, io)
       if (listing.is !== 'read') return explainUnfetchedSets(playbook.topology, listing, [])
-      for (const summary of wanted) {
+      for (const summary of wanted.toReversed()) {
         const saved = listing.sets.find(({ name }) => name === summary.name)
         const isSaved = saved && formatSavedSetTags(saved) === formatSavedSetTags(summarizeForTags(summary))
         if (!summary.set || isSaved) continue

@@ -232,6 +232,17 @@ describe("a restic repository's health", () => {
     expect(await type('status')).toContain('repository verified')
   })
 
+  it('lets a damaged set be fetched again, also after the new controller has made a backup', async () => {
+    const failures = new Map([['print-set', DAMAGE]])
+    await openBackedUpShop(failScripts(failures))
+    rmSync(join(site.folder, 'backups'), { recursive: true })
+    await type('backup create')
+    expect(await type('backup fetch')).toContain('cannot be read whole')
+    failures.clear()
+    expect(await type('backup fetch')).toContain('fetched set')
+    expect(await type('backup list')).not.toMatch(/damaged|incomplete/)
+  })
+
   it('has repeated failures to prune, and a set whose files were not saved', async () => {
     const failures = new Map([['forget', 'locked']])
     await openBackedUpShop(failScripts(failures))
