@@ -30,7 +30,7 @@ describe('complete', () => {
     ['runbook lock status ', ['*.yml', '*.yaml']],
     ['runbook migrate ', ['copy', 'cutover', 'back', 'clients', 'settings', '*.yml', '*.yaml']],
     ['runbook migrate settings ', ['export', 'import']],
-    ['runbook help backup ', ['create', 'trial', 'verify', 'list']],
+    ['runbook help backup ', ['create', 'trial', 'verify', 'fetch', 'list']],
     ['runbook steps ', ['update']],
     ['runbook gc -f ', ['*.yml', '*.yaml']],
     ['runbook apply --progress ', ['auto', 'tty', 'plain', 'json']],
