@@ -138,8 +138,13 @@ export class Hosts {
           return send(simulator.exec(line, options))
         },
         write: (...file) => {
-          // Like a lease or a journal's copy, the record of what was applied changes nothing in the cluster.
-          if (file[0] === getRecordPath(this.site.playbook.name))
+          // Like a lease or a journal's copy, the record of what was applied changes nothing in the cluster, unless it gives a machine up.
+          const isRecord = file[0] === getRecordPath(this.site.playbook.name)
+          const givesUp =
+            isRecord &&
+            !this.site.keepsNoRecord &&
+            Buffer.from(file[1]).includes(`"givenUpAt":"${new Date(time.now()).toISOString()}"`)
+          if (isRecord && !givesUp)
             return this.site.keepsNoRecord ? Promise.resolve(exit(0)) : simulator.write(...file)
           const job = isUp() ? this.startCaptureMark(name, file[0], hooks) : undefined
           if (hooks.beforeEffect()) return send(Promise.resolve(FAILURE))

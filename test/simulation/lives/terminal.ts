@@ -186,6 +186,8 @@ export class Terminal {
       onJob: (name, line) => {
         controller.steps.add(name.replace(/^[^.]+\.|\.\d+\.\d+$/g, ''))
         const { stage, plan, healthyMembers } = controller
+        // This stage has no plan against which the witness could hold its commands.
+        if (stage === 'stopReturned') return undefined
         const job = this.witness.startJob(name, line, findCommand(stage ? `runbook ${stage}` : command), plan)
         return job && { ...job, healthyMembers }
       },
