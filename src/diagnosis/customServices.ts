@@ -127,6 +127,13 @@ export function diagnoseColdStart(service: CustomService, facts: Facts): 'no' | 
   return silent.length > 0 ? 'awaitsAnswers' : 'due'
 }
 
+/** True if too few members run, and others only have to be started. */
+export function awaitsStoppedMembers(service: CustomService, facts: Facts): boolean {
+  const installed = service.members.flatMap(member => lookUpAnswer(healthQuery(service, member), facts) ?? [])
+  const running = installed.filter(({ unit }) => unit === 'running')
+  return running.length < Math.min(service.needed, installed.length)
+}
+
 function isMemberEmpty(service: CustomService, member: ServiceMember, facts: Facts): boolean {
   return findClusterIdOfMember(service, member, facts) === ID_OF_EMPTY_MEMBER
 }

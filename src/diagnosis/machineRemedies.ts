@@ -13,7 +13,7 @@ export const RETIRE_NODE =
 
 export const replaceUnlisted: Omit<Remedy, 'when'> = {
   say: d =>
-    `replace ${d.unlisted.join(', ')}, which the swarm does not list: put a new machine at the same address. Or, to retire a host, ${RETIRE_NODE}. If an old machine returns, keep Docker stopped there. Then run \`runbook repair FILE\``,
+    `replace ${d.unlisted.join(', ')}, which the swarm does not list: put a new machine at the same address, or another into the playbook. Or, to retire a host, ${RETIRE_NODE}. If an old machine returns, keep Docker stopped there. Then run \`runbook repair FILE\``,
 }
 
 function listSuccessions({ successions = [] }: Diagnosis, areWorking: boolean) {

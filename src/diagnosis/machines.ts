@@ -69,3 +69,14 @@ export function labelMachine({ hosts }: Topology, machine: Machine): string {
 export function isWatched({ givenUpAt, isStopped }: FormerMachine, nowMs: number): boolean {
   return !isStopped && nowMs - Date.parse(givenUpAt) < WATCH_MS
 }
+
+/** Lists the hosts that a baseline has in the place of a host. A successor may have been replaced in its turn. */
+export function listSuccessorsOf(
+  { givenUp = [] }: Topology,
+  host: HostName | undefined,
+): readonly HostName[] {
+  const names: HostName[] = []
+  for (const { name, successors = [] } of givenUp)
+    if (name === host || names.includes(name)) names.push(...successors.map(one => one.name))
+  return names
+}

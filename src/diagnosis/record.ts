@@ -107,15 +107,10 @@ function withoutObsoleteSettings(playbookVersion: PlaybookVersion): PlaybookVers
   return { sections: pickClusterSections(sections), run, at, by, ...source, isWhole }
 }
 
-function pickPlaybookVersions({
-  applied,
-  begun,
-  former,
-}: ClusterRecord): Omit<ClusterRecord, 'revision' | 'givenUp'> {
+function pickPlaybookVersions({ applied, begun }: ClusterRecord): Pick<ClusterRecord, 'applied' | 'begun'> {
   return {
     ...(applied && { applied: withoutObsoleteSettings(applied) }),
     ...(begun && { begun: withoutObsoleteSettings(begun) }),
-    ...(former && { former }),
   }
 }
 
@@ -137,10 +132,16 @@ export function findAgreedRecord(copies: RecordCopies): ClusterRecord | undefine
   const survivorCount = [...copies.values()].filter(copy => copy !== 'wiped').length
   const ofVersions = records.find(record => isAgreed(record, pickPlaybookVersions, survivorCount))
   const ofGivenUp = records.find(record => isAgreed(record, listGivenUp, countHoldersLeft(record)))
+  const ofFormer = records.find(record => isAgreed(record, ({ former = [] }) => former, survivorCount))
   if (!ofVersions && !ofGivenUp?.givenUp) return undefined
   return {
-    revision: Math.max(ofVersions?.revision ?? 0, ofGivenUp?.givenUp ? ofGivenUp.revision : 0),
+    revision: Math.max(
+      ofVersions?.revision ?? 0,
+      ofFormer?.former ? ofFormer.revision : 0,
+      ofGivenUp?.givenUp ? ofGivenUp.revision : 0,
+    ),
     ...(ofVersions && pickPlaybookVersions(ofVersions)),
+    ...(ofFormer?.former && { former: ofFormer.former }),
     ...(ofGivenUp?.givenUp && { givenUp: ofGivenUp.givenUp }),
   }
 }

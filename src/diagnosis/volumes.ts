@@ -26,6 +26,7 @@ import { wasGivenUp } from './hosts.ts'
 import { findNodesToRemove } from './nodesToRemove.ts'
 import { areManagersEmpty } from './swarm.ts'
 import { listSwarmNodes } from './swarmNodes.ts'
+import { listSuccessorsOf } from './machines.ts'
 
 export type VolumeLocation = {
   /** The hosts on which a task has the volume. */
@@ -89,7 +90,11 @@ export function locateVolume(topology: Topology, facts: Facts, volume: Volume): 
   const moved = isHeld ? undefined : findCopyRestoredSince(topology, facts, volume, record.since)
   const { host } = moved ?? record
   const copy = findCopy(topology, facts, volume, host)
-  const hasLeft = !Object.hasOwn(topology.hosts, host) && !runsOn.includes(host)
+  const isGivenUp =
+    copy === COULD_NOT_TELL &&
+    !topology.docker.hosts.includes(host) &&
+    listSuccessorsOf(topology, host).length > 0
+  const hasLeft = (isGivenUp || !Object.hasOwn(topology.hosts, host)) && !runsOn.includes(host)
   const why = hasLeft
     ? `lay on ${host}, which has left the playbook`
     : explainVolumeLoss(volume, moved ? { ...record, ...moved } : record, copy)

@@ -24,7 +24,12 @@ import { findReachable } from '../customSteps/place.ts'
 import { getEffects } from '../../products/stepEffects.ts'
 import { isPreReleaseCommandDue } from '../apply/stacks/beforeRelease.ts'
 import { listHostsWithData, listNodeHosts, locateVolumes } from '../../diagnosis/volumes.ts'
-import { listManagersUnsafeToAddToBalancer, wouldJoinBreakLogins } from '../../products/dtr/loginAddress.ts'
+import {
+  listManagersUnsafeToAddToBalancer,
+  willJoinWithUntrustedCa,
+  willManagersDifferInCa,
+  wouldJoinBreakLogins,
+} from '../../products/dtr/loginAddress.ts'
 import { listMembersToRestartSoUploadsWork } from '../../products/registry/rollout.ts'
 import { listStacksNeedingNewRelease, wouldMoveAwayFromItsVolume } from '../apply/stacks/rollout.ts'
 import { listWorkersToPromote } from '../apply/ucp/promote.ts'
@@ -93,10 +98,16 @@ function wouldHarmOtherMembers({ kind, host }: Step, { topology, facts }: Contex
   if (kind === 'loadBalancer.configure' && !listBrokenHosts(topology, facts).includes(host))
     return (
       dtr &&
-      (listManagersUnsafeToAddToBalancer(dtr, facts).length > 0 || dtr.ucp.managers.some(wouldBreakLogins))
+      (listManagersUnsafeToAddToBalancer(dtr, facts).length > 0 ||
+        dtr.ucp.managers.some(one => willJoinWithUntrustedCa(dtr, facts, one)))
     )
   if ((kind === 'ucp.joinManager' || kind === 'ucp.sans') && wouldBreakLogins(host)) return true
-  if (kind === 'ucp.sans' && lacksOnlyNamesOfSuccessors(topology, facts, host)) return false
+  if (
+    kind === 'ucp.sans' &&
+    lacksOnlyNamesOfSuccessors(topology, facts, host) &&
+    !(dtr && willManagersDifferInCa(dtr, facts))
+  )
+    return false
   if (kind === 'ucp.joinManager' && topology.ucp)
     return listWorkersToPromote(topology, topology.ucp, facts).some(({ hostname }) => hostname === host)
   const mendsUploads =

@@ -1,5 +1,6 @@
 import type { Member } from '../../compile/member.ts'
 import {
+  awaitsStoppedMembers,
   diagnoseColdStart,
   diagnoseCustomService,
   doFollowersServeClients,
@@ -52,8 +53,9 @@ function listHostsAwaitingQuorum(service: CustomService, facts: Facts) {
   const running = service.members.filter(member => readHealth(member)?.unit === 'running')
   const startsAnew =
     diagnoseColdStart(service, facts) === 'due' || explainMissingServiceData(service, facts) !== undefined
-  if (running.length >= service.needed || startsAnew || running.some(member => readHealth(member)?.healthy))
-    return []
+  const canChangeMembers =
+    running.some(member => readHealth(member)?.healthy) && !awaitsStoppedMembers(service, facts)
+  if (running.length >= service.needed || startsAnew || canChangeMembers) return []
   const toAdd = hasCommand(service, 'members.add')
     ? service.members.filter(member => readHealth(member) === null)
     : []

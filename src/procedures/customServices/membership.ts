@@ -1,5 +1,9 @@
 /** Makes a service's own list of members follow the playbook, one member at a time. */
-import { buildServiceQuorum, explainMissingServiceData } from '../../diagnosis/customServices.ts'
+import {
+  awaitsStoppedMembers,
+  buildServiceQuorum,
+  explainMissingServiceData,
+} from '../../diagnosis/customServices.ts'
 import { diagnoseMembership, type FormerMember } from '../../diagnosis/serviceRoster.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { serviceFact } from '../../os/facts.ts'
@@ -33,7 +37,8 @@ interface MemberChanges {
 export function planMemberChanges(topology: Topology, service: CustomService, facts: Facts): MemberChanges {
   const { prune, givenUp = [] } = topology
   const membership = diagnoseMembership(service, facts)
-  if (!membership || explainMissingServiceData(service, facts) !== undefined)
+  const isForLaterStage = givenUp.length > 0 && awaitsStoppedMembers(service, facts)
+  if (!membership || isForLaterStage || explainMissingServiceData(service, facts) !== undefined)
     return { first: [], last: [], findings: [] }
   const { peer, former, emptied } = membership
   const newcomers = membership.newcomers.filter(
@@ -47,7 +52,8 @@ export function planMemberChanges(topology: Topology, service: CustomService, fa
     prune ? hasVotes || host !== undefined : hasVotes && isGivenUp(word),
   )
   const dead = leaving.filter(({ running }) => hasVotes && !(running && checkHolds(running, facts)))
-  const leavingFirst = up >= countNeededMembers(quorum, members - 1) ? dead : []
+  const leavingFirst =
+    up >= countNeededMembers(quorum, members - 1) ? dead : dead.filter(({ word }) => isGivenUp(word))
   const staying = former.filter(member => !leaving.includes(member))
   const size = members - leavingFirst.length
   const joinsWhileRunning = !hasCommand(service, 'members.add')

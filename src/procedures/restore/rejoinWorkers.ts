@@ -17,6 +17,7 @@ import { swarm } from '../catalog/swarm.ts'
 import { ucp } from '../catalog/ucp.ts'
 import type { RestoreSource } from './steps.ts'
 import { withoutWaitingChanges } from '../../diagnosis/runningValues.ts'
+import { listSuccessorsOf } from '../../diagnosis/machines.ts'
 
 const listNodeInstallers = (topology: Topology) =>
   [os, docker, images, ucp, swarm].filter(product => product.wanted(topology))
@@ -33,7 +34,9 @@ export function listWipedWorkersSafeToRejoin(
   if (!requested || mayNeedCustomSetupFirst) return []
   const missing = listMissingVolumes(topology, facts).filter(({ volume }) => isBackedUp(volume.decision))
   return (getClusterSpec(topology)?.workers ?? []).filter(worker => {
-    const lost = missing.filter(({ host }) => host === worker).map(({ volume }) => volume.name)
+    const lost = missing
+      .filter(({ host }) => host === worker || listSuccessorsOf(topology, host).includes(worker))
+      .map(({ volume }) => volume.name)
     const willGetAllDataBack = lost.length > 0 && lost.every(name => requested.volumes.includes(name))
     const wasWiped = reportsNoSwarm(facts, worker)
     return wasWiped && willGetAllDataBack

@@ -28,6 +28,7 @@ import { canRestoreVolumeFromPart, explainWhyDumpCannotBeLoaded } from './fillVo
 import { listWipedWorkersSafeToRejoin } from './rejoinWorkers.ts'
 import { type RestoreSource, SEE_OTHER_SETS } from './steps.ts'
 import { needsNewSwarm } from '../../diagnosis/backupOwner.ts'
+import { listSuccessorsOf } from '../../diagnosis/machines.ts'
 
 type Located = ReturnType<typeof locateVolumes>[number]
 
@@ -107,7 +108,7 @@ function chooseTarget(
       why: `service ${dumper}, which loads its dump, is not deployed`,
       help: '`runbook status FILE` says how to bring it back',
     }
-  const volumeHost = 'host' in located ? [located.host] : []
+  const volumeHost = 'host' in located ? [located.host, ...listSuccessorsOf(topology, located.host)] : []
   const preferred = only?.to ? [only.to] : [...volumeHost, ...located.runsOn, part.host, ...eligibleHosts]
   const assumed = isBeforeFirstQuery(facts) ? topology.docker.hosts[0] : undefined
   const host = preferred.find(name => eligibleHosts.includes(name)) ?? assumed

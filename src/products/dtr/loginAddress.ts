@@ -132,11 +132,16 @@ export function willManagersDifferInCa(dtrTopology: DtrTopology, facts: Facts): 
 
 /** True if the balancers would send DTR's logins to a manager as soon as it has joined, with a CA that DTR does not trust. */
 export function wouldJoinBreakLogins(dtrTopology: DtrTopology, facts: Facts, host: HostName): boolean {
+  const isBalanced = listServersInBalancers(dtrTopology.topology, facts, 'ucp_https').includes(host)
+  return isBalanced && willJoinWithUntrustedCa(dtrTopology, facts, host)
+}
+
+/** True if DTR checks logins at the balancers, and a manager is yet to join with another CA than the others. */
+export function willJoinWithUntrustedCa(dtrTopology: DtrTopology, facts: Facts, host: HostName): boolean {
   return (
     lookUpAnswer(ucpNodeQuery(host), facts) === null &&
     willManagersDifferInCa(dtrTopology, facts) &&
-    findBalancerAddressUsedForLogins(dtrTopology, facts) !== undefined &&
-    listServersInBalancers(dtrTopology.topology, facts, 'ucp_https').includes(host)
+    findBalancerAddressUsedForLogins(dtrTopology, facts) !== undefined
   )
 }
 

@@ -12,7 +12,7 @@ import {
 } from '../../diagnosis/machines.ts'
 import { type ClusterRecord, listRecordQueries } from '../../diagnosis/record.ts'
 import { canBeLeftAside, isUpInSwarm, listReplacedMachines } from '../../diagnosis/successors.ts'
-import { serviceFact } from '../../os/facts.ts'
+import { machineQuery, serviceFact } from '../../os/facts.ts'
 import { factQuery, lookUpAnswer } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listCustomServices } from '../../products/customServices/declared.ts'
@@ -21,14 +21,15 @@ import { deriveLeaseStateFromStatus, type Holder } from '../../run/leaseState.ts
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { type Connection, disconnectAfter, openHostSessions } from './hostSessions.ts'
 import type { ValidPlaybook } from './load.ts'
-import type { Observation } from './observation.ts'
 import { URGENT_TCP_SECONDS } from './readHosts.ts'
+import type { Observation } from './observation.ts'
 
 /** Finds the machines that the playbook replaces, and those that were given up and serve again. */
 export async function observeFormerMachines(
   playbook: ValidPlaybook,
   { facts, unreachable }: Observation,
   record: ClusterRecord | undefined,
+  { runtime, sessions }: Connection,
   io: Io,
 ): Promise<Required<Pick<Diagnosis, 'successions' | 'returned'>>> {
   const { topology } = playbook
@@ -42,8 +43,18 @@ export async function observeFormerMachines(
   const isListed = (machine: Machine): boolean => labelMachine(topology, machine) in topology.hosts
   const { nodes = [], replicas = [] } = topology.absent ?? {}
   const isAbsent = ({ name, replicaId = '' }: Machine) => nodes.includes(name) || replicas.includes(replicaId)
-  const successions = listReplacedMachines(topology, facts, record)
-    .filter(machine => !isListed(machine) || unreachable.has(machine.name))
+  const machines = listReplacedMachines(topology, facts, record)
+  const toAsk = machines
+    .filter(isListed)
+    .filter(({ name }) => !unreachable.has(name) && !playbook.without.includes(name))
+  const asked = await readFactsFromHosts(
+    toAsk.map(({ name }) => machineQuery(name)),
+    runtime,
+    sessions,
+  )
+  const silentHosts = [...unreachable.keys(), ...asked.unreachable.keys()]
+  const successions = machines
+    .filter(machine => !isListed(machine) || silentHosts.includes(machine.name))
     .map(async machine => ({
       machine,
       label: labelMachine(topology, machine),
@@ -67,7 +78,7 @@ export async function observeFormerMachines(
   }
 }
 
-/** Logs in as at a host with the same role. Returns undefined if the address is unknown, or is that of a host of the playbook. */
+/** Logs in as at a host with the same role. Returns undefined if the address is unknown, or the playbook has a use for it. */
 export async function connectToFormerMachine(
   { topology, folder, hasOwnConnectTimeout }: ValidPlaybook,
   machine: Machine,
@@ -78,7 +89,9 @@ export async function connectToFormerMachine(
   const hosts = Object.values(topology.hosts)
   const peer = listMachines(topology).find(one => one.roles.some(role => roles.includes(role)))
   const login = hosts.find(({ name }) => name === peer?.name) ?? hosts[0]
-  if (!login || !/^[\w:][\w.:-]*$/.test(address) || hosts.some(host => hasSameAddress(host, machine)))
+  // A former node that is still under `hosts` is read with the swarm, and left to `apply --prune`.
+  const inUse = roles.some(role => NODE_ROLES.includes(role)) ? hosts : listMachines(topology)
+  if (!login || !/^[\w:][\w.:-]*$/.test(address) || inUse.some(host => hasSameAddress(host, machine)))
     return undefined
   const name = labelMachine(topology, machine)
   const sendsPassword = login.password !== undefined || typeof login.sudo === 'object'
@@ -124,7 +137,9 @@ export async function readServingUnits(
   const { facts } = await readFactsFromHosts(queries, runtime, sessions, (host, status) => {
     last.holder = deriveLeaseStateFromStatus(host, status).holder
   })
-  const givenUpMs = machine.givenUpAt === undefined ? Infinity : Date.parse(machine.givenUpAt)
+  const mayBeLockedSince = Object.hasOwn(topology.hosts, labelMachine(topology, machine))
+  const givenUpMs =
+    machine.givenUpAt === undefined || mayBeLockedSince ? Infinity : Date.parse(machine.givenUpAt)
   const isOurs = last.holder
     ? last.holder.name === topology.name && Date.parse(last.holder.since) <= givenUpMs
     : records.some(query => lookUpAnswer(query, facts))

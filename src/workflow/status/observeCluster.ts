@@ -115,7 +115,7 @@ export async function observeCluster(
     {
       data: restorable?.data ?? { is: 'intact' },
       record,
-      ...(await observeFormerMachines(written, asWritten, record, io)),
+      ...(await observeFormerMachines(written, asWritten, record, connection, io)),
       mayStepsBeEdited: !isInstalling && isCustomStepDueOnHealthyHost(topology, observation),
       hasDrift: listDrift(observation).length > 0,
       edit: playbook.baseline?.edit,
