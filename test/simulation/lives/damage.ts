@@ -10,9 +10,9 @@ import {
 } from '../../../src/simulated/state/storage.ts'
 import { getSimulatedUcp } from '../../../src/simulated/state/ucp.ts'
 import { simulateContainerRestart } from '../../../src/simulated/faults/simulator.ts'
-import { getOsState } from '../../../src/os/bareHost.ts'
+import { createBareHost, getOsState } from '../../../src/os/bareHost.ts'
 import { listBackedUpData, REPOSITORY } from './judge/data.ts'
-import { backupsFolder, type Site } from './site.ts'
+import { backupsFolder, type Playbook, savePlaybook, type Site, withKey } from './site.ts'
 import { deleteVolume, rescheduleTask } from './volumes.ts'
 import * as simulated from '../../../src/simulated/faults/damage.ts'
 
@@ -32,6 +32,35 @@ const stopService = ({ simulation }: Site, host: string, unit: string): void =>
 function replaceDisk(site: Site, name: string): void {
   powerOff(site, name)
   simulated.replaceDisk(site.simulation, name)
+}
+
+/** Destroys a machine, and writes a new one at a new address into the playbook. An empty machine gets the old address. */
+function replaceBySuccessor(site: Site, host: string, successor: string): void {
+  const { simulation } = site
+  if (!site.playbook.hosts[host] || (successor !== host && simulation.hosts[successor])) return
+  const lastBytes = Object.keys(simulation.hosts).map(name =>
+    Number(getOsState(simulation, name).address.split('.')[3]),
+  )
+  const address = `198.51.100.${Math.max(100, ...lastBytes) + 1}`
+  replaceDisk(site, host)
+  simulation.hosts[successor] = createBareHost(successor, address)
+  const rewrite = (playbook: Playbook): Playbook => {
+    const renamed = JSON.stringify(playbook).replaceAll(new RegExp(`\\b${host}\\b`, 'g'), successor)
+    return withKey(JSON.parse(renamed) as Playbook, `hosts.${successor}.address`, address)
+  }
+  site.acceptedPlaybook = rewrite(site.acceptedPlaybook)
+  savePlaybook(site, rewrite(site.playbook))
+}
+
+/** Lists a replaced host under `hosts` again if a later edit names it. */
+export function listNamedHostsAgain(site: Site, edit: string): void {
+  for (const host of edit.split(/\W+/).filter(word => site.simulation.hosts[word])) {
+    // A host that was taken out of the playbook in another way stays out.
+    if (site.playbook.hosts[host] ?? site.acceptedPlaybook.hosts[host]) continue
+    const entry = { address: getOsState(site.simulation, host).address }
+    savePlaybook(site, withKey(site.playbook, `hosts.${host}`, entry))
+    site.acceptedPlaybook = withKey(site.acceptedPlaybook, `hosts.${host}`, entry)
+  }
 }
 
 function changeStore(
@@ -66,6 +95,7 @@ export const hostDamage: { readonly [event: string]: Damage } = {
     powerOn(site, host)
   },
   'replace-disk': replaceDisk,
+  successor: replaceBySuccessor,
   stop: stopService,
   'delete-volume': deleteVolume,
   reschedule: rescheduleTask,

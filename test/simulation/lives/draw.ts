@@ -23,6 +23,8 @@ export function drawEvent(site: Site, random: () => number): string {
   const member = replica ?? (playbook.registry && pick(playbook.registry.hosts))
   const outage = pick(outages) as string | undefined
   const hasEngines = playbook.ucp ?? playbook.swarm
+  const newName = [6, 7, 8, 9].map(n => host.replace(/\d+$/, String(n))).find(name => !simulation.hosts[name])
+  const hasMembers = hasEngines ?? playbook.registry ?? playbook.services
   // Each choice has a weight, a condition under which it can happen, and its event.
   const choices: readonly (readonly [number, unknown, string])[] = [
     [16, true, 'follow-advice'],
@@ -45,6 +47,8 @@ export function drawEvent(site: Site, random: () => number): string {
     [12, outage, outage === 'storage' ? 'repair-storage' : `power-on ${outage ?? ''}`],
     [2, true, `reboot ${host}`],
     [4, true, `replace-disk ${host}`],
+    [2, hasMembers && newName, `successor ${host} ${newName ?? ''}`],
+    [1, hasMembers, `successor ${host} ${host}`],
     [5, units.length, `stop ${host} ${pick(units)}`],
     [2, files.length, `delete-file ${host} ${pick(files)}`],
     [3, replica, `stop-replica ${replica ?? ''}`],

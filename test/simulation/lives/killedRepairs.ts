@@ -33,6 +33,7 @@ const replaceDisks = (hosts: string): string[] => hosts.split(' ').map(host => `
 const losses = {
   replicas: replaceDisks('d2 d3'),
   manager: replaceDisks('m1'),
+  successors: ['successor m1 m6', 'successor d2 d6'],
   total: replaceDisks('m1 m2 m3 d1 d2 w1 w2 lb1'),
 }
 

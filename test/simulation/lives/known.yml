@@ -1290,3 +1290,21 @@ the hosts that a repair builds get the last copy of the record:
 a resume keeps the constraints of a node's outage:
   - 'swarm-ha: set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.27"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}; set swarm.workers ["w1"]; set swarm.nodes.w1.availability "drain"; own-steps 3; apply --prune; delete-file m2 /etc/app/release; next-run controller-lost 5 0; apply'
   - status RB1254; resume 0; never resume stack.deploy
+a successor gets its volume while a manager is away:
+  - 'volumes: successor w1 w6; power-off m2; repair'
+  - restore --volume 0 swarm.join@w6 volume.restore@w6:store_orders
+a service's stopped member starts before a successor is added:
+  - 'database: successor w3 w3; stop w1 chrony'
+  - replace 0; converge 0 service.add@w3:chrony
+two successors join the healthy survivor of a service:
+  - 'database: successor w3 w6; successor w1 w7'
+  - converge 0 service.add@w6:chrony service.add@w7:chrony
+a successor with another CA stays out of the balancer:
+  - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; successor m3 m6'
+  - converge 0 ucp.join@m6; never converge 15
+a balancer that is still under hosts is stopped when it returns:
+  - 'registry-ha: power-off lb2; set loadBalancer.hosts ["lb1","lb3"]; repair'
+  - converge 0 loadBalancer.address@lb3; stopReturned 0
+a volume leaves a dead node that is still under hosts:
+  - 'volumes: power-off w1; set swarm.workers ["w2","w3"]; set stacks.store.variables.ORDERS_ON "node.hostname == w3"; repair'
+  - restore 0 volume.restore@w3:store_orders

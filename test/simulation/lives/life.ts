@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { exits } from '../../../src/adapters/terminal/exit.ts'
 import { getRecordPath } from '../../../src/diagnosis/record.ts'
 import { type Beginning, saveIfShared } from './beginnings.ts'
-import { endOutages, hostDamage, listOutages, siteDamage } from './damage.ts'
+import { endOutages, hostDamage, listNamedHostsAgain, listOutages, siteDamage } from './damage.ts'
 import { setAdminPassword } from './judge/byHand.ts'
 import { judgeEnd, judgeWellCluster } from './judge/checkpoints.ts'
 import { forgetUploadsLostTo } from './judge/copies.ts'
@@ -120,6 +120,7 @@ export async function playEvent(terminal: Terminal, event: string): Promise<void
   const { site, witness, story } = terminal
   const [name = '', first = ''] = event.split(' ')
   story.push({ line: `event ${event}` })
+  if (name === 'set' || name === 'restore') listNamedHostsAgain(site, event)
   noteOrderedRestores(site, `runbook ${event}`, true)
   if (name === 'follow-advice') await attend(terminal)
   else if (['apply', 'backup', 'collect', 'recover', 'repair', 'reset', 'restore'].includes(name))
@@ -153,6 +154,7 @@ function changeSite(terminal: Terminal, event: string): readonly string[] {
     const damage = hostDamage[name] ?? siteDamage[name]
     if (damage === undefined) throw new Error(`there is no event '${event}'`)
     forgetUploadsLostTo(site, () => damage(site, first, rest.join(' ')))
+    if (name === 'successor') return [first, ...rest]
     if (name in hostDamage) return [first]
     return name.includes('storage') ? listStorageHosts(site.playbook) : Object.keys(site.simulation.hosts)
   }

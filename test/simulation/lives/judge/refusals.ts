@@ -31,6 +31,7 @@ import {
   type Site,
   withKey,
 } from '../site.ts'
+import { listNamedHostsAgain } from '../damage.ts'
 
 /** The only refusals that an edit may meet. The playbook and the disks decide; all other edits must be carried out. */
 interface PermittedRefusal {
@@ -286,6 +287,7 @@ export function isRefusalPermitted(site: Site, code: string): boolean {
 export function answerPermittedRefusal(site: Site, codes: readonly string[]): string | undefined {
   const refusal = codes.flatMap(code => listPermitted(site, code)).find(({ edits }) => edits.length > 0)
   for (const [key, value] of refusal?.edits ?? []) {
+    listNamedHostsAgain(site, JSON.stringify(value))
     savePlaybook(site, withKey(site.playbook, key, value))
     site.acceptedPlaybook = withKey(site.acceptedPlaybook, key, value)
   }
