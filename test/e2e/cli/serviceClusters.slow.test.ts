@@ -328,8 +328,8 @@ describe('members', () => {
     edit(writePlaybook(VOTING, REPLACED, REPLACED))
     getOsState(simulation, 'n4').archive['db-server'] = { version: '1.0', unit: 'db' }
     expect(await type('apply --yes', 12)).toContain('RB1430')
-    expect(await type('status', 18)).toContain('next: runbook apply site.yml --prune')
-    await type('apply --yes --prune', 0)
+    expect(await type('status', 18)).toContain('next: runbook repair site.yml')
+    await type('repair --yes --give-up n3', 0)
     expect(events).toEqual(['remove@n1', 'add@n4', 'restart@n4'])
   })
 
