@@ -173,7 +173,9 @@ const permittedRefusals: { readonly [reason: string]: PermittedRefusal } = {
       const holders = current.length > 0 ? current : managing
       const { swarm } = site.playbook
       if (holders.length === 0 || holders.some(host => listed.includes(host))) return false
-      const managers = addKeepingOdd(listed, holders, 'm')
+      const all = addKeepingOdd(listed, holders, 'm')
+      // With a successor among them, no machine may be left to make the number odd.
+      const managers = all.every(host => site.simulation.hosts[host]) ? all : addKeepingOdd([], holders, 'm')
       return swarm
         ? {
             'swarm.managers': managers,
