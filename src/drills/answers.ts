@@ -70,7 +70,9 @@ export function buildSimulatedOperatorAnswers(drill: Drill): Answers {
       .filter(phase => needsHumanAnswer(phase, 'rehearse'))
       .map(phase => {
         const answer =
-          phase.kind === 'manual' ? mapValues(phase.expect, type => placeholderValues[type]) : true
+          phase.kind === 'manual'
+            ? { ...mapValues(phase.expect, type => placeholderValues[type]), ...phase.passesWith }
+            : true
         return [phase.id, { by: 'the plan', answer, afterSeconds: phase.plannedSeconds ?? 60 }]
       }),
   )

@@ -110,6 +110,8 @@ export type Phase = PhaseHead &
         readonly prompt: string
         readonly assignee?: string
         readonly expect: { readonly [name: string]: AnswerType }
+        /** The values that fields of the answer must have. */
+        readonly passesWith?: { readonly [name: string]: number | boolean }
       }
   )
 

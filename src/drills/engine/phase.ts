@@ -75,6 +75,14 @@ export async function runPhase(phase: Phase, context: PhaseContext): Promise<voi
     case 'manual': {
       const { by, answer } = await waitForAnswer(phase, context)
       record({ kind: 'manual', phase: phase.id, by, answer })
+      for (const [name, wanted] of Object.entries(phase.passesWith ?? {})) {
+        const given = isObject(answer) ? answer[name] : undefined
+        if (given !== wanted)
+          throw new PhaseEnd(
+            'failed',
+            `'${name}' should be ${wanted}, and ${by} answered ${JSON.stringify(given)}`,
+          )
+      }
       return
     }
   }

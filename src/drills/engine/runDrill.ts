@@ -177,14 +177,19 @@ async function requireRestorableBackups(context: PhaseContext, phase?: Phase): P
   for (const result of results) requireGuard('backup-restorable', result, context)
 }
 
+/** Time for the test clients to get going. Their run of successes comes on top. */
+const FIRST_SUCCESS_SECONDS = 120
+
 /** Checks the drill's preconditions (`guards.require` in the drill file). @throws PhaseEnd if one does not hold */
 async function checkPreconditions(context: PhaseContext, recorder: DrillRecorder): Promise<void> {
   const { setup, monitor, signal } = context
   const { drill, runtime } = setup
   await monitor.refresh()
+  const { everySeconds, goodRun } = drill.canaries
+  const waitSeconds = FIRST_SUCCESS_SECONDS + goodRun * Math.max(0, ...Object.values(everySeconds))
   let isGood: boolean | undefined
   const servicesAreGood = async (): Promise<boolean> =>
-    (isGood ??= await pollUntil(() => monitor.servicesAreGood(), 120, runtime, signal))
+    (isGood ??= await pollUntil(() => monitor.servicesAreGood(), waitSeconds, runtime, signal))
   const checkGuard = async (guard: Drill['require'][number]): Promise<GuardResult> => {
     switch (guard) {
       case 'canaries-good':

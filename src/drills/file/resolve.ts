@@ -1,8 +1,9 @@
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import type { Code } from '../../findings/registry.ts'
-import { getOwn } from '../../plan/collections.ts'
+import { getOwn, mapValues } from '../../plan/collections.ts'
 import {
   type AbortRule,
+  type AnswerType,
   type Drill,
   drillServices,
   type FaultSpec,
@@ -340,8 +341,16 @@ function resolvePhase(
     kind: 'manual',
     prompt: entry.manual?.prompt ?? '',
     ...(entry.manual?.assignee !== undefined && { assignee: entry.manual.assignee }),
-    expect: entry.manual?.expect ?? {},
+    ...resolveExpectedAnswer(entry.manual?.expect ?? {}),
   }
+}
+
+function resolveExpectedAnswer(fields: { readonly [name: string]: string | number | boolean }) {
+  const expect = mapValues(fields, field => (typeof field === 'string' ? field : typeof field) as AnswerType)
+  const values = Object.entries(fields).filter(
+    (entry): entry is [string, number | boolean] => typeof entry[1] !== 'string',
+  )
+  return { expect, ...(values.length > 0 && { passesWith: Object.fromEntries(values) }) }
 }
 
 const defaultPhaseTitles: { readonly [kind in keyof PhaseFile]-?: string } = {

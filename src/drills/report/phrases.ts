@@ -3,7 +3,7 @@ import { formatDuration } from '../../views/layout.ts'
 
 export function formatSeconds(seconds: number | null | undefined): string {
   if (seconds === null || seconds === undefined) return 'not known'
-  return seconds < 1 ? `${seconds} s` : formatDuration(seconds)
+  return seconds < 1 ? `${Number(seconds.toFixed(3))} s` : formatDuration(seconds)
 }
 
 export function formatGuardResult(ok: boolean | null): string {

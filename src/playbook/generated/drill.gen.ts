@@ -463,10 +463,10 @@ export interface Phase {
      */
     assignee?: string
     /**
-     * Fields of the answer, by name, with their types.
+     * Fields of the answer, by name. Each has its type, or the number or boolean without which the phase fails.
      */
     expect?: {
-      [k: string]: 'integer' | 'number' | 'string' | 'boolean'
+      [k: string]: string | number | boolean
     }
   }
 }

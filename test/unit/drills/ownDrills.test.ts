@@ -131,3 +131,17 @@ it('counts a manager that is cut off from the others as down', async () => {
     detail: 'fewer than 3 of swarm raft are up for 5 s',
   })
 })
+
+it('waits for slow test clients before the fault', async () => {
+  const file = writeDrill('canaries: { pull: 90s, push: 120s }', '\n  - verify: {}')
+  expect((await rehearse(file)).events.at(-1)).toMatchObject({ outcome: 'done' })
+})
+
+it.each([
+  [0, { outcome: 'done' }],
+  [12, { outcome: 'failed', detail: "'failed' should be 0, and ann answered 12" }],
+])('judges a manual phase in which %i tests have failed', async (failed, ending) => {
+  const file = writeDrill('', '\n  - manual: { prompt: Test, expect: { passed: integer, failed: 0 } }')
+  const answers = new Map([['manual', { by: 'ann', answer: { passed: 3, failed } }]])
+  expect((await rehearse(file, undefined, undefined, { answers })).events.at(-1)).toMatchObject(ending)
+})

@@ -10,6 +10,7 @@ import { createBareSimulation } from '../../../src/os/bareHost.ts'
 import type { Event } from '../../../src/run/event.ts'
 import { io } from './onSimulator.ts'
 import { createTempFolder } from '../../support/tempFolder.ts'
+import { formatSeconds } from '../../../src/drills/report/phrases.ts'
 
 const folder = createTempFolder()
 const { drill, identity, playbook } = await loadValidDrill('lb-loss.yml', io)
@@ -50,4 +51,8 @@ it('does not take a host that gives no answer after a rehearsal for free of faul
   expect(await listFaultsRemainingAfterAutoUndo(createSimulatedRuntime(playbook, simulation))).toEqual([
     'm1: unknown, since the host does not answer',
   ])
+})
+
+it('rounds a fraction of a second', () => {
+  expect(formatSeconds(0.8719999999999963)).toBe('0.872 s')
 })
