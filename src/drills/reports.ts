@@ -10,6 +10,8 @@ import { renderDrillCsv, renderDrillJunit, renderDrillSummary } from './report/f
 import { renderDrillHtml } from './report/html.ts'
 import { renderDrillMarkdown } from './report/markdown.ts'
 import { buildDrillReport, type DrillReport } from './report/report.ts'
+import { MAX_TREND_RUNS } from './report/trend.ts'
+import { CommandError } from '../adapters/terminal/exit.ts'
 
 const reportFormats = {
   json: [
@@ -24,25 +26,50 @@ const reportFormats = {
 } as const satisfies { readonly [format: string]: readonly [fileName: string, render: ReportRenderer] }
 export type ReportFormat = keyof typeof reportFormats
 
-type ReportRenderer = (report: DrillReport, events: readonly Event[]) => string
+type ReportRenderer = (
+  report: DrillReport,
+  events: readonly Event[],
+  earlier: readonly DrillReport[],
+) => string
 
 /** Wraps a renderer so that invisible characters in names from the drill file are shown as escapes. */
 function withVisibleCharacters(render: ReportRenderer): ReportRenderer {
-  return (report, events) => render(escapeStringsDeep(report), escapeStringsDeep(events))
+  return (report, events, earlier) => render(escapeStringsDeep(report), escapeStringsDeep(events), earlier)
 }
 
 /** Builds the report of a saved drill, with a reference to the previous run of the same drill. */
 export function buildSavedDrillReport({ at: location, record, journal }: SavedDrill): DrillReport {
   const journalSha256 = sha256Hex(readFileSync(location.journal).subarray(0, journal.bytes))
-  const earlierIds = listDrillIds(dirname(location.folder)).filter(
-    id => id < location.id && parseDrillName(id) === parseDrillName(location.id),
-  )
   const { note: warning } = journal
   return buildDrillReport(
     { ...record, journal: journalSha256, ...(warning !== undefined && { note: warning }) },
     journal.events,
-    earlierIds.at(-1),
+    listEarlierIds(location).at(-1),
   )
+}
+
+function listEarlierIds({ id, folder }: DrillFolder): readonly string[] {
+  return listDrillIds(dirname(folder)).filter(
+    other => other < id && parseDrillName(other) === parseDrillName(id),
+  )
+}
+
+/** Reports the last runs of the same drill, in the same mode and on the same cluster, oldest first. */
+function buildEarlierReports({ at, record }: SavedDrill): readonly DrillReport[] {
+  const reports: DrillReport[] = []
+  for (const id of listEarlierIds(at).toReversed()) {
+    if (reports.length === MAX_TREND_RUNS - 1) break
+    try {
+      const earlier = readSavedDrill(dirname(at.folder), id)
+      const { drill, overview = record.overview } = earlier.record
+      if (drill.mode === record.drill.mode && overview?.cluster === record.overview?.cluster)
+        reports.unshift(buildSavedDrillReport(earlier))
+    } catch (error) {
+      // `drill history` names the runs that cannot be read.
+      if (!(error instanceof CommandError)) throw error
+    }
+  }
+  return reports
 }
 
 /** Extracts the drill's name from a run id of the form DATE-TIME-NAME-SUFFIX. */
@@ -52,7 +79,8 @@ function parseDrillName(id: string): string {
 
 export function renderSavedDrill(saved: SavedDrill, format: ReportFormat): string {
   const [, render] = reportFormats[format]
-  return render(buildSavedDrillReport(saved), saved.journal.events)
+  const earlier = format === 'html' ? buildEarlierReports(saved) : []
+  return render(buildSavedDrillReport(saved), saved.journal.events, earlier)
 }
 
 export function writeDrillReports(
@@ -61,8 +89,9 @@ export function writeDrillReports(
 ): { readonly location: string; readonly summary: string } {
   const saved = readSavedDrill(dirname(folder), id)
   const report = buildSavedDrillReport(saved)
+  const earlier = buildEarlierReports(saved)
   for (const [name, render] of Object.values(reportFormats))
-    writeFileSync(join(folder, name), render(report, saved.journal.events), { mode: 0o600 })
+    writeFileSync(join(folder, name), render(report, saved.journal.events, earlier), { mode: 0o600 })
   const [page] = reportFormats.html
   const others = Object.values(reportFormats).flatMap(([name]) => (name === page ? [] : name))
   const location = `${relative(io.cwd, join(folder, page))}\n  beside it: ${others.join(', ')}`

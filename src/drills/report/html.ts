@@ -5,10 +5,16 @@ import { describeDrillCircumstances, describeDrillResult, formatDrillHeadline } 
 import { type Block, buildDrillOutline, buildProvenanceTable, type Cell, type Section } from './outline.ts'
 import { escapeMarkup, renderHtmlTable, renderHtmlPage } from '../../views/markup.ts'
 import { BOTH_WIDTHS_STYLE, renderAtBothWidths } from '../../views/pictureSvg.ts'
+import { renderTrendChart } from './trend.ts'
 
 /** Renders a self-contained HTML page without scripts or external resources, styled for light, dark and print. */
-export function renderDrillHtml(report: DrillReport, events: readonly Event[]): string {
+export function renderDrillHtml(
+  report: DrillReport,
+  events: readonly Event[],
+  earlier: readonly DrillReport[] = [],
+): string {
   const charts = {
+    trend: (width: number) => renderTrendChart([...earlier, report], width),
     timeline: (width: number) => renderTimelineChart(report, width),
     canary: (width: number) => renderCanaryChart(report, events, width),
     quorum: (width: number) => renderQuorumChart(report, events, width),

@@ -19,7 +19,7 @@ export type Block = string | { readonly items: readonly string[] } | Table
 export interface Section {
   readonly title: string
   /** Chart above the blocks, in formats that can show one. */
-  readonly chart?: 'timeline' | 'canary' | 'quorum' | 'topology'
+  readonly chart?: 'trend' | 'timeline' | 'canary' | 'quorum' | 'topology'
   readonly blocks: readonly Block[]
 }
 
@@ -56,6 +56,7 @@ export function buildDrillOutline(report: DrillReport): readonly Section[] {
         : table(['objective', 'target', 'measured', ''], objectives),
     ),
     section('Figures', table(['', '', ''], buildMetricRows(report))),
+    { ...section('Trend'), chart: 'trend' },
     { ...section('Timeline', table(['', 'what', 'when'], moments)), chart: 'timeline' },
     { ...section('What clients saw'), chart: 'canary' },
     { ...section('Members that were up, and the quorum'), chart: 'quorum' },

@@ -11,6 +11,7 @@ import type { Event } from '../../../src/run/event.ts'
 import { io } from './onSimulator.ts'
 import { createTempFolder } from '../../support/tempFolder.ts'
 import { formatSeconds } from '../../../src/drills/report/phrases.ts'
+import { renderTrendChart } from '../../../src/drills/report/trend.ts'
 
 const folder = createTempFolder()
 const { drill, identity, playbook } = await loadValidDrill('lb-loss.yml', io)
@@ -55,4 +56,22 @@ it('does not take a host that gives no answer after a rehearsal for free of faul
 
 it('rounds a fraction of a second', () => {
   expect(formatSeconds(0.8719999999999963)).toBe('0.872 s')
+})
+
+it('charts each run against the objective, and gives a failed run no bar', () => {
+  const runs = (
+    [
+      [30, 'done'],
+      [120, 'done'],
+      [10, 'failed'],
+    ] as const
+  ).map(([seconds, outcome]) => ({
+    id: 'run',
+    startedAt: '2026-03-04',
+    outcome,
+    objectives: [{ objective: 'RTO pull', targetSeconds: 60, seconds, met: null }],
+  }))
+  const bars = [...renderTrendChart(runs, 600).matchAll(/<rect class="(\w+)".*?height="(\d+)"/g)]
+  expect(bars.map(([, tone, height]) => `${tone} ${height}`)).toEqual(['good 20', 'bad 80'])
+  expect(renderTrendChart(runs.slice(0, 1), 600)).toBe('')
 })
