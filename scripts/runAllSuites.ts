@@ -26,8 +26,6 @@ export interface Round {
 }
 
 const NIGHTS = 3
-/** Deals suites to the nights there and back, so that no night always gets the longest. */
-const DEALING = [0, 1, 2, 2, 1, 0]
 const DAY_MS = 86_400_000
 
 /** One lab for each lane. */
@@ -57,10 +55,12 @@ const sortLongestFirst = (suites: readonly Suite[]): readonly Suite[] =>
 /** Lists the suites of every night, and this night's third of those that rotate. @param night 0, 1 or 2 */
 function listNightSuites(suites: readonly Suite[], night: number): readonly Suite[] {
   const rotating = sortLongestFirst(suites.filter(({ tier }) => tier === 'rotation' || tier === 'release'))
-  return [
-    ...suites.filter(({ tier }) => tier === 'night'),
-    ...rotating.filter((_, i) => DEALING[i % DEALING.length] === night),
-  ]
+  const nights = Array.from({ length: NIGHTS }, () => suites.filter(({ tier }) => tier === 'night'))
+  // Each goes to the night that is the shortest so far. A suite that runs alone takes both lanes.
+  const weigh = (dealt: readonly Suite[]): number =>
+    dealt.reduce((sum, { minutes, runsAlone }) => sum + minutes * (runsAlone ? 2 : 1), 0)
+  for (const suite of rotating) nights.toSorted((a, b) => weigh(a) - weigh(b))[0]?.push(suite)
+  return nights[night] ?? []
 }
 
 function listNamedSuites(suites: readonly Suite[], name: string, nowMs: number): readonly Suite[] {
