@@ -14,6 +14,7 @@ import {
   emptyLeaseState,
 } from './lease.ts'
 import type { Simulation, SimulatedHost, Simulator, MutableJson, PendingCommand } from './simulation.ts'
+import { viewFromHost } from './islands.ts'
 
 export interface SimulatorOptions {
   /** Called with every command that reaches a simulated host, for tests. */
@@ -40,8 +41,9 @@ export const PROBE_TIMEOUT_RESULT = unknownResult('the question was not answered
 
 function createCommandRunner(simulation: Simulation, simulators: readonly Simulator[], clock: VirtualClock) {
   const simulateCommand = (line: CommandLine, name: HostName): Exit | PendingCommand | undefined => {
+    const view = viewFromHost(simulation, name)
     for (const simulator of simulators) {
-      const answer = simulator(line, name, simulation, inner => simulateCommand(inner, name))
+      const answer = simulator(line, name, view, inner => simulateCommand(inner, name))
       if (answer !== undefined) return answer
     }
     return undefined
@@ -60,13 +62,14 @@ function createCommandRunner(simulation: Simulation, simulators: readonly Simula
         simulation.clockMs = clock.now()
         return action()
       })
-    if (answer.tookMs <= timeoutMs) return afterDelay(answer.tookMs, () => answer.finish(simulation))
+    if (answer.tookMs <= timeoutMs)
+      return afterDelay(answer.tookMs, () => answer.finish(viewFromHost(simulation, name)))
     if (answer.stop)
       return afterDelay(timeoutMs, () => {
-        answer.stop?.(simulation)
+        answer.stop?.(viewFromHost(simulation, name))
         return TIMEOUT_RESULT
       })
-    if (answer.goesOn) void afterDelay(answer.tookMs, () => answer.finish(simulation))
+    if (answer.goesOn) void afterDelay(answer.tookMs, () => answer.finish(viewFromHost(simulation, name)))
     return clock.sleep(timeoutMs).then(() => TIMEOUT_RESULT)
   }
 }

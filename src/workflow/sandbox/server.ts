@@ -32,6 +32,7 @@ import {
 import { addRows, listRows } from './dataClient.ts'
 import { requestImage } from './registryClient.ts'
 import { getMachineKey, readState, type SandboxHosts, writeState } from './state.ts'
+import { viewFromHost } from '../../simulator/islands.ts'
 
 /** Simulated seconds per real second, at most. */
 const SPEED_FACTOR = 400
@@ -148,19 +149,18 @@ function createHandlers(
   let commandSimulator = simulateCommands()
 
   /** Simulates every command, and lets it die with its machine. */
-  const simulator: Simulator = (line, host, _, within) => {
+  const simulator: Simulator = (line, host, view, within) => {
     const outages = outageCounts.get(host)
-    let answer = commandSimulator(line, host, simulation)
-    for (const productSimulator of productSimulators)
-      answer ??= productSimulator(line, host, simulation, within)
+    let answer = commandSimulator(line, host, view)
+    for (const productSimulator of productSimulators) answer ??= productSimulator(line, host, view, within)
     if (answer === undefined || !('finish' in answer)) return answer
     const { finish, stop } = answer
     return {
       ...answer,
       finish() {
         onCall()
-        if (outageCounts.get(host) === outages) return finish(simulation)
-        stop?.(simulation)
+        if (outageCounts.get(host) === outages) return finish(view)
+        stop?.(view)
         return { code: undefined, stdout: '', stderr: 'the host went down' }
       },
     }
@@ -209,11 +209,11 @@ function createHandlers(
       change(() => breakPart(hosts, part, names), SETTLE_MS),
     repair: (names: readonly string[]) => change(() => endSimulatedOutages(hosts, names), SETTLE_MS),
     request: ({ verb, image }: { verb: 'push' | 'pull'; image: string }) =>
-      change(() => requestImage(folder, hosts, verb, image)),
+      change(() => requestImage(folder, { ...hosts, simulation: viewFromHost(simulation) }, verb, image)),
     data: ({ volume, rows }: { volume: string; rows: readonly string[] }) =>
       change(() => {
-        addRows(simulation, volume, rows)
-        return listRows(simulation, volume)
+        addRows(viewFromHost(simulation), volume, rows)
+        return listRows(viewFromHost(simulation), volume)
       }),
     save,
     /** Saves the state and removes the socket, on which the server ends. */
