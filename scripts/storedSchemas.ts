@@ -234,6 +234,7 @@ export const storedSchemas: Properties = {
   ),
   damage: object({ files: mapOf(text) }),
   trials: object({ parts: trials }),
+  lastRestore: object({ set: word, at: text, seconds: number, into: word }),
   backupRecord,
   repositoryHealth: object({
     ...{ revision: number, checkedAtMs: number, damageFoundBy: text },

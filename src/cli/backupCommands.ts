@@ -54,6 +54,7 @@ export const restoreCommand = defineCommand({
   positionals: { file: { describe: 'The playbook' } },
   flags: [
     'set',
+    'from',
     'volume',
     'to',
     'path',
@@ -69,6 +70,9 @@ export const restoreCommand = defineCommand({
       preferred: 'backup',
       describe:
         'Name of the backup; by default the newest complete one that has the wanted data neither marked nor damaged. If only marked or damaged sets follow it, a whole restore takes each volume from the newest that has it sound. --set NAME=VALUE overrides a variable',
+    },
+    from: {
+      describe: 'The playbook of another environment, whose set is restored. Its hosts are not contacted',
     },
     to: {
       describe:

@@ -25,7 +25,7 @@ export const drillCommand = defineCommand({
       description:
         'Run a drill and write its report. Exits with 18 if the drill missed an objective or ended early',
       positionals: drillFile,
-      flags: ['mode', 'answers', 'yes', 'json', 'drills-dir', 'lock-timeout', 'set'],
+      flags: ['mode', 'answers', 'yes', 'keep-copy', 'json', 'drills-dir', 'lock-timeout', 'set'],
       requiredArguments: 'a drill',
       load: async () => (await import('./commands/drill.ts')).drillRun,
     }),

@@ -142,7 +142,9 @@ export const flags = {
   workers: stringFlag('The workers: their addresses, or a number'),
   replicas: stringFlag('The registry replicas: their addresses, or a number'),
   balancers: stringFlag('The load balancers: their addresses, or a number'),
-  hosts: stringFlag('The servers for your own steps: their addresses, or a number'),
+  hosts: stringFlag(
+    'The servers for your own steps: their addresses, or a number. For a drill: the spare hosts',
+  ),
   'virtual-ip': stringFlag('The address that several load balancers share'),
   nfs: stringFlag('The NFS export that several replicas share: HOST:/PATH or nfs://HOST/PATH'),
   domain: stringFlag("The DNS domain for the cluster's public names"),
@@ -236,6 +238,7 @@ export const flags = {
   listen: numberFlag('Serve the page on 127.0.0.1 at this port'),
   wait: booleanFlag('Wait until the change has finished, and exit with its exit code'),
   keep: stringFlag('Create the simulated cluster in this folder and keep it, as a sandbox'),
+  'keep-copy': booleanFlag('Leave the restored copy on the spare hosts, until the next drill'),
   bare: booleanFlag('Leave the hosts empty, instead of building what the playbook declares'),
 } as const
 

@@ -44,6 +44,10 @@ export function isBackupOf(
   return getSwarmOrigin(set) === getSwarmOrigin(cluster)
 }
 
+/** True for the cluster's own set, and for one of the original whose copy it is to become. */
+export const mayRestore = (topology: Topology, set: BackupSet): boolean =>
+  set.cluster === (topology.original ?? topology).name
+
 function isFromPlaybookHosts({ registry, storage, hosts }: Topology, set: BackupSet): boolean {
   const { addresses, swarm } = set
   if (addresses) return Object.values(hosts).some(({ address }) => addresses.includes(address))

@@ -117,6 +117,7 @@ export const RECORD_RULES = {
   facts: 'omit',
   steps: 'omit',
   absent: 'omit',
+  copy: 'omit',
   accept: 'omit',
   support: 'omit',
 } as const satisfies RulesFor<Playbook>

@@ -3,28 +3,38 @@ import type { Io } from '../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../adapters/terminal/seconds.ts'
 import { getClusterSpec } from '../compile/clusterSpec.ts'
 import { compilePlan } from '../compile/compile.ts'
-import { usedHosts } from '../compile/usedHosts.ts'
+import { lockableHosts, usedHosts } from '../compile/usedHosts.ts'
 import { findPossiblyWipedRegistry } from '../diagnosis/loss.ts'
 import { means } from '../findings/finding.ts'
 import type { Drill } from '../plan/drill.ts'
 import type { Facts } from '../plan/fact.ts'
 import { computeQuorumMargins } from '../plan/quorum.ts'
-import type { HostName } from '../plan/step.ts'
+import type { HostName, Plan } from '../plan/step.ts'
 import { products } from '../procedures/catalog/products.ts'
 import { recipes } from '../procedures/recover/recipes.ts'
 import { getSwarmField } from '../products/docker/engineState.ts'
 import type { DrillOutcome } from '../run/drillEvent.ts'
 import { wrapSessionsWithLockCheck } from '../run/lease.ts'
-import { lockHosts, unlockHosts } from '../workflow/runs/lock.ts'
+import { listLocksInSnapshot, lockHosts, unlockHosts } from '../workflow/runs/lock.ts'
 import { indexFactDefinitions } from '../workflow/observe/connect.ts'
 import { type Connection, disconnectAfter } from '../workflow/observe/hostSessions.ts'
 import { recordImageLossBeforeRun } from '../workflow/observe/knownLoss.ts'
-import { readHosts, requireNoErrorFindings } from '../workflow/observe/readHosts.ts'
+import { readHosts, requireNoErrorFindings, requireReachable } from '../workflow/observe/readHosts.ts'
 import { compareRegistryWithBackup } from '../workflow/backups/compare.ts'
 import { type DrillContext, PhaseEnd } from './engine/context.ts'
 import { doesDrillUseBackups, type ValidDrill } from './load.ts'
 import { forecastLosses, judgeLoss } from './losses.ts'
 import { type DrillSegment, runDrillSegment } from './runSegment.ts'
+import { productsToGuardSpareHosts } from '../procedures/copy/spareHosts.ts'
+import type { ValidPlaybook } from '../workflow/observe/load.ts'
+import { planForEmptyHosts } from '../workflow/observe/observation.ts'
+import { warnOfBarredRegistries } from '../procedures/copy/restore.ts'
+
+interface LiveSegment extends DrillSegment {
+  readonly lockTimeout?: string
+  /** Called once all hosts are locked. May throw CommandError to prevent the drill from starting. */
+  readonly onHeld: () => void
+}
 
 /** Interval for renewing the host locks. Well below the time after which a lock counts as abandoned. */
 const HEARTBEAT_MS = 20_000
@@ -82,15 +92,9 @@ function createBackupChecks(
  * Runs a drill on real hosts, which stay locked for its whole duration, even while a fault makes one unreachable.
  * @throws CommandError if a host is locked by another run, or is unreachable at the start
  */
-export async function runDrillWithLocks(
-  job: DrillSegment & {
-    readonly lockTimeout?: string
-    /** Called once all hosts are locked. May throw CommandError to prevent the drill from starting. */
-    readonly onHeld: () => void
-  },
-  io: Io,
-): Promise<DrillOutcome> {
-  const { playbook, drill } = job.validDrill
+export async function runDrillWithLocks(job: LiveSegment, io: Io): Promise<DrillOutcome> {
+  const { playbook, drill, spare } = job.validDrill
+  if (spare) return runOnSpareHosts(job, spare, io)
   const isFirstStart = job.past.length === 0
   const mayRestore = doesDrillUseBackups(drill) || forecastLosses(drill, playbook.topology).length > 0
   const backupSpec = mayRestore ? playbook.topology.backup : undefined
@@ -131,45 +135,78 @@ export async function runDrillWithLocks(
     const plan = compilePlan(playbook.topology, playbook.digest, products, observation.facts)
     const allVoters = computeQuorumMargins(plan.quorums, observation.facts)
     const scope = usedHosts(playbook.topology).filter(host => !unreachable.includes(host))
-    const lock = await lockHosts(scope, plan, sessions, {
-      run: job.id,
-      drill: true,
-      continues: [job.id],
-      lockTimeoutSeconds: parseDurationFlag(job.lockTimeout ?? '0s', '--lock-timeout'),
-      io,
-    })
-    const lockLost = new AbortController()
-    const heartbeat = setInterval(() => {
-      lock.lease.beat().then(
-        host => {
-          if (host === undefined) return
-          io.err(`the drill stops, because another run has taken over the lock on host ${host}\n`)
-          lockLost.abort()
-        },
-        () => undefined,
-      )
-    }, HEARTBEAT_MS)
-    heartbeat.unref()
-    let exitName: ExitName = 'bug'
-    try {
-      job.onHeld()
-      const signal = AbortSignal.any([job.signal, lockLost.signal])
-      const backupChecks = createBackupChecks(job, observation.facts, { runtime, sessions })
-      const outcome = await runDrillSegment(
-        { ...job, ...backupChecks, signal, allVoters, continued: lock.lease.continued },
-        runtime,
-        wrapSessionsWithLockCheck(sessions, lock.lease),
-      )
-      exitName = outcome === 'done' ? 'ok' : 'failed'
-      return outcome
-    } catch (error) {
-      if (error instanceof CommandError) exitName = error.exit
-      throw error
-    } finally {
-      clearInterval(heartbeat)
-      await unlockHosts(lock, 'released', `drill ${drill.name}: ${exitName}`, io)
-    }
+    const backupChecks = createBackupChecks(job, observation.facts, { runtime, sessions })
+    return await lockAndRunSegment({ ...job, ...backupChecks, allVoters }, scope, plan, { runtime, sessions })
   } finally {
     await sessions.closeAll()
+  }
+}
+
+/** Locks only hosts that have passed the guards. An earlier drill's lock is taken over, unless that drill still runs. */
+async function runOnSpareHosts(job: LiveSegment, spare: ValidPlaybook, io: Io): Promise<DrillOutcome> {
+  const { topology, digest } = spare
+  const installation = planForEmptyHosts(topology, digest, products)
+  const alsoNeeded = [topology.backup, installation.plan.steps, installation.refs]
+  const hostsRead = await readHosts(spare, productsToGuardSpareHosts, 'change', io, {
+    purpose: 'restore',
+    alsoNeeded,
+  })
+  return disconnectAfter(hostsRead, async ({ observation, ...connection }) => {
+    requireReachable(observation)
+    requireNoErrorFindings(observation)
+    for (const { code, message, help } of warnOfBarredRegistries(topology, observation.facts))
+      io.err(`warning[${code}] ${message}\n  = help: ${help}\n`)
+    const holders = listLocksInSnapshot(observation.before).flatMap(({ holder }) => holder ?? [])
+    const earlierDrills = holders
+      .filter(({ drill, name }) => drill && name === topology.name)
+      .map(({ run }) => run)
+    return lockAndRunSegment(job, lockableHosts(topology), observation.plan, connection, earlierDrills)
+  })
+}
+
+async function lockAndRunSegment(
+  job: LiveSegment,
+  scope: readonly HostName[],
+  plan: Plan,
+  { runtime, sessions }: Connection,
+  continues: readonly string[] = [],
+): Promise<DrillOutcome> {
+  const { io, validDrill } = job
+  const lock = await lockHosts(scope, plan, sessions, {
+    run: job.id,
+    drill: true,
+    continues,
+    lockTimeoutSeconds: parseDurationFlag(job.lockTimeout ?? '0s', '--lock-timeout'),
+    io,
+  })
+  const lockLost = new AbortController()
+  const heartbeat = setInterval(() => {
+    lock.lease.beat().then(
+      host => {
+        if (host === undefined) return
+        io.err(`the drill stops, because another run has taken over the lock on host ${host}\n`)
+        lockLost.abort()
+      },
+      () => undefined,
+    )
+  }, HEARTBEAT_MS)
+  heartbeat.unref()
+  let exitName: ExitName = 'bug'
+  try {
+    job.onHeld()
+    const signal = AbortSignal.any([job.signal, lockLost.signal])
+    const outcome = await runDrillSegment(
+      { ...job, signal, continued: lock.lease.continued },
+      runtime,
+      wrapSessionsWithLockCheck(sessions, lock.lease),
+    )
+    exitName = outcome === 'done' ? 'ok' : 'failed'
+    return outcome
+  } catch (error) {
+    if (error instanceof CommandError) exitName = error.exit
+    throw error
+  } finally {
+    clearInterval(heartbeat)
+    await unlockHosts(lock, 'released', `drill ${validDrill.drill.name}: ${exitName}`, io)
   }
 }

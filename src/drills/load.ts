@@ -14,6 +14,10 @@ import { checkPlaybook, loadValidPlaybook, type ValidPlaybook } from '../workflo
 import { loadDrill } from './file/read.ts'
 import { resolveDrill } from './file/resolve.ts'
 import { SANDBOX_TITLE_PREFIX } from './report/phrases.ts'
+import { resolveSpareDrill } from './file/spare.ts'
+import { checkPlaybookIsDisposable } from '../procedures/copy/findings.ts'
+import { withOriginal } from '../workflow/backups/original.ts'
+import { requireNoErrorFindings } from '../workflow/observe/readHosts.ts'
 
 export interface ValidDrill {
   /** The path as given on the command line. */
@@ -22,6 +26,8 @@ export interface ValidDrill {
   readonly drill: Drill
   readonly identity: DrillIdentity
   readonly playbook: ValidPlaybook
+  /** The playbook of the spare hosts, with `playbook` as its original. */
+  readonly spare?: ValidPlaybook
 }
 
 /** Names of the recovery procedures that the `recover` and `failback` phases of a drill may run. */
@@ -30,7 +36,9 @@ export const recipeNames: readonly string[] = ['repair', 'apply', 'undo', ...rec
 export function doesDrillUseBackups({ phases }: Drill): boolean {
   return phases.some(
     phase =>
-      phase.kind === 'backup' || ('recipe' in phase && findRecipeByName(phase.recipe)?.restores === true),
+      phase.kind === 'backup' ||
+      phase.kind === 'restore' ||
+      ('recipe' in phase && findRecipeByName(phase.recipe)?.restores === true),
   )
 }
 
@@ -41,13 +49,17 @@ export async function checkDrill(
 ): Promise<readonly Diagnostic[]> {
   const { file, diagnostics, locateFindings } = loadDrill(path)
   if (file === undefined || hasErrors(diagnostics)) return diagnostics
-  const playbook = await checkPlaybook(
-    isAbsolute(file.cluster) ? file.cluster : join(dirname(path), file.cluster),
-    setValues,
+  const check = (name: string) =>
+    checkPlaybook(isAbsolute(name) ? name : join(dirname(path), name), setValues)
+  const playbook = await check(file.cluster)
+  const spare = file.spare && (await check(file.spare.playbook))
+  const errors = [...playbook.diagnostics, ...(spare?.diagnostics ?? [])].filter(
+    ({ severity }) => severity === 'error',
   )
-  if (playbook.topology === undefined)
-    return [...diagnostics, ...playbook.diagnostics.filter(({ severity }) => severity === 'error')]
-  const { drill, findings } = resolveDrill(file, playbook.topology, recipeNames)
+  if (playbook.topology === undefined || (spare && !spare.topology)) return [...diagnostics, ...errors]
+  const { drill, findings } = spare?.topology
+    ? resolveSpareDrill(file, spare.topology)
+    : resolveDrill(file, playbook.topology, recipeNames)
   const lacksBackups = doesDrillUseBackups(drill) && playbook.topology.backup === undefined
   const message = `the drill needs backups, but ${file.cluster} has no 'backup'`
   const more = lacksBackups
@@ -81,9 +93,14 @@ export async function loadValidDrill(file: string, io: Io, mode?: string): Promi
   const playbook = resolve(dirname(path), parsed.file.cluster)
   const validPlaybook = await loadValidPlaybook(playbook, io)
   rememberSetValues(path, file, validPlaybook.set)
-  const { drill, findings } = resolveDrill(parsed.file, validPlaybook.topology, recipeNames)
+  const spare =
+    parsed.file.spare && (await loadValidPlaybook(resolve(dirname(path), parsed.file.spare.playbook), io))
+  const { drill, findings } = spare
+    ? resolveSpareDrill(parsed.file, spare.topology)
+    : resolveDrill(parsed.file, validPlaybook.topology, recipeNames)
   printAndCheck([...parsed.diagnostics, ...parsed.locateFindings(findings)])
   if (doesDrillUseBackups(drill)) requireBackupSpec(validPlaybook)
+  if (spare) requireNoErrorFindings({ findings: checkPlaybookIsDisposable(spare.topology) })
   if (mode !== undefined && !drillModes.some(validMode => validMode === mode))
     throw new CommandError('usage', `'${mode}' is not a drill mode`, `one of ${drillModes.join(', ')}`)
   return {
@@ -97,6 +114,7 @@ export async function loadValidDrill(file: string, io: Io, mode?: string): Promi
     },
     identity: { file: parsed.digest ?? '', playbook: validPlaybook.digest },
     playbook: validPlaybook,
+    ...(spare && { spare: withOriginal(spare, validPlaybook, 'whole') }),
   }
 }
 
@@ -104,7 +122,7 @@ export async function loadValidDrill(file: string, io: Io, mode?: string): Promi
 export async function withLastAppliedPlaybook(original: ValidDrill, io: Io): Promise<ValidDrill> {
   const { mode, title } = original.drill
   const isSimulated = mode === 'rehearse' || mode === 'tabletop'
-  if (isSimulated) return original
+  if (isSimulated || original.spare) return original
   const lastApplied = await readPlaybookWithoutUnappliedEdits(original.playbook, io)
   const { file: drillFile } = loadDrill(original.path)
   const isPlaybookUnedited = lastApplied.topology === original.playbook.topology

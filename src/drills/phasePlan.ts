@@ -28,8 +28,13 @@ import { listActiveFaults, readHostFaults } from './engine/watch.ts'
 import { checkHealthyMembersStay } from '../procedures/catalog/healthyMembers.ts'
 import { verifyBackupForRestore } from '../workflow/backups/restoreSource.ts'
 import { checkQueriesAnswered } from '../diagnosis/unanswered.ts'
+import { CommandError } from '../adapters/terminal/exit.ts'
 
-function wrapStepsInPlan({ topology, digest }: ValidPlaybook, name: string, steps: readonly Step[]): Plan {
+export function wrapStepsInPlan(
+  { topology, digest }: ValidPlaybook,
+  name: string,
+  steps: readonly Step[],
+): Plan {
   return {
     format: 'runbook.plan/1',
     name: `${topology.name}: ${name}`,
@@ -96,7 +101,7 @@ export const verifyBackupOfDrill: typeof verifyBackupForRestore = async (backups
   return verifyBackupForRestore(backups, ownBackup, ...options)
 }
 
-function withEarlierBackup(
+export function withEarlierBackup(
   planned: PhasePlan,
   source: RestoreSource | undefined,
   drillId: string,
@@ -161,7 +166,7 @@ const STALE_STATE_TIMEOUT_MS = 120_000
 const RETRY_INTERVAL_MS = 5_000
 
 /** Reads the hosts and plans a drill phase. @throws Error if a host is unreachable or a safety rule refuses the plan */
-async function observeAndPlan(
+export async function observeAndPlan(
   { topology, digest }: ValidPlaybook,
   phase: Phase,
   subject: string,
@@ -187,8 +192,10 @@ async function observeAndPlan(
   const unanswered = checkQueriesAnswered(topology, observed, observed.unanswered ?? [])
   const errors = [...unanswered, ...observed.findings].filter(({ severity }) => severity === 'error')
   if (errors.length > 0)
-    throw new Error(
+    throw new CommandError(
+      'refused',
       `${subject} is refused: ${errors.map(finding => `${finding.code} ${finding.message}`).join('; ')}`,
+      errors[0]?.help,
     )
   return { plan: observed.plan, observed: { facts: observed.facts, refs: observed.refs }, faults: [] }
 }

@@ -25,6 +25,8 @@ import type { ValidDrill } from './load.ts'
 import { forecastLosses } from './losses.ts'
 import { buildPhasePlan, buildStagePlan, buildUndoFaultsPlan, openBackupsOfDrill } from './phasePlan.ts'
 import { findNextStage } from './repairStages.ts'
+import { createSparePhaseRunner } from './spare.ts'
+import { createBareSimulation } from '../os/bareHost.ts'
 
 /** Input for one uninterrupted stretch of a drill, from its start or resume point until it ends or stops. */
 export interface DrillSegment extends Pick<
@@ -51,7 +53,7 @@ export async function runDrillSegment(
   time: 'real' | 'simulated' = 'real',
 ): Promise<DrillOutcome> {
   const { validDrill, id, io, readPhasePlan, savePhasePlan } = job
-  const { drill, playbook, identity } = validDrill
+  const { drill, playbook, identity, spare } = validDrill
   const { from, url } = drill.canaries
   const attemptsByPhase = new Map<string, Set<string>>()
   const planStage = async (phase: Phase, lost: readonly HostName[], isFirstStage: boolean) => {
@@ -87,6 +89,11 @@ export async function runDrillSegment(
     urlCanary: url === undefined ? undefined : buildUrlCanary(url, from),
     clientCanary: buildClientCanary(playbook.topology, drill.canaries),
     quorums: listQuorumsToMonitor(playbook.topology),
+    ...(spare && {
+      canaries: undefined,
+      quorums: [],
+      runSparePhase: createSparePhaseRunner(job, spare, { runtime, sessions }),
+    }),
     width: MAX_PARALLEL_STEPS,
     watchSeconds: WATCH_SECONDS[time],
     maxSleepMs: MAX_SLEEP_MS[time],
@@ -122,7 +129,9 @@ export function createSimulatedRuntime(
 /** Installs the playbook on simulated hosts, and backs them up if the drill relies on an existing set. */
 export async function simulateClusterBeforeDrill({ playbook, drill }: ValidDrill): Promise<Simulation> {
   const { simulation } = await createSimulatedHosts(playbook, playbook)
-  const needsEarlierBackup = forecastLosses(drill, playbook.topology).some(({ backupPhase }) => !backupPhase)
+  const needsEarlierBackup =
+    drill.spare !== undefined ||
+    forecastLosses(drill, playbook.topology).some(({ backupPhase }) => !backupPhase)
   if (!needsEarlierBackup || !playbook.topology.backup) return simulation
   const runtime = createSimulatedRuntime(playbook, simulation)
   const sessions = openSessions(runtime.hosts, runtime.connect)
@@ -142,12 +151,19 @@ export async function simulateClusterBeforeDrill({ playbook, drill }: ValidDrill
   return simulation
 }
 
+/** Returns empty hosts that have nothing of the cluster but its backups. */
+function simulateSpareHosts({ topology }: ValidPlaybook, { clockMs, shared }: Simulation): Simulation {
+  const backups = Object.entries(shared).filter(([key]) => key === 'store' || key.startsWith('restic '))
+  return { ...createBareSimulation(topology), clockMs, shared: Object.fromEntries(backups) }
+}
+
 /** Runs a drill on simulated hosts that match the playbook. Needs no real hosts or secrets. */
 export async function rehearseDrill(segment: DrillSegment): Promise<DrillOutcome> {
-  const { playbook } = segment.validDrill
-  const simulation = await simulateClusterBeforeDrill(segment.validDrill)
+  const { playbook, spare } = segment.validDrill
+  const cluster = await simulateClusterBeforeDrill(segment.validDrill)
+  const simulation = spare ? simulateSpareHosts(spare, cluster) : cluster
   const clock = createVirtualClock(simulation.clockMs)
-  const runtime = createSimulatedRuntime(playbook, simulation, clock)
+  const runtime = createSimulatedRuntime(spare ?? playbook, simulation, clock)
   const { io } = segment
   // Simulated time would race ahead while a person thinks, until the drill's time limit aborts it.
   const question: Io['question'] = text => clock.paceDuring(io.question(text), io.clock)

@@ -2,6 +2,30 @@ import type { FindingDocs } from './doc.ts'
 
 /** Docs about drills. */
 export const drillsDocs = {
+  RB0944: {
+    severity: 'error',
+    title: 'A copy would share something with its original',
+    why: "Restored state still points at the original: DTR's database has its storage, garbage collection, mirrors and webhooks. The copy is kept away by address, so another export or bucket on the same server is not enough.",
+    fix: 'Give the copy its own name, hosts, storage, addresses and place for backups. One replica can do with `storage: { kind: local }`.',
+  },
+  RB0945: {
+    severity: 'error',
+    title: 'A drill may not wipe these hosts',
+    why: 'A drill wipes its spare hosts, so it takes only those that the playbook calls disposable, and that it finds empty or as an earlier drill has left them. It cannot wipe a declared service.',
+    fix: 'Write `copy: { disposable: true }` in the spare playbook, and give it empty hosts.',
+  },
+  RB0946: {
+    severity: 'warning',
+    title: 'A copy cannot pull its images',
+    why: "A stack's images are in the original's registry, from which the copy is cut off.",
+    fix: 'List that registry under `copy.downloadsFrom`, or let the stack pull from the restored one.',
+  },
+  RB0947: {
+    severity: 'error',
+    title: 'A key belongs to the other kind of drill',
+    why: 'A drill either breaks its cluster, in `phases`, or restores its backup on `spare` hosts.',
+    fix: 'Remove the key, or write two drills.',
+  },
   RB0949: {
     severity: 'warning',
     title: "A drill's `abortWhen` rule or objective names something that the drill does not watch",

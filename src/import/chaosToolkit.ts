@@ -14,7 +14,7 @@ export type ImportedExperiment =
   | { readonly drill: DrillFile; readonly reportEntries: readonly ImportReportEntry[] }
   | ParseError
 
-type Phase = DrillFile['phases'][number]
+type Phase = NonNullable<DrillFile['phases']>[number]
 
 /** Sections of a Chaos Toolkit experiment whose contents the import report never prints, because they may contain passwords. */
 const OPAQUE_SECTIONS =

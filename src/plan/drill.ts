@@ -6,7 +6,7 @@ import type { Command, Digest, HostName } from './step.ts'
  * - tabletop: people decide and take notes, and no host is contacted.
  * - readiness: hosts are only checked for whether the drill could start.
  * - rehearse: the drill runs on simulated hosts.
- * - isolated: the same as live. The user's label for a playbook that declares a test cluster.
+ * - isolated: the same as live. It is the mode of a drill on spare hosts, and otherwise the user's label for a test cluster.
  * - live: the drill runs on the real cluster.
  */
 export const drillModes = ['tabletop', 'readiness', 'rehearse', 'isolated', 'live'] as const
@@ -76,6 +76,14 @@ export type AnswerType = 'integer' | 'number' | 'string' | 'boolean'
 export type Phase = PhaseHead &
   (
     | { readonly kind: 'fault'; readonly faults: readonly FaultSpec[] }
+    /** The phases of a drill on spare hosts. */
+    | { readonly kind: 'read' | 'claim' | 'restore' | 'compare' | 'wipe' }
+    | {
+        readonly kind: 'check'
+        readonly host: HostName
+        readonly run: string
+        readonly timeoutSeconds: number
+      }
     /** This drill phase takes a backup, which a later phase restores. */
     | { readonly kind: 'backup' }
     /** Waits until the outage is detected, either by the drill's own checks ('monitor') or by a person ('human'). */
@@ -158,10 +166,12 @@ export interface Drill extends DrillRecords {
   /** Ids of the compliance requirements (controls) for which the drill report is evidence. */
   readonly controls: readonly string[]
   readonly mode: DrillMode
+  /** The name of the spare hosts' playbook, if the drill restores a backup there. */
+  readonly spare?: string
   readonly objectives: {
     readonly rtoSeconds: { readonly [service: string]: number }
     readonly redundancySeconds?: number
-    readonly rpoSeconds: { readonly images?: number; readonly metadata?: number; readonly data?: number }
+    readonly rpoSeconds: { readonly [of in 'images' | 'metadata' | 'data' | 'backup']?: number }
     readonly detectSeconds?: number
   }
   readonly roles: { readonly [role: string]: string }

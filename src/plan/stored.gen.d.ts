@@ -10,6 +10,7 @@ export declare const snapshot: Validate
 export declare const assessment: Validate
 export declare const damage: Validate
 export declare const trials: Validate
+export declare const lastRestore: Validate
 export declare const backupRecord: Validate
 export declare const repositoryHealth: Validate
 export declare const lossNote: Validate

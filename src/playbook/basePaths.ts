@@ -44,7 +44,7 @@ export function rebasePaths(root: LocatedNode, files: PlaybookFiles, read: ReadL
 const SECRET_ARGUMENT = /(?<=\bsecret\(\s*(["'])).+?(?=\1\s*\))/g
 
 /** A command runs in the playbook's folder, so those of its arguments that name a file beside the base are rewritten. */
-function rebaseSecret(reference: string, folder: string, read: ReadLocal): string {
+export function rebaseSecret(reference: string, folder: string, read: ReadLocal): string {
   const rebase = (name: string): string => joinUnlessAbsolute(folder, name)
   if (!reference.startsWith('cmd:')) return reference.replace(/(?<=^(?:file|age):).+/s, rebase)
   const isFileInFolder = (word: string): boolean => read.size?.(rebase(word)) !== undefined

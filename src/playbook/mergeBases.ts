@@ -10,7 +10,7 @@ import { expandShortForms } from './shortForms.ts'
 import { parseYaml } from './yaml.ts'
 
 /** Sections that say which cluster is meant, or which of its machines. */
-const NEVER_INHERITED_SECTIONS = ['name', 'hosts', 'hostsFrom', 'absent']
+const NEVER_INHERITED_SECTIONS = ['name', 'hosts', 'hostsFrom', 'absent', 'copy']
 
 /** Merges a playbook with its bases. There is no result if a file is broken, or if the playbook lacks its name or hosts. */
 export function mergeBases(

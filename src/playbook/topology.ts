@@ -6,6 +6,7 @@ import type { AbsentSpec, GivenUpHost } from './removals.ts'
 import type { ResticSpec } from './restic.ts'
 import type { StackSelection, StackSpec } from './stacks.ts'
 import type { FactSpec, StepSpec } from './steps.ts'
+import type { CopySpec, Original } from './copy.ts'
 
 type SecretReference = { readonly secret: string }
 
@@ -27,6 +28,8 @@ export interface Topology {
   readonly services?: readonly CustomServiceSpec[]
   readonly backup?: BackupSpec
   readonly bundle?: BundleSpec
+  readonly copy?: CopySpec
+  readonly original?: Original // Set while its backup is restored here. `backup` is then the original's.
   /** DTR replicas and swarm nodes that the playbook marks for removal. */
   readonly absent?: AbsentSpec
   /** Set in a baseline: the machines that were given up for successors. Balancers, registry and services forget them. */

@@ -72,7 +72,7 @@ const EFFECTS: { readonly [kind in KindName]?: StepEffects } = {
   ...row({}, 'acceptance.pull', 'acceptance.push', 'images.load', 'images.pull', 'images.ready'),
   ...row({}, 'backup.data', 'backup.dtr', 'backup.images', 'backup.inventory', 'backup.papers'),
   ...row({}, 'backup.reset', 'backup.snapshot', 'backup.swarm', 'backup.ucp', 'backup.verify'),
-  ...row({}, 'docker.awake', 'docker.install', 'docker.unlock'),
+  ...row({}, 'docker.awake', 'docker.install', 'docker.unlock', 'restore.cutOff'),
   ...row({}, 'dtr.awake', 'dtr.close', 'dtr.install', 'dtr.login', 'dtr.open', 'dtr.putBack', 'dtr.refusing'),
   ...row({}, 'dtr.restart', 'dtr.start', 'dtr.storage', 'dtr.whole', 'migrate.arrive', 'migrate.note'),
   ...row({}, 'loadBalancer.add', 'loadBalancer.address', 'loadBalancer.configure', 'loadBalancer.finish'),

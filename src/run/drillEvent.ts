@@ -12,6 +12,21 @@ export interface EarlierBackup {
   readonly madeAt?: string
 }
 
+/** What a restore has shown of one part of its set. `ok` is null if that is nothing. */
+export interface Proof {
+  readonly part: string
+  readonly ok: boolean | null
+  readonly detail: string
+}
+
+export function formatProofStatus(ok: Proof['ok']): string {
+  if (ok === null) return 'NOT PROVED'
+  return ok ? 'proved' : 'FAILED'
+}
+
+export const describeProof = ({ part, ok, detail }: Proof): string =>
+  `${part}: ${formatProofStatus(ok)} (${detail})`
+
 /** The events that a disaster-recovery drill writes to its journal. The drill report is computed from them. */
 export type DrillEvent =
   | {
@@ -34,6 +49,7 @@ export type DrillEvent =
       readonly outcome: PhaseOutcome
       readonly detail?: string
     }
+  | ({ readonly kind: 'proof' } & Proof)
   | { readonly kind: 'checkpoint'; readonly phase: string; readonly name: string }
   /** One test request that a drill sent to a service. `ok` is null if the request could not be sent. */
   | {
@@ -85,6 +101,7 @@ const drillKinds: ReadonlySet<string> = new Set<DrillEvent['kind']>([
   'guard',
   'phase-started',
   'phase-ended',
+  'proof',
   'checkpoint',
   'canary',
   'found',

@@ -96,7 +96,7 @@ export function createRedact(): Redact {
   }
 }
 
-const WITHHELD = '‹withheld, since it may have a secret that runbook cannot read›'
+export const WITHHELD = '‹withheld, since it may have a secret that runbook cannot read›'
 
 /** Replaces the output of steps that may print a secret which is not known, and so cannot be masked. */
 export function withOutputWithheld(redact: Redact, steps: ReadonlySet<string>): Redact {

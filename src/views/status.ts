@@ -55,6 +55,7 @@ export interface StatusReport extends MachineReport {
   }
   /** The warnings with which data was copied or dumped into the newest backup set, each with its text. */
   readonly backupCaveats?: readonly { readonly data: string; readonly code: string; readonly text: string }[]
+  readonly lastRestore?: LastRestore
   /** The data that can be restored on trial, with the newest backup set that has passed. `seconds` is the time that this took. */
   readonly backupTrials?: readonly {
     readonly data: string
@@ -156,4 +157,15 @@ export function chooseAdviceToShow([mostUrgent, ...lessUrgent]: readonly Advice[
 export function renderStatusJson(report: StatusReport): string {
   const advice = report.advice.map(({ repair: _, ...one }) => one)
   return `${escapeInvisibleInJson(canonicalJson({ format: 'runbook.status/1', ...report, advice }))}\n`
+}
+
+/** The last time that a set was restored whole, by a drill or for real. */
+export interface LastRestore {
+  readonly set: string
+  readonly at: string
+  readonly ageSeconds: number
+  /** The time that it took. */
+  readonly seconds: number
+  /** The cluster that got the set. */
+  readonly into: string
 }

@@ -138,6 +138,16 @@ export function renderStatusMetrics(report: StatusReport, hosts: readonly string
       'Time that the restore took in that trial.',
       backupTrials.flatMap(({ data, passed }): Sample[] => (passed ? [[{ data }, passed.seconds]] : [])),
     ),
+    gauge(
+      'backup_restore_age_seconds',
+      'Time since a set was last restored whole, by a drill or for real.',
+      report.lastRestore ? [[{}, report.lastRestore.ageSeconds]] : [],
+    ),
+    gauge(
+      'backup_restore_duration_seconds',
+      'Time that this restore took.',
+      report.lastRestore ? [[{}, report.lastRestore.seconds]] : [],
+    ),
     gauge('expiry_timestamp_seconds', 'Unix time at which a certificate or licence ends.', [
       ...expiries.values(),
     ]),

@@ -11,6 +11,7 @@ import {
   pluralize,
   truncate,
   wrapText,
+  formatDuration,
 } from './layout.ts'
 import { joinFirstNames } from './lists.ts'
 import { type Advice, type Cause, chooseAdviceToShow, isExplainCommand, type StatusReport } from './status.ts'
@@ -280,6 +281,7 @@ function describeBackup(report: StatusReport): readonly RowPart[] {
     ...[...flaws, describeNewestBackup(backup)].map(text => [text] as const),
     ...describeRepository(report),
     ...('ageSeconds' in backup ? describeRestoreTrials(backupTrials, backup.set) : []),
+    ...describeLastRestore(report),
     ...backupCaveats.map(({ text }) => [text] as const),
   ]
 }
@@ -295,6 +297,12 @@ function describeRepository({ backupRepository }: StatusReport): readonly RowPar
   const overdue = checkAgeSeconds > MAX_CHECK_AGE_SECONDS ? ', OVERDUE' : ''
   const loss = lostSets > 0 ? `; it had lost ${pluralize(lostSets, 'set')}` : ''
   return [[`repository verified ${formatAge(checkAgeSeconds)} ago${overdue}${loss}`]]
+}
+
+function describeLastRestore({ lastRestore: last }: StatusReport): readonly RowPart[] {
+  return last
+    ? [[`last restored whole ${formatAge(last.ageSeconds)} ago, in ${formatDuration(last.seconds)}`]]
+    : []
 }
 
 function describeRestoreTrials(

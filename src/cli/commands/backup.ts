@@ -46,6 +46,9 @@ import { findDeadBackupSafeToTakeOver } from '../../workflow/runs/deadBackup.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/observe/load.ts'
 import { mayStoreLackSets } from '../../workflow/observe/repositorySets.ts'
 import { type TrialArgs, trialRestoreBackupSet, trialRestoreNewBackupSet } from './backupTrial.ts'
+import { formatDuration } from '../../views/layout.ts'
+import { readLastRestore } from '../../workflow/backups/lastRestore.ts'
+import { isBackupOf } from '../../diagnosis/backupOwner.ts'
 
 export interface BackupArgs extends TrialArgs {
   readonly what: 'create' | 'verify' | 'trial' | 'list' | 'fetch'
@@ -231,14 +234,24 @@ async function printBackupSets(
     const fetch = formatCommand({ verb: 'backup fetch', file: args.file })
     io.err(`the restic repository may have sets that ${location} lacks; \`${fetch}\` gets them\n`)
   }
+  const ownNames = backupSets
+    .filter(({ set }) => isBackupOf(playbook.topology, set, 'name'))
+    .map(({ name }) => name)
+  const lastRestore = await readLastRestore(playbook, store, ownNames, io.clock.now())
   if (args.json) {
     const sets = backupSets.map(toBackupSetJson)
-    io.out(`${JSON.stringify({ format: 'runbook.backups/1', store: location, sets })}\n`)
+    io.out(`${JSON.stringify({ format: 'runbook.backups/1', store: location, sets, lastRestore })}\n`)
     return exits.ok
   }
   if (backupSets.length === 0) io.out(`no set in ${location}\n`)
   for (const backupSet of backupSets)
     io.out(formatBackupSet(backupSet, playbook.topology.name, spec.maxAgeSeconds, args.verbose === true, io))
+  if (lastRestore) {
+    const { set, into, ageSeconds, seconds } = lastRestore
+    io.out(
+      `last restored whole: ${set}, into ${into}, ${formatBackupAge(ageSeconds)} ago, in ${formatDuration(seconds)}\n`,
+    )
+  }
   return exits.ok
 }
 

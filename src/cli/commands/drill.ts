@@ -37,6 +37,7 @@ import { connectToPlaybookHosts } from '../../workflow/runs/fetchRun.ts'
 import { releaseLocks } from '../../workflow/runs/lock.ts'
 import { readHeadCommit } from '../../workflow/observe/headCommit.ts'
 import { compilePlanOffline } from '../../workflow/observe/observation.ts'
+import { lockableHosts } from '../../compile/usedHosts.ts'
 
 interface DrillArgs {
   readonly answers?: string
@@ -49,6 +50,7 @@ interface DrillRunArgs extends DrillArgs {
   readonly file: string
   readonly mode?: string
   readonly yes: boolean
+  readonly keepCopy?: boolean
 }
 
 export async function drillRun(args: DrillRunArgs, io: Io): Promise<number> {
@@ -65,9 +67,9 @@ export async function drillRun(args: DrillRunArgs, io: Io): Promise<number> {
       'the drill needs confirmation, but there is no terminal to ask on',
       `${formatCommand({ verb: 'drill run', file: written.path })} --yes, or --mode rehearse`,
     )
-  const loaded = await withLastAppliedPlaybook(written, io)
+  const loaded = await withLastAppliedPlaybook(args.keepCopy ? withoutWipe(written) : written, io)
   const { drill, playbook } = loaded
-  if (drill.mode === 'isolated') warnThatNothingIsIsolated(loaded, io)
+  if (drill.mode === 'isolated' && !loaded.spare) warnThatNothingIsIsolated(loaded, io)
   if (needsConfirmation) await confirmDrill(loaded, io)
   const commit = readHeadCommit(playbook.folder)?.id
   const record = {
@@ -86,12 +88,24 @@ export async function drillRun(args: DrillRunArgs, io: Io): Promise<number> {
   )
 }
 
+function withoutWipe(loaded: ValidDrill): ValidDrill {
+  const { drill, file, spare } = loaded
+  if (!spare) throw new CommandError('usage', `--keep-copy is for a drill with 'spare', and ${file} has none`)
+  return { ...loaded, drill: { ...drill, phases: drill.phases.filter(({ kind }) => kind !== 'wipe') } }
+}
+
 export async function drillResume(args: DrillArgs & { readonly drill?: string }, io: Io): Promise<number> {
   const drillsDir = resolve(io.cwd, args.drillsDir)
   const savedDrill = readSavedDrill(drillsDir, args.drill)
   const { at, record, journal: past } = savedDrill
   if (args.drill === undefined)
     requireNoUnfinishedDrillOfOtherPlaybook(savedDrill, readAllDrills(drillsDir, io.err))
+  if (record.drill.spare !== undefined)
+    throw new CommandError(
+      'usage',
+      `${at.id} was a drill on spare hosts, which is not resumed`,
+      `${formatCommand({ verb: 'drill run', file: record.file })} wipes them, and begins anew`,
+    )
   const state = computeDrillState(past.events)
   if (state.ended === 'done') {
     const freed = await releaseLocksOfDrill(savedDrill, io).catch((error: unknown) => {
@@ -161,7 +175,9 @@ class DrillContinuedElsewhere extends CommandError {
 function requireNoUnfinishedDrillOfOtherPlaybook(newest: SavedDrill, drills: readonly SavedDrill[]): void {
   const otherStoppedDrills = drills.filter(other => {
     const { ended = 'stopped' } = computeDrillState(other.journal.events)
-    return other.record.playbook !== newest.record.playbook && ended === 'stopped'
+    return (
+      other.record.playbook !== newest.record.playbook && ended === 'stopped' && !other.record.drill.spare
+    )
   })
   if (otherStoppedDrills.length === 0) return
   throw new CommandError(
@@ -199,7 +215,9 @@ async function executeDrill(
   const interrupt = handleInterrupts(
     () =>
       display.io.err(
-        `stops when what runs now has ended; the faults stay on until \`${formatCommand({ verb: 'drill stop', file: loaded.path })}\` or their timers\n`,
+        loaded.spare
+          ? 'stops when what runs now has ended\n'
+          : `stops when what runs now has ended; the faults stay on until \`${formatCommand({ verb: 'drill stop', file: loaded.path })}\` or their timers\n`,
       ),
     signal => {
       display.close()
@@ -261,8 +279,18 @@ async function executeDrill(
   )
   if (outcome !== 'stopped') io.err(`report: ${reports.location}\n`)
   if (drill.mode !== 'rehearse' && drill.mode !== 'tabletop')
-    io.err(describeRemainingFaults(drillFolder.id, loaded, outcome, events))
+    io.err(
+      loaded.spare
+        ? describeRemainingCopy(loaded, events)
+        : describeRemainingFaults(drillFolder.id, loaded, outcome, events),
+    )
   return getDrillExitCode(outcome, missed.length, events, interrupt.stoppedBy())
+}
+
+function describeRemainingCopy({ drill }: ValidDrill, events: readonly Event[]): string {
+  const { done } = computeDrillState(events)
+  if (!done.has('claim') || done.has('wipe')) return ''
+  return `the hosts of ${drill.spare} keep the copy, until the next drill wipes them\n`
 }
 
 export function describeRemainingFaults(
@@ -314,21 +342,30 @@ function getDrillExitCode(
 
 function warnThatNothingIsIsolated({ playbook: { topology } }: ValidDrill, io: Io): void {
   const message = `the mode 'isolated' isolates nothing: like 'live', it breaks the playbook's own hosts, those of ${topology.name}`
-  const help = "if that cluster has users, name the playbook of a test cluster under 'cluster' in the drill"
+  const help =
+    "if that cluster has users, name the playbook of a test cluster under 'cluster' in the drill. To prove a backup on spare hosts: runbook new drill --scenario backup"
   io.err(wrapForTerminal(`warning: ${message}\n  = help: ${help}\n`, io))
 }
 
 async function confirmDrill(loaded: ValidDrill, io: Io): Promise<void> {
-  const { drill, playbook } = loaded
+  const { drill, playbook, spare } = loaded
+  if (spare) {
+    const hosts = lockableHosts(spare.topology).join(', ')
+    const warning = `The newest set of ${playbook.topology.name} will be restored on ${hosts}, which drills wipe\n`
+    return requireTypedName(spare.topology.name, warning, io)
+  }
   const losses = (await describeLosses(loaded, io)).map(loss => `${escapeToOneLine(loss)}\n`).join('')
   const faults = drill.phases.flatMap(phase => (phase.kind === 'fault' ? phase.faults : []))
   const faultList = faults.map(fault => `  ${fault.do} on ${fault.hosts.join(', ')}`).join('\n')
   const questionCount = drill.phases.filter(phase => needsHumanAnswer(phase, drill.mode)).length
   const warning = `${escapeToOneLine(drill.title)}, on ${playbook.topology.name}, will inject these faults on ${io.simulation ? 'simulated' : 'real'} hosts:\n${faultList}\n${losses}${questionCount} questions will be asked\n`
+  return requireTypedName(playbook.topology.name, warning, io)
+}
+
+async function requireTypedName(name: string, warning: string, io: Io): Promise<void> {
   io.err(wrapForTerminal(warning, io))
-  const answer = (await io.question(`Type ${playbook.topology.name} to begin: `)).trim()
-  if (answer !== playbook.topology.name)
-    throw new CommandError('unanswered', 'the drill was not confirmed; nothing was done')
+  const answer = (await io.question(`Type ${name} to begin: `)).trim()
+  if (answer !== name) throw new CommandError('unanswered', 'the drill was not confirmed; nothing was done')
 }
 
 function affectsRealHosts({ mode }: ValidDrill['drill']): boolean {

@@ -68,7 +68,8 @@ export function drillStatus(
     ...(isAborted || state.ended === 'done' ? [] : [`runbook drill resume ${at.id}`]),
     ...(mayHaveActiveFaults ? [formatCommand({ verb: 'drill stop', file: record.file })] : []),
   ]
-  if (!isSimulated) for (const command of next) io.err(`next: ${command}\n`)
+  if (!isSimulated && record.drill.spare === undefined)
+    for (const command of next) io.err(`next: ${command}\n`)
   return state.faults.length > 0 || isInFaultPhase ? exits.unsteady : exits.ok
 }
 
@@ -165,7 +166,7 @@ export function drillHistory(
       describeObjectives(report),
       formatWithTrend(figures => getRtoSeconds(figures, 'pull')),
       formatWithTrend(figures => getRtoSeconds(figures, 'push')),
-      formatWithTrend(figures => figures.workSeconds),
+      formatWithTrend(figures => figures.restore?.seconds ?? figures.workSeconds),
       describeLostWrites(report.figures),
     ]
   })

@@ -23,7 +23,9 @@ import { loadValidPlaybook } from '../../workflow/observe/load.ts'
 export async function drillStop(args: { readonly file: string }, io: Io): Promise<number> {
   const parsedDrill = loadDrill(resolve(io.cwd, args.file))
   const playbook =
-    parsedDrill.file === undefined ? args.file : resolve(io.cwd, args.file, '..', parsedDrill.file.cluster)
+    parsedDrill.file === undefined
+      ? args.file
+      : resolve(io.cwd, args.file, '..', parsedDrill.file.spare?.playbook ?? parsedDrill.file.cluster)
   const validPlaybook = await loadValidPlaybook(playbook, io)
   const { topology, folder } = validPlaybook
   const secret = await fetchAndMaskSecrets(listSecretReferences([topology.hosts]), { env: io.env, folder })

@@ -1,4 +1,4 @@
-import { dirname, relative, resolve } from 'node:path'
+import { basename, dirname, join, relative, resolve } from 'node:path'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatFlagName } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
@@ -9,6 +9,7 @@ import { askPlaybook, PLAYBOOK_KINDS } from '../new/firstPlaybook.ts'
 import { askChoice, createAsk } from '../new/questions.ts'
 import { requireNewFile, writeWithSchema } from './init.ts'
 import { validate } from './validate.ts'
+import { askSparePlaybook, SPARE_PLAYBOOK } from '../new/spareDrill.ts'
 
 interface NewArgs {
   readonly playbook: string
@@ -21,7 +22,7 @@ interface NewArgs {
 
 const KINDS = {
   ...PLAYBOOK_KINDS,
-  drill: { about: 'a disaster-recovery drill for a playbook that you have', flags: ['scenario'] },
+  drill: { about: 'a disaster-recovery drill for a playbook that you have', flags: ['scenario', 'hosts'] },
 }
 
 /** Writes a first playbook or drill from flags and answers, and validates it. Contacts no host. */
@@ -33,14 +34,28 @@ export async function writeFirstFile(args: NewArgs, io: Io): Promise<number> {
   const out = args.out ?? (isDrill ? 'drill.yml' : DEFAULT_PLAYBOOK)
   requireNewFile(out, args.force, io)
   const cluster = relative(dirname(resolve(io.cwd, out)), resolve(io.cwd, args.playbook))
-  const text = isDrill
-    ? await askDrill((await loadValidPlaybook(args.playbook, io)).topology, cluster, ask)
-    : await askPlaybook(kind, ask)
-  const addSchemaLine = (schema: string): string => `# yaml-language-server: $schema=${schema}\n${text}`
-  writeWithSchema(isDrill ? 'drill' : 'playbook', addSchemaLine, out, io)
+  const playbook = isDrill ? await loadValidPlaybook(args.playbook, io) : undefined
+  const text = playbook
+    ? await askDrill(playbook.topology, cluster, ask)
+    : await askPlaybook(kind as keyof typeof PLAYBOOK_KINDS, ask)
+  if (playbook?.cluster && /^spare:/m.test(text)) {
+    const spareFile = join(dirname(args.playbook), SPARE_PLAYBOOK)
+    requireNewFile(spareFile, args.force, io)
+    writeNewFile(
+      'playbook',
+      await askSparePlaybook(playbook.cluster.written, basename(args.playbook), ask),
+      spareFile,
+      io,
+    )
+  }
+  writeNewFile(isDrill ? 'drill' : 'playbook', text, out, io)
+  return validate({ file: out, json: false }, io)
+}
+
+function writeNewFile(kind: 'drill' | 'playbook', text: string, out: string, io: Io): void {
+  writeWithSchema(kind, schema => `# yaml-language-server: $schema=${schema}\n${text}`, out, io)
   io.out(`wrote ${out}\n`)
   for (const [todo] of text.matchAll(/(?<=^# )TODO .*/gm)) io.out(`  ${todo}\n`)
-  return validate({ file: out, json: false }, io)
 }
 
 function requireFlagsOfKind(kind: keyof typeof KINDS, args: NewArgs): void {

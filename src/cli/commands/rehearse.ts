@@ -40,6 +40,12 @@ async function runDrillRehearsal(args: RehearseArgs, io: Io): Promise<number> {
         'its hosts are as its playbook wants them, and it has several plans',
       )
   const loaded = await loadValidDrill(args.file, io, 'rehearse')
+  if (loaded.spare)
+    throw new CommandError(
+      'usage',
+      'a drill on spare hosts has no fault to rehearse',
+      `${formatCommand({ verb: 'drill plan', file: args.file })} simulates it`,
+    )
   const sampling = {
     most: args.faults ?? DRILL_FAULTS,
     pairs: args.pairs ?? DEFAULT_PAIRS.drill,

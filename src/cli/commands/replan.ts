@@ -101,7 +101,11 @@ async function repeatCommandOfRun(
     }
     case 'restore': {
       const { restore } = await import('./restore.ts')
-      const scope = { ...by.only, ...(by.only?.volumes.length && { volume: by.only.volumes.join() }) }
+      const scope = {
+        from: by.from,
+        ...by.only,
+        ...(by.only?.volumes.length && { volume: by.only.volumes.join() }),
+      }
       return restore({ ...common, set: by.set, trustsArchives: common.dryRun, ...confirmation, ...scope }, io)
     }
     case 'backup': {

@@ -1,4 +1,4 @@
-import { posix } from 'node:path'
+import { posix, resolve } from 'node:path'
 import { requireClusterName } from '../../adapters/terminal/consent.ts'
 import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
@@ -20,17 +20,23 @@ import { planAndRun, requireRunnable } from '../../workflow/apply/planAndRun.ts'
 import type { RunArgs, PlanRequest } from '../../workflow/apply/planRequest.ts'
 import { failOnStoreError, openBackups, rememberCheck } from '../../workflow/backups/backups.ts'
 import { findBackupWithRepository } from '../../workflow/backups/repository.ts'
-import type { ValidPlaybook } from '../../workflow/observe/load.ts'
+import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/observe/load.ts'
 import { readHosts } from '../../workflow/observe/readHosts.ts'
 import { type CheckOptions, verifyBackupForRestore } from '../../workflow/backups/restoreSource.ts'
 import type { Facts } from '../../plan/fact.ts'
 import { disconnectAfter } from '../../workflow/observe/hostSessions.ts'
 import { listQueriesToDetectRegistryLoss } from '../../diagnosis/loss.ts'
 import { readMissingFacts } from '../../workflow/observe/knownLoss.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { formatAge } from '../../workflow/plans/snapshot.ts'
+import { isCutOff, productsForCopy } from '../../procedures/copy/restore.ts'
+import { toSourceOfCopy, withOriginal } from '../../workflow/backups/original.ts'
 
 export interface RestoreArgs extends RunArgs {
   readonly file: string
   readonly set?: string
+  /** The playbook of the environment whose set is restored. */
+  readonly from?: string | undefined
   /** The volumes to restore alone, separated by commas. */
   readonly volume?: string
   readonly to?: string
@@ -46,15 +52,20 @@ export interface RestoreArgs extends RunArgs {
 /** Rebuilds a cluster from a backup set. Checks the set before it shows the plan and asks for confirmation. */
 export async function restore(args: RestoreArgs, io: Io): Promise<number> {
   requireRunnable(args, io)
-  const { playbook, restoreSource } = await openVerifiedBackupSet(args, io)
+  const { playbook, restoreSource } = await (args.from === undefined
+    ? openVerifiedBackupSet(args, io)
+    : openSetOfOriginal(args.from, args, io))
+  const from = args.from !== undefined && { from: resolve(io.cwd, args.from) }
   const { set: backupName } = restoreSource.set
   const { only } = restoreSource
   const brief = !args.dryRun && args.commands !== true && args.verbose !== true
   const hint = brief ? ' (--dry-run lists every step)' : ''
   const request: PlanRequest = {
     playbook,
-    products: productsForRestore({ ...restoreSource, isStage: args.stage !== undefined }),
-    by: { verb: 'restore', set: backupName, ...(only && { only }) },
+    products: from
+      ? productsForCopy(restoreSource)
+      : productsForRestore({ ...restoreSource, isStage: args.stage !== undefined }),
+    by: { verb: 'restore', set: backupName, ...(only && { only }), ...from },
     ...(only && { skipsUnneededHosts: true, excludedHostsHelp: 'this restore does not need them' }),
     // A stage of `repair` carries out no edit.
     ...(!args.stage && { listRestorable: topology => listRestorableData(topology, restoreSource) }),
@@ -71,7 +82,7 @@ export async function restore(args: RestoreArgs, io: Io): Promise<number> {
   }
   const { code, steps } = await planAndRun(request, { ...args, onPlan }, io)
   const isPartial = (only?.repository ?? only?.path) !== undefined
-  if (code !== exits.ok || steps === 0 || args.dryRun || isPartial) return code
+  if (code !== exits.ok || steps === 0 || args.dryRun || isPartial || from) return code
   io.err(
     playbook.topology.ucp && !only
       ? 'Watch the cluster for 15 minutes, then make a new backup.\n'
@@ -101,8 +112,63 @@ function describeRestore(
   )
   const lines = io.isBrief
     ? summary.with(0, `${summary[0]} (set ${made})`)
-    : [`Restore of set ${backupSet.set}, ${made}`, ...summary, '']
+    : [
+        `Restore of set ${backupSet.set}, ${made}`,
+        ...describeForeignSet(topology, source, io),
+        ...summary,
+        '',
+      ]
   return `${lines.flatMap(line => wrapText(sanitizeOutput(line), io.outStyle.columns, '    ')).join('\n')}\n`
+}
+
+function describeForeignSet(topology: Topology, source: RestoreSource, io: Io): readonly string[] {
+  const { set: backupSet, keptAt } = source
+  if (backupSet.cluster === topology.name) return []
+  const age = keptAt === undefined ? '' : `, ${formatAge(keptAt, io.clock.now())} old`
+  const owner = `  a set of cluster ${backupSet.cluster}${age}, into ${topology.name}`
+  if (topology.original && topology.ucp && !source.only)
+    return [
+      owner,
+      `  UCP comes back with the accounts of ${backupSet.cluster}, so ucp.adminPassword must be theirs`,
+    ]
+  if (!topology.original || isCutOff(topology, source)) return [owner]
+  return [owner, `  this does not cut ${topology.name} off, unless its playbook has \`copy: {}\``]
+}
+
+function describeWantedData(topology: Topology, only: RestoreSource['only']) {
+  const volumes = listTrackedVolumes(topology).filter(({ name }) => only?.volumes.includes(name))
+  const services = listBackedUpServices(topology).filter(({ name }) => name === only?.service)
+  return (
+    only && {
+      parts: [...volumes.map(nameVolumeData), ...services.map(nameServiceData)],
+      isAlone: true,
+      hasImages: only.repository !== undefined,
+    }
+  )
+}
+
+/** Reads the other environment's store, and asks none of its hosts. */
+async function openSetOfOriginal(from: string, args: RestoreArgs, io: Io) {
+  if ((args.repository ?? args.service) !== undefined)
+    throw new CommandError(
+      'usage',
+      '--from does not go with --repository or --service',
+      'restore the whole set, or volumes',
+    )
+  const copy = await loadValidPlaybook(args.file, io)
+  const only = parseScopeFlags(args, copy)
+  // The values of `--set` are the copy's.
+  return disconnectAfter(await openBackups(from, { ...io, set: [] }), async backups => {
+    const playbook = withOriginal(copy, backups.playbook, only ? 'part' : 'whole')
+    const options: CheckOptions = { ...args, log: line => io.err(`${line}\n`) }
+    const source = await verifyBackupForRestore(
+      backups,
+      args.set,
+      options,
+      describeWantedData(copy.topology, only),
+    )
+    return { playbook, restoreSource: { ...toSourceOfCopy(source, playbook), ...(only && { only }) } }
+  })
 }
 
 async function openVerifiedBackupSet(args: RestoreArgs, io: Io) {
@@ -110,13 +176,7 @@ async function openVerifiedBackupSet(args: RestoreArgs, io: Io) {
   try {
     const only = parseScopeFlags(args, backups.playbook)
     const { topology } = backups.playbook
-    const volumes = listTrackedVolumes(topology).filter(({ name }) => only?.volumes.includes(name))
-    const services = listBackedUpServices(topology).filter(({ name }) => name === only?.service)
-    const wanted = only && {
-      parts: [...volumes.map(nameVolumeData), ...services.map(nameServiceData)],
-      isAlone: true,
-      hasImages: only.repository !== undefined,
-    }
+    const wanted = describeWantedData(topology, only)
     const options: CheckOptions = {
       ...args,
       readFacts: () => readWhatIsLost(backups.playbook, io),
@@ -176,7 +236,7 @@ function parseRepositoryFlag(
   if (!topology.registry)
     throw refuse(
       'is for the open registry, which the playbook does not declare',
-      'DTR keeps its tags in its database, which comes back only whole. If DTR still lists the tags, `runbook restore FILE` adds the layers that its storage lacks. If they were deleted, push them again; to get them, restore the set on new hosts with the same addresses, in a network of their own, and pull them there',
+      'DTR keeps its tags in its database, which comes back only whole. If DTR still lists the tags, `runbook restore FILE` adds the layers that its storage lacks. If they were deleted, push them again; to get them, restore the set into another environment with --from, and pull them there',
     )
   if (!/^[a-z0-9][\w.-]*(\/[a-z0-9][\w.-]*)*$/.test(repository))
     throw refuse(

@@ -18,6 +18,8 @@ import {
   formatServiceDrill,
 } from './serviceDrill.ts'
 import { findVolumeToLose, formatVolumeDrill } from './volumeDrill.ts'
+import { formatSpareDrill, SPARE_DRILL_TITLE } from './spareDrill.ts'
+import { canReset } from '../../procedures/reset/index.ts'
 
 /** A failure to practise. Its name is that of the recipe that recovers from it. */
 interface Scenario {
@@ -73,11 +75,12 @@ export async function askDrill(topology: Topology, cluster: string, ask: Ask): P
   const service = findServiceForDataLossDrill(topology)
   const toStop = findServiceForMemberStopDrill(topology)
   const toFail = service && service.members.length > service.needed ? service : undefined
-  if (scenarios.length === 0 && !volume && !service && !toStop)
+  const canCopy = topology.backup !== undefined && canReset(topology)
+  if (scenarios.length === 0 && !volume && !service && !toStop && !canCopy)
     throw new CommandError(
       'usage',
       `${topology.name} has no registry with a spare replica, a spare manager or a load balancer, and no backed-up volume that is tied to a worker, nor a service with a client and a backed-up folder or a spare member, so there is no failure to practise`,
-      'add replicas to the playbook, or name another one with --playbook',
+      'add replicas or a backup to the playbook, or name another one with --playbook',
     )
   const drills = [
     ...scenarios,
@@ -85,10 +88,12 @@ export async function askDrill(topology: Topology, cluster: string, ask: Ask): P
     ...(service ? [{ name: 'service-loss', title: describeServiceLoss(service) }] : []),
     ...(toStop ? [{ name: 'member-stop', title: describeMemberStop(toStop) }] : []),
     ...(toFail ? [{ name: 'member-failures', title: describeMemberFailures(toFail) }] : []),
+    ...(canCopy ? [{ name: 'backup', title: SPARE_DRILL_TITLE }] : []),
   ]
   const options = Object.fromEntries(drills.map(({ name, title }) => [name, { about: title }]))
   const chosen = await askChoice<string>(ask, 'scenario', 'Which failure do you want to practise?', options)
   const name = await ask('name', buildKeyQuestion('Name', chosen, 'name', "small letters, digits and '-'"))
+  if (chosen === 'backup') return formatSpareDrill(name, cluster)
   if (volume && chosen === 'volume-loss') return formatVolumeDrill(volume, name, cluster)
   if (service && chosen === 'service-loss') return formatServiceDrill(service, name, cluster)
   if (toStop && chosen === 'member-stop') return formatMemberStopDrill(toStop, name, cluster)

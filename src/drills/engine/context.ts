@@ -60,6 +60,8 @@ export interface DrillContext {
   readonly judgeLosses?: (donePhases: ReadonlySet<string>, phase?: Phase) => Promise<readonly GuardResult[]>
   /** Pulls the tags of a restored set, and returns the result. Absent in a rehearsal. @throws PhaseEnd if tags are missing */
   readonly pullTagsOf?: (backupName: string) => Promise<string>
+  /** Runs a phase of a drill on spare hosts. @throws PhaseEnd */
+  readonly runSparePhase?: (phase: Phase, context: PhaseContext) => Promise<void>
   readonly undoPlan: (faults: readonly ActiveFault[]) => Plan
   /** @throws Unanswered */
   readonly answer: (phase: Phase) => Promise<Answer>

@@ -43,6 +43,12 @@ export interface DataLossMetrics {
 
 /** All measurements of a drill. Timestamps come from the controller's clock. */
 export interface DrillMetrics {
+  /** Of a drill on spare hosts: its set, the time to verify and restore that (RTO), and its age at the start (RPO). */
+  readonly restore?: {
+    readonly set: string | null
+    readonly seconds: number | null
+    readonly ageSeconds: number | null
+  }
   readonly faultAt?: string
   readonly detectedAt?: string
   readonly declaredAt?: string
@@ -86,6 +92,7 @@ export function computeDrillMetrics(events: readonly Event[], drill: Drill): Dri
   const dataRpoSeconds = secondsBetweenIfOrdered(findBackupTimeOfRestoredData(events), faultAt)
   const hasBroken = services.some(metrics => metrics.firstFailedAt !== undefined)
   return {
+    ...(drill.spare !== undefined && { restore: measureRestore(events, drill) }),
     ...(faultAt !== undefined && { faultAt }),
     ...(detectedAt !== undefined && { detectedAt }),
     ...(declaredAt !== undefined && { declaredAt }),
@@ -105,6 +112,27 @@ export function computeDrillMetrics(events: readonly Event[], drill: Drill): Dri
     withoutSpareSeconds: secondsBetweenIfOrdered(hasBroken ? lastRecoveredAt : faultAt, fullAt),
     redundancySeconds: secondsBetweenIfKnown(faultAt, fullAt),
     ...(short && { short }),
+  }
+}
+
+function measureRestore(events: readonly Event[], { mode }: Drill): NonNullable<DrillMetrics['restore']> {
+  const measure = (id: string): number | null =>
+    secondsBetweenIfKnown(
+      filterByKind(events, 'phase-started').find(({ phase }) => phase === id)?.at,
+      filterByKind(events, 'phase-ended').find(({ phase, outcome }) => phase === id && outcome === 'done')
+        ?.at,
+    )
+  const { set = null, madeAt } =
+    filterByKind(events, 'planned').find(({ restores }) => restores)?.restores ?? {}
+  const restoreSeconds = measure('restore')
+  // A set that does not come back whole meets no objective.
+  if (restoreSeconds === null || filterByKind(events, 'proof').some(({ ok }) => ok === false))
+    return { set, seconds: null, ageSeconds: null }
+  const seconds = Number((restoreSeconds + (measure('read') ?? 0)).toFixed(3))
+  return {
+    set,
+    seconds,
+    ageSeconds: mode === 'rehearse' ? null : secondsBetweenIfOrdered(madeAt, events[0]?.at),
   }
 }
 
@@ -335,11 +363,16 @@ function judgeObjective(
   return { objective, targetSeconds, seconds, met }
 }
 
-export function getRtoSeconds({ services }: DrillMetrics, service: string): number | null {
+export function getRtoSeconds({ services, restore }: DrillMetrics, service: string): number | null {
+  if (service === 'restore') return restore?.seconds ?? null
   return services.find(metrics => metrics.service === service)?.rtoSeconds ?? null
 }
 
-export function getRpoSeconds({ losses, dataRpoSeconds }: DrillMetrics, dataKind: string): number | null {
+export function getRpoSeconds(
+  { losses, dataRpoSeconds, restore }: DrillMetrics,
+  dataKind: string,
+): number | null {
+  if (dataKind === 'backup') return restore?.ageSeconds ?? null
   const measured = losses.find(loss => loss.of === dataKind)
   if (measured) return measured.rpoSeconds
   return dataKind === 'data' ? (dataRpoSeconds ?? null) : null

@@ -85,6 +85,8 @@ export async function runPhase(phase: Phase, context: PhaseContext): Promise<voi
       }
       return
     }
+    default:
+      return setup.runSparePhase?.(phase, context)
   }
 }
 
@@ -108,7 +110,7 @@ async function executeStages(phase: Phase, context: PhaseContext): Promise<void>
   }
 }
 
-async function executePhasePlan(
+export async function executePhasePlan(
   phase: Phase,
   run: string,
   planned: PhasePlan,

@@ -73,6 +73,7 @@ export async function runDrill(setup: DrillContext): Promise<DrillOutcome> {
         : { outcome: 'aborted', detail: abortReason }
     if (abortReason !== undefined && !setup.signal.aborted)
       await undoActiveFaults({ ...context, signal: setup.signal }, 'abort')
+    if (!setup.signal.aborted) await wipeAfterFailure({ ...context, signal: setup.signal }, recorder)
   } finally {
     isOver = true
     await stopCanaries?.()
@@ -81,6 +82,17 @@ export async function runDrill(setup: DrillContext): Promise<DrillOutcome> {
   if (recorder.fatal) throw recorder.fatal.error
   record({ kind: 'drill-ended', ...ending })
   return ending.outcome
+}
+
+/** A failed drill leaves no copy of the data on its spare hosts either. */
+async function wipeAfterFailure(context: PhaseContext, recorder: DrillRecorder): Promise<void> {
+  const wipe = context.setup.drill.phases.find(({ kind }) => kind === 'wipe')
+  const hasStarted = (id: string) =>
+    recorder.events.some(event => event.kind === 'phase-started' && event.phase === id)
+  if (!wipe || hasStarted(wipe.id) || !hasStarted('restore')) return
+  await runPhaseAndRecordOutcome(wipe, context, recorder).catch((error: unknown) => {
+    if (!isPhaseEndError(error)) throw error
+  })
 }
 
 const isPhaseEndError = (error: unknown): error is PhaseEnd | Unanswered =>

@@ -19,7 +19,7 @@ import { checkServiceFaults, listHostsWithFaults, resolveServiceClient } from '.
 import { listQuorumsToMonitor, matchQuorumNames } from './quorums.ts'
 import { listEndpoints } from '../../procedures/catalog/endpoints.ts'
 
-type PhaseFile = DrillFile['phases'][number]
+type PhaseFile = NonNullable<DrillFile['phases']>[number]
 type ReportFinding = (code: Code, path: Path, message: string, help: string) => void
 type SelectHosts = (selector: Hosts | undefined, path: Path) => readonly HostName[]
 
@@ -57,7 +57,15 @@ export function resolveDrill(
     return selected
   }
   const phases = resolvePhases(file, selectHosts, recipes, report)
-  const { canaries = {}, objectives = {}, guards = {}, roles = {} } = file
+  const { canaries = {}, guards = {} } = file
+  if (!file.phases) report('RB0123', [], "the drill lacks 'phases'", "add 'phases', or 'spare'")
+  if (file.objectives?.rto?.restore ?? file.objectives?.rpo?.backup)
+    report(
+      'RB0947',
+      ['objectives'],
+      "only a drill with 'spare' measures 'restore' and 'backup'",
+      'remove them',
+    )
   const faultyHosts = listHostsWithFaults(phases)
   const client = resolveServiceClient(file, topology, faultyHosts)
   findings.push(...checkServiceFaults(topology, phases), ...client.findings)
@@ -98,9 +106,29 @@ export function resolveDrill(
     ...client.every,
   })
   if (hasHttpClients || client.service) checkServicesAreTested(file, everySeconds, hasRegistry, report)
+  const drill: Drill = {
+    ...resolveCommonKeys(file),
+    require: guards.require ?? ['quorums-full', 'canaries-good'],
+    abortWhen: resolveAbortRules(guards, topology, report),
+    canaries: {
+      from: clientHost,
+      goodRun: canaries.goodRun ?? 3,
+      everySeconds,
+      ...(canaries.url !== undefined && { url: canaries.url }),
+      ...(client.service && { service: client.service }),
+    },
+    phases,
+  }
+  return { drill, findings }
+}
+
+export function resolveCommonKeys(
+  file: DrillFile,
+): Omit<Drill, 'require' | 'abortWhen' | 'canaries' | 'phases'> {
+  const { objectives = {}, guards = {}, roles = {} } = file
   const { excluded = [], ...people } = roles
   const { redundancy, ...rto } = objectives.rto ?? {}
-  const drill: Drill = {
+  return {
     name: file.name,
     title: file.title ?? file.name,
     ...(file.owner !== undefined && { owner: file.owner }),
@@ -116,19 +144,8 @@ export function resolveDrill(
     },
     roles: people,
     excluded,
-    require: guards.require ?? ['quorums-full', 'canaries-good'],
-    abortWhen: resolveAbortRules(guards, topology, report),
     maxDurationSeconds: parseDurationSeconds(guards.maxDuration ?? '8h'),
-    canaries: {
-      from: clientHost,
-      goodRun: canaries.goodRun ?? 3,
-      everySeconds,
-      ...(canaries.url !== undefined && { url: canaries.url }),
-      ...(client.service && { service: client.service }),
-    },
-    phases,
   }
-  return { drill, findings }
 }
 
 function resolveAbortRules(
@@ -257,7 +274,7 @@ function resolvePhases(
   report: ReportFinding,
 ): readonly Phase[] {
   const countsByName = new Map<string, number>()
-  return file.phases.map((entry, i): Phase => {
+  return (file.phases ?? []).map((entry, i): Phase => {
     const kind = Object.keys(entry)[0] as keyof PhaseFile
     const settings = entry[kind] ?? {}
     const name = settings.id ?? kind

@@ -2,6 +2,7 @@ import type { DataLossMetrics, ObjectiveResult } from '../engine/metrics.ts'
 import { formatSeconds } from './phrases.ts'
 import type { DrillReport } from './report.ts'
 import { formatDuration, formatUtcTime, pluralize } from '../../views/layout.ts'
+import { formatProofStatus } from '../../run/drillEvent.ts'
 
 export const formatObjectiveStatus = (met: boolean | null): string =>
   met === null ? 'unknown' : met ? 'met' : 'MISSED'
@@ -34,6 +35,8 @@ export function describeDrillCircumstances(report: DrillReport): string {
 export function describeDrillResult(report: DrillReport): string {
   if (report.outcome !== 'done')
     return `${report.outcome}${report.outcomeDetail === undefined ? '' : `: ${report.outcomeDetail}`}`
+  const unproved = report.proofs?.filter(({ ok }) => !ok).map(({ part }) => part) ?? []
+  if (unproved.length > 0 && report.passed !== false) return `completed; not proved: ${unproved.join(', ')}`
   if (report.objectives.length === 0) return 'completed, without objectives'
   if (report.passed === true) return 'completed, every objective met'
   if (report.passed === false) return 'completed, objectives missed'
@@ -77,6 +80,16 @@ export function formatMeasurement({ objective, seconds }: ObjectiveResult, { fig
 
 export function buildMetricRows(report: DrillReport): readonly (readonly [string, string, string])[] {
   const { figures, detectedBy } = report
+  if (figures.restore)
+    return [
+      ['RTO restore', formatSeconds(figures.restore.seconds), 'to verify the set and restore it'],
+      [
+        'RPO backup',
+        formatSeconds(figures.restore.ageSeconds),
+        `the age of ${figures.restore.set ?? 'the set'}`,
+      ],
+      ...(report.proofs ?? []).map(({ part, ok, detail }) => [part, formatProofStatus(ok), detail] as const),
+    ]
   const byWhom = detectedBy === undefined ? '' : ` by ${detectedBy}`
   const hadOutage = figures.services.some(service => service.firstFailedAt !== undefined)
   const workEnd = hadOutage ? 'clients were served' : 'all members were back'

@@ -15,7 +15,12 @@ import { escapeMarkup } from '../../views/markup.ts'
 
 export function renderDrillSummary(unescapedReport: DrillReport, style: Style): string {
   const report = escapeStringsDeep(unescapedReport)
-  const labelWidth = Math.max(...report.objectives.map(result => result.objective.length), 14)
+  const metrics = buildMetricRows(report)
+  const labelWidth = Math.max(
+    ...metrics.map(([name]) => name.length),
+    ...report.objectives.map(result => result.objective.length),
+    14,
+  )
   const objectives = report.objectives.map(result => {
     const label = result.objective.padEnd(labelWidth)
     const status = formatObjectiveStatus(result.met).padEnd(8)
@@ -23,7 +28,6 @@ export function renderDrillSummary(unescapedReport: DrillReport, style: Style): 
     if (result.met === null) return style.yellow(line)
     return result.met ? style.green(line) : style.red(line)
   })
-  const metrics = buildMetricRows(report)
   const valueWidth = Math.max(...metrics.map(([, value]) => value.length), 14)
   const figures = metrics.map(
     ([name, value, explanation]) =>
@@ -49,6 +53,12 @@ export function renderDrillJunit(report: DrillReport): string {
       seconds: seconds ?? 0,
       failure: outcome === 'failed' ? (detail ?? 'failed') : undefined,
       skipped: outcome === 'stopped' || outcome === 'not executed' ? outcome : undefined,
+    })),
+    ...(report.proofs ?? []).map(({ part, ok, detail }) => ({
+      name: part,
+      seconds: 0,
+      failure: ok === false ? detail : undefined,
+      skipped: ok === null ? detail : undefined,
     })),
     ...report.objectives.map(({ objective, seconds, targetSeconds, met }) => ({
       name: objective,

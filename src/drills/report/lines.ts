@@ -6,6 +6,7 @@ import { sanitizeOutput } from '../../views/clean.ts'
 import { listFailureDetails, describeFailure, getFailureOutputTail } from '../../views/failure.ts'
 import { pluralize, formatDuration } from '../../views/layout.ts'
 import { formatGuardResult, nameDetector } from './phrases.ts'
+import { describeProof } from '../../run/drillEvent.ts'
 
 /** Returns a listener that logs one line per drill event. Test requests are logged only when a service's status changes. */
 export function createDrillLogger(write: (text: string) => void): (event: Event) => void {
@@ -26,6 +27,8 @@ export function createDrillLogger(write: (text: string) => void): (event: Event)
         return log(
           `== ${event.phase} ${event.outcome} (${formatDuration(secondsBetween(phaseStartedAt, event.at))})${event.detail === undefined ? '' : `: ${event.detail}`}`,
         )
+      case 'proof':
+        return log(`   ${describeProof(event)}`)
       case 'checkpoint':
         return log(`-- checkpoint: ${event.name}`)
       case 'planned':

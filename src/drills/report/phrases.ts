@@ -23,11 +23,13 @@ const modeDescriptions: { readonly [mode in Drill['mode']]: string } = {
 export const SANDBOX_TITLE_PREFIX = '[sandbox] '
 
 /** Says what a drill ran on. A drill in a sandbox keeps its mode, such as 'live', and is known by its title. */
-export function describeDrillSetting({ mode, title }: Pick<Drill, 'mode' | 'title'>) {
+export function describeDrillSetting({ mode, title, spare }: Pick<Drill, 'mode' | 'title' | 'spare'>) {
   const isSimulatedMode = mode === 'rehearse' || mode === 'tabletop'
+  const isOnSpareHosts = spare !== undefined && (mode === 'isolated' || mode === 'live')
+  const setting = isOnSpareHosts ? `restore on the spare hosts of ${spare}` : modeDescriptions[mode]
   return !isSimulatedMode && title.startsWith(SANDBOX_TITLE_PREFIX)
     ? { simulated: true, setting: 'practice in a sandbox, on simulated hosts' }
-    : { simulated: isSimulatedMode, setting: modeDescriptions[mode] }
+    : { simulated: isSimulatedMode, setting }
 }
 
 /** Names who noticed a fault. The journal's 'monitor' would be mistaken for the site's alerting. */

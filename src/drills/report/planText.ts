@@ -166,6 +166,10 @@ function describePhase(phase: Phase): readonly string[] {
       ]
     case 'manual':
       return [`${phase.assignee ?? 'somebody'}: ${phase.prompt}`]
+    case 'check':
+      return [`on ${phase.host}: ${phase.run}`]
+    default:
+      return []
   }
 }
 

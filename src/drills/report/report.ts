@@ -18,6 +18,7 @@ import {
 import { type EventOfKind, filterByKind, secondsBetween } from '../engine/state.ts'
 import type { Event } from '../../run/event.ts'
 import { describeDrillSetting, explainSeveralFaults, formatSeconds, nameDetector } from './phrases.ts'
+import type { Proof } from '../../run/drillEvent.ts'
 
 export interface DrillSource {
   readonly id: string
@@ -82,6 +83,8 @@ export interface DrillReport extends DrillRecords, DrillIdentity {
   readonly objectives: readonly ObjectiveResult[]
   readonly figures: DrillMetrics
   readonly guards: readonly { readonly guard: string; readonly ok: boolean | null; readonly detail: string }[]
+  /** Of a drill on spare hosts. */
+  readonly proofs?: readonly Proof[]
   readonly phases: readonly ReportPhase[]
   readonly faults: readonly {
     readonly fault: string
@@ -120,8 +123,12 @@ export function buildDrillReport(
   const faults = summarizeInjectedFaults(events, phases)
   const outcome = ended?.outcome ?? 'not ended'
   const hasFailed = outcome !== 'done' || objectives.some(({ met }) => met === false)
+  const proofs = filterByKind(events, 'proof').map(({ part, ok, detail }) => ({ part, ok, detail }))
   const hasPassed =
-    objectives.length > 0 && objectives.every(({ met }) => met) && !faults.some(({ early }) => early)
+    objectives.length > 0 &&
+    proofs.every(({ ok }) => ok) &&
+    objectives.every(({ met }) => met) &&
+    !faults.some(({ early }) => early)
   return {
     format: 'runbook.drill-report/1',
     id: source.id,
@@ -150,6 +157,7 @@ export function buildDrillReport(
     objectives,
     figures,
     guards: filterByKind(events, 'guard').map(({ guard, ok, detail }) => ({ guard, ok, detail })),
+    ...(proofs.length > 0 && { proofs }),
     phases,
     faults,
     groups: {

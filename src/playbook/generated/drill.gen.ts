@@ -97,6 +97,10 @@ export interface DrillFile {
        * Until every group has all its members again.
        */
       redundancy?: string
+      /**
+       * With `spare`: to verify the set and restore it.
+       */
+      restore?: string
     }
     /**
      * How much recent work may be lost, as a time before the fault.
@@ -114,6 +118,10 @@ export interface DrillFile {
        * For what `canaries.service` is written, or else for data that is restored from the drill's own backup.
        */
       data?: string
+      /**
+       * With `spare`: the age of the set.
+       */
+      backup?: string
     }
     /**
      * Longest time until somebody notices.
@@ -217,11 +225,41 @@ export interface DrillFile {
     serviceEvery?: string
   }
   /**
-   * The phases, in order.
+   * The phases, in order. A drill needs these, or `spare`.
    *
    * @minItems 1
    */
-  phases: Phase[]
+  phases?: Phase[]
+  /**
+   * Restores the cluster's newest backup on spare hosts, in place of `phases`. The cluster's own hosts are not contacted.
+   */
+  spare?: {
+    /**
+     * The playbook of the spare hosts, relative to this file. It needs `copy.disposable`.
+     */
+    playbook: string
+    /**
+     * Your own checks of the restored copy.
+     */
+    checks?: {
+      /**
+       * What it shows, for the report.
+       */
+      name: string
+      /**
+       * A shell command, which must exit with 0.
+       */
+      run: string
+      /**
+       * The spare host that runs it. Default: the first manager, or member of the registry.
+       */
+      host?: string
+      /**
+       * Its time limit.
+       */
+      timeout?: string
+    }[]
+  }
 }
 /**
  * One phase: one of backup, fault, detect, declare, recover, verify, manual, failback.

@@ -805,6 +805,27 @@ export interface Playbook {
    */
   accept?: Acceptance[]
   support?: SupportDates
+  /**
+   * For an environment that gets another's backup, by `restore --from` or a drill on spare hosts. It is never inherited.
+   */
+  copy?: {
+    /**
+     * A drill may fill and wipe these hosts and their storage.
+     */
+    disposable?: boolean
+    /**
+     * Names, addresses and ranges that the copy's containers may reach, besides its own hosts and storage. None may be the original's.
+     *
+     * Items: A name, an address or a range.
+     */
+    mayReach?: string[]
+    /**
+     * Names and addresses of the original that the copy's hosts may reach, for images or a restic repository. Containers on Docker's networks still cannot.
+     *
+     * Items: A name or an address.
+     */
+    downloadsFrom?: string[]
+  }
 }
 /**
  * Defaults for all SSH connections; a host can override them. What neither sets comes from OpenSSH's configuration on this machine for the host's address (`ssh -G ADDRESS`), then from the defaults here.

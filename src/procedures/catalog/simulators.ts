@@ -23,10 +23,12 @@ import { ucpSimulator } from '../../simulated/ucp/simulator.ts'
 import { volumesSimulator } from '../../simulated/volumes.ts'
 import type { Simulator } from '../../simulator/simulation.ts'
 import { migrationSimulator } from '../migrate/simulator.ts'
+import { copySimulator } from '../../simulated/copy.ts'
 
 /** The products on simulated hosts. The first that knows a command answers it. A run on real hosts loads none of them. */
 export const simulators: readonly Simulator[] = [
   drillSimulator,
+  copySimulator,
   listenerSimulator,
   logsSimulator,
   osSimulator,

@@ -31,9 +31,9 @@ import { customServices } from '../catalog/customServices.ts'
 import { buildServiceStep } from '../customServices/steps.ts'
 import { buildFetchDataOp, splitOffDownload } from './download.ts'
 import { restoreFolderOf, type RestoreSource, SEE_OTHER_SETS, SET_ASIDE } from './steps.ts'
-import { isBackupOf } from '../../diagnosis/backupOwner.ts'
 import { comesFromPlaybook } from '../../plan/only.ts'
 import { findReachable, idsOf } from '../customSteps/place.ts'
+import { mayRestore } from '../../diagnosis/backupOwner.ts'
 
 /** Adds two products in front of that of the services: one before the playbook's custom steps, and one after them. */
 export function withServiceRestore(products: readonly Product[], source: RestoreSource): readonly Product[] {
@@ -125,7 +125,7 @@ function chooseTargets(topology: Topology, facts: Facts, { set: backupSet, data 
     const refuse = (why: string, help: string) =>
       findings.push(createFinding('RB1426', service.path, `${service.name} cannot be restored: ${why}`, help))
     if (!part) refuse(`set ${backupSet.set} does not have it`, SEE_OTHER_SETS)
-    else if (!isBackupOf(topology, backupSet, 'name'))
+    else if (!mayRestore(topology, backupSet))
       refuse(`set ${backupSet.set} is of ${backupSet.cluster}`, 'use the playbook that was backed up')
     else if (service.data?.[part.how] === undefined)
       refuse(`the set has a ${part.how} of it`, "write 'data' as the playbook in the set's papers.tar has it")

@@ -14,7 +14,7 @@ import { dtrReplicaQuery } from '../../products/dtr/queries.ts'
 import { ucpNodeQuery } from '../../products/ucp/facts.ts'
 import { listNodesThatMustLeaveLostSwarm } from './leaveLostSwarm.ts'
 import { hasDtrSurvived, hasUcpSurvived, mustRestoreVolumesIntoRunningSwarm } from './scope.ts'
-import { isBackupOf, managesSwarmOf, needsNewSwarm } from '../../diagnosis/backupOwner.ts'
+import { mayRestore, managesSwarmOf, needsNewSwarm } from '../../diagnosis/backupOwner.ts'
 import { checkRaftLogIsNotPassedOver } from './raftLogFindings.ts'
 
 export function listRestoreQueries(topology: Topology): readonly FactRef[] {
@@ -75,14 +75,14 @@ export function checkPlaybookFitsBackup(
   }
   if (ucp && restoresCluster) checkVersion('UCP', ucp.version, backupSet.versions.ucp)
   if (dtr) checkVersion('DTR', dtr.version, backupSet.versions.dtr)
-  if (!isBackupOf(topology, backupSet, 'name')) {
+  if (!mayRestore(topology, backupSet)) {
     const message = `backup set ${backupSet.set} belongs to the cluster ${backupSet.cluster}, but the playbook is for ${topology.name}`
-    const help = 'use the playbook of the cluster that was backed up'
+    const help = 'use the playbook of the cluster that was backed up, or name it with --from to make a copy'
     findings.push(createFinding('RB0531', ['name'], message, help))
   }
   if (restoresCluster) findings.push(...checkRaftLogIsNotPassedOver(topology, facts, backupSet))
   // Images that the set lacks are found only in the volume that has their replica's id in its name.
-  const needsOwnVolume = storage.kind === 'local' && backupSet.images?.kind !== 'copy'
+  const needsOwnVolume = storage.kind === 'local' && backupSet.images?.kind !== 'copy' && !topology.original
   if (
     needsOwnVolume &&
     dtr &&

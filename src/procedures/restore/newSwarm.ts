@@ -44,7 +44,7 @@ export const restoreIntoNewSwarm: StepReplacer = ({ topology, facts }, source, s
     ...init,
     id: `restore.newSwarm@${host}`,
     kind: 'restore.newSwarm',
-    title: `Start a new swarm on ${host}, in the place of the lost one`,
+    title: `Start a new swarm on ${host}, ${topology.original ? 'for the copy' : 'in the place of the lost one'}`,
     section: 'Restore',
     run: [buildRecordRestoreOp(source.set), ...init.run],
   }

@@ -1,3 +1,4 @@
+import { mayRestore } from '../../diagnosis/backupOwner.ts'
 import { isAccepted } from '../../compile/accept.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { type Context, type StepPlanner, type Product, withPlanner } from '../../compile/product.ts'
@@ -76,7 +77,7 @@ export function checkRegistryRestore(
   }
   if (!registry || !topology.registry) return []
   const imagesQuery = storedImagesQuery(topology, backupName)
-  if (isRegistryOnly && cluster !== topology.name) {
+  if (isRegistryOnly && !mayRestore(topology, source.set)) {
     const message = `set ${backupName} is of ${cluster}, the playbook of ${topology.name}`
     return [createFinding('RB0531', ['name'], message, 'use the playbook of the cluster that was backed up')]
   }

@@ -57,7 +57,9 @@ export function checkRestoreWithoutRaftLog(
   const loss = isNew
     ? `the swarm is made anew from the playbook. Only the old one had: ${named}earlier releases, and secrets, configs or labels that were made by hand`
     : `the swarm comes back without the configs and secrets of the later set ${name}`
-  const help = `those come back only on a manager ${swarm.host} at ${swarm.address}`
+  const help = topology.original
+    ? 'declare in the playbook what the copy needs of them'
+    : `those come back only on a manager ${swarm.host} at ${swarm.address}`
   const refusals =
     newerSwarmLeftOut && !isNamed ? checkRaftLogIsNotPassedOver(topology, facts, newerSwarmLeftOut) : []
   return [...refusals, createFinding('RB0590', path, loss, help)]

@@ -114,24 +114,14 @@ function readTrialResults(events: readonly Event[]): ReadonlyMap<string, TrialRe
   return results
 }
 
-const adviseExampleDrill = (name: string): string =>
-  `the drill ${name}.yml of \`runbook examples\` restores it`
-
 /** Names the parts of a backup set that a trial leaves out, each with the way to prove it. */
 export function describePartsWithoutRestoreTrial(
   topology: Topology,
-  { parts, data = [], registry }: BackupSet,
+  { parts, data = [] }: BackupSet,
   tried: readonly string[],
 ): string {
-  const howToTestByPart = {
-    swarm: parts.includes('ucp')
-      ? adviseExampleDrill('ucp-total-loss')
-      : 'practise `runbook restore` in an isolated network',
-    ucp: adviseExampleDrill('ucp-total-loss'),
-    dtr: adviseExampleDrill('dtr-total-loss'),
-    images: adviseExampleDrill(registry ? 'registry-total-loss' : 'dtr-total-loss'),
-  }
-  const ofCluster = parts.flatMap(part => (part === 'papers' ? [] : `${part}; ${howToTestByPart[part]}`))
+  const advice = 'practise it: runbook new drill --scenario backup'
+  const ofCluster = parts.flatMap(part => (part === 'papers' ? [] : `${part}; ${advice}`))
   const triable = listServicesWithRestoreTrial(topology).map(nameServiceData)
   const ofData = data
     .filter(({ name }) => !tried.includes(name))

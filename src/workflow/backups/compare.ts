@@ -195,7 +195,7 @@ function describeMovedTags({ moved }: Comparison): readonly string[] {
   return moved.length === 0 ? [] : [`another image than in the set has the tag ${nameSomeTags(moved)}`]
 }
 
-function listLostTags({ missing, otherBroken }: Comparison): readonly string[] {
+export function listLostTags({ missing, otherBroken }: Comparison): readonly string[] {
   const lines = [
     ...missing.map(({ tag, fault = '' }) => `${tag}: ${fault}`),
     ...otherBroken.map(({ tag, fault = '' }) => `${tag}: ${fault}, and the set does not have it`),
@@ -248,7 +248,7 @@ async function readBackupToCompareWith(
   }
 }
 
-async function pullAllTagsWithRetries(
+export async function pullAllTagsWithRetries(
   accesses: readonly RegistryAccess[],
   connection: Connection,
 ): Promise<Inventory | InventoryFailure> {

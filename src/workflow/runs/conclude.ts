@@ -85,7 +85,10 @@ export async function concludeRun(
     await concludeBackup(file, by?.verb === 'backup' ? by.set : undefined, io, plan.without?.hosts)
   }
   const kindsOfRestore = by?.verb === 'restore' ? listKindsThatRan({ at, plan }) : []
-  for (const reminder of kindsOfRestore.flatMap(kind => REMINDERS.get(kind) ?? [])) io.err(`${reminder}\n`)
+  // A copy takes nobody's place.
+  const isCopy = by?.verb === 'restore' && by.from !== undefined
+  const remindedKinds = kindsOfRestore.filter(kind => !isCopy || kind === 'swarm.autolock')
+  for (const reminder of remindedKinds.flatMap(kind => REMINDERS.get(kind) ?? [])) io.err(`${reminder}\n`)
   if (by?.verb === 'restore' && by.only?.repository !== undefined) {
     const { checkRestoredRepository } = await import('../backups/repository.ts')
     const skippedHosts = plan.without?.hosts ?? []
@@ -107,6 +110,13 @@ export async function concludeRun(
     await clearLossMarksOfRestoredFiles(playbook, restoredFiles, io)
   }
   if (!mayLoseImages(origin)) return
+  const { concludeCopy, rememberOwnRestore } = await import('../backups/afterRestore.ts')
+  const run = { plan, events: readRunJournal(at).events }
+  if (playbook && isCopy) {
+    await concludeCopy(playbook, by.from, by.set, run, io)
+    io.err(`next: ${suggestCommandAfterRun(origin)}\n`)
+    return
+  }
   if (playbook && hasRegistry(playbook) && hasRegistry(planned ?? playbook)) {
     const { compareRegistryWithBackup } = await import('../backups/compare.ts')
     const restoredBackup = by?.verb === 'restore' ? by.set : undefined
@@ -117,6 +127,7 @@ export async function concludeRun(
     const baseline = await readPlaybookWithoutUnappliedEdits(playbook, io)
     io.err(`${await compareRegistryWithBackup(baseline, restoredBackup, io, isDtrPostponed)}\n`)
   }
+  if (playbook && by?.verb === 'restore') await rememberOwnRestore(file, by.set, run, io)
   const laterBackup =
     by?.verb === 'restore' && playbook?.topology.registry && (await findLaterBackup(file, by.set, io))
   if (laterBackup)
@@ -137,6 +148,10 @@ export async function concludeFailedRun({ at, origin, plan }: StartedRun, io: Io
   const { noteBadSnapshots } = await import('../backups/afterFailedRestore.ts')
   const { failOnStoreError, readBackupsQuietly } = await import('../backups/backups.ts')
   const restore = origin.by?.verb === 'restore' ? origin.by : undefined
+  if (restore?.from !== undefined) {
+    io.err(`next: ${formatCommand({ verb: 'backup verify', file: restore.from })}\n`)
+    return
+  }
   await readBackupsQuietly(namePlaybook(origin, io), io, backups =>
     failOnStoreError(noteBadSnapshots(backups, badSnapshots, restore, io)),
   ).catch((error: unknown) => {

@@ -72,7 +72,8 @@ export type PlanCommand =
       readonly trial?: readonly string[]
       readonly services?: readonly string[]
     }
-  | { readonly verb: 'restore'; readonly set: string; readonly only?: RestoreScope }
+  /** `from` is the absolute path of the playbook whose set it is, if that is another. */
+  | { readonly verb: 'restore'; readonly set: string; readonly only?: RestoreScope; readonly from?: string }
   | {
       readonly verb: 'migrate'
       readonly way: 'cutover' | 'back'

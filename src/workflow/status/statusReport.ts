@@ -30,6 +30,7 @@ import { findCauses } from './causes.ts'
 import { listDrift, type StatusContext } from './observeCluster.ts'
 import { describeMachines, toReportedFinding } from './machines.ts'
 import { readRunState } from './unfinishedRun.ts'
+import { findLastRestore } from './damagedBackups.ts'
 
 /** Returns the exit code of `runbook status`. A healthy cluster gives 0, even if it differs from the playbook. */
 export function statusExitCode({ state, unreachable }: StatusReport): number {
@@ -74,6 +75,9 @@ export async function reportStatus(
   const isNothingElseToDo = runOrClusterAdvice.advice.length === 0 && verdict === 'ok'
   const advice = isNothingElseToDo ? adviseDrill(overdue) : runOrClusterAdvice.advice
   const adviceText = chooseAdviceToShow(advice).map(quoteAdvice).join('; ')
+  const lastRestore =
+    topology.backup &&
+    (await findLastRestore(playbook, { ...context.observation, facts }, context.connection))
   return {
     ...machines,
     ...runOrClusterAdvice,
@@ -86,6 +90,7 @@ export async function reportStatus(
     data,
     causes: verdict === 'ok' ? [] : await findCauses(context, machines, advice),
     ...reportBackups(context, Date.parse(machines.at)),
+    ...(lastRestore && { lastRestore }),
     ...(edit && { edit, unapplied: edit.keys }),
     ...reportDriftNotCausedByPlaybookEdit(context),
     ...(lostReleases.length > 0 && { lostReleases }),

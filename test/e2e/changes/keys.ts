@@ -16,6 +16,7 @@ export type Fate = string | { readonly silent: string }
 const installed: Fate = { silent: 'installed' }
 const reach: Fate = { silent: 'how a host is reached, not what it is' }
 const backups: Fate = { silent: 'what `backup create` does' }
+const copies: Fate = { silent: 'what `restore --from` and a drill do' }
 const deed: Fate = { silent: 'what a command does; whether it is needed is told by its goal' }
 const patience: Fate = { silent: 'how long something may take' }
 const idle: Fate = { silent: 'nothing is done to its hosts' }
@@ -188,6 +189,9 @@ export const clusters: {
       ],
       'absent.replicas': ['absent', { replicas: ['0000000000d3'] }, 'RB0878'],
       'absent.nodes': ['absent', { nodes: ['w2'] }, 'RB0214'],
+      'copy.disposable': ['copy', { disposable: true }, copies],
+      'copy.mayReach': ['copy', { mayReach: ['ldap'] }, copies],
+      'copy.downloadsFrom': ['copy', { downloadsFrom: ['dtr'] }, copies],
       'accept[].code': ['accept', [{ code: 'RB0319', reason: 'two sites' }], { silent: 'what is known' }],
       'accept[].volume': [
         'accept',

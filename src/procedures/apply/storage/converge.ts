@@ -49,7 +49,7 @@ export function canTestStorage(
   })
 }
 
-function installNfsClientStep(context: Context, host: HostName): Step {
+export function installNfsClientStep(context: Context, host: HostName): Step {
   return {
     ...stepDefaults,
     id: `storage.client@${host}`,

@@ -1,0 +1,67 @@
+import { listClusterManagers } from '../../compile/clusterSpec.ts'
+import { lockableHosts } from '../../compile/usedHosts.ts'
+import { createFinding } from '../../findings/finding.ts'
+import type { Drill, Phase } from '../../plan/drill.ts'
+import { suggestName } from '../../plan/nearest.ts'
+import type { DrillFile } from '../../playbook/generated/drill.gen.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { parseDurationSeconds, resolveCommonKeys, type resolveDrill } from './resolve.ts'
+
+/** Lists the keys that only a drill with faults can use. */
+function listKeysOfFaultDrill({ phases, canaries, guards, objectives = {} }: DrillFile): readonly string[][] {
+  const { rto, rpo, detect } = objectives
+  const listOthers = (path: readonly string[], section: object = {}, allowed = '') =>
+    Object.entries(section)
+      .filter(([key, value]) => value !== undefined && key !== allowed)
+      .map(([key]) => [...path, key])
+  return [
+    ...listOthers([], { phases, canaries }),
+    ...listOthers(['guards'], guards, 'maxDuration'),
+    ...listOthers(['objectives'], { detect }),
+    ...listOthers(['objectives', 'rto'], rto, 'restore'),
+    ...listOthers(['objectives', 'rpo'], rpo, 'backup'),
+  ]
+}
+
+/** Resolves a drill on spare hosts, whose phases are fixed. */
+export function resolveSpareDrill(file: DrillFile, spare: Topology): ReturnType<typeof resolveDrill> {
+  const help = "remove it; such a drill measures 'rto.restore' and 'rpo.backup'"
+  const findings = listKeysOfFaultDrill(file).map(path =>
+    createFinding('RB0947', path, `'${path.join('.')}' does not go with 'spare'`, help),
+  )
+  const hosts = lockableHosts(spare)
+  const [firstHost = ''] = [...listClusterManagers(spare), ...(spare.registry?.hosts ?? []), ...hosts]
+  const checks = (file.spare?.checks ?? []).map(
+    ({ name, run, host = firstHost, timeout = '5m' }, i): Phase => {
+      const message = `'${host}' is not a host of ${spare.name}`
+      if (!hosts.includes(host))
+        findings.push(
+          createFinding('RB0950', ['spare', 'checks', i, 'host'], message, suggestName(host, hosts, 'hosts')),
+        )
+      return {
+        kind: 'check',
+        id: `check-${i + 1}`,
+        title: name,
+        host,
+        run,
+        timeoutSeconds: parseDurationSeconds(timeout),
+      }
+    },
+  )
+  const drill: Drill = {
+    ...resolveCommonKeys(file),
+    spare: spare.name,
+    require: [],
+    abortWhen: [],
+    canaries: { from: firstHost, goodRun: 1, everySeconds: {} },
+    phases: [
+      { kind: 'read', id: 'read', title: 'Verify the newest set' },
+      { kind: 'claim', id: 'claim', title: 'Claim the spare hosts' },
+      { kind: 'restore', id: 'restore', title: 'Cut them off, and restore the set' },
+      { kind: 'compare', id: 'compare', title: 'Compare the copy with the set' },
+      ...checks,
+      { kind: 'wipe', id: 'wipe', title: 'Wipe the spare hosts' },
+    ],
+  }
+  return { drill, findings }
+}

@@ -1,0 +1,210 @@
+// The guards that keep a copy of a cluster away from its original. None asks the original's hosts, and none can be accepted.
+import { lockableHosts } from '../../compile/usedHosts.ts'
+import { createFinding, type Finding } from '../../findings/finding.ts'
+import { canonicalJson } from '../../plan/canonical.ts'
+import { type Facts, isBeforeFirstQuery, lookUpAnswer } from '../../plan/fact.ts'
+import { isSameNetwork } from '../../plan/ip.ts'
+import type { HostName, StoreAddress } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { listAllowedAddresses, listClusterAddresses, toBareAddress } from '../../products/copy/addresses.ts'
+import { copyHostQuery } from '../../products/copy/facts.ts'
+import { storageMarkersQuery } from '../../products/storage/facts.ts'
+import { replicaHosts, toDirectlyAccessibleStorage } from '../../products/storage/target.ts'
+import { listVolumes } from '../../products/volumes/declared.ts'
+import type { ClusterAddress, Original } from '../../playbook/copy.ts'
+
+/** A single volume or service goes into an environment that runs, and brings no settings of a registry along. */
+export type CopyExtent = 'whole' | 'part'
+
+const HELP_BY_SECTION: { readonly [section: string]: string } = {
+  storage: 'give the copy a storage on another server, or `storage: { kind: local }`',
+  stacks: "set the volume's server or name by a variable, and give the copy another",
+  copy: 'take it out. Hosts that must pull images from there need `copy.downloadsFrom`',
+  backup: 'give the copy its own place for backups, or write `backup: null`',
+}
+
+function reportShared(path: readonly string[], message: string): Finding {
+  const help = HELP_BY_SECTION[path[0] ?? ''] ?? `give the copy its own '${path.join('.')}'`
+  return createFinding('RB0944', path, message, help)
+}
+
+function covers(addressOrRange: string, address: string): boolean {
+  const [base = '', bits] = addressOrRange.split('/')
+  return bits === undefined ? base === address : isSameNetwork(base, address, Number(bits))
+}
+
+function checkAddresses(
+  copy: Topology,
+  original: Pick<Original, 'name' | 'addresses'>,
+  extent: CopyExtent,
+  listAliases: (address: ClusterAddress, isOwn: boolean) => readonly string[] = () => [],
+): readonly Finding[] {
+  const guarded = listAllowedAddresses(copy).filter(({ path }) => extent === 'whole' || path[0] === 'hosts')
+  return guarded.flatMap(own => {
+    const isCovered = (address: string) =>
+      [own.address, ...listAliases(own, true)].some(one => covers(one, address))
+    const twin = original.addresses.find(other =>
+      [other.address, ...listAliases(other, false)].some(isCovered),
+    )
+    if (!twin) return []
+    const describe = ({ path, address }: ClusterAddress): string => `'${path.join('.')}' (${address})`
+    return reportShared(
+      own.path,
+      `${describe(own)} of ${copy.name} leads to ${describe(twin)} of ${original.name}`,
+    )
+  })
+}
+
+function locateStore(store: StoreAddress, { hosts }: Topology): string {
+  if ('s3' in store) return `${toBareAddress(store.s3.endpoint)}/${store.s3.bucket}/${store.s3.prefix}`
+  return 'host' in store ? `${hosts[store.host]?.address}:${store.path}` : store.directory
+}
+
+function describeWhatMustDiffer(topology: Topology) {
+  const { name, backup, loadBalancer: balancer } = topology
+  return {
+    name,
+    'backup.to': backup && locateStore(backup.store, topology),
+    'backup.restic.repository': backup?.restic?.repository,
+    'backup.images.snapshot': backup?.images?.kind === 'snapshot' ? backup.images.restore : undefined,
+    'loadBalancer.add': balancer?.kind === 'external' ? balancer.add : undefined,
+  }
+}
+
+/** Lists the volumes that a driver mounts from elsewhere. The host does that, so no cut-off of containers holds it back. */
+function listRemoteVolumes(topology: Topology) {
+  const mounts = listVolumes(topology).flatMap(({ users }) =>
+    users.flatMap(({ spec }) => spec.TaskTemplate.ContainerSpec.Mounts ?? []),
+  )
+  return mounts.flatMap(({ Source: name = '', VolumeOptions }) => {
+    const { Name: driver = 'local', Options: options = {} } = VolumeOptions?.DriverConfig ?? {}
+    const { type = 'none', device, o = '' } = options
+    if (driver !== 'local') return { name, place: `${driver} ${name}` }
+    return ['none', 'tmpfs'].includes(type) ? [] : { name, place: `${/\baddr=[^,]*/.exec(o)?.[0]} ${device}` }
+  })
+}
+
+function checkRemoteVolumes(copy: Topology, original: Topology): readonly Finding[] {
+  const places = listRemoteVolumes(original).map(({ place }) => place)
+  const shared = listRemoteVolumes(copy).filter(({ place }) => places.includes(place))
+  return [...new Set(shared.map(({ name }) => name))].map(name =>
+    reportShared(['stacks'], `volume ${name} of ${copy.name} would mount the live data of ${original.name}`),
+  )
+}
+
+/** Compares the two playbooks. Their folders of backups must be absolute. */
+export function checkPlaybooksAreApart(
+  copy: Topology,
+  original: Topology,
+  extent: CopyExtent,
+): readonly Finding[] {
+  const ofOriginal = new Map(Object.entries(describeWhatMustDiffer(original)))
+  const shared = Object.entries(describeWhatMustDiffer(copy))
+    .filter(
+      ([key, value]) =>
+        value !== undefined && canonicalJson(value) === canonicalJson(ofOriginal.get(key) ?? null),
+    )
+    .filter(([key]) => extent === 'whole' || key === 'name')
+  return [
+    ...shared.map(([key]) =>
+      reportShared(key.split('.'), `${copy.name} has the same '${key}' as ${original.name}`),
+    ),
+    ...(extent === 'whole' ? checkRemoteVolumes(copy, original) : []),
+    ...checkAddresses(copy, { name: original.name, addresses: listClusterAddresses(original) }, extent),
+  ]
+}
+
+function listMarkerQueries(topology: Topology) {
+  const target = toDirectlyAccessibleStorage(topology.storage)
+  return target ? replicaHosts(topology).map(host => storageMarkersQuery(topology, target, host)) : []
+}
+
+export function listCopyQueries(topology: Topology) {
+  return [
+    ...lockableHosts(topology).map(host => copyHostQuery(topology, host)),
+    ...listMarkerQueries(topology),
+  ]
+}
+
+export const readCopyHost = (topology: Topology, facts: Facts, host: HostName) =>
+  lookUpAnswer(copyHostQuery(topology, host), facts)
+
+/** Lists the addresses that the copy's hosts find for a name. */
+function resolveOnHosts(topology: Topology, facts: Facts, name: string): readonly string[] {
+  const lines = lockableHosts(topology).flatMap(host => readCopyHost(topology, facts, host)?.name ?? [])
+  return lines.filter(line => line.startsWith(`${name} `)).map(line => line.slice(name.length + 1))
+}
+
+/** Finds the original behind other names and addresses, by what the copy's hosts say. */
+export function checkHostsAreApart(topology: Topology, facts: Facts, extent: CopyExtent): readonly Finding[] {
+  const { original } = topology
+  if (!original || isBeforeFirstQuery(facts)) return []
+  const ofHosts = lockableHosts(topology).flatMap(host => {
+    const answer = readCopyHost(topology, facts, host)
+    const help = 'it needs root, the program `ip`, and an engine that answers or is stopped'
+    if (!answer)
+      return createFinding('RB0944', ['hosts', host], `${host} does not say whose host it is`, help)
+    const hasOriginalManager = original.addresses.some(({ address }) => answer.peer.includes(address))
+    if (!answer.cluster.includes(original.name) && !hasOriginalManager) return []
+    return reportShared(['hosts', host], `${host} is a host of ${original.name}`)
+  })
+  const ofAddresses = checkAddresses(
+    topology,
+    original,
+    extent,
+    ({ address, path: [section, host = ''] }, isOwn) => {
+      const interfaces = isOwn && section === 'hosts' ? readCopyHost(topology, facts, host)?.address : []
+      return [...resolveOnHosts(topology, facts, address), ...(interfaces ?? [])]
+    },
+  )
+  const [user] = listMarkerQueries(topology).flatMap(query => lookUpAnswer(query, facts)?.others ?? [])
+  if (user === undefined || extent === 'part') return [...ofHosts, ...ofAddresses]
+  const help = 'give the copy its own storage. A copy of the images must leave out the files .runbook-*'
+  const ofStorage = createFinding(
+    'RB0944',
+    ['storage'],
+    `the storage of ${topology.name} is in use by ${user}`,
+    help,
+  )
+  return [...ofHosts, ...ofAddresses, ofStorage]
+}
+
+export function checkPlaybookIsDisposable({ name, copy, services }: Topology): readonly Finding[] {
+  const refuse = (key: string, message: string, help: string) => [
+    createFinding('RB0945', [key], message, help),
+  ]
+  if (copy?.disposable !== true)
+    return refuse(
+      'copy',
+      `${name} does not call its hosts disposable`,
+      'if a drill may wipe them, write `copy: { disposable: true }`',
+    )
+  if (!services) return []
+  const help = 'leave them out of the spare playbook; `runbook backup trial` proves their data'
+  return refuse('services', `a drill cannot wipe the declared services of ${name}`, help)
+}
+
+const MAX_NAMED_HOLDINGS = 4
+
+export function checkHostsAreDisposable(topology: Topology, facts: Facts): readonly Finding[] {
+  const hosts = lockableHosts(topology)
+  const ownAddresses = hosts.flatMap(host => [
+    topology.hosts[host]?.address,
+    ...(readCopyHost(topology, facts, host)?.address ?? []),
+  ])
+  return hosts.flatMap(host => {
+    const { cluster = [], claim = [], peer = [], holds = [] } = readCopyHost(topology, facts, host) ?? {}
+    const foreign = [
+      ...[...cluster, ...claim]
+        .filter(name => name !== topology.name)
+        .map(name => `the record of cluster ${name}`),
+      ...peer
+        .filter(address => !ownAddresses.includes(address))
+        .map(address => `a swarm manager at ${address}`),
+      ...holds,
+    ]
+    if (foreign.length === 0) return []
+    const message = `${host} has what no drill of ${topology.name} has put there: ${foreign.slice(0, MAX_NAMED_HOLDINGS).join(', ')}`
+    return createFinding('RB0945', ['hosts', host], message, 'name another host, or install this one anew')
+  })
+}

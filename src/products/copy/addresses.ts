@@ -1,0 +1,57 @@
+import { lockableHosts } from '../../compile/usedHosts.ts'
+import { normalizeIp } from '../../plan/ip.ts'
+import type { StorageSpec, Topology } from '../../playbook/topology.ts'
+import { s3EndpointUrl } from '../storage/target.ts'
+import type { ClusterAddress } from '../../playbook/copy.ts'
+
+/** Returns the name or address in a URL or in `HOST:PORT`, in one spelling. */
+export function toBareAddress(text: string): string {
+  const authority = /^\w+:\/\/([^/]*)/.exec(text)?.[1] ?? text
+  const [, bracketed, withPort] = /^\[(.*)\]|^([^:]*):\d+$/.exec(authority) ?? []
+  return normalizeIp(bracketed ?? withPort ?? authority)
+    .toLowerCase()
+    .replace(/\.$/, '')
+}
+
+function findStorageServer(storage: StorageSpec): string | undefined {
+  if (storage.kind === 'nfs') return storage.url
+  if (storage.kind === 's3') return s3EndpointUrl(storage)
+  if (storage.kind === 'azure') return `${storage.accountName}.blob.${storage.realm}`
+  if (storage.kind === 'swift') return storage.authUrl
+  return storage.kind === 'gcs' ? 'storage.googleapis.com' : undefined
+}
+
+/** Lists where a cluster answers and keeps its images. A jump host is no part of it. */
+export function listClusterAddresses(topology: Topology): readonly ClusterAddress[] {
+  const { hosts, storage, dtr, registry, loadBalancer: balancer } = topology
+  const addresses: ClusterAddress[] = []
+  const add = (text: string | undefined, ...path: string[]): void => {
+    if (text !== undefined) addresses.push({ address: toBareAddress(text), path })
+  }
+  for (const host of lockableHosts(topology)) add(hosts[host]?.address, 'hosts', host)
+  add(findStorageServer(storage), 'storage')
+  add(dtr?.externalUrl, 'dtr', 'externalUrl')
+  add(registry?.externalUrl, 'registry', 'externalUrl')
+  if (balancer?.kind !== 'external') add(balancer?.address?.ip, 'loadBalancer', 'address')
+  for (const pool of ['ucp', 'dtr', 'registry'] as const) {
+    const { name, servedBy = {} } = balancer?.[pool] ?? {}
+    for (const text of [name, ...Object.values(servedBy)]) add(text, 'loadBalancer', pool)
+  }
+  return addresses.filter((one, i) => i === addresses.findIndex(({ address }) => address === one.address))
+}
+
+/** Lists all that the containers of a copy may reach. */
+export function listAllowedAddresses(topology: Topology): readonly ClusterAddress[] {
+  const exceptions = (topology.copy?.mayReach ?? []).map(toBareAddress)
+  return [
+    ...listClusterAddresses(topology),
+    ...exceptions.map(address => ({ address, path: ['copy', 'mayReach'] })),
+  ]
+}
+
+/** Lists the original's addresses that a copy's hosts may not reach either. An object store also serves packages and backups. */
+export function listBarredAddresses({ copy, original }: Topology): readonly string[] {
+  const downloads = (copy?.downloadsFrom ?? []).map(toBareAddress)
+  const dedicated = original?.addresses.filter(({ path }) => path[0] !== 'storage' || original.isOnNfs) ?? []
+  return dedicated.map(({ address }) => address).filter(address => !downloads.includes(address))
+}

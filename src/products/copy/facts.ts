@@ -1,0 +1,48 @@
+import { scriptCommand } from '../../os/scriptCall.ts'
+import { type Fact, factQuery } from '../../plan/fact.ts'
+import type { HostName } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { registryPaths } from '../registry/paths.ts'
+import { listTrackedVolumes } from '../volumes/declared.ts'
+import { isFolder } from '../volumes/folders.ts'
+import { listAllowedAddresses } from './addresses.ts'
+import { lookScript } from './scripts.ts'
+
+const KEYS = ['address', 'name', 'cluster', 'claim', 'peer', 'holds', 'lacks'] as const
+
+type CopyHost = { readonly [key in (typeof KEYS)[number]]: readonly string[] }
+
+export const copyHostFact: Fact<CopyHost> = {
+  name: 'copy.host',
+  about:
+    "Whose a host is, before it gets a copy of another cluster. Lists of: its {address}es, each {name} with an address of it, the {cluster}s of its records, a drill's {claim}, its swarm's managers as {peer}, what it {holds} that no drill has made, and the programs that it {lacks}.",
+  scope: 'host',
+  volatile: true,
+  probe(args) {
+    const { cluster, names, folders } = args as { cluster: string; names: string[]; folders: string[] }
+    return scriptCommand(lookScript, 'runbook-copy-look', [cluster, names.join(' '), ...folders])
+  },
+  parse({ code, stdout }) {
+    const lines = stdout.split('\n')
+    if (code !== 0 || lines.at(-2) !== 'end') return undefined
+    const listValues = (key: string): readonly string[] =>
+      lines.filter(line => line.startsWith(`${key} `)).map(line => line.slice(key.length + 1))
+    return Object.fromEntries(KEYS.map(key => [key, listValues(key).toSorted()])) as unknown as CopyHost
+  },
+}
+
+/** Lists the folders outside of Docker's into which a restore puts data. */
+export function listDataFolders(topology: Topology): readonly string[] {
+  const ofVolumes = listTrackedVolumes(topology)
+    .map(({ name }) => name)
+    .filter(isFolder)
+  return topology.registry && topology.storage.kind === 'local'
+    ? [...ofVolumes, registryPaths.data]
+    : ofVolumes
+}
+
+export function copyHostQuery(topology: Topology, host: HostName) {
+  const addresses = [...listAllowedAddresses(topology), ...(topology.original?.addresses ?? [])]
+  const names = [...new Set(addresses.map(({ address }) => address))]
+  return factQuery(copyHostFact, host, { cluster: topology.name, names, folders: listDataFolders(topology) })
+}

@@ -1,0 +1,40 @@
+import type { KindDoc } from '../../plan/kind.ts'
+import { CUT_OFF_FILE } from './scripts.ts'
+
+export const copyKindDocs: readonly KindDoc[] = [
+  {
+    kind: 'restore.cutOff',
+    title: 'Cut a copy off from its original',
+    when: "`restore --from` or a drill on spare hosts restores another cluster's set.",
+    does: "Lets containers reach only the copy's own hosts and storage, DNS and `copy.mayReach`, and keeps the host away from the original's addresses. A probe then proves that such requests are dropped.",
+    care: `It lasts, also over a reboot, until the drill wipes the host, or you run \`sh ${CUT_OFF_FILE} off\` there.`,
+  },
+  {
+    kind: 'drill.claim',
+    title: 'Claim a spare host or its storage',
+    when: 'A drill on spare hosts begins.',
+    does: 'Notes that it is empty, and ends the commands of a killed drill.',
+    care: 'Whatever is put there afterwards, the drill deletes.',
+  },
+  {
+    kind: 'drill.check',
+    title: 'Check the restored copy',
+    when: 'A drill on spare hosts has `checks`.',
+    does: 'Runs your shell command on a spare host. It passes with exit code 0.',
+    care: 'Simulated hosts assume that it passes.',
+  },
+  {
+    kind: 'drill.wipe',
+    title: 'Wipe a spare host or its storage',
+    when: 'A drill on spare hosts ends, or finds the copy of an earlier one.',
+    does: "Leaves the swarm, and deletes all containers and volumes, the volumes' folders and the registry's images. It deletes only what a drill has claimed.",
+    care: 'This cannot be undone. Packages, pulled images and the work of your own steps stay.',
+  },
+  {
+    kind: 'drill.release',
+    title: 'Release a spare host',
+    when: 'A drill has wiped its spare hosts.',
+    does: 'Removes the cut-off and the claim.',
+    care: 'The next drill needs the host empty again.',
+  },
+]

@@ -1,0 +1,109 @@
+// An environment that gets the backup of another, its original.
+import { existsSync, realpathSync } from 'node:fs'
+import { relative, resolve } from 'node:path'
+import { CommandError } from '../../adapters/terminal/exit.ts'
+import { rebaseSecret } from '../../playbook/basePaths.ts'
+import { createLocalFileReader } from '../../playbook/read.ts'
+import type { BackupSpec, Topology } from '../../playbook/topology.ts'
+import { checkPlaybooksAreApart, type CopyExtent } from '../../procedures/copy/findings.ts'
+import type { RestoreSource } from '../../procedures/restore/steps.ts'
+import { listClusterAddresses } from '../../products/copy/addresses.ts'
+import type { ValidPlaybook } from '../observe/load.ts'
+import { requireNoErrorFindings } from '../observe/readHosts.ts'
+import { requireBackupSpec } from './backups.ts'
+import { mayRestore } from '../../diagnosis/backupOwner.ts'
+import { type BackupSet, nameStorage } from '../../products/backupSets/backupSet.ts'
+
+/** Rewrites the paths and secrets of a playbook's backups, so that they name the same from another folder. */
+function withBackupSeenFrom(otherFolder: string, { topology, folder }: ValidPlaybook): Topology {
+  if (!topology.backup) return topology
+  const rebase = (key: string, value: unknown): unknown => {
+    if (typeof value !== 'string') return value
+    if (key === 'secret' && folder !== otherFolder)
+      return rebaseSecret(value, relative(otherFolder, folder), createLocalFileReader(otherFolder))
+    if (key !== 'directory' && key !== 'file') return value
+    const path = resolve(folder, value)
+    return existsSync(path) ? realpathSync(path) : path
+  }
+  return { ...topology, backup: JSON.parse(JSON.stringify(topology.backup), rebase) as BackupSpec }
+}
+
+/**
+ * Returns the copy's playbook with the original's addresses and backups.
+ * @throws CommandError 'refused' if the two playbooks share what they must not
+ */
+export function withOriginal(
+  copy: ValidPlaybook,
+  playbook: ValidPlaybook,
+  extent: CopyExtent,
+): ValidPlaybook {
+  const topology = withBackupSeenFrom(copy.folder, playbook)
+  const { name, storage } = topology
+  const { store, restic, passphrase, spool, maxAgeSeconds, images } = requireBackupSpec({
+    ...playbook,
+    topology,
+  })
+  requireNoErrorFindings({
+    findings: checkPlaybooksAreApart(withBackupSeenFrom(copy.folder, copy), topology, extent),
+  })
+  if ('host' in store)
+    throw new CommandError(
+      'refused',
+      `${name} keeps its backups on its host ${store.host}, and none of its hosts is contacted for a copy`,
+      `mount ${store.path} on this machine, and name it as 'backup.to.directory' in a copy of ${playbook.file}`,
+    )
+  const backup = {
+    ...{ store, maxAgeSeconds, spool: copy.topology.backup?.spool ?? spool },
+    ...(restic && { restic }),
+    ...(passphrase && { passphrase }),
+    ...(images && { images: withoutSnapshot(images) }),
+  }
+  const original = { name, addresses: listClusterAddresses(topology), isOnNfs: storage.kind === 'nfs' }
+  const { cluster } = copy
+  const resolveWith: NonNullable<typeof cluster>['resolveWith'] = async (...recorded) => {
+    const applied = await cluster?.resolveWith(...recorded)
+    return applied && { ...applied, backup, original }
+  }
+  return {
+    ...copy,
+    topology: { ...copy.topology, backup, original },
+    ...(cluster && { cluster: { ...cluster, resolveWith } }),
+  }
+}
+
+/** The command that restores a snapshot would roll the original's storage back. */
+function withoutSnapshot(images: NonNullable<BackupSpec['images']>): typeof images {
+  return images.kind === 'snapshot' ? { kind: 'elsewhere', where: 'a snapshot of the storage' } : images
+}
+
+/** A restore looks into the storage that its set was made of, for newer images. A copy must not even know of it. */
+function withoutStorageOfOriginal(
+  { dtr, registry, images, ...rest }: BackupSet,
+  { storage }: Topology,
+): BackupSet {
+  return {
+    ...rest,
+    ...(dtr && { dtr: { host: dtr.host, replicaId: dtr.replicaId, externalUrl: dtr.externalUrl } }),
+    ...(registry && { registry: { ...registry, storage: nameStorage(storage) } }),
+    ...(images && { images: withoutSnapshot(images) }),
+  }
+}
+
+/** Returns a set of the original as the copy restores it. @throws CommandError 'refused' for any other cluster's set */
+export function toSourceOfCopy(source: RestoreSource, copy: ValidPlaybook): RestoreSource {
+  const { set: name } = source.set
+  const originalName = copy.topology.original?.name
+  if (!mayRestore(copy.topology, source.set))
+    throw new CommandError(
+      'refused',
+      `set ${name} is not one of ${originalName}`,
+      'make a backup of it, or name one with --backup',
+    )
+  const { store, restic, passphrase, spool } = requireBackupSpec(copy)
+  return {
+    ...{ ...source, store, spool },
+    set: withoutStorageOfOriginal(source.set, copy.topology),
+    ...(restic && { restic }),
+    ...(source.passphrase && passphrase && { passphrase }),
+  }
+}

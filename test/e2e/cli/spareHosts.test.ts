@@ -1,0 +1,202 @@
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { exits } from '../../../src/adapters/terminal/exit.ts'
+import { createBareHost, getOsState } from '../../../src/os/bareHost.ts'
+import { ensureEngineState } from '../../../src/simulated/state/docker.ts'
+import { setStoreFiles } from '../../../src/simulated/state/storage.ts'
+import {
+  editFile,
+  editPlaybook,
+  installForTest,
+  type Operated,
+  operateInstalled,
+  operateOnce,
+  succeed,
+} from './operated.ts'
+
+const SITE = `runbook: 1
+name: site
+hosts: { m1: 198.51.100.11, d1: 198.51.100.21 }
+docker: { version: '19.03' }
+ucp: { version: 3.2.6, managers: [m1], adminPassword: env:UCP_ADMIN_PASSWORD }
+dtr: { version: 2.7.6, replicas: [d1], externalUrl: https://dtr.example.com }
+storage: { kind: nfs, url: nfs://198.51.100.40/export/dtr }
+backup: { to: { directory: backups }, images: { copy: true } }
+`
+const DRILL = 'runbook drill run drill.yml --yes'
+const OWN_EXPORT = 'nfs://203.0.113.40/dtr'
+
+async function prepare(): Promise<Operated> {
+  const site = await operateInstalled('site', SITE)
+  await succeed(site, 'runbook backup create site.yml --yes --set night')
+  await succeed(site, 'runbook new drill --playbook site.yml --scenario backup --yes')
+  for (const n of [1, 2])
+    site.simulation.hosts[`spare${n}`] = createBareHost(`spare${n}`, `203.0.113.20${n}`, {
+      engine: '19.03.15',
+    })
+  return site
+}
+
+async function open() {
+  const contacted = new Set<string>()
+  const site = await operateOnce('spare hosts', prepare, connect => host => {
+    contacted.add(host.name)
+    return connect(host)
+  })
+  onTestFinished(site.close)
+  return { site, contacted }
+}
+
+const listContainers = ({ simulation }: Operated) =>
+  Object.keys(ensureEngineState(simulation, 'spare2').containers)
+const useExport = (site: Operated) =>
+  editFile(site, 'spare.yml', 'storage: null', `storage: { kind: nfs, url: ${OWN_EXPORT} }`)
+
+describe('a drill on spare hosts', () => {
+  it("wipes a kept copy, proves the set without production's hosts, and leaves its proof", async () => {
+    const { site, contacted } = await open()
+    useExport(site)
+    editFile(site, 'drill.yml', '# checks:', 'checks: [{ name: It answers, run: uptime }]')
+    await succeed(site, `${DRILL} --keep-copy`)
+    expect(listContainers(site)).not.toEqual([])
+    const { text } = await succeed(site, DRILL)
+    expect(text).toContain('every objective met')
+    expect(text).toMatch(/drill.wipe@spare2.*restore.cutOff@spare2.*restore.ucp@spare1.*drill.check@spare1/)
+    expect([listContainers(site), [...contacted].sort()]).toEqual([[], ['spare1', 'spare2']])
+    expect((await succeed(site, 'runbook drill report --format html')).text).toContain('<h2>Trend')
+    rmSync(join(site.folder, '.runbook/site.restored.json'))
+    expect((await succeed(site, 'runbook backup list site.yml')).text).toContain(
+      'whole: night, into site-spare',
+    )
+    expect((await succeed(site, 'runbook status site.yml --format prometheus')).text).toContain(
+      'backup_restore_duration_seconds{',
+    )
+  })
+
+  it('says that images which the set lacks were not proved', async () => {
+    const { site } = await open()
+    editPlaybook(site, 'copy: true', 'elsewhere: on the tapes')
+    await succeed(site, 'runbook backup create site.yml --yes')
+    expect((await succeed(site, DRILL)).text).toContain('completed; not proved: images')
+    expect((await succeed(site, 'runbook backup list site.yml')).text).not.toContain('restored whole')
+  })
+
+  it('refuses each mistake in the playbook, and contacts no host', async () => {
+    const { site, contacted } = await open()
+    const right = readFileSync(join(site.folder, 'spare.yml'), 'utf8')
+    const balancer =
+      'backup: null\nloadBalancer: { kind: haproxy, hosts: [spare1], dtr: { name: DTR.example.com, port: 9443 } }'
+    for (const [from, to, reason] of [
+      ['site-spare', 'site', 'is also the name'],
+      ['203.0.113.201', '198.51.100.11', "the address of host 'm1'"],
+      ['203.0.113.201', '{ address: 198.51.100.11, port: 2222 }', "leads to 'hosts.m1'"],
+      ['203.0.113.201', '198.51.100.40', "leads to 'storage'"],
+      ['storage: null', '', "would inherit 'storage.url'"],
+      ['storage: null', 'storage: { url: nfs://198.51.100.40/other }', "leads to 'storage'"],
+      ['https://203.0.113.202', 'https://dtr.example.com:443', "leads to 'dtr.externalUrl'"],
+      ['backup: null', balancer, "leads to 'dtr.externalUrl'"],
+      ['backup: null', 'backup: { to: { directory: ./files/../backups/ } }', "the same 'backup.to'"],
+      ['disposable: true', 'disposable: true, mayReach: [198.51.100.0/24]', "'copy.mayReach'"],
+      ['disposable: true', '', 'does not call its hosts disposable'],
+    ] as const) {
+      writeFileSync(join(site.folder, 'spare.yml'), right.replace(from, to))
+      const { code, text } = await site.type(DRILL)
+      expect.soft([code !== exits.ok, text]).toEqual([true, expect.stringContaining(reason)])
+    }
+    expect(contacted.size).toBe(0)
+  })
+
+  const record = (cluster: string) => (site: Operated) =>
+    Object.assign(site.simulation.hosts['spare2']?.files ?? {}, {
+      [`/var/lib/runbook/applied.${cluster}.json`]: { content: '', mode: '0600' },
+    })
+
+  it.each<[string, (site: Operated) => unknown]>([
+    ['spare2 is a host of site', record('site')],
+    ['the record of cluster other', record('other')],
+    ["leads to 'hosts.d1'", site => (getOsState(site.simulation, 'spare2').address = '198.51.100.21')],
+    [
+      'volume db',
+      site =>
+        (ensureEngineState(site.simulation, 'spare2').volumes['db'] = {
+          driver: 'local',
+          options: {},
+          files: {},
+        }),
+    ],
+    [
+      'is in use by site',
+      site => {
+        editFile(site, 'spare.yml', 'storage: null', 'storage: { kind: path, path: /mnt/images }')
+        setStoreFiles(site.simulation, 'path:/mnt/images', { '.runbook-site.d1': 'runbook site d1' })
+      },
+    ],
+  ])('changes nothing if the hosts say: %s', async (reason, spoil) => {
+    const { site } = await open()
+    spoil(site)
+    const before = structuredClone(site.simulation.hosts)
+    const { code, text } = await site.type(DRILL)
+    expect([code, text]).toEqual([exits.refused, expect.stringContaining(reason)])
+    expect(site.simulation.hosts).toEqual(before)
+  })
+})
+
+it("never sends an open registry's spare host to production's storage", async () => {
+  const sent: string[] = []
+  const site = await installForTest(
+    'registry-ha',
+    'backup: { to: { directory: backups } }\n',
+    connect => async host => {
+      const session = await connect(host)
+      const probe: typeof session.probe = (lines, options) => {
+        if (host.name === 'spare1') sent.push(...lines.map(({ argv }) => argv.slice(3).join(' ')))
+        return session.probe(lines, options)
+      }
+      return { ...session, probe }
+    },
+  )
+  site.simulation.hosts['spare1'] = createBareHost('spare1', '203.0.113.201')
+  await succeed(site, 'runbook backup create registry-ha.yml --yes')
+  await succeed(site, 'runbook new drill --playbook registry-ha.yml --scenario backup --yes')
+  await succeed(site, DRILL)
+  expect((await succeed(site, DRILL)).text).toMatch(/done restore.images.*images: proved/)
+  expect(sent.filter(line => line.includes('198.51.100.') && !line.startsWith('runbook-copy-look'))).toEqual(
+    [],
+  )
+})
+
+it("refuses a copy whose volume is production's NFS export", async () => {
+  const { site } = await open()
+  const remote =
+    "  orders:\n  files: { driver_opts: { type: nfs, o: 'addr=192.0.2.9', device: ':/files' } }\n"
+  editFile(site, 'shop/compose.yml', '  orders:\n', remote)
+  editFile(site, 'shop/compose.yml', "volumes: ['", "volumes: ['files:/files', '")
+  const { text } = await site.type('runbook restore shop/staging.yml --from shop/production.yml')
+  expect(text).toContain('volume shop_files of shop-staging would mount the live data of shop')
+})
+
+describe('a restore', () => {
+  it('fills another environment from a store that takes no note, and says whose set it is', async () => {
+    const { site, contacted } = await open()
+    mkdirSync(join(site.folder, 'backups/night/restored.json'))
+    const { text } = await succeed(site, 'runbook restore spare.yml --from site.yml --yes-name site-spare')
+    expect(text).toMatch(/a set of cluster site, \d+ \w+ old.*images: proved.*the store does not remember/)
+    expect(text).not.toContain('point DNS')
+    expect([...contacted].sort()).toEqual(['spare1', 'spare2'])
+    expect((await succeed(site, 'runbook status site.yml')).text).toContain('last restored whole')
+    expect((await site.type(DRILL)).code).toBe(exits.refused)
+  })
+
+  it('of a cluster counts as a proof only if it has brought all back', async () => {
+    const { site } = await open()
+    const restoreAndList = async () => {
+      await succeed(site, 'runbook restore site.yml --yes-name site')
+      return (await succeed(site, 'runbook backup list site.yml')).text
+    }
+    expect(await restoreAndList()).not.toContain('restored whole')
+    site.reinstall(['m1', 'd1'])
+    site.simulation.shared = {}
+    expect(await restoreAndList()).toContain('restored whole: night, into site,')
+  })
+})
