@@ -121,6 +121,7 @@ export const suites: readonly Suite[] = [
       long,
     ],
     ['restic', 'rotation', 30, runLabFiles('restic'), long],
+    ['spare-hosts', 'rotation', 30, runLabFiles('spareHosts'), long],
     ['etcd', 'rotation', 18, runLabFiles('etcd nats'), long],
     ['advice', 'rotation', 50, runLabFiles('advice anyHost totalLoss'), long],
     ['upgrades', 'rotation', 35, runLabFiles('scale climb offline'), long],

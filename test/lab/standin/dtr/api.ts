@@ -67,12 +67,22 @@ async function report(): Promise<void> {
       if (members.some(member => member.id === id)) {
         const value = { status: status === 200 ? 'OK' : error, at: new Date().toISOString() }
         await database.write([{ path: ['health', id], value }])
+        await startJobs()
       }
     } catch {
       // No majority: nothing can be written, and the last report grows old, which is what others see.
     }
     await sleep(reportMs)
   }
+}
+
+/** Stands in for all that a restored DTR does by itself. The setting `jobs` is the lab's own. */
+async function startJobs(): Promise<void> {
+  for (const [job, url] of Object.entries((await database.read()).settings.jobs ?? {}))
+    fetch(url, { method: 'HEAD', signal: AbortSignal.timeout(reportMs) }).then(
+      () => console.log(`${job} got through`),
+      (error: unknown) => console.log(`${job}: ${String(error)}`),
+    )
 }
 
 export async function answer(message: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -206,6 +216,7 @@ async function metaSettings({ data, method, message }: Question): Promise<Reply>
     'dtrHost',
     'sso',
     'logLevel',
+    'jobs',
   ]
   const writes = changeable
     .filter(name => name in given)

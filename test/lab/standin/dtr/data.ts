@@ -30,6 +30,8 @@ export interface Settings {
   readonly readOnlyRegistry: boolean
   /** The open registry's `storage` section, when set over the API. */
   readonly registryStorage?: Readonly<Record<string, unknown>>
+  /** The URLs that a webhook and the garbage collection call, by the job's name. */
+  readonly jobs?: Readonly<Record<string, string>>
   readonly logLevel: string
   readonly sso: boolean
 }
