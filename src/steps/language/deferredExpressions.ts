@@ -34,16 +34,14 @@ export function findExpressionInputsKnownOnlyAtRunTime(
   return runtimeInputs
 }
 
-/**
- * True if reading a member path of the value reaches a fact that is known only at run time.
- * Where the path ends or is computed, the whole value counts. The operator `in` reads only the keys of a map.
- */
-export function meetsRuntimeValue(value: unknown, [name = ANY_NAME, ...rest]: readonly string[]): boolean {
+/** True if the value is or contains a fact that is known only at run time. */
+export function hasRuntimeValue(value: unknown): boolean {
   if (value instanceof DeferredValue) return isKnownOnlyAtRunTime(value.value)
-  if (typeof value !== 'object' || value === null) return false
-  const readsAll = name === ANY_NAME || (name === 'in()' && Array.isArray(value))
-  return (readsAll ? Object.values(value) : [(value as DataMap)[name]]).some(v => meetsRuntimeValue(v, rest))
+  return typeof value === 'object' && value !== null && Object.values(value).some(hasRuntimeValue)
 }
+
+/** Stands for a secret among the inputs of a condition, where it stays unknown. */
+export const MASKED_SECRET = '(a secret that no condition reads)'
 
 /**
  * Turns an expression such as `facts.token`, whose value is known only at run time, into a reference to that value.
@@ -107,7 +105,7 @@ function serializeConditionInput(value: Data, masksSecrets: boolean): Json {
       const [_section, _name, ...memberPath] = factOrSecret.pick.split('.')
       return { fact: { ...factOrSecret.fact }, pick: 'json', ...(memberPath.length > 0 && { memberPath }) }
     }
-    if (masksSecrets) return { secret: true }
+    if (masksSecrets) return MASKED_SECRET
     throw new StepError(
       'RB0906',
       [],

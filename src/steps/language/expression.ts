@@ -1,6 +1,5 @@
 import type { ASTNode, Environment } from '@marcbachmann/cel-js'
 import { getOrCompute } from '../../plan/cached.ts'
-import { mapValues } from '../../plan/collections.ts'
 import { suggestName } from '../../plan/nearest.ts'
 import {
   findCommonType,
@@ -15,7 +14,7 @@ import { getFirstLineOfError, MissingValueError, StepError, UndecidedError } fro
 import {
   ANY_NAME,
   type ExpressionInputs,
-  meetsRuntimeValue,
+  hasRuntimeValue,
   resolveRuntimeReference,
   findExpressionInputsKnownOnlyAtRunTime,
   snapshotInputs,
@@ -25,6 +24,7 @@ import { listFailedInputs } from './failedInputs.ts'
 import { registerFunctions } from './functions.ts'
 import { getLoadedInterpreter } from './interpreters.ts'
 import { countAgainstItemLimit, startCountingItems } from './size.ts'
+import { guardAgainstUnknownValues, UnknownValueError } from './unknownValues.ts'
 
 /** Type-checks and evaluates the CEL expressions of one playbook, whose `vars` and `facts` determine the types. */
 export interface ExpressionLanguage {
@@ -155,69 +155,19 @@ function buildLanguage(declarations: Declarations, hasItem = false): ExpressionL
 }
 
 /** False also if other variables decide the condition, as in `vars.enabled && vars.given.port == 80`. */
-function needsNestedRuntimeValue(source: string, { run }: ParsedExpression, scope: Scope): boolean {
-  if (!listMemberPaths(run.ast, scope).some(path => meetsRuntimeValue(scope, path))) return false
-  const { proxy: throwsOnUse, revoke } = Proxy.revocable({}, {})
-  revoke()
-  const hide = (value: Data = null): unknown => (meetsRuntimeValue(value, []) ? throwsOnUse : toCel(value))
-  const context = { ...toCelContext(scope), vars: mapValues(scope.vars, hide), item: hide(scope.item) }
+function needsNestedRuntimeValue(source: string, { run, varNames }: ParsedExpression, scope: Scope): boolean {
   startCountingItems(source)
   try {
-    return typeof run(context) !== 'boolean'
-  } catch {
-    return true
+    return hasRuntimeValue(run(toCelContext(scope)))
+  } catch (error) {
+    if (error instanceof UnknownValueError) return error.isLate
+    return hasRuntimeValue([scope.item, varNames.map(name => scope.vars[name])])
   }
-}
-
-/** The last name of a path that reads the type, size or keys of a value, and no member's value. */
-const SHAPE = 'size()'
-const SHAPE_FUNCTIONS: readonly unknown[] = ['size', 'type', 'hasValue']
-const LOOP_MACROS = ['all', 'exists', 'exists_one', 'filter', 'map']
-
-/** Lists the paths that an expression reads, such as ['vars', 'given', 'port']. */
-function listMemberPaths(
-  node: unknown,
-  scope: Scope,
-  below: readonly string[] = [],
-): readonly (readonly string[])[] {
-  const list = (child: unknown, ...names: readonly string[]) => listMemberPaths(child, scope, names)
-  if (Array.isArray(node)) return node.flatMap(child => list(child, ...below))
-  const { op, args } = (node ?? {}) as ASTNode
-  if (op === 'id') return args === 'item' || (args === 'vars' && below.length > 0) ? [[args, ...below]] : []
-  if (op === '.' || op === '.?' || op === '[]' || (op === '[?]' && args[0].op !== 'id'))
-    return [...list(args[0], getMemberName(args[1]), ...below), ...list(args[1])]
-  if ((op === '==' || op === '!=') && isComparedByShape(args[0], args[1], scope)) return list(args, SHAPE)
-  if (op === 'in' && args[1].op === 'list')
-    return list(args[1].args.map(item => ({ op: '==', args: [args[0], item] })))
-  if (op === 'in') return [...list(args[0]), ...list(args[1], 'in()')]
-  if (op === 'call' && args[0] === 'has') return list(args).map(path => path.with(-1, SHAPE))
-  if (op === 'rcall' && args[0] === 'orValue') return list(args, ...below)
-  if (op === 'rcall' && LOOP_MACROS.includes(args[0])) return [...list(args[1], 'in()'), ...list(args[2])]
-  if (Array.isArray(args) && SHAPE_FUNCTIONS.includes(args[0])) return list(args, SHAPE)
-  return args ? list(args) : []
-}
-
-/** True if a comparison needs no member's value: one side has no members, or fewer than the other. */
-function isComparedByShape(left: ASTNode, right: ASTNode, scope: Scope): boolean {
-  const counts = [countMembers(left, scope), countMembers(right, scope)]
-  return counts.includes(0) || (!counts.includes(undefined) && counts[0] !== counts[1])
-}
-
-/** Counts the members of a literal or a variable. Returns undefined for a value that is computed. */
-function countMembers(node: ASTNode, scope: Scope): number | undefined {
-  if (node.op === 'map' || node.op === 'list') return node.args.length
-  const lookUp = ({ op, args }: ASTNode): unknown => {
-    if (op === '.') return (lookUp(args[0]) as DataMap | undefined)?.[args[1]]
-    return op === 'id' && args === 'vars' ? scope.vars : undefined
-  }
-  const value = node.op === 'value' ? node.args : lookUp(node)
-  if (value === undefined) return undefined
-  return typeof value === 'object' && value !== null ? Object.keys(value).length : 0
 }
 
 interface ParsedExpression extends ExpressionInputs {
   readonly type: string
-  readonly run: ((context: object) => unknown) & { readonly ast?: ASTNode }
+  readonly run: (context: object) => unknown
   readonly problem?: string
   readonly help?: string
 }
@@ -256,6 +206,7 @@ function parseExpression(
     if (factsMentions > factNames.length) factNames.push(ANY_NAME)
     const { valid, type = '', error } = expression.check()
     if (valid) walkAst(expression.ast, patchCelLoopToEnforceItemLimit)
+    if (valid) walkAst(expression.ast, guardAgainstUnknownValues)
     if (valid) return { type, names, varNames: [...varNames], factNames, run: expression }
     const declaredFacts = Object.keys(facts)
     const unknown = vars && factNames.find(name => name !== ANY_NAME && !declaredFacts.includes(name))

@@ -15,6 +15,7 @@ import type { Scope } from './scope.ts'
 import { evaluateInTemplate } from './expression.ts'
 import { getLoadedInterpreter } from './interpreters.ts'
 import { EVALUATOR, registerTags, type TagEvaluator } from './templateTags.ts'
+import { mayHaveAnyType, UnknownValueError } from './unknownValues.ts'
 
 const MAX_TEMPLATE_BYTES = 4_000_000
 const MAX_RENDER_MS = 2_000
@@ -30,22 +31,39 @@ const NONDETERMINISTIC_FILTERS = [
   'shuffle',
 ]
 
-/** Stands in for a secret while a template is rendered. It can be printed, but comparing or filtering it throws. */
+/** Stands in for a secret or a late fact while a template is rendered. It can be printed, but comparing or filtering it throws. */
 class SecretPlaceholder {
   readonly #mark: string
-  constructor(index: number) {
+  readonly #value: DeferredValue
+  constructor(index: number, value: DeferredValue) {
+    this.#value = value
     this.#mark = `\0${index}\0`
   }
   static mark(placeholder: SecretPlaceholder): string {
     return placeholder.#mark
   }
+  /** A secret counts as not empty, so it passes `default`. */
+  static checkFilter(placeholder: SecretPlaceholder, filter: string): void {
+    if (filter !== 'default' || isKnownOnlyAtRunTime(placeholder.#value.value)) placeholder.toString()
+  }
   toString(): never {
+    if (isKnownOnlyAtRunTime(this.#value.value)) throw new UnknownValueError(this.#value)
     throw new Error('a secret can only be printed: it is not known when the plan is made')
   }
   toJSON(): never {
     return this.toString()
   }
-  valueOf(): never {
+  /** Liquid asks this for a value's truth, and every text is true. */
+  valueOf(): this {
+    return mayHaveAnyType(this.#value) ? this.toString() : this
+  }
+  liquidMethodMissing(): undefined {
+    return mayHaveAnyType(this.#value) ? this.toString() : undefined
+  }
+  indexOf(): never {
+    return this.toString()
+  }
+  [Symbol.iterator](): never {
     return this.toString()
   }
   get length(): never {
@@ -107,7 +125,9 @@ let engine: Liquid | undefined
 /** Returns the shared Liquid engine, which is strict, has time and memory limits, and cannot read files. */
 function getLiquidEngine(): Liquid {
   if (engine !== undefined) return engine
-  const { Liquid } = getLoadedInterpreter('liquid')
+  const { Liquid, Drop, filters } = getLoadedInterpreter('liquid')
+  // Liquid is loaded on demand, and asks only a `Drop` for its value.
+  Object.setPrototypeOf(SecretPlaceholder.prototype, Drop.prototype)
   const created = new Liquid({
     strictVariables: true,
     strictFilters: true,
@@ -120,6 +140,14 @@ function getLiquidEngine(): Liquid {
     renderLimit: MAX_RENDER_MS,
     outputEscape: toPrintableTemplateValueOrThrow,
   })
+  for (const [name, filter] of Object.entries(filters)) {
+    if (typeof filter !== 'function') continue
+    created.registerFilter(name, function (input: unknown, ...args: unknown[]) {
+      for (const value of name === 'uniq' ? [input].flat() : [input])
+        if (value instanceof SecretPlaceholder) SecretPlaceholder.checkFilter(value, name)
+      return filter.call(this, input, ...args) as unknown
+    })
+  }
   for (const name of NONDETERMINISTIC_FILTERS) {
     created.registerFilter(name, () => {
       throw new Error(
@@ -159,10 +187,12 @@ export function renderTemplate(
     )
   const secrets: DeferredValue[] = []
   const hideSecrets = (value: Data): unknown => {
-    if (value instanceof DeferredValue) return new SecretPlaceholder(secrets.push(value) - 1)
+    if (value instanceof DeferredValue) return new SecretPlaceholder(secrets.push(value) - 1, value)
     if (typeof value !== 'object' || value === null || !hasSecret(value)) return value
     return isList(value) ? value.map(hideSecrets) : mapValues(value as DataMap, hideSecrets)
   }
+  const hideSecretsOfHost = (view: Scope['host']): object =>
+    Object.defineProperty({ ...view }, 'vars', { get: () => view.vars && hideSecrets(view.vars) })
   const stepVariables = mapValues(variables, hideSecrets)
   const vars = hideSecrets(scope.vars)
   const facts = scope.facts && mapValues(dropUnusedRuntimeFacts(template, scope.facts), hideSecrets)
@@ -189,10 +219,10 @@ export function renderTemplate(
     return replacePlaceholdersWithSecrets(
       getLiquidEngine().renderSync(templates, {
         host,
-        hosts,
+        hosts: /\bhosts\b/.test(template) ? hosts.map(hideSecretsOfHost) : hosts,
         roles,
         vars,
-        ...(item !== undefined && { item }),
+        ...(item !== undefined && { item: hideSecrets(item) }),
         ...(facts !== undefined && { facts }),
         ...stepVariables,
         [EVALUATOR]: evaluate,

@@ -4,7 +4,8 @@ import { isObject } from '../../plan/check.ts'
 import { mapValues } from '../../plan/collections.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { FactRef, Json, Step, Value } from '../../plan/step.ts'
-import { CONDITION_FACT, LATER_FACT } from './data.ts'
+import { CONDITION_FACT, DeferredValue, LATER_FACT } from './data.ts'
+import { MASKED_SECRET } from './deferredExpressions.ts'
 import { getUntypedLanguage } from './expression.ts'
 import type { Scope, DeferredCondition } from './scope.ts'
 
@@ -37,7 +38,8 @@ function buildJsonTextWithGapsForRuntimeValues(json: Json): Value {
 }
 
 /** The host prints whole facts in place of the plan's references. Narrows each fact to the member that its reference names. */
-function pickMembers(planned: Json | undefined, printed: Json): Json {
+function pickMembers(planned: Json | undefined, printed: Json): unknown {
+  if (planned === MASKED_SECRET) return new DeferredValue(MASKED_SECRET)
   if (isRuntimeReference(planned)) return (planned.memberPath ?? []).reduce(requireMember, printed)
   if (Array.isArray(planned))
     return (printed as readonly Json[]).map((item, i) => pickMembers(planned[i] as Json, item))

@@ -1,0 +1,119 @@
+/**
+ * A secret or a late fact can be passed on, but no result may depend on it before it is read. Each operation of an expression
+ * checks its operands here, however the value got there. `render.ts` has the same rule for templates.
+ */
+import type { ASTNode } from '@marcbachmann/cel-js'
+import { getProperty } from '../../os/text.ts'
+import { StepError } from '../errors.ts'
+import { DeferredValue, isKnownOnlyAtRunTime } from './data.ts'
+
+export class UnknownValueError extends StepError {
+  /** False for a secret. A condition can wait for a late fact. */
+  readonly isLate: boolean
+  constructor({ reference, value }: DeferredValue) {
+    const isLate = isKnownOnlyAtRunTime(value)
+    const message = isLate
+      ? `'${reference}' is known only later: nothing can be made of it before`
+      : 'a secret can only be passed on: it is not known when the plan is made'
+    super('RB0921', [], message, `${isLate ? "test it in 'when', or " : ''}pass it to a command in 'env'`)
+    this.isLate = isLate
+  }
+}
+
+/** Of any other unknown value, it is known that it is a text. */
+export function mayHaveAnyType({ value }: DeferredValue): boolean {
+  return typeof value === 'object' && 'fact' in value && getProperty(value.fact.args, 'format') === 'json'
+}
+
+const isCollection = (value: unknown): value is { readonly [key: string]: unknown } =>
+  typeof value === 'object' && value !== null
+
+function requireKnown(value: unknown): void {
+  if (value instanceof DeferredValue) throw new UnknownValueError(value)
+}
+
+function requireAllKnown(value: unknown): void {
+  requireKnown(value)
+  if (isCollection(value)) Object.values(value).forEach(requireAllKnown)
+}
+
+function requireKnownType(value: unknown): void {
+  if (value instanceof DeferredValue && mayHaveAnyType(value)) requireKnown(value)
+}
+
+/** A secret counts as not empty, so a playbook can ask whether it was given one. */
+function requireKnownIfEmpty(value: unknown): void {
+  if (value instanceof DeferredValue && isKnownOnlyAtRunTime(value.value)) requireKnown(value)
+}
+
+function requireComparable(left: unknown, right: unknown): void {
+  if (left === right) return
+  if (left instanceof DeferredValue) {
+    if (right === '') requireKnownIfEmpty(left)
+    else if (typeof right === 'string' || right instanceof DeferredValue) requireKnown(left)
+    else requireKnownType(left)
+  } else if (right instanceof DeferredValue) requireComparable(right, left)
+  else if (
+    isCollection(left) &&
+    isCollection(right) &&
+    Object.keys(left).length === Object.keys(right).length
+  )
+    for (const [key, member] of Object.entries(left)) requireComparable(member, right[key])
+}
+
+/** These read the shape of a list or a map, and none of its members. */
+const SHAPE_FUNCTIONS = ['size', 'type', 'items', 'entries', 'toMap', 'merge', 'flatten', 'slice', 'sortBy']
+const PASSING_FUNCTIONS = ['dyn', 'text', 'label', 'of', 'hasValue', 'value']
+
+function checkArgument(name: string, value: unknown): void {
+  if (name === 'truthy') requireKnownIfEmpty(value)
+  else if (name === 'kindOf') requireKnownType(value)
+  else if (SHAPE_FUNCTIONS.includes(name)) requireKnown(value)
+  else if (!PASSING_FUNCTIONS.includes(name)) requireAllKnown(value)
+}
+
+function checkOperands({ op, args }: ASTNode, left: unknown, right: unknown): void {
+  if (op === '==' || op === '!=') requireComparable(left, right)
+  else if (op === 'in' && Array.isArray(right)) for (const item of right) requireComparable(left, item)
+  else if (op === 'call' || op === 'rcall')
+    for (const value of left as unknown[]) checkArgument(args[0], value)
+  else [left, right].forEach(op === '.?' ? requireKnownType : requireKnown)
+}
+
+/** What cel-js evaluates a checked node with. */
+interface CheckedNode {
+  handle?: (...operands: unknown[]) => unknown
+  readonly meta: {
+    readonly alternate?: CheckedNode
+    readonly macro?: {
+      readonly macroHasProps?: readonly ASTNode[]
+      evaluate: (
+        evaluator: { run(node: unknown, context: unknown): unknown },
+        macro: unknown,
+        context: unknown,
+      ) => unknown
+    }
+  }
+}
+
+export function guardAgainstUnknownValues(node: ASTNode): void {
+  const written = node as unknown as CheckedNode
+  const { alternate: checked = written, macro } = written.meta
+  const { handle } = checked
+  if (handle)
+    checked.handle = (left, right, ...rest) => {
+      checkOperands(checked as unknown as ASTNode, left, right)
+      return handle(left, right, ...rest)
+    }
+  if (!macro?.macroHasProps) return
+  // `has()` follows its path by itself.
+  const [{ evaluate }, [root, ...path]] = [macro, macro.macroHasProps.toReversed()]
+  macro.evaluate = (evaluator, self, context) => {
+    let value = evaluator.run(root, context)
+    for (const { args } of path) {
+      requireKnownType(value)
+      value = isCollection(value) ? value[(args as [ASTNode, string])[1]] : undefined
+    }
+    return evaluate(evaluator, self, context)
+  }
+}
