@@ -1,6 +1,7 @@
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { isInFolder, normalizePath } from '../../plan/commandPaths.ts'
-import type { Step } from '../../plan/step.ts'
+import { stripHandlerBookkeeping } from '../../plan/markers.ts'
+import type { Command, Step, Value } from '../../plan/step.ts'
 import { unwrapCommand } from '../../plan/wrapped.ts'
 import type { ActionSpec, CommandSpec, StepSpec } from '../../playbook/steps.ts'
 import type { StepEntry } from '../entries.ts'
@@ -19,7 +20,9 @@ export function determineStepRisk(
 ): Pick<Step, 'risk' | 'inferredRisk'> {
   const isDestructive =
     action.kind === 'command'
-      ? declaredRisk === undefined && action.undo === undefined && isDestructiveCommand(action)
+      ? declaredRisk === undefined &&
+        action.undo === undefined &&
+        listCommandTexts(action, draft).some(isDestructiveCommand)
       : declaredRisk !== 'irreversible' && deletesData(action) && draft.run.length > 0
   return isDestructive
     ? { risk: 'irreversible', inferredRisk: true }
@@ -45,11 +48,21 @@ const DESTRUCTIVE_COMMANDS = [
   /^docker volume (?:rm|prune)\b/,
 ]
 
-/** True if a command line visibly deletes data. The content of scripts and the values of variables are not known. */
-function isDestructiveCommand({ argv, shell }: Pick<CommandSpec, 'argv' | 'shell'>): boolean {
-  const line = shell ?? (typeof argv === 'string' ? argv : unwrapCommand(argv ?? []).join(' '))
+/** Returns the command as it is written, which is all that is known of an undecided step, and as the plan shows it. */
+function listCommandTexts({ argv = [], shell }: CommandSpec, { run: [op] }: StepDraft): readonly string[] {
+  const toText = (word: Value): string =>
+    typeof word === 'string' ? word : 'join' in word ? word.join.map(toText).join('') : '$VALUE'
+  const toLine = (words: Command['argv']): string => unwrapCommand(words).map(toText).join(' ')
+  const planned = op && 'exec' in op ? stripHandlerBookkeeping(op.exec) : undefined
+  return [shell ?? toLine([argv].flat()), toLine(planned?.argv ?? [])]
+}
+
+/** True if a command line visibly deletes data. The content of scripts and the values of the shell's variables are not known. */
+function isDestructiveCommand(line: string): boolean {
   return line
     .replaceAll(/\$\{\{.*?\}\}/g, '$VALUE')
+    .replaceAll(/(?:-exec(?:dir)?|\|\s*xargs(?: -\S+)*) (?:\S*\/)?rm\b/g, '-delete')
+    .replaceAll(/\bcd (\S+)\s*(?:&&|;|\n)\s*rm(?: -\S+)* (?![-/$"'])/g, 'rm $1/')
     .split(/&&|\|\||[;|\n]/)
     .map(command => command.replaceAll(/["']/g, '').trim().replace(COMMAND_PREFIX, ''))
     .some(
