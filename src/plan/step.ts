@@ -200,6 +200,7 @@ export interface ImageCopy {
  * - `anyOne`: the wait ends as soon as one of its checks passes.
  * - `answer`: a JSON schema for the user's reply to a prompt. The reply `false` stops the step.
  * - `shows`: the prompt with its values that are known only during the run. `ask` has placeholders for them.
+ * - `showsByHost`: the prompt of each further host that the question is about, if it may differ.
  */
 export type Op =
   | {
@@ -220,7 +221,12 @@ export type Op =
   | FileUpload
   | ImageCopy
   | { readonly await: readonly Check[]; readonly withinSeconds: number; readonly anyOne?: true }
-  | { readonly ask: string; readonly answer: Json; readonly shows?: Value }
+  | {
+      readonly ask: string
+      readonly answer: Json
+      readonly shows?: Value
+      readonly showsByHost?: { readonly [host: HostName]: Value }
+    }
 
 export interface Change {
   readonly goal: readonly Check[]

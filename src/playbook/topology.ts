@@ -45,6 +45,8 @@ export interface Topology {
   readonly keepsRoles?: true // Set in a baseline if the promotion of a worker would be an edit.
   /** Set by `--may-fail`: number of hosts on which user-defined steps may fail before the run stops. */
   readonly mayFail?: number
+  /** Set by `--without`, so that no question is tied to one of these hosts. */
+  readonly excludedHosts?: readonly HostName[]
   readonly only?: SelectedScope
   /** Warnings and errors that the playbook's `accept` section waives, each with a reason. */
   readonly accepts?: readonly Acceptance[]

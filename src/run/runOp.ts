@@ -3,7 +3,7 @@ import { isPlaybookAction } from '../plan/effects.ts'
 import type { Exit } from '../plan/exit.ts'
 import { STALL_SECONDS } from '../plan/limits.ts'
 import { showOp } from '../plan/show.ts'
-import type { Command, Op, Step } from '../plan/step.ts'
+import type { Command, Op, Step, Value } from '../plan/step.ts'
 import { escapeForDisplay } from '../plan/visible.ts'
 import { resolveCommandPlaceholders, bindValue, type LateFactReader } from './bind.ts'
 import type { Failure } from './event.ts'
@@ -59,14 +59,11 @@ async function askOperator(
 ): Promise<void> {
   const { runtime, record, unlessBroken, stop } = context
   const stopped = { why: 'interrupted', host: step.host } as const
-  const question =
-    op.shows === undefined
-      ? op.ask
-      : escapeForDisplay(
-          runtime.redact.text(await bindValue(op.shows, runtime, createHostQueryReader(context))),
-        )
+  const question = await wordQuestion(step, op, context)
   if (stop.aborted) throw new StepFailed(createStopFailure(step, 'stopped before the question was asked'))
-  const reply = await unlessBroken(runtime.ask(question, op.answer)).catch((error: unknown) => {
+  const reply = await unlessBroken(
+    runtime.takeGivenAnswer?.(step.id, question, op.answer) ?? runtime.ask(question, op.answer),
+  ).catch((error: unknown) => {
     if (!(error instanceof Error)) throw error
     const help = 'resume the run in a terminal, or with --answer yes or --answer no'
     throw new StepFailed({ ...stopped, detail: error.message, help, unanswered: question })
@@ -75,6 +72,27 @@ async function askOperator(
   if (reply.answer !== false) return
   const help = 'to answer the question again, resume the run'
   throw new StepFailed({ ...stopped, detail: `${reply.by} said no to: ${question}`, help, declined: true })
+}
+
+async function wordQuestion(
+  step: Step,
+  op: Extract<Op, { ask: string }>,
+  context: StepContext,
+): Promise<string> {
+  const { runtime } = context
+  const fill = async (value: Value): Promise<string> => {
+    const text = runtime.redact.text(await bindValue(value, runtime, createHostQueryReader(context)))
+    return escapeForDisplay(text)
+  }
+  const own = op.shows === undefined ? op.ask : await fill(op.shows)
+  const others = await Promise.all(
+    Object.entries(op.showsByHost ?? {}).map(async ([host, value]) => [
+      host,
+      await fill(value).catch(() => '(could not be read)'),
+    ]),
+  )
+  if (others.every(([, text]) => text === own)) return own
+  return [[step.host, own], ...others].map(line => line.join(': ')).join('\n')
 }
 
 async function runEffect(

@@ -56,6 +56,12 @@ export interface Runtime {
   readonly maxPollPauseMs?: number
   readonly redact: Redact
   readonly reportBadFile?: ReportBadFile
+  /** Returns the answer that `resume --answer` gives to this step's question, once. */
+  readonly takeGivenAnswer?: (
+    step: string,
+    question: string,
+    schema: Json,
+  ) => ReturnType<Runtime['ask']> | undefined
   /** Reads secrets that a host may print, so that they are masked. Returns the references that cannot be read. */
   readonly maskSecretsAndListUnreadable?: (references: readonly string[]) => Promise<readonly string[]>
   /** True if a command that ended with these lines has changed nothing, and may succeed a moment later. */

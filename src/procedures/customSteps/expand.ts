@@ -46,7 +46,6 @@ import { findMentionedSecrets } from '../../steps/language/secretReferences.ts'
 import { buildSlugs } from '../../steps/language/slug.ts'
 import type { RawVars } from '../../steps/language/variables.ts'
 import { assembleStep } from './assembleStep.ts'
-import { splitIntoBatches } from './batches.ts'
 import { attachCleanupGroups } from './cleanupGroups.ts'
 import { listPathsCreatedOnHost } from './createdPaths.ts'
 import { addDrainSteps } from './drain.ts'
@@ -57,6 +56,7 @@ import { createByteCounter, reportThrownErrorAsFinding } from './limits.ts'
 import { attachFailedHostLimitsToSteps } from './mayFail.ts'
 import { findChangeTriggerOfHandler, addTriggerMarkers } from './onChange.ts'
 import { isLocationInSelectedSteps, splitIntoSelectedAndOtherSteps } from './only.ts'
+import { listHostsOfEachQuestion, mergeQuestions } from './questions.ts'
 import { draftUnresolvedOps } from './unresolvedOps.ts'
 
 /** A precondition that always fails, so that the run stops at a step that could not be built during planning. */
@@ -139,7 +139,7 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
     const slug = slugOf(instance)
     // Skip a step that does not have exactly one action. Validation reports that error.
     if (listActions(spec).length !== 1) return { ...entry, name, items, slug, steps: [] }
-    const buildOn = (host: HostName) => {
+    const buildOn = (host: HostName, isOptional = false) => {
       const scope = hostScopes.get(host)
       if (scope === undefined) return []
       try {
@@ -154,17 +154,25 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
           createdPaths,
         }
         const hostLanguage = selectExpressionLanguage(scope, language)
-        const onUndecided = (error: UndecidedError) => reportUndecided(path, host, error)
+        const onUndecided = (error: UndecidedError) =>
+          isOptional ? undefined : reportUndecided(path, host, error)
         return buildHostStep(instance, site, topology, scope, hostLanguage, onUndecided)
       } catch (error) {
         if (!(error instanceof StepError)) throw error
-        reportError([...path, ...error.path], error)
+        if (!isOptional) reportError([...path, ...error.path], error)
         return []
       }
     }
-    const built = selectTargetHosts(entry, topology.only?.hosts).flatMap(host =>
-      countBytes(entry, buildOn(host)),
-    )
+    const buildQuestion = (hosts: readonly HostName[]) => {
+      // A message may use a value that only the first host has.
+      const [first, ...others] = hosts.flatMap((host, i) => buildOn(host, i > 0))
+      const decided = others.map(({ step }) => step).filter(({ requires }) => requires.length === 0)
+      return first ? [{ ...first, step: mergeQuestions(first.step, decided) }] : []
+    }
+    const built =
+      spec.actions[0]?.kind === 'pause'
+        ? countBytes(entry, listHostsOfEachQuestion(entry, topology).flatMap(buildQuestion))
+        : spec.hosts.flatMap(host => countBytes(entry, buildOn(host)))
     const disruptions = new Map(
       built.flatMap(({ step, draft }) => (draft.disruptions?.length ? [[step.id, draft.disruptions]] : [])),
     )
@@ -251,20 +259,6 @@ export function listQueriesNeededToBuildSteps(topology: Topology): readonly Fact
     ...listUpgradeQueries(topology),
     ...listPlanTimeFactQueries(topology, hosts),
   ]
-}
-
-function selectTargetHosts(
-  { spec, groups }: StepEntry,
-  selectedHosts?: readonly HostName[],
-): readonly HostName[] {
-  const runsOncePerBatch = spec.actions[0]?.kind === 'pause'
-  if (!runsOncePerBatch) return spec.hosts
-  const hosts = spec.hosts.filter(host => selectedHosts?.includes(host) ?? true)
-  const rollingGroup = groups.find(({ atOnce }) => atOnce !== undefined)
-  if (rollingGroup === undefined) return hosts.slice(0, 1)
-  return splitIntoBatches(rollingGroup).flatMap(batch =>
-    hosts.filter(host => batch.includes(host)).slice(0, 1),
-  )
 }
 
 function buildHostStep(

@@ -126,8 +126,9 @@ async function promptOperator(
   for (;;) {
     const typedAnswer = (await io.question(`${question}${choicesHint} `, cancel)).trim()
     if (choices === undefined) return { by: userName, answer: typedAnswer }
-    if (isYesOrNo && typedAnswer === 'no') return { by: userName, answer: false }
-    if (choices.includes(typedAnswer)) return { by: userName, answer: isBoolean || typedAnswer }
+    if (isYesOrNo && /^no?$/i.test(typedAnswer)) return { by: userName, answer: false }
+    if (isYesOrNo && /^y(es)?$/i.test(typedAnswer)) return { by: userName, answer: isBoolean || 'yes' }
+    if (choices.includes(typedAnswer)) return { by: userName, answer: typedAnswer }
     io.err(`answer with ${choices.join(' or ')}, or press Ctrl-C to stop; the run can be resumed later\n`)
   }
 }

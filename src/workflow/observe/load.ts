@@ -143,7 +143,8 @@ export async function loadValidPlaybook(
   const hasOwnConnectTimeout = written.ssh?.connectTimeoutSeconds !== undefined
   const { findings = [] } = loaded
   const common = { file, path, folder, digest, set, place, cluster, findings, hasOwnConnectTimeout }
-  if (only === undefined) return { ...common, topology, without: excluded }
+  const reduced = topology.steps && excluded.length > 0 ? { ...topology, excludedHosts: excluded } : topology
+  if (only === undefined) return { ...common, topology: reduced, without: excluded }
   const chosen = await parseOnlyFlag(only, topology, excluded)
   const allExcluded = [...new Set([...excluded, ...chosen.out])].sort()
   const flags = nameFlagsThatSelectHosts(chosen.only.chosen)
@@ -154,7 +155,7 @@ export async function loadValidPlaybook(
       `remove either --without or ${flags}`,
     )
   const { spareManagers = [] } = chosen
-  return { ...common, topology: { ...topology, only: chosen.only }, without: allExcluded, spareManagers }
+  return { ...common, topology: { ...reduced, only: chosen.only }, without: allExcluded, spareManagers }
 }
 
 /** Returns the playbook for a backup set: the file in UTF-8, or its merged text if it cannot be used without a base. */

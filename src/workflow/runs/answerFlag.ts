@@ -8,13 +8,13 @@ import { formatRunArgument, type StoredRun } from './runFolder.ts'
 
 /**
  * Gives the answer of `resume --answer` to the questions at which the run stopped, once each. The operator has seen no other
- * question, so a later pause is asked as usual, and so is a question whose values have changed.
+ * question, so a later pause is asked as usual.
  */
 export function answerOpenQuestions(runtime: Runtime, run: StoredRun, answer: 'yes' | 'no', io: Io): Runtime {
-  const open = [...replayJournal(run).steps.values()].flatMap(({ failure }) =>
-    failure?.why === 'interrupted' ? (failure.unanswered ?? []) : [],
-  )
-  if (open.length === 0)
+  const open = new Map<string, string>()
+  for (const [id, { failure }] of replayJournal(run).steps)
+    if (failure?.why === 'interrupted' && failure.unanswered !== undefined) open.set(id, failure.unanswered)
+  if (open.size === 0)
     throw new CommandError(
       'usage',
       `run ${run.at.id} has no open question to answer`,
@@ -22,10 +22,10 @@ export function answerOpenQuestions(runtime: Runtime, run: StoredRun, answer: 'y
     )
   return {
     ...runtime,
-    ask(question, schema, cancel) {
-      const index = open.indexOf(runtime.redact.text(question))
-      if (index < 0) return runtime.ask(question, schema, cancel)
-      open.splice(index, 1)
+    takeGivenAnswer(step, question, schema) {
+      const [before, now] = [open.get(step), runtime.redact.text(question)]
+      if (!open.delete(step)) return undefined
+      if (now !== before) io.err(`warning: the question that you answered now reads: ${now}\n`)
       const affirmative = getProperty(schema, 'type') === 'boolean' ? true : 'yes'
       return Promise.resolve({ by: localUserName(), answer: answer === 'yes' ? affirmative : false })
     },
