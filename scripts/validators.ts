@@ -68,7 +68,11 @@ function withoutShortForms(text: string): JSONSchema {
     const node = key === undefined ? schema.$defs[name] : schema.$defs[name]?.properties?.[key]
     if (!Array.isArray(node?.type)) throw new Error(`the schema does not allow the short form of ${place}`)
     // An action may still be one expression.
-    node.type = place.endsWith('Action') ? ['object', 'string'] : key === undefined ? 'object' : 'array'
+    node.type = place.endsWith('Action')
+      ? ['object', 'string']
+      : place in IMPLIED_KEY_BY_SCHEMA
+        ? 'object'
+        : 'array'
   }
   return { ...schema, required: [...schema.required, 'hosts'] }
 }

@@ -224,4 +224,11 @@ export const customStepsDocs = {
     why: '`runbook import` could not convert an Ansible task, and wrote a command that fails in its place. The playbook can be planned, but `apply` refuses a plan with such a step before it changes anything.',
     fix: 'Write the step anew and remove its tags `unconverted` and `always`: the comment above it has the task and the reason. To apply all other steps meanwhile, add `--skip-tags unconverted`. Later steps may then lack what the task would have done or set.',
   },
+  RB0966: {
+    severity: 'warning',
+    title: 'A script goes on after a line that fails',
+    why: 'The shell runs every line of a script, and reports only how the last one ended. The step can then succeed although its work has failed.',
+    fix: 'Begin the script with `set -e`. If it is meant to go on, begin it with `set +e`.',
+    acceptable: true,
+  },
 } satisfies FindingDocs

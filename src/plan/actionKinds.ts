@@ -22,6 +22,12 @@ export const ACTION_KINDS = [
   'reboot',
   'waitFor',
   'pause',
+  'assert',
+  'show',
 ] as const
 
 export type ActionKind = (typeof ACTION_KINDS)[number]
+
+/** The actions that change nothing on a host. */
+export const PASSIVE_ACTIONS: readonly ActionKind[] = ['waitFor', 'pause', 'assert', 'show']
+export const PASSIVE_STEP_KINDS: readonly string[] = PASSIVE_ACTIONS.map(kind => `step.${kind}`)

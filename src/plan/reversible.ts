@@ -1,3 +1,4 @@
+import { PASSIVE_STEP_KINDS } from './actionKinds.ts'
 import type { Step, StepId } from './step.ts'
 
 export function getUndoId({ id }: Step): StepId {
@@ -12,7 +13,7 @@ export function isUndo({ id }: Step): boolean {
 /** True if a rollback passes over the step: it only waits or asks, or it is a cleanup, whose effect is to stay. */
 export function isKeptByRollback({ run, kind, cleanup, undo }: Step): boolean {
   const onlyWaits = undo === undefined && run.every(op => 'await' in op || 'ask' in op)
-  return onlyWaits || kind === 'step.pause' || cleanup !== undefined
+  return onlyWaits || PASSIVE_STEP_KINDS.includes(kind) || cleanup !== undefined
 }
 
 /** True if a rollback ends at this step once the step has begun. The plan and the rollback both ask here. */

@@ -1,4 +1,4 @@
-import type { Value } from './step.ts'
+import type { Command, Value } from './step.ts'
 
 /** Runs a command and treats the exit codes listed in $1 as success. */
 const ACCEPT_EXITS_SCRIPT =
@@ -9,6 +9,25 @@ const ACCEPT_EXITS_SCRIPT_NAME = 'runbook-step-exits'
 const SAVE_RESULT_SCRIPT =
   'in=$1; shift; mkdir -p -m 700 "$in" || exit; "$@" >"$in/stdout" 2>"$in/stderr"; code=$?; echo $code >"$in/rc"; cat "$in/stdout"; cat "$in/stderr" >&2; exit $code'
 const SAVE_RESULT_SCRIPT_NAME = 'runbook-keep-result'
+
+/** A host keeps the last output of each `register`, in a file named after the run, so that no other run reads it. */
+const FIND_OUTPUT =
+  'in=~/.runbook; [ "$(id -u)" != 0 ] || in=/var/lib/runbook; in=$in/outputs/$1; file=$in/run-$RUNBOOK_RUN'
+const REGISTER_SCRIPT = `${FIND_OUTPUT}; shift; mkdir -p -m 700 "$in" && rm -f "$in"/run-* || exit; "$@" >"$file"; code=$?`
+const READ_OUTPUT_SCRIPT = `${FIND_OUTPUT}; [ -e "$file" ] || { echo "no step of this run has registered $1 here" >&2; exit 1; }; cat "$file"`
+export const REGISTER_SCRIPT_NAME = 'runbook-step-register'
+export const READ_OUTPUT_SCRIPT_NAME = 'runbook-step-registered'
+/** The environment that both scripts need. */
+export const RUN_ENV = { RUNBOOK_RUN: { run: 'id' } } as const
+
+export function registerOutput(argv: readonly Value[], key: string, isSecret = false): readonly Value[] {
+  const script = `${REGISTER_SCRIPT}; ${isSecret ? '' : 'cat "$file"; '}exit $code`
+  return ['sh', '-c', script, REGISTER_SCRIPT_NAME, key, ...argv]
+}
+
+export function readRegisteredOutput(key: string): string[] {
+  return ['sh', '-c', READ_OUTPUT_SCRIPT, READ_OUTPUT_SCRIPT_NAME, key]
+}
 
 /** Wraps a command to run as another user. Requires root. */
 export function runAsUser(argv: readonly Value[], user: string): readonly Value[] {
@@ -27,10 +46,25 @@ export function saveResult(argv: readonly string[], folder: string): string[] {
 export function unwrapCommand<Word extends Value>(argv: readonly Word[]): readonly Word[] {
   if (argv[0] === 'runuser' && argv[1] === '-u' && argv[3] === '--') return unwrapCommand(argv.slice(4))
   const [_sh, _flag, _script, scriptName, _scriptArgument, ...innerCommand] = argv
-  const isWrapped = scriptName === ACCEPT_EXITS_SCRIPT_NAME || scriptName === SAVE_RESULT_SCRIPT_NAME
+  const isWrapped = [ACCEPT_EXITS_SCRIPT_NAME, SAVE_RESULT_SCRIPT_NAME, REGISTER_SCRIPT_NAME].some(
+    name => name === scriptName,
+  )
   return isWrapped ? unwrapCommand(innerCommand) : argv
 }
 
 export function listAcceptedExitCodes(argv: readonly string[]): readonly number[] {
   return argv[3] === ACCEPT_EXITS_SCRIPT_NAME ? (argv[4] ?? '').split(' ').map(Number) : [0]
+}
+
+export function readsRegisteredOutput([shell, flag, script]: readonly Value[]): boolean {
+  return shell === 'sh' && flag === '-c' && script === READ_OUTPUT_SCRIPT
+}
+
+/** Returns the command as the playbook has it, without what `register` adds. */
+export function withoutRegister(command: Command): Command {
+  const { argv, env: { RUNBOOK_RUN: run, ...env } = {} } = command
+  const isWrapped = typeof run === 'object' && 'run' in run
+  return isWrapped
+    ? { ...command, env, argv: argv.toSpliced(argv.indexOf(REGISTER_SCRIPT_NAME) - 3, 5) }
+    : command
 }

@@ -58,11 +58,12 @@ export function resolvePlaybook(
   const dtr = resolveDtr(playbook, loadBalancer, pin, report)
   const registry = resolveRegistry(playbook, loadBalancer, pin)
   const storage = resolveStorage(playbook.storage ?? { kind: 'local' }, report)
-  const { steps, absent, facts, bundleStore, stacks } = playbook
+  const { steps, absent, bundleStore, stacks } = playbook
   const { vars, hostVars, placeOf } = resolveValues(playbook, { roles, sources, given, report })
   const pinText = (file: string, path: Path): LocalFile => pin(file, 'text', path)
   const stepContext = createStepContext(playbook, roles, { read, sources, given }, pinText, report)
-  const customSteps = resolveSteps(playbook, stepContext)
+  const customSteps = resolveSteps(playbook, stepContext, vars)
+  const facts = stepContext.facts.size > 0 ? Object.fromEntries(stepContext.facts) : playbook.facts
   const services = resolveAllServices(playbook, stepContext)
   const topology: Topology = {
     name: playbook.name,

@@ -88,6 +88,8 @@ const RESOLVERS: ActionResolvers = {
     ...rest,
     ...(http !== undefined && { http: { status: 200, insecure: false, ...http } }),
   }),
+  assert: keys => keys,
+  show: keys => keys,
   pause: keys => ({ always: false, ...keys }),
 }
 

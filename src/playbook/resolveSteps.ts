@@ -1,13 +1,15 @@
 import { isUtf8 } from 'node:buffer'
-import { getOwn } from '../plan/collections.ts'
+import { isObject } from '../plan/check.ts'
+import { getOwn, mapValues } from '../plan/collections.ts'
 import { toUtf8 } from '../plan/encoding.ts'
 import { MAX_STEPS, STEPS_PER_INCLUDE } from '../plan/limits.ts'
 import { findClosestMatch } from '../plan/nearest.ts'
-import type { HostName } from '../plan/step.ts'
+import type { HostName, Json } from '../plan/step.ts'
 import type { NamedValues } from '../plan/valuesByFile.ts'
+import { readRegisteredOutput } from '../plan/wrapped.ts'
 import { helpForAnsibleKey } from './ansibleWords.ts'
 import { expandFolderCopy } from './folderSteps.ts'
-import type { CustomStep, Playbook } from './generated/schema.gen.ts'
+import type { CustomStep, FactSpec, Playbook } from './generated/schema.gen.ts'
 import { formatInlineYaml } from './inlineYaml.ts'
 import { inspectLocalFile, type LocalFile } from './localFile.ts'
 import { findExistingFilesByFillingPathTemplate } from './matchingFiles.ts'
@@ -33,6 +35,9 @@ interface StepContext extends LocalFileAccess {
   readonly resolved: { count: number }
   /** The services of the step files so far. */
   readonly services: CustomServiceSpec[]
+  readonly playbookName: string
+  /** The playbook's facts, and those that its steps have registered so far. */
+  readonly facts: Map<string, FactSpec>
 }
 
 export function createStepContext(
@@ -94,15 +99,21 @@ export function createStepContext(
     folder: '',
     resolved: { count: 0 },
     services: [],
+    playbookName: playbook.name,
+    facts: new Map(Object.entries(playbook.facts ?? {})),
   }
 }
 
 /** Resolves the playbook's steps, and adds the services of their step files to the context. */
-export function resolveSteps({ steps = [] }: Playbook, context: StepContext): readonly StepSpec[] {
+export function resolveSteps(
+  { steps = [] }: Playbook,
+  context: StepContext,
+  vars: NamedValues = {},
+): readonly StepSpec[] {
   const { hostNames, report } = context
   return steps.flatMap((step, i) => {
     if (context.resolved.count > MAX_STEPS) return []
-    const spec = resolveStep(step, ['steps', i], { hosts: hostNames, within: [] }, context)
+    const spec = resolveStep(step, ['steps', i], { hosts: hostNames, within: [], vars }, context)
     if (context.resolved.count <= MAX_STEPS) return [spec]
     const message = `with the files that '${spec.name}' uses, the playbook passes the limit of ${MAX_STEPS} steps`
     report('RB0932', ['steps', i], message, 'include them less often')
@@ -134,6 +145,9 @@ function resolveServices(
 
 type InheritedSettings = Pick<StepSpec, 'hosts' | 'before' | 'after'> & {
   readonly group?: string
+  /** The variables that `hosts` can name. */
+  readonly vars: NamedValues
+  readonly isLooped?: boolean
   /** Chain of step files that include this step through `uses`, outermost first. */
   readonly within: readonly string[]
   /** True for the steps under `rescue` or `always`, at any depth. */
@@ -165,7 +179,9 @@ function resolveStep(
   if (!hasOwnPlace) reportBeforeOrAfterKeyInsideGroup(step, path, inherited, context)
   const { before, after } = hasOwnPlace ? step : inherited
   const wanted =
-    step.hosts === undefined ? inherited.hosts : expandHostsAndRoles(step.hosts, [...path, 'hosts'], context)
+    step.hosts === undefined
+      ? inherited.hosts
+      : expandHostsAndRoles(step.hosts, [...path, 'hosts'], context, inherited.vars)
   const groupHosts = new Set(inherited.hosts)
   const hosts = wanted.filter(host => groupHosts.has(host))
   context.services.push(...resolveServices(used?.services, path, hosts, context))
@@ -193,14 +209,20 @@ function resolveStep(
   }
   const isPlainFile = uses !== undefined && (before ?? after ?? atOnce ?? mayFail ?? drain) === undefined
   const mayFollowServices = isPlainFile && inherited.mayFollowServices !== false
-  const inner = { ...inherited, ...placement, group: name, within, mayFollowServices }
+  const passed = mapValues((step.with ?? {}) as NamedValues, value => lookUpVariable(value, inherited.vars))
+  const vars = used ? { ...used.vars, ...passed } : inherited.vars
+  const isLooped = inherited.isLooped === true || forEach !== undefined
+  const inner = { ...inherited, ...placement, vars, isLooped, group: name, within, mayFollowServices }
+  registerFact(step, path, inner, context)
   const cleanup = resolveCleanupSteps(step, path, inner, context)
   const hasSingleAction = Object.keys(literalActions).filter(isActionKey).length === 1
   if (folder !== undefined && file !== undefined && hasSingleAction)
     return expandFolderCopy({ ...base, actions: [] }, file, folder, path, files, context.report)
   return {
     ...base,
-    actions: resolveStepActions(literalActions, path, files),
+    actions: resolveStepActions(literalActions, path, files).map(action =>
+      step.register ? { ...action, register: step.register } : action,
+    ),
     ...(expressionActions.length > 0 && { whole: expressionActions }),
     ...(steps !== undefined && {
       steps: [
@@ -212,6 +234,7 @@ function resolveStep(
       uses: { file: used.file, vars: used.vars, with: (step.with ?? {}) as NamedValues },
     }),
     ...(atOnce !== undefined && { atOnce }),
+    ...(step.lockstep === true && { lockstep: true }),
     ...(mayFail !== undefined && { mayFail }),
     ...(drain !== undefined && {
       drain:
@@ -220,6 +243,35 @@ function resolveStep(
           : { ...drain, on: expandHostsAndRoles(drain.on, [...path, 'drain', 'on'], context) },
     }),
   }
+}
+
+/** `register` declares a fact that reads the step's output after the step. */
+function registerFact(
+  { register, command, name: after = '' }: CustomStep,
+  path: Path,
+  { hosts: [host, ...otherHosts], within, isLooped }: InheritedSettings,
+  { facts, playbookName, report }: StepContext,
+): void {
+  if (register === undefined) return
+  const { name, ...keys } = register
+  const reject = (message: string, help: string) => report('RB0903', [...path, 'register'], message, help)
+  if (typeof command !== 'object')
+    reject("'register' goes with 'command'", 'write it beside a command with its keys')
+  else if (isLooped)
+    reject("'register' keeps one output, and a loop has several", 'let the command itself loop')
+  else if (within.length > 0)
+    reject("the steps of a file have no facts, and so no 'register'", 'move the step into the playbook')
+  else if (facts.has(name)) reject(`a fact is called '${name}' already`, 'choose another name')
+  const argv = readRegisteredOutput(`${name}@${playbookName}`)
+  facts.set(name, { ...keys, argv, after, ...(host !== undefined && otherHosts.length === 0 && { host }) })
+}
+
+/** Replaces `${{ vars.NAME }}` by the variable's value. Anything else stays as it is. */
+function lookUpVariable(written: Json, vars: NamedValues): Json {
+  const [, path] = (typeof written === 'string' && /^\$\{\{\s*vars\.([\w.]+)\s*\}\}$/.exec(written)) || []
+  const getMember = (value: Json | undefined, key: string) =>
+    isObject(value) ? getOwn(value, key) : undefined
+  return path?.split('.').reduce(getMember, vars) ?? written
 }
 
 function resolveCleanupSteps(
@@ -295,13 +347,20 @@ function expandHostsAndRoles(
   hostsAndRoles: readonly string[],
   path: Path,
   { hostNames, roles, report }: StepContext,
+  vars: NamedValues = {},
 ): readonly HostName[] {
-  const hosts = hostsAndRoles.flatMap((name, i) => {
+  const named = hostsAndRoles.flatMap((written, i) =>
+    [lookUpVariable(written, vars)].flat().map(value => ({ value, i })),
+  )
+  const hosts = named.flatMap(({ value, i }) => {
+    const name = typeof value === 'string' ? value : JSON.stringify(value)
     if (hostNames.includes(name)) return [name]
     const roleHosts = getOwn(roles, name)
     if (roleHosts !== undefined) return roleHosts
     const validNames = [...hostNames, ...Object.keys(roles)]
-    const help = suggestHost(name, validNames, hostsAndRoles)
+    const help = name.includes('${{')
+      ? "a step's 'hosts' takes ${{ vars.NAME }} alone, with a literal value under 'vars' or from --set; otherwise choose with 'when'"
+      : suggestHost(name, validNames, hostsAndRoles)
     report('RB0201', [...path, i], `there is no host or role named '${name}'`, help)
     return []
   })

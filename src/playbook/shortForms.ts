@@ -13,7 +13,12 @@ export const IMPLIED_KEY_BY_SCHEMA: { readonly [definition: string]: string } = 
   groupAction: 'name',
   commandAction: 'shell',
   commandLine: 'shell',
+  look: 'shell',
+  validateCommand: 'shell',
   pauseAction: 'message',
+  showAction: 'message',
+  assertAction: 'that',
+  'step.register': 'name',
   serviceClient: 'read',
 }
 
@@ -63,7 +68,7 @@ function wrapShorthandInListOrMap(node: LocatedNode, schemaName: string): Locate
 function isValueForMainKey(yamlValue: unknown, schemaName: string, mainKey: string): boolean {
   if (Array.isArray(yamlValue)) return takesList(`${schemaName}.${mainKey}`)
   if (typeof yamlValue !== 'string') return false
-  const isComputedAction = schemaName.endsWith('Action') && WHOLE_EXPRESSION.test(yamlValue)
+  const isComputedAction = /(?<!^show|^assert)Action$/.test(schemaName) && WHOLE_EXPRESSION.test(yamlValue)
   const isAnsibleKeyValueSyntax = ['name', 'names'].includes(mainKey) && ANSIBLE_ARGUMENTS.test(yamlValue)
   return !isComputedAction && !isAnsibleKeyValueSyntax
 }

@@ -25,6 +25,8 @@ export interface StepSpec {
   readonly drain?: DrainSpec | boolean
   /** Number or percentage of the group's hosts that may fail before the run stops. */
   readonly mayFail?: number | string
+  /** True if each step of the group waits for the one before it on all hosts. */
+  readonly lockstep?: true
   readonly retries?: number
   readonly retryDelaySeconds?: number
   /** The step's own tags. It also has those of its groups. */
@@ -86,6 +88,8 @@ export type ActionSpec =
   | RebootSpec
   | WaitForSpec
   | PauseSpec
+  | AssertSpec
+  | ShowSpec
 
 /** A command given either as an argument list or as a shell script. */
 export interface CommandLine {
@@ -124,6 +128,8 @@ export interface CommandSpec extends CommandLine {
   readonly user?: Interpolated
   /** Exit codes that count as success. Defaults to 0 only. */
   readonly exits?: readonly number[]
+  /** The fact that reads the command's output. */
+  readonly register?: { readonly name: string; readonly secret?: boolean }
 }
 
 interface Validated {
@@ -362,4 +368,15 @@ export interface PauseSpec {
   readonly message: Interpolated
   /** True to ask for confirmation in every run. Otherwise the user is asked again only when the message changes. */
   readonly always: boolean
+}
+
+export interface AssertSpec {
+  readonly kind: 'assert'
+  readonly that: string
+  readonly message?: Interpolated
+}
+
+export interface ShowSpec {
+  readonly kind: 'show'
+  readonly message: Interpolated
 }

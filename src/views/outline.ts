@@ -53,8 +53,9 @@ export function listPendingChanges(report: PlanReport): readonly Step[] {
   return listPendingSteps(report).filter(step => !isCheck(step))
 }
 
-/** True if the step only waits or verifies, and changes nothing. Of the user-defined steps, only `waitFor` qualifies. */
+/** True if the step only waits or verifies, and changes nothing. */
 export function isCheck(step: Step): boolean {
+  if (step.kind === 'step.assert' || step.kind === 'step.show') return true
   const mayBeCheck = step.risk === 'none' && (!isPlaybookAction(step) || step.kind === 'step.waitFor')
   return mayBeCheck && step.run.every(op => 'await' in op)
 }

@@ -54,6 +54,10 @@ export type BackupKeep =
       monthly?: number
     }
 /**
+ * On a `command` step: keeps its output as `facts.NAME` for the later steps of this run. If the step has one host, all hosts read its output; otherwise each reads its own. Short form: its `name` alone.
+ */
+export type Register = unknown[]
+/**
  * On a step with `steps`: takes a host out of a balancer before something is done to it, and puts it back after the last of the steps. A host to which nothing is to be done stays in; one that fails stays out. `true`: the playbook's own `loadBalancer`. Else either `haproxy`, or `out` and `back`. Default: false.
  */
 export type Drain =
@@ -731,6 +735,32 @@ export type WaitForAction =
        * Time limit. After it, the step fails.
        */
       withinSeconds?: number
+    }
+  | string
+/**
+ * Stops the run unless a condition holds. Short form: its `that` alone.
+ */
+export type AssertAction =
+  | {
+      /**
+       * A condition, written as under `when`.
+       */
+      that: string
+      /**
+       * What to say if it does not hold. Default: the condition. May contain `${{ … }}`.
+       */
+      message?: string
+    }
+  | string
+/**
+ * Prints a text during the run. Short form: its `message` alone.
+ */
+export type ShowAction =
+  | {
+      /**
+       * The text. May contain `${{ … }}`.
+       */
+      message: string
     }
   | string
 /**
@@ -2294,7 +2324,7 @@ export interface CustomStep {
    */
   after?: string
   /**
-   * Hosts or roles it runs on: manager, worker, dtr, loadBalancer, or your own. Default: all hosts. A single one needs no list.
+   * Hosts or roles it runs on: manager, worker, dtr, loadBalancer, or your own, or `${{ vars.NAME }}`. Default: all hosts. A single one needs no list.
    *
    * @minItems 1
    *
@@ -2329,6 +2359,11 @@ export interface CustomStep {
    * On a step with `steps`: how many hosts, or which share of them, go through all its steps before the next hosts begin. Default: all.
    */
   atOnce?: number | string
+  register?: Register
+  /**
+   * On a step with `steps`: whether each of them waits until the one before it has ended on all hosts.
+   */
+  lockstep?: boolean
   /**
    * On a step with `steps`: on how many of its hosts, or which share of them, it may fail before everything stops. The others go on, and the run ends with exit code 15. Default: 0.
    */
@@ -2363,6 +2398,8 @@ export interface CustomStep {
   sysctl?: SysctlAction
   reboot?: RebootAction
   waitFor?: WaitForAction
+  assert?: AssertAction
+  show?: ShowAction
   pause?: PauseAction
   /**
    * A file with steps, relative to this one or in a git repository, in place of an action. It has `steps`, and `vars` with its parameters and their defaults. Its steps see only those values. The name of the step is by default that of the file.
@@ -2484,7 +2521,7 @@ export interface CommandLineSpec2 {
   shell?: string
 }
 /**
- * Tests the new text before it takes the file's place. `${{ file }}` is the path where it finds it. If the command fails, the step fails and the old file stays as it was. It has 30 seconds.
+ * Tests the new text before it takes the file's place. `${{ file }}` is the path where it finds it. If the command fails, the step fails and the old file stays as it was. It has 30 seconds. Short form: the text of `shell` alone.
  */
 export interface ValidateCommand {
   /**
@@ -2610,7 +2647,7 @@ export interface HttpLook {
   insecure?: boolean
 }
 /**
- * A command that only reads, so it can run at any time. Exit code 0 means success.
+ * A command that only reads, so it can run at any time. Exit code 0 means success. Short form: the text of `shell` alone.
  */
 export interface Look1 {
   /**

@@ -6,6 +6,7 @@ import { inferHandlerVerb, PENDING_MARKERS_FACT, stripHandlerBookkeeping } from 
 import type { FactName } from '../../plan/names.gen.ts'
 import type { Check, Command, Json, Step } from '../../plan/step.ts'
 import { hideUrlPasswords } from '../../plan/urlPasswords.ts'
+import { withoutRegister } from '../../plan/wrapped.ts'
 import { readHandOverCommand } from '../../products/customServices/handOver.ts'
 import { isNodeOutageOp, outageFact } from '../../products/maintenance/nodeOutage.ts'
 import { upgradesFact } from '../../steps/kinds/availableUpgrades.ts'
@@ -30,7 +31,7 @@ export function listPlaybookStepCommands(step: Step): LabelledCommands {
   return [
     ...labelAs('a leader first hands over by', leaderHandOvers),
     ...labelAs('validated by', listUserValidateCommands(step, actionCommands)),
-    ...labelAs('$', listUserWrittenCommands(step, actionCommands)),
+    ...labelAs('$', listUserWrittenCommands(step, actionCommands).map(withoutRegister)),
     ...labelAs('checked by', goalCommands),
   ]
 }

@@ -8,7 +8,7 @@ import {
   WRITE_MARKERS_SCRIPT,
   CLEAR_MARKERS_SCRIPT,
 } from '../../plan/markers.ts'
-import type { KindName } from '../../plan/names.gen.ts'
+import { PASSIVE_STEP_KINDS } from '../../plan/actionKinds.ts'
 import type { Check, Command, HostName, Op, Step } from '../../plan/step.ts'
 import type { CommandLine, DrainSpec, StepSpec } from '../../playbook/steps.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -43,9 +43,6 @@ export function listUserDrainCommands({ goal, run }: Step): readonly Command[] {
   const isRunbookBookkeeping = ({ argv: [, , script] }: Command) => MARKER_SCRIPTS.includes(script)
   return run.flatMap(op => ('exec' in op && !isRunbookBookkeeping(op.exec) ? [op.exec] : []))
 }
-
-/** Step kinds that change nothing, so a host is not drained for them. */
-const PASSIVE_KINDS: readonly KindName[] = ['step.waitFor', 'step.pause']
 
 interface DrainTarget {
   readonly host: HostName
@@ -173,7 +170,7 @@ function warnIfGroupLacksDrain({ spec, path, groups }: StepEntry, topology: Topo
   if (batchSize === undefined || groups.some(({ drain }) => drain !== undefined)) return []
   const changesNothing = steps.every(
     ({ actions }) =>
-      actions.length > 0 && actions.every(({ kind }) => PASSIVE_KINDS.includes(`step.${kind}`)),
+      actions.length > 0 && actions.every(({ kind }) => PASSIVE_STEP_KINDS.includes(`step.${kind}`)),
   )
   const balancedHosts = hosts.filter(host => isPoolMember(topology, host))
   if (changesNothing || balancedHosts.length === 0) return []
@@ -187,7 +184,7 @@ function listStepsThatChangeHost(entries: readonly ExpandedEntry[], host: HostNa
   return entries
     .filter(entry => findGroupOwningRescueOrAlways(entry)?.part !== 'rescue')
     .flatMap(({ steps }) => steps)
-    .filter(step => step.host === host && !PASSIVE_KINDS.includes(step.kind))
+    .filter(step => step.host === host && !PASSIVE_STEP_KINDS.includes(step.kind))
 }
 
 function nameUndrainMarker({ topology, slug, host }: DrainTarget): MarkerName {

@@ -12,8 +12,9 @@ import { idsOf, type Placement, StepGraph, type Stretch } from './place.ts'
 function mustWaitForAllHosts(entry: ExpandedEntry, previous: ExpandedEntry): boolean {
   const mayHaveOtherHosts = (findRuntimeCondition(entry) ?? findRuntimeCondition(previous)) !== undefined
   const isIrreversible = entry.steps.some(({ risk }) => risk === 'irreversible')
-  const followsCheck = previous.steps.some(({ kind }) => kind === 'step.waitFor')
-  return mayHaveOtherHosts || isIrreversible || followsCheck
+  const followsCheck = previous.steps.some(({ kind }) => kind === 'step.waitFor' || kind === 'step.assert')
+  const isLockstep = entry.groups.some(({ lockstep }) => lockstep)
+  return mayHaveOtherHosts || isIrreversible || followsCheck || isLockstep
 }
 
 function findRuntimeCondition({ steps }: ExpandedEntry): string | undefined {

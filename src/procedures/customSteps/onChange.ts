@@ -1,4 +1,5 @@
 import { type Finding, createFinding } from '../../findings/finding.ts'
+import { PASSIVE_ACTIONS } from '../../plan/actionKinds.ts'
 import { getOrCompute } from '../../plan/cached.ts'
 import { buildOpToMarkHandlersPending, type MarkerName, markerPresentCheck } from '../../plan/markers.ts'
 import { suggestName } from '../../plan/nearest.ts'
@@ -8,8 +9,6 @@ import { type StepEntry, isNamedWithinScopeOf, listActions } from '../../steps/e
 import type { ChangeTrigger } from '../../steps/kinds/stepKind.ts'
 import { VALIDATE_SCRIPT_NAME } from '../../steps/kinds/validatedWrite.ts'
 import type { ExpandedEntry } from './expansion.ts'
-
-const PASSIVE_KINDS: readonly string[] = ['waitFor', 'pause']
 
 export function findChangeTriggerOfHandler(
   entry: StepEntry,
@@ -134,7 +133,7 @@ function isHarmlessOp(op: Op): boolean {
 /** True if the step only waits. A step without any action is reported by another validation rule. */
 function isPassiveStep({ spec }: StepEntry): boolean {
   const kinds = listActions(spec).map(({ kind }) => kind)
-  return kinds.length > 0 && kinds.every(kind => PASSIVE_KINDS.includes(kind))
+  return kinds.length > 0 && kinds.every(kind => PASSIVE_ACTIONS.includes(kind))
 }
 
 export function validateOnChange(entry: StepEntry, entries: readonly StepEntry[]): readonly Finding[] {

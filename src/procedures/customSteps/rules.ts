@@ -328,16 +328,20 @@ function validateStepShape(spec: StepSpec, path: KeyPath): readonly Finding[] {
     const message = `step '${name}' has ${kinds.length} actions: ${kinds.join(', ')}`
     report('RB0901', [kinds[1] ?? ''], message, 'write a separate step for each')
   }
-  for (const key of ['atOnce', 'mayFail', 'drain'] as const)
+  for (const key of ['atOnce', 'mayFail', 'drain', 'lockstep'] as const)
     if (spec[key] !== undefined)
       report('RB0903', [key], `'${key}' goes with 'steps'`, 'put the steps that it is meant for into a group')
   if (spec.hosts.length === 0) report('RB0914', ['hosts'], `no host is meant by step '${spec.name}'`)
   if (action?.kind === 'download' && action.sha256 === undefined && action.extract === undefined)
     report('RB0919', ['download'], `nothing tells whether '${name}' fetches what is meant`, "add 'sha256'")
+  if (action?.kind === 'command' && goesOnAfterFailedLine(action.shell ?? '')) {
+    const message = `the script of '${name}' goes on after a line that fails`
+    report('RB0966', ['command'], message, "begin it with 'set -e', or with 'set +e' if that is meant")
+  }
   const hasNoCheck =
     action?.kind === 'command' &&
     spec.cleanup?.part !== 'rescue' &&
-    (spec.onChange ?? action.goal ?? action.creates ?? action.unless) === undefined
+    (spec.onChange ?? action.register ?? action.goal ?? action.creates ?? action.unless) === undefined
   if (action?.kind === 'command' && isPlaceholderCommand(action.argv ?? []))
     report('RB0965', ['command'], `'${name}' was not translated from Ansible`, 'write the step anew')
   else if (hasNoCheck) {
@@ -346,6 +350,17 @@ function validateStepShape(spec: StepSpec, path: KeyPath): readonly Finding[] {
     report('RB0913', ['command'], message, "add 'goal', 'creates' or 'unless'")
   }
   return findings
+}
+
+/** True if a script has several commands on lines of their own, and does not say what a failure means. */
+function goesOnAfterFailedLine(script: string): boolean {
+  if (!script.includes('\n') || /\bset\s+(?:-\w+\s+)*[-+](?:[a-z]*e|o errexit)/.test(script)) return false
+  const heredocsQuotesAndComments = /<<-?\s*['"]?(\w+)[^]*?\n\s*\1$|'[^']*'|"(?:\\.|[^"\\])*"|(?<!\S)#.*/gm
+  const isContinuedOrHandled = /(?:^|[\\|{(]|&&|\b(?:then|else|do|in|fi|done|esac)|^[})]|\|\|.*)$/
+  const lines = script
+    .replaceAll(heredocsQuotesAndComments, text => (text.startsWith('#') ? '' : '_'))
+    .split('\n')
+  return lines.filter(line => !isContinuedOrHandled.test(line.trim())).length > 1
 }
 
 function typeCheckStep(

@@ -10,7 +10,7 @@ import {
   clearPendingMarkOnSuccess,
 } from '../../plan/markers.ts'
 import type { Check, Command, Json, Op, Touches, Value } from '../../plan/step.ts'
-import { acceptExitCodes } from '../../plan/wrapped.ts'
+import { acceptExitCodes, READ_OUTPUT_SCRIPT_NAME, registerOutput, RUN_ENV } from '../../plan/wrapped.ts'
 import type { CommandSpec, CheckCommandSpec } from '../../playbook/steps.ts'
 import { invalidValue, type KeyPath } from '../errors.ts'
 import { buildCommand } from '../language/commandLine.ts'
@@ -75,7 +75,17 @@ function draftCommandStep(spec: CommandSpec, context: HostContext, keyPath: KeyP
     goal.push({ fact: existsFact.name, host, args: { path }, is: true })
   }
   const stdin = spec.stdin === undefined ? undefined : read.value(spec.stdin, [...keyPath, 'stdin'])
-  const { argv, ...line } = buildCommand(spec, env, context, keyPath, user)
+  const { register } = spec
+  const { argv: words, ...line } = buildCommand(
+    spec,
+    register ? { ...env, ...RUN_ENV } : env,
+    context,
+    keyPath,
+    user,
+  )
+  const argv = register
+    ? registerOutput(words, `${register.name}@${context.playbookName}`, register.secret)
+    : words
   const exec: Command = {
     argv: spec.exits === undefined ? argv : acceptExitCodes(argv, spec.exits),
     ...line,
@@ -83,6 +93,10 @@ function draftCommandStep(spec: CommandSpec, context: HostContext, keyPath: KeyP
   }
   const { timeoutSeconds } = spec
   const undo = spec.undo && buildCommand(spec.undo, env, context, [...keyPath, 'undo'], user)
+  if (undo && JSON.stringify(undo).includes(READ_OUTPUT_SCRIPT_NAME)) {
+    const message = "a rollback is a run of its own, so 'undo' and its 'env' cannot use a registered output"
+    throw invalidValue([...keyPath, 'undo'], message, "keep the value in a file, and let 'undo' read that")
+  }
   const takes = { p50Seconds: Math.min(5, timeoutSeconds), p90Seconds: Math.min(60, timeoutSeconds) }
   const timingAndDisruptions = { withinSeconds: 10, takes, disruptions: findDisruptionsInCommand(exec) }
   if (trigger !== undefined) {

@@ -6,6 +6,7 @@ import type { KeyPath } from '../errors.ts'
 import { laterFact } from '../language/laterFact.ts'
 import { playbookFact, secretPlaybookFact } from '../language/playbookFacts.ts'
 import { conditionFact } from '../language/runtimeCondition.ts'
+import { assertKind } from './assert.ts'
 import { commandKind } from './command.ts'
 import { cronKind } from './cron.ts'
 import { downloadKind } from './download.ts'
@@ -26,6 +27,7 @@ import { planRemarkFacts } from './planRemarks.ts'
 import { rebootKind } from './reboot.ts'
 import { replaceKind } from './replace.ts'
 import { serviceKind } from './service.ts'
+import { showKind } from './show.ts'
 import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 import { sysctlKind } from './sysctl.ts'
 import { systemKind } from './system.ts'
@@ -57,6 +59,8 @@ export const STEP_KINDS: { readonly [Kind in ActionKind]: StepKind<Extract<Actio
   reboot: rebootKind,
   waitFor: waitForKind,
   pause: pauseKind,
+  assert: assertKind,
+  show: showKind,
 }
 
 export function draftStep(spec: ActionSpec, context: HostContext, keyPath: KeyPath): StepDraft {

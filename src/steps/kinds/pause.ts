@@ -6,8 +6,7 @@ import type { Fact } from '../../plan/fact.ts'
 import { showValue } from '../../plan/show.ts'
 import type { PauseSpec } from '../../playbook/steps.ts'
 import type { KeyPath } from '../errors.ts'
-import { isKnownOnlyAtRunTime } from '../language/data.ts'
-import { createVisibleSecretError } from '../language/reader.ts'
+import { readMessage } from '../language/reader.ts'
 import type { Caveat, ForecastContext } from './caveat.ts'
 import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
 
@@ -53,9 +52,8 @@ function warnOfSharedAnswer(_: PauseSpec, { step, facts }: ForecastContext): rea
 
 function draftPauseStep(spec: PauseSpec, context: HostContext, keyPath: KeyPath): StepDraft {
   const { playbookName, host, slug, read } = context
-  const message = read.value(spec.message, [...keyPath, 'message'])
+  const message = readMessage(read, spec.message, keyPath)
   const isText = typeof message === 'string'
-  if (!isText && !isKnownOnlyAtRunTime(message)) throw createVisibleSecretError([...keyPath, 'message'])
   const promptOp = {
     ask: isText ? message : showValue(message),
     answer: { enum: ['yes'] },

@@ -1,8 +1,22 @@
+import { exit } from '../../os/exit.ts'
 import type { Exit } from '../../plan/exit.ts'
-import { listAcceptedExitCodes, unwrapCommand } from '../../plan/wrapped.ts'
+import {
+  listAcceptedExitCodes,
+  READ_OUTPUT_SCRIPT_NAME,
+  REGISTER_SCRIPT_NAME,
+  unwrapCommand,
+} from '../../plan/wrapped.ts'
 import type { Simulator } from '../../simulator/simulation.ts'
 
-export const simulateWrappedCommand: Simulator = (line, _host, _simulation, within) => {
+export const simulateWrappedCommand: Simulator = (line, host, simulation, within) => {
+  const getOutputKey = (scriptName: string): string =>
+    `output ${host} ${line.argv[line.argv.indexOf(scriptName) + 1]}`
+  if (line.argv[3] === READ_OUTPUT_SCRIPT_NAME) {
+    const output = simulation.shared[getOutputKey(READ_OUTPUT_SCRIPT_NAME)]
+    return typeof output === 'string'
+      ? exit(0, output)
+      : exit(1, '', 'no simulated command has registered this\n')
+  }
   const argv = unwrapCommand(line.argv)
   if (argv.length === line.argv.length) return undefined
   const result = within?.({ ...line, argv })
@@ -10,7 +24,11 @@ export const simulateWrappedCommand: Simulator = (line, _host, _simulation, with
   const mapExitCode = (finished: Exit): Exit =>
     finished.code !== undefined && successCodes.includes(finished.code) ? { ...finished, code: 0 } : finished
   if (result === undefined) return undefined
+  if (line.argv.includes(REGISTER_SCRIPT_NAME) && 'stdout' in result) {
+    simulation.shared[getOutputKey(REGISTER_SCRIPT_NAME)] = result.stdout
+    return mapExitCode({ ...result, stdout: '' })
+  }
   return 'finish' in result
-    ? { ...result, finish: simulation => mapExitCode(result.finish(simulation)) }
+    ? { ...result, finish: atExit => mapExitCode(result.finish(atExit)) }
     : mapExitCode(result)
 }

@@ -7,13 +7,16 @@ import type { StepDescriber } from '../../plan/kind.ts'
 import { comesFromPlaybook } from '../../plan/only.ts'
 import { showCommand } from '../../plan/show.ts'
 import type { FactRef, Json, Plan } from '../../plan/step.ts'
+import { readsRegisteredOutput } from '../../plan/wrapped.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { LATER_FACT } from './data.ts'
 import { isPlanTimeQuery, listFactQueries, playbookFact, secretPlaybookFact } from './playbookFacts.ts'
 
 export function listFactCommands(plan: Plan, facts: Facts): ReturnType<StepDescriber['factCommands']> {
   const queries = [...listFactQueriesRunWhilePlanning(facts), ...listFactQueriesDeferredToApply(plan)]
-  return queries.map(({ host, args }) => ({ host, command: playbookFact.probe(args) }))
+  return queries
+    .map(({ host, args }) => ({ host, command: playbookFact.probe(args) }))
+    .filter(({ command }) => !readsRegisteredOutput(command.argv))
 }
 
 function listFactQueriesRunWhilePlanning(answers: Facts): readonly FactRef[] {

@@ -4,7 +4,8 @@ import { mapValues } from '../../plan/collections.ts'
 import type { Exit } from '../../plan/exit.ts'
 import { lookUpAnswer, type Fact, type Facts } from '../../plan/fact.ts'
 import { showCommand } from '../../plan/show.ts'
-import type { FactRef, HostName, Json } from '../../plan/step.ts'
+import type { Command, FactRef, HostName, Json } from '../../plan/step.ts'
+import { READ_OUTPUT_SCRIPT_NAME, RUN_ENV } from '../../plan/wrapped.ts'
 import type { FactSpec } from '../../playbook/steps.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { FailedFactError, invalidKeys, invalidValue, StepError, UndecidedError } from '../errors.ts'
@@ -20,10 +21,10 @@ const MAX_ERROR_CHARS = 200
 
 type FactResult = { readonly value: Json } | { readonly exit: number; readonly why: string }
 
-function buildFactCommand(args: Json | undefined): { readonly argv: readonly string[] } {
+function buildFactCommand(args: Json | undefined): Command {
   const argv = getProperty(args, 'argv')
   if (!Array.isArray(argv)) throw new Error('a playbook fact needs the argument argv')
-  return { argv: argv as readonly string[] }
+  return { argv: argv as readonly string[], ...(argv[3] === READ_OUTPUT_SCRIPT_NAME && { env: RUN_ENV }) }
 }
 
 function didNotFinish({ code, timedOut }: Exit): boolean {

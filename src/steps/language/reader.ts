@@ -190,9 +190,17 @@ function createErrorForRuntimeValueOrSecret(path: KeyPath, value: Value): StepEr
       'RB0921',
       path,
       `'${showValue(value)}' is known only later, but this value is needed during planning`,
-      "such a value is allowed in a command's argv, env and stdin, a file's content, a template's variables, a pause's message, and in 'when'",
+      "such a value is allowed in a command's argv, env and stdin, a file's content, a template's variables, a message, 'assert' and 'when'",
     )
   return createVisibleSecretError(path)
+}
+
+/** Evaluates the `message` of an action. It may have values that are read during the run, but no secret. */
+export function readMessage(read: ValueReader, text: Interpolated, actionPath: KeyPath): Value {
+  const path = [...actionPath, 'message']
+  const message = read.value(text, path)
+  if (typeof message === 'string' || isKnownOnlyAtRunTime(message)) return message
+  throw createVisibleSecretError(path)
 }
 
 export const isPreviewWithoutHost = (read: ValueReader): boolean => read.unseen !== undefined

@@ -69,6 +69,7 @@ async function executeJournaled(job: JournaledRun): Promise<number> {
   const heartbeat = startLockRenewal(job, display)
   const startedOps: Event[] = past?.events.filter(event => event.kind === 'op-started') ?? []
   const printingSteps = new Set(plan.steps.filter(printsResult).map(({ id }) => id))
+  const showingSteps = new Set(plan.steps.filter(({ kind }) => kind === 'step.show').map(({ id }) => id))
   const results = new Map<string, string[]>()
   const recordForSummary = ({ step, stream, line }: Extract<Event, { kind: 'output' }>): void => {
     const isResult = stream === 'out' && printingSteps.has(step)
@@ -83,6 +84,8 @@ async function executeJournaled(job: JournaledRun): Promise<number> {
     if (event.kind === 'output') recordForSummary(event)
     job.guard?.replicateRecord(record, event.kind === 'op-started' || event.kind === 'sent-ahead')
     display.show(event)
+    if (event.kind === 'output' && showingSteps.has(event.step))
+      display.showNotice(`${event.host}: ${sanitizeOutput(event.line)}`)
   }
   let run: Run
   try {

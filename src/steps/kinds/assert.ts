@@ -1,0 +1,31 @@
+import { exit } from '../../os/exit.ts'
+import { parseScriptCall, scriptCommand } from '../../os/scriptCall.ts'
+import type { AssertSpec } from '../../playbook/steps.ts'
+import { readMessage } from '../language/reader.ts'
+import { conditionFact } from '../language/runtimeCondition.ts'
+import { QUICK_STEP_TIMING, type StepKind } from './stepKind.ts'
+
+const FAIL_SCRIPT_NAME = 'runbook-step-assert'
+
+/** The condition is the step's goal, so its command runs only to fail with the message. */
+export const assertKind: StepKind<AssertSpec> = {
+  title: 'Check a condition',
+  does: 'Fails with a message unless a condition holds. The next step waits until it has held on all hosts.',
+  care: 'Changes nothing.',
+  draft({ that, message }, { host, slug, read }, keyPath) {
+    const path = [...keyPath, 'that']
+    const condition = read.deferConditionToRunTime(that, path) ?? {
+      when: String(read.condition(that, path)),
+      seen: {},
+    }
+    const stdin = message === undefined ? `not true: ${that}` : readMessage(read, message, keyPath)
+    const fail = scriptCommand('cat >&2; exit 1', FAIL_SCRIPT_NAME, [])
+    return {
+      goal: [{ fact: conditionFact.name, host, args: { all: [condition], step: slug }, is: true }],
+      run: [{ exec: { ...fail, stdin }, timeoutSeconds: 30 }],
+      ...QUICK_STEP_TIMING,
+    }
+  },
+  touches: () => ({}),
+  simulate: line => (parseScriptCall(line)?.name === FAIL_SCRIPT_NAME ? exit(1, '', line.stdin) : undefined),
+}

@@ -1,0 +1,17 @@
+import type { ShowSpec } from '../../playbook/steps.ts'
+import { readMessage } from '../language/reader.ts'
+import { QUICK_STEP_TIMING, type StepKind } from './stepKind.ts'
+
+/** The text is a command's output, so it is masked and journaled like any other. */
+export const showKind: StepKind<ShowSpec> = {
+  title: 'Show a text',
+  does: 'Prints a text for each host, in every run. It may contain facts and registered outputs, but no secret.',
+  care: 'Changes nothing.',
+  draft: ({ message }, { read }, keyPath) => ({
+    goal: [],
+    run: [{ exec: { argv: ['cat'], stdin: readMessage(read, message, keyPath) }, timeoutSeconds: 30 }],
+    opaque: true,
+    ...QUICK_STEP_TIMING,
+  }),
+  touches: () => ({}),
+}
