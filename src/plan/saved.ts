@@ -58,6 +58,8 @@ export interface SavedPlan {
   readonly seen?: { readonly at: string }
   /** For an offline plan: the playbook that is assumed to be applied already. Without it, the hosts count as empty. */
   readonly after?: string
+  /** How the playbook differs from that of `after`, in words. */
+  readonly edit?: string
   readonly rehearsed?: RehearsalResult
   /** Absent in plans of older versions. */
   readonly overview?: ClusterOverview

@@ -44,11 +44,12 @@ export function escapeReportForDisplay(report: PlanReport): PlanReport {
 }
 
 function escapeReport(report: PlanReport): PlanReport {
-  const { after, rehearsed, overview } = report
+  const { after, edit, rehearsed, overview } = report
   return {
     ...report,
     plan: escapePlanForDisplay(report.plan),
     findings: escapeStringsDeep(report.findings),
+    ...(edit !== undefined && { edit: escapeToOneLine(edit) }),
     ...(after !== undefined && { after: escapeToOneLine(after) }),
     ...(rehearsed !== undefined && { rehearsed: escapeStringsDeep(rehearsed) }),
     ...(overview !== undefined && { overview: escapeStringsDeep(overview) }),

@@ -67,7 +67,12 @@ export function renderPlanMarkdown(rawReport: PlanReport, options: MarkdownOptio
   const findings = listFindings(report, showsAllDetails)
   const errors = findings.filter(({ severity }) => severity === 'error')
   const paragraphs = [
-    [renderHeadline(report), ...renderRefusal(errors, rows), ...renderImpacts(report, rows)],
+    [
+      renderHeadline(report),
+      ...(report.edit === undefined ? [] : [escapeMarkdown(report.edit), '']),
+      ...renderRefusal(errors, rows),
+      ...renderImpacts(report, rows),
+    ],
     renderChangeTable(entries.slice(0, changes.length), rows, !showsAllDetails),
     renderVerificationSteps(report, rows),
     changes.length === 0 || detail === 'titles' || options.withoutPicture ? [] : renderPicture(report),

@@ -29,6 +29,8 @@ export interface PlanReport {
   readonly seenAt?: string
   /** For offline plans: the playbook that is assumed to have been applied to the hosts already. */
   readonly after?: string
+  /** How the playbook differs from that of `after`, in words. */
+  readonly edit?: string
   readonly rehearsed?: RehearsalResult
   /** Step durations measured in earlier runs. */
   readonly paces?: Paces

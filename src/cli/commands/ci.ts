@@ -96,7 +96,11 @@ async function upsertComment(args: CiArgs, saved: SavedPlan, io: Io): Promise<nu
   const existingComment =
     (await forge.find(marker)) ?? (legacyMarker === marker ? undefined : await forge.find(legacyMarker))
   const { run, depend } = countStepsByForecast(getPlanReport(saved).forecasts)
-  if (run + depend === 0 && existingComment === undefined) {
+  // Only a comparison with the base tells which findings the edit has caused.
+  const isCompared = saved.edit !== undefined || args.base !== undefined
+  const causesWarning =
+    isCompared && saved.findings.some(({ finding, inherited }) => finding.severity !== 'note' && !inherited)
+  if (run + depend === 0 && !causesWarning && existingComment === undefined) {
     io.err('the plan has no changes, so no comment was posted to the pull request\n')
     return exits.ok
   }

@@ -6,6 +6,7 @@ import { RUNS_DIR } from '../../adapters/terminal/options.ts'
 import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
 import { isRehearsalClean, summarizeRehearsal } from '../../plan/rehearsed.ts'
 import { serializeSavedPlan, type SavedPlan } from '../../plan/saved.ts'
+import { escapeToOneLine } from '../../plan/visible.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import type { PlanFormat } from '../../views/planFormats.ts'
 import { listPendingSteps } from '../../views/overview.ts'
@@ -76,6 +77,7 @@ export async function plan(typed: PlanArgs, io: Io): Promise<number> {
     io.err(
       `${args.out} is the saved plan, which is always JSON; \`runbook show PLAN --format html -o page.html\` writes a file in another format\n`,
     )
+  if (args.format === 'text' && saved.edit !== undefined) io.err(`${escapeToOneLine(saved.edit)}\n`)
   if (saved.level === 'snapshot' && saved.seen !== undefined)
     io.err(
       `this plan was made from a snapshot of the hosts, taken ${formatAge(saved.seen.at, io.clock.now())} ago\n`,

@@ -10,11 +10,12 @@ import type { Check, Plan } from '../../plan/step.ts'
 import { postponeBackupDemandToApply } from '../../procedures/backup/backupRequired.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { openSessions } from '../../run/runtime.ts'
-import { excludeHosts } from '../observe/excludeHosts.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import { addPlaybookFindings } from '../observe/playbookFindings.ts'
 import { type Observation, observeHosts, compilePlanOffline } from '../observe/observation.ts'
+import { addSafetyFindings } from '../observe/quorumGuard.ts'
 import { readCurrentFiles } from './currentFiles.ts'
+import { mapMovedSecrets, summarizeEdit } from './editSummary.ts'
 import { createSimulatedHosts, createSimulatedPlanningEnvironment } from './rehearsal.ts'
 
 /**
@@ -26,13 +27,24 @@ export async function planAfter(
   earlier: ValidPlaybook,
 ): Promise<{
   readonly observation: Observation
+  readonly edit: string | undefined
   readonly present: SavedPlan['present']
   readonly earlierFindings: readonly Finding[]
 }> {
   const { topology, digest, without } = playbook
   const { simulation, assumed = [] } = await createSimulatedHosts(playbook, earlier)
-  const runtime = createSimulatedPlanningEnvironment(playbook, simulation)
-  const sessions = openSessions(topology.hosts, runtime.connect)
+  const simulated = createSimulatedPlanningEnvironment(playbook, simulation)
+  const moved = mapMovedSecrets(earlier, playbook)
+  const runtime = {
+    ...simulated,
+    secret: (reference: string) => simulated.secret(moved.get(reference) ?? reference),
+  }
+  // A renamed host is the same machine.
+  const dropped = Object.values(earlier.topology.hosts).filter(({ name }) => !topology.hosts[name])
+  const earlierNames = new Map(dropped.map(host => [host.address, host.name]))
+  const sessions = openSessions(topology.hosts, host =>
+    runtime.connect({ ...host, name: earlierNames.get(host.address) ?? host.name }),
+  )
   const observed = await observeHosts(topology, digest, products, runtime, sessions, { without })
   const queriedKeys = new Set(observed.refs.map(factKey))
   const corrections = assumed.filter(check => queriedKeys.has(factKey(check)))
@@ -44,10 +56,12 @@ export async function planAfter(
   for (const check of unverifiable) facts.delete(factKey(check))
   const isCorrected = corrections.length + unverifiable.length > 0
   const plan = isCorrected ? compilePlan(topology, digest, products, facts) : observed.plan
-  const findings = observed.findings.map(finding => postponeBackupDemandToApply(finding, topology, facts))
-  const observation = excludeHosts({ ...observed, facts, plan, findings }, without)
+  const guarded = addSafetyFindings({ ...observed, facts, plan }, without, topology)
+  const findings = guarded.findings.map(finding => postponeBackupDemandToApply(finding, topology, facts))
+  const observation = { ...guarded, findings }
   return {
     observation,
+    edit: summarizeEdit(earlier, playbook),
     present: await readCurrentFiles(observation, runtime, sessions),
     earlierFindings: before.findings,
   }

@@ -43,6 +43,7 @@ export function buildSavedPlan(
     readonly at?: string
     readonly hostKeys?: { readonly [host: string]: string }
     readonly after?: string
+    readonly edit?: string | undefined
     /** The errors and warnings of the previously applied version of the playbook. */
     readonly earlierFindings?: readonly Finding[]
     readonly paces?: Paces
@@ -71,6 +72,7 @@ export function buildSavedPlan(
     ...(extras.hostKeys !== undefined && { hostKeys: extras.hostKeys }),
     ...(Object.keys(extras.paces ?? {}).length > 0 && { paces: extras.paces ?? {} }),
     ...(extras.at !== undefined && { seen: { at: extras.at } }),
+    ...(extras.edit !== undefined && { edit: extras.edit }),
     ...(extras.after !== undefined && { after: extras.after }),
     ...(extras.rehearsed !== undefined && { rehearsed: extras.rehearsed }),
   })
@@ -91,6 +93,7 @@ function buildPlanReport(saved: SavedPlan): PlanReport {
     facts,
     level: saved.level,
     ...(saved.level === 'snapshot' && saved.seen !== undefined && { seenAt: saved.seen.at }),
+    ...(saved.edit !== undefined && { edit: saved.edit }),
     ...(saved.after !== undefined && { after: saved.after }),
     ...(saved.rehearsed !== undefined && { rehearsed: saved.rehearsed }),
     ...(saved.paces !== undefined && { paces: saved.paces }),

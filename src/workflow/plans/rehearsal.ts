@@ -6,6 +6,7 @@ import { means } from '../../findings/finding.ts'
 import { createBareSimulation } from '../../os/bareHost.ts'
 import { getProperty } from '../../os/text.ts'
 import { decodeIfDigestMatches } from '../../plan/encoding.ts'
+import { isIpAddress, isSameIp } from '../../plan/ip.ts'
 import { comesFromPlaybook } from '../../plan/only.ts'
 import { forecastPlan } from '../../plan/forecast.ts'
 import type { RehearsalResult } from '../../plan/rehearsed.ts'
@@ -15,6 +16,7 @@ import { products } from '../../procedures/catalog/products.ts'
 import { simulators } from '../../procedures/catalog/simulators.ts'
 import { createRedact } from '../../run/redact.ts'
 import { openSessions, type Runtime } from '../../run/runtime.ts'
+import { replaceDisk } from '../../simulated/faults/damage.ts'
 import { generateRandomFaultPairs, simulateFaultCases } from '../../simulator/cases.ts'
 import { createVirtualClock } from '../../simulator/clock.ts'
 import { connectSimulator } from '../../simulator/connect.ts'
@@ -33,6 +35,8 @@ import { simulateCustomCommands } from './customCommands.ts'
 
 /** The date on simulated hosts. It is fixed so that plans and rehearsals are reproducible. */
 const SIMULATED_DATE_MS = Date.UTC(2026, 0, 1)
+/** The time after which a cluster has noticed that a machine is gone. */
+const NOTICE_LOSS_MS = 120_000
 const MAX_PARALLEL_STEPS = 10
 
 export interface SimulatedHosts {
@@ -76,6 +80,12 @@ export async function createSimulatedHosts(
   if (mayStacksRelyOnHandMadeNodeLabels) simulation.shared['hasUnknownLabels'] = true
   const { plan } = await planAgainstSimulatedHosts(earlierPlaybook, simulation)
   const applied = await applyEarlierPlaybook(earlierPlaybook, plan, simulation)
+  for (const { name, address } of Object.values(playbook.topology.hosts)) {
+    const before = earlierPlaybook.topology.hosts[name]?.address ?? address
+    if (!isIpAddress(before) || !isIpAddress(address) || isSameIp(before, address)) continue
+    replaceDisk(applied.simulation, name, bareSimulation.hosts[name])
+    applied.simulation.clockMs += NOTICE_LOSS_MS
+  }
   return { from: `what ${earlierPlaybook.file} leaves`, ...applied }
 }
 

@@ -36,7 +36,7 @@ export function checkDtrUpgrade(observed: ObservedDtr): readonly Finding[] {
     'RB0882',
     path,
     'an upgrade can only be undone by restoring a backup',
-    "back up the registry's metadata and its images by hand, then accept this finding with the place and time of the backup as its reason",
+    `${observed.topology.backup ? '' : 'add a `backup:` section and run `runbook backup create FILE`; or: '}back up the registry's metadata and its images by hand, then accept this finding with the place and time of the backup as its reason`,
   )
   return [
     createFinding('RB0851', path, summary, 'an upgrade cannot be undone'),
