@@ -48,7 +48,7 @@ describe('a pause', () => {
     const setup = createSetup(topologyOf([step(pause(), { hosts: names })], {}, names))
     expect((await setup.apply()).how).toEqual({ 'step.pause@m1:try-it': 'changed' })
     expect((await setup.apply()).how).toEqual({ 'step.pause@m1:try-it': 'already' })
-    expect(setup.asked).toEqual(['Is m1 in the rack?'])
+    expect(setup.asked).toEqual(['m1: Is m1 in the rack?\nm2: Is m2 in the rack?'])
     const other = createSetup(
       topologyOf([step(pause({ message: 'Still?' }), { hosts: names })], {}, names),
       setup.simulation,
