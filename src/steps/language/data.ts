@@ -20,6 +20,10 @@ export class DeferredValue implements Deferred {
     this.reference = reference
     this.value = value
   }
+  /** Keeps the value from becoming the key of a map. */
+  toString(): never {
+    throw new Error(`'${this.reference}' is not known when the plan is made`)
+  }
 }
 
 /** The result of an expression, or a value under `vars`. */

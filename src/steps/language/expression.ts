@@ -24,7 +24,7 @@ import { listFailedInputs } from './failedInputs.ts'
 import { registerFunctions } from './functions.ts'
 import { getLoadedInterpreter } from './interpreters.ts'
 import { countAgainstItemLimit, startCountingItems } from './size.ts'
-import { guardAgainstUnknownValues, UnknownValueError } from './unknownValues.ts'
+import { guardAgainstUnknownValues, LateValueError } from './unknownValues.ts'
 
 /** Type-checks and evaluates the CEL expressions of one playbook, whose `vars` and `facts` determine the types. */
 export interface ExpressionLanguage {
@@ -160,7 +160,7 @@ function needsNestedRuntimeValue(source: string, { run, varNames }: ParsedExpres
   try {
     return hasRuntimeValue(run(toCelContext(scope)))
   } catch (error) {
-    if (error instanceof UnknownValueError) return error.isLate
+    if (error instanceof StepError) return error instanceof LateValueError
     return hasRuntimeValue([scope.item, varNames.map(name => scope.vars[name])])
   }
 }
@@ -206,7 +206,7 @@ function parseExpression(
     if (factsMentions > factNames.length) factNames.push(ANY_NAME)
     const { valid, type = '', error } = expression.check()
     if (valid) walkAst(expression.ast, patchCelLoopToEnforceItemLimit)
-    if (valid) walkAst(expression.ast, guardAgainstUnknownValues)
+    if (valid) walkAst(expression.ast, node => guardAgainstUnknownValues(node, source))
     if (valid) return { type, names, varNames: [...varNames], factNames, run: expression }
     const declaredFacts = Object.keys(facts)
     const unknown = vars && factNames.find(name => name !== ANY_NAME && !declaredFacts.includes(name))

@@ -15,7 +15,7 @@ import type { Scope } from './scope.ts'
 import { evaluateInTemplate } from './expression.ts'
 import { getLoadedInterpreter } from './interpreters.ts'
 import { EVALUATOR, registerTags, type TagEvaluator } from './templateTags.ts'
-import { mayHaveAnyType, UnknownValueError } from './unknownValues.ts'
+import { createUnknownValueError, mayHaveAnyType } from './unknownValues.ts'
 
 const MAX_TEMPLATE_BYTES = 4_000_000
 const MAX_RENDER_MS = 2_000
@@ -47,7 +47,7 @@ class SecretPlaceholder {
     if (filter !== 'default' || isKnownOnlyAtRunTime(placeholder.#value.value)) placeholder.toString()
   }
   toString(): never {
-    if (isKnownOnlyAtRunTime(this.#value.value)) throw new UnknownValueError(this.#value)
+    if (isKnownOnlyAtRunTime(this.#value.value)) throw createUnknownValueError(this.#value)
     throw new Error('a secret can only be printed: it is not known when the plan is made')
   }
   toJSON(): never {

@@ -6,18 +6,22 @@ import type { ASTNode } from '@marcbachmann/cel-js'
 import { getProperty } from '../../os/text.ts'
 import { StepError } from '../errors.ts'
 import { DeferredValue, isKnownOnlyAtRunTime } from './data.ts'
+import { getLoadedInterpreter } from './interpreters.ts'
 
-export class UnknownValueError extends StepError {
-  /** False for a secret. A condition can wait for a late fact. */
-  readonly isLate: boolean
-  constructor({ reference, value }: DeferredValue) {
-    const isLate = isKnownOnlyAtRunTime(value)
-    const message = isLate
-      ? `'${reference}' is known only later: nothing can be made of it before`
-      : 'a secret can only be passed on: it is not known when the plan is made'
-    super('RB0921', [], message, `${isLate ? "test it in 'when', or " : ''}pass it to a command in 'env'`)
-    this.isLate = isLate
-  }
+/** A condition that throws this can wait for the run. */
+export class LateValueError extends StepError {}
+
+export function createUnknownValueError({ reference, value }: DeferredValue): StepError {
+  const help = "pass it to a command in 'env'"
+  if (!isKnownOnlyAtRunTime(value))
+    return new StepError(
+      'RB0921',
+      [],
+      'a secret can only be passed on: it is not known when the plan is made',
+      help,
+    )
+  const message = `'${reference}' is known only later: nothing can be made of it before`
+  return new LateValueError('RB0921', [], message, `test it in 'when', or ${help}`)
 }
 
 /** Of any other unknown value, it is known that it is a text. */
@@ -29,7 +33,7 @@ const isCollection = (value: unknown): value is { readonly [key: string]: unknow
   typeof value === 'object' && value !== null
 
 function requireKnown(value: unknown): void {
-  if (value instanceof DeferredValue) throw new UnknownValueError(value)
+  if (value instanceof DeferredValue) throw createUnknownValueError(value)
 }
 
 function requireAllKnown(value: unknown): void {
@@ -62,14 +66,19 @@ function requireComparable(left: unknown, right: unknown): void {
 }
 
 /** These read the shape of a list or a map, and none of its members. */
-const SHAPE_FUNCTIONS = ['size', 'type', 'items', 'entries', 'toMap', 'merge', 'flatten', 'slice', 'sortBy']
+const SHAPE_FUNCTIONS = ['size', 'type', 'items', 'entries', 'toMap', 'merge', 'slice', 'sortBy']
 const PASSING_FUNCTIONS = ['dyn', 'text', 'label', 'of', 'hasValue', 'value']
 
 function checkArgument(name: string, value: unknown): void {
   if (name === 'truthy') requireKnownIfEmpty(value)
   else if (name === 'kindOf') requireKnownType(value)
+  else if (name === 'flatten') [value].flat(Infinity).forEach(requireKnownType)
   else if (SHAPE_FUNCTIONS.includes(name)) requireKnown(value)
   else if (!PASSING_FUNCTIONS.includes(name)) requireAllKnown(value)
+}
+
+function unwrapOptional(value: unknown): unknown {
+  return value instanceof getLoadedInterpreter('cel').Optional ? value.orValue(null) : value
 }
 
 function checkOperands({ op, args }: ASTNode, left: unknown, right: unknown): void {
@@ -77,7 +86,7 @@ function checkOperands({ op, args }: ASTNode, left: unknown, right: unknown): vo
   else if (op === 'in' && Array.isArray(right)) for (const item of right) requireComparable(left, item)
   else if (op === 'call' || op === 'rcall')
     for (const value of left as unknown[]) checkArgument(args[0], value)
-  else [left, right].forEach(op === '.?' ? requireKnownType : requireKnown)
+  else [unwrapOptional(left), right].forEach(op === '.?' ? requireKnownType : requireKnown)
 }
 
 /** What cel-js evaluates a checked node with. */
@@ -96,7 +105,11 @@ interface CheckedNode {
   }
 }
 
-export function guardAgainstUnknownValues(node: ASTNode): void {
+/** `x != null ? x : y` only passes x on. If x turns out to be null, the step that inserts it fails. */
+const PASSES_ON_UNLESS_NULL = /^\s*([\w.]+) *(?:!= *null *\? *\1 *:[^=]*|== *null *\?[^=]*: *\1\s*)$/
+
+export function guardAgainstUnknownValues(node: ASTNode, source: string): void {
+  if ((node.op === '!=' || node.op === '==') && PASSES_ON_UNLESS_NULL.test(source)) return
   const written = node as unknown as CheckedNode
   const { alternate: checked = written, macro } = written.meta
   const { handle } = checked
