@@ -69,6 +69,8 @@ async function askOperator(
     throw new StepFailed({ ...stopped, detail: error.message, help, unanswered: question })
   })
   record({ kind: 'answered', step: step.id, op: position.op, by: reply.by, answer: reply.answer })
+  // The operator may have changed something by hand meanwhile.
+  if (isPlaybookAction(step)) context.cache.invalidate(step.host)
   if (reply.answer !== false) return
   const help = 'to answer the question again, resume the run'
   throw new StepFailed({ ...stopped, detail: `${reply.by} said no to: ${question}`, help, declined: true })

@@ -54,10 +54,6 @@ export type BackupKeep =
       monthly?: number
     }
 /**
- * On a `command` step: keeps its output as `facts.NAME` for the later steps of this run. If the step has one host, all hosts read its output; otherwise each reads its own. Short form: its `name` alone.
- */
-export type Register = unknown[]
-/**
  * On a step with `steps`: takes a host out of a balancer before something is done to it, and puts it back after the last of the steps. A host to which nothing is to be done stays in; one that fails stays out. `true`: the playbook's own `loadBalancer`. Else either `haproxy`, or `out` and `back`. Default: false.
  */
 export type Drain =
@@ -2447,6 +2443,27 @@ export interface CustomStep {
    * @minItems 1
    */
   steps?: CustomStep[]
+}
+/**
+ * On a `command` step: keeps its output as `facts.NAME` for the later steps of this run. If the step has one host, all hosts read its output; otherwise each reads its own. Short form: its `name` alone.
+ */
+export interface Register {
+  /**
+   * The name of the fact.
+   */
+  name: string
+  /**
+   * How the output is read.
+   */
+  format?: 'text' | 'json'
+  /**
+   * Whether the output is a secret, which is never shown.
+   */
+  secret?: boolean
+  /**
+   * The value where the step was skipped. Without it, a step that needs the value fails.
+   */
+  default?: string
 }
 /**
  * A command: a list of arguments, or text for `sh`. Short form: the text of `shell` alone.

@@ -69,7 +69,7 @@ async function executeJournaled(job: JournaledRun): Promise<number> {
   const heartbeat = startLockRenewal(job, display)
   const startedOps: Event[] = past?.events.filter(event => event.kind === 'op-started') ?? []
   const printingSteps = new Set(plan.steps.filter(printsResult).map(({ id }) => id))
-  const showingSteps = new Set(plan.steps.filter(({ kind }) => kind === 'step.show').map(({ id }) => id))
+  const printShownText = createShownTextPrinter(job, display)
   const results = new Map<string, string[]>()
   const recordForSummary = ({ step, stream, line }: Extract<Event, { kind: 'output' }>): void => {
     const isResult = stream === 'out' && printingSteps.has(step)
@@ -84,8 +84,7 @@ async function executeJournaled(job: JournaledRun): Promise<number> {
     if (event.kind === 'output') recordForSummary(event)
     job.guard?.replicateRecord(record, event.kind === 'op-started' || event.kind === 'sent-ahead')
     display.show(event)
-    if (event.kind === 'output' && showingSteps.has(event.step))
-      display.showNotice(`${event.host}: ${sanitizeOutput(event.line)}`)
+    printShownText(event)
   }
   let run: Run
   try {
@@ -120,6 +119,21 @@ async function executeJournaled(job: JournaledRun): Promise<number> {
     io.err(`progress could not be shown: ${stripVTControlCharacters(displayError)}\n`)
   await printSummary(job, { run, results }, startedOps, startedMs)
   return chooseExitCode(job, run, interrupt.stoppedBy(), heartbeat.leaseLost.aborted)
+}
+
+/** Prints the output of each `show` step when it has ended, so that it stays on the screen. */
+function createShownTextPrinter({ plan, io }: JournaledRun, display: Display): (event: Event) => void {
+  const texts = new Map(
+    plan.steps.filter(({ kind }) => kind === 'step.show').map(({ id }) => [id, [] as string[]]),
+  )
+  return event => {
+    if (event.kind === 'output') texts.get(event.step)?.push(`${event.host}: ${sanitizeOutput(event.line)}\n`)
+    const lines = event.kind === 'step-done' && texts.get(event.step)?.splice(0)
+    if (!lines) return
+    display.suspend()
+    io.err(lines.join(''))
+    display.resume()
+  }
 }
 
 /** Stops the run gracefully on the first signal, and exits immediately on the second. */

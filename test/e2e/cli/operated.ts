@@ -33,8 +33,8 @@ export interface Operated {
   readonly folder: string
   readonly topology: Topology
   readonly simulation: Simulation
-  /** Runs a command line at a terminal whose operator agrees to everything, or else gives `answer`. `null`: nobody can be asked. */
-  readonly type: (command: string, answer?: string | null) => Promise<Screen>
+  /** Runs a command line at a terminal whose operator agrees to everything, or else gives `answer`. `null`: nobody can be asked. An error: nor can a `pause`. */
+  readonly type: (command: string, answer?: string | null | Error) => Promise<Screen>
   /** Returns the commands that `status` advises for doing by hand what `runbook repair` would do first. */
   readonly adviseByHand: () => Promise<readonly string[]>
   /** Replaces hosts by new machines. */
@@ -170,14 +170,20 @@ function connectSite(
     async type(command, answer) {
       captured.clear()
       const { words, set } = extractSetOptions(command.split(' ').slice(1))
-      const question = answer === undefined ? io.question : () => Promise.resolve(answer ?? '')
-      const code = await typed(words, { ...io, set, question, interactive: answer !== null }).catch(
-        (error: unknown) => {
-          if (!(error instanceof CommandError)) throw error
-          captured.err += `${error.message}\n${error.help ?? ''}\n`
-          return exits[error.exit]
-        },
-      )
+      const question =
+        answer === undefined
+          ? io.question
+          : () => (answer instanceof Error ? Promise.reject(answer) : Promise.resolve(answer ?? ''))
+      const code = await typed(words, {
+        ...io,
+        set,
+        question,
+        interactive: answer !== null && !(answer instanceof Error),
+      }).catch((error: unknown) => {
+        if (!(error instanceof CommandError)) throw error
+        captured.err += `${error.message}\n${error.help ?? ''}\n`
+        return exits[error.exit]
+      })
       const all = captured.out + captured.err
       const next = [...all.matchAll(/^next: (.*)$/gm)].map(([, line = '']) => line)
       return {

@@ -1,16 +1,18 @@
+import { readFileSync } from 'node:fs'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { waits, writtenPlaybooks } from '../../unit/steps/written.ts'
 import { operate } from './operated.ts'
 
 const HEAD =
   'runbook: 1\nname: own\nhosts: { h1: 198.51.100.1, h2: 198.51.100.2 }\nvars: { to: h2, dir: /srv/x }\n'
+const NO_TERMINAL = new Error('there is no terminal')
 const toSteps = (...steps: string[]): string =>
   `steps:\n${steps.map((step, i) => `  - { name: s${i}, ${step} }\n`).join('')}`
 
 async function apply(rest: string, flags = '') {
   const site = await operate('own', HEAD + rest)
   onTestFinished(site.close)
-  return { site, ...(await site.type(`runbook apply own.yml --yes${flags}`, null)) }
+  return { site, ...(await site.type(`runbook apply own.yml --yes${flags}`, NO_TERMINAL)) }
 }
 
 describe('a procedure', () => {
@@ -25,7 +27,8 @@ describe('a procedure', () => {
         'assert: { that: facts.who == host.name, message: "not ${{ facts.who }}" }',
       ),
     )
-    expect(text).toMatch(/h1: it is h2.*not h2/)
+    expect(text).toContain('h1: it is h2')
+    expect(text).toContain('| not h2')
     expect(code).toBe(15)
   })
 
@@ -36,7 +39,7 @@ describe('a procedure', () => {
     )
     expect(text).toMatch(/h1: Is it h1\?.*h2: Is it h2\?/)
     Object.assign(site.simulation.hosts['h1']?.files['/n'] ?? {}, { content: 'other' })
-    expect((await site.type('runbook resume --answer yes', null)).code).toBe(0)
+    expect((await site.type('runbook resume --answer yes', NO_TERMINAL)).code).toBe(0)
   })
 
   it.each([
@@ -44,6 +47,20 @@ describe('a procedure', () => {
     [', when: host.name == "h2"', ''],
   ])('asks without the first host%s%s', async (when, flags) => {
     expect((await apply(toSteps(`pause: Sure${when}`, 'hosts: h2, command: hostname'), flags)).code).toBe(19)
+  })
+
+  it('fails at a false condition although nothing is to be changed', async () => {
+    expect((await apply(toSteps('assert: host.name == "h1"'))).code).toBe(15)
+  })
+
+  const whole = writtenPlaybooks('')
+  it("promotes only after the check, the question and the stop, in the manual's switchover", async () => {
+    const [playbook = ''] = /# switchover.yml[^`]*/.exec(readFileSync('docs/steps.md', 'utf8')) ?? []
+    expect(waits(await whole.planned(playbook))).toMatchObject({
+      'db1:confirm': ['db1:standby-follows', 'db2:standby-follows'],
+      'db1:stop-the-primary': ['db1:confirm'],
+      'db2:promote': ['db1:stop-the-primary'],
+    })
   })
 
   it('waits for all hosts after a check, and in lockstep', async () => {
