@@ -12,7 +12,7 @@ steps:
   - name: Backup
     command: { argv: [backup], creates: /srv/backup }
     become_user: postgres  # ! RB0122 'user' under 'command'
-    register: result  # ! RB0122 goal
+    register: result
   - name: Server
     service: { name: nginx, state: started }  # ! RB0124 write 'running'
   - name: Tool
