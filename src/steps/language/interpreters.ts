@@ -33,7 +33,10 @@ export async function loadInterpretersForPlaybook(topology: Topology): Promise<v
 }
 
 export async function loadToolsToRun({ steps }: Pick<Plan, 'steps'>): Promise<void> {
-  if (steps.some(({ onlyFor }) => onlyFor?.some(({ fact }) => fact === CONDITION_FACT))) await loadStepTools()
+  if (
+    steps.some(({ goal, onlyFor = [] }) => [...goal, ...onlyFor].some(({ fact }) => fact === CONDITION_FACT))
+  )
+    await loadStepTools()
 }
 
 async function loadInterpreters({ needsCel = false, needsLiquid = false, needsRe2 = false }): Promise<void> {
@@ -51,6 +54,7 @@ const CEL_SYNTAX = /\$\{\{|\{%-?\s*let\b|\|\s*text\b/
 
 function hasExpression({ when, forEach, whole: computedActions, uses, actions }: StepSpec): boolean {
   if (when !== undefined || computedActions !== undefined) return true
+  if (actions.some(({ kind }) => kind === 'assert')) return true
   return CEL_SYNTAX.test(JSON.stringify([forEach, uses, actions]))
 }
 

@@ -125,12 +125,18 @@ let engine: Liquid | undefined
 /** Returns the shared Liquid engine, which is strict, has time and memory limits, and cannot read files. */
 function getLiquidEngine(): Liquid {
   if (engine !== undefined) return engine
-  const { Liquid, Drop, filters } = getLoadedInterpreter('liquid')
+  const { Liquid, Drop, filters, defaultOperators, toValue } = getLoadedInterpreter('liquid')
   // Liquid is loaded on demand, and asks only a `Drop` for its value.
   Object.setPrototypeOf(SecretPlaceholder.prototype, Drop.prototype)
   const created = new Liquid({
     strictVariables: true,
     strictFilters: true,
+    // On the left, `empty` and `blank` would not ask the placeholder.
+    operators: mapValues(defaultOperators, operator => (...operands: unknown[]) => {
+      const [left, right] = operands
+      if (right instanceof SecretPlaceholder && toValue(left) === '') right.toString()
+      return (operator as (...all: unknown[]) => boolean)(...operands)
+    }),
     ownPropertyOnly: true,
     templates: {},
     // Without a locale, Liquid looks up the system's, which takes longer than rendering all templates.

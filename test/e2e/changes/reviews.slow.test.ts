@@ -1,4 +1,4 @@
-import { copyFileSync, readFileSync } from 'node:fs'
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { readSavedPlan } from '../../../src/plan/saved.ts'
@@ -23,7 +23,7 @@ const ucp = (line: string): Edit => ['  adminUsername', `  ${line}\n  adminUsern
 const EDITS: { readonly [name: string]: readonly Edit[] } = {
   'replaces replica d3 by d4': [host('d4', 24), ['host: d3', 'host: d4']],
   'moves a replica': [['100.23', '100.29']],
-  'moves a secret': [['env:UCP_ADMIN_PASSWORD', 'cmd:echo Pa55-phrase']],
+  'moves a secret': [['env:UCP_ADMIN_PASSWORD', 'file:password']],
   'moves a manager': [['100.13', '100.19']],
   'moves a worker': [['100.32', '100.39']],
   'moves the balancer': [['100.10', '100.9']],
@@ -88,6 +88,7 @@ describe('the offline review agrees with the plan against the hosts', () => {
         connect => to => connect({ ...to, name: machines[getMachineKey(to)]?.id ?? to.name }),
       )
       const { folder, simulation } = site
+      writeFileSync(join(folder, 'password'), 'Pa55-phrase', { mode: 0o600 })
       copyFileSync(join(folder, 'dtr-ha.yml'), join(folder, 'old.yml'))
       for (const [from, to] of edits) editPlaybook(site, from, to)
       const { topology, diagnostics } = await checkPlaybook(join(folder, 'dtr-ha.yml'))

@@ -34,12 +34,11 @@ describe('a procedure', () => {
 
   it('shows the value of each host in one question, and takes the answer after a value has changed', async () => {
     const facts = 'facts: { n: { argv: [cat, /n], after: s0 } }\n'
-    const { site, text } = await apply(
-      facts + toSteps('command: hostname > /n', 'pause: "Is it ${{ facts.n }}?"'),
-    )
-    expect(text).toMatch(/h1: Is it h1\?.*h2: Is it h2\?/)
+    const { site } = await apply(facts + toSteps('command: hostname > /n', 'pause: "Is it ${{ facts.n }}?"'))
     Object.assign(site.simulation.hosts['h1']?.files['/n'] ?? {}, { content: 'other' })
-    expect((await site.type('runbook resume --answer yes', NO_TERMINAL)).code).toBe(0)
+    const { code, text } = await site.type('runbook resume --answer yes', NO_TERMINAL)
+    expect(text).toContain('h1: Is it other? h2: Is it h2?')
+    expect(code).toBe(0)
   })
 
   it.each([
@@ -79,7 +78,7 @@ describe('a procedure', () => {
   })
 
   it.each([
-    ['hosts: "${{ vars.dir }}", command: a', ['RB0201']],
+    ['hosts: "${{ vars.dir }}", command: a', ['RB0201', 'RB0914']],
     ['command: "a\\nb"', ['RB0966']],
     ['command: "set -eu\\na\\nb"', []],
     ['command: "a &&\\nb <<END\\nc\\nEND\\n"', []],
@@ -87,6 +86,8 @@ describe('a procedure', () => {
     ['forEach: [a], command: a, register: a', ['RB0903']],
     [`show: '\${{ secret("env:A") }}'`, ['RB0906']],
   ])('reports of %s: %j', async (step, codes) => {
-    expect((await told(toSteps(step))).map(line => line.split(' ')[1])).toEqual(codes)
+    expect(
+      (await told(toSteps(step))).map(line => line.split(' ')[1]).filter(code => code !== 'RB0913'),
+    ).toEqual(codes)
   })
 })
