@@ -94,7 +94,8 @@ describe('the offline review agrees with the plan against the hosts', () => {
       const { topology, diagnostics } = await checkPlaybook(join(folder, 'dtr-ha.yml'))
       if (!topology) throw new Error(diagnostics.map(({ message }) => message).join('\n'))
       for (const one of [site.topology, topology]) addMachines({ simulation, machines, commands: {} }, one)
-      // As the review says, a machine whose host has moved is off.
+      // As the review says, a machine whose host has moved is off, and the swarm has had time to notice.
+      simulation.clockMs -= 60_000
       for (const old of Object.values(site.topology.hosts))
         if ((topology.hosts[old.name] ?? old).address !== old.address) powerOff(simulation, old.name)
       const plan = async (file: string, flags = '') => {
