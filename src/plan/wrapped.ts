@@ -12,13 +12,13 @@ const SAVE_RESULT_SCRIPT_NAME = 'runbook-keep-result'
 
 /** A host keeps the last output of each `register`, in a file named after the run, so that no other run reads it. */
 const FIND_OUTPUT =
-  'in=~/.runbook; [ "$(id -u)" != 0 ] || in=/var/lib/runbook; in=$in/outputs/$1; file=$in/run-$RUNBOOK_RUN'
+  'in=~/.runbook; [ "$(id -u)" != 0 ] || in=/var/lib/runbook; in=$in/outputs/$1; file=$in/run-$runbook_run'
 const REGISTER_SCRIPT = `${FIND_OUTPUT}; shift; mkdir -p -m 700 "$in" && rm -f "$in"/run-* || exit; "$@" >"$file"; code=$?`
 const READ_OUTPUT_SCRIPT = `${FIND_OUTPUT}; [ -e "$file" ] || { echo "no step of this run has registered $1 here" >&2; exit 1; }; cat "$file"`
 export const REGISTER_SCRIPT_NAME = 'runbook-step-register'
 export const READ_OUTPUT_SCRIPT_NAME = 'runbook-step-registered'
 /** The environment that both scripts need. */
-export const RUN_ENV = { RUNBOOK_RUN: { run: 'id' } } as const
+export const RUN_ENV = { runbook_run: { run: 'id' } } as const
 
 export function registerOutput(argv: readonly Value[], key: string, isSecret = false): readonly Value[] {
   const script = `${REGISTER_SCRIPT}; ${isSecret ? '' : 'cat "$file"; '}exit $code`
@@ -62,7 +62,7 @@ export function readsRegisteredOutput([shell, flag, script]: readonly Value[]): 
 
 /** Returns the command as the playbook has it, without what `register` adds. */
 export function withoutRegister(command: Command): Command {
-  const { argv, env: { RUNBOOK_RUN: run, ...env } = {} } = command
+  const { argv, env: { runbook_run: run, ...env } = {} } = command
   const isWrapped = typeof run === 'object' && 'run' in run
   return isWrapped
     ? { ...command, env, argv: argv.toSpliced(argv.indexOf(REGISTER_SCRIPT_NAME) - 3, 5) }
