@@ -49,6 +49,9 @@ export function listImageRestoreQueries(topology: Topology, source: RestoreSourc
   ]
 }
 
+/** A dead server holds up each look for this long. If a slow one is missed, `status` reports it later (RB0560). */
+const MOUNT_SECONDS = 3
+
 /** A backup set must not take the place of the export that it was made of while that still has images: they may be newer. */
 export function listFormerStorageIsEmptyChecks(
   topology: Topology,
@@ -57,7 +60,7 @@ export function listFormerStorageIsEmptyChecks(
   const isImageLossAccepted = isAccepted(topology, 'RB1057')
   const hasMovedSinceBackup = registry && registry.storage !== nameStorage(topology.storage)
   if (!hasMovedSinceBackup || isImageLossAccepted) return []
-  const query = imagesLeftInNfsExportQuery(topology, registry.storage)
+  const query = imagesLeftInNfsExportQuery(topology, registry.storage, MOUNT_SECONDS)
   return query ? [{ ...query, is: { hasImages: false } }] : []
 }
 
