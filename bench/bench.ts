@@ -16,6 +16,7 @@ import { benchManyStacks } from './look/manyStacks.ts'
 import { benchStack } from './look/stack.ts'
 import { describeMachine, findMissingRequirement, root, say } from './machine.ts'
 import { benchMigrate } from './migrate/migrate.ts'
+import { benchRecovery } from './recovery.ts'
 import { benchRestic } from './restic.ts'
 import { renderSection, type Section, writeSection } from './results.ts'
 import { benchSteps } from './steps.ts'
@@ -29,6 +30,7 @@ const USAGE = `usage: npm run bench -- quick|full [--only W1,W4,alone] [--tools 
        npm run bench -- volumes [--only large,tenth,minio,small] [--scale 0.1]
        npm run bench -- backups [--only sets,stacks] [--builds MAIN.cjs]
        npm run bench -- restic [--only folder,minio=0.2,folder-blobs,minio-blobs] [--scale 0.1]
+       npm run bench -- recovery [--scale 0.1]
        npm run bench -- migrate [--only small,large,distant,cutover] [--tools crane,runbook,skopeo] [--scale 0.1] [--builds MAIN.cjs,…] [--profile]
        npm run bench -- growth [--only hosts,steps,stacks,services,sets,runs] [--builds MAIN.cjs,…]
 All take --rounds N and --out FILE.`
@@ -49,9 +51,11 @@ const { values, positionals } = parseArgs({
 const [kind = ''] = positionals
 const [only, tools] = [values.only?.split(','), values.tools?.split(',')]
 const builds = values.builds?.split(',') ?? []
-const rounds = Number(values.rounds ?? { cluster: 1, migrate: 1, restic: 1, growth: 3 }[kind] ?? 5)
+const rounds = Number(
+  values.rounds ?? { cluster: 1, migrate: 1, restic: 1, recovery: 1, growth: 3 }[kind] ?? 5,
+)
 const usesLab =
-  ['cluster', 'stack', 'stacks', 'volumes', 'restic'].includes(kind) ||
+  ['cluster', 'stack', 'stacks', 'volumes', 'restic', 'recovery'].includes(kind) ||
   (kind === 'look' && only?.includes('lab') !== false) ||
   (kind === 'backups' && only?.includes('stacks') !== false)
 
@@ -64,6 +68,7 @@ function measure(directory: string, save: (section: Section) => void): Promise<S
   if (kind === 'volumes') return benchVolumes(directory, { rounds, only, scale: Number(values.scale) })
   if (kind === 'backups') return benchBackups(directory, { rounds, only, builds })
   if (kind === 'restic') return benchRestic(directory, { rounds, only, scale: Number(values.scale) })
+  if (kind === 'recovery') return benchRecovery(Number(values.scale))
   if (kind === 'migrate')
     return benchMigrate(directory, {
       rounds,
@@ -115,6 +120,7 @@ async function main(): Promise<number> {
       'volumes',
       'backups',
       'restic',
+      'recovery',
       'migrate',
     ].includes(kind)
   ) {

@@ -19,6 +19,7 @@ const HEADINGS = [
   'A volume',
   'Backups',
   'restic',
+  'Recovery',
   'Moving images',
 ] as const
 
