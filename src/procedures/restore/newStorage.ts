@@ -87,7 +87,13 @@ export function withRestoreIntoNewStorage(product: Product, source: RestoreSourc
 function planShare({ name, planners }: Product, context: Context, source: RestoreSource): readonly Step[] {
   if (name === 'dtr') return planDtrSwitch(context, source)
   if (name === 'registry') return planRegistrySwitch(context, source)
-  if (name === 'storage') return planners.converge(context)
+  if (name === 'storage') {
+    const proofs = planners.converge(context)
+    return [
+      ...proofs,
+      ...planRegistryLeaves({ ...context, after: [...context.after, ...proofs.map(({ id }) => id)] }, source),
+    ]
+  }
   if (name === 'dtrLogins') return planBalancedLogins(context)
   if (name !== 'docker') return []
   const startsMember = ({ kind, host }: Step) =>
@@ -146,10 +152,8 @@ function checkDtrCanSwitch(topology: Topology, facts: Facts): readonly Finding[]
 }
 
 /** All members let go of the old storage first: its mount would hold up every later check, and it may return meanwhile. */
-function planRegistrySwitch({ topology, facts, after }: Context, source: RestoreSource): readonly Step[] {
-  const { registry } = topology
-  if (!registry) return []
-  const leaves = registry.hosts.map((host): Step => ({
+function planRegistryLeaves({ topology, after }: Context, source: RestoreSource): readonly Step[] {
+  return (topology.registry?.hosts ?? []).map((host): Step => ({
     ...stepDefaults,
     id: `storage.leave@${host}`,
     kind: 'storage.leave',
@@ -164,6 +168,11 @@ function planRegistrySwitch({ topology, facts, after }: Context, source: Restore
     risk: 'interrupts',
     takes: { p50Seconds: 2, p90Seconds: 90 },
   }))
+}
+
+function planRegistrySwitch({ topology, facts, after }: Context, source: RestoreSource): readonly Step[] {
+  const { registry } = topology
+  if (!registry) return []
   const factsAfterLeaving = new Map(facts)
   for (const host of registry.hosts) {
     const member = registryMemberQuery(registry, host)
@@ -179,9 +188,9 @@ function planRegistrySwitch({ topology, facts, after }: Context, source: Restore
   const steps = plan({
     topology: withoutStorageGuard(topology),
     facts: factsAfterLeaving,
-    after: leaves.map(({ id }) => id),
+    after,
   })
-  return [...leaves, ...filterStepsKeepingDependencies(steps, step => !isRemoval(step))]
+  return filterStepsKeepingDependencies(steps, step => !isRemoval(step))
 }
 
 /** Refuses a switch to a storage that would be without the images. */

@@ -38,8 +38,9 @@ export function summarizeRestore(
   const restored = contents.filter(({ isRestored }) => isRestored).map(({ name }) => name)
   const untouched = contents.filter(({ isRestored }) => !isRestored).map(({ name }) => name)
   // A surviving worker leaves its swarm only if the backup set does not know it, which the plan's own lines say.
+  // A lost replica is removed from another host, whose data stays.
   const deletions = pending
-    .filter(step => !isJoinStep(step))
+    .filter(step => !isJoinStep(step) && step.kind !== 'dtr.remove')
     .flatMap(step => listDeletions(step).map(data => `${data} (${step.host})`))
   const notes = pending.flatMap(step => step.notes ?? [])
   const replaced = [...deletions, ...notes.filter(note => note.includes(SET_ASIDE))]

@@ -189,6 +189,11 @@ describe('the NFS trial mount', () => {
     expect(await observe('refused', 'site')).toMatchObject({ code: 32, stdout: '' })
   })
 
+  it('answers that the export of a silent server cannot be read', async () => {
+    const one = testBench({ ...programs, timeout: 'exit 124' })
+    expect(await one.run(nfsRemainsScript, ['10.0.0.9', '/export', '', 'site'])).toMatchObject({ code: 32 })
+  })
+
   it('says why a mount failed', async () => {
     const one = testBench(programs)
     const read = await one.run(nfsScript, ['read', 'refused', '/export/dtr', '', 'site'])
