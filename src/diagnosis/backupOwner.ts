@@ -5,6 +5,7 @@ import {
   identifyCluster,
   nameStorage,
   getSwarmOrigin,
+  isOfSwarm,
 } from '../products/backupSets/backupSet.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { listClusterManagers } from '../compile/clusterSpec.ts'
@@ -69,6 +70,7 @@ function isSameRegistry(
 
 /** True if the backup set's raft log can come back: that takes a manager with the name and address that it was archived on. */
 export function isFromPresentManager(topology: Topology, set: BackupSet): boolean {
+  if (!set.parts.includes('swarm')) return false
   return listClusterManagers(topology).includes(set.swarm.host) && isBackupOf(topology, set, 'hosts')
 }
 
@@ -84,6 +86,6 @@ export const managesSwarmOf = (facts: Facts, host: HostName, set: BackupSet): bo
 export function needsNewSwarm(topology: Topology, facts: Facts, set: BackupSet): boolean {
   const managesSuccessor = (host: HostName): boolean =>
     managesSwarmOf(facts, host, set) && getSwarmField(facts, host, 'clusterId') !== set.swarm.clusterId
-  if (!set.parts.includes('swarm')) return false
+  if (!isOfSwarm(set)) return false
   return !isFromPresentManager(topology, set) || listClusterManagers(topology).some(managesSuccessor)
 }

@@ -64,7 +64,10 @@ export function chooseRestore<Backup extends ListedBackup>(
   }
   const swarms = usable.filter(
     ({ set, damage }) =>
-      topology.swarm && isBackupOf(source.set, set, 'swarm') && SWARM_FILES.every(file => !damage[file]),
+      topology.swarm &&
+      [source.set, set].every(({ parts }) => parts.includes('swarm')) &&
+      isBackupOf(source.set, set, 'swarm') &&
+      SWARM_FILES.every(file => !damage[file]),
   )
   const undamaged = later.find(backup => explainDamage(backup) === undefined)
   return {

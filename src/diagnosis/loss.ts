@@ -7,7 +7,7 @@ import { BE_SKIPPED, forecastPlan } from '../plan/forecast.ts'
 import type { FactRef, HostName, Plan } from '../plan/step.ts'
 import type { RegistrySpec, Topology } from '../playbook/topology.ts'
 import { anyStoredImagesQuery, storedImagesQuery } from '../products/backupSets/facts.ts'
-import { type BackupSet, nameStorage } from '../products/backupSets/backupSet.ts'
+import { type BackupSet, nameStorage, isOfSwarm } from '../products/backupSets/backupSet.ts'
 import { getSwarmField } from '../products/docker/engineState.ts'
 import { registryMemberQuery, buildSeesTestImageCheck } from '../products/registry/facts.ts'
 import { registryStepKinds } from '../products/registry/kinds.ts'
@@ -132,7 +132,7 @@ function findLostSwarmToRestore(
     part: 'cluster',
     is: 'gone',
     kindsThatHideIt: [...UCP_SETUP_KINDS, 'swarm.init'],
-    isRestorableFrom: backupSet => backupSet.parts.includes('swarm'),
+    isRestorableFrom: isOfSwarm,
   }
 }
 

@@ -29,6 +29,7 @@ import type { ValidPlaybook } from '../workflow/observe/load.ts'
 import type { GuardResult } from './engine/context.ts'
 import { openBackupsOfDrill, verifyBackupOfDrill } from './phasePlan.ts'
 import { isBackupOf } from '../diagnosis/backupOwner.ts'
+import { isOfSwarm } from '../products/backupSets/backupSet.ts'
 
 /** Data of which a recovery finds no copy on the hosts. */
 export interface Loss {
@@ -180,9 +181,7 @@ function explainMisfit({ items, hosts }: Loss, source: RestoreSource, topology: 
   if (items.every(({ isDataPart }) => isDataPart)) return undefined
   const factsOfSurvivors = new Map([...facts].filter(([key]) => !hosts.includes(parseFactKey(key).host)))
   const refusal = [
-    ...(backupSet.parts.includes('swarm')
-      ? checkPlaybookFitsBackup(topology, backupSet, factsOfSurvivors)
-      : []),
+    ...(isOfSwarm(backupSet) ? checkPlaybookFitsBackup(topology, backupSet, factsOfSurvivors) : []),
     ...checkRestoreStorage(topology, backupSet, factsOfSurvivors),
     ...checkRegistryRestore(topology, new Map(), source),
   ].find(finding => isRefusal(topology, finding))
@@ -195,5 +194,5 @@ function hasCopy(
 ): boolean {
   if (isDataPart) return data.some(part => part.name === name && !part.doubt)
   if (name === 'images') return backupSet.images !== undefined && backupSet.images.kind !== 'elsewhere'
-  return lostWith?.includes('dtr') ? backupSet.dtr !== undefined : backupSet.parts.includes('swarm')
+  return lostWith?.includes('dtr') ? backupSet.dtr !== undefined : isOfSwarm(backupSet)
 }

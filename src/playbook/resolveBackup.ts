@@ -23,6 +23,7 @@ export function buildBackupSpec(
     ...(section.keep !== undefined && { keep: section.keep }),
     ...(section.trial === true && { isTried: true }),
     ...(section.swarmHost !== undefined && { swarmHost: section.swarmHost }),
+    ...(section.stopEngine === false && { omitsRaftLog: true }),
     ...(section.replica !== undefined && { replicaHost: section.replica }),
     ...(section.passphrase !== undefined && { passphrase: { secret: section.passphrase } }),
     spool,

@@ -133,6 +133,7 @@ export interface BackupSpec {
   readonly isTried?: true
   /** Manager to take the swarm backup from. Defaults to a manager that is not the leader. */
   readonly swarmHost?: HostName
+  readonly omitsRaftLog?: true
   /** Host of the DTR replica to back up. Defaults to the first replica in the playbook. */
   readonly replicaHost?: HostName
   /** Passphrase that UCP uses to encrypt its backup archive. */

@@ -127,9 +127,11 @@ const IMAGES_EXAMPLE = `# To back up the images:
 ${BACKUP_EXAMPLE}
 #   images: { copy: true }`
 
-const STACK_EXAMPLE = `# To deploy a Compose file and back up its database:
+const formatStackExample = (
+  hasOneManager: boolean,
+): string => `# To deploy a Compose file and back up its database:
 ${BACKUP_EXAMPLE}
-#   trial: true
+#   trial: true${hasOneManager ? '\n#   stopEngine: false' : ''}
 # stacks:
 #   shop:
 #     files: [compose.yml]
@@ -146,7 +148,7 @@ async function askSwarm(ask: Ask): Promise<Parts> {
     sections: [
       formatEngine(await askVersions(engines, ask)),
       formatSection('swarm', listNodes(managers, workers)),
-      STACK_EXAMPLE,
+      formatStackExample(Object.keys(managers).length === 1),
     ],
   }
 }

@@ -28,6 +28,7 @@ import {
   namePartFile,
   type PartName,
   substituteBackupName,
+  isOfSwarm,
 } from '../../products/backupSets/backupSet.ts'
 import { putBackIntoBalancers, takeOutOfBalancers } from '../../products/balancer/drain.ts'
 import { FATAL_LINE } from '../../products/docker/api.ts'
@@ -61,6 +62,7 @@ import type { BackupContext } from './plan.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
 import { buildResticCommand, nameSnapshot } from '../../products/restic/commands.ts'
 import { buildVerifyBackupStep } from './verify.ts'
+import { listServicesOnNode } from '../apply/stacks/serviceCare.ts'
 
 export interface CreateBackupArgs {
   /** The backup set of a dead backup, whose files in the spool are removed. */
@@ -124,8 +126,8 @@ function buildStepForBackupPart(
 function describeConfigBackup(
   backup: BackupContext,
 ): Pick<Step, 'title' | 'requires'> & { readonly script: readonly Value[] } {
-  const { manager, ucp, folder, dtrSource, openRegistry, swarmHost } = backup
-  if (swarmHost === undefined)
+  const { manager, ucp, folder, dtrSource, openRegistry } = backup
+  if (!isOfSwarm(backup.set))
     return {
       title: `Save the playbook${openRegistry ? ', the certificate and the users' : ''}`,
       requires: openRegistry ? [openRegistry.acceptsPushes] : [],
@@ -190,9 +192,14 @@ function buildBackUpSwarmStep(backup: BackupContext, host: HostName): Step {
     await: [{ ...factQuery(nodesSettledFact, host), is: true }],
     withinSeconds: 300,
   }
+  const services = listServicesOnNode(topology, facts, host).join(', ')
   return buildStepForBackupPart(backup, 'swarm', host, {
     kind: 'backup.swarm',
     title: `Archive the swarm's state on ${host}, with its engine stopped`,
+    ...(services !== '' && {
+      interrupts: [`${services} on ${host}`],
+      notes: ['with `backup.stopEngine: false`, no engine stops'],
+    }),
     requires: [
       isManager,
       ...(hasOtherManagers

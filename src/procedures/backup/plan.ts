@@ -33,6 +33,7 @@ import { planVolumeBackup } from './volumes.ts'
 import { type RegistryBackup, planRegistryBackup, listReachableRegistryHosts } from './openRegistry.ts'
 import { backupSetsFact } from '../../products/backupSets/facts.ts'
 import { listUndeclaredObjects, readKeptValues } from './undeclared.ts'
+import { listPinnedServices } from '../apply/stacks/serviceCare.ts'
 
 /** Inputs for planning one backup: the hosts to read from, and the manifest of the backup. */
 export interface BackupContext {
@@ -47,7 +48,7 @@ export interface BackupContext {
   readonly openRegistry?: RegistryBackup
   /** The host on which the configuration and UCP are backed up: a swarm manager, or else a registry host. */
   readonly manager: HostName
-  /** The manager whose Docker engine is stopped for the swarm backup; absent without a swarm. */
+  /** The manager whose Docker engine is stopped for the swarm backup; absent if the set gets no raft log. */
   readonly swarmHost?: HostName
   /** The host that lists the registry's tags; absent if the backup set gets no inventory. */
   readonly registryAccess?: RegistryAccess
@@ -123,7 +124,7 @@ function chooseBackupSources(topology: Topology, facts: Facts, name: string): Ba
     return { ...common, openRegistry, managers, manager: openRegistry.host, set }
   }
   const manager = pickPrimaryManager(cluster, facts)
-  const swarmHost = spec.swarmHost ?? pickNonLeaderIfAny(cluster, manager, facts)
+  const swarmHost = spec.swarmHost ?? pickManagerToStop(topology, cluster, manager, facts)
   const dtrSource = pickDtrReplicaForBackup(topology, facts)
   const ucpVersion = getUcpVersion(manager, facts)
   const engine = lookUpAnswer(engineQuery(topology, swarmHost), facts)?.version
@@ -135,7 +136,7 @@ function chooseBackupSources(topology: Topology, facts: Facts, name: string): Ba
   const { images } = spec
   const parts: readonly PartName[] = [
     'papers',
-    'swarm',
+    ...(spec.omitsRaftLog ? [] : (['swarm'] as const)),
     ...(ucp ? (['ucp'] as const) : []),
     ...(dtrSource ? (['dtr'] as const) : []),
     ...((dtrSource ?? openRegistry) && images?.kind === 'copy' ? (['images'] as const) : []),
@@ -173,7 +174,14 @@ function chooseBackupSources(topology: Topology, facts: Facts, name: string): Ba
     ...(dtrSource && { dtrSource }),
     ...(openRegistry && { openRegistry }),
   }
-  return { ...common, ...products, managers: cluster.managers, manager, swarmHost, set: backupSet }
+  return {
+    ...common,
+    ...products,
+    managers: cluster.managers,
+    manager,
+    ...(!spec.omitsRaftLog && { swarmHost }),
+    set: backupSet,
+  }
 }
 
 function readDtrStorage(topology: Topology, facts: Facts): StorageSettings | undefined {
@@ -207,15 +215,18 @@ function getClusterSpecWithJoinedManagersOnly(topology: Topology, facts: Facts):
   return cluster && managers.length > 0 ? { ...cluster, managers } : cluster
 }
 
-/** The Docker manual advises against backing up the leader. */
-function pickNonLeaderIfAny({ managers }: ClusterSpec, manager: HostName, facts: Facts): HostName {
-  const nodes = lookUpAnswer(swarmNodesQuery(manager), facts) ?? []
-  const isLeader = (host: HostName): boolean => nodes.some(node => node.hostname === host && node.leader)
-  return (
-    managers.findLast(host => host !== manager && !isLeader(host)) ??
-    managers.findLast(host => !isLeader(host)) ??
-    manager
-  )
+/** Picks the follower whose stop costs the fewest services. The Docker manual advises against backing up the leader. */
+function pickManagerToStop(
+  topology: Topology,
+  { managers }: ClusterSpec,
+  primary: HostName,
+  facts: Facts,
+): HostName {
+  const nodes = lookUpAnswer(swarmNodesQuery(primary), facts) ?? []
+  const isFollower = (host: HostName): boolean => !nodes.some(node => node.hostname === host && node.leader)
+  const followers = [...managers.filter(host => host !== primary).toReversed(), primary].filter(isFollower)
+  const countPinned = (host: HostName): number => listPinnedServices(topology, facts, host).length
+  return followers.toSorted((a, b) => countPinned(a) - countPinned(b))[0] ?? primary
 }
 
 /** Picks the DTR replica to back up, and reads its running version and port, which may differ from the playbook's. */

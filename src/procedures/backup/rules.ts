@@ -34,7 +34,7 @@ export function checkBackupSpec(topology: Topology): readonly Finding[] {
     const message = `the backups will contain unencrypted ${describeSensitiveContent(topology)}`
     findings.push(createFinding('RB0523', ['backup'], message, "add 'encrypt: {recipients, identity}'"))
   }
-  findings.push(...warnOfQuorumLoss(managers?.length ?? 0))
+  if (!backup.omitsRaftLog) findings.push(...warnOfQuorumLoss(managers?.length ?? 0))
   if (swarmHost !== undefined && managers?.includes(swarmHost) !== true) {
     const message = `'${swarmHost}' is no manager`
     const help = `name one of ${getClusterSectionName(topology)}.managers`

@@ -11,7 +11,7 @@ import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
 import { buildArchiveUploadedCheck } from '../../products/backupSets/facts.ts'
-import { archiveFileName } from '../../products/backupSets/backupSet.ts'
+import { archiveFileName, isOfSwarm } from '../../products/backupSets/backupSet.ts'
 import { dtrPingQuery, getReplicaRunState } from '../../products/dtr/queries.ts'
 import { listHostsWithServiceData } from '../../products/customServices/data.ts'
 import { sharedMountQuery } from '../../products/registry/mount.ts'
@@ -28,6 +28,7 @@ import { withResticSetup } from '../backup/restic.ts'
 import { warnOfQuorumLoss } from '../backup/rules.ts'
 import { products } from './products.ts'
 import { listKeptValueQueries, warnOfUndeclaredObjects } from '../backup/undeclared.ts'
+import { listWorkloadQueries } from '../apply/stacks/serviceCare.ts'
 
 /** The products whose quorum is checked before a backup, because the backup briefly stops one of their members. */
 const quorumProducts = ['docker', 'ucp', 'swarm', 'dtr', 'services']
@@ -54,13 +55,14 @@ export function productsForBackup(
         ...withoutSteps,
         listPlanningQueries: (topology, facts = new Map()) => [
           ...listEngineStopQueries(topology),
+          ...listWorkloadQueries(topology),
           ...listVolumeQueries(topology, facts),
           ...listAnonymousQueries(topology),
           ...listKeptValueQueries(topology, pickStackManager(topology, facts)),
         ],
         findings(topology, facts) {
           const host = createBackupContext(topology, facts, backupName)?.swarmHost
-          if (host === undefined) return []
+          if (host === undefined) return checkAnonymousVolumes(topology, facts)
           return [
             ...planEngineStop(topology, facts, host).findings,
             ...checkAnonymousVolumes(topology, facts, host),
@@ -120,7 +122,7 @@ function checkSwarmExists(topology: Topology, facts: Facts): readonly Finding[] 
 /** Warns if the swarm has too few managers at present. The playbook's rules have warned if it declares too few. */
 function checkManagerCount(topology: Topology, facts: Facts): readonly Finding[] {
   const cluster = getClusterSpec(topology)
-  if (!cluster) return []
+  if (!cluster || topology.backup?.omitsRaftLog) return []
   const hasPlaybookRuleWarned = warnOfQuorumLoss(cluster.managers.length).length > 0
   if (hasPlaybookRuleWarned) return []
   const actualManagers = listSwarmNodes(cluster, facts).filter(({ role }) => role === 'manager')
@@ -140,7 +142,7 @@ function describeManagerProblem(topology: Topology, facts: Facts, host: HostName
 }
 
 function checkManagerHealth(topology: Topology, facts: Facts, backup: BackupContext): readonly Finding[] {
-  const managers = backup.swarmHost === undefined ? [] : backup.managers
+  const managers = isOfSwarm(backup.set) ? backup.managers : []
   const problems = managers.flatMap(host => describeManagerProblem(topology, facts, host) ?? [])
   if (problems.length === 0) return []
   const message = `the cluster cannot be backed up: ${problems.join('; ')}`

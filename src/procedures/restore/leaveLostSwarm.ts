@@ -6,7 +6,7 @@ import { stepDefaults } from '../../os/steps.ts'
 import { type Facts, isFact } from '../../plan/fact.ts'
 import type { Check, HostName, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import type { BackupSet } from '../../products/backupSets/backupSet.ts'
+import { type BackupSet, isOfSwarm } from '../../products/backupSets/backupSet.ts'
 import { buildLeaveAnySwarmOp } from '../../products/docker/forceNewCluster.ts'
 import { swarmQuery } from '../../products/docker/swarmFacts.ts'
 import { sweepUcpOp } from '../../products/ucp/commands.ts'
@@ -25,7 +25,7 @@ export function listNodesThatMustLeaveLostSwarm(
   facts: Facts,
 ): readonly HostName[] {
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
-  if (!backupSet.parts.includes('swarm')) return []
+  if (!isOfSwarm(backupSet)) return []
   const isSwarmLost = managers.every(host => lacksManagerState(topology, facts, host))
   if (!isSwarmLost) return []
   const { orphans: stillInLostSwarm } = diagnoseSwarm(topology, facts)

@@ -19,7 +19,7 @@ import { convergeRegistry } from '../apply/registry/converge.ts'
 import { buildFillNewStorageStep } from './dtrImages.ts'
 import { listFormerStorageIsEmptyChecks, withImageRestoreStep, checkFormerStorage } from './openImages.ts'
 import type { RestoreSource } from './steps.ts'
-import { nameStorage } from '../../products/backupSets/backupSet.ts'
+import { nameStorage, isOfSwarm } from '../../products/backupSets/backupSet.ts'
 import { storedImagesQuery } from '../../products/backupSets/facts.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
 import { getStorageFolder } from '../../products/registry/config.ts'
@@ -37,7 +37,7 @@ function isRestoreIntoNewStorage(topology: Topology, facts: Facts, { set }: Rest
   const { dtr, registry, storage } = topology
   if (!(dtr ? set.dtr : set.registry)) return false
   if (findLostStorage(topology, facts)) return true
-  if (!registry || set.parts.includes('swarm') || set.images?.kind !== 'copy') return false
+  if (!registry || isOfSwarm(set) || set.images?.kind !== 'copy') return false
   // After a reboot or an interrupted restore, the members no longer show their old storage.
   const members = registry.hosts.flatMap(
     host => lookUpAnswer(registryMemberQuery(registry, host), facts) ?? [],

@@ -15,7 +15,7 @@ import type { FactRef, Op, Step, StepId, Check } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { storedImagesFact, storedImagesQuery } from '../../products/backupSets/facts.ts'
 import { RESTORE_OPEN_IMAGES } from '../../products/backupSets/openScripts.ts'
-import { nameStorage } from '../../products/backupSets/backupSet.ts'
+import { nameStorage, isOfSwarm } from '../../products/backupSets/backupSet.ts'
 import { listRegistryAccesses } from '../../products/inventory/facts.ts'
 import { getStorageFolder } from '../../products/registry/config.ts'
 import { registryMemberQuery } from '../../products/registry/facts.ts'
@@ -71,7 +71,7 @@ export function checkRegistryRestore(
   source: RestoreSource,
 ): readonly Finding[] {
   const { images, cluster, set: backupName, registry, parts } = source.set
-  const isRegistryOnly = !parts.includes('swarm')
+  const isRegistryOnly = !isOfSwarm(source.set)
   if (source.set.addresses) return []
   if (isRegistryOnly && (!topology.registry || getClusterSpec(topology))) {
     const message = `set ${backupName} is of an open registry alone, and the playbook declares ${topology.registry ? 'a swarm too' : 'none'}`
@@ -178,9 +178,7 @@ function buildImageRestoreStep(
     (findRecordedImageLoss(topology, facts) ?? describeSignOfRegistryWipe(topology, facts)) !== undefined
   // A registry that has outlived the swarm beside it is left alone, and so is one that got this set and has lost nothing since.
   const isTopUp =
-    stored === 'some'
-      ? isLossKnown || !source.set.parts.includes('swarm')
-      : stored === 'restored' && isLossKnown
+    stored === 'some' ? isLossKnown || !isOfSwarm(source.set) : stored === 'restored' && isLossKnown
   if (stored === 'some' && !isTopUp) return undefined
   const { host } = imagesQuery
   // New hosts have not mounted the shared storage yet, so runbook cannot tell whether its images have survived.

@@ -82,6 +82,7 @@ import { restoreIntoNewSwarm, startSurvivingReplicas } from './newSwarm.ts'
 import { needsNewSwarm } from '../../diagnosis/backupOwner.ts'
 import { checkRestoreWithoutRaftLog, listFormerManagerQueries } from './raftLogFindings.ts'
 import { withRestoreIntoNewStorage } from './newStorage.ts'
+import { isOfSwarm } from '../../products/backupSets/backupSet.ts'
 
 /** How a restore changes the products of `apply`. The others stay as they are. */
 const ADAPTERS = new Map<string, (product: Product, source: RestoreSource) => Product>([
@@ -176,7 +177,7 @@ function adaptBackupToRestore(product: Product, source: RestoreSource): Product 
       ...listFormerManagerQueries(topology, facts, source.set),
     ],
     findings: (topology, facts) => [
-      ...(source.set.parts.includes('swarm') ? checkSwarmRestore(topology, source.set, facts) : []),
+      ...(isOfSwarm(source.set) ? checkSwarmRestore(topology, source.set, facts) : []),
       ...checkRestoreWithoutRaftLog(topology, facts, source),
       ...checkRestoreStorage(topology, source.set, facts),
       ...checkRegistryRestore(topology, facts, source),
@@ -400,8 +401,7 @@ function adaptStacksToRestore(product: Product, source: RestoreSource): Product 
   return withPlanner(product, context => {
     const { topology, facts } = context
     if (isRegistryLeftForRepair(context, source)) return []
-    const isSwarmLost =
-      source.set.parts.includes('swarm') && observeStacks(topology, facts).some(({ live }) => !live)
+    const isSwarmLost = isOfSwarm(source.set) && observeStacks(topology, facts).some(({ live }) => !live)
     return planStacksOfRestore(context, source).deployments.map((step): Step => {
       if (!isSwarmLost || needsNewSwarm(topology, facts, source.set)) return step
       const marked = markOnlyIfStillNeeded({ ...step, notes }, context, source)

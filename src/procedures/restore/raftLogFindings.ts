@@ -29,6 +29,7 @@ export function checkRaftLogIsNotPassedOver(
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
   const { host, address } = backupSet.swarm
   const isThere =
+    backupSet.parts.includes('swarm') &&
     isBackupOf(topology, backupSet, 'hosts') &&
     (workers.includes(host) || listAnsweringHosts(facts).has(host))
   if (!isThere || managers.some(one => one === host || managesSwarmOf(facts, one, backupSet))) return []
@@ -57,9 +58,10 @@ export function checkRestoreWithoutRaftLog(
   const loss = isNew
     ? `the swarm is made anew from the playbook. Only the old one had: ${named}earlier releases, and secrets, configs or labels that were made by hand`
     : `the swarm comes back without the configs and secrets of the later set ${name}`
-  const help = topology.original
-    ? 'declare in the playbook what the copy needs of them'
-    : `those come back only on a manager ${swarm.host} at ${swarm.address}`
+  const wayBack = chosen.parts.includes('swarm')
+    ? `those come back only on a manager ${swarm.host} at ${swarm.address}`
+    : 'the set has no raft log, so make those again by hand'
+  const help = topology.original ? 'declare in the playbook what the copy needs of them' : wayBack
   const refusals =
     newerSwarmLeftOut && !isNamed ? checkRaftLogIsNotPassedOver(topology, facts, newerSwarmLeftOut) : []
   return [...refusals, createFinding('RB0590', path, loss, help)]

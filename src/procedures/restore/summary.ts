@@ -3,7 +3,7 @@ import { listDeletions } from '../../plan/reversible.ts'
 import type { Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { describeDataPart } from '../../products/backupSets/assessment.ts'
-import type { PartName } from '../../products/backupSets/backupSet.ts'
+import { type PartName, isOfSwarm } from '../../products/backupSets/backupSet.ts'
 import { findDownloadedFile } from '../../products/backupSets/snapshot.ts'
 import { listTrackedVolumes, nameVolumeData } from '../../products/volumes/declared.ts'
 import { isJoinStep } from '../apply/swarm/join.ts'
@@ -75,7 +75,10 @@ function listContents(source: RestoreSource, pending: readonly Step[]) {
   const { set: backupSet, data = [] } = source
   const hasSnapshot = backupSet.images?.kind === 'snapshot'
   const partsInBackup = PARTS.filter(
-    ({ part }) => backupSet.parts.includes(part) || (part === 'images' && hasSnapshot),
+    ({ part }) =>
+      backupSet.parts.includes(part) ||
+      (part === 'swarm' && isOfSwarm(backupSet)) ||
+      (part === 'images' && hasSnapshot),
   )
   const clusterContents = partsInBackup.map(({ part, data: name, kinds }) => {
     if (part === 'swarm' && pending.some(({ kind }) => kind === 'restore.newSwarm'))

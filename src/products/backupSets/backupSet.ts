@@ -219,3 +219,6 @@ export const MAX_NAMED_PARTS = 5
 
 /** The tags of a backup set. In an encrypted store the file is encrypted, because it names images. */
 export const INVENTORY_FILE = 'inventory.txt'
+
+/** True if the set was made of a swarm, with or without its raft log. */
+export const isOfSwarm = ({ swarm }: BackupSet): boolean => swarm.host !== ''

@@ -30,7 +30,7 @@ import {
 import { wasClusterResetSinceBackup } from '../../procedures/backup/resetNote.ts'
 import { checkPlaybookFitsBackup } from '../../procedures/restore/findings.ts'
 import { checkRestoreStorage } from '../../procedures/restore/storage.ts'
-import type { BackupSet } from '../../products/backupSets/backupSet.ts'
+import { type BackupSet, isOfSwarm } from '../../products/backupSets/backupSet.ts'
 import { listRegistryAccesses } from '../../products/inventory/facts.ts'
 import { StoreError } from '../../run/store.ts'
 import type { Connection } from './hostSessions.ts'
@@ -163,7 +163,7 @@ export async function listBackups(
 }
 
 function checkBackupIsRestorable(topology: Topology, backupSet: BackupSet, facts: Facts): readonly Finding[] {
-  if (!backupSet.parts.includes('swarm')) return []
+  if (!isOfSwarm(backupSet)) return []
   const findings = [
     ...checkPlaybookFitsBackup(topology, backupSet, facts),
     ...checkRestoreStorage(topology, backupSet, facts),

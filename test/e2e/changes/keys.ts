@@ -354,6 +354,7 @@ export const clusters: {
     as: backedUp,
     keys: {
       'backup.swarmHost': ['backup.swarmHost', 'm2', backups],
+      'backup.stopEngine': ['backup.stopEngine', false, backups],
       'backup.replica': ['backup.replica', 'd2', backups],
     },
   },
