@@ -7,7 +7,7 @@ import type { SimulatedStack } from './state/stacks.ts'
 type ReleaseRecord = NonNullable<SimulatedStack['records']>[string]
 
 const parseReleaseNumber = (recordName: string): number => Number.parseInt(recordName, 10)
-const findLastBegunRelease = ({ records = {} }: SimulatedStack): number =>
+export const findLastBegunRelease = ({ records = {} }: SimulatedStack): number =>
   Math.max(0, ...Object.keys(records).map(parseReleaseNumber))
 const hasRecordOfRun = ({ records = {} }: SimulatedStack, run: string): boolean =>
   Object.values(records).some(record => record.run === run)
@@ -41,7 +41,8 @@ export function recordReleaseOutcome(
   if (!records) return
   const release = outcome === 'failed' ? findLastBegunRelease(stack) : findLastDeployedRelease(stack)
   if (`${release}_undone` in records) return
-  const isRollbackBySameRun = outcome === 'undone' && hasRecordOfRun(stack, record.run)
+  const isRollbackBySameRun =
+    outcome === 'undone' && release === findLastBegunRelease(stack) && hasRecordOfRun(stack, record.run)
   if (`${release}_done` in records && !isRollbackBySameRun) return
   records[`${release}_${outcome}`] ??= record
 }

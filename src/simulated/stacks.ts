@@ -34,6 +34,7 @@ import {
   readRetainedSpecs,
   runBeforeReleaseCommandOnce,
   findConfigOfDoneRelease,
+  findLastBegunRelease,
 } from './stackReleases.ts'
 import { getImages, listTasks, updateService } from './stackTasks.ts'
 import {
@@ -147,6 +148,11 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
   begin: ({ swarm, simulation, stdin = '', args: [stack, run = '', spared] }) => {
     const record = { text: stdin, run, createdMs: simulation.clockMs }
     beginRelease(ensureStackState(swarm, stack), record, Number(spared))
+    return exit(0)
+  },
+  restored: ({ swarm, stdin = '', args: [name, record] }) => {
+    const stack = readStackState(swarm, name)
+    if (stack.records) stack.records[`${findLastBegunRelease(stack)}_${record}`] = { text: stdin, run: '' }
     return exit(0)
   },
   kept: describeRetainedRelease,

@@ -1,19 +1,26 @@
 /** The products with which a repair sets broken members up again: those of `apply`, less what would change a healthy member. */
-import { type Product, withPlanner } from '../../compile/product.ts'
+import { type Product, withPlanner, type Context } from '../../compile/product.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { products } from './products.ts'
 import { spareDataNodes, spareHealthyMembers } from './healthyMembers.ts'
+import { listServicesAheadOfData } from '../apply/stacks/beforeRelease.ts'
+import { observeStack } from '../apply/stacks/observation.ts'
 
-/** A repair releases nothing new, so it runs no command before a release. */
-function withoutReleaseCommands(topology: Topology): Topology {
+/** A repair releases nothing new, so it runs only the commands that a restore has made due again. */
+function withoutReleaseCommands({ topology, facts }: Context): Topology {
   if (!topology.stacks?.some(({ beforeRelease }) => beforeRelease)) return topology
-  return { ...topology, stacks: topology.stacks.map(stack => ({ ...stack, beforeRelease: {} })) }
+  const stacks = topology.stacks.map(stack => {
+    const due = listServicesAheadOfData(stack, observeStack(topology, facts, stack).releases)
+    const commands = Object.entries(stack.beforeRelease ?? {}).filter(([service]) => due.includes(service))
+    return { ...stack, beforeRelease: Object.fromEntries(commands) }
+  })
+  return { ...topology, stacks }
 }
 
 export const productsForConverge: readonly Product[] = products
   .map(product =>
     withPlanner(product, context =>
-      product.planners.converge({ ...context, topology: withoutReleaseCommands(context.topology) }),
+      product.planners.converge({ ...context, topology: withoutReleaseCommands(context) }),
     ),
   )
   .map(product => spareHealthyMembers(spareDataNodes(product)))

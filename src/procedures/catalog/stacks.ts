@@ -7,7 +7,7 @@ import { imagesFact } from '../../products/stacks/images.ts'
 import { retainedReleaseFact } from '../../products/stacks/retainedRelease.ts'
 import { stackStepKinds } from '../../products/stacks/kinds.ts'
 import { nodesFact } from '../../products/stacks/nodes.ts'
-import { overwrittenVariablesFact, releasesFact } from '../../products/stacks/releases.ts'
+import { overwrittenVariablesFact, releasesFact, aheadOfDataFact } from '../../products/stacks/releases.ts'
 import { checkStacks } from '../../products/stacks/rules.ts'
 import { formerStacksFact, servicesFact } from '../../products/stacks/liveStack.ts'
 import { tasksFact, readyFact, releaseFact, buildReadyCheck } from '../../products/stacks/tasks.ts'
@@ -36,6 +36,7 @@ export const stacks: Product = {
     absentFact,
     allServicesFact,
     releasesFact,
+    aheadOfDataFact,
     overwrittenVariablesFact,
     retainedReleaseFact,
     stackRequestsFact,

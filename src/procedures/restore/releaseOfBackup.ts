@@ -1,9 +1,9 @@
 // A new swarm has no releases. Its stacks come from the Compose files, with the versions that fit their data.
 import { managesSwarmOf, needsNewSwarm } from '../../diagnosis/backupOwner.ts'
-import { observeStack } from '../apply/stacks/observation.ts'
+import { observeStack, pickStackManager } from '../apply/stacks/observation.ts'
 import { isSwarmLost } from './volumeTargets.ts'
 import type { BackupSet } from '../../products/backupSets/backupSet.ts'
-import type { Facts } from '../../plan/fact.ts'
+import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { filterByName } from '../../products/stacks/compose/spec.ts'
@@ -11,6 +11,9 @@ import { findValidStack, readDeclaredStack } from '../../products/stacks/declare
 import { getOwn } from '../../plan/collections.ts'
 import { listPreservedVariables } from '../apply/stacks/preservedValues.ts'
 import { pinImages } from '../../products/stacks/deployOps.ts'
+import { allServicesQuery } from '../../products/stacks/allServices.ts'
+import { isSameImage } from '../../products/stacks/releases.ts'
+import { formatCommandLine } from '../apply/stacks/beforeRelease.ts'
 
 /** The images of a service's tasks that have outlived the managers. */
 interface SurvivingService {
@@ -60,4 +63,21 @@ export function withReleaseOfBackup(
     ),
   }))
   return { ...stack, files }
+}
+
+export const DUE_AGAIN = 'is due again:'
+
+/** Names the commands, such as migrations, of the services that run another image than the set's data was made with. */
+export function describeCommandsDueAfterRestore(
+  topology: Topology,
+  facts: Facts,
+  { services: backedUp }: BackupSet,
+  stack: StackSpec,
+): readonly string[] {
+  const running = lookUpAnswer(allServicesQuery(pickStackManager(topology, facts)), facts) ?? []
+  return Object.entries(stack.beforeRelease ?? {}).flatMap(([key, command]) => {
+    const service = running.find(({ name }) => name === `${stack.name}_${key}`)
+    if (!backedUp || !service || isSameImage(getOwn(backedUp, service.name) ?? '', service.image)) return []
+    return `${DUE_AGAIN} \`${formatCommandLine(command)}\` of ${service.name}, which \`runbook repair\` runs`
+  })
 }

@@ -9,6 +9,7 @@ import { listTrackedVolumes, nameVolumeData } from '../../products/volumes/decla
 import { isJoinStep } from '../apply/swarm/join.ts'
 import { listDataOutsideBackups } from '../catalog/endpoints.ts'
 import { LEFT_BEHIND, getDataPathInStore, type RestoreSource, SET_ASIDE } from './steps.ts'
+import { DUE_AGAIN } from './releaseOfBackup.ts'
 
 const NOTHING_REPLACED = 'no existing data is replaced'
 
@@ -51,6 +52,7 @@ export function summarizeRestore(
     ...(replaced.length > 0 ? [`is replaced: ${replaced.join('; ')}`] : []),
     ...(replaced.length === 0 && !isBrief ? [NOTHING_REPLACED] : []),
     ...notes.filter(note => note.startsWith(LEFT_BEHIND)),
+    ...new Set(notes.filter(note => note.startsWith(DUE_AGAIN))),
   ]
   if (untouched.length > 0 && !isBrief) lines.push(`stays as it is: ${untouched.join('; ')}`)
   if (missing.length > 0 && !only) lines.push(`is not in the set: ${missing.join('; ')}`)

@@ -38,6 +38,8 @@ import { splitOffDownload } from './download.ts'
 import { buildFillOps, type VolumeRestore, findDumpLoadCommands, listDiskSpaceArgs } from './fillVolume.ts'
 import { LEFT_BEHIND, restoreFolderOf, type RestoreSource, SET_ASIDE, pickFirstManager } from './steps.ts'
 import { chooseVolumeTargets, isSwarmLost, type VolumeTarget } from './volumeTargets.ts'
+import { buildRecordRestoredDataOp } from '../../products/stacks/releases.ts'
+import { describeCommandsDueAfterRestore } from './releaseOfBackup.ts'
 
 const LONG_TIMEOUT = { timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS }
 
@@ -204,6 +206,9 @@ function buildRestoreStep(
   const rehome = buildRetargetServicesOp(manager, listServicesToStop([target]), {
     join: [`${name} ${getHostRecordOwner(volume)} ${host} `, born, ` ${state} ${restore}${former}\n`],
   })
+  const { services: images } = source.set
+  const noteImages =
+    images && stack.beforeRelease ? [{ ...buildRecordRestoredDataOp(stack, name, images), on: manager }] : []
   const step: Step = {
     ...stepDefaults,
     id: `volume.restore@${host}:${name}`,
@@ -213,6 +218,7 @@ function buildRestoreStep(
       ...(part.how === 'dump'
         ? [`loaded ${part.database ? `as ${part.database}` : `by: ${volume.decision?.load ?? ''}`}`]
         : []),
+      ...describeCommandsDueAfterRestore(topology, facts, source.set, stack),
       ...(isReplacing ? [`what ${host} has now ${SET_ASIDE} volume ${name}.before-TIME`] : []),
       ...('copy' in located && located.host !== host
         ? [
@@ -233,6 +239,7 @@ function buildRestoreStep(
       // Holding the services again removes the copy of the service that has loaded a dump.
       hold,
       volumeScriptOp(host, swapScript, 'swap', [name, staging, stack.name, copyId], LONG_TIMEOUT),
+      ...noteImages,
       rehome,
     ],
     goal: [{ ...volumeUsageQuery(topology, manager), is: { volumes: { [name]: { home: { restore } } } } }],

@@ -290,7 +290,7 @@ function warnOfOtherRelease(topology: Topology, facts: Facts, source: RestoreSou
       : "the restore deploys the playbook's release"
     const outcome = isSwarmLost
       ? outcomeWithRestoredSwarm
-      : `it keeps the release that runs; \`runbook rollback --stack ${stack}\` returns to an earlier one`
+      : `it keeps the release that runs; \`runbook rollback --stack ${stack} --to N\` returns to one that \`runbook history FILE --stack ${stack}\` lists`
     const message = `set ${backupName} has another release of stack ${stack}: ${differences.join('; ')}`
     return createFinding('RB1447', ['stacks', stack], message, outcome)
   })

@@ -9,8 +9,9 @@ import type { Topology } from '../../playbook/topology.ts'
 import { mayFinish } from '../../products/stacks/judge.ts'
 import { countServingTasks, describeProgress } from '../../products/stacks/tasks.ts'
 import { checkTemporaryConstraints } from '../apply/stacks/findings.ts'
-import { observeStacks, type ServiceObservation } from '../apply/stacks/observation.ts'
+import { observeStacks, type ServiceObservation, observeStack } from '../apply/stacks/observation.ts'
 import { compareLiveServicesWithWanted } from '../apply/stacks/returning.ts'
+import { listServicesAheadOfData, formatCommandLine } from '../apply/stacks/beforeRelease.ts'
 
 /** Lists the releases that a restore has taken back, as `IMAGE of SERVICE`, until their services get that image or a later one. */
 export function listReleasesToRedeploy(topology: Topology, facts: Facts): readonly string[] {
@@ -29,8 +30,19 @@ export function listReleasesToRedeploy(topology: Topology, facts: Facts): readon
   )
 }
 
+/** Lists the commands, such as migrations, that a restore has made due again. */
+export function listDueCommands(topology: Topology, facts: Facts) {
+  return (topology.stacks ?? []).flatMap(spec =>
+    listServicesAheadOfData(spec, observeStack(topology, facts, spec).releases).map(name => ({
+      service: `${spec.name}_${name}`,
+      command: formatCommandLine(spec.beforeRelease?.[name] ?? ''),
+    })),
+  )
+}
+
 /** Returns a row for each service. One whose tasks run is healthy, even if it differs from the playbook. */
 export function buildStackStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
+  const dueCommands = listDueCommands(topology, facts)
   return (topology.stacks ?? []).flatMap(spec => {
     const { live, services } = compareLiveServicesWithWanted(topology, facts, spec)
     return services.map(({ name, difference, progress }): StatusRow => {
@@ -40,6 +52,13 @@ export function buildStackStatusRows(topology: Topology, facts: Facts): readonly
       if (!difference || !progress) return { item, state: 'unknown', detail: 'could not tell' }
       const changes = difference.changes.map(change => change.name).join(', ')
       const detail = describeProgress(progress) + (changes && `; differs in ${changes}`)
+      const due = dueCommands.find(({ service }) => service === `${spec.name}_${name}`)
+      if (due)
+        return {
+          item,
+          state: 'degraded',
+          detail: `${detail}; \`${due.command}\` is due again after a restore`,
+        }
       return { item, state: progress.ready ? 'ok' : 'degraded', detail }
     })
   })

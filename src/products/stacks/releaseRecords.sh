@@ -18,10 +18,11 @@ is_held_by_command() { [ "$(echo "$titles" | grep -c "_${last}_started")" != "$(
 end_release() (
   list_records "$1" || { echo "the swarm has not recorded that the release is $2" >&2; exit 0; }
   [ -n "$last" ] || exit 0
+  newest=$last
   while [ "$2" != failed ] && is_held_by_command; do last=$((last - 1)); done
   case $2:$(echo "$titles" | sed -n "s/.*_release_${last}_//p") in
   *:*undone* | failed:*done* | failed:*failed* | done:*done*) exit 0 ;;
-  undone:*done*) has_record_of_run "$3" || exit 0 ;;
+  undone:*done*) [ "$last" = "$newest" ] && has_record_of_run "$3" || exit 0 ;;
   esac
   create_record "$1" "${last}_$2" "$3" || echo "the swarm has not recorded that release $last is $2" >&2
 )

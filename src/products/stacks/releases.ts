@@ -1,7 +1,7 @@
 // The releases that a swarm keeps of a stack. `scripts.ts` says how they are stored.
 import { gunzipSync } from 'node:zlib'
 import { scriptCommand } from '../../os/scriptCall.ts'
-import { getProperty, requireStringArg } from '../../os/text.ts'
+import { getProperty, requireStringArg, parseKeyValueLines } from '../../os/text.ts'
 import { getOwn } from '../../plan/collections.ts'
 import type { Exit } from '../../plan/exit.ts'
 import { type Fact, factQuery } from '../../plan/fact.ts'
@@ -11,8 +11,10 @@ import { compareValues } from './compose/service.ts'
 import type { Texts } from './compose/spec.ts'
 import { stackScriptOp } from './deployOps.ts'
 import { parseApiLines } from './liveStack.ts'
-import { beginScript, CURRENT_RUN_ID, releasesScript, RUN_LABEL } from './scripts.ts'
+import { beginScript, CURRENT_RUN_ID, releasesScript, RUN_LABEL, restoredScript } from './scripts.ts'
 import { imitateReleasesScript } from './shortcuts.ts'
+import type { StackSpec } from '../../playbook/stacks.ts'
+import { digest } from '../../plan/canonical.ts'
 
 /** The images and variables that a release deploys. */
 export type ReleaseContent = {
@@ -42,6 +44,8 @@ export type Release = ReleaseContent & {
   readonly objects?: readonly string[]
   /** The commands that were started before it, each as `SERVICE: COMMAND`. */
   readonly commands?: readonly { readonly text: string; readonly hasSucceeded: boolean }[]
+  /** For each volume that was restored under this release, the images that ran when it was backed up. */
+  readonly restoredImages?: readonly Texts[]
 }
 
 export interface ApiConfig {
@@ -94,6 +98,10 @@ function parseReleases(exit: Exit, report?: ReportBadFile): readonly Release[] |
         text: unzipConfigData(record, report).trim(),
         hasSucceeded: configs.has(title.replace(/started(?=\d+$)/, 'ran')),
       }))
+    const restoredImages = [...configs]
+      .filter(([title]) => title.startsWith(`${name}_older`))
+      .sort(([a], [b]) => compareValues(a, b))
+      .map(([, record]) => Object.fromEntries(parseKeyValueLines(unzipConfigData(record, report))))
     return {
       number,
       at: `${config.CreatedAt.slice(0, 19)}Z`,
@@ -102,6 +110,7 @@ function parseReleases(exit: Exit, report?: ReportBadFile): readonly Release[] |
       outcome: (['undone', 'done', 'failed'] as const).find(findEndRecord) ?? 'unfinished',
       ...{ images, variables, given, fingerprint, ...(returnsTo !== undefined && { returnsTo }) },
       ...(isRepeat && { isRepeat }),
+      ...(restoredImages.length > 0 && { restoredImages }),
       ...(commands.length > 0 && { commands }),
       ...(specs === undefined
         ? reason && { reason: reason.trim() }
@@ -177,4 +186,47 @@ export function buildRecordNewReleaseOp(stack: string, content: ReleaseContent):
   const releaseToSpareFromPruning = String(content.returnsTo ?? '')
   const stdin = { join: [operatorName, `\n${JSON.stringify(content satisfies Json)}\n`] }
   return stackScriptOp(beginScript, 'begin', [stack, CURRENT_RUN_ID, releaseToSpareFromPruning], { stdin })
+}
+
+/** Digests count only if both images have one. */
+export const isSameImage = (one: string, other: string): boolean =>
+  one === other || one.startsWith(`${other}@`) || other.startsWith(`${one}@`)
+
+/** True if a restore has brought back data of another image than the service has, and its command has not succeeded since. */
+export function isAheadOfData(newestFirst: readonly Release[], service: string): boolean {
+  const image = newestFirst
+    .filter(isInEffect)
+    .map(({ images }) => getOwn(images, service))
+    .find(Boolean)
+  if (image === undefined) return false
+  for (const { restoredImages = [], commands = [] } of newestFirst) {
+    if (restoredImages.some(images => !isSameImage(getOwn(images, service) ?? '', image))) return true
+    if (commands.some(({ text, hasSucceeded }) => hasSucceeded && text.startsWith(`${service}: `))) break
+  }
+  return false
+}
+
+export const aheadOfDataFact: Fact<boolean> = {
+  name: 'stack.aheadOfData',
+  about: 'Whether a restore has made the `beforeRelease` command of args {stack, service} due again.',
+  scope: 'cluster',
+  probe: args => releasesFact.probe(args),
+  parse(exit, args) {
+    const releases = parseReleases(exit)
+    return releases && isAheadOfData(releases, requireStringArg(args, 'service'))
+  },
+}
+
+/** @param images the images at the time of the backup, by the services' full names */
+export function buildRecordRestoredDataOp(
+  { name, beforeRelease = {} }: StackSpec,
+  volume: string,
+  images: Texts,
+): Op {
+  const lines = Object.keys(beforeRelease).map(
+    service => `${service}=${getOwn(images, `${name}_${service}`) ?? ''}\n`,
+  )
+  // A config's name has at most 64 characters.
+  const record = `older${digest([volume]).slice(0, 3)}`
+  return stackScriptOp(restoredScript, 'restored', [name, record], { stdin: lines.join('') })
 }

@@ -86,6 +86,14 @@ export const RECORDS = embedScript('products/stacks/releaseRecords.sh', STACK_CO
 export const releasesScript = `${API}
 api "http://localhost/configs?$(filter "${RELEASE_LABEL}=$1")"`
 
+/** Arguments: stack, a record's name. Gives the last release that record, with standard input as its text. */
+export const restoredScript = `${API}
+${RECORDS}
+list_records "$1" || exit
+[ -n "$last" ] || exit 0
+api --request DELETE "http://localhost/configs/$1_release_\${last}_$2" >/dev/null
+create_record "$1" "\${last}_$2" ''`
+
 export const beginScript = embedScript('products/stacks/beginRelease.sh', STACK_CONSTANTS)
 
 /**

@@ -132,3 +132,12 @@ export const getVolumePlaybookPath = ({ stack, key, decision: playbookEntry }: V
 export function listDumpSecrets(topology: Topology, volume: Volume): readonly string[] {
   return listStackSecrets(topology, findDumpingService(volume)?.stack ?? volume.stack)
 }
+
+/** Lists the volumes that are backed up by a dump, each with the full name of its server. */
+export function listDatabases(topology: Topology) {
+  return listVolumes(topology).flatMap(volume => {
+    const server =
+      (volume.decision?.dump ?? volume.decision?.database) ? findDumpingService(volume) : undefined
+    return server ? { volume: volume.name, service: server.spec.Name } : []
+  })
+}

@@ -1,17 +1,25 @@
 // Plans the commands that run before a release replaces any task, such as a database's migration.
 import { getOwn } from '../../../plan/collections.ts'
 import { quote } from '../../../plan/quote.ts'
-import type { Op } from '../../../plan/step.ts'
+import type { Op, Check } from '../../../plan/step.ts'
 import type { StackSpec } from '../../../playbook/stacks.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { buildPreReleaseOps, type ReleaseCommand } from '../../../products/stacks/commandOps.ts'
 import { getImageWithDigest } from '../../../products/stacks/comparable.ts'
 import { readDeclaredStack } from '../../../products/stacks/declared.ts'
 import { buildDeployOps, type Deployment } from '../../../products/stacks/deployOps.ts'
-import { isInEffect, type Release } from '../../../products/stacks/releases.ts'
+import {
+  isInEffect,
+  type Release,
+  aheadOfDataFact,
+  isAheadOfData,
+  isSameImage,
+} from '../../../products/stacks/releases.ts'
 import { tasksQuery } from '../../../products/stacks/tasks.ts'
 import { buildSettleOp } from '../../../products/stacks/wait.ts'
 import type { StackObservation } from './observation.ts'
+import { factQuery } from '../../../plan/fact.ts'
+import { listDatabases } from '../../../products/volumes/declared.ts'
 
 export interface BeforeRelease {
   /** The questions before anything begins: a resume starts a command that may have run only if a person says so. */
@@ -22,23 +30,29 @@ export interface BeforeRelease {
   readonly commands: readonly string[]
   /** The full names of the new services that start before the commands. */
   readonly startedFirst: readonly string[]
+  /** The databases that get their change before the commands. */
+  readonly changedFirst: readonly string[]
+  /** The checks that the commands have run which a restore has made due. */
+  readonly goal: readonly Check[]
 }
 
 type Service = StackObservation['services'][number]
 
-/** Returns undefined if the release gives no service with a command new tasks. */
+/** Returns undefined if the release gives no service with a command new tasks, and no restore has made one due. */
 export function planBeforeRelease(
   topology: Topology,
   { spec, manager, services, live, releases }: StackObservation,
   pins: Deployment['pins'],
 ): BeforeRelease | undefined {
+  const ahead = listServicesAheadOfData(spec, releases)
   const due = Object.entries(spec.beforeRelease ?? {}).flatMap(([name, command]) => {
     const service = services.find(one => one.name === name)
     const text = formatCommandLine(command)
-    if (!service || !getsNewTasks(service)) return []
+    if (!service || !(getsNewTasks(service) || ahead.includes(name))) return []
     const attempt = findLastAttemptOfCommand(releases ?? [], service, text)
     // A new `apply` after a failed release starts afresh. Any other plan only finishes the work.
-    if (attempt?.hasSucceeded && (topology.isResumed || !attempt.hasReleaseFailedSince)) return []
+    const isDone = attempt?.hasSucceeded && (topology.isResumed || !attempt.hasReleaseFailedSince)
+    if (isDone && !ahead.includes(name)) return []
     const doubt =
       attempt?.isOutcomeUnknown && `${name}: the command may have run in release ${attempt.release}`
     return { service, command, text, doubt }
@@ -49,11 +63,19 @@ export function planBeforeRelease(
   const startedFirst = services
     .filter(service => !hasCommand(spec, service) && mayPreReleaseCommandNeed(service, dueServices))
     .map(({ name }) => name)
+  const databases = listDatabases(topology).map(({ service }) => service)
+  const changedFirst = services
+    .filter(
+      ({ name, difference }) => databases.includes(`${spec.name}_${name}`) && difference?.changes.length,
+    )
+    .filter(({ image }) => !dueServices.some(one => one.image === image))
+    .map(({ name }) => name)
+  const first = [...startedFirst, ...changedFirst]
   const select = (selected: readonly string[]) => readDeclaredStack(topology, { ...spec, selected })
   const deployment = { pins, isPruning: false, unused: [], adoptedConfigs: live?.adoptedConfigs ?? {} }
   const startOps = (): readonly Op[] => [
-    ...buildDeployOps(topology.name, spec, select(startedFirst), deployment),
-    buildSettleOp(spec, tasksQuery(spec.name, manager, startedFirst)),
+    ...buildDeployOps(topology.name, spec, select(first), deployment),
+    buildSettleOp(spec, tasksQuery(spec.name, manager, first)),
   ]
   const commandOps = due.flatMap(({ doubt: _, ...one }, index) =>
     buildPreReleaseOps(topology.name, spec, select([one.service.name]), deployment, { ...one, index }),
@@ -62,23 +84,57 @@ export function planBeforeRelease(
     questions: topology.isResumed
       ? doubts.map(doubt => ({ ask: `${doubt}. Start it again?`, answer: { enum: ['yes'] } }))
       : [],
-    ops: [...(startedFirst.length > 0 ? startOps() : []), ...commandOps],
+    ops: [...(first.length > 0 ? startOps() : []), ...commandOps],
     notes: [
       ...(startedFirst.length > 0 ? [`first starts ${startedFirst.join(', ')}`] : []),
+      ...(changedFirst.length > 0 ? [`first updates ${changedFirst.join(', ')}`] : []),
       ...due.map(
         ({ service, text }) => `${service.name}: before the release, ${service.image} runs: ${text}`,
       ),
       ...doubts,
     ],
     commands: due.map(({ service, text }) => `${service.name}: ${text}`),
+    changedFirst,
+    goal: dueServices
+      .filter(({ name }) => ahead.includes(name))
+      .map(({ name }) => ({
+        ...factQuery(aheadOfDataFact, manager, { stack: spec.name, service: name }),
+        is: false,
+      })),
     startedFirst: startedFirst.map(name => `${spec.name}_${name}`),
   }
+}
+
+export function listServicesAheadOfData(
+  { beforeRelease = {} }: StackSpec,
+  releases: StackObservation['releases'],
+): readonly string[] {
+  return Object.keys(beforeRelease).filter(service => isAheadOfData(releases ?? [], service))
+}
+
+/** Names the commands that `--only` leaves out, although a selected service gets their image. */
+export function describeSkippedCommands(
+  topology: Topology,
+  { spec, services, releases }: StackObservation,
+): readonly string[] {
+  const { selected, ...whole } = spec
+  if (!selected || !spec.beforeRelease) return []
+  const newImages = services.filter(getsNewTasks).map(({ image }) => image)
+  return readDeclaredStack(topology, whole).services.flatMap(({ name, comparable }) => {
+    const command = getOwn(spec.beforeRelease ?? {}, name)
+    const { Image: image } = comparable.spec.TaskTemplate.ContainerSpec
+    const hasRun = releases
+      ?.filter(isInEffect)
+      .some(({ images }) => isSameImage(getOwn(images, name) ?? '', image))
+    if (!command || selected.includes(name) || !newImages.includes(image) || hasRun) return []
+    return `does NOT run \`${formatCommandLine(command)}\` for ${image}: add ${spec.name}_${name} to --only`
+  })
 }
 
 const hasCommand = ({ beforeRelease = {} }: StackSpec, { name }: Service): boolean =>
   Boolean(getOwn(beforeRelease, name))
 
-const formatCommandLine = (command: ReleaseCommand['command']): string =>
+export const formatCommandLine = (command: ReleaseCommand['command']): string =>
   typeof command === 'string' ? command.trim() : command.map(quote).join(' ')
 
 /** A service without replicas restarts no task, and still gets its command with a new image. */

@@ -11,7 +11,7 @@ import { buildObjectsGoneCheck, formerStacksQuery } from '../../../products/stac
 import { overwrittenVariablesFact } from '../../../products/stacks/releases.ts'
 import { RETAINED_RELEASES, removeScript, removeStacksScript } from '../../../products/stacks/scripts.ts'
 import { stackStepDefaults as defaults } from '../../../products/stacks/wait.ts'
-import { planBeforeRelease } from './beforeRelease.ts'
+import { planBeforeRelease, describeSkippedCommands } from './beforeRelease.ts'
 import { listPreservedVariables, collectVariablesOfNewRelease } from './preservedValues.ts'
 import { describeDeployment, describeService } from './notes.ts'
 import { planStackRollback } from './returning.ts'
@@ -73,10 +73,14 @@ function planDeployment(topology: Topology, stack: StackObservation): Rollout {
     changed: services.flatMap(service =>
       live !== undefined && describeService(service).length > 0 ? service.name : [],
     ),
-    notes: [...(beforeRelease?.notes ?? []), ...describeDeployment(stack, isPruning)],
+    notes: [
+      ...(beforeRelease?.notes ?? []),
+      ...describeSkippedCommands(topology, stack),
+      ...describeDeployment(stack, isPruning),
+    ],
     requires: [...imagesFound, ...listChecksOfAssumedVariables(stack)],
-    goal: [...imagesGoal, { ...queries.services, is: asWanted }],
-    isGoalMet: isAsWanted && imagesGoal.length === 0,
+    goal: [...imagesGoal, { ...queries.services, is: asWanted }, ...(beforeRelease?.goal ?? [])],
+    isGoalMet: isAsWanted && imagesGoal.length === 0 && !beforeRelease?.goal.length,
     ops: buildDeployOps(topology.name, spec, declared, {
       pins,
       isPruning,

@@ -166,6 +166,7 @@ export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
   const amidOutage = rollout.goal
     .filter(({ fact }) => isFact(fact, 'stack.services'))
     .map(check => ({ ...check, is: { isAmidOutage: true } }))
+  const saveEarlyOps = beforeRelease?.changedFirst.length ? [saveUndoRecordOp] : []
   const deployStep: Step = {
     ...stackStepDefaults,
     ...common,
@@ -179,7 +180,7 @@ export function buildRolloutSteps(rollout: Rollout): readonly Step[] {
     run: [
       // Until the commands have succeeded, the release before stays the one that runs, with its undo record.
       ...(beforeRelease
-        ? [...beforeRelease.questions, beginOp, ...beforeRelease.ops, saveUndoRecordOp]
+        ? [...beforeRelease.questions, beginOp, ...saveEarlyOps, ...beforeRelease.ops, saveUndoRecordOp]
         : [saveUndoRecordOp, beginOp]),
       buildStackUpdateOp(query, { change: 'revert' }, { script: sendScript }),
       restoreUpdateConfigOp,
