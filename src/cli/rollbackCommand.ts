@@ -5,7 +5,7 @@ export const rollbackCommand = defineCommand({
   usage: 'rollback [run]',
   description:
     'Undo the changes of a run, back to its last irreversible step, or return a stack to an earlier release',
-  positionals: { run: { describe: 'The id of the run; by default the newest' } },
+  positionals: { run: { describe: 'The id of the run; by default the newest. With --stack: the playbook' } },
   flags: ['yes', 'commands', 'stack', 'to', 'playbook', 'dry-run', ...runFlags, 'set'],
   flagOverrides: {
     stack: { describe: 'Roll this stack back to a release stored in the swarm; needs no run folder' },

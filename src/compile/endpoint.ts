@@ -9,6 +9,8 @@ export interface ClientEndpoint {
   readonly use?: string
   /** The test clients that a drill starts for this endpoint, unless it names its own. */
   readonly testClients?: readonly ('pull' | 'push')[]
+  /** The URL that such a drill requests. */
+  readonly url?: string | undefined
   readonly judge: (facts: Facts) => Service
 }
 
@@ -22,6 +24,8 @@ export interface Service {
   readonly members?: Members
   /** The running versions, such as the tags of a stack's images. */
   readonly runs?: string
+  /** What a stack's client has got. With 'none', only the swarm's list of tasks speaks for the state. */
+  readonly client?: 'works' | 'fails' | 'none'
 }
 
 /** The hosts that stand in for each other. */

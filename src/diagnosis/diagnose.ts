@@ -63,6 +63,9 @@ interface ExternalState extends Pick<
   | 'mayStepsBeEdited'
   | 'isEditEntangled'
   | 'loginHelp'
+  | 'stacksFailingClients'
+  | 'dueCommands'
+  | 'crashingDatabase'
   | 'successions'
   | 'returned'
 > {

@@ -118,6 +118,11 @@ export interface Diagnosis {
   readonly unlistedMembers: { readonly nodes: readonly string[]; readonly replicas: readonly string[] }
   /** True if a declared service is healthy, and serves no client. */
   readonly isClientLockedOut: boolean
+  /** The stacks whose tasks all run, and whose client fails. */
+  readonly stacksFailingClients?: readonly string[]
+  /** The commands, such as migrations, that a restore has made due again. */
+  readonly dueCommands?: readonly { readonly service: string; readonly command: string }[]
+  readonly crashingDatabase?: { readonly service: string; readonly volume: string } | undefined
   readonly data: DataState
   /** A volume whose service runs on another node than its data. */
   readonly strandedVolume: { readonly name: string; readonly host: HostName } | undefined

@@ -16,6 +16,7 @@ import {
   takeInSuccessors,
 } from './machineRemedies.ts'
 import { listRemediesForLostStorage } from './storageRemedies.ts'
+import { offerBackupOfDatabase, migrateRestoredData, examineFailingStack } from './clientRemedies.ts'
 
 export type { Remedy, Repair }
 
@@ -288,6 +289,8 @@ const remedies: readonly Remedy[] = [
     say: d => `${adviseToPinServiceToVolume(d)}. The plan shows whether the edit of the stack does that`,
   },
 
+  offerBackupOfDatabase,
+  migrateRestoredData,
   {
     when: d => isRepairable(d) && (!lacksProduct(d) || d.edit !== undefined || d.mayStepsBeEdited === true),
     repair: converge,
@@ -298,6 +301,7 @@ const remedies: readonly Remedy[] = [
     repair: apply,
     say: () => `apply the playbook. ${INSTALLS_ANEW}`,
   },
+  examineFailingStack,
   {
     when: d => d.sickMember !== undefined,
     say: ({ sickMember: { name, host, unit } = { name: '', host: '', unit: '' } }) =>
@@ -390,7 +394,7 @@ const remedies: readonly Remedy[] = [
 
   // Differences that no repair may change, such as a setting of a healthy member.
   {
-    when: d => isRepairable(d) && d.silent.length === 0,
+    when: d => isRepairable(d) && d.silent.length === 0 && !offerBackupOfDatabase.when(d),
     repair: apply,
     say: () => 'apply the playbook, since the hosts differ from it',
   },

@@ -63,6 +63,7 @@ export function resolveStacks(
       timeoutSeconds: stack.timeoutSeconds ?? 900,
       ...(setOptionsByVariable.length > 0 && { given: Object.fromEntries(setOptionsByVariable) }),
       ...(stack.beforeRelease && { beforeRelease }),
+      ...(stack.client && { request: insertVars(stack.client, vars, ['stacks', name, 'client'], report) }),
       ...(stack.volumes && { volumes: stack.volumes }),
       ...(stack.keep && { keep: stack.keep }),
     }

@@ -21,6 +21,8 @@ export interface StackSpec {
   readonly timeoutSeconds: number
   /** The command that runs before a service gets new tasks, by service: a shell line, or the arguments of the entrypoint. */
   readonly beforeRelease?: ByName<string | readonly string[]>
+  /** How a client uses the stack: a URL or a shell line. */
+  readonly request?: string
   /** The variables that got their values by `--set`, each with those assignments, such as 'tag=1.4'. */
   readonly given?: ByName<readonly string[]>
   /** The variables, and the services' replicas, for which the swarm's value counts and not the playbook's. */

@@ -48,7 +48,7 @@ const EFFECTS: { readonly [kind in KindName]?: StepEffects } = {
   ...row({ reaches: 'all managers', waitsInRestore: 'partial' }, 'ucp.license', 'ucp.recertify'),
   ...row({ reaches: 'all managers', waitsInRestore: 'partial' }, 'swarm.autolock'),
   ...row({ waitsInRestore: 'partial' }, 'dtr.balanceLogins'),
-  ...row({ reaches: 'its stack' }, 'stack.deploy', 'stack.pin', 'stack.wait'),
+  ...row({ reaches: 'its stack' }, 'stack.deploy', 'stack.pin', 'stack.wait', 'stack.answer'),
   ...row({ reaches: 'its service' }, 'service.add', 'service.remove', 'service.bootstrap', 'service.start'),
   ...row({ reaches: 'its service' }, 'service.answer', 'service.wait', 'service.note', 'service.clear'),
 

@@ -65,6 +65,7 @@ const ARGS_OF_TASKS_SCRIPT = 3
 export const stacksSimulator: Simulator = (line, host, simulation, within) => {
   const { name = '', args = [] } = parseScriptCall(line) ?? {}
   if (!name.startsWith('runbook-stack-')) return undefined
+  if (name === 'runbook-stack-client') return exit(0, args.at(-1) === 'false' ? '1\n' : '0\n')
   const engineError = rejectUnlessEngineIsUp(simulation, host)
   if (engineError) return engineError
   if (name === 'runbook-stack-images')

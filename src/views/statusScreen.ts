@@ -113,8 +113,11 @@ function describeImpactOnClients(
   if (verdict === 'data lost') return 'No client can get that data.'
   const groups = bottomUp.flatMap(service => service.members ?? [])
   const rolesWithoutSpare = groups.filter(hasLostLastSpare).map(({ noun }) => noun)
-  if (rolesWithoutSpare.length === 0) return 'All is served.'
-  return `All is served, with no ${rolesWithoutSpare.join(' or ')} to spare.`
+  const state = clientFacing.some(({ client }) => client === 'none')
+    ? 'The swarm says that the tasks run'
+    : 'All is served'
+  if (rolesWithoutSpare.length === 0) return `${state}.`
+  return `${state}, with no ${rolesWithoutSpare.join(' or ')} to spare.`
 }
 
 const hasLostLastSpare = ({ up, of: total, spare }: Members): boolean => up < total && spare <= 0
@@ -199,7 +202,7 @@ function renderRows(report: StatusReport, room: number, style: Style): readonly 
     return state === 'served' ? text : (state === 'down' ? style.red : style.yellow)(text)
   })
   const hidden = ranked.slice(shown.length)
-  const more = `${hidden.length} ${shown.length > 0 ? 'more' : 'services'}, ${hidden.filter(({ state }) => state === 'served').length} of them served`
+  const more = `${hidden.length} ${shown.length > 0 ? 'more' : 'endpoints'}, ${hidden.filter(({ state }) => state === 'served').length} of them up`
   return [...lines, ...(hidden.length > 0 ? [`  ${more}`] : []), ...dataLines]
 }
 

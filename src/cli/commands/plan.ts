@@ -93,7 +93,7 @@ export async function plan(typed: PlanArgs, io: Io): Promise<number> {
     )
   const pending = listPendingSteps(report)
   // The last wait for a service's client changes nothing.
-  const hasWork = pending.some(({ kind }) => kind !== 'service.answer')
+  const hasWork = pending.some(({ kind }) => kind !== 'service.answer' && kind !== 'stack.answer')
   for (const { title } of hasWork ? [] : pending)
     io.err(`warning: a client is not served, so this check would fail: ${title}\n`)
   const next =

@@ -18,7 +18,8 @@ interface StackFlags {
 export async function rollback(args: RollbackArgs & StackFlags, io: Io): Promise<number> {
   const { stack, to, playbook = DEFAULT_PLAYBOOK, dryRun = false, ...flags } = args
   if (stack !== undefined) {
-    if (args.run !== undefined)
+    const isPlaybookNamed = playbook === DEFAULT_PLAYBOOK && /\.ya?ml$/.test(args.run ?? '')
+    if (args.run !== undefined && !isPlaybookNamed)
       throw new CommandError(
         'usage',
         'rollback takes a run or --stack, but not both',
@@ -31,7 +32,7 @@ export async function rollback(args: RollbackArgs & StackFlags, io: Io): Promise
         'it takes the number of a release, as history --stack lists them',
       )
     const { apply } = await import('./apply.ts')
-    return apply({ ...flags, file: playbook, dryRun, only: `${stack}@${to ?? 'previous'}` }, io)
+    return apply({ ...flags, file: args.run ?? playbook, dryRun, only: `${stack}@${to ?? 'previous'}` }, io)
   }
   if (to !== undefined || dryRun || playbook !== DEFAULT_PLAYBOOK || io.set?.length)
     throw new CommandError(

@@ -70,7 +70,9 @@ export function resolveDrill(
   const client = resolveServiceClient(file, topology, faultyHosts)
   findings.push(...checkServiceFaults(topology, phases), ...client.findings)
   const hasRegistry = listEndpoints(topology).some(({ testClients }) => testClients?.includes('pull'))
-  const hasHttpClients = hasRegistry || canaries.url !== undefined
+  const stackUrl = listEndpoints(topology).find(endpoint => endpoint.url)?.url
+  const url = canaries.url ?? (canaries.service === undefined ? stackUrl : undefined)
+  const hasHttpClients = hasRegistry || url !== undefined
   const clientHost =
     canaries.from ??
     (hasHttpClients ? undefined : client.service?.host) ??
@@ -102,7 +104,7 @@ export function resolveDrill(
       push: canaries.push ?? '10s',
       metadata: canaries.metadata,
     }),
-    ...(canaries.url !== undefined && { url: canaries.urlEvery ?? '2s' }),
+    ...(url !== undefined && { url: canaries.urlEvery ?? '2s' }),
     ...client.every,
   })
   if (hasHttpClients || client.service) checkServicesAreTested(file, everySeconds, hasRegistry, report)
@@ -114,7 +116,7 @@ export function resolveDrill(
       from: clientHost,
       goodRun: canaries.goodRun ?? 3,
       everySeconds,
-      ...(canaries.url !== undefined && { url: canaries.url }),
+      ...(url !== undefined && { url }),
       ...(client.service && { service: client.service }),
     },
     phases,

@@ -5,6 +5,7 @@ import { products } from './products.ts'
 import { spareDataNodes, spareHealthyMembers } from './healthyMembers.ts'
 import { listServicesAheadOfData } from '../apply/stacks/beforeRelease.ts'
 import { observeStack } from '../apply/stacks/observation.ts'
+import { stackClients } from './stacks.ts'
 
 /** A repair releases nothing new, so it runs only the commands that a restore has made due again. */
 function withoutReleaseCommands({ topology, facts }: Context): Topology {
@@ -18,6 +19,8 @@ function withoutReleaseCommands({ topology, facts }: Context): Topology {
 }
 
 export const productsForConverge: readonly Product[] = products
+  // A repair asks the clients between its stages.
+  .filter(product => product !== stackClients)
   .map(product =>
     withPlanner(product, context =>
       product.planners.converge({ ...context, topology: withoutReleaseCommands(context) }),

@@ -14,7 +14,7 @@ import { migration } from './migrate.ts'
 import { os } from './os.ts'
 import { customServices, serviceClients } from './customServices.ts'
 import { registry } from './registry.ts'
-import { stacks } from './stacks.ts'
+import { stacks, stackClients } from './stacks.ts'
 import { storage } from './storage.ts'
 import { swarm } from './swarm.ts'
 import { ucp } from './ucp.ts'
@@ -42,6 +42,7 @@ const builtInProducts: readonly Product[] = [
   migration,
   customServices,
   serviceClients,
+  stackClients,
 ]
 
 /** All product plugins (Docker, UCP, DTR…) in dependency order, followed by the plugin for the playbook's custom steps. */

@@ -11,7 +11,7 @@ import { overwrittenVariablesFact, releasesFact, aheadOfDataFact } from '../../p
 import { checkStacks } from '../../products/stacks/rules.ts'
 import { formerStacksFact, servicesFact } from '../../products/stacks/liveStack.ts'
 import { tasksFact, readyFact, releaseFact, buildReadyCheck } from '../../products/stacks/tasks.ts'
-import { convergeStacks } from '../apply/stacks/converge.ts'
+import { convergeStacks, awaitStackClients } from '../apply/stacks/converge.ts'
 import { listStackFindings, warnOfUnselectedSteps } from '../apply/stacks/findings.ts'
 import { listStackQueries } from '../apply/stacks/queries.ts'
 import { observeStacks } from '../apply/stacks/observation.ts'
@@ -19,6 +19,7 @@ import { withVolumeNodePinsBeforeDeploy, withRecordOfVolumes } from '../apply/vo
 import { withDatabaseEffects } from '../apply/volumes/databaseRelease.ts'
 import { withPins } from '../apply/volumes/pins.ts'
 import { buildStackStatusRows, listStackEndpoints, listStackProblems } from '../status/stacks.ts'
+import { requestFact } from '../../products/stacks/request.ts'
 
 /** The applications on a swarm, which Docker's own client deploys from the user's Compose files. */
 export const stacks: Product = {
@@ -36,6 +37,7 @@ export const stacks: Product = {
     absentFact,
     allServicesFact,
     releasesFact,
+    requestFact,
     aheadOfDataFact,
     overwrittenVariablesFact,
     retainedReleaseFact,
@@ -53,4 +55,13 @@ export const stacks: Product = {
   rules: topology => [...checkStacks(topology), ...warnOfUnselectedSteps(topology)],
   findings: (topology, facts) => listStackFindings(withPins(topology, facts), facts),
   kinds: stackStepKinds,
+}
+
+/** The last wait for the stacks' clients, who may need another stack, or a port that a custom step opens. */
+export const stackClients: Product = {
+  ...emptyProduct,
+  name: 'stack clients',
+  wanted: topology => topology.stacks?.some(({ request }) => request !== undefined) === true,
+  followsCustomSteps: true,
+  planners: { converge: awaitStackClients },
 }

@@ -30,7 +30,7 @@ import { dtrLogins } from '../catalog/dtrLogins.ts'
 import { inventory } from '../catalog/inventory.ts'
 import { products } from '../catalog/products.ts'
 import { registry } from '../catalog/registry.ts'
-import { stacks } from '../catalog/stacks.ts'
+import { stacks, stackClients } from '../catalog/stacks.ts'
 import { swarm as swarmProduct } from '../catalog/swarm.ts'
 import { ucp as ucpProduct } from '../catalog/ucp.ts'
 import { volumes } from '../catalog/volumes.ts'
@@ -68,7 +68,12 @@ import {
   pickFirstReplicaHost,
 } from './steps.ts'
 import { checkRestoreStorage } from './storage.ts'
-import { adaptVolumesToRestore, planStacksOfRestore, stopServicesFirst } from './volumes.ts'
+import {
+  adaptVolumesToRestore,
+  planStacksOfRestore,
+  stopServicesFirst,
+  adaptStackClientsToRestore,
+} from './volumes.ts'
 import {
   mustSkipImageSnapshotRestore,
   putBackedUpManagerAndReplicaFirst,
@@ -97,6 +102,7 @@ const ADAPTERS = new Map<string, (product: Product, source: RestoreSource) => Pr
   [inventory.name, disableProduct],
   [stacks.name, adaptStacksToRestore],
   [volumes.name, adaptVolumesToRestore],
+  [stackClients.name, adaptStackClientsToRestore],
   [backup.name, adaptBackupToRestore],
 ])
 
@@ -116,9 +122,10 @@ function adaptProductsToRestoreScope(source: RestoreSource): readonly Product[] 
   if (service !== undefined) return withServiceRestore(listIdleProducts(), source)
   const restoresOnlyVolumes = scope !== undefined
   if (restoresOnlyVolumes)
-    return products.map(product =>
-      product === volumes ? adaptVolumesToRestore(product, source) : disableProduct(product),
-    )
+    return products.map(product => {
+      if (product === stackClients) return adaptStackClientsToRestore(product, source)
+      return product === volumes ? adaptVolumesToRestore(product, source) : disableProduct(product)
+    })
   const wholeRestore = withServiceRestore(products, source)
     .map(withoutFindingsIrrelevantToRestore)
     .map(asItRuns)

@@ -1,6 +1,6 @@
 // How volumes change the products of a restore.
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
-import type { Context, Product } from '../../compile/product.ts'
+import { type Context, type Product, withPlanner } from '../../compile/product.ts'
 import { listHostsWithData, locateVolumes, readVolumeUses } from '../../diagnosis/volumes.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { getOwn } from '../../plan/collections.ts'
@@ -15,7 +15,7 @@ import { allServicesQuery } from '../../products/stacks/allServices.ts'
 import { nodesQuery } from '../../products/stacks/nodes.ts'
 import { tasksQuery } from '../../products/stacks/tasks.ts'
 import { buildWaitStep } from '../../products/stacks/wait.ts'
-import { getVolumePlaybookPath } from '../../products/volumes/declared.ts'
+import { getVolumePlaybookPath, listVolumes } from '../../products/volumes/declared.ts'
 import { isFolder } from '../../products/volumes/folders.ts'
 import { buildHeldLabel, volumeScriptOp } from '../../products/volumes/ops.ts'
 import { barScript } from '../../products/volumes/scripts.ts'
@@ -37,8 +37,13 @@ import type { RestoreSource } from './steps.ts'
 import { buildVolumeRestoreSteps, listServicesToStopForRestore, pickRestoreManager } from './volumeSteps.ts'
 import { chooseVolumeTargets } from './volumeTargets.ts'
 import { buildLeaveLostSwarmStep, isWorkerOfBackedUpManager } from './leaveLostSwarm.ts'
-import { isMissingFromNewSwarm, withReleaseOfBackup } from './releaseOfBackup.ts'
+import {
+  isMissingFromNewSwarm,
+  withReleaseOfBackup,
+  describeCommandsDueAfterRestore,
+} from './releaseOfBackup.ts'
 import { needsNewSwarm } from '../../diagnosis/backupOwner.ts'
+import { disableProduct } from '../../compile/idle.ts'
 
 const isStop = ({ kind }: Step): boolean => kind === 'volume.stop'
 
@@ -93,6 +98,19 @@ export function adaptVolumesToRestore(product: Product, source: RestoreSource): 
       ),
     ],
   }
+}
+
+/** Awaits the clients of the restored stacks, unless a migration has to run first. A repair asks them between its stages. */
+export function adaptStackClientsToRestore(product: Product, { isStage, only, set }: RestoreSource): Product {
+  if (isStage) return disableProduct(product)
+  return withPlanner(product, context => {
+    const { topology, facts } = context
+    const named = listVolumes(topology).filter(({ name }) => only?.volumes.includes(name))
+    const stacks = (topology.stacks ?? [])
+      .filter(({ name }) => !only || named.some(({ stack }) => stack.name === name))
+      .filter(stack => describeCommandsDueAfterRestore(topology, facts, set, stack).length === 0)
+    return product.planners.converge({ ...context, topology: { ...topology, stacks } })
+  })
 }
 
 function checkVolumeLocationsAreKnown(topology: Topology, facts: Facts): readonly Finding[] {

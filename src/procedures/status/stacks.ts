@@ -9,9 +9,17 @@ import type { Topology } from '../../playbook/topology.ts'
 import { mayFinish } from '../../products/stacks/judge.ts'
 import { countServingTasks, describeProgress } from '../../products/stacks/tasks.ts'
 import { checkTemporaryConstraints } from '../apply/stacks/findings.ts'
-import { observeStacks, type ServiceObservation, observeStack } from '../apply/stacks/observation.ts'
+import {
+  observeStacks,
+  type ServiceObservation,
+  observeStack,
+  pickStackManager,
+} from '../apply/stacks/observation.ts'
 import { compareLiveServicesWithWanted } from '../apply/stacks/returning.ts'
 import { listServicesAheadOfData, formatCommandLine } from '../apply/stacks/beforeRelease.ts'
+import { findClientUrl, buildServedCheck } from '../../products/stacks/request.ts'
+import type { StackSpec } from '../../playbook/stacks.ts'
+import { listDatabases } from '../../products/volumes/declared.ts'
 
 /** Lists the releases that a restore has taken back, as `IMAGE of SERVICE`, until their services get that image or a later one. */
 export function listReleasesToRedeploy(topology: Topology, facts: Facts): readonly string[] {
@@ -76,10 +84,49 @@ function isServiceDown({ wanted: declared, progress, difference }: ServiceObserv
   return swarmExpectsTasks || (playbookExpectsTasks && differsFromPlaybook)
 }
 
+function lookUpClientResult(topology: Topology, facts: Facts, spec: StackSpec) {
+  const check = buildServedCheck(spec, pickStackManager(topology, facts))
+  return check && lookUpAnswer(check, facts)
+}
+
+function judgeByClient(
+  topology: Topology,
+  facts: Facts,
+  spec: StackSpec,
+): Pick<Service, 'state'> & Partial<Service> {
+  if (spec.request === undefined) return { state: 'served', client: 'none' }
+  const result = lookUpClientResult(topology, facts, spec)
+  if (!result) return { state: 'unknown' }
+  return result.works
+    ? { state: 'served', client: 'works', detail: 'serves its client' }
+    : { state: 'down', client: 'fails', detail: 'its client fails' }
+}
+
+/** Names the stacks whose tasks all run, and whose client fails. */
+export function listStacksFailingClients(topology: Topology, facts: Facts): readonly string[] {
+  return (topology.stacks ?? [])
+    .filter(spec => lookUpClientResult(topology, facts, spec)?.works === false)
+    .filter(spec => compareLiveServicesWithWanted(topology, facts, spec).tasks?.ready)
+    .map(({ name }) => name)
+}
+
+/** Finds a database whose server keeps crashing, although it is as the playbook wants it. */
+export function findCrashingDatabase(topology: Topology, facts: Facts) {
+  const crashing = (topology.stacks ?? []).flatMap(spec =>
+    compareLiveServicesWithWanted(topology, facts, spec)
+      .services.filter(
+        ({ progress, difference }) => progress?.state === 'crash-looping' && !difference?.changes.length,
+      )
+      .map(({ name }) => `${spec.name}_${name}`),
+  )
+  return listDatabases(topology).find(({ service }) => crashing.includes(service))
+}
+
 export function listStackEndpoints(topology: Topology): readonly ClientEndpoint[] {
   return (topology.stacks ?? []).map(spec => ({
     name: `stack ${spec.name}`,
     use: `use stack ${spec.name}`,
+    url: findClientUrl(spec),
     judge(facts): Service {
       const { live, tasks, services } = compareLiveServicesWithWanted(topology, facts, spec)
       if (!live || !tasks) {
@@ -100,7 +147,7 @@ export function listStackEndpoints(topology: Topology): readonly ClientEndpoint[
         mayFinish(one.wanted.spec) ? one.progress?.ready : !isServiceDown(one),
       )
       const observed = { detail: `${up.length} of ${services.length} services run`, runs: tags.join(', ') }
-      if (down.length === 0) return { ...observed, state: 'served' }
+      if (down.length === 0) return { ...observed, ...judgeByClient(topology, facts, spec) }
       return { ...observed, state: 'down', refused: `use ${down.join(', ')} of stack ${spec.name}` }
     },
   }))
@@ -112,5 +159,9 @@ export function listStackProblems(topology: Topology, facts: Facts): readonly Pr
     state === 'degraded' || state === 'absent' ? { text: `${item}: ${detail}` } : [],
   )
   const constrained = observeStacks(topology, facts).flatMap(checkTemporaryConstraints)
-  return [...unhealthy, ...constrained.map(({ message }) => ({ text: message }))]
+  const failedRequests = (topology.stacks ?? []).flatMap(spec => {
+    const { why } = lookUpClientResult(topology, facts, spec) ?? {}
+    return why === undefined ? [] : { text: `the client of stack ${spec.name} fails: ${why}` }
+  })
+  return [...unhealthy, ...failedRequests, ...constrained.map(({ message }) => ({ text: message }))]
 }

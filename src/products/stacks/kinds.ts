@@ -17,6 +17,13 @@ export const stackStepKinds: readonly KindDoc[] = [
     care: 'Stops no task. After a broken release, a rollback of this step returns to the release that last ran.',
   },
   {
+    kind: 'stack.answer',
+    title: "Wait until a stack's client is served",
+    when: 'At the end of a run, for a stack with `client`.',
+    does: 'Tries the URL or command on a manager, for up to a minute.',
+    care: 'Changes nothing. If it fails after a release, `rollback --stack` returns to the release before.',
+  },
+  {
     kind: 'stack.pin',
     title: 'Hold services on the node with their data',
     when: 'A service has a volume with `copy` or `dump`, and its own constraints name no node. Or it no longer has one.',

@@ -63,5 +63,5 @@ export function selectStacks(
     const serviceNames = new Set(termsOfStack.flatMap(({ services = [] }) => services))
     return wholeStack ?? { name, services: [...serviceNames].sort() }
   })
-  return { hosts, stacks, products: ['stacks', 'volumes'] }
+  return { hosts, stacks, products: ['stacks', 'volumes', 'stack clients'] }
 }

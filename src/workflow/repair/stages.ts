@@ -65,6 +65,8 @@ export function isRepaired(report: StatusReport, givenUpHosts: readonly HostName
 }
 
 /** False if the cluster is unwell and no command helps, which may pass: members elect a leader, or start their tasks. */
-export function isSettled({ verdict, unreachable, next }: StatusReport): boolean {
+export function isSettled(report: StatusReport): boolean {
+  const { verdict, unreachable, next, services } = report
+  if (services.some(({ client }) => client === 'fails')) return listRepairStages(report).length > 0
   return verdict === 'ok' || next.length > 0 || Object.keys(unreachable).length > 0
 }

@@ -28,6 +28,11 @@ import { askTwice, repeatFailedQueries } from '../observe/askTwice.ts'
 import { warnOfUnansweredQueries } from '../../diagnosis/unanswered.ts'
 import { adviseOnUnrestoredVolumes } from './unrestoredVolumes.ts'
 import { observeFormerMachines } from '../observe/formerMachines.ts'
+import {
+  listStacksFailingClients,
+  listDueCommands,
+  findCrashingDatabase,
+} from '../../procedures/status/stacks.ts'
 
 /** One observation of a cluster, with its diagnosis and the open connection on which further plans can be made. */
 export interface StatusContext extends Pick<Observation, 'facts' | 'unreachable'> {
@@ -121,6 +126,9 @@ export async function observeCluster(
       edit: playbook.baseline?.edit,
       isEditEntangled: hasClash || playbook.baseline?.isEntangled,
       unrestoredAdvice: await adviseOnUnrestoredVolumes(playbook, facts, connection, io),
+      stacksFailingClients: listStacksFailingClients(topology, facts),
+      dueCommands: listDueCommands(topology, facts),
+      crashingDatabase: findCrashingDatabase(topology, facts),
       loginHelp: [...unreachable.values()].find(isLoginRefused)?.help,
     },
   )
@@ -191,7 +199,7 @@ export function listDrift({ plan, facts }: Pick<Observation, 'plan' | 'facts'>):
 }
 
 function runsOnEveryApply({ kind, opaque: cannotCheckIfNeeded }: Step): boolean {
-  return cannotCheckIfNeeded === true || kind === 'service.wait' || kind === 'service.answer'
+  return cannotCheckIfNeeded === true || ['service.wait', 'service.answer', 'stack.answer'].includes(kind)
 }
 
 function runsOnlyBecauseEarlierStepsDo({ kind }: Step, forecast: StepForecast): boolean {

@@ -60,6 +60,11 @@ export const swarmWithStack: typeof plainSwarm = {
     'stacks.*.secrets.*': ['stacks.shop.secrets.api_token', 'env:D', 'stack.deploy'],
     'stacks.*.logins.*.username': ['stacks.shop.logins.hub.username', 'other', 'stack.deploy'],
     'stacks.*.logins.*.password': ['stacks.shop.logins.hub.password', 'env:D', 'stack.deploy'],
+    'stacks.*.client': [
+      'stacks.shop.client',
+      'http://127.0.0.1:8000/',
+      { silent: 'how the stack is checked' },
+    ],
     'stacks.*.beforeRelease.*': [
       'stacks.shop.beforeRelease.web',
       'migrate',

@@ -18,6 +18,8 @@ import { planStackRollback } from './returning.ts'
 import { buildRolloutSteps, identifySpecs, type Rollout, wouldMoveAwayFromItsVolume } from './rollout.ts'
 import { listSelectedStacks, pickStackManager, type StackObservation, observeStack } from './observation.ts'
 import { buildWaitStep } from '../../../products/stacks/wait.ts'
+import { buildServedCheck, SERVED_WITHIN_SECONDS } from '../../../products/stacks/request.ts'
+import { NO_UNDO } from '../../../os/steps.ts'
 
 /** Plans the stacks in the playbook's order, since one may use the network of another. Those that leave free their ports first. */
 export const convergeStacks: StepPlanner = ({ topology, facts, after }) =>
@@ -146,3 +148,21 @@ function buildRemoveStacksStep(topology: Topology, facts: Facts): readonly Step[
     },
   ]
 }
+
+export const awaitStackClients: StepPlanner = ({ topology, facts, after }) =>
+  listSelectedStacks(topology).flatMap(({ spec }): Step | [] => {
+    const served = buildServedCheck(spec, pickStackManager(topology, facts))
+    if (!served) return []
+    return {
+      ...defaults,
+      id: `stack.answer@${served.host}:${spec.name}`,
+      kind: 'stack.answer',
+      title: `Wait until stack ${spec.name} serves its client`,
+      host: served.host,
+      needs: after,
+      run: [{ await: [served], withinSeconds: Math.min(spec.timeoutSeconds, SERVED_WITHIN_SECONDS) }],
+      goal: [served],
+      undo: NO_UNDO,
+      takes: { p50Seconds: 1, p90Seconds: 10 },
+    }
+  })

@@ -2,7 +2,7 @@
 import { getClusterSpec } from '../../../compile/clusterSpec.ts'
 import { diagnoseForecastNode } from '../../../diagnosis/forecastNode.ts'
 import { factQuery, type Facts, isBeforeFirstQuery, lookUpAnswer } from '../../../plan/fact.ts'
-import type { FactRef, HostName, Op, Step } from '../../../plan/step.ts'
+import type { FactRef, HostName, Op, Step, Check } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import {
   recordAlreadyBrokenServicesOp,
@@ -21,6 +21,8 @@ import { findValidStack } from '../../../products/stacks/declared.ts'
 import { mayFinish } from '../../../products/stacks/judge.ts'
 import { nodesQuery } from '../../../products/stacks/nodes.ts'
 import { listPlannedNodes, takesTasks } from './placement.ts'
+import { checkHolds } from '../../../plan/check.ts'
+import { buildServedCheck, SERVED_WITHIN_SECONDS } from '../../../products/stacks/request.ts'
 
 const DEFAULT_TIMEOUT_SECONDS = 900
 
@@ -30,8 +32,15 @@ function listManagers(topology: Topology): readonly HostName[] {
 }
 
 export function listWorkloadQueries(topology: Topology): readonly FactRef[] {
-  return listManagers(topology).flatMap(host => [factQuery(workloadsFact, host), nodesQuery(host)])
+  return listManagers(topology).flatMap(host => [
+    factQuery(workloadsFact, host),
+    nodesQuery(host),
+    ...listServedChecks(topology, host),
+  ])
 }
+
+const listServedChecks = ({ stacks = [] }: Topology, manager: HostName) =>
+  stacks.flatMap(spec => buildServedCheck(spec, manager) ?? [])
 
 function listDeployedWorkloads(topology: Topology, facts: Facts) {
   const answers = listManagers(topology).map(host => lookUpAnswer(factQuery(workloadsFact, host), facts))
@@ -61,6 +70,8 @@ export interface ServiceEvacuation {
   readonly manager: HostName
   readonly args: OutageArgs
   readonly withinSeconds: number
+  /** The checks of the clients that are served before the outage. */
+  readonly served: readonly Check[]
   readonly moving: readonly Workload[]
   readonly stopping: readonly Workload[]
   readonly broken: readonly (Workload & { readonly problem: string })[]
@@ -111,6 +122,7 @@ export function planServiceEvacuation(
     manager,
     args: { node: host, stacks, broken: broken.map(({ name }) => name) },
     withinSeconds: timeouts.length > 0 ? Math.max(...timeouts) : DEFAULT_TIMEOUT_SECONDS,
+    served: listServedChecks(topology, manager).filter(check => checkHolds(check, facts)),
     moving,
     stopping: affected.filter(one => !moving.includes(one)),
     broken,
@@ -145,7 +157,9 @@ export function listInterruptedServices(
   return [...stops, ...downWhileMoving.map(({ name }) => `${name} while it moves`)]
 }
 
-export function buildEvacuationOps({ manager, args, withinSeconds }: ServiceEvacuation) {
+export function buildEvacuationOps({ manager, args, withinSeconds, served }: ServiceEvacuation) {
+  const awaitClients: Op[] =
+    served.length > 0 ? [{ await: served, withinSeconds: SERVED_WITHIN_SECONDS }] : []
   const query = factQuery(outageFact, manager, args)
   const waitUntilNone = (list: 'short' | 'starting' | 'leaving'): Op => ({
     await: [{ ...query, is: { [list]: [] } }],
@@ -163,7 +177,13 @@ export function buildEvacuationOps({ manager, args, withinSeconds }: ServiceEvac
       waitUntilNone('leaving'),
       ...change('unstick'),
     ],
-    bringBack: [waitUntilNone('starting'), ...change('revive'), waitUntilNone('short'), ...change('free')],
+    bringBack: [
+      waitUntilNone('starting'),
+      ...change('revive'),
+      waitUntilNone('short'),
+      ...awaitClients,
+      ...change('free'),
+    ],
   }
 }
 
