@@ -22,7 +22,7 @@ const GROUPS = {
   Review: 'show config graph approve ci rehearse inspect',
   Runs: 'resume rollback abort abandon history lock',
   Disasters: 'repair recover backup restore drill',
-  Maintain: 'logs exec inventory collect migrate bundle update reset',
+  Maintain: 'logs exec inventory collect prune-images migrate bundle update reset',
 }
 
 const FIRST_STEPS: readonly Row[] = [

@@ -11,6 +11,8 @@ export interface ClientEndpoint {
   readonly testClients?: readonly ('pull' | 'push')[]
   /** The URL that such a drill requests. */
   readonly url?: string | undefined
+  /** The `item` of the status rows about its members' certificates, and the section whose `certificates` has their files. */
+  readonly certificate?: { readonly item: string; readonly section?: 'ucp' | 'dtr' | 'registry' }
   readonly judge: (facts: Facts) => Service
 }
 
@@ -73,4 +75,14 @@ export interface ServiceReport extends Service {
 
 export interface DataReport extends Pick<DataItem, 'name' | 'inBackup'> {
   readonly state: ReturnType<DataItem['judge']>
+}
+
+/** The room on the disk of a folder. */
+export interface Disk {
+  readonly of: 'engine' | 'volume' | 'storage' | 'backups'
+  /** Absent for a folder on the controller. */
+  readonly host?: HostName
+  readonly path: string
+  readonly freeMb: number
+  readonly isLow: boolean
 }

@@ -23,3 +23,38 @@ export const examineFailingStack: Remedy = {
   say: ({ stacksFailingClients: [stack] = [] }) =>
     `read \`runbook logs ${stack}_SERVICE FILE\`. If a release or a secret is the cause, correct it and apply, or go back with \`runbook rollback FILE --stack ${stack}\``,
 }
+
+export const installRenewedCertificate: Remedy = {
+  when: d => d.isRenewalAtHand === true && d.data.is === 'intact',
+  repair: () => ({ verb: 'converge' }),
+  say: () => "install the playbook's renewed certificate",
+}
+
+export function renewCertificate(state: 'ended' | 'ending'): Remedy {
+  const find = ({ endingCertificates = [], isRenewalAtHand }: Diagnosis) =>
+    endingCertificates
+      .filter(({ section }) => section !== 'registry' || !isRenewalAtHand)
+      .find(({ hasEnded }) => hasEnded === (state === 'ended'))
+  return {
+    when: d => find(d) !== undefined,
+    say(d) {
+      const { item, section } = find(d) ?? {}
+      if (!section) return `renew the ${item}, in the service or proxy that serves it`
+      return `get a new ${item} from your certificate authority, name its files in '${section}.certificates', and run \`runbook apply FILE\``
+    },
+  }
+}
+
+export const WAYS_TO_ROOM = {
+  engine:
+    "`docker system df` there says what fills the disk, and `runbook prune-images FILE` removes the stacks' old images",
+  volume: 'enlarge the disk, or delete data',
+  storage: "enlarge the storage, or delete images and collect the registry's garbage",
+  backups: "enlarge the backups' disk, or lower 'backup.keep'",
+}
+
+export const makeRoom: Remedy = {
+  when: d => Boolean(d.lowDisks?.length) && d.fullDisks.length === 0 && !d.isStorageFull,
+  say: ({ lowDisks: [disk] = [] }) =>
+    `make room on ${disk?.host ?? 'this machine'}: ${WAYS_TO_ROOM[disk?.of ?? 'volume']}`,
+}

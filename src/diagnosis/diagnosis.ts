@@ -7,6 +7,7 @@ import type { RegistryState } from './registry.ts'
 import type { Members } from './replacedMembers.ts'
 import type { FormerMachine } from './machines.ts'
 import type { ReplacedMachine } from './successors.ts'
+import type { Disk, ClientEndpoint } from '../compile/endpoint.ts'
 
 /** Whether the users' data is on the hosts. Only the backup store tells lost data from data that never was. */
 export type DataState =
@@ -61,6 +62,14 @@ export interface Diagnosis {
   /** Advice for a silent host that runs, and refuses only runbook's login. */
   readonly loginHelp: string | undefined
   readonly fullDisks: readonly HostName[]
+  /** The disks that are short of room, the fullest first. */
+  readonly lowDisks?: readonly Disk[]
+  /** The served certificates with less than 30 days left. */
+  readonly endingCertificates?: readonly (NonNullable<ClientEndpoint['certificate']> & {
+    readonly hasEnded: boolean
+  })[]
+  /** True if a repair can give the registry's members a renewed certificate from the playbook. */
+  readonly isRenewalAtHand?: boolean
   readonly section: 'ucp' | 'swarm'
   /** True if stopped engines or replicas keep the cluster from working. */
   readonly isAsleep: boolean

@@ -16,7 +16,15 @@ import {
   takeInSuccessors,
 } from './machineRemedies.ts'
 import { listRemediesForLostStorage } from './storageRemedies.ts'
-import { offerBackupOfDatabase, migrateRestoredData, examineFailingStack } from './clientRemedies.ts'
+import {
+  offerBackupOfDatabase,
+  migrateRestoredData,
+  examineFailingStack,
+  renewCertificate,
+  installRenewedCertificate,
+  makeRoom,
+  WAYS_TO_ROOM,
+} from './clientRemedies.ts'
 
 export type { Remedy, Repair }
 
@@ -163,6 +171,7 @@ const remedies: readonly Remedy[] = [
     isLast: 'always',
   },
   stopReturned,
+  renewCertificate('ended'),
   awaitHosts,
   {
     when: d => listHostsDroppedOnlyByDtr(d).length > 0,
@@ -182,7 +191,7 @@ const remedies: readonly Remedy[] = [
   { ...bringDataBack, when: d => getLostPart(d) === 'cluster' || getLostPart(d) === 'openRegistry' },
   {
     when: d => d.fullDisks.length > 0,
-    say: d => `make room on ${d.fullDisks.join(', ')}: \`docker system df\` there says what fills the disk`,
+    say: d => `make room on ${d.fullDisks.join(', ')}: ${WAYS_TO_ROOM.engine}`,
   },
   takeInSuccessors,
   { ...startCluster, when: d => keepWorkingMembers.when(d), repair: recover('power-cut') },
@@ -291,6 +300,7 @@ const remedies: readonly Remedy[] = [
 
   offerBackupOfDatabase,
   migrateRestoredData,
+  installRenewedCertificate,
   {
     when: d => isRepairable(d) && (!lacksProduct(d) || d.edit !== undefined || d.mayStepsBeEdited === true),
     repair: converge,
@@ -384,6 +394,8 @@ const remedies: readonly Remedy[] = [
     repair: () => ({ verb: 'explain', code: ANONYMOUS_DATA }),
     say: () => 'move the data from the anonymous volume into a named one, before its service restarts',
   },
+  makeRoom,
+  renewCertificate('ending'),
   { when: d => d.unrestoredAdvice !== undefined, say: d => d.unrestoredAdvice ?? '' },
   {
     when: d => d.backup === 'required' || (d.backup === 'due' && isAllHealthy(d)),

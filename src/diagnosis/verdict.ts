@@ -1,12 +1,28 @@
 /** The verdict for clients: are they served, and is their data there? */
-import type { DataReport, DataItem, ClientEndpoint, ServiceReport, Verdict } from '../compile/endpoint.ts'
+import type {
+  DataReport,
+  DataItem,
+  ClientEndpoint,
+  ServiceReport,
+  Verdict,
+  Service,
+} from '../compile/endpoint.ts'
 import type { Facts } from '../plan/fact.ts'
-import type { DataState } from './diagnosis.ts'
+import type { DataState, Diagnosis } from './diagnosis.ts'
 
 /** Judges an endpoint. One that is down always says what clients cannot do. */
-export function judgeEndpoint(endpoint: ClientEndpoint, facts: Facts): ServiceReport {
+export function judgeEndpoint(
+  endpoint: ClientEndpoint,
+  facts: Facts,
+  ending: Diagnosis['endingCertificates'] = [],
+): ServiceReport {
   const { name, use: whatClientsDo, judge: assessHealth } = endpoint
-  const health = assessHealth(facts)
+  const observed = assessHealth(facts)
+  const hasExpired = ending.some(({ item, hasEnded }) => hasEnded && item === endpoint.certificate?.item)
+  const health: Service =
+    hasExpired && observed.state !== 'down'
+      ? { ...observed, state: 'down', detail: 'certificate has expired' }
+      : observed
   const whatClientsCannotDo = health.state === 'down' ? (health.refused ?? whatClientsDo) : undefined
   const report = { name, hasClients: whatClientsDo !== undefined, ...health }
   return whatClientsCannotDo === undefined ? report : { ...report, refused: whatClientsCannotDo }

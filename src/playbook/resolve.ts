@@ -94,6 +94,7 @@ export function resolvePlaybook(
     ...(playbook.backup !== undefined && { backup: buildBackupSpec(playbook.backup, pin, read) }),
     ...(absent !== undefined && { absent: { replicas: absent.replicas ?? [], nodes: absent.nodes ?? [] } }),
     ...(playbook.copy !== undefined && { copy: playbook.copy }),
+    ...(playbook.minFreeDiskMb !== undefined && { minFreeDiskMb: playbook.minFreeDiskMb }),
     ...(playbook.accept !== undefined && { accepts: playbook.accept }),
     ...(playbook.support !== undefined && { support: resolveSupport(playbook.support, report) }),
     ...(vars !== undefined && { vars }),

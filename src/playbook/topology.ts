@@ -27,6 +27,7 @@ export interface Topology {
   readonly stacks?: readonly StackSpec[]
   readonly services?: readonly CustomServiceSpec[]
   readonly backup?: BackupSpec
+  readonly minFreeDiskMb?: number
   readonly bundle?: BundleSpec
   readonly copy?: CopySpec
   readonly original?: Original // Set while its backup is restored here. `backup` is then the original's.

@@ -18,6 +18,8 @@ export const osSimulator: Simulator = (line, host, simulation, within) => {
   if (scriptName === 'runbook-os-firewall') return exit(0, `${os.firewallRules ?? ''}end\n`)
   if (scriptName === 'runbook-os-zones') return exit(0, 'none\n')
   const scriptArg = args[3] ?? ''
+  if (scriptName === 'runbook-folder-room') return exit(0, `${2 ** 20} ${os.freeDiskMb} 0 0 ${scriptArg}\n`)
+  if (scriptName === 'runbook-folder-largest') return exit(0)
   if (scriptName === START_SCRIPT_NAME) return within?.({ ...line, argv: ['systemctl', 'start', scriptArg] })
   if (scriptName === RESTART_SCRIPT_NAME)
     return within?.({ ...line, argv: ['systemctl', 'restart', scriptArg] })

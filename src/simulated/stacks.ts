@@ -68,6 +68,7 @@ export const stacksSimulator: Simulator = (line, host, simulation, within) => {
   if (name === 'runbook-stack-client') return exit(0, args.at(-1) === 'false' ? '1\n' : '0\n')
   const engineError = rejectUnlessEngineIsUp(simulation, host)
   if (engineError) return engineError
+  if (name === 'runbook-stack-local-images') return exit(0)
   if (name === 'runbook-stack-images')
     return exitWithLines(
       args

@@ -1,8 +1,7 @@
 import type { StatusRow } from '../compile/product.ts'
+import { EXPIRY_WARNING_DAYS } from '../os/certificate.ts'
 
 export const DAY_MS = 86_400_000
-/** Warn this many days ahead, which leaves enough time to get a new certificate signed or to buy a licence. */
-const EXPIRY_WARNING_DAYS = 30
 
 export function degradeStatusRowIfExpiringSoon(row: StatusRow, nowMs: number): StatusRow {
   if (row.endsAt === undefined) return row

@@ -1,5 +1,5 @@
 /** The report of `runbook status`. `schemas/status.schema.json` describes its members. */
-import type { DataReport, ServiceReport, Verdict } from '../compile/endpoint.ts'
+import type { DataReport, ServiceReport, Verdict, Disk } from '../compile/endpoint.ts'
 import type { ProductHealth, StatusRow } from '../compile/product.ts'
 import type { Edit, Repair } from '../compile/repair.ts'
 import { canonicalJson } from '../plan/canonical.ts'
@@ -35,6 +35,7 @@ export interface StatusReport extends MachineReport {
   readonly services: readonly ServiceReport[]
   readonly data: readonly DataReport[]
   readonly causes: readonly Cause[]
+  readonly disks?: readonly Disk[]
   readonly backup?:
     | { readonly is: 'fresh' | 'stale'; readonly set: string; readonly ageSeconds: number }
     | { readonly is: 'outdated'; readonly set: string; readonly madeWith: string }

@@ -151,6 +151,11 @@ export function renderStatusMetrics(report: StatusReport, hosts: readonly string
     gauge('expiry_timestamp_seconds', 'Unix time at which a certificate or licence ends.', [
       ...expiries.values(),
     ]),
+    gauge(
+      'disk_free_bytes',
+      'Free space on the disk of a folder.',
+      (report.disks ?? []).map(({ of, host = '', path, freeMb }) => [{ of, host, path }, freeMb * 2 ** 20]),
+    ),
     gauge('drift_steps', 'Number of steps that apply would run.', [
       [{}, report.drift.filter(({ will }) => will === 'run').length],
     ]),

@@ -26,7 +26,7 @@ export interface ScreenOptions {
 }
 
 const MAX_LINES_IF_OK = 15
-const MAX_LINES = 25
+const MAX_LINES = 20
 const MAX_CAUSE_LINES = 6
 const MIN_ROW_LINES = 4
 const MIN_HEIGHT_FOR_LINE_PER_PART = 2 * MIN_ROW_LINES - 1

@@ -6,6 +6,8 @@ import { spareDataNodes, spareHealthyMembers } from './healthyMembers.ts'
 import { listServicesAheadOfData } from '../apply/stacks/beforeRelease.ts'
 import { observeStack } from '../apply/stacks/observation.ts'
 import { stackClients } from './stacks.ts'
+import { emptyProduct } from '../../compile/idle.ts'
+import { listRegistryCertificateQueries } from '../status/certificates.ts'
 
 /** A repair releases nothing new, so it runs only the commands that a restore has made due again. */
 function withoutReleaseCommands({ topology, facts }: Context): Topology {
@@ -18,7 +20,15 @@ function withoutReleaseCommands({ topology, facts }: Context): Topology {
   return { ...topology, stacks }
 }
 
-export const productsForConverge: readonly Product[] = products
+/** Tells a repair which certificates are ending, since it installs no other. */
+const endingCertificates: Product = {
+  ...emptyProduct,
+  name: 'certificates',
+  wanted: () => true,
+  listPlanningQueries: listRegistryCertificateQueries,
+}
+
+export const productsForConverge: readonly Product[] = [endingCertificates, ...products]
   // A repair asks the clients between its stages.
   .filter(product => product !== stackClients)
   .map(product =>

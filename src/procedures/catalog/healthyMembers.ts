@@ -40,6 +40,7 @@ import { tolerateAnyDockerVersion } from '../apply/docker/anyVersion.ts'
 import { willChangeCertificate } from '../apply/dtr/weakPoint.ts'
 import { withEnginesAsWanted, withoutWaitingChanges } from '../../diagnosis/runningValues.ts'
 import { ucpWebCertificateQuery } from '../../products/ucp/facts.ts'
+import { listMembersToRenew } from '../status/certificates.ts'
 
 const listMembers = cacheByPair((topology: Topology, facts: Facts) =>
   products.flatMap(product => product.listMembers?.(topology, facts) ?? []),
@@ -110,6 +111,7 @@ function wouldHarmOtherMembers({ kind, host }: Step, { topology, facts }: Contex
     return false
   if (kind === 'ucp.joinManager' && topology.ucp)
     return listWorkersToPromote(topology, topology.ucp, facts).some(({ hostname }) => hostname === host)
+  if (kind === 'registry.member' && listMembersToRenew(topology, facts).includes(host)) return false
   const mendsUploads =
     kind === 'registry.member' && listMembersToRestartSoUploadsWork(topology, facts).includes(host)
   return mendsUploads ? false : undefined

@@ -8,13 +8,34 @@ import { cgroupsFact } from '../apply/os/cgroups.ts'
 import { listOsPreflightQueries, checkOperatingSystems } from '../apply/os/findings.ts'
 import { packagingFact } from '../apply/os/packaging.ts'
 import { reportReplacedMachines } from '../apply/os/replaced.ts'
+import { servedCertificateFact } from '../../os/certificate.ts'
+import { folderRoomFact, largestFoldersFact } from '../../products/docker/dataRoot.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { listServedCertificates, buildServedCertificateRows } from '../status/certificates.ts'
+import { listWatchedFolders } from '../status/disks.ts'
+
+const listStatusQueries = (topology: Topology) =>
+  [...listServedCertificates(topology), ...listWatchedFolders(topology)].map(({ query }) => query)
 
 /** Operating system facts that all products use: machine, files, services and packages. Plans no steps. */
 export const os: Product = {
   ...emptyProduct,
   name: 'os',
   wanted: () => true,
-  facts: [...osFacts, listenerFact, cgroupsFact, packagingFact, firewallFact, zonesFact],
+  facts: [
+    ...osFacts,
+    listenerFact,
+    cgroupsFact,
+    packagingFact,
+    firewallFact,
+    zonesFact,
+    servedCertificateFact,
+    folderRoomFact,
+    largestFoldersFact,
+  ],
+  listStatusQueries,
+  listExpectedStatusQueries: listStatusQueries,
+  status: buildServedCertificateRows,
   listPlanningQueries: listOsPreflightQueries,
   findings: (topology, facts) => [
     ...checkOperatingSystems(topology, facts),

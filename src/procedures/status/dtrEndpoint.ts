@@ -37,7 +37,9 @@ export function listDtrEndpoints(topology: Topology): readonly ClientEndpoint[] 
       ...countMembers('replica', getDtrQuorums(topology, facts), facts),
     }
   }
-  return [buildRegistryClientEndpoint(name, judge)]
+  return [
+    { ...buildRegistryClientEndpoint(name, judge), certificate: { item: 'DTR certificate', section: 'dtr' } },
+  ]
 }
 
 function judgeRegistryByTestPull(

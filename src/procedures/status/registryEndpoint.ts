@@ -15,6 +15,7 @@ import { describeRefusedPushes, NO_REQUEST_WORKS, buildRegistryClientEndpoint } 
 import { buildRegistryStatusRows } from './registry.ts'
 import { NOT_INSTALLED } from './swarmEndpoint.ts'
 import { planRegistryBackup } from '../backup/openRegistry.ts'
+import { REGISTRY_CERTIFICATE } from './certificates.ts'
 
 export function listRegistryEndpoints(topology: Topology): readonly ClientEndpoint[] {
   const { registry } = topology
@@ -40,7 +41,12 @@ export function listRegistryEndpoints(topology: Topology): readonly ClientEndpoi
     const isDown = results.length > 0 || doBalancersForwardToProduct(topology, facts, 'registry') === false
     return { ...(isDown ? NO_REQUEST_WORKS : { state: 'unknown', detail: 'could not tell' }), members }
   }
-  return [buildRegistryClientEndpoint(name, judge)]
+  return [
+    {
+      ...buildRegistryClientEndpoint(name, judge),
+      certificate: { item: REGISTRY_CERTIFICATE, section: 'registry' },
+    },
+  ]
 }
 
 export function listRegistryProblems(topology: Topology, facts: Facts): readonly Problem[] {

@@ -20,6 +20,7 @@ import { listServicesAheadOfData, formatCommandLine } from '../apply/stacks/befo
 import { findClientUrl, buildServedCheck } from '../../products/stacks/request.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
 import { listDatabases } from '../../products/volumes/declared.ts'
+import { nameStackCertificate } from './certificates.ts'
 
 /** Lists the releases that a restore has taken back, as `IMAGE of SERVICE`, until their services get that image or a later one. */
 export function listReleasesToRedeploy(topology: Topology, facts: Facts): readonly string[] {
@@ -127,6 +128,7 @@ export function listStackEndpoints(topology: Topology): readonly ClientEndpoint[
     name: `stack ${spec.name}`,
     use: `use stack ${spec.name}`,
     url: findClientUrl(spec),
+    certificate: { item: nameStackCertificate(spec) },
     judge(facts): Service {
       const { live, tasks, services } = compareLiveServicesWithWanted(topology, facts, spec)
       if (!live || !tasks) {

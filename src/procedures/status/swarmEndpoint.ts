@@ -95,7 +95,14 @@ export function listUcpEndpoints(topology: Topology): readonly ClientEndpoint[] 
     return { ...(isHealthy && isOpen ? { state: 'served', detail: 'answers' } : UNKNOWN), ...members }
   }
   const name = loadBalancer?.ucp?.name
-  return [{ name: name === undefined ? 'UCP' : `UCP ${name}`, use: 'use UCP', judge }]
+  return [
+    {
+      name: name === undefined ? 'UCP' : `UCP ${name}`,
+      use: 'use UCP',
+      judge,
+      certificate: { item: 'UCP certificate', section: 'ucp' },
+    },
+  ]
 }
 
 /** DTR's replicas try UCP's balanced name, which tells of a balancer that does not answer by SSH. */

@@ -1,27 +1,36 @@
 import { embedScript } from '../../embed/script.ts'
-import { scriptCommand } from '../../os/scriptCall.ts'
+import { scriptCommand, createScriptProbe } from '../../os/scriptCall.ts'
 import { type Fact, factQuery, type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
+import type { Exit } from '../../plan/exit.ts'
 
 export const SET_DATA_ROOT = embedScript('products/docker/dataRoot.sh')
 
 export const ROOM_SCRIPT_NAME = 'runbook-docker-room'
 
+const PRINT_ROOM = "stat -f -c '%S %a %c %d %b %n'"
+
 /**
- * Prints the block size, the free blocks, all and free inodes, and the folder: for the engine, and for containerd, which from Engine 29
+ * Prints the block size, the free blocks, all and free inodes, all blocks, and the folder: for the engine, its volumes, and for containerd, which from Engine 29
  * on also keeps the images and containers. A file system without a limit has 0 inodes.
  */
 const ROOM_SCRIPT = `${SET_DATA_ROOT}
 store=$(sed -n "s/^root *= *[\\"']\\([^\\"']*\\).*/\\1/p" /etc/containerd/config.toml 2>/dev/null)
 set -- "\${store:-/var/lib/containerd}"
 [ -d "$1" ] || shift
-stat -f -c '%S %a %c %d %n' "$root" "$@"`
+[ ! -d "$root/volumes" ] || set -- "$@" "$root/volumes"
+${PRINT_ROOM} "$root" "$@"`
 
 /** Free disk space below which a disk counts as full, because databases and logs can no longer write. */
 export const DISK_FULL_MB = 200
 const MIN_FREE_INODES = 1_000
 
-type FreeSpace = { readonly path: string; readonly freeMb: number; readonly freeInodes?: number }
+type FreeSpace = {
+  readonly path: string
+  readonly freeMb: number
+  readonly freeInodes?: number
+  readonly sizeMb?: number
+}
 
 const isFull = ({ freeMb, freeInodes = Infinity }: FreeSpace): boolean =>
   freeMb < DISK_FULL_MB || freeInodes < MIN_FREE_INODES
@@ -29,20 +38,56 @@ const isFull = ({ freeMb, freeInodes = Infinity }: FreeSpace): boolean =>
 export const dataRootFact: Fact<FreeSpace> = {
   name: 'docker.room',
   about:
-    "The engine's data folder, or containerd's if only that is full, and the room on its disk: {path, freeMb, freeInodes?}. Used only by `status`.",
+    "The engine's data folder, or that of its volumes or of containerd if it is fuller, and the room on its disk: {path, freeMb, freeInodes?, sizeMb?}. Used only by `status`.",
   scope: 'host',
   volatile: true,
   probe: () => scriptCommand(ROOM_SCRIPT, ROOM_SCRIPT_NAME, []),
-  parse({ code, stdout }) {
-    const rooms = [...stdout.matchAll(/^(\d+) (\d+) (\d+) (\d+) (.+)\n/gm)].map(
-      ([, size, blocks, inodes, freeInodes, path = '']): FreeSpace => ({
-        path,
-        freeMb: Math.floor((Number(size) * Number(blocks)) / 2 ** 20),
-        ...(inodes !== '0' && { freeInodes: Number(freeInodes) }),
-      }),
-    )
-    return code === 0 ? (rooms.find(isFull) ?? rooms[0]) : undefined
+  parse: parseFullestDisk,
+}
+
+function parseFullestDisk({ code, stdout }: Exit): FreeSpace | undefined {
+  const rooms = [...stdout.matchAll(/^(\d+) (\d+) (\d+) (\d+) (?:(\d+) )?(.+)\n/gm)].map(
+    ([, size, blocks, inodes, freeInodes, allBlocks, path = '']): FreeSpace => ({
+      path,
+      freeMb: Math.floor((Number(size) * Number(blocks)) / 2 ** 20),
+      ...(inodes !== '0' && { freeInodes: Number(freeInodes) }),
+      ...(allBlocks && { sizeMb: Math.floor((Number(size) * Number(allBlocks)) / 2 ** 20) }),
+    }),
+  )
+  return code === 0 ? (rooms.find(isFull) ?? rooms.toSorted((a, b) => a.freeMb - b.freeMb)[0]) : undefined
+}
+
+/** A file server that hangs must not hold up the other queries. */
+const FOLDER_ROOM_SCRIPT = `case $1 in /*) ;; *)
+${SET_DATA_ROOT}
+set -- "$root/$1" ;; esac
+timeout -s KILL 2 ${PRINT_ROOM} "$1"`
+
+export const folderRoomFact: Fact<{ readonly room?: FreeSpace }> = {
+  name: 'os.room',
+  about:
+    "The room on the disk of args {path}, which may be relative to the engine's data folder: {room}, or {} if the folder cannot be read.",
+  scope: 'host',
+  volatile: true,
+  probe: createScriptProbe(FOLDER_ROOM_SCRIPT, 'runbook-folder-room', ['path']),
+  parse(exit) {
+    const room = parseFullestDisk(exit)
+    return room ? { room } : {}
   },
+}
+
+const LARGEST_SCRIPT = `cd "$1" && sizes=$(timeout -s KILL 3 du -xsm -- *)
+[ $? -gt 1 ] || printf '%s\\n' "$sizes" | sort -rn | head -n 3`
+
+export const largestFoldersFact: Fact<readonly string[]> = {
+  name: 'os.largest',
+  about:
+    "The three largest entries of args {path}, such as 'volumes 900 MB'. Empty if measuring takes more than 3 seconds.",
+  scope: 'host',
+  volatile: true,
+  probe: createScriptProbe(LARGEST_SCRIPT, 'runbook-folder-largest', ['path']),
+  parse: ({ stdout }) =>
+    [...stdout.matchAll(/^([1-9]\d*)\t(.+)$/gm)].map(([, mb, name]) => `${name} ${mb} MB`),
 }
 
 export function describeFullDataRoot(host: HostName, facts: Facts): string | undefined {

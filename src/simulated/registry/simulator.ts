@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto'
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
 import { parseScriptCall, simulateComparison } from '../../os/scriptCall.ts'
@@ -37,6 +38,7 @@ const NOT_FOUND = 3
 
 export const registrySimulator: Simulator = (line, host, simulation) => {
   const { name, args = [] } = parseScriptCall(line) ?? {}
+  if (name === 'runbook-served-certificate') return simulateServedCertificate(simulation, host)
   if (!name?.startsWith('runbook-registry-')) return undefined
   const verb = name.slice('runbook-registry-'.length)
   const [firstArg = ''] = args
@@ -250,4 +252,14 @@ function simulateTestImagePush(simulation: Simulation, host: string, args: reado
   if (isStoreFull(simulation, storeName)) return exit(22, '', `${NO_SPACE}\n500\n`)
   setStoreFiles(simulation, storeName, { ...store.files, [digestOf(manifest)]: 'image' })
   return exit(0)
+}
+
+function simulateServedCertificate(simulation: Simulation, host: string): Exit {
+  const now = `${Math.floor(simulation.clockMs / 1000)}\n`
+  const pem = getFilesLoadedByRegistry(simulation, host)?.[registryPaths.certificate] ?? ''
+  try {
+    return exit(0, `${now}*  expire date: ${new X509Certificate(pem).validTo}\n`)
+  } catch {
+    return exit(1, now)
+  }
 }

@@ -17,6 +17,8 @@ import {
 import { readMissingFacts } from '../observe/knownLoss.ts'
 import { isLoginRefused, type StatusContext } from './observeCluster.ts'
 import { describeFormerMachines } from './machines.ts'
+import { listDiskProblems } from './runningOut.ts'
+import type { StatusRow } from '../../compile/product.ts'
 
 /** Lists why the cluster is not well. Products come in the order of their dependencies, so a host's first problem is its cause. */
 export async function findCauses(
@@ -28,8 +30,17 @@ export async function findCauses(
   const { topology } = playbook
   const wantedProducts = products.filter(product => product.wanted(topology))
   const productProblems = wantedProducts.flatMap(product => product.listProblems?.(topology, facts) ?? [])
-  const shownProblems = chooseProblems(context, productProblems, machines, advice)
-  const problems = groupBy(shownProblems, ({ host, text }) => host ?? text).map(([first]) => first)
+  // No other problem of a host explains its certificate or its disk.
+  const ending = machines.rows.filter(({ state, endsAt, source }) => state !== 'ok' && endsAt && !source)
+  const hasEnded = ({ endsAt = '' }: StatusRow): boolean => Date.parse(endsAt) < Date.parse(machines.at)
+  const otherRows = machines.rows.filter(row => !ending.includes(row) && row.item !== 'disk')
+  const shownProblems = chooseProblems(context, productProblems, { ...machines, rows: otherRows }, advice)
+  const problems = [
+    ...ending.filter(hasEnded).map(rowToProblem),
+    ...groupBy(shownProblems, ({ host, text }) => host ?? text).map(([first]) => first),
+    ...(await listDiskProblems(context.diagnosis, connection)),
+    ...ending.filter(row => !hasEnded(row)).map(rowToProblem),
+  ]
 
   const queries = problems.some(({ host }) => host !== undefined)
     ? wantedProducts.flatMap(product => product.listDowntimeQueries?.(topology, facts) ?? [])

@@ -12,6 +12,7 @@ import { withLossFindingsFirst } from '../observe/restorable.ts'
 import type { DataLossReport } from '../observe/observation.ts'
 import type { StatusContext } from './observeCluster.ts'
 import { reportSupportDates } from './support.ts'
+import { describeLowDisk } from './runningOut.ts'
 
 export function toReportedFinding({ code, severity, message, help, host }: Finding): ReportedFinding {
   return { code, severity, message, ...(help !== undefined && { help }), ...(host !== undefined && { host }) }
@@ -50,6 +51,12 @@ export function describeMachines(context: StatusContext): MachineReport {
         host,
         state: 'degraded',
         detail: text,
+      })),
+      ...(context.diagnosis.lowDisks ?? []).map((disk): StatusRow => ({
+        item: 'disk',
+        ...(disk.host && { host: disk.host }),
+        state: 'degraded',
+        detail: describeLowDisk(disk),
       })),
       ...support.rows,
     ],

@@ -33,6 +33,9 @@ import {
   listDueCommands,
   findCrashingDatabase,
 } from '../../procedures/status/stacks.ts'
+import type { Disk } from '../../compile/endpoint.ts'
+import { listDisks, listEndingCertificates } from './runningOut.ts'
+import { listMembersToRenew } from '../../procedures/status/certificates.ts'
 
 /** One observation of a cluster, with its diagnosis and the open connection on which further plans can be made. */
 export interface StatusContext extends Pick<Observation, 'facts' | 'unreachable'> {
@@ -45,6 +48,7 @@ export interface StatusContext extends Pick<Observation, 'facts' | 'unreachable'
   readonly losses: readonly DataLossReport[]
   /** The warnings about the queries that the hosts have left unanswered. */
   readonly unchecked: readonly Finding[]
+  readonly disks: readonly Disk[]
   readonly diagnosis: Diagnosis
   readonly connection: Connection
   readonly io: Io
@@ -115,6 +119,7 @@ export async function observeCluster(
   // Only the baseline's own plan asks the members that an edit has dropped about their secret.
   const hasClash =
     observation !== asWritten && listEditsThatBlockNewRegistryHosts(topology, observation.facts).length > 0
+  const disks = listDisks(playbook, facts, io)
   const diagnosis = diagnose(
     { topology, facts, lost: lostHosts },
     {
@@ -129,6 +134,9 @@ export async function observeCluster(
       stacksFailingClients: listStacksFailingClients(topology, facts),
       dueCommands: listDueCommands(topology, facts),
       crashingDatabase: findCrashingDatabase(topology, facts),
+      lowDisks: disks.filter(({ isLow }) => isLow).sort((a, b) => a.freeMb - b.freeMb),
+      endingCertificates: listEndingCertificates(topology, facts, connection.runtime.clock.now()),
+      isRenewalAtHand: listMembersToRenew(topology, facts).length > 0,
       loginHelp: [...unreachable.values()].find(isLoginRefused)?.help,
     },
   )
@@ -137,7 +145,19 @@ export async function observeCluster(
   const unchecked = warnOfUnansweredQueries(
     observed.unanswered.filter(({ fact }) => !fact.startsWith('step.')),
   )
-  return { playbook, drift, unchecked, observation, facts, unreachable, losses, diagnosis, connection, io }
+  return {
+    playbook,
+    drift,
+    unchecked,
+    observation,
+    facts,
+    unreachable,
+    losses,
+    disks,
+    diagnosis,
+    connection,
+    io,
+  }
 }
 
 /** True if the cluster is lost, and its way back is a backup set, or an obstacle to explain. */

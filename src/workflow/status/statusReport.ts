@@ -56,7 +56,9 @@ export async function reportStatus(
   const { topology } = playbook
   const machines = describeMachines(context)
   const machineState = getMachineState(machines)
-  const services = listEndpoints(topology).map(endpoint => judgeEndpoint(endpoint, facts))
+  const services = listEndpoints(topology).map(endpoint =>
+    judgeEndpoint(endpoint, facts, diagnosis.endingCertificates),
+  )
   const backedUpNames = listDataOfNewestBackup(topology, facts)
   const losses = context.losses.map(loss => loss.data)
   const data = listDataItems(topology).map(dataItem => {
@@ -95,6 +97,7 @@ export async function reportStatus(
     ...reportDriftNotCausedByPlaybookEdit(context),
     ...(lostReleases.length > 0 && { lostReleases }),
     ...describeFreeze(context),
+    ...(context.disks.length > 0 && { disks: context.disks }),
     ...(overdue.length > 0 && { overdue }),
     advice,
     next: advice.flatMap(({ next }) => next),

@@ -355,6 +355,7 @@ export const clusters: {
     keys: {
       'backup.swarmHost': ['backup.swarmHost', 'm2', backups],
       'backup.stopEngine': ['backup.stopEngine', false, backups],
+      minFreeDiskMb: ['minFreeDiskMb', 5000, { silent: 'when status warns' }],
       'backup.replica': ['backup.replica', 'd2', backups],
     },
   },

@@ -1,0 +1,72 @@
+/** What runs out while nobody changes anything: certificates and disks. */
+import { statfsSync } from 'node:fs'
+import { resolve } from 'node:path'
+import type { Io } from '../../adapters/terminal/io.ts'
+import type { Disk, Problem } from '../../compile/endpoint.ts'
+import { EXPIRY_WARNING_DAYS } from '../../os/certificate.ts'
+import { type Facts, factQuery, lookUpAnswer } from '../../plan/fact.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { listEndpoints } from '../../procedures/catalog/endpoints.ts'
+import { buildServedCertificateRows } from '../../procedures/status/certificates.ts'
+import { listDisksOfHosts, isShortOfRoom } from '../../procedures/status/disks.ts'
+import { dtrStatus } from '../../procedures/status/dtr.ts'
+import { buildUcpStatusRows } from '../../procedures/status/ucp.ts'
+import { largestFoldersFact } from '../../products/docker/dataRoot.ts'
+import { daysUntil } from '../../views/expiry.ts'
+import { readMissingFacts } from '../observe/knownLoss.ts'
+import type { ValidPlaybook } from '../observe/load.ts'
+import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
+import type { Connection } from '../observe/hostSessions.ts'
+
+export function listEndingCertificates(topology: Topology, facts: Facts, nowMs: number) {
+  const rows = [buildUcpStatusRows, dtrStatus, buildServedCertificateRows].flatMap(build =>
+    build(topology, facts),
+  )
+  const certificates = listEndpoints(topology).flatMap(({ certificate }) => certificate ?? [])
+  return certificates.flatMap(certificate => {
+    const ends = rows.filter(({ item }) => item === certificate.item).flatMap(({ endsAt }) => endsAt ?? [])
+    const days = Math.min(...ends.map(endsAt => daysUntil(endsAt, nowMs)))
+    return days < EXPIRY_WARNING_DAYS ? { ...certificate, hasEnded: days < 0 } : []
+  })
+}
+
+export function listDisks(playbook: ValidPlaybook, facts: Facts, io: Io): readonly Disk[] {
+  const isSimulated = Boolean(io.redirect ?? io.simulation)
+  return [...listDisksOfHosts(playbook.topology, facts), ...(isSimulated ? [] : measureLocalStore(playbook))]
+}
+
+function measureLocalStore({ topology, folder }: ValidPlaybook): readonly Disk[] {
+  const { store } = topology.backup ?? {}
+  if (!store || !('directory' in store)) return []
+  const path = resolve(folder, store.directory)
+  try {
+    const { bsize, bavail, blocks } = statfsSync(path)
+    const freeMb = Math.floor((bsize * bavail) / 2 ** 20)
+    return [
+      { of: 'backups', path, freeMb, isLow: isShortOfRoom(topology, freeMb, (bsize * blocks) / 2 ** 20) },
+    ]
+  } catch {
+    // Backups may be made on another machine.
+    return []
+  }
+}
+
+export const describeLowDisk = ({ path, freeMb }: Disk): string =>
+  `the disk of ${path} has only ${freeMb} MB free`
+
+/** Describes the disks that are short of room, and names what is largest on the fullest. */
+export async function listDiskProblems(
+  { lowDisks = [], fullDisks }: Diagnosis,
+  connection: Connection,
+): Promise<readonly Problem[]> {
+  // An engine's full disk is among the products' problems.
+  const disks = lowDisks.filter(({ of, host = '' }) => of !== 'engine' || !fullDisks.includes(host))
+  const problems = disks.map(disk => ({ ...(disk.host && { host: disk.host }), text: describeLowDisk(disk) }))
+  const { host, path = '' } = lowDisks[0] ?? {}
+  if (host === undefined) return problems
+  const query = factQuery(largestFoldersFact, host, { path })
+  const largest = lookUpAnswer(query, await readMissingFacts([query], new Map(), [], connection)) ?? []
+  return largest.length === 0
+    ? problems
+    : [...problems, { host, text: `largest in ${path}: ${largest.join(', ')}` }]
+}
