@@ -356,7 +356,7 @@ export const commandTable: readonly CommandEntry[] = [
     positionals: {
       where: { describe: 'Roles and hosts, separated by commas, or all. Or one service, such as shop_db' },
     },
-    flags: ['playbook', 'write', 'stdin', 'yes', 'timeout', 'lock-timeout', 'json', 'set'],
+    flags: ['playbook', 'write', 'stdin', 'one-off', 'yes', 'timeout', 'lock-timeout', 'json', 'set'],
     requiredArguments: 'a role or a host, and a command behind --',
     load: async () => (await import('./commands/exec.ts')).exec,
   }),

@@ -166,6 +166,7 @@ export const flags = {
   },
   playbook: { ...stringFlag('The playbook with the hosts'), alias: 'f', default: DEFAULT_PLAYBOOK },
   stdin: booleanFlag('Pass piped input on to the command, on each host: text of up to 4 MiB'),
+  'one-off': booleanFlag('Start a task of its own for the command, as when the service is down'),
   write: booleanFlag('The command changes something: lock the hosts, as apply does'),
   timeout: stringFlag('Stop the command after this time; by default 30s, with --write 10m'),
   set: stringFlag('Override a variable of the playbook (NAME=VALUE); may be repeated'),

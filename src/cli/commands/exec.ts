@@ -20,6 +20,7 @@ import { loadValidPlaybook } from '../../workflow/observe/load.ts'
 import { mapStackAndServiceNamesToSelections } from '../../workflow/observe/onlyStacks.ts'
 import { requireConfirmation } from './confirm.ts'
 import { findRunningTask, runInTask } from './execInService.ts'
+import { createOneOffService } from './oneOffTask.ts'
 
 export interface ExecArgs {
   /** Comma-separated roles and hosts, 'all', or one service. */
@@ -30,6 +31,7 @@ export interface ExecArgs {
   /** True if the command changes something, so the hosts must be locked while it runs. */
   readonly write: boolean
   readonly stdin?: boolean
+  readonly oneOff?: boolean
   readonly yes: boolean
   readonly json: boolean
   readonly timeout?: string
@@ -60,6 +62,8 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
   const { topology, folder } = await loadValidPlaybook(args.playbook, io)
   const isService = listServicesNotShadowedByHosts(topology).includes(args.where)
   if (isService) requireUsableForService(args, io)
+  else if (args.oneOff)
+    throw new CommandError('usage', `--one-off is for a service, and ${args.where} is none`)
   const candidates = isService ? topology.docker.hosts : selectMatchingHosts(args.where, topology)
   const { runtime, sessions } = await openHostSessions(topology, folder, io)
   await maskPlaybookSecretsAndListUnmasked(topology, runtime)
@@ -77,8 +81,12 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
   const place = isService ? `in ${args.where}` : `on ${candidates.join(', ')}`
   if (args.write && !args.yes) await requireConfirmation(`Run ${line}\n${place}?`, io)
   const id = `exec-${createHash('sha256').update(`${runtime.clock.now()} ${process.pid} ${line}`).digest('hex').slice(0, 16)}`
+  let oneOff: Awaited<ReturnType<typeof createOneOffService>> | undefined
   try {
-    const task = isService ? await findRunningTask(args.where, candidates, sessions) : undefined
+    const service = args.oneOff ? `runbook-${id}` : args.where
+    if (args.oneOff) oneOff = await createOneOffService(args.where, service, topology, sessions)
+    await oneOff?.awaitTask(io)
+    const task = isService ? await findRunningTask(service, candidates, sessions) : undefined
     const hosts = task ? [task.host] : candidates
     if (task) io.err(`in ${task.name} on ${task.host}${task.isHealthy ? '' : ', which is not healthy'}\n`)
     const runOnHost = async (host: HostName, session: Session): Promise<Exit | undefined> => {
@@ -98,6 +106,7 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
     await writeAuditLogs(results, sessions, { did, name: topology.name, run: id, command: audited }, io)
     return getWorstExitCode(results)
   } finally {
+    await oneOff?.remove(io)
     await sessions.closeAll()
   }
 }

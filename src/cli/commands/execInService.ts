@@ -47,7 +47,11 @@ export async function findRunningTask(
       `no host that answers runs a task of ${service}`,
       problems.join('; '),
     )
-  throw new CommandError('failed', `no task of ${service} is running`, '`runbook status FILE` says why')
+  throw new CommandError(
+    'failed',
+    `no task of ${service} is running`,
+    '`runbook status FILE` says why; --one-off starts a task for the command',
+  )
 }
 
 async function listTasksOnHost(service: string, host: HostName, sessions: Sessions) {
@@ -154,7 +158,7 @@ function skipHttpHeader(target: Writable): Writable {
 }
 
 /** Sends a request to the Engine API: a POST if it has a body. */
-async function callEngine(session: Session, path: string, body?: Json): Promise<Json | undefined> {
+export async function callEngine(session: Session, path: string, body?: Json): Promise<Json | undefined> {
   const post = body === undefined ? [] : ['--header', 'Content-Type: application/json', '--data-binary', '@-']
   const argv = [...SOCKET_CURL.split(' '), '--silent', ...post, `http://localhost/${path}`]
   const line = { argv, env: {}, ...(body !== undefined && { stdin: JSON.stringify(body) }) }
