@@ -52,7 +52,7 @@ export const dockerStepKinds: readonly KindDoc[] = [
     title: 'Rebuild the swarm from one manager',
     when: '`runbook recover ucp-quorum-loss`, `swarm-quorum-loss` or `dc-loss`, on the manager that is kept, while no manager sees a leader.',
     does: 'Re-creates the swarm on one manager with `docker swarm init --force-new-cluster`, if the swarm has no leader. Unless all other managers are unreachable, it first waits 15 seconds for an election. Then creates a temporary network to force a Raft snapshot, so that a restart does not bring the old managers back. If Docker then makes no overlay networks, the engine is restarted under UCP; on a plain swarm, the step asks you to.',
-    care: 'Irreversible: the other managers are removed, and each must be wiped before it can rejoin. Services, tasks and workers keep running, except the containers on this manager if its engine is restarted.',
+    care: 'Irreversible: the other managers are removed, and each must be wiped before it can rejoin. The swarm may replace the tasks on this manager. Those on workers keep running.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/admin/disaster-recovery.md',
       'https://github.com/dockerpac/dr',

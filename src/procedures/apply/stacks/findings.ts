@@ -22,6 +22,7 @@ import { checkRollbacks, listServicesAfterPlan } from './returning.ts'
 import { fingerprintSpecs } from './rollout.ts'
 import { pickStackManager, type StackObservation, observeStacks } from './observation.ts'
 import { listTemporaryConstraints } from '../../../products/stacks/pin.ts'
+import { COMMAND_SERVICE } from '../../../products/stacks/scripts.ts'
 
 /** Names the playbook's steps that stand before or after the deployment, which `--only` with a stack does not run. */
 export function warnOfUnselectedSteps({ only, steps = [] }: Topology): readonly Finding[] {
@@ -82,9 +83,11 @@ export function listStackFindings(topology: Topology, facts: Facts): readonly Fi
     ...stacks.flatMap(({ spec, live, images, services }) => {
       const path = ['stacks', spec.name]
       return [
-        ...((!spec.selected && live?.extra) || []).flatMap(name =>
-          reportLeftover(path, `service ${name} of stack ${spec.name} is in no Compose file, and stays`),
-        ),
+        ...((!spec.selected && live?.extra) || [])
+          .filter(name => name !== COMMAND_SERVICE)
+          .flatMap(name =>
+            reportLeftover(path, `service ${name} of stack ${spec.name} is in no Compose file, and stays`),
+          ),
         ...Object.entries(images?.problems ?? {}).map(([image, why]) => {
           const help = "check the name, the registry, and the stack's 'logins'"
           return createFinding('RB1312', path, `${image} cannot be looked up: ${why}`, help)

@@ -40,7 +40,7 @@ export function buildForceNewClusterStep(
 ): Step {
   const ucpDatabases = topology.ucp ? ['ucp-kv', 'ucp-auth-store'] : []
   const address = topology.hosts[host]?.address ?? host
-  // Only the recovery of UCP announces a restart of this engine. A plain swarm's containers keep running.
+  // Only the recovery of UCP announces a restart of this engine.
   const mayRestart = topology.ucp !== undefined
   return {
     ...stepDefaults,
@@ -60,6 +60,7 @@ export function buildForceNewClusterStep(
     run: [{ exec: buildForceNewClusterCommand(address, mayRestart, nodeKey), timeoutSeconds: 600 }],
     goal: [buildHasQuorumCheck(host), ...buildForcedRaftSnapshotFinishedChecks(host)],
     withinSeconds: 120,
+    ...(topology.stacks && { interrupts: [`the stacks' tasks on ${host}, which the swarm may replace`] }),
     risk: 'irreversible',
     takes: { p50Seconds: 30, p90Seconds: 180 },
   }
