@@ -120,6 +120,7 @@ export const suites: readonly Suite[] = [
       `test/lab/databaseServers/run.sh ${runLabFiles('databaseServers')}`,
       long,
     ],
+    ['served', 'rotation', 12, runLabFiles('served runningOut'), long],
     ['restic', 'rotation', 30, runLabFiles('restic'), long],
     ['spare-hosts', 'rotation', 30, runLabFiles('spareHosts'), long],
     ['other-site-registry', 'rotation', 10, runLabFiles('otherSiteRegistry'), long],

@@ -45,7 +45,7 @@ export function renewCertificate(state: 'ended' | 'ending'): Remedy {
   }
 }
 
-export const WAYS_TO_ROOM = {
+const WAYS_TO_ROOM = {
   engine:
     "`docker system df` there says what fills the disk, and `runbook prune-images FILE` removes the stacks' old images",
   volume: 'enlarge the disk, or delete data',
@@ -57,4 +57,16 @@ export const makeRoom: Remedy = {
   when: d => Boolean(d.lowDisks?.length) && d.fullDisks.length === 0 && !d.isStorageFull,
   say: ({ lowDisks: [disk] = [] }) =>
     `make room on ${disk?.host ?? 'this machine'}: ${WAYS_TO_ROOM[disk?.of ?? 'volume']}`,
+}
+
+export const clearFullDisks: Remedy = {
+  when: d => d.fullDisks.length > 0,
+  say: d => `make room on ${d.fullDisks.join(', ')}: ${WAYS_TO_ROOM.engine}`,
+}
+
+export const letClientIn: Remedy = {
+  when: d => d.isClientLockedOut,
+  say: () =>
+    "if a setting locks the client out, take it back in the playbook and apply. Otherwise check 'client'",
+  isHint: true,
 }

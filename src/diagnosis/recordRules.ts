@@ -120,4 +120,5 @@ export const RECORD_RULES = {
   copy: 'omit',
   accept: 'omit',
   support: 'omit',
+  minFreeDiskMb: 'omit',
 } as const satisfies RulesFor<Playbook>

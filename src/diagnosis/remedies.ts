@@ -16,15 +16,7 @@ import {
   takeInSuccessors,
 } from './machineRemedies.ts'
 import { listRemediesForLostStorage } from './storageRemedies.ts'
-import {
-  offerBackupOfDatabase,
-  migrateRestoredData,
-  examineFailingStack,
-  renewCertificate,
-  installRenewedCertificate,
-  makeRoom,
-  WAYS_TO_ROOM,
-} from './clientRemedies.ts'
+import * as forClients from './clientRemedies.ts'
 
 export type { Remedy, Repair }
 
@@ -171,7 +163,7 @@ const remedies: readonly Remedy[] = [
     isLast: 'always',
   },
   stopReturned,
-  renewCertificate('ended'),
+  forClients.renewCertificate('ended'),
   awaitHosts,
   {
     when: d => listHostsDroppedOnlyByDtr(d).length > 0,
@@ -189,10 +181,7 @@ const remedies: readonly Remedy[] = [
     isLast: 'ifShownToUser',
   },
   { ...bringDataBack, when: d => getLostPart(d) === 'cluster' || getLostPart(d) === 'openRegistry' },
-  {
-    when: d => d.fullDisks.length > 0,
-    say: d => `make room on ${d.fullDisks.join(', ')}: ${WAYS_TO_ROOM.engine}`,
-  },
+  forClients.clearFullDisks,
   takeInSuccessors,
   { ...startCluster, when: d => keepWorkingMembers.when(d), repair: recover('power-cut') },
   keepWorkingMembers,
@@ -298,9 +287,9 @@ const remedies: readonly Remedy[] = [
     say: d => `${adviseToPinServiceToVolume(d)}. The plan shows whether the edit of the stack does that`,
   },
 
-  offerBackupOfDatabase,
-  migrateRestoredData,
-  installRenewedCertificate,
+  forClients.offerBackupOfDatabase,
+  forClients.migrateRestoredData,
+  forClients.installRenewedCertificate,
   {
     when: d => isRepairable(d) && (!lacksProduct(d) || d.edit !== undefined || d.mayStepsBeEdited === true),
     repair: converge,
@@ -311,7 +300,7 @@ const remedies: readonly Remedy[] = [
     repair: apply,
     say: () => `apply the playbook. ${INSTALLS_ANEW}`,
   },
-  examineFailingStack,
+  forClients.examineFailingStack,
   {
     when: d => d.sickMember !== undefined,
     say: ({ sickMember: { name, host, unit } = { name: '', host: '', unit: '' } }) =>
@@ -394,8 +383,8 @@ const remedies: readonly Remedy[] = [
     repair: () => ({ verb: 'explain', code: ANONYMOUS_DATA }),
     say: () => 'move the data from the anonymous volume into a named one, before its service restarts',
   },
-  makeRoom,
-  renewCertificate('ending'),
+  forClients.makeRoom,
+  forClients.renewCertificate('ending'),
   { when: d => d.unrestoredAdvice !== undefined, say: d => d.unrestoredAdvice ?? '' },
   {
     when: d => d.backup === 'required' || (d.backup === 'due' && isAllHealthy(d)),
@@ -406,7 +395,7 @@ const remedies: readonly Remedy[] = [
 
   // Differences that no repair may change, such as a setting of a healthy member.
   {
-    when: d => isRepairable(d) && d.silent.length === 0 && !offerBackupOfDatabase.when(d),
+    when: d => isRepairable(d) && d.silent.length === 0 && !forClients.offerBackupOfDatabase.when(d),
     repair: apply,
     say: () => 'apply the playbook, since the hosts differ from it',
   },
@@ -426,12 +415,7 @@ const remedies: readonly Remedy[] = [
     say: () => 'remove the leftovers with `runbook apply FILE --prune`',
     isHint: true,
   },
-  {
-    when: d => d.isClientLockedOut,
-    say: () =>
-      "if a setting locks the client out, take it back in the playbook and apply. Otherwise check 'client'",
-    isHint: true,
-  },
+  forClients.letClientIn,
   { when: d => d.formerCopyAdvice !== undefined, say: d => `mind that ${d.formerCopyAdvice}`, isHint: true },
   {
     when: d => d.hasEvenGroup && d.silent.length === 0,

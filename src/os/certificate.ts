@@ -1,9 +1,7 @@
 // The certificate that a server shows to its clients.
 import type { Fact } from '../plan/fact.ts'
 import { createScriptProbe } from './scriptCall.ts'
-
-/** Warn this many days ahead, which leaves enough time to get a new certificate signed or to buy a licence. */
-export const EXPIRY_WARNING_DAYS = 30
+import { EXPIRY_WARNING_DAYS } from '../plan/limits.ts'
 
 /** Hosts have curl, and may lack openssl. */
 const SCRIPT = `date +%s

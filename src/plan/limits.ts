@@ -13,3 +13,6 @@ export const MAX_EXPRESSION_ITEMS = 5_000_000
 
 /** Time for which the work of a backup or restore may stand still. It may take any time while it moves data. */
 export const STALL_SECONDS = 12 * 3600
+
+/** Warn this many days ahead, which leaves enough time to get a new certificate signed or to buy a licence. */
+export const EXPIRY_WARNING_DAYS = 30

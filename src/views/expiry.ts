@@ -1,5 +1,5 @@
 import type { StatusRow } from '../compile/product.ts'
-import { EXPIRY_WARNING_DAYS } from '../os/certificate.ts'
+import { EXPIRY_WARNING_DAYS } from '../plan/limits.ts'
 
 export const DAY_MS = 86_400_000
 

@@ -71,3 +71,11 @@ export async function followAdvice(
   }
   throw new Error(`the advice does not come to an end:\n${typed.at(-1)?.printed ?? ''}`)
 }
+
+/** Runs a command, and returns what it has printed as one line. @throws if it ends with another code */
+export async function expectExit(site: Site, expected: number, line: string): Promise<string> {
+  const { code, out, err } = await site.run(line.split(' '))
+  console.info(`$ runbook ${line}\n${out}${err}`)
+  if (code !== expected) throw new Error(`${line} has ended with ${String(code)}, not ${expected}`)
+  return (out + err).replaceAll(/\s+/g, ' ')
+}

@@ -811,6 +811,10 @@ export interface Playbook {
   bundleStore?: Bucket
   backup?: BackupSection
   /**
+   * `status` is at risk when a disk of an engine, a volume, the registry's storage or the backups has less room. Default: 2048, or a tenth of the disk if that is less.
+   */
+  minFreeDiskMb?: number
+  /**
    * Files with values (YAML or JSON), relative to the playbook. `vars` wins over them. A later file wins over an earlier one.
    */
   varsFiles?: (string | string[])[]
@@ -1816,6 +1820,10 @@ export interface StackSection {
     [k: string]: StackVolume
   }
   /**
+   * How a client uses the stack: a URL that answers with a status below 400, or a shell command that exits with 0, within 10 seconds. A manager tries it after each change and for `status`, so it must be harmless.
+   */
+  client?: string
+  /**
    * Commands such as a migration, by service. When a release gives the service new tasks, its command runs once before any task is replaced: in the new image, with the service's variables, secrets, networks and volumes. If it fails, nothing is released.
    */
   beforeRelease?: {
@@ -2118,7 +2126,11 @@ export interface BackupSection {
   trial?: boolean
   keep?: BackupKeep
   /**
-   * The manager whose swarm state is archived; its engine is stopped meanwhile. A restore needs the same address. Default: the last one under `ucp.managers` that is not the leader.
+   * With false, a backup stops no engine, and so leaves out the swarm's raft log. After the loss of all managers, a restore then makes a new swarm from the playbook, without earlier releases and whatever was made by hand.
+   */
+  stopEngine?: boolean
+  /**
+   * The manager whose swarm state is archived; its engine is stopped meanwhile. A restore needs the same address. Default: of those that do not lead, the one with the fewest pinned services.
    */
   swarmHost?: string
   /**

@@ -22,6 +22,7 @@ export const stepDescriber: StepDescriber = {
     const { kind, risk, interrupts, inferredRisk } = step
     if (risk === 'irreversible' && interrupts && !inferredRisk && !comesFromPlaybook(step))
       return interrupts.join('; ')
+    if (kind === 'backup.swarm' && interrupts) return interrupts.join('; ')
     const doc = docsByKind.get(kind)
     return doc?.interrupts ?? (risk === 'none' ? undefined : doc?.mayInterrupt)
   },

@@ -70,7 +70,7 @@ export function checkRegistryRestore(
   facts: Facts,
   source: RestoreSource,
 ): readonly Finding[] {
-  const { images, cluster, set: backupName, registry, parts } = source.set
+  const { images, cluster, set: backupName, registry } = source.set
   const isRegistryOnly = !isOfSwarm(source.set)
   if (source.set.addresses) return []
   if (isRegistryOnly && (!topology.registry || getClusterSpec(topology))) {

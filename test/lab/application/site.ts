@@ -61,6 +61,11 @@ export async function loadPostgres(lab: Lab, hosts: readonly LabHost[], major: 1
 export async function raiseShop(options: HostOptions = {}): Promise<Site> {
   const site = await raiseExample(PRODUCTION, { unused: true, ...options })
   site.env['SHOP_DB_PASSWORD'] = 'first-Password-of-the-lab'
+  await loadShopImages(site, TAGS)
+  return site
+}
+
+export async function loadShopImages(site: Site, tags: readonly string[]): Promise<void> {
   await loadPostgres(site.lab, site.lab.hosts, 17)
   for (const host of site.lab.hosts) {
     await host.must(PACK_NGINX)
@@ -71,10 +76,9 @@ export async function raiseShop(options: HostOptions = {}): Promise<Site> {
     )
     cpSync(join(import.meta.dirname, 'shop.sh'), host.path('/srv/image/shop.sh'))
     await build(host, 'application', `FROM postgres-base:17\n${APPLICATION}`)
-    for (const tag of TAGS)
+    for (const tag of tags)
       await build(host, `registry.example.com/shop:${tag}`, `FROM application\nENV VERSION=${tag}`)
   }
-  return site
 }
 
 /** Places an order through a host's proxy, in one try. Returns `200 TAG NUMBER`, or what has gone wrong. */
@@ -96,10 +100,14 @@ export interface Order {
 }
 
 /** Places four orders a second during the work, through the entry points in turn. */
-export async function orderDuring(site: Site, work: () => Promise<unknown>): Promise<readonly Order[]> {
+export async function orderDuring(
+  site: Site,
+  work: () => Promise<unknown>,
+  entryPoints = ENTRY_POINTS,
+): Promise<readonly Order[]> {
   const orders: Promise<Order>[] = []
   const timer = setInterval(() => {
-    const [atMs, entryPoint = ''] = [Date.now(), ENTRY_POINTS[orders.length % ENTRY_POINTS.length]]
+    const [atMs, entryPoint = ''] = [Date.now(), entryPoints[orders.length % entryPoints.length]]
     orders.push(placeOrder(site, entryPoint).then(answer => ({ atMs, entryPoint, answer })))
   }, 250)
   await work().finally(() => clearInterval(timer))

@@ -140,7 +140,9 @@ export function listServicesOnNode(topology: Topology, facts: Facts, host: HostN
 export function listPinnedServices(topology: Topology, facts: Facts, host: HostName): readonly string[] {
   const evacuation = planServiceEvacuation(host, topology, facts, () => facts)
   if (evacuation === undefined || evacuation === 'unknown') return []
-  return evacuation.stopping.filter(({ hosts }) => hosts.includes(host)).map(({ name }) => name)
+  return listServicesOnNode(topology, facts, host).filter(name =>
+    evacuation.stopping.some(one => one.name === name),
+  )
 }
 
 /** Names the services whose clients notice the outage. @param isNodeEvacuatedFirst false if the plan has no place for the moves */

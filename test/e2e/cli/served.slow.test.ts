@@ -1,0 +1,116 @@
+import { readdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, it, onTestFinished } from 'vitest'
+import { getOsState } from '../../../src/os/bareHost.ts'
+import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
+import {
+  editFile,
+  editPlaybook,
+  type Operated,
+  operateInstalled,
+  operateOnce,
+  rewritePlaybook,
+  succeed,
+} from './operated.ts'
+
+const SWARM = `runbook: 1
+name: site
+hosts: { m1: 198.51.100.11, m2: 198.51.100.12, m3: 198.51.100.13 }
+docker: { version: '26.1', install: { manager: apt, packages: [docker.io] } }
+swarm: { managers: [m1, m2, m3] }
+backup: { to: { directory: backups }, stopEngine: false }
+`
+const STACK = `vars: { tag: '1' }
+stacks:
+  shop:
+    files: [shop.yml]
+    variables: { TAG: '\${{ vars.tag }}' }
+    keep: { variables: [TAG] }
+    client: 'true'
+    beforeRelease: { web: bin/migrate }
+    volumes: { orders: { database: postgresql } }
+`
+const COMPOSE = `version: '3.8'
+services:
+  web: { image: 'shop:\${TAG}' }
+  worker: { image: 'shop:\${TAG}' }
+  db: { image: 'postgres:16', volumes: ['orders:/var/lib/postgresql/data'], deploy: { placement: { constraints: [node.hostname == m3] } } }
+volumes: { orders: {} }
+`
+
+async function openShop(): Promise<Operated> {
+  const shop = await operateOnce('a shop with a client', async () => {
+    const site = await operateInstalled('site', SWARM)
+    writeFileSync(join(site.folder, 'shop.yml'), COMPOSE)
+    rewritePlaybook(site, text => text + STACK)
+    await succeed(site, 'runbook apply site.yml --yes')
+    addRows(site.simulation, 'shop_orders', ['tea'])
+    await succeed(site, 'runbook backup create site.yml --yes')
+    return site
+  })
+  onTestFinished(shop.close)
+  return shop
+}
+
+const read = async (site: Operated, line: string) => (await site.type(`runbook ${line}`)).text
+
+it('is down, and fails a release and its rollback, while the client fails', async () => {
+  const site = await openShop()
+  editPlaybook(site, "'true'", "'false'")
+  expect(await read(site, 'status site.yml')).toMatch(/^site: DOWN.*client of stack shop fails: exit code 1/)
+  expect((await site.type('runbook apply site.yml --only shop --set tag=2 --yes')).code).toBe(15)
+  expect((await site.type('runbook rollback site.yml --stack shop --yes')).code).toBe(15)
+})
+
+it('warns of a disk, and speaks only of tasks without a client', async () => {
+  const site = await openShop()
+  editPlaybook(site, "client: 'true'", '')
+  getOsState(site.simulation, 'm2').freeDiskMb = 250
+  expect(await read(site, 'status site.yml')).toMatch(
+    /AT RISK. The swarm says that the tasks run.*250 MB.*prune-images/,
+  )
+  rewritePlaybook(site, text => `${text}minFreeDiskMb: 200\n`)
+  expect(await read(site, 'status site.yml --format prometheus')).toMatch(
+    /verdict="ok"} 1.*disk_free_bytes\S*m2\S* 262144000/,
+  )
+})
+
+it('migrates restored data again, once', async () => {
+  const site = await openShop()
+  await succeed(site, 'runbook apply site.yml --only shop --set tag=2 --yes')
+  expect(await read(site, 'restore site.yml --volume orders --yes-name site')).toContain(
+    'due again: `bin/migrate`',
+  )
+  expect(await read(site, 'repair site.yml --yes')).toMatch(/shop:2 runs: bin\/migrate.*site: ok/)
+  await succeed(site, 'runbook plan site.yml --detailed-exitcode')
+})
+
+it('names a skipped migration, and changes the database before one that runs', async () => {
+  const site = await openShop()
+  expect(await read(site, 'plan site.yml --only shop_worker --set tag=2')).toContain(
+    'does NOT run `bin/migrate`',
+  )
+  editFile(site, 'shop.yml', 'postgres:16', 'postgres:16.1')
+  expect(await read(site, 'apply site.yml --set tag=2 --yes')).toContain('first updates db')
+  await succeed(site, 'runbook rollback --yes')
+  expect(await read(site, 'status site.yml')).toMatch(/db 16(?!\.)/)
+})
+
+it('stops the follower without the database, or names what stops', async () => {
+  const site = await openShop()
+  editPlaybook(site, 'stopEngine: false', 'stopEngine: true')
+  expect(await read(site, 'backup create site.yml --dry-run')).toMatch(/state on m2/)
+  editPlaybook(site, 'stopEngine: true', 'swarmHost: m3')
+  expect(await read(site, 'backup create site.yml --dry-run')).toMatch(
+    /interrupts.{0,30}shop_db.{0,30} on m3/,
+  )
+})
+
+it('restores all hosts from a set without a raft log', async () => {
+  const site = await openShop()
+  const [set = ''] = readdirSync(join(site.folder, 'backups'))
+  expect(readdirSync(join(site.folder, 'backups', set)).join()).not.toContain('swarm')
+  site.reinstall(['m1', 'm2', 'm3'])
+  await succeed(site, `runbook repair site.yml --yes --restore ${set}`)
+  expect(JSON.stringify(listRows(site.simulation, 'shop_orders'))).toContain('tea')
+})
