@@ -202,7 +202,7 @@ describe.skipIf(reason !== undefined)('a swarm with a stack that 62d1fbdd has bu
         90_000,
         async () => {
           const { code, out } = await site.run(['status', site.file])
-          expect(out).toMatch(/^stack: (ok|AT RISK\. All is served)/)
+          expect(out).toMatch(/^stack: (ok|AT RISK\. The swarm says that the tasks run)/)
           return code === 0 || undefined
         },
         3000,
@@ -242,7 +242,9 @@ describe.skipIf(reason !== undefined)('a swarm with a stack that 62d1fbdd has bu
       expect(await runOnManager('docker service ls -q')).toBe(serviceIds)
       await expectRunning(releases.second, '')
       await expectRestarts('apply stack.yml --yes', [])
-      expect(await type('status stack.yml', 18)).toContain('All is served. a backup is due')
+      expect(await type('status stack.yml', 18)).toContain(
+        'The swarm says that the tasks run. a backup is due',
+      )
     })
   })
 })

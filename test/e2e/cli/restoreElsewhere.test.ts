@@ -54,7 +54,9 @@ it.each([
     expect(text).toContain(`comes back: ${data}`)
     expect(text).toContain('RB1284')
     expect(text.includes('compared with set')).toBe(addition !== STACK)
-    expect((await site.type('runbook status site.yml')).text).toContain('All is served')
+    expect((await site.type('runbook status site.yml')).text).toContain(
+      addition === STACK ? 'The swarm says that the tasks run' : 'All is served',
+    )
   },
 )
 

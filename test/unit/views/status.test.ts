@@ -80,7 +80,7 @@ describe('the screen of status', () => {
     expect(text).toMatch(/^site: ok\n\nFrozen by ann since 2026-01-01 00:00 UTC/)
   })
 
-  it('keeps to 25 lines in an incident, with the service that is down and the advice whole', () => {
+  it('keeps to 20 lines in an incident, with the service that is down and the advice whole', () => {
     const command = `runbook recover dc-loss site.yml --without ${many(i => `h${i}`).join(',')}`
     const text = showStatus(
       {
@@ -95,7 +95,7 @@ describe('the screen of status', () => {
       },
       { mayWatch: true },
     )
-    expect(countScreenLines(text)).toBeLessThanOrEqual(25)
+    expect(countScreenLines(text)).toBeLessThanOrEqual(20)
     expect(text).toMatch(/^site: DOWN\. Nobody can order\.[^]*Run r1 .* is unfinished[^]*\n {2}last /)
     expect(text).toContain(`last.\nnext: ${command}\n`)
   })

@@ -47,6 +47,8 @@ export interface Status {
   readonly hasPower: boolean
   /** True if the playbook has changed since the cluster was last well, or UCP has another password, so that `status` tries what does not exist yet. */
   readonly isEdited: boolean
+  /** True if DTR serves a certificate that has ended, which the simulated client does not notice. */
+  readonly hasExpiredCertificate?: boolean
   /** Whether the disk of any host holds the swarm's state, and DTR's database. */
   readonly isOnDisk: { readonly swarm: boolean; readonly dtr: boolean }
   readonly refused: readonly Request[]

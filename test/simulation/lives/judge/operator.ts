@@ -19,6 +19,7 @@ import type { Screen, Terminal } from '../terminal.ts'
 import { readPlanningCommand } from './witness.ts'
 import { listStores } from '../../../../src/simulated/faults/damage.ts'
 import { getSimulatedStore } from '../../../../src/simulated/state/storage.ts'
+import { getSimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
 
 /** Ends a life in which the operator cannot go on. */
 export class DeadEnd extends Error {}
@@ -116,6 +117,8 @@ function judgeStatus({ site, witness }: Terminal, report: StatusReport, code: nu
     saysAllIsWell: code === exits.ok || isWell(report),
     ...{ report, screen: showStatus(report, { mayWatch: true }), hasPower },
     isEdited: site.playbook !== site.wellPlaybook || listDifferences(site, ['UCP_ADMIN_PASSWORD']).length > 0,
+    hasExpiredCertificate:
+      Date.parse(getSimulatedDtr(site.simulation)?.certificateEnds ?? '') < Date.parse(report.at),
     isOnDisk: {
       swarm: listDataHosts(site).swarm.length > 0,
       dtr: volumes.some(name => name.startsWith('dtr-rethink-')),

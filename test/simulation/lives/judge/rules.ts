@@ -93,7 +93,13 @@ export const atStatus: Rules<Status> = {
     const isBlind = verdict === 'cannot tell' && hasPower && refused.includes('pull')
     return isBlind && 'status says "cannot tell" while no image can be pulled'
   },
-  'false alarm': ({ report: { services, data, findings }, isEdited, refused, isOnDisk }) => {
+  'false alarm': ({
+    report: { services, data, findings },
+    isEdited,
+    refused,
+    isOnDisk,
+    hasExpiredCertificate,
+  }) => {
     const isDown = (name: RegExp): boolean =>
       services.some(one => name.test(one.name) && one.state === 'down')
     // What is left on a disk may be older than a backup.
@@ -107,8 +113,8 @@ export const atStatus: Rules<Status> = {
       return state === 'there' ? isHeld === false : state !== 'unknown' && isHeld === true && !isOutdated
     })
     if (isEdited) return false
-    if (isDown(/^(registry|swarm)/) && !refused.includes('push') && !refused.includes('pull'))
-      return 'status says "down" while the client is served'
+    const isServed = !refused.includes('push') && !refused.includes('pull') && !hasExpiredCertificate
+    if (isDown(/^(registry|swarm)/) && isServed) return 'status says "down" while the client is served'
     return first(
       misjudged.map(({ name, state }) => `${name} is ${state}, and the disks differ`),
       'status says that ',
