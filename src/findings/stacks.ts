@@ -154,6 +154,13 @@ export const stackDocs = {
     why: "The present release got the variable from a command line, as a pipeline gives a tag. Without that `--set`, the playbook's own value is deployed.",
     fix: 'Repeat the `--set`, write the value into the playbook, or list the variable under `keep.variables`.',
   },
+  RB1336: {
+    severity: 'warning',
+    acceptable: true,
+    title: '`--only` releases an image without its migration',
+    why: 'A command under `beforeRelease` runs only when its own service is released. Another service with the same new image then starts on data that is not migrated.',
+    fix: 'Add the service with the command to `--only`, or release it first.',
+  },
   RB1339: {
     severity: 'warning',
     acceptable: true,

@@ -52,7 +52,7 @@ import {
   buildSwarmIdRef,
 } from '../../products/ucp/commands.ts'
 import { ucpSpecAtVersion } from '../../products/ucp/upgradePath.ts'
-import { planEngineStop } from './stackServices.ts'
+import { planEngineStop, listServicesOnManager } from './stackServices.ts'
 import { listExpectedOutagesDuringRestart } from '../upgrade/engine.ts'
 import { listPassingHealthChecks } from '../upgrade/voters.ts'
 import { buildInventoryStep } from './inventory.ts'
@@ -62,7 +62,6 @@ import type { BackupContext } from './plan.ts'
 import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
 import { buildResticCommand, nameSnapshot } from '../../products/restic/commands.ts'
 import { buildVerifyBackupStep } from './verify.ts'
-import { listServicesOnNode } from '../apply/stacks/serviceCare.ts'
 
 export interface CreateBackupArgs {
   /** The backup set of a dead backup, whose files in the spool are removed. */
@@ -192,7 +191,9 @@ function buildBackUpSwarmStep(backup: BackupContext, host: HostName): Step {
     await: [{ ...factQuery(nodesSettledFact, host), is: true }],
     withinSeconds: 300,
   }
-  const services = listServicesOnNode(topology, facts, host).join(', ')
+  const services = listServicesOnManager(facts, host)
+    .map(({ name }) => name)
+    .join(', ')
   return buildStepForBackupPart(backup, 'swarm', host, {
     kind: 'backup.swarm',
     title: `Archive the swarm's state on ${host}, with its engine stopped`,

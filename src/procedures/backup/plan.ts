@@ -33,7 +33,7 @@ import { planVolumeBackup } from './volumes.ts'
 import { type RegistryBackup, planRegistryBackup, listReachableRegistryHosts } from './openRegistry.ts'
 import { backupSetsFact } from '../../products/backupSets/facts.ts'
 import { listUndeclaredObjects, readKeptValues } from './undeclared.ts'
-import { listPinnedServices } from '../apply/stacks/serviceCare.ts'
+import { listServicesOnManager } from './stackServices.ts'
 
 /** Inputs for planning one backup: the hosts to read from, and the manifest of the backup. */
 export interface BackupContext {
@@ -124,7 +124,7 @@ function chooseBackupSources(topology: Topology, facts: Facts, name: string): Ba
     return { ...common, openRegistry, managers, manager: openRegistry.host, set }
   }
   const manager = pickPrimaryManager(cluster, facts)
-  const swarmHost = spec.swarmHost ?? pickManagerToStop(topology, cluster, manager, facts)
+  const swarmHost = spec.swarmHost ?? pickManagerToStop(cluster, manager, facts)
   const dtrSource = pickDtrReplicaForBackup(topology, facts)
   const ucpVersion = getUcpVersion(manager, facts)
   const engine = lookUpAnswer(engineQuery(topology, swarmHost), facts)?.version
@@ -216,16 +216,12 @@ function getClusterSpecWithJoinedManagersOnly(topology: Topology, facts: Facts):
 }
 
 /** Picks the follower whose stop costs the fewest services. The Docker manual advises against backing up the leader. */
-function pickManagerToStop(
-  topology: Topology,
-  { managers }: ClusterSpec,
-  primary: HostName,
-  facts: Facts,
-): HostName {
+function pickManagerToStop({ managers }: ClusterSpec, primary: HostName, facts: Facts): HostName {
   const nodes = lookUpAnswer(swarmNodesQuery(primary), facts) ?? []
   const isFollower = (host: HostName): boolean => !nodes.some(node => node.hostname === host && node.leader)
   const followers = [...managers.filter(host => host !== primary).toReversed(), primary].filter(isFollower)
-  const countPinned = (host: HostName): number => listPinnedServices(topology, facts, host).length
+  const countPinned = (host: HostName): number =>
+    listServicesOnManager(facts, host).filter(({ isPinned }) => isPinned).length
   return followers.toSorted((a, b) => countPinned(a) - countPinned(b))[0] ?? primary
 }
 

@@ -1,7 +1,7 @@
 // The services that a swarm does not bring back after the engine on their host was stopped, and how runbook does.
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
-import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import { type Facts, lookUpAnswer, factQuery } from '../../plan/fact.ts'
 import type { FactRef, HostName, Op, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getSwarmField } from '../../products/docker/engineState.ts'
@@ -9,10 +9,23 @@ import { buildStackUpdateOp } from '../../products/stacks/changes.ts'
 import { reviveScript } from '../../products/stacks/scripts.ts'
 import { tasksQuery } from '../../products/stacks/tasks.ts'
 import { buildWaitStep } from '../../products/stacks/wait.ts'
+import { workloadsFact } from '../../products/maintenance/nodeOutage.ts'
 
 export function listEngineStopQueries(topology: Topology): readonly FactRef[] {
   const managers = getClusterSpec(topology)?.managers ?? []
-  return (topology.stacks ?? []).flatMap(({ name }) => managers.map(host => tasksQuery(name, host)))
+  const ofStacks = (topology.stacks ?? []).flatMap(({ name }) => managers.map(host => tasksQuery(name, host)))
+  return [...ofStacks, ...managers.map(host => factQuery(workloadsFact, host))]
+}
+
+/** Lists the stacks' services with a task on a manager. A volume, or a constraint on more than the role, pins one there. */
+export function listServicesOnManager(facts: Facts, host: HostName) {
+  const workloads = lookUpAnswer(factQuery(workloadsFact, host), facts) ?? []
+  return workloads
+    .filter(({ stack, hosts }) => stack !== '' && hosts.includes(host))
+    .map(({ name, hasVolume, placement }) => {
+      const constraints = placement.TaskTemplate.Placement?.Constraints ?? []
+      return { name, isPinned: hasVolume || constraints.some(one => !one.startsWith('node.role')) }
+    })
 }
 
 interface EngineStop {

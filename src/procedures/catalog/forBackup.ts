@@ -28,7 +28,6 @@ import { withResticSetup } from '../backup/restic.ts'
 import { warnOfQuorumLoss } from '../backup/rules.ts'
 import { products } from './products.ts'
 import { listKeptValueQueries, warnOfUndeclaredObjects } from '../backup/undeclared.ts'
-import { listWorkloadQueries } from '../apply/stacks/serviceCare.ts'
 
 /** The products whose quorum is checked before a backup, because the backup briefly stops one of their members. */
 const quorumProducts = ['docker', 'ucp', 'swarm', 'dtr', 'services']
@@ -55,7 +54,6 @@ export function productsForBackup(
         ...withoutSteps,
         listPlanningQueries: (topology, facts = new Map()) => [
           ...listEngineStopQueries(topology),
-          ...listWorkloadQueries(topology),
           ...listVolumeQueries(topology, facts),
           ...listAnonymousQueries(topology),
           ...listKeptValueQueries(topology, pickStackManager(topology, facts)),

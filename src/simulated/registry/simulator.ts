@@ -32,7 +32,7 @@ import {
   wasRegistryInstalledForCluster,
 } from './host.ts'
 import { simulateStorageComparison, simulateStorageCopy } from './storageChange.ts'
-import { SIMULATION_EPOCH_MS } from '../state/dtr.ts'
+import { hostUnixTime } from '../state/dtr.ts'
 
 /** Exit code with which the registry's query scripts report that the thing queried does not exist. */
 const NOT_FOUND = 3
@@ -256,7 +256,7 @@ function simulateTestImagePush(simulation: Simulation, host: string, args: reado
 }
 
 function simulateServedCertificate(simulation: Simulation, host: string): Exit {
-  const now = `${Math.floor((SIMULATION_EPOCH_MS + simulation.clockMs) / 1000)}\n`
+  const now = `${hostUnixTime(simulation, host)}\n`
   const pem = getFilesLoadedByRegistry(simulation, host)?.[registryPaths.certificate] ?? ''
   try {
     return exit(0, `${now}*  expire date: ${new X509Certificate(pem).validTo}\n`)

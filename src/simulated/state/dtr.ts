@@ -50,7 +50,7 @@ const REPORT_INTERVAL_MS = 30_000
 /** Time from the start of a simulated DTR replica's containers to its first healthy response. */
 const STARTUP_MS = 20_000
 /** Unix time at which every simulation starts (2024-01-01). */
-export const SIMULATION_EPOCH_MS = 1_704_067_200_000
+const SIMULATION_EPOCH_MS = 1_704_067_200_000
 
 export function getSimulatedDtr(simulation: Simulation): SimulatedDtr | undefined {
   return simulation.shared['dtr'] as unknown as SimulatedDtr | undefined

@@ -81,17 +81,18 @@ it('migrates restored data again, once', async () => {
   expect(await read(site, 'restore site.yml --volume orders --yes-name site')).toContain(
     'due again: `bin/migrate`',
   )
-  expect(await read(site, 'repair site.yml --yes')).toMatch(/shop:2 runs: bin\/migrate.*site: ok/)
+  expect(await read(site, 'repair site.yml --yes')).toMatch(/the command of shop_web: bin\/migrate.*site: ok/)
   await succeed(site, 'runbook plan site.yml --detailed-exitcode')
 })
 
 it('names a skipped migration, and changes the database before one that runs', async () => {
   const site = await openShop()
   expect(await read(site, 'plan site.yml --only shop_worker --set tag=2')).toContain(
-    'does NOT run `bin/migrate`',
+    'shop:2 is released without `bin/migrate`',
   )
   editFile(site, 'shop.yml', 'postgres:16', 'postgres:16.1')
-  expect(await read(site, 'apply site.yml --set tag=2 --yes')).toContain('first updates db')
+  expect(await read(site, 'plan site.yml --set tag=2')).toContain('first updates db')
+  await succeed(site, 'runbook apply site.yml --set tag=2 --yes')
   await succeed(site, 'runbook rollback --yes')
   expect(await read(site, 'status site.yml')).toMatch(/db 16(?!\.)/)
 })
@@ -99,7 +100,7 @@ it('names a skipped migration, and changes the database before one that runs', a
 it('stops the follower without the database, or names what stops', async () => {
   const site = await openShop()
   editPlaybook(site, 'stopEngine: false', 'stopEngine: true')
-  expect(await read(site, 'backup create site.yml --dry-run')).toMatch(/state on m2/)
+  expect(await read(site, 'backup create site.yml --dry-run')).toMatch(/engine stopped \S+ m2/)
   editPlaybook(site, 'stopEngine: true', 'swarmHost: m3')
   expect(await read(site, 'backup create site.yml --dry-run')).toMatch(
     /interrupts.{0,30}shop_db.{0,30} on m3/,

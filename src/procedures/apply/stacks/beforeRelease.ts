@@ -20,6 +20,7 @@ import { buildSettleOp } from '../../../products/stacks/wait.ts'
 import type { StackObservation } from './observation.ts'
 import { factQuery } from '../../../plan/fact.ts'
 import { listDatabases } from '../../../products/volumes/declared.ts'
+import { createFinding, type Finding } from '../../../findings/finding.ts'
 
 export interface BeforeRelease {
   /** The questions before anything begins: a resume starts a command that may have run only if a person says so. */
@@ -113,10 +114,10 @@ export function listServicesAheadOfData(
 }
 
 /** Names the commands that `--only` leaves out, although a selected service gets their image. */
-export function describeSkippedCommands(
+export function warnOfSkippedCommands(
   topology: Topology,
   { spec, services, releases }: StackObservation,
-): readonly string[] {
+): readonly Finding[] {
   const { selected, ...whole } = spec
   if (!selected || !spec.beforeRelease) return []
   const newImages = services.filter(getsNewTasks).map(({ image }) => image)
@@ -127,7 +128,13 @@ export function describeSkippedCommands(
       ?.filter(isInEffect)
       .some(({ images }) => isSameImage(getOwn(images, name) ?? '', image))
     if (!command || selected.includes(name) || !newImages.includes(image) || hasRun) return []
-    return `does NOT run \`${formatCommandLine(command)}\` for ${image}: add ${spec.name}_${name} to --only`
+    const message = `${image} is released without \`${formatCommandLine(command)}\``
+    return createFinding(
+      'RB1336',
+      ['stacks', spec.name, 'beforeRelease'],
+      message,
+      `add ${spec.name}_${name} to --only`,
+    )
   })
 }
 

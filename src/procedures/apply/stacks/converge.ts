@@ -11,7 +11,7 @@ import { buildObjectsGoneCheck, formerStacksQuery } from '../../../products/stac
 import { overwrittenVariablesFact } from '../../../products/stacks/releases.ts'
 import { RETAINED_RELEASES, removeScript, removeStacksScript } from '../../../products/stacks/scripts.ts'
 import { stackStepDefaults as defaults } from '../../../products/stacks/wait.ts'
-import { planBeforeRelease, describeSkippedCommands } from './beforeRelease.ts'
+import { planBeforeRelease } from './beforeRelease.ts'
 import { listPreservedVariables, collectVariablesOfNewRelease } from './preservedValues.ts'
 import { describeDeployment, describeService } from './notes.ts'
 import { planStackRollback } from './returning.ts'
@@ -77,7 +77,7 @@ function planDeployment(topology: Topology, stack: StackObservation): Rollout {
     ),
     notes: [
       ...(beforeRelease?.notes ?? []),
-      ...describeSkippedCommands(topology, stack),
+
       ...describeDeployment(stack, isPruning),
     ],
     requires: [...imagesFound, ...listChecksOfAssumedVariables(stack)],

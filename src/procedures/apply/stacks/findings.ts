@@ -23,6 +23,7 @@ import { fingerprintSpecs } from './rollout.ts'
 import { pickStackManager, type StackObservation, observeStacks } from './observation.ts'
 import { listTemporaryConstraints } from '../../../products/stacks/pin.ts'
 import { COMMAND_SERVICE } from '../../../products/stacks/scripts.ts'
+import { warnOfSkippedCommands } from './beforeRelease.ts'
 
 /** Names the playbook's steps that stand before or after the deployment, which `--only` with a stack does not run. */
 export function warnOfUnselectedSteps({ only, steps = [] }: Topology): readonly Finding[] {
@@ -78,6 +79,7 @@ export function listStackFindings(topology: Topology, facts: Facts): readonly Fi
       ...noteReleasedValues(stack.written, stack.present),
       ...noteUnreadSecrets(stack),
       ...checkTemporaryConstraints(stack),
+      ...warnOfSkippedCommands(topology, stack),
       ...checkExternalObjects(topology, facts, stack),
     ]),
     ...stacks.flatMap(({ spec, live, images, services }) => {

@@ -129,22 +129,6 @@ export function planServiceEvacuation(
   }
 }
 
-/** Names the services that have a task on this node now. */
-export function listServicesOnNode(topology: Topology, facts: Facts, host: HostName): readonly string[] {
-  return listDeployedWorkloads(topology, facts)
-    .filter(({ hosts }) => hosts.includes(host))
-    .map(({ name }) => name)
-}
-
-/** Names the services on this node that no other node can take over. */
-export function listPinnedServices(topology: Topology, facts: Facts, host: HostName): readonly string[] {
-  const evacuation = planServiceEvacuation(host, topology, facts, () => facts)
-  if (evacuation === undefined || evacuation === 'unknown') return []
-  return listServicesOnNode(topology, facts, host).filter(name =>
-    evacuation.stopping.some(one => one.name === name),
-  )
-}
-
 /** Names the services whose clients notice the outage. @param isNodeEvacuatedFirst false if the plan has no place for the moves */
 export function listInterruptedServices(
   { moving: movable, stopping: tiedToNode, args }: ServiceEvacuation,
