@@ -27,6 +27,8 @@ export interface ScreenOptions {
 
 const MAX_LINES_IF_OK = 15
 const MAX_LINES = 20
+/** The blank lines of an incident's screen, which give way before any problem does. */
+const MIN_BLANK_LINES = 3
 const MAX_CAUSE_LINES = 6
 const MIN_ROW_LINES = 4
 const MIN_HEIGHT_FOR_LINE_PER_PART = 2 * MIN_ROW_LINES - 1
@@ -58,7 +60,13 @@ export function renderStatusScreen(
   const screenHeight = report.verdict === 'ok' ? MAX_LINES_IF_OK : MAX_LINES
   const limit = options.verbose ? Infinity : screenHeight
   const gaps = report.causes.length + notices.length > 0 ? 2 : 1
-  const free = limit - verdict.length - notices.length - adviceHeight - gaps
+  const free =
+    limit -
+    verdict.length -
+    notices.length -
+    adviceHeight -
+    gaps +
+    (report.verdict === 'ok' ? 0 : MIN_BLANK_LINES)
   const tail = options.verbose
     ? renderStatusTables(report, style)
     : renderFooter(report, options, style, free - SHORTEST_TABLE_LINES)
@@ -66,7 +74,9 @@ export function renderStatusScreen(
   const roomForCauses = options.verbose ? room : Math.min(MAX_CAUSE_LINES, room - MIN_ROW_LINES)
   const causes = renderCauses(report.causes, roomForCauses, columns)
   const rows = renderRows(report, room - causes.length, style)
-  return [...verdict, ...addGap([...causes, ...notices]), ...addGap(rows), ...tail, ...advice]
+  const head = [...verdict, ...addGap([...causes, ...notices]), ...addGap(rows), ...tail]
+  const lines = [...head, ...advice]
+  return head.length + adviceHeight > limit ? lines.filter(line => line !== '') : lines
 }
 
 const addGap = (lines: readonly string[]): readonly string[] => (lines.length === 0 ? [] : ['', ...lines])
