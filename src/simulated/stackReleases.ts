@@ -41,8 +41,9 @@ export function recordReleaseOutcome(
   if (!records) return
   const release = outcome === 'failed' ? findLastBegunRelease(stack) : findLastDeployedRelease(stack)
   if (`${release}_undone` in records) return
-  const isRollbackBySameRun =
-    outcome === 'undone' && release === findLastBegunRelease(stack) && hasRecordOfRun(stack, record.run)
+  const newest = findLastBegunRelease(stack)
+  const isRunHeldByCommand = release !== newest && records[newest]?.run === record.run
+  const isRollbackBySameRun = outcome === 'undone' && !isRunHeldByCommand && hasRecordOfRun(stack, record.run)
   if (`${release}_done` in records && !isRollbackBySameRun) return
   records[`${release}_${outcome}`] ??= record
 }

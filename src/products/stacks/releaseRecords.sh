@@ -9,6 +9,7 @@ list_records() {
   last=$(echo "$titles" | sed 's/.*_release_//; s/_.*//' | sort -n | tail -n 1)
 }
 has_record_of_run() { case $configs in *"\"@RUN_LABEL@\":\"$1\""*) ;; *) return 1 ;; esac; }
+is_begun_by_run() { printf %s "$configs" | grep -q "_release_$1\",\"Labels\":{[^}]*\"@RUN_LABEL@\":\"$2\""; }
 create_record() {
   data=$(gzip | base64 | tr -d '\n') && printf %s "$data" | base64 -d | gzip -t || return
   printf '{"Name":"%s","Labels":{"@STACK_LABEL@":"%s","@RELEASE_LABEL@":"%s","@RUN_LABEL@":"%s"},"Data":"%s"}' "$1_release_$2" "$1" "$1" "$3" "$data" |
@@ -22,7 +23,7 @@ end_release() (
   while [ "$2" != failed ] && is_held_by_command; do last=$((last - 1)); done
   case $2:$(echo "$titles" | sed -n "s/.*_release_${last}_//p") in
   *:*undone* | failed:*done* | failed:*failed* | done:*done*) exit 0 ;;
-  undone:*done*) [ "$last" = "$newest" ] && has_record_of_run "$3" || exit 0 ;;
+  undone:*done*) has_record_of_run "$3" && { [ "$last" = "$newest" ] || ! is_begun_by_run "$newest" "$3"; } || exit 0 ;;
   esac
   create_record "$1" "${last}_$2" "$3" || echo "the swarm has not recorded that release $last is $2" >&2
 )

@@ -27,7 +27,11 @@ export function adviseRollbackOfRelease(context: StatusContext): Advice | undefi
   const failedRun = findFailedRunToRollBack(context)
   if (failedRun) return { say, next: [formatCommand({ verb: 'rollback', subject: failedRun })] }
   for (const stack of observeStacks(topology, observation.facts)) {
-    const crashed = findServiceCrashingSinceRelease(stack, io.clock.now())
+    const crashed = findServiceCrashingSinceRelease(
+      stack,
+      io.clock.now(),
+      context.diagnosis.crashingDatabase?.service,
+    )
     if (!crashed) continue
     const logs = formatCommand({ verb: 'logs', subject: `${stack.spec.name}_${crashed.name}`, file })
     const rollback = formatCommand({ verb: 'rollback', flags: { stack: stack.spec.name, f: file } })
@@ -52,7 +56,11 @@ function findFailedRunToRollBack({ playbook, io }: StatusContext): string | unde
 }
 
 /** Finds a service that has crashed after its release was done, and for which the playbook has no mend. */
-function findServiceCrashingSinceRelease({ releases, services }: StackObservation, nowMs: number) {
+function findServiceCrashingSinceRelease(
+  { spec, releases, services }: StackObservation,
+  nowMs: number,
+  crashingDatabase?: string,
+) {
   const [newest, ...earlier] = releases ?? []
   const canRollBack = newest?.outcome === 'done' && !newest.returnsTo && findPreviousRelease(releases ?? [])
   if (!canRollBack) return undefined
@@ -62,6 +70,7 @@ function findServiceCrashingSinceRelease({ releases, services }: StackObservatio
     const mayBeFixedByApply = Boolean(difference?.changes.length)
     if (image === undefined || !progress || mayBeFixedByApply) return false
     const isImageNew = image !== earlier.find(({ images }) => name in images)?.images[name]
+    if (`${spec.name}_${name}` === crashingDatabase) return isImageNew
     const hasCrashed = progress.restarted !== undefined || progress.error?.includes('non-zero exit')
     return progress.state === 'crash-looping' || (isImageNew && hasCrashed)
   })
