@@ -51,8 +51,7 @@ export interface Topology {
   readonly only?: SelectedScope
   /** Warnings and errors that the playbook's `accept` section waives, each with a reason. */
   readonly accepts?: readonly Acceptance[]
-  /** End-of-support dates that override the built-in ones. */
-  readonly support?: readonly SupportOverride[]
+  readonly support?: readonly SupportOverride[] // End-of-support dates that override the built-in ones.
   /** User-defined steps in playbook order. */
   readonly steps?: readonly StepSpec[]
   /** Variables for conditions, expressions and templates. Strings may contain `${{ … }}` expressions. */

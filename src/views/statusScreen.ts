@@ -27,8 +27,6 @@ export interface ScreenOptions {
 
 const MAX_LINES_IF_OK = 15
 const MAX_LINES = 20
-/** The blank lines of an incident's screen, which give way before any problem does. */
-const MIN_BLANK_LINES = 3
 const MAX_CAUSE_LINES = 6
 const MIN_ROW_LINES = 4
 const MIN_HEIGHT_FOR_LINE_PER_PART = 2 * MIN_ROW_LINES - 1
@@ -60,13 +58,9 @@ export function renderStatusScreen(
   const screenHeight = report.verdict === 'ok' ? MAX_LINES_IF_OK : MAX_LINES
   const limit = options.verbose ? Infinity : screenHeight
   const gaps = report.causes.length + notices.length > 0 ? 2 : 1
-  const free =
-    limit -
-    verdict.length -
-    notices.length -
-    adviceHeight -
-    gaps +
-    (report.verdict === 'ok' ? 0 : MIN_BLANK_LINES)
+  // In an incident, the blank lines give way before any problem does. Footer and advice have one each.
+  const blanks = report.verdict === 'ok' ? 0 : gaps + 2
+  const free = limit - verdict.length - notices.length - adviceHeight - gaps + blanks
   const tail = options.verbose
     ? renderStatusTables(report, style)
     : renderFooter(report, options, style, free - SHORTEST_TABLE_LINES)
