@@ -127,10 +127,8 @@ export interface BackupSpec {
   /** The repository for images, volumes and dumps. Without it, they are files in the store. */
   readonly restic?: ResticSpec
   readonly maxAgeSeconds: number
-  /** By default all backup sets are kept. */
-  readonly keep?: Retention
-  /** True if each new set is restored on trial. */
-  readonly isTried?: true
+  readonly keep?: Retention // By default all backup sets are kept.
+  readonly isTried?: true // Set if each new set is restored on trial.
   /** Manager to take the swarm backup from. Defaults to a manager that is not the leader. */
   readonly swarmHost?: HostName
   readonly omitsRaftLog?: true

@@ -137,7 +137,7 @@ it('status advises the rollback of a release that was done and crashes soon afte
 /** Lets the running task of each service have one predecessor that has just crashed. */
 function withOneCrash(stdout: string): string {
   const [services = '', tasks = '', times = '', ...rest] = stdout.split('\n')
-  if (!tasks.includes('"DesiredState"')) return stdout
+  if (!tasks.includes('"DesiredState"') || !/^\d/.test(times)) return stdout
   const ago = (seconds: number): string => new Date((Number.parseFloat(times) - seconds) * 1000).toISOString()
   const crash = { DesiredState: 'shutdown', Status: { State: 'failed', Err: 'task: non-zero exit (1)' } }
   const crashed = (JSON.parse(tasks) as readonly object[]).flatMap(task => [
