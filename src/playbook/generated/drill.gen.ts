@@ -504,7 +504,7 @@ export interface Phase {
      * Fields of the answer, by name. Each has its type, or the number or boolean without which the phase fails.
      */
     expect?: {
-      [k: string]: string | number | boolean
+      [k: string]: 'integer' | 'number' | 'string' | 'boolean' | number | boolean
     }
   }
 }
