@@ -100,7 +100,7 @@
 - name: the backup set of another cluster may be restored
   area: restore
   right: |-
-    if (!isBackupOf(topology, backupSet, 'name')) {
+    if (!mayRestore(topology, backupSet)) {
         const message = `backup set ${backupSet.set} belongs
   wrong: |-
     if (false) {

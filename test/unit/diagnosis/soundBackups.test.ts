@@ -23,7 +23,9 @@ type Sets = readonly Partial<ListedBackup>[]
 const topology = loadExample('volumes')
 const swarm = { host: 'm1', address: '198.51.100.11', clusterId: 'ours' }
 const worker = { host: 'w1', address: '198.51.100.31' }
-const manifest = (changes = {}) => ({ set: { cluster: 'volumes', swarm, dtr: {}, ...changes } as BackupSet })
+const manifest = (changes = {}) => ({
+  set: { cluster: 'volumes', parts: ['swarm'], swarm, dtr: {}, ...changes } as unknown as BackupSet,
+})
 const copy = (name: string) => ({ name, file: name, count: 100, unit: 'rows' }) as StoredDataPart
 const withDb = (changes: Partial<StoredDataPart>) => ({ data: [{ ...copy('db'), ...changes }, copy('web')] })
 const marked = (more = {}) => ({ assessment: { marked: 'why', ...more } as Assessment })

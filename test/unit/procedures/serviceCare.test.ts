@@ -7,7 +7,12 @@ import {
 import { placeServicesStep } from '../../../src/procedures/customSteps/swarmServices.ts'
 
 it('a restart and its rollback begin once the tasks have left, and pins go once all tasks run', () => {
-  const care = { manager: 'm1', args: { stacks: ['shop'] }, moving: [] } as unknown as ServiceEvacuation
+  const care = {
+    manager: 'm1',
+    args: { stacks: ['shop'] },
+    moving: [],
+    served: [],
+  } as unknown as ServiceEvacuation
   const step = {
     host: 'w1',
     run: [{ ask: 'restart' }],

@@ -25,6 +25,12 @@ const topology = JSON.parse(
 ) as typeof pinned
 const name = 'shop_orders'
 const only = { volumes: [name] }
+const set = {
+  set: 'a',
+  cluster: 'volumes',
+  parts: ['swarm'],
+  swarm: { host: 'm1', address: '198.51.100.11' },
+}
 const recorded = {
   services: {},
   held: [],
@@ -62,7 +68,7 @@ it.each<[string, string[], Given]>([
   ['has no service to load it', ['is not deployed'], { only, part: { how: 'dump', database: 'postgresql' } }],
 ])('for a volume that %s, the target or refusal is %j', (_, expected, given) => {
   const data = [{ name: `volume ${name}`, how: 'copy', host: 'w2', born: 100, ...given.part }]
-  const source = { set: { set: 'a' }, data, only: given.only }
+  const source = { set, data, only: given.only }
   const { targets, findings } = chooseVolumeTargets(topology, observe(given), source as never)
   expect([...targets.map(({ host }) => host), ...findings.map(({ message }) => message)]).toEqual(
     expected.map((words): unknown => (words.includes(' ') ? expect.stringContaining(words) : words)),
@@ -73,7 +79,7 @@ it("masks the stack's secrets while a restored database is counted", () => {
   const data = [
     { name: `volume ${name}`, how: 'dump', database: 'postgresql', unit: 'rows', count: 1, sha256: '' },
   ]
-  const steps = buildVolumeRestoreSteps(topology, observe({}), { set: { set: 'a' }, data } as never)
+  const steps = buildVolumeRestoreSteps(topology, observe({}), { set, data } as never)
   expect(steps.find(({ kind }) => kind === 'volume.count')?.mayPrint).toContain('env:SHOP_DB_PASSWORD')
 })
 
