@@ -70,16 +70,16 @@ export async function concludeBackup(
         `set ${created.name} was made, but may share damaged data of the restic repository`,
         MEND_REPOSITORY_HELP,
       )
-    const wrap = (text: string): string => wrapText(text, io.errStyle.columns, '  ').join('\n')
-    if (created.data.length > 0) io.err(wrap(summarizeDataParts(created.data)))
-    io.err(wrap(adviseRestic(spec, created)))
-    io.err(wrap(describeDataOutsideBackups(playbook.topology, created.set)))
     if (
       'directory' in spec.store &&
       !created.set?.restic &&
       !isAccepted(playbook.topology, ONLY_ON_CONTROLLER)
     )
       io.err(`note[${ONLY_ON_CONTROLLER}] the set is only in a folder of this machine\n`)
+    const wrap = (text: string): string => wrapText(text, io.errStyle.columns, '  ').join('\n')
+    if (created.data.length > 0) io.err(wrap(summarizeDataParts(created.data)))
+    io.err(wrap(adviseRestic(spec, created)))
+    io.err(wrap(describeDataOutsideBackups(playbook.topology, created.set)))
     io.err(`next: ${formatCommand({ verb: isMarked(created) ? 'status' : 'backup list', file })}\n`)
   })
 }
