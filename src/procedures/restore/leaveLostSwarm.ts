@@ -1,6 +1,7 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { diagnoseHost } from '../../diagnosis/hosts.ts'
 import { lacksManagerState } from '../../diagnosis/orphans.ts'
+import { namePeer } from '../../diagnosis/peers.ts'
 import { diagnoseSwarm } from '../../diagnosis/swarm.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { type Facts, isFact } from '../../plan/fact.ts'
@@ -28,7 +29,12 @@ export function listNodesThatMustLeaveLostSwarm(
   if (!isOfSwarm(backupSet)) return []
   const isSwarmLost = managers.every(host => lacksManagerState(topology, facts, host))
   if (!isSwarmLost) return []
-  const { orphans: stillInLostSwarm } = diagnoseSwarm(topology, facts)
+  // A node that knows only strangers as its managers is somebody else's, even while those are silent.
+  const isOwnManager = (peer: string): boolean =>
+    peer.startsWith(`${backupSet.swarm.address}:`) || Object.hasOwn(topology.hosts, namePeer(topology, peer))
+  const stillInLostSwarm = diagnoseSwarm(topology, facts).orphans.filter(host =>
+    diagnoseHost(facts, host).peers.some(isOwnManager),
+  )
   const isStoppedSwarmNode = (host: HostName) => diagnoseHost(facts, host).is === 'asleep'
   const mustLeave = (host: HostName) => stillInLostSwarm.includes(host) || isStoppedSwarmNode(host)
   if (needsNewSwarm(topology, facts, backupSet)) return [...managers, ...workers].filter(mustLeave)

@@ -137,7 +137,7 @@ function simulateDockerScript(
       return simulatePlainSwarmRestore(folder, subject, line.stdin, host, simulation)
     case 'runbook-restore-detach':
       for (const container of Object.values(ensureEngineState(simulation, host).containers))
-        if (container.labels?.['com.docker.dtr.replica']) container.exitCode ??= 0
+        if (container.labels['com.docker.dtr.replica']) container.exitCode ??= 0
       return exit(0)
     case 'runbook-restore-clear':
     case 'runbook-restore-nodes':
