@@ -136,7 +136,7 @@ function renderRefusal(errors: readonly FindingEntry[], maxRows: number): readon
 
 function renderPicture(report: PlanReport): readonly string[] {
   const diagram = renderCodeBlock('mermaid', renderMermaid(buildPlanPicture(report)))
-  return renderCollapsible('Picture of the cluster', diagram)
+  return renderCollapsible('Picture', diagram)
 }
 
 function renderImpacts(report: PlanReport, maxRows: number): readonly string[] {
@@ -159,7 +159,7 @@ function renderVerificationSteps(report: PlanReport, maxRows: number): readonly 
   )
   if (checks.length === 0) return []
   return [
-    `Checked on the way: ${checks.slice(0, maxRows).join('; ')}.`,
+    `Checks: ${checks.slice(0, maxRows).join('; ')}.`,
     ...renderOmittedCount(checks.length - maxRows),
   ]
 }
@@ -197,7 +197,7 @@ function renderFooter(report: PlanReport, options: MarkdownOptions): readonly st
   const hasChanges = overview.listPendingSteps(report).length > 0 && !report.unseen
   const allCommands =
     saved === undefined
-      ? '`runbook plan` with `--commands`'
+      ? '`runbook plan --commands`'
       : renderInlineCode(`runbook show ${quote(saved)} --commands`)
   const commandsHint = link === undefined ? `Every command: ${allCommands}.` : `[Every command](${link}).`
   const sentences = [
