@@ -51,7 +51,7 @@ function renderCodeDoc(doc: RuleDoc, width: number): string {
 
 function renderHowToAcceptFinding(doc: RuleDoc, width: number): string {
   const { code, severity, acceptable, acceptablePer } = doc
-  if (severity === 'note')
+  if (severity === 'note' && !acceptable)
     return wrapParagraphs('This finding is only a note, so it needs no `accept` entry.', width)
   if (acceptable !== true) return wrapParagraphs('This finding cannot be waived with `accept`.', width)
   const instruction = 'If this is intended, accept the finding in the playbook, with your reason:'
