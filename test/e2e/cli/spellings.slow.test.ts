@@ -176,7 +176,7 @@ describe('explain', () => {
     ['dtr.replicas[0].id', /12 hex digits/],
     ['storage.url', /with kind: nfs/],
     ['file', /file: \{ path: [^]*\* path /],
-    ['drill', /\* phases /],
+    ['drill', /\* cluster [^]* phases [^]* spare /],
     ['phases.fault', /a key of a drill/],
   ])('knows %s', async (topic, expected) => {
     expect((await run(`explain ${topic}`)).out).toMatch(expected)
