@@ -3,6 +3,7 @@ export const COMMANDS_WITH_SET_FLAG = [
   'validate',
   'config',
   'plan',
+  'prune-images',
   'rehearse',
   'inspect',
   'graph',
