@@ -37,6 +37,7 @@ import {
 import type { ClusterRecord } from './record.ts'
 import { type RecoveryContext, isSiteLost } from './recoveryContext.ts'
 import { diagnoseOpenRegistry, withoutNewOrRetiredRegistryHosts } from './registry.ts'
+import { findLostStorage } from './lostStorage.ts'
 import { findReplacedMembers } from './replacedMembers.ts'
 import { findEnginesToStart, isClusterAsleep } from './sleepingCluster.ts'
 import { isDtrStorageFailing, listHostsRefusedByStorage } from './storage.ts'
@@ -125,7 +126,7 @@ export function diagnose(
     isRemovedReplicaBack: listReplicaHostsMissingFromDtr(context).length > 0,
     isReplicaSilent: topology.dtr?.replicas.some(({ host }) => isSilent(host)) === true,
     isDtrStorageFailing: isDtrStorageFailing(context),
-    isStorageAway: isSharedStorageDown(context),
+    isStorageAway: isSharedStorageDown(context) || mustAwaitLostStorage(context, externalState),
     isStorageFull: isStorageFull(topology, facts),
     registry: diagnoseOpenRegistry(context),
     balancer: diagnoseBalancers(context),
@@ -165,6 +166,13 @@ function isSharedStorageDown(context: RecoveryContext): boolean {
   const isNfsServerAtFault = context.topology.storage.kind === 'nfs'
   if (isNfsServerAtFault) return true
   return isDtrStorageFailing(context) || diagnoseOpenRegistry(context) === 'storageFailing'
+}
+
+/** True if no set can fill the successor of DTR's storage, and the advice on a silent host would hide that the old one fails. */
+function mustAwaitLostStorage({ topology, facts, lost }: RecoveryContext, { data }: ExternalState): boolean {
+  if (!topology.dtr || lost.length === 0 || data.is !== 'intact' || isAccepted(topology, 'RB0858'))
+    return false
+  return findLostStorage(topology, facts) !== undefined
 }
 
 function diagnoseSwarmQuorum(context: RecoveryContext): Diagnosis['swarm'] {
