@@ -197,7 +197,7 @@ function renderFooter(report: PlanReport, options: MarkdownOptions): readonly st
   const hasChanges = overview.listPendingSteps(report).length > 0 && !report.unseen
   const allCommands =
     saved === undefined
-      ? '`runbook plan --commands`'
+      ? '`runbook plan` with `--commands`'
       : renderInlineCode(`runbook show ${quote(saved)} --commands`)
   const commandsHint = link === undefined ? `Every command: ${allCommands}.` : `[Every command](${link}).`
   const sentences = [
