@@ -56,9 +56,10 @@ const sortLongestFirst = (suites: readonly Suite[]): readonly Suite[] =>
 function listNightSuites(suites: readonly Suite[], night: number): readonly Suite[] {
   const rotating = sortLongestFirst(suites.filter(({ tier }) => tier === 'rotation' || tier === 'release'))
   const nights = Array.from({ length: NIGHTS }, () => suites.filter(({ tier }) => tier === 'night'))
-  // Each goes to the night that is the shortest so far. A suite that runs alone takes both lanes.
+  // Each goes to the night that is the shortest so far. A suite that runs alone takes both lanes, and so may the longest, at the end.
   const weigh = (dealt: readonly Suite[]): number =>
-    dealt.reduce((sum, { minutes, runsAlone }) => sum + minutes * (runsAlone ? 2 : 1), 0)
+    dealt.reduce((sum, { minutes, runsAlone }) => sum + minutes * (runsAlone ? 2 : 1), 0) +
+    2 * Math.max(0, ...dealt.map(({ minutes }) => minutes))
   for (const suite of rotating) nights.toSorted((a, b) => weigh(a) - weigh(b))[0]?.push(suite)
   return nights[night] ?? []
 }
