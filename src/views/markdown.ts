@@ -158,10 +158,7 @@ function renderVerificationSteps(report: PlanReport, maxRows: number): readonly 
     escapeMarkdown(`${title} (${hosts})`),
   )
   if (checks.length === 0) return []
-  return [
-    `Checks: ${checks.slice(0, maxRows).join('; ')}.`,
-    ...renderOmittedCount(checks.length - maxRows),
-  ]
+  return [`Checks: ${checks.slice(0, maxRows).join('; ')}.`, ...renderOmittedCount(checks.length - maxRows)]
 }
 
 function renderFactCommands(report: PlanReport): readonly (readonly string[])[] {
