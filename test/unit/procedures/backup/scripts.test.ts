@@ -280,6 +280,18 @@ esac`
     expect(withPassphrase.stderr).toMatch(/on m2, not on m1[^]*backup\.encrypt/)
   })
 
+  it.each(['{"state":"SUCCESS"}', '{"backupState":"DONE"}'])(
+    'lets the installer back up, if UCP keeps answering %s',
+    async answer => {
+      const giveUp = '[ ${#n} -lt 80 ] || exit 22'
+      const one = host('', { curl: curl(`${giveUp}; echo '${answer}'`), chown: 'exit 0' })
+      const args = ['443', one.at('spool'), 'echo', 'made here']
+      const end = await one.run(scripts.BACK_UP_UCP_BY_API, args, `${login}\n${request}\n`)
+      expect(end).toMatchObject({ code: 0, stdout: 'made here\n' })
+      expect(end.stderr).toContain(answer)
+    },
+  )
+
   it('fails with its words when UCP could not', async () => {
     const one = host('', {
       curl: curl(`echo '{"backupState":"FAILED","shortError":"disk full"}'`),
