@@ -1,7 +1,7 @@
 // The certificate that a server shows to its clients.
 import type { Fact } from '../plan/fact.ts'
 import { createScriptProbe } from './scriptCall.ts'
-import { EXPIRY_WARNING_DAYS } from '../plan/limits.ts'
+import { isEndingSoon } from '../plan/limits.ts'
 
 /** Hosts have curl, and may lack openssl. */
 const SCRIPT = `date +%s
@@ -18,8 +18,8 @@ export const servedCertificateFact: Fact<{ readonly expires: string; readonly is
     if (code === 1 && /^\d+\n$/.test(stdout)) return null
     // A proxy's certificate comes first.
     const endMs = Date.parse(stdout.match(/(?<=expire date: ).*/g)?.at(-1) ?? '')
-    const daysLeft = (endMs / 1000 - Number.parseInt(stdout, 10)) / 86_400
-    if (code !== 0 || Number.isNaN(daysLeft)) return undefined
-    return { expires: new Date(endMs).toISOString(), isEnding: daysLeft < EXPIRY_WARNING_DAYS }
+    const nowMs = Number.parseInt(stdout, 10) * 1000
+    if (code !== 0 || Number.isNaN(endMs - nowMs)) return undefined
+    return { expires: new Date(endMs).toISOString(), isEnding: isEndingSoon(endMs, nowMs) }
   },
 }

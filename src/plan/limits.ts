@@ -14,5 +14,7 @@ export const MAX_EXPRESSION_ITEMS = 5_000_000
 /** Time for which the work of a backup or restore may stand still. It may take any time while it moves data. */
 export const STALL_SECONDS = 12 * 3600
 
-/** Warn this many days ahead, which leaves enough time to get a new certificate signed or to buy a licence. */
-export const EXPIRY_WARNING_DAYS = 30
+/** Thirty days leave enough time to get a new certificate signed or to buy a licence. */
+const EXPIRY_WARNING_MS = 30 * 86_400_000
+
+export const isEndingSoon = (endMs: number, nowMs: number): boolean => endMs - nowMs < EXPIRY_WARNING_MS

@@ -1,12 +1,11 @@
 import type { StatusRow } from '../compile/product.ts'
-import { EXPIRY_WARNING_DAYS } from '../plan/limits.ts'
+import { isEndingSoon } from '../plan/limits.ts'
 
 export const DAY_MS = 86_400_000
 
 export function degradeStatusRowIfExpiringSoon(row: StatusRow, nowMs: number): StatusRow {
-  if (row.endsAt === undefined) return row
+  if (row.endsAt === undefined || !isEndingSoon(Date.parse(row.endsAt), nowMs)) return row
   const days = daysUntil(row.endsAt, nowMs)
-  if (days >= EXPIRY_WARNING_DAYS) return row
   return {
     ...row,
     state: row.state === 'ok' ? 'degraded' : row.state,

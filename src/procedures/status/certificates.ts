@@ -11,7 +11,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { buildRegistryHostChecks } from '../../products/registry/desiredState.ts'
 import { registryPaths } from '../../products/registry/paths.ts'
 import { findClientUrl } from '../../products/stacks/request.ts'
-import { EXPIRY_WARNING_DAYS } from '../../plan/limits.ts'
+import { isEndingSoon } from '../../plan/limits.ts'
 import { asDtrTopology, dtrWebCertificateQuery } from '../../products/dtr/queries.ts'
 import { clockFact } from '../../os/facts.ts'
 import { computeDtrChanges } from '../apply/dtr/changes.ts'
@@ -90,7 +90,7 @@ export function listRenewableSections(topology: Topology, facts: Facts): readonl
     listEnterpriseCertificateQueries(topology)[section].some(query => {
       const endMs = Date.parse(lookUpAnswer(query, facts)?.expires ?? '')
       const { askedMs: nowMs = NaN } = lookUpAnswer(factQuery(clockFact, query.host), facts) ?? {}
-      return endMs - nowMs < EXPIRY_WARNING_DAYS * 86_400_000
+      return isEndingSoon(endMs, nowMs)
     })
   const dtrChanges = dtr && isEnding('dtr') ? computeDtrChanges(dtr, facts) : undefined
   const isRenewable = {

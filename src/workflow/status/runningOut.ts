@@ -3,7 +3,7 @@ import { statfsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { Disk, Problem } from '../../compile/endpoint.ts'
-import { EXPIRY_WARNING_DAYS } from '../../plan/limits.ts'
+import { isEndingSoon } from '../../plan/limits.ts'
 import { type Facts, factQuery, lookUpAnswer } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listEndpoints } from '../../procedures/catalog/endpoints.ts'
@@ -12,7 +12,6 @@ import { listDisksOfHosts, isShortOfRoom } from '../../procedures/status/disks.t
 import { dtrStatus } from '../../procedures/status/dtr.ts'
 import { buildUcpStatusRows } from '../../procedures/status/ucp.ts'
 import { largestFoldersFact } from '../../products/docker/dataRoot.ts'
-import { daysUntil } from '../../views/expiry.ts'
 import { readMissingFacts } from '../observe/knownLoss.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
@@ -25,8 +24,8 @@ export function listEndingCertificates(topology: Topology, facts: Facts, nowMs: 
   const certificates = listEndpoints(topology).flatMap(({ certificate }) => certificate ?? [])
   return certificates.flatMap(certificate => {
     const ends = rows.filter(({ item }) => item === certificate.item).flatMap(({ endsAt }) => endsAt ?? [])
-    const days = Math.min(...ends.map(endsAt => daysUntil(endsAt, nowMs)))
-    return days < EXPIRY_WARNING_DAYS ? { ...certificate, hasEnded: days < 0 } : []
+    const endMs = Math.min(...ends.map(endsAt => Date.parse(endsAt)))
+    return isEndingSoon(endMs, nowMs) ? { ...certificate, hasEnded: endMs < nowMs } : []
   })
 }
 
