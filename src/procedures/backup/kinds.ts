@@ -100,7 +100,8 @@ export const backupStepKinds: readonly KindDoc[] = [
     when: '`runbook restore`, before the swarm is restored, on nodes that outlived all managers but would not find their place in the restored swarm, or have the former copy of a moved volume. Also `recover site-rejoin`, on a removed worker that only a restore may let join.',
     does: "Makes the host leave its swarm and removes UCP's containers and volumes. The restore then joins it again.",
     care: "The swarm's tasks on that host stop. The engine is restarted if it keeps the old swarm's port 7946 open. Docker refuses this step on a manager.",
-    interrupts: "the swarm's tasks on each host that leaves",
+    interrupts:
+      "the swarm's tasks on each host that leaves, and all its containers if its engine must restart",
     sources: ['https://docs.docker.com/reference/cli/docker/swarm/leave/'],
   },
   {

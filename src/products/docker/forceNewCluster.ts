@@ -147,7 +147,6 @@ export function buildLeaveSwarmOp(...flags: readonly '--force'[]): Op {
   return { exec: { argv: ['docker', 'swarm', 'leave', ...flags], deletes: SWARM_STATE }, timeoutSeconds: 120 }
 }
 
-/** Passes on a host that has left already, so that a step can be repeated. Docker refuses on a manager. */
 /**
  * If its peers are gone, an engine may fail to close the port of the overlay networks' gossip (7946). In its next swarm, its containers
  * then find none on other hosts. Seen with Docker 20.10: "timeout waiting for leave broadcast".
@@ -159,6 +158,7 @@ done
 echo 'runbook: Docker has kept port 7946 of the lost swarm open, and is restarted'
 systemctl restart docker`
 
+/** Passes on a host that has left already, so that a step can be repeated. Docker refuses on a manager. */
 export function buildLeaveLostSwarmOp(): Op {
   const argv = [
     'sh',
