@@ -95,13 +95,15 @@ export async function restore(args: RestoreArgs, io: Io): Promise<number> {
   return code
 }
 
-/** A machine that serves now is not given up: the playbook may be a copy of one whose cluster lives. */
+/** A machine that serves now, or may, is not given up: the playbook may be a copy of one whose cluster lives. */
 async function findLostMachines(playbook: ValidPlaybook, { set }: RestoreSource, io: Io) {
-  const { serving, gone } = await observeMachinesOfBackup(playbook, set, io)
-  for (const machine of serving)
+  const { serving, refusing, gone } = await observeMachinesOfBackup(playbook, set, io)
+  for (const machine of [...serving, ...refusing]) {
+    const state = serving.includes(machine) ? 'still runs' : 'refuses the login, so it may still run'
     io.err(
-      `warning: ${labelMachine(playbook.topology, machine)} of the backed-up cluster still runs, and may have newer data. List it in the playbook again, or switch it off\n`,
+      `warning: ${labelMachine(playbook.topology, machine)} of the backed-up cluster ${state}, and may have newer data. List it in the playbook again, or switch it off\n`,
     )
+  }
   return gone
 }
 

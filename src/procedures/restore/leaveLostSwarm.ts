@@ -12,7 +12,7 @@ import { buildLeaveLostSwarmOp } from '../../products/docker/forceNewCluster.ts'
 import { swarmQuery } from '../../products/docker/swarmFacts.ts'
 import { sweepUcpOp } from '../../products/ucp/commands.ts'
 import { needsNewSwarm } from '../../diagnosis/backupOwner.ts'
-import { normalizeIp } from '../../plan/ip.ts'
+import { isIpAddress, normalizeIp } from '../../plan/ip.ts'
 
 /** True for a swarm worker that still contacts the backed-up manager's address, and so rejoins by itself after the restore. */
 export function isWorkerOfBackedUpManager(host: HostName, backupSet: BackupSet, facts: Facts): boolean {
@@ -43,8 +43,13 @@ export function listNodesThatMustLeaveLostSwarm(
   const mustLeave = (host: HostName) => stillInLostSwarm.includes(host) || isStoppedSwarmNode(host)
   if (needsNewSwarm(topology, facts, backupSet)) return [...managers, ...workers].filter(mustLeave)
   const reconnectsByItself = (host: HostName) => isWorkerOfBackedUpManager(host, backupSet, facts)
+  // Nodes know their managers by advertised IP addresses. If those are unknown, the playbook's list of managers decides.
+  const areAddressesKnown =
+    topology.swarm?.advertiseAddr === undefined &&
+    listManagersOfBackup(backupSet).every(({ address }) => isIpAddress(address))
+  const mayBeOwnNode = (host: HostName) => !areAddressesKnown && diagnoseHost(facts, host).is === 'asleep'
   return [
-    ...managers.filter(mustLeave),
+    ...managers.filter(host => mustLeave(host) || mayBeOwnNode(host)),
     ...workers.filter(host => stillInLostSwarm.includes(host) && !reconnectsByItself(host)),
   ]
 }

@@ -24,6 +24,9 @@ interface SurvivingService {
 /** An image's repository, the last part of that, and its tag and digest. */
 const IMAGE = /^((?:.*\/)?([^/:@]+))((?::\w[\w.-]*)?(?:@sha256:[0-9a-f]{64})?)$/
 
+/** A tag that no image has. It shows which images a variable ends up in. */
+const MARKER_TAG = 'runbook-marker'
+
 const getTag = (image = ''): string | undefined => /^[^@]*:(\w[\w.-]*)(?:@|$)/.exec(image)?.[1]
 
 export function isMissingFromNewSwarm(
@@ -38,6 +41,20 @@ export function isMissingFromNewSwarm(
   return isSwarmLost(topology, facts) || (managesSwarmOf(facts, manager, backupSet) && hasComeUp === false)
 }
 
+/** Returns the tag of a surviving service whose tag this variable sets. */
+function findRunningTag(
+  topology: Topology,
+  stack: StackSpec,
+  variable: string,
+  survivors: readonly SurvivingService[],
+): string | undefined {
+  const withMarker = { ...stack, variables: { ...stack.variables, [variable]: MARKER_TAG } }
+  const tagged = (findValidStack(topology, withMarker)?.services ?? [])
+    .filter(({ spec }) => getTag(spec.TaskTemplate.ContainerSpec.Image) === MARKER_TAG)
+    .map(({ spec }) => spec.Name)
+  return getTag(survivors.find(({ service }) => tagged.includes(service))?.runningImages[0])
+}
+
 /** Gives a stack the tags of its surviving tasks, or else of the set. Only the playbook says where an image is pulled from. */
 export function withReleaseOfBackup(
   topology: Topology,
@@ -48,15 +65,10 @@ export function withReleaseOfBackup(
   const kept = filterByName(getOwn(keptValues, written.name) ?? {}, name =>
     listPreservedVariables(written).includes(name),
   )
-  const newerTags = new Map(
-    survivors
-      .filter(({ service }) => service.startsWith(`${written.name}_`))
-      .map(
-        ({ service, runningImages: [image] }) => [getTag(getOwn(backedUp, service)), getTag(image)] as const,
-      )
-      .filter(([inSet, running]) => running !== undefined && running !== inSet),
+  const current = mapValues(
+    kept,
+    (value, name) => findRunningTag(topology, written, name, survivors) ?? value,
   )
-  const current = mapValues(kept, value => newerTags.get(value) ?? value)
   const withKept = { ...written, variables: { ...written.variables, ...current } }
   const stack = findValidStack(topology, withKept) ? withKept : written
   const pins = readDeclaredStack(topology, stack).services.flatMap(({ spec, imageAt }) => {

@@ -12,6 +12,7 @@ import {
 import type { Machine } from '../../plan/machine.ts'
 import { type ClusterRecord, listRecordQueries } from '../../diagnosis/record.ts'
 import { canBeLeftAside, isUpInSwarm, listReplacedMachines } from '../../diagnosis/successors.ts'
+import type { UnreachableReason } from '../../hosts/session.ts'
 import { machineQuery, serviceFact } from '../../os/facts.ts'
 import { factQuery, lookUpAnswer } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -25,6 +26,9 @@ import { URGENT_TCP_SECONDS } from './readHosts.ts'
 import type { Observation } from './observation.ts'
 import type { BackupSet } from '../../products/backupSets/backupSet.ts'
 
+/** After these failures a machine is known to be on, but not whether it serves. */
+const LOGIN_FAILURES: readonly UnreachableReason[] = ['hostkey', 'auth', 'sudo']
+
 /** Finds the machines that the playbook replaces, and those that were given up and serve again. */
 export async function observeFormerMachines(
   playbook: ValidPlaybook,
@@ -34,7 +38,7 @@ export async function observeFormerMachines(
   io: Io,
 ): Promise<Required<Pick<Diagnosis, 'successions' | 'returned'>>> {
   const { topology } = playbook
-  const readUnits = (machine: Machine) => lookAtFormerMachine(playbook, machine, io)
+  const readUnits = async (machine: Machine) => (await lookAtFormerMachine(playbook, machine, io)).units
   // The baseline keeps a member whose host is still in the playbook, for as long as that answers.
   const isListed = (machine: Machine): boolean => labelMachine(topology, machine) in topology.hosts
   const { nodes = [], replicas = [] } = topology.absent ?? {}
@@ -78,16 +82,18 @@ async function lookAtFormerMachine(playbook: ValidPlaybook, machine: Machine, io
   const connection = await connectToFormerMachine(playbook, machine, 'look', io)
   return connection
     ? disconnectAfter(connection, () => readServingUnits(playbook.topology, machine, connection))
-    : []
+    : { units: [], refusesLogin: false }
 }
 
 /** Sorts the machines of a backup set whose addresses the playbook no longer has. */
 export async function observeMachinesOfBackup(playbook: ValidPlaybook, { machines = [] }: BackupSet, io: Io) {
   const hosts = Object.values(playbook.topology.hosts)
   const left = machines.filter(machine => !hosts.some(host => hasSameAddress(host, machine)))
-  const units = await Promise.all(left.map(machine => lookAtFormerMachine(playbook, machine, io)))
-  const serving = left.filter((_, i) => units[i]?.some(({ active }) => active))
-  return { serving, gone: left.filter(machine => !serving.includes(machine)) }
+  const looks = await Promise.all(left.map(machine => lookAtFormerMachine(playbook, machine, io)))
+  const serving = left.filter((_, i) => looks[i]?.units.some(({ active }) => active))
+  const refusing = left.filter((_, i) => looks[i]?.refusesLogin)
+  const gone = left.filter(machine => !serving.includes(machine) && !refusing.includes(machine))
+  return { serving, refusing, gone }
 }
 
 /** Logs in as at a host with the same role. Returns undefined if the address is unknown, or the playbook has a use for it. */
@@ -146,7 +152,7 @@ export async function readServingUnits(
   const records = listRecordQueries(topology.name, [labelMachine(topology, machine)])
   const last: { holder?: Holder | undefined } = {}
   const queries = [...records, ...units.map(({ query }) => query)]
-  const { facts } = await readFactsFromHosts(queries, runtime, sessions, (host, status) => {
+  const { facts, unreachable } = await readFactsFromHosts(queries, runtime, sessions, (host, status) => {
     last.holder = deriveLeaseStateFromStatus(host, status).holder
   })
   const mayBeLockedSince = Object.hasOwn(topology.hosts, labelMachine(topology, machine))
@@ -155,8 +161,9 @@ export async function readServingUnits(
   const isOurs = last.holder
     ? last.holder.name === topology.name && Date.parse(last.holder.since) <= givenUpMs
     : records.some(query => lookUpAnswer(query, facts))
-  if (!isOurs) return []
-  return units
+  const servingUnits = units
     .map(({ name, query }) => ({ name, ...lookUpAnswer(query, facts) }))
     .filter(({ active, enabled }) => active || enabled)
+  const refusesLogin = [...unreachable.values()].some(({ reason }) => LOGIN_FAILURES.includes(reason))
+  return { units: isOurs ? servingUnits : [], refusesLogin }
 }

@@ -89,7 +89,7 @@ async function stopMachine(
   if (!connection) return 'its address is not known'
   return disconnectAfter(connection, async ({ runtime, sessions }) => {
     const session = await sessions.to(label)
-    const units = (await readServingUnits(topology, machine, connection)).map(({ name }) => name)
+    const units = (await readServingUnits(topology, machine, connection)).units.map(({ name }) => name)
     const errors: string[] = []
     for (const unit of units) {
       const options = { job: `stop-${newNonce()}`, timeoutMs: STOP_TIMEOUT_MS, onLine: () => undefined }

@@ -2,6 +2,7 @@ import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { createBareSimulation, getOsState } from '../../../src/os/bareHost.ts'
+import { Unreachable } from '../../../src/hosts/session.ts'
 import { findSwarmOfHost } from '../../../src/simulated/state/docker.ts'
 import { sha256Hex } from '../../../src/plan/canonical.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
@@ -52,8 +53,8 @@ backup: { to: { directory: backups }, images: { copy: true } }
 `
 
 /** A shop at release 2, which only the swarm knows. Its backup has the row 'tea', and 'milk' came later. */
-async function openShop(): Promise<Operated> {
-  const shop = await operateOnce('a shop that moves', async () => {
+async function openShop(injectFaults?: Parameters<typeof operateOnce>[2]): Promise<Operated> {
+  const prepare = async () => {
     const site = await operateInstalled('site', SWARM)
     writeFileSync(join(site.folder, 'shop.yml'), COMPOSE)
     rewritePlaybook(site, text => text + STACK)
@@ -63,7 +64,8 @@ async function openShop(): Promise<Operated> {
     await succeed(site, 'runbook backup create site.yml --yes')
     addRows(site.simulation, 'shop_orders', ['milk'])
     return site
-  })
+  }
+  const shop = await operateOnce('a shop that moves', prepare, injectFaults)
   onTestFinished(shop.close)
   return shop
 }
@@ -126,11 +128,44 @@ it('a survivor keeps the release that came after the backup, also at the next ap
   expect((await site.type('runbook plan site.yml')).stdout).not.toContain('web:2')
 })
 
+it("a survivor's newer tag changes no other kept variable", async () => {
+  const site = await openShop()
+  editPlaybook(site, /TAG: '1' }[^]*\[TAG\]/, "TAG: '2', API: '2' }\n    keep: { variables: [TAG, API]")
+  editFile(site, 'shop.yml', "' }\n", "', deploy: { placement: { constraints: [node.role == worker] } } }\n")
+  editFile(site, 'shop.yml', 'services:\n', "services:\n  api: { image: 'api:${API}' }\n")
+  await succeed(site, 'runbook apply site.yml --yes')
+  await succeed(site, 'runbook backup create site.yml --yes')
+  editPlaybook(site, /TAG: '2'(.*\s*)keep/, "TAG: '3'$1#keep")
+  await succeed(site, 'runbook apply site.yml --yes')
+  editPlaybook(site, '#keep', 'keep')
+  await replaceHosts(site, ['m1'])
+  await repair(site)
+  expect((await site.type('runbook plan site.yml')).stdout).not.toMatch(/api:3|web:2/)
+})
+
+/** Stops a worker whose manager has an address that the playbook lacks. */
+function stopWorkerOfUnknownManager({ simulation }: Operated, host: string): void {
+  for (const node of Object.values(findSwarmOfHost(simulation, host)?.swarm.nodes ?? {}))
+    if (node.role === 'manager') node.addr = '198.51.100.99'
+  Object.assign(getOsState(simulation, host).services['docker'] ?? {}, { active: false })
+}
+
+it.each([
+  ['leaves, if managers advertise other addresses', ', advertiseAddr: eth1', true],
+  ['stays, if the addresses show that it is a stranger', '', false],
+])('a stopped worker that is listed as a manager %s', async (_, key, leaves) => {
+  const site = await openShop()
+  stopWorkerOfUnknownManager(site, 'w2')
+  site.reinstall(['m1', 'w1'])
+  editPlaybook(site, '[m1], workers: [w1, w2]', `[m1, w1, w2]${key}`)
+  editFile(site, 'shop.yml', 'node.role == worker', 'node.role == manager')
+  const { text } = await site.type('runbook restore site.yml --dry-run')
+  expect(text.includes('Make w2 leave'), text).toBe(leaves)
+})
+
 it("a stopped worker of somebody else's swarm is not made to leave it", async () => {
   const site = await openShop()
-  for (const node of Object.values(findSwarmOfHost(site.simulation, 'w2')?.swarm.nodes ?? {}))
-    if (node.role === 'manager') node.addr = '198.51.100.99'
-  Object.assign(getOsState(site.simulation, 'w2').services['docker'] ?? {}, { active: false })
+  stopWorkerOfUnknownManager(site, 'w2')
   await replaceHosts(site, ['m1', 'w1'])
   expect((await site.type('runbook restore site.yml --dry-run')).text).not.toContain('Make w2 leave')
 })
@@ -151,6 +186,20 @@ it('a machine that still serves during the restore is named, and never stopped',
   const { text } = await repair(site)
   expect(text).toContain('w1 of the backed-up cluster still')
   expect(text).not.toContain('stopped and disabled')
+})
+
+it('a machine that refuses the login during the restore is named, and not stopped later', async () => {
+  let refusesLogin = true
+  const site = await openShop(connect => host => {
+    if (host.name !== 'w1' || !refusesLogin) return connect(host)
+    return Promise.reject(new Unreachable('w1', 'auth', 'w1 refused the key', 'add the key'))
+  })
+  await replaceHosts(site, ['m1', 'w2'])
+  await replaceHosts(site, ['w1'], { up: true })
+  const { text } = await repair(site)
+  refusesLogin = false
+  expect.soft((await site.type('runbook repair site.yml')).text).not.toContain('stopped and disabled')
+  expect(text).toContain('w1 of the backed-up cluster refuses the login')
 })
 
 it.each([[['m1']], [['m1', 'w1', 'w2']]])(
