@@ -2159,7 +2159,7 @@ export interface BackupSection {
    */
   stopEngine?: boolean
   /**
-   * The manager whose swarm state is archived; its engine is stopped meanwhile. A restore needs the same address. Default: of those that do not lead, the one with the fewest pinned services.
+   * The manager whose swarm state is archived; its engine is stopped meanwhile. That state can be restored only at the same address. Default: of those that do not lead, the one with the fewest pinned services.
    */
   swarmHost?: string
   /**
