@@ -17,7 +17,9 @@ export const swarmServicesSimulator: Simulator = (line, host, simulation) => {
   const readNote = () => (files[NOTE]?.content ?? '').split('\n').filter(Boolean)
   if (name === 'runbook-swarm-note-broken') {
     files[NOTE] = { content: line.stdin ?? '', mode: '0644' }
-    const broken = readNote().map(one => one.slice(BROKEN_MARK.length))
+    const broken = readNote()
+      .filter(one => one.startsWith(BROKEN_MARK))
+      .map(one => one.slice(BROKEN_MARK.length))
     return exitWithLines(broken.map(service => `warning[RB1253] service ${service} ${BROKEN_WARNING}`))
   }
   if (name !== 'runbook-swarm-services' && name !== 'runbook-swarm-node-tasks') return undefined

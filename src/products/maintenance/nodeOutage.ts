@@ -8,6 +8,7 @@ import type { Exit } from '../../plan/exit.ts'
 import { type Fact, factQuery } from '../../plan/fact.ts'
 import type { FactRef, HostName, Json, Op, Value } from '../../plan/step.ts'
 import { filterParameter } from '../docker/engineApi.ts'
+import { listPublishedPorts } from '../stacks/allServices.ts'
 import { countUnplacedTasks, listFittingNodes, type PlacementNode } from '../stacks/compose/placement.ts'
 import { compareValues } from '../stacks/compose/service.ts'
 import { type ServiceSpec, STACK_LABEL } from '../stacks/compose/spec.ts'
@@ -74,25 +75,28 @@ export type OutageArgs = {
   readonly broken: readonly string[]
 }
 
-/** The note of a node names the services that lacked tasks just before its last outage. */
+/** The note of a node names the services that lacked tasks just before its last outage, and the routing mesh's ports that were open. */
 const FIND_NOTE = 'home=$HOME/.runbook; [ ! -O /var/lib/runbook ] || home=/var/lib/runbook; note=$home/outage'
-/** Begins each line of that note. The rest is a service's name. */
+/** Begins a line of that note. The rest is a service's name. */
 export const BROKEN_MARK = 'broken:'
+/** Begins a line of that note. The rest is a port. */
+const MESH_MARK = 'mesh:'
 export const BROKEN_WARNING = 'lacks tasks already, so it is neither moved nor awaited'
 
 const SAVE_BROKEN_SERVICES_SCRIPT = `${FIND_NOTE}
-mkdir -p "$home" && cat >"$note" && sed 's/^${BROKEN_MARK}\\(.*\\)/warning[RB1253] service \\1 ${BROKEN_WARNING}/' "$note"`
+mkdir -p "$home" && cat >"$note" && sed -n 's/^${BROKEN_MARK}\\(.*\\)/warning[RB1253] service \\1 ${BROKEN_WARNING}/p' "$note"`
 
 export const nodeTasksFact: Fact<{ readonly lines: string }> = {
   name: 'swarm.nodeTasks',
   about:
-    "The swarm tasks whose containers run on this host: {lines}, each with a task's id, its service and its image. A line `broken:SERVICE` names a service that lacked tasks just before the host's last outage.",
+    "The swarm tasks whose containers run on this host: {lines}, each with a task's id, its service and its image. A line `broken:SERVICE` names a service that lacked tasks just before the host's last outage, and `mesh:PORT` a port of the routing mesh that was open then. `listens:HEX` is a TCP port that is open now.",
   scope: 'host',
   volatile: true,
   probe: () =>
     scriptCommand(
       `${FIND_NOTE}
 [ ! -e "$note" ] || cat "$note"
+cat /proc/net/tcp /proc/net/tcp6 2>/dev/null | sed -n 's/^[^:]*: [^:]*:\\([0-9A-F]*\\) [^ ]* 0A .*/listens:\\1/p'
 docker ps --filter label=com.docker.swarm.task.id --format '{{.Label "com.docker.swarm.task.id"}} {{.Label "com.docker.swarm.service.name"}} {{.Image}}'`,
       'runbook-swarm-node-tasks',
       [],
@@ -111,6 +115,13 @@ function buildListServicesAndTasksCommand(args: Json | undefined) {
   return { ...listOnManager, env: { NODE_TASKS: containersToVerifyTasks } }
 }
 
+/** An engine listens on these ports once it has learnt of a running task, which can be long after its node is ready. */
+function listMeshPorts(spec: ServiceSpec): readonly number[] {
+  return listPublishedPorts(spec)
+    .filter(({ port, isOnHost }) => !isOnHost && port.endsWith('/tcp'))
+    .map(({ port }) => Number.parseInt(port, 10))
+}
+
 /** Judges every service but the jobs. */
 function parseServiceStates(exit: Exit, { node, stacks = [], broken = [] }: Partial<OutageArgs> = {}) {
   const answers = parseApiLines(exit, 3)
@@ -125,6 +136,8 @@ function parseServiceStates(exit: Exit, { node, stacks = [], broken = [] }: Part
   const getHost = ({ NodeID }: Task): string => nodes.find(({ id }) => id === NodeID)?.hostname ?? ''
   const isRunning = (task: Task): boolean =>
     task.Status.State === 'running' && (getHost(task) !== node || containerWords.has(task.ID))
+  const isListening = (port: number): boolean =>
+    containerWords.has(`listens:${port.toString(16).toUpperCase().padStart(4, '0')}`)
   const tasksByService = groupByKey(answers[1] as unknown as Task[], task => task.ServiceID)
   const judge = (live: StoredService) => {
     const { Spec: spec, UpdateStatus } = live
@@ -139,6 +152,7 @@ function parseServiceStates(exit: Exit, { node, stacks = [], broken = [] }: Part
     const running = tasks.filter(isRunning).length
     const isUnplaced = tasks.some(({ Status }) => Status.State === 'pending' && Status.Err)
     const isExpected = !broken.includes(spec.Name) && !(isNodeClosed && isUnplaced)
+    const meshPorts = running > 0 ? listMeshPorts(spec) : []
     return {
       ...{ live, workload, wanted, running, isInPlaybook, isUnplaced, isExpected },
       hosts: [...new Set(tasks.map(getHost))].filter(Boolean).sort(),
@@ -147,6 +161,8 @@ function parseServiceStates(exit: Exit, { node, stacks = [], broken = [] }: Part
       hasAbandonedSlots: !isAlwaysRestarted(spec) && tasks.length < wanted,
       wasHealthy: isExpected && !containerWords.has(BROKEN_MARK + spec.Name),
       temporary: listTemporaryConstraints(spec),
+      openMeshPorts: meshPorts.filter(isListening),
+      awaitedMeshPorts: meshPorts.filter(port => containerWords.has(MESH_MARK + port) && !isListening(port)),
     }
   }
   const services = (parseExactly(servicesLine) as StoredService[]).filter(({ Spec }) => !isJob(Spec))
@@ -196,7 +212,7 @@ export const outageFact: Fact<{
   name: 'swarm.outage',
   subject: args => `the swarm's services around the outage of ${(args as OutageArgs).node}`,
   about:
-    'The services while args {node} goes down and returns, read on a manager, args {stacks, broken}: null on a host that is no manager, or lists of names {short, starting, leaving, constrained}. short: tasks are missing, or the node is. starting: the same, but the swarm is still at it. leaving: tasks are moving off the node. constrained: temporary constraints are left.',
+    'The services while args {node} goes down and returns, read on a manager, args {stacks, broken}: null on a host that is no manager, or lists of names {short, starting, leaving, constrained}. short: tasks are missing, or the node, or a port of its routing mesh. starting: the swarm is still bringing tasks or the node back. leaving: tasks are moving off the node. constrained: temporary constraints are left.',
   scope: 'cluster',
   flickers: true,
   probe: buildListServicesAndTasksCommand,
@@ -210,8 +226,11 @@ export const outageFact: Fact<{
     const isLeaving = (one: ServiceStatus): boolean =>
       isMoving(one) && one.temporary.includes(keepOff(node)) && !isStuck(one)
     const missingNode = swarm.isNodeUp ? [] : [`node ${node}`]
+    const closedPorts = swarm.services
+      .flatMap(({ awaitedMeshPorts }) => awaitedMeshPorts)
+      .map(port => `the routing mesh on ${node} (port ${port})`)
     return {
-      short: [...missingNode, ...listNames(lacksTasks)],
+      short: [...missingNode, ...listNames(lacksTasks), ...closedPorts],
       starting: [...missingNode, ...listNames(one => lacksTasks(one) && !one.hasAbandonedSlots)],
       leaving: listNames(one => isLeaving(one) && (one.hasContainerOnNode || lacksTasks(one))),
       constrained: listNames(canDropConstraints),
@@ -282,6 +301,9 @@ const listBrokenServiceLines = ({ services }: Swarm): readonly string[] =>
     .filter(({ isExpected, running, wanted }) => isExpected && running < wanted)
     .map(({ workload }) => BROKEN_MARK + workload.name)
 
+const listOpenMeshPortLines = ({ services }: Swarm): readonly string[] =>
+  services.flatMap(({ openMeshPorts }) => openMeshPorts).map(port => MESH_MARK + port)
+
 export const outageRequestsFact: Fact<{ readonly lines: string }> = {
   name: 'swarm.outageRequests',
   about: 'Like `stack.requests`, with the args of `swarm.outage` and {change}.',
@@ -292,7 +314,7 @@ export const outageRequestsFact: Fact<{ readonly lines: string }> = {
     const { change, node } = args as OutageArgs & { readonly change: OutageChange | 'note' }
     const swarm = parseServiceStates(exit, args as OutageArgs)
     if (!swarm) return swarm
-    if (change === 'note') return toLines(listBrokenServiceLines(swarm))
+    if (change === 'note') return toLines([...listBrokenServiceLines(swarm), ...listOpenMeshPortLines(swarm)])
     const playbookServices = swarm.services.filter(({ isInPlaybook }) => isInPlaybook)
     return toLines(playbookServices.flatMap(service => REQUESTS_BY_CHANGE[change](service, swarm, node)))
   },
@@ -310,7 +332,7 @@ export function updateServicesForNodeOutageOp(change: OutageChange, manager: Hos
   return withRetryOnVersionConflict({ ...op, on: manager })
 }
 
-/** Builds the op that notes on the node which services are broken by now, for example by an earlier step. */
+/** Builds the op that notes on the node which services are broken by now, for example by an earlier step, and which ports are open. */
 export function recordAlreadyBrokenServicesOp(manager: HostName, args: OutageArgs): Op {
   const servicesBrokenBeforeOutage = askManagerAtRunTime('note', manager, args)
   const saveListOnNode = scriptCommand(SAVE_BROKEN_SERVICES_SCRIPT, 'runbook-swarm-note-broken', [])

@@ -115,7 +115,7 @@ export const playbookStepKindDocs: readonly KindDoc[] = [
     kind: 'steps.services',
     title: "Wait for the swarm's services after a node was down",
     when: 'A step reboots a swarm node, or may restart its engine.',
-    does: "Waits until the node is back and every service has all its tasks, and starts those of the playbook's stacks that the swarm has given up. Then removes the constraints that moved tasks off the node, or held them at their volumes.",
+    does: "Waits until the node is back and every service has all its tasks, and starts those of the playbook's stacks that the swarm has given up. Waits until the node's routing mesh listens again. Then removes the constraints that moved tasks off the node, or held them at their volumes.",
     care: 'Restarts no task. The constraints of an interrupted run stay until `resume` or `apply`, and `status` names them.',
   },
   {

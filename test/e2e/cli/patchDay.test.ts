@@ -29,6 +29,8 @@ const atReboots: string[] = []
 let failsToReboot = false
 let afterReboot: (() => unknown) | undefined
 let changeCount = 0
+/** If set, the routing mesh listens on port 81, apart from the hosts in it: each misses this many more queries. */
+let lateMeshes: Map<string, number> | undefined
 /** True while the database lacks something, such as its disk. The steps `Unmount` and `Mount` set this. */
 const setDbBroken = (isBroken: boolean) =>
   (site.simulation.shared['images'] = isBroken ? { 'db:1': 'crashing' } : {})
@@ -71,10 +73,21 @@ const watchReboots =
       }
       if (!line.argv.includes('runbook-step-reboot')) return session.exec(line, options)
       atReboots.push(`${host.name}: ${describeConstraints()}`)
+      if (lateMeshes) atReboots.push(`without mesh: ${[...lateMeshes.keys()].join()}`)
+      lateMeshes?.set(host.name, 20)
       afterReboot?.()
       return failsToReboot ? Promise.resolve(exit(1)) : session.exec(line, options)
     }
-    return { ...session, exec }
+    const probe: typeof session.probe = async (lines, options) => {
+      const exits = await session.probe(lines, options)
+      const index = lines.findIndex(({ argv }) => argv.includes('runbook-swarm-node-tasks'))
+      if (!lateMeshes || index < 0) return exits
+      const missed = lateMeshes.get(host.name) ?? 0
+      if (missed > 0) lateMeshes.set(host.name, missed - 1)
+      else lateMeshes.delete(host.name)
+      return missed > 0 ? exits : exits.with(index, exit(0, `listens:0051\n${exits[index]?.stdout}`))
+    }
+    return { ...session, exec, probe }
   }
 
 beforeAll(async () => {
@@ -105,6 +118,14 @@ it('tasks leave each node before its reboot, and one with a volume is held there
   ])
   expect(describeConstraints()).toBe('')
   expect(await type('plan patched.yml')).toContain('no changes')
+})
+
+it("a node's routing mesh listens again before the next reboot, and before the run is done", async () => {
+  makeDue()
+  const meshes = (lateMeshes = new Map())
+  await type('apply patched.yml --yes').finally(() => (lateMeshes = undefined))
+  expect(atReboots.filter(line => line.startsWith('without'))).toEqual(['without mesh: ', 'without mesh: '])
+  expect([...meshes.keys()]).toEqual([])
 })
 
 it('status names the constraints of a run that has failed, and resume removes them', async () => {
