@@ -236,13 +236,19 @@ export function listDoubtsThatOldVirtualIpIsInUse(
   return [{ key: 'loadBalancer.address', why: 'no balancer is seen to have its shared address' }]
 }
 
+/** Lists the queries that answer null if a host lacks its registry or its balancer. */
+export function listInstallationQueries({ registry, loadBalancer }: Topology, host: HostName) {
+  const queries: FactRef[] = []
+  if (registry?.hosts.includes(host)) queries.push(registryMemberQuery(registry, host))
+  if (loadBalancer?.kind !== 'external' && loadBalancer?.hosts.includes(host))
+    queries.push(balancerQuery(loadBalancer.kind, host))
+  return queries
+}
+
 /** True if a host is seen to have no part of the cluster, like a new machine. */
 export function isWiped(topology: Topology, facts: Facts, host: HostName): boolean {
-  const { docker, registry, loadBalancer } = topology
-  const installationQueries: FactRef[] = []
-  if (registry?.hosts.includes(host)) installationQueries.push(registryMemberQuery(registry, host))
-  if (loadBalancer?.kind !== 'external' && loadBalancer?.hosts.includes(host))
-    installationQueries.push(balancerQuery(loadBalancer.kind, host))
+  const { docker, registry } = topology
+  const installationQueries = listInstallationQueries(topology, host)
   const isNothingInstalled = installationQueries.every(query => facts.get(factKey(query)) === null)
   const isSwarmNode = docker.hosts.includes(host) && !registry?.hosts.includes(host)
   if (isSwarmNode) return diagnoseHost(facts, host).is === 'empty' && isNothingInstalled

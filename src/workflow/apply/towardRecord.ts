@@ -1,9 +1,15 @@
 import { usedHosts } from '../../compile/usedHosts.ts'
+import { findAgreedRecord } from '../../diagnosis/record.ts'
 import { createFinding, type Finding, means } from '../../findings/finding.ts'
 import { listInvolvedHosts } from '../../plan/namedHosts.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
 import { withStorageStillInUse } from '../../procedures/backup/openRegistry.ts'
-import { chooseBaseline, type Planned } from '../observe/appliedPlaybook.ts'
+import {
+  chooseBaseline,
+  type Planned,
+  readPlaybookWithoutUnappliedEdits,
+} from '../observe/appliedPlaybook.ts'
+import { getRecordOfLastApplyByHost } from '../observe/checkRecord.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import type { Purpose } from '../observe/readHosts.ts'
 import { getPurpose, type PlanRequest } from './planRequest.ts'
@@ -35,7 +41,14 @@ export async function planTowardBaseline(
   const isTowardBaseline = TOWARD_BASELINE.includes(purpose) || by?.verb === 'converge'
   if (!isTowardBaseline || movesVolume) return asWritten
   const { playbook, hosts } = asWritten
-  const chosen = await chooseBaseline(playbook, hosts.observation, hosts, io)
+  // A backup asks only the hosts with data. If an edit has replaced those, the record is on others.
+  const mayHaveMissedRecord =
+    purpose === 'backup' &&
+    isRefused(asWritten) &&
+    !findAgreedRecord(getRecordOfLastApplyByHost(playbook, hosts.observation))
+  const chosen = await (mayHaveMissedRecord
+    ? readPlaybookWithoutUnappliedEdits(playbook, io)
+    : chooseBaseline(playbook, hosts.observation, hosts, io))
   const baseline =
     purpose === 'backup'
       ? { ...chosen, topology: withStorageStillInUse(chosen.topology, hosts.observation.facts) }

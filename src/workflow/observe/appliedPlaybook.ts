@@ -5,7 +5,7 @@
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { Edit } from '../../compile/repair.ts'
 import { listHealthyMembersToRemove } from '../../diagnosis/absentMembers.ts'
-import { listViolatedKeys } from '../../diagnosis/contradictions.ts'
+import { listInstallationQueries, listViolatedKeys } from '../../diagnosis/contradictions.ts'
 import {
   type ClusterRecord,
   findAgreedRecord,
@@ -36,7 +36,7 @@ import { buildCertificateServedCheck } from '../../products/ucp/customCertificat
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { chooseUncontradictedBaseline, createWitness, withRunningValues } from './baselineCandidates.ts'
-import { describeRun, getRecordOfLastApplyByHost } from './checkRecord.ts'
+import { describeRun, getRecordOfLastApplyByHost, withWipedHostsMarked } from './checkRecord.ts'
 import { isCheckoutOlder } from './headCommit.ts'
 import { type Connection, disconnectAfter, openHostSessions } from './hostSessions.ts'
 import type { ValidPlaybook } from './load.ts'
@@ -238,7 +238,13 @@ export async function readPlaybookWithoutUnappliedEdits(
   const connection = await openHostSessions({ ...topology, without }, folder, io, undefined, readOnly)
   return disconnectAfter(connection, async ({ runtime, sessions }) => {
     const answers = await readFactsFromHosts(listRecordQueries(topology.name, hostsToAsk), runtime, sessions)
-    const recordOfLastApply = findAgreedRecord(readRecordCopies(topology.name, hostsToAsk, answers.facts))
+    const copies = readRecordCopies(topology.name, hostsToAsk, answers.facts)
+    // A single copy counts only if the hosts without one are empty.
+    const withoutCopy = hostsToAsk.filter(host => copies.get(host) === null)
+    const facts = await createWitness(playbook, answers, connection).read(
+      withoutCopy.flatMap(host => listInstallationQueries(topology, host)),
+    )
+    const recordOfLastApply = findAgreedRecord(withWipedHostsMarked(copies, topology, facts))
     return chooseBaseline(playbook, answers, connection, io, recordOfLastApply)
   })
 }

@@ -93,7 +93,7 @@ type Witness = ReturnType<typeof createWitness>
 
 /** Asks the hosts about the settings in which candidates differ, each question once. */
 export function createWitness(
-  written: WrittenPlaybook,
+  written: Pick<ValidPlaybook, 'topology' | 'without'>,
   observation: Pick<Observation, 'facts' | 'unreachable'>,
   { runtime, sessions }: Connection,
 ) {

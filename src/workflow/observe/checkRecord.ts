@@ -11,6 +11,7 @@ import {
 } from '../../diagnosis/record.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
+import type { Topology } from '../../playbook/topology.ts'
 import { listStacksNeedingNewRelease } from '../../procedures/apply/stacks/rollout.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { formatUtcTime } from '../../views/layout.ts'
@@ -25,7 +26,12 @@ export function getRecordOfLastApplyByHost(
   { firstRound: prefetched, facts }: AnswersOfHosts,
 ): RecordCopies {
   const recordFiles: Facts = prefetched?.facts ?? new Map()
-  const recordByHost = new Map(readRecordCopies(topology.name, listRecordHosts(topology), recordFiles))
+  const copies = readRecordCopies(topology.name, listRecordHosts(topology), recordFiles)
+  return withWipedHostsMarked(copies, topology, facts)
+}
+
+export function withWipedHostsMarked(copies: RecordCopies, topology: Topology, facts: Facts): RecordCopies {
+  const recordByHost = new Map(copies)
   for (const [host, record] of recordByHost) {
     const hasLostRecordWithItsDisk = record === null && isWiped(topology, facts, host)
     if (hasLostRecordWithItsDisk) recordByHost.set(host, 'wiped')

@@ -1311,3 +1311,6 @@ a volume leaves a dead node that is still under hosts:
 apply does not ask again about a balancer that was given up:
   - 'registry-ha: set registry.certificates null; successor lb2 lb6; repair; apply'
   - replace 0; apply 0; never apply 12
+a backup takes the old members, while an edit replaces all but one balancer:
+  - 'registry-ha: set registry.hosts ["r4"]; set loadBalancer.hosts ["lb2","lb3"]; days-pass 2; backup create'
+  - backup create 0 RB1280 backup.images@r1; never RB0537
