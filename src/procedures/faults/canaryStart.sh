@@ -24,6 +24,7 @@ if [ -s "$ca" ]; then trust="--cacert $ca"
 elif [ -n "${REGISTRY_CA-}" ]; then
   copy=$(mktemp) || exit
   trap 'rm -f "$copy"' EXIT
+  trap 'exit 143' TERM INT HUP
   printf '%s\n' "$REGISTRY_CA" >"$copy" || exit
   trust="--cacert $copy"
 fi

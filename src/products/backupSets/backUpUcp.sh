@@ -11,6 +11,7 @@ grep -q '^nogroup:' /etc/group || group=nobody
 mkdir -p "$made" && chown "nobody:$group" "$made" && rm -f "$made"/* || exit
 asked=$(mktemp) || exit
 trap 'rm -f "$asked"' EXIT
+trap 'exit 143' TERM INT HUP
 printf '%s' "$want" >"$asked"
 . ../ucp/logIn.sh
 shift 2

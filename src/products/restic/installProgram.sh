@@ -1,6 +1,7 @@
 # Puts a file in place as restic, if it has the expected checksum. restic's own releases are packed with bzip2.
 file=$1 sha256=$2
 trap 'rm -f "$file" "$file.unpacked"' EXIT
+trap 'exit 143' TERM INT HUP
 fail() { echo "runbook: $*" >&2; exit 3; }
 sum=$(sha256sum <"$file") || exit
 [ "${sum%% *}" = "$sha256" ] || fail "the file for restic has the sha256 ${sum%% *}, and backup.restic.program names $sha256; nothing was installed"

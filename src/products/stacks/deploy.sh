@@ -6,6 +6,7 @@ folder=$1 exports=$2; shift 2
 client=$(command -v docker) && env=$(command -v env) || exit 127
 config=$(mktemp -d /run/runbook-login.XXXXXX 2>/dev/null || mktemp -d) || exit
 trap 'rm -rf -- "$config"' EXIT
+trap 'exit 143' TERM INT HUP
 printf %s "$LOGINS" | {
   printf '{"auths":{'
   comma=

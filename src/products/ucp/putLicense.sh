@@ -6,6 +6,7 @@ license=$(cat) || exit
 case $license in *'{'*) ;; *) license=\"$(printf '%s' "$license" | tr -cd 'A-Za-z0-9._=+/-')\" ;; esac
 new=$(mktemp) || exit
 trap 'rm -f "$new"' EXIT
+trap 'exit 143' TERM INT HUP
 printf '{"auto_refresh":true,"license_config":%s}' "$license" > "$new" || exit
 . ./logIn.sh
 as_admin -X POST -H 'Content-Type: application/json' --data-binary "@$new" "$url/api/config/license" && exit

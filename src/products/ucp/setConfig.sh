@@ -6,6 +6,7 @@ body=$(cat)
 . ./logIn.sh
 new=$(mktemp) || exit
 trap 'rm -f "$new"' EXIT
+trap 'exit 143' TERM INT HUP
 . ./readConfig.sh
 printf '%s\n' "$all" | value=$new_value awk -v want="[$section]" -v key="$key" '
   BEGIN { value = ENVIRON["value"] }

@@ -57,3 +57,4 @@ await_loader() {
   done
 }
 trap 'rm -f "$archive.said"' EXIT
+trap 'exit 143' TERM INT HUP

@@ -4,6 +4,7 @@ ROOT_USER=$(setting MONGO_INITDB_ROOT_USERNAME) ROOT_PASSWORD=$(setting MONGO_IN
 # The image's home folder is the volume, where the shell would leave its logs.
 HOME=$(mktemp -d)
 trap 'rm -rf "$HOME"' EXIT
+trap 'exit 143' TERM INT HUP
 export HOME ROOT_USER ROOT_PASSWORD OWN_ADDRESS="$own_address:${port:=27017}"
 run_js() {
   mongosh --quiet --norc "mongodb://127.0.0.1:$port/?directConnection=true&serverSelectionTimeoutMS=30000" --eval "disableTelemetry()

@@ -2,6 +2,7 @@
 . ./redis.sh
 file=$(mktemp)
 trap 'rm -f "$file"' EXIT
+trap 'exit 143' TERM INT HUP
 if said=$(cli --rdb "$file" 2>&1); then cat "$file"; exit; fi
 # Valkey 9 sends its client an older format, which cannot hold hash fields that expire. The server's own file can.
 echo "$said" >&2

@@ -11,6 +11,7 @@ root=$(docker info --format '{{.DockerRootDir}}') || exit
 scratch=$root/tmp/runbook-snapshot-$volume
 rm -rf "$scratch" && (umask 077 && mkdir -p "$scratch") && cd "$scratch" || exit
 trap 'rm -rf "$scratch" 2>/dev/null' EXIT
+trap 'exit 143' TERM INT HUP
 list_sqlite "$data" >databases
 [ -s databases ] || fail "volume $volume has no SQLite database. Is it mounted where the service keeps that?"
 while IFS= read -r path; do

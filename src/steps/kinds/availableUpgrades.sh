@@ -8,6 +8,7 @@
 #   If one is for zypper itself, zypper takes only that one, and exits with 103.
 tmp=$(mktemp -d) || exit
 trap 'rm -rf -- "$tmp"' EXIT
+trap 'exit 143' TERM INT HUP
 export LC_ALL=C
 if @HAS_APT@; then
   mkdir -p "$tmp/lists/partial" "$tmp/cache/archives/partial"

@@ -10,6 +10,7 @@ show)
   ;;
 try | set)
   trap 'rm -f -- "$part"' EXIT
+  trap 'exit 143' TERM INT HUP
   real=$path
   { [ "$file" = "$path" ] || mkdir -p -- "${path%/*}/"; } && { [ ! -L "$path" ] || real=$(readlink -f -- "$path"); } || exit 3
   if [ "$file" = "$path" ]; then cp -a -- "$real" "$part"; else (umask 022 && : >"$part"); fi || exit 3

@@ -6,6 +6,7 @@ part=$1 path=$2 from="$3 $4" member=$4 mode=$5 owner=$6
 . ./selinuxLabel.sh
 dir=$(mktemp -d "${path%/*}/.runbook-XXXXXX") || exit
 trap 'rm -rf -- "$dir"' EXIT
+trap 'exit 143' TERM INT HUP
 # Others may not look into $dir, and what becomes the folder at the path is for all.
 all=$dir/all
 mkdir "$all" || exit

@@ -1,7 +1,7 @@
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { embedScript, fillConstants } from '../../../src/embed/script.ts'
+import { embedScript, fillConstants, readScript } from '../../../src/embed/script.ts'
 import { createTempFolder } from '../../support/tempFolder.ts'
 
 it('drops comment lines, and includes files by their path from the including file', () => {
@@ -22,4 +22,14 @@ it('fills in constants as they are, and refuses a script whose constant is missi
   expect(fillConstants(script, { paths: { old: '$&' }, COUNT: 0 })).toBe('rm -rf $&/"$@" 0')
   expect(() => fillConstants(script, { paths: {}, COUNT: 0 })).toThrow('@paths.old@')
   expect(() => fillConstants(script, { paths: { old: '/a' } })).toThrow('pass COUNT')
+})
+
+// dash runs no EXIT trap when a signal ends it, and these files may hold secrets.
+it('a script that deletes its temporary files at its exit also does so at its time limit', () => {
+  const scripts = readdirSync('src', { recursive: true, encoding: 'utf8' }).filter(path =>
+    path.endsWith('.sh'),
+  )
+  const cleaning = scripts.filter(path => /trap 'rm .*EXIT/.test(readScript(path)))
+  expect(cleaning.length).toBeGreaterThan(10)
+  expect(cleaning.filter(path => !/trap '.*' .*\bTERM\b/.test(readScript(path)))).toEqual([])
 })
