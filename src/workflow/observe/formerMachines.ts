@@ -61,8 +61,13 @@ export async function observeFormerMachines(
       isWorking:
         isUpInSwarm(topology, facts, machine) ?? (await readUnits(machine)).some(({ active }) => active),
     }))
+  // `apply --prune` can take a node out, as long as the swarm knows it.
+  const isLeftToPrune = (machine: Machine): boolean =>
+    isListed(machine) &&
+    machine.roles.some(role => NODE_ROLES.includes(role)) &&
+    isUpInSwarm(topology, facts, machine) !== false
   const watched = (record?.former ?? [])
-    .filter(machine => isWatched(machine, io.clock.now()))
+    .filter(machine => isWatched(machine, io.clock.now()) && !isLeftToPrune(machine))
     .map(async machine => ({
       machine,
       label: labelMachine(topology, machine),
@@ -107,8 +112,7 @@ export async function connectToFormerMachine(
   const hosts = Object.values(topology.hosts)
   const peer = listMachines(topology).find(one => one.roles.some(role => roles.includes(role)))
   const login = hosts.find(({ name }) => name === peer?.name) ?? hosts[0]
-  // A former node that is still under `hosts` is read with the swarm, and left to `apply --prune`.
-  const inUse = roles.some(role => NODE_ROLES.includes(role)) ? hosts : listMachines(topology)
+  const inUse = listMachines(topology)
   if (!login || !/^[\w:][\w.:-]*$/.test(address) || inUse.some(host => hasSameAddress(host, machine)))
     return undefined
   const name = labelMachine(topology, machine)

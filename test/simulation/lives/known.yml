@@ -1307,7 +1307,7 @@ a balancer that is still under hosts is stopped when it returns:
   - converge 0 loadBalancer.address@lb3; stopReturned 0
 a volume leaves a dead node that is still under hosts:
   - 'volumes: power-off w1; set swarm.workers ["w2","w3"]; set stacks.store.variables.ORDERS_ON "node.hostname == w3"; repair'
-  - restore 0 volume.restore@w3:store_orders
+  - restore 0 volume.restore@w3:store_orders; stopReturned 0
 apply does not ask again about a balancer that was given up:
   - 'registry-ha: set registry.certificates null; successor lb2 lb6; repair; apply'
   - replace 0; apply 0; never apply 12
