@@ -111,7 +111,7 @@ export type CommandAction =
        */
       user?: string
       /**
-       * Exit codes that count as success. Default: only 0.
+       * Exit codes that count as success. 0 always does.
        *
        * @minItems 1
        *
