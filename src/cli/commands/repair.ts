@@ -1,5 +1,5 @@
 import { resolve } from 'node:path'
-import { CommandError, exits } from '../../adapters/terminal/exit.ts'
+import { CommandError, exits, withPlaybookPath } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
@@ -106,7 +106,9 @@ export async function repair(args: RepairArgs, io: Io): Promise<number> {
   for (;;) {
     const stage = chooseNextRepairStage(status.report, progress, args)
     if (stage === undefined) return reportOutcome(status.report, progress, args, io)
-    const code = await announceAndRunStage(stage, status, progress, args, io)
+    const code = await announceAndRunStage(stage, status, progress, args, io).catch((error: unknown) => {
+      throw withPlaybookPath(error, args.file)
+    })
     if (args.dryRun) return concludeDryRun(stage, status.report, args, io)
     // A script that names no host still gets the stages that lose nothing. They would set up a successor that a person has refused.
     if (code === undefined && stage.repair.verb === 'replace' && !args.yes)

@@ -1314,3 +1314,6 @@ apply does not ask again about a balancer that was given up:
 a backup takes the old members, while an edit replaces all but one balancer:
   - 'registry-ha: set registry.hosts ["r4"]; set loadBalancer.hosts ["lb2","lb3"]; days-pass 2; backup create'
   - backup create 0 RB1280 backup.images@r1; never RB0537
+a stage without a plan names the playbook when the hosts are locked:
+  - 'swarm-ha: successor m2 m6; stop-engines; next-run second-operator 0 0; repair'
+  - replace 14
