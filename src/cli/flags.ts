@@ -124,7 +124,9 @@ export const flags = {
   'despite-freeze': stringFlag(
     'Run during a change freeze, with this reason; the freeze continues afterwards',
   ),
-  'from-host': stringFlag('Fetch the run from its copy on this host; name the playbook instead of the run'),
+  'from-host': stringFlag(
+    'Fetch the run from its copy on this host; name the playbook instead of the run, also by -f; by default runbook.yml',
+  ),
   assume: stringFlag(
     'Declare the outcome of a step that is in doubt, after checking the host: STEP=done or STEP=not-done',
   ),

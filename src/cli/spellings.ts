@@ -21,7 +21,7 @@ export function normalizeSpellings(argv: readonly string[]): readonly string[] {
   if (command === undefined) return argv
   const planArgv = convertDryRunToPlan(command)
   if (planArgv !== undefined) return normalizeSpellings(planArgv)
-  const parts = keepLastOfRepeatedNumberFlags(withFileAsLastPositional(command), command)
+  const parts = keepLastOfRepeatedNumberFlags(withFileAsPositional(command), command)
   const words = parts.flatMap(part => normalizeJsonFlag(part, command) ?? normalizeFlagName(part, command))
   return [...command.head, ...words, ...command.tail]
 }
@@ -115,16 +115,19 @@ function normalizeFlagName({ flag, words }: TypedArgument, { entry }: TypedComma
   return [usesNameInHelp ? flagWord.replace(typedName, `--${flag}`) : flagWord, ...values]
 }
 
-/** Makes `-f FILE`, or else the default file, the last positional argument. */
-function withFileAsLastPositional(command: TypedCommand): readonly TypedArgument[] {
-  const isFileFlag = ({ flag, value }: TypedArgument): boolean => flag === 'file' && value !== undefined
-  if (!takesFileFlag(command.entry)) return withPlaybookAsFlag(command)
+/** Makes `-f FILE`, or else the default file, a positional argument. */
+function withFileAsPositional(command: TypedCommand): readonly TypedArgument[] {
+  if (!takesFileFlag(command.entry) && !takesPlaybookForRun(command)) return withPlaybookAsFlag(command)
   const parts = command.parts.filter(part => !isFileFlag(part))
   const flaggedFiles = command.parts.filter(isFileFlag).map(({ value = '' }) => value)
   const files = flaggedFiles.length > 0 ? flaggedFiles : listDefaultFileIfOmitted(command)
-  const afterPositionals = parts.findLastIndex(isPositional) + 1
-  return parts.toSpliced(afterPositionals, 0, ...files.map(file => ({ words: [file] })))
+  const position = takesPlaybookForRun(command) ? 0 : parts.findLastIndex(isPositional) + 1
+  return parts.toSpliced(position, 0, ...files.map(file => ({ words: [file] })))
 }
+
+/** With `--from-host`, the first argument of `resume` and `abandon` is a playbook. */
+const takesPlaybookForRun = ({ entry, parts }: TypedCommand): boolean =>
+  entry.flags.includes('from-host') && parts.some(({ flag }) => flag === 'from-host')
 
 /** Lets `new drill FILE` and `exec HOST FILE` take the playbook as the other commands do. */
 function withPlaybookAsFlag({ entry, parts }: TypedCommand): readonly TypedArgument[] {
@@ -136,10 +139,13 @@ function withPlaybookAsFlag({ entry, parts }: TypedCommand): readonly TypedArgum
 }
 
 function listDefaultFileIfOmitted(command: TypedCommand): readonly string[] {
-  const defaultFile = getDefaultFile(command)
+  const mayBePlaybook = takesPlaybookForRun(command) || command.name === 'drill stop'
+  const candidates = [getDefaultFile(command), mayBePlaybook ? flags.playbook.default : undefined]
+  const defaultFile = candidates.find(file => file !== undefined && existsSync(file))
   const requiredCount = command.entry.usage.split(' ').filter(word => word.startsWith('<')).length
-  const isOnlyFileMissing = command.parts.filter(isPositional).length === requiredCount - 1
-  return isOnlyFileMissing && defaultFile !== undefined && existsSync(defaultFile) ? [defaultFile] : []
+  const isOnlyFileMissing = command.parts.filter(isPositional).length === Math.max(0, requiredCount - 1)
+  return isOnlyFileMissing && defaultFile !== undefined ? [defaultFile] : []
 }
 
+const isFileFlag = ({ flag, value }: TypedArgument): boolean => flag === 'file' && value !== undefined
 const isPositional = ({ flag }: TypedArgument): boolean => flag === undefined
