@@ -99,7 +99,7 @@ export function requireAnswers(drill: Drill, answers: Answers, io: Io, extra: re
   if (missing.length === 0 || io.interactive) return
   throw new CommandError(
     'unanswered',
-    `these phases need an answer, but the terminal is not interactive: ${missing.join(', ')}`,
+    `the drill asks a person in ${missing.map(id => `'${id}'`).join(', ')}, but there is no terminal to ask on`,
     'give the answers beforehand, with --answers FILE; nothing was done',
   )
 }

@@ -119,7 +119,7 @@ function describeImpactOnClients(
   const rolesWithoutSpare = groups.filter(hasLostLastSpare).map(({ noun }) => noun)
   const state = clientFacing.some(({ client }) => client === 'none')
     ? 'The swarm says that the tasks run'
-    : 'All is served'
+    : 'Clients are served'
   if (rolesWithoutSpare.length === 0) return `${state}.`
   return `${state}, with no ${rolesWithoutSpare.join(' or ')} to spare.`
 }
@@ -310,7 +310,7 @@ function describeLastRestore({ name, lastRestore: last }: StatusReport): readonl
   return last
     ? [
         [
-          `last restored whole ${formatAge(last.ageSeconds)} ago, in ${formatDuration(last.seconds)}${last.into === name ? '' : `, on ${last.into}`}`,
+          `last full restore ${formatAge(last.ageSeconds)} ago, took ${formatDuration(last.seconds)}${last.into === name ? '' : `, on ${last.into}`}`,
         ],
       ]
     : []

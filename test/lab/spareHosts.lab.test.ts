@@ -108,7 +108,7 @@ describe.skipIf(reason !== undefined)('the shop on a spare host', { timeout: 1_8
     console.info(`${orders.length} orders`)
     expect((await Promise.all(orders)).filter(answer => !answer.startsWith('200 '))).toEqual([])
     await expectNoTrace()
-    expect((await site.run(['status', site.file])).out).toContain('last restored whole')
+    expect((await site.run(['status', site.file])).out).toContain('last full restore')
   })
 
   test('a set that lacks a table fails the drill', async () => {

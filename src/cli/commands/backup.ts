@@ -249,7 +249,7 @@ async function printBackupSets(
   if (lastRestore) {
     const { set, into, ageSeconds, seconds } = lastRestore
     io.out(
-      `last restored whole: ${set}, into ${into}, ${formatBackupAge(ageSeconds)} ago, in ${formatDuration(seconds)}\n`,
+      `last full restore: ${set}, into ${into}, ${formatBackupAge(ageSeconds)} ago, took ${formatDuration(seconds)}\n`,
     )
   }
   return exits.ok

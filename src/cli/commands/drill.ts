@@ -33,6 +33,7 @@ import { startsNewCluster } from '../../procedures/faults/abandonedHosts.ts'
 import type { DrillOutcome } from '../../run/drillEvent.ts'
 import type { Event } from '../../run/event.ts'
 import { openJournal, type JournalContents, JournalWriteError } from '../../run/journal.ts'
+import { pluralize } from '../../views/layout.ts'
 import { connectToPlaybookHosts } from '../../workflow/runs/fetchRun.ts'
 import { releaseLocks } from '../../workflow/runs/lock.ts'
 import { readHeadCommit } from '../../workflow/observe/headCommit.ts'
@@ -358,7 +359,9 @@ async function confirmDrill(loaded: ValidDrill, io: Io): Promise<void> {
   const faults = drill.phases.flatMap(phase => (phase.kind === 'fault' ? phase.faults : []))
   const faultList = faults.map(fault => `  ${fault.do} on ${fault.hosts.join(', ')}`).join('\n')
   const questionCount = drill.phases.filter(phase => needsHumanAnswer(phase, drill.mode)).length
-  const warning = `${escapeToOneLine(drill.title)}, on ${playbook.topology.name}, will inject these faults on ${io.simulation ? 'simulated' : 'real'} hosts:\n${faultList}\n${losses}${questionCount} questions will be asked\n`
+  const questions = questionCount > 0 ? `It will ask ${pluralize(questionCount, 'question')}.\n` : ''
+  const hosts = `${io.simulation ? 'simulated' : 'real'} hosts of ${playbook.topology.name}`
+  const warning = `${escapeToOneLine(drill.title)}\nThis drill will inject these faults on ${hosts}:\n${faultList}\n${losses}${questions}`
   return requireTypedName(playbook.topology.name, warning, io)
 }
 

@@ -95,7 +95,9 @@ export function buildMetricRows(report: DrillReport): readonly (readonly [string
   const workEnd = hadOutage ? 'clients were served' : 'all members were back'
   return [
     ...figures.services.map(service => {
-      const failed = `${service.failed} of ${service.tries} requests failed${service.unknown > 0 ? `, ${service.unknown} unknown` : ''}; outage ${formatSeconds(service.outageSeconds)} in total`
+      const unknown = service.unknown > 0 ? `, ${service.unknown} unknown` : ''
+      const outage = service.failed > 0 ? `; outage ${formatSeconds(service.outageSeconds)} in total` : ''
+      const failed = `${service.failed} of ${service.tries} requests failed${unknown}${outage}`
       return [
         `RTO ${service.service}`,
         service.rtoSeconds === 0 ? 'no outage' : formatSeconds(service.rtoSeconds),
@@ -120,7 +122,15 @@ export function buildMetricRows(report: DrillReport): readonly (readonly [string
           ] as const,
         ]),
     ['detection', formatSeconds(figures.detectionSeconds), `from the fault until it was noticed${byWhom}`],
-    ['decision', formatSeconds(figures.decisionSeconds), 'from then until the decision to recover'],
+    ...(figures.declaredAt === undefined
+      ? []
+      : [
+          [
+            'decision',
+            formatSeconds(figures.decisionSeconds),
+            'from then until the decision to recover',
+          ] as const,
+        ]),
     ['work', formatSeconds(figures.workSeconds), `from the start of the recovery until ${workEnd}`],
     [
       'without spare',

@@ -13,6 +13,8 @@ import { type Style, wrapText } from '../../views/layout.ts'
 import { countLostWrites, getRpoSeconds, getRtoSeconds } from '../engine/metrics.ts'
 import { escapeMarkup } from '../../views/markup.ts'
 
+const OBJECTIVES_HEADING = 'Objectives (RTO: time to recover; RPO: how much recent data may be lost)'
+
 export function renderDrillSummary(unescapedReport: DrillReport, style: Style): string {
   const report = escapeStringsDeep(unescapedReport)
   const metrics = buildMetricRows(report)
@@ -37,7 +39,7 @@ export function renderDrillSummary(unescapedReport: DrillReport, style: Style): 
   return [
     `${style.bold(formatDrillHeadline(report))}: ${describeDrillResult(report)} (${report.mode})`,
     ...wrapText(describeDrillCircumstances(report), style.columns),
-    ...(objectives.length > 0 ? ['Objectives', ...objectives] : []),
+    ...(objectives.length > 0 ? [OBJECTIVES_HEADING, ...objectives] : []),
     'Measured',
     ...figures,
     ...(findings.length > 0 ? ['Findings', ...findings] : []),

@@ -1,16 +1,17 @@
 import { escapeToOneLine } from '../../plan/visible.ts'
 import type { Event } from '../../run/event.ts'
 import { formatQuorumMemberCounts } from '../engine/context.ts'
-import { secondsBetween } from '../engine/state.ts'
+import { type EventOfKind, secondsBetween } from '../engine/state.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { listFailureDetails, describeFailure, getFailureOutputTail } from '../../views/failure.ts'
-import { pluralize, formatDuration } from '../../views/layout.ts'
-import { formatGuardResult, nameDetector } from './phrases.ts'
+import { formatDuration } from '../../views/layout.ts'
+import { formatGuardResult, formatTitleWithHost, nameDetector } from './phrases.ts'
 import { describeProof } from '../../run/drillEvent.ts'
 
 /** Returns a listener that logs one line per drill event. Test requests are logged only when a service's status changes. */
 export function createDrillLogger(write: (text: string) => void): (event: Event) => void {
   const lastResults = new Map<string, boolean>()
+  let titlesByStep = new Map<string, string>()
   let loggedCounts = ''
   let phaseStartedAt = ''
   return event => {
@@ -19,7 +20,7 @@ export function createDrillLogger(write: (text: string) => void): (event: Event)
       case 'drill-started':
         return log(`drill ${event.drill} ${event.resumed ? 'resumes' : 'begins'} (${event.mode})`)
       case 'guard':
-        return log(`guard ${event.guard}: ${formatGuardResult(event.ok)} (${event.detail})`)
+        return log(`precondition ${formatGuardResult(event.ok)}: ${event.detail} (${event.guard})`)
       case 'phase-started':
         phaseStartedAt = event.at
         return log(`== ${event.phase}: ${event.title}`)
@@ -32,18 +33,20 @@ export function createDrillLogger(write: (text: string) => void): (event: Event)
       case 'checkpoint':
         return log(`-- checkpoint: ${event.name}`)
       case 'planned':
-        return log(`   ${pluralize(event.steps.length, 'step')}`)
-      case 'step-done':
-        return event.how === 'already' ? undefined : log(`   done ${event.step}`)
+        titlesByStep = new Map(event.steps.map(planned => [planned.step, formatTitleWithHost(planned)]))
+        return
+      case 'step-done': {
+        // The undoing of a fault is in no phase's plan. Its 'fault' event gets the line.
+        const title = titlesByStep.get(event.step)
+        return event.how === 'already' || title === undefined ? undefined : log(`   done: ${title}`)
+      }
       case 'step-failed':
-        log(`   FAILED ${event.step}: ${describeFailure(event.failure)}`)
+        log(`   FAILED: ${titlesByStep.get(event.step) ?? event.step}: ${describeFailure(event.failure)}`)
         for (const detail of listFailureDetails(event.failure)) log(`     ${detail}`)
         for (const output of getFailureOutputTail(event.failure)) log(`     | ${sanitizeOutput(output)}`)
         return
       case 'fault':
-        return log(
-          `   fault ${event.fault} on ${event.host}: ${event.state}${event.state === 'undone' ? ` by ${event.by}` : ''}${event.off ? ', but the member stays off, because a recovery continued without it' : ''}`,
-        )
+        return log(`   the fault on ${event.host} ${describeFaultState(event)}`)
       case 'canary': {
         const lastResult = lastResults.get(event.service)
         if (event.ok === null || event.ok === lastResult) return
@@ -71,4 +74,12 @@ export function createDrillLogger(write: (text: string) => void): (event: Event)
         return
     }
   }
+}
+
+const UNDOERS = { drill: 'the drill', stop: '`drill stop`', timer: 'its timer' }
+
+function describeFaultState({ state, by, off }: EventOfKind<'fault'>): string {
+  if (state === 'on') return 'is active'
+  const caveat = off ? ', but the member stays off, because a recovery continued without it' : ''
+  return `was undone by ${UNDOERS[by]}${caveat}`
 }

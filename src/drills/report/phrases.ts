@@ -11,6 +11,16 @@ export function formatGuardResult(ok: boolean | null): string {
   return ok ? 'ok' : 'NO'
 }
 
+export function formatTitleWithHost({
+  title,
+  host,
+}: {
+  readonly title: string
+  readonly host: string
+}): string {
+  return title.split(/[\s,:]|'s/).includes(host) ? title : `${title} [${host}]`
+}
+
 const modeDescriptions: { readonly [mode in Drill['mode']]: string } = {
   tabletop: 'tabletop: no host was touched',
   readiness: 'readiness check: nothing was broken',

@@ -6,7 +6,7 @@ import { escapeStringsDeep } from '../../plan/visible.ts'
 import type { Event } from '../../run/event.ts'
 import { computeDrillMetrics, type DrillMetrics } from '../engine/metrics.ts'
 import { filterByKind, secondsBetween } from '../engine/state.ts'
-import { explainSeveralFaults, formatSeconds } from './phrases.ts'
+import { explainSeveralFaults, formatSeconds, formatTitleWithHost } from './phrases.ts'
 import { filterEventsOfPhase, type PhaseSummary } from './report.ts'
 import { pluralize, formatDuration, type Style, alignColumns } from '../../views/layout.ts'
 
@@ -180,9 +180,10 @@ function describeFault({ do: kind, hosts, undoAfterSeconds }: FaultSpec): string
 export function renderDrillPlan(unescapedReport: DrillPlanReport, style: Style): string {
   const report = escapeStringsDeep(unescapedReport)
   const planned = report.plannedSeconds > 0 ? `, ${formatDuration(report.plannedSeconds)} planned` : ''
+  const checkpoints = report.checkpoints > 0 ? `, ${pluralize(report.checkpoints, 'checkpoint')}` : ''
   const lines = [
     `${style.bold(report.title)} (${report.name})`,
-    `${pluralize(report.actions, 'action')}, ${pluralize(report.checkpoints, 'checkpoint')}${planned}; this plan comes from a simulation, and no host was contacted`,
+    `${pluralize(report.actions, 'action')}${checkpoints}${planned}; this plan comes from a simulation, and no host was contacted`,
     '',
   ]
   for (const [i, phase] of report.phases.entries()) {
@@ -194,9 +195,7 @@ export function renderDrillPlan(unescapedReport: DrillPlanReport, style: Style):
     )
     lines.push(...phase.words.map(words => `      ${words}`))
     const running = phase.steps.filter(step => step.runs)
-    lines.push(...running.map(step => `      - ${step.title}  ${style.dim(step.id)}`))
-    const unchangedCount = phase.steps.length - running.length
-    if (unchangedCount > 0) lines.push(style.dim(`      ${pluralize(unchangedCount, 'step')} already done`))
+    lines.push(...running.map(step => `      - ${formatTitleWithHost(step)}`))
     if (phase.checkpoint !== undefined) lines.push(style.yellow(`    == checkpoint: ${phase.checkpoint}`))
     if (report.noReturn?.phase === phase.id)
       lines.push(style.red(`    == point of no return: ${report.noReturn.why}`))

@@ -24,7 +24,9 @@ it("advises no emergency repair while only DTR's health requests time out", asyn
     }
   })
   const { text } = await site.type('runbook status dtr-ha.yml --verbose')
-  expect(text).toMatch(/^dtr-ha: AT RISK\. All is served.* d1 to d3: DTR's health request gets no answer/)
+  expect(text).toMatch(
+    /^dtr-ha: AT RISK\. Clients are served.* d1 to d3: DTR's health request gets no answer/,
+  )
   expect(text).not.toMatch(/next: runbook (recover|repair)/)
 })
 

@@ -26,7 +26,7 @@ async function askWithout(hosts: readonly string[], flags: string): Promise<Scre
 describe('status --check', () => {
   it.each([
     [0, 'OK - swarm-ha: ok', []],
-    [1, 'WARNING - swarm-ha: AT RISK. All is served, with no manager to spare. m2 ', ['m2']],
+    [1, 'WARNING - swarm-ha: AT RISK. Clients are served, with no manager to spare. m2 ', ['m2']],
     [2, 'CRITICAL - swarm-ha: DOWN. Nobody can deploy to the swarm. m2, m3: no answer', ['m2', 'm3']],
     [3, 'UNKNOWN - swarm-ha: CANNOT TELL.', ['m1', 'm2', 'm3']],
   ])('ends with %d and prints %s', async (code, line, hosts) => {

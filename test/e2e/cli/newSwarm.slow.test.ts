@@ -252,7 +252,7 @@ it.each([
   await replaceHosts(site, hosts)
   const { text } = await succeed(site, 'runbook repair site.yml --yes --restore night')
   expect(text).not.toContain('The stage has stopped')
-  expect(text).toMatch(/new client bundle.*All is served/)
+  expect(text).toMatch(/new client bundle.*Clients are served/)
   expect(getSimulatedDtr(site.simulation)?.image).toContain('2.7.6')
   for (const tag of tags) requestImage(site, 'find', tag)
 })

@@ -79,7 +79,7 @@ describe('a drill on spare hosts', () => {
     editPlaybook(site, 'copy: true', 'elsewhere: on the tapes')
     await succeed(site, 'runbook backup create site.yml --yes')
     expect((await succeed(site, DRILL)).text).toContain('completed; not proved: images')
-    expect((await succeed(site, 'runbook backup list site.yml')).text).not.toContain('restored whole')
+    expect((await succeed(site, 'runbook backup list site.yml')).text).not.toContain('full restore')
   })
 
   it('refuses each mistake in the playbook, and contacts no host', async () => {
@@ -160,7 +160,7 @@ it("never sends an open registry's spare host to production's storage", async ()
   await succeed(site, 'runbook backup create registry-ha.yml --yes')
   await succeed(site, 'runbook new drill --playbook registry-ha.yml --scenario backup --yes')
   await succeed(site, DRILL)
-  expect((await succeed(site, DRILL)).text).toMatch(/done restore.images.*images: proved/)
+  expect((await succeed(site, DRILL)).text).toMatch(/done: (Put the|Restore missing) images .*images: proved/)
   expect(sent.filter(line => line.includes('198.51.100.') && !line.startsWith('runbook-copy-look'))).toEqual(
     [],
   )
@@ -184,7 +184,7 @@ describe('a restore', () => {
     expect(text).toMatch(/a set of cluster site, \d+ \w+ old.*images: proved.*the store does not remember/)
     expect(text).not.toContain('point DNS')
     expect([...contacted].sort()).toEqual(['spare1', 'spare2'])
-    expect((await succeed(site, 'runbook status site.yml')).text).toContain('last restored whole')
+    expect((await succeed(site, 'runbook status site.yml')).text).toContain('last full restore')
     expect((await site.type(DRILL)).code).toBe(exits.refused)
   })
 
@@ -194,9 +194,9 @@ describe('a restore', () => {
       await succeed(site, 'runbook restore site.yml --yes-name site')
       return (await succeed(site, 'runbook backup list site.yml')).text
     }
-    expect(await restoreAndList()).not.toContain('restored whole')
+    expect(await restoreAndList()).not.toContain('full restore')
     site.reinstall(['m1', 'd1'])
     site.simulation.shared = {}
-    expect(await restoreAndList()).toContain('restored whole: night, into site,')
+    expect(await restoreAndList()).toContain('full restore: night, into site,')
   })
 })

@@ -27,7 +27,7 @@ const RINGS_AFTER_MS = 26_000
 
 const phases = {
   fault: /== fault: /,
-  struck: /fault \S+ on d1: on/,
+  struck: /the fault on d1 is active/,
   detect: /== detect: /,
   declare: /== declare: /,
   recover: /== recover: /,

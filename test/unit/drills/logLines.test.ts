@@ -24,3 +24,24 @@ it.each([
     log({ kind: 'canary', at, service: 'pull', seq, startedAt: at, ok, detail: 'refused' })
   expect(logged).toEqual(lines.map(line => `00:00:00    pull ${line}\n`))
 })
+
+it('logs steps by their titles, and faults by their hosts', () => {
+  const logged: string[] = []
+  const log = createDrillLogger(text => logged.push(text.slice(9).trim()))
+  const at = '2027-01-01T00:00:00Z'
+  const steps = [
+    { step: 'drill.stop@d1', host: 'd1', title: 'Stop DTR on d1' },
+    { step: 'restore.dtr@d1', host: 'd1', title: 'Restore replica d1a2' },
+  ]
+  log({ kind: 'planned', at, phase: 'p', plan: '', steps })
+  for (const step of ['drill.stop@d1', 'restore.dtr@d1', 'drill.undo@d1:id'])
+    log({ kind: 'step-done', at, step, how: 'changed' })
+  log({ kind: 'fault', at, fault: 'id', host: 'd1', state: 'on', by: 'drill' })
+  log({ kind: 'fault', at, fault: 'id', host: 'd1', state: 'undone', by: 'timer' })
+  expect(logged).toEqual([
+    'done: Stop DTR on d1',
+    'done: Restore replica d1a2 [d1]',
+    'the fault on d1 is active',
+    'the fault on d1 was undone by its timer',
+  ])
+})
