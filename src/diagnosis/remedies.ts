@@ -79,7 +79,8 @@ const startCluster: Omit<Remedy, 'repair'> = {
 const isRepairable = (d: Diagnosis): boolean => d.hasDrift && d.data.is === 'intact'
 const lacksProduct = (d: Diagnosis): boolean => listProductStates(d).some(isMissing)
 const GETS_EDITED_STEPS = 'A rebuilt host gets your steps as they are now, although the others differ'
-const INSTALLS_ANEW = 'That installs anew: if these hosts had data, restore a backup instead'
+const INSTALLS_ANEW =
+  'That makes a new, empty installation. If these hosts had data, restore a backup instead'
 
 const findUnappliedEdit = ({ edit }: Diagnosis) => (edit?.is === 'older checkout' ? undefined : edit)
 const isStackEdited = (d: Diagnosis): boolean =>
@@ -108,7 +109,7 @@ const replaceMachine: Omit<Remedy, 'when'> = {
   say: d =>
     isVolumeUnseen(d)
       ? 'replace the machine, or go on with the other nodes'
-      : `put a new machine in its place, or name another in the playbook. What lay only on its disk is lost then${['healthy', 'degraded'].includes(d.swarm) ? `. To retire a node, ${RETIRE_NODE}` : ''}`,
+      : `put a new machine in its place, or name another in the playbook. Data that was only on its disk is then lost${['healthy', 'degraded'].includes(d.swarm) ? `. To retire a node, ${RETIRE_NODE}` : ''}`,
   givesUp: true,
 }
 

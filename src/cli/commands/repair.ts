@@ -212,7 +212,7 @@ function requireConfirmableAndRunnable(args: RepairArgs, io: Io): void {
     throw new CommandError(
       'usage',
       'cannot ask for confirmation without a terminal, or while CI is set',
-      `${formatSameRepairCommand({ ...args, yes: true })}, or --dry-run to see the stages. Before it gives up a host or restores a backup, it stops and names the flag that agrees to that`,
+      `${formatSameRepairCommand({ ...args, yes: true })}, or --dry-run to see the stages. With --yes alone, it neither gives up a host nor restores a backup`,
     )
   requireRunnable(args, io)
 }

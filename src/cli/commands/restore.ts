@@ -111,8 +111,8 @@ function adviseNewBackup({ topology }: ValidPlaybook, skippedHosts: readonly str
   const managers = getClusterSpec(topology)?.managers ?? []
   const lost = managers.filter(host => skippedHosts.includes(host))
   const wouldCostMajority = lost.length > 0 && warnOfQuorumLoss(managers.length - lost.length).length > 0
-  if (!wouldCostMajority) return 'Once all data is back, make a new backup.\n'
-  return `Once all data is back, replace manager ${lost.join(' and ')}. Then make a new backup.\nBefore that, a backup costs the swarm its majority while it runs (RB0524).\n`
+  if (!wouldCostMajority) return 'When nothing else needs a restore, make a new backup.\n'
+  return `When nothing else needs a restore, replace manager ${lost.join(' and ')}. Then make a new backup.\nBefore that, a backup costs the swarm its majority while it runs (RB0524).\n`
 }
 
 function describeRestore(

@@ -123,7 +123,7 @@ export async function askVersions<One extends Offer>(offers: readonly One[], ask
     ...(others.length > 0 && {
       unattended: {
         answer: oldest,
-        note: `Docker Engine ${oldest} is the default without questions; for a newer one, give ${others.join(' or ')}`,
+        note: `chose Docker Engine ${oldest}, the default; for a newer one, add ${others.join(' or ')}`,
       },
     }),
     expected: `one of ${versions.join(', ')}`,

@@ -75,12 +75,14 @@ export async function concludeBackup(
       !created.set?.restic &&
       !isAccepted(playbook.topology, ONLY_ON_CONTROLLER)
     )
-      io.err(`note[${ONLY_ON_CONTROLLER}] this backup is lost with this machine; keep a copy elsewhere\n`)
+      io.err(`note[${ONLY_ON_CONTROLLER}] this backup is only on this machine; keep a copy elsewhere\n`)
     const wrap = (text: string): string => wrapText(text, io.errStyle.columns, '  ').join('\n')
     if (created.data.length > 0) io.err(wrap(summarizeDataParts(created.data)))
     io.err(wrap(adviseRestic(spec, created)))
     io.err(wrap(describeDataOutsideBackups(playbook.topology, created.set)))
-    io.err(`next: ${formatCommand({ verb: isMarked(created) ? 'status' : 'backup list', file })}\n`)
+    if (isMarked(created)) io.err(`next: ${formatCommand({ verb: 'status', file })}\n`)
+    // A trial follows, and ends with this hint.
+    else if (!spec.isTried) io.err(`next: ${formatCommand({ verb: 'backup list', file })}\n`)
   })
 }
 

@@ -120,7 +120,7 @@ export function describePartsWithoutRestoreTrial(
   { parts, data = [] }: BackupSet,
   tried: readonly string[],
 ): string {
-  const advice = 'practise it: runbook new drill --scenario backup'
+  const advice = 'a drill restores it: runbook new drill --scenario backup'
   const ofCluster = parts.flatMap(part => (part === 'papers' ? [] : `${part}; ${advice}`))
   const triable = listServicesWithRestoreTrial(topology).map(nameServiceData)
   const ofData = data

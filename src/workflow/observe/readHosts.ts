@@ -255,7 +255,7 @@ export function requireReachable(
       : excluded.filter(host => only.hosts.includes(host) || errors.some(error => error.host === host))
   const subject = errors.length === 1 ? 'a host' : `${errors.length} hosts`
   const pronoun = suggested.length === 1 ? 'it' : 'them'
-  const withoutHelp = `; --without ${suggested.join(',')} goes on with what does not need ${pronoun}`
+  const withoutHelp = `; --without ${suggested.join(',')} leaves out the steps that need ${pronoun}`
   throw new CommandError(
     'unreachable',
     `${subject} could not be asked\n${formatConnectionFailures(failures)}`,

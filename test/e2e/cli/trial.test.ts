@@ -50,8 +50,11 @@ it('a trial follows each backup if the playbook asks for it, and names what it l
   expect(await type(0, 'backup create FILE --yes')).not.toContain('on trial')
   editPlaybook(site, 'backup:\n', 'backup:\n  trial: true\n')
   const text = await type(0, 'backup create FILE --yes')
-  expect(text).toMatch(/volume shop_orders: restored on trial in 1s, with 2 rows.*not tried: swarm; practise/)
+  expect(text).toMatch(
+    /volume shop_orders: restored on trial in 1s, with 2 rows.*not tried: swarm; a drill restores it/,
+  )
   expect(text.match(/warning\[RB0523]/g)).toHaveLength(1)
+  expect(text.match(/next:/g)).toHaveLength(1)
   expect(await type(0, 'backup list FILE')).toContain('shop_orders: restored on trial')
   expect(await type(0, 'backup trial FILE --volume orders --yes')).toContain('not tried: volume shop_uploads')
 })
