@@ -29,9 +29,7 @@ export function buildChangeNotice(event: ChangeEvent): Notice {
   if (event.kind === 'ended') {
     const { code, isDropped } = event
     const [kind, ending] = describeChangeEnding(code, isDropped)
-    // The plan's last line is about planning, and would deny the run.
-    const endedPlan = planText.replace(/,\s+nothing\s+was\s+changed$/m, '')
-    const body = joinParagraphs(output, endedPlan, show)
+    const body = joinParagraphs(output, planText, show)
     return { id: `${change} ended`, event: kind, subject: `${name} ${ending}`, change, code, body }
   }
   const { digest, voided } = event

@@ -75,10 +75,7 @@ export function createChangeStages(io: Io, rulesBranch: string): ChangeStages {
   }
 }
 
-/**
- * Removes the plan preview from the output of `runbook apply`. The preview says "nothing was changed", which would mislead
- * someone who reads the output after the run.
- */
+/** Removes the plan's summary from the output of `runbook apply`, since a change shows its plan beside that output. */
 function dropPlanHeader(out: string, digest: string): string {
   return out.replace(new RegExp(`^(?:.*\\n)*?plan ${digest.slice(0, 12)}, .*\\n`), '')
 }

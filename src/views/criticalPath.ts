@@ -73,34 +73,39 @@ export function measureCriticalPath(
   return { path: path.reverse(), betweenSeconds: betweenMs / 1000 }
 }
 
-export function describeWhereRunSpentMostTime(plan: Plan, run: Run, tookSeconds: number): string | undefined {
+/** Returns a heading, and a line for each kind of step that took long. A short run gets no lines. */
+export function describeWhereRunSpentMostTime(plan: Plan, run: Run, tookSeconds: number): readonly string[] {
   const criticalPath = tookSeconds < MIN_RUN_SECONDS ? undefined : measureCriticalPath(plan, run, tookSeconds)
-  if (criticalPath === undefined) return undefined
-  const idleNote =
-    criticalPath.betweenSeconds < tookSeconds / 10
-      ? ''
-      : `, between steps ${formatDuration(criticalPath.betweenSeconds)}`
-  return `most time spent on: ${summarizePath(criticalPath.path)}${idleNote}`
+  if (criticalPath === undefined) return []
+  const { path, betweenSeconds } = criticalPath
+  const waiting =
+    betweenSeconds < tookSeconds / 10 ? [] : [{ title: 'between steps', seconds: betweenSeconds }]
+  const rows = [...listLongestKinds(path), ...waiting]
+  const lines = rows.map(({ title, seconds }) => `  ${formatDuration(seconds).padStart(7)}  ${title}`)
+  return lines.length === 0 ? [] : ['most time spent on:', ...lines]
 }
 
-/** Lists the kinds of step that take the most time, for example 'Join d2 (and 1 similar step) 6m 10s'. */
+/** Names the kinds of step that take the most time, for example 'Join d2 (and 1 similar step) 6m 10s'. */
 export function summarizePath(
   path: readonly CriticalStep[],
   formatSeconds: (seconds: number) => string = formatDuration,
 ): string {
+  return listLongestKinds(path)
+    .map(({ title, seconds }) => `${title} ${formatSeconds(seconds)}`)
+    .join(', ')
+}
+
+function listLongestKinds(path: readonly CriticalStep[]) {
   const sumSeconds = (entries: readonly CriticalStep[]) =>
     entries.reduce((sum, { seconds }) => sum + seconds, 0)
   return groupBy(path, ({ step }) => step.kind)
-    .map(sameKind => ({ step: sameKind[0].step, count: sameKind.length, seconds: sumSeconds(sameKind) }))
+    .map(sameKind => {
+      const similar = sameKind.length === 1 ? '' : ` (and ${pluralize(sameKind.length - 1, 'similar step')})`
+      return { title: sameKind[0].step.title + similar, seconds: sumSeconds(sameKind) }
+    })
     .filter(({ seconds }) => seconds >= sumSeconds(path) / 10)
     .sort((a, b) => b.seconds - a.seconds)
     .slice(0, MAX_LISTED_KINDS)
-    .map(({ step, count, seconds }) =>
-      count === 1
-        ? `${step.title} ${formatSeconds(seconds)}`
-        : `${step.title} (and ${pluralize(count - 1, 'similar step')}) ${formatSeconds(seconds)}`,
-    )
-    .join(', ')
 }
 
 function findLastEnded(timings: readonly (StepTiming | undefined)[]): StepTiming | undefined {

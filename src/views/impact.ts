@@ -1,4 +1,5 @@
 import { isPlaybookAction } from '../plan/effects.ts'
+import { factKey } from '../plan/fact.ts'
 import { computeQuorumMargins, isMajorityLost, type Margin } from '../plan/quorum.ts'
 import { isRehearsalClean, summarizeRehearsal } from '../plan/rehearsed.ts'
 import { cannotBeUndone, isUndo, listDeletions, stopsRollback } from '../plan/reversible.ts'
@@ -29,7 +30,7 @@ export interface ImpactLine {
   readonly gist?: string
 }
 
-/** Returns a line such as '8 changes and 5 checks on 4 hosts, about 5 min (slow: 29 min)'. */
+/** Returns a line such as '8 changes and 5 checks on 4 hosts, about 5 min (maybe 29 min)'. */
 export function formatPlanHeadline(report: PlanReport): string {
   if (report.unseen) return 'could not see the cluster'
   const pending = listPendingSteps(report)
@@ -42,7 +43,7 @@ export function formatPlanHeadline(report: PlanReport): string {
   const checksNote = checks.length === 0 ? '' : ` and ${pluralize(countSteps(checks), 'check')}`
   const hosts = pluralize(new Set(pending.map(({ host }) => host)).size, 'host')
   const { p50Seconds, p90Seconds } = estimatePlanDuration(report)
-  const duration = `${formatApproxDuration(p50Seconds)}${p90Seconds < 90 ? '' : ` (slow: ${formatMinutes(p90Seconds)})`}`
+  const duration = `${formatApproxDuration(p50Seconds)}${p90Seconds < 90 ? '' : ` (maybe ${formatMinutes(p90Seconds)})`}`
   const headline = `${certainChanges}${conditionalNote}${checksNote} on ${hosts}, ${duration}`
   return noChangesOrRefusal === 'no changes' ? headline : `${noChangesOrRefusal}, ${headline}`
 }
@@ -55,7 +56,7 @@ function countSteps(entries: readonly OutlineEntry[]): number {
 export function listPlanImpacts(report: PlanReport, { folds = false } = {}): readonly ImpactLine[] {
   if (report.unseen) return []
   if (listPendingSteps(report).length === 0)
-    return [...listQuorumChanges(report), ...listRehearsalResultLines(report)]
+    return [...(hasMemberDown(report) ? listQuorumChanges(report) : []), ...listRehearsalResultLines(report)]
   const { changes } = getPlanOutline(report)
   const shownChanges = folds ? listChangesWithBulkActionsMerged(report) : changes
   const interruptions = listInterruptedServices(report, shownChanges)
@@ -98,14 +99,29 @@ export function listPlanImpacts(report: PlanReport, { folds = false } = {}): rea
   ]
 }
 
+const listMargins = ({ plan, facts }: PlanReport): readonly Margin[] =>
+  Object.values(computeQuorumMargins(plan.quorums, facts))
+
+const hasMemberDown = (report: PlanReport): boolean =>
+  listMargins(report).some(({ up, members }) => up < members)
+
+/** True if the plan has a cluster, and no member of it exists yet. The open registry's members are in no quorum. */
+function isFirstInstallation(report: PlanReport): boolean {
+  const checks = report.plan.steps.flatMap(({ goal, requires }) => [...goal, ...requires])
+  const registryChecks = checks.filter(({ fact }) => fact === 'registry.member')
+  const areAbsent = [
+    ...listMargins(report).map(({ members }) => members === 0),
+    ...registryChecks.map(check => report.facts.get(factKey(check)) === null),
+  ]
+  return areAbsent.length > 0 && areAbsent.every(Boolean)
+}
+
 /** Nobody rolls back a backup, a restore or a first installation. */
 function mayBeRolledBack(report: PlanReport): boolean {
-  const margins = Object.values(computeQuorumMargins(report.plan.quorums, report.facts))
-  const isFirstInstallation = margins.length > 0 && margins.every(({ members }) => members === 0)
   const { steps } = report.plan
   // An upgrade may make backups on its way.
   const isBackup = steps.at(-1)?.kind === 'backup.verify'
-  return !isFirstInstallation && !isBackup && !steps.some(({ kind }) => kind.startsWith('restore.'))
+  return !isFirstInstallation(report) && !isBackup && !steps.some(({ kind }) => kind.startsWith('restore.'))
 }
 
 function describeRollbackLimit({ plan }: PlanReport, withoutUndo: readonly Step[]): string {

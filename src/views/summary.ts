@@ -28,6 +28,8 @@ export interface RunReport {
   /** Returns the likely cause of a step's failure, if one is known. */
   readonly meaning?: (failure: Failure, step: Step) => string | undefined
   readonly fidelity?: Fidelity
+  /** True to count the commands also if the run has followed its plan. */
+  readonly isVerbose?: boolean
   /** The output of the steps whose output is a result, by the id of the step. */
   readonly results?: ReadonlyMap<string, readonly string[]>
   /** Lines about the `rescue` and `always` steps that have run or are still due. */
@@ -68,16 +70,21 @@ function countStepsByOutcome({ plan, run }: RunReport) {
 const listUnneededCommands = ({ fidelity, run }: RunReport) =>
   fidelity?.missing.filter(({ step }) => run.steps.get(step)?.how === 'already') ?? []
 
+/** Compares the run with its plan, if they differ. That a failed run has left commands out is no news. */
+function renderCommandCounts(report: RunReport): readonly string[] {
+  const { fidelity, run, isVerbose = false } = report
+  if (fidelity === undefined) return []
+  const unneeded = listUnneededCommands(report).length
+  const hasDeviated = fidelity.missing.length > unneeded || fidelity.repeated > 0
+  const isShown = fidelity.unplanned.length > 0 || (run.outcome === 'done' && (hasDeviated || isVerbose))
+  return isShown ? [formatStepsRunVersusPlanned(fidelity, unneeded)] : []
+}
+
 /** @param folds true to show failures that differ only in their host once */
 export function renderRunSummary(rawReport: RunReport, style: Style = plainStyle, folds = false): string {
   const report = { ...rawReport, plan: escapePlanForDisplay(rawReport.plan) }
-  const { run, plan, fidelity } = report
-  // Report how closely the run followed its plan. After a failure, report it only if unplanned commands were run.
-  const showsFidelity = fidelity !== undefined && (run.outcome === 'done' || fidelity.unplanned.length > 0)
-  const outcome = [
-    ...renderHeadline(report, style),
-    ...(showsFidelity ? [formatStepsRunVersusPlanned(fidelity, listUnneededCommands(report).length)] : []),
-  ]
+  const { run, plan } = report
+  const outcome = [...renderHeadline(report, style), ...renderCommandCounts(report)]
   const remarks = [
     ...renderResults(report),
     ...(run.held ?? []).map(
@@ -160,8 +167,8 @@ function renderResults({ plan, results }: RunReport): readonly string[] {
 }
 
 function renderTimeSpent({ plan, run, tookSeconds }: RunReport, style: Style): readonly string[] {
-  const line = describeWhereRunSpentMostTime(plan, run, tookSeconds)
-  return line === undefined ? [] : wrapText(line, style.columns, '  ').map(style.dim)
+  const lines = describeWhereRunSpentMostTime(plan, run, tookSeconds)
+  return lines.flatMap(line => wrapText(line, style.columns, ' '.repeat(11))).map(style.dim)
 }
 
 function renderReasonsForAllowingQuorumLoss({ quorums }: Plan): readonly string[] {
@@ -199,11 +206,11 @@ function renderHeadline(report: RunReport, style: Style): readonly string[] {
   ).length
   const unneeded = new Set(listUnneededCommands(report).map(({ step }) => step)).size
   const parts = [
-    `${pluralize(changed, 'change')}${opaque > 0 ? ` (${opaque} opaque)` : ''}`,
+    `${pluralize(changed, 'change')}${opaque > 0 ? ` (${pluralize(opaque, 'runs', 'run')} every time)` : ''}`,
     ...(checked > 0 ? [pluralize(checked, 'check')] : []),
     ...(skipped > 0 ? [`${skipped} skipped`] : []),
     ...(unneeded > 0 ? [`${unneeded} no longer needed`] : []),
-    ...(already > unneeded ? [`${already - unneeded} already done`] : []),
+    ...(already > unneeded && report.run.outcome !== 'done' ? [`${already - unneeded} already done`] : []),
     ...(assumed > 0 ? [`${assumed} assumed done`] : []),
     ...(failed > 0 ? [`${failed} failed`] : []),
     ...(doubt > 0 ? [`${doubt} in doubt`] : []),

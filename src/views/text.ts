@@ -27,13 +27,15 @@ export interface TextOptions {
   readonly folds?: boolean
   /** A closing line that tells the user which flag prints the full commands. */
   readonly hint?: string
+  /** True if the command ends with this plan, and so can say that it has changed nothing. */
+  readonly isDryRun?: boolean
 }
 
 /** Renders the plan for the terminal: its impact first, then a line for each change. */
 export function renderPlanText(
   rawReport: PlanReport,
   style: Style = plainStyle,
-  { commands = false, folds = false, hint = '' }: TextOptions = {},
+  { commands = false, folds = false, hint = '', isDryRun = false }: TextOptions = {},
 ): string {
   const report = escapeReportForDisplay(rawReport)
   const { changes, checks } = getPlanOutline(report)
@@ -46,7 +48,7 @@ export function renderPlanText(
   const problems = findings.filter(({ severity }) => severity !== 'note')
   const notes = findings.filter(({ severity }) => severity === 'note')
   const preexistingFindings = commands ? '' : summarizePreexistingFindings(report)
-  const harmlessNote = report.level === 'live' ? ', nothing was changed' : ''
+  const harmlessNote = isDryRun && report.level === 'live' ? ', nothing was changed' : ''
   const footer = [
     `${describeOmittedStepCounts(report)} ${preexistingFindings}`.trim(),
     commands ? describeCriticalPathAndEstimateSource(report) : '',
@@ -72,13 +74,12 @@ export function renderPlanText(
 /** Renders the top of a printed plan: the summary of its impact, its errors and warnings, and its digest. */
 export function renderPlanHeader(rawReport: PlanReport, style: Style = plainStyle): string {
   const report = escapeReportForDisplay(rawReport)
+  const wrap = (text: string): readonly string[] => (text === '' ? [] : wrapText(text, style.columns, '  '))
   return [
     ...renderPlanHeadlineAndImpacts(report, style, { folds: true }),
     ...renderFindings(foldFindings(listFindings(report, false)), style),
-    ...describeDeferredHandlers(report).flatMap(line =>
-      wrapText(line, style.columns, '  ').map(style.yellow),
-    ),
-    ...wrapText(formatPlanIdAndDataSource(report), style.columns, '  ').map(style.dim),
+    ...describeDeferredHandlers(report).flatMap(wrap).map(style.yellow),
+    ...[summarizePreexistingFindings(report), formatPlanIdAndDataSource(report)].flatMap(wrap).map(style.dim),
   ].join('\n')
 }
 

@@ -115,7 +115,7 @@ describe.skipIf(reason !== undefined)('the plan on paper', () => {
 
   test('apply leads from bare hosts to the same', async () => {
     await fresh()
-    const done = await runbook(directory, ['apply', 'lab.yml', '--yes'])
+    const done = await runbook(directory, ['apply', 'lab.yml', '--yes', '--verbose'])
     expect(done.code, done.err.slice(-1500)).toBe(0)
     expect(done.out).toMatch(/Commands run as planned: (\d+) of \1( \(1 conditional step not needed\))?\n/)
     const again = await runbook(directory, ['apply', 'lab.yml', '--yes'])

@@ -131,6 +131,7 @@ export async function renderPlan(
         commands,
         folds: folds === true && !commands && !verbose,
         hint: 'To see commands, add --step N for one step or --commands for all.',
+        isDryRun: true,
       })
     case 'json':
       return renderPlanJson(report)

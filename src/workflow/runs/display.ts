@@ -58,6 +58,7 @@ export function renderPlanBeforeRun(
     commands,
     folds: !commands,
     hint: 'To see every command, add --commands.',
+    isDryRun: flags.dryRun === true,
   })
 }
 

@@ -235,6 +235,7 @@ async function printSummary(
     ...(run.outcome === 'done' ? {} : await readQuorumMargins(job)),
     // A resumed run has no forecast of the steps that had to run: the hosts' state before the first attempt is no longer known.
     fidelity: compareRunWithPlan(plan, startedOps, past ? undefined : forecastPlan(plan, job.observed.facts)),
+    isVerbose: job.verbose === true,
     meaning: failure =>
       findHintForErrorOutput('line' in failure ? [failure.line] : getFailureOutputTail(failure)),
     next: await suggestNextCommand(run, job),

@@ -257,7 +257,7 @@ describe('on what was built', () => {
 
   it('apply of a saved plan does exactly it', async () => {
     await run(io => plan({ ...planArgs, out: 'now.json' }, io))
-    const observed = await run(io => apply({ ...applyArgs, file: 'now.json', yes: true }, io))
+    const observed = await run(io => apply({ ...applyArgs, file: 'now.json', yes: true, verbose: true }, io))
     expect(observed).toMatchObject({ code: 0 })
     expect(observed.out).toMatch(/Commands run as planned: 0 of 0\n/)
   })

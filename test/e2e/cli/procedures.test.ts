@@ -125,9 +125,9 @@ describe('a procedure', () => {
   it('may run commands every time, and take an edit back after one', async () => {
     const [on, off] = ['line: { path: /e, line: a }', 'line: { path: /e, line: a, state: absent }']
     expect(await told(toSteps(WHO, on, 'command: a', off))).toEqual([])
-    expect((await apply(toSteps('command: echo, register: x', on, 'show: x', off))).text).toMatch(
-      /as planned: 8 of 8 next/,
-    )
+    expect(
+      (await apply(toSteps('command: echo, register: x', on, 'show: x', off), ' --verbose')).text,
+    ).toMatch(/as planned: 8 of 8 next/)
     expect(await told(toSteps(WHO, on, off))).toEqual([expect.stringContaining('RB0916')])
   })
 

@@ -75,9 +75,12 @@ describe('where the time of a run went', () => {
     const spent = measureCriticalPath(whole, run, 200)
     expect(ids(spent?.path ?? [])).toEqual(['b', 'c'])
     expect(spent?.betweenSeconds).toBe(30)
-    expect(describeWhereRunSpentMostTime(whole, run, 200)).toBe(
-      'most time spent on: Do b 1m 40s, Do c 1m 10s, between steps 30s',
-    )
+    expect(describeWhereRunSpentMostTime(whole, run, 200)).toEqual([
+      'most time spent on:',
+      '   1m 40s  Do b',
+      '   1m 10s  Do c',
+      '      30s  between steps',
+    ])
   })
 
   it('ends where steps of no length began at the same moment', () => {
@@ -89,7 +92,7 @@ describe('where the time of a run went', () => {
   it('says nothing of a run that went on after a pause, of a short one, and of one without steps', () => {
     const paused = ranAt(steps, { a: [0, 20], b: [0, 100], c: [9000, 9100] })
     expect(measureCriticalPath(whole, paused, 110)).toBeUndefined()
-    expect(describeWhereRunSpentMostTime(whole, ranAt(steps, { a: [0, 20] }), 20)).toBeUndefined()
+    expect(describeWhereRunSpentMostTime(whole, ranAt(steps, { a: [0, 20] }), 20)).toEqual([])
     expect(measureCriticalPath(whole, ranAt(steps, {}), 100)).toBeUndefined()
   })
 })

@@ -63,8 +63,25 @@ describe('summaryText', () => {
     )
     const fidelity = compareRunWithPlan(plan, [], forecasts)
     const text = renderRunSummary({ plan, run, fidelity, tookSeconds: 2, next: '' })
-    expect(text).toContain('done, 0 changes, 1 no longer needed, 4 already done')
-    expect(text).toMatch(/as planned: 0 of (\d+) \(\1 no longer needed\)/)
+    expect(text).toBe('site: done, 0 changes, 1 no longer needed, 2s\n')
+    expect(renderRunSummary({ plan, run, fidelity, tookSeconds: 2, next: '', isVerbose: true })).toMatch(
+      /as planned: 0 of (\d+) \(\1 no longer needed\)/,
+    )
+  })
+
+  it('counts the commands if the run has differed from its plan', () => {
+    const run = runOf([
+      ...events.slice(0, 1),
+      { at: '2026-01-02T15:06:00.000Z', kind: 'run-ended', outcome: 'done' },
+    ])
+    const asPlanned = compareRunWithPlan(plan, [])
+    const effect = { step: 'a', op: 0, host: 'node-1', shown: 'true' }
+    const render = (change: object) =>
+      renderRunSummary({ plan, run, fidelity: { ...asPlanned, ...change }, tookSeconds: 2, next: '' })
+    expect(render({})).not.toContain('as planned')
+    expect(render({ planned: 1, missing: [effect] })).toContain('as planned: 0 of 1 (1 not run)')
+    expect(render({ unplanned: [effect] })).toContain('(1 not in the plan)')
+    expect(render({ repeated: 1 })).toContain('(1 started again)')
   })
 
   it('advises to repeat the repair, not to resume, after a failure in a stage', () => {

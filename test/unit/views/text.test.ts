@@ -28,6 +28,11 @@ describe('planText', () => {
     await expect(renderPlanText(one)).toMatchFileSnapshot(`../../support/golden/plan-${name}.txt`)
   })
 
+  it('says that nothing was changed only if no run follows', () => {
+    expect(renderPlanText(report(bare), plainStyle, { isDryRun: true })).toContain('nothing was changed')
+    expect(renderPlanText(report(bare))).not.toContain('nothing was changed')
+  })
+
   it('keeps to 80 columns', () => {
     for (const facts of [bare, half, built]) {
       for (const line of renderPlanText(report(facts, { findings: [finding] }), plainStyle, everything).split(
