@@ -62,7 +62,9 @@ describe('a drill on spare hosts', () => {
     expect(listContainers(site)).not.toEqual([])
     const { text } = await succeed(site, DRILL)
     expect(text).toContain('every objective met')
-    expect(text).toMatch(/drill.wipe@spare2.*restore.cutOff@spare2.*restore.ucp@spare1.*drill.check@spare1/)
+    expect(text).toMatch(
+      /Wipe spare2.*Cut spare2 off.*Restore UCP \S+ from set night on spare1.*done: It answers \[spare1]/,
+    )
     expect([listContainers(site), [...contacted].sort()]).toEqual([[], ['spare1', 'spare2']])
     expect((await succeed(site, 'runbook drill report --format html')).text).toContain('<h2>Trend')
     rmSync(join(site.folder, '.runbook/site.restored.json'))
