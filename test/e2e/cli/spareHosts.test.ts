@@ -69,7 +69,7 @@ describe('a drill on spare hosts', () => {
     expect((await succeed(site, 'runbook drill report --format html')).text).toContain('<h2>Trend')
     rmSync(join(site.folder, '.runbook/site.restored.json'))
     expect((await succeed(site, 'runbook backup list site.yml')).text).toContain(
-      'whole: night, into site-spare',
+      'full restore: night, into site-spare',
     )
     expect((await succeed(site, 'runbook status site.yml --format prometheus')).text).toContain(
       'backup_restore_duration_seconds{',
