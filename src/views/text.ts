@@ -79,7 +79,7 @@ export function renderPlanHeader(rawReport: PlanReport, style: Style = plainStyl
     ...renderPlanHeadlineAndImpacts(report, style, { folds: true }),
     ...renderFindings(foldFindings(listFindings(report, false)), style),
     ...describeDeferredHandlers(report).flatMap(wrap).map(style.yellow),
-    ...[summarizePreexistingFindings(report), formatPlanIdAndDataSource(report)].flatMap(wrap).map(style.dim),
+    ...wrap(formatPlanIdAndDataSource(report)).map(style.dim),
   ].join('\n')
 }
 

@@ -7,7 +7,7 @@ import { RETIRE_NODE } from '../../diagnosis/machineRemedies.ts'
 import { means } from '../../findings/finding.ts'
 import { quote } from '../../plan/quote.ts'
 import { serializeSavedPlan } from '../../plan/saved.ts'
-import { collapseNotesAndKnownWarnings, markPreexistingFindings } from '../../views/findings.ts'
+import { collapseNotesAndKnownWarnings } from '../../views/findings.ts'
 import { renderStageHeader } from '../../views/text.ts'
 import { readCurrentFiles } from '../plans/currentFiles.ts'
 import { getPlanReport, renderPlan, savePlanOrSnapshot, buildSavedPlan } from '../plans/planFile.ts'
@@ -142,10 +142,7 @@ async function printAndSavePlan({ request, args, hosts, saved, report, io }: Pla
     else show(renderStageHeader({ ...markedReport, findings }, style, args.stage.isUnagreed === true))
   } else {
     const shown = new Set(args.shownBefore?.findings.map(({ finding }) => finding.message))
-    const notYetShown = report.findings.filter(({ finding }) => !shown.has(finding.message))
-    // The playbook's standing warnings would bury those of the restore, so they are only counted.
-    const standing = request.by?.verb === 'restore' ? request.playbook.findings : undefined
-    const findings = markPreexistingFindings(notYetShown, standing ?? [])
+    const findings = report.findings.filter(({ finding }) => !shown.has(finding.message))
     show(renderPlanBeforeRun({ ...report, findings }, { ...args, brief: request.brief === true }, io))
   }
   io.simulation?.onPlan(report)

@@ -45,8 +45,6 @@ describe('restore', () => {
     expect(text).toContain('is not in the set: the images (snapshots of the filer)')
     expect(text).not.toContain('sha256')
     expect(question).not.toContain('Checked on the way')
-    expect(question).toMatch(/Not caused by this change: .*RB0523/)
-    expect(question).not.toContain('warning[RB0523]')
     expect(text).toMatch(/RB0551.*DTR has only 1 of 3 replicas. `runbook repair dtr-ha.yml` brings DTR back/)
     expect(text).toContain('the swarm and UCP are restored, but DTR does not serve yet')
     expect(text).not.toContain('HTTP 500')
