@@ -188,7 +188,7 @@ describe.each(releasesWith('sandboxes.tar.br'))(
 
     it('serves without the replicas that were given up', () => {
       const { run } = startSandbox(released, 'sandboxes/dtr/sandbox')
-      expect(run('status site.yml', 11)).toMatch(/All is served[^]*1 of 1 replica/)
+      expect(run('status site.yml', 11)).toMatch(/Clients are served[^]*1 of 1 replica/)
     })
 
     if (isFirstArchive) return
