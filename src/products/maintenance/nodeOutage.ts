@@ -79,8 +79,7 @@ export type OutageArgs = {
 const FIND_NOTE = 'home=$HOME/.runbook; [ ! -O /var/lib/runbook ] || home=/var/lib/runbook; note=$home/outage'
 /** Begins a line of that note. The rest is a service's name. */
 export const BROKEN_MARK = 'broken:'
-/** Begins a line of that note. The rest is a port. */
-const MESH_MARK = 'mesh:'
+const formatMeshLine = (port: number): string => `mesh:${port}`
 export const BROKEN_WARNING = 'lacks tasks already, so it is neither moved nor awaited'
 
 const SAVE_BROKEN_SERVICES_SCRIPT = `${FIND_NOTE}
@@ -162,7 +161,9 @@ function parseServiceStates(exit: Exit, { node, stacks = [], broken = [] }: Part
       wasHealthy: isExpected && !containerWords.has(BROKEN_MARK + spec.Name),
       temporary: listTemporaryConstraints(spec),
       openMeshPorts: meshPorts.filter(isListening),
-      awaitedMeshPorts: meshPorts.filter(port => containerWords.has(MESH_MARK + port) && !isListening(port)),
+      awaitedMeshPorts: meshPorts.filter(
+        port => containerWords.has(formatMeshLine(port)) && !isListening(port),
+      ),
     }
   }
   const services = (parseExactly(servicesLine) as StoredService[]).filter(({ Spec }) => !isJob(Spec))
@@ -302,7 +303,7 @@ const listBrokenServiceLines = ({ services }: Swarm): readonly string[] =>
     .map(({ workload }) => BROKEN_MARK + workload.name)
 
 const listOpenMeshPortLines = ({ services }: Swarm): readonly string[] =>
-  services.flatMap(({ openMeshPorts }) => openMeshPorts).map(port => MESH_MARK + port)
+  services.flatMap(({ openMeshPorts }) => openMeshPorts).map(formatMeshLine)
 
 export const outageRequestsFact: Fact<{ readonly lines: string }> = {
   name: 'swarm.outageRequests',
