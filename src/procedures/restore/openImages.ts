@@ -37,6 +37,7 @@ import {
   withoutStorageGuard,
   isAboutDeadMembers,
 } from '../../products/registry/newMembers.ts'
+import { findReachable, indexDirectDependents } from '../customSteps/place.ts'
 
 export function listImageRestoreQueries(topology: Topology, source: RestoreSource): readonly FactRef[] {
   const imagesQuery = storedImagesQuery(topology, source.set.set)
@@ -143,7 +144,9 @@ export function withImageRestoreStep(source: RestoreSource, planSteps: StepPlann
       images?.kind === 'snapshot' &&
       inspectSnapshotTarget(context.topology, context.facts, source).is === 'member'
     const isRegistryStart = ({ kind }: Step): boolean => kind === 'registry.member' && !needsMember
-    const earlierSteps = steps.filter(step => !isRegistryStart(step))
+    const startIds = steps.filter(isRegistryStart).map(({ id }) => id)
+    const laterIds = new Set([...startIds, ...findReachable(startIds, indexDirectDependents(steps))])
+    const earlierSteps = steps.filter(({ id }) => !laterIds.has(id))
     const needs = earlierSteps.length > 0 ? earlierSteps.map(({ id }) => id) : context.after
     const restoreSteps =
       images?.kind === 'snapshot'
@@ -156,7 +159,8 @@ export function withImageRestoreStep(source: RestoreSource, planSteps: StepPlann
     const last = restoreSteps.at(-1)
     if (!last) return steps
     const afterRestore = (step: Step): Step => ({ ...step, needs: [...step.needs, last.id] })
-    return [...preparations, ...restoreSteps.map(guard), ...steps.filter(isRegistryStart).map(afterRestore)]
+    const laterSteps = steps.filter(({ id }) => laterIds.has(id))
+    return [...preparations, ...restoreSteps.map(guard), ...laterSteps.map(afterRestore)]
   }
 }
 

@@ -37,9 +37,11 @@ export async function requireNoRunningCommands(
   const commands = listPossiblyStartedCommands(run).filter(
     command => step === undefined || command.step.id === step,
   )
+  // This fails for a host that is silent, or that has left the playbook since the run.
+  const connect = async (host: HostName) => await sessions.to(host)
   const isBusy = async ({ host, job, shown }: OpenCommand): Promise<boolean> => {
     const waitForEnd = async (): Promise<'ended'> => {
-      const session = await sessions.to(host).catch(() => undefined)
+      const session = await connect(host).catch(() => undefined)
       const options = { job, timeoutMs: JOB_REPLY_MS, onLine: () => undefined }
       await session?.exec({ argv: ['true'], env: {} }, { ...options, attachOnly: true })
       return 'ended'

@@ -1317,3 +1317,9 @@ a backup takes the old members, while an edit replaces all but one balancer:
 a stage without a plan names the playbook when the hosts are locked:
   - 'swarm-ha: successor m2 m6; stop-engines; next-run second-operator 0 0; repair'
   - replace 14
+images are restored before the marker of a replaced member is deleted:
+  - 'registry-ha: backup create; lose-storage; apply --prune; successor r1 r7; replace-disk r2'
+  - restore 0 restore.images@r7 registry.forget@r7:r1
+a run is abandoned although the host of its last command was replaced:
+  - 'registry-ha: set registry.port 5001; next-run host-dies 3 0; apply; successor r1 r6'
+  - abandon; replace 0; never repair 18
