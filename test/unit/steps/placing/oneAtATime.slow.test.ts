@@ -275,15 +275,16 @@ describe('custom steps that stop what a group lives on', () => {
 it.each<[string, readonly object[]]>([
   ['a reload', handler(MANAGERS, restart('docker', 'reloaded'))],
   ['a package that is there', [{ name: 'It', package: { names: ['docker.io', 'jq'] } }]],
-  [
-    'a package that is not there',
-    [{ name: 'It', package: { names: ['docker-engine', 'curl'], state: 'absent' } }],
-  ],
 ])('leaves the quorum alone for %s', async (_, steps) => {
   const { codes, impacts } = await planSteps('swarm-ha', steps)
   expect(codes).toEqual([])
   expect(impacts).not.toMatch(/^interrupts:|during the run/m)
   expect(impacts).toContain('can lose 1, before and after')
+})
+
+it('has no impact for the removal of a package that is not there', async () => {
+  const steps = [{ name: 'It', package: { names: ['docker-engine', 'curl'], state: 'absent' } }]
+  expect(await planSteps('swarm-ha', steps)).toMatchObject({ codes: [], impacts: '' })
 })
 
 describe('the firewall after the plan', () => {
