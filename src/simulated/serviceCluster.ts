@@ -49,6 +49,8 @@ export const serviceClusterSimulator: Simulator = (line, host, simulation) => {
       const numbers = positions.map(position => (position === 'empty' ? -1 : Number(position)))
       if (positions.includes('healthy') || numbers.indexOf(Math.max(...numbers)) + 1 !== Number(word)) break
       setActive(true)
+      // The list of members is part of the data, so a cluster without any begins with the declared ones.
+      if (Math.max(...numbers) === -1) setMembers(simulation, cluster, cluster.addresses)
       state[`founder of ${name}`] = true
       simulation.shared[`leader of ${name}`] = host
       break

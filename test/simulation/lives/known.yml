@@ -1323,3 +1323,6 @@ images are restored before the marker of a replaced member is deleted:
 a run is abandoned although the host of its last command was replaced:
   - 'registry-ha: set registry.port 5001; next-run host-dies 3 0; apply; successor r1 r6'
   - abandon; replace 0; never repair 18
+a service that has lost all data is founded with its successors:
+  - 'database: lose-all-hosts; successor w2 w7'
+  - apply 0 service.bootstrap@w1:chrony; never apply 15
