@@ -136,7 +136,7 @@ export function takeMembersDownOneAtATime(
     const refusals =
       entry && outage.mayRun() ? refuseOutageWhileAPeerIsFaulty(outage, repairedByEarlierSteps, entry) : []
     for (const member of outage.members)
-      if (member.isDownInLiveGroup && last && outage.mayRun())
+      if (member.isDownInLiveGroup && !member.awaitsQuorum && last && outage.mayRun())
         repairedByEarlierSteps.add(identifyMember(member))
     for (const { autolockKey: { wrap } = {} } of carriesUnlockKey ? outage.members : [])
       if (wrap)

@@ -1326,3 +1326,6 @@ a run is abandoned although the host of its last command was replaced:
 a service that has lost all data is founded with its successors:
   - 'database: lose-all-hosts; successor w2 w7'
   - apply 0 service.bootstrap@w1:chrony; never apply 15
+the start of a stopped member does not wait for an empty one:
+  - 'database: replace-disk w1; stop w3 chrony'
+  - converge 0 step.service@w3:time-service; never converge 15
