@@ -1329,3 +1329,6 @@ a service that has lost all data is founded with its successors:
 the start of a stopped member does not wait for an empty one:
   - 'database: replace-disk w1; stop w3 chrony'
   - converge 0 step.service@w3:time-service; never converge 15
+a downgrade of the open registry is no older checkout:
+  - 'registry-ha: set registry.version "2.9"; apply; set registry.version "2.8"; set loadBalancer.kind "nginx"; successor lb2 lb7'
+  - replace 0; apply 0 registry.member@r1; never apply 12

@@ -3,5 +3,3 @@
 # `npm run lives -- --ci --update` rewrites this file.
 'refusal: a permitted edit has to be taken back: status reports RB1442 and RB1445, and repair fails at swarm.join':
   - 'volumes: backup create; set stacks.store.variables.ORDERS_ON "node.role == worker"; lose-all-hosts; stop-engines; power-off m1; follow-advice; power-cut; set stacks.store.variables.UPLOADS_ON "node.role == worker"; set swarm.workers ["w2","w3"]; replace-disk w2; stop-engines; replace-disk w3; next-run fails 24 0; follow-advice'
-'refusal: a permitted edit has to be taken back: status reports RB0639, and apply is refused with RB0639':
-  - 'registry-ha: set registry.version "2.9"; apply; set registry.version "2.8"; set loadBalancer.kind "nginx"; successor lb2 lb7'
