@@ -22,6 +22,8 @@ export const serviceDataSimulator: Simulator = (line, host, simulation) => {
   const [name = '', folder = '', units = '', id = '', file = '', command, live] = args
   const progressPath = `${RESTORES_DIR}/${name}`
   const keys = getServiceKeys(simulation, name)
+  // A service has one row of its own, beside its clients' keys.
+  const rows = keys.length + 1
   const recordRestoreProgress = (progress: string) => {
     files[progressPath] = { content: `${id} ${progress}\n`, mode: '0644' }
     return exit(0)
@@ -43,7 +45,7 @@ export const serviceDataSimulator: Simulator = (line, host, simulation) => {
     case 'copy':
       return exit(0, packTextTar({ keys: JSON.stringify(keys) }), 'count 1\n')
     case 'dump':
-      return exit(0, packTextTar({ keys: JSON.stringify(keys) }), command ? 'count 1\n' : '')
+      return exit(0, packTextTar({ keys: JSON.stringify(keys) }), command ? `count ${rows}\n` : '')
     case 'clear':
       if (folder !== '') setAside()
       return recordRestoreProgress('cleared')
@@ -58,7 +60,7 @@ export const serviceDataSimulator: Simulator = (line, host, simulation) => {
       Reflect.deleteProperty(files, file)
       return recordRestoreProgress('loaded')
     case 'try':
-      return exit(0, `passed 1 service ${name}: ${keys.length} rows\n`)
+      return exit(0, `passed 1 service ${name}: ${rows} rows\n`)
     case 'discard':
       Reflect.deleteProperty(files, `${id}/tmp/dump`)
       return exit(0)

@@ -433,7 +433,7 @@ describe('data that is loaded into the running service', () => {
     events.length = 0
     expect(await type('backup trial --service other --yes', 12)).toContain('no service other to try')
     expect(await type('backup trial --yes', 0)).toMatch(
-      /on trial, beside the live one \[n3\].*db: restored on trial in/,
+      /on trial, beside the live one \[n3\].*db: restored on trial in \S+, with 1 row/,
     )
     expect(events).toEqual([])
     expect(await type('status', 0)).toContain('restored on trial')
