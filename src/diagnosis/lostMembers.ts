@@ -14,6 +14,7 @@ import {
 } from './givenUpAtRest.ts'
 import { reportsNoSwarm, diagnoseHost, wasGivenUp, getHaltReason, isEngineStopped } from './hosts.ts'
 import { isOrphanedNode, listKnownManagers } from './orphans.ts'
+import { isPeerGivenUp } from './peers.ts'
 import type { RecoveryContext } from './recoveryContext.ts'
 import { findSurvivorOfUnfinishedRecovery } from './survivingManager.ts'
 import { diagnoseSwarm } from './swarm.ts'
@@ -124,9 +125,10 @@ export function listRemovedManagers(context: RecoveryContext): readonly HostName
   return listNodesMissingFromSwarm(context, 'managers')
 }
 
-/** True if the host follows one of the playbook's managers, or only hosts of the playbook that are no managers any more. */
+/** True if the host follows one of the playbook's managers, one that was given up, or only hosts of the playbook that are no managers any more. */
 export function isOrWasNodeOfPlaybookSwarm(topology: Topology, host: HostName, facts: Facts): boolean {
   const followsWipedManagers = isOrphanedNode(topology, facts, host)
+  if (diagnoseHost(facts, host).peers.some(peer => isPeerGivenUp(topology, peer))) return true
   const isPlaybookManager = (peer: HostName): boolean => listClusterManagers(topology).includes(peer)
   return followsWipedManagers || listKnownManagers(topology, facts, host).some(isPlaybookManager)
 }

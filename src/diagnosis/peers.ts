@@ -87,3 +87,8 @@ export function namePeer({ hosts }: Topology, peer: string): HostName {
   const address = withoutPort(peer)
   return Object.values(hosts).find(host => normalizeIp(host.address) === address)?.name ?? peer
 }
+
+/** True if a manager's ADDRESS:PORT is that of a machine that was given up for a successor. */
+export function isPeerGivenUp({ givenUp = [] }: Topology, peer: string): boolean {
+  return givenUp.some(({ address }) => normalizeIp(address) === withoutPort(peer))
+}

@@ -1332,3 +1332,6 @@ the start of a stopped member does not wait for an empty one:
 a downgrade of the open registry is no older checkout:
   - 'registry-ha: set registry.version "2.9"; apply; set registry.version "2.8"; set loadBalancer.kind "nginx"; successor lb2 lb7'
   - replace 0; apply 0 registry.member@r1; never apply 12
+a manager that was given up is the last resort once the later one has a successor:
+  - 'swarm-ha: power-off m1; power-off m2; follow-advice; replace-disk m2; successor m3 m6'
+  - recover swarm-quorum-loss 0 RB0541 docker.refound@m1; recover site-rejoin 0 swarm.join@w1
