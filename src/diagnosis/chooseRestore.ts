@@ -36,6 +36,8 @@ interface RestoreChoice<Backup> {
   /** The later set with the newest configs and secrets of a plain swarm, and the newest whose manager the playbook still has. */
   readonly newestSwarm: Backup | undefined
   readonly laterSwarm: Backup | undefined
+  /** The newest earlier set of a plain swarm whose manager the playbook still has. Its data is older too, so only a person chooses it. */
+  readonly earlierSwarm: Backup | undefined
   /** A later set from after a loss of images. A restore only adds tags, so that set can follow. */
   readonly laterImages: Backup | undefined
 }
@@ -75,6 +77,12 @@ export function chooseRestore<Backup extends ListedBackup>(
     laterData,
     newestSwarm: swarms[0],
     laterSwarm: swarms.find(({ set }) => isFromPresentManager(topology, set)),
+    earlierSwarm: sets
+      .slice(sets.indexOf(source) + 1)
+      .filter(
+        backup => topology.swarm && isSoundBackup(backup) && isBackupOf(source.set, backup.set, 'swarm'),
+      )
+      .find(({ set }) => isFromPresentManager(topology, set)),
     laterImages:
       source.set.images?.kind === 'copy' && undamaged && isMarked(undamaged) ? undamaged : undefined,
   }

@@ -59,7 +59,7 @@ function checkFormerManagersAreGone(
 export function checkRestoreWithoutRaftLog(
   topology: Topology,
   facts: Facts,
-  { set: chosen, newerSwarmLeftOut, isNamed }: RestoreSource,
+  { set: chosen, newerSwarmLeftOut, earlierSwarmSet, isNamed }: RestoreSource,
 ): readonly Finding[] {
   const isNew = needsNewSwarm(topology, facts, chosen)
   if (!isSwarmGone(topology, facts) || !(isNew || newerSwarmLeftOut)) return []
@@ -72,7 +72,11 @@ export function checkRestoreWithoutRaftLog(
   const wayBack = chosen.parts.includes('swarm')
     ? `those come back only on a manager ${swarm.host} at ${swarm.address}`
     : 'the set has no raft log, so make those again by hand'
-  const help = topology.original ? 'declare in the playbook what the copy needs of them' : wayBack
+  const earlier =
+    isNew && earlierSwarmSet !== undefined
+      ? `. To get an earlier state of them, and of all data: \`runbook restore FILE --backup ${earlierSwarmSet}\``
+      : ''
+  const help = topology.original ? 'declare in the playbook what the copy needs of them' : wayBack + earlier
   const refusals =
     newerSwarmLeftOut && !isNamed ? checkRaftLogIsNotPassedOver(topology, facts, newerSwarmLeftOut) : []
   return [

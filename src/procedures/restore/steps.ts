@@ -70,6 +70,8 @@ export interface RestoreSource {
   readonly only?: RestoreScope
   /** A later backup set whose swarm cannot come back, since its manager is gone. */
   readonly newerSwarmLeftOut?: BackupSet
+  /** The name of an earlier backup set whose swarm could come back. */
+  readonly earlierSwarmSet?: string
   /** True if the operator has chosen the set. */
   readonly isNamed?: boolean
   /** True for a stage of a repair, which carries out no edit on a healthy member. */

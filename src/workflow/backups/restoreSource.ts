@@ -94,7 +94,7 @@ async function withLaterCopies(
   if (!source.data?.length && !topology.swarm) return source
   const choice = chooseRestore(topology, await listBackupsIfPossible(backups), { name: source.set.set })
   if (!choice) return source
-  const { laterData, laterSwarm: withSwarm, newestSwarm } = choice
+  const { laterData, laterSwarm: withSwarm, newestSwarm, earlierSwarm } = choice
   const canUse = createLaterCopyVerifier(backups, options)
   const data: StoredDataPart[] = []
   for (const part of source.data ?? []) {
@@ -109,7 +109,12 @@ async function withLaterCopies(
   }
 
   const leftOut = newestSwarm === withSwarm ? undefined : newestSwarm?.set
-  const withData = { ...source, data, ...(leftOut && { newerSwarmLeftOut: leftOut }) }
+  const withData = {
+    ...source,
+    data,
+    ...(leftOut && { newerSwarmLeftOut: leftOut }),
+    ...(earlierSwarm && { earlierSwarmSet: earlierSwarm.name }),
+  }
   const isSwarmUsable =
     withSwarm && (await canUse(withSwarm, 'the swarm', file => SWARM_FILES.includes(file)))
   if (!isSwarmUsable) return withData

@@ -110,6 +110,20 @@ it("a lost shop comes back on fewer hosts with other names, with the set's relea
   expect(rowsOf(site)).toEqual(['tea', 'rice'])
 })
 
+it("a new swarm's plan names an earlier set whose raft log can still come back", async () => {
+  const site = await operateInstalled('site', SWARM.replace('[m1], workers: [w1, w2]', '[m1, w1, w2]'))
+  onTestFinished(site.close)
+  await succeed(site, 'runbook backup create site.yml --yes --backup first')
+  editPlaybook(site, '[m1, w1, w2]', '[m1, w2, w1]')
+  await succeed(site, 'runbook apply site.yml --yes')
+  await succeed(site, 'runbook backup create site.yml --yes')
+  site.reinstall(['m1', 'w2'])
+  await replaceHosts(site, ['w1'])
+  const advice = 'runbook restore site.yml --backup first'
+  expect((await succeed(site, 'runbook restore site.yml --dry-run')).text).toContain(advice)
+  expect((await succeed(site, `${advice} --yes-name site`)).text).not.toContain('RB0590')
+})
+
 it('a worker that has outlived the managers keeps its newer rows in the new swarm', async () => {
   const site = await openShop()
   await replaceHosts(site, ['m1'])
