@@ -16,7 +16,11 @@ import { registryMemberQuery } from '../../products/registry/facts.ts'
 import type { Selection } from '../../products/repositoryNames.ts'
 import { buildFileContentCheck } from '../../steps/kinds/paths.ts'
 import { buildReadOnlyModeStep } from '../apply/dtr/readOnly.ts'
-import { refusePushesStep, buildReenablePushesSteps } from '../apply/registry/collect.ts'
+import {
+  listMembersInClosingOrder,
+  refusePushesStep,
+  buildReenablePushesSteps,
+} from '../apply/registry/collect.ts'
 import { withDtrFrontendServers } from './activeBackend.ts'
 import {
   TEST_IMAGE_REPOSITORY,
@@ -166,7 +170,9 @@ function buildSwitchBackSteps(
       requires: dtrTopology.dtr.replicas.map(replica => ({ ...dtrPingQuery(replica), is: { code: 200 } })),
     },
   )
-  const refusals = spec.hosts.map(host => refusePushesStep(registryContext, spec, host, []))
+  const refusals = listMembersInClosingOrder(registryContext, spec).map(({ host }) =>
+    refusePushesStep(registryContext, spec, host, []),
+  )
   const closed = chainSteps(listLeafStepIds([first, ...before]), withSection(SECTIONS.closed, refusals))
   const last = buildCopyImagesStep(replica.host, { ...transfer, last: true }, listLeafStepIds(closed))
   const switched = withSection(SECTIONS.cutover, then([last.id]))

@@ -1335,3 +1335,6 @@ a downgrade of the open registry is no older checkout:
 a manager that was given up is the last resort once the later one has a successor:
   - 'swarm-ha: power-off m1; power-off m2; follow-advice; replace-disk m2; successor m3 m6'
   - recover swarm-quorum-loss 0 RB0541 docker.refound@m1; recover site-rejoin 0 swarm.join@w1
+a collection restarts the stopped members before the last one that serves:
+  - 'registry-ha: stop r2 docker-registry; stop r3 docker-registry; collect'
+  - collect 0 registry.close@r2 registry.collect@r1

@@ -13,6 +13,7 @@ import {
   planBalancerOpsForMemberRestart,
   buildOtherMemberServingChecks,
   listRegistryHostsInRestartOrder,
+  type MemberState,
 } from '../../../products/registry/rollout.ts'
 import { registryScriptOp } from '../../../products/registry/scripts.ts'
 import { buildDockerRunArgs } from '../../../products/registry/unit.ts'
@@ -36,7 +37,7 @@ export const planGarbageCollection: StepPlanner = context => {
   const { registry } = context.topology
   const [first] = registry?.hosts ?? []
   if (!registry || first === undefined) return []
-  const members = listRegistryHostsInRestartOrder(context.topology, registry, context.facts)
+  const members = listMembersInClosingOrder(context, registry)
   // The collection cannot get past a member without a registry, so none is restarted for it.
   const areInstalled = registry.hosts.map(host => ({ ...registryMemberQuery(registry, host), is: {} }))
   return chainSteps(context.after, [
@@ -47,6 +48,15 @@ export const planGarbageCollection: StepPlanner = context => {
     collectGarbageStep(context, registry, first),
     ...buildReenablePushesSteps(context, registry, []),
   ])
+}
+
+/** Each member restarts to refuse pushes, even an up-to-date one. Those that are down come first, and serve while the others restart. */
+export function listMembersInClosingOrder(
+  { topology, facts }: Context,
+  spec: RegistrySpec,
+): readonly MemberState[] {
+  const rank = ({ state }: MemberState): number => Number(state !== 'out')
+  return listRegistryHostsInRestartOrder(topology, spec, facts).toSorted((a, b) => rank(a) - rank(b))
 }
 
 export function buildReenablePushesSteps(
@@ -93,7 +103,7 @@ export function refusePushesStep(
 ): Step {
   const { topology, facts } = context
   // This restart writes no new secret, so the members with the old one stay in service.
-  const order = listRegistryHostsInRestartOrder(topology, spec, facts).map(member => ({
+  const order = listMembersInClosingOrder(context, spec).map(member => ({
     ...member,
     hasOldSecret: false,
   }))
