@@ -1,5 +1,5 @@
-import { usedHosts } from '../../compile/usedHosts.ts'
-import { findAgreedRecord } from '../../diagnosis/record.ts'
+import { listSpareHosts, usedHosts } from '../../compile/usedHosts.ts'
+import { findAgreedRecord, listRecordHosts } from '../../diagnosis/record.ts'
 import { createFinding, type Finding, means } from '../../findings/finding.ts'
 import { listInvolvedHosts } from '../../plan/namedHosts.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
@@ -46,8 +46,9 @@ export async function planTowardBaseline(
     purpose === 'backup' &&
     isRefused(asWritten) &&
     !findAgreedRecord(getRecordOfLastApplyByHost(playbook, hosts.observation))
+  const mayHaveRecord = [listRecordHosts, listSpareHosts].flatMap(list => list(playbook.topology))
   const chosen = await (mayHaveMissedRecord
-    ? readPlaybookWithoutUnappliedEdits(playbook, io)
+    ? readPlaybookWithoutUnappliedEdits(playbook, io, mayHaveRecord)
     : chooseBaseline(playbook, hosts.observation, hosts, io))
   const baseline =
     purpose === 'backup'

@@ -1338,3 +1338,6 @@ a manager that was given up is the last resort once the later one has a successo
 a collection restarts the stopped members before the last one that serves:
   - 'registry-ha: stop r2 docker-registry; stop r3 docker-registry; collect'
   - collect 0 registry.close@r2 registry.collect@r1
+a backup takes the old managers, while an edit replaces them all:
+  - 'volumes: successor m1 m7; apply --prune; set swarm.managers ["m1"]; backup create'
+  - backup create 0 RB1280 backup.swarm@m3; never RB0537
