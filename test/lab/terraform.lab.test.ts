@@ -4,15 +4,13 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parseDocument } from 'yaml'
 import { writePageExample } from '../support/pageExample.ts'
-import { findProgram, whyMissing } from '../support/programs.ts'
+import { whyMissing } from '../support/programs.ts'
 import { must, until } from './command.ts'
 import { type Lab, labDown, labUp } from './harness.ts'
 import { whyNoLab } from './machine.ts'
 import { stopAtFirstFailure } from './ordered.ts'
 
-const noTofu =
-  findProgram('tofu') === undefined ? 'OpenTofu is not on PATH; conda-forge has it as opentofu' : undefined
-const reason = noTofu ?? whyMissing('ansible-playbook') ?? (await whyNoLab())
+const reason = whyMissing('tofu', 'ansible-playbook') ?? (await whyNoLab())
 if (reason !== undefined) console.warn(`skipped: ${reason}`)
 
 describe.skipIf(reason !== undefined)(
