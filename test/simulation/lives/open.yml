@@ -7,3 +7,5 @@
   - 'registry-ha: successor r2 r6; apply --prune; follow-advice; collect'
 'data: status says that all is well, but swarm-ha has lost uploads of which the damage left a copy':
   - 'swarm-ha: backup create; successor m3 m6; follow-advice; successor m6 m6; lose-all-hosts; set swarm.managers ["m3","m4","m5"]'
+'only repairs: a repair changes the release of shop_web':
+  - 'swarm-ha: set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.28"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}; apply; backup create; set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.27"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}; apply; lose-all-hosts; next-run killed 24 0; follow-advice'
