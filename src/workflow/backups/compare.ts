@@ -53,11 +53,17 @@ interface Expectation {
   readonly showsLoss?: boolean
 }
 
+interface RestoreGaps {
+  /** True if the restore has left DTR to later commands. */
+  readonly isDtrPostponed?: boolean
+  /** True if the restore has found other images in the storage, and so has not loaded the set's. */
+  readonly hasSkippedImages?: boolean
+}
+
 /**
  * Pulls every tag of the registry, and compares the result with the inventory of a backup set. The hosts get a note of
  * tags that are missing, or of the end of a loss.
  * @param restoredBackup the set that was restored. After a recovery, the newest set without a mark counts.
- * @param isDtrPostponed true if the restore has left DTR to later commands
  * @returns the result, such as '4,812 of 4,812 tags can be pulled'
  * @throws CommandError 'failed' if tags are missing, or if the registry does not list them
  */
@@ -65,7 +71,7 @@ export function compareRegistryWithBackup(
   playbook: ValidPlaybook,
   restoredBackup: string | undefined,
   io: Io,
-  isDtrPostponed = false,
+  { isDtrPostponed, hasSkippedImages }: RestoreGaps = {},
 ): Promise<string> {
   const isAfterRestore = restoredBackup !== undefined
   const argsToVerifyLayersOnDisk = isAfterRestore ? findStorageArgs(playbook.topology) : undefined
@@ -74,7 +80,7 @@ export function compareRegistryWithBackup(
     const isRegistryDown = pulled.tags === undefined && !pulled.isDenied
     if (isDtrPostponed && isRegistryDown)
       return 'the swarm and UCP are restored, but DTR does not serve yet, as the plan warned. Its images were not checked. `runbook repair` goes on from here'
-    return requireAllTagsAndSummarize(playbook, pulled, restoredBackup, connection, io)
+    return requireAllTagsAndSummarize(playbook, pulled, restoredBackup, !hasSkippedImages, connection, io)
   })
 }
 
@@ -103,6 +109,7 @@ async function requireAllTagsAndSummarize(
   playbook: ValidPlaybook,
   actual: Inventory | InventoryFailure,
   restoredBackup: string | undefined,
+  mayHaveLoadedImages: boolean,
   connection: Connection,
   io: Io,
 ): Promise<string> {
@@ -160,7 +167,9 @@ async function requireAllTagsAndSummarize(
       : `only ${result}`
     const symptom = `after a ${restoredBackup === undefined ? 'recovery' : 'restore'}, ${shortfall}`
     // A restore that knows of no loss may leave the images alone, so only one that knew has tried its backup set.
-    const tried = knownLoss.loss && restoredBackup !== undefined && { triedSet: restoredBackup }
+    const tried = knownLoss.loss &&
+      mayHaveLoadedImages &&
+      restoredBackup !== undefined && { triedSet: restoredBackup }
     const loss = { ...buildDetectedImageLoss(topology, knownLoss, symptom, connection), ...tried }
     await writeImageLossRecord(topology, knownLoss.facts, { loss }, connection, io)
   }

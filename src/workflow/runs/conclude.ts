@@ -124,8 +124,11 @@ export async function concludeRun(
       kindsOfRestore.includes('restore.ucp') &&
       !!playbook.topology.dtr &&
       !plan.steps.some(({ kind }) => kind.startsWith('dtr.') && kind !== 'dtr.start')
+    const hasSkippedImages =
+      plan.steps.some(({ kind }) => kind === 'restore.images') && !kindsOfRestore.includes('restore.images')
+    const gaps = { isDtrPostponed, hasSkippedImages }
     const baseline = await readPlaybookWithoutUnappliedEdits(playbook, io)
-    io.err(`${await compareRegistryWithBackup(baseline, restoredBackup, io, isDtrPostponed)}\n`)
+    io.err(`${await compareRegistryWithBackup(baseline, restoredBackup, io, gaps)}\n`)
   }
   if (playbook && by?.verb === 'restore') await rememberOwnRestore(file, by.set, run, io)
   const laterBackup =

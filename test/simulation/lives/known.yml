@@ -1341,3 +1341,6 @@ a collection restarts the stopped members before the last one that serves:
 a backup takes the old managers, while an edit replaces them all:
   - 'volumes: successor m1 m7; apply --prune; set swarm.managers ["m1"]; backup create'
   - backup create 0 RB1280 backup.swarm@m3; never RB0537
+a restore that has skipped the images does not rule out its set:
+  - 'registry-ha: backup create; lose-storage; set registry.hosts ["r1","r2"]; apply --prune; replace-disk r1; backup create; replace-disk r2; successor lb1 lb1; next-run controller-lost 22 1; follow-advice'
+  - resume 15; restore 0 restore.images@r1
