@@ -216,7 +216,8 @@ function classifyEdit(
       : []
   })
   // Without a recorded commit, only a lower UCP or DTR shows an older checkout. The open registry may be downgraded on purpose.
-  const isBehind = !applied?.commit && changes.some(({ key, order }) => order < 0 && key !== 'registry.version')
+  const isBehind =
+    !applied?.commit && changes.some(({ key, order }) => order < 0 && key !== 'registry.version')
   if (isOlder || isBehind) return { is: 'older checkout', keys }
   const begunKeys = applied && begun ? listEditedKeys(applied.sections, begun.sections) : []
   const upgrades = changes.filter(({ order }) => order > 0).map(({ key, wished }) => [key, wished] as const)
