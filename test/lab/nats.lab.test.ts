@@ -47,7 +47,10 @@ describe.skipIf(reason !== undefined)('NATS as a declared service, by one declar
     expect((await ask('e1', 'peers')).split('\n').sort()).toEqual(members)
     for (const host of members)
       await expect
-        .poll(() => lab.host(host).must('curl -fs localhost:8222/jsz | jq .messages'), { timeout: 20_000 })
+        .poll(() => lab.host(host).must('curl -fs localhost:8222/jsz | jq .messages'), {
+          timeout: 20_000,
+          message: `the messages on ${host}`,
+        })
         .toBe(String(MESSAGE_COUNT))
     expect(await site.done('status', site.file)).toContain('3 of 3 members')
   }
