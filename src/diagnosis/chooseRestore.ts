@@ -38,7 +38,7 @@ interface RestoreChoice<Backup> {
   readonly laterSwarm: Backup | undefined
   /** The newest earlier set of a plain swarm whose manager the playbook still has. Its data is older too, so only a person chooses it. */
   readonly earlierSwarm: Backup | undefined
-  /** A later set from after a loss of images. A restore only adds tags, so that set can follow. */
+  /** A later set from after a loss of images. A restore of the open registry only adds tags, so that set can follow. */
   readonly laterImages: Backup | undefined
 }
 
@@ -84,7 +84,9 @@ export function chooseRestore<Backup extends ListedBackup>(
       )
       .find(({ set }) => isFromPresentManager(topology, set)),
     laterImages:
-      source.set.images?.kind === 'copy' && undamaged && isMarked(undamaged) ? undamaged : undefined,
+      topology.registry && source.set.images?.kind === 'copy' && undamaged && isMarked(undamaged)
+        ? undamaged
+        : undefined,
   }
 }
 

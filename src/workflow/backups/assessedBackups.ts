@@ -16,6 +16,7 @@ import { INVENTORY_FILE } from '../../products/backupSets/backupSet.ts'
 import {
   compareInventories,
   type Inventory,
+  type ListedTag,
   listPullableTags,
   parseInventory,
   type InventoryFailure,
@@ -32,6 +33,15 @@ export async function readInventory(
   const inventory = parseInventory(await readText(store.get(`${name}/${INVENTORY_FILE}`)))
   if (inventory !== undefined) return inventory
   throw new StoreError(`${name}/${INVENTORY_FILE} is corrupt`, 'make a new backup')
+}
+
+/** Reads the tags that could be pulled when the backup set was made. Returns undefined if they are not known. */
+export async function readPullableTags(
+  store: Store,
+  backupSet: BackupSummary,
+): Promise<readonly ListedTag[] | undefined> {
+  const inventory = await readInventory(store, backupSet)
+  return inventory?.tags && listPullableTags(inventory)
 }
 
 /** A backup set that was assessed just now, with the names of some of its lost tags. */

@@ -26,12 +26,12 @@ import {
 } from '../../products/inventory/inventory.ts'
 import { runningQuery } from '../../products/registry/running.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
-import { StoreError } from '../../run/store.ts'
+import { ignoreStoreError, StoreError } from '../../run/store.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import type { Connection } from '../observe/hostSessions.ts'
 import { buildDetectedImageLoss, readRecordedImageLoss, writeImageLossRecord } from '../observe/knownLoss.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
-import { hasSoundInventory, listAssessedBackups, readInventory } from './assessedBackups.ts'
+import { hasSoundInventory, listAssessedBackups, readInventory, readPullableTags } from './assessedBackups.ts'
 import { readBackupsQuietly } from './backups.ts'
 import { pullAllTags, withConnectionToHosts } from './registryHosts.ts'
 import { chooseRestore } from '../../diagnosis/chooseRestore.ts'
@@ -47,8 +47,10 @@ const STORAGE_SWITCH_WITHOUT_IMAGES = 'RB1057'
 interface Expectation {
   readonly set?: BackupSet
   readonly tags?: readonly ListedTag[]
-  /** True for the backup set that `restore` takes by itself, unless that is marked. */
+  /** True for the backup set that `restore` takes by itself, unless that is marked, and for a later one that adds images to it. */
   readonly isBest?: boolean
+  /** The other of those two. A loss ends only when its tags are back too. */
+  readonly other?: { readonly name: string; readonly tags: readonly ListedTag[]; readonly isLater: boolean }
   /** True if the backup set's broken tags are a loss that nobody has accepted. */
   readonly showsLoss?: boolean
 }
@@ -145,10 +147,20 @@ async function requireAllTagsAndSummarize(
   if (missing.length + otherBroken.length === 0 && !(isEmpty && lacksCopy)) {
     if (unchecked.length > 0)
       throw createUncheckedError(`${result}; no verdict on ${nameSomeTags(unchecked)}`)
+    const { other } = expected
+    const onlyInOther = compareInventories(other?.tags ?? [], actual.tags).missing
+    if (other?.isLater && onlyInOther.length > 0 && !acceptsLostImages(topology)) {
+      const symptom = `set ${other.name} was made after a loss, and ${formatTagShare(onlyInOther.length, other.tags.length)} of it cannot be pulled`
+      const loss = knownLoss.loss ?? buildDetectedImageLoss(topology, knownLoss, symptom, connection)
+      await writeImageLossRecord(topology, knownLoss.facts, { loss }, connection, io)
+      const restore = formatCommand({ verb: 'restore', file, flags: { backup: other.name } })
+      return [result, ...method, sanitizeOutput(`${symptom}: run \`${restore}\` too`)].join('\n')
+    }
     // An older or a marked backup set lacks images itself, so its tags do not show that a loss is over.
     const endsLoss =
       knownLoss.loss !== undefined &&
       expected.isBest === true &&
+      onlyInOther.length === 0 &&
       (restoredBackup !== undefined || provesNoImageIsLost(topology, comparison, expected.tags))
     if (endsLoss) await writeImageLossRecord(topology, knownLoss.facts, { loss: undefined }, connection, io)
     const ending = endsLoss
@@ -242,10 +254,15 @@ async function readBackupToCompareWith(
           : await readBackupSummary(store, name)
       if (!summary?.set) return {}
       const tags = (await readInventory(store, summary))?.tags
-      const best = chooseRestore(topology, backupSets)?.source
-      const isBest = summary.name === best?.name && !isMarked(best)
       const showsLoss = summary.assessment?.keepsTags === true
-      return { set: summary.set, isBest, showsLoss, ...(tags && { tags }) }
+      const expectation = { set: summary.set, showsLoss, ...(tags && { tags }) }
+      const { source: best, laterImages: later } = chooseRestore(topology, backupSets) ?? {}
+      if (!best || isMarked(best) || ![best.name, later?.name].includes(summary.name)) return expectation
+      const isLater = summary.name === best.name
+      const other = isLater ? later : best
+      const otherTags = other && (await readPullableTags(store, other).catch(ignoreStoreError))
+      if (!otherTags) return { ...expectation, isBest: isLater }
+      return { ...expectation, isBest: true, other: { name: other.name, tags: otherTags, isLater } }
     })
   } catch (error) {
     // A recovery needs neither the store nor its key, so it must not fail for the lack of them.

@@ -26,7 +26,6 @@ import {
   formatTagShare,
   listBrokenTags,
   type ListedTag,
-  listPullableTags,
   listUncheckedTags,
   nameSomeTags,
   TAG_IS_GONE,
@@ -38,7 +37,7 @@ import type { Connection } from '../observe/hostSessions.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import { listBackups, adviseToMendBackupFirstIfDamaged } from '../observe/restorable.ts'
 import type { DataLossReport } from '../observe/observation.ts'
-import { readInventory, hasSoundInventory } from './assessedBackups.ts'
+import { hasSoundInventory, readPullableTags } from './assessedBackups.ts'
 import { readBackupsQuietly } from './backups.ts'
 import { pullAllTags } from './registryHosts.ts'
 import { chooseRestore } from '../../diagnosis/chooseRestore.ts'
@@ -73,13 +72,18 @@ export async function findLostImages(
     backupSet => !mayLackLostImagesUnnoticed(backupSet, loss),
   )
   const source = chooseImageBackup(topology, backupSets)
-  const tagsOfBackup = source && (await readPullableTags(playbook, source, io))
+  const tagsOfBackup = source && (await readTagsIfPossible(playbook, source, io))
   // A sample without a fault may have only the tags that were pushed since the loss.
   const isUnclear = loss && unpullableTags?.length === 0
-  const comparison = isUnclear ? await compareAllTags(topology, facts, tagsOfBackup, connection) : undefined
+  const tags = isUnclear ? await pullTags(topology, facts, connection) : undefined
+  // Without a backup set's list, a tag that gets no answer must still count as unchecked.
+  const comparison = tags && compareInventories(tagsOfBackup ?? listUncheckedTags({ tags }), tags)
   const isBackupUnread = source !== undefined && tagsOfBackup === undefined
-  if (loss && comparison && !isBackupUnread && provesNoImageIsLost(topology, comparison, tagsOfBackup))
-    return reportThatImageLossIsOver(loss, source)
+  if (loss && comparison && !isBackupUnread && provesNoImageIsLost(topology, comparison, tagsOfBackup)) {
+    const later = source && chooseRestore(topology, listing, { name: source.name })?.laterImages
+    const report = later && (await findLostImagesOfLaterBackup(playbook, later, tags, loss, io))
+    return report ?? reportThatImageLossIsOver(loss, source)
+  }
 
   const symptom =
     unexpectedPullError ??
@@ -95,6 +99,24 @@ export async function findLostImages(
     )
   // A broken sample has a finding of its own.
   return loss || isEmpty ? reportLoss(message, adviseManualRepair(NO_BACKUP_HELP)) : undefined
+}
+
+/** A backup set from between two losses is marked, and still has the only copy of what was pushed after the first. */
+async function findLostImagesOfLaterBackup(
+  playbook: ValidPlaybook,
+  later: BackupSummary & { readonly set: BackupSet },
+  tags: readonly ListedTag[],
+  loss: ImageLoss,
+  io: Io,
+): Promise<DataLossReport | undefined> {
+  const comparison = compareInventories((await readTagsIfPossible(playbook, later, io)) ?? [], tags)
+  const symptom = describeMissingTags(comparison, later)
+  if (symptom === undefined) return undefined
+  const wayBack =
+    later.name === loss.triedSet
+      ? adviseManualRepair(NO_BACKUP_HELP)
+      : chooseRestoreOption(playbook.topology, later.set, false, playbook.file)
+  return { ...reportLoss(`${symptom}; ${describeImageLoss(loss)}`, wayBack), source: later }
 }
 
 /** The old storage may only be away, so its images do not count as lost yet. */
@@ -186,18 +208,9 @@ function describeMissingTags(
 }
 
 /** Returns undefined if the registry does not list its tags. */
-async function compareAllTags(
-  topology: Topology,
-  facts: Facts,
-  tagsOfBackup: readonly ListedTag[] | undefined,
-  connection: Connection,
-): Promise<Comparison | undefined> {
+async function pullTags(topology: Topology, facts: Facts, connection: Connection) {
   const [access] = listRegistryAccesses(topology, facts)
-  const tags = access && (await pullAllTags(access, connection))?.tags
-  if (!tags) return undefined
-  // Without a backup set's list, a tag that gets no answer must still count as unchecked.
-  const tagsThatMustBePullable = tagsOfBackup ?? listUncheckedTags({ tags })
-  return compareInventories(tagsThatMustBePullable, tags)
+  return access && (await pullAllTags(access, connection))?.tags
 }
 
 /** Lists the lost tags that a copy of the images could mend. It does not bring back tags that DTR's database lacks. */
@@ -253,15 +266,13 @@ function mayLackLostImagesUnnoticed(
   return wasStoredAfterLoss && wasNeverCheckedForLostImages
 }
 
-/** Reads the tags that could be pulled when the backup set was made. Returns undefined if they are not known. */
-async function readPullableTags(
+async function readTagsIfPossible(
   { path }: ValidPlaybook,
   backupSet: BackupSummary,
   io: Io,
 ): Promise<readonly ListedTag[] | undefined> {
   try {
-    const inventory = await readBackupsQuietly(path, io, ({ store }) => readInventory(store, backupSet))
-    return inventory?.tags && listPullableTags(inventory)
+    return await readBackupsQuietly(path, io, ({ store }) => readPullableTags(store, backupSet))
   } catch (error) {
     if (error instanceof StoreError || error instanceof CommandError) return undefined
     throw error

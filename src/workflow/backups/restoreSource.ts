@@ -1,7 +1,6 @@
 // Reads and verifies the backup sets that `chooseRestore` names.
 import type { BackupSummary } from '../../adapters/stores/backupSets.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
-import type { Io } from '../../adapters/terminal/io.ts'
 import {
   explainDamage,
   isFileNeeded,
@@ -19,7 +18,6 @@ import {
   findBackupProblems,
   listLargeFilesToSkipInPrecheck,
   type OpenBackups,
-  readBackupsQuietly,
   type ChoiceOptions,
   type FileProblem,
   failOnStoreError,
@@ -150,11 +148,4 @@ function createLaterCopyVerifier(backups: Backups, { log, trustsArchives, rememb
     )
     return false
   }
-}
-
-export function findImageBackupMadeAfterLoss(file: string, restoredName: string, io: Io) {
-  return readBackupsQuietly(file, io, async backups => {
-    const backupSets = await listBackupsIfPossible(backups)
-    return chooseRestore(backups.playbook.topology, backupSets, { name: restoredName })?.laterImages?.name
-  })
 }

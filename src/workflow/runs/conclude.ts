@@ -131,16 +131,7 @@ export async function concludeRun(
     io.err(`${await compareRegistryWithBackup(baseline, restoredBackup, io, gaps)}\n`)
   }
   if (playbook && by?.verb === 'restore') await rememberOwnRestore(file, by.set, run, io)
-  const laterBackup =
-    by?.verb === 'restore' && playbook?.topology.registry && (await findLaterBackup(file, by.set, io))
-  if (laterBackup)
-    io.err(
-      `Set ${laterBackup} was made after a loss, and may have images that were pushed since. Add them too.\n`,
-    )
-  const next = laterBackup
-    ? formatCommand({ verb: 'restore', file, flags: { backup: laterBackup } })
-    : suggestCommandAfterRun(origin)
-  if (laterBackup || !io.isStage) io.err(`next: ${next}\n`)
+  if (!io.isStage) io.err(`next: ${suggestCommandAfterRun(origin)}\n`)
 }
 
 /** Notes the damaged snapshots on which a run has failed. The run's own result stands, even if the store cannot be opened here. */
@@ -165,12 +156,3 @@ export async function concludeFailedRun({ at, origin, plan }: StartedRun, io: Io
 
 const namePlaybook = ({ named, playbook }: RunOrigin, { cwd }: Io): string =>
   resolve(cwd, named) === playbook ? named : playbook
-
-/** This is only advice, so a store that cannot be opened here does not fail the run. */
-async function findLaterBackup(file: string, restoredBackup: string, io: Io): Promise<string | undefined> {
-  const { findImageBackupMadeAfterLoss } = await import('../backups/restoreSource.ts')
-  return findImageBackupMadeAfterLoss(file, restoredBackup, io).catch((error: unknown) => {
-    if (error instanceof CommandError || error instanceof Unreachable) return undefined
-    throw error
-  })
-}

@@ -1344,3 +1344,6 @@ a backup takes the old managers, while an edit replaces them all:
 a restore that has skipped the images does not rule out its set:
   - 'registry-ha: backup create; lose-storage; set registry.hosts ["r1","r2"]; apply --prune; replace-disk r1; backup create; replace-disk r2; successor lb1 lb1; next-run controller-lost 22 1; follow-advice'
   - resume 15; restore 0 restore.images@r1
+status advises the images of a later marked set after an interrupted restore:
+  - 'registry-ha: lose-storage; backup create; lose-storage; replace-disk r2; replace-disk r3; next-run ctrl-c 23 0; follow-advice'
+  - restore 130 restore.images@r1; status 18 next:restore; restore 0 restore.images@r1

@@ -202,7 +202,8 @@ it.each<[string, string | undefined, Sets]>([
   ['snapshot', undefined, [marked()]],
 ])('images kept as a %s have been overwritten by a later marked set: %s', (kind, name, later) => {
   const sets = listBeforeNamed(later, manifest({ images: { kind } }))
-  expect(chooseRestore(topology, sets, { name: 'named' })?.laterImages?.name).toBe(name)
+  const withRegistry = { ...loadExample('registry-ha'), ...topology }
+  expect(chooseRestore(withRegistry, sets, { name: 'named' })?.laterImages?.name).toBe(name)
 })
 
 it('a set from other hosts is restored if it is the only one, but never one that lacks what was lost', () => {
