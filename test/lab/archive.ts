@@ -37,9 +37,15 @@ export function downloadFromDebian(root: string, names: readonly string[]): stri
   return `mkdir -p partial\n${install} || { apt-get update -q && ${install}; }`
 }
 
+/** Returns shell lines that download packages of Debian 13, without what they depend on. */
+export const downloadFromDebian13 = (names: readonly string[]): string =>
+  `echo 'deb http://deb.debian.org/debian trixie main' >sources
+apt="-o Dir::Etc::sourcelist=$PWD/sources -o Dir::Etc::sourceparts=- -o Dir::State::lists=$PWD/lists"
+mkdir lists && apt-get $apt update -q && apt-get $apt download -q ${names.join(' ')} && rm -r lists sources`
+
 /**
- * Offers Debian's own packages of these names, with all that the hosts lack for them, as the only source that apt knows. @param root what the hosts
- * are made of
+ * Offers Debian's own packages of these names, with all that the hosts lack for them, as the only source that apt knows.
+ * @param root what the hosts are made of
  */
 export async function offerFromDebian(
   hosts: readonly LabHost[],

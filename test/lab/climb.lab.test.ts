@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { archiveSource, offerPackages } from './archive.ts'
+import { archiveSource, downloadFromDebian13, offerPackages } from './archive.ts'
 import type { Lab } from './harness.ts'
 import { labDown, labUp } from './harness.ts'
 import { offerVersions } from './images.ts'
@@ -17,9 +17,7 @@ const reason = await whyNoLab()
 if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab: ${reason}`)
 
 /** Debian 13's engine, which runs on 12 too. The client is a package of its own there. */
-const DOWNLOAD = `echo 'deb http://deb.debian.org/debian trixie main' >sources
-apt="-o Dir::Etc::sourcelist=$PWD/sources -o Dir::Etc::sourceparts=- -o Dir::State::lists=$PWD/lists"
-mkdir lists && apt-get $apt update -q && apt-get $apt download -q docker.io docker-cli && rm -r lists sources
+const DOWNLOAD = `${downloadFromDebian13(['docker.io', 'docker-cli'])}
 for file in *.deb; do mv "$file" "$(dpkg-deb -f "$file" Package).deb"; done`
 
 /** Seven engines, five versions and three backups, often beside other work. */

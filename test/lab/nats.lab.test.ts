@@ -2,7 +2,7 @@ import { copyFileSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
-import { offerFromDebian } from './archive.ts'
+import { changeArchive, downloadFromDebian13, offerFromDebian, offerPackages } from './archive.ts'
 import { type Lab, labDown, labUp } from './harness.ts'
 import { whyNoLab } from './machine.ts'
 import { rootFileSystem } from './root.ts'
@@ -22,7 +22,10 @@ describe.skipIf(reason !== undefined)('NATS as a declared service, by one declar
     await labDown()
     lab = await labUp({ hosts: ['e1', 'e2', 'e3', 'e4'], images: false, release: 'bookworm' })
     const root = await rootFileSystem(lab.layout, 'bookworm', () => undefined)
-    await offerFromDebian(lab.hosts, root, ['nats-server', 'jq', 'curl', 'python3'])
+    await offerFromDebian(lab.hosts, root, ['jq', 'curl', 'python3'])
+    // Debian 12's NATS 2.9.10 at times empties a restarted member by itself: see the limits in docs/services.md.
+    await offerPackages(lab.hosts, downloadFromDebian13(['nats-server']))
+    for (const host of lab.hosts) await changeArchive(host, '')
     site = await placeExample(lab, 'library/examples/etcd.yml')
     const declaration = parse(readFileSync(join(FOLDER, 'nats.yml'), 'utf8')) as Record<string, unknown>
     for (const [key, value] of Object.entries(declaration)) site.set(key, value)
