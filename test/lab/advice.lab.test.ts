@@ -60,7 +60,7 @@ describe.skipIf(reason !== undefined)('an operator who follows the advice of sta
       const [next] = await type(command)
       if (command !== status) typed.push(command)
       if (command === status && (next === undefined || (await isMended?.()) === true)) return typed
-      command = next ?? status
+      command = next === undefined || next === `runbook status ${example}` ? status : next
     }
     throw new Error(`the advice does not come to an end: ${typed.join('; ')}`)
   }
