@@ -158,6 +158,8 @@ describe.skipIf(reason !== undefined)('an operator who follows the advice of sta
     expect(refused.err).toMatch(/RB1101[^]*d1 has DTR 2\.7\.6/)
     expect((await site.run(['status', example])).err).toContain(`next: runbook repair ${example}`)
     await site.done('apply', example, '--yes')
+    // The new version cannot restore the old one's backup.
+    expect((await followAdvice())[0]).toBe(`runbook backup create ${example}`)
     await expectAllBack()
     expect(await site.done('status', example, '--verbose')).toMatch(/^DTR +healthy +2\.7\.8/m)
   })
