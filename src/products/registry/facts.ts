@@ -26,7 +26,7 @@ export const memberFact: Fact<Member> = {
   name: 'registry.member',
   subject: (_, host) => `the registry on ${host}`,
   about:
-    'The registry on a host, args {port, scheme, version}: null if it is not installed, or {version, asWanted, loaded, readOnly, code, serves}. loaded: it has read its files as they are now. code: what /v2/ answers, 0 if nothing. serves: that is 200 or 401.',
+    'The registry on a host, args {port, scheme, version}: null if it is not installed, or {version, asWanted, loaded, readOnly, code, serves}. loaded: it has read its files as they are now. code: what /v2/ answers by the scheme that the registry has loaded, 0 if nothing. serves: that is 200 or 401.',
   scope: 'cluster',
   probe: createScriptProbe(memberScript, 'runbook-registry-member', ['port', 'scheme']),
   parse(exit, args) {

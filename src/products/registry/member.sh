@@ -12,6 +12,8 @@ echo "version=${version##* }"
 loaded=no
 if [ -e @LOADED_CONFIG@ ]; then
   loaded=yes
+  # A registry with TLS answers plain HTTP with 400, which would pass for a failing storage.
+  if grep -qs '^  tls: ' @LOADED_CONFIG@; then scheme=https; else scheme=http; fi
   for copy in "$run"/*; do
     [ -r "$copy" ] || exit 1
     case ${copy##*/} in @REGISTRY_UNIT@.service) file=@registryPaths.unit@ ;; *) file=@folder@/${copy##*/} ;; esac

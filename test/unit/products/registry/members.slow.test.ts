@@ -38,8 +38,8 @@ describe.skipIf(missing !== undefined)('real registries over one folder', () => 
     await members.done()
   })
 
-  const observe = async (host: string) => {
-    const exit = await sh.run(members.on(host, memberScript), [port(host), 'https'])
+  const observe = async (host: string, scheme = 'https') => {
+    const exit = await sh.run(members.on(host, memberScript), [port(host), scheme])
     return memberFact.parse(
       { ...exit, code: exit.code ?? undefined },
       { port: 1, scheme: 'https', version: '2.8' },
@@ -63,6 +63,10 @@ describe.skipIf(missing !== undefined)('real registries over one folder', () => 
     expect(await observe('r1')).toMatchObject({ code: 0, serves: false })
     await members.start('r1')
     expect(await observe('r1')).toMatchObject(well)
+  })
+
+  it('serve by TLS while the playbook already says plain HTTP', async () => {
+    expect(await observe('r1', 'http')).toMatchObject({ code: 401, serves: true })
   })
 
   it('know their users by bcrypt', async () => {
