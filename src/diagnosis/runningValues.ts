@@ -7,7 +7,7 @@ import { dtrReplicaQuery } from '../products/dtr/queries.ts'
 import { registryMemberQuery } from '../products/registry/facts.ts'
 import { sharedMountQuery, toNfsUrl } from '../products/registry/mount.ts'
 import { registryPaths } from '../products/registry/paths.ts'
-import { listRegistryHostsInRestartOrder } from '../products/registry/rollout.ts'
+import { hasOldScheme, listRegistryHostsInRestartOrder } from '../products/registry/rollout.ts'
 import { getUcpVersion } from './ucpNodes.ts'
 import { cacheByPair } from '../plan/cached.ts'
 import { engineQuery } from '../products/docker/engineState.ts'
@@ -71,7 +71,8 @@ export function listClashQueries({ registry }: Topology): readonly FactRef[] {
 /** Lists the keys in which serving members of the open registry differ so much that no new member could serve beside them. */
 export function listEditsThatBlockNewRegistryHosts(topology: Topology, facts: Facts): readonly string[] {
   const { registry } = topology
-  const members = registry ? listRegistryHostsInRestartOrder(topology, registry, facts) : []
+  if (!registry) return []
+  const members = listRegistryHostsInRestartOrder(topology, registry, facts)
   // Once a member has the playbook's settings, the others are behind, which is damage.
   const isEditAlreadyRollingOut = members.some(({ state }) => state === 'done')
   if (isEditAlreadyRollingOut || findLostStorage(topology, facts)) return []
@@ -79,7 +80,10 @@ export function listEditsThatBlockNewRegistryHosts(topology: Topology, facts: Fa
   return [
     ...(serving.some(({ oldStorage }) => oldStorage !== undefined) ? ['storage'] : []),
     ...(serving.some(({ hasOldSecret }) => hasOldSecret) ? ['registry.secret'] : []),
-    ...(serving.some(({ oldEndpoint }) => oldEndpoint) ? ['registry.port'] : []),
+    ...(serving.some(({ oldEndpoint }) => oldEndpoint && oldEndpoint.port !== registry.port)
+      ? ['registry.port']
+      : []),
+    ...(serving.some(member => hasOldScheme(registry, member)) ? ['registry.certificates'] : []),
   ]
 }
 

@@ -133,6 +133,13 @@ it('does not follow an older copy', async () => {
   expect((await site.type(`runbook status ${FILE}`)).text).toContain('An edit is waiting: registry.port.')
 })
 
+it('names the certificates, and not the port, while an edit that turns TLS off waits', async () => {
+  const site = await openSite()
+  site.edit('registry', { certificates: undefined })
+  const { text } = await site.type(`runbook status ${FILE} --json`)
+  expect(/"edit": ?\{[^}]*\}/.exec(text)?.[0]).toMatch(/"keys": ?\[ ?"registry.certificates" ?\]/)
+})
+
 it('does not take an edit for applied after an apply with --only', async () => {
   const site = await openSite()
   const { applied } = site.readRecord('r1')
