@@ -9,14 +9,14 @@ export function escapeMarkup(text: string): string {
     .replaceAll('"', '&quot;')
 }
 
-/** Renders a scrollable table from cells that are already escaped. A header row with only empty cells is omitted. */
+/** Renders a table that a keyboard can scroll, from cells that are already escaped. A header row with only empty cells is omitted. */
 export function renderHtmlTable(head: Cells, rows: readonly Cells[], className = ''): string {
   const renderRow = (cells: Cells, tag: string): string =>
     `<tr>${cells.map(cell => `<${tag}>${cell}</${tag}>`).join('')}</tr>`
   const attribute = className === '' ? '' : ` class="${className}"`
   const header = head.every(cell => cell === '') ? '' : `<thead>${renderRow(head, 'th')}</thead>`
   const body = rows.map(row => renderRow(row, 'td')).join('\n')
-  return `<div class="scroll"><table${attribute}>${header}<tbody>${body}</tbody></table></div>`
+  return `<div class="scroll" tabindex="0"><table${attribute}>${header}<tbody>${body}</tbody></table></div>`
 }
 
 export function renderMarkdownTable(head: Cells, rows: readonly Cells[]): readonly string[] {

@@ -166,6 +166,7 @@ export function faults(observed: readonly Looked[], expected: readonly string[] 
       ...(one.overflowPixels > 0 ? [`${of}: ${one.overflowPixels} pixels wider than the window`] : []),
       ...(one.contrast < 4.5 ? [`${of}: contrast ${one.contrast.toFixed(2)} of "${one.faintest}"`] : []),
       ...one.deadLinks.map(id => `${of}: a link leads to #${id}, which is not there`),
+      ...one.violations.map(rule => `${of}: axe-core reports ${rule}`),
       ...expected.filter(text => !one.text.includes(text)).map(text => `${of}: "${text}" cannot be seen`),
     ]
   })
