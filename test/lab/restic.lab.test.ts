@@ -15,7 +15,7 @@ import { stopAtFirstFailure } from './ordered.ts'
 import { DESCRIBE_UPLOADS, editCompose, FILL_UPLOADS, loadShopImages, UPLOADS } from './orderShop.ts'
 import { RegistryClient } from './registryClient.ts'
 import { pullTag } from './registryRequests.ts'
-import { countTraffic, resticPassword, useRestic } from './restic.ts'
+import { countSnapshots, countTraffic, resticPassword, useRestic } from './restic.ts'
 import { loseEverything, raiseExample, type Site } from './shipped.ts'
 import { diskOf } from './storage.ts'
 
@@ -135,7 +135,7 @@ describe.skipIf(reason !== undefined)(
         else await backUp()
       }
       expect(listSets()).toEqual(['night-5', 'night-6', 'night-7'])
-      expect((await minio?.mc('ls', 'lab/restic/snapshots'))?.trim().split('\n')).toHaveLength(3)
+      expect(await countSnapshots(minio as Minio)).toEqual({ images: 3, set: 3 })
       expect(await type('backup list')).toMatch(/night-5 .*?\(4\.\d MB added to restic\)/)
       await type('backup verify --read-data 100')
     })
@@ -270,7 +270,7 @@ describe.skipIf(reason !== undefined)(
         await type(`backup create --yes --backup night-${night}`)
       }
       expect(listSets()).toEqual(['night-5', 'night-6', 'night-7'])
-      expect(readdirSync(site.lab.host('d1').path(`${REPOSITORY}/snapshots`))).toHaveLength(3)
+      expect(await countSnapshots(site.lab.host('d1').path(REPOSITORY))).toEqual({ images: 3, set: 3 })
     })
 
     test('all hosts and the storage are lost, and every tag comes back', async () => {
