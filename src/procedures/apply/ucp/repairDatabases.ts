@@ -1,5 +1,9 @@
 import { stepDefaults } from '../../../os/steps.ts'
-import { buildOpToClearPendingHandler, buildOpToMarkHandlersPending } from '../../../plan/markers.ts'
+import {
+  buildOpToClearPendingHandler,
+  buildOpToMarkHandlersPending,
+  markerAbsentCheck,
+} from '../../../plan/markers.ts'
 import type { Step, StepId } from '../../../plan/step.ts'
 import type { UcpSpec } from '../../../playbook/topology.ts'
 import { engineRunningCheck } from '../../../products/docker/engine.ts'
@@ -78,7 +82,12 @@ export function buildRepairAuthStoreStep(context: DatabaseRepairContext, needs: 
       { await: [buildUcpHealthyCheck(ucp, host)], withinSeconds: 900 },
       buildOpToClearPendingHandler(host, DATABASES_MARKER),
     ],
-    goal: [buildUcpHealthyCheck(ucp, host), buildDatabasesRunningCheck(host), buildEtcdHealthCheck(host)],
+    goal: [
+      buildUcpHealthyCheck(ucp, host),
+      buildDatabasesRunningCheck(host),
+      buildEtcdHealthCheck(host),
+      markerAbsentCheck(host, DATABASES_MARKER),
+    ],
     withinSeconds: 900,
     risk: 'irreversible',
     takes: { p50Seconds: 120, p90Seconds: 600 },
