@@ -7,6 +7,9 @@ export interface Interrupt {
   release(): void
 }
 
+/** A wrapper such as `timeout` passes on a signal that the whole process group got, so one Ctrl-C arrives twice. */
+const SAME_SIGNAL_MS = 200
+
 /**
  * Calls `onFirst` for the first SIGINT or SIGTERM, to stop gracefully, and `onSecond` for the next, to exit at once.
  * SIGHUP is ignored, so that a lost terminal does not stop a run.
@@ -17,9 +20,12 @@ export function handleInterrupts(
 ): Interrupt {
   const controller = new AbortController()
   let received: NodeJS.Signals | undefined
+  let receivedMs = 0
   const stop = (signal: NodeJS.Signals): void => {
+    if (signal === received && performance.now() - receivedMs < SAME_SIGNAL_MS) return
     if (received !== undefined) return onSecond(signal)
     received = signal
+    receivedMs = performance.now()
     onFirst(signal)
     controller.abort()
   }

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { buildSync } from 'esbuild'
-import { afterEach, describe, expect, it } from 'vitest'
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { type Interrupt, handleInterrupts } from '../../../../src/adapters/terminal/signals.ts'
 import { hideEarlierSigintListeners } from '../../../support/ownSignals.ts'
 import { reportMissing } from '../../../support/programs.ts'
@@ -41,6 +41,23 @@ describe('handleInterrupts', () => {
     expect(told).toEqual(['first SIGTERM', 'second SIGINT'])
     expect(interrupt.stoppedBy()).toBe('SIGTERM')
   })
+
+  it.each(['SIGINT', 'SIGTERM'] as const)(
+    'counts %s once if a wrapper such as timeout passes it on',
+    name => {
+      const clock = vi.spyOn(performance, 'now').mockReturnValue(0)
+      onTestFinished(() => clock.mockRestore())
+      const stopAtOnce = vi.fn<() => void>()
+      interrupt = handleInterrupts(() => {}, stopAtOnce)
+      process.emit(name, name)
+      clock.mockReturnValue(10)
+      process.emit(name, name)
+      expect(stopAtOnce).not.toHaveBeenCalled()
+      clock.mockReturnValue(300)
+      process.emit(name, name)
+      expect(stopAtOnce).toHaveBeenCalledOnce()
+    },
+  )
 
   it('leaves no listener behind', () => {
     const before = process.listenerCount('SIGINT')
