@@ -13,6 +13,7 @@ import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import { findRecipes } from '../../../support/remedies.ts'
+import { setHostDown } from '../../products/rawDamage.ts'
 import { LOCKED } from '../../products/ucp/onSimulator.ts'
 import { losses } from './losses.ts'
 import { type Built, built, errors, recovered } from './onSimulator.ts'
@@ -88,6 +89,20 @@ it('moves a running manager to the new swarm before it starts a stopped one', as
   const steps = planNewManagerCluster([])({ topology: cluster.topology, facts, after: [] })
   const rejoined = steps.filter(({ kind }) => kind === 'ucp.rejoin').map(({ host }) => host)
   expect(rejoined).toEqual(['m3', 'm1'])
+})
+
+it('does not count the auth store as repaired while the note of its rebuild is on the manager', async () => {
+  const simulation: Simulation = structuredClone(cluster.setup.simulation)
+  const lost = ['m1', 'm2']
+  for (const host of lost) setHostDown(simulation, host)
+  const { plan } = await cluster.observe(simulation, quorumLoss.products(lost), lost)
+  const steps = plan.steps.slice(0, plan.steps.findIndex(({ kind }) => kind === 'ucp.authStore') + 1)
+  const cutShort = steps.map(step =>
+    step.kind === 'ucp.authStore' ? { ...step, run: step.run.slice(0, -1) } : step,
+  )
+  const { run } = await simulateRun({ ...plan, steps: cutShort }, { ...cluster.setup, simulation }, {})
+  expect(run.steps.get('ucp.etcd@m3')).toMatchObject({ state: 'done' })
+  expect(run.steps.get('ucp.authStore@m3')).toMatchObject({ state: 'failed' })
 })
 
 it('waits for a manager that has joined and is not well yet, when it is resumed', async () => {
