@@ -4,7 +4,7 @@ import { basename, dirname, join } from 'node:path'
 import { type Document, parseDocument } from 'yaml'
 import { makePlain } from './archive.ts'
 import { must } from './command.ts'
-import { type DebianRelease, hostDirectory, spelled } from './layout.ts'
+import { type DebianRelease, hostDirectory, spelled, isDebian13 } from './layout.ts'
 import { removeTree } from './root.ts'
 import { diskOf } from './storage.ts'
 import { giveEarlierLives } from './earlierLife.ts'
@@ -46,7 +46,7 @@ export async function placeExample(lab: Lab, example: string, options: PlaceOpti
   const filled = fillExample(example, valuesFor(lab, options))
   for (const host of options.without ?? []) filled.deleteIn(['hosts', host])
   // The examples of a plain swarm name the engine of Debian 13.
-  if (filled.has('swarm') && lab.layout.hosts[0]?.release === 'bookworm')
+  if (filled.has('swarm') && !isDebian13(lab.layout.hosts[0]?.release ?? 'trixie'))
     filled.setIn(['docker', 'version'], debianEngine.version)
   writeFileSync(path, String(filled))
   if (filled.has('registry')) await issueCertificates(join(copy, 'files'))
