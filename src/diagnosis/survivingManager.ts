@@ -17,9 +17,10 @@ export function findSurvivingManagers({ topology, facts, lost }: RecoveryContext
   )
 }
 
+/** Unreachable managers count: a leader that has lost them answers for some seconds more, and its swarm is still the old one. */
 function findSoleManager(topology: Topology, facts: Facts): HostName | undefined {
   const { nodes } = diagnoseSwarm(topology, facts)
-  const [sole, ...others] = nodes.filter(node => node.role === 'manager' && node.reachability === 'reachable')
+  const [sole, ...others] = nodes.filter(node => node.role === 'manager')
   return others.length === 0 ? sole?.hostname : undefined
 }
 

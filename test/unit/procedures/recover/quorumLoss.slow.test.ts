@@ -8,7 +8,8 @@ import { findRecipeByName } from '../../../../src/procedures/recover/recipes.ts'
 import { lockedManagers } from '../../../../src/procedures/recover/lockedManagers.ts'
 import { quorumLoss, planNewManagerCluster } from '../../../../src/procedures/recover/quorumLoss.ts'
 import { replicaLoss } from '../../../../src/procedures/recover/registryMembers.ts'
-import { factKey } from '../../../../src/plan/fact.ts'
+import { swarmNodesQuery } from '../../../../src/products/docker/swarmFacts.ts'
+import { factKey, lookUpAnswer } from '../../../../src/plan/fact.ts'
 import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
@@ -80,6 +81,23 @@ it('keeps the manager that leads already, also while its databases are off: anot
   const half = new Map([...facts, swarm('m1', false), swarm('m2', false), swarm('m3', true), off])
   const steps = planNewManagerCluster([])({ topology: cluster.topology, facts: half, after: [] })
   expect(steps[0]).toMatchObject({ kind: 'docker.refound', host: 'm3' })
+})
+
+it('is refused, and not taken for a resume, while a leader has yet to notice that it lost its majority', async () => {
+  const { topology } = cluster
+  const { facts } = await cluster.observe(cluster.setup.simulation, products)
+  const lost = ['m2', 'm3']
+  // Seen on real hosts, ten seconds after the other two engines were stopped: m1 still leads and lists them.
+  const nodes = lookUpAnswer(swarmNodesQuery('m1'), facts)?.map(node =>
+    lost.includes(node.hostname) ? { ...node, reachability: 'unreachable' } : node,
+  )
+  const justAfter = new Map([
+    ...[...facts].filter(([key]) => !/@m[23]\b/.test(key)),
+    [factKey(swarmNodesQuery('m1')), nodes ?? null],
+    [factKey({ fact: 'ucp.ping', host: 'm1', args: { port: 443 } }), { healthy: false }],
+    [factKey({ fact: 'ucp.etcd', host: 'm1' }), { healthy: false }],
+  ])
+  expect(quorumLoss.applies({ topology, facts: justAfter, lost })).toMatchObject([{ code: 'RB0862' }])
 })
 
 it('moves a running manager to the new swarm before it starts a stopped one', async () => {
