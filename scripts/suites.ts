@@ -62,7 +62,7 @@ export const suites: readonly Suite[] = [
     ['matrix', 'night', 5, `${bundled} test/simulation/matrix/matrix.ts`],
     ['lives', 'night', 15, `${lives} --seed today`],
     ['lives-ci', 'night', 15, `${lives} --ci`],
-    ['states', 'night', 20, `${bundled} test/simulation/lives/states.ts`],
+    ['states', 'night', 20, `${bundled} test/simulation/lives/states.ts`, { tierArgs: ['--depth', '3'] }],
     ['killed-repairs', 'night', 40, `${bundled} test/simulation/lives/killedRepairs.ts`],
     ['other-machines', 'night', 4, 'vitest run newStorageKilled', { env: { KILL_EVERY: '2' } }],
     ['knowing-less', 'rotation', 20, `${bundled} test/simulation/lives/knowingLess.ts`],
