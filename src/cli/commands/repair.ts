@@ -341,7 +341,9 @@ async function resumeOrAbandonUnfinishedRun(advisedCommand: AdvisedCommand, args
   if (verb === 'resume') return resume({ ...args, ...runSelector, replan: flags['replan'] === true }, io)
   const runToAbandon = await loadOrFetchRun(verb, runSelector, resolve(io.cwd, args.runsDir), io)
   const { sessions } = await connectToPlaybookHosts(args.file, io)
-  await requireNoRunningCommands(runToAbandon, sessions).finally(() => sessions.closeAll())
+  await requireNoRunningCommands(runToAbandon, sessions, { announceWait: io.err }).finally(() =>
+    sessions.closeAll(),
+  )
   return abandon({ run: runToAbandon.at.id, runsDir: args.runsDir, yes: true }, { ...io, out: io.err })
 }
 

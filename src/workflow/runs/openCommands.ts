@@ -7,6 +7,7 @@ import { findDueCleanup } from '../../run/dueCleanup.ts'
 import { applyEvents, createRunState, type Run, type StepRun } from '../../run/fold.ts'
 import { readJournal } from '../../run/journal.ts'
 import { jobName } from '../../run/runOp.ts'
+import { collapseMultilineArguments } from '../../views/layout.ts'
 import { getVerb, type PlanWithOrigin, type RunWithJournal, type StoredRun } from './runFolder.ts'
 
 /** A command of a run that may still be running on its host. */
@@ -16,6 +17,7 @@ export interface OpenCommand {
   readonly host: HostName
   readonly job: string
   readonly shown: string
+  readonly timeoutSeconds: number
 }
 
 export function replayJournal({ at, plan, past }: RunWithJournal): Run {
@@ -65,7 +67,8 @@ export function listPossiblyStartedCommands(run: RunWithJournal): readonly OpenC
     return step.run.flatMap((op, opIndex) => {
       if (!('exec' in op) || !mayOpBeRunningOnHost(opIndex, progress)) return []
       const job = getNameOfJobOnHost(run, step, opIndex, progress)
-      return { step, op: opIndex, host: op.on ?? step.host, job, shown: showOp(op) }
+      const shown = collapseMultilineArguments(showOp(op))
+      return { step, op: opIndex, host: op.on ?? step.host, job, shown, timeoutSeconds: op.timeoutSeconds }
     })
   })
 }

@@ -161,7 +161,7 @@ async function requireEarlierCommandsEnded(job: LockedRun, journal: JournalConte
   if (assumedOutcome && journal) {
     const resumedRun = { at: runFolder, plan, past: journal }
     requireUnknownStepOutcome(resumedRun, assumedOutcome.step)
-    await requireNoRunningCommands(resumedRun, sessions, assumedOutcome.step)
+    await requireNoRunningCommands(resumedRun, sessions, { step: assumedOutcome.step })
   }
   const isNewRun = journal === undefined
   const replacedRun = isNewRun && loadReplacedRun(dirname(runFolder.folder), job.continues)

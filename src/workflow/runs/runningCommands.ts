@@ -27,11 +27,14 @@ const JOB_REPLY_MS = 10_000
 /** Commands checked concurrently per host. Kept low, because the SSH server may allow only a few sessions. */
 const PARALLEL_JOB_QUERIES = 8
 
-/** Throws if one of the run's commands may still be running on a reachable host. Call it while the hosts are locked. */
+/**
+ * Throws if one of the run's commands may still be running on a reachable host. Call it while the hosts are locked.
+ * @param announceWait if given, a running command is first awaited, up to its own time limit
+ */
 export async function requireNoRunningCommands(
   run: RunWithJournal,
   sessions: Sessions,
-  step?: StepId,
+  { step, announceWait }: { readonly step?: StepId; readonly announceWait?: (text: string) => void } = {},
 ): Promise<void> {
   const { at, plan } = run
   const commands = listPossiblyStartedCommands(run).filter(
@@ -39,15 +42,21 @@ export async function requireNoRunningCommands(
   )
   // This fails for a host that is silent, or that has left the playbook since the run.
   const connect = async (host: HostName) => await sessions.to(host)
-  const isBusy = async ({ host, job, shown }: OpenCommand): Promise<boolean> => {
+  const isBusy = async ({ host, job, shown, timeoutSeconds }: OpenCommand): Promise<boolean> => {
+    const timeoutMs = announceWait ? timeoutSeconds * 1000 : JOB_REPLY_MS
     const waitForEnd = async (): Promise<'ended'> => {
       const session = await connect(host).catch(() => undefined)
-      const options = { job, timeoutMs: JOB_REPLY_MS, onLine: () => undefined }
+      const options = { job, timeoutMs, onLine: () => undefined }
       await session?.exec({ argv: ['true'], env: {} }, { ...options, attachOnly: true })
       return 'ended'
     }
     try {
-      return (await resultWithinTimeout(waitForEnd(), JOB_REPLY_MS)) !== 'ended'
+      const end = waitForEnd()
+      if (await resultWithinTimeout(end, JOB_REPLY_MS)) return false
+      if (!announceWait) return true
+      const wait = `waiting up to ${timeoutSeconds} s for a command of run ${at.id} on ${host}: ${shown}`
+      announceWait(`${sanitizeOutput(wait)}\n`)
+      return (await resultWithinTimeout(end, timeoutMs)) !== 'ended'
     } catch (error) {
       // A dry run's read-only session cannot check the command. That is safe, because a dry run starts no commands.
       if (error instanceof ReadOnlyViolation) return false

@@ -192,6 +192,19 @@ it('what a host is still at is neither undone, nor planned anew, nor taken for e
   expect([...site.ran].sort()).toEqual(['h1 long', 'h1 undo long', 'h2 long', 'h2 undo long'])
 })
 
+it('a stage of repair waits for a command that still runs, and then plans anew', async () => {
+  const site = await cutShort()
+  const stage = { knownCodes: [], requireConsent: () => Promise.reject(new Error('the new plan is there')) }
+  const said: string[] = []
+  const err = (text: string): void => {
+    said.push(text)
+    if (text.startsWith('waiting up to')) site.finish()
+  }
+  const replanned = resume({ ...running, replan: true, yes: true, stage }, { ...site.io, err })
+  await expect(replanned).rejects.toThrow('the new plan is there')
+  expect(said).toContain(`waiting up to 600 s for a command of run ${site.runs()[0] ?? ''} on h1: long\n`)
+})
+
 it('what a host has gone on to by itself, unheard, is neither undone nor taken for not done', async () => {
   const site = await cluster(
     ['one', 'two'],
