@@ -53,6 +53,39 @@ describe("'creates' and 'removes'", () => {
     const { todos } = importTasks(`{ ${task} }`)
     expect(todos).toContainEqual(expect.stringContaining("does not make the path under 'creates'"))
   })
+
+  it('says that an archive which does not make the path is unpacked in every run', () => {
+    const { todos } = importTasks(
+      '{ unarchive: { src: /a.tgz, dest: /opt, remote_src: true, creates: /b, extra_opts: [--strip-components=1] } }',
+    )
+    expect(todos).toContainEqual(expect.stringContaining('unpacked in every run'))
+  })
+
+  describe('with the path in a variable', () => {
+    const importWith = (path: string, task: string) => importTasks(`{ ${task}, vars: { v: '${path}' } }`)
+
+    it.each([
+      ['creates', 'made', /^\/srv\/(made|\$\{\{.*)$/],
+      ['removes', 'made', /^\/srv\/(made|\$\{\{.*)$/],
+      ['creates', '/made', /^(\/made|\$\{\{.*)$/],
+    ])("looks for '%s: %s' where Ansible does after 'chdir'", (key, path, expected) => {
+      const { playbook } = importWith(path, `command: { cmd: build, ${key}: '{{ v }}', chdir: /srv }`)
+      expect(playbook.facts?.['path_exists']?.argv?.at(-1)).toMatch(expected)
+    })
+
+    it.each([
+      ['made', "command: { cmd: build, creates: '{{ v }}' }", 'from an unknown folder'],
+      ['/opt/app-*', "command: { cmd: build, creates: '{{ v }}' }", 'a pattern'],
+      ['~/made', "command: { cmd: build, removes: '{{ v }}', chdir: /srv }", 'a pattern'],
+      [
+        'made',
+        "unarchive: { src: /a.tgz, dest: /opt, remote_src: true, creates: '{{ v }}' }",
+        'from an unknown folder',
+      ],
+    ])('leaves %s in %s to a person', (path, task, reason) => {
+      expect(importWith(path, task).todos).toContainEqual(expect.stringContaining(reason))
+    })
+  })
 })
 
 describe('the exit code of a missing program', () => {

@@ -32,7 +32,7 @@ const createCommandConverter =
     const [folder, creates, removes, program, stdin] = optionNames.map(readOption)
     const addsNewline = args.flag('stdin_add_newline') !== false
     const [createsPath, removesPath] = [creates, removes].map(
-      path => path && resolveCreatesOrRemovesPath(path, folder),
+      path => path && resolveCreatesOrRemovesPath(path, folder, task),
     )
     const line = rest === '' ? stringifyValue(args.take('cmd')) : rest
     const script = isShell ? convertString(line, task.scope) : undefined
@@ -70,11 +70,25 @@ function appendNewlineUnlessEmpty(stdin: string, { scope }: TaskContext): string
   return `\${{ ${cel} == "" ? "" : ${cel} + "\\n" }}`
 }
 
-function resolveCreatesOrRemovesPath(path: string, folder: string | undefined): string {
-  const needsShellExpansion = /[*?[~]|\$\w/.test(path.replaceAll(/\$\{\{.*?\}\}/g, ''))
-  if (needsShellExpansion) throw new UnsupportedError("a pattern under 'creates' or 'removes'")
-  if (path.startsWith('/') || path.startsWith('${{')) return path
-  if (folder === undefined) throw new UnsupportedError("'creates' or 'removes' from an unknown folder")
+/** Ansible reads a relative path from the folder under `chdir`. A variable is judged by its values in the inventory. */
+export function resolveCreatesOrRemovesPath(
+  path: string,
+  folder: string | undefined,
+  { scope }: TaskContext,
+): string {
+  const values = scope.listTextsOf(path).filter(value => value !== '')
+  const needsShellExpansion = (text: string): boolean => /[*?[~]|\$\w/.test(text)
+  if ([path.replaceAll(/\$\{\{.*?\}\}/g, ''), ...values].some(needsShellExpansion))
+    throw new UnsupportedError("a pattern under 'creates' or 'removes'")
+  const possiblePaths = path.startsWith('${{') ? values : [path]
+  if (possiblePaths.length === 0 && folder !== undefined)
+    scope.warnOfRareCase(
+      "the path under 'creates' or 'removes' must be absolute: Ansible reads others from 'chdir'",
+    )
+  const relativePaths = possiblePaths.filter(text => !text.startsWith('/'))
+  if (relativePaths.length === 0) return path
+  if (folder === undefined || relativePaths.length < possiblePaths.length)
+    throw new UnsupportedError("'creates' or 'removes' from an unknown folder")
   return `${folder}/${path}`
 }
 
@@ -161,7 +175,7 @@ const convertScript: ModuleConverter = (args, task) => {
   const creates =
     pairs['creates'] === undefined ? args.text('creates') : convertString(pairs['creates'], task.scope)
   const options = omitUndefined({
-    creates: creates && resolveCreatesOrRemovesPath(creates, undefined),
+    creates: creates && resolveCreatesOrRemovesPath(creates, undefined, task),
     env: task.env && { ...task.env },
     user: task.user,
   })

@@ -27,6 +27,7 @@ import {
   readValidateCommand,
   remarkOnBackup,
 } from './attributes.ts'
+import { resolveCreatesOrRemovesPath } from './commands.ts'
 import { convertFile, createPermissionSteps, isKnownFolder } from './paths.ts'
 
 /** Appends the source's file name to the destination if the destination is known to be a folder. */
@@ -217,7 +218,8 @@ const convertUnarchive: ModuleConverter = (args, task) => {
   args.requireDefaults({ keep_newer: false, decrypt: true, list_files: false, validate_certs: true })
   const isOnHost = args.flag('remote_src') ?? args.flag('copy') === false
   const path = readAbsolutePathArgument(args, task, 'dest').replace(/\/+$/, '')
-  const creates = args.text('creates')
+  const guard = args.text('creates')
+  const creates = guard && resolveCreatesOrRemovesPath(guard, undefined, task)
   const { mode, ...owners } = isOnHost
     ? readModeAndOwnership(args, task)
     : readAbsoluteModeAndOwnership(args, task)
@@ -243,6 +245,11 @@ const convertUnarchive: ModuleConverter = (args, task) => {
   if (creates !== undefined && task.isHandler)
     task.scope.warn("after a change, the archive is unpacked despite 'creates'")
   if (creates === undefined) task.scope.warn("without 'creates', the archive is unpacked in every run")
+  else
+    task.scope.warn(
+      "an archive that does not make the path under 'creates' is unpacked in every run",
+      options.length > 0 ? 'detail' : 'rare',
+    )
   return {
     command: {
       argv: shellScript(UNPACK_SCRIPT, source, path, ...attributes, ...options),
