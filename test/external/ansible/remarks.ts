@@ -47,6 +47,7 @@ const REMARKS: readonly (readonly [remark: RegExp, aspect: RegExp, situation?: R
   [/^without 'sha256'/, /^(f|real|a%20b) (content|last line end)$|^second run$/],
   [/^the folder under 'dest' gets/, /^\/srv\/case owner$/],
   [/^without 'creates', the archive/, /^second run$/],
+  [/^an archive that does not make the path/, /^second run$/, /--strip-components/],
   [/^the task runs as another user/, /^f (link )?owner$/],
   [/^the parameter is set at once/, /^\/etc\/sysctl\./],
   [/^the parameter is set at once/, /^kernel value$/, /"reload":false/],
