@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { LabHost } from '../harness.ts'
-import { followAdvice, typeCommand } from '../operator.ts'
+import { followAdvice, typeCommand, type Typed } from '../operator.ts'
 import { type DatabaseSite, listMembers, replaceAllMachines } from './site.ts'
 
 type Scenario = (at: DatabaseSite) => Promise<void>
@@ -82,18 +82,6 @@ async function writeOnMajority({ site, client }: DatabaseSite, statement: string
   assert.fail('no member of the majority accepts a write')
 }
 
-/** A new member changes the settings of healthy ones, which may be an edit. So `status` advises `plan`, and that advises `apply`. */
-async function pruneAsAdvised(at: DatabaseSite): Promise<void> {
-  const { site } = at
-  const advises = (verb: string, printed = ''): boolean =>
-    printed.includes(`next: runbook ${verb} ${site.file} --prune`)
-  const typed = await followAdvice(site, ({ printed }) => advises('plan', printed))
-  assert.ok(advises('plan', typed.at(-1)?.printed), 'status does not advise --prune')
-  const plan = await expectExit(at, 'plan', 0, '--prune')
-  assert.ok(advises('apply', plan), plan)
-  await expectExit(at, 'apply', 0, '--prune')
-}
-
 export const scenarios: { readonly [title: string]: Scenario } = {
   async installation(at) {
     await expectExit(at, 'apply', 0)
@@ -146,7 +134,9 @@ export const scenarios: { readonly [title: string]: Scenario } = {
     at.site.addHost('n4', { roles: at.database.roles })
     await sleep(45_000)
     if (!at.database.units.includes('etcd')) return
-    await pruneAsAdvised(at)
+    // `repair` names this flag when it is refused for lack of consent. It must remove the dead member itself.
+    const givesUpN3 = ({ command, code }: Typed): boolean => command.includes('--give-up n3') && code === 0
+    assert.ok((await followAdvice(at.site, givesUpN3)).some(givesUpN3), 'no advice leads to giving up n3')
     const names = await at.site.lab
       .host('n4')
       .must("etcdctl member list | cut -d , -f 3 | sort | tr -d '\\n'")
