@@ -78,8 +78,7 @@ export function simulateSwarmRestore(
 }
 
 export function simulatePlainSwarmRestore(
-  folder: string,
-  address: string,
+  [folder = '', address = '', ...nodesToKeep]: readonly string[],
   stdin: string | undefined,
   host: string,
   simulation: Simulation,
@@ -88,7 +87,7 @@ export function simulatePlainSwarmRestore(
   const marker = [RESTORING_MARKER, FINISHING_MARKER].find(name => files[`${folder}/${name}`])
   if (marker !== undefined && findSwarmOfHost(simulation, host)) {
     for (const name of ['swarm.tar', marker]) Reflect.deleteProperty(files, `${folder}/${name}`)
-    return simulateRemovingStaleUcpState(host, simulation)
+    return simulateRemovingStaleUcpState(nodesToKeep, host, simulation)
   }
   const restore = simulateSwarmRestore(folder, address, stdin, host, simulation)
   if (!('finish' in restore)) return restore
@@ -96,19 +95,24 @@ export function simulatePlainSwarmRestore(
     ...restore,
     finish(laterSimulation) {
       const result = restore.finish(laterSimulation)
-      return result.code === 0 ? simulateRemovingStaleUcpState(host, laterSimulation) : result
+      return result.code === 0 ? simulateRemovingStaleUcpState(nodesToKeep, host, laterSimulation) : result
     },
   }
 }
 
 /** Simulates removing dead nodes and UCP's old services, containers, volumes and configs from a restored swarm. */
-export function simulateRemovingStaleUcpState(host: string, simulation: Simulation): Exit {
+export function simulateRemovingStaleUcpState(
+  nodesToKeep: readonly string[],
+  host: string,
+  simulation: Simulation,
+): Exit {
   const membership = findSwarmOfHost(simulation, host)
   if (!membership) return exit(1, '', 'Error response from daemon: This node is not a swarm manager.\n')
   const { swarm } = membership
   swarm.agents = []
   for (const [id, node] of Object.entries(swarm.nodes))
-    if (!isNodeUp(simulation, node)) Reflect.deleteProperty(swarm.nodes, id)
+    if (!isNodeUp(simulation, node) && !nodesToKeep.includes(node.hostname))
+      Reflect.deleteProperty(swarm.nodes, id)
   const engine = ensureEngineState(simulation, host)
   deleteKeysWhere(engine.containers, name => /^(ucp-|k8s_)/.test(name))
   deleteKeysWhere(engine.volumes, name => name.startsWith('ucp-'))

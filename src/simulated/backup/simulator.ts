@@ -134,14 +134,14 @@ function simulateDockerScript(
     case 'runbook-restore-swarm':
       return simulateSwarmRestore(folder, subject, line.stdin, host, simulation)
     case 'runbook-restore-plain-swarm':
-      return simulatePlainSwarmRestore(folder, subject, line.stdin, host, simulation)
+      return simulatePlainSwarmRestore(args, line.stdin, host, simulation)
     case 'runbook-restore-detach':
       for (const container of Object.values(ensureEngineState(simulation, host).containers))
         if (container.labels['com.docker.dtr.replica']) container.exitCode ??= 0
       return exit(0)
     case 'runbook-restore-clear':
     case 'runbook-restore-nodes':
-      return simulateRemovingStaleUcpState(host, simulation)
+      return simulateRemovingStaleUcpState(args, host, simulation)
     case 'runbook-restore-ucp':
       return simulateUcpRestore(folder, args.slice(1), host, simulation)
     case 'runbook-restore-images': {
