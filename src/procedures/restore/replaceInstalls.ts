@@ -28,7 +28,7 @@ import {
   pickFirstManager,
   pickFirstReplicaHost,
 } from './steps.ts'
-import { listRunningImagesLostByRestore } from './volumes.ts'
+import { listHostsWithOutdatedVolume, listRunningImagesLostByRestore } from './volumes.ts'
 
 /** The kinds of steps that configure settings which a restored backup already contains. */
 const RESTORED_SETTING_KINDS: readonly KindName[] = [
@@ -90,12 +90,16 @@ export const replaceClusterInstall: StepReplacer = ({ topology, facts }, source,
   if ((step.kind !== 'ucp.install' && step.kind !== 'swarm.init') || !source.set.parts.includes('swarm'))
     return undefined
   const stoppedWorkers = findStoppedWorkers(topology, facts)
+  const wouldReconnect = (host: HostName): boolean => isWorkerOfBackedUpManager(host, source.set, facts)
+  // A worker with an outdated volume joins again once that volume's services are stopped.
+  const leaving = new Set([
+    ...listNodesThatMustLeaveLostSwarm(topology, source.set, facts),
+    ...listHostsWithOutdatedVolume(topology, facts, source).filter(wouldReconnect),
+  ])
   const survivingWorkers = (getClusterSpec(topology)?.workers ?? []).filter(
-    host => stoppedWorkers.includes(host) || isWorkerOfBackedUpManager(host, source.set, facts),
+    host => !leaving.has(host) && (stoppedWorkers.includes(host) || wouldReconnect(host)),
   )
-  const leaves = listNodesThatMustLeaveLostSwarm(topology, source.set, facts).map(host =>
-    buildLeaveLostSwarmStep(topology, host, step.needs),
-  )
+  const leaves = [...leaving].map(host => buildLeaveLostSwarmStep(topology, host, step.needs))
   const needs = [...step.needs, ...leaves.map(({ id }) => id)]
   const lostReleases = listRunningImagesLostByRestore(topology, facts, source)
   const swarm = buildRestoreSwarmStep(topology, { ...source, lostReleases }, needs, survivingWorkers)

@@ -36,7 +36,6 @@ import {
 import type { RestoreSource } from './steps.ts'
 import { buildVolumeRestoreSteps, listServicesToStopForRestore, pickRestoreManager } from './volumeSteps.ts'
 import { chooseVolumeTargets } from './volumeTargets.ts'
-import { buildLeaveLostSwarmStep, isWorkerOfBackedUpManager } from './leaveLostSwarm.ts'
 import {
   isMissingFromNewSwarm,
   withReleaseOfBackup,
@@ -141,17 +140,19 @@ export function stopServicesFirst(
     .filter(volume => !isFolder(volume.name) && volume.users.some(user => fitsNode(user, manager)))
     .map(volume => volume.name)
   const bar = barred.length > 0 ? [volumeScriptOp(manager.name, barScript, 'bar', barred)] : []
-  // So does a surviving worker, with the copy from before a volume has moved away. It leaves, and joins after the stop.
-  const formerHosts = new Set(targets.filter(({ hasMovedHere }) => hasMovedHere).map(({ part }) => part.host))
-  const leaves = [...formerHosts]
-    .filter(host => swarm && isWorkerOfBackedUpManager(host, source.set, facts))
-    .map(host => buildLeaveLostSwarmStep(topology, host, swarm?.needs ?? []))
   const rest = steps.map(step => {
-    if (step === swarm)
-      return { ...step, needs: [...step.needs, ...leaves.map(({ id }) => id)], run: [...bar, ...step.run] }
+    if (step === swarm) return { ...step, run: [...bar, ...step.run] }
     return mustWait(step) ? { ...step, needs: [...step.needs, stop.id] } : step
   })
-  return [{ ...stop, needs: swarm ? [swarm.id] : after }, ...leaves, ...rest]
+  return [{ ...stop, needs: swarm ? [swarm.id] : after }, ...rest]
+}
+
+/** Lists the hosts that still have the copy from before a volume moved away. A restored swarm would start its services there. */
+export function listHostsWithOutdatedVolume(topology: Topology, facts: Facts, source: RestoreSource) {
+  const moved = chooseVolumeTargets(topology, facts, source).targets.filter(
+    ({ hasMovedHere }) => hasMovedHere,
+  )
+  return moved.map(({ part }) => part.host)
 }
 
 /** Lists the services whose constraints in the playbook lead away from the nodes that still have their data. */

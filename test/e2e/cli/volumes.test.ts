@@ -506,6 +506,15 @@ describe('a restore', () => {
     expect(listOrders()).toEqual([...ROWS, 'late'])
   })
 
+  it('of the managers neither waits for the node that a volume has left, nor keeps its old entry', async () => {
+    await moveDatabaseAfterBackup()
+    site.reinstall(['m1'])
+    expect(await followStatus()).toContain('Make w1 leave the lost swarm')
+    const nodes = Object.values(getSwarms(site.simulation)).flatMap(swarm => Object.values(swarm.nodes))
+    expect(nodes.map(({ hostname }) => hostname).sort()).toEqual(['m1', 'w1', 'w2'])
+    expect(await succeed('plan FILE')).toContain('no changes')
+  })
+
   it('of a swarm that knows only the former node of a volume is not called well', async () => {
     await moveDatabaseAfterBackup()
     const [swarm] = Object.values(getSwarms(site.simulation))
