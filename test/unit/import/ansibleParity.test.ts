@@ -65,12 +65,12 @@ describe("'creates' and 'removes'", () => {
     const importWith = (path: string, task: string) => importTasks(`{ ${task}, vars: { v: '${path}' } }`)
 
     it.each([
-      ['creates', 'made', /^\/srv\/(made|\$\{\{.*)$/],
-      ['removes', 'made', /^\/srv\/(made|\$\{\{.*)$/],
-      ['creates', '/made', /^(\/made|\$\{\{.*)$/],
+      ['creates', 'made', '/srv/${{ vars.v }}'],
+      ['removes', 'made', '/srv/${{ vars.v }}'],
+      ['creates', '/made', '${{ vars.v }}'],
     ])("looks for '%s: %s' where Ansible does after 'chdir'", (key, path, expected) => {
       const { playbook } = importWith(path, `command: { cmd: build, ${key}: '{{ v }}', chdir: /srv }`)
-      expect(playbook.facts?.['path_exists']?.argv?.at(-1)).toMatch(expected)
+      expect(playbook.facts?.['path_exists']?.argv?.at(-1)).toBe(expected)
     })
 
     it.each([
