@@ -14,7 +14,7 @@ import type { RestoreSource } from '../procedures/restore/steps.ts'
 import { findNamedOrBestBackup } from '../workflow/backups/backups.ts'
 import { rememberRestore } from '../workflow/backups/lastRestore.ts'
 import { toSourceOfCopy } from '../workflow/backups/original.ts'
-import { proveCopy } from '../workflow/backups/proofs.ts'
+import { listCaveatsOfBackup, proveCopy, withMissingDataFailed } from '../workflow/backups/proofs.ts'
 import { verifyBackupForRestore } from '../workflow/backups/restoreSource.ts'
 import type { Connection } from '../workflow/observe/hostSessions.ts'
 import type { ValidPlaybook } from '../workflow/observe/load.ts'
@@ -53,6 +53,12 @@ export function createSparePhaseRunner(job: SpareDrill, spare: ValidPlaybook, co
     return toSourceOfCopy(await verifyBackupForRestore(backups, name, { log }), spare)
   }
 
+  const read = async ({ record }: PhaseContext): Promise<void> => {
+    source = await readNewestSet().catch(failPhase)
+    for (const detail of listCaveatsOfBackup(original.topology, source.set))
+      record({ kind: 'caveat', detail })
+  }
+
   const planPhase = async (phase: Phase): Promise<PhasePlan> => {
     const planWith = (products: readonly Product[]) =>
       planFromHosts(spare, phase, `the ${phase.kind}`, products, connection)
@@ -75,9 +81,10 @@ export function createSparePhaseRunner(job: SpareDrill, spare: ValidPlaybook, co
 
   const compare = async ({ events, record }: PhaseContext): Promise<void> => {
     const run = { plan: restorePlan, events }
-    const proofs = await proveCopy(spare.topology, source.set, run, backups.store, connection).catch(
+    const ofCopy = await proveCopy(spare.topology, source.set, run, backups.store, connection).catch(
       failPhase,
     )
+    const proofs = withMissingDataFailed(ofCopy, original.topology, source.set)
     for (const proof of proofs) record({ kind: 'proof', ...proof })
     const failures = proofs.filter(({ ok }) => ok === false).map(({ part, detail }) => `${part}: ${detail}`)
     if (failures.length > 0) throw new PhaseEnd('failed', failures.join('; '))
@@ -97,7 +104,7 @@ export function createSparePhaseRunner(job: SpareDrill, spare: ValidPlaybook, co
   }
 
   return async (phase: Phase, context: PhaseContext): Promise<void> => {
-    if (phase.kind === 'read') source = await readNewestSet().catch(failPhase)
+    if (phase.kind === 'read') await read(context)
     else if (phase.kind === 'compare') await compare(context)
     else await execute(phase, context)
     if (phase === drill.phases.findLast(({ kind }) => kind !== 'wipe')) await rememberIfProved(context)

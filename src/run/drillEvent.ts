@@ -50,6 +50,8 @@ export type DrillEvent =
       readonly detail?: string
     }
   | ({ readonly kind: 'proof' } & Proof)
+  /** A limit of what the drill shows. The report lists it among its findings, and it changes no verdict. */
+  | { readonly kind: 'caveat'; readonly detail: string }
   | { readonly kind: 'checkpoint'; readonly phase: string; readonly name: string }
   /** One test request that a drill sent to a service. `ok` is null if the request could not be sent. */
   | {
@@ -102,6 +104,7 @@ const drillKinds: ReadonlySet<string> = new Set<DrillEvent['kind']>([
   'phase-started',
   'phase-ended',
   'proof',
+  'caveat',
   'checkpoint',
   'canary',
   'found',

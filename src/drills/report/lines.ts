@@ -30,6 +30,8 @@ export function createDrillLogger(write: (text: string) => void): (event: Event)
         )
       case 'proof':
         return log(`   ${describeProof(event)}`)
+      case 'caveat':
+        return log(`   ${event.detail}`)
       case 'checkpoint':
         return log(`-- checkpoint: ${event.name}`)
       case 'planned':

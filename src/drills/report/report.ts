@@ -275,6 +275,7 @@ function listFindings(
       findings.push(`${objective} was ${measured}; the target was ${formatSeconds(targetSeconds)}`)
     if (met === null) findings.push(`${objective} could not be measured`)
   }
+  findings.push(...filterByKind(events, 'caveat').map(({ detail }) => detail))
   for (const { of, lost } of losses)
     if (lost.length > 0) findings.push(`${lost.length} of the test writes (${of}) were lost`)
   for (const { id, outcome, detail } of phases)

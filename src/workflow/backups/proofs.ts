@@ -19,6 +19,8 @@ import { readInventory } from './assessedBackups.ts'
 import { listLostTags, pullAllTagsWithRetries } from './compare.ts'
 import { isBackedUp, listTrackedVolumes, nameVolumeData } from '../../products/volumes/declared.ts'
 import { lacksImages } from '../../procedures/copy/restore.ts'
+import { listDataItems } from '../../procedures/catalog/endpoints.ts'
+import { listVolumeDataItems } from '../../procedures/status/volumes.ts'
 
 export interface RestoreRun {
   readonly plan: Plan
@@ -59,6 +61,31 @@ function findFlawOfData(part: string, lines: readonly string[]): Proof | undefin
   }
 }
 
+const hasData = ({ data = [] }: BackupSet, part: string): boolean => data.some(({ name }) => name === part)
+
+/** Fails the data that the original's playbook backs up and the set lacks, whether or not the copy declares it. */
+export function withMissingDataFailed(
+  proofs: readonly Proof[],
+  original: Topology,
+  backupSet: BackupSet,
+): readonly Proof[] {
+  const missing = listDataItems(original)
+    .filter(({ name, isDataPart }) => isDataPart && !hasData(backupSet, name))
+    .map(({ name }) => name)
+  const detail = `the playbook backs it up, but set ${backupSet.set} does not have it. Make a backup with this playbook`
+  return [
+    ...proofs.filter(({ part }) => !missing.includes(part)),
+    ...missing.map(part => ({ part, ok: false, detail })),
+  ]
+}
+
+/** Lists what a reader of a drill's report must know about the set, even if all of it comes back. */
+export function listCaveatsOfBackup(original: Topology, backupSet: BackupSet): readonly string[] {
+  return listVolumeDataItems(original)
+    .filter(({ name, isDataPart }) => !isDataPart && !hasData(backupSet, name))
+    .map(({ name, excuse }) => `${name} is not in the backup (${excuse ?? 'the playbook does not list it'})`)
+}
+
 /** Judges a copy that was restored whole: each part, and the images by pulling every tag. @throws StoreError */
 export async function proveCopy(
   topology: Topology,
@@ -70,7 +97,7 @@ export async function proveCopy(
   const declared = listTrackedVolumes(topology)
     .filter(({ decision }) => isBackedUp(decision))
     .map(nameVolumeData)
-  const absent = declared.filter(part => !backupSet.data?.some(({ name }) => name === part))
+  const absent = declared.filter(part => !hasData(backupSet, part))
   const ofParts = [
     ...listProofsOfParts(backupSet, run).filter(({ part }) => part !== 'images'),
     ...absent.map(part => ({ part, ok: null, detail: 'the set does not have it' })),
