@@ -78,11 +78,11 @@ for name in docker-registry haproxy; do ! getent passwd $name || userdel $name; 
 cp /var/lib/lab/archive/*.deb .`,
   )
 
-/** Takes Docker Engine and every client from a host of Debian 13, and puts Debian's packages of them into its archive. */
+/** Takes Docker Engine and every client from a host of Debian 13, and puts that release's own packages of them (26.1) into its archive. */
 export const removeEngine = (host: LabHost): Promise<void> =>
   changeArchive(
     host,
-    `dpkg --purge docker.io docker-cli
-rm -f /usr/local/bin/docker
+    `dpkg --purge docker.io docker-cli containerd runc tini-static
+rm -rf /usr/local/bin/docker /var/lib/containerd/*
 cp /var/lib/lab/engine/*.deb .`,
   )

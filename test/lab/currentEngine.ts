@@ -1,9 +1,11 @@
 import { existsSync, linkSync, mkdirSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { command, must } from './command.ts'
+import { givenEngine } from './givenPrograms.ts'
+import { debianEngine } from './laterEngine.ts'
 import type { HostSpec, Layout } from './layout.ts'
 import { hostDirectory } from './layout.ts'
-import { removeTree } from './root.ts'
+import { removeTree, rootFileSystem } from './root.ts'
 
 export const currentClientVersion = '29.5.2'
 
@@ -42,4 +44,16 @@ export function modernizeEngine(of: Layout, host: HostSpec, client: string | und
     '{ "max-concurrent-downloads": 2, "features": { "containerd-snapshotter": true } }\n',
   )
   if (client !== undefined) linkSync(client, program)
+}
+
+/** Returns the `docker.version`, such as 28.5, of the engine that the lab's first host starts with. */
+export async function findEngineVersion(of: Layout): Promise<string> {
+  const release = of.hosts[0]?.release ?? 'trixie'
+  if (release !== 'trixie' && release !== 'ubuntu') return debianEngine.version
+  const root = await rootFileSystem(of, release, () => undefined)
+  const dockerd = givenEngine === undefined ? ['chroot', root, 'dockerd'] : [join(givenEngine, 'dockerd')]
+  const answer = await must([...dockerd, '--version'])
+  const version = /version (\d+\.\d+)/.exec(answer)?.[1]
+  if (version === undefined) throw new Error(`dockerd --version names no version: ${answer}`)
+  return version
 }

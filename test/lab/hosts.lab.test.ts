@@ -24,8 +24,8 @@ describe.skipIf(reason !== undefined)('hosts of the lab', () => {
       const observed = await host.exec(
         'hostname; systemctl is-system-running --wait; docker version --format "{{.Server.Version}}"',
       )
-      const engine = lab.layout.hosts[0]?.release === 'trixie' ? '26.1.5' : '20.10.24'
-      expect(observed.out).toBe(`${host.name}\nrunning\n${engine}+dfsg1\n`)
+      const engine = lab.layout.hosts[0]?.release === 'trixie' ? '28.5.2+dfsg4' : '20.10.24+dfsg1'
+      expect(observed.out).toBe(`${host.name}\nrunning\n${engine}\n`)
     }
     const ids = await Promise.all(
       lab.hosts.map(host => host.exec('docker info --format "{{.ID}}"; cat /etc/machine-id')),

@@ -11,7 +11,7 @@ const listHooks = (release: DebianRelease): readonly string[] =>
     ...(release === 'ubuntu' ? ['ubuntu.sh'] : []),
   ].map(name => join(import.meta.dirname, 'host', name))
 
-/** What every host has. Docker Engine is 20.10.5 in Debian 11, 20.10.24 in 12 and 26.1.5 in 13. */
+/** What every host has. Docker Engine is 20.10.5 in Debian 11 and 20.10.24 in 12. In 13, host/trixie.sh replaces 26.1.5 by 28.5. */
 const packages = [
   ...[
     'systemd',

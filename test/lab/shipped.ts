@@ -4,13 +4,13 @@ import { basename, dirname, join } from 'node:path'
 import { type Document, parseDocument } from 'yaml'
 import { makePlain } from './archive.ts'
 import { must } from './command.ts'
-import { type DebianRelease, hostDirectory, spelled, isDebian13 } from './layout.ts'
+import { findEngineVersion } from './currentEngine.ts'
+import { type DebianRelease, hostDirectory, spelled } from './layout.ts'
 import { removeTree } from './root.ts'
 import { diskOf } from './storage.ts'
 import { giveEarlierLives } from './earlierLife.ts'
 import { copyExampleFiles, fillExample, readExample, valuesOf } from './example.ts'
 import { type Lab, labDown, labUp } from './harness.ts'
-import { debianEngine } from './laterEngine.ts'
 import { type PlaceOptions, valuesFor } from './playbook.ts'
 import { outputOf, type RunbookEnd, runIn, type RunOptions } from './run.ts'
 import { exampleSecrets, issueCertificates } from './secrets.ts'
@@ -45,9 +45,7 @@ export async function placeExample(lab: Lab, example: string, options: PlaceOpti
   const path = join(copy, example)
   const filled = fillExample(example, valuesFor(lab, options))
   for (const host of options.without ?? []) filled.deleteIn(['hosts', host])
-  // The examples of a plain swarm name the engine of Debian 13.
-  if (filled.has('swarm') && !isDebian13(lab.layout.hosts[0]?.release ?? 'trixie'))
-    filled.setIn(['docker', 'version'], debianEngine.version)
+  if (filled.has('swarm')) filled.setIn(['docker', 'version'], await findEngineVersion(lab.layout))
   writeFileSync(path, String(filled))
   if (filled.has('registry')) await issueCertificates(join(copy, 'files'))
 

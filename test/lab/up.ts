@@ -2,6 +2,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { makeKeys, writeKnownHosts } from './access.ts'
 import { fetchCurrentClient, modernizeEngine } from './currentEngine.ts'
+import { installGivenPrograms } from './givenPrograms.ts'
 import { initOf, makeDisk, powerCut, powerOn, ready } from './host.ts'
 import { imageSeed } from './images.ts'
 import type { HostSpec, Layout } from './layout.ts'
@@ -85,7 +86,10 @@ export async function raiseLab(options: UpOptions = {}): Promise<Layout> {
     })
     const rootOf = (host: HostSpec): string => roots.get(host.release) ?? ''
     await Promise.all(of.hosts.map(host => makeDisk(of, host, rootOf(host), seed, { ...options, kernel })))
-    for (const host of modernHosts) modernizeEngine(of, host, client)
+    for (const host of modernHosts) {
+      await installGivenPrograms(of, host, rootOf(host))
+      modernizeEngine(of, host, client)
+    }
     if ((options.engine ?? (images ? 'enterprise' : 'debian')) === 'enterprise')
       for (const host of of.hosts) if (host.release === 'bookworm') renumberEngine(of, host, rootOf(host))
     writeKnownHosts(of)
