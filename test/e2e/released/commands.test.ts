@@ -9,7 +9,7 @@ const switches = [
   ...['json', 'offline', 'rehearse', 'replan', 'detailed-exitcode', 'prune', 'dry-run', 'yes', 'one-by-one'],
   ...['force', 'write', 'watch', 'sign', 'cutover', 'back', 'wait'],
   ...['commands', 'verbose', 'locked', 'keep-name', 'clients', 'quick', 'bare'],
-  ...['check', 'list', 'follow', 'environments', 'stdin'],
+  ...['check', 'list', 'follow', 'environments', 'stdin', 'keep-copy', 'one-off'],
 ]
 
 interface Taken {

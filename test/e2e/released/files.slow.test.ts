@@ -296,13 +296,15 @@ it.each(releasesWith('notes/identity.db'))('the identity that %s noted is recogn
   expect(identityFact.parse({ code: 0, stdout, stderr: '' }, undefined)).toMatchObject({ isNoted: true })
 })
 
-it.each(releasesWith('notes/applied.stack.json'))('the records of %s are read whole', (_, released) => {
-  for (const cluster of ['stack', 'dtr-ha']) {
-    const content = readFileSync(join(released, `notes/applied.${cluster}.json`), 'utf8')
-    const facts = new Map(
-      listRecordQueries(cluster, ['m1']).map(query => [factKey(query), { text: content }]),
-    )
-    const { record } = JSON.parse(content) as { readonly record: object }
-    expect(readRecordCopies(cluster, ['m1'], facts).get('m1')).toEqual(record)
-  }
+const records = releasesWith('notes').flatMap(([version, released]) =>
+  readdirSync(join(released, 'notes'))
+    .flatMap(name => /^applied\.(.*)\.json$/.exec(name)?.[1] ?? [])
+    .map(cluster => [cluster, version, released] as const),
+)
+
+it.each(records)('the record of cluster %s by %s is read whole', (cluster, _, released) => {
+  const content = readFileSync(join(released, `notes/applied.${cluster}.json`), 'utf8')
+  const facts = new Map(listRecordQueries(cluster, ['m1']).map(query => [factKey(query), { text: content }]))
+  const { record } = JSON.parse(content) as { readonly record: object }
+  expect(readRecordCopies(cluster, ['m1'], facts).get('m1')).toEqual(record)
 })

@@ -74,6 +74,8 @@ describe.each(unpackReleases())('what %s wrote', { timeout: 60_000 }, (version, 
     await run('validate', join(released, file))
     await run('plan', file, '--offline', '--out', 'now.json')
     const before = join('plans', name.replace(/yml$/, 'json'))
+    // 18ebe913 has the plans of only some examples.
+    if (version === '18ebe913' && !existsSync(join(released, before))) return
     const { gone = [], added = [] } = corrected[version]?.[name] ?? {}
     const [was, is] = [idsIn(before), idsIn('now.json')]
     const newIds = [...added, ...(addedLater[name] ?? []).filter(id => !was.includes(id))]
@@ -120,7 +122,7 @@ describe.each(unpackReleases())('what %s wrote', { timeout: 60_000 }, (version, 
     const check = (plan: SavedPlan): void =>
       requireApprovals({ file: 'plan.json', approvalsFrom: 'main' }, 'site.yml', plan, io)
     const signed = loadSavedPlan('plan.json', io)
-    const otherName = signed.plan.name === 'minimal' ? 'dtr-ha' : 'minimal'
+    const otherName = signed.plan.name === 'dtr-ha' ? 'minimal' : 'dtr-ha'
     expect(() => check(signed)).not.toThrow()
     expect(() => check(saved(`plans/${otherName}.json`))).toThrow(/is not approved/)
   })

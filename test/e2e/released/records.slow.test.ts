@@ -24,11 +24,12 @@ describe.each(unpackReleases())('what %s recorded', { timeout: 60_000 }, (versio
     return captured.out
   }
 
+  const hasBackups = existsSync(join(here, 'backups'))
   const interrupted = readdirSync(join(here, 'interrupted')).filter(name => name !== 'host.key')
   it.each([
     ['runs/.runbook/runs', 'done'],
-    ['backups/runs', 'done'],
-    ...['demo', 'service-host', 'backups-restic']
+    ...(hasBackups ? [['backups/runs', 'done']] : []),
+    ...['demo', 'service-host', 'backups-restic', 'backups-encrypted']
       .filter(name => existsSync(join(here, name)))
       .map(name => [`${name}/.runbook/runs`, 'done']),
     ...interrupted.map((name): [string, string] => [`interrupted/${name}/.runbook/runs`, 'not ended']),
@@ -45,29 +46,34 @@ describe.each(unpackReleases())('what %s recorded', { timeout: 60_000 }, (versio
     }
   })
 
-  it('a drill: its status, its report in every form with the same figures, signed', async () => {
-    const [id = ''] = readdirSync(join(here, 'drills'))
-    const drill = (...words: readonly string[]): Promise<string> =>
-      run('drill', ...words, '--drills-dir', 'drills')
-    expect(await drill('status', id)).toContain(': done')
-    expect(await drill('history')).toContain(id)
-    const then = JSON.parse(readFileSync(join(released, 'drills', id, 'report.json'), 'utf8')) as object
-    expect(JSON.parse(await drill('report', id, '--format', 'json'))).toMatchObject(then)
-    for (const format of ['text', 'md', 'html', 'junit', 'csv', 'chaostoolkit'])
-      expect(await drill('report', id, '--format', format)).not.toBe('')
-    const { at, record, journal: past } = readSavedDrill(join(here, 'drills'), id)
-    const plans = record.drill.phases.flatMap(phase => readPhasePlan(at, phase.id) ?? [])
-    const begun = past.events.flatMap(event => (event.kind === 'run-started' ? [event.plan] : []))
-    expect(plans.length).toBeGreaterThan(0)
-    expect(begun).toEqual(expect.arrayContaining(plans.map(planDigest)))
-    if (existsSync(join(here, 'approvals/allowed_signers')))
-      expect(await drill('report', id, '--verify', 'approvals/allowed_signers')).toContain('signed by ann')
-    const key = join(folder, 'key')
-    if (!existsSync(key)) execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key])
-    writeFileSync(join(folder, 'allowed'), `alice ${readFileSync(`${key}.pub`, 'utf8')}`)
-    await drill('report', id, '--sign', '--key', key)
-    expect(await drill('report', id, '--verify', join(folder, 'allowed'))).toContain('signed by alice')
-  })
+  const drills = readdirSync(join(here, 'drills'))
+  it.each(drills)(
+    'drill %s: its status, its report in every form with the same figures, signed',
+    async id => {
+      const drill = (...words: readonly string[]): Promise<string> =>
+        run('drill', ...words, '--drills-dir', 'drills')
+      expect(await drill('status', id)).toContain(': done')
+      expect(await drill('history')).toContain(id)
+      const then = JSON.parse(readFileSync(join(released, 'drills', id, 'report.json'), 'utf8')) as object
+      expect(JSON.parse(await drill('report', id, '--format', 'json'))).toMatchObject(then)
+      for (const format of ['text', 'md', 'html', 'junit', 'csv', 'chaostoolkit'])
+        expect(await drill('report', id, '--format', format)).not.toBe('')
+      const { at, record, journal: past } = readSavedDrill(join(here, 'drills'), id)
+      const plans = record.drill.phases.flatMap(phase => readPhasePlan(at, phase.id) ?? [])
+      const begun = past.events.flatMap(event => (event.kind === 'run-started' ? [event.plan] : []))
+      expect(plans.length).toBeGreaterThan(0)
+      expect(begun).toEqual(expect.arrayContaining(plans.map(planDigest)))
+      if (id === drills.at(-1) && existsSync(join(here, 'approvals/allowed_signers')))
+        expect(await drill('report', id, '--verify', 'approvals/allowed_signers')).toContain('signed by ann')
+      const key = join(folder, 'key')
+      if (!existsSync(key)) execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key])
+      writeFileSync(join(folder, 'allowed'), `alice ${readFileSync(`${key}.pub`, 'utf8')}`)
+      await drill('report', id, '--sign', '--key', key)
+      expect(await drill('report', id, '--verify', join(folder, 'allowed'))).toContain('signed by alice')
+    },
+  )
+
+  if (!hasBackups) return
 
   it('a backup set is listed, and whole', async () => {
     const at = join(here, 'backups')

@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import {
+  chmodSync,
   cpSync,
   existsSync,
   mkdirSync,
@@ -261,29 +262,72 @@ case $1 in
 esac
 `
 
+/** Serves the host of the declared service `db`, with the files that it had in `backups-restic`. Returns a function that runs commands. */
+async function serveDatabase(released: string, folder: string) {
+  const root = mkdtempSync(join(tmpdir(), 'runbook-released-'))
+  folders.push(root)
+  cpSync(join(released, folder), root, { recursive: true })
+  const source = join(released, 'backups-restic')
+  for (const name of ['lib', 'log', 'tmp', 'sbin']) mkdirSync(join(root, name))
+  execFileSync('tar', ['-xzf', join(source, 'host-folder.tar.gz'), '-C', join(root, 'lib')])
+  execFileSync('tar', ['-xzf', join(source, 'host-files.tar.gz'), '-C', root])
+  cpSync(join(source, 'repository'), join(root, 'srv/ops/backups-restic/repository'), { recursive: true })
+  writeFileSync(join(root, 'sbin/systemctl'), SYSTEMCTL, { mode: 0o755 })
+  if (existsSync(join(root, 'backup.agekey'))) chmodSync(join(root, 'backup.agekey'), 0o600)
+  const { output } = await serveHost(
+    root,
+    'mount --bind "$0/srv" /srv && mount --bind "$0/sbin" /usr/local/sbin || exit',
+  )
+  const io = { ...output.io, env: { RESTIC_PASSWORD: 'throw-away' } }
+  const run = async (line: string): Promise<void> =>
+    expect(await typed(line.split(' '), io), output.out + output.err).toBe(0)
+  return { root, run, readRows: () => readFileSync(join(root, 'srv/app/db/rows'), 'utf8') }
+}
+
 it
   .skipIf((why ?? whyMissing('restic')) !== undefined)
   .each(releases.filter(([, released]) => existsSync(join(released, 'backups-restic'))))(
   'a service is restored from the real restic repository of %s',
-  async (_, released) => {
-    const root = join(released, 'backups-restic')
-    for (const folder of ['lib', 'log', 'tmp', 'sbin']) mkdirSync(join(root, folder))
-    execFileSync('tar', ['-xzf', join(root, 'host-folder.tar.gz'), '-C', join(root, 'lib')])
-    execFileSync('tar', ['-xzf', join(root, 'host-files.tar.gz'), '-C', root])
-    cpSync(join(root, 'repository'), join(root, 'srv/ops/backups-restic/repository'), { recursive: true })
-    writeFileSync(join(root, 'sbin/systemctl'), SYSTEMCTL, { mode: 0o755 })
-    const { output } = await serveHost(
-      root,
-      'mount --bind "$0/srv" /srv && mount --bind "$0/sbin" /usr/local/sbin || exit',
-    )
-    const io = { ...output.io, env: { RESTIC_PASSWORD: 'throw-away' } }
+  async (version, released) => {
+    const { root, run, readRows } = await serveDatabase(released, 'backups-restic')
     const [first = ''] = readdirSync(join(root, 'backups')).sort()
-    for (const line of [
-      'backup verify site.yml --backup second',
-      `restore site.yml --service db --backup ${first} --yes-name site`,
-    ])
-      expect(await typed(line.split(' '), io), output.out + output.err).toBe(0)
-    expect(readFileSync(join(root, 'srv/app/db/rows'), 'utf8')).toBe('tea\nmilk\n')
+    // Later versions keep the sets' own files in the repository too, so they are restored without the store.
+    if (version !== '86ba71fe') {
+      rmSync(join(root, 'backups'), { recursive: true })
+      await run('backup fetch site.yml --yes')
+    }
+    await run('backup verify site.yml --backup second')
+    await run(`restore site.yml --service db --backup ${first} --yes-name site`)
+    expect(readRows()).toBe('tea\nmilk\n')
+  },
+  120_000,
+)
+
+it
+  .skipIf(why !== undefined)
+  .each(releases.filter(([, released]) => existsSync(join(released, 'backups-encrypted'))))(
+  'a service is restored from the encrypted backup set of %s',
+  async (_, released) => {
+    const { root, run, readRows } = await serveDatabase(released, 'backups-encrypted')
+    writeFileSync(join(root, 'srv/app/db/rows'), 'newer than the set\n')
+    await run('restore site.yml --service db --backup first --yes-name site')
+    expect(readRows()).toBe('tea\nmilk\n')
+  },
+  120_000,
+)
+
+it.skipIf(why !== undefined).each(releasesWith('registered'))(
+  'a run of %s goes on with the outputs that it registered and the answer that it got',
+  async (_, released) => {
+    const root = mkdtempSync(join(tmpdir(), 'runbook-released-'))
+    folders.push(root)
+    cpSync(join(released, 'interrupted/registered'), root, { recursive: true })
+    for (const folder of ['lib', 'log']) mkdirSync(join(root, folder))
+    execFileSync('tar', ['-xzf', join(root, 'host-folder.tar.gz'), '-C', join(root, 'lib')])
+    execFileSync('tar', ['-xzf', join(root, 'host-files.tar.gz'), '--strip-components=1', '-C', root])
+    const { run, output } = await serveHost(root, '')
+    expect(await typed(['resume', run, '--output', 'plain'], output.io), output.out + output.err).toBe(0)
+    expect(readFileSync(join(root, 'tmp/site/lines'), 'utf8')).toBe('read\nlong\n0/16B3748 a throw-away\n')
   },
   120_000,
 )

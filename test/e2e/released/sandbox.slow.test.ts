@@ -1,5 +1,14 @@
 import { execFileSync, spawnSync } from 'node:child_process'
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { brotliDecompressSync } from 'node:zlib'
 import { Ajv2020 } from 'ajv/dist/2020.js'
@@ -127,27 +136,29 @@ describe.each(releasesWith('status/stack-down.json'))(
   },
 )
 
-describe.each(releasesWith('sandboxes.tar.br'))(
+function unpackSandboxes(released: string): void {
+  const input = brotliDecompressSync(readFileSync(join(released, 'sandboxes.tar.br')))
+  mkdirSync(join(released, 'sandboxes'))
+  execFileSync('tar', ['-x', '-C', join(released, 'sandboxes')], { input })
+}
+
+/** Starts a sandbox, and tells its last run where the playbook is now. */
+function startInterrupted(released: string, name: string) {
+  const { cwd, run } = startSandbox(released, `sandboxes/${name}/sandbox`)
+  const runs = readdirSync(join(cwd, '.runbook/runs')).filter(id => /^\d/.test(id))
+  const origin = join(cwd, '.runbook/runs', runs.sort().at(-1) ?? '', 'run.json')
+  writeFileSync(origin, readFileSync(origin, 'utf8').replaceAll(`/srv/ops/${name}/sandbox`, cwd))
+  return run
+}
+
+describe.each(releasesWith('status/stack-damaged.prom'))(
   'a sandbox of %s',
   { timeout: 120_000 },
   (version, released) => {
     /** Later versions have a volume of MongoDB too, and four more sandboxes. */
     const isFirstArchive = version === '0779a06d'
     const read = (name: string): string => readFileSync(join(released, 'status', name), 'utf8')
-    beforeAll(() => {
-      const input = brotliDecompressSync(readFileSync(join(released, 'sandboxes.tar.br')))
-      mkdirSync(join(released, 'sandboxes'))
-      execFileSync('tar', ['-x', '-C', join(released, 'sandboxes')], { input })
-    })
-
-    /** Starts a sandbox, and tells its only run where the playbook is now. */
-    function startInterrupted(name: string) {
-      const { cwd, run } = startSandbox(released, `sandboxes/${name}/sandbox`)
-      const [id = ''] = readdirSync(join(cwd, '.runbook/runs'))
-      const origin = join(cwd, '.runbook/runs', id, 'run.json')
-      writeFileSync(origin, readFileSync(origin, 'utf8').replaceAll(`/srv/ops/${name}/sandbox`, cwd))
-      return run
-    }
+    beforeAll(() => unpackSandboxes(released))
 
     it('has its releases, pins and series, and the trials and damage of its backup sets', () => {
       const { greeting, run } = startSandbox(released, 'sandboxes/shop/sandbox')
@@ -166,7 +177,7 @@ describe.each(releasesWith('sandboxes.tar.br'))(
     })
 
     it('finishes the trial that was killed', () => {
-      const run = startInterrupted('trial')
+      const run = startInterrupted(released, 'trial')
       const listTrialTimes = (): string[] => run('backup list stack.yml --json').match(/"at":"[^"]*"/g) ?? []
       const earlierTimes = listTrialTimes()
       run('resume')
@@ -177,7 +188,7 @@ describe.each(releasesWith('sandboxes.tar.br'))(
     })
 
     it('finishes the restore that was killed while its service was stopped', () => {
-      const run = startInterrupted('restore')
+      const run = startInterrupted(released, 'restore')
       expect(run('resume')).toContain('2 rows in service shop_db; the backup had 2')
       expect(run('sandbox data shop_orders')).toBe('shop_orders: tea, milk\n')
     })
@@ -194,13 +205,13 @@ describe.each(releasesWith('sandboxes.tar.br'))(
     if (isFirstArchive) return
 
     it('finishes the repair that was killed as it began to restore a volume', () => {
-      const run = startInterrupted('repair')
+      const run = startInterrupted(released, 'repair')
       run('resume')
       expect(run('sandbox data shop_orders')).toBe('shop_orders: tea, milk\n')
     })
 
     it('finishes the release that was killed after its migration', () => {
-      const run = startInterrupted('migration')
+      const run = startInterrupted(released, 'migration')
       run('resume')
       run('plan production.yml --set tag=2 --detailed-exitcode')
     })
@@ -227,12 +238,60 @@ describe.each(releasesWith('sandboxes.tar.br'))(
   },
 )
 
+describe.each(releasesWith('notes/restored.json'))('a sandbox of %s', { timeout: 120_000 }, (_, released) => {
+  const read = (name: string): string => readFileSync(join(released, 'status', name), 'utf8')
+  /** Ages are left out, since they grow. */
+  const parseReport = (text: string): object =>
+    JSON.parse(text, (key, value: unknown) => (key === 'ageSeconds' ? undefined : value)) as object
+  beforeAll(() => unpackSandboxes(released))
+
+  it('knows its drills and its last restore, and wipes the spare hosts that it has claimed', () => {
+    const { cwd, run } = startSandbox(released, 'sandboxes/spare/sandbox')
+    const expectBackups = () =>
+      expect(parseReport(run('backup list stack.yml --json'))).toMatchObject(
+        parseReport(read('backups.json')),
+      )
+    expect(JSON.parse(run('drill history --json'))).toMatchObject(
+      JSON.parse(read('drill-history.json')) as object,
+    )
+    rmSync(join(cwd, 'backups/second/restored.json'))
+    expectBackups()
+    expect(listSeries(run('status stack.yml --format prometheus'))).toEqual(
+      expect.arrayContaining([...listSeries(read('stack-restored.prom'))]),
+    )
+    // The note in a set must be enough without that of the controller.
+    cpSync(join(released, 'notes/restored.json'), join(cwd, 'backups/second/restored.json'))
+    rmSync(join(cwd, '.runbook/stack.restored.json'))
+    expectBackups()
+    run('backup create stack.yml --yes')
+    run('drill run drill.yml --yes')
+  })
+
+  it('has a swarm on other machines, which needs no change', () => {
+    const { run } = startSandbox(released, 'sandboxes/moved/sandbox')
+    expect(run('sandbox data shop_orders')).toBe('shop_orders: tea, milk\n')
+    const { causes, backup } = JSON.parse(read('moved.json')) as { causes: object[]; backup: object }
+    expect(JSON.parse(run('status runbook.yml --json', 18))).toMatchObject({ causes, backup })
+    run('plan runbook.yml --detailed-exitcode')
+  })
+
+  it("has a successor in a replica's place, which needs no change", () => {
+    const { run } = startSandbox(released, 'sandboxes/successor/sandbox')
+    expect(run('status runbook.yml')).toContain('3 of 3 replicas')
+    run('plan runbook.yml --detailed-exitcode')
+  })
+
+  it('finishes the run that has waived a check', () => {
+    startInterrupted(released, 'waived')('resume --answer yes')
+  })
+})
+
 describe.each(releasesWith('status'))('the status that %s printed', (_, released) => {
   const schema = JSON.parse(
     readFileSync(join(findPackageRoot(), 'schemas/status.schema.json'), 'utf8'),
   ) as object
   const reports = readdirSync(join(released, 'status')).filter(
-    name => name.endsWith('.json') && !name.startsWith('backups'),
+    name => name.endsWith('.json') && !/^(backups|drill-history)/.test(name),
   )
   it.each(reports)("in %s fits today's schema", name => {
     const validate = new Ajv2020({ strict: true, strictRequired: false }).compile(schema)

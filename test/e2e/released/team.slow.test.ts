@@ -13,6 +13,9 @@ if (noServer !== undefined)
 const releases = unpackReleases()
 const releasesWith = (path: string) => releases.filter(([, released]) => existsSync(join(released, path)))
 
+const listChanges = (dump: string): readonly string[] =>
+  [...dump.matchAll(/^(\S+)\t[A-Z]+\tchange\t/gm)].map(([, id = '']) => id)
+
 /** Loads a dump into a new server. Returns the dump's text, and the environment and a function to run `runbook team` on it. */
 async function loadDatabase(path: string, cwd: string) {
   const dump = gunzipSync(readFileSync(path)).toString()
@@ -31,11 +34,11 @@ async function loadDatabase(path: string, cwd: string) {
   return { dump, env, team }
 }
 
-it.skipIf(noServer !== undefined).each(releasesWith('team'))(
+it.skipIf(noServer !== undefined).each(releasesWith('team/database.sql.gz'))(
   'every change in the team database of %s is listed',
   async (_, released) => {
     const { dump, team } = await loadDatabase(join(released, 'team/database.sql.gz'), released)
-    const changes = [...dump.matchAll(/^(\S+)\t[A-Z]+\tchange\t/gm)].map(([, id = '']) => id)
+    const changes = listChanges(dump)
     const list = team('list')
     expect(changes.length).toBeGreaterThan(0)
     expect(changes.filter(id => !list.includes(id))).toEqual([])
@@ -45,7 +48,7 @@ it.skipIf(noServer !== undefined).each(releasesWith('team'))(
 
 it.skipIf(noServer !== undefined).each(releasesWith('team/database-waiting.sql.gz'))(
   'a worker takes over the change that waits in the team database of %s',
-  async (_, released) => {
+  async (version, released) => {
     const cwd = join(released, 'team/folder')
     // The playbook's host does not exist here, so the schedules must not find the playbook.
     rmSync(join(cwd, 'site.yml'))
@@ -56,7 +59,8 @@ it.skipIf(noServer !== undefined).each(releasesWith('team/database-waiting.sql.g
     const [, id = ''] = /^(\S+)\tPENDING\tchange\t/m.exec(dump) ?? []
     const read = (): unknown => JSON.parse(team('show', id, '--json'))
     expect(read()).toMatchObject({ stage: 'to approve' })
-    expect(team('show', id)).toContain('/srv/app/conf')
+    const isOfSettings = version === '18ebe913'
+    expect(team('show', id)).toContain(isOfSettings ? '/var/tmp/settings' : '/srv/app/conf')
     const worker = spawn(process.execPath, [shipped, 'team', 'start'], { cwd, env, stdio: 'ignore' })
     onTestFinished(() => void worker.kill('SIGKILL'))
     execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', 'key'], { cwd })
@@ -65,7 +69,9 @@ it.skipIf(noServer !== undefined).each(releasesWith('team/database-waiting.sql.g
     team('approve', id, '--as', 'bob', '--key', 'key')
     const patience = { interval: 2000, timeout: 90_000 }
     await expect.poll(read, patience).toMatchObject({ stage: 'to approve', counts: counts + 1 })
-    expect(team('list')).toMatch(/^drift [^]*^monthly /m)
+    const list = team('list')
+    expect(list).toMatch(isOfSettings ? /^drift /m : /^drift [^]*^monthly /m)
+    expect(listChanges(dump).filter(change => !list.includes(change))).toEqual([])
   },
   180_000,
 )

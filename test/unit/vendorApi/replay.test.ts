@@ -1,12 +1,15 @@
-import { readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import type { Fact } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import { products } from '../../../src/procedures/catalog/products.ts'
 import { explainUnexpectedAnswer, QUESTIONS } from '../../../src/workflow/inspect/questions.ts'
+import { unpackReleases } from '../../e2e/released/versions.ts'
 
 interface SavedAnswer {
   readonly fact: string
+  readonly understood: boolean
   readonly replays: boolean
   readonly args: Json
   readonly code?: number
@@ -17,8 +20,18 @@ interface SavedAnswer {
 const FOLDER = 'test/support/fixtures/vendorAnswers'
 const facts = new Map(products.flatMap(product => product.facts).map(fact => [fact.name, fact]))
 
-describe.each(readdirSync(FOLDER))('%s', file => {
-  const { answers } = JSON.parse(readFileSync(`${FOLDER}/${file}`, 'utf8')) as { answers: SavedAnswer[] }
+const readAnswers = (path: string) =>
+  (JSON.parse(readFileSync(path, 'utf8')) as { answers: SavedAnswer[] }).answers
+const files = [
+  ...readdirSync(FOLDER).map(name => [name, readAnswers(join(FOLDER, name))] as const),
+  ...unpackReleases().flatMap(([version, released]) => {
+    const path = join(released, 'notes/answers.json')
+    if (!existsSync(path)) return []
+    return [[`what ${version} understood`, readAnswers(path).filter(({ understood }) => understood)] as const]
+  }),
+]
+
+describe.each(files)('%s', (_, answers) => {
   it.for(answers)(
     '$fact of host $host is understood',
     ({ fact, replays, args, code, stdout, stderr }, { skip }) => {
