@@ -5,7 +5,7 @@ import { showValue } from '../plan/show.ts'
 import type { Check, Op, Step, Value } from '../plan/step.ts'
 import { escapeForDisplay } from '../plan/visible.ts'
 import { pluralize } from './layout.ts'
-import { countHiddenChanges, maskSecrets, maskOldText } from './masked.ts'
+import { countHiddenChanges, HIDDEN_LINE, maskSecrets, maskOldText } from './masked.ts'
 
 export interface FileChange {
   readonly step: string
@@ -52,16 +52,22 @@ function listFileChangesFromLineEdit(step: Step, currentFiles: CurrentFiles): re
   return [{ step: step.id, host: editCheck.host, path, ...toPatchWithLineCounts(diff) }]
 }
 
-/** Returns a unified diff with secrets masked. For a file that only its owner may read, context lines are omitted. */
-export function diffFileWithSecretsMasked(
-  path: string,
-  before: string | null,
-  after: string,
-  isOwnerOnly: boolean,
-): string {
-  const maskedBefore = maskOldText(before ?? '', after, isOwnerOnly)
-  const contextLinesSafeToShow = isOwnerOnly ? 0 : 3
-  return buildUnifiedDiff(path, before === null, maskedBefore, after, contextLinesSafeToShow).diff
+/** Returns a unified diff with secrets masked. */
+export function diffFileWithSecretsMasked(path: string, before: string | null, after: string): string {
+  return buildUnifiedDiff(path, before === null, maskOldText(before ?? '', after), after, 3).diff
+}
+
+/**
+ * Returns the diff of an edit to a file that is not world-readable. It has no context, and shows only the lines of `ownText`,
+ * which is the playbook's. Any other line may hold a secret that no pattern finds, even if the edit changes a part of it.
+ */
+export function diffPrivateFile(path: string, before: string | null, after: string, ownText: string): string {
+  const { diff } = buildUnifiedDiff(path, before === null, maskOldText(before ?? '', after, true), after, 0)
+  const ownLines = new Set(escapeForDisplay(maskSecrets(ownText)).split('\n'))
+  const hideUnlessOwn = (line: string): string =>
+    /^[-+]./s.test(line) && !ownLines.has(line.slice(1)) ? line.charAt(0) + HIDDEN_LINE : line
+  const lines = diff.split('\n')
+  return [...lines.slice(0, 2), ...lines.slice(2).map(hideUnlessOwn)].join('\n')
 }
 
 function describeFileWrite(
@@ -134,11 +140,15 @@ function noteWhatDiffDoesNotShow(
   const { values: secretCount, lines: lineCount } = countHiddenChanges(maskedBefore)
   const notes: string[] = []
   if (secretCount > 0) notes.push(pluralize(secretCount, 'hidden value differs', 'hidden values differ'))
-  if (lineCount > 0) notes.push(`${pluralize(lineCount, 'line')} removed that only the owner may read`)
+  if (lineCount > 0) notes.push(`${pluralize(lineCount, 'line')} removed that not everybody may read`)
   return notes.length === 0 ? {} : { note: notes.join(', ') }
 }
 
-export function isOwnerOnlyMode(mode: string): boolean {
+export function isWorldReadableMode(mode: string): boolean {
+  return /[4-7]$/.test(mode)
+}
+
+function isOwnerOnlyMode(mode: string): boolean {
   return !/[4-7]/.test(mode.slice(-2))
 }
 

@@ -5,10 +5,11 @@ import { SECRET_WORDS } from '../plan/secretNames.ts'
 const HIDDEN = '(hidden)'
 /** Shown in a diff in place of a secret whose value changes. */
 const HIDDEN_CHANGED = '(hidden, differs)'
-/** Shown in a diff in place of a line that is removed from a file that only its owner may read. */
-const HIDDEN_LINE = '(hidden line)'
+/** Shown in a diff in place of a line of a file that is not world-readable. */
+export const HIDDEN_LINE = '(hidden line)'
 
 const VALUE = String.raw`("(?:[^"\\\n]|\\.)*"|"[^"\n]*"|'(?:[^'\n]|'')*'|[^\s,;#"'][^\s,;"']*)`
+const PHP_STRING = String.raw`"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'`
 /** Matches the separator between a key and its value in a config file. The value may start on the next line. */
 const SEPARATOR = String.raw`["']?(?:[ \t]*[:=](?!//)(?:[ \t]*|\s*\n[ \t]*(?!["'\w.-]+[ \t]*:(?:\s|$)|[-#]))|[ \t]+)`
 const NAMES = [
@@ -22,6 +23,11 @@ const KEY = String.raw`[\w.-]{0,60}(?:${SECRET_WORDS})(?:(?<!token)s|[_-]?(?:bas
 const secretPatterns: readonly RegExp[] = [
   /(-----BEGIN (?:[A-Z]+ )*PRIVATE KEY-----)(\s[^]*?)(?=-----END |$(?![^]))/g,
   /(\bauthorization["']?(?:[ \t]*[:=,]|[ \t])(?:[ \t]*(?:\[[ \t]*)?|\s*\n[ \t]*-[ \t]+)["']?(?:(?:basic|bearer|digest|token|apikey|negotiate)[ \t]+)?)([^\s,;"'\]]+)/gi,
+  // Matches a constant of PHP, as in define('DB_PASSWORD', '…').
+  new RegExp(
+    String.raw`(\bdefine\s*\(\s*["'](?:${KEY}|\w{0,60}_(?:pass|key|salt))["']\s*,\s*)(${PHP_STRING})`,
+    'gi',
+  ),
   // Matches a secret in YAML: an unquoted value up to the end of its line, or the first line of a block scalar.
   new RegExp(String.raw`(^[ \t]*(?:- )?${KEY}:[ \t]+(?:[|>][+-]?\n[ \t]+)?)((?!["'#])\S.*)`, 'gim'),
   // In an environment file, an unquoted value may contain any character except whitespace.

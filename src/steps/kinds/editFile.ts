@@ -130,6 +130,12 @@ export function applyEdit(text: string, args: Json | undefined): string {
   return applyEditArguments(text, name, buildEditArguments(args))
 }
 
+/** Returns the lines of an edit that come from the playbook, with their section's heading and their markers. */
+export function getOwnTextOfEdit(args: Json | undefined): string {
+  const replacement = getProperty(args, 'with')
+  return typeof replacement === 'string' ? replacement : applyEdit('', args)
+}
+
 function applyEditArguments(content: string, scriptName: string, scriptArgs: readonly string[]): string {
   const [, , state, , blockName = '', section = '', pattern = '', after = '', text = ''] = scriptArgs
   const { before = '', at: insertAt, occurrence, begin, end } = parseEditOptions(scriptArgs)

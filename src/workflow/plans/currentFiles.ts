@@ -8,12 +8,14 @@ import type { FactRef, Step, StepId, Value } from '../../plan/step.ts'
 import { getRemarkKey } from '../../plan/stepRemark.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import type { Sessions, Runtime } from '../../run/runtime.ts'
+import { getOwnTextOfEdit } from '../../steps/kinds/editFile.ts'
 import { findRemarkQuery } from '../../steps/kinds/planRemarks.ts'
 import {
   diffFileWithSecretsMasked,
+  diffPrivateFile,
   findLineEditCheck,
   hasSecret,
-  isOwnerOnlyMode,
+  isWorldReadableMode,
 } from '../../views/fileChange.ts'
 import { maskOldText } from '../../views/masked.ts'
 import { listPendingSteps } from '../../views/overview.ts'
@@ -78,13 +80,14 @@ export async function readCurrentFiles(
     const [oldText, newText] = [getText(before), getText(after)]
     if (oldText === undefined || typeof newText !== 'string') continue
     const mode = formatJsonValue(getProperty(facts.get(factKey(after)), 'mode'))
-    contents[step] = diffFileWithSecretsMasked(path, oldText, newText, isOwnerOnlyMode(mode))
+    contents[step] = isWorldReadableMode(mode)
+      ? diffFileWithSecretsMasked(path, oldText, newText)
+      : diffPrivateFile(path, oldText, newText, getOwnTextOfEdit(after.args))
   }
   for (const { ref, name, exists, isPrivate, after, copy } of files) {
     const before = exists ? getText(ref) : null
     if (before === undefined) continue
-    if (copy)
-      contents[copy.step] = diffFileWithSecretsMasked(copy.path, before, runtime.redact.text(after), false)
+    if (copy) contents[copy.step] = diffFileWithSecretsMasked(copy.path, before, runtime.redact.text(after))
     else contents[name] = before === null ? null : maskOldText(before, after, isPrivate)
   }
   return contents
@@ -99,7 +102,7 @@ function listPlannedFiles(step: Step, { facts }: Observation, runtime: Runtime):
       .filter(check => check.host === host && canonicalJson(check.args ?? null) === canonicalJson({ path }))
       .map(check => facts.get(factKey(check)))
     const modes = [op.mode, ...fileStates.map(state => formatJsonValue(getProperty(state, 'mode') ?? '0644'))]
-    const isPrivate = modes.some(isOwnerOnlyMode)
+    const isPrivate = !modes.every(isWorldReadableMode)
     const copiedText =
       step.kind === 'step.file' && !isPrivate ? readLocalFileIfSmallText(op.content, runtime) : undefined
     return {

@@ -72,7 +72,7 @@ export function renderPlanChange(before: PinnedPlan, after: PinnedPlan, style: S
     .map(({ id }) => style.red(`irreversible: ${id}`))
   const diffs = [...after.files].map(([hostAndPath, text]) => {
     const path = hostAndPath.slice(hostAndPath.indexOf(':') + 1)
-    return diffFileWithSecretsMasked(path, before.files.get(hostAndPath) ?? null, text, false)
+    return diffFileWithSecretsMasked(path, before.files.get(hostAndPath) ?? null, text)
   })
   const details = [...risks, ...new Set(diffs)].filter(text => text !== '')
   return renderPlanDiffText(difference, style) + details.map(text => `${text}\n`).join('')

@@ -9,6 +9,10 @@ describe('masked', () => {
 
   it.each([
     'password = Hunter2x',
+    "define('DB_PASSWORD', 'Hunter2x');",
+    'define( "AUTH_KEY",  "a, Hunter2x" );',
+    "define('NONCE_SALT',\n  'Hunter2x');",
+    "define('A', 1); define('DB_PASS', 'Hunter2x');",
     'db_password: "Hunter2x"',
     "DB_PASSWORD='Hunter2x'",
     '{"password":"Hunter2x","user":"me"}',

@@ -11,6 +11,7 @@ beforeAll(loadStepTools)
 it.each<[string, string, string]>([
   ['with the lines around it', '0644', ' a\n password (hidden)\n-old\n+new\n b'],
   ['alone where only the owner may read the file', '0600', '-(hidden line)\n+new'],
+  ['alone where only a group may read the file', '0640', '-(hidden line)\n+new'],
 ])('a plan shows what an edit changes, %s', async (_, mode, expected) => {
   const topology = topologyOf([
     step({ kind: 'line', path: '/etc/a', line: 'new', match: '^old', state: 'present', create: false }),
@@ -24,6 +25,22 @@ it.each<[string, string, string]>([
   const [change] = plan.steps.flatMap(one => listFileChanges(one, new Map(Object.entries(present))))
   expect(change).toMatchObject({ path: '/etc/a', added: 1, removed: 1 })
   expect(change?.diff.split('\n').slice(3).join('\n')).toBe(expected)
+  expect(JSON.stringify([plan, [...facts], present])).not.toContain('hunter3')
+})
+
+it.each([
+  [{ kind: 'replace', match: '5432', with: '6432' }, '+(hidden line)'],
+  [{ kind: 'replace', match: '^pool.*', with: 'pool 9' }, '+pool 9'],
+  [{ kind: 'line', line: 'new', section: 'main', state: 'present', create: false }, '+[main]\n+new'],
+] as const)('an edit of a private file shows only lines of the playbook: %j', async (edit, expected) => {
+  const topology = topologyOf([step({ ...edit, path: '/etc/a' })])
+  const setup = createSetup(topology)
+  const host = setup.simulation.hosts['m1']
+  if (host) host.files['/etc/a'] = { content: 'pool 5\ndb:5432:shop:ann:hunter3', mode: '0640' }
+  const { plan, facts } = await setup.plan()
+  const sessions = openSessions(topology.hosts, setup.runtime.connect)
+  const present = await readCurrentFiles({ plan, facts, findings: [] } as never, setup.runtime, sessions)
+  expect(Object.values(present).join()).toContain(expected)
   expect(JSON.stringify([plan, [...facts], present])).not.toContain('hunter3')
 })
 

@@ -102,15 +102,15 @@ it('says that a value differs which it does not show', async () => {
   }
 })
 
-it('compares a file that only its owner may read, and shows nothing of it that is not in the playbook', async () => {
+it.each(['0600', '0640'])('shows nothing of a file with mode %s that is not in the playbook', async mode => {
   const path = '/etc/app.conf'
   const plans = await changed(
-    { path, mode: '0600', content: 'workers 4\nlisten 80\n' },
-    { path, mode: '0600', content: 'workers 8\nlisten 80\n' },
+    { path, mode, content: 'workers 4\nlisten 80\n' },
+    { path, mode, content: 'workers 8\nlisten 80\n' },
   )
   for (const shown of Object.values(plans)) {
     expect(shown).toContain('/etc/app.conf: +1 -1')
-    expect(shown).toContain('1 line removed that only the owner may read')
+    expect(shown).toContain('1 line removed that not everybody may read')
     expect(shown).toMatch(/\+workers 8(<.ins>)?\n/)
     expect(shown).not.toContain('workers 4')
   }
