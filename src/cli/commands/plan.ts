@@ -4,8 +4,10 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { RUNS_DIR } from '../../adapters/terminal/options.ts'
 import type { AdvisedCommand } from '../../plan/advisedCommand.ts'
+import { forecastPlan } from '../../plan/forecast.ts'
 import { isRehearsalClean, summarizeRehearsal } from '../../plan/rehearsed.ts'
 import { serializeSavedPlan, type SavedPlan } from '../../plan/saved.ts'
+import type { Step } from '../../plan/step.ts'
 import { escapeToOneLine } from '../../plan/visible.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import type { PlanFormat } from '../../views/planFormats.ts'
@@ -94,12 +96,18 @@ export async function plan(typed: PlanArgs, io: Io): Promise<number> {
   const pending = listPendingSteps(report)
   // The last wait for a service's client changes nothing.
   const hasWork = pending.some(({ kind }) => kind !== 'service.answer' && kind !== 'stack.answer')
-  for (const { title } of hasWork ? [] : pending)
+  for (const { title } of hasWork ? [] : listStepsKnownToBeDue(observation))
     io.err(`warning: a client is not served, so this check would fail: ${title}\n`)
   const next =
     !hasWork || report.unseen ? { verb: 'status', file: args.file } : suggestCommandAfterPlan(args, saved)
   io.err(`next: ${formatCommand(next)}\n`)
   return args.detailedExitcode && hasWork ? exits.changes : exits.ok
+}
+
+/** Goes by all answers. A saved plan lacks those that change by themselves, such as what a client gets. */
+function listStepsKnownToBeDue({ plan: compiled, facts }: Observation): readonly Step[] {
+  const due = forecastPlan(compiled, facts).filter(({ will }) => will === 'run')
+  return compiled.steps.filter(({ id }) => due.some(({ step }) => step === id))
 }
 
 function suggestCommandAfterPlan(args: PlanArgs, { level: planSource }: SavedPlan): AdvisedCommand {

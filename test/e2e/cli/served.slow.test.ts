@@ -62,6 +62,13 @@ it('is down, and fails a release and its rollback, while the client fails', asyn
   expect((await site.type('runbook rollback site.yml --stack shop --yes')).code).toBe(15)
 })
 
+it('is said by a plan to be unserved only if its request has failed', async () => {
+  const site = await openShop()
+  expect(await read(site, 'plan site.yml')).not.toContain('is not served')
+  editPlaybook(site, "'true'", "'false'")
+  expect(await read(site, 'plan site.yml')).toMatch(/warning: a client is not served.* stack shop/)
+})
+
 it('warns of a disk, and speaks only of tasks without a client', async () => {
   const site = await openShop()
   editPlaybook(site, "client: 'true'", '')
