@@ -24,6 +24,8 @@ export interface StatusRow {
   readonly detail: string
   /** Expiry time of a certificate, a licence or vendor support, in RFC 3339 format. */
   readonly endsAt?: string
+  /** Start of a certificate's validity, in RFC 3339 format. */
+  readonly startsAt?: string
   /** Source of the end-of-support date: a URL or the playbook. */
   readonly source?: string
 }

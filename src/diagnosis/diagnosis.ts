@@ -64,7 +64,7 @@ export interface Diagnosis {
   readonly fullDisks: readonly HostName[]
   /** The disks that are short of room, the fullest first. */
   readonly lowDisks?: readonly Disk[]
-  /** The served certificates with less than 30 days left. */
+  /** The served certificates that are near their end. */
   readonly endingCertificates?: readonly (NonNullable<ClientEndpoint['certificate']> & {
     readonly hasEnded: boolean
   })[]

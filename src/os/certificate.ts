@@ -1,25 +1,34 @@
 // The certificate that a server shows to its clients.
 import type { Fact } from '../plan/fact.ts'
 import { createScriptProbe } from './scriptCall.ts'
-import { isEndingSoon } from '../plan/limits.ts'
+import { isEndingSoon, type Validity } from '../plan/limits.ts'
 
 /** Hosts have curl, and may lack openssl. */
 const SCRIPT = `date +%s
-LC_ALL=C curl --silent --insecure --verbose --head --globoff --max-time 5 --output /dev/null "$1" 2>&1 | grep -E '^[*].*expire date:|^< HTTP'`
+LC_ALL=C curl --silent --insecure --verbose --head --globoff --max-time 5 --output /dev/null "$1" 2>&1 | grep -E '^[*].*(start|expire) date:|^< HTTP'`
 
-export const servedCertificateFact: Fact<{ readonly expires: string; readonly isEnding: boolean }> = {
+/** Parses a certificate's dates as curl and openssl print them. Returns undefined if its end cannot be read. */
+export function parseValidity(start = '', end = ''): Validity | undefined {
+  const [startMs, endMs] = [Date.parse(start), Date.parse(end)]
+  if (Number.isNaN(endMs)) return undefined
+  const expires = new Date(endMs).toISOString()
+  return Number.isNaN(startMs) ? { expires } : { starts: new Date(startMs).toISOString(), expires }
+}
+
+export const servedCertificateFact: Fact<Validity & { readonly isEnding: boolean }> = {
   name: 'os.certificate',
   about:
-    "The certificate that is served at args {url}: null if none is, else {expires, isEnding}. isEnding: less than 30 days are left by the host's clock.",
+    "The certificate that is served at args {url}: null if none is, else {starts?, expires, isEnding}. isEnding: by the host's clock, less than a third of its lifetime and less than 30 days are left.",
   scope: 'cluster',
   volatile: true,
   probe: createScriptProbe(SCRIPT, 'runbook-served-certificate', ['url']),
   parse({ code, stdout }) {
     if (code === 1 && /^\d+\n$/.test(stdout)) return null
     // A proxy's certificate comes first.
-    const endMs = Date.parse(stdout.match(/(?<=expire date: ).*/g)?.at(-1) ?? '')
+    const findLast = (pattern: RegExp) => stdout.match(pattern)?.at(-1)
+    const validity = parseValidity(findLast(/(?<=start date: ).*/g), findLast(/(?<=expire date: ).*/g))
     const nowMs = Number.parseInt(stdout, 10) * 1000
-    if (code !== 0 || Number.isNaN(endMs - nowMs)) return undefined
-    return { expires: new Date(endMs).toISOString(), isEnding: isEndingSoon(endMs, nowMs) }
+    if (code !== 0 || !validity || Number.isNaN(nowMs)) return undefined
+    return { ...validity, isEnding: isEndingSoon(validity, nowMs) }
   },
 }

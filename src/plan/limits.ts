@@ -17,4 +17,15 @@ export const STALL_SECONDS = 12 * 3600
 /** Thirty days leave enough time to get a new certificate signed or to buy a licence. */
 const EXPIRY_WARNING_MS = 30 * 86_400_000
 
-export const isEndingSoon = (endMs: number, nowMs: number): boolean => endMs - nowMs < EXPIRY_WARNING_MS
+/** The times in ISO format between which a certificate or a licence is valid. The start is not always known. */
+export type Validity = {
+  readonly starts?: string
+  readonly expires: string
+}
+
+/** True in the last third of a lifetime, but at most in its last 30 days. So a short-lived certificate is fine while it is new. */
+export function isEndingSoon({ starts, expires }: Validity, nowMs: number): boolean {
+  const endMs = Date.parse(expires)
+  const lifetimeMs = starts === undefined ? Infinity : Math.max(0, endMs - Date.parse(starts))
+  return endMs - nowMs < Math.min(lifetimeMs / 3, EXPIRY_WARNING_MS)
+}

@@ -3,8 +3,14 @@ import { isEndingSoon } from '../plan/limits.ts'
 
 export const DAY_MS = 86_400_000
 
+export function isRowEndingSoon({ startsAt, endsAt }: StatusRow, nowMs: number): boolean {
+  return (
+    endsAt !== undefined && isEndingSoon({ ...(startsAt && { starts: startsAt }), expires: endsAt }, nowMs)
+  )
+}
+
 export function degradeStatusRowIfExpiringSoon(row: StatusRow, nowMs: number): StatusRow {
-  if (row.endsAt === undefined || !isEndingSoon(Date.parse(row.endsAt), nowMs)) return row
+  if (row.endsAt === undefined || !isRowEndingSoon(row, nowMs)) return row
   const days = daysUntil(row.endsAt, nowMs)
   return {
     ...row,

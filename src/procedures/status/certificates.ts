@@ -18,6 +18,7 @@ import { computeDtrChanges } from '../apply/dtr/changes.ts'
 import { findManagersAwaitingNewCa } from '../../diagnosis/ucpNodes.ts'
 import { ucpWebCertificateQuery } from '../../products/ucp/facts.ts'
 import { willChangeCertificate } from '../apply/dtr/weakPoint.ts'
+import { buildCertificateRow } from './certificateRow.ts'
 
 export const REGISTRY_CERTIFICATE = 'registry certificate'
 export const nameStackCertificate = ({ name }: StackSpec): string => `certificate of stack ${name}`
@@ -46,9 +47,8 @@ export function listServedCertificates(topology: Topology) {
 
 export function buildServedCertificateRows(topology: Topology, facts: Facts): readonly StatusRow[] {
   return listServedCertificates(topology).flatMap(({ item, query }) => {
-    const endsAt = lookUpAnswer(query, facts)?.expires
-    if (endsAt === undefined) return []
-    return { item, host: query.host, state: 'ok', detail: `ends ${endsAt.slice(0, 10)}`, endsAt }
+    const certificate = lookUpAnswer(query, facts)
+    return certificate ? buildCertificateRow(item, query.host, certificate) : []
   })
 }
 
@@ -88,9 +88,9 @@ export function listRenewableSections(topology: Topology, facts: Facts): readonl
   const dtr = asDtrTopology(topology)
   const isEnding = (section: 'ucp' | 'dtr'): boolean =>
     listEnterpriseCertificateQueries(topology)[section].some(query => {
-      const endMs = Date.parse(lookUpAnswer(query, facts)?.expires ?? '')
+      const certificate = lookUpAnswer(query, facts)
       const { askedMs: nowMs = NaN } = lookUpAnswer(factQuery(clockFact, query.host), facts) ?? {}
-      return isEndingSoon(endMs, nowMs)
+      return certificate && isEndingSoon(certificate, nowMs)
     })
   const dtrChanges = dtr && isEnding('dtr') ? computeDtrChanges(dtr, facts) : undefined
   const isRenewable = {

@@ -14,6 +14,7 @@ import {
   type DtrTopology,
   asDtrTopology,
 } from '../../products/dtr/queries.ts'
+import { buildCertificateRow } from './certificateRow.ts'
 
 export function dtrStatus(topology: Topology, facts: Facts): readonly StatusRow[] {
   const dtrTopology = asDtrTopology(topology)
@@ -84,16 +85,14 @@ function describeHealthReportAge(dtrTopology: DtrTopology, id: string, facts: Fa
 
 /** Returns one status row per distinct expiry date among the web certificates of the DTR replicas. */
 function buildCertificateStatusRows(dtrTopology: DtrTopology, facts: Facts): readonly StatusRow[] {
-  const firstHostByExpiry = new Map<string, string>()
+  const firstRowByExpiry = new Map<string, StatusRow>()
   for (const replica of dtrTopology.dtr.replicas) {
-    const endsAt = lookUpAnswer(dtrWebCertificateQuery(replica), facts)?.expires
-    if (endsAt !== undefined && !firstHostByExpiry.has(endsAt)) firstHostByExpiry.set(endsAt, replica.host)
+    const certificate = lookUpAnswer(dtrWebCertificateQuery(replica), facts)
+    if (certificate && !firstRowByExpiry.has(certificate.expires))
+      firstRowByExpiry.set(
+        certificate.expires,
+        buildCertificateRow('DTR certificate', replica.host, certificate),
+      )
   }
-  return [...firstHostByExpiry].map(([endsAt, host]) => ({
-    item: 'DTR certificate',
-    host,
-    state: 'ok',
-    detail: `ends ${endsAt.slice(0, 10)}`,
-    endsAt,
-  }))
+  return [...firstRowByExpiry.values()]
 }

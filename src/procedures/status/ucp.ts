@@ -7,6 +7,7 @@ import type { Topology, UcpSpec } from '../../playbook/topology.ts'
 import { buildLicenseStoredCheck } from '../../products/ucp/cluster.ts'
 import { licenseQuery, ucpNodeQuery, ucpPingQuery, ucpWebCertificateQuery } from '../../products/ucp/facts.ts'
 import { swarmOutageLabels, lookUpAnswerUnlessSwarmDown, buildNodeStatusRow } from './swarm.ts'
+import { buildCertificateRow } from './certificateRow.ts'
 
 export function buildUcpStatusRows(topology: Topology, facts: Facts): readonly StatusRow[] {
   const { ucp } = topology
@@ -64,13 +65,14 @@ function buildLicenseStatusRow(primaryManager: HostName, facts: Facts): StatusRo
 function buildCertificateStatusRows(ucp: UcpSpec, host: HostName, facts: Facts): readonly StatusRow[] {
   const certificate = lookUpAnswer(ucpWebCertificateQuery(ucp, host), facts)
   if (!certificate) return []
-  const { expires, missing } = certificate
-  const lacksNames = missing.length > 0
+  const row = buildCertificateRow('UCP certificate', host, certificate)
+  if (certificate.missing.length === 0) return [row]
   // `runbook apply` can add host names only to certificates that UCP generated, so tell the user how to fix a custom
   // certificate.
   const advice = ucp.certificates
     ? ": put a certificate with these names into 'ucp.certificates', or remove them from 'ucp.sans'"
     : ''
-  const detail = `ends ${expires.slice(0, 10)}${lacksNames ? `, lacks ${missing.join(', ')}${advice}` : ''}`
-  return [{ item: 'UCP certificate', host, state: lacksNames ? 'degraded' : 'ok', detail, endsAt: expires }]
+  return [
+    { ...row, state: 'degraded', detail: `${row.detail}, lacks ${certificate.missing.join(', ')}${advice}` },
+  ]
 }

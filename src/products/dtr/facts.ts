@@ -11,6 +11,7 @@ import {
   stringOrEmpty,
   CURL_CANNOT_CONNECT,
 } from '../../os/text.ts'
+import type { Validity } from '../../plan/limits.ts'
 import { isObject } from '../../plan/check.ts'
 import type { Exit } from '../../plan/exit.ts'
 import type { Fact } from '../../plan/fact.ts'
@@ -355,10 +356,10 @@ export const portsFact: Fact<{
 }
 
 /** Expiry date of a replica's web certificate. Needs openssl on the host. */
-export const webCertificateFact: Fact<{ readonly expires: string }> = {
+export const webCertificateFact: Fact<Validity> = {
   name: 'dtr.webcertificate',
   about:
-    'The web certificate that a replica serves, args {port}: null if it serves none, else {expires}, an ISO time.',
+    'The web certificate that a replica serves, args {port}: null if it serves none, else {starts?, expires}, as ISO times.',
   scope: 'cluster',
   volatile: true,
   probe: args => ({
@@ -366,7 +367,7 @@ export const webCertificateFact: Fact<{ readonly expires: string }> = {
   }),
   parse(exit) {
     const parsed = parseWebCertificate(exit)
-    return parsed ? { expires: parsed.expires } : parsed
+    return parsed && parsed.validity
   },
 }
 

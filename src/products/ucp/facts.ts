@@ -8,6 +8,8 @@ import {
   requireStringArg,
   CURL_CANNOT_CONNECT,
 } from '../../os/text.ts'
+import { parseValidity } from '../../os/certificate.ts'
+import type { Validity } from '../../plan/limits.ts'
 import type { Exit } from '../../plan/exit.ts'
 import { factKey, factQuery, type Fact } from '../../plan/fact.ts'
 import { parseCidr, formatCidr } from '../../plan/ip.ts'
@@ -187,10 +189,10 @@ export const certificateFilesFact: Fact<{
 }
 
 /** Reads the web certificate that a manager serves. Requires openssl on the host. */
-export const webCertificateFact: Fact<{ readonly expires: string; readonly missing: readonly string[] }> = {
+export const webCertificateFact: Fact<Validity & { readonly missing: readonly string[] }> = {
   name: 'ucp.webcertificate',
   about:
-    'The web certificate that a manager serves, args {port, wanted: names}: null if it serves none, else {expires, missing}.',
+    'The web certificate that a manager serves, args {port, wanted: names}: null if it serves none, else {starts?, expires, missing}.',
   scope: 'cluster',
   probe: args => ({
     argv: ['sh', '-c', WEB_CERTIFICATE, 'runbook-ucp-webcertificate', requireStringArg(args, 'port')],
@@ -199,23 +201,23 @@ export const webCertificateFact: Fact<{ readonly expires: string; readonly missi
     const certificate = parseWebCertificate(exit)
     if (!certificate) return certificate
     const wanted = (getProperty(args, 'wanted') ?? []) as readonly string[]
-    return { expires: certificate.expires, missing: wanted.filter(name => !certificate.names.includes(name)) }
+    return { ...certificate.validity, missing: wanted.filter(name => !certificate.names.includes(name)) }
   },
 }
 
-/** Parses a served certificate's expiry and names. Returns null if none is served, undefined on failure. */
+/** Parses a served certificate's validity and names. Returns null if none is served, undefined on failure. */
 export function parseWebCertificate(
   exit: Exit,
-): { readonly expires: string; readonly names: readonly string[] } | null | undefined {
+): { readonly validity: Validity; readonly names: readonly string[] } | null | undefined {
   const servesNoCertificate = exit.code === 4
   if (servesNoCertificate) return null
   const fields = parseKeyValueLines(exit.stdout)
-  const expiryMs = Date.parse(fields.get('notAfter') ?? '')
-  if (exit.code !== 0 || fields.get('end') !== '1' || Number.isNaN(expiryMs)) return undefined
+  const validity = parseValidity(fields.get('notBefore'), fields.get('notAfter'))
+  if (exit.code !== 0 || fields.get('end') !== '1' || !validity) return undefined
   const names = (fields.get('names') ?? '')
     .split(',')
     .map(name => name.trim().replace(/^(DNS|IP Address):/, ''))
-  return { expires: new Date(expiryMs).toISOString(), names }
+  return { validity, names }
 }
 
 /** Reads the host port on which the UCP controller is published. The port is null while the controller is stopped. */

@@ -80,10 +80,10 @@ echo end`
 export const REQUIRE_OPENSSL = `command -v openssl >/dev/null || { echo 'there is no openssl on this host' >&2; exit 3; }
 export SSL_CERT_FILE=/dev/null`
 
-/** Prints the expiry and alternative names of the certificate served on port $1. */
+/** Prints the validity and alternative names of the certificate served on port $1. */
 export const WEB_CERTIFICATE = `${REQUIRE_OPENSSL}
 text=$(openssl s_client -connect "127.0.0.1:$1" </dev/null 2>/dev/null | LC_ALL=C openssl x509 -noout -text 2>/dev/null) || { echo 'nothing answers with a certificate' >&2; exit 4; }
-printf '%s\\n' "$text" | sed -n 's/^ *Not After *: */notAfter=/p; /Subject Alternative Name/{n;s/^ */names=/p;}'
+printf '%s\\n' "$text" | sed -n 's/^ *Not Before *: */notBefore=/p; s/^ *Not After *: */notAfter=/p; /Subject Alternative Name/{n;s/^ */names=/p;}'
 echo end=1`
 
 /** Polls the health check of UCP or DTR on port $1. Exits as soon as it succeeds or its HTTP status changes, or after about 5 seconds. */

@@ -259,7 +259,8 @@ function simulateServedCertificate(simulation: Simulation, host: string): Exit {
   const now = `${hostUnixTime(simulation, host)}\n`
   const pem = getFilesLoadedByRegistry(simulation, host)?.[registryPaths.certificate] ?? ''
   try {
-    return exit(0, `${now}*  expire date: ${new X509Certificate(pem).validTo}\n`)
+    const { validFrom, validTo } = new X509Certificate(pem)
+    return exit(0, `${now}*  start date: ${validFrom}\n*  expire date: ${validTo}\n`)
   } catch {
     return exit(1, now)
   }

@@ -12,7 +12,7 @@ const toSet = (words: string): ReadonlySet<string> => new Set(words.trim().split
 /** The keys whose values are filtered word by word. Any other value is replaced whole. */
 const READ_KEYS = toSet(`
   Error HTTPPort HTTPSPort code description device dtrHost end hostAddress host_address id key.pem message name names
-  nfsHost nfsPath node none notAfter options port prefix primary_replicas replicaID replicas served server state status
+  nfsHost nfsPath node none notAfter notBefore options port prefix primary_replicas replicaID replicas served server state status
   storage storageVolume type ucpHost`)
 
 /** The words of the vendor's answers and of our scripts. */

@@ -3,7 +3,6 @@ import { statfsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { Disk, Problem } from '../../compile/endpoint.ts'
-import { isEndingSoon } from '../../plan/limits.ts'
 import { type Facts, factQuery, lookUpAnswer } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listEndpoints } from '../../procedures/catalog/endpoints.ts'
@@ -12,6 +11,7 @@ import { listDisksOfHosts, isShortOfRoom } from '../../procedures/status/disks.t
 import { dtrStatus } from '../../procedures/status/dtr.ts'
 import { buildUcpStatusRows } from '../../procedures/status/ucp.ts'
 import { largestFoldersFact } from '../../products/docker/dataRoot.ts'
+import { isRowEndingSoon } from '../../views/expiry.ts'
 import { readMissingFacts } from '../observe/knownLoss.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
@@ -23,9 +23,9 @@ export function listEndingCertificates(topology: Topology, facts: Facts, nowMs: 
   )
   const certificates = listEndpoints(topology).flatMap(({ certificate }) => certificate ?? [])
   return certificates.flatMap(certificate => {
-    const ends = rows.filter(({ item }) => item === certificate.item).flatMap(({ endsAt }) => endsAt ?? [])
-    const endMs = Math.min(...ends.map(endsAt => Date.parse(endsAt)))
-    return isEndingSoon(endMs, nowMs) ? { ...certificate, hasEnded: endMs < nowMs } : []
+    const ending = rows.filter(row => row.item === certificate.item && isRowEndingSoon(row, nowMs))
+    const hasEnded = ending.some(({ endsAt = '' }) => Date.parse(endsAt) < nowMs)
+    return ending.length > 0 ? { ...certificate, hasEnded } : []
   })
 }
 

@@ -17,6 +17,15 @@ it.each([
   expect(degradeStatusRowIfExpiringSoon(row, Date.parse(day))).toMatchObject({ state, detail })
 })
 
+it.each([
+  ['2026-02-14', '2026-02-23', 'ok'],
+  ['2026-02-14', '2026-02-25', 'degraded'],
+  ['2025-03-01', '2026-01-29', 'ok'],
+  ['2025-03-01', '2026-01-31', 'degraded'],
+])('issued on %s, on %s it is %s', (startsAt, day, state) => {
+  expect(degradeStatusRowIfExpiringSoon({ ...row, startsAt }, Date.parse(day)).state).toBe(state)
+})
+
 it('leaves a row without an end, and never calls better what is bad', () => {
   const plain: StatusRow = { item: 'x', state: 'ok', detail: '' }
   expect(degradeStatusRowIfExpiringSoon(plain, 0)).toBe(plain)
