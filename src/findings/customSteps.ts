@@ -232,4 +232,11 @@ export const customStepsDocs = {
     fix: 'Begin the script with `set -e`. If it is meant to go on, begin it with `set +e`.',
     acceptable: true,
   },
+  RB0967: {
+    severity: 'warning',
+    title: 'An expression compares a secret',
+    why: "A plan is made without the values of secrets, because its steps would reveal the result of a comparison. A secret therefore counts as different from every text, and from every other secret. That is right for telling a secret from a word such as 'none', but it cannot find out whether a secret is still 'changeme'.",
+    fix: 'If the real value matters, pass the secret in `env` to a command that compares it. To ask only whether a secret is given, use the empty text in place of the word, and compare with `""`.',
+    acceptable: true,
+  },
 } satisfies FindingDocs

@@ -15,6 +15,7 @@ import type { Scope } from './scope.ts'
 import { evaluateInTemplate } from './expression.ts'
 import { getLoadedInterpreter } from './interpreters.ts'
 import { EVALUATOR, registerTags, type TagEvaluator } from './templateTags.ts'
+import { noteSecretComparison } from './secretComparisons.ts'
 import { createUnknownValueError, mayHaveAnyType } from './unknownValues.ts'
 
 const MAX_TEMPLATE_BYTES = 4_000_000
@@ -36,7 +37,10 @@ class SecretPlaceholder {
   readonly #mark: string
   readonly #value: DeferredValue
   readonly #all: DeferredValue[]
-  constructor(all: DeferredValue[], value: DeferredValue) {
+  readonly #comparableIn: string | undefined
+  /** @param comparableIn the template's file, if it may compare this secret with a text */
+  constructor(all: DeferredValue[], value: DeferredValue, comparableIn?: string) {
+    this.#comparableIn = comparableIn
     this.#all = all
     this.#value = value
     this.#mark = `\0${all.push(value) - 1}\0`
@@ -83,8 +87,16 @@ class SecretPlaceholder {
     return this.toString()
   }
   // Liquid uses these five methods for comparisons.
-  equals(): never {
-    return this.toString()
+  equals(other: unknown): false {
+    const text: unknown = getLoadedInterpreter('liquid').toValue(other)
+    if (
+      this.#comparableIn === undefined ||
+      typeof text !== 'string' ||
+      isKnownOnlyAtRunTime(this.#value.value)
+    )
+      return this.toString()
+    if (text !== '') noteSecretComparison(this.#comparableIn)
+    return false
   }
   gt(): never {
     return this.toString()
@@ -147,7 +159,7 @@ function getLiquidEngine(): Liquid {
     // On the left, `empty` and `blank` would not ask the placeholder.
     operators: mapValues(defaultOperators, operator => (...operands: unknown[]) => {
       const [left, right] = operands
-      if (right instanceof SecretPlaceholder && toValue(left) === '') right.toString()
+      if (right instanceof SecretPlaceholder && toValue(left) === '') operands.splice(0, 2, right, left)
       return (operator as (...all: unknown[]) => boolean)(...operands)
     }),
     ownPropertyOnly: true,
@@ -207,11 +219,13 @@ export function renderTemplate(
       `a variable cannot be called '${reservedName}', which every template has anyhow`,
     )
   const secrets: DeferredValue[] = []
-  const hideSecrets = (value: Data): unknown => {
-    if (value instanceof DeferredValue) return new SecretPlaceholder(secrets, value)
+  const hide = (value: Data, comparableIn?: string): unknown => {
+    if (value instanceof DeferredValue) return new SecretPlaceholder(secrets, value, comparableIn)
     if (typeof value !== 'object' || value === null || !hasSecret(value)) return value
-    return isList(value) ? value.map(hideSecrets) : mapValues(value as DataMap, hideSecrets)
+    const hideMember = (member: Data): unknown => hide(member, comparableIn)
+    return isList(value) ? value.map(hideMember) : mapValues(value as DataMap, hideMember)
   }
+  const hideSecrets = (value: Data): unknown => hide(value)
   const hideSecretsOfHost = (view: Scope['host']): object =>
     Object.defineProperty({ ...view }, 'vars', { get: () => view.vars && hideSecrets(view.vars) })
   const stepVariables = mapValues(variables, hideSecrets)
@@ -243,7 +257,8 @@ export function renderTemplate(
         hosts: /\bhosts\b/.test(template) ? hosts.map(hideSecretsOfHost) : hosts,
         roles,
         vars,
-        ...(item !== undefined && { item: hideSecrets(item) }),
+        // Released playbooks compare the secrets of a loop's item, and no others.
+        ...(item !== undefined && { item: hide(item, file) }),
         ...(facts !== undefined && { facts }),
         ...stepVariables,
         [EVALUATOR]: evaluate,

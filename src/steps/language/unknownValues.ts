@@ -1,12 +1,14 @@
 /**
  * A secret or a late fact can be passed on, but no result may depend on it before it is read. Each operation of an expression
  * checks its operands here, however the value got there. `render.ts` has the same rule for templates.
+ * The exception is a comparison of a secret (`secretComparisons.ts`).
  */
 import type { ASTNode } from '@marcbachmann/cel-js'
 import { getProperty } from '../../os/text.ts'
 import { StepError } from '../errors.ts'
 import { DeferredValue, isKnownOnlyAtRunTime } from './data.ts'
 import { getLoadedInterpreter } from './interpreters.ts'
+import { noteSecretComparison } from './secretComparisons.ts'
 
 /** A condition that throws this can wait for the run. */
 export class LateValueError extends StepError {}
@@ -51,19 +53,28 @@ function requireKnownIfEmpty(value: unknown): void {
   if (value instanceof DeferredValue && isKnownOnlyAtRunTime(value.value)) requireKnown(value)
 }
 
-function requireComparable(left: unknown, right: unknown): void {
+const isSecret = (value: unknown): value is DeferredValue =>
+  value instanceof DeferredValue && !isKnownOnlyAtRunTime(value.value)
+
+/** Two names of one secret would count as different, which is known to be wrong. */
+function isSecretAndOtherText(left: DeferredValue, right: unknown): boolean {
+  return isSecret(left) && (isSecret(right) ? left.reference !== right.reference : typeof right === 'string')
+}
+
+function requireComparable(left: unknown, right: unknown, source: string): void {
   if (left === right) return
   if (left instanceof DeferredValue) {
     if (right === '') requireKnownIfEmpty(left)
+    else if (isSecretAndOtherText(left, right)) noteSecretComparison(source)
     else if (typeof right === 'string' || right instanceof DeferredValue) requireKnown(left)
     else requireKnownType(left)
-  } else if (right instanceof DeferredValue) requireComparable(right, left)
+  } else if (right instanceof DeferredValue) requireComparable(right, left, source)
   else if (
     isCollection(left) &&
     isCollection(right) &&
     Object.keys(left).length === Object.keys(right).length
   )
-    for (const [key, member] of Object.entries(left)) requireComparable(member, right[key])
+    for (const [key, member] of Object.entries(left)) requireComparable(member, right[key], source)
 }
 
 /** These read the shape of a list or a map, and none of its members. */
@@ -82,9 +93,10 @@ function unwrapOptional(value: unknown): unknown {
   return value instanceof getLoadedInterpreter('cel').Optional ? value.orValue(null) : value
 }
 
-function checkOperands({ op, args }: ASTNode, left: unknown, right: unknown): void {
-  if (op === '==' || op === '!=') requireComparable(left, right)
-  else if (op === 'in' && Array.isArray(right)) for (const item of right) requireComparable(left, item)
+function checkOperands({ op, args }: ASTNode, left: unknown, right: unknown, source: string): void {
+  if (op === '==' || op === '!=') requireComparable(left, right, source)
+  else if (op === 'in' && Array.isArray(right))
+    for (const item of right) requireComparable(left, item, source)
   else if (op === 'call' || op === 'rcall')
     for (const value of left as unknown[]) checkArgument(args[0], value)
   else [unwrapOptional(left), right].forEach(op === '.?' ? requireKnownType : requireKnown)
@@ -116,7 +128,7 @@ export function guardAgainstUnknownValues(node: ASTNode, source: string): void {
   const { handle } = checked
   if (handle)
     checked.handle = (left, right, ...rest) => {
-      checkOperands(checked as unknown as ASTNode, left, right)
+      checkOperands(checked as unknown as ASTNode, left, right, source)
       return handle(left, right, ...rest)
     }
   if (!macro?.macroHasProps) return

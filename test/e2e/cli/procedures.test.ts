@@ -141,6 +141,22 @@ describe('a procedure', () => {
     })
   })
 
+  it.each([
+    'when: item.key != "none", command: a',
+    'when: \'!(item.key in ["none", "off"])\', command: a',
+    'template: { source: t, path: "/${{ item.name }}" }',
+  ])('counts a secret as different from a word, and warns: %s', async keys => {
+    const users = `[{ name: ann, key: '\${{ secret("env:KEY") }}' }, { name: bob, key: none }]`
+    const playbook = toSteps(`hosts: h1, forEach: ${users}, ${keys}`)
+    const files = { t: '{% if item.key != "none" and "" != item.key %}keyed{% endif %}' }
+    const steps = await planned(playbook, files)
+    const chosen = steps.filter(
+      ({ kind, run }) => kind === 'step.command' || JSON.stringify(run).includes('keyed'),
+    )
+    expect(chosen.map(({ title }) => title)).toEqual([expect.stringContaining('ann')])
+    expect(await told(playbook, files)).toContainEqual(expect.stringMatching(/^toy.yml:6:\d+ RB0967 /))
+  })
+
   it('waits for all hosts after a check, and in lockstep', async () => {
     const group = 'lockstep: true, steps: [{ name: a, command: a }, { name: b, command: b }]'
     const needs = waits(await planned(toSteps('assert: "true"', 'command: x', group)))
