@@ -235,7 +235,7 @@ function resolveStep(
     }),
     ...(atOnce !== undefined && { atOnce }),
     ...(step.last !== undefined && { last: step.last }),
-    ...(step.lockstep === true && { lockstep: true }),
+    ...(step.lockstep && { lockstep: step.lockstep }),
     ...(mayFail !== undefined && { mayFail }),
     ...(step.drainSeconds !== undefined && { drainSeconds: step.drainSeconds }),
     ...(drain !== undefined && {

@@ -26,8 +26,8 @@ export interface StepSpec {
   readonly drainSeconds?: number
   /** Number or percentage of the group's hosts that may fail before the run stops. */
   readonly mayFail?: number | string
-  /** True if each step of the group waits for the one before it on all hosts. */
-  readonly lockstep?: true
+  /** True if each step of the group waits for the one before it on all hosts; 'never' if none of them does. */
+  readonly lockstep?: true | 'never'
   /** A condition for the hosts whose batches go last. */
   readonly last?: string
   readonly retries?: number

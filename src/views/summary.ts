@@ -12,6 +12,7 @@ import type { Run } from '../run/fold.ts'
 import { describeWhereRunSpentMostTime } from './criticalPath.ts'
 import { formatStepsRunVersusPlanned } from './fidelity.ts'
 import { listFailureDetails, describeFailure, getFailureOutputTail } from './failure.ts'
+import { explainHeldHosts } from './heldHosts.ts'
 import { pluralize, formatDuration, plainStyle, type Style, alignColumns, wrapText } from './layout.ts'
 import { groupBy } from './lists.ts'
 import { describeUnselected } from './pendingHandlers.ts'
@@ -261,6 +262,9 @@ function renderFailure({ step, failure, isInDoubt }: FailedStep, report: RunRepo
     ...(output.length === 0
       ? []
       : [`  last ${pluralize(output.length, 'line')}:`, ...output.map(line => style.dim(`  | ${line}`))]),
+    ...explainHeldHosts(step, failure, report.plan, report.run).flatMap(line =>
+      wrapText(`  ${line}`, style.columns, '    '),
+    ),
     ...(likelyCause === undefined ? [] : wrapText(`  usually means: ${likelyCause}`, style.columns, '    ')),
   ]
 }

@@ -2398,9 +2398,9 @@ export interface CustomStep {
   atOnce?: number | string
   register?: Register
   /**
-   * On a step with `steps`: whether each of them waits until the one before it has ended on all hosts.
+   * On a step with `steps`: whether each of them waits until the one before it has ended on all hosts. With `false`, only some do, such as the step after a `waitFor`. With `never`, only a step with other hosts does.
    */
-  lockstep?: boolean
+  lockstep?: true | false | 'never'
   /**
    * On a step with `steps`: on how many of its hosts, or which share of them, it may fail before everything stops. The others go on, and the run ends with exit code 15. Default: 0.
    */

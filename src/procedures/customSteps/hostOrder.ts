@@ -10,11 +10,12 @@ import type { ExpandedEntry } from './expansion.ts'
 import { idsOf, type Placement, StepGraph, type Stretch } from './place.ts'
 
 function mustWaitForAllHosts(entry: ExpandedEntry, previous: ExpandedEntry): boolean {
+  const { lockstep } = entry.groups.findLast(group => group.lockstep !== undefined) ?? {}
+  if (lockstep !== undefined) return lockstep !== 'never'
   const mayHaveOtherHosts = (findRuntimeCondition(entry) ?? findRuntimeCondition(previous)) !== undefined
   const isIrreversible = entry.steps.some(({ risk }) => risk === 'irreversible')
   const followsCheck = previous.steps.some(({ kind }) => kind === 'step.waitFor' || kind === 'step.assert')
-  const isLockstep = entry.groups.some(({ lockstep }) => lockstep)
-  return mayHaveOtherHosts || isIrreversible || followsCheck || isLockstep
+  return mayHaveOtherHosts || isIrreversible || followsCheck
 }
 
 function findRuntimeCondition({ steps }: ExpandedEntry): string | undefined {

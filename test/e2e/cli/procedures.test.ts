@@ -163,6 +163,30 @@ describe('a procedure', () => {
     expect(needs).toMatchObject({ 'h1:s1': ['h1:s0', 'h2:s0'], 'h1:b': ['h1:a', 'h2:a'] })
   })
 
+  it("waits for no other host with 'lockstep: never', which the innermost group decides", async () => {
+    const steps =
+      '{ name: a, waitFor: { port: 1 } }, { name: b, command: b }, { name: c, command: rm /srv/c }'
+    const group = `lockstep: true, steps: [{ name: g, lockstep: never, steps: [${steps}] }, { name: d, command: d }]`
+    const needs = waits(await planned(toSteps(group)))
+    expect(needs).toMatchObject({ 'h1:b': ['h1:a'], 'h1:c': ['h1:b'], 'h1:d': ['h1:c', 'h2:c'] })
+  })
+
+  const onlyOnH1 = `'\${{ host.name == "h1" ? "true" : "false" }}'`
+  it.each([
+    [true, [`waitFor: { command: ${onlyOnH1}, withinSeconds: 1 }`, 'command: hostname']],
+    [
+      true,
+      [`retries: 1, command: { shell: ${onlyOnH1} }`, 'waitFor: { command: "true" }', 'command: hostname'],
+    ],
+    [false, [`waitFor: { command: ${onlyOnH1}, withinSeconds: 1 }`, 'hosts: h1, command: hostname']],
+    [false, ['waitFor: { command: "false", withinSeconds: 1 }', 'command: hostname']],
+    [false, [`command: { shell: ${onlyOnH1} }`, 'command: rm /srv/x']],
+  ])('says whether a failed step has held another host: %s for %j', async (isHeld, steps) => {
+    const { code, text } = await apply(toSteps(...steps))
+    expect(code, text).toBe(15)
+    expect(/held: h1 could not go on.*'lockstep: never'/.test(text), text).toBe(isHeld)
+  })
+
   it.each([
     'rm -rf ${{ vars.dir }}',
     'find /srv/x -exec rm {} +',

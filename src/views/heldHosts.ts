@@ -1,0 +1,48 @@
+/** Explains a failure that the order across hosts may have caused: a step has waited for a host that was waiting for it. */
+import { isPlaybookAction } from '../plan/effects.ts'
+import { stepIdWithoutHost } from '../plan/failing.ts'
+import type { Plan, Step } from '../plan/step.ts'
+import type { Failure } from '../run/event.ts'
+import type { Run } from '../run/fold.ts'
+import { joinFirstNames } from './lists.ts'
+
+const MAX_HOSTS_NAMED = 5
+
+export function explainHeldHosts(failed: Step, failure: Failure, plan: Plan, run: Run): readonly string[] {
+  if (!isPlaybookAction(failed) || failed.kind === 'step.assert') return []
+  const isTimeout = failure.why === 'timeout' || (failure.why === 'goal-not-met' && 'awaited' in failure)
+  if (!isTimeout && failure.why !== 'exit') return []
+  // A command may have a time limit of its own, as when it waits for a lock that a held host has taken.
+  const held = listStepsHeldFor(failed, plan, run).filter(
+    ({ previous }) => isTimeout || previous.kind === 'step.waitFor',
+  )
+  const [first] = held
+  if (!first) return []
+  const hosts = joinFirstNames([...new Set(held.map(({ step }) => step.host))], MAX_HOSTS_NAMED)
+  return [
+    `held: ${hosts} could not go on, because the next step (${first.step.id}) waits until the one before it has ended on all hosts`,
+    "help: if the failed step depends on that, put the steps into a group with 'lockstep: never', so that each host goes at its own pace",
+  ]
+}
+
+/** Lists the steps that other hosts would have begun, if they had not waited for the failed host to end the step before. */
+function listStepsHeldFor(failed: Step, { steps }: Plan, run: Run) {
+  const byId = new Map(steps.map(step => [step.id, step]))
+  const isDone = ({ id }: Step): boolean => run.steps.get(id)?.state === 'done'
+  const listNeeded = ({ needs }: Step): readonly Step[] =>
+    needs.flatMap(id => byId.get(id) ?? []).flatMap(need => (need.barrier ? listNeeded(need) : need))
+  const unfinished = steps.filter(step => step.host === failed.host && !isDone(step))
+  const unfinishedWork = new Set(unfinished.map(stepIdWithoutHost))
+  // A step that the failed host does not have waits for it in any case.
+  const candidates = steps.filter(
+    step => step.host !== failed.host && !isDone(step) && unfinishedWork.has(stepIdWithoutHost(step)),
+  )
+  return candidates.flatMap(step => {
+    const needed = listNeeded(step)
+    const previous = needed.find(({ host }) => host === step.host)
+    if (!previous || !isDone(previous)) return []
+    const isSameOnFailedHost = (need: Step): boolean =>
+      need.host === failed.host && stepIdWithoutHost(need) === stepIdWithoutHost(previous)
+    return needed.some(need => isSameOnFailedHost(need) && !isDone(need)) ? { step, previous } : []
+  })
+}
