@@ -239,4 +239,11 @@ export const customStepsDocs = {
     fix: 'If the real value matters, pass the secret in `env` to a command that compares it. To ask only whether a secret is given, use the empty text in place of the word, and compare with `""`.',
     acceptable: true,
   },
+  RB0968: {
+    severity: 'warning',
+    title: "A host's output is inserted into a script",
+    why: 'A shell runs the text after `-c` as code, and so do `su -c`, `ssh` and `python -c`. If a fact or a registered output is a part of that text, a quote or a semicolon in it changes the command. Whoever can influence the output can then run commands, often as root and on another host.',
+    fix: 'Pass the value in `env`, and write `"$VALUE"` in the script. `sudo` and `su -` clear the environment, so use the key `user` in their place. A `waitFor` has no `env`: put the value after the script and a name for it, as in `[sh, -c, SCRIPT, sh, VALUE]`, and write `"$1"`.',
+    acceptable: true,
+  },
 } satisfies FindingDocs

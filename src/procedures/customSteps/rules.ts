@@ -33,13 +33,14 @@ import {
 } from '../../steps/language/reader.ts'
 import { hasExpression } from '../../steps/language/variables.ts'
 import { validateDrain } from './drain.ts'
-import { findingKey } from './duplicateFindings.ts'
+import { findingKey, mergeDuplicateFindings } from './duplicateFindings.ts'
 import { getCachedExpressionLanguage, listVarSets, expandSteps } from './expand.ts'
 import type { ExpandedEntry, Expansion } from './expansion.ts'
 import { findInactiveFirewalls } from './firewalls.ts'
 import { checkLineConflicts } from './lineConflicts.ts'
 import { findMissingDollarSign, createNameResolver } from './missingDollar.ts'
 import { validateOnChange } from './onChange.ts'
+import { warnIfOutputRunsAsCode } from './outputAsCode.ts'
 import { checkPathConflicts } from './pathConflicts.ts'
 import { isCommandWithoutCheck, isProcedure, splitIntoPhases } from './procedure.ts'
 import { checkSettingConflicts } from './settingConflicts.ts'
@@ -82,6 +83,7 @@ export function validatePlaybookSteps(topology: Topology): readonly Finding[] {
     ...entries.flatMap(entry => validateOnChange(entry, entries)),
     ...entries.flatMap(reportUnderstatedRiskOfDeletion),
     ...checkUrlPasswords(expansion.selectedEntries),
+    ...mergeDuplicateFindings(expansion.selectedEntries.flatMap(warnIfOutputRunsAsCode)),
     ...typeErrors,
     ...expansionErrors,
     ...checkVariableDefinitions(topology).filter(

@@ -1,0 +1,96 @@
+/** Warns if a host's output is inserted into the text that a shell or another interpreter runs. */
+import { createFinding, type Finding } from '../../findings/finding.ts'
+import { visitNestedObjects } from '../../plan/collections.ts'
+import type { Step, Value } from '../../plan/step.ts'
+import { LATER_FACT } from '../../steps/language/data.ts'
+import { playbookFact } from '../../steps/language/playbookFacts.ts'
+import type { ExpandedEntry } from './expansion.ts'
+
+type FindCode = (args: readonly Value[]) => readonly Value[]
+
+const COMMAND_OPTION = /^-[a-z]*c$|^--(?:session-)?command(?:=|$)/
+
+/** Each program that runs some of its arguments as code, with the function that finds them. */
+const INTERPRETERS: readonly (readonly [RegExp, FindCode])[] = [
+  [/^(?:ba|da|a|k|mk|z|t?c|fi)?sh$/, findScriptOfShell],
+  [/^(?:su|sg|flock)$/, findValueOfOption(COMMAND_OPTION)],
+  // `runuser -u NAME` starts a program, to which the later options belong.
+  [/^runuser$/, args => (args.includes('-u') ? [] : findValueOfOption(COMMAND_OPTION)(args))],
+  [/^python[\d.]*$/, findValueOfLeadingOption(/^-[A-Za-z]*c$/)],
+  [/^(?:perl|ruby|node)$/, findValueOfLeadingOption(/^-[a-z]*[eE]$|^--eval(?:=|$)/)],
+  [/^php$/, findValueOfLeadingOption(/^-r$/)],
+  [/^env$/, findValueOfLeadingOption(/^-[a-z]*S$|^--split-string(?:=|$)/)],
+  // The remote shell gets all words after the destination, joined by blanks.
+  [/^ssh$/, args => dropOptions(dropOptions(args, SSH_OPTION_WITH_VALUE).slice(1), SSH_OPTION_WITH_VALUE)],
+]
+
+const SHELL_OPTION_WITH_VALUE = /^[-+][A-Za-z]*[oO]$|^--(?:rcfile|init-file)$/
+const SSH_OPTION_WITH_VALUE = /^-[46AaCfGgKkMNnqsTtVvXxYy]*[BbcDEeFIiJLlmOoPpQRSWw]$/
+
+/** Returns a word up to its first inserted value. */
+function getLiteralStart(word: Value = ''): string {
+  if (typeof word === 'string') return word
+  return 'join' in word ? getLiteralStart(word.join[0]) : ''
+}
+
+function dropOptions(args: readonly Value[], takesValue = /^$/): readonly Value[] {
+  const first = getLiteralStart(args[0])
+  return /^[-+]/.test(first) ? dropOptions(args.slice(takesValue.test(first) ? 2 : 1), takesValue) : args
+}
+
+/** With `-c` among its options, a shell runs its first operand. The later ones are data. */
+function findScriptOfShell(args: readonly Value[]): readonly Value[] {
+  const operands = dropOptions(args, SHELL_OPTION_WITH_VALUE)
+  const options = args.slice(0, args.length - operands.length)
+  return options.some(word => /^-[A-Za-z]*c/.test(getLiteralStart(word))) ? operands.slice(0, 1) : []
+}
+
+function findValueOfOption(option: RegExp): FindCode {
+  return args => {
+    const words = args.map(word => getLiteralStart(word))
+    const position = words.findIndex(word => option.test(word))
+    if (position < 0) return []
+    const start = words[position]?.includes('=') ? position : position + 1
+    return args.slice(start, start + 1)
+  }
+}
+
+/** The options after the first operand belong to the script or program that it names. */
+function findValueOfLeadingOption(option: RegExp): FindCode {
+  return args => findValueOfOption(option)(args.slice(0, args.length - dropOptions(args).length + 1))
+}
+
+/** Looks at every word, since any program may start an interpreter, as `sudo`, `timeout` and `docker exec` do. */
+function listCode(argv: readonly Value[]): readonly Value[] {
+  return argv.flatMap((word, i) => {
+    const program = typeof word === 'string' ? word.slice(word.lastIndexOf('/') + 1) : ''
+    const [, findCode] = INTERPRETERS.find(([name]) => name.test(program)) ?? []
+    return findCode?.(argv.slice(i + 1)) ?? []
+  })
+}
+
+/** Names the facts that a word inserts as they are. An expression that computes with a fact may have quoted it. */
+function listOutputs(word: Value): readonly string[] {
+  if (typeof word === 'string') return []
+  if ('join' in word) return word.join.flatMap(listOutputs)
+  const isOutput = 'fact' in word && [LATER_FACT, playbookFact.name].includes(word.fact.fact)
+  return isOutput && /^[\w.[\]]+$/.test(word.pick) ? [word.pick] : []
+}
+
+/** Covers the commands of a step's checks and of its undo too. */
+function listOutputsRunAsCode(step: Step): readonly string[] {
+  const outputs: string[] = []
+  visitNestedObjects([step.run, step.goal, step.undo], object => {
+    const argv = 'argv' in object && Array.isArray(object.argv) ? (object.argv as readonly Value[]) : []
+    if (argv.some(word => typeof word !== 'string')) outputs.push(...listCode(argv).flatMap(listOutputs))
+  })
+  return outputs
+}
+
+export function warnIfOutputRunsAsCode({ spec, path, steps }: ExpandedEntry): readonly Finding[] {
+  const [output] = steps.flatMap(listOutputsRunAsCode)
+  if (output === undefined) return []
+  const message = `step '${spec.name}' inserts '${output}' into a script, so whatever the host has printed there runs as code`
+  const help = `pass it in 'env', as in env: { VALUE: '\${{ ${output} }}' }, and write "$VALUE" in the script; behind sudo, or without 'env', pass it as an argument`
+  return [createFinding('RB0968', path, message, help)]
+}
