@@ -277,6 +277,7 @@ function printResults(results: Results, line: string, { redact }: Runtime, json:
     return
   }
   const width = Math.max(...[...results.keys()].map(host => host.length))
+  const advice = new Set<string>()
   for (const [host, result] of results) {
     const lines = (text: string): string =>
       toSafeText(text)
@@ -286,6 +287,7 @@ function printResults(results: Results, line: string, { redact }: Runtime, json:
         .join('')
     if (result instanceof Unreachable) {
       io.err(`${host.padEnd(width)} ! could not be reached: ${toSafeText(result.message)}\n`)
+      advice.add(result.help)
       continue
     }
     if (result.stdout !== '') io.out(lines(result.stdout))
@@ -295,6 +297,7 @@ function printResults(results: Results, line: string, { redact }: Runtime, json:
       io.err(`${host.padEnd(width)} ! the exit code of the command is unknown\n`)
     else if (result.code !== 0) io.err(`${host.padEnd(width)} ! exit code ${result.code}\n`)
   }
+  for (const help of advice) io.err(`${toSafeText(help)}\n`)
 }
 
 function getWorstExitCode(resultsByHost: Results): number {
