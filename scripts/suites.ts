@@ -80,7 +80,7 @@ export const suites: readonly Suite[] = [
     ['ansible', 'rotation', 60, `${bundled} test/external/ansible/compare.ts`],
     ['ansible-projects', 'rotation', 20, `${bundled} test/external/ansible/projects/compareProjects.ts`],
     ['ansible-failures', 'rotation', 2, 'tsx test/external/ansible/dryRunFailures.ts'],
-    ['interop', 'rotation', 2, 'tsx test/external/interop/interop.ts'],
+    ['interop', 'rotation', 2, 'tsx test/external/interop/interop.ts', built],
     ['registries', 'rotation', 5, `${withLoopbackOnly} tsx test/external/registries/compare.ts`, built],
     ['storage', 'rotation', 3, 'tsx test/external/storage/move.ts'],
     ['browser', 'rotation', 2, 'tsx test/external/browser/screenshots.ts'],

@@ -33,7 +33,7 @@ export async function serveSimulator(
   options: ServeOptions = {},
 ): Promise<SimulatorServers> {
   const { default: ssh2Module } = await import('ssh2')
-  const client = generateParsableSshKeyPair(ssh2Module)
+  const client = ssh2Module.utils.generateKeyPairSync('ed25519')
   const allowed = parseKeyOrThrow(ssh2Module, client.public)
   const ports: { [name: HostName]: number } = {}
   const listeners: Server[] = []
@@ -42,7 +42,7 @@ export async function serveSimulator(
   const addressOf = options.address ?? (() => '127.0.0.1')
 
   for (const host of hosts) {
-    const key = generateParsableSshKeyPair(ssh2Module)
+    const key = ssh2Module.utils.generateKeyPairSync('ed25519')
     const jobs = new Map<string, Job>()
     const open = new Set<Socket>()
     sockets.set(host.name, open)
@@ -95,18 +95,6 @@ export async function serveSimulator(
       dropConnections()
       await Promise.all(listeners.map(listener => new Promise(resolve => listener.close(resolve))))
     },
-  }
-}
-
-/** Generates keys until one parses, because ssh2 occasionally generates a key that its own parser rejects. */
-export function generateParsableSshKeyPair(ssh2Module: typeof ssh2): {
-  readonly private: string
-  readonly public: string
-} {
-  for (;;) {
-    const pair = ssh2Module.utils.generateKeyPairSync('ed25519')
-    const parsedKeys = [ssh2Module.utils.parseKey(pair.public), ssh2Module.utils.parseKey(pair.private)]
-    if (!parsedKeys.some(key => key instanceof Error)) return pair
   }
 }
 

@@ -1,4 +1,20 @@
+import crypto from 'node:crypto'
 import type ssh2 from 'ssh2'
+
+/** ssh2's published types do not know this name yet. */
+const POST_QUANTUM_KEX = 'mlkem768x25519-sha256' as ssh2.KexAlgorithm
+
+/** True with Node 24.7 or later, unless its OpenSSL is older than 3.5. ssh2 makes the same test, and throws if it is told to offer more. */
+export function hasPostQuantumKex(): boolean {
+  if (!('encapsulate' in crypto)) return false
+  try {
+    // The types are those of Node 20.
+    crypto.generateKeyPairSync('ml-kem-768' as 'x25519')
+    return true
+  } catch {
+    return false
+  }
+}
 
 /** The allowed SSH algorithms: ssh2's defaults without SHA-1, CBC and Diffie-Hellman groups below 2048 bits. */
 const MODERN_ALGORITHMS = {
@@ -47,7 +63,7 @@ export function selectSshAlgorithms(
     return keyType === pinnedKeyType ? 2 : 1
   }
   return {
-    kex: [...MODERN_ALGORITHMS.kex],
+    kex: [...(hasPostQuantumKex() ? [POST_QUANTUM_KEX] : []), ...MODERN_ALGORITHMS.kex],
     cipher: [...MODERN_ALGORITHMS.cipher],
     hmac: [...MODERN_ALGORITHMS.hmac],
     serverHostKey: [...MODERN_ALGORITHMS.serverHostKey].sort((a, b) => priority(b) - priority(a)),

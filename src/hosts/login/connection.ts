@@ -190,7 +190,7 @@ function wrapClient(
     forward: (address, port) =>
       new Promise((resolve, reject) => {
         client.forwardOut('127.0.0.1', 0, address, port, (error, stream) => {
-          if (error === undefined) resolve(stream)
+          if (error === undefined) resolve(dropUnsentOnDestroy(stream))
           else reject(error)
         })
       }),
@@ -217,6 +217,7 @@ function openClientShell(
         reject(isRefused ? new ChannelRefused(error.message) : new ShellLost(false, error.message))
         return
       }
+      dropUnsentOnDestroy(channel)
       answerSudoPrompt({ ...host, user: route.user }, channel, sudoPassword).then(
         () => resolve(openShell(channel, randomBytes(16).toString('hex'), options)),
         (cause: unknown) => {
@@ -232,6 +233,20 @@ function openClientShell(
       // ssh2's exec() throws if the connection has just closed. Handle that like a normal close.
       onClose()
     }
+  })
+}
+
+/**
+ * ssh2's `destroy` keeps a channel open until the host has taken all that was written. But runbook destroys a channel when it has
+ * given up, and a host that wakes up later must not get the rest of its commands.
+ */
+function dropUnsentOnDestroy(channel: ssh2.ClientChannel): ssh2.ClientChannel {
+  const destroy = channel.destroy.bind(channel)
+  return Object.assign(channel, {
+    destroy() {
+      if (channel.writableLength > 0) channel.close()
+      return destroy()
+    },
   })
 }
 

@@ -1,4 +1,5 @@
 import { Unreachable, DroppedBeforeBanner } from '../session.ts'
+import { hasPostQuantumKex } from './algorithms.ts'
 import type { HostKeyRejection } from './trust.ts'
 
 export type ConnectPhase = 'connect' | 'banner' | 'auth' | 'ready'
@@ -62,6 +63,8 @@ export function explainConnectError(
       `the connection broke during the login: ${error.message}${quoteNotice(attempt)}`,
       CONNECT_HELP.brokenLogin,
     )
+  if (/no matching key exchange/i.test(error.message) && !hasPostQuantumKex())
+    return connectError(`no SSH connection: ${error.message}`, CONNECT_HELP.postQuantum)
   if (/no matching/i.test(error.message))
     return connectError(`no SSH connection: ${error.message}`, CONNECT_HELP.algorithms)
   const wasDropped = /before handshake/.test(error.message) || error.code === 'ECONNRESET'
@@ -117,7 +120,9 @@ export const CONNECT_HELP = {
   banner:
     'Check that an SSH server listens on this port (it may be hung or out of memory), and that it takes modern algorithms.',
   algorithms:
-    "The server accepts none of the built-in SSH client's algorithms; it may require post-quantum key exchange. In the playbook, set ssh.transport: openssh.",
+    "The server accepts none of the built-in SSH client's algorithms. In the playbook, set ssh.transport: openssh.",
+  postQuantum:
+    "The server may require the post-quantum key exchange mlkem768x25519-sha256, which this Node.js lacks. Run runbook with Node.js 24.7 or later, or use runbook's single executable. For this or any other key exchange, you can also set ssh.transport: openssh in the playbook, if this machine's ssh can log in.",
   slowLogin: "Check the host's name service and PAM; a login that waits for DNS is the usual cause.",
   brokenLogin:
     "Try again. If it stays so, the server's log says why it hung up (an account that has expired or is locked, a login that crashes).",

@@ -7,6 +7,7 @@ import type { SshOptions } from '../../../src/hosts/login/options.ts'
 import { whyMissing } from '../../support/programs.ts'
 import type { Host } from '../../../src/plan/step.ts'
 import { dropbearCases } from './dropbearCases.ts'
+import { postQuantumCases } from './postQuantumCases.ts'
 import { expect, sh, type Setup, text, type Transport } from './setup.ts'
 
 /** One way in. `refusal`: what a transport says that cannot do it, by name. */
@@ -262,6 +263,7 @@ process.stdin.pipe(socket).pipe(process.stdout)
           expect(sum?.stdout.split(' ')[0], createHash('sha256').update(content).digest('hex'))
         }),
     },
+    ...postQuantumCases(),
     ...dropbearCases(here),
   ]
 }

@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { userInfo } from 'node:os'
 import { join } from 'node:path'
+import { PassThrough, Writable } from 'node:stream'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { type Session, Unreachable } from '../../../src/hosts/session.ts'
 import { connectSsh } from '../../../src/hosts/login/ssh.ts'
@@ -25,6 +26,19 @@ describe.skipIf(noSshd !== undefined)('ways to a real OpenSSH server', () => {
     const answers = await Promise.all(Array.from({ length: 6 }, (_, i) => one(session, `echo ${String(i)}`)))
     expect(answers).toEqual([0, 1, 2, 3, 4, 5].map(i => `${String(i)}\n`))
     expect((await job).stdout).toBe('done\n')
+  })
+
+  test('input that has not been sent yet is dropped when its command is given up', async () => {
+    const session = await open({}, {}, sshd)
+    const [size, countFile] = [32 * 2 ** 20, join(sshd.folder, 'count')]
+    writeFileSync(countFile, '')
+    const input = new PassThrough()
+    input.write(Buffer.alloc(size))
+    const out = new Writable({ write: (_chunk, _encoding, done) => done(new Error('nobody reads')) })
+    const { argv } = sh(`echo begun; wc -c >${countFile}`)
+    await session.attach?.(argv, { input, out, err: new PassThrough() })
+    await expect.poll(() => readFileSync(countFile, 'utf8')).not.toBe('')
+    expect(Number(readFileSync(countFile, 'utf8'))).toBeLessThan(size)
   })
 
   test('forty sessions at once where MaxStartups turns most away', async () => {

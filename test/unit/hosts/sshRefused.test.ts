@@ -9,7 +9,6 @@ import { fingerprint } from '../../../src/hosts/login/knownHosts.ts'
 import type { Unreachable } from '../../../src/hosts/session.ts'
 import { connectSsh } from '../../../src/hosts/login/ssh.ts'
 import type { Host } from '../../../src/plan/step.ts'
-import { generateParsableSshKeyPair } from '../../../src/simulator/server.ts'
 import { freePort } from './sshd.ts'
 import { toy, toyHost } from './toySession.ts'
 import { failure, optionsFor, simulatorServers } from './simulatorServers.ts'
@@ -18,7 +17,7 @@ const { open, serve, session } = simulatorServers()
 
 test('a changed host key stops everything and shows both fingerprints', async () => {
   const served = await serve(toyHost())
-  const other = generateParsableSshKeyPair(ssh2)
+  const other = ssh2.utils.generateKeyPairSync('ed25519')
   const parsed = ssh2.utils.parseKey(other.public)
   if (parsed instanceof Error) throw parsed
   const line = `[127.0.0.1]:${String(served.ports['toy'])} ssh-ed25519 ${parsed.getPublicSSH().toString('base64')}\n`
@@ -36,7 +35,7 @@ test('a changed host key stops everything and shows both fingerprints', async ()
 
 test('a refused login names what was tried and what the server takes', async () => {
   const served = await serve(toyHost())
-  const key = generateParsableSshKeyPair(ssh2).private
+  const key = ssh2.utils.generateKeyPairSync('ed25519').private
   const error = await failure(session(served, { privateKeys: [key] }, { ...toy }))
   expect(error.reason).toBe('auth')
   expect(error.message).toMatch(/tried given key \(SHA256:.*the server accepts publickey/)
@@ -48,7 +47,6 @@ test('an encrypted key asks for its passphrase once; what cannot be read says wh
   const served = await serve(toyHost())
   const folder = mkdtempSync(join(tmpdir(), 'runbook-keys-'))
   open.push({ close: () => rm(folder, { recursive: true }) })
-  // About one in 200 of ssh2's Ed25519 keys is malformed.
   const encrypted = ssh2.utils.generateKeyPairSync('ecdsa', {
     bits: 256,
     passphrase: 'open',

@@ -31,13 +31,15 @@ export interface Sshd {
 /**
  * A real OpenSSH server on a free loopback port, with keys and settings of its own, for the user who runs the tests.
  * @param wrap a command that is to start it, in a namespace for example
+ * @param sshd the server's program, by default the system's
  */
 export async function startSshd(
   settings: readonly string[] = [],
   env: NodeJS.ProcessEnv = {},
   wrap: readonly string[] = [],
+  sshd = SSHD,
 ): Promise<Sshd> {
-  if (SSHD === undefined) throw new Error(noSshd)
+  if (sshd === undefined) throw new Error(noSshd)
   if (userInfo().uid === 0) mkdirSync('/run/sshd', { recursive: true, mode: 0o755 })
   const folder = mkdtempSync(join(tmpdir(), 'runbook-sshd-'))
   const key = (name: string, type = 'ed25519'): string => {
@@ -64,7 +66,7 @@ export async function startSshd(
     `SetEnv HOME=${folder}`,
   ]
   writeFileSync(join(folder, 'config'), `${config.join('\n')}\n`)
-  const [program, ...words] = [...wrap, SSHD, '-D', '-e', '-f', join(folder, 'config')]
+  const [program, ...words] = [...wrap, sshd, '-D', '-e', '-f', join(folder, 'config')]
   const child = spawn(program, words, {
     stdio: ['ignore', 'ignore', 'pipe'],
     env: { ...process.env, ...env },

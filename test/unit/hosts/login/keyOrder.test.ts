@@ -3,13 +3,12 @@ import ssh2 from 'ssh2'
 import { afterEach, expect, test } from 'vitest'
 import { fingerprint } from '../../../../src/hosts/login/knownHosts.ts'
 import { connectSsh } from '../../../../src/hosts/login/ssh.ts'
-import { generateParsableSshKeyPair } from '../../../../src/simulator/server.ts'
 import { toy } from '../toySession.ts'
 import { failure } from '../simulatorServers.ts'
 
 const pair = (type: 'ed25519' | 'ecdsa' = 'ed25519'): string =>
   type === 'ed25519'
-    ? generateParsableSshKeyPair(ssh2).private
+    ? ssh2.utils.generateKeyPairSync('ed25519').private
     : ssh2.utils.generateKeyPairSync('ecdsa', { bits: 256 }).private
 const parsed = (key: string): ssh2.ParsedKey => ssh2.utils.parseKey(key) as ssh2.ParsedKey
 const hostKey = pair()

@@ -9,7 +9,6 @@ import type { SshOptions } from '../../../../src/hosts/login/options.ts'
 import { resolveRoute } from '../../../../src/hosts/login/route.ts'
 import { connectSsh } from '../../../../src/hosts/login/ssh.ts'
 import type { Host } from '../../../../src/plan/step.ts'
-import { generateParsableSshKeyPair } from '../../../../src/simulator/server.ts'
 import { createTempFolder } from '../../../support/tempFolder.ts'
 
 const folder = createTempFolder()
@@ -63,7 +62,7 @@ Connection closed by 192.0.2.1 port 22
 })
 
 test('a server whose algorithms this transport does not know: the other transport does', async () => {
-  const key = generateParsableSshKeyPair(ssh2).private
+  const key = ssh2.utils.generateKeyPairSync('ed25519').private
   const made = new ssh2.Server(
     { hostKeys: [key], algorithms: { kex: ['diffie-hellman-group1-sha1'] } },
     client => client.on('error', () => undefined),

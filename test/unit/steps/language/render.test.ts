@@ -24,6 +24,12 @@ describe('render', () => {
     ).toBe('m1 4 server a server b 2 198.51.100.11')
   })
 
+  // liquidjs 10.31 gives '0 1 512 1', so that update would change users' files.
+  it('reads numbers and sizes of texts as the released versions did', () => {
+    const template = '{{ ".5" | times: 2 }} {{ "1e3" | plus: 0 }} {{ "512m" | plus: 0 }} {{ "😀" | size }}'
+    expect(fill(template)).toBe('1 1000 0 2')
+  })
+
   it.each([
     ['{{ nope }}', 'undefined variable: nope'],
     ['{{ host.nope }}', 'undefined variable'],
