@@ -13,12 +13,12 @@ import { REGISTRY_UNIT } from './paths.ts'
 
 /**
  * Shell code that finds out how a mirror's upstream registry authenticates, and sets `auth` to basic, bearer, none or unreachable.
- * It uses the mirror's proxy settings, and skips TLS verification, since the mirror's container may trust other CAs than the host.
+ * It uses the mirror's proxy settings, and skips TLS verification, since the mirror may trust more authorities than the host.
  */
 const DETECT_UPSTREAM_AUTH = `set -uf
 command -v curl >/dev/null || exit 127
 for pair in $(systemctl show-environment 2>/dev/null; systemctl show -p Environment --value ${REGISTRY_UNIT}.service 2>/dev/null); do
-  case \${pair%%=*} in http_proxy|HTTP_PROXY) export "http_proxy=\${pair#*=}" ;; https_proxy|HTTPS_PROXY|no_proxy|NO_PROXY) export "$pair" ;; esac
+  case \${pair%%=*} in http_proxy|HTTP_PROXY) export "http_proxy=\${pair#*=}" ;; https_proxy|HTTPS_PROXY|no_proxy|NO_PROXY) export "$pair" ;; SSL_CERT_*) own_trust=yes ;; esac
 done
 if said=$(curl -sS -k --max-time 10 -o /dev/null -D - "$1/v2/" 2>&1); then
   auth=$(printf '%s\\n' "$said" | tr A-Z a-z | sed -nE 's/^www-authenticate: *(basic|bearer).*/\\1/p' | sort | tail -n 1)
@@ -28,12 +28,28 @@ auth=\${auth:-none}`
 const PRINT_UPSTREAM_AUTH = `${DETECT_UPSTREAM_AUTH}
 echo "$auth"`
 
-/** Script that fails if the registry mirror cannot use its upstream registry. Arguments: URL, and 'yes' if the mirror supports basic auth. */
+/**
+ * Script that fails if the registry mirror cannot use its upstream registry. Arguments: URL; 'yes' if the mirror supports basic
+ * auth; the mirror's image or ''. curl exits with 60 for a certificate that it refuses. That stops the step only if the mirror
+ * has no further authorities that may help: none in its unit's environment, and none in its image.
+ */
 const REQUIRE_UPSTREAM = `${DETECT_UPSTREAM_AUTH}
 case $auth,$2 in
   unreachable,*) printf '%s\\n' "$said" >&2; echo "runbook: a mirror cannot start while $1 is unreachable, so this member was left as it is" >&2; exit 3 ;;
   basic,no) echo "runbook: $1 asks for basic authentication, which a mirror of version 2 cannot use: runbook explain RB1146" >&2; exit 3 ;;
-esac`
+esac
+said=$(curl -sS --max-time 10 -o /dev/null "$1/v2/" 2>&1)
+[ $? = 60 ] && [ -z "\${own_trust-}" ] || exit 0
+if [ -n "$3" ]; then
+  bundle=$(mktemp) || exit
+  trap 'rm -f -- "$bundle"' EXIT
+  docker run --rm --network none --log-driver none --entrypoint sh "$3" -c 'cat /etc/ssl/certs/* $SSL_CERT_FILE 2>/dev/null; true' >"$bundle" 2>/dev/null || exit 0
+  curl -s --max-time 10 -o /dev/null --cacert "$bundle" "$1/v2/"
+  [ $? = 60 ] || exit 0
+fi
+printf '%s\\n' "$said" | head -n 1 >&2
+echo "runbook: a mirror cannot start with the certificate of $1, so this member was left as it is. Add its authority to those that this host trusts, or correct the certificate" >&2
+exit 3`
 
 const PULL_THROUGH_MIRROR = embedScript('products/registry/pullThroughMirror.sh', { REGISTRY_UNIT })
 
@@ -77,10 +93,10 @@ export function listUpstreamFindings(topology: Topology, facts: Facts): readonly
 }
 
 /** A registry mirror cannot start without its upstream, so these operations test the upstream before the mirror is restarted. */
-export function buildMirrorUpstreamCheckOps({ mirrorOf, version }: RegistrySpec): readonly Op[] {
+export function buildMirrorUpstreamCheckOps({ mirrorOf, version, image = '' }: RegistrySpec): readonly Op[] {
   if (mirrorOf === undefined) return []
   const supportsBasicAuth = isVersionAtLeast(version, '3') ? 'yes' : 'no'
-  return [scriptOp(REQUIRE_UPSTREAM, 'runbook-mirror-require', [mirrorOf.url, supportsBasicAuth], 30)]
+  return [scriptOp(REQUIRE_UPSTREAM, 'runbook-mirror-require', [mirrorOf.url, supportsBasicAuth, image], 120)]
 }
 
 export function buildMirrorTestPullOps(spec: RegistrySpec): readonly Op[] {

@@ -15,6 +15,23 @@ function listRegistryFiles({ certificates, users, tokenServer, image }: Registry
   ]
 }
 
+/** The bundles of trusted authorities on Debian, Red Hat and SUSE. */
+const HOST_AUTHORITIES =
+  '/etc/ssl/certs/ca-certificates.crt /etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem /etc/ssl/ca-bundle.pem'
+
+/**
+ * Lets a mirror's container trust the host's authorities. Go still reads the image's own from /etc/ssl/certs.
+ * The copy is hidden, since a visible file in that folder is compared with its original.
+ */
+function planHostAuthorities({ mirrorOf }: RegistrySpec) {
+  if (mirrorOf === undefined) return { unitLine: '', options: [] }
+  const copy = `${registryPaths.running}/.authorities.pem`
+  return {
+    unitLine: `ExecStartPre=/bin/sh -c 'cat ${HOST_AUTHORITIES} >${copy} 2>/dev/null; chmod 0444 ${copy}'\n`,
+    options: ['--env', `SSL_CERT_FILE=${copy}`],
+  }
+}
+
 /**
  * Renders the registry's systemd unit.
  * At each start, the unit copies the configuration files. If a file later differs from its copy, a restart is due.
@@ -41,12 +58,13 @@ ${port < 1024 ? 'AmbientCapabilities=CAP_NET_BIND_SERVICE\n' : ''}Restart=always
 RestartSec=5
 LimitNOFILE=16384
 `
+  const authorities = planHostAuthorities(spec)
   // The docker client forwards systemd's signals to the container, and the container's output to the journal.
   const container = `RuntimeDirectory=${REGISTRY_UNIT}
 RuntimeDirectoryMode=0711
 ExecStartPre=${copies}
-${markerCheck}ExecStartPre=-/bin/sh -c 'exec docker rm --force ${REGISTRY_UNIT} >/dev/null 2>&1'
-ExecStart=/usr/bin/docker ${buildDockerRunArgs(topology, spec, ['--name', REGISTRY_UNIT]).join(' ')} serve ${loadedCopyPath(registryPaths.config)}
+${markerCheck}${authorities.unitLine}ExecStartPre=-/bin/sh -c 'exec docker rm --force ${REGISTRY_UNIT} >/dev/null 2>&1'
+ExecStart=/usr/bin/docker ${buildDockerRunArgs(topology, spec, ['--name', REGISTRY_UNIT, ...authorities.options]).join(' ')} serve ${loadedCopyPath(registryPaths.config)}
 Restart=always
 RestartSec=5
 `

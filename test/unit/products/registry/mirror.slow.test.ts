@@ -13,6 +13,7 @@ import { factKey } from '../../../../src/plan/fact.ts'
 import type { Op } from '../../../../src/plan/step.ts'
 import type { RegistrySpec } from '../../../../src/playbook/topology.ts'
 import { RealRegistry } from '../../adapters/imageCopy/real.ts'
+import { testBench } from '../../procedures/testBench.ts'
 import { example } from '../dtr/onSimulator.ts'
 import { freePort, Members, missing } from './real.ts'
 
@@ -88,6 +89,24 @@ describe.skipIf(missing !== undefined)('with real registries', () => {
       expect(await runOp(buildMirrorUpstreamCheckOps({ ...open, mirrorOf: { url } }))).toMatchObject({ code })
     }
   })
+
+  it.each([
+    ['a package', undefined, 'true', 3],
+    ['an image without the authority', 'registry:3', 'cat /etc/ssl/certs/ca-certificates.crt', 3],
+    ['an image that cannot be read', 'registry:3', 'false', 0],
+  ])(
+    "with %s, a member whose host refuses the upstream's certificate is judged",
+    async (_what, image, docker, code) => {
+      const mirrorOf = { url: `https://127.0.0.1:${members.ports.get('r1')}` }
+      const [op] = buildMirrorUpstreamCheckOps({ ...open, version: '3', mirrorOf, ...(image && { image }) })
+      const [, , script = '', , ...args] = (op && 'exec' in op ? op.exec.argv : []) as string[]
+      const result = await testBench({ docker }).run(script, args)
+      expect([result.code, result.stderr.includes('cannot start with the certificate')]).toEqual([
+        code,
+        code === 3,
+      ])
+    },
+  )
 
   it('fetches the test image through the mirror', async () => {
     const pull = (testImage: string): Promise<Exit> =>
