@@ -24,8 +24,11 @@ import { readFactsAfresh, writeNote } from '../observe/knownLoss.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import { withConnectionToHosts } from './registryHosts.ts'
 
-/** Takes all records of one host, and returns those to write. */
-type RecordChange = (records: readonly BackupRecord[]) => readonly BackupRecord[]
+/** Takes all records of one host and those of all hosts, and returns the records to write on that one host. */
+type RecordChange = (
+  records: readonly BackupRecord[],
+  ofAllHosts: readonly BackupRecord[],
+) => readonly BackupRecord[]
 
 export function recordBackupFlawsOnHosts(
   topology: Topology,
@@ -61,6 +64,18 @@ export function clearLossMarksOfRestoredFiles(
       return remainingLosses.length === losses.length ? [] : [{ ...record, marks: remainingLosses }]
     }),
   )
+}
+
+/** A restore is recorded on the manager on which it begins. The others get a copy, so that the record outlives that host. */
+export function copyRestoreRecordToAllHosts(
+  playbook: ValidPlaybook,
+  backupName: string,
+  io: Io,
+): Promise<void> {
+  return tryToUpdateRecords(playbook, io, (records, ofAllHosts) => {
+    if (records.some(record => record.set === backupName)) return []
+    return ofAllHosts.filter(record => record.set === backupName && record.restored).slice(0, 1)
+  })
 }
 
 /** @param damage the problem that a check has found in the backup set; undefined if it is whole again */
@@ -162,10 +177,11 @@ async function updateBackupRecords(
 ): Promise<void> {
   const queries = listBackupRecordQueries(topology)
   const facts = await readFactsAfresh(queries, connection)
+  const ofAllHosts = queries.flatMap(query => lookUpAnswer(query, facts) ?? [])
   for (const query of queries) {
     const records = lookUpAnswer(query, facts)
     if (!records) continue
-    for (const { ageSeconds: _, ...record } of change(records)) {
+    for (const { ageSeconds: _, ...record } of change(records, ofAllHosts)) {
       const note = { path: `${BACKUP_RECORDS_DIR}/${record.set}.json`, content: record, mode: '0600' }
       await writeNote(query.host, note, connection, io)
     }

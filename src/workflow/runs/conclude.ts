@@ -110,6 +110,10 @@ export async function concludeRun(
     await clearLossMarksOfRestoredFiles(playbook, restoredFiles, io)
   }
   if (!mayLoseImages(origin)) return
+  if (playbook && by?.verb === 'restore') {
+    const { copyRestoreRecordToAllHosts } = await import('../backups/hostRecords.ts')
+    await copyRestoreRecordToAllHosts(playbook, by.set, io)
+  }
   const { concludeCopy, rememberOwnRestore } = await import('../backups/afterRestore.ts')
   const run = { plan, events: readRunJournal(at).events }
   if (playbook && isCopy) {

@@ -30,6 +30,21 @@ describe('backup create', () => {
 })
 
 describe('restore', () => {
+  it('is remembered after any one manager is wiped', async () => {
+    const site = await operateInstalled('swarm-ha', 'backup: { to: { directory: backups } }\n')
+    onTestFinished(site.close)
+    const wipe = (hosts: readonly string[]) => {
+      for (const [host, bare] of Object.entries(createBareSimulation(site.topology).hosts))
+        if (hosts.includes(host)) replaceDisk(site.simulation, host, bare)
+    }
+    await site.type('runbook backup create swarm-ha.yml --set good --yes')
+    wipe(Object.keys(site.topology.hosts))
+    const { code, text } = await site.type('runbook restore swarm-ha.yml')
+    expect(code, text).toBe(0)
+    wipe(/only manager for now \[(\w+)\]/.exec(text)?.slice(1) ?? ['m1', 'm2', 'm3'])
+    expect((await site.type('runbook status swarm-ha.yml')).text).toContain('none since the restore of good')
+  })
+
   it('opens with what comes back, and names the commands that a surviving replica needs', async () => {
     const site = await operateInstalled('dtr-ha', BACKUP)
     onTestFinished(site.close)
