@@ -14,10 +14,12 @@ export function renderStatusLine(rawReport: StatusReport): string {
   const quorumCounts = Object.entries(report.quorums).map(
     ([name, margin]) => `${name} ${formatMembersUp(margin)}`,
   )
-  const drift =
-    report.drift.length === 0
-      ? []
-      : [pluralize(report.drift.length, 'change') + ' needed to match the playbook']
+  const changes = report.drift.filter(({ will }) => will === 'run').length
+  const unchecked = report.drift.length - changes
+  const drift = [
+    ...(changes > 0 ? [`${pluralize(changes, 'change')} needed to match the playbook`] : []),
+    ...(unchecked > 0 ? [`${pluralize(unchecked, 'step')} could not be checked`] : []),
+  ]
   const headline = `${report.at} ${report.name}: ${report.state}`
   const forClients = report.verdict === 'ok' ? [] : [`for clients: ${report.verdict}`]
   return [headline, ...verdicts, ...quorumCounts, ...drift, ...forClients].join('; ')

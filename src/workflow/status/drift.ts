@@ -1,5 +1,5 @@
 import type { Observation } from '../observe/observation.ts'
-import type { Facts } from '../../plan/fact.ts'
+import { type Facts, isFact } from '../../plan/fact.ts'
 import type { StatusReport } from '../../views/status.ts'
 import type { Step } from '../../plan/step.ts'
 import { type StepForecast, forecastPlan } from '../../plan/forecast.ts'
@@ -16,8 +16,14 @@ export function listDrift({ plan, facts }: Pick<Observation, 'plan' | 'facts'>):
     const isHostAlreadyAsDeclared = will === 'hold'
     if (isHostAlreadyAsDeclared || step === undefined || temporary.has(id)) return []
     if (runsOnEveryApply(step) || runsOnlyBecauseEarlierStepsDo(step, forecast)) return []
-    return { step: id, title: step.title, will }
+    return { step: id, title: step.title, will: lacksOnlyImageLookup(step, facts) ? 'depend' : will }
   })
+}
+
+/** Without the registry's answer, nobody can tell whether a tag has moved. That is no difference from the playbook. */
+function lacksOnlyImageLookup({ goal }: Step, facts: Facts): boolean {
+  const unmet = goal.filter(check => !checkHolds(check, facts))
+  return unmet.length > 0 && unmet.every(({ fact }) => isFact(fact, 'stack.images'))
 }
 
 function runsOnEveryApply({ kind, opaque: cannotCheckIfNeeded }: Step): boolean {
