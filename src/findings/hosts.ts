@@ -230,9 +230,17 @@ export const hostsDocs = {
     title: "The host's release of Debian has another Docker Engine than the playbook wants",
     severity: 'warning',
     acceptable: true,
-    why: 'The package `docker.io` has one version in each release of Debian: 20.10 in Debian 11 and 12, and 26.1 in Debian 13. If apt offers another version than `docker.version`, the step fails before it installs anything.',
+    why: 'The package `docker.io` has one version in each release of Debian: 20.10 in Debian 11 and 12, and 26.1 in Debian 13. If apt does not offer `docker.version`, the step fails before it installs anything.',
     fix: 'Set `docker.version` to the version of the package. Accept the finding if the host gets `docker.io` from another source.',
     sources: ['https://packages.debian.org/docker.io'],
+  },
+  RB1404: {
+    title: 'Docker Engine 29 may refuse services that use its socket',
+    severity: 'warning',
+    acceptable: true,
+    why: 'Engine 29 refuses requests below API version 1.40, and its first releases those below 1.44. A service with an older client keeps running, but no longer sees the swarm: a proxy such as Traefik before 3.6.1 loses all its routes. runbook names every service that mounts the socket, since it cannot tell which API version an image uses. It does not see standalone containers, or clients that connect over TCP.',
+    fix: 'Deploy newer images in an apply of their own, before you change `docker.version`. Or let the engines accept old clients: put `[Service]` and `Environment=DOCKER_MIN_API_VERSION=1.24` into `/etc/systemd/system/docker.service.d/api.conf` on each host, and run `systemctl daemon-reload`. Then accept the finding.',
+    sources: ['https://github.com/traefik/traefik/issues/12253'],
   },
   RB1410: {
     title: "AppArmor keeps curl from Docker's socket",

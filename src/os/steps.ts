@@ -2,6 +2,7 @@ import type { Change, Check, Command, HostName, Step, StepId, Op } from '../plan
 import type { PackageManager } from '../playbook/topology.ts'
 import { aptScript } from './apt.ts'
 import { RPM_INSTALL } from './rpm.ts'
+import { scriptCommand } from './scriptCall.ts'
 import { buildStartOp } from './unitScripts.ts'
 
 export interface StepPlacement {
@@ -66,32 +67,42 @@ export function enableAndStartOps(unit: string, startTimeoutSeconds: number): re
 
 const APT_GET: readonly string[] = ['sh', '-c', aptScript, 'runbook-apt']
 
-/**
- * Installs packages non-interactively from the configured repositories.
- * @param mayRemoveConflicts off by default, because installing Docker could remove the containerd that Kubernetes uses
- * @param aptInstall the script that takes the arguments of `apt-get install`
- */
-export function installPackagesOps(
+interface InstallOptions {
+  /** False for a first installation of Docker, which could otherwise remove the containerd that Kubernetes uses. */
+  readonly mayRemoveConflicts: boolean
+  /** True to fetch the packages into the package manager's cache, and install nothing. */
+  readonly onlyDownloads: boolean
+  /** The script that takes the arguments of `apt-get install`. */
+  readonly aptInstall: readonly string[] | undefined
+}
+
+const buildAptCommand = (script: readonly string[], ...args: readonly string[]): Command => ({
+  argv: [...script, '--quiet', ...args],
+  env: { DEBIAN_FRONTEND: 'noninteractive' },
+})
+
+/** Only apt needs to be told to fetch its index. */
+export function buildUpdateIndexOps(manager: PackageManager): readonly Op[] {
+  return manager === 'apt' ? [{ exec: buildAptCommand(APT_GET, 'update'), timeoutSeconds: 600 }] : []
+}
+
+/** Builds the command that installs packages non-interactively from the configured repositories. */
+export function buildInstallCommand(
   manager: PackageManager,
   packages: readonly string[],
-  mayRemoveConflicts = false,
-  aptInstall = APT_GET,
-): readonly Op[] {
-  if (manager !== 'apt') {
-    const install =
-      manager === 'zypper'
-        ? ['sh', '-c', `${RPM_INSTALL}\nrpm_install "$@"`, 'runbook-zypper-install']
-        : [manager, '--assumeyes', '--quiet', 'install']
-    return [execOp([...install, ...packages], 1200)]
+  { mayRemoveConflicts, onlyDownloads, aptInstall = APT_GET }: InstallOptions,
+): Command {
+  if (manager === 'dnf' || manager === 'yum') {
+    const flags = ['--assumeyes', '--quiet', ...(onlyDownloads ? ['--downloadonly'] : [])]
+    return { argv: [manager, ...flags, 'install', ...packages] }
   }
-  const apt = (script: readonly string[], ...args: readonly string[]): Command => ({
-    argv: [...script, '--quiet', ...args],
-    env: { DEBIAN_FRONTEND: 'noninteractive' },
-  })
-  const flags = ['--yes', '-o', 'Dpkg::Options::=--force-confold', '--no-install-recommends']
+  const download = onlyDownloads ? ['--download-only'] : []
+  if (manager === 'zypper')
+    return scriptCommand(`${RPM_INSTALL}\nrpm_install "$@"`, 'runbook-zypper-install', [
+      ...download,
+      ...packages,
+    ])
+  const flags = ['--yes', '-o', 'Dpkg::Options::=--force-confold', '--no-install-recommends', ...download]
   if (!mayRemoveConflicts) flags.push('--no-remove')
-  return [
-    { exec: apt(APT_GET, 'update'), timeoutSeconds: 600 },
-    { exec: apt(aptInstall, ...flags, 'install', ...packages), timeoutSeconds: 1200 },
-  ]
+  return buildAptCommand(aptInstall, ...flags, 'install', ...packages)
 }

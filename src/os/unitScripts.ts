@@ -27,9 +27,13 @@ export function buildStartOp(unit: string, timeoutSeconds: number): Op {
 
 export const RESTART_SCRIPT_NAME = 'runbook-os-restart'
 
-/** Restarts a unit that tells systemd when it is ready. */
-export function buildRestartOp(unit: string, timeoutSeconds: number): Op {
-  return scriptOp(`${START_UNIT}\nstart_unit restart "$1"`, RESTART_SCRIPT_NAME, [unit], timeoutSeconds)
+/**
+ * Restarts a unit that tells systemd when it is ready.
+ * @param unless a shell condition under which the restart is needless
+ */
+export function buildRestartOp(unit: string, timeoutSeconds: number, unless: string): Op {
+  const script = `${START_UNIT}\n${unless} || start_unit restart "$1"`
+  return scriptOp(script, RESTART_SCRIPT_NAME, [unit], timeoutSeconds)
 }
 
 /** Starts any unit, and fails unless it stays up. */

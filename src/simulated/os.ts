@@ -180,9 +180,11 @@ function simulatePackageManager(
   if (args.includes('update')) return exit(0, 'Reading package lists...\n')
   const installIndex = args.indexOf('install')
   if (installIndex < 0) return exit(100, '', `E: Invalid operation ${args[0] ?? ''}\n`)
-  const wanted = args.slice(installIndex + 1).map(arg => arg.split('='))
+  const names = args.slice(installIndex + 1).filter(arg => !arg.startsWith('--'))
+  const wanted = names.map(arg => arg.split('='))
   const unknown = wanted.find(([name = '']) => !os.archive[name])
   if (unknown) return exit(100, '', `E: Unable to locate package ${unknown[0] ?? ''}\n`)
+  if (args.some(arg => /^--download-?only$/.test(arg))) return exit(0)
   for (const [name = '', version] of wanted) {
     const offered = os.archive[name]
     // Debian packages restart their service on upgrade.

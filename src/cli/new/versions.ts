@@ -1,4 +1,5 @@
 // The versions that `runbook new` offers, those that have support first.
+import { OWN_APT_KEY } from '../../products/docker/source.ts'
 import { type Ask, askChoice } from './questions.ts'
 
 export interface Offer {
@@ -19,9 +20,9 @@ const DEBIAN_OFFERS: readonly Offer[] = [
     install: {
       manager: 'apt',
       packages: ['docker-ce', 'docker-ce-cli', 'containerd.io'],
-      source: 'deb [arch=amd64] https://download.docker.com/linux/debian trixie stable',
+      source: `deb [signed-by=${OWN_APT_KEY}.asc] https://download.docker.com/linux/debian $codename stable`,
     },
-    todo: 'TODO check the package source, and add its key to `install` as `key: FILE`',
+    todo: 'TODO save https://download.docker.com/linux/debian/gpg, and add it to `install` as `key: FILE`',
   },
   {
     docker: '20.10',

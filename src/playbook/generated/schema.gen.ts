@@ -1071,7 +1071,7 @@ export interface EngineInstall {
    */
   manager: 'apt' | 'dnf' | 'yum' | 'zypper'
   /**
-   * Packages with their versions, as the package manager spells them.
+   * Packages, as the package manager spells them. A package of the engine or its client that has no version gets the newest one that `docker.version` covers.
    *
    * @minItems 1
    *
@@ -1079,11 +1079,11 @@ export interface EngineInstall {
    */
   packages: string[]
   /**
-   * Package source: a line for /etc/apt/sources.list.d/runbook-docker.list, or the text of a .repo file for dnf, yum or zypper. Without it, the hosts' own sources must have the packages.
+   * Package source: a line for /etc/apt/sources.list.d/runbook-docker.list, in which `$codename` stands for the host's release, or the text of a .repo file for dnf, yum or zypper. Without it, the hosts' own sources must have the packages.
    */
   source?: string
   /**
-   * Public key that signs the packages: a file, relative to the playbook.
+   * Public key that signs the packages: a file, relative to the playbook. apt trusts it for every repository, unless `source` has `signed-by=/etc/apt/keyrings/runbook-docker.asc`, or `.gpg` for a binary key.
    */
   key?: string
 }

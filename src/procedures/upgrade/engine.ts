@@ -3,12 +3,15 @@ import { findManagersWithQuorum, diagnoseHost } from '../../diagnosis/hosts.ts'
 import { isOrphanedNode } from '../../diagnosis/orphans.ts'
 import { createSwarmUnlockWrapperForOps } from '../../diagnosis/unlockKey.ts'
 import { stepDefaults, serviceRunningCheck } from '../../os/steps.ts'
-import { buildRestartOp } from '../../os/unitScripts.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName, Op, Step, StepId } from '../../plan/step.ts'
 import type { IntermediateEngine, Topology } from '../../playbook/topology.ts'
 import { putBackIntoBalancers, takeOutOfBalancers } from '../../products/balancer/drain.ts'
-import { engineRunningCheck } from '../../products/docker/engine.ts'
+import {
+  buildReattachContainersOp,
+  buildRunInstalledEngineOp,
+  engineRunningCheck,
+} from '../../products/docker/engine.ts'
 import { engineQuery, getSwarmField } from '../../products/docker/engineState.ts'
 import { engineMinVersionFact } from '../../products/docker/facts.ts'
 import { buildEnginePackageOps } from '../../products/docker/packages.ts'
@@ -38,12 +41,18 @@ export function buildUpgradeEngineStep(
   const versionCheck: Check = intermediate
     ? { ...factQuery(engineMinVersionFact, host, { least: version }), is: { reached: true, running: true } }
     : engineRunningCheck(docker, host)
-  const packages = buildEnginePackageOps(topology, install, version, true)
+  const packages = buildEnginePackageOps(
+    topology,
+    install,
+    version,
+    intermediate ? 'intermediate' : 'upgrade',
+  )
   const from = lookUpAnswer(engineQuery(topology, host), facts)?.version ?? 'an older version'
   const isManager = diagnoseHost(facts, host).runsAsManager
   const node = planNodeMaintenance(topology, facts, host, isManager)
   const upChecks = [versionCheck, ...(node ? [node.readyCheck] : [])]
   const restartOps = buildStartReplicaAgainIfHealthyOps(topology, facts, host)
+  const resumeOps = [...(node?.reopenOps ?? []), ...restartOps]
   const recoveredChecks = [...upChecks, ...listPassingHealthChecks(topology, facts, host)]
   const withUnlock = createSwarmUnlockWrapperForOps(topology, facts, host)
   const balancedProducts = listContainerizedProducts(topology)
@@ -66,16 +75,15 @@ export function buildUpgradeEngineStep(
       ...buildBackInLoadBalancerChecks(topology, facts, host, productsInService),
     ],
     run: [
-      ...packages.send,
+      ...packages.fetch,
       ...waitForPeers(topology, facts, host, productsInService),
       ...takeOutOfBalancers(topology, facts, host, balancedProducts),
       ...(node?.drainOps ?? []),
-      ...packages.source,
       // Installing Docker's Debian packages restarts Docker, so the swarm may have to be unlocked afterwards.
       ...withUnlock(packages.install),
       { exec: { argv: ['systemctl', 'enable', 'docker'] }, timeoutSeconds: 60 },
-      ...withUnlock([buildRestartOp('docker', 300)]),
-      ...(restartOps.length === 0 ? [] : [{ await: upChecks, withinSeconds: 900 }, ...restartOps]),
+      ...withUnlock([buildRunInstalledEngineOp()]),
+      ...(resumeOps.length === 0 ? [] : [{ await: upChecks, withinSeconds: 900 }, ...resumeOps]),
       { await: recoveredChecks, withinSeconds: 900 },
       ...putBackIntoBalancers(topology, facts, host, balancedProducts),
       ...(node?.restoreOps ?? []),
@@ -102,18 +110,23 @@ function planNodeMaintenance(topology: Topology, facts: Facts, host: HostName, i
     timeoutSeconds: 60,
     ...(primary !== host && { on: primary }),
   })
+  // A node stays drained until Docker's last restart, so that its tasks stop only once. A DTR replica's node is active
+  // again before that, because the replica's containers cannot attach to their overlay network on a drained node.
+  const hasDtrReplica = topology.dtr?.replicas.some(replica => replica.host === host) === true
   return {
     preconditions: [
       buildHasQuorumCheck(primary),
       ...(isManager ? buildManagersReachableChecks(primary, activePeers) : []),
     ],
-    // Drain the node, then set it active again before Docker restarts: on a drained node, containers cannot attach to
-    // overlay networks.
     drainOps: [
       setAvailability('drain'),
       { await: [noTasksCheck], withinSeconds: 900 },
-      setAvailability('active'),
+      ...(hasDtrReplica ? [setAvailability('active')] : []),
     ],
+    reopenOps:
+      hasDtrReplica || wantedAvailability !== 'active'
+        ? []
+        : [setAvailability('active'), buildReattachContainersOp()],
     restoreOps: wantedAvailability === 'active' ? [] : [setAvailability(wantedAvailability)],
     readyCheck: { ...nodeQuery, is: { state: 'ready', ...(isManager && { reachability: 'reachable' }) } },
     availabilityCheck: { ...nodeQuery, is: { availability: wantedAvailability } },

@@ -5,7 +5,7 @@ export const dockerStepKinds: readonly KindDoc[] = [
     kind: 'docker.install',
     title: 'Install Docker Engine',
     when: 'A host has no engine, or the plan is made without asking the hosts, and the playbook says where packages come from.',
-    does: "Adds Docker's package repository, installs the Docker packages that the playbook names, and enables the Docker service. Never removes other packages, and never replaces an installed Docker Engine.",
+    does: "Adds Docker's package repository, unless the host has it, installs the Docker packages that the playbook names in the version of `docker.version`, and enables the Docker service. Never removes other packages, and never replaces an installed Docker Engine.",
     care: 'Causes no downtime. A rollback leaves the engine installed, since an idle engine is harmless.',
   },
   {
@@ -26,7 +26,7 @@ export const dockerStepKinds: readonly KindDoc[] = [
     kind: 'docker.upgrade',
     title: 'Upgrade Docker Engine on one host',
     when: 'A host has an older engine than the playbook. Managers come first, then workers, then registry hosts.',
-    does: 'Upgrades Docker Engine on one host at a time, and only while the other hosts are healthy. The host is drained and taken out of the load balancer until its services are healthy again. On a DTR host, all DTR replicas must be healthy before and after.',
+    does: 'Upgrades Docker Engine on one host at a time, and only while the other hosts are healthy. The packages are fetched first. The host is then drained until the new engine runs, and stays out of the load balancer until its services are healthy again. A DTR host is active again before Docker restarts, and all DTR replicas must be healthy before and after.',
     care: 'Containers on the host are down for several minutes. The engine cannot be downgraded afterwards.',
     interrupts: 'the containers on each host, for several minutes',
     permanent: true,

@@ -39,6 +39,9 @@ function withTemporaryConstraints(spec: ServiceSpec, temporary: readonly string[
   return applyPatch(spec, { TaskTemplate: { Placement: { Constraints } } })
 }
 
+/** Matches Docker's socket, and the folders that have it. */
+const ENGINE_SOCKET = /^(\/var)?\/run(\/|\/docker\.sock)?$/
+
 export type Workload = ReturnType<typeof describeWorkload>
 
 /** Reduces a spec to what decides about an outage. Nothing in the result is secret. */
@@ -52,11 +55,13 @@ export function describeWorkload(spec: ServiceSpec) {
     EndpointSpec,
     TaskTemplate: { Placement, ContainerSpec: { Image: '' } },
   }
+  const usesEngineApi = (ContainerSpec.Mounts ?? []).some(({ Source = '' }) => ENGINE_SOCKET.test(Source))
   return {
     name: Name,
     stack: spec.Labels?.[STACK_LABEL] ?? '',
     placement: placement as Json & ServiceSpec,
     hasVolume: (ContainerSpec.Mounts ?? []).some(mayHoldData),
+    ...(usesEngineApi && { usesEngineApi }),
     stopsAllToMove: Order !== 'start-first' && (atOnce === 0 || atOnce >= (Mode.Replicated?.Replicas ?? 0)),
   }
 }
@@ -180,7 +185,7 @@ type ServiceStatus = Swarm['services'][number]
 export const workloadsFact: Fact<readonly (Workload & { hosts: string[]; problem: string })[]> = {
   name: 'swarm.workloads',
   about:
-    'The services that should have tasks, without jobs, read on a manager: [{name, stack, placement, hasVolume, stopsAllToMove, hosts, problem}]; null on a host that is no manager.',
+    'The services that should have tasks, without jobs, read on a manager: [{name, stack, placement, hasVolume, usesEngineApi, stopsAllToMove, hosts, problem}]; null on a host that is no manager.',
   scope: 'cluster',
   volatile: true,
   flickers: true,

@@ -4,7 +4,9 @@ import type { Exit } from '../../plan/exit.ts'
 import { ROOM_SCRIPT_NAME } from '../../products/docker/dataRoot.ts'
 import { DEBIAN_INSTALL_SCRIPT_NAME } from '../../products/docker/debian.ts'
 import { DOWNTIME_SCRIPT_NAME } from '../../products/docker/downtime.ts'
-import { INSTALL_SCRIPT_NAME } from '../../products/docker/packages.ts'
+import { REATTACH_SCRIPT_NAME } from '../../products/docker/engine.ts'
+import { INSTALL_SCRIPT_NAME, VERSION_SCRIPT_NAME } from '../../products/docker/packages.ts'
+import { APT_SOURCE_SCRIPT_NAME, DNF_SOURCE_SCRIPT_NAME } from '../../products/docker/source.ts'
 import type { Simulation, Simulator, PendingCommand } from '../../simulator/simulation.ts'
 import {
   listContainersOnHost,
@@ -82,11 +84,16 @@ const simulateDockerScript: Simulator = ({ argv, env, stdin }, host, simulation,
     return exit(0, `${2 ** 20} ${getOsState(simulation, host).freeDiskMb} 0 0 /var/lib/docker\n`)
   if (scriptName === INSTALL_SCRIPT_NAME) return simulatePackageInstall(args, host, simulation, runNested)
   if (scriptName === DEBIAN_INSTALL_SCRIPT_NAME)
-    return runNested?.({ argv: ['sh', '-c', '', 'runbook-apt', ...args.slice(2)], env })
+    return runNested?.({ argv: ['sh', '-c', '', 'runbook-apt', ...args.slice(args.indexOf('--quiet'))], env })
+  // A simulated host offers one version of each package, and can use every source.
+  if (scriptName === VERSION_SCRIPT_NAME) return runNested?.({ argv: args.slice(3), env })
+  if (scriptName === APT_SOURCE_SCRIPT_NAME) return simulateAddAptSource(args, host, simulation)
+  if (scriptName === DNF_SOURCE_SCRIPT_NAME) return exit(0)
   if (scriptName === 'runbook-docker-halt') return simulateDockerServiceStop(host, simulation)
   if (getEngineVersion(simulation, host) === undefined) return commandNotFound('docker')
   if (scriptName === 'runbook-docker-give-up-join') return simulateCancelJoin(host, simulation)
   if (!isEngineUp(simulation, host)) return daemonUnreachable()
+  if (scriptName === REATTACH_SCRIPT_NAME) return exit(0)
   if (scriptName === DOWNTIME_SCRIPT_NAME) return simulateNodeDowntimes(simulation, host)
   if (scriptName === 'runbook-docker-members') return simulateSwarmNodeAddressListing(host, simulation)
   return simulateSwarmRecoveryScript(scriptName, args, stdin, host, simulation)
@@ -121,6 +128,19 @@ function simulateReadDockerDataFolder(simulation: Simulation, host: string): Exi
     lines.push(`container ${name} ${taggedImage} ${port}`)
   }
   return exitWithLines([...lines, 'end'])
+}
+
+function simulateAddAptSource(
+  [draft = '', path = '']: readonly string[],
+  host: string,
+  simulation: Simulation,
+): Exit {
+  const files = simulation.hosts[host]?.files ?? {}
+  const source = files[draft]
+  if (!source) return exit(1, '', `${draft} is missing\n`)
+  files[path] = source
+  Reflect.deleteProperty(files, draft)
+  return exit(0)
 }
 
 /** Simulates installing uploaded package files. Dependencies are assumed to be present. */

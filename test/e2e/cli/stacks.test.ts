@@ -32,6 +32,20 @@ it('status names a service that is not deployed beside another problem', async (
   expect((await site.type('runbook status stack.yml')).text).toContain('service shop_web: not deployed')
 })
 
+it("warns of the services that mount Docker's socket before an upgrade to Engine 29, and only then", async () => {
+  site = await operateInstalled('stack', '')
+  onTestFinished(site.close)
+  const planUpgrade = (from: string, to: string): Promise<string> => {
+    editFile(site, 'stack.yml', `version: '${from}'`, `version: '${to}'`)
+    return plan()
+  }
+  expect(await planUpgrade('26.1', '29')).not.toContain('RB1404')
+  const { ContainerSpec = {} } = getShop()?.services['shop_web']?.spec.TaskTemplate ?? {}
+  Object.assign(ContainerSpec, { Mounts: [{ Type: 'bind', Source: '/var/run/docker.sock', Target: '/s' }] })
+  expect(await plan()).toMatch(/RB1404.*socket is mounted by shop_web.*DOCKER_MIN_API_VERSION/)
+  expect(await planUpgrade('29', '28')).not.toContain('RB1404')
+})
+
 describe('the life of a stack', () => {
   beforeAll(async () => {
     site = await operate('stack', 'backup: { to: { directory: backups } }\n')
@@ -58,6 +72,13 @@ describe('the life of a stack', () => {
     site.simulation.shared['images'] = {}
     expect(code).toBe(15)
     expect(text).toContain('nginx:1.27-alpine cannot be looked up: manifest unknown')
+  })
+
+  it('a registry that gives no digest is no drift either', async () => {
+    site.simulation.shared['images'] = { 'nginx:1.27-alpine': 'missing' }
+    const { text } = await site.type('runbook status stack.yml --json')
+    site.simulation.shared['images'] = {}
+    expect(text).toMatch(/"drift": ?\[\s*\{[^}]*"stack\.deploy@[^}]*"will": ?"depend"[^}]*\}\s*\]/)
   })
 
   it('a secret rotates, the ones before stay for the kept releases, and --prune removes them', async () => {

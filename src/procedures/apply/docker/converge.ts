@@ -129,7 +129,7 @@ function buildInstallEngineStep(
   needs: readonly StepId[],
 ): Step {
   const { docker } = topology
-  const packages = buildEnginePackageOps(topology, install, docker.version)
+  const packages = buildEnginePackageOps(topology, install, docker.version, 'install')
   return {
     ...stepDefaults,
     id: `docker.engine@${host}`,
@@ -142,8 +142,7 @@ function buildInstallEngineStep(
     requires: [{ fact: 'docker.otherengine', host, args: { wanted: docker.version }, is: null }],
     goal: [engineRunningCheck(docker, host), serviceRunningCheck(host, UNIT)],
     run: [
-      ...packages.send,
-      ...packages.source,
+      ...packages.fetch,
       ...packages.install,
       // Debian packages start the service on installation; RPM packages do not.
       ...enableAndStartOps(UNIT, 120),

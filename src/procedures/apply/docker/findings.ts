@@ -10,6 +10,7 @@ import { DEBIAN_ENGINES } from '../../../products/docker/debian.ts'
 import { engineQuery } from '../../../products/docker/engineState.ts'
 import { classifyVersionChange } from '../../../products/docker/versions.ts'
 import { listStepEntries } from '../../../steps/entries.ts'
+import { listWorkloadsAfterDeployments } from '../stacks/serviceCare.ts'
 
 const VERSION_PATH = ['docker', 'version']
 
@@ -40,6 +41,7 @@ export function checkEngines(topology: Topology, facts: Facts): readonly Finding
     ...findings,
     ...checkPackagesMatchRunningEngine(topology, firstHostByVersion),
     ...checkOverlayAddressSpace(topology, facts),
+    ...checkOldApiClients(topology, facts),
   ]
 }
 
@@ -96,6 +98,23 @@ function checkOverlayAddressSpace(topology: Topology, facts: Facts): readonly Fi
   const help =
     'before upgrading, check for free addresses on a manager: docker run --rm -v /var/run/docker.sock:/var/run/docker.sock docker/ip-util-check'
   return [createFinding('RB0825', VERSION_PATH, message, help)]
+}
+
+/** Warns of the services that use Docker's API before an upgrade to Engine 29, which refuses old versions of that API. */
+function checkOldApiClients(topology: Topology, facts: Facts): readonly Finding[] {
+  const { docker } = topology
+  if (!docker.install || !isVersionAtLeast(docker.version, '29')) return []
+  const isOlder = (host: HostName): boolean => {
+    const version = lookUpAnswer(engineQuery(topology, host), facts)?.version
+    return version !== undefined && classifyVersionChange(version, '29') === 'upgrade'
+  }
+  if (!docker.hosts.some(isOlder)) return []
+  const clients = listWorkloadsAfterDeployments(topology, facts).filter(({ usesEngineApi }) => usesEngineApi)
+  if (clients.length === 0) return []
+  const message = `Docker Engine 29 refuses clients of old API versions, and the upgrade cannot be undone. Docker's socket is mounted by ${clients.map(({ name }) => name).join(', ')}`
+  const help =
+    'first deploy images that support Engine 29, such as Traefik 3.6.1 or later, or set DOCKER_MIN_API_VERSION=1.24 in the environment of docker.service'
+  return [createFinding('RB1404', VERSION_PATH, message, help)]
 }
 
 function reportMissingEngine(host: HostName): Finding {

@@ -6,6 +6,7 @@ import type { HostName, Value } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { buildInServiceChecks } from '../../../products/balancer/drain.ts'
 import { engineQuery, getSwarmField } from '../../../products/docker/engineState.ts'
+import { ENGINE_PACKAGES } from '../../../products/docker/packages.ts'
 import { swarmQuery } from '../../../products/docker/swarmFacts.ts'
 import {
   buildUnlockKeyRef,
@@ -23,10 +24,7 @@ export const ENGINE: SystemDependencies = {
   unit: 'docker',
   boundTo: ['docker.socket', 'containerd'],
   reloads: true,
-  packages: [
-    ...['docker', 'docker.io', 'docker-ce', 'docker-ee', 'docker-engine', 'moby-engine'],
-    ...['containerd', 'containerd.io', 'moby-containerd'],
-  ],
+  packages: [...ENGINE_PACKAGES, 'containerd', 'containerd.io', 'moby-containerd'],
 }
 
 /** Lists what lives on each engine: a swarm manager with UCP's databases, a DTR replica, or just containers. */

@@ -52,7 +52,7 @@ function listDeployedWorkloads(topology: Topology, facts: Facts) {
 const runsPermanently = (spec: ServiceSpec): boolean =>
   !mayFinish(spec) && spec.Mode.Replicated?.Replicas !== 0
 
-function listWorkloadsAfterDeployments(topology: Topology, facts: Facts) {
+export function listWorkloadsAfterDeployments(topology: Topology, facts: Facts) {
   const byName = new Map(listDeployedWorkloads(topology, facts).map(workload => [workload.name, workload]))
   const declared = (topology.stacks ?? []).flatMap(stack => findValidStack(topology, stack)?.services ?? [])
   const notYetStarted = { hosts: [], problem: '' }

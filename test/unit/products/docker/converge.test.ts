@@ -28,16 +28,25 @@ describe('Docker Engine', () => {
       key,
     })
     const shown = planned(topology).steps[0]?.run.map(op =>
-      showOp(op).replace(/sh -c '.*' runbook-apt/s, 'apt'),
+      showOp(op).replace(/sh -c '.*' runbook-(?=apt|docker)/s, ''),
     )
     expect(shown).toEqual([
       'write /etc/apt/trusted.gpg.d/runbook-docker.asc (mode 0644)',
-      'write /etc/apt/sources.list.d/runbook-docker.list (mode 0644)',
+      'write /etc/apt/runbook-docker.list.new (mode 0644)',
+      'docker-apt-source /etc/apt/runbook-docker.list.new /etc/apt/sources.list.d/runbook-docker.list',
       'DEBIAN_FRONTEND=noninteractive apt --quiet update',
       "DEBIAN_FRONTEND=noninteractive apt --quiet --yes -o Dpkg::Options::=--force-confold --no-install-recommends --no-remove install 'docker-ee=5:19.03.15~3-0~ubuntu-bionic' containerd.io",
       'systemctl enable docker',
       showOp(buildStartOp('docker', 120)),
     ])
+  })
+
+  it('has a key that counts only for its source, if the source names it', () => {
+    const source = 'deb [signed-by=/etc/apt/keyrings/runbook-docker.asc] https://example.com bionic stable'
+    const topology = withInstall({ manager: 'apt', packages: ['docker-ee'], source, key })
+    expect(planned(topology).steps[0]?.run[0]).toMatchObject({
+      write: '/etc/apt/keyrings/runbook-docker.asc',
+    })
   })
 
   it('is installed by yum with its key imported', () => {
@@ -51,6 +60,7 @@ describe('Docker Engine', () => {
       'write /etc/pki/rpm-gpg/RPM-GPG-KEY-runbook-docker (mode 0644)',
       'rpm --import /etc/pki/rpm-gpg/RPM-GPG-KEY-runbook-docker',
       'write /etc/yum.repos.d/runbook-docker.repo (mode 0644)',
+      expect.stringContaining('runbook-docker-dnf-source yum /etc/yum.repos.d/runbook-docker.repo'),
       'yum --assumeyes --quiet install docker-ee-19.03.15',
       'systemctl enable docker',
       showOp(buildStartOp('docker', 120)),

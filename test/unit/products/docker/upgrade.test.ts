@@ -4,6 +4,7 @@ import { stopService } from '../../../../src/simulated/faults/damage.ts'
 import { findSwarmOfHost } from '../../../../src/simulated/state/docker.ts'
 import { checkEngines } from '../../../../src/procedures/apply/docker/findings.ts'
 import { checkUpgradeKeepsQuorum } from '../../../../src/procedures/upgrade/engineQuorum.ts'
+import { buildRunInstalledEngineOp } from '../../../../src/products/docker/engine.ts'
 import { swarmNodeFact } from '../../../../src/products/docker/swarmFacts.ts'
 import { classifyVersionChange } from '../../../../src/products/docker/versions.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
@@ -13,6 +14,7 @@ import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import { rehearse } from '../../../../src/simulator/rehearse.ts'
 import { observe, planOf, createSetup, standing, listDueOn, planOn, runOn } from '../ucp/onSimulator.ts'
 import { platform } from '../ucp/topology.ts'
+import { testBench } from '../../procedures/testBench.ts'
 import { setHostDown } from '../rawDamage.ts'
 
 async function old(hosts: readonly string[]) {
@@ -55,17 +57,32 @@ describe('an upgrade of engines', () => {
     expect([...done.run.steps].flatMap(([id, { failure }]) => (failure ? [[id, failure]] : []))).toEqual([])
     const m1 = plan.steps.find(({ id }) => id === 'docker.upgrade@m1')
     const words = m1?.run.map(op => `${showOp(op)} ${'exec' in op ? (op.on ?? '') : ''}`)
-    expect(words?.[0]).toContain('docker node update --availability drain')
-    expect(words?.[0]).toMatch(/ m2$/)
-    // Active again before the restart: a drained node's engine leaves containers on overlay networks down.
     const order = [
-      /--availability active/,
-      /apt-get[^]*install|runbook-apt/,
+      /--download-only/,
+      /--availability drain \S+ m2$/,
+      /--no-install-recommends install/,
       /runbook-os-restart docker/,
+      /--availability active/,
     ].map(part => words?.findIndex(line => part.test(line)))
-    expect(order).toEqual([2, expect.any(Number), expect.any(Number)])
+    expect(order).not.toContain(-1)
     expect(order).toEqual([...order].sort((a = 0, b = 0) => a - b))
     expect(await listDueOn(topology, done.simulation)).toEqual([])
+  })
+
+  it.each([
+    ['29.7.2', 'active', ''],
+    ['29.7.20', 'active', 'restart docker'],
+    ['28.5.2', 'active', 'restart docker'],
+    ['29.7.2', 'failed', 'restart docker'],
+  ])('with 29.7.2 installed, and %s %s, has systemd do "%s"', async (running, state, expected) => {
+    const host = testBench({
+      systemctl: `case $1 in is-active) [ ${state} = active ] ;; restart) echo "$*" ;; esac`,
+      docker: `echo ${running}`,
+      dockerd: 'echo Docker version 29.7.2, build 1234567',
+    })
+    const op = buildRunInstalledEngineOp()
+    const [, , script = '', , ...args] = ('exec' in op ? op.exec.argv : []) as string[]
+    expect((await host.run(script, args)).stdout.trim()).toBe(expected)
   })
 
   it('is refused with one of four managers down, since two are no majority', async () => {

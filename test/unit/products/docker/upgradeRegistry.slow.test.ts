@@ -44,8 +44,8 @@ describe('an engine upgrade of a host that clients are sent to', () => {
       /loadBalancer\.haproxy.*"d2":"up"/,
     ].map(part => at(lines, part))
     expect(order).toEqual([...order].sort((a, b) => a - b))
-    // Only the wait for its peers comes before.
-    expect(order[0]).toBe(1)
+    // Only the download and the wait for its peers come before.
+    expect(order[0]).toBe(at(lines, /--download-only/) + 2)
     const { performance, lowest } = await watched(plan, simulation)
     expect(performance.run.outcome).toBe('done')
     expect(lowest).toBeGreaterThanOrEqual(0)
@@ -67,7 +67,8 @@ describe('an engine upgrade of a host that clients are sent to', () => {
 
   it('takes a manager out of UCP’s pools', async () => {
     const { plan } = await behind(['m2'])
-    const lines = words(plan, 'docker.upgrade@m2')
+    const allLines = words(plan, 'docker.upgrade@m2')
+    const lines = allLines.slice(at(allLines, /--download-only/) + 1)
     expect(lines[0]).toMatch(/wait .*"m1":"up".*"m3":"up"/)
     expect(lines[1]).toMatch(/haproxy-set drain ucp_https\/m2 ucp_kube\/m2|ucp_kube\/m2 ucp_https\/m2/)
     expect(lines.filter(line => /haproxy-set ready/.test(line))).toHaveLength(1)
