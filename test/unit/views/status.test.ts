@@ -131,7 +131,7 @@ it.each([
 
 it('status has one line where nothing may be drawn', () => {
   expect(renderStatusLine(atRisk)).toBe(
-    '2026-01-01T00:00:00.000Z site: degraded; group ghost and even; group 2/3; 2 changes needed to match the playbook; for clients: at risk',
+    '2026-01-01T00:00:00.000Z site: degraded; group ghost and even; group 2/3; 1 change needed to match the playbook; 1 step could not be checked; for clients: at risk',
   )
 })
 
