@@ -21,7 +21,7 @@ import { SET_DATA_ROOT } from '../../../../src/products/docker/dataRoot.ts'
 import { READ_DATA_FOLDER_SCRIPT, stoppedEngineFact } from '../../../../src/products/docker/stoppedEngine.ts'
 import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
-import { chooseRecipeToStartStoppedCluster } from '../../../../src/workflow/apply/startClusterThenRun.ts'
+import { chooseRecipeToStartStoppedCluster } from '../../../../src/procedures/recover/startStoppedCluster.ts'
 import { listDueSteps } from '../../products/dueSteps.ts'
 import { built, errors, recovered } from './onSimulator.ts'
 
