@@ -124,6 +124,7 @@ function compared(
       (keyword === 'dependentRequired' && asksNoMore(a, b, membersOf(old['properties']))) ||
       (keyword === 'type' && a !== undefined && listOf(a).every(type => takes(listOf(b), type))) ||
       (keyword === 'enum' && hasAll(b, a ?? old['const'])) ||
+      (keyword === 'enum' && old['type'] === 'boolean' && hasAll(b, [true, false])) ||
       (keyword === 'const' && hasAll(b, a ?? old['enum']))
     return isWider ? [] : changed
   })

@@ -50,6 +50,7 @@ describe('narrowed', () => {
       { required: ['a'] },
       { if: { required: ['c'] }, else: { required: ['b'] } },
     ],
+    ['one boolean where both were taken', { type: 'boolean' }, { enum: [true, 'a'] }],
     ['a higher minimum', { minimum: 1 }, { minimum: 2 }],
     ['a name that was free', { additionalProperties: text }, { properties: { a: { type: 'number' } } }],
     ['a pattern', text, { type: 'string', pattern: '^a' }],
@@ -65,6 +66,7 @@ describe('narrowed', () => {
   })
 
   it.each([
+    ['a word beside both booleans', { type: 'boolean' }, { enum: [true, false, 'a'] }],
     ['a new key', object({ a: text }), object({ a: text, b: text })],
     [
       'a new key that needs another',
