@@ -66,8 +66,14 @@ export interface Session {
   /**
    * Runs a command and writes its standard output to `output`, no faster than that takes it. Destroying `output` ends the command.
    * So does `timeoutMs` without output. It is no job, so after a lost connection the result has `code: undefined`.
+   * @param onErrorLine gets each line of standard error as it comes. The result has them all the same.
    */
-  stream?(line: CommandLine, output: Writable, timeoutMs: number): Promise<Exit>
+  stream?(
+    line: CommandLine,
+    output: Writable,
+    timeoutMs: number,
+    onErrorLine?: (text: string) => void,
+  ): Promise<Exit>
   /** Runs a command without a time limit, connected to these streams. Returns its exit code, or undefined if the connection is lost. */
   attach?(argv: readonly string[], streams: Attachment): Promise<number | undefined>
   /** Writes one chunk of a large file at block offset `from`, discarding anything after that offset. Safe to retry. */

@@ -7,3 +7,18 @@ export async function resultWithinTimeout<T>(promise: Promise<T>, timeoutMs: num
     clearTimeout(timer)
   }
 }
+
+/** Calls `onTimeout` once `renew` has not been called for `timeoutMs`. It follows the real time, also beside simulated hosts. */
+export function startRenewableTimer(timeoutMs: number, onTimeout: () => void) {
+  let timer: NodeJS.Timeout | undefined = setTimeout(onTimeout, timeoutMs)
+  return {
+    renew: (): void => {
+      clearTimeout(timer)
+      timer &&= setTimeout(onTimeout, timeoutMs)
+    },
+    cancel: (): void => {
+      clearTimeout(timer)
+      timer = undefined
+    },
+  }
+}

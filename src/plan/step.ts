@@ -106,6 +106,8 @@ export type Transfer = {
   readonly on?: HostName
   /** Time for which a captured command may print nothing. Each request to a host or a bucket has a limit of its own. */
   readonly timeoutSeconds: number
+  /** Ends an upload for which nothing was read or sent for this long. A captured command may say that it works (`progressLines.ts`). */
+  readonly stallSeconds?: number
 } & (
   | { readonly keep: string; readonly as: string }
   | { readonly capture: Command; readonly as: string }

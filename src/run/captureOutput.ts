@@ -1,12 +1,14 @@
 import { PassThrough } from 'node:stream'
 import { toError } from '../hosts/errors.ts'
 import type { Session } from '../hosts/session.ts'
+import { STORE_ERROR_PREFIX, WORKING_LINE } from '../plan/progressLines.ts'
 import type { Transfer } from '../plan/step.ts'
 import { resolveCommandPlaceholders } from './bind.ts'
 import type { Meter } from './meter.ts'
 import { findWarningCode, LAST_LINES, maskAndSplitLine } from './outputLines.ts'
+import type { WatchedStore } from './stall.ts'
 import type { StepContext } from './stepContext.ts'
-import { type Bytes, type Store, type StoredRecord, StoreError } from './store.ts'
+import { type Bytes, type StoredRecord, StoreError } from './store.ts'
 
 /** The host waits while this much of its output is not yet stored. */
 const BUFFER_BYTES = 1024 * 1024
@@ -25,17 +27,18 @@ export class CommandFailed extends Error {
   }
 }
 
-interface Capture {
+interface Capture extends WatchedStore {
   readonly session: Session
-  readonly store: Store
   readonly meter: Meter
   readonly log: (line: string) => void
 }
 
+const isProgressLine = (text: string): boolean => text === WORKING_LINE || text.startsWith(STORE_ERROR_PREFIX)
+
 /** Streams a command's output into a store. A stop request ends it at once, since services may be waiting for its end. */
 export async function captureOutput(
   { capture: command, as: name, timeoutSeconds }: Extract<Transfer, { capture: unknown }>,
-  { session, store, meter, log }: Capture,
+  { session, store, meter, log, onErrorLine }: Capture,
   { runtime, stop }: StepContext,
 ): Promise<Pick<StoredRecord, 'bytes' | 'sha256' | 'count' | 'megabytes' | 'warnings'>> {
   const line = await resolveCommandPlaceholders(command, runtime, () => Promise.resolve(undefined))
@@ -46,9 +49,9 @@ export async function captureOutput(
   const amounts: { count?: number; megabytes?: number } = {}
   let warnings: string[] = []
   const runCommand = async (): Promise<void> => {
-    const exit = await session.stream?.(line, output, timeoutSeconds * 1000)
+    const exit = await session.stream?.(line, output, timeoutSeconds * 1000, onErrorLine)
     if (exit?.code === undefined) throw cutOff(exit?.stderr ?? 'this way to the host cannot stream')
-    const lines = exit.stderr.split('\n').filter(text => text !== '')
+    const lines = exit.stderr.split('\n').filter(text => text !== '' && !isProgressLine(text))
     for (const amount of ['count', 'megabytes'] as const)
       if (new RegExp(`^${amount} \\d+$`).test(lines.at(-1) ?? ''))
         amounts[amount] = Number(lines.pop()?.split(' ')[1])

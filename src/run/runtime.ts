@@ -3,7 +3,7 @@ import type { Fact } from '../plan/fact.ts'
 import type { Digest, Host, HostName, Json, StoreAddress } from '../plan/step.ts'
 import type { ReportBadFile } from '../plan/stored.ts'
 import type { CopyImages } from './images.ts'
-import type { Bytes, Store } from './store.ts'
+import type { Bytes, Store, StoreWatcher } from './store.ts'
 import type { Redact } from './redact.ts'
 
 /** Source of time for a run. Simulated hosts use a virtual clock. */
@@ -69,7 +69,7 @@ export interface Runtime {
   /** Replaces a faulty script that an earlier version has stored in its plan. */
   readonly withCurrentScript?: (argv: readonly string[]) => readonly string[]
   /** Opens a backup store. Required for backup and restore steps. @throws StoreError if the store is unusable */
-  readonly openStore?: (store: StoreAddress, sessions: Sessions) => Store
+  readonly openStore?: (store: StoreAddress, sessions: Sessions, watcher?: StoreWatcher) => Store
   /** Copies images between registries. Required for steps that copy images. */
   readonly copyImages?: CopyImages
 }

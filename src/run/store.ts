@@ -30,6 +30,16 @@ export interface Store {
   readonly reportBadFile?: ReportBadFile | undefined
 }
 
+/** Follows the uploads of a store that may not stand still. Taking bytes off an upload's stream counts as progress by itself. */
+export interface StoreWatcher {
+  /** Is aborted when nobody waits for the upload any more. */
+  readonly signal: AbortSignal
+  /** Says that the store has got further with bytes that it took earlier. */
+  readonly onProgress: () => void
+  /** Reports an error after which the request may be repeated. */
+  readonly onError: (message: string) => void
+}
+
 export type TextReader = Pick<Store, 'text' | 'reportBadFile'>
 
 /** Reads a JSON file of the store. Returns undefined if it does not exist, or if it is bad, which is reported. */

@@ -13,10 +13,12 @@ import {
   readRecord,
   type Store,
   StoreError,
+  type StoreWatcher,
   streamText,
   writeDamage,
   writeRecord,
 } from './store.ts'
+import { type WatchedStore, withStallLimit } from './stall.ts'
 import { createSha256 } from './sha256.ts'
 import { type Meter, createMeter } from './meter.ts'
 import { describeVerifiedArchive, verifyArchive } from './verifyArchive.ts'
@@ -113,14 +115,24 @@ function selectTransferRunner(op: Transfer | FileUpload, runtime: Runtime): Tran
   const { openStore, stream } = runtime
   if ('store' in op) {
     if (openStore === undefined) return undefined
-    return context => runStoreTransfer(op, openStore(op.store, context.sessions), context)
+    return context => {
+      const open = (watcher?: StoreWatcher): Store => openStore(op.store, context.sessions, watcher)
+      const transfer = (watched: WatchedStore) => runStoreTransfer(op, watched, context)
+      if (op.stallSeconds === undefined) return transfer({ store: open() })
+      return withStallLimit(op.stallSeconds, open, context.log, transfer)
+    }
   }
   if (stream === undefined) return undefined
   return async ({ sessions, host, startMeter }) =>
     uploadLocalFile(op, await sessions.to(host), stream, startMeter)
 }
 
-async function runStoreTransfer(op: Transfer, store: Store, context: TransferContext): Promise<void> {
+async function runStoreTransfer(
+  op: Transfer,
+  watched: WatchedStore,
+  context: TransferContext,
+): Promise<void> {
+  const { store } = watched
   const { runtime, host, startMeter, log } = context
   if ('prove' in op) return verifyStoredFiles(op, store, context)
   const session = await context.sessions.to(host)
@@ -130,7 +142,7 @@ async function runStoreTransfer(op: Transfer, store: Store, context: TransferCon
     const storedFile =
       'keep' in op
         ? await store.put(op.as, streamFromHost(session, host, op.keep, meterOf), () => size)
-        : await captureOutput(op, { session, store, meter: startMeter(undefined), log }, context)
+        : await captureOutput(op, { ...watched, session, meter: startMeter(undefined), log }, context)
     const keptAt = new Date(runtime.clock.now()).toISOString()
     await writeRecord(store, op.as, { ...storedFile, host, keptAt })
     log(`${op.as}: ${storedFile.bytes} bytes, sha256 ${storedFile.sha256}`)

@@ -1,7 +1,9 @@
 import { hasLateCondition } from '../plan/actionKinds.ts'
 import type { StepForecast } from '../plan/forecast.ts'
+import { STORE_ERROR_PREFIX } from '../plan/progressLines.ts'
 import type { Plan, Step, StepId } from '../plan/step.ts'
 import type { Event, StepResult } from '../run/event.ts'
+import { sanitizeOutput } from './clean.ts'
 import { escapePlanForDisplay } from './escapedPlan.ts'
 import { summarizeStepsAsOneLine, groupSteps, type StepGroup } from './groupSteps.ts'
 import { formatDuration } from './layout.ts'
@@ -96,6 +98,8 @@ export function createShortLogView(rawPlan: Plan, options: ShortLogOptions): Vie
           active.waitsFor =
             event.kind === 'waiting' ? describeWhatStepWaitsFor(event.for, event.seen, subjects) : ''
       } else if (event.kind === 'step-done' || event.kind === 'step-failed') endStep(event)
+      else if (event.kind === 'output' && event.line.startsWith(STORE_ERROR_PREFIX))
+        log(event.at, `${event.host}: ${sanitizeOutput(event.line)}`)
       else if (event.kind === 'run-ended' || event.kind === 'cleanup-started') {
         for (const { progress } of progressByStep.values())
           if (progress.ended.length > 0) flushGroup(event.at, progress)

@@ -2,7 +2,7 @@ import { createReadStream, readFileSync } from 'node:fs'
 import { type FileHandle, mkdir, open, readdir, readFile, rename, rm } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { countBytes, createReader } from '../../run/bytes.ts'
-import { type Bytes, DamagedFileError, StoreError } from '../../run/store.ts'
+import { type Bytes, DamagedFileError, StoreError, type StoreWatcher } from '../../run/store.ts'
 import { currentProcessId } from '../terminal/thisProcess.ts'
 import type { RawStore } from './raw.ts'
 
@@ -10,9 +10,11 @@ import type { RawStore } from './raw.ts'
 const READS_PER_TURN = 32
 const PIECE_BYTES = 1024 * 1024
 const PIECES_PER_SYNC = 64
+/** A sync shows no progress until it ends, so a watched upload leaves less to each. */
+const WATCHED_PIECES_PER_SYNC = 4
 
 /** Opens a backup store in a local folder. Each file is written under a temporary name, synced, and then renamed. */
-export function openDirectoryStore(folder: string): RawStore {
+export function openDirectoryStore(folder: string, watcher?: StoreWatcher): RawStore {
   const pathOf = (name: string): string => join(folder, name)
   let readCount = 0
   const discardUnfinished = async (name: string): Promise<void> => {
@@ -31,7 +33,7 @@ export function openDirectoryStore(folder: string): RawStore {
         await makePrivateFolderWithParents(dirname(path))
         await discardUnfinished(name)
         file = await open(temporaryPath, 'wx', 0o600)
-        await writeBehind(file, bytes)
+        await writeBehind(file, bytes, watcher)
         await file.sync()
         await file.close()
         file = undefined
@@ -79,8 +81,9 @@ export function openDirectoryStore(folder: string): RawStore {
 }
 
 /** Writes a stream to a file. The disk works while the next bytes are being made, so that little is left for the last sync. */
-async function writeBehind(file: FileHandle, bytes: Bytes): Promise<void> {
+async function writeBehind(file: FileHandle, bytes: Bytes, watcher: StoreWatcher | undefined): Promise<void> {
   const reader = createReader(bytes)
+  const piecesPerSync = watcher ? WATCHED_PIECES_PER_SYNC : PIECES_PER_SYNC
   const write = async (pieces: readonly Uint8Array[]): Promise<void> => {
     const { bytesWritten } = await file.writev(pieces)
     // A write stops short on a full disk, and only the next one says why.
@@ -91,9 +94,9 @@ async function writeBehind(file: FileHandle, bytes: Bytes): Promise<void> {
     for (let count = 1; !(await reader.isAtEnd()); count++) {
       const pieces = await reader.listPieces(PIECE_BYTES)
       await writing
-      if (count % PIECES_PER_SYNC === 0) {
+      if (count % piecesPerSync === 0) {
         await syncing
-        syncing = file.datasync()
+        syncing = file.datasync().then(watcher?.onProgress)
       }
       writing = write(pieces)
       // A failure is thrown when its promise is awaited, and must not count as unhandled until then.

@@ -5,7 +5,7 @@ import { formatBackupLocation } from '../../plan/show.ts'
 import type { StoreAddress } from '../../plan/step.ts'
 import type { ReportBadFile } from '../../plan/stored.ts'
 import { createSha256 } from '../../run/sha256.ts'
-import { type Bytes, type Store, StoreError } from '../../run/store.ts'
+import { type Bytes, type Store, StoreError, type StoreWatcher } from '../../run/store.ts'
 import type { Sessions } from '../../run/runtime.ts'
 import { requireSameSandbox } from '../terminal/sandbox.ts'
 import { createAgeCipher } from './age.ts'
@@ -22,6 +22,7 @@ export interface OpenStoreOptions {
   /** Environment with the proxy settings for S3. */
   readonly env?: NodeJS.ProcessEnv
   readonly reportBadFile?: ReportBadFile | undefined
+  readonly watcher?: StoreWatcher | undefined
 }
 
 /** Opens the backup store that a playbook declares. Makes no request yet. */
@@ -73,9 +74,15 @@ function isStoredUnencrypted(name: string): boolean {
   return name.endsWith('.json') || name.endsWith('SHA256SUMS')
 }
 
-function openRawStore(store: StoreAddress, { folder, secret, sessions, env }: OpenStoreOptions): RawStore {
+function openRawStore(
+  store: StoreAddress,
+  { folder, secret, sessions, env, watcher }: OpenStoreOptions,
+): RawStore {
   if ('directory' in store)
-    return openDirectoryStore(isAbsolute(store.directory) ? store.directory : join(folder, store.directory))
+    return openDirectoryStore(
+      isAbsolute(store.directory) ? store.directory : join(folder, store.directory),
+      watcher,
+    )
   if ('host' in store) return openHostFolderStore(store.host, store.path, () => sessions.to(store.host))
   const { accessKey, secretKey, sessionToken, ca, ...rest } = store.s3
   return openS3Store({
@@ -85,6 +92,7 @@ function openRawStore(store: StoreAddress, { folder, secret, sessions, env }: Op
     ...(sessionToken && { sessionToken: secret(sessionToken.secret) }),
     ...(ca && { ca: readAuthority(ca, folder) }),
     ...(env && { env }),
+    ...(watcher && { watcher }),
   })
 }
 

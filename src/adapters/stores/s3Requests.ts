@@ -1,7 +1,7 @@
 import { createHash, createHmac } from 'node:crypto'
 import { AwsV4Signer } from 'aws4fetch'
 import { countBytes } from '../../run/bytes.ts'
-import { StoreError } from '../../run/store.ts'
+import { StoreError, type StoreWatcher } from '../../run/store.ts'
 import type { Clock } from '../../run/runtime.ts'
 import { createProxyFetch, createProxyGet } from '../http/proxy.ts'
 import { sendWithRetries } from '../http/retry.ts'
@@ -15,6 +15,7 @@ export interface S3Access {
   readonly ca?: string
   readonly env?: NodeJS.ProcessEnv
   readonly clock?: Clock
+  readonly watcher?: StoreWatcher
 }
 
 export interface S3Request {
@@ -35,6 +36,8 @@ export interface S3Answer {
 
 const TIMEOUT_MS = 120_000
 const MAX_COPIED_BYTES = 8 * 1024 * 1024
+/** A watched upload reports its progress in steps of this size. */
+const WATCHED_PIECE_BYTES = 256 * 1024
 /** Slowest upload rate that the timeout allows for. */
 const SLOWEST_BYTES_PER_MS = 50
 /** Short retry limit that applies until the first S3 request succeeds, so that a wrong endpoint address fails quickly. */
@@ -70,7 +73,7 @@ class Signer extends AwsV4Signer {
 }
 
 /** Creates a client that signs S3 requests and retries them. All requests are idempotent. Methods throw StoreError. */
-export function createS3Client({ env = {}, clock = createSteadyClock(), ca, ...access }: S3Access) {
+export function createS3Client({ env = {}, clock = createSteadyClock(), ca, watcher, ...access }: S3Access) {
   const fetch = createProxyFetch(env, ca)
   const getText = createProxyGet(env, ca)
   let hasAnswered = false
@@ -97,14 +100,15 @@ export function createS3Client({ env = {}, clock = createSteadyClock(), ca, ...a
     const pieces = listPieces(body)
     const length = countBytes(pieces)
     // `fetch` copies a buffer twice. It cannot follow a redirect with a stream, so small bodies are not streamed.
-    if (length <= MAX_COPIED_BYTES)
+    if (length <= (watcher ? WATCHED_PIECE_BYTES : MAX_COPIED_BYTES))
       return fetch(url, {
         method,
         headers,
         signal,
         ...(body !== undefined && { body: Buffer.concat(pieces) }),
       })
-    const streamed = { body: ReadableStream.from(pieces), duplex: 'half', redirect: 'error', window: null }
+    const stream = ReadableStream.from(watcher ? reportProgress(request, watcher) : pieces)
+    const streamed = { body: stream, duplex: 'half', redirect: 'error', window: null }
     const sized = { ...headers, 'content-length': String(length) }
     return fetch(url, { method, headers: sized, signal, ...streamed } as RequestInit)
   }
@@ -118,9 +122,12 @@ export function createS3Client({ env = {}, clock = createSteadyClock(), ca, ...a
       try {
         const response = await attempt()
         if (isModifying(request) && AMBIGUOUS_STATUSES.has(response.status)) mayBeDone = true
+        if (response.status >= 500 || response.status === 429)
+          watcher?.onError(`the bucket answers with ${response.status}`)
         return response
       } catch (error) {
         if (isModifying(request) && !NEVER_SENT.test(causeCodeOf(error))) mayBeDone = true
+        watcher?.onError(`the bucket does not answer: ${rootCauseMessage(error)}`)
         throw error
       }
     }
@@ -141,7 +148,8 @@ export function createS3Client({ env = {}, clock = createSteadyClock(), ca, ...a
       const length = countBytes(listPieces(request.body))
       const limitMs = (request.limitMs ?? TIMEOUT_MS) + Math.ceil(length / SLOWEST_BYTES_PER_MS)
       return sendRetrying(request, async () => {
-        const signal = AbortSignal.timeout(limitMs)
+        const timeout = AbortSignal.timeout(limitMs)
+        const signal = watcher ? AbortSignal.any([timeout, watcher.signal]) : timeout
         if (request.method === 'GET') {
           const { url, headers } = await sign(request)
           const answer = await getText(url, { headers, signal })
@@ -149,12 +157,39 @@ export function createS3Client({ env = {}, clock = createSteadyClock(), ca, ...a
           if (!isRedirect) return answer
         }
         const response = await send(request, signal)
-        return { status: response.status, headers: response.headers, text: await response.text() }
+        const text = await (watcher && response.ok ? readWithProgress(response, watcher) : response.text())
+        return { status: response.status, headers: response.headers, text }
       })
     },
     /** Sends a request and returns the response with its body unread. */
     open: (request: S3Request): Promise<Response> => sendRetrying(request, () => send(request, null)),
   }
+}
+
+const furthestSentBytes = new WeakMap<S3Request, number>()
+
+/** Yields a request's body. What an earlier attempt has sent already is no progress. */
+function* reportProgress(request: S3Request, { onProgress }: StoreWatcher): Iterable<Uint8Array> {
+  let sentBytes = 0
+  for (const piece of listPieces(request.body))
+    for (let from = 0; from < piece.length; from += WATCHED_PIECE_BYTES) {
+      const slice = piece.subarray(from, from + WATCHED_PIECE_BYTES)
+      yield slice
+      sentBytes += slice.length
+      if (sentBytes <= (furthestSentBytes.get(request) ?? 0)) continue
+      furthestSentBytes.set(request, sentBytes)
+      onProgress()
+    }
+}
+
+/** S3 sends white space while it puts the parts of an upload together. */
+async function readWithProgress({ body }: Response, { onProgress }: StoreWatcher): Promise<string> {
+  const pieces: Uint8Array[] = []
+  for await (const piece of body ?? []) {
+    pieces.push(piece as Uint8Array)
+    onProgress()
+  }
+  return Buffer.concat(pieces).toString('utf8')
 }
 
 function listPieces(body: S3Request['body'] = []): readonly Uint8Array[] {

@@ -48,7 +48,7 @@ export function createRemoteSession(
         const [code = '1', size = '0'] = status
         return code === '0' ? { bytes: out, size: Number(size) } : undefined
       }),
-    stream: (line, output, timeoutMs) => streamOutput(link, line, output, timeoutMs),
+    stream: (...call) => streamOutput(link, ...call),
     attach: (argv, streams) => attachToCommand(link, argv, streams),
     take: (path, from, bytes, mode, fence) =>
       link.use(async shell => {

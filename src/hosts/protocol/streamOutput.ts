@@ -1,7 +1,7 @@
 import type { Writable } from 'node:stream'
 import type { Exit } from '../../plan/exit.ts'
 import type { CommandLine } from '../commandLine.ts'
-import { createOutputBuffer } from './collect.ts'
+import { createLineSplitter, createOutputBuffer } from './collect.ts'
 import type { HostLink } from './link.ts'
 import { ceilToSeconds, RESPONSE_GRACE_MS } from './request.ts'
 import type { OutputSink } from './shell.ts'
@@ -15,6 +15,7 @@ export function streamOutput(
   line: CommandLine,
   output: Writable,
   timeoutMs: number,
+  onErrorLine?: (text: string) => void,
 ): Promise<Exit> {
   let hasBegun = false
   return link.use(async shell => {
@@ -26,8 +27,13 @@ export function streamOutput(
     const stalled = new Promise<'stalled'>(
       resolve => (stallTimer = setTimeout(resolve, timeoutMs, 'stalled')),
     )
+    // A host that hangs never confirms the end of the channel.
+    const unwanted = new Promise<void>(resolve => output.once('close', resolve))
+    const errorLines = onErrorLine && createLineSplitter(onErrorLine)
     const sink: OutputSink = (_, stream, bytes) => {
       hasBegun = true
+      if (output.destroyed) return
+      if (stream === 'err') errorLines?.add(bytes)
       if (stream === 'out') stallTimer?.refresh()
       if (stream === 'err') stderr.add(bytes)
       else if (!output.write(bytes)) shell.pause()
@@ -38,7 +44,7 @@ export function streamOutput(
     try {
       const call = { call: 'probe', id: 1, seconds: ceilToSeconds(LONGEST_MS), line } as const
       const answered = shell.ask([call], [call.id], sink, LONGEST_MS + RESPONSE_GRACE_MS, statusById)
-      if ((await Promise.race([answered, stalled])) === 'stalled') {
+      if ((await Promise.race([answered, stalled, unwanted])) === 'stalled') {
         close()
         return { code: undefined, stdout: '', stderr: `no data has come for ${ceilToSeconds(timeoutMs)} s` }
       }

@@ -76,8 +76,8 @@ export function connectRuntime(options: RuntimeOptions): Runtime {
     reportBadFile,
     isTransientError: isSwarmUpdateConflict,
     withCurrentScript: withCurrentResticScript,
-    openStore: (store, sessions) =>
-      openStore(store, { folder, secret, sessions, env: io.env, reportBadFile }),
+    openStore: (store, sessions, watcher) =>
+      openStore(store, { folder, secret, sessions, env: io.env, reportBadFile, watcher }),
     copyImages: async (request, options) =>
       (await import('../../adapters/imageCopy/copyImages.ts')).createImageCopier(io.clock)(request, {
         ...options,

@@ -192,7 +192,7 @@ function wrapRuntime(
     ...runtime,
     operator: `${who}@${from} ${ci}`.trim(),
     ...(openStore && {
-      openStore: (store, sessions) => syncJournalBeforeUploads(openStore(store, sessions), syncJournal),
+      openStore: (...call) => syncJournalBeforeUploads(openStore(...call), syncJournal),
     }),
     ...(copyImages && {
       copyImages: syncJournalBeforeImageCopies(

@@ -1,0 +1,78 @@
+// Ends an upload that stands still, because an application is stopped until it is over.
+import { Unreachable } from '../hosts/session.ts'
+import { startRenewableTimer } from '../hosts/timeout.ts'
+import { STORE_ERROR_PREFIX, WORKING_LINE } from '../plan/progressLines.ts'
+import { type Bytes, type Store, StoreError, type StoreWatcher } from './store.ts'
+
+const MAX_SHOWN_ERRORS = 50
+
+const HELP_BY_AWAITED = {
+  store: 'check the store and the way to it; then resume, or make a new backup',
+  host: 'check that the host reaches its store, and that a dump does not wait for a lock; then resume, or make a new backup',
+}
+
+export interface WatchedStore {
+  readonly store: Store
+  /** Takes each line that the command which prints the file writes to standard error. */
+  readonly onErrorLine?: (line: string) => void
+}
+
+/** Runs `upload` with a store whose `put` fails after `stallSeconds` without progress, even if a request to it still hangs. */
+export async function withStallLimit(
+  stallSeconds: number,
+  openStore: (watcher: StoreWatcher) => Store,
+  log: (line: string) => void,
+  upload: (watched: WatchedStore) => Promise<void>,
+): Promise<void> {
+  const stalled = new AbortController()
+  const errors: string[] = []
+  let awaited: keyof typeof HELP_BY_AWAITED = 'store'
+  const timer = startRenewableTimer(stallSeconds * 1000, () => stalled.abort())
+  const waitFor = (side: typeof awaited): void => {
+    awaited = side
+    timer.renew()
+  }
+  const onError = (error: string): void => {
+    if (stalled.signal.aborted || error === errors.at(-1)) return
+    try {
+      if (errors.push(error) <= MAX_SHOWN_ERRORS) log(STORE_ERROR_PREFIX + error)
+    } catch {
+      // The journal has failed, so the run is ending already. Throwing would crash the SSH reader.
+    }
+  }
+  const onErrorLine = (line: string): void => {
+    if (line.startsWith(STORE_ERROR_PREFIX)) onError(line.slice(STORE_ERROR_PREFIX.length))
+    // A busy host does not make up for a store that takes nothing.
+    else if (line === WORKING_LINE && awaited === 'host') timer.renew()
+  }
+  async function* follow(bytes: Bytes): Bytes {
+    waitFor('host')
+    for await (const piece of bytes) {
+      waitFor('store')
+      yield piece
+      waitFor('host')
+    }
+    waitFor('store')
+  }
+  const failOnStall = (name: string) =>
+    new Promise<never>((_, reject) =>
+      stalled.signal.addEventListener('abort', () => {
+        const message = `${name} was cut off: nothing was read or sent for ${stallSeconds} s`
+        reject(new StoreError(message, HELP_BY_AWAITED[awaited]))
+      }),
+    )
+  try {
+    const store = openStore({ signal: stalled.signal, onProgress: timer.renew, onError })
+    const put: Store['put'] = (name, bytes, expected) =>
+      Promise.race([failOnStall(name), store.put(name, follow(bytes), expected)]).catch(throwWithoutDoubt)
+    await upload({ store: { ...store, put }, onErrorLine })
+  } finally {
+    timer.cancel()
+  }
+}
+
+/** A step in doubt would keep the cleanup from starting the application. An upload can be repeated, whatever the store has done. */
+function throwWithoutDoubt(error: unknown): never {
+  const mayLeaveDoubt = error instanceof Unreachable || (error instanceof StoreError && error.mayBeDone)
+  throw mayLeaveDoubt ? new StoreError(error.message, error.help) : error
+}
