@@ -1,6 +1,6 @@
 # `restic copy` and `restic tag` give a snapshot a new id, and note the first one as `original`. So do `rewrite` and `repair snapshots`,
 # which drop data. A reference (`referToSnapshot`) is therefore `ID:TREE`, or `ID:BYTES` for a set that has not recorded the tree.
-# `find_snapshot REFERENCE` sets `$found` to the snapshot's present id, or fails. `list_snapshots` comes before it.
+# `find_snapshot REFERENCE` sets `$found` to the snapshot's present id, or fails. It needs the list that `list_snapshots` writes.
 # shellcheck disable=SC2154
 list_snapshots() { run_briefly list snapshots --no-lock >"$notes/snapshots"; }
 has_bytes() {

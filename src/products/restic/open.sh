@@ -5,10 +5,20 @@ shift
 . ./restic.sh
 [ -z "$uses_host_password" ] ||
   echo "warning[@PASSWORD_OF_HOST@] backup.restic.password does not open $RB_RESTIC_LOCATION. Only this host's RESTIC_PASSWORD_FILE or RESTIC_PASSWORD_COMMAND does, which is lost with the host. Add the playbook's password there with \`restic key add\`" >&2
-time_limit=$short_limit
+# A short first attempt shows the store's errors early. An answer that will not change gets no second one.
+try_to_open() {
+  time_limit='timeout -k 10 10'
+  try_restic "$@" >"$notes/answer"
+  code=$?
+  [ $code = 124 ] && ! grep -Eq "$missing_bucket|$refused_keys" "$notes/errors" || return $code
+  sed -n 's/^.* returned error, retrying after [^ ]* /@STORE_ERROR_PREFIX@/p' "$notes/errors" | tail -n 1 >&2
+  time_limit=$short_limit
+  try_restic "$@" >"$notes/answer"
+}
 if [ "$purpose" = read ]; then
   . ./findSnapshot.sh
-  list_snapshots
+  try_to_open list snapshots --no-lock || explain_failure $?
+  mv "$notes/answer" "$notes/snapshots" || exit
   for reference; do
     find_snapshot "$reference" ||
       fail "the restic repository at $RB_RESTIC_LOCATION has no snapshot ${reference%:*}. Name the repository that this set was made with or a copy of it, or restore another set"
@@ -16,8 +26,9 @@ if [ "$purpose" = read ]; then
   done
   exit 0
 fi
-try_restic cat config --cleanup-cache >/dev/null
+try_to_open cat config --cleanup-cache
 code=$?
+time_limit=$short_limit
 if [ $code = 10 ] && [ "$purpose" = create ]; then
   run_restic init >/dev/null
   echo "created the restic repository at $RB_RESTIC_LOCATION. Keep its password away from the cluster too: nothing else opens it"

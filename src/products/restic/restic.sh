@@ -30,13 +30,21 @@ try_restic() {
   $as_user restic --retry-lock "${RB_RESTIC_LOCK_WAIT:-2m}" $options "$@" 2>"$notes/errors"
 }
 signs_of_damage='ciphertext verification failed|invalid data returned|not found in (the )?(index|repo)|missing from the (index|repository)|index is not complete|packs from index missing|pack size does not match|data/[0-9a-f]{10}.*(no such file|does not exist|too short)'
+# restic repeats a request for 15 minutes even after these answers of S3.
+missing_bucket='specified bucket does not exist'
+refused_keys='signature we calculated does not match|Access Key Id you provided does not exist|Access Denied'
 explain_failure() {
   tail -n 8 "$notes/errors" | sed 's/^{.*"message":"\(\([^"\\]\|\\.\)*\)".*/\1/; s/\\n/ /g; s/\\"/"/g; s/\\u003c/</g; s/\\u003e/>/g; s/repository does not exist: //' >&2
   case $1 in
   10) fail "this host finds no restic repository at $RB_RESTIC_LOCATION. Check backup.restic.repository; a folder must be mounted on every host that has data. If the repository is lost for good, create it again with \`restic init\`" ;;
   11) fail "another job has locked the restic repository. Wait until that job has ended, and try again; a backup waits as long as its --lock-timeout. The lock of a job that died on another host is removed after 30 minutes" ;;
   12) fail "backup.restic.password does not open the restic repository at $RB_RESTIC_LOCATION. Give its present password, also if that was changed with \`restic key passwd\`" ;;
-  124) fail "the restic repository at $RB_RESTIC_LOCATION does not answer. Check that this host reaches it, and the variables under backup.restic.env" ;;
+  124)
+    ! grep -q "$missing_bucket" "$notes/errors" ||
+      fail "the bucket of the restic repository at $RB_RESTIC_LOCATION does not exist, and runbook creates none. Create it, or correct backup.restic.repository"
+    ! grep -Eq "$refused_keys" "$notes/errors" ||
+      fail "the store of the restic repository at $RB_RESTIC_LOCATION refuses the keys. Check the variables under backup.restic.env, and the keys' rights"
+    fail "the restic repository at $RB_RESTIC_LOCATION does not answer. Check that this host reaches it, and the variables under backup.restic.env" ;;
   esac
   ! grep -Eiq 'no space left|quota|insufficient storage|minimum free' "$notes/errors" ||
     fail "the disk or bucket that restic writes to is full. No earlier backup was changed. Make room there, and try again"

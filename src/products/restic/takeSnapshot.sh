@@ -3,6 +3,7 @@
 # - `print_pointer KIND PATH` prints the file by which a backup set names that snapshot (`Snapshot` in backupSets/snapshot.ts).
 # shellcheck disable=SC2154
 . ./restic.sh
+. ../volumes/startWatching.sh
 . ./beginBackup.sh
 read_summary() { sed -n "s/.*\"$1\":\"\\{0,1\\}\\([0-9a-f]*\\).*/\\1/p" "$notes/summary"; }
 # Exit code 3 means a snapshot without some files. That is harmless only if these were deleted meanwhile.

@@ -3,6 +3,7 @@ volume=$1 must_be_unused=$2
 . ./volumes.sh
 . ../backupSets/warnOfChanges.sh
 . ./pack.sh
+. ./startWatching.sh
 find_volume "$volume" || fail "there is no volume $volume on this host"
 [ -z "$must_be_unused" ] || await_unused "$volume"
 began=$(date +%s.%N)

@@ -2,6 +2,7 @@
 volume=$1 service=$2 dump=$3 count=$4 inventory=$5 comment_mark=$6 settings=$7 version_file=$8
 . ./inContainer.sh
 . ./settings.sh
+. ./startWatching.sh
 take_inventory() { run_inside "$inventory" </dev/null || printf '\nthe server\t?\n'; }
 # `warn CODE TEXT` warns of the lines of its input, if there are any.
 warn() { names=$(summarize) && [ -z "$names" ] || printf '%s\n' "warning[$1] $2: $names" >&2; }

@@ -11,6 +11,7 @@ import {
   LOGIN_REFUSED,
   MAY_NOT_FIT,
 } from '../../findings/volumes.ts'
+import { STORE_ERROR_PREFIX, WORKING_LINE } from '../../plan/progressLines.ts'
 import { RUN_USER_COMMAND } from '../backupSets/dataScripts.ts'
 import { SPARE_MB } from '../backupSets/scripts.ts'
 import { NOT_WHOLE } from '../backupSets/trials.ts'
@@ -28,7 +29,7 @@ export const RESTART_LABEL = 'runbook.held'
 export const SERVICE_LABEL = 'com.docker.swarm.service.name'
 
 export const VOLUME_CONSTANTS = {
-  ...{ SOCKET_CURL, RUN_USER_COMMAND, SPARE_MB, VOLUME_MB },
+  ...{ SOCKET_CURL, RUN_USER_COMMAND, SPARE_MB, VOLUME_MB, STORE_ERROR_PREFIX, WORKING_LINE },
   ...{ STACK_LABEL, SERVICE_LABEL, HOME_LABEL: VOLUME_RECORD_LABEL, NO_STACK },
   ...{ CHANGED_DURING_COPY, COPY_HAS_LESS, COUNT_FAILED, LOAD_COMPLAINED },
   ...{ DUMP_LACKS, COPY_DIFFERS, NEW_SERVER, LOGIN_REFUSED, MAY_NOT_FIT, NOT_WHOLE },

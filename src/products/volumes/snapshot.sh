@@ -5,6 +5,7 @@ volume=$1
 . ./room.sh
 . ./pack.sh
 . ./sqlite.sh
+. ./startWatching.sh
 require_sqlite
 find_volume "$volume" || fail "there is no volume $volume on this host"
 root=$(docker info --format '{{.DockerRootDir}}') || exit

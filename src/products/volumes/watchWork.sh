@@ -1,0 +1,46 @@
+# Runs beside a copy or dump while its application is stopped. Every two seconds, it tells the controller whether that script still works.
+# The controller keeps the time limit (run/stall.ts). When it hangs up, the script's processes are ended here.
+# `$errors` is the file with restic's errors, if the script runs restic.
+# The fields of a process's files: https://man7.org/linux/man-pages/man5/proc.5.html
+script=$1 errors=$2
+ids=$(sed 's/.*) . \([0-9]* [0-9]*\) .*/\1/' "/proc/$script/stat") || exit
+parent=${ids% *} group=${ids#* }
+# Work is measured in bytes, and a hundredth of a second on a processor counts as 10,000. A database is never quite idle.
+least_work=20000 least_database_work=50000
+list_processes() { grep -ls -e "$2" /proc/[0-9]*/"$1" | sed "s|/$1\$||"; }
+read_files() { for process in $2; do for file in $1; do echo "$process/$file"; done; done | xargs -r grep -ahs ''; }
+# restic collects its garbage also while it waits. Whatever Docker's client passes on is a sign of life from a dump.
+measure_work() {
+  read_files 'stat io' "$1" | awk '
+    /^[0-9]+ \(/ { name = $2; sub(/.*\) /, ""); if (name != "(restic)") work += ($12 + $13 + $14 + $15) * 10000 }
+    /^(rchar|wchar|read_bytes):/ { work += $2 * (name == "(docker)" ? 10000 : 1) }
+    END { printf "%.0f", work }'
+}
+# Prints the processes of the container in which `docker exec` runs. If nobody takes the dump, it is not that container that it waits for.
+list_awaited_processes() {
+  ! read_files wchan "$1" | grep -q pipe_write || return
+  container=$(read_files cmdline "$1" | tr '\0' ' ' | sed -n 's/^docker exec .* CONTAINER_ARGUMENTS \([0-9a-f]\{12,\}\) .*/\1/p' | head -n 1)
+  [ -z "$container" ] || list_processes cgroup "$container"
+}
+trap '' PIPE
+work=0 database_work=0 error='' has_worked='' has_database_worked=''
+while sleep 2; do
+  last_work=$work last_database_work=$database_work last_error=$error had_worked=$has_worked had_database_worked=$has_database_worked
+  processes=$(list_processes stat ") . [0-9]* $group ")
+  work=$(measure_work "$processes") database_work=$(measure_work "$(list_awaited_processes "$processes")")
+  error=$(grep -sF 'returned error, retrying' "$errors" | tail -n 1)
+  message='' has_worked='' has_database_worked=''
+  [ $((work - last_work)) -lt $least_work ] || has_worked=yes
+  [ $((database_work - last_database_work)) -lt $least_database_work ] || has_database_worked=yes
+  # An upload that fails is no work, so work is reported only once no error has followed it.
+  if [ "${error:-$last_error}" != "$last_error" ]; then
+    message="@STORE_ERROR_PREFIX@${error%% returned error*}: ${error#*retrying after *: }" has_worked=''
+  elif [ -n "$had_worked" ] || [ "$had_database_worked$has_database_worked" = yesyes ]; then
+    message='@WORKING_LINE@'
+  fi
+  [ -e "/proc/$script" ] || exit 0
+  printf '%s\n' "$message" >&2 || break
+done
+# The group is the script's own if the script leads it, or the `timeout` that has started the script.
+[ "$group" = "$script" ] || [ "$group" = "$parent" ] || exit 0
+kill -TERM "-$group" && sleep 10 && kill -KILL "-$group"
