@@ -215,6 +215,8 @@ export class Witness {
   endJob({ run, step, op }: Job, code: number | undefined): void {
     // A pause that was cut short begins anew.
     if (step?.kind === 'volume.stop' || step?.kind === 'volume.start') return
+    // So does what a backup has saved during that pause, since all of it must be from one moment.
+    if (step?.kind === 'backup.data' && step.within) return
     if (code === 0 && step?.run.slice(op + 1).every(later => 'await' in later))
       this.completed.set(`${run} ${step.id}`, this.damaged.length)
   }
