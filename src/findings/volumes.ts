@@ -230,4 +230,11 @@ export const volumeDocs = {
     why: 'The dump fits, but the volume that it was made of would not. That size is only an estimate, since logs and unused space do not come back. So the load goes on, and is ended if the disk gets nearly full. Its copy is then deleted, and the live volume is untouched.',
     fix: 'If the load is ended, make room on that disk and resume, or restore onto another node with `--to`. Do not delete the live volume to make room.',
   },
+  RB1472: {
+    severity: 'note',
+    acceptable: true,
+    title: "A stack's files and database are saved at different moments",
+    why: 'The application goes on writing between the dump and the copy. After a restore, the database may then name files that are missing, or lack the rows for files that are there.',
+    fix: "Add `stop: true` beside each `copy` of the stack. The services that mount those volumes then stay stopped for the dumps too. A dump that runs in the application's own container cannot be made during its stop: give that volume `copy` and `stop` in place of the dump.",
+  },
 } as const satisfies HostFindingDocs

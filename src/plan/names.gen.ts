@@ -17,6 +17,7 @@ export type BuiltInKindName =
   | 'backup.reset'
   | 'backup.snapshot'
   | 'backup.swarm'
+  | 'backup.testStore'
   | 'backup.ucp'
   | 'backup.verify'
   | 'docker.awake'

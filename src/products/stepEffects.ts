@@ -70,6 +70,7 @@ const EFFECTS: { readonly [kind in KindName]?: StepEffects } = {
 
   // The remaining steps check, add what is missing, or set a member as the baseline has it.
   ...row({}, 'acceptance.pull', 'acceptance.push', 'images.load', 'images.pull', 'images.ready'),
+  ...row({}, 'backup.testStore'),
   ...row({}, 'backup.data', 'backup.dtr', 'backup.images', 'backup.inventory', 'backup.papers'),
   ...row({}, 'backup.reset', 'backup.snapshot', 'backup.swarm', 'backup.ucp', 'backup.verify'),
   ...row({}, 'docker.awake', 'docker.install', 'docker.unlock', 'restore.cutOff'),

@@ -129,6 +129,8 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
 
 /** True if a cleanup has taken away what the step's first operations had prepared, so that the rest would not reach its end. */
 function mustRestartAfterCleanup({ inDoubt, goal, run }: Step, { reopened, open }: StepRun): boolean {
+  // An upload is no job that could still run, and what it has saved is from before the cleanup.
+  if (reopened && run.some(op => 'capture' in op)) return true
   const needsFirstOps = goal.length === 0 || run.some(isWait)
   return reopened === true && open === undefined && inDoubt === 'repeat' && needsFirstOps
 }

@@ -5,7 +5,7 @@ import type { Command, HostName, Step } from '../../plan/step.ts'
 import type { BackupSpec } from '../../playbook/topology.ts'
 import { buildArchiveUploadedCheck } from '../../products/backupSets/facts.ts'
 import type { BackupSet, DataPart } from '../../products/backupSets/backupSet.ts'
-import { ARCHIVE_TIMEOUT_SECONDS } from '../../products/backupSets/limits.ts'
+import { ARCHIVE_TIMEOUT_SECONDS, STOPPED_STALL_SECONDS } from '../../products/backupSets/limits.ts'
 import { buildResticCommand, nameSnapshot, renameDumpVariables } from '../../products/restic/commands.ts'
 import { namePointerFile } from '../../products/backupSets/snapshot.ts'
 import type { Stage } from './order.ts'
@@ -27,26 +27,37 @@ export interface BackupDestination {
   readonly manager: HostName
 }
 
+interface CaptureOptions {
+  /** The arguments with which restic saves a volume's folder itself, in place of the command. */
+  readonly volumeArgs?: readonly string[] | undefined
+  /** True if an application is stopped until the step ends. */
+  readonly isInStop?: boolean
+}
+
+export const nameStoredFile = ({ restic }: BackupSpec, { file }: DataPart): string =>
+  restic ? namePointerFile(file) : file
+
 /**
  * Builds the step that streams a command's output into the backup set. The command may end with the lines `megabytes N` and `count N` on standard error.
  * With restic, that output goes into a snapshot, and the set gets the pointer to it.
- * @param volumeArgs the arguments with which restic saves a volume's folder itself, in place of the command
  */
 export function buildCaptureStep(
   { spec, set: backupSet, folder }: BackupDestination,
   part: DataPart,
   printData: Command,
-  volumeArgs?: readonly string[],
+  { volumeArgs, isInStop }: CaptureOptions = {},
 ): Step {
   const { host, how } = part
   const { restic } = spec
   const name = backupSet.set
-  const file = restic ? namePointerFile(part.file) : part.file
+  const file = nameStoredFile(spec, part)
   const env = { ...renameDumpVariables(printData.env), ...nameSnapshot(backupSet, part.file) }
   const saveSnapshot = volumeArgs
     ? buildResticCommand(restic, 'save-volume', volumeArgs, env)
     : buildResticCommand(restic, 'save-output', [part.file, ...printData.argv], env)
   const command = restic ? saveSnapshot : printData
+  const watched = { ...command, env: { ...command.env, RB_WATCH_WORK: 'yes' } }
+  const capture = isInStop ? { capture: watched, stallSeconds: STOPPED_STALL_SECONDS } : { capture: command }
   return {
     ...stepDefaults,
     id: `backup.data@${host}:${file}`,
@@ -56,7 +67,7 @@ export function buildCaptureStep(
     host,
     needs: [],
     run: [
-      { capture: command, as: `${name}/${file}`, store: spec.store, timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS },
+      { ...capture, as: `${name}/${file}`, store: spec.store, timeoutSeconds: ARCHIVE_TIMEOUT_SECONDS },
       // No archive lies on the host, so the mark needs no command, whose job would cost as much as a small copy.
       { write: `${folder}/${file}.kept`, content: '', mode: '0600' },
     ],

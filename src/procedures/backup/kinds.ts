@@ -26,11 +26,18 @@ export const backupStepKinds: readonly KindDoc[] = [
     sources: ['https://restic.readthedocs.io/en/stable/075_scripting.html'],
   },
   {
+    kind: 'backup.testStore',
+    title: 'Test the store before an application is stopped',
+    when: 'Just before the stop that `stop: true` asks for.',
+    does: 'Writes a small file to the store, and opens the restic repository from each host that has data of the stack. After a failure, it also lets `resume` save all parts of the stop again, so that they are from one moment.',
+    care: 'If it fails, nothing was stopped.',
+  },
+  {
     kind: 'backup.data',
     title: "Copy or dump an application's data",
     when: 'The playbook says `copy` or `dump` for it.',
     does: 'Streams the files as a tar archive, or the output of the dump command, into the store, and records their count. It needs no room on the host.',
-    care: 'A dump that fails or is cut off leaves the set incomplete. Ctrl-C ends the stream at once, and `resume` begins it anew.',
+    care: 'A dump that fails or is cut off leaves the set incomplete. Ctrl-C ends the stream at once, and `resume` begins it anew. While an application is stopped, the step fails after 90 seconds in which nothing was read or sent, and the database did no work.',
   },
   {
     kind: 'backup.swarm',

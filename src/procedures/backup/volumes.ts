@@ -28,15 +28,12 @@ import {
   volumeUsageQuery,
 } from '../../products/volumes/facts.ts'
 import { toPlainName } from '../../products/volumes/folders.ts'
-import {
-  buildRecordOp,
-  listReadyChecks,
-  listServicesToStop,
-  pauseServices,
-} from '../../products/volumes/ops.ts'
+import { listStacksFromDifferentMoments } from '../../products/volumes/moments.ts'
+import { buildRecordOp } from '../../products/volumes/ops.ts'
 import { checkServicesCanStop } from './anonymousVolumes.ts'
 import { buildCaptureStep, type DataBackup, type BackupDestination } from './data.ts'
 import { queueVolumeBackupsByNode } from './order.ts'
+import { type Capture, chooseStackStop, listSavedAtOneMoment, planStackStop } from './stackStop.ts'
 
 type Located = ReturnType<typeof locateVolumes>[number]
 
@@ -50,7 +47,7 @@ interface Source {
 }
 
 /**
- * Plans the copies and dumps of the volumes. Those of a stack that need its services stopped share one stop.
+ * Plans the copies and dumps of the volumes. A stack's copies with `stop: true` share one stop with its databases.
  * Nothing else runs during a stop: another copy would prolong it, and after a failure delay the start.
  */
 export function planVolumeBackup(topology: Topology, facts: Facts, target: BackupDestination): DataBackup {
@@ -60,29 +57,54 @@ export function planVolumeBackup(topology: Topology, facts: Facts, target: Backu
     .map(located => chooseSource(topology, facts, located))
   const sources = choices.filter(choice => 'volume' in choice)
   const refusals = choices.filter(choice => 'code' in choice)
-  const buildStep = (source: Source): Step => buildBackUpVolumeStep(topology, target, source)
-  const live = sources.filter(({ volume }) => !volume.decision?.stop)
-  const liveCopies = [...groupByKey(live, ({ volume }) => volume.stack.name).values()].map(stackCopies =>
-    stackCopies.map(buildStep),
-  )
-  const stopping = sources.filter(({ volume }) => volume.decision?.stop)
-  const stopped = groupByKey(stopping, ({ volume }) => volume.stack.name)
-  const pauses = [...stopped].flatMap(([name, stackCopies]) => {
-    const services = listServicesToStop(stackCopies)
-    const pause = { manager, section: 'Backup', name, services, steps: stackCopies.map(buildStep) }
-    // Stopping a service would end the healthy tasks of an unfinished release for good.
-    return pauseServices(topology, { ...pause, group: `backup ${target.set.set} ${name}` }).map(step =>
-      step.kind === 'volume.stop' ? { ...step, requires: listReadyChecks(manager, services) } : step,
-    )
+  const stacks = [...groupByKey(sources, ({ volume }) => volume.stack.name)].map(([name, ofStack]) => ({
+    name,
+    ofStack,
+    stop: chooseStackStop(ofStack),
+  }))
+  const inStops = stacks.flatMap(({ stop }) => [...stop.databases, ...stop.copies])
+  const atOneMoment = stacks.flatMap(({ stop }) => listSavedAtOneMoment(stop))
+  const toPart = (source: Source): DataPart => ({
+    ...buildManifestEntry(source),
+    ...(atOneMoment.includes(source) && { stopped: true }),
   })
+  const toCapture = (source: Source): Capture => {
+    const part = toPart(source)
+    return {
+      part,
+      step: buildBackUpVolumeStep(topology, target, source.volume, part, inStops.includes(source)),
+    }
+  }
+  const liveCopies = stacks.map(({ ofStack }) =>
+    ofStack.filter(source => !inStops.includes(source)).map(source => toCapture(source).step),
+  )
+  const pauses = stacks.flatMap(({ name, stop }) =>
+    planStackStop(topology, target, name, {
+      ...stop,
+      databases: stop.databases.map(toCapture),
+      copies: stop.copies.map(toCapture),
+    }),
+  )
+  const parts = sources.map(toPart)
+  const servicesToStop = stacks.flatMap(({ stop }) => [...stop.writers, ...stop.servers])
   return {
-    parts: sources.map(buildManifestEntry),
+    parts,
     steps: [
       [...buildRecordStep(topology, manager, sources), ...queueVolumeBackupsByNode(liveCopies)],
       ...pauses,
     ],
-    findings: [...refusals, ...checkServicesCanStop(topology, facts, listServicesToStop(stopping))],
+    findings: [
+      ...refusals,
+      ...checkServicesCanStop(topology, facts, servicesToStop),
+      ...checkMoments(topology, parts),
+    ],
   }
+}
+
+function checkMoments(topology: Topology, parts: readonly DataPart[]): readonly Finding[] {
+  return listStacksFromDifferentMoments(topology, parts).map(({ stack, message }) =>
+    createFinding('RB1472', ['stacks', stack, 'volumes'], message),
+  )
 }
 
 function chooseSource(topology: Topology, facts: Facts, located: Located): Source | Finding {
@@ -143,16 +165,21 @@ function buildCaptureCommand(volume: Volume, service: string): Command {
   return scriptCommand(copyScript, 'runbook-volume-copy', listCopyArgs(volume))
 }
 
-function buildBackUpVolumeStep(topology: Topology, destination: BackupDestination, source: Source): Step {
-  const { volume } = source
+function buildBackUpVolumeStep(
+  topology: Topology,
+  destination: BackupDestination,
+  volume: Volume,
+  manifestEntry: DataPart,
+  isInStop: boolean,
+): Step {
   const { decision: backupSettings } = volume
   const { dump: customDumpCommand, database } = backupSettings ?? {}
   const service = findDumpingService(volume)?.spec.Name ?? ''
-  const manifestEntry = buildManifestEntry(source)
   const isDump = manifestEntry.how === 'dump'
   const canResticReadFilesItself = !isDump && !database
   const resticArgs = canResticReadFilesItself ? listCopyArgs(volume) : undefined
-  const step = buildCaptureStep(destination, manifestEntry, buildCaptureCommand(volume, service), resticArgs)
+  const command = buildCaptureCommand(volume, service)
+  const step = buildCaptureStep(destination, manifestEntry, command, { volumeArgs: resticArgs, isInStop })
   if (!isDump) return step
   const whatIsDumped = customDumpCommand ?? `all data and users of ${database ?? ''}`
   const secretsToMaskInOutput = listDumpSecrets(topology, volume)

@@ -24,6 +24,8 @@ export interface DataPart {
   readonly born?: number
   /** The reason why this may not be the data of earlier backup sets, as after a loss. A set with such a part is marked. */
   readonly doubt?: string
+  /** True if the data was read while its stack's writers were stopped. Such parts of a stack are from one moment. */
+  readonly stopped?: true
 }
 
 /** A backup's manifest, stored as `set.json`: the archives that belong to the backup, and what a restore needs to know. */

@@ -26,7 +26,7 @@ export const volumeStepKinds: readonly KindDoc[] = [
   {
     kind: 'volume.stop',
     title: 'Stop the services of a volume',
-    when: 'Before a copy with `stop: true`, and before a restore.',
+    when: 'Before a copy with `stop: true` and the dumps of its stack, and before a restore.',
     does: 'Scales the services to 0, and notes their replicas and their node in a label. A restore first checks the room on the nodes, and moves the data of their anonymous volumes into named ones.',
     care: 'They start again even if a later step fails, unless their data is lost. After runbook was killed, `resume` starts them.',
     printsResult: true,

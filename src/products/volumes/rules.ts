@@ -47,6 +47,11 @@ function findContradiction(decision: VolumeDecision): Violation | undefined {
   const kinds = KINDS.filter(kind => decision[kind] !== undefined)
   if (kinds.length !== 1)
     return [`has ${kinds.join(' and ') || 'no decision'}`, `write exactly one of ${KINDS.join(', ')}`]
+  if (decision.stop && (decision.database ?? decision.dump))
+    return [
+      "has 'stop' without 'copy'",
+      "put 'stop' beside the 'copy' of the stack's files: its databases are then dumped during that stop",
+    ]
   const hasBuiltInDump = isDatabaseServer(decision.database)
   const settings = hasBuiltInDump ? withoutDumpOptions(decision) : decision
   for (const [key, requiredKey] of Object.entries(COMPANIONS))

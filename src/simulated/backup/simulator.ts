@@ -70,7 +70,7 @@ function simulateFileScript(
       Reflect.deleteProperty(files, `${folder}/${file}`)
       return exit(0)
     case 'runbook-backup-discard':
-      deleteKeysWhere(files, isInFolder)
+      deleteKeysWhere(files, path => path === folder || isInFolder(path))
       return exit(0)
     case 'runbook-backup-sets':
       return simulateListBackupSets(folder, simulation, host)

@@ -8,6 +8,7 @@ import { findDownloadedFile } from '../../products/backupSets/snapshot.ts'
 import { NOT_WHOLE } from '../../products/backupSets/trials.ts'
 import { listRegistryAccesses } from '../../products/inventory/facts.ts'
 import { compareInventories, formatTagShare, nameSomeTags } from '../../products/inventory/inventory.ts'
+import { listStacksFromDifferentMoments } from '../../products/volumes/moments.ts'
 import type { Proof } from '../../run/drillEvent.ts'
 import type { Event } from '../../run/event.ts'
 import { findWarningCode } from '../../run/outputLines.ts'
@@ -81,9 +82,11 @@ export function withMissingDataFailed(
 
 /** Lists what a reader of a drill's report must know about the set, even if all of it comes back. */
 export function listCaveatsOfBackup(original: Topology, backupSet: BackupSet): readonly string[] {
-  return listVolumeDataItems(original)
+  const leftOut = listVolumeDataItems(original)
     .filter(({ name, isDataPart }) => !isDataPart && !hasData(backupSet, name))
     .map(({ name, excuse }) => `${name} is not in the backup (${excuse ?? 'the playbook does not list it'})`)
+  const moments = listStacksFromDifferentMoments(original, backupSet.data ?? [])
+  return [...leftOut, ...moments.map(({ message }) => message)]
 }
 
 /** Judges a copy that was restored whole: each part, and the images by pulling every tag. @throws StoreError */

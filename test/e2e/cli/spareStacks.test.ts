@@ -53,6 +53,29 @@ describe("a drill is judged against production's playbook", () => {
   })
 
   it.each([
+    ['says that files and database are from different moments', '', 1],
+    ['does not say so of a backup with a stop', ', stop: true', 0],
+  ])('%s', async (_, stop, count) => {
+    const site = await open()
+    editFile(site, 'shop.yml', "'orders:/orders', ", '')
+    editFile(site, 'shop.yml', '{ web:', "{ db: { image: 'postgres:17', volumes: ['orders:/orders'] }, web:")
+    editPlaybook(
+      site,
+      'orders: { copy: true }',
+      `orders: { database: postgresql }, files: { copy: true${stop} }`,
+    )
+    for (const command of [
+      'runbook apply site.yml --yes',
+      'runbook backup create site.yml --yes',
+      NEW_DRILL,
+      DRILL,
+    ])
+      await succeed(site, command)
+    const { text } = await succeed(site, 'runbook drill report --format json')
+    expect(text.match(/shop_files.*?shop_orders.*?different moments/g) ?? []).toHaveLength(count)
+  })
+
+  it.each([
     ['has it too', ''],
     ['leaves its stack out', 'stacks: null\n'],
   ])('fails if the set lacks a volume, and the spare playbook %s', async (_, more) => {

@@ -1,9 +1,10 @@
-import { appendFileSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
 import * as damage from '../../../src/simulated/faults/damage.ts'
 import { getSwarms, readEngineState } from '../../../src/simulated/state/docker.ts'
 import { newVolume, openVolumeThroughItsService } from '../../../src/simulated/volumeUses.ts'
+import { Unreachable } from '../../../src/hosts/session.ts'
 import { exit } from '../../../src/os/exit.ts'
 import { withPin } from '../../../src/products/stacks/pin.ts'
 import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
@@ -437,6 +438,98 @@ describe('a backup', () => {
     await succeed('resume')
     await succeed('backup verify FILE')
     expect(await succeed('plan FILE')).toContain('no changes')
+  })
+
+  const WITH_STOP = ['{ copy: true }', '{ copy: true, stop: true }'] as const
+  const isRunning = (service: string): boolean => getService(service)?.spec.Mode.Replicated?.Replicas === 1
+
+  /** Notes each dump and copy with the services that run meanwhile. */
+  async function openWatchedShop(failsCopy = () => false): Promise<readonly string[]> {
+    const seen: string[] = []
+    await openShop(
+      wrapSessions(session => ({
+        async stream(line, ...rest) {
+          const script = line.argv[3]?.replace('runbook-volume-', '')
+          seen.push(
+            `${script} beside ${['shop_web', 'shop_importer', 'shop_db'].filter(isRunning).join(', ')}`,
+          )
+          if (script === 'copy' && failsCopy()) return exit(2)
+          return (await session.stream?.(line, ...rest)) ?? exit(1)
+        },
+      })),
+    )
+    return seen
+  }
+
+  it('without a stop says that files and database are from different moments', async () => {
+    await openShop()
+    expect(await succeed('backup create FILE --dry-run')).toMatch(
+      /RB1472.*shop_uploads.*shop_orders.*different moments/,
+    )
+  })
+
+  it('with a stop dumps the database meanwhile, and again if a resume needs a second stop', async () => {
+    let isFailing = true
+    const seen = await openWatchedShop(() => isFailing)
+    editPlaybook(site, ...WITH_STOP)
+    const { code, text } = await run('backup create FILE --yes')
+    expect([code, isRunning('shop_web')], text).toEqual([15, true])
+    expect(text).toContain('until the store has volume shop_orders, volume shop_uploads')
+    expect(text).not.toContain('RB1472')
+    isFailing = false
+    await succeed('resume')
+    const oneStop = ['dump beside shop_db', 'copy beside shop_db']
+    expect(seen).toEqual([...oneStop, ...oneStop])
+  })
+
+  it('with a stop repeats a dump whose host was lost just after it', async () => {
+    let [dumps, isLost] = [0, true]
+    await openShop(
+      wrapSessions(session => ({
+        async stream(line, ...rest) {
+          if (line.argv[3] === 'runbook-volume-dump') dumps += 1
+          return (await session.stream?.(line, ...rest)) ?? exit(1)
+        },
+        write(path, ...rest) {
+          if (isLost && path.endsWith('.dump.kept')) throw new Unreachable('w1', 'lost', 'w1 is lost', '')
+          return session.write(path, ...rest)
+        },
+      })),
+    )
+    editPlaybook(site, ...WITH_STOP)
+    expect([(await run('backup create FILE --yes')).code, isRunning('shop_web')]).toEqual([17, true])
+    isLost = false
+    await succeed('resume')
+    expect(dumps).toBe(2)
+  })
+
+  it('with a stop leaves a database that mounts the files up until its dump is made', async () => {
+    const seen = await openWatchedShop()
+    editFile(site, COMPOSE, "postgresql/data']", "postgresql/data', 'shared:/import']")
+    editFile(site, COMPOSE, '  uploads:\n', '  uploads:\n  shared:\n')
+    const importer =
+      "{ image: 'nginx:1.27', volumes: ['shared:/in'], deploy: { placement: { constraints: [node.hostname == w1] } } }"
+    editFile(site, COMPOSE, 'services:\n', `services:\n  importer: ${importer}\n`)
+    editPlaybook(site, 'uploads: { copy: true }', 'shared: { copy: true, stop: true }')
+    await succeed('apply FILE --yes')
+    await succeed('backup create FILE --yes')
+    expect(seen).toEqual(['dump beside shop_web, shop_db', 'copy beside shop_web'])
+    expect(await succeed('plan FILE')).toContain('no changes')
+  })
+
+  it('with a stop stops nothing if the store refuses a write just before', async () => {
+    await openShop(
+      wrapSessions(session => ({
+        write(path, ...rest) {
+          if (path.endsWith('store-test.json')) mkdirSync(join(site.folder, 'backups/night/store-test.json'))
+          return session.write(path, ...rest)
+        },
+      })),
+    )
+    editPlaybook(site, ...WITH_STOP)
+    const { code, text } = await run('backup create FILE --yes --set night')
+    expect([code, text]).toEqual([15, expect.not.stringContaining('Stop shop_web [m1]')])
+    expect(text).toMatch(/Test the store before stack shop is stopped \S+ FAILED/)
   })
 
   it('of data that has shrunk is marked and prunes nothing, and the backup set before brings the data back', async () => {

@@ -991,8 +991,8 @@ a new port behind a former balancer is announced as interrupting:
   - 'registry-ha: set loadBalancer.hosts ["lb2"]; set registry.port 5001'
   - client refused (registry.member); apply --prune 0 loadBalancer.addressGone@lb1
 a resumed backup stops the service again that its cleanup has started:
-  - 'volumes: set stacks.store.volumes.uploads.stop true; set swarm.managers ["m1"]; next-run host-dies 5 11; backup create'
-  - backup 17 volume.stop; resume 0 volume.start volume.stop backup.data@w2
+  - 'volumes: set stacks.store.volumes.uploads.stop true; set swarm.managers ["m1"]; next-run host-dies 10 11; backup create'
+  - backup 17 volume.stop; resume 0 volume.start volume.stop backup.data@w1 backup.data@w2
 the start of a worker waits for a restore on other hosts:
   - 'volumes: stop w2 docker; next-run second-operator 1 0; restore --volume store_orders'
   - restore 0 volume.restore@w1; apply --lock-timeout 0 docker.engine@w2

@@ -80,7 +80,7 @@ async function countConcurrentSteps(uploads: VolumeDecision) {
 
 it('a first backup copies on two nodes while it records on the manager, and does nothing beside a stop', async () => {
   expect(await countConcurrentSteps({ copy: true })).toEqual({ running: 3, duringStop: 0 })
-  expect(await countConcurrentSteps({ copy: true, stop: true })).toEqual({ running: 2, duringStop: 1 })
+  expect(await countConcurrentSteps({ copy: true, stop: true })).toEqual({ running: 1, duringStop: 1 })
 })
 
 describe('after a fault at any call and a resume, no service stays stopped and the data is whole', () => {
