@@ -112,10 +112,10 @@ async function recordEngine(first: LabHost, second: LabHost, origin: string): Pr
   const withTasks = [...QUERIES, ...[id, 'gone'].map(node => ['docker.tasks', { id: node }] as const)]
   scenes['manager'] = await recordScene(first, withTasks)
   scenes['worker'] = await recordScene(second, withTasks)
-  const refusals = {
-    'too old': await recordRefusals(first, '1.11', withTasks),
-    'too new': await recordRefusals(first, '1.99', withTasks),
-  }
+  const refusals: Record<string, Refusals> = { 'too old': await recordRefusals(first, '1.11', withTasks) }
+  // The client 29 falls back to the engine's version of the API, and so is not refused.
+  if ((await first.exec('DOCKER_API_VERSION=1.99 docker version')).code !== 0)
+    refusals['too new'] = await recordRefusals(first, '1.99', withTasks)
   await first.must(`docker node promote ${second.name} && docker swarm update --autolock`)
   await sleep(8000)
   await second.must('systemctl restart docker')
