@@ -9,14 +9,15 @@ import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { allServicesQuery } from '../../products/stacks/allServices.ts'
 import { readDeclaredStack } from '../../products/stacks/declared.ts'
-import { LIST_IMAGES, listOldImages } from '../../products/stacks/oldImages.ts'
+import { LIST_IMAGES, listOldImages, type OldImage } from '../../products/stacks/oldImages.ts'
 import { releasesQuery } from '../../products/stacks/releases.ts'
+import { readLeases } from '../../run/leaseState.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { type Connection, disconnectAfter, openHostSessions } from '../../workflow/observe/hostSessions.ts'
 import { readMissingFacts } from '../../workflow/observe/knownLoss.ts'
 import { loadValidPlaybook } from '../../workflow/observe/load.ts'
+import { formatLease } from '../../workflow/runs/lock.ts'
 import { requireConfirmation } from './confirm.ts'
-import type { Exit } from '../../plan/exit.ts'
 
 interface PruneImagesArgs {
   readonly file: string
@@ -25,6 +26,8 @@ interface PruneImagesArgs {
 }
 
 const TIMEOUT_MS = 600_000
+
+class DockerFailed extends Error {}
 
 export async function pruneImages({ file, yes, dryRun }: PruneImagesArgs, io: Io): Promise<number> {
   if (!dryRun && !yes && !io.interactive)
@@ -43,43 +46,76 @@ export async function pruneImages({ file, yes, dryRun }: PruneImagesArgs, io: Io
   const connection = await openHostSessions(topology, folder, io, undefined, dryRun ? 'look' : 'change')
   let code: number = exits.ok
   /** Returns undefined after a failure, which it reports. */
-  const call = async (host: HostName, send: (session: Session) => Promise<Exit | undefined>) => {
+  const ask = async <T>(host: HostName, send: (session: Session) => Promise<T>): Promise<T | undefined> => {
     try {
-      const exit = await send(await connection.sessions.to(host))
-      if (exit?.code === 0) return exit
-      io.err(`${host}: ${sanitizeOutput(exit?.stderr.trim() || 'Docker does not answer')}\n`)
-      code = exits.failed
+      return await send(await connection.sessions.to(host))
     } catch (error) {
-      if (!(error instanceof Unreachable)) throw error
-      io.err(`${sanitizeOutput(error.message)}\n`)
-      code = exits.unreachable
+      if (error instanceof DockerFailed) {
+        io.err(`${host}: ${sanitizeOutput(error.message)}\n`)
+        code = exits.failed
+      } else if (error instanceof Unreachable) {
+        io.err(`${sanitizeOutput(error.message)}\n`)
+        code = exits.unreachable
+      } else throw error
+      return undefined
     }
-    return undefined
   }
   return disconnectAfter(connection, async () => {
     const { released, alsoKept } = await readKeptImages(topology, connection)
+    await warnOfRuns(topology.docker.hosts, connection, io)
+    const listOld = async (session: Session) => listOldImages(await listImages(session), released, alsoKept)
     for (const host of topology.docker.hosts) {
-      const listing = await call(host, listImages)
-      if (!listing) continue
-      const old = listOldImages(listing.stdout, released, alsoKept)
-      io.out(`${host}: ${sanitizeOutput(old.join(', ')) || 'no old image found'}\n`)
+      const old = await ask(host, listOld)
+      if (!old) continue
+      io.out(`${host}: ${formatNames(old) || 'no old image found'}\n`)
       if (dryRun || old.length === 0) continue
       if (!yes) await requireConfirmation(`Remove them from ${host}?`, io)
-      if (await call(host, session => removeImages(session, old))) io.out(`${host}: removed\n`)
+      if (await ask(host, session => removeImages(session, old, listOld))) io.out(`${host}: removed\n`)
     }
     return code
   })
 }
 
-async function listImages(session: Session): Promise<Exit | undefined> {
-  const argv = ['sh', '-c', LIST_IMAGES, 'runbook-stack-local-images']
-  return (await session.probe([{ argv, env: {} }], { timeoutMs: TIMEOUT_MS }))[0]
+const formatNames = (images: readonly OldImage[]): string =>
+  sanitizeOutput([...new Set(images.map(({ name }) => name))].join(', '))
+
+/** The images of a release that is under way may not be among the kept ones yet. */
+async function warnOfRuns(hosts: readonly HostName[], { sessions }: Connection, io: Io): Promise<void> {
+  const { leases } = await readLeases(hosts, sessions)
+  const lease = leases.find(({ state }) => state === 'held' || state === 'interrupted')
+  if (lease === undefined) return
+  io.err(
+    `warning: ${formatLease(lease)}\nIf that run makes a release, its new images may be among the old ones.\n`,
+  )
 }
 
-/** The session of a dry run has no `stream`. */
-async function removeImages(session: Session, images: readonly string[]): Promise<Exit | undefined> {
-  const line = { argv: ['docker', 'image', 'rm', ...images], env: {} }
-  return session.stream?.(line, new PassThrough().resume(), TIMEOUT_MS)
+async function listImages(session: Session): Promise<string> {
+  const argv = ['sh', '-c', LIST_IMAGES, 'runbook-stack-local-images']
+  const [exit] = await session.probe([{ argv, env: {} }], { timeoutMs: TIMEOUT_MS })
+  if (exit?.code !== 0) throw new DockerFailed(exit?.stderr.trim() || 'Docker does not answer')
+  return exit.stdout
+}
+
+/**
+ * Removes the images, and in a second round the tags that have outlived their digests. Only the next listing shows whether
+ * that worked: Docker also reports an error for a name that went with another name of the same image.
+ */
+async function removeImages(
+  session: Session,
+  old: readonly OldImage[],
+  listOld: (session: Session) => Promise<readonly OldImage[]>,
+): Promise<true> {
+  let left = old
+  let reason = ''
+  for (let round = 0; round < 2; round += 1) {
+    const argv = ['docker', 'image', 'rm', ...new Set(left.map(({ reference }) => reference))]
+    // The session of a dry run has no `stream`.
+    const exit = await session.stream?.({ argv, env: {} }, new PassThrough().resume(), TIMEOUT_MS)
+    reason = exit?.stderr.trim() ?? ''
+    left = await listOld(session)
+    if (left.length === 0) return true
+  }
+  throw new DockerFailed(`could not remove ${formatNames(left)}\n${reason}`.trim())
 }
 
 async function readKeptImages(topology: Topology, connection: Connection) {

@@ -12,6 +12,7 @@ import {
   rewritePlaybook,
   succeed,
 } from './operated.ts'
+import { interceptCommands } from './wrapSessions.ts'
 
 const SWARM = `runbook: 1
 name: site
@@ -38,16 +39,20 @@ services:
 volumes: { orders: {} }
 `
 
-async function openShop(): Promise<Operated> {
-  const shop = await operateOnce('a shop with a client', async () => {
-    const site = await operateInstalled('site', SWARM)
-    writeFileSync(join(site.folder, 'shop.yml'), COMPOSE)
-    rewritePlaybook(site, text => text + STACK)
-    await succeed(site, 'runbook apply site.yml --yes')
-    addRows(site.simulation, 'shop_orders', ['tea'])
-    await succeed(site, 'runbook backup create site.yml --yes')
-    return site
-  })
+async function openShop(injectFaults?: Parameters<typeof operateOnce>[2]): Promise<Operated> {
+  const shop = await operateOnce(
+    'a shop with a client',
+    async () => {
+      const site = await operateInstalled('site', SWARM)
+      writeFileSync(join(site.folder, 'shop.yml'), COMPOSE)
+      rewritePlaybook(site, text => text + STACK)
+      await succeed(site, 'runbook apply site.yml --yes')
+      addRows(site.simulation, 'shop_orders', ['tea'])
+      await succeed(site, 'runbook backup create site.yml --yes')
+      return site
+    },
+    injectFaults,
+  )
   onTestFinished(shop.close)
   return shop
 }
@@ -87,6 +92,16 @@ it('does not say that a silent host has no old image', async () => {
   Object.assign(site.simulation.hosts['m2'] ?? {}, { up: false })
   const { code, stdout } = await site.type('runbook prune-images site.yml --dry-run')
   expect([code, stdout]).toEqual([11, 'm1: no old image found\nm3: no old image found\n'])
+})
+
+it('warns before it prunes images while a release is unfinished', async () => {
+  // The release's first command never ends, so the run stays in doubt and keeps the hosts.
+  const site = await openShop(interceptCommands(() => ({ code: undefined, stdout: '', stderr: '' })))
+  expect(await read(site, 'prune-images site.yml --dry-run')).not.toContain('warning')
+  expect((await site.type('runbook apply site.yml --only shop --set tag=2 --yes')).code).toBe(17)
+  expect(await read(site, 'prune-images site.yml --dry-run')).toMatch(
+    /warning: m1: interrupted by run .* new images/,
+  )
 })
 
 it('migrates restored data again, once', async () => {
