@@ -317,7 +317,7 @@ export const commandTable: readonly CommandEntry[] = [
     alias: 'gc',
     description: 'Delete unreferenced image layers from the open registry, without losing any pushed image',
     positionals: playbook,
-    flags: ['dry-run', 'commands', 'yes', ...runFlags, 'set'],
+    flags: ['untagged', 'dry-run', 'commands', 'yes', ...runFlags, 'set'],
     requiredArguments: 'a playbook',
     load: async () => (await import('./commands/collect.ts')).collect,
   }),

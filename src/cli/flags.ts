@@ -71,6 +71,7 @@ export const flags = {
   link: stringFlag('A URL at which reviewers can read the full plan'),
   replan: booleanFlag('If the saved plan is stale, show the difference and ask again'),
   out: { ...stringFlag('Also save the plan as a JSON file, for apply, show and approve'), alias: 'o' },
+  untagged: booleanFlag('Also delete the images that no tag leads to; needs registry 3'),
   'detailed-exitcode': booleanFlag('Exit 2 when something would change'),
   prune: booleanFlag('Also remove what is no longer in the playbook'),
   without: stringFlag('Skip these hosts or sites (d3,w1), and the steps that need them'),

@@ -46,6 +46,26 @@ export const operationsDocs = {
     why: `The dry run of the registry's collector failed, or took longer than 25 seconds, as it does in a large storage. The collection itself may take hours, and says what it has deleted. Nothing is collected while a member has no registry; it is an error if none has.`,
     fix: `For the list, run \`garbage-collect --dry-run /run/docker-registry/config.yml\` with the registry's program on its first host.`,
   },
+  RB1065: {
+    severity: 'note',
+    title: 'Manifests without a tag keep their layers',
+    why: 'Deleting or moving a tag leaves its manifest in the registry, and deleting a multi-platform image leaves the manifests of its parts. They can still be pulled by digest, as the releases and rollbacks of stacks do, so a garbage collection keeps their layers.',
+    fix: 'If nothing pulls them any more, add `--untagged` to `runbook collect`.',
+    sources: ['https://distribution.github.io/distribution/about/garbage-collection/'],
+  },
+  RB1066: {
+    severity: 'error',
+    blocks: ['apply', 'restore', 'recover'],
+    title: 'This version of the registry cannot delete untagged manifests safely',
+    why: 'The parts of a multi-platform image have no tags of their own. Before version 3, the collector deletes them although the image has a tag, and the image can no longer be pulled.',
+    fix: 'Run `runbook collect` without `--untagged`, or upgrade the registry to version 3 with `runbook apply` first.',
+  },
+  RB1067: {
+    severity: 'warning',
+    title: 'Garbage collection deletes the manifests that have no tag',
+    why: 'A swarm pulls the image of a service by digest. If its tag has moved or was deleted since, a new task or a rollback can no longer get that image. Signatures and other artifacts that are attached to an image without a tag of their own are deleted too.',
+    fix: 'Give a tag to every image that is still needed, or collect without `--untagged`. Only a backup brings a deleted manifest back.',
+  },
   RB1101: {
     title: 'Docker is stopped on the hosts, and the data on their disks does not match the playbook',
     severity: 'error',

@@ -1,7 +1,7 @@
 import { confirmPlan } from '../../adapters/terminal/consent.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { collectProducts } from '../../procedures/catalog/forCollect.ts'
+import { listCollectProducts } from '../../procedures/catalog/forCollect.ts'
 import { planAndRun, requireRunnable } from '../../workflow/apply/planAndRun.ts'
 import type { RunArgs, PlanRequest } from '../../workflow/apply/planRequest.ts'
 import { loadValidPlaybook } from '../../workflow/observe/load.ts'
@@ -9,6 +9,7 @@ import { loadValidPlaybook } from '../../workflow/observe/load.ts'
 export interface CollectArgs extends RunArgs {
   readonly file: string
   readonly yes: boolean
+  readonly untagged?: boolean
 }
 
 /**
@@ -33,8 +34,8 @@ export async function collect(args: CollectArgs, io: Io): Promise<number> {
   // the collection could delete those new images.
   const request: PlanRequest = {
     playbook,
-    products: collectProducts,
-    by: { verb: 'collect' },
+    products: listCollectProducts(args.untagged),
+    by: { verb: 'collect', ...(args.untagged && { untagged: true }) },
     requireApproval: report => (args.yes ? undefined : confirmPlan(report, io)),
   }
   return (await planAndRun(request, { ...args, onFailure: 'rollback' }, io)).code

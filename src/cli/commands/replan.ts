@@ -92,7 +92,7 @@ async function repeatCommandOfRun(
     case 'reset':
       return (await import('./reset.ts')).reset({ ...common, ...confirmation }, io)
     case 'collect':
-      return (await import('./collect.ts')).collect({ ...common, yes }, io)
+      return (await import('./collect.ts')).collect({ ...common, yes, untagged: by.untagged === true }, io)
     case 'migrate': {
       const { migrate } = await import('./migrate.ts')
       const direction = { to: by.to, cutover: by.way === 'cutover', back: by.way === 'back' }

@@ -7,27 +7,43 @@ import {
   listStorageMarkerFileQueries,
   reportHostsBlockingGarbageCollection,
 } from '../../products/registry/formerMembers.ts'
-import { listGarbageQueries, reportGarbage } from '../../products/registry/garbage.ts'
+import {
+  checkUntaggedDeletion,
+  listGarbageQueries,
+  listUntaggedQueries,
+  reportGarbage,
+  reportKeptManifests,
+} from '../../products/registry/garbage.ts'
 import { planGarbageCollection } from '../apply/registry/collect.ts'
 import { warnOfInterruptions } from '../apply/registry/findings.ts'
 import { products } from './products.ts'
 
-/** The product plugins for garbage collection (`runbook collect`). The load balancer plugin is kept, to re-enable any drained hosts. */
-export const collectProducts: readonly Product[] = products.map(product => {
+/**
+ * The product plugins for garbage collection (`runbook collect`). The load balancer plugin is kept, to re-enable any drained hosts.
+ * @param untagged whether manifests that no tag leads to are deleted too
+ */
+export const listCollectProducts = (untagged = false): readonly Product[] =>
+  products.map(product => adaptToCollection(product, untagged))
+
+function adaptToCollection(product: Product, untagged: boolean): Product {
   if (product.name === 'registry')
     return {
       ...product,
       listPlanningQueries: topology => [
         ...product.listPlanningQueries(topology),
         ...listStorageMarkerFileQueries(topology),
-        ...listGarbageQueries(topology),
+        ...listGarbageQueries(topology, untagged),
         ...(topology.registry?.hosts ?? []).map(host => hasPlaybookRegistryQuery(topology, host)),
       ],
-      listFindingQueries: listFormerRegistryQueries,
-      planners: { converge: planGarbageCollection },
+      listFindingQueries: (topology, facts) => [
+        ...listFormerRegistryQueries(topology, facts),
+        ...(untagged ? [] : listUntaggedQueries(topology, facts)),
+      ],
+      planners: { converge: context => planGarbageCollection(context, untagged) },
       findings: (topology, facts) => [
         ...reportHostsBlockingGarbageCollection(topology, facts),
-        ...reportGarbage(topology, facts),
+        ...reportGarbage(topology, facts, untagged),
+        ...(untagged ? checkUntaggedDeletion(topology, facts) : reportKeptManifests(topology, facts)),
         ...warnOfInterruptions(topology, facts),
       ],
     }
@@ -40,4 +56,4 @@ export const collectProducts: readonly Product[] = products.map(product => {
     planners: { converge: context => (isRefused(context) ? [] : product.planners.converge(context)) },
     findings: () => [],
   }
-})
+}

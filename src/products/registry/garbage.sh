@@ -2,7 +2,7 @@
 # and its exit code must follow as a last line. The function writes no file, so that a dry run can use it.
 summarize() { awk -v verb="$1" '
 /^exit [0-9]+$/ { code = $2; next }
-/^[0-9]+ blobs marked, [0-9]+ blobs / { staying = $1; going = $4 }
+/^[0-9]+ blobs marked, [0-9]+ blobs / { staying = $1; going = $4; manifests = $7 + 0 }
 /^blob eligible for deletion: / && listed < @MAX_LISTED_BLOBS@ { digests[listed++] = $5 }
 NF { last[lines++ % 20] = $0 }
 END {
@@ -12,6 +12,7 @@ END {
   }
   if (going == "") { print "the collector did not say what it deletes"; exit }
   print verb " " going " of " (going + staying) " blobs (layers, and parts of deleted images)"
+  if (manifests > 0) print verb " " manifests " manifests without a tag"
   for (i = 0; i < listed; i++) print digests[i]
   if (going > listed) print "and " (going - listed) " more"
 }'; }

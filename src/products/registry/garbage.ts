@@ -1,7 +1,8 @@
 import { embedScript } from '../../embed/script.ts'
-import type { Finding } from '../../findings/finding.ts'
+import { createFinding, type Finding } from '../../findings/finding.ts'
 import { getProperty, requireStringArg } from '../../os/text.ts'
 import { factQuery, type Fact, type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import { isVersionAtLeast } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { registryMemberQuery } from './facts.ts'
 import { hasPlaybookRegistryQuery } from './formerMembers.ts'
@@ -21,12 +22,13 @@ const buildScript = (command: string, verb: string): string => `set -u
 ${SUMMARIZE}
 { ${command} 2>&1; printf '\\nexit %s\\n' "$?"; } | summarize '${verb}'`
 
-/**
- * Script that runs the registry's garbage collection as the user id $1. It does not delete untagged manifests.
- * The parts of a multi-platform image have no tags of their own, and registry 2.x would delete them too.
- */
+export const DELETE_UNTAGGED = '--delete-untagged'
+/** The arguments of the collector. The script's $2 is `DELETE_UNTAGGED`, or is left out. */
+const COLLECTOR_ARGS = `\${2:+"$2"} ${CONFIG}`
+
+/** Script that runs the registry's garbage collection as the user id $1. */
 export const collectScript = buildScript(
-  `${AS_REGISTRY_USER} docker-registry garbage-collect ${CONFIG}`,
+  `${AS_REGISTRY_USER} docker-registry garbage-collect ${COLLECTOR_ARGS}`,
   'deleted',
 )
 
@@ -34,7 +36,7 @@ export const collectScript = buildScript(
 export const collectInContainerScript = buildScript('"$@"', 'deleted')
 
 const dryRunScript = buildScript(
-  `${AS_REGISTRY_USER} --collect --property=RuntimeMaxSec=${DRY_RUN_SECONDS} docker-registry garbage-collect --dry-run ${CONFIG}`,
+  `${AS_REGISTRY_USER} --collect --property=RuntimeMaxSec=${DRY_RUN_SECONDS} docker-registry garbage-collect --dry-run ${COLLECTOR_ARGS}`,
   'would delete',
 )
 
@@ -43,32 +45,89 @@ const dryRunScript = buildScript(
  * process in there is the registry's program, whatever the image calls it.
  */
 const dryRunInContainerScript = `[ -e ${CONFIG} ] || exit 1
-${buildScript(`docker exec ${REGISTRY_UNIT} timeout ${DRY_RUN_SECONDS} /proc/1/exe garbage-collect --dry-run ${CONFIG}`, 'would delete')}`
+${buildScript(`docker exec ${REGISTRY_UNIT} timeout ${DRY_RUN_SECONDS} /proc/1/exe garbage-collect --dry-run ${COLLECTOR_ARGS}`, 'would delete')}`
 
-type Garbage = { readonly going: number; readonly all: number; readonly digests: readonly string[] }
+type Garbage = {
+  readonly going: number
+  readonly all: number
+  readonly digests: readonly string[]
+  readonly manifests?: number
+}
 
 export const garbageFact: Fact<Garbage> = {
   name: 'registry.garbage',
   subject: (_, host) => `the garbage of the registry on ${host}`,
-  about: `What the registry's \`garbage-collect --dry-run\` finds within ${DRY_RUN_SECONDS} s, args {uid, inContainer}: {going, all, digests}. It would delete \`going\` of \`all\` blobs; digests: the first ${MAX_LISTED_BLOBS}.`,
+  about: `What the registry's \`garbage-collect --dry-run\` finds within ${DRY_RUN_SECONDS} s, args {uid, inContainer, untagged}: {going, all, digests, manifests}. It would delete \`going\` of \`all\` blobs; digests: the first ${MAX_LISTED_BLOBS}. With \`untagged\`, it would also delete that many \`manifests\`, which no tag leads to.`,
   scope: 'cluster',
   volatile: true,
   probe(args) {
     const script = getProperty(args, 'inContainer') === true ? dryRunInContainerScript : dryRunScript
-    return { argv: ['sh', '-c', script, 'runbook-registry-garbage', requireStringArg(args, 'uid')] }
+    const options = getProperty(args, 'untagged') === true ? [DELETE_UNTAGGED] : []
+    return {
+      argv: ['sh', '-c', script, 'runbook-registry-garbage', requireStringArg(args, 'uid'), ...options],
+    }
   },
   parse({ code, stdout }) {
     const [, going, all] = /^would delete (\d+) of (\d+) blobs/.exec(stdout) ?? []
     if (code !== 0 || going === undefined) return undefined
-    return { going: Number(going), all: Number(all), digests: stdout.match(/^\w+:[0-9a-f]+$/gm) ?? [] }
+    const digests = stdout.match(/^\w+:[0-9a-f]+$/gm) ?? []
+    const manifests = Number(/^would delete (\d+) manifests/m.exec(stdout)?.[1] ?? 0)
+    return { going: Number(going), all: Number(all), digests, manifests }
   },
 }
 
-export function listGarbageQueries({ registry }: Topology) {
+/** @param untagged whether manifests that no tag leads to count as garbage */
+export function listGarbageQueries({ registry }: Topology, untagged: boolean) {
   const [host] = registry?.hosts ?? []
   if (registry === undefined || host === undefined) return []
   const inContainer = registry.image !== undefined
-  return [factQuery(garbageFact, host, { uid: String(registry.uid), inContainer })]
+  return [
+    factQuery(garbageFact, host, { uid: String(registry.uid), inContainer, ...(untagged && { untagged }) }),
+  ]
+}
+
+/**
+ * Returns the version before 3 that the playbook names or that the collecting member runs. Such a collector must not delete
+ * untagged manifests, since it takes the parts of a tagged multi-platform image for them.
+ */
+function findOldCollector({ registry }: Topology, facts: Facts): string | undefined {
+  const [host] = registry?.hosts ?? []
+  if (registry === undefined || host === undefined) return undefined
+  const installed = lookUpAnswer(registryMemberQuery(registry, host), facts)?.version ?? registry.version
+  return [installed, registry.version].find(version => !isVersionAtLeast(version, '3'))
+}
+
+/** Asks what untagged manifests hold, unless the storage is so large that the first dry run gave no answer. */
+export function listUntaggedQueries(topology: Topology, facts: Facts) {
+  const isAnswered = listGarbageQueries(topology, false).every(query => lookUpAnswer(query, facts))
+  return isAnswered && findOldCollector(topology, facts) === undefined
+    ? listGarbageQueries(topology, true)
+    : []
+}
+
+/** Says how much a collection without `--untagged` leaves behind. */
+export function reportKeptManifests(topology: Topology, facts: Facts): readonly Finding[] {
+  const [garbage] = listGarbageQueries(topology, false).map(query => lookUpAnswer(query, facts))
+  const [withUntagged] = listUntaggedQueries(topology, facts).map(query => lookUpAnswer(query, facts))
+  if (!garbage || !withUntagged?.manifests) return []
+  const message = `${withUntagged.manifests} manifests without a tag stay, and keep ${withUntagged.going - garbage.going} blobs`
+  const help = 'if nothing pulls them by digest any more, `runbook collect FILE --untagged` deletes them'
+  return [createFinding('RB1065', ['registry'], message, help)]
+}
+
+/** Refuses `--untagged` for a collector that would break images, and otherwise warns of what it deletes. */
+export function checkUntaggedDeletion(topology: Topology, facts: Facts): readonly Finding[] {
+  const oldVersion = findOldCollector(topology, facts)
+  if (oldVersion !== undefined) {
+    const message = `--untagged needs registry 3, since ${oldVersion} would also delete the parts of tagged multi-platform images`
+    const help = 'collect without --untagged, or upgrade the registry first'
+    return [createFinding('RB1066', ['registry', 'version'], message, help)]
+  }
+  const [garbage] = listGarbageQueries(topology, true).map(query => lookUpAnswer(query, facts))
+  if (garbage?.manifests === 0) return []
+  const message = `${garbage?.manifests ?? 'all'} manifests without a tag will be deleted, and can no longer be pulled by digest`
+  const help = 'first tag every image that a service runs, or that a rollback needs'
+  return [createFinding('RB1067', ['registry'], message, help)]
 }
 
 /** True if no member has this playbook's registry, and no other registry serves there. */
@@ -82,8 +141,8 @@ function isRegistryRemoved(topology: Topology, facts: Facts): boolean {
 }
 
 /** Says what a garbage collection would delete now, or that this is unknown. */
-export function reportGarbage(topology: Topology, facts: Facts): readonly Finding[] {
-  return listGarbageQueries(topology).map((query): Finding => {
+export function reportGarbage(topology: Topology, facts: Facts, untagged: boolean): readonly Finding[] {
+  return listGarbageQueries(topology, untagged).map((query): Finding => {
     const place = { path: ['registry'], host: query.host }
     const garbage = lookUpAnswer(query, facts)
     // The collection would start the registry, and so take a reset back.
@@ -109,7 +168,7 @@ export function reportGarbage(topology: Topology, facts: Facts): readonly Findin
     const { going, all, digests } = garbage
     const more = going > digests.length ? `, and ${going - digests.length} more` : ''
     const list = going === 0 ? '' : `: ${digests.map(digest => digest.slice(0, 19)).join(', ')}${more}`
-    const message = `as of now, ${going} of ${all} blobs belong to no image and would be deleted${list}`
+    const message = `as of now, ${going} of ${all} blobs belong to no ${untagged ? 'tagged ' : ''}image and would be deleted${list}`
     return { ...place, code: 'RB1063', severity: 'note', message }
   })
 }

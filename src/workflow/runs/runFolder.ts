@@ -61,7 +61,8 @@ export interface PlanInputs {
 /** A command other than `apply` that makes a plan, with its arguments. */
 export type PlanCommand =
   /** 'converge' is the stage of `runbook repair` that sets up what is missing. */
-  | { readonly verb: 'reset' | 'collect' | 'converge' }
+  | { readonly verb: 'reset' | 'converge' }
+  | { readonly verb: 'collect'; readonly untagged?: true }
   /** Gets a host ready to read the restic repository. */
   | { readonly verb: 'fetch' }
   | { readonly verb: 'recover'; readonly recipe: string }

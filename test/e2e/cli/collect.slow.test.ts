@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { registryPaths } from '../../../src/products/registry/paths.ts'
-import { operate, type Operated } from './operated.ts'
+import { editPlaybook, operate, type Operated, succeed } from './operated.ts'
 import { replaceAnswers } from './wrapSessions.ts'
 
 let site: Operated
@@ -54,4 +54,29 @@ it('is not refused for a serving registry that another playbook has set up', asy
   }
   const { code, text } = await site.type('runbook collect registry-ha.yml --dry-run')
   expect(code, text).toBe(0)
+})
+
+it('refuses --untagged for registry 2, whose collector would break multi-platform images', async () => {
+  const { code, text } = await site.type('runbook collect registry-ha.yml --untagged --yes')
+  expect([code, text]).toEqual([12, expect.stringContaining('RB1066')])
+})
+
+it('counts untagged manifests on registry 3, and deletes them only with --untagged', async () => {
+  const stdout = 'would delete 3 of 9 blobs\nwould delete 1 manifests without a tag\n'
+  const current = await operate(
+    'registry-ha',
+    '',
+    replaceAnswers(argv =>
+      argv.includes('--delete-untagged') ? { code: 0, stdout, stderr: '' } : undefined,
+    ),
+  )
+  onTestFinished(() => current.close())
+  editPlaybook(current, "'2.8'", "'3'")
+  await succeed(current, 'runbook apply registry-ha.yml --yes')
+  const plan = async (flags: string): Promise<string> =>
+    (await current.type(`runbook collect registry-ha.yml --dry-run --commands${flags}`)).text
+  const usual = await plan('')
+  expect(usual).toContain('1 manifests without a tag stay, and keep 3 blobs')
+  expect(usual).not.toContain('--delete-untagged')
+  expect(await plan(' --untagged')).toMatch(/^(?=[^]*RB1067)(?=[^]*--delete-untagged)/)
 })

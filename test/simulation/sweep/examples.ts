@@ -6,7 +6,7 @@ import { simulators } from '../../../src/procedures/catalog/simulators.ts'
 import { createBareSimulation } from '../../../src/os/bareHost.ts'
 import { productsForOpenRegistryCutover } from '../../../src/procedures/catalog/forMigration.ts'
 import type { Product } from '../../../src/compile/product.ts'
-import { collectProducts } from '../../../src/procedures/catalog/forCollect.ts'
+import { listCollectProducts } from '../../../src/procedures/catalog/forCollect.ts'
 import { findRecipeByName } from '../../../src/procedures/recover/recipes.ts'
 import { resetProducts } from '../../../src/procedures/reset/index.ts'
 import { getOrCompute } from '../../../src/plan/cached.ts'
@@ -106,7 +106,7 @@ async function planExample(name: string): Promise<Example> {
   const loss = losses.find(one => lossName(one) === name)
   if (loss !== undefined) return lost(loss)
   if (resetNames().includes(name)) return taken(name, name.slice('reset '.length))
-  if (collectNames().includes(name)) return taken(name, name.slice('collect '.length), collectProducts)
+  if (collectNames().includes(name)) return taken(name, name.slice('collect '.length), listCollectProducts())
   if (backupNames().includes(name)) return keptOf(name)
   if (migrateNames().includes(name)) return moved(name)
   const from = name === 'ordered' ? import.meta.dirname : folder

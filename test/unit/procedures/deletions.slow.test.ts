@@ -16,7 +16,7 @@ import { getOrCompute } from '../../../src/plan/cached.ts'
 import { forecastPlan } from '../../../src/plan/forecast.ts'
 import { cannotBeUndone, listDeletions } from '../../../src/plan/reversible.ts'
 import type { Plan } from '../../../src/plan/step.ts'
-import { collectProducts } from '../../../src/procedures/catalog/forCollect.ts'
+import { listCollectProducts } from '../../../src/procedures/catalog/forCollect.ts'
 import { products } from '../../../src/procedures/catalog/products.ts'
 import { findRecipeByName, recipes } from '../../../src/procedures/recover/recipes.ts'
 import { resetProducts } from '../../../src/procedures/reset/index.ts'
@@ -305,7 +305,7 @@ describe('the summary of a plan', () => {
 
   it('names the layers that collect deletes', async () => {
     const cluster = await getCluster('registry-ha')
-    const lines = summarize(await cluster.observe(cluster.setup.simulation, collectProducts))
+    const lines = summarize(await cluster.observe(cluster.setup.simulation, listCollectProducts()))
     expect(lines).toContainEqual(expect.stringMatching(/^deletes: .*layers/))
   })
 })

@@ -1,4 +1,4 @@
-import type { Context, StepPlanner } from '../../../compile/product.ts'
+import type { Context } from '../../../compile/product.ts'
 import { stepDefaults, NO_UNDO } from '../../../os/steps.ts'
 import { chainSteps } from '../../../plan/dependencies.ts'
 import type { Change, Check, HostName, Step, StepId } from '../../../plan/step.ts'
@@ -7,7 +7,11 @@ import type { BalancerOps } from '../../../products/balancer/rolling.ts'
 import { buildRegistryConfigFile } from '../../../products/registry/config.ts'
 import { buildRestartFinishedCheck } from '../../../products/registry/desiredState.ts'
 import { registryMemberQuery } from '../../../products/registry/facts.ts'
-import { collectInContainerScript, collectScript } from '../../../products/registry/garbage.ts'
+import {
+  collectInContainerScript,
+  collectScript,
+  DELETE_UNTAGGED,
+} from '../../../products/registry/garbage.ts'
 import { loadedCopyPath, registryPaths } from '../../../products/registry/paths.ts'
 import {
   planBalancerOpsForMemberRestart,
@@ -32,8 +36,9 @@ const LIMIT_SECONDS = 12 * 3600
 /**
  * Plans the registry's garbage collection. All registry hosts are read-only while it runs, because the collector would delete the
  * layers of an image that is still being pushed.
+ * @param untagged whether manifests that no tag leads to are deleted too
  */
-export const planGarbageCollection: StepPlanner = context => {
+export function planGarbageCollection(context: Context, untagged: boolean): readonly Step[] {
   const { registry } = context.topology
   const [first] = registry?.hosts ?? []
   if (!registry || first === undefined) return []
@@ -45,7 +50,7 @@ export const planGarbageCollection: StepPlanner = context => {
       const step = refusePushesStep(context, registry, host, [])
       return { ...step, requires: [...areInstalled, ...step.requires] }
     }),
-    collectGarbageStep(context, registry, first),
+    collectGarbageStep(context, registry, first, untagged),
     ...buildReenablePushesSteps(context, registry, []),
   ])
 }
@@ -139,27 +144,37 @@ export function refusePushesStep(
   }
 }
 
-function collectGarbageStep({ topology }: Context, spec: RegistrySpec, host: HostName): Step {
+function collectGarbageStep(
+  { topology }: Context,
+  spec: RegistrySpec,
+  host: HostName,
+  untagged: boolean,
+): Step {
+  const options = untagged ? [DELETE_UNTAGGED] : []
+  const garbage = untagged ? 'the manifests and layers that no tag' : 'the layers that no image'
   const dockerCommand = [
     'docker',
     ...buildDockerRunArgs(topology, spec),
     'garbage-collect',
+    ...options,
     loadedCopyPath(registryPaths.config),
   ]
   const [script, args] =
-    spec.image === undefined ? [collectScript, [String(spec.uid)]] : [collectInContainerScript, dockerCommand]
+    spec.image === undefined
+      ? [collectScript, [String(spec.uid), ...options]]
+      : [collectInContainerScript, dockerCommand]
   const { exec } = registryScriptOp(script, 'collect', args)
   return {
     ...stepDefaults,
     id: `registry.collect@${host}`,
     kind: 'registry.collect',
-    title: `Delete the layers that no image of ${topology.name} names`,
+    title: `Delete ${garbage} of ${topology.name} names`,
     section,
     host,
     needs: [],
     // All registry hosts must be read-only, or the garbage collector could delete the layers of a running push.
     requires: spec.hosts.map(member => buildReadOnlyModeCheck(spec, member, true)),
-    run: [{ exec: { ...exec, deletes: 'the layers that no image names' }, timeoutSeconds: LIMIT_SECONDS }],
+    run: [{ exec: { ...exec, deletes: `${garbage} names` }, timeoutSeconds: LIMIT_SECONDS }],
     goal: [],
     opaque: true,
     withinSeconds: 0,
