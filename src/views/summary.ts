@@ -26,6 +26,8 @@ export interface RunReport {
   readonly tookSeconds: number
   /** Current state of each quorum. Undefined if the hosts were not, or could not be, queried. */
   readonly quorums?: { readonly [name: string]: Margin }
+  /** The first line of `status` after a run that has ended early, if it could be read. */
+  readonly verdict?: string
   /** Returns the likely cause of a step's failure, if one is known. */
   readonly meaning?: (failure: Failure, step: Step) => string | undefined
   readonly fidelity?: Fidelity
@@ -109,7 +111,7 @@ export function renderRunSummary(rawReport: RunReport, style: Style = plainStyle
           '',
           ...outcome,
           ...remarks,
-          ...renderWhetherClusterHasQuorum(report, style),
+          ...renderWhetherClusterIsSafe(report, style),
           ...renderFailures(report, style, folds),
         ]
   return `${[...lines, ...(report.next === '' ? [] : [`next: ${style.bold(report.next)}`])].join('\n')}\n`
@@ -269,20 +271,28 @@ function renderFailure({ step, failure, isInDoubt }: FailedStep, report: RunRepo
   ]
 }
 
-function renderWhetherClusterHasQuorum(report: RunReport, style: Style): readonly string[] {
-  if (report.quorums === undefined)
-    return ['Is the cluster safe? The hosts could not be asked; `runbook status` asks again.']
-  const groups = Object.entries(report.quorums)
-  if (groups.length === 0) return []
-  if (groups.every(([, margin]) => margin.members === 0))
-    return ['Is the cluster safe? No quorum exists yet.']
+function renderWhetherClusterIsSafe({ quorums, verdict }: RunReport, style: Style): readonly string[] {
+  const answer = verdict ? `\`runbook status\` says: ${verdict}` : judgeByQuorums(quorums, style)
+  if (answer === undefined) return []
+  const degradedGroups = Object.entries(quorums ?? {}).filter(([, margin]) => margin.up < margin.members)
+  return [
+    ...wrapText(`Is the cluster safe? ${answer}`, verdict ? style.columns : Infinity, '  '),
+    ...alignColumns(degradedGroups.map(formatQuorumRow)),
+  ]
+}
+
+/** Never says yes, since quorums do not show that clients are served or that their data is there. */
+function judgeByQuorums(quorums: RunReport['quorums'], style: Style): string | undefined {
+  if (quorums === undefined) return 'The hosts could not be asked; `runbook status` asks again.'
+  const groups = Object.entries(quorums)
+  if (groups.length === 0) return undefined
+  const isEmpty = ({ members }: Margin): boolean => members === 0
+  if (groups.every(([, margin]) => isEmpty(margin))) return 'No quorum exists yet.'
   const namesWhere = (predicate: (margin: Margin) => boolean): string =>
     groups.flatMap(([name, margin]) => (predicate(margin) ? [name] : [])).join(', ')
-  const [lost, unknown] = [namesWhere(isMajorityLost), namesWhere(isMajorityUnknown)]
-  let verdict = style.green('yes, every group has its quorum')
-  if (unknown !== '')
-    verdict = style.yellow(`The state of ${unknown} is unknown; check with \`runbook status\`.`)
-  if (lost !== '') verdict = style.red(`NO, quorum lost: ${lost}`)
-  const degradedGroups = groups.filter(([, margin]) => margin.up < margin.members)
-  return [`Is the cluster safe? ${verdict}`, ...alignColumns(degradedGroups.map(formatQuorumRow))]
+  const [lost, empty, unknown] = [isMajorityLost, isEmpty, isMajorityUnknown].map(namesWhere)
+  if (lost) return style.red(`NO, quorum lost: ${lost}`)
+  if (empty) return style.red(`NO, without members: ${empty}`)
+  if (unknown) return style.yellow(`The state of ${unknown} is unknown; check with \`runbook status\`.`)
+  return 'Every group has its quorum; `runbook status` checks the rest.'
 }

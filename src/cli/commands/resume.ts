@@ -40,6 +40,7 @@ import { type LockedRun, runLocked, listHostsToLock } from '../../workflow/runs/
 import { createRunRefusal } from '../../workflow/runs/runRefusal.ts'
 import { readFolderEvidence, explainEditedSteps, readHostEvidence } from '../../workflow/runs/runEvidence.ts'
 import { parseWaiver, requireWaivable } from '../../workflow/runs/waivers.ts'
+import { readVerdictAfterRun } from '../../workflow/status/verdictAfterRun.ts'
 import { createRemedyConsultant } from './consult.ts'
 import { finishRunWithNewPlan, createDryRunReplanner } from './replan.ts'
 
@@ -132,6 +133,7 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
         }),
         remedy: createFailedRunAdviser(storedRun, createRemedyConsultant(io)),
       },
+      readVerdict: () => readVerdictAfterRun(storedRun, io),
       io,
       lockedHosts: listHostsToLock(plan),
       ...(origin.winds && { continues: origin.winds }),
@@ -146,7 +148,7 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
       const { file } = getRunAddress(storedRun, io.cwd)
       return await trialRestoreNewBackupSet({ ...args, file, set: origin.by.set, dryRun: false }, io)
     }
-    return await rollBackIfRequested(code, onFailure, at.id, { ...args, runsDir }, io)
+    return await rollBackIfRequested(code, onFailure, at.id, { ...args, runsDir, readVerdictAfterRun }, io)
   } catch (error) {
     throw withPlaybookPath(error, origin.named)
   } finally {

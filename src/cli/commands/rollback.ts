@@ -5,6 +5,7 @@ import { DEFAULT_PLAYBOOK } from '../../adapters/terminal/options.ts'
 import { releaseRun } from '../../workflow/runs/lock.ts'
 import { type RollbackArgs, undoRun } from '../../workflow/runs/rollback.ts'
 import { loadRun } from '../../workflow/runs/runFolder.ts'
+import { readVerdictAfterRun } from '../../workflow/status/verdictAfterRun.ts'
 
 interface StackFlags {
   readonly stack?: string
@@ -40,7 +41,7 @@ export async function rollback(args: RollbackArgs & StackFlags, io: Io): Promise
       '--to, --playbook, --set and --dry-run need --stack',
       'a run is rolled back as it was planned',
     )
-  const { code, undone: undoneSteps } = await undoRun(args, io)
+  const { code, undone: undoneSteps } = await undoRun({ ...args, readVerdictAfterRun }, io)
   // Release the run's host locks even if there was nothing to undo.
   if (undoneSteps === 0) await releaseRun(loadRun(resolve(io.cwd, args.runsDir), args.run), 'ok', io)
   return code

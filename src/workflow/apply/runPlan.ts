@@ -21,6 +21,7 @@ import { lockAndRun, type NewJob } from '../runs/lockAndRun.ts'
 import { listHostsToLock } from '../runs/runLocked.ts'
 import { planRecording } from '../runs/updateRecord.ts'
 import { isImageLossRecordedOnSomeHost, recordImageLossUnlessOutdated } from '../observe/knownLoss.ts'
+import { readVerdictAfterRun } from '../status/verdictAfterRun.ts'
 import { warnOfNewAnonymousVolumes } from './afterDeployment.ts'
 
 import { getPurpose, type PlannedRun } from './planRequest.ts'
@@ -99,6 +100,8 @@ function buildJob(planned: PlannedRun, run: StartedRun): NewJob {
       failed: createNextCommandSuggesterForFailedRun(run, io.cwd),
       remedy: createFailedRunAdviser(run, request.consultRemedies),
     },
+    // A rollback that follows has the last word.
+    ...(!request.rollsBackIfInterrupted && { readVerdict: () => readVerdictAfterRun(run, io) }),
     recording: {
       ...planRecording(request.playbook, getPurpose(request), observation, at.id, io),
       formerMachines: request.formerMachines,
@@ -123,7 +126,7 @@ async function recordKnownImageLossOnHosts({ request, hosts, report, io }: Plann
 /** Returns the final exit code. An interrupted run keeps its own. */
 async function rollBackRunIfRequested(code: number, planned: PlannedRun, runId: string): Promise<number> {
   const { request, args, io } = planned
-  const rollbackArgs = { ...args, runsDir: resolve(io.cwd, args.runsDir) }
+  const rollbackArgs = { ...args, runsDir: resolve(io.cwd, args.runsDir), readVerdictAfterRun }
   const isInterrupted = code === exits.interrupted || code === exits.terminated
   const treatsInterruptAsFailure = isInterrupted && request.rollsBackIfInterrupted
   const effectiveCode = treatsInterruptAsFailure ? exits.failed : code

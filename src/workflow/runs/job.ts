@@ -39,6 +39,8 @@ export interface JournaledRun {
     /** Returns lines to print instead of a command, for a failure that is the cluster's and not the run's. */
     readonly remedy?: (report: RunReport) => Promise<readonly string[] | undefined>
   }
+  /** Asks what `status` says, for the summary of a run that has ended early. */
+  readonly readVerdict?: () => Promise<string | undefined>
   readonly io: Io
   /** The answer to a failed step. With 'rollback', the hosts stay locked until the rollback has run. */
   readonly onFailure?: OnFailure

@@ -26,6 +26,7 @@ import { loadRunToUndo, withoutStepsDoneBy } from './rollbackAttempts.ts'
 import { requireNoWaitForRebuiltHost, guardRollback } from './rollbackGuard.ts'
 import { limitToUndoRecords } from './rollbackRecords.ts'
 import {
+  type StartedRun,
   type StoredRun,
   loadRun,
   createRunFolder,
@@ -85,6 +86,7 @@ export interface RollbackArgs extends DisplayFlags {
   readonly runsDir: string
   readonly lockTimeout?: string
   readonly despiteFreeze?: string
+  readonly readVerdictAfterRun?: (run: StartedRun, io: Io) => Promise<string | undefined>
 }
 
 /**
@@ -157,6 +159,7 @@ export async function undoRun(
         done: suggestCommandAfterRollback(origin),
         resume: `runbook resume ${formatRunArgument(at, io.cwd)}`,
       },
+      readVerdict: async () => args.readVerdictAfterRun?.({ at, plan, origin }, io),
       io,
       // Lock all hosts of the original run, including those with nothing to undo.
       lockedHosts: listHostsToLock(originalPlan).filter(host => !silent.includes(host)),

@@ -249,8 +249,12 @@ async function printSummary(
     return
   }
   const remedy = await job.next.remedy?.(report)
-  if (remedy) print(`${renderRunSummary({ ...report, next: NO_SUGGESTION }, style)}\n${remedy.join('\n')}\n`)
-  else print(renderRunSummary(report, style))
+  // A remedy comes with the verdict, and a rollback that follows has the last word.
+  const needsVerdict = run.outcome !== 'done' && !remedy?.length && report.next !== NO_SUGGESTION
+  const verdict = needsVerdict ? await job.readVerdict?.() : undefined
+  const summary = { ...report, ...(verdict !== undefined && { verdict }) }
+  if (remedy) print(`${renderRunSummary({ ...summary, next: NO_SUGGESTION }, style)}\n${remedy.join('\n')}\n`)
+  else print(renderRunSummary(summary, style))
   const runArgument = formatRunArgument(at, io.cwd)
   if (run.outcome === 'in-doubt') io.err(formatInDoubtAdvice(run, runArgument))
   const hasDiverged = [...run.steps.values()].some(step => step.failure?.why === 'diverged')

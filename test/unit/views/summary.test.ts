@@ -132,6 +132,12 @@ describe('summaryText', () => {
     expect(text).not.toContain('0/0')
   })
 
+  it('does not call a cluster safe while one group has no members', () => {
+    const quorums = { swarm: { up: 3, members: 3, spare: 1 }, DTR: { up: 0, members: 0, spare: 0 } }
+    const text = renderRunSummary({ plan, run: runOf(events), tookSeconds: 1, quorums, next: '' })
+    expect(text).toContain('Is the cluster safe? NO, without members: DTR\n')
+  })
+
   it('shows the last 15 lines and says when a majority is lost', () => {
     const lost = { group: { up: 1, members: 3, spare: -1 } }
     const text = renderRunSummary({ plan, run: runOf(events), tookSeconds: 1, quorums: lost, next: '' })

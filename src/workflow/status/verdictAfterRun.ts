@@ -1,0 +1,46 @@
+import type { Io } from '../../adapters/terminal/io.ts'
+import { handleInterrupts } from '../../adapters/terminal/signals.ts'
+import { escapeToOneLine } from '../../plan/visible.ts'
+import { listEndpoints } from '../../procedures/catalog/endpoints.ts'
+import { tryLoadPlaybookOfRun } from '../runs/outdated.ts'
+import type { StartedRun } from '../runs/runFolder.ts'
+
+const MAX_NAMES_IN_VERDICT = 3
+const NOTICE_AFTER_MS = 2000
+/** The run still holds its hosts, and has not yet said why it has ended. */
+const GIVE_UP_AFTER_MS = 20_000
+
+/** Returns the first line of `status` after a run has ended early, or undefined if that fails, takes long or is interrupted. */
+export async function readVerdictAfterRun(run: StartedRun, io: Io): Promise<string | undefined> {
+  let giveUp = (): void => undefined
+  const givenUp = new Promise<undefined>(resolve => (giveUp = () => resolve(undefined)))
+  const interrupt = handleInterrupts(giveUp, giveUp)
+  const announce = () => io.terminal && io.err('checking whether clients are served; Ctrl-C skips this\n')
+  const timers = [setTimeout(announce, NOTICE_AFTER_MS), setTimeout(giveUp, GIVE_UP_AFTER_MS)]
+  try {
+    // No error may hide the run's summary. `status` shows it when it is typed.
+    return await Promise.race([readVerdict(run, io).catch(() => undefined), givenUp])
+  } finally {
+    timers.forEach(clearTimeout)
+    interrupt.release()
+  }
+}
+
+async function readVerdict(run: StartedRun, io: Io): Promise<string | undefined> {
+  const quiet: Io = {
+    ...io,
+    err: () => undefined,
+    interactive: false,
+    env: { ...io.env, RUNBOOK_NO_INPUT: '1' },
+  }
+  const playbook = await tryLoadPlaybookOfRun(run, quiet)
+  // A playbook with custom steps alone has no clients to speak of.
+  if (!playbook || listEndpoints(playbook.topology).length === 0) return undefined
+  const { inspectCluster } = await import('./observeCluster.ts')
+  const { reportStatus } = await import('./statusReport.ts')
+  const { formatVerdict } = await import('../../views/statusScreen.ts')
+  const report = await inspectCluster(playbook, quiet, context =>
+    reportStatus(context, { ownRun: run.at.id }),
+  )
+  return escapeToOneLine(formatVerdict(report, MAX_NAMES_IN_VERDICT))
+}
