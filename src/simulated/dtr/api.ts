@@ -217,9 +217,11 @@ function simulateSetStorageRequest(dtr: SimulatedDtr, body: string, keepMetadata
     storage?: { [name: string]: { [key: string]: MutableJson } }
   }
   const kind = ['s3', 'azure', 'gcs', 'swift'].find(name => request.storage?.[name] !== undefined)
-  if (kind === undefined) return { code: 400, body: '{"errors":[{"code":"INVALID_SETTINGS"}]}' }
+  if (kind === undefined && !request.storage?.['filesystem'])
+    return { code: 400, body: '{"errors":[{"code":"INVALID_SETTINGS"}]}' }
   // Since DTR 2.6, changing the storage without keep_metadata erases all tags.
   if (!keepMetadata) dtr.tags = {}
-  dtr.storage = { ...request.storage?.[kind], kind }
+  if (kind !== undefined) dtr.storage = { ...request.storage?.[kind], kind }
+  else if (!['path', 'nfs'].includes(dtr.storage.kind)) dtr.storage = { kind: 'local' }
   return { code: 202, body: '' }
 }
