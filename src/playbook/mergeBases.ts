@@ -48,8 +48,10 @@ export function listMissingOwnSections({ members }: LocatedNode): readonly strin
 function overrideBaseWithFile(base: LocatedNode, file: PlaybookFile, read: ReadLocal): LocatedNode {
   const { root, folder } = file
   if (root === undefined) return base
-  const inherited = withoutNeverInheritedSections(base, root)
-  const overrides = withoutMembers(expandShortForms(root), ['extends'])
+  const [inherited, overrides] = withoutNodesOfOtherHosts(
+    withoutNeverInheritedSections(base, root),
+    withoutMembers(expandShortForms(root), ['extends']),
+  )
   const inheritedVars = getNodeAt(inherited, ['vars'])
   if (inheritedVars?.members === undefined) return mergeNodes(inherited, overrides, [])
   // `vars` wins over `varsFiles`, but a base's `vars` must not win over the files of its environment.
@@ -61,6 +63,26 @@ function withoutNeverInheritedSections(base: LocatedNode, extendingFile: Located
   const mustStayForNullToDelete = (section: string) => getNodeAt(extendingFile, [section])?.value === null
   const dropped = NEVER_INHERITED_SECTIONS.filter(section => !mustStayForNullToDelete(section))
   return withoutMembers(base, dropped)
+}
+
+/** A copy inherits `swarm.nodes` only for the hosts that it has too, so it stays valid when its original's hosts are renamed. */
+function withoutNodesOfOtherHosts(base: LocatedNode, own: LocatedNode): readonly [LocatedNode, LocatedNode] {
+  const hosts = getNodeAt(own, ['hosts'])?.members
+  if (!hosts || !getNodeAt(own, ['copy']) || getNodeAt(own, ['hostsFrom'])) return [base, own]
+  const inherited = filterSwarmNodes(base, name => hosts.has(name))
+  const isInherited = (name: string) => getNodeAt(inherited, ['swarm', 'nodes', name]) !== undefined
+  return [inherited, filterSwarmNodes(own, (name, { value }) => value !== null || isInherited(name))]
+}
+
+function filterSwarmNodes(
+  root: LocatedNode,
+  keep: (name: string, node: LocatedNode) => boolean,
+): LocatedNode {
+  const swarm = getNodeAt(root, ['swarm'])
+  const nodes = getNodeAt(root, ['swarm', 'nodes'])
+  if (!swarm || !nodes?.members) return root
+  const kept = new Map([...nodes.members].filter(([name, { node }]) => keep(name, node)))
+  return setMember(root, 'swarm', setMember(swarm, 'nodes', withMembers(nodes, kept)))
 }
 
 function mergeNodes(base: LocatedNode | undefined, own: LocatedNode, path: Path): LocatedNode {
