@@ -28,7 +28,6 @@ import { type DrillSegment, runDrillSegment } from './runSegment.ts'
 import { productsToGuardSpareHosts } from '../procedures/copy/spareHosts.ts'
 import type { ValidPlaybook } from '../workflow/observe/load.ts'
 import { planForEmptyHosts } from '../workflow/observe/observation.ts'
-import { warnOfBarredRegistries } from '../procedures/copy/restore.ts'
 
 interface LiveSegment extends DrillSegment {
   readonly lockTimeout?: string
@@ -157,8 +156,11 @@ async function runOnSpareHosts(job: LiveSegment, spare: ValidPlaybook, io: Io): 
   return disconnectAfter(hostsRead, async ({ observation, ...connection }) => {
     requireReachable(observation)
     requireNoErrorFindings(observation)
-    for (const { code, message, help } of warnOfBarredRegistries(topology, observation.facts))
-      io.err(`warning[${code}] ${message}\n  = help: ${help}\n`)
+    const ofGuards = observation.findings.filter(
+      ({ code }) => !spare.findings?.some(one => one.code === code),
+    )
+    for (const { severity, code, message, help } of ofGuards)
+      io.err(`${severity}[${code}] ${message}\n${help === undefined ? '' : `  = help: ${help}\n`}`)
     const holders = listLocksInSnapshot(observation.before).flatMap(({ holder }) => holder ?? [])
     const earlierDrills = holders
       .filter(({ drill, name }) => drill && name === topology.name)

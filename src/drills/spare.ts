@@ -10,6 +10,7 @@ import {
   productsToClaimSpareHosts,
   productsToWipeSpareHosts,
 } from '../procedures/copy/spareHosts.ts'
+import { warnOfReplacedClients } from '../procedures/copy/warnings.ts'
 import type { RestoreSource } from '../procedures/restore/steps.ts'
 import { findNamedOrBestBackup } from '../workflow/backups/backups.ts'
 import { rememberRestore } from '../workflow/backups/lastRestore.ts'
@@ -57,6 +58,8 @@ export function createSparePhaseRunner(job: SpareDrill, spare: ValidPlaybook, co
     source = await readNewestSet().catch(failPhase)
     for (const detail of listCaveatsOfBackup(original.topology, source.set))
       record({ kind: 'caveat', detail })
+    const untried = warnOfReplacedClients(spare.topology).filter(({ severity }) => severity === 'warning')
+    for (const { message } of untried) record({ kind: 'caveat', detail: message })
   }
 
   const planPhase = async (phase: Phase): Promise<PhasePlan> => {

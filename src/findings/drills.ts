@@ -2,10 +2,37 @@ import type { FindingDocs } from './doc.ts'
 
 /** Docs about drills. */
 export const drillsDocs = {
+  RB0940: {
+    severity: 'error',
+    title: 'A whole copy would go onto a cluster that runs',
+    why: 'A whole restore replaces nothing that works, so it would refresh no data, and only cut the cluster off. With the two playbooks swapped, that is an outage of production. If the cluster lacks something that the set has, this is a warning.',
+    fix: 'Name the data with `--volume`, or empty the hosts with `runbook reset` first. A restore that has failed can be repeated with the same set.',
+  },
+  RB0941: {
+    severity: 'warning',
+    title: "A copy's client would ask the original",
+    why: "The original's answer says nothing of the copy. If the copy's managers publish the port of the URL, the request goes to them under the same name, and this is a note. Otherwise the client is left out.",
+    fix: "Give the stack its own `client` in the copy's playbook, such as `http://127.0.0.1:8000/`.",
+    acceptable: true,
+  },
+  RB0942: {
+    severity: 'warning',
+    title: "A copy's custom steps may act on the original",
+    why: "Steps run on the copy's hosts, which can reach every server that the original's playbook does not name as its own. runbook cannot tell what a command does there.",
+    fix: "Write `steps: null` or other steps in the copy's playbook. Mount the original's shares with `options: ro`.",
+    acceptable: true,
+  },
+  RB0943: {
+    severity: 'warning',
+    title: "A copy's cut-off lacks an address",
+    why: "Firewall rules need addresses, and the original's hosts are never asked for theirs. Containers reach only what is allowed in any case. The hosts, their custom steps and containers on the host's network can reach an address that no rule names.",
+    fix: "Let the copy's hosts resolve the names, with their IPv6 addresses if both sides have IPv6. Or separate the two by your own firewall, and accept this code.",
+    acceptable: true,
+  },
   RB0944: {
     severity: 'error',
     title: 'A copy would share something with its original',
-    why: "Restored state still points at the original: DTR's database has its storage, garbage collection, mirrors and webhooks. The copy is kept away by address, so another export or bucket on the same server is not enough.",
+    why: "Restored state still points at the original: DTR's database has its storage, garbage collection, mirrors and webhooks. The copy is kept away by address, so another export on the same NFS server is not enough. In an object store, it needs its own bucket and keys. A share that holds the original's data must not be mounted under the copy's.",
     fix: 'Give the copy its own name, hosts, storage, addresses and place for backups. One replica can do with `storage: { kind: local }`.',
   },
   RB0945: {

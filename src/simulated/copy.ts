@@ -2,6 +2,7 @@ import { getOsState } from '../os/bareHost.ts'
 import { exit, exitWithLines } from '../os/exit.ts'
 import { parseScriptCall } from '../os/scriptCall.ts'
 import type { Exit } from '../plan/exit.ts'
+import { CUT_OFF_UNIT } from '../products/copy/scripts.ts'
 import { registryPaths } from '../products/registry/paths.ts'
 import type { Simulation, Simulator } from '../simulator/simulation.ts'
 import { findSwarmOfHost, readEngineState } from './state/docker.ts'
@@ -10,6 +11,7 @@ import { getSimulatedStore, listSimulatedImages, setStoreFiles } from './state/s
 import { deleteKeysWhere } from './state/ucp.ts'
 
 const CLAIM = '/var/lib/runbook/copy/claim'
+const UNFINISHED = '/var/lib/runbook/copy/unfinished'
 const KEYS_OF_ONE_CLUSTER = ['ucp', 'dtr', 'balancer', 'leader of ', 'members of ', 'keys ']
 
 export const copySimulator: Simulator = (line, host, simulation) => {
@@ -17,11 +19,14 @@ export const copySimulator: Simulator = (line, host, simulation) => {
   if (!name?.startsWith('runbook-copy-')) return undefined
   const { files = {} } = simulation.hosts[host] ?? {}
   const [cluster = '', spool = ''] = args
-  if (name === 'runbook-copy-look') return simulateLook(simulation, host, cluster)
+  if (name === 'runbook-copy-look') return simulateLook(simulation, host, args)
   if (name === 'runbook-copy-storage') return simulateStorage(simulation, args)
   if (name === 'runbook-copy-wipe') return simulateWipe(simulation, host, cluster, spool)
   if (name === 'runbook-copy-claim') files[CLAIM] = { content: cluster, mode: '0600' }
-  if (name === 'runbook-copy-release') Reflect.deleteProperty(files, CLAIM)
+  if (name === 'runbook-copy-unfinished') files[UNFINISHED] = { content: args[0] ?? '', mode: '0600' }
+  if (name === 'runbook-copy-cut-off') files[CUT_OFF_UNIT] = { content: '', mode: '0644' }
+  if (name === 'runbook-copy-release')
+    deleteKeysWhere(files, path => [CLAIM, UNFINISHED, CUT_OFF_UNIT].includes(path))
   if (name === 'runbook-copy-claim' || name === 'runbook-copy-cut-off')
     simulation.shared['islands'] = {
       ...(simulation.shared['islands'] as object),
@@ -30,7 +35,7 @@ export const copySimulator: Simulator = (line, host, simulation) => {
   return exit(0)
 }
 
-function simulateLook(simulation: Simulation, host: string, cluster: string): Exit {
+function simulateLook(simulation: Simulation, host: string, [cluster, names = '']: readonly string[]): Exit {
   const { files = {} } = simulation.hosts[host] ?? {}
   const claimant = files[CLAIM]?.content
   const { swarm, containers, volumes } = readEngineState(simulation, host)
@@ -45,6 +50,12 @@ function simulateLook(simulation: Simulation, host: string, cluster: string): Ex
   ]
   return exitWithLines([
     `address ${getOsState(simulation, host).address}`,
+    // No resolver knows this domain [RFC 2606].
+    ...names
+      .split(' ')
+      .filter(name => name.endsWith('.invalid'))
+      .map(name => `unresolved ${name}`),
+    ...(files[UNFINISHED]?.content ? [`unfinished ${files[UNFINISHED].content}`] : []),
     ...records.map(name => `cluster ${name}`),
     ...(claimant === undefined ? [] : [`claim ${claimant}`]),
     ...nodes.filter(({ role }) => role === 'manager').map(({ addr }) => `peer ${addr.replace(/:2377$/, '')}`),

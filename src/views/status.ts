@@ -76,6 +76,8 @@ export interface StatusReport extends MachineReport {
   /** The releases that a restore has taken back, each as `IMAGE of SERVICE`. */
   readonly lostReleases?: readonly string[]
   readonly freeze?: { readonly by: string; readonly since: string; readonly reason: string }
+  /** The hosts that are cut off as those of a copy, and the command that ends this on each. */
+  readonly isolation?: { readonly hosts: readonly string[]; readonly endedBy: string }
   /** The run that has locked the hosts. `interrupted` is true if its process died before the run ended. */
   readonly run?: {
     readonly id: string

@@ -5,7 +5,6 @@ import { escapeStringsDeep, escapeToOneLine } from '../plan/visible.ts'
 import { formatHostRanges } from './hostRanges.ts'
 import {
   formatMinutes,
-  formatUtcTime,
   plainStyle,
   type Style,
   pluralize,
@@ -15,6 +14,7 @@ import {
 } from './layout.ts'
 import { joinFirstNames } from './lists.ts'
 import { type Advice, type Cause, chooseAdviceToShow, isExplainCommand, type StatusReport } from './status.ts'
+import { listNotices } from './statusNotices.ts'
 import { renderStatusTables } from './statusTables.ts'
 
 export interface ScreenOptions {
@@ -50,7 +50,7 @@ export function renderStatusScreen(
     clipLines(wrapText(text, columns, '  '), options.verbose ? Infinity : lines, columns)
   const headline = formatVerdict(report, options.verbose ? Infinity : MAX_NAMES_IN_VERDICT)
   const verdict = styleVerdict(clip(headline, 2), report, style)
-  const notices = listNotices(report).flatMap(text => clip(text, 2))
+  const notices = [...listNotices(report), ...listWaitingChanges(report)].flatMap(text => clip(text, 2))
   const adviceLines = renderAdvice(raw, options, columns)
   const advice = addGap(suggestRepairIfNoCommandIsNamed(adviceLines, raw, options.command))
   // A terminal wraps a long command, which is left whole so that it can be copied.
@@ -176,16 +176,6 @@ export function describeEdit({ is, keys, upgrades = {} }: Edit): string {
 function listWaitingChanges({ edit, lostReleases = [] }: StatusReport): readonly string[] {
   const lost = `A release is waiting, which a restore took back: ${joinFirstNames(lostReleases, MAX_NAMES_IN_VERDICT)}. Deploy it again.`
   return [...(edit ? [describeEdit(edit)] : []), ...(lostReleases.length > 0 ? [lost] : [])]
-}
-
-function listNotices(report: StatusReport): readonly string[] {
-  const { run, freeze } = report
-  const state = run?.interrupted ? 'is unfinished, and locks the hosts' : 'is in progress'
-  return [
-    ...(run ? [`Run ${run.id} (${run.by}, ${formatUtcTime(run.since)}) ${state}.`] : []),
-    ...(freeze ? [`Frozen by ${freeze.by} since ${formatUtcTime(freeze.since)}: ${freeze.reason}`] : []),
-    ...listWaitingChanges(report),
-  ]
 }
 
 /** Renders a row for each service, then those for data and backup. If room is short, services that work give way first. */

@@ -1,5 +1,4 @@
 import { dirname, join } from 'node:path'
-import { mapValues } from '../../plan/collections.ts'
 import type { Playbook } from '../../playbook/generated/schema.gen.ts'
 import { formatInlineYaml } from '../../playbook/inlineYaml.ts'
 import { formatBaseUrl } from '../../playbook/urls.ts'
@@ -7,6 +6,7 @@ import { formatDrillHead } from './drillParts.ts'
 import { type Ask, buildAddressQuestion } from './questions.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import { listReplacedClients } from '../../procedures/copy/clients.ts'
 import { readDeclaredStack } from '../../products/stacks/declared.ts'
 
 export const SPARE_DRILL_TITLE = 'The newest backup is restored on spare hosts'
@@ -33,12 +33,60 @@ function removeKeys<Section extends object>(section: Section, ...keys: readonly 
   return Object.fromEntries(keys.filter(key => key in section).map(key => [key, null]))
 }
 
-/** A service with `node.hostname == NAME` runs only on a spare host of that name. */
-function listHostsInConstraints(topology: Topology): readonly string[] {
+function listConstraints(topology: Topology): readonly string[] {
   return (topology.stacks ?? [])
     .flatMap(stack => readDeclaredStack(topology, stack).services)
     .flatMap(({ spec }) => spec.TaskTemplate.Placement?.Constraints ?? [])
-    .flatMap(constraint => /^node\.hostname\s*==\s*(\S+)/.exec(constraint)?.[1] ?? [])
+}
+
+/** Asks for an address for each host. The worker may be left out if nothing needs one. */
+async function askSpareHosts(topology: Topology, ask: Ask) {
+  const constraints = listConstraints(topology)
+  // A service with `node.hostname == NAME` runs only on a spare host of that name.
+  const pinned = constraints.flatMap(constraint => /^node\.hostname\s*==\s*(\S+)/.exec(constraint)?.[1] ?? [])
+  const pick = (hosts: readonly string[], spare: string): readonly string[] =>
+    hosts.some(host => pinned.includes(host)) ? hosts.filter(host => pinned.includes(host)) : [spare]
+  const { managers: ownManagers = [], workers: ownWorkers = [] } = getClusterSpec(topology) ?? {}
+  const managers = pick(ownManagers, 'spare1')
+  const workers = ownWorkers.length > 0 || topology.dtr ? pick(ownWorkers, 'spare2') : []
+  const needsWorker =
+    topology.ucp !== undefined ||
+    ownWorkers.some(host => pinned.includes(host)) ||
+    constraints.some(constraint => /^node\.role\s*(==\s*worker|!=\s*manager)/.test(constraint))
+  const names = [...managers, ...workers]
+  const counts = [...new Set([needsWorker ? names.length : managers.length, names.length])]
+  const examples = names.map((_, i) => `203.0.113.${201 + i}`).join(',')
+  const expected = names.length > 1 ? `${counts.join(' or ')} addresses, with commas` : 'one address'
+  const question = buildAddressQuestion('Spare hosts', examples, expected)
+  const accepts = (text: string) =>
+    counts.includes(text.split(',').length) && text.split(',').every(question.accepts)
+  const answer = await ask('hosts', { ...question, accepts })
+  const addresses = answer.split(',')
+  return {
+    managers,
+    workers: workers.slice(0, addresses.length - managers.length),
+    addresses,
+    areExamples: answer === examples,
+  }
+}
+
+/** A drill leaves out a client that it cannot send to the copy. */
+function formatClientTodos(
+  original: Topology,
+  managers: readonly string[],
+  workers: readonly string[],
+): string {
+  const { ucp, swarm } = original
+  const spare = {
+    ...original,
+    ...(ucp && { ucp: { ...ucp, managers, workers } }),
+    ...(swarm && { swarm: { ...swarm, managers, workers } }),
+  }
+  const untried = listReplacedClients(original, spare).filter(({ request }) => request === undefined)
+  if (untried.length === 0) return ''
+  const stacks = untried.map(({ stack }) => `#   ${stack}: { client: 'http://127.0.0.1:PORT/' }\n`)
+  const hosts = untried.map(({ host }) => host).join(', ')
+  return `\n# TODO give the copy its own client. A drill sends no request to ${hosts}\n# stacks:\n${stacks.join('')}`
 }
 
 /** Asks for the spare hosts, and returns the smallest environment of the playbook. */
@@ -49,25 +97,13 @@ export async function askSparePlaybook(
   ask: Ask,
 ): Promise<string> {
   const { ucp, swarm, dtr, registry } = original
-  const pinned = listHostsInConstraints(topology)
-  const pick = (hosts: readonly string[], spare: string): readonly string[] =>
-    hosts.some(host => pinned.includes(host)) ? hosts.filter(host => pinned.includes(host)) : [spare]
-  const { managers: ownManagers = [], workers: ownWorkers = [] } = getClusterSpec(topology) ?? {}
-  const managers = pick(ownManagers, 'spare1')
-  const workers = ownWorkers.length > 0 || dtr ? pick(ownWorkers, 'spare2') : []
+  const { managers, workers, addresses, areExamples } = await askSpareHosts(topology, ask)
   const names = [...managers, ...workers]
-  const examples = names.map((_, i) => `203.0.113.${201 + i}`).join(',')
-  const expected = names.length > 1 ? `${names.length} addresses, with commas` : 'one address'
-  const question = buildAddressQuestion('Spare hosts', examples, expected)
-  const accepts = (text: string) =>
-    text.split(',').length === names.length && text.split(',').every(question.accepts)
-  const answer = await ask('hosts', { ...question, accepts })
-  const addresses = answer.split(',')
   const labels = Object.fromEntries(
     Object.values(swarm?.nodes ?? {}).flatMap(node => Object.entries(node.labels ?? {})),
   )
   const nodes = swarm?.nodes && {
-    nodes: { ...mapValues(swarm.nodes, () => null), [names.at(-1) ?? '']: { labels } },
+    nodes: { ...removeKeys(swarm.nodes, ...names), [names.at(-1) ?? '']: { labels } },
   }
   const sections = {
     ...(ucp && {
@@ -91,11 +127,11 @@ export async function askSparePlaybook(
 extends: ${formatInlineYaml(cluster)}
 name: ${original.name}-spare
 
-${answer === examples ? '# TODO write the addresses of empty hosts\n' : ''}hosts: ${formatInlineYaml(Object.fromEntries(names.map((name, i) => [name, addresses[i]])))}
+${areExamples ? '# TODO write the addresses of empty hosts\n' : ''}hosts: ${formatInlineYaml(Object.fromEntries(names.map((name, i) => [name, addresses[i]])))}
 
 # Each drill wipes these hosts.
 copy: { disposable: true }
 
 ${lines.join('\n')}
-`
+${formatClientTodos(topology, managers, workers)}`
 }

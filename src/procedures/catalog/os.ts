@@ -2,6 +2,7 @@ import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
 import { osFacts } from '../../os/facts.ts'
 import { listenerFact } from '../../os/listener.ts'
+import { listCutOffQueries } from '../../products/copy/facts.ts'
 import { firewallFact } from '../../products/firewall/fact.ts'
 import { zonesFact } from '../../products/firewall/zones.ts'
 import { cgroupsFact } from '../apply/os/cgroups.ts'
@@ -21,6 +22,7 @@ import { listWatchedFolders } from '../status/disks.ts'
 const listStatusQueries = (topology: Topology) => [
   ...[...listServedCertificates(topology), ...listWatchedFolders(topology)].map(({ query }) => query),
   ...listRenewalQueries(topology),
+  ...listCutOffQueries(topology),
 ]
 
 /** Operating system facts that all products use: machine, files, services and packages. Plans no steps. */

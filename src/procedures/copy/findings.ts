@@ -6,18 +6,20 @@ import { type Facts, isBeforeFirstQuery, lookUpAnswer } from '../../plan/fact.ts
 import { isSameNetwork } from '../../plan/ip.ts'
 import type { HostName, StoreAddress } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { listAllowedAddresses, listClusterAddresses, toBareAddress } from '../../products/copy/addresses.ts'
+import { listAllowedAddresses, toBareAddress } from '../../products/copy/addresses.ts'
 import { copyHostQuery } from '../../products/copy/facts.ts'
 import { storageMarkersQuery } from '../../products/storage/facts.ts'
 import { replicaHosts, toDirectlyAccessibleStorage } from '../../products/storage/target.ts'
-import { listVolumes } from '../../products/volumes/declared.ts'
-import type { ClusterAddress, Original } from '../../playbook/copy.ts'
+import type { ClusterAddress, DataPlace, Original } from '../../playbook/copy.ts'
+import { doFoldersOverlap, listDataPlaces } from './dataPlaces.ts'
 
 /** A single volume or service goes into an environment that runs, and brings no settings of a registry along. */
 export type CopyExtent = 'whole' | 'part'
 
 const HELP_BY_SECTION: { readonly [section: string]: string } = {
-  storage: 'give the copy a storage on another server, or `storage: { kind: local }`',
+  storage:
+    'give the copy another NFS server, its own bucket with its own keys, or `storage: { kind: local }`',
+  steps: 'give the copy its own share, mount this one with `options: ro`, or leave the step out',
   stacks: "set the volume's server or name by a variable, and give the copy another",
   copy: 'take it out. Hosts that must pull images from there need `copy.downloadsFrom`',
   backup: 'give the copy its own place for backups, or write `backup: null`',
@@ -35,7 +37,7 @@ function covers(addressOrRange: string, address: string): boolean {
 
 function checkAddresses(
   copy: Topology,
-  original: Pick<Original, 'name' | 'addresses'>,
+  original: Original,
   extent: CopyExtent,
   listAliases: (address: ClusterAddress, isOwn: boolean) => readonly string[] = () => [],
 ): readonly Finding[] {
@@ -43,9 +45,10 @@ function checkAddresses(
   return guarded.flatMap(own => {
     const isCovered = (address: string) =>
       [own.address, ...listAliases(own, true)].some(one => covers(one, address))
-    const twin = original.addresses.find(other =>
-      [other.address, ...listAliases(other, false)].some(isCovered),
-    )
+    // In an object store, the buckets are compared.
+    const twin = original.addresses
+      .filter(other => !(own.isObjectStore && other.isObjectStore))
+      .find(other => [other.address, ...listAliases(other, false)].some(isCovered))
     if (!twin) return []
     const describe = ({ path, address }: ClusterAddress): string => `'${path.join('.')}' (${address})`
     return reportShared(
@@ -71,31 +74,41 @@ function describeWhatMustDiffer(topology: Topology) {
   }
 }
 
-/** Lists the volumes that a driver mounts from elsewhere. The host does that, so no cut-off of containers holds it back. */
-function listRemoteVolumes(topology: Topology) {
-  const mounts = listVolumes(topology).flatMap(({ users }) =>
-    users.flatMap(({ spec }) => spec.TaskTemplate.ContainerSpec.Mounts ?? []),
-  )
-  return mounts.flatMap(({ Source: name = '', VolumeOptions }) => {
-    const { Name: driver = 'local', Options: options = {} } = VolumeOptions?.DriverConfig ?? {}
-    const { type = 'none', device, o = '' } = options
-    if (driver !== 'local') return { name, place: `${driver} ${name}` }
-    return ['none', 'tmpfs'].includes(type) ? [] : { name, place: `${/\baddr=[^,]*/.exec(o)?.[0]} ${device}` }
+/** Refuses a share or bucket on which both keep data. Of other shares that both can write to, it warns. */
+function checkPlaces(
+  { name }: Topology,
+  places: readonly DataPlace[],
+  original: Original,
+  listAliases: (server: string) => readonly string[] = () => [],
+): readonly Finding[] {
+  const listNames = ({ server }: DataPlace) => [server, ...listAliases(server)]
+  const findings = places.flatMap((own): Finding | [] => {
+    const onSameServer = original.places.filter(other =>
+      listNames(other).some(one => listNames(own).includes(one)),
+    )
+    const shared = onSameServer.filter(other => doFoldersOverlap(own, other))
+    const place = `${own.server}:${own.folder}`
+    if (own.holdsData && shared.some(({ holdsData }) => holdsData)) {
+      const verb = own.path[0] === 'storage' ? 'hold' : 'mount'
+      return reportShared(
+        own.path,
+        `${own.subject} of ${name} would ${verb} the live data of ${original.name} (${place})`,
+      )
+    }
+    if (own.secret !== undefined && onSameServer.some(({ secret }) => secret === own.secret))
+      return reportShared(own.path, `${own.subject} of ${name} has the key to the bucket of ${original.name}`)
+    if (shared.length === 0) return []
+    const message = `${own.subject} lets ${name} write to ${place}, which ${original.name} uses too`
+    return createFinding('RB0942', own.path, message, HELP_BY_SECTION['steps'])
   })
-}
-
-function checkRemoteVolumes(copy: Topology, original: Topology): readonly Finding[] {
-  const places = listRemoteVolumes(original).map(({ place }) => place)
-  const shared = listRemoteVolumes(copy).filter(({ place }) => places.includes(place))
-  return [...new Set(shared.map(({ name }) => name))].map(name =>
-    reportShared(['stacks'], `volume ${name} of ${copy.name} would mount the live data of ${original.name}`),
-  )
+  return [...new Map(findings.map(finding => [finding.message, finding])).values()]
 }
 
 /** Compares the two playbooks. Their folders of backups must be absolute. */
 export function checkPlaybooksAreApart(
   copy: Topology,
   original: Topology,
+  described: Original,
   extent: CopyExtent,
 ): readonly Finding[] {
   const ofOriginal = new Map(Object.entries(describeWhatMustDiffer(original)))
@@ -109,8 +122,8 @@ export function checkPlaybooksAreApart(
     ...shared.map(([key]) =>
       reportShared(key.split('.'), `${copy.name} has the same '${key}' as ${original.name}`),
     ),
-    ...(extent === 'whole' ? checkRemoteVolumes(copy, original) : []),
-    ...checkAddresses(copy, { name: original.name, addresses: listClusterAddresses(original) }, extent),
+    ...(extent === 'whole' ? checkPlaces(copy, listDataPlaces(copy), described) : []),
+    ...checkAddresses(copy, described, extent),
   ]
 }
 
@@ -119,25 +132,36 @@ function listMarkerQueries(topology: Topology) {
   return target ? replicaHosts(topology).map(host => storageMarkersQuery(topology, target, host)) : []
 }
 
+const buildHostQuery = (topology: Topology, host: HostName) =>
+  copyHostQuery(topology, host, listDataPlaces(topology))
+
 export function listCopyQueries(topology: Topology) {
   return [
-    ...lockableHosts(topology).map(host => copyHostQuery(topology, host)),
+    ...lockableHosts(topology).map(host => buildHostQuery(topology, host)),
     ...listMarkerQueries(topology),
   ]
 }
 
 export const readCopyHost = (topology: Topology, facts: Facts, host: HostName) =>
-  lookUpAnswer(copyHostQuery(topology, host), facts)
+  lookUpAnswer(buildHostQuery(topology, host), facts)
 
 /** Lists the addresses that the copy's hosts find for a name. */
-function resolveOnHosts(topology: Topology, facts: Facts, name: string): readonly string[] {
+export function resolveOnHosts(topology: Topology, facts: Facts, name: string): readonly string[] {
   const lines = lockableHosts(topology).flatMap(host => readCopyHost(topology, facts, host)?.name ?? [])
   return lines.filter(line => line.startsWith(`${name} `)).map(line => line.slice(name.length + 1))
 }
 
-/** Finds the original behind other names and addresses, by what the copy's hosts say. */
-export function checkHostsAreApart(topology: Topology, facts: Facts, extent: CopyExtent): readonly Finding[] {
+/**
+ * Finds the original behind other names and addresses, by what the copy's hosts say.
+ * @param volumes the only volumes that are restored, if not the whole set is
+ */
+export function checkHostsAreApart(
+  topology: Topology,
+  facts: Facts,
+  volumes?: readonly string[],
+): readonly Finding[] {
   const { original } = topology
+  const extent = volumes ? 'part' : 'whole'
   if (!original || isBeforeFirstQuery(facts)) return []
   const ofHosts = lockableHosts(topology).flatMap(host => {
     const answer = readCopyHost(topology, facts, host)
@@ -157,8 +181,12 @@ export function checkHostsAreApart(topology: Topology, facts: Facts, extent: Cop
       return [...resolveOnHosts(topology, facts, address), ...(interfaces ?? [])]
     },
   )
+  const places = listDataPlaces(topology, facts).filter(
+    ({ localFolder = '' }) => !volumes || volumes.includes(localFolder),
+  )
+  const ofPlaces = checkPlaces(topology, places, original, name => resolveOnHosts(topology, facts, name))
   const [user] = listMarkerQueries(topology).flatMap(query => lookUpAnswer(query, facts)?.others ?? [])
-  if (user === undefined || extent === 'part') return [...ofHosts, ...ofAddresses]
+  if (user === undefined || extent === 'part') return [...ofHosts, ...ofAddresses, ...ofPlaces]
   const help = 'give the copy its own storage. A copy of the images must leave out the files .runbook-*'
   const ofStorage = createFinding(
     'RB0944',
@@ -166,7 +194,7 @@ export function checkHostsAreApart(topology: Topology, facts: Facts, extent: Cop
     `the storage of ${topology.name} is in use by ${user}`,
     help,
   )
-  return [...ofHosts, ...ofAddresses, ofStorage]
+  return [...ofHosts, ...ofAddresses, ...ofPlaces, ofStorage]
 }
 
 export function checkPlaybookIsDisposable({ name, copy, services }: Topology): readonly Finding[] {
@@ -205,6 +233,11 @@ export function checkHostsAreDisposable(topology: Topology, facts: Facts): reado
     ]
     if (foreign.length === 0) return []
     const message = `${host} has what no drill of ${topology.name} has put there: ${foreign.slice(0, MAX_NAMED_HOLDINGS).join(', ')}`
-    return createFinding('RB0945', ['hosts', host], message, 'name another host, or install this one anew')
+    return createFinding(
+      'RB0945',
+      ['hosts', host],
+      message,
+      'remove that from the host if nobody needs it, or name another host',
+    )
   })
 }

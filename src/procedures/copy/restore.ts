@@ -1,23 +1,24 @@
 import { emptyProduct } from '../../compile/idle.ts'
-import type { Context, Product } from '../../compile/product.ts'
+import { type Product, withPlanner } from '../../compile/product.ts'
 import { lockableHosts } from '../../compile/usedHosts.ts'
-import { createFinding, type Finding } from '../../findings/finding.ts'
-import { installByFamilyOp } from '../../os/packages.ts'
 import { scriptOp } from '../../os/scriptCall.ts'
 import { stepDefaults } from '../../os/steps.ts'
-import type { Facts } from '../../plan/fact.ts'
-import type { HostName, Step } from '../../plan/step.ts'
+import type { Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { listAllowedAddresses, listBarredAddresses, toBareAddress } from '../../products/copy/addresses.ts'
-import { cutOffScript, probeScript } from '../../products/copy/scripts.ts'
-import { getRegistryName } from '../../products/stacks/images.ts'
-import { observeStacks } from '../apply/stacks/observation.ts'
-import { productsForRestore } from '../restore/products.ts'
-import type { RestoreSource } from '../restore/steps.ts'
-import { checkHostsAreApart, listCopyQueries, readCopyHost } from './findings.ts'
-import { acceptance } from '../catalog/acceptance.ts'
 import type { BackupSet } from '../../products/backupSets/backupSet.ts'
+import { emptyShareScript } from '../../products/copy/scripts.ts'
+import { isFolder } from '../../products/volumes/folders.ts'
+import { acceptance } from '../catalog/acceptance.ts'
 import { backup } from '../catalog/backup.ts'
+import { dtr } from '../catalog/dtr.ts'
+import { volumes } from '../catalog/volumes.ts'
+import { productsForRestore } from '../restore/products.ts'
+import { type RestoreSource, SET_ASIDE } from '../restore/steps.ts'
+import { buildCutOffStep } from './cutOff.ts'
+import { withStorageOfCopy } from './dtrStorage.ts'
+import { checkHostsAreApart, listCopyQueries } from './findings.ts'
+import { buildFinishSteps, buildNoteUnfinishedOp, checkNoClusterRuns } from './runningCluster.ts'
+import { warnOfCutOff, warnOfInheritedSteps, warnOfReplacedClients } from './warnings.ts'
 
 /** An environment that gets only a part keeps its connections, unless its playbook calls it a copy. */
 export const isCutOff = ({ copy }: Topology, { only }: RestoreSource): boolean => !only || copy !== undefined
@@ -28,27 +29,46 @@ export const lacksImages = ({ storage }: Topology, { images }: BackupSet): boole
 
 /** Returns the products that restore another cluster's set: the guards and the cut-off, and then those of any restore. */
 export function productsForCopy(source: RestoreSource): readonly Product[] {
+  const { only } = source
   const cutOff: Product = {
     ...emptyProduct,
     name: 'copy',
     wanted: () => true,
     listPlanningQueries: listCopyQueries,
     findings: (topology, facts) => [
-      ...checkHostsAreApart(topology, facts, source.only ? 'part' : 'whole'),
-      ...(isCutOff(topology, source) ? warnOfBarredRegistries(topology, facts) : []),
+      ...checkHostsAreApart(topology, facts, only?.volumes),
+      ...(only ? [] : [...checkNoClusterRuns(topology, facts, source), ...warnOfInheritedSteps(topology)]),
+      ...(isCutOff(topology, source) ? warnOfCutOff(topology, facts) : []),
+      ...warnOfReplacedClients(topology),
     ],
     planners: {
       converge(context) {
         if (!isCutOff(context.topology, source)) return []
-        return lockableHosts(context.topology).map(host => buildCutOffStep(context, host))
+        const steps = lockableHosts(context.topology).map(host => buildCutOffStep(context, host))
+        const note = only ? [] : [buildNoteUnfinishedOp(source.set.set)]
+        return steps.map(step => ({ ...step, run: [...step.run, ...note] }))
       },
     },
   }
-  return [cutOff, ...productsForRestore(source).map(product => adaptToCopy(product, source))]
+  const finish: Product = {
+    ...emptyProduct,
+    name: 'finished copy',
+    wanted: () => !only,
+    followsCustomSteps: true,
+    planners: { converge: buildFinishSteps },
+  }
+  return [cutOff, ...productsForRestore(source).map(product => adaptToCopy(product, source)), finish]
 }
 
 function adaptToCopy(product: Product, source: RestoreSource): Product {
-  // A restored DTR that gets no other storage may go on naming the original's bucket, and so takes no push.
+  const { converge } = product.planners
+  if (product.name === dtr.name)
+    return withPlanner(product, context =>
+      converge(context).map(step => withStorageOfCopy(context.topology, step)),
+    )
+  if (product.name === volumes.name && !source.only)
+    return withPlanner(product, context => converge(context).flatMap(withShareChecked))
+  // A registry that has its tags without their images cannot pass a client's test.
   if (product.name === acceptance.name)
     return { ...product, wanted: topology => product.wanted(topology) && !lacksImages(topology, source.set) }
   // Advice on making backups is for the original.
@@ -60,51 +80,24 @@ function adaptToCopy(product: Product, source: RestoreSource): Product {
   return product
 }
 
-function buildCutOffStep({ topology, facts, after }: Context, host: HostName): Step {
-  const { name = '', addresses = [] } = topology.original ?? {}
-  const lists = [
-    addresses.map(({ address }) => address),
-    listBarredAddresses(topology),
-    listAllowedAddresses(topology).map(({ address }) => address),
-    (topology.copy?.downloadsFrom ?? []).map(toBareAddress),
-  ]
-  const install = installByFamilyOp({ debian: ['iptables'], redHat: ['iptables'], suse: ['iptables'] }, 600)
-  return {
+/** A folder that the plan has found empty may be the original's share by now, since any custom step can mount one. */
+function withShareChecked(step: Step): readonly Step[] {
+  const { id, kind, host, needs, notes = [] } = step
+  const folder = id.slice(`${kind}@${host}:`.length)
+  if (kind !== 'volume.restore' || !isFolder(folder) || notes.some(note => note.includes(SET_ASIDE)))
+    return [step]
+  const check: Step = {
     ...stepDefaults,
-    id: `restore.cutOff@${host}`,
-    kind: 'restore.cutOff',
-    title: `Cut ${host} off from ${name}, and prove it by a probe`,
-    section: 'Cut-off',
+    id: `restore.checkShare@${host}:${folder}`,
+    kind: 'restore.checkShare',
+    title: `Check that ${folder} on ${host} is no share with data`,
+    section: step.section,
     host,
-    needs: after,
-    run: [
-      ...(readCopyHost(topology, facts, host)?.lacks.length ? [install] : []),
-      scriptOp(
-        cutOffScript,
-        'runbook-copy-cut-off',
-        [topology.name, ...lists.map(list => list.join(' '))],
-        300,
-      ),
-      scriptOp(probeScript, 'runbook-copy-probe', [], 120),
-    ],
+    needs,
+    run: [scriptOp(emptyShareScript, 'runbook-copy-share', [folder], 120)],
     goal: [],
     withinSeconds: 0,
-    risk: 'interrupts',
-    interrupts: [`the connections of containers to all but ${topology.name} and copy.mayReach`],
-    takes: { p50Seconds: 4, p90Seconds: 30 },
+    takes: { p50Seconds: 1, p90Seconds: 5 },
   }
-}
-
-export function warnOfBarredRegistries(topology: Topology, facts: Facts): readonly Finding[] {
-  const services = observeStacks(topology, facts).flatMap(stack => stack.services)
-  const registries = services.map(({ image }) => toBareAddress(getRegistryName(image)))
-  const barred = listBarredAddresses(topology).filter(address => registries.includes(address))
-  return barred.map(address =>
-    createFinding(
-      'RB0946',
-      ['stacks'],
-      `the stacks cannot pull from ${address}`,
-      `list it under 'copy.downloadsFrom'`,
-    ),
-  )
+  return [check, { ...step, needs: [...needs, check.id] }]
 }

@@ -20,6 +20,7 @@ import {
   listCopyQueries,
   readCopyHost,
 } from './findings.ts'
+import { warnOfCutOff, warnOfInheritedSteps, warnOfReplacedClients } from './warnings.ts'
 import type { Phase } from '../../plan/drill.ts'
 
 function buildDrillStep(
@@ -61,8 +62,11 @@ function guardInOrder(planners: readonly StepPlanner[]): readonly Product[] {
     listPlanningQueries: listCopyQueries,
     rules: checkPlaybookIsDisposable,
     findings: (topology, facts) => [
-      ...checkHostsAreApart(topology, facts, 'whole'),
+      ...checkHostsAreApart(topology, facts),
       ...checkHostsAreDisposable(topology, facts),
+      ...warnOfInheritedSteps(topology),
+      ...warnOfCutOff(topology, facts),
+      ...warnOfReplacedClients(topology),
     ],
   }
   return [

@@ -13,7 +13,9 @@ export function toBareAddress(text: string): string {
     .replace(/\.$/, '')
 }
 
-function findStorageServer(storage: StorageSpec): string | undefined {
+export const isObjectStore = ({ kind }: StorageSpec): boolean => !['local', 'path', 'nfs'].includes(kind)
+
+export function findStorageServer(storage: StorageSpec): string | undefined {
   if (storage.kind === 'nfs') return storage.url
   if (storage.kind === 's3') return s3EndpointUrl(storage)
   if (storage.kind === 'azure') return `${storage.accountName}.blob.${storage.realm}`
@@ -26,7 +28,9 @@ export function listClusterAddresses(topology: Topology): readonly ClusterAddres
   const { hosts, storage, dtr, registry, loadBalancer: balancer } = topology
   const addresses: ClusterAddress[] = []
   const add = (text: string | undefined, ...path: string[]): void => {
-    if (text !== undefined) addresses.push({ address: toBareAddress(text), path })
+    const isShared = path[0] === 'storage' && isObjectStore(storage)
+    if (text !== undefined)
+      addresses.push({ address: toBareAddress(text), path, ...(isShared && { isObjectStore: true }) })
   }
   for (const host of lockableHosts(topology)) add(hosts[host]?.address, 'hosts', host)
   add(findStorageServer(storage), 'storage')
@@ -49,9 +53,9 @@ export function listAllowedAddresses(topology: Topology): readonly ClusterAddres
   ]
 }
 
-/** Lists the original's addresses that a copy's hosts may not reach either. An object store also serves packages and backups. */
+/** Lists the original's addresses that a copy's hosts may not reach either. */
 export function listBarredAddresses({ copy, original }: Topology): readonly string[] {
   const downloads = (copy?.downloadsFrom ?? []).map(toBareAddress)
-  const dedicated = original?.addresses.filter(({ path }) => path[0] !== 'storage' || original.isOnNfs) ?? []
+  const dedicated = original?.addresses.filter(one => !one.isObjectStore) ?? []
   return dedicated.map(({ address }) => address).filter(address => !downloads.includes(address))
 }

@@ -1,21 +1,34 @@
+import { lockableHosts } from '../../compile/usedHosts.ts'
+import { fileFact } from '../../os/facts.ts'
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { type Fact, factQuery } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
+import type { DataPlace } from '../../playbook/copy.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { registryPaths } from '../registry/paths.ts'
 import { listTrackedVolumes } from '../volumes/declared.ts'
 import { isFolder } from '../volumes/folders.ts'
 import { listAllowedAddresses } from './addresses.ts'
-import { lookScript } from './scripts.ts'
+import { CUT_OFF_UNIT, lookScript } from './scripts.ts'
 
-const KEYS = ['address', 'name', 'cluster', 'claim', 'peer', 'holds', 'lacks'] as const
+const KEYS = [
+  'address',
+  'name',
+  'unresolved',
+  'cluster',
+  'claim',
+  'unfinished',
+  'peer',
+  'holds',
+  'lacks',
+] as const
 
 type CopyHost = { readonly [key in (typeof KEYS)[number]]: readonly string[] }
 
 export const copyHostFact: Fact<CopyHost> = {
   name: 'copy.host',
   about:
-    "Whose a host is, before it gets a copy of another cluster. Lists of: its {address}es, each {name} with an address of it, the {cluster}s of its records, a drill's {claim}, its swarm's managers as {peer}, what it {holds} that no drill has made, and the programs that it {lacks}.",
+    "Whose a host is, before it gets a copy of another cluster. Lists of: its {address}es, each {name} with an address of it, the {unresolved} names, the {cluster}s of its records, a drill's {claim}, the set of an {unfinished} copy, its swarm's managers as {peer}, what it {holds} that no drill has made, and the programs that it {lacks}.",
   scope: 'host',
   volatile: true,
   probe(args) {
@@ -31,6 +44,20 @@ export const copyHostFact: Fact<CopyHost> = {
   },
 }
 
+export const cutOffFact: Fact<boolean> = {
+  name: 'copy.cutOff',
+  about: 'Whether a host is cut off, as the copy of another cluster.',
+  scope: 'host',
+  probe: () => fileFact.probe({ path: CUT_OFF_UNIT }),
+  parse(exit) {
+    const file = fileFact.parse(exit, { path: CUT_OFF_UNIT })
+    return file === undefined ? undefined : file !== null
+  },
+}
+
+export const listCutOffQueries = (topology: Topology) =>
+  lockableHosts(topology).map(host => factQuery(cutOffFact, host))
+
 /** Lists the folders outside of Docker's into which a restore puts data. */
 export function listDataFolders(topology: Topology): readonly string[] {
   const ofVolumes = listTrackedVolumes(topology)
@@ -41,8 +68,11 @@ export function listDataFolders(topology: Topology): readonly string[] {
     : ofVolumes
 }
 
-export function copyHostQuery(topology: Topology, host: HostName) {
+const isHostName = (text: string): boolean => /^[\w.-]+$/.test(text)
+
+export function copyHostQuery(topology: Topology, host: HostName, ownPlaces: readonly DataPlace[]) {
   const addresses = [...listAllowedAddresses(topology), ...(topology.original?.addresses ?? [])]
-  const names = [...new Set(addresses.map(({ address }) => address))]
+  const servers = [...ownPlaces, ...(topology.original?.places ?? [])].map(({ server }) => server)
+  const names = [...new Set([...addresses.map(({ address }) => address), ...servers.filter(isHostName)])]
   return factQuery(copyHostFact, host, { cluster: topology.name, names, folders: listDataFolders(topology) })
 }

@@ -1,5 +1,5 @@
 import type { KindDoc } from '../../plan/kind.ts'
-import { CUT_OFF_FILE } from './scripts.ts'
+import { END_CUT_OFF } from './scripts.ts'
 
 export const copyKindDocs: readonly KindDoc[] = [
   {
@@ -7,14 +7,28 @@ export const copyKindDocs: readonly KindDoc[] = [
     title: 'Cut a copy off from its original',
     when: "`restore --from` or a drill on spare hosts restores another cluster's set.",
     does: "Lets containers reach only the copy's own hosts and storage, DNS and `copy.mayReach`, and keeps the host away from the original's addresses. A probe then proves that such requests are dropped.",
-    care: `It lasts, also over a reboot, until the drill wipes the host, or you run \`sh ${CUT_OFF_FILE} off\` there.`,
+    care: `It lasts, also over a reboot, until the drill wipes the host, or you run \`${END_CUT_OFF}\` there.`,
+  },
+  {
+    kind: 'restore.checkShare',
+    title: "Check a copy's folder before it is filled",
+    when: "Another cluster's set is restored into a folder that the plan has found empty.",
+    does: 'Fails if a network share with files has been mounted there since.',
+    care: 'It changes nothing.',
+  },
+  {
+    kind: 'restore.finishCopy',
+    title: 'Note that a copy is complete',
+    when: "A whole restore of another cluster's set ends.",
+    does: 'Removes the note by which a restore that has failed may be repeated.',
+    care: 'From then on, a whole `restore --from` onto these hosts is refused (RB0940).',
   },
   {
     kind: 'drill.claim',
     title: 'Claim a spare host or its storage',
     when: 'A drill on spare hosts begins.',
     does: 'Notes that it is empty, and ends the commands of a killed drill.',
-    care: 'Whatever is put there afterwards, the drill deletes.',
+    care: 'The drill deletes whatever is put there while it runs.',
   },
   {
     kind: 'drill.check',

@@ -4,14 +4,24 @@ import { quote } from '../../plan/quote.ts'
 /** A part of the range for network tests [RFC 2544]. */
 const PROBE_NETWORK = '198.19.255'
 
-export const CUT_OFF_FILE = '/var/lib/runbook/copy/cut-off.sh'
+const CUT_OFF_FILE = '/var/lib/runbook/copy/cut-off.sh'
+export const END_CUT_OFF = `sh ${CUT_OFF_FILE} off`
+/** Exists for as long as a host is cut off. */
+export const CUT_OFF_UNIT = '/etc/systemd/system/runbook-cut-off.service'
 
 export const lookScript = embedScript('products/copy/look.sh')
-export const cutOffScript = embedScript('products/copy/cutOff.sh', { PROBE_NETWORK })
+const rulesScript = embedScript('products/copy/rules.sh')
+export const cutOffScript = embedScript('products/copy/cutOff.sh', {
+  PROBE_NETWORK,
+  RULES: quote(rulesScript),
+})
+export const emptyShareScript = embedScript('products/copy/emptyShare.sh')
+export const noteUnfinishedScript =
+  'mkdir -p /var/lib/runbook/copy && cd /var/lib/runbook/copy && echo "$1" >unfinished'
 export const probeScript = embedScript('products/copy/probe.sh', { PROBE_NETWORK })
 const abortScript = embedScript('hosts/protocol/abort.sh')
 export const claimScript = embedScript('products/copy/claim.sh', { ABORT_JOB: quote(abortScript) })
 export const wipeScript = embedScript('products/copy/wipe.sh')
 const STORAGE = embedScript('products/copy/storage.sh')
 export const storageScript = `exec unshare --mount sh -c ${quote(STORAGE)} "$0" "$@"`
-export const releaseScript = `{ [ ! -e ${CUT_OFF_FILE} ] || sh ${CUT_OFF_FILE} off; } && rm -rf /var/lib/runbook/copy`
+export const releaseScript = `{ [ ! -e ${CUT_OFF_FILE} ] || ${END_CUT_OFF}; } && rm -rf /var/lib/runbook/copy`

@@ -7,7 +7,7 @@ import { createLocalFileReader } from '../../playbook/read.ts'
 import type { BackupSpec, Topology } from '../../playbook/topology.ts'
 import { checkPlaybooksAreApart, type CopyExtent } from '../../procedures/copy/findings.ts'
 import type { RestoreSource } from '../../procedures/restore/steps.ts'
-import { listClusterAddresses } from '../../products/copy/addresses.ts'
+import { describeOriginal, toCopyOf } from '../../procedures/copy/original.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import { requireNoErrorFindings } from '../observe/readHosts.ts'
 import { requireBackupSpec } from './backups.ts'
@@ -38,13 +38,14 @@ export function withOriginal(
   extent: CopyExtent,
 ): ValidPlaybook {
   const topology = withBackupSeenFrom(copy.folder, playbook)
-  const { name, storage } = topology
+  const { name } = topology
+  const original = describeOriginal(topology, copy.topology)
   const { store, restic, passphrase, spool, maxAgeSeconds, images } = requireBackupSpec({
     ...playbook,
     topology,
   })
   requireNoErrorFindings({
-    findings: checkPlaybooksAreApart(withBackupSeenFrom(copy.folder, copy), topology, extent),
+    findings: checkPlaybooksAreApart(withBackupSeenFrom(copy.folder, copy), topology, original, extent),
   })
   if ('host' in store)
     throw new CommandError(
@@ -58,15 +59,14 @@ export function withOriginal(
     ...(passphrase && { passphrase }),
     ...(images && { images: withoutSnapshot(images) }),
   }
-  const original = { name, addresses: listClusterAddresses(topology), isOnNfs: storage.kind === 'nfs' }
   const { cluster } = copy
   const resolveWith: NonNullable<typeof cluster>['resolveWith'] = async (...recorded) => {
     const applied = await cluster?.resolveWith(...recorded)
-    return applied && { ...applied, backup, original }
+    return applied && { ...toCopyOf(original, applied), backup }
   }
   return {
     ...copy,
-    topology: { ...copy.topology, backup, original },
+    topology: { ...toCopyOf(original, copy.topology), backup },
     ...(cluster && { cluster: { ...cluster, resolveWith } }),
   }
 }

@@ -8,6 +8,7 @@ import { factKey } from '../../plan/fact.ts'
 import { comesFromPlaybook } from '../../plan/only.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import { cutOffFact } from '../../products/copy/facts.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import type { StatusReport } from '../../views/status.ts'
 import { findLostImages } from '../backups/lostImages.ts'
@@ -144,9 +145,9 @@ export async function observeCluster(
     },
   )
   const drift = listDrift(asWritten)
-  // The queries of custom steps tell only how the hosts differ from the playbook.
+  // The queries of custom steps tell only how the hosts differ from the playbook, and a cut-off changes no verdict.
   const unchecked = warnOfUnansweredQueries(
-    observed.unanswered.filter(({ fact }) => !fact.startsWith('step.')),
+    observed.unanswered.filter(({ fact }) => !fact.startsWith('step.') && fact !== cutOffFact.name),
   )
   return {
     playbook,

@@ -10,9 +10,12 @@ import {
 } from '../../diagnosis/backupFreshness.ts'
 import type { RunEvidence } from '../../diagnosis/run.ts'
 import { judgeDataItem, judgeEndpoint, reachVerdict } from '../../diagnosis/verdict.ts'
+import { lookUpAnswer } from '../../plan/fact.ts'
 import { listDataItems, listEndpoints } from '../../procedures/catalog/endpoints.ts'
 import { listReleasesToRedeploy } from '../../procedures/status/stacks.ts'
 import { describeCaveat } from '../../products/backupSets/assessment.ts'
+import { listCutOffQueries } from '../../products/copy/facts.ts'
+import { END_CUT_OFF } from '../../products/copy/scripts.ts'
 import type { RepositoryHealth } from '../../products/restic/health.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import {
@@ -98,6 +101,7 @@ export async function reportStatus(
     ...reportDriftNotCausedByPlaybookEdit(context),
     ...(lostReleases.length > 0 && { lostReleases }),
     ...describeFreeze(context),
+    ...describeIsolation(context),
     ...(context.disks.length > 0 && { disks: context.disks }),
     ...(overdue.length > 0 && { overdue }),
     advice,
@@ -183,6 +187,13 @@ function quoteAdvice({ say, next, givesUp }: Advice): string {
   const condition = givesUp ? `if ${givesUp.join(', ')} will not come back, ` : ''
   const command = next.at(-1)
   return command === undefined ? `${condition}${say}` : `${condition}${say}: \`${command}\``
+}
+
+function describeIsolation({ playbook, facts }: StatusContext): Pick<StatusReport, 'isolation'> {
+  const cutOff = listCutOffQueries(playbook.topology).filter(query => lookUpAnswer(query, facts))
+  return cutOff.length === 0
+    ? {}
+    : { isolation: { hosts: cutOff.map(({ host }) => host), endedBy: END_CUT_OFF } }
 }
 
 function describeFreeze({ observation }: StatusContext): Pick<StatusReport, 'freeze'> {

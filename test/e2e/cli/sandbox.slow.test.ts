@@ -14,7 +14,7 @@ import { type AddressInfo, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { getXdgUserFolder } from '../../../src/hosts/login/home.ts'
 import { shipped } from '../../support/shipped.ts'
 
@@ -220,6 +220,41 @@ steps:
     await expectExit('apply web/site.yml --yes', 0, '3 changes', join(other, 'sandbox'))
     await expectExit('plan web/site.yml --detailed-exitcode', 0, '', join(other, 'sandbox'))
     await expectExit('sandbox down', 0, '', other)
+  })
+
+  it('passes the drill of `new drill` for a stack with a public client, and plans no request to it', async () => {
+    const [other, inside] = [join(top, 'public'), join(top, 'public/sandbox')]
+    mkdirSync(other)
+    const compose = (ports: string) =>
+      `version: '3.8'\nservices: { web: { image: 'web:1', ports: [${ports}] } }\n`
+    writeFileSync(join(other, 'shop.yml'), compose("'443:443'"))
+    writeFileSync(join(other, 'wiki.yml'), compose("'8000:80'"))
+    writeFileSync(
+      join(other, 'runbook.yml'),
+      `runbook: 1
+name: site
+hosts: { m1: 198.51.100.11 }
+docker: { version: '26.1', install: { manager: apt, packages: [docker.io] } }
+swarm: { managers: [m1] }
+backup: { to: { directory: backups } }
+stacks:
+  shop: { files: [shop.yml], client: 'https://shop.example.com/health' }
+  wiki: { files: [wiki.yml], client: 'https://wiki.example.com:8443/' }
+`,
+    )
+    await expectExit('sandbox up', 0, '', other)
+    onTestFinished(() => expectExit('sandbox down', 0, '', other))
+    await expectExit('backup create --yes', 0, '', inside)
+    await expectExit('new drill --scenario backup --yes', 0, 'sends no request to wiki.example.com', inside)
+    await expectExit('drill run drill.yml --yes', 0, 'and is sent to site-spare instead', inside)
+    const [drill = ''] = readdirSync(join(inside, '.runbook/drills'))
+    const read = (file: string) => readFileSync(join(inside, '.runbook/drills', drill, file), 'utf8')
+    const requests = new Set(read('restore.plan.json').match(/"[^"]*example\.com[^"]*"/g))
+    expect([...requests]).toEqual([expect.stringContaining('--resolve shop.example.com:443:127.0.0.1')])
+    expect(JSON.parse(read('report.json'))).toMatchObject({
+      passed: true,
+      findings: ['the client of stack wiki would ask site at wiki.example.com, and is not tried'],
+    })
   })
 
   it('says that only real hosts need a licence for a push', async () => {

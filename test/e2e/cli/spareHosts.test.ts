@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { exits } from '../../../src/adapters/terminal/exit.ts'
 import { createBareHost, getOsState } from '../../../src/os/bareHost.ts'
+import type { Plan } from '../../../src/plan/step.ts'
 import { ensureEngineState } from '../../../src/simulated/state/docker.ts'
 import { setStoreFiles } from '../../../src/simulated/state/storage.ts'
 import {
@@ -27,8 +28,8 @@ backup: { to: { directory: backups }, images: { copy: true } }
 const DRILL = 'runbook drill run drill.yml --yes'
 const OWN_EXPORT = 'nfs://203.0.113.40/dtr'
 
-async function prepare(): Promise<Operated> {
-  const site = await operateInstalled('site', SITE)
+async function prepare(playbook = SITE): Promise<Operated> {
+  const site = await operateInstalled('site', playbook)
   await succeed(site, 'runbook backup create site.yml --yes --set night')
   await succeed(site, 'runbook new drill --playbook site.yml --scenario backup --yes')
   for (const n of [1, 2])
@@ -176,6 +177,55 @@ it("refuses a copy whose volume is production's NFS export", async () => {
   editFile(site, 'shop/compose.yml', "volumes: ['", "volumes: ['files:/files', '")
   const { text } = await site.type('runbook restore shop/staging.yml --from shop/production.yml')
   expect(text).toContain('volume shop_files of shop-staging would mount the live data of shop')
+})
+
+describe('the copy of a DTR in a bucket', () => {
+  const formatBucket = (bucket: string, secret: string) =>
+    `storage: { kind: s3, bucket: ${bucket}, region: eu-west-1, accessKey: env:S3_KEY, secretKey: env:${secret} }`
+  const FILL = 'runbook restore spare.yml --from site.yml --yes-name site-spare'
+
+  async function openWithStorage(storage: string) {
+    const playbook = SITE.replace(/^storage.*/m, formatBucket('live', 'S3_SECRET')).replace(
+      'copy: true',
+      'elsewhere: a replica',
+    )
+    const site = await operateOnce('a DTR in a bucket', () => prepare(playbook))
+    onTestFinished(site.close)
+    editFile(site, 'spare.yml', 'storage: null', storage)
+    return site
+  }
+
+  it("does not keep production's bucket if its own storage is local", async () => {
+    const site = await openWithStorage('storage: { kind: local }')
+    await succeed(site, FILL)
+    expect((await succeed(site, 'runbook plan spare.yml')).text).toContain('no changes')
+  })
+
+  it('may have its own bucket on that server, which it reaches only once DTR has been switched', async () => {
+    const site = await openWithStorage(formatBucket('copy', 'CI_PASSWORD'))
+    const { stdout } = await succeed(site, `${FILL} --dry-run --json`)
+    const { steps } = (JSON.parse(stdout) as { plan: Plan }).plan
+    const ops = steps.find(({ kind }) => kind === 'restore.dtr')?.run ?? []
+    const calls = ops.flatMap(op => ('exec' in op && op.exec.argv[0] === 'sh' ? [op.exec.argv.slice(3)] : []))
+    const describeCall = ([script, , , , allowed]: readonly unknown[]) =>
+      script === 'runbook-copy-cut-off' ? (String(allowed).includes('amazonaws') ? 'open' : 'closed') : script
+    expect(calls.map(describeCall).slice(-4)).toEqual([
+      'closed',
+      'runbook-dtr-restore',
+      'runbook-dtr-keep',
+      'open',
+    ])
+    await succeed(site, FILL)
+    expect((await succeed(site, 'runbook plan spare.yml')).text).toContain('no changes')
+  })
+
+  it.each([
+    [formatBucket('live', 'CI_PASSWORD'), 'would hold the live data of site'],
+    [formatBucket('copy', 'S3_SECRET'), 'has the key to the bucket of site'],
+  ])('is refused with %s', async (storage, reason) => {
+    const { code, text } = await (await openWithStorage(storage)).type(FILL)
+    expect([code, text]).toEqual([exits.refused, expect.stringContaining(reason)])
+  })
 })
 
 describe('a restore', () => {

@@ -1,9 +1,24 @@
-import { writeFileSync } from 'node:fs'
+import { execFile } from 'node:child_process'
+import { once } from 'node:events'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { promisify } from 'node:util'
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { exits } from '../../../src/adapters/terminal/exit.ts'
-import { createBareHost } from '../../../src/os/bareHost.ts'
-import { editFile, editPlaybook, type Operated, operate, operateOnce, succeed } from './operated.ts'
+import { createBareHost, getOsState } from '../../../src/os/bareHost.ts'
+import { requireStringArg } from '../../../src/os/text.ts'
+import type { Plan } from '../../../src/plan/step.ts'
+import {
+  editFile,
+  editPlaybook,
+  type Operated,
+  operate,
+  operateOnce,
+  rewritePlaybook,
+  succeed,
+} from './operated.ts'
 
 const SITE = `runbook: 1
 name: site
@@ -15,14 +30,15 @@ backup: { to: { directory: backups } }
 const STACK = `stacks:
   shop:
     files: [shop.yml]
-    volumes: { orders: { copy: true }, cache: { disposable: true } }
+    volumes: { orders: { copy: true }, cache: { disposable: true }, /srv/uploads: { copy: true } }
 `
 const COMPOSE = `version: '3.8'
-services: { web: { image: 'web:1', volumes: ['orders:/orders', 'files:/files', 'cache:/cache'] } }
+services: { web: { image: 'web:1', volumes: ['orders:/orders', 'files:/files', 'cache:/cache', '/srv/uploads:/uploads'] } }
 volumes: { orders: {}, files: {}, cache: {} }
 `
 const NEW_DRILL = 'runbook new drill --playbook site.yml --scenario backup --yes'
 const DRILL = 'runbook drill run drill.yml --yes'
+const FILL = 'runbook restore spare.yml --from site.yml --yes-name site-spare'
 
 async function prepare(): Promise<Operated> {
   const site = await operate('site', SITE)
@@ -39,6 +55,16 @@ async function open(): Promise<Operated> {
   onTestFinished(site.close)
   return site
 }
+
+/** Edits production's playbook, and writes the drill and the spare playbook for it. */
+async function openWith(edit: (playbook: string) => string): Promise<Operated> {
+  const site = await open()
+  rewritePlaybook(site, edit)
+  await succeed(site, NEW_DRILL)
+  return site
+}
+
+beforeAll(async () => (await operateOnce('a stack and a spare host', prepare)).close())
 
 describe("a drill is judged against production's playbook", () => {
   it('passes, and its report names the volumes that no backup covers', async () => {
@@ -58,6 +84,7 @@ describe("a drill is judged against production's playbook", () => {
   ])('%s', async (_, stop, count) => {
     const site = await open()
     editFile(site, 'shop.yml', "'orders:/orders', ", '')
+    editPlaybook(site, '/srv/uploads: { copy: true }', '/srv/uploads: { disposable: true }')
     editFile(site, 'shop.yml', '{ web:', "{ db: { image: 'postgres:17', volumes: ['orders:/orders'] }, web:")
     editPlaybook(
       site,
@@ -85,5 +112,164 @@ describe("a drill is judged against production's playbook", () => {
     editFile(site, 'spare.yml', /$/, more)
     const { code, text } = await site.type(DRILL)
     expect([code, text]).toEqual([exits.failed, expect.stringContaining('volume shop_files: FAILED')])
+  })
+})
+
+describe('a whole copy', () => {
+  it('is refused on hosts that run one, and `status` names its isolation', async () => {
+    const site = await openWith(text => text)
+    await succeed(site, FILL)
+    const { code, text } = await site.type(FILL)
+    expect([code, text]).toEqual([exits.refused, expect.stringContaining('RB0940')])
+    expect((await succeed(site, 'runbook status spare.yml')).text).toMatch(
+      /site-spare: ok Isolated as a copy: spare1\..*cut-off.sh off/,
+    )
+    expect((await succeed(site, 'runbook status site.yml')).text).not.toContain('Isolated')
+    await succeed(site, `${FILL} --volume orders`)
+  })
+
+  it('can be repeated after it has failed', async () => {
+    const site = await openWith(text => text)
+    editFile(site, 'spare.yml', /$/, "stacks: { shop: { client: 'false' } }\n")
+    expect((await site.type(FILL)).code).toBe(exits.failed)
+    editFile(site, 'spare.yml', "'false'", "'true'")
+    expect((await succeed(site, FILL)).text).not.toContain('RB0940')
+    expect((await site.type(FILL)).code).toBe(exits.refused)
+  })
+})
+
+describe("a copy that inherits production's mount", () => {
+  const openWithMount = async (keys: string, more = '') => {
+    const steps = `vars: { server: nas.example.com }
+steps: [{ name: Mount, hosts: manager, before: docker, ${more} mount: { source: '\${{ vars.server }}:/export', type: nfs, ${keys} } }]\n`
+    const site = await openWith(text => text + steps)
+    editFile(site, 'spare.yml', 'steps: null', '')
+    return site
+  }
+
+  it.each([
+    ['a drill', DRILL, 'path: /srv/uploads', ''],
+    ['the restore of a volume on it', `${FILL} --volume /srv/uploads`, 'path: /srv', ''],
+    ['a step that depends on its host', FILL, 'path: /srv/uploads', 'when: machine.cpus > 0,'],
+  ])('is refused: %s', async (_, command, keys, more) => {
+    const site = await openWithMount(keys, more)
+    const before = structuredClone(site.simulation.hosts)
+    const { code, text } = await site.type(command)
+    expect([code, text]).toEqual([
+      exits.refused,
+      expect.stringContaining(
+        "step 'Mount' of site-spare would mount the live data of site (nas.example.com:/export",
+      ),
+    ])
+    expect(site.simulation.hosts).toEqual(before)
+  })
+
+  it.each([
+    ['the share has no volume', 'path: /mnt/tools', '', true],
+    ['it is read-only', 'path: /srv/uploads/fonts, options: ro', '', false],
+    ['a variable names another server', 'path: /srv/uploads', 'vars: { server: nas2.example.com }', false],
+  ])('only gets a warning if %s', async (_, keys, ofSpare, mayWrite) => {
+    const site = await openWithMount(keys)
+    editFile(site, 'spare.yml', /$/, ofSpare)
+    const { text } = await succeed(site, `${FILL} --dry-run`)
+    expect(text).toMatch(/RB0942.*runs steps of site, which may act on its data: 'Mount'/)
+    expect(text.includes('lets site-spare write to nas.example.com:/export')).toBe(mayWrite)
+    expect((await succeed(site, `${FILL} --dry-run --json`)).stdout).toContain(
+      'restore.checkShare@spare1:/srv/uploads',
+    )
+  })
+})
+
+describe("a copy's client", () => {
+  /** Returns the requests that a whole restore plans, if production has `client` and the stack publishes `port`. */
+  async function planRequests(client: string, port: number, ofSpare = '') {
+    const site = await openWith(text => `${text}    client: ${client}\n`)
+    editFile(site, 'shop.yml', 'image:', `ports: ['${port}:80'], image:`)
+    editFile(site, 'spare.yml', /$/, ofSpare)
+    const { stdout } = await succeed(site, `${FILL} --dry-run --json`)
+    const { steps } = (JSON.parse(stdout) as { plan: Plan }).plan
+    return steps
+      .flatMap(({ goal }) => goal)
+      .filter(({ fact }) => fact === 'stack.client')
+      .map(({ args }) => requireStringArg(args, 'request'))
+  }
+
+  it.each([
+    ['https://shop.example.com/', '', []],
+    ['curl -f https://shop.example.com:8000/', '', []],
+    ['pg_isready -h 198.51.100.11', '', []],
+    ['http://198.51.100.11:8000/a', '', [expect.stringMatching(/^curl .* '?http:\/\/127.0.0.1:8000\/a'?$/)]],
+    ['http://127.0.0.1:8000/', '', ['http://127.0.0.1:8000/']],
+    [
+      'https://shop.example.com/',
+      'stacks: { shop: { client: https://staging.example.com/ } }',
+      ['https://staging.example.com/'],
+    ],
+  ])('never asks production: %s %s', async (client, ofSpare, requests) => {
+    expect(await planRequests(client, 8000, ofSpare)).toEqual(requests)
+  })
+
+  it('asks its own host under the public name, and follows no redirect', async () => {
+    const asked: string[] = []
+    const server = createServer(({ headers, url }, response) => {
+      asked.push(`${headers.host}${url}`)
+      response.writeHead(302, { location: '/elsewhere' }).end()
+    })
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    onTestFinished(() => void server.close())
+    const { port } = server.address() as AddressInfo
+    const [request = ''] = await planRequests(`http://shop.invalid:${port}/health?a=1&b=2`, port)
+    await promisify(execFile)('sh', ['-c', request])
+    expect(asked).toEqual([`shop.invalid:${port}/health?a=1&b=2`])
+  })
+})
+
+describe('the cut-off warns', () => {
+  it('of a name of production that the spare host cannot resolve', async () => {
+    const site = await openWith(text => text.replace('198.51.100.11', 'm1.production.invalid'))
+    expect((await succeed(site, DRILL)).text).toContain(
+      'warning[RB0943] spare1 cannot resolve m1.production.invalid',
+    )
+  })
+
+  it("of a spare host with IPv6, if production's addresses are of IPv4", async () => {
+    const site = await openWith(text => text)
+    expect((await succeed(site, `${FILL} --dry-run`)).text).not.toContain('RB0943')
+    getOsState(site.simulation, 'spare1').address = '2001:db8::201'
+    expect((await succeed(site, `${FILL} --dry-run`)).text).toContain('spare1 may reach site by IPv6')
+  })
+})
+
+describe('the spare playbook of `new drill`', () => {
+  const withWorker = (text: string) =>
+    text
+      .replace('.11 }', '.11, w1: 198.51.100.21 }')
+      .replace('[m1]', '[m1], workers: [w1], nodes: { w1: { labels: { disk: ssd } } }')
+
+  it('takes one address for a swarm with a worker, unless a service needs one', async () => {
+    const site = await open()
+    rewritePlaybook(site, withWorker)
+    await succeed(site, `${NEW_DRILL} --hosts 203.0.113.201`)
+    await succeed(site, DRILL)
+    editFile(
+      site,
+      'shop.yml',
+      'image:',
+      'deploy: { placement: { constraints: [node.role == worker] } }, image:',
+    )
+    expect((await site.type(`${NEW_DRILL} --force --hosts 203.0.113.201`)).text).toContain('2 addresses')
+  })
+
+  it.each([
+    ['now', 'nodes: { '],
+    ['by 0.6.0', 'nodes: { w1: null, '],
+  ])("stays valid when production's hosts are renamed, as it is written %s", async (_, nodes) => {
+    const site = await openWith(withWorker)
+    editFile(site, 'spare.yml', 'nodes: { ', nodes)
+    rewritePlaybook(site, text => text.replaceAll('w1', 'successor'))
+    await succeed(site, 'runbook validate spare.yml')
+    expect(readFileSync(join(site.folder, 'spare.yml'), 'utf8')).toContain(
+      'spare2: { labels: { disk: ssd } }',
+    )
   })
 })

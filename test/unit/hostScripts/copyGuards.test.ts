@@ -1,11 +1,17 @@
-import { claimScript, storageScript, wipeScript } from '../../../src/products/copy/scripts.ts'
+import {
+  claimScript,
+  emptyShareScript,
+  storageScript,
+  wipeScript,
+} from '../../../src/products/copy/scripts.ts'
 import { script, tryWithEachFailure } from './failingPrograms.ts'
 import { tryCases } from './shellCases.ts'
 
-/** An engine without containers, whose volumes are files. */
+/** An engine whose volumes are files, and whose containers are the lines of a file. */
 const docker = `cd "$HOME/volumes"; case "$1 $2 $3" in
 info*) echo inactive ;;
-'volume ls --format') ls | sed 's/^/holds volume /' ;;
+'ps --all --format') cat ../containers 2>/dev/null || true ;;
+'volume ls --format') case $4 in holds*) ls | sed 's/^/holds volume /' ;; *) ls | sed "s|.*|& $PWD/&/_data|" ;; esac ;;
 'volume ls'*) ls ;;
 'volume rm'*) shift 3; /bin/rm "$@" ;;
 esac`
@@ -14,6 +20,7 @@ const programs = {
   claim: `set -- spare drill1 /host/data\n${claimScript}`,
   wipe: `set -- spare /host/spool /host/data\n${wipeScript}`,
   storage: `set -- "$1" spare /host/images '' ''\n${storageScript}`,
+  share: `set -- /host/data\n${emptyShareScript}`,
   unshare: 'shift; exec "$@"',
   systemctl: '',
   docker,
@@ -22,6 +29,13 @@ const programs = {
 tryCases('a spare host', programs, 'mkdir volumes data images', {
   'loses what came after its claim':
     'claim; put volumes/db rows; put data/a rows; claim; wipe; gone volumes/db data/a',
+  'keeps a volume that came after the drill had ended': `claim; put volumes/db rows; touch -d '1 hour' volumes/db; ends 3 claim; says 'volume db'`,
+  "keeps a container that came after the drill had ended, and does not count the swarm's tasks": `claim; later=$(date -d '1 hour' '+%F %T %z %Z')
+put containers "$later shop_web.1.k3 k3"; claim; put containers "$later wiki "; ends 3 claim; says 'container wiki'`,
+  'loses what came for as long as the drill held its lock': `claim; put volumes/db rows; put /var/lib/runbook/lease/1.beat 9
+touch -d '1 hour' volumes/db /var/lib/runbook/lease/1.beat; claim; wipe; gone volumes/db`,
+  'restores into an empty share or a local folder, but not into a share with files': `stub df 'echo; echo nas:/live'; share
+put data/a rows; ends 3 share; says 'the share nas:/live'; stub df 'echo; echo /dev/sda1'; share`,
   'is not wiped without a claim': 'put volumes/db rows; ends 3 wipe; has volumes/db rows',
   "is not wiped by another's claim": `put /var/lib/runbook/copy/claim 'other drill'; put volumes/db rows; ends 3 wipe; has volumes/db rows`,
   'is not claimed with a volume': `put volumes/db rows; ends 3 claim; says 'volume db'`,

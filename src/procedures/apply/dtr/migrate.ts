@@ -1,8 +1,8 @@
 import { stepDefaults, NO_UNDO } from '../../../os/steps.ts'
 import { formatJsonValue } from '../../../os/text.ts'
 import { lookUpAnswer } from '../../../plan/fact.ts'
-import type { Check, Command, Step, StepId, Op } from '../../../plan/step.ts'
-import type { ReplicaSpec, StorageSpec } from '../../../playbook/topology.ts'
+import type { Check, Command, Step, StepId, Op, Value } from '../../../plan/step.ts'
+import type { ReplicaSpec, StorageSpec, UcpSpec } from '../../../playbook/topology.ts'
 import { curlLoginConfig } from '../../../products/curlLogin.ts'
 import { buildNfsMigrationFlags, buildReconfigureCommand } from '../../../products/dtr/commands.ts'
 import {
@@ -150,8 +150,12 @@ function buildMigrateStorageStep(
 /** Returns undefined unless the playbook's storage is an object store. */
 export function buildObjectStoreSwitchOp({ topology, ucp, contactReplica }: DtrContext): Op | undefined {
   const settings = storageSectionJson(topology.storage)
-  if (!settings) return undefined
-  const argv = ['sh', '-c', switchStorageScript, 'runbook-dtr-keep', String(contactReplica.httpsPort)]
+  return settings && buildSetStorageOp(ucp, contactReplica, settings)
+}
+
+/** Replaces the `storage` section of DTR's settings, and keeps the tags. */
+export function buildSetStorageOp(ucp: UcpSpec, replica: ReplicaSpec, settings: readonly Value[]): Op {
+  const argv = ['sh', '-c', switchStorageScript, 'runbook-dtr-keep', String(replica.httpsPort)]
   const stdin = { join: [curlLoginConfig(ucp.adminUsername, ucp.adminPassword), ...settings, '\n'] }
   return { exec: { argv, stdin }, timeoutSeconds: 180 }
 }

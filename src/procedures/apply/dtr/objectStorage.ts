@@ -22,6 +22,9 @@ type ObjectStorage = Exclude<StorageSpec, { kind: 'local' | 'path' | 'nfs' }>
 
 const COMMON_STORAGE_JSON = '"delete":{"enabled":true},"maintenance":{"readonly":{"enabled":false}}'
 
+/** The `storage` section of a DTR that keeps its images in a volume, a folder or an NFS export. */
+export const FILE_SYSTEM_STORAGE_JSON = `{${COMMON_STORAGE_JSON},"filesystem":{"rootdirectory":"/storage"}}`
+
 /** Configures DTR's object store while the registry is still empty. A later change could erase all image tags. */
 export function planObjectStorage(context: DtrContext, needs: readonly StepId[]): readonly Step[] {
   const { contactReplica, topology, ucp } = context

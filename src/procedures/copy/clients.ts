@@ -1,0 +1,61 @@
+// A copy is judged by its own answers, so a stack's client that names the original goes to the copy, or is left out.
+import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import { isIpAddress } from '../../plan/ip.ts'
+import { quote } from '../../plan/quote.ts'
+import type { ReplacedClient } from '../../playbook/copy.ts'
+import type { StackSpec } from '../../playbook/stacks.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { listClusterAddresses, toBareAddress } from '../../products/copy/addresses.ts'
+import { readDeclaredStack } from '../../products/stacks/declared.ts'
+import { findClientUrl } from '../../products/stacks/request.ts'
+
+const HOST_IN_URL = /\bhttps?:\/\/(?:[^\s/@]*@)?(\[[^\]]+\]|[\w.-]+)/g
+const LOOPBACK = /^(127\.[\d.]+|0\.0\.0\.0|::1?|(.+\.)?localhost)$/
+/** With these options of curl, the URL does not say where the request goes. */
+const OWN_ROUTE = /--(resolve|connect-to|unix-socket)\b/
+
+function listHostsInUrls({ request = '' }: StackSpec): readonly string[] {
+  if (OWN_ROUTE.test(request)) return []
+  return [...request.matchAll(HOST_IN_URL)].map(([, host = '']) => toBareAddress(host))
+}
+
+export function listReplacedClients(original: Topology, copy: Topology): readonly ReplacedClient[] {
+  const addresses = listClusterAddresses(original).map(({ address }) => address)
+  // A name without a domain, such as a service's, means something else in each environment.
+  const publicHosts = (original.stacks ?? []).flatMap(listHostsInUrls).filter(host => /[.:]/.test(host))
+  const ofOriginal = [...addresses, ...publicHosts].filter(host => !LOOPBACK.test(host))
+  return (copy.stacks ?? []).flatMap(stack => {
+    const words = (stack.request ?? '').toLowerCase().split(/[^\w.-]+/)
+    const inCommand = words.filter(word => word.includes('.') && addresses.includes(word))
+    const host = [...listHostsInUrls(stack), ...inCommand].find(one => ofOriginal.includes(one))
+    if (host === undefined) return []
+    const request = buildRequestToCopy(copy, stack)
+    return { stack: stack.name, host, ...(request !== undefined && { request }) }
+  })
+}
+
+/** Sends a URL's request to the manager itself, under the same name. A redirect is not followed, since it may lead to the original. */
+function buildRequestToCopy(copy: Topology, stack: StackSpec): string | undefined {
+  const url = URL.parse(findClientUrl(stack) ?? '')
+  if (!url) return undefined
+  const port = Number(url.port || (url.protocol === 'https:' ? 443 : 80))
+  if (!isPublishedOnManagers(copy, port)) return undefined
+  const isNamed = !isIpAddress(toBareAddress(url.host))
+  if (!isNamed) url.hostname = '127.0.0.1'
+  const route = isNamed ? ['--resolve', `${url.hostname}:${port}:127.0.0.1`] : []
+  const options = ['--fail', '--silent', '--show-error', '--insecure', '--globoff', '--noproxy', '*']
+  return ['curl', ...options, ...route, url.href].map(quote).join(' ')
+}
+
+function isPublishedOnManagers(copy: Topology, port: number): boolean {
+  const { managers = [], workers = [] } = getClusterSpec(copy) ?? {}
+  const hasOneNode = managers.length + workers.length === 1
+  const services = (copy.stacks ?? []).flatMap(stack => readDeclaredStack(copy, stack).services)
+  return services.some(({ spec: { Mode, TaskTemplate, EndpointSpec } }) => {
+    const runsEverywhere = hasOneNode || (Mode.Global && !TaskTemplate.Placement?.Constraints?.length)
+    return EndpointSpec?.Ports?.some(
+      ({ PublishedPort, PublishMode, Protocol }) =>
+        PublishedPort === port && Protocol !== 'udp' && (PublishMode !== 'host' || runsEverywhere),
+    )
+  })
+}

@@ -1,0 +1,63 @@
+// A whole restore replaces nothing that works. On a cluster that runs, it would only cut that cluster off.
+import { listClusterManagers } from '../../compile/clusterSpec.ts'
+import type { Context } from '../../compile/product.ts'
+import { lockableHosts } from '../../compile/usedHosts.ts'
+import { findDtrMembership } from '../../diagnosis/dtrMembers.ts'
+import { isActiveNode } from '../../diagnosis/hosts.ts'
+import { createFinding, type Finding } from '../../findings/finding.ts'
+import { scriptOp } from '../../os/scriptCall.ts'
+import { stepDefaults } from '../../os/steps.ts'
+import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import type { Op, Step } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { noteUnfinishedScript } from '../../products/copy/scripts.ts'
+import { listBackedUpServices } from '../../products/customServices/data.ts'
+import { registryMemberQuery } from '../../products/registry/facts.ts'
+import { mustRestoreVolumesIntoRunningSwarm } from '../restore/scope.ts'
+import type { RestoreSource } from '../restore/steps.ts'
+import { readCopyHost } from './findings.ts'
+
+/** Notes the set on a host, so that a restore which has failed can be repeated. '' removes the note. */
+export const buildNoteUnfinishedOp = (backupName: string): Op =>
+  scriptOp(noteUnfinishedScript, 'runbook-copy-unfinished', [backupName], 60)
+
+export function buildFinishSteps({ topology, after }: Context): readonly Step[] {
+  return lockableHosts(topology).map(host => ({
+    ...stepDefaults,
+    id: `restore.finishCopy@${host}`,
+    kind: 'restore.finishCopy',
+    title: `Note on ${host} that the copy is complete`,
+    section: 'Restore',
+    host,
+    needs: after,
+    run: [buildNoteUnfinishedOp('')],
+    goal: [],
+    withinSeconds: 0,
+    takes: { p50Seconds: 1, p90Seconds: 5 },
+  }))
+}
+
+/** Refuses a whole copy onto a running cluster. If that lacks something which the set has, it only warns. */
+export function checkNoClusterRuns(
+  topology: Topology,
+  facts: Facts,
+  { set }: RestoreSource,
+): readonly Finding[] {
+  const { name, registry, dtr } = topology
+  const answers = lockableHosts(topology).flatMap(host => readCopyHost(topology, facts, host) ?? [])
+  if (topology.isResumed || answers.some(({ unfinished }) => unfinished.includes(set.set))) return []
+  const hasSwarm = listClusterManagers(topology).some(host => isActiveNode(facts, host))
+  const hasRegistry = registry?.hosts.some(host => lookUpAnswer(registryMemberQuery(registry, host), facts))
+  const wasApplied = answers.some(({ cluster }) => cluster.includes(name))
+  const hasServiceData = listBackedUpServices(topology).length > 0
+  if (!hasSwarm && !hasRegistry && !(wasApplied && hasServiceData)) return []
+  const getsDtr = dtr && set.dtr && !findDtrMembership(topology, facts)?.installed.length
+  const getsImages = registry && set.images?.kind === 'copy' && !(hasSwarm && hasRegistry)
+  const getsData =
+    getsDtr || getsImages || hasServiceData || mustRestoreVolumesIntoRunningSwarm(topology, facts, set)
+  const outcome = getsData ? 'adds only what it lacks, and cuts it off' : 'would only cut it off'
+  const message = `${name} already runs, so a whole restore from ${set.cluster} ${outcome}`
+  const help = `check that the two playbooks are not swapped. To replace some data of ${name}, name it with --volume. To replace all, first run \`runbook reset FILE\``
+  const finding = createFinding('RB0940', ['hosts'], message, help)
+  return [getsData ? { ...finding, severity: 'warning' } : finding]
+}

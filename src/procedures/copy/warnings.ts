@@ -1,0 +1,89 @@
+// The ways to the original that a copy's guards cannot rule out, and what the copy goes without.
+import { lockableHosts } from '../../compile/usedHosts.ts'
+import { createFinding, type Finding } from '../../findings/finding.ts'
+import type { Facts } from '../../plan/fact.ts'
+import type { Original } from '../../playbook/copy.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { listAllowedAddresses, listBarredAddresses, toBareAddress } from '../../products/copy/addresses.ts'
+import { getRegistryName } from '../../products/stacks/images.ts'
+import { observeStacks } from '../apply/stacks/observation.ts'
+import { readCopyHost, resolveOnHosts } from './findings.ts'
+
+export function warnOfReplacedClients({ name, original }: Topology): readonly Finding[] {
+  return (original?.replacedClients ?? []).map(({ stack, host, request }): Finding => {
+    const outcome = request === undefined ? 'is not tried' : `is sent to ${name} instead`
+    const message = `the client of stack ${stack} would ask ${original?.name} at ${host}, and ${outcome}`
+    const help = `give the stack its own 'client' in the playbook of ${name}, such as http://127.0.0.1:PORT/`
+    const finding = createFinding('RB0941', ['stacks', stack, 'client'], message, help)
+    return request === undefined ? finding : { ...finding, severity: 'note' }
+  })
+}
+
+export function warnOfInheritedSteps({ name, original }: Topology): readonly Finding[] {
+  if (!original?.inheritedSteps.length) return []
+  const steps = original.inheritedSteps.map(step => `'${step}'`).join(', ')
+  const message = `${name} runs steps of ${original.name}, which may act on its data: ${steps}`
+  const help = `write \`steps: null\`, or the copy's own steps, in the playbook of ${name}`
+  return [createFinding('RB0942', ['steps'], message, help)]
+}
+
+export function warnOfCutOff(topology: Topology, facts: Facts): readonly Finding[] {
+  const { original } = topology
+  if (!original) return []
+  return [
+    ...warnOfBarredRegistries(topology, facts),
+    ...warnOfUnresolvedNames(topology, facts, original),
+    ...warnOfUnknownIpv6Addresses(topology, facts, original),
+  ]
+}
+
+function warnOfBarredRegistries(topology: Topology, facts: Facts): readonly Finding[] {
+  const services = observeStacks(topology, facts).flatMap(stack => stack.services)
+  const registries = services.map(({ image }) => toBareAddress(getRegistryName(image)))
+  const barred = listBarredAddresses(topology).filter(address => registries.includes(address))
+  return barred.map(address =>
+    createFinding(
+      'RB0946',
+      ['stacks'],
+      `the stacks cannot pull from ${address}`,
+      `list it under 'copy.downloadsFrom'`,
+    ),
+  )
+}
+
+function warnOfUnresolvedNames(topology: Topology, facts: Facts, original: Original): readonly Finding[] {
+  const warn = (names: readonly string[], consequence: string): readonly Finding[] => {
+    const findUnresolved = (host: string) =>
+      readCopyHost(topology, facts, host)?.unresolved.filter(name => names.includes(name)) ?? []
+    const hosts = lockableHosts(topology).filter(host => findUnresolved(host).length > 0)
+    if (hosts.length === 0) return []
+    const unresolved = [...new Set(hosts.flatMap(findUnresolved))].join(', ')
+    const message = `${hosts.join(', ')} cannot resolve ${unresolved}, so ${consequence}`
+    const help = "add the names to the DNS or to /etc/hosts of the copy's hosts, or write addresses"
+    return [createFinding('RB0943', ['hosts'], message, help)]
+  }
+  const allowed = listAllowedAddresses(topology).map(({ address }) => address)
+  return [
+    ...warn(listBarredAddresses(topology), `no rule keeps the hosts themselves from ${original.name} there`),
+    ...warn(allowed, "the copy's containers cannot reach that"),
+  ]
+}
+
+/** The original's hosts are never asked, so only their names can tell their IPv6 addresses. */
+function warnOfUnknownIpv6Addresses(
+  topology: Topology,
+  facts: Facts,
+  original: Original,
+): readonly Finding[] {
+  const hasIpv6 = (addresses: readonly string[] = []) => addresses.some(address => address.includes(':'))
+  const hosts = lockableHosts(topology).filter(host => hasIpv6(readCopyHost(topology, facts, host)?.address))
+  const unknown = original.addresses
+    .filter(({ path }) => path[0] === 'hosts')
+    .filter(({ address }) => !hasIpv6([address, ...resolveOnHosts(topology, facts, address)]))
+  if (hosts.length === 0 || unknown.length === 0) return []
+  const names = unknown.map(({ path }) => path[1]).join(', ')
+  const message = `${hosts.join(', ')} may reach ${original.name} by IPv6, since its playbook gives no IPv6 address of ${names}`
+  const help =
+    "containers are cut off all the same. For the hosts, use names with AAAA records in the original's playbook, or switch IPv6 off on the copy"
+  return [createFinding('RB0943', ['hosts'], message, help)]
+}

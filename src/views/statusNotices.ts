@@ -1,0 +1,18 @@
+import { formatHostRanges } from './hostRanges.ts'
+import { formatUtcTime } from './layout.ts'
+import type { StatusReport } from './status.ts'
+
+/** Words what holds the hosts, whatever their health: a run, a freeze, or the isolation of a copy. */
+export function listNotices({ run, freeze, isolation }: StatusReport): readonly string[] {
+  const notices: string[] = []
+  const state = run?.interrupted ? 'is unfinished, and locks the hosts' : 'is in progress'
+  if (run) notices.push(`Run ${run.id} (${run.by}, ${formatUtcTime(run.since)}) ${state}.`)
+  if (freeze) notices.push(`Frozen by ${freeze.by} since ${formatUtcTime(freeze.since)}: ${freeze.reason}`)
+  if (isolation) {
+    const hosts = formatHostRanges(isolation.hosts)
+    notices.push(
+      `Isolated as a copy: ${hosts}. To let containers out again, run \`${isolation.endedBy}\` there.`,
+    )
+  }
+  return notices
+}
