@@ -13,9 +13,11 @@ import type { Machine } from '../../plan/machine.ts'
 import { type ClusterRecord, listRecordQueries } from '../../diagnosis/record.ts'
 import { canBeLeftAside, isUpInSwarm, listReplacedMachines } from '../../diagnosis/successors.ts'
 import type { UnreachableReason } from '../../hosts/session.ts'
-import { machineQuery, serviceFact } from '../../os/facts.ts'
+import { fileTextFact, machineQuery, serviceFact } from '../../os/facts.ts'
 import { factQuery, lookUpAnswer } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import { keepalivedPaths } from '../../products/balancer/keepalivedConfig.ts'
+import { balancerPrograms } from '../../products/balancer/programs.ts'
 import { listCustomServices } from '../../products/customServices/declared.ts'
 import { REGISTRY_UNIT } from '../../products/registry/paths.ts'
 import { deriveLeaseStateFromStatus, type Holder } from '../../run/leaseState.ts'
@@ -28,6 +30,12 @@ import type { BackupSet } from '../../products/backupSets/backupSet.ts'
 
 /** After these failures a machine is known to be on, but not whether it serves. */
 const LOGIN_FAILURES: readonly UnreachableReason[] = ['hostkey', 'auth', 'sudo']
+
+/** The configuration file of each unit that a balancer may have. The shared address comes first. */
+const BALANCER_CONFIGS = new Map([
+  ['keepalived', keepalivedPaths.config],
+  ...Object.entries(balancerPrograms).map(([unit, { paths }]) => [unit, paths.config] as const),
+])
 
 /** Finds the machines that the playbook replaces, and those that were given up and serve again. */
 export async function observeFormerMachines(
@@ -127,14 +135,18 @@ export async function connectToFormerMachine(
   return openHostSessions({ hosts: withMachine, ssh }, folder, io, undefined, access)
 }
 
-/** Lists the units of a machine's roles. The shared address comes first, and a socket before the engine that it would start. */
+function listServiceUnits(topology: Topology, { roles }: Machine): readonly string[] {
+  const services = listCustomServices(topology).filter(service => roles.includes(nameServiceRole(service)))
+  return services.flatMap(service => service.units)
+}
+
+/** Lists the units that a machine's roles may have. A socket comes before the engine that it would start. */
 export function listUnitQueries(topology: Topology, machine: Machine) {
   const { roles } = machine
-  const services = listCustomServices(topology).filter(service => roles.includes(nameServiceRole(service)))
   const units = [
-    ...(roles.includes('loadBalancer') ? ['keepalived', 'haproxy', 'nginx'] : []),
+    ...(roles.includes('loadBalancer') ? BALANCER_CONFIGS.keys() : []),
     ...(roles.includes('registry') ? [REGISTRY_UNIT] : []),
-    ...services.flatMap(service => service.units),
+    ...listServiceUnits(topology, machine),
     ...(roles.some(role => NODE_ROLES.includes(role)) ? ['docker.socket', 'docker'] : []),
   ]
   return units.map(name => ({
@@ -146,6 +158,7 @@ export function listUnitQueries(topology: Topology, machine: Machine) {
 /**
  * Reads the units that run, or would after a boot, on a machine that proves to be the cluster's: its last lock was the cluster's,
  * and is from before it was given up. One that was never locked must have the cluster's record.
+ * A balancer's program counts only if runbook has configured it, since the machine may also run a web server of its own.
  */
 export async function readServingUnits(
   topology: Topology,
@@ -155,7 +168,13 @@ export async function readServingUnits(
   const units = listUnitQueries(topology, machine)
   const records = listRecordQueries(topology.name, [labelMachine(topology, machine)])
   const last: { holder?: Holder | undefined } = {}
-  const queries = [...records, ...units.map(({ query }) => query)]
+  const configs = [...BALANCER_CONFIGS]
+    .filter(() => machine.roles.includes('loadBalancer'))
+    .map(([unit, path]) => ({
+      unit,
+      query: factQuery(fileTextFact, labelMachine(topology, machine), { path }),
+    }))
+  const queries = [...records, ...[...units, ...configs].map(({ query }) => query)]
   const { facts, unreachable } = await readFactsFromHosts(queries, runtime, sessions, (host, status) => {
     last.holder = deriveLeaseStateFromStatus(host, status).holder
   })
@@ -165,7 +184,13 @@ export async function readServingUnits(
   const isOurs = last.holder
     ? last.holder.name === topology.name && Date.parse(last.holder.since) <= givenUpMs
     : records.some(query => lookUpAnswer(query, facts))
+  const isConfiguredByOthers = ({ query }: (typeof configs)[number]): boolean => {
+    const file = lookUpAnswer(query, facts)
+    return file !== undefined && !file?.text.startsWith('# Written by runbook')
+  }
+  const foreignUnits = configs.filter(isConfiguredByOthers).map(({ unit }) => unit)
   const servingUnits = units
+    .filter(({ name }) => !foreignUnits.includes(name) || listServiceUnits(topology, machine).includes(name))
     .map(({ name, query }) => ({ name, ...lookUpAnswer(query, facts) }))
     .filter(({ active, enabled }) => active || enabled)
   const refusesLogin = [...unreachable.values()].some(({ reason }) => LOGIN_FAILURES.includes(reason))

@@ -99,7 +99,7 @@ async function stopMachine(
       )
       if (code !== 0) errors.push(stderr.trim())
     }
-    const queries = listUnitQueries(topology, machine)
+    const queries = listUnitQueries(topology, machine).filter(({ name }) => units.includes(name))
     const { facts } = await readFactsFromHosts(
       queries.map(({ query }) => query),
       runtime,

@@ -66,6 +66,17 @@ it("an old balancer is stopped even after an apply, and another cluster's machin
   expect(readUnit(site, 'r1', 'docker-registry')?.enabled).toBe(true)
 })
 
+it('a returned balancer keeps a web server that the cluster did not use', async () => {
+  const site = await installForTest('registry-ha')
+  const running = { active: true, enabled: true }
+  getOsState(site.simulation, 'lb1').services['nginx'] = { ...running }
+  replaceHosts(site, { lb1: 'lb3' })
+  await succeed(site, 'runbook repair registry-ha.yml --yes --give-up lb1')
+  powerOn(site.simulation, 'lb1')
+  await succeed(site, 'runbook repair registry-ha.yml --yes')
+  expect(['haproxy', 'nginx'].map(unit => readUnit(site, 'lb1', unit))).toEqual([OFF, running])
+})
+
 const ETCD = readFileSync('playbooks/library/examples/etcd.yml', 'utf8')
   .replace('../etcd', 'library/etcd')
   .replace(/ +- name: Updates.*/s, '')
