@@ -171,7 +171,7 @@ export const restoreDocs = {
     severity: 'error',
     acceptable: true,
     title: 'A manager of the swarm that a restore would replace still answers',
-    why: 'Something listens on port 2377 at the address of a manager of the backed-up swarm. If the old cluster lives, it has newer data than the set, and two clusters would share one storage and one address.',
+    why: 'Something listens on port 2377 at the address of a manager of the backed-up swarm. If the old cluster lives, it has newer data than the set, and two clusters would share one storage and one address. A firewall or NAT may hide that port from the new hosts, so `restore` and `repair` also log in to the old machines, and warn of each that still runs.',
     fix: 'List that manager in the playbook again, and run `runbook repair FILE`. Accept this finding only if the address now belongs to another swarm.',
   },
   RB0592: {

@@ -31,6 +31,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { formatAge } from '../../workflow/plans/snapshot.ts'
 import { isCutOff, productsForCopy } from '../../procedures/copy/restore.ts'
 import { toSourceOfCopy, withOriginal } from '../../workflow/backups/original.ts'
+import { isBackupOf } from '../../diagnosis/backupOwner.ts'
 import { labelMachine } from '../../diagnosis/machines.ts'
 import { observeMachinesOfBackup } from '../../workflow/observe/formerMachines.ts'
 
@@ -62,7 +63,8 @@ export async function restore(args: RestoreArgs, io: Io): Promise<number> {
   const { only } = restoreSource
   const brief = !args.dryRun && args.commands !== true && args.verbose !== true
   const hint = brief ? ' (--dry-run lists every step)' : ''
-  const formerMachines = args.stage && !only ? await findLostMachines(playbook, restoreSource, io) : []
+  const takesPlaceOfCluster = !only && !from && isBackupOf(playbook.topology, restoreSource.set, 'name')
+  const lostMachines = takesPlaceOfCluster ? await findLostMachines(playbook, restoreSource, io) : []
   const request: PlanRequest = {
     playbook,
     products: from
@@ -72,7 +74,7 @@ export async function restore(args: RestoreArgs, io: Io): Promise<number> {
     ...(only && { skipsUnneededHosts: true, excludedHostsHelp: 'this restore does not need them' }),
     // A stage of `repair` carries out no edit.
     ...(!args.stage && { listRestorable: topology => listRestorableData(topology, restoreSource) }),
-    formerMachines,
+    formerMachines: args.stage ? lostMachines : [],
     introduce: report => describeRestore(playbook, restoreSource, report, io),
     alsoNeeded: hasSnapshots(restoreSource) && restoreSource.restic,
     brief,
@@ -95,13 +97,16 @@ export async function restore(args: RestoreArgs, io: Io): Promise<number> {
   return code
 }
 
-/** A machine that serves now, or may, is not given up: the playbook may be a copy of one whose cluster lives. */
+/**
+ * Asks the old machines by SSH, since NAT or a firewall may hide them from the new hosts.
+ * One that serves now, or may, is not given up: the playbook may be a copy of one whose cluster lives.
+ */
 async function findLostMachines(playbook: ValidPlaybook, { set }: RestoreSource, io: Io) {
   const { serving, refusing, gone } = await observeMachinesOfBackup(playbook, set, io)
   for (const machine of [...serving, ...refusing]) {
     const state = serving.includes(machine) ? 'still runs' : 'refuses the login, so it may still run'
     io.err(
-      `warning: ${labelMachine(playbook.topology, machine)} of the backed-up cluster ${state}, and may have newer data. List it in the playbook again, or switch it off\n`,
+      `warning[RB0591] ${labelMachine(playbook.topology, machine)} of the backed-up cluster ${state}, and may have newer data. List it in the playbook again, or switch it off\n`,
     )
   }
   return gone

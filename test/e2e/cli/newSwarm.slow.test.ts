@@ -18,6 +18,8 @@ import {
   rewritePlaybook,
   succeed,
 } from './operated.ts'
+import { replaceAnswers } from './wrapSessions.ts'
+import { exit } from '../../../src/os/exit.ts'
 import { simulateDtrCanary } from '../../../src/simulated/faults/dtrCanary.ts'
 import { getSimulatedDtr } from '../../../src/simulated/state/dtr.ts'
 
@@ -226,6 +228,15 @@ it.each([[['m1']], [['m1', 'w1', 'w2']]])(
     expect(rowsOf(site)).toEqual(['tea', 'milk'])
   },
 )
+
+it('a restore asks by SSH for an old manager that the new hosts cannot reach', async () => {
+  const site = await openShop(
+    replaceAnswers(argv => (argv.includes('2377') ? exit(1, '', 'connect: timed out') : undefined)),
+  )
+  await replaceHosts(site, ['m1', 'w1', 'w2'], { up: true })
+  const { text } = await succeed(site, 'runbook restore site.yml --dry-run')
+  expect(text).toContain('warning[RB0591] m1 of the backed-up cluster still runs')
+})
 
 it('after a start without the data, status names the set that has it, and the empty backup is marked', async () => {
   const site = await openShop()
