@@ -36,6 +36,8 @@ const constraint = matching(/^\s*[A-Za-z_][\w.-]+\s*[=!]=(?!\s*$)[\w\s:.*()?+[\]
 const taskTemplate = object({}, { Placement: object({}, { Constraints: listOf(constraint) }) })
 
 const marks = listOf(object({ part: text, file: text, why: text }, { hasShrunk: boolean }))
+const time = matching(/^\d{4}-\d\d-\d\dT[\d:.]+Z$/)
+const takeover = object({ cluster: text, at: time, set: text, successor: text, replaced: listOf(text) })
 const trials = mapOf(object({ at: text, seconds: number }, { failure: text, warning: text }))
 
 const databases = playbookSchema.$defs.stack.properties.volumes.additionalProperties.properties.database.enum
@@ -237,6 +239,9 @@ export const storedSchemas: Properties = {
   damage: object({ files: mapOf(text) }),
   trials: object({ parts: trials }),
   lastRestore: object({ set: word, at: text, seconds: number, into: word }),
+  takeover,
+  takeovers: object({ takeovers: listOf(takeover) }),
+  inUse: object({ readers: listOf(object({ id: text, untilMs: number })) }),
   backupRecord,
   repositoryHealth: object({
     ...{ revision: number, checkedAtMs: number, damageFoundBy: text },

@@ -78,7 +78,9 @@ export const flags = {
   'give-up': stringFlag(
     'Declare these hosts or sites lost for good (d3,w1), and remove them from the cluster',
   ),
-  restore: stringFlag('Agree to go back to these backup sets, if data is lost'),
+  restore: stringFlag(
+    'Agree to go back to these backup sets, if data is lost; a single one is the one to restore',
+  ),
   only: stringFlag('Limit the run to these hosts, roles, steps, stacks or services (web,db1)'),
   tags: {
     ...stringFlag("Run only the playbook's steps that have one of these tags (web,config)"),

@@ -15,21 +15,24 @@ import {
 import type { Loss } from './loss.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { isFromPresentManager, isBackupOf } from './backupOwner.ts'
+import { nameMaker } from './lineage.ts'
 
 /** The purpose of a restore. An empty one asks for the cluster's best set. */
-export interface RestoreNeed {
+export interface RestoreNeed<Backup = ListedBackup> {
   /** The set that was named, or was chosen before. */
   readonly name?: string
   readonly wanted?: WantedData | undefined
   /** The part of the cluster that is lost. */
   readonly loss?: Pick<Loss, 'isRestorableFrom'> | undefined
+  /** Tells which sets may be the source. The others still count for the lineage. */
+  readonly accepts?: ((backup: Backup) => boolean) | undefined
 }
 
 type Complete<Backup> = Backup & { readonly set: BackupSet }
 
 /** A set that is marked or damaged in one part may still have the newest copy of another, so a restore can have several sources. */
 interface RestoreChoice<Backup> {
-  /** The set from which everything comes that no later set gives. It may be damaged, if no other has the data. */
+  /** The set from which everything comes that no later set gives. If no other has the data, it may be damaged, or one that `mustBeNamed`. */
   readonly source: Backup
   /** The later sets with a newer sound copy, by the name of the volume's or service's part. */
   readonly laterData: ReadonlyMap<string, Backup>
@@ -42,26 +45,38 @@ interface RestoreChoice<Backup> {
   readonly laterImages: Backup | undefined
 }
 
+/** The cluster for which a set is chosen. */
+interface Owner {
+  readonly topology: Topology
+  readonly isOwn: (backup: Complete<ListedBackup>) => boolean
+}
+
+const isOfReplacedCluster = ({ replacedAt }: ListedBackup): boolean => replacedAt !== undefined
+
 /** The files of a backup set from which its swarm is restored. The papers have the unlock key. */
 export const SWARM_FILES = ['set.json', archiveFileName('papers'), archiveFileName('swarm')]
 
+/** @param newestFirst all sets of the store */
 export function chooseRestore<Backup extends ListedBackup>(
   topology: Topology,
   newestFirst: readonly Backup[],
-  need: RestoreNeed = {},
+  need: RestoreNeed<Backup> = {},
 ): RestoreChoice<Complete<Backup>> | undefined {
-  const sets = newestFirst.filter(
+  const complete = newestFirst.filter(
     (backup): backup is Complete<Backup> =>
       backup.missing.length === 0 && isBackupOf(topology, backup.set, 'name'),
   )
-  const source = chooseSource(topology, sets, need)
+  const owner = { topology, isOwn: createOwnerTest(topology, complete) }
+  const source = chooseSource(owner, complete.filter(need.accepts ?? (() => true)), need)
   if (!source) return undefined
+  // A cluster that was replaced and its successor have different data, which no restore mixes.
+  const sets = complete.filter(backup => isOfReplacedCluster(backup) === isOfReplacedCluster(source))
   const later = sets.slice(0, sets.indexOf(source))
   // Whoever passes over a sound set wants the older data.
   const usable = later.some(isSoundBackup) ? [] : later
   const laterData = new Map<string, Complete<Backup>>()
   for (const { name } of source.data) {
-    const newest = findNewestCopy(topology, sets, { parts: [name], isAlone: true })
+    const newest = findNewestCopy(owner, sets, { parts: [name], isAlone: true })
     if (newest && usable.includes(newest)) laterData.set(name, newest)
   }
   const swarms = usable.filter(
@@ -95,18 +110,44 @@ export function withSwarmOf(later: Complete<ListedBackup> | undefined, backupSet
   return { ...backupSet, versions: later.set.versions, swarm: { ...later.set.swarm, laterSet: later.name } }
 }
 
+/** A set is the playbook's own if its hosts have made it, or another cluster of their line. Other clusters may have the same name. */
+function createOwnerTest(topology: Topology, sets: readonly Complete<ListedBackup>[]): Owner['isOwn'] {
+  // The manager of the newest set may be gone, and that of an older one not.
+  const ofOwnHosts = sets.map(({ set }) => set).filter(set => isBackupOf(topology, set, 'hosts'))
+  const swarmIds = ofOwnHosts.map(getSwarmOrigin).filter(id => id !== '')
+  const makers = ofOwnHosts.map(nameMaker)
+  return ({ set, predecessors = [] }) =>
+    ofOwnHosts.includes(set) ||
+    isBackupOf(topology, set, { swarmIds }) ||
+    predecessors.some(name => makers.includes(name))
+}
+
+/** The order of the history: the named set, then the best one, and last the sets that a cluster has made after it was replaced. */
 function chooseSource<Backup extends Complete<ListedBackup>>(
-  topology: Topology,
+  owner: Owner,
   sets: readonly Backup[],
-  { name, wanted, loss }: RestoreNeed,
+  { name, wanted, loss }: Omit<RestoreNeed, 'accepts'>,
 ): Backup | undefined {
   if (name !== undefined) return sets.find(backup => backup.name === name)
-  if (!loss) return (wanted && findNewestCopy(topology, sets, wanted)) ?? sortBestFirst(topology, sets)[0]
-  const candidates = sets.filter(({ set }) => loss.isRestorableFrom(set))
-  const [best] = sortBestFirst(topology, candidates)
-  return candidates.find(
-    backup => backup === best || (isBackupOf(best?.set, backup.set, 'registry') && lacksOnlyLayers(backup)),
+  const candidates = sets.filter(({ set }) => loss?.isRestorableFrom(set) ?? true)
+  const named = candidates.find(backup => backup.isNamed && canBringBack(backup, wanted))
+  if (named) return named
+  const current = candidates.filter(backup => !isOfReplacedCluster(backup))
+  const ofReplaced = candidates.filter(isOfReplacedCluster)
+  const withData =
+    wanted && (findNewestCopy(owner, current, wanted) ?? findNewestCopy(owner, ofReplaced, wanted))
+  const best = withData ?? sortBestFirst(owner, current)[0] ?? sortBestFirst(owner, ofReplaced)[0]
+  if (!loss || !best || isOfReplacedCluster(best)) return best
+  return current.find(
+    backup => backup === best || (isBackupOf(best.set, backup.set, 'registry') && lacksOnlyLayers(backup)),
   )
+}
+
+/** False if a named set is damaged, or has a bad copy of the wanted data or none. That data then comes from another set. */
+function canBringBack(backup: ListedBackup, wanted: WantedData | undefined): boolean {
+  const { parts = [] } = wanted ?? {}
+  const hasCopy = (part: string): boolean => backup.data.some(({ name, doubt }) => name === part && !doubt)
+  return explainDamage(backup, wanted) === undefined && parts.every(hasCopy) && isTrustedFor(backup, parts)
 }
 
 /**
@@ -120,17 +161,14 @@ function lacksOnlyLayers(backup: Complete<ListedBackup>): boolean {
   return (explainDamage(backup) ?? explainFailedRestoreTrial(backup)) === undefined
 }
 
-function sortBestFirst<Backup extends ListedBackup>(
-  topology: Topology,
+function sortBestFirst<Backup extends Complete<ListedBackup>>(
+  { isOwn }: Owner,
   sets: readonly Backup[],
   wanted?: WantedData,
 ): readonly Backup[] {
-  // The manager of the newest set may be gone, and that of an older one not.
-  const ofOwnHosts = sets.filter(({ set }) => isBackupOf(topology, set, 'hosts'))
-  const swarmIds = ofOwnHosts.flatMap(({ set }) => (set && getSwarmOrigin(set)) || [])
   const rank = (backup: Backup): number => {
     const flawsWorstFirst = [
-      !ofOwnHosts.includes(backup) && !isBackupOf(topology, backup.set, { swarmIds }),
+      !isOwn(backup),
       wanted !== undefined && showsDataLossOf(backup, wanted.parts),
       explainDamage(backup, wanted) !== undefined,
       explainFailedRestoreTrial(backup, wanted?.parts) !== undefined,
@@ -143,13 +181,14 @@ function sortBestFirst<Backup extends ListedBackup>(
 
 /** Returns the newest set that has the wanted data sound, even if it is marked for other data, or else the best that has some of it. */
 function findNewestCopy<Backup extends Complete<ListedBackup>>(
-  topology: Topology,
+  owner: Owner,
   sets: readonly Backup[],
   wanted: WantedData,
 ): Backup | undefined {
+  const { topology } = owner
   const { parts, swarmIds = [] } = wanted
   const listCopies = ({ data }: Backup) => data.filter(({ name, doubt }) => parts.includes(name) && !doubt)
-  const withCopies = sortBestFirst(topology, sets, wanted).filter(backup => listCopies(backup).length > 0)
+  const withCopies = sortBestFirst(owner, sets, wanted).filter(backup => listCopies(backup).length > 0)
   const withoutLoss = withCopies.filter(backup => !showsDataLossOf(backup, parts))
   const candidates = withoutLoss.length > 0 ? withoutLoss : withCopies
   const best = candidates.find(({ set }) => isBackupOf(topology, set, { swarmIds })) ?? candidates[0]

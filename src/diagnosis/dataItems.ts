@@ -11,11 +11,18 @@ import {
   nameVolumeData,
   type Volume,
 } from '../products/volumes/declared.ts'
-import { listSwarmIds } from './backupFreshness.ts'
+import { listSwarmIds, rateNewestBackup } from './backupFreshness.ts'
+import { isBackupOf } from './backupOwner.ts'
 import { isActiveNode } from './hosts.ts'
 import { describeSurvivors, explainMissingServiceData } from './customServices.ts'
 import type { RecoveryContext } from './recoveryContext.ts'
-import { explainDamage, type ListedBackup, type WantedData } from './soundBackups.ts'
+import {
+  explainDamage,
+  isSoundBackup,
+  type ListedBackup,
+  mustBeNamed,
+  type WantedData,
+} from './soundBackups.ts'
 import { listMissingVolumes, locateVolumes, readVolumeUses, type MissingVolume } from './volumes.ts'
 import { chooseRestore } from './chooseRestore.ts'
 
@@ -88,16 +95,36 @@ export function listMissingData(
   return [...lost, ...unseen, ...services].filter(({ code }) => !isAccepted(topology, code))
 }
 
+/** Whoever has rebuilt the cluster from an older set than the newest sound one wants the rest from it too, until the next backup. */
+function withRestoredSetNamed<Backup extends ListedBackup>(
+  topology: Topology,
+  facts: Facts,
+  newestFirst: readonly Backup[],
+): readonly Backup[] {
+  const freshness = rateNewestBackup(topology, facts)
+  const restored = newestFirst.find(({ name }) => freshness.is === 'none' && name === freshness.restored)
+  if (!restored || newestFirst.some(({ isNamed }) => isNamed)) return newestFirst
+  const index = newestFirst.indexOf(restored)
+  const passedOver = newestFirst.slice(0, index).filter(({ set }) => isBackupOf(restored.set, set, 'swarm'))
+  const wasChosen = passedOver.some(backup => isSoundBackup(backup) && !mustBeNamed(backup))
+  return wasChosen ? newestFirst.with(index, { ...restored, isNamed: true }) : newestFirst
+}
+
 /** Gives each missing data that a backup set has its way back. The first is the restore to run next, and others may share it. */
 export function chooseRestoreOptions<Backup extends ListedBackup>(
   { topology, facts, lost: silentHosts }: RecoveryContext,
   missing: readonly MissingData[],
-  backupSets: readonly Backup[],
+  listed: readonly Backup[],
 ): readonly (MissingData & RestoreOption<Backup>)[] {
+  const backupSets = withRestoredSetNamed(topology, facts, listed)
   const swarmIds = listSwarmIds(topology, facts)
-  const restoreTogether = (all: readonly MissingData[], isAlone: boolean, candidates = backupSets) => {
+  const restoreTogether = (
+    all: readonly MissingData[],
+    isAlone: boolean,
+    accepts?: (backup: Backup) => boolean,
+  ) => {
     const wanted = { parts: all.map(({ part }) => part), isAlone, swarmIds }
-    const source = chooseRestore(topology, candidates, { wanted })?.source
+    const source = chooseRestore(topology, backupSets, { wanted, accepts })?.source
     if (!source) return []
     const soundParts = source.data.filter(copy => !copy.doubt).map(copy => copy.name)
     const found = all.filter(({ part }) => soundParts.includes(part))
@@ -117,19 +144,17 @@ export function chooseRestoreOptions<Backup extends ListedBackup>(
   }
   const services = missing.filter(({ volume }) => !volume)
   const restoreService = ({ part }: MissingData) => {
-    const withData = backupSets.filter(({ data }) =>
-      data.some(({ name, count }) => name === part && count > 0),
-    )
-    return restoreTogether(services, false, withData).filter(one => one.part === part)
+    const hasData = ({ data }: Backup) => data.some(({ name, count }) => name === part && count > 0)
+    return restoreTogether(services, false, hasData).filter(one => one.part === part)
   }
   const lostVolumes = missing.filter(({ volume, isUnseen }) => volume && !isUnseen)
   const unseenVolumes = missing.filter(({ isUnseen }) => isUnseen)
-  // A damaged backup set is no reason to give up a host that may come back.
-  const isUndamaged = ({ source, wanted }: RestoreOption<Backup>) =>
-    explainDamage(source, wanted) === undefined
+  // A set that no repair would restore is no reason to give up a host that may come back.
+  const isUsable = ({ source, wanted }: RestoreOption<Backup>) =>
+    explainDamage(source, wanted) === undefined && !mustBeNamed(source)
   return [
     ...restoreVolumes(lostVolumes),
-    ...restoreVolumes(unseenVolumes).filter(isUndamaged),
+    ...restoreVolumes(unseenVolumes).filter(isUsable),
     ...services.flatMap(restoreService),
   ]
 }

@@ -2,8 +2,6 @@
 import type { Retention } from '../playbook/topology.ts'
 import { isSoundBackup, type ListedBackup, listBackupsWithLastPassedTrial } from './soundBackups.ts'
 
-type DatedBackup = ListedBackup & { readonly keptAt?: string }
-
 const DAY_MS = 86_400_000
 /** 1 January 1970 was a Thursday, and a week begins on Monday. */
 const DAYS_SINCE_MONDAY_AT_EPOCH = 3
@@ -20,7 +18,7 @@ const PERIODS = {
  * since it may have newer data. The last set from which a trial has restored one of `dataNames` always stays.
  * @param newestFirst the sets of one cluster
  */
-export function listExpiredBackups<Backup extends DatedBackup>(
+export function listExpiredBackups<Backup extends ListedBackup>(
   newestFirst: readonly Backup[],
   keep: Retention,
   dataNames: readonly string[],
@@ -42,7 +40,7 @@ export function listExpiredBackups<Backup extends DatedBackup>(
 }
 
 /** Selects the sound sets to keep. `hasEnoughBackups` is true if there are as many as `keep` asks for. */
-function selectRetained<Backup extends DatedBackup>(newestFirst: readonly Backup[], keep: Retention) {
+function selectRetained<Backup extends ListedBackup>(newestFirst: readonly Backup[], keep: Retention) {
   if (typeof keep === 'number')
     return { retained: newestFirst.slice(0, keep), hasEnoughBackups: newestFirst.length >= keep }
   const getTime = ({ keptAt: storedAt = '' }: Backup): Date => new Date(storedAt)

@@ -19,6 +19,14 @@ export interface ListedBackup {
   readonly assessment?: Assessment
   readonly damage: Damage
   readonly trials: Trials
+  /** The time at which it was made, in RFC 3339 format. */
+  readonly keptAt?: string
+  /** Set if its cluster had been replaced before it was made: the time of that takeover. */
+  readonly replacedAt?: string
+  /** The clusters whose place its own had taken. */
+  readonly predecessors?: readonly string[]
+  /** True for the one set that a person has chosen, as by `repair --restore`. */
+  readonly isNamed?: true
 }
 
 /** The volumes and services that a restore is after, by the names of their parts. */
@@ -35,6 +43,10 @@ export interface WantedData {
 const explainDataLossShownBy = ({ assessment }: ListedBackup): string | undefined => assessment?.marked
 
 export const isMarked = (backupSet: ListedBackup): boolean => explainDataLossShownBy(backupSet) !== undefined
+
+/** True for a set that is never the default, since its cluster had been replaced, and that nobody has named. */
+export const mustBeNamed = ({ replacedAt, isNamed }: ListedBackup): boolean =>
+  replacedAt !== undefined && !isNamed
 
 export const showsDataLossOf = ({ assessment }: ListedBackup, parts: readonly string[]): boolean =>
   assessment?.marks?.some(({ part }) => parts.includes(part)) === true

@@ -6,6 +6,7 @@ export const BROKEN_BLOBS = 'RB0574'
 export const SETS_NOT_FETCHED = 'RB0576'
 export const REPOSITORY_UNHEALTHY = 'RB0577'
 export const ONLY_ON_CONTROLLER = 'RB0578'
+export const CLUSTER_REPLACED = 'RB0593'
 
 /** Docs about restores. */
 export const restoreDocs = {
@@ -143,7 +144,7 @@ export const restoreDocs = {
     acceptable: true,
     means: 'setsNotFetched',
     title: 'The hosts lack data, and the restic repository may have backup sets',
-    why: 'This is a first installation or a loss. `backup.to` has no recent set, as on a new controller, so only the repository can tell. A host needs restic to read it. `apply` installs that and looks first: it stops if a set has the data, and goes on if it cannot look.',
+    why: 'This is a first installation or a loss. `backup.to` has no set, as on a new controller, or another controller may have made a newer one. Only the repository can tell. A host needs restic to read it. `apply` installs that and looks first: it stops if a set has the data, and goes on if it cannot look.',
     fix: 'After a loss, run `runbook repair FILE`, or only `runbook backup fetch FILE`. Hosts must reach the repository or a copy of it, so mount a folder first. A set of an earlier version needs its files back in `backup.to`. For a first installation, apply. Accept this finding to go on without the repository.',
   },
   RB0577: {
@@ -180,5 +181,12 @@ export const restoreDocs = {
     title: 'Part of the swarm would not come back on other machines',
     why: 'On managers with other names or addresses, a restore makes a new swarm from the playbook. These services, networks, secrets or configs are in no playbook, and only the raft log has them.',
     fix: "Declare them under `stacks`, `swarm.networks` or a stack's `secrets`. Accept this finding if something else creates them again.",
+  },
+  RB0593: {
+    severity: 'warning',
+    acceptable: true,
+    title: 'A backup set was made by a cluster that had already been replaced',
+    why: "A restore has put another cluster in this one's place, and the old one has gone on making backups, as when a lost site gets its power back. Those sets lack all that was written to the successor. So they are restored only by name, and `keep` deletes no earlier set for them.",
+    fix: "Stop the old site's timer, or change the keys of the store. To get data that only such a set has, name it with `restore --backup`. If the old cluster is the one in use after all, accept this finding for one backup: that cluster then takes the place of its successor.",
   },
 } satisfies FindingDocs

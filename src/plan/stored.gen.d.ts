@@ -11,6 +11,9 @@ export declare const assessment: Validate
 export declare const damage: Validate
 export declare const trials: Validate
 export declare const lastRestore: Validate
+export declare const takeover: Validate
+export declare const takeovers: Validate
+export declare const inUse: Validate
 export declare const backupRecord: Validate
 export declare const repositoryHealth: Validate
 export declare const lossNote: Validate

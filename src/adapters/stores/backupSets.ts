@@ -1,9 +1,11 @@
 import type { ListedBackup } from '../../diagnosis/soundBackups.ts'
+import { withLineage } from '../../diagnosis/lineage.ts'
 import { getOwn } from '../../plan/collections.ts'
 import { parseStored } from '../../plan/stored.ts'
 import { type Assessment, ASSESSMENT_FILE } from '../../products/backupSets/assessment.ts'
 import { type BackupSet, namePartFile, type PartName } from '../../products/backupSets/backupSet.ts'
 import { type Trials, TRIALS_FILE } from '../../products/backupSets/trials.ts'
+import { type Takeover, TAKEOVERS_FILE } from '../../products/backupSets/takeover.ts'
 import { isPointerFile, type Snapshot } from '../../products/backupSets/snapshot.ts'
 import {
   readDamage,
@@ -12,6 +14,7 @@ import {
   type Store,
   type StoredRecord,
   StoreError,
+  streamText,
   type TextReader,
 } from '../../run/store.ts'
 import { forEachConcurrently } from '../imageCopy/concurrency.ts'
@@ -24,7 +27,6 @@ interface BackupPart {
 /** Summary of a backup set, built from its metadata without reading the archives. */
 export interface BackupSummary extends ListedBackup {
   readonly parts: readonly BackupPart[]
-  readonly keptAt?: string
   readonly bytes: number
   /** The set's snapshots in a restic repository, by the names of their pointer files. */
   readonly snapshots: { readonly [file: string]: Snapshot }
@@ -34,7 +36,7 @@ const BACKUPS_READ_AT_ONCE = 16
 /** A restic repository may lie in the same place as the store. */
 const RESTIC_FOLDERS = ['data', 'index', 'keys', 'locks', 'snapshots']
 
-/** Lists the backup sets in a store, newest first. Sorts by creation time, because a set can have any name. */
+/** Lists the backup sets in a store, newest first, with their lineage. Sorts by creation time, because a set can have any name. */
 export async function listBackupSummaries(store: Store): Promise<readonly BackupSummary[]> {
   const names = (await store.folders()).toReversed()
   // The store has just answered, so its mount does not hang.
@@ -45,9 +47,21 @@ export async function listBackupSummaries(store: Store): Promise<readonly Backup
     summaries[i] = await readBackupSummary(reader, name)
   })
   const getSavedAtMs = (summary: BackupSummary): number => Date.parse(summary.keptAt ?? '') || 0
-  return summaries
+  const newestFirst = summaries
     .filter(({ name, set }) => set !== undefined || !RESTIC_FOLDERS.includes(name))
     .sort((a, b) => getSavedAtMs(b) - getSavedAtMs(a))
+  return withLineage(newestFirst, await readTakeovers(withReadErrorsAsWarnings(reader)))
+}
+
+/** @throws StoreError if the notes cannot be read. They must not be overwritten then. */
+export async function readTakeovers(store: TextReader): Promise<readonly Takeover[]> {
+  const note = await readStoredFile<{ takeovers: Takeover[] }>(store, 'takeovers', TAKEOVERS_FILE)
+  return note?.takeovers ?? []
+}
+
+export async function writeTakeovers(store: Store, takeovers: readonly Takeover[]): Promise<void> {
+  const text = JSON.stringify({ format: 'runbook.takeovers/1', takeovers }, null, 2)
+  await store.put(TAKEOVERS_FILE, streamText(`${text}\n`))
 }
 
 export async function readBackupSummary(store: TextReader, name: string): Promise<BackupSummary> {

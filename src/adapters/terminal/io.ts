@@ -57,6 +57,10 @@ export interface Io {
   readonly insteadOfResume?: string
   /** True while a command is a stage of `runbook repair`, which says itself what comes next. */
   readonly isStage?: true
+  /** The backup set that a repair restores in place of the best one, because `--restore` names it alone. */
+  readonly namedBackup?: string
+  /** The folder with sets from the restic repository that a restore uses while `backup.to` cannot be read. */
+  readonly backupFolder?: string
   /** True while a stage prints only its costs and its result. */
   readonly isBrief?: boolean
   /** Called for each playbook before its hosts are contacted. @throws CommandError if the playbook is not allowed */

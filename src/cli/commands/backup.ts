@@ -46,7 +46,8 @@ import { findDeadBackupSafeToTakeOver } from '../../workflow/runs/deadBackup.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/observe/load.ts'
 import { mayStoreLackSets } from '../../workflow/observe/repositorySets.ts'
 import { type TrialArgs, trialRestoreBackupSet, trialRestoreNewBackupSet } from './backupTrial.ts'
-import { formatDuration } from '../../views/layout.ts'
+import { CLUSTER_REPLACED } from '../../findings/restore.ts'
+import { formatDuration, formatUtcTime } from '../../views/layout.ts'
 import { readLastRestore } from '../../workflow/backups/lastRestore.ts'
 import { isBackupOf } from '../../diagnosis/backupOwner.ts'
 
@@ -263,6 +264,7 @@ function toBackupSetJson(summary: BackupSummary): object {
     missing,
     ...(assessment?.tags !== undefined && { tags: assessment.tags }),
     ...(assessment?.marked !== undefined && { marked: assessment.marked }),
+    ...(summary.replacedAt !== undefined && { replacedAt: summary.replacedAt }),
     ...(Object.keys(damage).length > 0 && { damaged: Object.values(damage) }),
     ...(Object.keys(trials).length > 0 && { trials }),
     ...(keptAt !== undefined && { keptAt }),
@@ -302,12 +304,16 @@ function formatBackupSet(
   const ofData = named.length === 0 ? '' : `\n  ${sanitizeOutput(named.map(describeDataPart).join(', '))}`
   const ofRest = isFolded ? `\n  ${summarizeUnlistedParts(data, named, trials)}` : ''
   const mark = assessment?.marked === undefined ? '' : `\n  marked: ${sanitizeOutput(assessment.marked)}`
+  const lineage =
+    summary.replacedAt === undefined
+      ? ''
+      : `\n  never the default: its cluster was replaced on ${formatUtcTime(summary.replacedAt)} (${CLUSTER_REPLACED})`
   const problems = Object.values(damage).map(problem => `\n  damaged: ${sanitizeOutput(problem)}`)
   const ofTrials = (missing.length > 0 ? [] : named).map(
     part => `\n  ${sanitizeOutput(describeRestoreTrial(part.name, trials[part.name], io))}`,
   )
   const added = manifest?.restic ? ` (${formatBytes(sumAddedBytes(snapshots))} added to restic)` : ''
-  return `${name}  ${age}  ${formatBytes(bytes)}${added} ${contents}\n  ${state}${tags}${ofData}${mark}${problems.join('')}${ofTrials.join('')}${ofRest}\n`
+  return `${name}  ${age}  ${formatBytes(bytes)}${added} ${contents}\n  ${state}${tags}${ofData}${mark}${lineage}${problems.join('')}${ofTrials.join('')}${ofRest}\n`
 }
 
 function sumAddedBytes(snapshots: BackupSummary['snapshots']): number {

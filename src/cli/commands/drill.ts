@@ -38,6 +38,12 @@ import { connectToPlaybookHosts } from '../../workflow/runs/fetchRun.ts'
 import { releaseLocks } from '../../workflow/runs/lock.ts'
 import { readHeadCommit } from '../../workflow/observe/headCommit.ts'
 import { compilePlanOffline } from '../../workflow/observe/observation.ts'
+import {
+  describeBackupAge,
+  findNamedOrBestBackup,
+  readBackupsQuietly,
+} from '../../workflow/backups/backups.ts'
+import { StoreError } from '../../run/store.ts'
 import { lockableHosts } from '../../compile/usedHosts.ts'
 
 interface DrillArgs {
@@ -352,7 +358,7 @@ async function confirmDrill(loaded: ValidDrill, io: Io): Promise<void> {
   const { drill, playbook, spare } = loaded
   if (spare) {
     const hosts = lockableHosts(spare.topology).join(', ')
-    const warning = `The newest set of ${playbook.topology.name} will be restored on ${hosts}, which drills wipe\n`
+    const warning = `The newest set of ${playbook.topology.name}${await describeNewestBackup(playbook, io)} will be restored on ${hosts}, which drills wipe\n`
     return requireTypedName(spare.topology.name, warning, io)
   }
   const losses = (await describeLosses(loaded, io)).map(loss => `${escapeToOneLine(loss)}\n`).join('')
@@ -363,6 +369,19 @@ async function confirmDrill(loaded: ValidDrill, io: Io): Promise<void> {
   const hosts = `${io.simulation ? 'simulated' : 'real'} hosts of ${playbook.topology.name}`
   const warning = `${escapeToOneLine(drill.title)}\nThis drill will inject these faults on ${hosts}:\n${faultList}\n${losses}${questions}`
   return requireTypedName(playbook.topology.name, warning, io)
+}
+
+/** Returns '' if the store cannot be read. The drill's first phase then says why. */
+async function describeNewestBackup({ path }: ValidDrill['playbook'], io: Io): Promise<string> {
+  try {
+    const { name, keptAt } = await readBackupsQuietly(path, io, backups =>
+      findNamedOrBestBackup(backups, undefined, undefined, { retriesDamaged: true }),
+    )
+    return ` (${escapeToOneLine(name)}, ${describeBackupAge(keptAt, io)})`
+  } catch (error) {
+    if (error instanceof StoreError || error instanceof CommandError) return ''
+    throw error
+  }
 }
 
 async function requireTypedName(name: string, warning: string, io: Io): Promise<void> {

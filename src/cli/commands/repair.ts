@@ -22,6 +22,9 @@ import {
   needsConsentToLoss,
   requireConsent,
 } from '../../workflow/repair/consent.ts'
+import type { ListedBackup } from '../../diagnosis/soundBackups.ts'
+import { SETS_NOT_FETCHED } from '../../findings/restore.ts'
+import { gatherBackups } from '../../workflow/apply/fetchBackups.ts'
 import { converge } from '../../workflow/repair/converge.ts'
 import {
   identifyAttempt,
@@ -54,7 +57,7 @@ interface RepairArgs extends RunArgs {
   readonly yes: boolean
   /** Comma-separated hosts and sites that may be given up. */
   readonly giveUp?: string
-  /** Comma-separated backup sets that may be restored. */
+  /** Comma-separated backup sets that may be restored. A single one is restored in place of the best. */
   readonly restore?: string
   readonly out?: string
   readonly plan?: string
@@ -67,6 +70,8 @@ interface ClusterStatus {
   readonly playbook: ValidPlaybook
   readonly diagnosis: Diagnosis
   readonly copies: RecordCopies
+  /** The backup sets from which lost data would come back. */
+  readonly sources: readonly ListedBackup[]
 }
 
 const POLL_INTERVAL_MS = 10_000
@@ -85,9 +90,12 @@ interface RepairProgress {
 }
 
 /** Diagnoses the cluster as `status` does, runs the first stage that it advises, and looks again, until none is left. */
-export async function repair(args: RepairArgs, io: Io): Promise<number> {
+export async function repair(args: RepairArgs, givenIo: Io): Promise<number> {
+  const backupNames = [...new Set(args.restore?.split(',').filter(Boolean))]
+  const [namedBackup, ...otherNames] = backupNames
+  let io = namedBackup !== undefined && otherNames.length === 0 ? { ...givenIo, namedBackup } : givenIo
   requireConfirmableAndRunnable(args, io)
-  const written = await loadValidPlaybook(args.file, io)
+  let written = await loadValidPlaybook(args.file, io)
   let status = await readStatusAfterActiveRun(written, args, io)
   const namedHosts = parseGiveUpFlag(args.giveUp, written, status)
   const consent: Consent = {
@@ -100,11 +108,19 @@ export async function repair(args: RepairArgs, io: Io): Promise<number> {
         ...listMachinesGivenUpByRestore(status),
       ]),
     ],
-    backupNames: args.restore?.split(',').filter(Boolean) ?? [],
+    backupNames,
   }
   const progress: RepairProgress = { attemptedStages: new Set(), exitCodeByFailedStage: new Map(), consent }
+  let mustListRepository = written.topology.backup?.restic !== undefined
   for (;;) {
     const stage = chooseNextRepairStage(status.report, progress, args)
+    if (mustListRepository && needsBackup(stage, status)) {
+      mustListRepository = false
+      io = await listAllStores(written, status, args, io)
+      written = await loadValidPlaybook(args.file, io)
+      status = await readStatusAfterActiveRun(written, args, io)
+      continue
+    }
     if (stage === undefined) return reportOutcome(status.report, progress, args, io)
     const code = await announceAndRunStage(stage, status, progress, args, io).catch((error: unknown) => {
       throw withPlaybookPath(error, args.file)
@@ -124,6 +140,27 @@ export async function repair(args: RepairArgs, io: Io): Promise<number> {
       ...listMachinesGivenUpByRestore(status).filter(host => !consent.givenUp.includes(host)),
     )
   }
+}
+
+/** True if the next stage names a set, or if no stage is left to bring data back, as when `backup.to` is damaged or cannot be read. */
+function needsBackup(stage: Stage | undefined, { diagnosis: { data } }: ClusterStatus): boolean {
+  return stage ? 'set' in stage.repair : data.is !== 'intact' && !('mayBeInRepository' in data)
+}
+
+/** `status` installs no restic, and so may have advised a set without knowing those of other controllers. */
+function listAllStores(
+  written: ValidPlaybook,
+  { diagnosis }: ClusterStatus,
+  args: RepairArgs,
+  io: Io,
+): Promise<Io> {
+  const { plan: _, out: __, ...flags } = args
+  const playbook = { ...written, without: diagnosis.silent }
+  return gatherBackups(playbook, { ...flags, named: io.namedBackup }, io).catch((error: unknown) => {
+    if (!(error instanceof CommandError) || error.exit === 'interrupted') throw error
+    io.err(`warning[${SETS_NOT_FETCHED}] no set was fetched: ${error.message}\n`)
+    return io
+  })
 }
 
 function listHostsGivenUpEarlier({
@@ -235,6 +272,7 @@ async function pollStatusUntil(
       playbook: context.playbook,
       diagnosis: context.diagnosis,
       copies: getRecordOfLastApplyByHost(context.playbook, context.observation),
+      sources: context.losses.flatMap(({ source }) => source ?? []),
     }))
     if (isReady(status) || io.clock.now() >= deadlineMs) return status
     await io.clock.sleep(POLL_INTERVAL_MS)
@@ -298,7 +336,7 @@ async function runRepairStage(
   const knownFindings = [...(playbook.findings ?? []), ...report.findings]
   const isShownAgain = (code: string) => repair.verb === 'restore' && means({ code }, 'editTaken')
   const ask = (plan?: PlanReport) =>
-    requireConsent(stage, listForeseenStages(report), plan, playbook, consent, io)
+    requireConsent(stage, listForeseenStages(report), plan, playbook, consent, io, status.sources)
   // `recover` would take every host of `--give-up` for lost, even one that answers.
   const { giveUp: _, ...flags } = args
   const stageArgs = {

@@ -15,10 +15,17 @@ import { sanitizeOutput } from '../../views/clean.ts'
 import { formatUtcTime, wrapText } from '../../views/layout.ts'
 import { listPendingSteps } from '../../views/overview.ts'
 import type { PlanReport } from '../../views/planReport.ts'
-import { fetchBackupsIfStoreLacksThem } from '../../workflow/apply/fetchBackups.ts'
+import { gatherBackups } from '../../workflow/apply/fetchBackups.ts'
 import { planAndRun, requireRunnable } from '../../workflow/apply/planAndRun.ts'
 import type { RunArgs, PlanRequest } from '../../workflow/apply/planRequest.ts'
-import { failOnStoreError, openBackups, rememberCheck } from '../../workflow/backups/backups.ts'
+import { type BackupHold, createBackupHold } from '../../workflow/backups/inUse.ts'
+import {
+  describeBackupAge,
+  failOnStoreError,
+  openBackups,
+  readBackupsQuietly,
+  rememberCheck,
+} from '../../workflow/backups/backups.ts'
 import { findBackupWithRepository } from '../../workflow/backups/repository.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../../workflow/observe/load.ts'
 import { readHosts } from '../../workflow/observe/readHosts.ts'
@@ -52,9 +59,42 @@ export interface RestoreArgs extends RunArgs {
   readonly trustsArchives?: boolean
 }
 
+type HeldArgs = RestoreArgs & { readonly hold?: BackupHold }
+
 /** Rebuilds a cluster from a backup set. Checks the set before it shows the plan and asks for confirmation. */
-export async function restore(args: RestoreArgs, io: Io): Promise<number> {
-  requireRunnable(args, io)
+export async function restore(args: RestoreArgs, givenIo: Io): Promise<number> {
+  requireRunnable(args, givenIo)
+  // A repair has listed the stores, and no host of a copy's original is asked.
+  const io = args.stage || args.from !== undefined ? givenIo : await listAllStores(args, givenIo)
+  if (args.dryRun) return verifyAndRestore(args, io)
+  const hold = createBackupHold(io)
+  const release = () =>
+    readBackupsQuietly(
+      args.from ?? args.file,
+      args.from === undefined ? io : { ...io, set: [] },
+      ({ store }) => hold.release(store),
+    ).catch(() => undefined)
+  const code = await verifyAndRestore({ ...args, hold }, io).catch(async (error: unknown) => {
+    if (hold.isTaken()) await release()
+    throw error
+  })
+  // A run that has stopped may be resumed, and then needs its set again.
+  if (code === exits.ok) await release()
+  return code
+}
+
+async function listAllStores(args: RestoreArgs, io: Io): Promise<Io> {
+  const playbook = await loadValidPlaybook(args.file, io)
+  // A wrong flag is refused before restic is installed.
+  if (playbook.topology.backup) parseScopeFlags(args, playbook)
+  return gatherBackups(
+    playbook,
+    { ...args, named: args.set, yes: args.yesName === playbook.topology.name },
+    io,
+  )
+}
+
+async function verifyAndRestore(args: HeldArgs, io: Io): Promise<number> {
   const { playbook, restoreSource } = await (args.from === undefined
     ? openVerifiedBackupSet(args, io)
     : openSetOfOriginal(args.from, args, io))
@@ -79,7 +119,12 @@ export async function restore(args: RestoreArgs, io: Io): Promise<number> {
     alsoNeeded: hasSnapshots(restoreSource) && restoreSource.restic,
     brief,
     requireApproval: report =>
-      requireClusterName(report, `This restores set ${backupName}${hint}`, { ...args, brief }, io),
+      requireClusterName(
+        report,
+        `This restores set ${backupName}, ${describeBackupAge(restoreSource.keptAt, io)}${hint}`,
+        { ...args, brief },
+        io,
+      ),
   }
   let skippedHosts: readonly string[] = []
   const onPlan = (report: PlanReport): void => {
@@ -169,7 +214,7 @@ function describeWantedData(topology: Topology, only: RestoreSource['only']) {
 }
 
 /** Reads the other environment's store, and asks none of its hosts. */
-async function openSetOfOriginal(from: string, args: RestoreArgs, io: Io) {
+async function openSetOfOriginal(from: string, args: HeldArgs, io: Io) {
   if ((args.repository ?? args.service) !== undefined)
     throw new CommandError(
       'usage',
@@ -192,7 +237,7 @@ async function openSetOfOriginal(from: string, args: RestoreArgs, io: Io) {
   })
 }
 
-async function openVerifiedBackupSet(args: RestoreArgs, io: Io) {
+async function openVerifiedBackupSet(args: HeldArgs, io: Io) {
   const backups = await openBackups(args.file, io)
   try {
     const only = parseScopeFlags(args, backups.playbook)
@@ -206,8 +251,6 @@ async function openVerifiedBackupSet(args: RestoreArgs, io: Io) {
         remember: (backupSet, problems) => rememberCheck(backups, backupSet, problems, io),
       }),
     }
-    if (!args.stage && !args.continues)
-      await fetchBackupsIfStoreLacksThem(backups, { ...args, yes: args.yesName === topology.name }, io)
     const backupName =
       only?.repository === undefined
         ? args.set

@@ -81,8 +81,11 @@ export function buildResticCommand(
 
 /** Returns the tags of a backup set's snapshots. Clusters may share a repository, and even the names of their sets. */
 export function formatTags(backupSet: BackupSet): string {
-  return `set=${backupSet.set},cluster=${digest([backupSet.cluster, identifyCluster(backupSet)]).slice(0, 12)}`
+  return `set=${backupSet.set},cluster=${tagCluster(backupSet)}`
 }
+
+export const tagCluster = (backupSet: BackupSet): string =>
+  digest([backupSet.cluster, identifyCluster(backupSet)]).slice(0, 12)
 
 /** Returns the variables that name a new snapshot. @param file the archive or dump whose place the snapshot takes */
 export function nameSnapshot(backupSet: BackupSet, file: string) {

@@ -1,25 +1,29 @@
-// Fills the store of a new controller from the restic repository. All else then goes by the store.
+// Adds to the store the sets that only the restic repository has, as another controller has made them. All else then goes by the store.
 import { listBackupSummaries } from '../../adapters/stores/backupSets.ts'
 import { confirmPlan } from '../../adapters/terminal/consent.ts'
 import { CommandError, exits } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { Product } from '../../compile/product.ts'
+import { isAccepted } from '../../compile/accept.ts'
 import { SETS_NOT_FETCHED } from '../../findings/restore.ts'
+import { Unreachable } from '../../hosts/session.ts'
 import { formatBackupLocation } from '../../plan/show.ts'
 import type { ResticSpec } from '../../playbook/restic.ts'
 import { productsToInstallRestic, productsToMountRepository } from '../../procedures/catalog/forFetch.ts'
-import { DamagedFileError, ignoreStoreError } from '../../run/store.ts'
+import type { SavedSet } from '../../products/restic/savedSets.ts'
+import { DamagedFileError, ignoreStoreError, StoreError } from '../../run/store.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
 import { failOnStoreError, type OpenBackups, readBackupsQuietly } from '../backups/backups.ts'
 import { withConnectionToHosts } from '../backups/registryHosts.ts'
 import { fetchSet, openStoreWithoutCipher } from '../backups/savedSets.ts'
+import { addTakeovers } from '../backups/takeovers.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import { planForEmptyHosts } from '../observe/observation.ts'
 import {
   explainUnfetchedSets,
   findNewestStoredMs,
   listRepositorySets,
-  listUnfetchedSets,
-  mayStoreLackSets,
+  listSetsToFetch,
   type RepositoryListing,
 } from '../observe/repositorySets.ts'
 import { planAndRun } from './planAndRun.ts'
@@ -29,7 +33,11 @@ import type { PlannedRun, PlanRequest, RunArgs } from './planRequest.ts'
 interface FetchArgs extends RunArgs {
   /** Also fetches the sets that are older than the store's newest. */
   readonly wantsAll?: boolean
+  /** A set to fetch however old it is. */
+  readonly named?: string | undefined
 }
+
+const FOLDER_FOR_FETCHED_SETS = '.runbook/fetched'
 
 /** Copies the repository's sets that the store lacks. A dry run only names them. */
 export async function fetchBackups(backups: OpenBackups, args: FetchArgs, io: Io): Promise<void> {
@@ -43,23 +51,74 @@ export async function fetchBackups(backups: OpenBackups, args: FetchArgs, io: Io
       `${playbook.file} has no 'backup.restic'`,
       'name the repository that has the sets there',
     )
-  await copySets(backups, restic, await openRepository(playbook, restic, args, io), args, io)
+  const listing = await openRepository(playbook, restic, args, io)
+  if (await copySets(backups, restic, listing, args, io)) return
+  const obstacle = await explainObstacle(backups, listing)
+  if (obstacle !== undefined && !args.dryRun)
+    throw new CommandError('refused', obstacle, `\`runbook explain ${SETS_NOT_FETCHED}\` shows the ways on`)
+  const location = formatBackupLocation(backups.spec.store)
+  io.err(
+    `${obstacle ?? `the restic repository has no newer set of ${playbook.topology.name} than ${location}`}\n`,
+  )
 }
 
-/** Fetches sets before a restore. A store that has some is enough if that fails. */
-export async function fetchBackupsIfStoreLacksThem(
-  backups: OpenBackups,
-  args: RunArgs,
+/**
+ * Lists both stores before a restore, and fetches what `backup.to` lacks. One store with a set is enough, and the other only warns.
+ * @returns the environment for the restore, which has a folder in place of a `backup.to` that cannot be read
+ * @throws CommandError if `backup.to` has no set, and none can be fetched
+ */
+export async function gatherBackups(
+  { file, topology, without }: ValidPlaybook,
+  args: FetchArgs,
   io: Io,
-): Promise<void> {
-  const { topology } = backups.playbook
-  if (!backups.spec.restic) return
-  const stored = await listBackupSummaries(backups.store).catch(ignoreStoreError)
-  if (!stored || !mayStoreLackSets(topology, stored, io.clock.now())) return
-  await fetchBackups(backups, args, { ...io, out: io.err }).catch((error: unknown) => {
-    if (!(error instanceof CommandError) || findNewestStoredMs(topology, stored) === undefined) throw error
-    io.err(`warning[${SETS_NOT_FETCHED}] no newer set was fetched: ${error.message}\n`)
+): Promise<Io> {
+  const { backup } = topology
+  const restic = backup?.restic
+  if (!restic) return io
+  const loud: Io = { ...io, out: io.err, isStage: true }
+  const open = <Result>(from: Io, work: (backups: OpenBackups) => Promise<Result>) =>
+    readBackupsQuietly(file, from, backups =>
+      work({ ...backups, playbook: { ...backups.playbook, without } }),
+    )
+  const hasSet = async ({ store }: OpenBackups) =>
+    findNewestStoredMs(topology, await listBackupSummaries(store)) !== undefined
+  const hasSetOrError = await open(io, hasSet).catch((error: unknown) => {
+    if (error instanceof StoreError || error instanceof Unreachable) return error
+    throw error
   })
+  // The rest of a run keeps its set.
+  const mayFetch = !args.continues && !(hasSetOrError === true && isAccepted(topology, SETS_NOT_FETCHED))
+  if (typeof hasSetOrError === 'boolean') {
+    if (mayFetch)
+      await open(io, backups =>
+        hasSetOrError ? tryToFetch(backups, restic, args, loud) : fetchBackups(backups, args, loud),
+      )
+    return io
+  }
+  io.err(
+    `warning[${SETS_NOT_FETCHED}] ${formatBackupLocation(backup.store)} cannot be read, so only the sets of the restic repository count: ${sanitizeOutput(hasSetOrError.message)}\n`,
+  )
+  const withFolder = { ...io, backupFolder: FOLDER_FOR_FETCHED_SETS }
+  if (mayFetch) await open(withFolder, backups => tryToFetch(backups, restic, args, loud))
+  // An empty folder would let the loss pass for a first installation.
+  return (await open(withFolder, hasSet).catch(ignoreStoreError)) ? withFolder : io
+}
+
+async function tryToFetch(backups: OpenBackups, restic: ResticSpec, args: FetchArgs, io: Io): Promise<void> {
+  const { playbook } = backups
+  const fetchOrExplain = async (): Promise<string | undefined> => {
+    const listing = await (args.dryRun
+      ? listRepository(playbook, restic, io)
+      : openRepository(playbook, restic, args, io))
+    return (await copySets(backups, restic, listing, args, io))
+      ? undefined
+      : explainObstacle(backups, listing)
+  }
+  const obstacle = await fetchOrExplain().catch((error: unknown) => {
+    if (!(error instanceof CommandError) || error.exit === 'interrupted') throw error
+    return error.message
+  })
+  if (obstacle !== undefined) io.err(`warning[${SETS_NOT_FETCHED}] no newer set was fetched: ${obstacle}\n`)
 }
 
 /** Refuses an agreed plan if a set in the repository has the data that it would begin without. A first installation need not be able to look. */
@@ -91,6 +150,12 @@ export async function requireNoBackupInRepository(planned: PlannedRun): Promise<
   })
 }
 
+function listRepository(playbook: ValidPlaybook, restic: ResticSpec, io: Io): Promise<RepositoryListing> {
+  return withConnectionToHosts(playbook, restic, io, connection =>
+    listRepositorySets(playbook, restic, connection, io),
+  )
+}
+
 /** Lists the repository's sets. If need be, plans first mount its folder and install restic on one host. */
 async function openRepository(
   playbook: ValidPlaybook,
@@ -98,10 +163,7 @@ async function openRepository(
   args: RunArgs,
   io: Io,
 ): Promise<RepositoryListing> {
-  const list = () =>
-    withConnectionToHosts(playbook, restic, io, connection =>
-      listRepositorySets(playbook, restic, connection, io),
-    )
+  const list = () => listRepository(playbook, restic, io)
   const listAfter = async (products: readonly Product[]): Promise<RepositoryListing> => {
     const request: PlanRequest = {
       playbook,
@@ -128,40 +190,48 @@ async function openRepository(
   return listing
 }
 
+async function explainObstacle({ playbook, store }: OpenBackups, listing: RepositoryListing) {
+  const stored = await failOnStoreError(listBackupSummaries(store))
+  const complete = stored.filter(({ missing }) => missing.length === 0)
+  return explainUnfetchedSets(playbook.topology, listing, complete)
+}
+
+/** Copies the takeovers, and the sets that the store needs. Returns false if there was no such set, or in a dry run. */
 async function copySets(
   backups: OpenBackups,
   restic: ResticSpec,
   listing: RepositoryListing,
-  { dryRun, wantsAll }: FetchArgs,
+  { dryRun, wantsAll, named }: FetchArgs,
   io: Io,
-): Promise<void> {
+): Promise<boolean> {
+  if (dryRun || listing.is !== 'read') return false
   const { playbook, spec } = backups
   const store = openStoreWithoutCipher(backups, io)
-  const stored = await failOnStoreError(listBackupSummaries(store))
-  const complete = stored.filter(({ missing }) => missing.length === 0)
-  const candidates = listUnfetchedSets(playbook.topology, listing, wantsAll ? [] : complete)
-  const wanted = candidates.filter(({ name }) => !complete.some(one => one.name === name))
-  const location = formatBackupLocation(spec.store)
-  if (dryRun || listing.is !== 'read' || wanted.length === 0) {
-    const obstacle = explainUnfetchedSets(playbook.topology, listing, complete)
-    if (obstacle !== undefined && !dryRun)
-      throw new CommandError('refused', obstacle, `\`runbook explain ${SETS_NOT_FETCHED}\` shows the ways on`)
-    io.err(
-      `${obstacle ?? `the restic repository has no newer set of ${playbook.topology.name} than ${location}`}\n`,
-    )
-    return
+  await failOnStoreError(addTakeovers(store, [], listing.takeovers))
+  const tried = new Set<SavedSet>()
+  const listWanted = async (): Promise<readonly SavedSet[]> => {
+    const stored = await failOnStoreError(listBackupSummaries(store))
+    const isLacking = ({ name }: SavedSet) =>
+      !stored.some(one => one.name === name && one.missing.length === 0)
+    const wanted = wantsAll
+      ? listing.sets.filter(isLacking)
+      : listSetsToFetch(playbook.topology, listing, stored, named)
+    return wanted.filter(savedSet => !tried.has(savedSet))
   }
   await withConnectionToHosts(playbook, restic, io, async connection => {
     // The oldest comes first, so that the rest still counts as newer after an interruption.
-    for (const savedSet of wanted) {
-      const outcome = fetchSet(savedSet, { store, restic, host: listing.host, connection }).then(
-        () => `fetched set ${savedSet.name} into ${location}`,
-        (error: unknown) => {
-          if (!(error instanceof DamagedFileError)) throw error
-          return `warning: ${error.message}`
-        },
-      )
-      io.err(`${await failOnStoreError(outcome)}\n`)
-    }
+    for (let wanted = await listWanted(); wanted.length > 0; wanted = await listWanted())
+      for (const savedSet of wanted) {
+        tried.add(savedSet)
+        const outcome = fetchSet(savedSet, { store, restic, host: listing.host, connection }).then(
+          () => `fetched set ${savedSet.name} into ${formatBackupLocation(spec.store)}`,
+          (error: unknown) => {
+            if (!(error instanceof DamagedFileError)) throw error
+            return `warning: ${error.message}`
+          },
+        )
+        io.err(`${await failOnStoreError(outcome)}\n`)
+      }
   })
+  return tried.size > 0
 }

@@ -3,9 +3,10 @@ import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { isAccepted } from '../../compile/accept.ts'
+import { nameMaker, withLineage } from '../../diagnosis/lineage.ts'
 import { isMarked } from '../../diagnosis/soundBackups.ts'
 import { IMAGES_LOST } from '../../findings/backups.ts'
-import { ONLY_ON_CONTROLLER } from '../../findings/restore.ts'
+import { CLUSTER_REPLACED, ONLY_ON_CONTROLLER } from '../../findings/restore.ts'
 import { DATA_LOST } from '../../findings/volumes.ts'
 import { formatBytes } from '../../plan/size.ts'
 import type { HostName } from '../../plan/step.ts'
@@ -34,6 +35,7 @@ import { withConnectionToHosts } from './registryHosts.ts'
 import { isBackupOf } from '../../diagnosis/backupOwner.ts'
 import { forgetSnapshots, MEND_REPOSITORY_HELP } from './restic.ts'
 import { saveSetsInRepository } from './savedSets.ts'
+import { addTakeovers, describeReplacedBackups, findNewTakeover } from './takeovers.ts'
 
 /**
  * Assesses the backup sets that a run has made, and says what they show.
@@ -49,15 +51,22 @@ export async function concludeBackup(
   await disconnectAfter(await openBackups(file, io), async backups => {
     const { store, spec, playbook } = backups
     const reachable = { ...playbook, without: excludedHosts }
-    const backupSets = await withConnectionToHosts(reachable, [], io, connection =>
+    const assessed = await withConnectionToHosts(reachable, [], io, connection =>
       failOnStoreError(assessNewBackups(backups, connection, io)),
     )
     const { damageFoundBy, lacksSetFiles } = await saveSetsInRepository(
       { ...backups, playbook: reachable },
       io,
     )
+    const backupSets = await failOnStoreError(
+      settleLineage({ ...backups, playbook: reachable }, assessed, createdName, io),
+    )
     const created = backupSets.find(({ name }) => name === createdName)
     if (!created) return
+    if (created.replacedAt !== undefined)
+      io.err(
+        `warning[${CLUSTER_REPLACED}] ${describeReplacedBackups([created])}\n  = help: stop this cluster's backups. If it is the one in use, see \`runbook explain ${CLUSTER_REPLACED}\`\n`,
+      )
     await discardInterruptedUploads(store, backupSets, created)
     const mayReplaceOlderBackups = await failOnStoreError(reportTagsAndJudgeIfMayPrune(backups, created, io))
     if (mayReplaceOlderBackups && !damageFoundBy && !lacksSetFiles && spec.keep !== undefined) {
@@ -84,6 +93,24 @@ export async function concludeBackup(
     // A trial follows, and ends with this hint.
     else if (!spec.isTried) io.err(`next: ${formatCommand({ verb: 'backup list', file })}\n`)
   })
+}
+
+/** Judges the sets anew, by the takeovers that the repository has told of. A replaced cluster that accepts that takes its place back. */
+async function settleLineage(
+  backups: OpenBackups,
+  backupSets: readonly AssessedBackup[],
+  createdName: string | undefined,
+  io: Io,
+): Promise<readonly AssessedBackup[]> {
+  const { store, playbook } = backups
+  if (backupSets.length === 0) return backupSets
+  const judged = withLineage(backupSets, await addTakeovers(store, backupSets, []))
+  const { set, keptAt, replacedAt } = judged.find(({ name }) => name === createdName) ?? {}
+  if (!set || !keptAt || !replacedAt || !isAccepted(playbook.topology, CLUSTER_REPLACED)) return judged
+  const takeover = await findNewTakeover(store, set, { successor: nameMaker(set), at: keptAt })
+  const takeovers = await addTakeovers(store, [], takeover ? [takeover] : [])
+  await saveSetsInRepository(backups, io)
+  return withLineage(backupSets, takeovers)
 }
 
 const LARGE_BACKUP_BYTES = 10e9

@@ -2,7 +2,7 @@ import { listBackupSummaries, readBackupSummary } from '../../adapters/stores/ba
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { chooseRestore } from '../../diagnosis/chooseRestore.ts'
-import { explainDamage } from '../../diagnosis/soundBackups.ts'
+import { explainDamage, type ListedBackup, mustBeNamed } from '../../diagnosis/soundBackups.ts'
 import { REPOSITORY_UNHEALTHY } from '../../findings/restore.ts'
 import type { RestoreSource } from '../../procedures/restore/steps.ts'
 import type { OpenBackups } from './backups.ts'
@@ -32,8 +32,8 @@ export async function noteBadSnapshots(
     await updateRepositoryHealth(playbook, () => ({ damageFoundBy: 'a restore' }), io)
   const scope = restore?.only
   const wanted = scope && { parts, isAlone: true, hasImages: scope.repository !== undefined }
-  const undamaged = (await listBackupSummaries(store)).filter(one => explainDamage(one, wanted) === undefined)
-  const best = chooseRestore(playbook.topology, undamaged, { wanted })?.source
+  const accepts = (one: ListedBackup) => explainDamage(one, wanted) === undefined && !mustBeNamed(one)
+  const best = chooseRestore(playbook.topology, await listBackupSummaries(store), { wanted, accepts })?.source
   io.err(
     best
       ? `The best set without known damage is ${best.name}.\n`

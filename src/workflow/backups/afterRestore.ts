@@ -10,6 +10,19 @@ import { failOnStoreError, type OpenBackups, readBackupsQuietly } from './backup
 import { rememberRestore } from './lastRestore.ts'
 import { listProofsOfParts, proveCopy, type RestoreRun } from './proofs.ts'
 import { withConnectionToHosts } from './registryHosts.ts'
+import { tryToSaveSets } from './savedSets.ts'
+import { addTakeovers, findNewTakeover } from './takeovers.ts'
+import { listClusterManagers } from '../../compile/clusterSpec.ts'
+import { isBackupOf } from '../../diagnosis/backupOwner.ts'
+import { nameClusterByMachines } from '../../diagnosis/lineage.ts'
+import { listMachines } from '../../diagnosis/machines.ts'
+import { CLUSTER_REPLACED } from '../../findings/restore.ts'
+import { isOfSwarm } from '../../products/backupSets/backupSet.ts'
+import { getSwarmField } from '../../products/docker/engineState.ts'
+import { swarmQuery } from '../../products/docker/swarmFacts.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
+import { observeMachinesOfBackup } from '../observe/formerMachines.ts'
+import { readFactsAfresh } from '../observe/knownLoss.ts'
 
 async function rememberIfWhole(
   { playbook, store }: OpenBackups,
@@ -37,6 +50,50 @@ export async function rememberOwnRestore(
   }).catch((error: unknown) => {
     if (![CommandError, StoreError, Unreachable].some(kind => error instanceof kind)) throw error
   })
+}
+
+/** Notes in all stores that the restored cluster has taken the place of another, whose later sets then lack its data. */
+export async function rememberTakeover(
+  playbook: ValidPlaybook,
+  backupName: string,
+  at: string,
+  io: Io,
+): Promise<void> {
+  const failure = await readBackupsQuietly(playbook.path, io, async backups => {
+    const { set } = await readBackupSummary(backups.store, backupName)
+    if (!set || !isBackupOf(playbook.topology, set, 'name')) return undefined
+    const takeover = await findNewTakeover(backups.store, set, {
+      successor: await nameCluster(playbook, io),
+      at,
+    })
+    if (!takeover) return undefined
+    // A cluster that still runs is not replaced: the playbook may be a copy of its own.
+    const { serving } = await observeMachinesOfBackup(playbook, set, io)
+    if (serving.some(({ roles }) => !isOfSwarm(set) || roles.includes('manager'))) return undefined
+    await addTakeovers(backups.store, [], [takeover])
+    return tryToSaveSets({ ...backups, playbook }, io)
+  }).catch((error: unknown) => {
+    if (error instanceof CommandError || error instanceof StoreError || error instanceof Unreachable)
+      return error.message
+    throw error
+  })
+  if (failure !== undefined)
+    io.err(
+      `warning[${CLUSTER_REPLACED}] not every store knows that the old cluster is replaced, so keep that from making backups: ${sanitizeOutput(failure)}\n`,
+    )
+}
+
+/** Names the cluster that runs now, as its backup sets will. */
+async function nameCluster(playbook: ValidPlaybook, io: Io): Promise<string> {
+  const managers = listClusterManagers(playbook.topology)
+  if (managers.length === 0) return nameClusterByMachines(listMachines(playbook.topology))
+  const facts = await withConnectionToHosts(playbook, [], io, connection =>
+    readFactsAfresh(
+      managers.map(host => swarmQuery(host)),
+      connection,
+    ),
+  )
+  return managers.map(host => getSwarmField(facts, host, 'clusterId')).find(Boolean) ?? ''
 }
 
 /** Compares a copy with the set of its original. @throws CommandError 'failed' if it lacks data */

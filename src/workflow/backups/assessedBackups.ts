@@ -70,11 +70,12 @@ export async function listAssessedBackups(
     const needsAssessment =
       isBackupOf(topology, backupSet, 'name') && missing.length === 0 && assessment === undefined
     const followsLoss = isLossOpen && summary === newest
+    const older = backupSets.filter(one => summary.replacedAt !== undefined || one.replacedAt === undefined)
     // A backup set whose inventory cannot be read stays unassessed. `backup verify` and `restore` say what is wrong with it.
     const assessed = needsAssessment
-      ? await assessBackup(store, summary, backupSets, topology, followsLoss).catch(ignoreStoreError)
+      ? await assessBackup(store, summary, older, topology, followsLoss).catch(ignoreStoreError)
       : undefined
-    backupSets.unshift(needsAssessment ? markLostAppData(assessed ?? summary, backupSets, topology) : summary)
+    backupSets.unshift(needsAssessment ? markLostAppData(assessed ?? summary, older, topology) : summary)
   }
   return backupSets
 }

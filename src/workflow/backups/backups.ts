@@ -39,6 +39,7 @@ import { sanitizeOutput } from '../../views/clean.ts'
 import { connectRuntime } from '../observe/connect.ts'
 import { disconnectAfter } from '../observe/hostSessions.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../observe/load.ts'
+import { formatAge } from '../plans/snapshot.ts'
 import { listAssessedBackups } from './assessedBackups.ts'
 import { recordBackupDamageOnHosts } from './hostRecords.ts'
 import type { Facts } from '../../plan/fact.ts'
@@ -240,6 +241,11 @@ export async function rememberCheck(
   }
   // `status` reads a folder, but costs no request to a bucket.
   if ('s3' in spec.store) await recordBackupDamageOnHosts(playbook, name, Object.values(damage)[0], io)
+}
+
+/** Every question about a restore has these words. */
+export function describeBackupAge(keptAt: string | undefined, { clock }: Io): string {
+  return keptAt === undefined ? 'made at an unknown time' : `made ${formatAge(keptAt, clock.now())} ago`
 }
 
 export interface ChoiceOptions {

@@ -250,7 +250,7 @@ async function readBackupToCompareWith(
       const backupSets = await listAssessedBackups(store, topology)
       const summary =
         name === undefined
-          ? chooseRestore(topology, backupSets.filter(hasSoundInventory))?.source
+          ? chooseRestore(topology, backupSets, { accepts: hasSoundInventory })?.source
           : await readBackupSummary(store, name)
       if (!summary?.set) return {}
       const tags = (await readInventory(store, summary))?.tags

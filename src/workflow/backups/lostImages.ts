@@ -40,6 +40,7 @@ import type { DataLossReport } from '../observe/observation.ts'
 import { hasSoundInventory, readPullableTags } from './assessedBackups.ts'
 import { readBackupsQuietly } from './backups.ts'
 import { pullAllTags } from './registryHosts.ts'
+import { isMarked } from '../../diagnosis/soundBackups.ts'
 import { chooseRestore } from '../../diagnosis/chooseRestore.ts'
 import { isBackupOf } from '../../diagnosis/backupOwner.ts'
 import { findLostStorage, reportLostStorage } from '../../diagnosis/lostStorage.ts'
@@ -68,10 +69,9 @@ export async function findLostImages(
     if (loss) return reportLoss(describeImageLoss(loss), adviseManualRepair(help))
     return isEmpty ? { finding, data: { is: 'intact' } } : undefined
   }
-  const backupSets = listSoundBackupsOfRunningRegistry(topology, facts, listing).filter(
-    backupSet => !mayLackLostImagesUnnoticed(backupSet, loss),
-  )
-  const source = chooseImageBackup(topology, backupSets)
+  const accepts = (backup: BackupSummary): boolean =>
+    isUnmarkedBackupOfRunningRegistry(topology, facts, backup) && !mayLackLostImagesUnnoticed(backup, loss)
+  const source = chooseImageBackup(topology, listing, accepts)
   const tagsOfBackup = source && (await readTagsIfPossible(playbook, source, io))
   // A sample without a fault may have only the tags that were pushed since the loss.
   const isUnclear = loss && unpullableTags?.length === 0
@@ -87,7 +87,7 @@ export async function findLostImages(
 
   const symptom =
     unexpectedPullError ??
-    (isEmpty ? describeEmptiedRegistry(topology, backupSets) : describeMissingTags(comparison, source))
+    (isEmpty ? describeEmptiedRegistry(topology, listing, accepts) : describeMissingTags(comparison, source))
   const message = [symptom, loss && describeImageLoss(loss)].filter(Boolean).join('; ')
   if (message === '') return undefined
   const brokenSampleTags = unexpectedPullError === undefined ? undefined : unpullableTags
@@ -130,7 +130,9 @@ async function findBackupForNewStorage(
   const listing = topology.backup ? await listBackups(topology.backup.store, folder, connection, io) : []
   if ('unreadable' in listing)
     return { finding: reportUnreadableStore(listing.unreadable, file), data: { is: 'unknown' } }
-  const source = chooseImageBackup(topology, listSoundBackupsOfRunningRegistry(topology, facts, listing))
+  const source = chooseImageBackup(topology, listing, one =>
+    isUnmarkedBackupOfRunningRegistry(topology, facts, one),
+  )
   if (!source) return undefined
   const data: DataState = {
     is: 'lost',
@@ -144,9 +146,11 @@ async function findBackupForNewStorage(
   return adviseToMendBackupFirstIfDamaged({ finding: { ...finding, help }, data, source }, file)
 }
 
-function chooseImageBackup(topology: Topology, backupSets: readonly BackupSummary[]) {
-  const withImages = backupSets.filter(({ set }) => set?.images?.kind !== 'elsewhere')
-  return (chooseRestore(topology, withImages) ?? chooseRestore(topology, backupSets))?.source
+type BackupTest = (backup: BackupSummary) => boolean
+
+function chooseImageBackup(topology: Topology, backupSets: readonly BackupSummary[], isUsable: BackupTest) {
+  const choose = (accepts: BackupTest) => chooseRestore(topology, backupSets, { accepts })?.source
+  return choose(backup => isUsable(backup) && backup.set?.images?.kind !== 'elsewhere') ?? choose(isUsable)
 }
 
 /** `unpullableTags` is undefined if no sample could be taken. */
@@ -191,9 +195,10 @@ function reportThatImageLossIsOver(loss: ImageLoss, backup: BackupSummary | unde
 function describeEmptiedRegistry(
   topology: Topology,
   backupSets: readonly BackupSummary[],
+  isUsable: BackupTest,
 ): string | undefined {
-  const { name = '', assessment } =
-    chooseRestore(topology, backupSets.filter(hasSoundInventory))?.source ?? {}
+  const accepts: BackupTest = backup => isUsable(backup) && hasSoundInventory(backup)
+  const { name = '', assessment } = chooseRestore(topology, backupSets, { accepts })?.source ?? {}
   if (!assessment?.tags) return undefined
   return `the registry has no images, but had ${formatCount(assessment.tags)} tags when set ${name} was made: its storage was emptied`
 }
@@ -239,21 +244,14 @@ function reportUnreadableStore(reason: string, file: string): Finding {
   }
 }
 
-/** Lists the backup sets without a mark that were made of the registry that runs now. */
-function listSoundBackupsOfRunningRegistry(
-  topology: Topology,
-  facts: Facts,
-  backupSets: readonly BackupSummary[],
-): readonly BackupSummary[] {
+function isUnmarkedBackupOfRunningRegistry(topology: Topology, facts: Facts, backup: BackupSummary): boolean {
+  const { name, set: backupSet } = backup
+  if (isMarked(backup)) return false
+  // A reset removes DTR's tags, but leaves the open registry's images in its storage.
+  if (!topology.dtr) return backupSet?.registry !== undefined
   const swarmIds = listSwarmIds(topology, facts)
-  return backupSets.filter(({ name, set: backupSet, assessment }) => {
-    const showsDataLoss = assessment?.marked !== undefined
-    if (showsDataLoss) return false
-    // A reset removes DTR's tags, but leaves the open registry's images in its storage.
-    if (!topology.dtr) return Boolean(backupSet?.registry)
-    const isOfRunningDtr = backupSet?.dtr && isBackupOf(topology, backupSet, { swarmIds })
-    return isOfRunningDtr && !wasClusterResetSinceBackup(topology, facts, name)
-  })
+  const isOfRunningDtr = backupSet?.dtr !== undefined && isBackupOf(topology, backupSet, { swarmIds })
+  return isOfRunningDtr && !wasClusterResetSinceBackup(topology, facts, name)
 }
 
 /** True for a backup set from after the loss whose run was killed before it could be marked. */

@@ -6,17 +6,22 @@ import { isSetName, listBackupFiles } from '../../products/backupSets/backupSet.
 import { formatCount } from '../../products/inventory/inventory.ts'
 import { type Store, StoreError } from '../../run/store.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
+import { isBackupInUse } from './inUse.ts'
+import { mustBeNamed } from '../../diagnosis/soundBackups.ts'
 import { isBackupOf } from '../../diagnosis/backupOwner.ts'
 
 /**
  * Lists the backup sets of the same cluster as the new set, since other clusters may share the store.
- * A set under a name that runbook would not give is left out.
+ * A set under a name that runbook would not give is left out. So are the sets from before a takeover, for a cluster that was replaced,
+ * and that cluster's later sets, for its successor.
  */
 function listBackupsOfCluster(
   backupSets: readonly BackupSummary[],
-  { set: created }: BackupSummary,
+  created: BackupSummary,
 ): readonly BackupSummary[] {
-  return backupSets.filter(({ name, set }) => isSetName(name) && isBackupOf(created, set, 'exactly'))
+  return backupSets
+    .filter(({ name, set }) => isSetName(name) && isBackupOf(created.set, set, 'exactly'))
+    .filter(backupSet => mustBeNamed(backupSet) === mustBeNamed(created))
 }
 
 /** Removes what killed uploads have left in the cluster's incomplete backup sets. The cluster has one backup at a time. */
@@ -53,7 +58,11 @@ export async function pruneOlderBackups(
   )
   const unwanted = listExpiredBackups(newestFirst, keep, parts)
   // The new set need not be dated last, as after a clock was wrong.
-  const expired = unwanted.filter(backupSet => backupSet !== created)
+  const expired = await withoutBackupsInUse(
+    store,
+    unwanted.filter(backupSet => backupSet !== created),
+    io,
+  )
   for (const [index, { name }] of expired.entries()) {
     try {
       await store.remove(name)
@@ -68,6 +77,16 @@ export async function pruneOlderBackups(
     io.err(`removed the old backup set ${name}: only ${describeRetention(keep)} sets are kept\n`)
   }
   return expired
+}
+
+/** Leaves out a set that is being restored, and the later ones, from which that restore may take newer parts. */
+async function withoutBackupsInUse(store: Store, newestFirst: readonly BackupSummary[], io: Io) {
+  for (const [index, { name }] of [...newestFirst.entries()].toReversed()) {
+    if (!(await isBackupInUse(store, name, io))) continue
+    io.err(`set ${name} stays until a later backup, because a restore or a drill is using it\n`)
+    return newestFirst.slice(index + 1)
+  }
+  return newestFirst
 }
 
 function describeRetention(keep: Retention): string {

@@ -13,6 +13,7 @@ import {
 import { listAssessedBackups, readInventory } from './assessedBackups.ts'
 import { findNamedOrBestBackup, type OpenBackups, readBackupsQuietly } from './backups.ts'
 import { pullRegistryTags } from './compare.ts'
+import { mustBeNamed } from '../../diagnosis/soundBackups.ts'
 import { chooseRestore } from '../../diagnosis/chooseRestore.ts'
 
 const getRepository = ({ tag }: ListedTag): string => tag.slice(0, tag.lastIndexOf(':'))
@@ -28,8 +29,10 @@ export async function findBackupWithRepository(
 ): Promise<string | undefined> {
   const { store, playbook } = backups
   const named = name === undefined ? undefined : await findNamedOrBestBackup(backups, name)
-  const untried = new Set(named ? [] : await listAssessedBackups(store, playbook.topology))
-  const chooseNext = () => chooseRestore(playbook.topology, [...untried])?.source
+  const listed = named ? [] : await listAssessedBackups(store, playbook.topology)
+  const tried = new Set<BackupSummary>()
+  const accepts = (backup: BackupSummary): boolean => !tried.has(backup) && !mustBeNamed(backup)
+  const chooseNext = () => chooseRestore(playbook.topology, listed, { accepts })?.source
   const first = named ?? chooseNext()
   if (!first) return undefined
   const known = new Set<string>()
@@ -38,7 +41,7 @@ export async function findBackupWithRepository(
     const tags = isListReadable ? (await readInventory(store, summary))?.tags : undefined
     if (!tags || tags.some(tag => getRepository(tag) === repository)) return summary.name
     for (const tag of tags) known.add(getRepository(tag))
-    untried.delete(summary)
+    tried.add(summary)
   }
   const subject = name === undefined ? 'no backup set has a' : `set ${name} has no`
   const help = suggestName(repository, [...known], 'repositories')

@@ -4,6 +4,8 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import {
   explainDamage,
   isFileNeeded,
+  type ListedBackup,
+  mustBeNamed,
   type WantedData,
   explainFailedRestoreTrial,
 } from '../../diagnosis/soundBackups.ts'
@@ -25,6 +27,10 @@ import {
 } from './backups.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { SWARM_FILES, chooseRestore, withSwarmOf } from '../../diagnosis/chooseRestore.ts'
+import { isBackupOf } from '../../diagnosis/backupOwner.ts'
+import { CLUSTER_REPLACED } from '../../findings/restore.ts'
+import { describeReplacedBackups } from './takeovers.ts'
+import type { BackupHold } from './inUse.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 
 type Backups = Pick<OpenBackups, 'store' | 'spec' | 'secret' | 'playbook'>
@@ -33,6 +39,8 @@ export interface CheckOptions extends Pick<ChoiceOptions, 'readFacts'> {
   readonly log?: (line: string) => void
   readonly trustsArchives?: boolean | undefined
   readonly verbose?: boolean | undefined
+  /** Keeps the chosen set from being pruned. Absent in a dry run. */
+  readonly hold?: BackupHold | undefined
   /** Gets the result of each check. Absent in a dry run, which writes nothing. */
   readonly remember?: (summary: BackupSummary, problems: readonly FileProblem[]) => Promise<void>
 }
@@ -47,6 +55,13 @@ export async function verifyBackupForRestore(
   const { spec, playbook } = opened
   const { log, trustsArchives = false, verbose = false, remember } = options
   const summary = await failOnStoreError(findNamedOrBestBackup(opened, name, log, { ...options, wanted }))
+  if (mustBeNamed(summary))
+    throw new CommandError(
+      'refused',
+      `only a set of a replaced cluster has the data (${CLUSTER_REPLACED}): ${describeReplacedBackups([summary])}`,
+      `to restore it all the same, name it with --backup ${summary.name}`,
+    )
+  await options.hold?.take(opened.store, summary.name)
   const { set: backupSet, assessment } = summary
   const skipped = listLargeFilesToSkipInPrecheck(spec.store, summary, wanted?.isAlone)
   const isChecked = !trustsArchives || summary.missing.length > 0
@@ -58,17 +73,20 @@ export async function verifyBackupForRestore(
     log?.(`set ${summary.name} is marked, because ${sanitizeOutput(assessment.marked)}`)
   const failedTrial = explainFailedRestoreTrial(summary, wanted?.parts)
   if (failedTrial !== undefined) log?.(`warning: in set ${summary.name}, ${sanitizeOutput(failedTrial)}`)
+  const backupSets = await listBackupsIfPossible(opened)
+  const ofReplaced = backupSets
+    .slice(0, backupSets.findIndex(other => other.name === summary.name) + 1)
+    .filter(other => mustBeNamed(other) && isBackupOf(backupSet, other.set, 'name'))
+  if (ofReplaced.length > 0) log?.(`warning[${CLUSTER_REPLACED}] ${describeReplacedBackups(ofReplaced)}`)
   const problems = allProblems.filter(({ file }) => isFileNeeded(summary, file, wanted))
   if (backupSet !== undefined && problems.length === 0) {
     const source = { ...describeRestoreSource(spec, summary, backupSet), isNamed: name !== undefined }
-    return wanted ? source : withLaterCopies(opened, source, options)
+    return wanted ? source : withLaterCopies(opened, source, backupSets, options)
   }
 
-  const backupSets = await listBackupsIfPossible(opened)
-  const usableBackups = backupSets.filter(
-    other => other.name !== summary.name && explainDamage(other, wanted) === undefined,
-  )
-  const nextBest = chooseRestore(playbook.topology, usableBackups, { wanted })?.source
+  const accepts = (other: ListedBackup): boolean =>
+    other.name !== summary.name && explainDamage(other, wanted) === undefined && !mustBeNamed(other)
+  const nextBest = chooseRestore(playbook.topology, backupSets, { wanted, accepts })?.source
   const choice = nextBest ? `the next best with --backup ${nextBest.name}` : 'one with --backup NAME'
   throw new CommandError(
     'refused',
@@ -86,11 +104,12 @@ async function listBackupsIfPossible({ store, playbook }: Backups): Promise<read
 async function withLaterCopies(
   backups: Backups,
   source: RestoreSource,
+  backupSets: readonly BackupSummary[],
   options: CheckOptions,
 ): Promise<RestoreSource> {
   const { topology } = backups.playbook
   if (!source.data?.length && !topology.swarm) return source
-  const choice = chooseRestore(topology, await listBackupsIfPossible(backups), { name: source.set.set })
+  const choice = chooseRestore(topology, backupSets, { name: source.set.set })
   if (!choice) return source
   const { laterData, laterSwarm: withSwarm, newestSwarm, earlierSwarm } = choice
   const canUse = createLaterCopyVerifier(backups, options)

@@ -16,10 +16,11 @@ import type { ResticSpec } from '../../playbook/restic.ts'
 import { ASSESSMENT_FILE } from '../../products/backupSets/assessment.ts'
 import { type BackupSet, isSetName, listBackupFiles } from '../../products/backupSets/backupSet.ts'
 import { identifyRepository } from '../../products/backupSets/snapshot.ts'
+import { isSameTakeover, type Takeover } from '../../products/backupSets/takeover.ts'
 import { TRIALS_FILE } from '../../products/backupSets/trials.ts'
 import { buildResticCommand, formatTags, nameSnapshot, showsDamage } from '../../products/restic/commands.ts'
 import type { RepositoryHealth } from '../../products/restic/health.ts'
-import { formatSavedSetTags, type SavedSet } from '../../products/restic/savedSets.ts'
+import { formatSavedSetTags, formatTakeoverTag, type SavedSet } from '../../products/restic/savedSets.ts'
 import { rechunk } from '../../run/bytes.ts'
 import {
   type Bytes,
@@ -39,6 +40,7 @@ import type { OpenBackups } from './backups.ts'
 import { updateRepositoryHealth } from './hostRecords.ts'
 import { withConnectionToHosts } from './registryHosts.ts'
 import { streamRestic } from './restic.ts'
+import { addTakeovers } from './takeovers.ts'
 
 /** The way between a store and a repository. */
 interface Route {
@@ -76,8 +78,8 @@ export async function saveSetsInRepository(backups: OpenBackups, io: Io): Promis
   return updateRepositoryHealth(backups.playbook, () => ({ lacksSetFiles: failure !== undefined }), io)
 }
 
-/** Returns the reason of a failure. */
-async function tryToSaveSets(backups: OpenBackups, io: Io): Promise<string | undefined> {
+/** Also gives the store and the repository the takeovers that only the other has. Returns the reason of a failure. */
+export async function tryToSaveSets(backups: OpenBackups, io: Io): Promise<string | undefined> {
   const {
     playbook,
     spec: { restic },
@@ -101,16 +103,25 @@ async function tryToSaveSets(backups: OpenBackups, io: Io): Promise<string | und
     return await withConnectionToHosts(playbook, restic, io, async connection => {
       const listing = await listRepositorySets(playbook, restic, connection, io)
       if (listing.is !== 'read') return explainUnfetchedSets(playbook.topology, listing, [])
+      const known = await addTakeovers(store, [], listing.takeovers)
+      const takeovers = known.filter(({ cluster }) => cluster === playbook.topology.name)
+      const lacksTakeover = takeovers.some(
+        one => !listing.takeovers.some(saved => isSameTakeover(saved, one)),
+      )
       for (const summary of wanted.toReversed()) {
         const saved = listing.sets.find(({ name }) => name === summary.name)
         const isSaved = saved && formatSavedSetTags(saved) === formatSavedSetTags(summarizeForTags(summary))
-        if (!summary.set || isSaved) continue
-        await saveSet(summary, summary.set, { store, restic, host: listing.host, connection }).catch(
-          (error: unknown) => {
-            const hasOlderSetLostFile = error instanceof DamagedFileError && summary !== wanted[0]
-            if (!hasOlderSetLostFile) throw error
-          },
-        )
+        const mustTellOfTakeover = lacksTakeover && summary === wanted[0]
+        if (!summary.set || (isSaved && !mustTellOfTakeover)) continue
+        await saveSet(summary, summary.set, takeovers, {
+          store,
+          restic,
+          host: listing.host,
+          connection,
+        }).catch((error: unknown) => {
+          const hasOlderSetLostFile = error instanceof DamagedFileError && summary !== wanted[0]
+          if (!hasOlderSetLostFile) throw error
+        })
       }
       return undefined
     })
@@ -124,6 +135,7 @@ async function tryToSaveSets(backups: OpenBackups, io: Io): Promise<string | und
 async function saveSet(
   summary: BackupSummary,
   set: BackupSet,
+  takeovers: readonly Takeover[],
   { store, restic, host, connection }: Route,
 ): Promise<void> {
   const { name, assessment, trials } = summary
@@ -134,7 +146,11 @@ async function saveSet(
   await spool.put(`${name}.upload`, encodeFiles(store, name, files))
   const command = buildResticCommand(restic, 'save-set', [`${restic.folder}/${name}.upload`, name], {
     ...nameSnapshot(set, 'set.json'),
-    RB_RESTIC_TAGS: `${formatTags(set)},${formatSavedSetTags(summarizeForTags(summary))}`,
+    RB_RESTIC_TAGS: [
+      formatTags(set),
+      formatSavedSetTags(summarizeForTags(summary)),
+      ...takeovers.map(formatTakeoverTag),
+    ].join(),
   })
   const { hasFailed, messages } = await streamRestic(command, host, connection, new PassThrough().resume())
   if (hasFailed) throw new StoreError(messages, 'make another backup')

@@ -91,6 +91,7 @@ export async function loadValidPlaybook(
     name === loaded.file ? file : join(dirname(file), relative(dirname(path), resolve(io.cwd, name)))
   const additions = {
     ...(loaded.topology?.backup && { playbook: describeCopyForBackups(path, loaded) }),
+    ...withBackupFolder(loaded.topology, io),
     ...(getSandbox() !== undefined && { isInSandbox: true as const }),
     ...(prune && { prune: true as const }),
   }
@@ -156,6 +157,12 @@ export async function loadValidPlaybook(
     )
   const { spareManagers = [] } = chosen
   return { ...common, topology: { ...reduced, only: chosen.only }, without: allExcluded, spareManagers }
+}
+
+function withBackupFolder(topology: Topology | undefined, { backupFolder }: Io): Pick<Topology, 'backup'> {
+  if (!topology?.backup || backupFolder === undefined) return {}
+  const { age } = topology.backup.store
+  return { backup: { ...topology.backup, store: { directory: backupFolder, ...(age && { age }) } } }
 }
 
 /** Returns the playbook for a backup set: the file in UTF-8, or its merged text if it cannot be used without a base. */

@@ -5,6 +5,7 @@ import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { isBackupOf } from '../../diagnosis/backupOwner.ts'
+import { isSoundBackup, type ListedBackup, mustBeNamed } from '../../diagnosis/soundBackups.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import { factQuery, lookUpAnswer } from '../../plan/fact.ts'
 import { showValue } from '../../plan/show.ts'
@@ -12,9 +13,10 @@ import type { HostName } from '../../plan/step.ts'
 import type { ResticSpec } from '../../playbook/restic.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listHostsWithServiceData } from '../../products/customServices/data.ts'
-import { buildResticCommand } from '../../products/restic/commands.ts'
+import type { Takeover } from '../../products/backupSets/takeover.ts'
+import { buildResticCommand, tagCluster } from '../../products/restic/commands.ts'
 import { findRepositoryFolder, resticFolderFact, resticProgramFact } from '../../products/restic/facts.ts'
-import { parseSavedSets, type SavedSet } from '../../products/restic/savedSets.ts'
+import { parseSavedSets, parseTakeovers, type SavedSet } from '../../products/restic/savedSets.ts'
 import { resolveCommandPlaceholders } from '../../run/bind.ts'
 import { readFactsFromHosts } from '../../run/observe.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
@@ -27,6 +29,7 @@ export type RepositoryListing =
       readonly is: 'read'
       readonly host: HostName
       readonly sets: readonly SavedSet[]
+      readonly takeovers: readonly Takeover[]
       readonly hasData: boolean
     }
   | { readonly is: 'lacksRestic'; readonly host: HostName }
@@ -106,7 +109,8 @@ async function askHost(
     if (exit?.code !== 0) return fail(`on ${host}\n${exit?.stderr ?? 'no answer'}`)
     const lines = exit.stdout.split('\n')
     if (lines.includes('absent')) return { is: 'absent' }
-    return { is: 'read', host, sets: parseSavedSets(lines), hasData: lines.includes('data') }
+    const takeovers = parseTakeovers(lines).filter(({ cluster }) => cluster === topology.name)
+    return { is: 'read', host, sets: parseSavedSets(lines), takeovers, hasData: lines.includes('data') }
   } catch (error) {
     if (error instanceof Unreachable || error instanceof CommandError) return fail(error.message)
     throw error
@@ -124,7 +128,7 @@ export function findNewestStoredMs(
   return newest && (Date.parse(newest.keptAt ?? '') || 0)
 }
 
-/** True if the store has no set of the cluster, has lost a file of its newest, or is a folder that has missed backups, as another controller has made them. */
+/** True if the store is likely to lack sets: it has none of the cluster, has lost a file of its newest, or is a folder that has missed backups, as another controller has made them. */
 export function mayStoreLackSets(
   topology: Topology,
   stored: readonly BackupSummary[],
@@ -140,20 +144,50 @@ export function mayStoreLackSets(
   return 'directory' in backup.store && nowMs - newestMs > backup.maxAgeSeconds * 1000
 }
 
-/** Lists the repository's sets that are newer than the store's, unless they were found damaged. Older ones may have been pruned. */
-export function listUnfetchedSets(
+/**
+ * Lists the repository's sets that a restore may prefer to the store's, unless they were found damaged.
+ * Those before the store's best may have been pruned there.
+ */
+function listUnfetchedSets(
   topology: Topology,
   listing: RepositoryListing,
-  stored: readonly BackupSummary[],
+  stored: readonly ListedBackup[],
 ): readonly SavedSet[] {
   if (listing.is !== 'read') return []
-  const newestMs = findNewestStoredMs(topology, stored) ?? -1
+  const best = stored.find(
+    one => isSoundBackup(one) && !mustBeNamed(one) && isBackupOf(topology, one.set, 'name'),
+  )
+  const bestMs = best ? Date.parse(best.keptAt ?? '') || 0 : -1
   const settled = stored.filter(
     ({ missing, damage }) => missing.length === 0 || Object.keys(damage).length > 0,
   )
   return listing.sets.filter(
-    ({ name, madeMs }) => madeMs > newestMs && !settled.some(one => one.name === name),
+    ({ name, madeMs }) => madeMs >= bestMs && !settled.some(one => one.name === name),
   )
+}
+
+/**
+ * Lists the sets that the store needs before a restore, oldest first. What they show may make further ones needed.
+ * @param named the set that the user has asked for
+ */
+export function listSetsToFetch(
+  topology: Topology,
+  listing: RepositoryListing,
+  stored: readonly ListedBackup[],
+  named?: string,
+): readonly SavedSet[] {
+  if (listing.is !== 'read') return []
+  const { sets, takeovers } = listing
+  const complete = stored.filter(({ missing }) => missing.length === 0)
+  const unfetched = listUnfetchedSets(topology, listing, complete)
+  const ofStore = complete.flatMap(({ set }) => (set?.cluster === topology.name ? tagCluster(set) : []))
+  const clusters = new Set([...ofStore, ...sets.map(({ cluster }) => cluster)])
+  // If no takeover was noted, the first set of a cluster shows whether it has replaced another, and when.
+  const mayShowTakeover = (saved: SavedSet): boolean =>
+    takeovers.length === 0 && clusters.size > 1 && saved === sets.find(one => one.cluster === saved.cluster)
+  return sets
+    .filter(saved => unfetched.includes(saved) || saved.name === named || mayShowTakeover(saved))
+    .filter(({ name }) => !complete.some(one => one.name === name))
 }
 
 /** Says what the repository has, or may have, beyond the store. Returns undefined if that is nothing. */

@@ -13,9 +13,10 @@ import {
   findLosses,
   wouldHideLoss,
 } from '../../diagnosis/loss.ts'
-import { explainDamage, type WantedData } from '../../diagnosis/soundBackups.ts'
+import { explainDamage, mustBeNamed, type WantedData } from '../../diagnosis/soundBackups.ts'
 import { BACKUP_DAMAGED } from '../../findings/backups.ts'
 import { type Finding, means } from '../../findings/finding.ts'
+import { CLUSTER_REPLACED } from '../../findings/restore.ts'
 import { DATA_LOST } from '../../findings/volumes.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import type { Facts } from '../../plan/fact.ts'
@@ -32,7 +33,7 @@ import { checkPlaybookFitsBackup } from '../../procedures/restore/findings.ts'
 import { checkRestoreStorage } from '../../procedures/restore/storage.ts'
 import { type BackupSet, isOfSwarm } from '../../products/backupSets/backupSet.ts'
 import { listRegistryAccesses } from '../../products/inventory/facts.ts'
-import { StoreError } from '../../run/store.ts'
+import { type Store, StoreError } from '../../run/store.ts'
 import type { Connection } from './hostSessions.ts'
 import { readMissingFacts } from './knownLoss.ts'
 import type { ValidPlaybook } from './load.ts'
@@ -83,19 +84,28 @@ function withoutClaimAboutUnaskedHosts(report: DataLossReport, unasked: readonly
   return { ...report, finding: { ...report.finding, message, help } }
 }
 
-/** A damaged backup set shows that data is lost, and so keeps `apply` from starting empty. But it is no way back. */
+/** A damaged set, or one of a replaced cluster, shows that data is lost, and so keeps `apply` from starting empty. But it is no way back. */
 export function adviseToMendBackupFirstIfDamaged(
   lossReport: DataLossReport,
   file: string,
   dataToRestore?: WantedData,
 ): DataLossReport {
   const { finding, data: dataState, source: backup } = lossReport
-  const damage = backup && explainDamage(backup, dataToRestore)
-  if (!backup || damage === undefined || dataState.is !== 'lost') return lossReport
-  const verify = formatCommand({ verb: 'backup verify', file, flags: { backup: backup.name } })
-  const help = `put back the files of set ${backup.name} from another copy, then run \`${verify}\`. No other set has the data, and ${damage}`
-  const manualRecoveryAdvice = { explain: BACKUP_DAMAGED, help }
-  return { finding: { ...finding, help }, data: { ...dataState, wayBack: manualRecoveryAdvice } }
+  if (!backup || dataState.is !== 'lost') return lossReport
+  const leaveToPerson = (explain: string, help: string): DataLossReport => ({
+    finding: { ...finding, help },
+    data: { ...dataState, wayBack: { explain, help } },
+  })
+  const damage = explainDamage(backup, dataToRestore)
+  if (damage !== undefined) {
+    const verify = formatCommand({ verb: 'backup verify', file, flags: { backup: backup.name } })
+    const help = `put back the files of set ${backup.name} from another copy, then run \`${verify}\`. No other set has the data, and ${damage}`
+    return leaveToPerson(BACKUP_DAMAGED, help)
+  }
+  if (!mustBeNamed(backup)) return lossReport
+  const repair = formatCommand({ verb: 'repair', file, flags: { restore: backup.name } })
+  const help = `look for the sets of the cluster that was in use. Only set ${backup.name} has the data, and its cluster had already been replaced. \`${repair}\` restores it all the same`
+  return leaveToPerson(CLUSTER_REPLACED, help)
 }
 
 /** Puts the findings about losses first, in place of those that tell the same without knowing the backups. */
@@ -146,14 +156,18 @@ export async function listBackups(
   address: StoreAddress,
   folder: string,
   { sessions, runtime: { reportBadFile }, backupStore }: Connection,
-  { env }: Io,
+  { env, namedBackup }: Io,
 ): Promise<Listing> {
+  const list = async (store: Store) =>
+    (await listBackupSummaries(store)).map(one =>
+      one.name === namedBackup ? { ...one, isNamed: true as const } : one,
+    )
   try {
-    if (backupStore) return await listBackupSummaries(backupStore)
+    if (backupStore) return await list(backupStore)
     // Listing backups decrypts nothing, so only the S3 credentials are read, not the decryption key.
     const references = listSecretReferences('s3' in address ? address.s3 : [])
     const secret = await fetchAndMaskSecrets(references, { env, folder })
-    return await listBackupSummaries(openStore(address, { folder, secret, sessions, env, reportBadFile }))
+    return await list(openStore(address, { folder, secret, sessions, env, reportBadFile }))
   } catch (error) {
     if (error instanceof CommandError && error.exit !== 'unanswered') throw error
     if (!(error instanceof StoreError || error instanceof Unreachable || error instanceof CommandError))

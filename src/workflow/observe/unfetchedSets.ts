@@ -21,6 +21,8 @@ import { listBackups } from './restorable.ts'
 
 const FETCH_HELP =
   '`runbook repair FILE` fetches the sets and restores. apply looks there first too, for which it installs restic, and stops if a set has the data'
+const NEWER_SETS_HELP =
+  'a restore looks there for a newer set first. If it cannot, it goes by the sets of backup.to'
 const ABSENT_HELP =
   'that is right for a first installation. After a loss, do not apply: run `runbook repair FILE` once the hosts reach the repository'
 
@@ -38,11 +40,18 @@ export async function addUnfetchedSets(
   const reachable = { ...playbook, without: [...playbook.without, ...unreachable.keys()] }
   if (!(await isDataMissing(reachable, observation, connection))) return observation
   const stored = await listBackups(backup.store, folder, connection, io)
-  if ('unreadable' in stored || !mayStoreLackSets(topology, stored, io.clock.now())) return observation
+  if ('unreadable' in stored) return observation
   const listing = await listRepositorySets(reachable, backup.restic, connection, io)
   const message = explainUnfetchedSets(topology, listing, stored)
-  const goesByStore = listing.is === 'unreadable' && findNewestStoredMs(topology, stored) !== undefined
-  if (message === undefined || goesByStore) return observation
+  if (message === undefined) return observation
+  const goesByStore =
+    listing.is === 'unreadable'
+      ? findNewestStoredMs(topology, stored) !== undefined
+      : listing.is !== 'read' && !mayStoreLackSets(topology, stored, io.clock.now())
+  if (goesByStore) {
+    const warning = createFinding(SETS_NOT_FETCHED, ['backup', 'restic'], message, NEWER_SETS_HELP)
+    return { ...observation, findings: [...findings, warning] }
+  }
   const dueMounts = listRepositoryMounts(
     topology,
     listPendingSteps({ plan, forecasts: forecastPlan(plan, facts) }),

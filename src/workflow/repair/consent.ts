@@ -11,6 +11,8 @@ import { wrapText } from '../../views/layout.ts'
 import { listPendingSteps } from '../../views/overview.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
+import { describeBackupAge } from '../backups/backups.ts'
+import type { ListedBackup } from '../../diagnosis/soundBackups.ts'
 import type { Stage } from './stages.ts'
 import { getEffects } from '../../products/stepEffects.ts'
 
@@ -38,6 +40,7 @@ export function needsConsentToLoss({ repair, givesUp = [] }: Stage, consent: Con
  * Asks what has to be asked before a stage, and adds the answer to `consent`.
  * @param foreseen the known stages. If nobody can be asked, the refusal names their losses too, so that one repetition is enough.
  * @param report the stage's plan, which has been shown. A stage that winds up a run may have none.
+ * @param sources the backup sets that the stages restore
  */
 export async function requireConsent(
   stage: Stage,
@@ -46,6 +49,7 @@ export async function requireConsent(
   { file, topology }: ValidPlaybook,
   consent: Consent,
   io: Io,
+  sources: readonly Pick<ListedBackup, 'name' | 'keptAt'>[] = [],
 ): Promise<void> {
   if (report && countPendingSteps(report) === 0) return
   const removedHosts =
@@ -63,7 +67,12 @@ export async function requireConsent(
   const hosts = [...hostsAtStake].filter(host => !consent.givenUp.includes(host))
   const backups = new Set(stages.flatMap(({ repair }) => ('set' in repair ? repair.set : [])))
   const backupNames = [...backups].filter(name => !consent.backupNames.includes(name))
-  const restores = backupNames.map(name => describeRestore(name, report))
+  const describeAge = (name: string) => describeBackupAge(sources.find(one => one.name === name)?.keptAt, io)
+  const restores = backupNames.map(name => describeRestore(`${name} (${describeAge(name)})`, report))
+  if (restores.length > 0 && io.namedBackup !== undefined)
+    restores.unshift(
+      `Set ${io.namedBackup}, which --restore names, is in no store, or has no sound copy of this data`,
+    )
   const releases = report?.findings.filter(({ finding }) => means(finding, 'releaseLost')) ?? []
   if (restores.length > 0) restores.push(...releases.map(one => `A release is lost: ${one.finding.message}`))
   const losses = [...describeLossOfHosts(hosts), ...restores].map(loss => sanitizeOutput(loss))
@@ -109,12 +118,12 @@ function describeLossOfHosts(hosts: readonly HostName[]): readonly string[] {
   return [`This gives up ${hosts.join(', ')} for good: data that lies only on ${pronoun} is lost`]
 }
 
-function describeRestore(backupName: string, report: PlanReport | undefined): string {
+function describeRestore(backup: string, report: PlanReport | undefined): string {
   const steps = report ? listPendingSteps(report) : []
   if (steps.some(({ kind }) => kind === 'storage.leave'))
-    return `This gives up the old storage: images that neither the new one nor backup set ${backupName} has are lost`
+    return `This gives up the old storage: images that neither the new one nor backup set ${backup} has are lost`
   const replacesData = steps.some(step => getEffects(step).restores)
   return steps.some(({ kind }) => kind === 'restore.images') && !replacesData
-    ? `This adds the images of backup set ${backupName} to the storage; newer tags stay`
-    : `This goes back to backup set ${backupName}: what was written since to the restored data is lost`
+    ? `This adds the images of backup set ${backup} to the storage; newer tags stay`
+    : `This goes back to backup set ${backup}: what was written since to the restored data is lost`
 }

@@ -6,6 +6,7 @@ import { RECIPES_THAT_MAY_LOSE_IMAGES } from '../../diagnosis/recipeName.ts'
 import { Unreachable } from '../../hosts/session.ts'
 import { isUndo } from '../../plan/reversible.ts'
 import type { Plan, Step } from '../../plan/step.ts'
+import { getEffects } from '../../products/stepEffects.ts'
 import { listRegistryAccesses } from '../../products/inventory/facts.ts'
 import { findDownloadedFile } from '../../products/backupSets/snapshot.ts'
 import { listBadSnapshots } from '../backups/badSnapshots.ts'
@@ -114,13 +115,19 @@ export async function concludeRun(
     const { copyRestoreRecordToAllHosts } = await import('../backups/hostRecords.ts')
     await copyRestoreRecordToAllHosts(playbook, by.set, io)
   }
-  const { concludeCopy, rememberOwnRestore } = await import('../backups/afterRestore.ts')
+  const { concludeCopy, rememberOwnRestore, rememberTakeover } = await import('../backups/afterRestore.ts')
   const run = { plan, events: readRunJournal(at).events }
   if (playbook && isCopy) {
     await concludeCopy(playbook, by.from, by.set, run, io)
     io.err(`next: ${suggestCommandAfterRun(origin)}\n`)
     return
   }
+  const [start] = run.events
+  const hasRestoredData = kindsOfRestore.some(
+    kind => getEffects({ kind }).restores ?? kind === 'restore.images',
+  )
+  if (playbook && start && by?.verb === 'restore' && hasRestoredData)
+    await rememberTakeover(playbook, by.set, start.at, io)
   if (playbook && hasRegistry(playbook) && hasRegistry(planned ?? playbook)) {
     const { compareRegistryWithBackup } = await import('../backups/compare.ts')
     const restoredBackup = by?.verb === 'restore' ? by.set : undefined

@@ -37,6 +37,8 @@ export interface Operated {
   readonly type: (command: string, answer?: string | null | Error) => Promise<Screen>
   /** Returns the commands that `status` advises for doing by hand what `runbook repair` would do first. */
   readonly adviseByHand: () => Promise<readonly string[]>
+  /** Lets simulated time pass. The clock stands still unless something waits. */
+  readonly sleep: (ms: number) => Promise<void>
   /** Replaces hosts by new machines. */
   readonly reinstall: (hosts: readonly string[]) => void
   readonly close: () => Promise<void>
@@ -200,6 +202,7 @@ function connectSite(
       ) as StatusReport
       return chooseAdviceToShow(advice).flatMap(({ next }) => next)
     },
+    sleep: ms => io.clock.sleep(ms),
     reinstall(hosts) {
       const bare = createBareSimulation(topology).hosts
       for (const host of hosts) Object.assign(simulation.hosts, { [host]: bare[host] })

@@ -1,6 +1,7 @@
 // restic's scripts with the real program, after an interruption and on a host that is set up badly.
 import { describe } from 'vitest'
 import { CHECK_BLOBS } from '../../../src/products/restic/commands.ts'
+import { formatTakeoverTag } from '../../../src/products/restic/savedSets.ts'
 import { whyMissing } from '../../support/programs.ts'
 import { given, programs } from './resticHost.ts'
 import { tryCases } from './shellCases.ts'
@@ -11,6 +12,11 @@ prepare
 spoil() { touch -r "$1" time; dd if=/dev/zero of="$1" bs=1 count=3 conv=notrunc; touch -r time "$1"; }
 find_layer() { grep -rl "layer of $1" storage; }
 save() { ends 0 save-images /host/pointer '' /host/storage '' 0; export RB_RESTIC_SNAPSHOT=$(id_in pointer); }`
+
+const TAKEOVER_TAG = formatTakeoverTag({
+  ...{ cluster: 'site', at: '2026-01-01T00:00:00.000Z', set: 'one' },
+  ...{ successor: '203.0.113.1:22 203.0.113.2:22', replaced: ['198.51.100.1:22 198.51.100.2:22'] },
+})
 
 describe.skipIf(whyMissing('restic', 'perl') !== undefined)('restic', () => {
   tryCases('a half-written layer', { ...programs, 'check-blobs': CHECK_BLOBS }, `${prepared}\npush a`, {
@@ -56,6 +62,8 @@ describe.skipIf(whyMissing('restic', 'perl') !== undefined)('restic', () => {
       RB_RESTIC_PART=site/set; ends 0 save-set /host/upload one; gone upload home/set; copy; rmdir second/locks; : >second/locks
       ends 0 list-sets other; never . out; ends 0 list-sets site; says ' set=one$'
       ends 0 print-set $(head -c 64 out) one; grep . out | diff - sent`,
+      'has the takeover in the tags of a set': `echo 'file empty' >upload; RB_RESTIC_TAGS=set=one,${TAKEOVER_TAG}
+      RB_RESTIC_PART=site/set; ends 0 save-set /host/upload one; copy; ends 0 list-sets site; says '[ ,]${TAKEOVER_TAG}'`,
     },
   )
 

@@ -54,11 +54,11 @@ function openCountingStore(brokenFile?: string) {
   return { store: store as Store, names, reads }
 }
 
-it('lists 16 sets at a time, newest first, with ten reads for a backup set of four archives', async () => {
+it('lists 16 sets at a time, newest first, with ten reads for a set of four archives, and one for the takeovers', async () => {
   const { store, names, reads } = openCountingStore()
   const backupSets = await listBackupSummaries(store)
   expect(backupSets.map(({ name, missing }) => [name, ...missing].join())).toEqual(names.toReversed())
-  expect(reads).toEqual({ all: 1600, blocking: 1600, underWay: 0, mostAtOnce: 16 })
+  expect(reads).toEqual({ all: 1601, blocking: 1601, underWay: 0, mostAtOnce: 16 })
 })
 
 it('fails the list if one backup set cannot be read, and leaves no read under way', async () => {

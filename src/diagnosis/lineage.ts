@@ -1,0 +1,85 @@
+/**
+ * Tells which cluster has taken the place of which. A site that was given up may return, and its timer then makes the newest backup,
+ * which lacks all that was written to the successor.
+ */
+import { type BackupSet, getSwarmOrigin, isOfSwarm } from '../products/backupSets/backupSet.ts'
+import type { Takeover } from '../products/backupSets/takeover.ts'
+import type { Machine } from '../plan/machine.ts'
+import type { ListedBackup } from './soundBackups.ts'
+import { isBackupOf } from './backupOwner.ts'
+
+/** Names the cluster that has made a set: by its swarm's id, or else by its machines. Returns '' if the set does not say. */
+export const nameMaker = (set: BackupSet): string =>
+  isOfSwarm(set) ? set.swarm.clusterId : nameClusterByMachines(set.machines ?? [])
+
+/** A balancer has no data, and may serve the successor too. */
+export function nameClusterByMachines(machines: readonly Machine[]): string {
+  const withData = machines.filter(({ roles }) => roles.some(role => role !== 'loadBalancer'))
+  return withData
+    .map(({ address, port }) => `${address}:${port}`)
+    .sort()
+    .join(' ')
+}
+
+const shareMachine = (a: string, b: string): boolean => a.split(' ').some(one => b.split(' ').includes(one))
+const listClusters = ({ successor, replaced }: Takeover): readonly string[] => [successor, ...replaced]
+const sortOldestFirst = (takeovers: readonly Takeover[]): Takeover[] =>
+  takeovers.toSorted((a, b) => Date.parse(a.at) - Date.parse(b.at))
+
+function concernsMakerOf(set: BackupSet, takeover: Takeover): boolean {
+  return takeover.cluster === set.cluster && listClusters(takeover).includes(nameMaker(set))
+}
+
+/**
+ * Returns the note that `successor` goes on from the set `start`, in the place of all other clusters of that set's line.
+ * Returns undefined if that is no news.
+ */
+export function buildTakeover(
+  start: BackupSet,
+  { successor, at }: Pick<Takeover, 'successor' | 'at'>,
+  backups: readonly ListedBackup[],
+  earlier: readonly Takeover[],
+): Takeover | undefined {
+  const relatives = backups
+    .flatMap(({ set }) => set ?? [])
+    .filter(set => isBackupOf(start, set, isOfSwarm(start) ? 'swarm' : 'exactly'))
+  const makers = [getSwarmOrigin(start), ...[start, ...relatives].map(nameMaker)]
+  const ofLine = sortOldestFirst(earlier).filter(
+    one => one.cluster === start.cluster && listClusters(one).some(name => makers.includes(name)),
+  )
+  const line = new Set([...makers, ...ofLine.flatMap(listClusters)])
+  const replaced = [...line].filter(name => name !== '' && !shareMachine(name, successor))
+  if (successor === '' || replaced.length === 0 || ofLine.at(-1)?.successor === successor) return undefined
+  return { cluster: start.cluster, at, set: start.set, successor, replaced }
+}
+
+/** Adds the takeovers that nobody has noted, as by an earlier version. The first set of a swarm that a restore has made shows one. */
+export function listTakeovers(newestFirst: readonly ListedBackup[], noted: readonly Takeover[]): Takeover[] {
+  const takeovers = [...noted]
+  for (const [index, { set, keptAt }] of [...newestFirst.entries()].toReversed()) {
+    if (!set?.swarm.origin || !keptAt || takeovers.some(one => concernsMakerOf(set, one))) continue
+    const older = newestFirst.slice(index + 1)
+    const takeover = buildTakeover(set, { successor: nameMaker(set), at: keptAt }, older, takeovers)
+    if (takeover) takeovers.push(takeover)
+  }
+  return sortOldestFirst(takeovers)
+}
+
+/** Adds to each set whether its cluster was already replaced when it was made, or whose place that cluster had taken. */
+export function withLineage<Backup extends ListedBackup>(
+  newestFirst: readonly Backup[],
+  noted: readonly Takeover[],
+): readonly Backup[] {
+  const takeovers = listTakeovers(newestFirst, noted)
+  return newestFirst.map(({ replacedAt: _, predecessors: __, ...rest }) => {
+    const backup = rest as Backup
+    const { name, set, keptAt = '' } = backup
+    const own = takeovers.filter(one => set && concernsMakerOf(set, one))
+    const last = own.findLast(({ at }) => Date.parse(at) <= Date.parse(keptAt))
+    if (!set || !last) return backup
+    if (last.successor === nameMaker(set)) return { ...backup, predecessors: last.replaced }
+    // Somebody has chosen to go on from this set, or it is dated too late.
+    const isStartingPoint = own.some(one => one.set === name)
+    return isStartingPoint || last.at === keptAt ? backup : { ...backup, replacedAt: last.at }
+  })
+}
