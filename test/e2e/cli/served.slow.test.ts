@@ -1,6 +1,7 @@
 import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import { forgetSetValues } from '../../../src/adapters/terminal/setValues.ts'
 import { getOsState } from '../../../src/os/bareHost.ts'
 import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import {
@@ -60,6 +61,7 @@ async function openShop(injectFaults?: Parameters<typeof operateOnce>[2]): Promi
 const read = async (site: Operated, line: string) => (await site.type(`runbook ${line}`)).text
 
 it('is down, and fails a release and its rollback, while the client fails', async () => {
+  onTestFinished(forgetSetValues)
   const site = await openShop()
   editPlaybook(site, "'true'", "'false'")
   expect(await read(site, 'status site.yml')).toMatch(/^site: DOWN.*client of stack shop fails: exit code 1/)
