@@ -53,7 +53,7 @@ function runLabFiles(names: string): string {
 
 export const suites: readonly Suite[] = [
   // It types the tutorial, which has a time limit. So does `lab/package`.
-  { id: 'from-git', tier: 'release', minutes: 5, command: '.ci/from-git', runsAlone: true },
+  { id: 'from-git', tier: 'release', minutes: 2, command: '.ci/from-git', runsAlone: true },
 
   ...defineGroup('sim', [
     ['planted', 'release', 23, 'tsx test/simulation/planted/planted.ts'],
