@@ -15,6 +15,12 @@ while has_engine && [ -n "$(list_remains)" ]; do
   docker ps --all --quiet | xargs -r docker rm --force
   docker volume ls --quiet | xargs -r docker volume rm --force
 done >/dev/null
+# An engine that leaves its swarm while tasks start keeps their networks until it restarts, and the next swarm would seem to have them.
+# https://github.com/moby/moby/issues/42136
+if has_engine; then
+  networks=$(docker network ls --quiet --filter scope=swarm) || exit
+  [ -z "$networks" ] || systemctl restart docker || exit
+fi
 for folder; do
   [ -d "$folder" ] || continue
   is_claimed "$folder" || fail "$folder is not the folder that the drill has found empty, and stays as it is"
