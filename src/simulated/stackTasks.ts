@@ -11,6 +11,7 @@ const TASKS_START_AFTER_MS = 8_000
 /** Number of ended tasks that a swarm keeps beside the present one in each slot. */
 const TASK_HISTORY = 4
 const ERRORS: { readonly [behaviour: string]: string } = {
+  missing: 'No such image',
   crashing: 'task: non-zero exit (1)',
   unhealthy: 'task: non-zero exit (137): dockerexec: unhealthy container',
 }
