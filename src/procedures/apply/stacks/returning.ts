@@ -38,8 +38,14 @@ const listRollbackTargets = (topology: Topology, facts: Facts) =>
   )
 
 export function listRollbackQueries(topology: Topology, facts: Facts): readonly FactRef[] {
-  return listRollbackTargets(topology, facts).flatMap(({ spec, manager, query }) =>
-    query ? [query, tasksQuery(spec.name, manager)] : [],
+  return listRollbackTargets(topology, facts).flatMap(
+    ({ spec, manager, release, query }): readonly FactRef[] => {
+      if (query) return [query, tasksQuery(spec.name, manager)]
+      // A baseline's release that has never come up has no saved specs, so its services are judged by the Compose files.
+      if (!release || spec.release === undefined) return []
+      const { services, tasks } = observeStack(topology, facts, spec).queries
+      return [services, tasks]
+    },
   )
 }
 

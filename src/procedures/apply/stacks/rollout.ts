@@ -4,6 +4,7 @@ import { getOwn, mapValues } from '../../../plan/collections.ts'
 import { type Facts, isFact } from '../../../plan/fact.ts'
 import type { Change, Check, HostName, Op, Step, Value } from '../../../plan/step.ts'
 import type { StackSpec } from '../../../playbook/stacks.ts'
+import { hasMessage } from '../../../products/dockerMessages.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { buildStackUpdateOp } from '../../../products/stacks/changes.ts'
 import { type ComparableService, getImageWithDigest } from '../../../products/stacks/comparable.ts'
@@ -80,6 +81,10 @@ export function listStacksNeedingNewRelease(topology: Topology, facts: Facts): r
     // The services differ from the files after a failed release too, and the way back from that is a rollback.
     const hasLastReleaseFailed = releases?.[0]?.outcome === 'failed'
     if (!currentRelease || !hasDeployedServices || hasLastReleaseFailed) return false
+    // A restore into a new swarm has deployed the set's images. If one is gone, only the playbook's release can run.
+    const hasEverComeUp = releases?.some(({ outcome }) => outcome === 'done')
+    if (!hasEverComeUp && services.some(({ progress }) => hasMessage('noImage', progress?.error ?? '')))
+      return false
     const areFilesAsReleased = currentRelease.fingerprint === fingerprintSpecs(services)
     if (areFilesAsReleased) return services.some(wouldMoveAwayFromItsVolume)
     return services.some(service => differsFromWhatWasDeployed(service, releases))
