@@ -179,7 +179,7 @@ export const restoreDocs = {
     severity: 'warning',
     acceptable: true,
     title: 'Part of the swarm would not come back on other machines',
-    why: 'On managers with other names or addresses, a restore makes a new swarm from the playbook. These services, networks, secrets or configs are in no playbook, and only the raft log has them.',
+    why: 'On managers with other names or addresses, a restore makes a new swarm from the playbook. These services, networks, secrets or configs are in no playbook, and only the raft log has them. Without UCP, the external overlay networks of the stacks do come back, with all settings but their labels.',
     fix: "Declare them under `stacks`, `swarm.networks` or a stack's `secrets`. Accept this finding if something else creates them again.",
   },
   RB0593: {

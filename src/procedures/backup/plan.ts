@@ -32,7 +32,7 @@ import { planServiceBackup } from './customServices.ts'
 import { planVolumeBackup } from './volumes.ts'
 import { type RegistryBackup, planRegistryBackup, listReachableRegistryHosts } from './openRegistry.ts'
 import { backupSetsFact } from '../../products/backupSets/facts.ts'
-import { listUndeclaredObjects, readKeptValues } from './undeclared.ts'
+import { listUndeclaredObjects, readKeptValues, readUndeclaredNetworks } from './undeclared.ts'
 import { listServicesOnManager } from './stackServices.ts'
 import { listMachines } from '../../diagnosis/machines.ts'
 
@@ -157,6 +157,7 @@ function chooseBackupSources(topology: Topology, facts: Facts, name: string): Ba
       ...(origin && { origin }),
       ...(followsReset && { followsReset }),
       ...(undeclared.length > 0 && { undeclared }),
+      ...(topology.swarm && readUndeclaredNetworks(undeclared, facts, manager)),
       ...(withoutManagers.length > 0 && { withoutManagers }),
     },
     ucp: { encrypted: ucp !== undefined && spec.passphrase !== undefined },

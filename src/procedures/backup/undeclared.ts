@@ -1,6 +1,6 @@
 // The notes in a set that a restore onto other machines needs, since it goes without the raft log.
-import { allServicesQuery } from '../../products/stacks/allServices.ts'
-import type { BackupSet } from '../../products/backupSets/backupSet.ts'
+import { allServicesQuery, networksQuery } from '../../products/stacks/allServices.ts'
+import { type BackupSet, listObjectsOnlyInRaftLog } from '../../products/backupSets/backupSet.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import type { HostName } from '../../plan/step.ts'
@@ -25,7 +25,23 @@ export function listUndeclaredObjects(
   return [...new Set([...names, ...external])].filter(object => !networks.includes(object))
 }
 
-export function warnOfUndeclaredObjects({ swarm: { undeclared = [] } }: BackupSet): readonly Finding[] {
+/** Reads the settings of the undeclared overlay networks, without which a new swarm would refuse the stacks. */
+export function readUndeclaredNetworks(
+  undeclared: readonly string[],
+  facts: Facts,
+  manager: HostName,
+): Pick<BackupSet['swarm'], 'networks'> {
+  const networks = Object.entries(lookUpAnswer(networksQuery(manager), facts) ?? {})
+    .filter(([name]) => undeclared.includes(`network ${name}`))
+    .map(([name, { attachable, internal, driver_opts: options, ipam }]) => {
+      const [subnet] = ipam
+      return [name, { attachable, internal, options, ...(subnet && { subnet }) }] as const
+    })
+  return networks.length > 0 ? { networks: Object.fromEntries(networks) } : {}
+}
+
+export function warnOfUndeclaredObjects(backupSet: BackupSet): readonly Finding[] {
+  const undeclared = listObjectsOnlyInRaftLog(backupSet)
   if (undeclared.length === 0) return []
   const message = `on machines with other addresses, a restore would not bring back ${undeclared.join(', ')}`
   return [createFinding('RB0592', ['backup'], message, 'declare that in the playbook, or accept RB0592')]

@@ -15,7 +15,7 @@ import { archiveFileName, isOfSwarm } from '../../products/backupSets/backupSet.
 import { dtrPingQuery, getReplicaRunState } from '../../products/dtr/queries.ts'
 import { listHostsWithServiceData } from '../../products/customServices/data.ts'
 import { sharedMountQuery } from '../../products/registry/mount.ts'
-import { allServicesQuery } from '../../products/stacks/allServices.ts'
+import { allServicesQuery, networksQuery } from '../../products/stacks/allServices.ts'
 import { ucpPingQuery } from '../../products/ucp/facts.ts'
 import { pickStackManager } from '../apply/stacks/observation.ts'
 import { checkAnonymousVolumes, listAnonymousQueries } from '../backup/anonymousVolumes.ts'
@@ -93,6 +93,7 @@ function listQueriesOfBackedUpProducts(topology: Topology, facts: Facts = new Ma
     .concat(listHostsWithServiceData(topology).map(machineQuery))
     .concat(listBackupRecordQueries(topology))
     .concat(getClusterSpec(topology) ? allServicesQuery(pickStackManager(topology, facts)) : [])
+    .concat(topology.swarm && topology.stacks ? networksQuery(pickStackManager(topology, facts)) : [])
 }
 
 function checkBackupIsPossible(topology: Topology, facts: Facts, backupName: string): readonly Finding[] {

@@ -1,6 +1,6 @@
 // The way back that needs no old name or address: the playbook says what the raft log had, and the set has the data.
 import type { StepReplacer } from './replaceInstalls.ts'
-import { getSwarmOrigin } from '../../products/backupSets/backupSet.ts'
+import { type BackupSet, getSwarmOrigin } from '../../products/backupSets/backupSet.ts'
 import type { Facts } from '../../plan/fact.ts'
 import { ORIGIN_LABEL } from '../../products/docker/swarmFacts.ts'
 import { type RestoreSource, buildLoginStep, buildRecordRestoreOp, buildRestoreUcpStep } from './steps.ts'
@@ -20,6 +20,14 @@ import type { Context } from '../../compile/product.ts'
 import { buildStartContainersStep } from '../apply/dtr/start.ts'
 import { dtrReplicaQuery } from '../../products/dtr/queries.ts'
 import { findDtrMembership } from '../../diagnosis/dtrMembers.ts'
+
+/** Declares the networks that were made by hand in the lost swarm. They come first, so that their subnets are still free. */
+export function withNetworksOfBackup(topology: Topology, facts: Facts, backupSet: BackupSet): Topology {
+  const { swarm } = topology
+  const { networks } = backupSet.swarm
+  if (!swarm || !networks || !needsNewSwarm(topology, facts, backupSet)) return topology
+  return { ...topology, swarm: { ...swarm, networks: { ...networks, ...swarm.networks } } }
+}
 
 export const restoreIntoNewSwarm: StepReplacer = ({ topology, facts }, source, step) => {
   const { ucp } = topology

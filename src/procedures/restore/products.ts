@@ -83,7 +83,7 @@ import {
 } from './replaceInstalls.ts'
 import { asItRuns, spareHealthyMembers } from '../catalog/healthyMembers.ts'
 import { getEffects } from '../../products/stepEffects.ts'
-import { restoreIntoNewSwarm, startSurvivingReplicas } from './newSwarm.ts'
+import { restoreIntoNewSwarm, startSurvivingReplicas, withNetworksOfBackup } from './newSwarm.ts'
 import { needsNewSwarm } from '../../diagnosis/backupOwner.ts'
 import { checkRestoreWithoutRaftLog, listFormerManagerQueries } from './raftLogFindings.ts'
 import { withRestoreIntoNewStorage } from './newStorage.ts'
@@ -204,7 +204,11 @@ function withoutFindingsIrrelevantToRestore(product: Product): Product {
 }
 
 function adaptClusterToRestore(product: Product, source: RestoreSource): Product {
-  const { converge } = product.planners
+  const converge = (context: Context) =>
+    product.planners.converge({
+      ...context,
+      topology: withNetworksOfBackup(context.topology, context.facts, source.set),
+    })
   return {
     ...withPlanner(product, context => {
       const { topology, facts } = context
@@ -405,7 +409,9 @@ const isRegistryLeftForRepair = (context: Context, { set: backupSet }: RestoreSo
 /** Stacks come last, when the registry serves their images again. Their services come back with the swarm. */
 function adaptStacksToRestore(product: Product, source: RestoreSource): Product {
   const notes = ['its services come back with the swarm; those that differ from the playbook are updated']
-  return withPlanner(product, context => {
+  const findings: Product['findings'] = (topology, facts) =>
+    product.findings(withNetworksOfBackup(topology, facts, source.set), facts)
+  return withPlanner({ ...product, findings }, context => {
     const { topology, facts } = context
     if (isRegistryLeftForRepair(context, source)) return []
     const isSwarmLost = isOfSwarm(source.set) && observeStacks(topology, facts).some(({ live }) => !live)

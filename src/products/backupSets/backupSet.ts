@@ -1,6 +1,7 @@
 import type { Machine } from '../../plan/machine.ts'
 import type { StorageSettings } from '../dtr/settings.ts'
 import type { ArchiveCriteria } from '../../plan/step.ts'
+import type { SwarmNetwork } from '../../playbook/generated/schema.gen.ts'
 import type { DatabaseName } from '../../playbook/stacks.ts'
 import type { BackupSpec, StorageSpec } from '../../playbook/topology.ts'
 import { isPointerFile, namePointerFile, type Snapshot } from './snapshot.ts'
@@ -52,6 +53,8 @@ export interface BackupSet {
     readonly followsReset?: true
     /** The objects that only the raft log has, and no playbook, such as 'service cron'. Older backup sets do not say. */
     readonly undeclared?: readonly string[]
+    /** The settings of the overlay networks among these, which a new swarm gets before its stacks. */
+    readonly networks?: { readonly [name: string]: SwarmNetwork }
     /** The playbook's managers that the swarm had gone on without. Their state is older than this backup. */
     readonly withoutManagers?: readonly string[]
     /** The later backup set from which a restore takes the swarm. It is never stored. */
@@ -232,4 +235,12 @@ export const isOfSwarm = ({ swarm }: BackupSet): boolean => swarm.host !== ''
 export function listManagersOfBackup({ swarm, machines = [] }: BackupSet) {
   const others = machines.filter(({ name, roles }) => roles.includes('manager') && name !== swarm.host)
   return [{ name: swarm.host, address: swarm.address }, ...others]
+}
+
+/** Lists the undeclared objects that a restore into a new swarm does not bring back. */
+export function listObjectsOnlyInRaftLog({
+  swarm: { undeclared = [], networks = {} },
+}: BackupSet): readonly string[] {
+  const recorded = Object.keys(networks).map(name => `network ${name}`)
+  return undeclared.filter(object => !recorded.includes(object))
 }

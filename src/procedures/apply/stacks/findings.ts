@@ -166,7 +166,9 @@ function checkExternalObjects(
     const canBeDeclared = isNetwork && swarm !== undefined && !only?.stacks
     const isAbsent = isNewSwarm || absent.includes(object)
     if (!isAbsent && !(canBeDeclared && isBeforeFirstQuery(facts))) return []
-    const problem = isAbsent ? 'could not be found' : 'nothing in the playbook creates it'
+    const problem = isAbsent
+      ? 'could not be found, so the deployment will fail'
+      : 'nothing in the playbook creates it'
     const message = `${kind} "${name}" is declared as external, but ${problem}`
     const help = canBeDeclared
       ? `add it under swarm: networks: { ${name}: {} }`
