@@ -1895,7 +1895,7 @@ export interface StackVolume {
    */
   copy?: true
   /**
-   * With `copy`: stop the volume's services during the copy. They start again after a failure or Ctrl-C; if runbook is killed, `resume` starts them.
+   * With `copy`: stop the volume's services during the copy and the dumps of the stack's databases, so that all are from one moment. They start again after a failure, after Ctrl-C, or once nothing was read or sent for 90 seconds; if runbook is killed, `resume` starts them.
    */
   stop?: boolean
   /**
