@@ -30,26 +30,14 @@ echo "$auth"`
 
 /**
  * Script that fails if the registry mirror cannot use its upstream registry. Arguments: URL; 'yes' if the mirror supports basic
- * auth; the mirror's image or ''. curl exits with 60 for a certificate that it refuses. That stops the step only if the mirror
- * has no further authorities that may help: none in its unit's environment, and none in its image.
+ * auth; the mirror's image or ''.
  */
 const REQUIRE_UPSTREAM = `${DETECT_UPSTREAM_AUTH}
 case $auth,$2 in
   unreachable,*) printf '%s\\n' "$said" >&2; echo "runbook: a mirror cannot start while $1 is unreachable, so this member was left as it is" >&2; exit 3 ;;
   basic,no) echo "runbook: $1 asks for basic authentication, which a mirror of version 2 cannot use: runbook explain RB1146" >&2; exit 3 ;;
 esac
-said=$(curl -sS --max-time 10 -o /dev/null "$1/v2/" 2>&1)
-[ $? = 60 ] && [ -z "\${own_trust-}" ] || exit 0
-if [ -n "$3" ]; then
-  bundle=$(mktemp) || exit
-  trap 'rm -f -- "$bundle"' EXIT
-  docker run --rm --network none --log-driver none --entrypoint sh "$3" -c 'cat /etc/ssl/certs/* $SSL_CERT_FILE 2>/dev/null; true' >"$bundle" 2>/dev/null || exit 0
-  curl -s --max-time 10 -o /dev/null --cacert "$bundle" "$1/v2/"
-  [ $? = 60 ] || exit 0
-fi
-printf '%s\\n' "$said" | head -n 1 >&2
-echo "runbook: a mirror cannot start with the certificate of $1, so this member was left as it is. Add its authority to those that this host trusts, or correct the certificate" >&2
-exit 3`
+${embedScript('products/registry/requireTrustedUpstream.sh')}`
 
 const PULL_THROUGH_MIRROR = embedScript('products/registry/pullThroughMirror.sh', { REGISTRY_UNIT })
 

@@ -20,7 +20,7 @@ const HOST_AUTHORITIES =
   '/etc/ssl/certs/ca-certificates.crt /etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem /etc/ssl/ca-bundle.pem'
 
 /**
- * Lets a mirror's container trust the host's authorities. Go still reads the image's own from /etc/ssl/certs.
+ * Lets a mirror's container trust the host's authorities. Go reads every file in /etc/ssl/certs, beside the image's own.
  * The copy is hidden, since a visible file in that folder is compared with its original.
  */
 function planHostAuthorities({ mirrorOf }: RegistrySpec) {
@@ -28,7 +28,7 @@ function planHostAuthorities({ mirrorOf }: RegistrySpec) {
   const copy = `${registryPaths.running}/.authorities.pem`
   return {
     unitLine: `ExecStartPre=/bin/sh -c 'cat ${HOST_AUTHORITIES} >${copy} 2>/dev/null; chmod 0444 ${copy}'\n`,
-    options: ['--env', `SSL_CERT_FILE=${copy}`],
+    options: ['--volume', `${copy}:/etc/ssl/certs/runbook-host.pem:ro`],
   }
 }
 

@@ -63,6 +63,11 @@ function run(argv: readonly unknown[]): Promise<Exit> {
   })
 }
 
+const AUTHORITY = new URL('../../../../playbooks/files/registry-ca.pem', import.meta.url).pathname
+
+/** Returns a docker whose images have only this file of authorities. */
+const packAuthorities = (file: string): string => `[ "$1" != cp ] || tar -c ${file}`
+
 const runOp = ([op]: readonly Op[]): Promise<Exit> => run(op && 'exec' in op ? op.exec.argv : [])
 
 if (missing !== undefined) process.stdout.write(`real mirrors are not tried: ${missing}\n`)
@@ -92,15 +97,23 @@ describe.skipIf(missing !== undefined)('with real registries', () => {
 
   it.each([
     ['a package', undefined, 'true', 3],
-    ['an image without the authority', 'registry:3', 'cat /etc/ssl/certs/ca-certificates.crt', 3],
+    [
+      'an image without the authority',
+      'registry:3',
+      packAuthorities('/etc/ssl/certs/ca-certificates.crt'),
+      3,
+    ],
+    ['an image with the authority', 'registry:3', packAuthorities(AUTHORITY), 0],
     ['an image that cannot be read', 'registry:3', 'false', 0],
   ])(
     "with %s, a member whose host refuses the upstream's certificate is judged",
     async (_what, image, docker, code) => {
-      const mirrorOf = { url: `https://127.0.0.1:${members.ports.get('r1')}` }
+      const upstream = `registry.example.com:${members.ports.get('r1')}`
+      const curl = `PATH=\${PATH#*:} exec curl --noproxy '*' --resolve ${upstream}:127.0.0.1 "$@"`
+      const mirrorOf = { url: `https://${upstream}` }
       const [op] = buildMirrorUpstreamCheckOps({ ...open, version: '3', mirrorOf, ...(image && { image }) })
       const [, , script = '', , ...args] = (op && 'exec' in op ? op.exec.argv : []) as string[]
-      const result = await testBench({ docker }).run(script, args)
+      const result = await testBench({ docker, curl }).run(script, args)
       expect([result.code, result.stderr.includes('cannot start with the certificate')]).toEqual([
         code,
         code === 3,
