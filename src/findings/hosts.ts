@@ -242,6 +242,13 @@ export const hostsDocs = {
     fix: 'Deploy newer images in an apply of their own, before you change `docker.version`. Or let the engines accept old clients: put `[Service]` and `Environment=DOCKER_MIN_API_VERSION=1.24` into `/etc/systemd/system/docker.service.d/api.conf` on each host, and run `systemctl daemon-reload`. Then accept the finding.',
     sources: ['https://github.com/traefik/traefik/issues/12253'],
   },
+  RB1405: {
+    title: 'A standalone container stays down after an engine upgrade',
+    severity: 'warning',
+    why: 'A container that is no swarm task cannot attach to an overlay network while its node is drained, and Docker does not try again. So the upgrade starts such containers once the node is active. This one did not start.',
+    fix: 'Run `docker start NAME` on the host, and correct what its message names.',
+    sources: ['https://github.com/moby/moby/issues/32607'],
+  },
   RB1410: {
     title: "AppArmor keeps curl from Docker's socket",
     severity: 'warning',

@@ -1,3 +1,4 @@
+import { embedScript } from '../../embed/script.ts'
 import { scriptOp } from '../../os/scriptCall.ts'
 import { buildRestartOp } from '../../os/unitScripts.ts'
 import type { Check, HostName, Op } from '../../plan/step.ts'
@@ -19,15 +20,9 @@ export function buildRunInstalledEngineOp(): Op {
 
 export const REATTACH_SCRIPT_NAME = 'runbook-docker-reattach'
 
-const REATTACH_SCRIPT = `docker ps --quiet --filter status=exited |
-  xargs -r docker inspect --format '{{.Name}} {{.HostConfig.RestartPolicy.Name}} {{.State.Error}}' 2>/dev/null |
-  sed -nE 's,^/([^ ]+) (always|unless-stopped|on-failure) .*attach(ing)? to network.*,\\1,p' |
-  while read -r name; do docker start "$name" || echo "container $name stays down" >&2; done`
+const REATTACH_SCRIPT = embedScript('products/docker/reattach.sh')
 
-/**
- * Starts the standalone containers that Docker has failed to restart. On a drained node they cannot attach to overlay networks,
- * and Docker does not try again [moby/moby#32607].
- */
+/** Starts the standalone containers that could not attach to their overlay networks while the node was drained. */
 export function buildReattachContainersOp(): Op {
   return scriptOp(REATTACH_SCRIPT, REATTACH_SCRIPT_NAME, [], 600)
 }
