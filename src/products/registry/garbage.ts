@@ -110,8 +110,8 @@ export function reportKeptManifests(topology: Topology, facts: Facts): readonly 
   const [garbage] = listGarbageQueries(topology, false).map(query => lookUpAnswer(query, facts))
   const [withUntagged] = listUntaggedQueries(topology, facts).map(query => lookUpAnswer(query, facts))
   if (!garbage || !withUntagged?.manifests) return []
-  const message = `${withUntagged.manifests} manifests without a tag stay, and keep ${withUntagged.going - garbage.going} blobs`
-  const help = 'if nothing pulls them by digest any more, `runbook collect FILE --untagged` deletes them'
+  const message = `${withUntagged.manifests} manifests without a tag stay, and keep ${withUntagged.going - garbage.going} blobs; --untagged would delete them`
+  const help = 'use that flag only if nothing pulls them by digest any more'
   return [createFinding('RB1065', ['registry'], message, help)]
 }
 
