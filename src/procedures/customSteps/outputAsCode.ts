@@ -17,7 +17,7 @@ const INTERPRETERS: readonly (readonly [RegExp, FindCode])[] = [
   // `runuser -u NAME` starts a program, to which the later options belong.
   [/^runuser$/, args => (args.includes('-u') ? [] : findValueOfOption(COMMAND_OPTION)(args))],
   [/^python[\d.]*$/, findValueOfLeadingOption(/^-[A-Za-z]*c$/)],
-  [/^(?:perl|ruby|node)$/, findValueOfLeadingOption(/^-[a-z]*[eE]$|^--eval(?:=|$)/)],
+  [/^(?:perl|ruby|node)$/, findValueOfLeadingOption(/^-[a-z]*[eE]$|^--eval\b/)],
   [/^php$/, findValueOfLeadingOption(/^-r$/)],
   [/^env$/, findValueOfLeadingOption(/^-[a-z]*S$|^--split-string(?:=|$)/)],
   // The remote shell gets all words after the destination, joined by blanks.
