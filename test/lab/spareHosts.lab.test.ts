@@ -2,6 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import type { DrillReport } from '../../src/drills/report/report.ts'
 import { sha256Hex } from '../../src/plan/canonical.ts'
 import { placeOrder, raiseShop } from './application/site.ts'
 import { must } from './command.ts'
@@ -31,13 +32,13 @@ async function drill(code: number, ...flags: string[]): Promise<string> {
 }
 
 /** Makes the set `night` and the drill, and has production's hosts count each packet from a spare host. */
-async function prepareDrill(check: string): Promise<void> {
+async function prepareDrill(check?: string): Promise<void> {
   const addresses = listHosts(true)
     .map(({ address }) => address)
     .join()
   await site.done('backup', 'create', site.file, '--yes', '--backup', 'night')
   await site.done('new', 'drill', '--playbook', site.file, '--scenario', 'backup', '--hosts', addresses)
-  editFile(site, 'drill.yml', '# checks:', `checks: [${check}]`)
+  if (check) editFile(site, 'drill.yml', '# checks:', `checks: [${check}]`)
   for (const host of listHosts(false)) await host.must(`iptables -t mangle -A PREROUTING -s ${addresses}`)
 }
 
@@ -132,6 +133,71 @@ describe.skipIf(reason !== undefined)('the shop on a spare host', { timeout: 1_8
     const request = `docker run --init --rm shop-base busybox timeout 5 wget -qO- http://${site.lab.host('m1').address}:8000/`
     expect((await spare.exec(request)).code).toBe(143)
     await spare.must(`sh /var/lib/runbook/copy/cut-off.sh off && ${request}`)
+  })
+})
+
+describe.skipIf(reason !== undefined)('a shop with a public client', { timeout: 900_000 }, () => {
+  beforeAll(async () => {
+    site = await raiseShop({ without: ['m2', 'm3'], spare: ['spare1'] })
+    site.set('swarm.managers', ['m1'])
+    site.set('stacks.shop.client', 'https://shop.example.com/')
+    const certify =
+      'openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=shop.example.com -keyout key.pem -out cert.pem'
+    await must(['sh', '-c', `${certify} && cat key.pem cert.pem >tls.pem && chmod 600 tls.pem`], {
+      cwd: site.directory,
+    })
+    editFile(
+      site,
+      'proxy.conf',
+      'listen 80;',
+      'listen 80; listen 443 ssl; ssl_certificate /run/secrets/tls; ssl_certificate_key /run/secrets/tls;',
+    )
+    editFile(site, 'compose.yml', 'ports: [', 'ports: [{ target: 443, published: 443, mode: host }, ')
+    editFile(site, 'compose.yml', 'configs: [', 'secrets: [tls]\n    configs: [')
+    editFile(site, 'compose.yml', /^secrets:/m, 'secrets:\n  tls: { file: tls.pem }')
+    // The name leads to a second address of production, which no playbook has, so no rule of the cut-off bars it.
+    const { address } = site.lab.host('m1')
+    const publicAddress = address.replace(/\d+$/, '200')
+    await site.lab.host('m1').must(`ip address add ${publicAddress}/32 dev lo`)
+    for (const host of site.lab.hosts)
+      await host.must(`echo '${publicAddress} shop.example.com' >>/etc/hosts`)
+    await site.done('apply', site.file, '--yes')
+    await site.lab.host('spare1').must('curl -fsSk --max-time 10 https://shop.example.com/')
+    await prepareDrill()
+  })
+  afterAll(takeDown)
+
+  test('the drill of `new drill` passes at once, and production gets no packet', async () => {
+    expect(await drill(0)).toContain('every objective met')
+    const report = JSON.parse(await site.done('drill', 'report', '--format', 'json')) as DrillReport
+    expect(report.phases.flatMap(({ steps }) => steps.map(({ id }) => id))).toContain(
+      'stack.answer@spare1:shop',
+    )
+    await expectNoTrace()
+  })
+
+  test("a kept copy follows a name in mayReach, is shown by status, and does not cost somebody's later volume", async () => {
+    const spare = site.lab.host('spare1')
+    editFile(site, 'spare.yml', 'disposable: true', 'disposable: true, mayReach: [ldap.example.com]')
+    await spare.must("echo '192.0.2.1 ldap.example.com' >>/etc/hosts")
+    await drill(0, '--keep-copy')
+    await spare.must("echo '192.0.2.2 ldap.example.com' >>/etc/hosts")
+    await spare.must('timeout 60 sh -c "until iptables -t mangle -S | grep -q 192.0.2.2; do sleep 1; done"')
+    await spare.kill()
+    await spare.start()
+    await spare.must(
+      'iptables -t mangle -C RUNBOOK-FORWARD -d 192.0.2.2 -j RETURN && systemctl is-active runbook-cut-off-refresh',
+    )
+    // A claim ends two minutes after the drill.
+    await pause(125_000)
+    await spare.must('docker volume create precious && docker create --name wiki shop-base sh')
+    expect(await drill(12)).toMatch(/has put there: container wiki, volume precious =/)
+    await spare.must('docker volume rm precious && docker rm wiki')
+    editFile(site, 'spare.yml', /$/, 'stacks: { shop: { client: null } }\n')
+    expect((await site.run(['status', 'spare.yml'])).out).toContain('Isolated as a copy: spare1')
+    await drill(0)
+    await expectNoTrace()
+    expect(await spare.must("systemctl list-units --state=active --no-legend 'runbook-cut-off*'")).toBe('')
   })
 })
 
