@@ -13,6 +13,7 @@ import {
 import { warnOfReplacedClients } from '../procedures/copy/warnings.ts'
 import type { RestoreSource } from '../procedures/restore/steps.ts'
 import { findNamedOrBestBackup } from '../workflow/backups/backups.ts'
+import { createBackupHold } from '../workflow/backups/inUse.ts'
 import { rememberRestore } from '../workflow/backups/lastRestore.ts'
 import { toSourceOfCopy } from '../workflow/backups/original.ts'
 import { listCaveatsOfBackup, proveCopy, withMissingDataFailed } from '../workflow/backups/proofs.ts'
@@ -44,6 +45,7 @@ export function createSparePhaseRunner(job: SpareDrill, spare: ValidPlaybook, co
   const { id, validDrill, io } = job
   const { drill, playbook: original } = validDrill
   const backups = { ...openBackupsOfDrill(spare, connection), playbook: original }
+  const hold = drill.mode === 'rehearse' ? undefined : createBackupHold(io)
   let source: RestoreSource
   let restorePlan: Plan
 
@@ -51,7 +53,7 @@ export function createSparePhaseRunner(job: SpareDrill, spare: ValidPlaybook, co
   const readNewestSet = async (): Promise<RestoreSource> => {
     const log = (line: string) => io.err(`${line}\n`)
     const { name } = await findNamedOrBestBackup(backups, undefined, log, { retriesDamaged: true })
-    return toSourceOfCopy(await verifyBackupForRestore(backups, name, { log }), spare)
+    return toSourceOfCopy(await verifyBackupForRestore(backups, name, { log, hold }), spare)
   }
 
   const read = async ({ record }: PhaseContext): Promise<void> => {
@@ -110,6 +112,8 @@ export function createSparePhaseRunner(job: SpareDrill, spare: ValidPlaybook, co
     if (phase.kind === 'read') await read(context)
     else if (phase.kind === 'compare') await compare(context)
     else await execute(phase, context)
-    if (phase === drill.phases.findLast(({ kind }) => kind !== 'wipe')) await rememberIfProved(context)
+    if (phase !== drill.phases.findLast(({ kind }) => kind !== 'wipe')) return
+    await rememberIfProved(context)
+    await hold?.release(backups.store)
   }
 }

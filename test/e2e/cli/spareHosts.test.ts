@@ -15,6 +15,7 @@ import {
   operateOnce,
   succeed,
 } from './operated.ts'
+import { wrapSessions } from './wrapSessions.ts'
 
 const SITE = `runbook: 1
 name: site
@@ -75,6 +76,29 @@ describe('a drill on spare hosts', () => {
     expect((await succeed(site, 'runbook status site.yml --format prometheus')).text).toContain(
       'backup_restore_duration_seconds{',
     )
+  })
+
+  it("names its set's age, and keeps the set from a backup that is made meanwhile", async () => {
+    let backUpOnce: (() => Promise<string>) | undefined
+    let printed: Promise<string> | undefined
+    const whenDrillActs = wrapSessions((session, host) => ({
+      async exec(line, options) {
+        if (host.name.startsWith('spare')) await (printed ??= backUpOnce?.())
+        return session.exec(line, options)
+      },
+    }))
+    const site = await operateOnce('spare hosts', prepare, whenDrillActs)
+    onTestFinished(site.close)
+    editPlaybook(site, 'backup: {', 'backup: { keep: 1,')
+    expect((await site.type('runbook drill run drill.yml', 'no')).text).toMatch(/\(night, made \d+ min ago\)/)
+    const backUp = async () => {
+      await site.sleep(1000)
+      return (await succeed(site, 'runbook backup create site.yml --yes')).text
+    }
+    backUpOnce = backUp
+    await succeed(site, DRILL)
+    expect(await printed).toContain('set night stays')
+    expect(await backUp()).toContain('removed the old backup set night')
   })
 
   it('says that images which the set lacks were not proved', async () => {
