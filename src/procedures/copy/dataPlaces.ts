@@ -18,6 +18,12 @@ const isWithin = (path: string, folder: string): boolean => !/^\.\.(\/|$)/.test(
 export const doFoldersOverlap = (a: DataPlace, b: DataPlace): boolean =>
   isWithin(a.folder, b.folder) || isWithin(b.folder, a.folder)
 
+/** True if both keep their data in one folder, or if a restore into `own` would move `other` away. */
+export function wouldOverwrite(own: DataPlace, other: DataPlace): boolean {
+  if (!own.holdsData || !other.holdsData || !isWithin(other.folder, own.folder)) return false
+  return own.localFolder !== undefined || isWithin(own.folder, other.folder)
+}
+
 export function listDataPlaces(topology: Topology, facts: Facts = new Map()): readonly DataPlace[] {
   return [
     ...listStoragePlaces(topology),

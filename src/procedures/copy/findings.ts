@@ -11,7 +11,7 @@ import { copyHostQuery } from '../../products/copy/facts.ts'
 import { storageMarkersQuery } from '../../products/storage/facts.ts'
 import { replicaHosts, toDirectlyAccessibleStorage } from '../../products/storage/target.ts'
 import type { ClusterAddress, DataPlace, Original } from '../../playbook/copy.ts'
-import { doFoldersOverlap, listDataPlaces } from './dataPlaces.ts'
+import { doFoldersOverlap, listDataPlaces, wouldOverwrite } from './dataPlaces.ts'
 
 /** A single volume or service goes into an environment that runs, and brings no settings of a registry along. */
 export type CopyExtent = 'whole' | 'part'
@@ -88,7 +88,7 @@ function checkPlaces(
     )
     const shared = onSameServer.filter(other => doFoldersOverlap(own, other))
     const place = `${own.server}:${own.folder}`
-    if (own.holdsData && shared.some(({ holdsData }) => holdsData)) {
+    if (shared.some(other => wouldOverwrite(own, other))) {
       const verb = own.path[0] === 'storage' ? 'hold' : 'mount'
       return reportShared(
         own.path,
@@ -99,7 +99,7 @@ function checkPlaces(
       return reportShared(own.path, `${own.subject} of ${name} has the key to the bucket of ${original.name}`)
     if (shared.length === 0) return []
     const message = `${own.subject} lets ${name} write to ${place}, which ${original.name} uses too`
-    return createFinding('RB0942', own.path, message, HELP_BY_SECTION['steps'])
+    return createFinding('RB0942', own.path, message, HELP_BY_SECTION[own.path[0] ?? ''])
   })
   return [...new Map(findings.map(finding => [finding.message, finding])).values()]
 }
