@@ -2,13 +2,14 @@ import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { explainWhyRunShouldNotResume } from '../../diagnosis/restOfRun.ts'
-import { type ConsultRemedies, getRunAddress } from '../../workflow/runs/outdated.ts'
+import { type ConsultRemedies, getRunAddress, isRunOfCopy } from '../../workflow/runs/outdated.ts'
 import { loadValidPlaybook } from '../../workflow/observe/load.ts'
 import { createDryRunReplanner } from './replan.ts'
 
 /** Looks at the cluster as `status` does, and words the end of a failed run with its remedies. */
 export function createRemedyConsultant(io: Io): ConsultRemedies {
   return async (run, rest) => {
+    if (isRunOfCopy(run)) return undefined
     const quiet = { ...io, err: () => undefined }
     const { file } = getRunAddress(run, io.cwd)
     const consult = async () => {

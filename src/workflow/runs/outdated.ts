@@ -53,6 +53,10 @@ export async function tryLoadPlaybookOfRun(run: PlanWithOrigin, io: Io): Promise
   }
 }
 
+/** True for the restore of a copy. `status` is not asked after it, since it would send the stacks' clients to the original. */
+export const isRunOfCopy = ({ origin: { by } }: PlanWithOrigin): boolean =>
+  by?.verb === 'restore' && by.from !== undefined
+
 /** True if the playbook or a file that it names has changed since planning. Warns if the playbook cannot be loaded. */
 export async function hasPlaybookChanged({ origin }: StartedRun, io: Io): Promise<boolean> {
   // Another version of runbook may compute a different digest for the same playbook.

@@ -2,7 +2,7 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { handleInterrupts } from '../../adapters/terminal/signals.ts'
 import { escapeToOneLine } from '../../plan/visible.ts'
 import { listEndpoints } from '../../procedures/catalog/endpoints.ts'
-import { tryLoadPlaybookOfRun } from '../runs/outdated.ts'
+import { isRunOfCopy, tryLoadPlaybookOfRun } from '../runs/outdated.ts'
 import type { StartedRun } from '../runs/runFolder.ts'
 
 const MAX_NAMES_IN_VERDICT = 3
@@ -12,6 +12,7 @@ const GIVE_UP_AFTER_MS = 20_000
 
 /** Returns the first line of `status` after a run has ended early, or undefined if that fails, takes long or is interrupted. */
 export async function readVerdictAfterRun(run: StartedRun, io: Io): Promise<string | undefined> {
+  if (isRunOfCopy(run)) return undefined
   let giveUp = (): void => undefined
   const givenUp = new Promise<undefined>(resolve => (giveUp = () => resolve(undefined)))
   const interrupt = handleInterrupts(giveUp, giveUp)

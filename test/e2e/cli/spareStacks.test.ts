@@ -10,6 +10,7 @@ import { exits } from '../../../src/adapters/terminal/exit.ts'
 import { createBareHost, getOsState } from '../../../src/os/bareHost.ts'
 import { requireStringArg } from '../../../src/os/text.ts'
 import type { Plan } from '../../../src/plan/step.ts'
+import type { SimulationOptions } from '../../support/simulatedCluster.ts'
 import {
   editFile,
   editPlaybook,
@@ -50,8 +51,8 @@ async function prepare(): Promise<Operated> {
   return site
 }
 
-async function open(): Promise<Operated> {
-  const site = await operateOnce('a stack and a spare host', prepare)
+async function open(spoil?: SimulationOptions['spoil']): Promise<Operated> {
+  const site = await operateOnce('a stack and a spare host', prepare, spoil)
   onTestFinished(site.close)
   return site
 }
@@ -140,8 +141,8 @@ describe('a whole copy', () => {
 
 describe("a copy that inherits production's mount", () => {
   const openWithMount = async (keys: string, more = '') => {
-    const steps = `vars: { server: nas.example.com }
-steps: [{ name: Mount, hosts: manager, before: docker, ${more} mount: { source: '\${{ vars.server }}:/export', type: nfs, ${keys} } }]\n`
+    const steps = `vars: { server: nas.example.com, more: '' }
+steps: [{ name: Mount, hosts: manager, before: docker, ${more} mount: { source: '\${{ vars.server }}:/export\${{ vars.more }}', type: nfs, ${keys} } }]\n`
     const site = await openWith(text => text + steps)
     editFile(site, 'spare.yml', 'steps: null', '')
     return site
@@ -167,6 +168,12 @@ steps: [{ name: Mount, hosts: manager, before: docker, ${more} mount: { source: 
   it.each([
     ['the share has no volume', 'path: /mnt/tools', '', true],
     ['it is read-only', 'path: /srv/uploads/fonts, options: ro', '', false],
+    [
+      'its source is a subfolder of the original',
+      'path: /srv/uploads',
+      'vars: { server: nas.example.com, more: /staging }',
+      true,
+    ],
     ['a variable names another server', 'path: /srv/uploads', 'vars: { server: nas2.example.com }', false],
   ])('only gets a warning if %s', async (_, keys, ofSpare, mayWrite) => {
     const site = await openWithMount(keys)
@@ -207,6 +214,25 @@ describe("a copy's client", () => {
     ],
   ])('never asks production: %s %s', async (client, ofSpare, requests) => {
     expect(await planRequests(client, 8000, ofSpare)).toEqual(requests)
+  })
+
+  it('is not sent to production after a failed restore either', async () => {
+    const sent: string[] = []
+    const site = await open(connect => async host => {
+      const session = await connect(host)
+      const probe: typeof session.probe = (lines, options) => {
+        sent.push(...lines.map(({ argv }) => argv.slice(3).join(' ')))
+        return session.probe(lines, options)
+      }
+      return { ...session, probe }
+    })
+    rewritePlaybook(site, text => `${text}    client: https://shop.example.com/\n`)
+    await succeed(site, NEW_DRILL)
+    writeFileSync(join(site.folder, 'wiki.yml'), "version: '3.8'\nservices: { web: { image: 'wiki:1' } }\n")
+    editFile(site, 'spare.yml', /$/, "stacks: { wiki: { files: [wiki.yml], client: 'false' } }\n")
+    expect((await site.type(FILL)).code).toBe(exits.failed)
+    expect(sent).toContainEqual(expect.stringContaining('runbook-stack-client wiki'))
+    expect(sent.filter(line => line.includes('shop.example.com'))).toEqual([])
   })
 
   it('asks its own host under the public name, and follows no redirect', async () => {
