@@ -112,6 +112,7 @@ export const suites: readonly Suite[] = [
     ['storage', 'rotation', 8, runLabFiles('nfs objectStore storageMove'), long],
     ['swarm', 'rotation', 25, runLabFiles('swarm autolock autolockLoss terraform'), long],
     ['systems', 'rotation', 45, runLabFiles('today systems families familiesRegistry releases'), long],
+    ['quick-starts', 'rotation', 8, runLabFiles('quickStarts'), long],
     ['library', 'rotation', 25, runLabFiles('everyday library ansible'), long],
     [
       'database-servers',

@@ -3,8 +3,8 @@ import type { Lab } from './harness.ts'
 /** Stand-ins for the images of playbooks/files/shop/compose.yml, in a private registry on m1. */
 export interface ShopImages {
   readonly registry: string
-  /** Pushes an image whose content depends on `build`. No host keeps it. Answers its digest. */
-  push(image: string, build: string, command?: readonly string[]): Promise<string>
+  /** Pushes an image whose content depends on `build`. No host keeps it. Answers its digest. @param lines more lines of its Dockerfile */
+  push(image: string, build: string, command?: readonly string[], lines?: string): Promise<string>
 }
 
 const NGINX = ['/usr/sbin/nginx', '-g', 'daemon off;']
@@ -46,11 +46,11 @@ systemctl daemon-reload && systemctl restart docker`
   await m1.must(`${docker} login --username deploy --password-stdin ${registry}`, password)
   return {
     registry,
-    async push(image, build, command = NGINX) {
+    async push(image, build, command = NGINX, lines = '') {
       const name = `${registry}/${image}`
       const output = await m1.must(
-        `docker build -q -t ${name} - && ${docker} push ${name} && docker rmi ${name}`,
-        `FROM shop-base\nLABEL build=${build}\nSTOPSIGNAL SIGQUIT\nCMD ${JSON.stringify(command)}\n`,
+        `docker build -q --network none -t ${name} - && ${docker} push ${name} && docker rmi ${name}`,
+        `FROM shop-base\nLABEL build=${build}\nSTOPSIGNAL SIGQUIT\nCMD ${JSON.stringify(command)}\n${lines}\n`,
       )
       return /digest: (\S+)/.exec(output)?.[1] ?? ''
     },
