@@ -9,11 +9,12 @@ parent=${ids% *} group=${ids#* }
 least_work=20000 least_database_work=50000
 list_processes() { grep -ls -e "$2" /proc/[0-9]*/"$1" | sed "s|/$1\$||"; }
 read_files() { for process in $2; do for file in $1; do echo "$process/$file"; done; done | xargs -r grep -ahs ''; }
-# restic collects its garbage also while it waits. Whatever Docker's client passes on is a sign of life from a dump.
+# Of restic, only what it writes counts: it reads a pack again for each attempt to send it, and its status lines tell of new data.
+# Whatever Docker's client passes on is a sign of life from a dump.
 measure_work() {
   read_files 'stat io' "$1" | awk '
     /^[0-9]+ \(/ { name = $2; sub(/.*\) /, ""); if (name != "(restic)") work += ($12 + $13 + $14 + $15) * 10000 }
-    /^(rchar|wchar|read_bytes):/ { work += $2 * (name == "(docker)" ? 10000 : 1) }
+    /^wchar:/ || (/^(rchar|read_bytes):/ && name != "(restic)") { work += $2 * (name == "(docker)" ? 10000 : 1) }
     END { printf "%.0f", work }'
 }
 # Prints the processes of the container in which `docker exec` runs. If nobody takes the dump, it is not that container that it waits for.
@@ -23,20 +24,22 @@ list_awaited_processes() {
   [ -z "$container" ] || list_processes cgroup "$container"
 }
 trap '' PIPE
-work=0 database_work=0 error='' has_worked='' has_database_worked=''
+work=0 database_work=0 error='' has_database_worked='' distrusted_looks=0
 while sleep 2; do
-  last_work=$work last_database_work=$database_work last_error=$error had_worked=$has_worked had_database_worked=$has_database_worked
+  last_work=$work last_database_work=$database_work last_error=$error had_database_worked=$has_database_worked
   processes=$(list_processes stat ") . [0-9]* $group ")
   work=$(measure_work "$processes") database_work=$(measure_work "$(list_awaited_processes "$processes")")
   error=$(grep -sF 'returned error, retrying' "$errors" | tail -n 1)
-  message='' has_worked='' has_database_worked=''
-  [ $((work - last_work)) -lt $least_work ] || has_worked=yes
+  message='' has_database_worked=''
   [ $((database_work - last_database_work)) -lt $least_database_work ] || has_database_worked=yes
-  # An upload that fails is no work, so work is reported only once no error has followed it.
   if [ "${error:-$last_error}" != "$last_error" ]; then
-    message="@STORE_ERROR_PREFIX@${error%% returned error*}: ${error#*retrying after *: }" has_worked=''
-  elif [ -n "$had_worked" ] || [ "$had_database_worked$has_database_worked" = yesyes ]; then
+    message="@STORE_ERROR_PREFIX@${error%% returned error*}: ${error#*retrying after *: }"
+    # An upload that fails again is no work. One that goes on for this long is.
+    distrusted_looks=10
+  elif [ "$had_database_worked$has_database_worked" = yesyes ]; then
     message='@WORKING_LINE@'
+  elif [ $((work - last_work)) -ge $least_work ]; then
+    [ $((distrusted_looks -= 1)) -ge 0 ] || message='@WORKING_LINE@'
   fi
   [ -e "/proc/$script" ] || exit 0
   printf '%s\n' "$message" >&2 || break

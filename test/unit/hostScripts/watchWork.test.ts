@@ -32,6 +32,25 @@ tryCases(
   },
 )
 
+// A copy of the shell under restic's name stands in for it.
+tryCases(
+  'a watched upload',
+  {
+    watched: `notes=/host\n${embedScript('products/volumes/startWatching.sh', VOLUME_CONSTANTS)}\n./restic -c "$1"`,
+  },
+  `${WATCHING}
+  cp /bin/sh restic; seq 5000 >pack; : >errors
+  upload() { setsid watched "$1" 2>>err & script=$!; }
+  trap 'kill -KILL -$script' EXIT`,
+  {
+    'works while restic sends': `upload 'while :; do printf %9999s >/dev/null; done'; await says ${WORKING_LINE}`,
+    'stands still while restic only reads its pack again': `upload 'while :; do read -r line <pack; done'; stays_silent`,
+    'stands still while what restic sends is refused': `upload 'while :; do printf %9999s >/dev/null; done'
+      echo 'Save(<data/0f4e>) returned error, retrying after 1s: reset' >errors; await says 'store error: Save(<data/0f4e>): reset'
+      : >err; await has_looked 4; never ${WORKING_LINE} err`,
+  },
+)
+
 describe.skipIf(whyMissing('restic') !== undefined)('restic', () => {
   tryCases(
     'with a store that refuses connections',
