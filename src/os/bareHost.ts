@@ -6,7 +6,13 @@ import { listDeclaredUnits } from './declaredUnits.ts'
 /** Operating system state of a simulated host, stored in `state.os`. */
 export interface OsState {
   hostname: string
+  /** The IP address or DNS name by which playbooks know the host. */
   address: string
+  /** The addresses of its interfaces, if they do not follow from `address` (simulated/state/addresses.ts). */
+  ip?: string
+  privateIp?: string
+  /** Addresses and DNS names that it has taken over from other machines. */
+  aliases?: string[]
   distribution: string
   release: string
   cpus: number

@@ -1,10 +1,10 @@
-import { getOsState } from '../os/bareHost.ts'
 import { exit, exitWithLines } from '../os/exit.ts'
 import { parseScriptCall } from '../os/scriptCall.ts'
 import type { Exit } from '../plan/exit.ts'
 import { CUT_OFF_UNIT } from '../products/copy/scripts.ts'
 import { registryPaths } from '../products/registry/paths.ts'
 import type { Simulation, Simulator } from '../simulator/simulation.ts'
+import { getIpAddress } from './state/addresses.ts'
 import { findSwarmOfHost, readEngineState } from './state/docker.ts'
 import { resolveFolderStore } from './state/registry.ts'
 import { getSimulatedStore, listSimulatedImages, setStoreFiles } from './state/storage.ts'
@@ -49,7 +49,7 @@ function simulateLook(simulation: Simulation, host: string, [cluster, names = ''
     ...Object.keys(volumes).map(name => `holds volume ${name}`),
   ]
   return exitWithLines([
-    `address ${getOsState(simulation, host).address}`,
+    ...['eth0', 'eth1'].map(device => `address ${getIpAddress(simulation, host, device)}`),
     // No resolver knows this domain [RFC 2606].
     ...names
       .split(' ')

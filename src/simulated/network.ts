@@ -3,6 +3,7 @@ import { exit } from '../os/exit.ts'
 import type { InstantSimulator } from '../os/scriptCall.ts'
 import { balancerPrograms } from '../products/balancer/programs.ts'
 import type { Simulation } from '../simulator/simulation.ts'
+import { hasAddress } from './state/addresses.ts'
 import { findRunningBalancer } from './state/balancer.ts'
 import { simulateDtrHealthCheck } from './state/dtr.ts'
 import { findControllerOnHost } from './state/ucp.ts'
@@ -62,8 +63,8 @@ function findSimulatedHostByAddress(
 ): string | undefined {
   if (['127.0.0.1', 'localhost', '[::1]'].includes(address)) return clientHost
   return Object.keys(simulation.hosts).find(name => {
-    const { address: hostAddress, hostname } = getOsState(simulation, name)
-    return simulation.hosts[name]?.up === true && [name, hostAddress, hostname].includes(address)
+    const isNamed = [name, getOsState(simulation, name).hostname].includes(address)
+    return simulation.hosts[name]?.up === true && (isNamed || hasAddress(simulation, name, address))
   })
 }
 

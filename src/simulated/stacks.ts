@@ -37,6 +37,7 @@ import {
   findLastBegunRelease,
 } from './stackReleases.ts'
 import { getImages, listTasks, updateService } from './stackTasks.ts'
+import { findHostByAddress, leadToSameMachine } from './state/addresses.ts'
 import {
   findSwarmOfHost,
   getEngineVersion,
@@ -410,10 +411,10 @@ function updateServices(
 export function simulateUrlCanary(simulation: Simulation, url: string): Exit {
   const { hostname, port, protocol } = new URL(url)
   // The swarm of a copy on spare hosts is out of sight.
-  const addresses = Object.keys(simulation.hosts).map(host => getOsState(simulation, host).address)
   const swarms = Object.values(getSwarms(simulation)).filter(
     ({ nodes }) =>
-      !simulation.shared['islands'] || Object.values(nodes).some(({ addr }) => addresses.includes(addr)),
+      !simulation.shared['islands'] ||
+      Object.values(nodes).some(({ addr }) => findHostByAddress(simulation, addr)),
   )
   const services = swarms.flatMap(swarm =>
     Object.values(swarm.stacks ?? {}).flatMap(stack => {
@@ -438,9 +439,10 @@ export function simulateUrlCanary(simulation: Simulation, url: string): Exit {
     ports.includes(Number(port || (protocol === 'https:' ? 443 : 80))),
   )
   const asked = exact.length > 0 ? exact : services.filter(({ ports }) => ports.length > 0)
+  const isAsked = (addr: string): boolean => leadToSameMachine(simulation, addr, hostname)
   const isHostDown = swarms
     .flatMap(swarm => Object.values(swarm.nodes))
-    .some(node => [node.addr, node.hostname].includes(hostname) && !isNodeUp(simulation, node))
+    .some(node => (node.hostname === hostname || isAsked(node.addr)) && !isNodeUp(simulation, node))
   return !isHostDown && asked.every(({ runs }) => runs)
     ? exit(0)
     : exit(7, '', `curl: (7) Failed to connect to ${hostname}: Connection refused\n`)

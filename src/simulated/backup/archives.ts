@@ -1,4 +1,3 @@
-import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
 import { mapValues } from '../../plan/collections.ts'
 import type { Exit } from '../../plan/exit.ts'
@@ -14,6 +13,7 @@ import { fatalExit } from '../ucp/logText.ts'
 export interface SwarmState {
   readonly id: string
   readonly node: string
+  /** The address that the manager advertised. */
   readonly address: string
   readonly swarm: SimulatedSwarm
   /** The birth times that the swarm has recorded, by volume. Unlike other times, they are part of its data. */
@@ -36,7 +36,7 @@ export function buildSwarmArchive(simulation: Simulation, host: string): string 
   const state: SwarmState = {
     id: membership.id,
     node: node.id,
-    address: getOsState(simulation, host).address,
+    address: node.node.addr,
     swarm: membership.swarm,
     ...(births.length > 0 && { volumeBirths: Object.fromEntries(births) }),
   }

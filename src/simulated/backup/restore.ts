@@ -1,10 +1,12 @@
-import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
 import { sha256Hex } from '../../plan/canonical.ts'
 import type { Exit } from '../../plan/exit.ts'
+import { isIpAddress } from '../../plan/ip.ts'
 import { FINISHING_MARKER, RESTORING_MARKER } from '../../products/backupSets/scripts.ts'
 import type { Simulation, MutableJson, PendingCommand } from '../../simulator/simulation.ts'
+import { daemonError } from '../docker/errors.ts'
 import { refuseEncryptedNodeKey } from '../docker/nodeKey.ts'
+import { hasAddress } from '../state/addresses.ts'
 import {
   ensureEngineState,
   isNodeUp,
@@ -17,6 +19,10 @@ import { splitImageTag, type SimulatedUcp, deleteKeysWhere } from '../state/ucp.
 import { listSimulatedUcpContainers } from '../ucp/bootstrapper.ts'
 import { nameConflictMessage, formatLogLine, fatalExit } from '../ucp/logText.ts'
 import type { SwarmState } from './archives.ts'
+
+/** Docker's answer to a DNS name, copied from listen_addr.go in moby's cluster package. */
+const BAD_ADVERTISE_ADDRESS =
+  'advertise address must be a non-zero IP address or network interface (with optional port number)'
 
 function readJsonFromTar(simulation: Simulation, host: string, path: string, entryPattern: RegExp): unknown {
   const files = unpackTextTar(simulation.hosts[host]?.files[path]?.content ?? '')
@@ -41,11 +47,12 @@ export function simulateSwarmRestore(
     return exit(3, '', 'runbook: this host is in a swarm (active)\n')
   const state = readArchivedSwarm(folder, host, simulation)
   if (state === undefined) return exit(2, '', 'tar: This does not look like a tar archive\n')
-  if (state.address !== address || getOsState(simulation, host).address !== address) {
+  if (![state.address, address].every(one => hasAddress(simulation, host, one))) {
     const stderr = 'Error response from daemon: could not find the address of this node in the raft log\n'
     return exit(1, '', stderr)
   }
   files[marker] = { content: '', mode: '0600' }
+  if (!isIpAddress(address)) return daemonError(BAD_ADVERTISE_ADDRESS)
   return (
     refuseEncryptedNodeKey(state.swarm, stdin) ?? {
       tookMs: 20_000,

@@ -3,6 +3,7 @@ import { exit } from '../../os/exit.ts'
 import { cacheByText } from '../../plan/cached.ts'
 import type { Exit } from '../../plan/exit.ts'
 import type { Simulation } from '../../simulator/simulation.ts'
+import { findHostByAddress, hasAddress } from '../state/addresses.ts'
 import {
   getSimulatedBalancer,
   isProgramRunning,
@@ -75,9 +76,9 @@ const parseHaproxyServersByPool = cacheByText(
 
 /** Goes by the address, since a successor may have the name of an earlier machine. */
 function findMachine(simulation: Simulation, { host, endpoint = '' }: CheckedServer): string {
-  const hasAddress = (id: string) =>
-    id in simulation.hosts && endpoint.startsWith(`${getOsState(simulation, id).address}:`)
-  return hasAddress(host) ? host : (Object.keys(simulation.hosts).find(hasAddress) ?? host)
+  const address = endpoint.slice(0, endpoint.lastIndexOf(':'))
+  if (host in simulation.hosts && hasAddress(simulation, host, address)) return host
+  return findHostByAddress(simulation, address) ?? host
 }
 
 /** Returns the status that HAProxy would report for a server, from its admin state and its simulated health check. */

@@ -1,7 +1,8 @@
-import { getOsState } from '../../os/bareHost.ts'
 import { exit, exitWithLines } from '../../os/exit.ts'
 import type { Exit } from '../../plan/exit.ts'
+import { isIpAddress } from '../../plan/ip.ts'
 import type { Simulation, PendingCommand } from '../../simulator/simulation.ts'
+import { getIpAddress } from '../state/addresses.ts'
 import {
   addNode,
   listContainersOnHost,
@@ -45,7 +46,7 @@ export function simulateSwarmInfo(simulation: Simulation, host: string): object 
   const { asks: joinAddress, startedAlone, halted, node: lastNodeId = '' } = readEngineState(simulation, host)
   const pending = {
     ...EMPTY_SWARM_INFO,
-    NodeAddr: getOsState(simulation, host).address,
+    NodeAddr: getIpAddress(simulation, host),
     LocalNodeState: 'pending',
   }
   if (!membership && joinAddress !== undefined)
@@ -219,7 +220,7 @@ function apiErrorResponse(text: string): Exit {
 function simulateSwarmInit(args: readonly string[], host: string, simulation: Simulation): Exit {
   if (findSwarmOfHost(simulation, host)) return daemonError(ALREADY_IN_SWARM)
   const [, advertisedIp] = /--advertise-addr[= ](\d+(?:\.\d+){3})/.exec(args.join(' ')) ?? []
-  startSwarm(simulation, host, advertisedIp ?? getOsState(simulation, host).address)
+  startSwarm(simulation, host, advertisedIp ?? getIpAddress(simulation, host))
   const nodeId = findNodeOfHost(simulation, host)?.id ?? ''
   return exit(0, `Swarm initialized: current node (${nodeId}) is now a manager.\n`)
 }
@@ -257,12 +258,11 @@ function setNodeAvailability({ Availability }: SwarmRequest, host: string, simul
 }
 
 function resolveAdvertiseAddress(
-  { AdvertiseAddr = '' }: SwarmRequest,
+  { AdvertiseAddr = 'eth0' }: SwarmRequest,
   host: string,
   simulation: Simulation,
 ): string {
-  const isIpAddress = /^\d+(\.\d+){3}$|:/.test(AdvertiseAddr)
-  return isIpAddress ? AdvertiseAddr : getOsState(simulation, host).address
+  return isIpAddress(AdvertiseAddr) ? AdvertiseAddr : getIpAddress(simulation, host, AdvertiseAddr)
 }
 
 function simulateSwarmJoinApi(body: string, host: string, simulation: Simulation): Exit | PendingCommand {

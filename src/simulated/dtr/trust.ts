@@ -1,10 +1,10 @@
-import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
 import { cacheByText } from '../../plan/cached.ts'
 import type { Exit } from '../../plan/exit.ts'
 import { stripIpv6Brackets } from '../../products/balancer/pools.ts'
 import type { Simulation } from '../../simulator/simulation.ts'
 import { listServersBehindUcpPort } from '../balancer/simulator.ts'
+import { findHostByAddress } from '../state/addresses.ts'
 import { type SimulatedDtr, getSimulatedDtr } from '../state/dtr.ts'
 import { getServedCa, findControllerOnHost, getSimulatedUcp, listCertificateNames } from '../state/ucp.ts'
 
@@ -24,7 +24,7 @@ const parseUrl = cacheByText(url => {
 /** Follows a URL of UCP. In the simulation, every name that is no host's address leads to the balancers. */
 function findManagersBehindUcpUrl(simulation: Simulation, url: string): UcpEndpoint {
   const { hostname, port } = parseUrl(url)
-  const addressedHost = findHostWithAddress(simulation, hostname)
+  const addressedHost = findHostByAddress(simulation, hostname)
   const balancerBackends = listServersBehindUcpPort(simulation, port, addressedHost)
   const goesStraightToHost = addressedHost !== undefined && balancerBackends === undefined
   if (goesStraightToHost) {
@@ -32,7 +32,7 @@ function findManagersBehindUcpUrl(simulation: Simulation, url: string): UcpEndpo
     return { managers: runsUcpController ? [addressedHost] : undefined }
   }
   const healthyBackends = balancerBackends
-    ?.map(backend => findHostWithAddress(simulation, backend) ?? backend)
+    ?.map(backend => findHostByAddress(simulation, backend) ?? backend)
     .filter(manager => findControllerOnHost(simulation, manager)?.healthy === true)
   return { balancerName: hostname, managers: healthyBackends }
 }
@@ -96,8 +96,4 @@ export function simulateRouteTest(simulation: Simulation, host: string, address:
 function findFaultOnRouteToBalancer(simulation: Simulation, host: string): string | undefined {
   const obstacle = simulation.hosts[host]?.state['ucpNameObstacle']
   return typeof obstacle === 'string' ? obstacle : undefined
-}
-
-function findHostWithAddress(simulation: Simulation, address: string): string | undefined {
-  return Object.keys(simulation.hosts).find(host => getOsState(simulation, host).address === address)
 }

@@ -1,5 +1,5 @@
 // Damage that comes from outside of any command, such as a loss of power.
-import { createBareHost, getOsState } from '../../os/bareHost.ts'
+import { createBareHost, getOsState, type OsState } from '../../os/bareHost.ts'
 import type { Simulation } from '../../simulator/simulation.ts'
 import { findNodeOfHost, isEngineUp, simulateEngineStop } from '../state/docker.ts'
 import { getSimulatedDtr } from '../state/dtr.ts'
@@ -37,11 +37,19 @@ export function stopService(simulation: Simulation, host: string, unit: string):
   updateSharedIpHeldSinceTimes(simulation)
 }
 
-/** Puts a freshly installed machine in the place of a host, with the same name and address. */
+function createBareHostLike(name: string, { address, ip, privateIp, aliases }: OsState) {
+  return createBareHost(name, address, {
+    ...(ip && { ip }),
+    ...(privateIp && { privateIp }),
+    ...(aliases && { aliases }),
+  })
+}
+
+/** Puts a freshly installed machine in the place of a host, with the same name and addresses. */
 export function replaceDisk(
   simulation: Simulation,
   name: string,
-  fresh = createBareHost(name, getOsState(simulation, name).address),
+  fresh = createBareHostLike(name, getOsState(simulation, name)),
 ): void {
   powerOff(simulation, name)
   simulation.hosts[name] = fresh
