@@ -1,4 +1,6 @@
 import { rmSync } from 'node:fs'
+import { isIpAddress } from '../../../src/plan/ip.ts'
+import { getIpAddress } from '../../../src/simulated/state/addresses.ts'
 import { getSimulatedBalancer } from '../../../src/simulated/state/balancer.ts'
 import { findNodeOfHost, getSwarms, readEngineState } from '../../../src/simulated/state/docker.ts'
 import { simulateReplicaCrash, getBlobStoreId, getSimulatedDtr } from '../../../src/simulated/state/dtr.ts'
@@ -34,15 +36,48 @@ function replaceDisk(site: Site, name: string): void {
   simulated.replaceDisk(site.simulation, name)
 }
 
-/** Destroys a machine, and writes a new one at a new address into the playbook. An empty machine gets the old address. */
-function replaceBySuccessor(site: Site, host: string, successor: string): void {
-  const { simulation } = site
-  if (!site.playbook.hosts[host] || (successor !== host && simulation.hosts[successor])) return
-  const lastBytes = Object.keys(simulation.hosts).map(name =>
-    Number(getOsState(simulation, name).address.split('.')[3]),
-  )
-  const address = `198.51.100.${Math.max(100, ...lastBytes) + 1}`
+/** Returns a number above 100 that no address or name has had yet. */
+function takeNewNumber({ simulation }: Site): number {
+  const numbers = Object.keys(simulation.hosts).flatMap(name => {
+    const { address, privateIp = '', aliases = [] } = getOsState(simulation, name)
+    return [address, privateIp, ...aliases].map(one => Number(/(\d+)\D*$/.exec(one)?.[1] ?? 0))
+  })
+  return Math.max(100, ...numbers) + 1
+}
+
+/** Puts an empty machine behind a host's address or DNS name. Its other addresses are new. */
+function replaceMachine(site: Site, host: string): void {
+  const [number, { address }] = [takeNewNumber(site), getOsState(site.simulation, host)]
   replaceDisk(site, host)
+  const os = getOsState(site.simulation, host)
+  os.privateIp = `10.1.0.${number}`
+  if (!isIpAddress(address)) os.ip = `203.0.113.${number}`
+}
+
+/** Points a machine's address or DNS name at another machine. The former gets a new one, and keeps its other addresses. */
+function moveAddress(site: Site, from: string, to: string): void {
+  const { simulation } = site
+  if (!simulation.hosts[from] || !simulation.hosts[to] || from === to) return
+  const [former, present] = [getOsState(simulation, from), getOsState(simulation, to)]
+  present.aliases = [...(present.aliases ?? []), former.address]
+  const number = takeNewNumber(site)
+  const changes = isIpAddress(former.address)
+    ? { address: `198.51.100.${number}`, privateIp: getIpAddress(simulation, from, 'eth1') }
+    : { address: `host${number}.example.com`, ip: getIpAddress(simulation, from) }
+  Object.assign(former, changes)
+}
+
+/**
+ * Writes a new machine at a new address into the playbook, in the place of a host.
+ * @param endMachine what becomes of the old machine. By default it is destroyed, and an empty one gets its address.
+ */
+function replaceBySuccessor(site: Site, host: string, successor: string, endMachine = replaceDisk): void {
+  const { simulation } = site
+  const entry = site.playbook.hosts[host]
+  if (!entry || (successor !== host && simulation.hosts[successor])) return
+  const number = takeNewNumber(site)
+  const address = isIpAddress(entry.address) ? `198.51.100.${number}` : `host${number}.example.com`
+  endMachine(site, host)
   simulation.hosts[successor] = createBareHost(successor, address)
   const rewrite = (playbook: Playbook): Playbook => {
     const renamed = JSON.stringify(playbook).replaceAll(new RegExp(`\\b${host}\\b`, 'g'), successor)
@@ -95,7 +130,12 @@ export const hostDamage: { readonly [event: string]: Damage } = {
     powerOn(site, host)
   },
   'replace-disk': replaceDisk,
+  'replace-machine': replaceMachine,
   successor: replaceBySuccessor,
+  abandon(site, host, successor) {
+    if (successor !== host) replaceBySuccessor(site, host, successor, powerOff)
+  },
+  'move-address': moveAddress,
   stop: stopService,
   'delete-volume': deleteVolume,
   reschedule: rescheduleTask,

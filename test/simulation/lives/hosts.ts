@@ -7,6 +7,7 @@ import { type Connect, type Session, Unreachable } from '../../../src/hosts/sess
 import { exit } from '../../../src/os/exit.ts'
 import { connectSimulator, PROBE_TIMEOUT_RESULT } from '../../../src/simulator/connect.ts'
 import type { Simulator, PendingCommand } from '../../../src/simulator/simulation.ts'
+import { findMachine } from './awkward.ts'
 import type { Site } from './site.ts'
 import { time } from './virtualTime.ts'
 import type { Job, Witness } from './judge/witness.ts'
@@ -100,17 +101,17 @@ export class Hosts {
 
   connect(hooks: CallHooks): Connect {
     return async target => {
-      const { name } = target
-      const simulator = await this.simulator(target)
+      const name = findMachine(this.site, target)
+      const simulator = await this.simulator({ ...target, name })
       const isUp = (): boolean => this.site.simulation.hosts[name]?.up === true
       const send = async <T>(call: Promise<T>): Promise<T> => {
         const isLost = hooks.afterSending(name)
         const answer = await call
         if (!isLost && isUp()) return answer
         throw new Unreachable(
-          name,
+          target.name,
           'lost',
-          `the connection to ${name} was lost`,
+          `the connection to ${target.name} was lost`,
           'resume when the host answers again',
         )
       }

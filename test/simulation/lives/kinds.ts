@@ -1,3 +1,5 @@
+import { getOrCompute } from '../../../src/plan/cached.ts'
+import { type Trait, TRAITS } from './awkward.ts'
 import type { CheckedKey } from './judge/declared.ts'
 import { volumesKind } from './volumes.ts'
 
@@ -7,6 +9,10 @@ type Edits = { readonly [key in CheckedKey]?: readonly unknown[] }
 /** A kind of cluster: its playbook, and what can happen to it. */
 export interface Kind {
   readonly name: string
+  /** The name without the site's traits: `swarm-ha` for `swarm-ha+names`. */
+  readonly base: string
+  /** The ways in which the site is awkward. A plain site has no list. */
+  readonly traits?: readonly Trait[]
   /** Path of the playbook in this repository. */
   readonly playbook: string
   /** Keys that are added to the playbook before a life begins. */
@@ -60,7 +66,7 @@ const backupEdits: Edits = { 'backup.maxAgeHours': [12, 720], 'backup.keep': [1,
 const managerSets = listsOf('m1 m2 m3', 'm1 m2 m3 m4 m5', 'm1 m2 m4', 'm2 m3 m4', 'm3 m4 m5', 'm1')
 const spareManagers = { 'hosts.m4': spareHost(14, 'a'), 'hosts.m5': spareHost(15, 'b') }
 
-export const kinds: readonly Kind[] = [
+const definitions: readonly Omit<Kind, 'base'>[] = [
   {
     name: 'dtr-ha',
     playbook: 'playbooks/dtr-ha.yml',
@@ -201,3 +207,26 @@ export const kinds: readonly Kind[] = [
     drills: [],
   },
 ]
+
+/** The kinds on a plain site. */
+export const kinds: readonly Kind[] = definitions.map(kind => ({ ...kind, base: kind.name }))
+
+const kindsByName = new Map(kinds.map(kind => [kind.name, kind]))
+
+/** Finds a kind by a name such as `swarm-ha`, `swarm-ha+names+jumps` or, with all traits, `swarm-ha+awkward`. */
+export function findKind(name: string): Kind {
+  return getOrCompute(kindsByName, name, () => {
+    const [base, ...words] = name.split('+')
+    const kind = kinds.find(kind => kind.name === base)
+    const siteWords = [...TRAITS, 'awkward']
+    if (!kind || !words.every(word => siteWords.includes(word)))
+      throw new Error(
+        `there is no kind '${name}'; one of ${kinds.map(kind => kind.name).join(', ')}, with any of +${siteWords.join(', +')}`,
+      )
+    return {
+      ...kind,
+      name,
+      traits: TRAITS.filter(trait => words.includes(trait) || words.includes('awkward')),
+    }
+  })
+}

@@ -154,7 +154,7 @@ function changeSite(terminal: Terminal, event: string): readonly string[] {
     const damage = hostDamage[name] ?? siteDamage[name]
     if (damage === undefined) throw new Error(`there is no event '${event}'`)
     forgetUploadsLostTo(site, () => damage(site, first, rest.join(' ')))
-    if (name === 'successor') return [first, ...rest]
+    if (['successor', 'abandon', 'move-address'].includes(name)) return [first, ...rest]
     if (name in hostDamage) return [first]
     return name.includes('storage') ? listStorageHosts(site.playbook) : Object.keys(site.simulation.hosts)
   }
@@ -165,7 +165,7 @@ function changeSite(terminal: Terminal, event: string): readonly string[] {
 function deleteRecords(site: Site): void {
   site.keepsNoRecord = true
   for (const { files } of Object.values(site.simulation.hosts))
-    Reflect.deleteProperty(files, getRecordPath(site.kind.name))
+    Reflect.deleteProperty(files, getRecordPath(site.kind.base))
 }
 
 /** Runs a shipped drill live. Its file is copied only now, because `status` reads every drill beside the playbook. */

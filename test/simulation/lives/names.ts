@@ -4,7 +4,7 @@ import { parse } from 'yaml'
 import { random } from '../faults/random.ts'
 import { findBeginning, shareBeginnings } from './beginnings.ts'
 import { drawEvent } from './draw.ts'
-import { type Kind, kinds } from './kinds.ts'
+import { findKind, type Kind, kinds } from './kinds.ts'
 import { type Life, playLife } from './life.ts'
 import { shrink } from './shrink.ts'
 
@@ -23,12 +23,6 @@ export const getSeedOfDay = (day: Date): number =>
 
 export const writeEvents = ({ kind, events }: Life): string => `${kind.name}: ${events.join('; ')}`
 
-function findKind(name: string): Kind {
-  const kind = kinds.find(kind => kind.name === name)
-  if (!kind) throw new Error(`there is no kind '${name}'; one of ${kinds.map(kind => kind.name).join(', ')}`)
-  return kind
-}
-
 export function playNamedLife(name: string): Promise<Life> {
   const [, kindName = '', seed, least, most = least] =
     /^(\S+) seed (\d+) with (\d+)(?:-(\d+))? events$/.exec(name) ?? []
@@ -40,7 +34,7 @@ export function playNamedLife(name: string): Promise<Life> {
 
 function listKindAndEvents(name: string): readonly [kind: string, ...events: string[]] {
   const text = knownLives[name]?.[0] ?? name
-  const [, kind = text, list = ''] = /^([\w-]+):\s*(.*)$/.exec(text) ?? []
+  const [, kind = text, list = ''] = /^([\w+-]+):\s*(.*)$/.exec(text) ?? []
   return [kind, ...list.split(/\s*;\s*/).filter(Boolean)]
 }
 
@@ -56,7 +50,7 @@ export function arrangeLives(names: Iterable<string>): readonly string[] {
 const SEED_STRIDE = 4
 
 function drawLife(kind: Kind, seed: number, leastEvents: number, mostEvents: number): Promise<Life> {
-  const draw = random(seed * SEED_STRIDE + kinds.indexOf(kind))
+  const draw = random(seed * SEED_STRIDE + kinds.indexOf(findKind(kind.base)))
   const length = leastEvents + Math.floor(draw() * (mostEvents - leastEvents + 1))
   return playLife(kind, (site, index) => (index < length ? drawEvent(site, draw) : undefined))
 }

@@ -12,7 +12,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parse, stringify } from 'yaml'
 import { createBareHost } from '../../../src/os/bareHost.ts'
+import { mapValues } from '../../../src/plan/collections.ts'
 import type { Simulation } from '../../../src/simulator/simulation.ts'
+import { getJumpHosts, withAddresses, withLogins } from './awkward.ts'
 import type { Kind } from './kinds.ts'
 import type { VolumeName } from './volumes.ts'
 
@@ -30,6 +32,7 @@ export interface Playbook {
   }
   readonly swarm?: SwarmKeys & {
     readonly nodes: { readonly [host: string]: { readonly availability?: string; readonly labels?: object } }
+    readonly advertiseAddr?: string
     readonly autolock?: boolean
     readonly dataPathPort?: number
   }
@@ -133,17 +136,18 @@ export const backupsFolder = join(folder, 'backups')
 
 export const listRuns = (): readonly string[] => (existsSync(runsFolder) ? readdirSync(runsFolder) : [])
 
-export const fileOf = ({ kind }: Site): string => `${kind.name}.yml`
+export const fileOf = ({ kind }: Site): string => `${kind.base}.yml`
 
 /** Creates the playbook of a kind, and bare hosts for it. */
 export function createSite(kind: Kind): Site {
   const shipped = parse(readFileSync(join(root, kind.playbook), 'utf8')) as Playbook
-  const playbook = Object.entries(kind.additions).reduce(
-    (edited, [key, value]) => withKey(edited, key, value),
-    shipped,
+  const playbook = withAddresses(
+    kind,
+    Object.entries(kind.additions).reduce((edited, [key, value]) => withKey(edited, key, value), shipped),
   )
-  const hosts = Object.entries(playbook.hosts).map(
-    ([name, { address }]) => [name, createBareHost(name, address)] as const,
+  const addresses = { ...mapValues(playbook.hosts, ({ address }) => address), ...getJumpHosts(kind) }
+  const hosts = Object.entries(addresses).map(
+    ([name, address]) => [name, createBareHost(name, address)] as const,
   )
   const names =
     'UCP_ADMIN_PASSWORD REGISTRY_SECRET ALICE_PASSWORD BOB_PASSWORD CI_PASSWORD APP_PASSWORD SWARM_KEY SHOP_API_TOKEN'
@@ -179,7 +183,7 @@ export function withKey<T extends object>(parent: T, key: string, value: unknown
 
 export function savePlaybook(site: Site, playbook: Playbook): void {
   site.playbook = playbook
-  writeFileSync(join(folder, fileOf(site)), stringify(playbook))
+  writeFileSync(join(folder, fileOf(site)), stringify(withLogins(site.kind, playbook)))
 }
 
 export function listManagers({ ucp, swarm }: Playbook): readonly string[] {

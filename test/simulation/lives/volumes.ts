@@ -12,7 +12,7 @@ const WORKERS = ['w1', 'w2', 'w3']
 export const UNTIED = 'node.role == worker'
 export const tieTo = (host: string): string => `node.hostname == ${host}`
 
-export const volumesKind: Kind = {
+export const volumesKind: Omit<Kind, 'base'> = {
   name: 'volumes',
   playbook: 'playbooks/volumes.yml',
   additions: {

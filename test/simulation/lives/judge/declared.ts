@@ -65,7 +65,7 @@ function inspect(site: Site) {
     ],
     stepHosts: listStepHosts(playbook).map(host => ({
       ...readSimulatedHostState(simulation, host),
-      isApp: site.kind.name !== 'steps' || hosts[host]?.roles?.includes('app') === true,
+      isApp: site.kind.base !== 'steps' || hosts[host]?.roles?.includes('app') === true,
       services: getOsState(simulation, host).services,
       read: (path: string) => simulation.hosts[host]?.files[path]?.content,
     })),
