@@ -97,7 +97,7 @@ nobody waits for a manager that is locked:
   - 'swarm-ha: set swarm.autolock true; apply; next-run host-dies 5 4; power-cut; stop-engines; follow-advice'
   - docker.unlock
 a resumed join does not wait for a balancer that it has not changed:
-  - 'dtr-ha: set loadBalancer.kind "nginx"; apply; next-run hangs 20 4; replace-disk d3; follow-advice'
+  - 'dtr-ha: set loadBalancer.kind "nginx"; apply; next-run hangs 21 4; replace-disk d3; follow-advice'
   - converge 17 dtr.join@d3
 no restore is advised that the playbook does not fit:
   - 'swarm-ha: set swarm.managers ["m1","m2","m4"]; apply --prune; lose-all-hosts'
@@ -472,7 +472,7 @@ a run that is rolled back after a failure is not offered for a resume:
   - 'registry-ha: next-run host-dies 18 4; follow-advice; collect; replace-disk lb1; power-on r2; delete-file r3 /etc/systemd/system/docker-registry.service; own-steps 1'
   - resume 15 undo:registry.close; never resume 13
 an upgrade is not resumed on a swarm whose engines were stopped since:
-  - 'swarm-ha: set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; next-run host-dies 21 0; apply; stop-engines'
+  - 'swarm-ha: set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; next-run host-dies 25 0; apply; stop-engines'
   - converge 0 docker.engine@m1; never resume
 a repair is not resumed while the storage is away:
   - 'dtr-ha: wipe-replica d3; next-run killed 1 0; apply; storage-down; follow-advice'
