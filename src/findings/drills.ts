@@ -6,7 +6,7 @@ export const drillsDocs = {
     severity: 'error',
     title: 'A whole copy would go onto a cluster that runs',
     why: 'A whole restore replaces nothing that works, so it would refresh no data, and only cut the cluster off. With the two playbooks swapped, that is an outage of production. If the cluster lacks something that the set has, this is a warning.',
-    fix: 'Name the data with `--volume`, or empty the hosts with `runbook reset` first. A restore that has failed can be repeated with the same set.',
+    fix: 'Name the data with `--volume`, or first run `runbook reset` and delete the volumes that it keeps. A restore that has failed can be repeated with the same set.',
   },
   RB0941: {
     severity: 'warning',

@@ -57,7 +57,7 @@ export function checkNoClusterRuns(
     getsDtr || getsImages || hasServiceData || mustRestoreVolumesIntoRunningSwarm(topology, facts, set)
   const outcome = getsData ? 'adds only what it lacks, and cuts it off' : 'would only cut it off'
   const message = `${name} already runs, so a whole restore from ${set.cluster} ${outcome}`
-  const help = `check that the two playbooks are not swapped. To replace some data of ${name}, name it with --volume. To replace all, first run \`runbook reset FILE\``
+  const help = `check that the two playbooks are not swapped. To replace some data of ${name}, name it with --volume. To replace all, first run \`runbook reset FILE\`, and delete the volumes that it keeps`
   const finding = createFinding('RB0940', ['hosts'], message, help)
   return [getsData ? { ...finding, severity: 'warning' } : finding]
 }
