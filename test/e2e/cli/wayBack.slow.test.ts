@@ -54,5 +54,7 @@ it('does not say that newer data is lost, if a restore only adds images', async 
   await site.type('runbook backup create registry-ha.yml --yes')
   emptyStores(site.simulation)
   const { text } = await site.type('runbook repair registry-ha.yml --yes', 'no')
-  expect(text).toMatch(/This adds the images of backup set \S+ to the storage; newer tags stay/)
+  expect(text).toMatch(
+    /This adds the images of backup set \S+ \(made \d+ min ago\) to the storage; newer tags stay/,
+  )
 })
