@@ -21,6 +21,7 @@ import {
   getSwarms,
   seesLeader,
 } from '../state/docker.ts'
+import { removeDtrNetwork } from './dtrNetwork.ts'
 import { daemonError } from './errors.ts'
 import { printRows } from './output.ts'
 import { resolveGivenUnlockKey } from './nodeKey.ts'
@@ -117,7 +118,9 @@ export function simulateSwarmCommand(
       ...new Set([...(swarm?.networks ?? []), ...Object.keys(swarm?.sharedNetworks ?? {})]),
     ])
   const createsNetwork = noun === 'network' && verb === 'create'
-  if (!createsNetwork && !['swarm', 'node', 'config', 'service'].includes(noun ?? '')) return undefined
+  const removesDtrNetwork = args.join(' ') === 'network rm dtr-ol'
+  if (!createsNetwork && !removesDtrNetwork && !['swarm', 'node', 'config', 'service'].includes(noun ?? ''))
+    return undefined
   const rejection = rejectUnlessActiveManager(host, simulation)
   if (rejection) return rejection
   if (!swarm) return undefined
@@ -128,6 +131,7 @@ export function simulateSwarmCommand(
   if (noun === 'swarm' && verb === 'join-token')
     return exit(0, `${args.at(-1) === 'manager' ? swarm.tokens.manager : swarm.tokens.worker}\n`)
   if (createsNetwork) return createNetwork(args, swarm)
+  if (removesDtrNetwork) return removeDtrNetwork(simulation, swarm)
   if (noun === 'config' && verb === 'ls') return printNames(Object.keys(swarm.configs))
   if (noun === 'service') return verb === 'ls' ? printNames(listServiceNames(swarm)) : undefined
   if (noun === 'node' && verb === 'ls')

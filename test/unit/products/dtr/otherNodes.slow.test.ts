@@ -3,6 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { listDtrFindings } from '../../../../src/procedures/apply/dtr/findings.ts'
+import { simulateSwarmCommand } from '../../../../src/simulated/docker/swarm.ts'
+import { powerOff } from '../../../../src/simulated/faults/damage.ts'
 import { loadValidPlaybook } from '../../../../src/workflow/observe/load.ts'
 import { createSimulatedHosts, planAgainstSimulatedHosts } from '../../../../src/workflow/plans/rehearsal.ts'
 import { findPackageRoot } from '../../../../src/adapters/terminal/package.ts'
@@ -26,7 +28,8 @@ async function seenAfter(before: string, after: string, prune = false) {
   const { io } = captureIo(folder)
   const playbook = await loadValidPlaybook(next, io, prune)
   const { simulation } = await createSimulatedHosts(playbook, await loadValidPlaybook(old, io))
-  return { ...(await planAgainstSimulatedHosts(playbook, simulation)), topology: playbook.topology }
+  const planAgain = () => planAgainstSimulatedHosts(playbook, simulation)
+  return { ...(await planAgain()), topology: playbook.topology, simulation, planAgain }
 }
 
 async function foundAfter(before: string, after: string): Promise<readonly string[]> {
@@ -39,6 +42,19 @@ it('installs no empty registry while one may run on nodes that left the playbook
     .replaceAll(/\bd([123])\b/g, (_, digit: string) => `e${digit}`)
     .replaceAll('198.51.100.2', '198.51.100.5')
   expect(await foundAfter(text, moved)).toEqual(['RB0888'])
+})
+
+it('installs one once the network is removed, which the swarm allows a day after the last replica has died', async () => {
+  const moved = text.replaceAll(/\bd([123])\b/g, 'e$1').replaceAll('198.51.100.2', '198.51.100.5')
+  const { simulation, planAgain } = await seenAfter(text, moved)
+  const remove = () => simulateSwarmCommand(['network', 'rm', 'dtr-ol'], undefined, 'm1', simulation)
+  const inUse = { code: 1, stderr: expect.stringContaining('is in use by task') as string }
+  expect(remove()).toMatchObject(inUse)
+  for (const host of ['d1', 'd2', 'd3']) powerOff(simulation, host)
+  expect(remove()).toMatchObject(inUse)
+  simulation.clockMs += 24 * 3_600_000
+  expect([remove(), remove()]).toMatchObject([{ code: 0 }, { code: 1 }])
+  expect((await planAgain()).findings.map(({ code }) => code)).not.toContain('RB0888')
 })
 
 it('takes a registry for possible where no manager could tell whether there is the network of one', async () => {
