@@ -28,13 +28,17 @@ export const sandboxCommand = defineCommand({
     }),
     defineCommand({
       usage: 'break <part> [names..]',
-      description: 'Switch off a host, a site or the storage, stop an engine, or wipe a disk or the images',
+      description:
+        'Switch off a host, a site or the storage, stop an engine, wipe a disk or the images, or move an address',
       positionals: {
-        part: { describe: 'What to break', choices: ['host', 'site', 'storage', 'engine', 'disk', 'images'] },
+        part: {
+          describe: 'What to break',
+          choices: ['host', 'site', 'storage', 'engine', 'disk', 'images', 'address'],
+        },
         names: { describe: 'The hosts or sites' },
       },
       flags: [],
-      requiredArguments: 'host, site, storage, engine, disk or images',
+      requiredArguments: 'host, site, storage, engine, disk, images or address',
       load: async () => (await load()).sandboxBreak,
     }),
     defineCommand({

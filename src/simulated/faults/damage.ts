@@ -1,6 +1,8 @@
 // Damage that comes from outside of any command, such as a loss of power.
 import { createBareHost, getOsState, type OsState } from '../../os/bareHost.ts'
+import { isIpAddress } from '../../plan/ip.ts'
 import type { Simulation } from '../../simulator/simulation.ts'
+import { getIpAddress } from '../state/addresses.ts'
 import { findNodeOfHost, isEngineUp, simulateEngineStop } from '../state/docker.ts'
 import { getSimulatedDtr } from '../state/dtr.ts'
 import { simulateRegistryBoot } from '../state/registry.ts'
@@ -56,6 +58,15 @@ export function replaceDisk(
   // The simulation keeps the data of UCP apart from the managers that hold it.
   if (!Object.keys(simulation.hosts).some(host => findNodeOfHost(simulation, host)?.node.role === 'manager'))
     Reflect.deleteProperty(simulation.shared, 'ucp')
+}
+
+/** Points a machine's address or DNS name at another machine. The former keeps its other addresses, under a name that nobody knows. */
+export function moveAddress(simulation: Simulation, from: string, to: string): void {
+  const [former, present] = [getOsState(simulation, from), getOsState(simulation, to)]
+  if (isIpAddress(former.address)) former.privateIp = getIpAddress(simulation, from, 'eth1')
+  else former.ip = getIpAddress(simulation, from)
+  present.aliases = [...(present.aliases ?? []), former.address]
+  former.address = `former-${from}.example.com`
 }
 
 export function listStores(simulation: Simulation): readonly string[] {

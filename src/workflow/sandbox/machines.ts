@@ -15,12 +15,13 @@ export function addMachines(hosts: SandboxHosts, topology: Topology, playbook?: 
   const ids = new Set(Object.values(machines).map(({ id }) => id))
   for (const host of Object.values(topology.hosts)) {
     const { name, site } = host
-    const [known, fresh] = [machines[getMachineKey(host)], bare.hosts[name]]
+    const key = getMachineKey(host, hosts.moved)
+    const [known, fresh] = [machines[key], bare.hosts[name]]
     if (fresh === undefined) continue
     const id = known?.id ?? (ids.has(name) ? `${name}-${ids.size}` : name)
     ids.add(id)
-    Reflect.deleteProperty(machines, getMachineKey(host))
-    machines[getMachineKey(host)] = { id, name, site, playbook, fresh }
+    Reflect.deleteProperty(machines, key)
+    machines[key] = { id, name, site, playbook, fresh }
     simulation.hosts[id] ??= structuredClone(fresh)
   }
   const { ucp, loadBalancer: balancer } = topology
@@ -63,11 +64,34 @@ const DAMAGE_BY_KEYWORD = {
   ],
 } satisfies { [part: string]: [string, (simulation: Simulation, machine: Machine) => void] }
 
-export type BreakablePart = keyof typeof DAMAGE_BY_KEYWORD | 'storage' | 'images'
+export type BreakablePart = keyof typeof DAMAGE_BY_KEYWORD | 'storage' | 'images' | 'address'
+
+/** Points the address or DNS name of one machine at another, which is still reached only by its own port and jump host. */
+function moveAddress(hosts: SandboxHosts, names: readonly string[]): string {
+  const [from, to, ...others] = findMachines(hosts, names)
+  if (!from || !to || from === to || others.length > 0)
+    throw new CommandError(
+      'usage',
+      'name two hosts: the one that has the address, and the one that gets it',
+      'runbook sandbox break address FROM TO',
+    )
+  const { simulation, machines } = hosts
+  const findKey = (machine: Machine): string =>
+    Object.keys(machines).find(key => machines[key] === machine) ?? ''
+  const withAddress = (machine: Machine, address: string): string => findKey(machine).replace(/^\S+/, address)
+  const { address } = getOsState(simulation, from.id)
+  damage.moveAddress(simulation, from.id, to.id)
+  hosts.moved = { ...hosts.moved, [withAddress(to, address)]: findKey(to) }
+  const [formerKey, newKey] = [findKey(from), withAddress(from, getOsState(simulation, from.id).address)]
+  Reflect.deleteProperty(machines, formerKey)
+  machines[newKey] = from
+  return `${address}: leads to ${to.name} now`
+}
 
 /** Breaks a part of the cluster, and returns what has happened. */
 export function breakPart(hosts: SandboxHosts, part: BreakablePart, names: readonly string[]): string {
   const { simulation } = hosts
+  if (part === 'address') return moveAddress(hosts, names)
   if (part === 'storage' || part === 'images') {
     if (names.length > 0)
       throw new CommandError('usage', `all hosts share the ${part}`, `runbook sandbox break ${part}`)

@@ -198,7 +198,7 @@ function createHandlers(
     },
     /** Returns the way to a host's machine, or undefined if none answers at its address. */
     async locate(host: Host) {
-      const id = machines[getMachineKey(host)]?.id
+      const id = machines[getMachineKey(host, hosts.moved)]?.id
       if (id === undefined || !simulation.hosts[id]?.up) return undefined
       const login: Host = { name: id, address: host.address, port: 22, user: 'root', roles: [], sudo: 'no' }
       const server = await getOrCompute(servers, id, () => serveSimulator(connect, [login], { onCall }))

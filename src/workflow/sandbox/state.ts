@@ -26,6 +26,8 @@ interface StateFiles {
   readonly hosts: {
     readonly simulation: Simulation
     readonly machines: { [key: string]: Machine }
+    /** For the key of an address that has moved, the key of the machine that has it now. */
+    moved?: { [key: string]: string }
     /** The playbooks' own commands by step id. Those that cannot be simulated are assumed to work. */
     readonly commands: { [id: string]: Step }
     /** The reference of the password with which the client logs in. */
@@ -37,8 +39,9 @@ interface StateFiles {
 
 export type SandboxHosts = StateFiles['hosts']
 
-export function getMachineKey({ address, port, jump }: Host): string {
-  return `${address} ${port} ${jump ?? ''}`
+export function getMachineKey({ address, port, jump }: Host, moved?: SandboxHosts['moved']): string {
+  const key = `${address} ${port} ${jump ?? ''}`
+  return moved?.[key] ?? key
 }
 
 export function readState<Name extends keyof StateFiles>(

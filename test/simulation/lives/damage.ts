@@ -1,6 +1,5 @@
 import { rmSync } from 'node:fs'
 import { isIpAddress } from '../../../src/plan/ip.ts'
-import { getIpAddress } from '../../../src/simulated/state/addresses.ts'
 import { getSimulatedBalancer } from '../../../src/simulated/state/balancer.ts'
 import { findNodeOfHost, getSwarms, readEngineState } from '../../../src/simulated/state/docker.ts'
 import { simulateReplicaCrash, getBlobStoreId, getSimulatedDtr } from '../../../src/simulated/state/dtr.ts'
@@ -52,19 +51,6 @@ function replaceMachine(site: Site, host: string): void {
   const os = getOsState(site.simulation, host)
   os.privateIp = `10.1.0.${number}`
   if (!isIpAddress(address)) os.ip = `203.0.113.${number}`
-}
-
-/** Points a machine's address or DNS name at another machine. The former gets a new one, and keeps its other addresses. */
-function moveAddress(site: Site, from: string, to: string): void {
-  const { simulation } = site
-  if (!simulation.hosts[from] || !simulation.hosts[to] || from === to) return
-  const [former, present] = [getOsState(simulation, from), getOsState(simulation, to)]
-  present.aliases = [...(present.aliases ?? []), former.address]
-  const number = takeNewNumber(site)
-  const changes = isIpAddress(former.address)
-    ? { address: `198.51.100.${number}`, privateIp: getIpAddress(simulation, from, 'eth1') }
-    : { address: `host${number}.example.com`, ip: getIpAddress(simulation, from) }
-  Object.assign(former, changes)
 }
 
 /**
@@ -135,7 +121,10 @@ export const hostDamage: { readonly [event: string]: Damage } = {
   abandon(site, host, successor) {
     if (successor !== host) replaceBySuccessor(site, host, successor, powerOff)
   },
-  'move-address': moveAddress,
+  'move-address'({ simulation }, from, to) {
+    if (simulation.hosts[from] && simulation.hosts[to] && from !== to)
+      simulated.moveAddress(simulation, from, to)
+  },
   stop: stopService,
   'delete-volume': deleteVolume,
   reschedule: rescheduleTask,

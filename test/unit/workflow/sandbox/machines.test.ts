@@ -1,11 +1,12 @@
 import { expect, it } from 'vitest'
 import { getOsState } from '../../../../src/os/bareHost.ts'
+import type { Host } from '../../../../src/plan/step.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import { drillSimulator } from '../../../../src/simulated/faults/simulator.ts'
 import { findHostByHostname } from '../../../../src/simulated/state/docker.ts'
 import { storageSimulator } from '../../../../src/simulated/storage.ts'
 import { addMachines, breakPart } from '../../../../src/workflow/sandbox/machines.ts'
-import type { SandboxHosts } from '../../../../src/workflow/sandbox/state.ts'
+import { getMachineKey, type SandboxHosts } from '../../../../src/workflow/sandbox/state.ts'
 
 const createTopology = (address: string) =>
   ({
@@ -23,6 +24,23 @@ it('gives a known name at a new address a new machine with that hostname', () =>
   const { simulation } = createHosts('198.51.100.11', '198.51.100.14')
   const successor = findHostByHostname(simulation, 'm1') ?? ''
   expect(getOsState(simulation, successor).address).toBe('198.51.100.14')
+})
+
+it('moves an address to a machine that is reached only by its own jump host', () => {
+  const hosts = createHosts('old.example.com')
+  const n1 = { name: 'n1', address: '203.0.113.21', port: 22, jump: 'gate' } as Host
+  addMachines(hosts, { ...createTopology(''), hosts: { n1 } })
+  expect(() => breakPart(hosts, 'address', ['m1'])).toThrow('name two hosts')
+  expect(breakPart(hosts, 'address', ['m1', 'n1'])).toBe('old.example.com: leads to n1 now')
+  const moved = { ...n1, address: 'old.example.com' }
+  const routes = [n1, moved, { address: 'old.example.com', port: 22 } as Host]
+  expect(routes.map(host => hosts.machines[getMachineKey(host, hosts.moved)]?.id)).toEqual([
+    'n1',
+    'n1',
+    undefined,
+  ])
+  addMachines(hosts, { ...createTopology(''), hosts: { n1: moved } })
+  expect(Object.keys(hosts.simulation.hosts)).toEqual(['m1', 'n1'])
 })
 
 it('switches a shared folder off, and leaves a new one working', () => {
