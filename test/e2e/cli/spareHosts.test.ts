@@ -79,11 +79,10 @@ describe('a drill on spare hosts', () => {
   })
 
   it("names its set's age, and keeps the set from a backup that is made meanwhile", async () => {
-    let backUpOnce: (() => Promise<string>) | undefined
     let printed: Promise<string> | undefined
     const whenDrillActs = wrapSessions((session, host) => ({
       async exec(line, options) {
-        if (host.name.startsWith('spare')) await (printed ??= backUpOnce?.())
+        if (host.name.startsWith('spare')) await (printed ??= backUp())
         return session.exec(line, options)
       },
     }))
@@ -91,11 +90,10 @@ describe('a drill on spare hosts', () => {
     onTestFinished(site.close)
     editPlaybook(site, 'backup: {', 'backup: { keep: 1,')
     expect((await site.type('runbook drill run drill.yml', 'no')).text).toMatch(/\(night, made \d+ min ago\)/)
-    const backUp = async () => {
+    const backUp = async (): Promise<string> => {
       await site.sleep(1000)
       return (await succeed(site, 'runbook backup create site.yml --yes')).text
     }
-    backUpOnce = backUp
     await succeed(site, DRILL)
     expect(await printed).toContain('set night stays')
     expect(await backUp()).toContain('removed the old backup set night')
