@@ -28,6 +28,7 @@ import {
 } from './site.ts'
 import { unpinServices } from './volumes.ts'
 import { type Mishap, Terminal } from './terminal.ts'
+import { retire, unlist } from './unlisting.ts'
 import { time } from './virtualTime.ts'
 
 export interface Life {
@@ -118,7 +119,7 @@ export async function install(kind: Kind): Promise<Terminal> {
 
 export async function playEvent(terminal: Terminal, event: string): Promise<void> {
   const { site, witness, story } = terminal
-  const [name = '', first = ''] = event.split(' ')
+  const [name = '', first = '', second] = event.split(' ')
   story.push({ line: `event ${event}` })
   if (name === 'set' || name === 'restore') listNamedHostsAgain(site, event)
   noteOrderedRestores(site, `runbook ${event}`, true)
@@ -127,6 +128,7 @@ export async function playEvent(terminal: Terminal, event: string): Promise<void
     await typeCommand(terminal, `runbook ${event} ${fileOf(site)}`)
   else if (name === 'rollback' || name === 'resume') await terminal.type(`runbook ${name}`)
   else if (name === 'drill') await runDrill(terminal, first)
+  else if (name === 'retire') await retire(terminal, first, second)
   else if (name === 'pause-uploads') witness.traffic.isPaused = true
   else if (name === 'without-record') deleteRecords(site)
   else if (name === 'without-pins') unpinServices(site)
@@ -141,6 +143,7 @@ function changeSite(terminal: Terminal, event: string): readonly string[] {
   const { site } = terminal
   const [name = '', first = '', ...rest] = event.split(' ')
   if (name === 'set') savePlaybook(site, withKey(site.playbook, first, JSON.parse(rest.join(' '))))
+  else if (name === 'unlist') unlist(site, first, rest.join())
   else if (name === 'own-steps') {
     const vars = { release: Number(first), swappiness: 10 * Number(first), users: [`user${first}`] }
     savePlaybook(site, { ...site.playbook, vars, steps: site.kind.customSteps ?? [] })

@@ -15,7 +15,7 @@ import {
   shortenLife,
   writeEvents,
 } from './names.ts'
-import { describeEnding, findCommand } from './story.ts'
+import { describeEnding, findCommand, formatStory } from './story.ts'
 import { time } from './virtualTime.ts'
 
 // V8 would spend a quarter of the time on optimizing code that gains nothing by it. Later versions lack the first flag.
@@ -63,15 +63,6 @@ const count = (name: string, by = 1): void =>
 const shorten = (life: Life, fault: string): Promise<Life> =>
   shortenLife(life, fault, Number(values['shrink-seconds']))
 
-function printStory({ story }: Life): void {
-  for (const { line, screen } of story) {
-    console.log(
-      line.startsWith('event ') ? `  ${line}` : `      ${line}${screen ? `  (${screen.seconds} s)` : ''}`,
-    )
-    if (screen && values.screens) console.log(screen.text.replaceAll(/^/gm, '      | '))
-  }
-}
-
 /** Prints the long waits of failed commands, and counts the life once for each step at which they end. */
 function countLongWaits(name: string, { story }: Life): void {
   const endings = new Set<string>()
@@ -97,7 +88,7 @@ async function play(name: string): Promise<Life> {
   for (const rule of new Set([...life.faults.keys()].map(fault => fault.split(':')[0])))
     count(`break "${rule}"`)
   if (isTold) console.log(name)
-  if (isTold) printStory(life)
+  if (isTold) console.log(formatStory(life.story, values.screens === true))
   countLongWaits(name, life)
   if (isTold || !values.ci)
     for (const [fault, events] of life.faults) console.log(`WRONG ${name}, event ${events}: ${fault}`)

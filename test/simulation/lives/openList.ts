@@ -8,11 +8,17 @@ export type OpenList = Map<string, readonly string[]>
 const path = join(import.meta.dirname, 'open.yml')
 const HEAD = `# The open lives: each fault as "RULE: WORDS" (judge/rules.ts), its shortest life, then the other lives of CI that show it.
 # CI fails if a listed life no longer shows its fault, or if any life shows a fault that is not listed for it.
-# \`npm run lives -- --ci --update\` rewrites this file.
+# \`npm run lives -- --ci --update\` rewrites this file. It keeps the line "# cause: …" above a fault. Those causes are model-labelled.
 `
 
 export function readOpenList(): OpenList {
   return new Map(Object.entries((parse(readFileSync(path, 'utf8')) ?? {}) as { [fault: string]: string[] }))
+}
+
+/** Returns the cause of each fault that has one. Several faults may have the same. */
+export function readCauses(): ReadonlyMap<string, string> {
+  const entries = [...readFileSync(path, 'utf8').matchAll(/^# cause: (.+)\n(.+):$/gm)]
+  return new Map(entries.map(([, cause = '', fault = '']) => [parse(fault) as string, cause]))
 }
 
 /** The few lives above this length take a third of the time of all, and show only that a listed fault is still there. */
@@ -26,8 +32,13 @@ export function withoutLongLives(list: OpenList): OpenList {
 }
 
 export function writeOpenList(list: OpenList): void {
-  const sorted = new Map([...list].sort(([a], [b]) => (a < b ? -1 : 1)))
-  writeFileSync(path, HEAD + stringify(sorted, { lineWidth: 0, singleQuote: true }))
+  const causes = readCauses()
+  const entries = [...list].map(
+    ([fault, lives]) =>
+      (causes.has(fault) ? `# cause: ${causes.get(fault)}\n` : '') +
+      stringify({ [fault]: lives }, { lineWidth: 0, singleQuote: true }),
+  )
+  writeFileSync(path, HEAD + entries.sort().join(''))
 }
 
 /** Lists the entries to add to the list (+) and to remove from it (-), so that it says what was found. */

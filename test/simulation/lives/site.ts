@@ -65,6 +65,7 @@ export interface Playbook {
     readonly shop?: { readonly variables: { readonly TAG: string } }
     readonly store?: { readonly variables: { readonly [name in 'TAG' | 'ORDERS_ON' | 'UPLOADS_ON']: string } }
   }
+  readonly absent?: { readonly nodes: readonly string[] }
   readonly steps?: readonly object[]
   /** Each service has a unit of its name on every host, and needs a majority. */
   readonly services?: { readonly [name: string]: object }

@@ -1,6 +1,6 @@
 import { exits } from '../../../src/adapters/terminal/exit.ts'
 import type { Repair } from '../../../src/diagnosis/remedies.ts'
-import type { Screen } from './terminal.ts'
+import type { Screen, Terminal } from './terminal.ts'
 
 /** Returns a command without its file, run and flags, such as `recover lb-loss` or `resume --replan`. */
 export function findCommand(command: string): string {
@@ -67,4 +67,13 @@ export function describeScreen({ command, code, codes, steps, out }: Screen): st
     ...steps,
     ...next.map(line => `next:${words(line).split(' --')[0]?.replace(' ', ':')}`),
   ].join(' ')
+}
+
+/** Returns a story as `--story` prints it, or as `--screens` does. */
+export function formatStory(story: Terminal['story'], withScreens: boolean): string {
+  const lines = story.flatMap(({ line, screen }) => [
+    line.startsWith('event ') ? `  ${line}` : `      ${line}${screen ? `  (${screen.seconds} s)` : ''}`,
+    ...(screen && withScreens ? [screen.text.replaceAll(/^/gm, '      | ')] : []),
+  ])
+  return lines.join('\n')
 }
