@@ -139,7 +139,8 @@ export const suites: readonly Suite[] = [
     ['drills', 'rotation', 40, 'tsx test/lab/drills/drills.ts lab', { ...long, ...built }],
     ['faults', 'rotation', 20, 'tsx test/lab/faults/faults.ts', built],
     ['life', 'rotation', 65, 'tsx test/lab/life.ts', built],
-    // The nights have no room for these two.
+    // The nights have no room for these three.
+    ['engine-upgrade', 'manual', 4, runLabFiles('engineUpgrade'), long],
     ['one-moment', 'manual', 55, runLabFiles('oneMoment'), long],
     ['kernel', 'manual', 45, runLabFiles('kernelNfs4 kernelNfs3 kernelDtr kernelMesh'), longAlone],
     ['roles', 'manual', 0, 'tsx test/lab/roles.ts', built],
