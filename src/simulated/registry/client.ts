@@ -4,7 +4,7 @@ import type { Exit } from '../../plan/exit.ts'
 import { registryPaths } from '../../products/registry/paths.ts'
 import type { Simulation } from '../../simulator/simulation.ts'
 import { listUpServers } from '../balancer/simulator.ts'
-import { findRunningBalancer, listBalancerHosts } from '../state/balancer.ts'
+import { findRunningBalancer, listBalancerHosts, withNamedServers } from '../state/balancer.ts'
 import { isStoreFull, NO_SPACE, getFilesLoadedByRegistry, resolveStorageName } from '../state/registry.ts'
 import { listBalancersReachableByClients } from '../state/sharedAddress.ts'
 import { getSimulatedStore, listSimulatedImages } from '../state/storage.ts'
@@ -52,7 +52,7 @@ function listRegistryHostsReachableByClients(simulation: Simulation, url: string
   const reached = addressed.length > 0 ? addressed : listBalancersReachableByClients(simulation, balancers)
   const nginxConfigs = reached.flatMap(host => {
     const balancer = findRunningBalancer(simulation, host)
-    return balancer?.kind === 'nginx' ? balancer.config : []
+    return balancer?.kind === 'nginx' ? withNamedServers(balancer.config) : []
   })
   const words = new Set(nginxConfigs.join(' ').split(/:\d+\s|[\s[\]]/))
   if (nginxConfigs.length > 0) return hosts.filter(host => words.has(getOsState(simulation, host).address))

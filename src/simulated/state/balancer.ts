@@ -61,3 +61,8 @@ export function hasBrokenHealthChecks(simulation: Simulation, host: string): boo
   const faults = (simulation.hosts[host]?.state['drill'] ?? {}) as Record<string, Fault | null>
   return Object.values(faults).some(fault => fault?.kind === 'break-health-check' && fault.state === 'on')
 }
+
+/** NGINX's file has a comment for each server with a DNS name, from which a script on the host makes the `server` line. */
+export function withNamedServers(config = ''): string {
+  return config.replaceAll(/# resolve \S+ (\S+) (\d+) (.*)/g, 'server $1:$2 $3;')
+}

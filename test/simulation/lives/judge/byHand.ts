@@ -78,7 +78,7 @@ const requests: readonly Request[] = [
     answer: 'makes the playbook fit a backup',
     pattern: /first make the playbook fit the backup(.*?)--backup ([\w-]+)/g,
     act: (site, reasons, name) => {
-      const [, host, address] = /the swarm was archived on (\w+) at ([\d.]+)/.exec(reasons) ?? []
+      const [, host, address] = /the swarm was archived on (\w+) at ([\w.]+)/.exec(reasons) ?? []
       return fitPlaybookToBackup(site, name, host && address ? { host, address } : undefined)
     },
   },

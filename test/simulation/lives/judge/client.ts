@@ -3,7 +3,7 @@ import { listUpServers } from '../../../../src/simulated/balancer/simulator.ts'
 import { isAdminLogin } from '../../../../src/simulated/dtr/api.ts'
 import { dtrCanReachUcp } from '../../../../src/simulated/dtr/trust.ts'
 import { simulateUrlCanary } from '../../../../src/simulated/stacks.ts'
-import { findRunningBalancer } from '../../../../src/simulated/state/balancer.ts'
+import { findRunningBalancer, withNamedServers } from '../../../../src/simulated/state/balancer.ts'
 import { getSwarms } from '../../../../src/simulated/state/docker.ts'
 import {
   getBlobStoreId,
@@ -112,7 +112,9 @@ function listServers(site: Site): readonly Server[] {
     // NGINX has no health checks: it tries each server of its configuration that is not marked as down.
     const isInUse = (server: string): boolean =>
       upServers?.includes(server) ??
-      new RegExp(`server ${playbook.hosts[server]?.address}:\\d+ (?![^;]*\\bdown\\b)`).test(balancer.config)
+      new RegExp(`server ${playbook.hosts[server]?.address}:\\d+ (?![^;]*\\bdown\\b)`).test(
+        withNamedServers(balancer.config),
+      )
     const servers = healthy.filter(server => isInUse(server.host))
     if (servers.length > 0) return servers
   }

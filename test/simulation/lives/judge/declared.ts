@@ -9,7 +9,7 @@ import {
 } from '../../../../src/simulated/state/docker.ts'
 import { getSimulatedDtr, isReplicaRunning } from '../../../../src/simulated/state/dtr.ts'
 import { listAddressHolders } from '../../../../src/simulated/state/sharedAddress.ts'
-import { findRunningBalancer } from '../../../../src/simulated/state/balancer.ts'
+import { findRunningBalancer, withNamedServers } from '../../../../src/simulated/state/balancer.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import { registryPaths } from '../../../../src/products/registry/paths.ts'
 import {
@@ -204,7 +204,9 @@ const checks = {
       members.every(({ mount }) => mount?.options === storage.options)),
 
   'loadBalancer.hosts': ({ balancers, backends }) =>
-    balancers.every(balancer => backends.every(backend => balancer?.config.includes(` ${backend} `))),
+    balancers.every(balancer =>
+      backends.every(backend => withNamedServers(balancer?.config).includes(` ${backend} `)),
+    ),
   'loadBalancer.kind': ({ loadBalancer, balancers }) =>
     balancers.every(balancer => balancer?.kind === loadBalancer?.kind),
   'loadBalancer.address': ({ simulation, loadBalancer }) =>
