@@ -29,7 +29,10 @@ export class Controller {
   readonly steps = new Set<string>()
   /** Start and end of each command that has succeeded on a host. */
   readonly successes: (readonly [number, number])[] = []
+  /** The longest time without progress that has ended with the failure of a stage, or of the command. */
+  waitBeforeFailureMs = 0
   private readonly startMs = time.now()
+  private succeededMs = this.startMs
   private isMachineLost = false
   private readonly site: Site
   private readonly waiting = new Set<(error: Error) => void>()
@@ -46,6 +49,13 @@ export class Controller {
       busyUntilMs = Math.max(busyUntilMs, toMs)
     }
     return Math.max(longestMs, time.now() - busyUntilMs)
+  }
+
+  /** Notes the end of a run, of a stage or of the command. Each success is progress, as is that of a command on a host. */
+  noteEnd(isSuccess: boolean): void {
+    if (isSuccess) this.succeededMs = time.now()
+    const progressMs = Math.max(this.succeededMs, this.successes.at(-1)?.[1] ?? 0)
+    this.waitBeforeFailureMs = Math.max(this.waitBeforeFailureMs, time.now() - progressMs)
   }
 
   whileAlive<T>(call: () => Promise<T>): Promise<T> {

@@ -411,6 +411,9 @@ every key of own steps is carried out:
 a swarm with autolock gets its quorum back:
   - 'swarm-ha: set swarm.autolock true; apply; power-off m2; power-off m3; follow-advice'
   - recover swarm-quorum-loss 0 docker.refound@m1
+a restore warns that the raft log cannot come back on successors:
+  - 'swarm-ha: backup create; successor m1 m6; successor m2 m7; successor m3 m8'
+  - restore 0 RB0590 restore.newSwarm@m6
 a swarm with autolock is restored:
   - 'swarm-ha: set swarm.autolock true; apply; backup create; lose-all-hosts'
   - restore 0 restore.swarm

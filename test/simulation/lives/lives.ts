@@ -51,7 +51,7 @@ const DRAWN_IN_CI = kinds.flatMap(kind => [1, 2].map(seed => nameDrawnLife(kind.
 const FIRST_SEED = values.seed === 'today' ? getSeedOfDay(new Date()) : Number(values.seed)
 const NEW_FAULTS = 'faults that are not in open.yml'
 const LIVES_PER_PROGRESS_LINE = 50
-/** A longer wait of a command that fails is counted. It breaks a rule only from five minutes on. */
+/** A longer wait of a command that fails is counted. It need not break a rule, since it may have ended well. */
 const LONG_WAIT_SECONDS = 60
 const LONGEST_WAIT = 's the longest wait in vain'
 

@@ -10,7 +10,7 @@ import { captureIo } from '../../e2e/cli/captureIo.ts'
 import { Controller } from './controller.ts'
 import { powerOff } from './damage.ts'
 import { type CallHooks, Hosts } from './hosts.ts'
-import { watchCommandLine } from './judge/outcome.ts'
+import { watchCommandLine, watchStage } from './judge/outcome.ts'
 import { Witness } from './judge/witness.ts'
 import { fileOf, folder, type Site } from './site.ts'
 import { describeScreen, findCommand, listFindingCodes, nameStage } from './story.ts'
@@ -55,6 +55,8 @@ export interface Screen {
   readonly seconds: number
   /** Longest time in which no command on a host was on its way to success. */
   readonly longestWaitSeconds: number
+  /** Longest time between the last progress and a failure, of the command or of a repair's stage. */
+  readonly waitBeforeFailureSeconds: number
   readonly hadMishap: boolean
 }
 
@@ -139,8 +141,15 @@ export class Terminal {
       },
     })
     const [startMs, struckBefore] = [time.now(), this.struck]
+    const show = (stream: 'out' | 'err') => (text: string) => {
+      if (!controller.isDead) this.witness.noteOutput(text)
+      // A run's last wait may end well, and the stage still fail at the check that follows.
+      if (/^\S+: done, /m.test(text)) controller.noteEnd(true)
+      captured.io[stream](text)
+    }
+    const io = { ...captured.io, out: show('out'), err: show('err') }
     let refusal = ''
-    const code = await runLine(command, captured.io).catch((error: unknown) => {
+    const code = await runLine(command, io).catch((error: unknown) => {
       if (controller.isDead) return KILLED
       const quit =
         error instanceof Unreachable ? new CommandError('unreachable', error.message, error.help) : error
@@ -150,6 +159,7 @@ export class Terminal {
     })
     controller.cleanUpAfterDeath()
     controller.endStage?.(controller.isDead ? KILLED : code)
+    controller.noteEnd(code === exits.ok)
     const text = controller.isDead ? '' : captured.out + captured.err + refusal
     this.witness.keepTexts(`the output of ${findCommand(command)}`, [text])
     const { effects, plan, isDead } = controller
@@ -159,6 +169,7 @@ export class Terminal {
       steps: command.startsWith('runbook repair ') ? [] : [...controller.steps],
       seconds: Math.round((time.now() - startMs) / 1000),
       longestWaitSeconds: controller.measureLongestWaitMs() / 1000,
+      waitBeforeFailureSeconds: controller.waitBeforeFailureMs / 1000,
       hadMishap: this.struck > struckBefore,
     }
     this.screens.push(screen)
@@ -172,8 +183,12 @@ export class Terminal {
     Object.assign(controller, { plan: undefined, effectsOfStage: 0, stage: command })
     controller.steps.clear()
     controller.healthyMembers = this.witness.beginStage(`runbook ${command}`)
+    const judgeStage = watchStage(this.site, this.witness, command)
+    const struckBefore = this.struck
     controller.endStage = code => {
       controller.endStage = undefined
+      judgeStage(this.struck > struckBefore)
+      controller.noteEnd(code === exits.ok)
       const codes = new Set(controller.plan?.findings.map(({ finding }) => finding.code))
       this.story.push({ line: ['stage', command, '=>', code, ...codes, ...controller.steps].join(' ') })
     }
@@ -186,9 +201,10 @@ export class Terminal {
       onJob: (name, line) => {
         controller.steps.add(name.replace(/^[^.]+\.|\.\d+\.\d+$/g, ''))
         const { stage, plan, healthyMembers } = controller
-        // This stage has no plan against which the witness could hold its commands.
-        if (stage === 'stopReturned') return undefined
-        const job = this.witness.startJob(name, line, findCommand(stage ? `runbook ${stage}` : command), plan)
+        const job =
+          stage === 'stopReturned'
+            ? this.witness.startUnplannedJob(stage)
+            : this.witness.startJob(name, line, findCommand(stage ? `runbook ${stage}` : command), plan)
         return job && { ...job, healthyMembers }
       },
       onSuccess: startMs => controller.successes.push([startMs, time.now()]),

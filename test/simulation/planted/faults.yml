@@ -21,6 +21,27 @@
   life: DTR is upgraded, and its settings are changed
   rule: refusal
 
+- name: a restore goes without the raft log, and does not say so
+  area: restore
+  right: createFinding('RB0590', path, loss, help),
+  wrong: ''
+  life: a restore warns that the raft log cannot come back on successors
+  rule: data
+
+- name: a silent manager is never offered for removal
+  area: status
+  right: '{ ...replaceManager, when: d => d.nodes.isManagerLost },'
+  wrong: ''
+  life: nothing is advised for a manager that is off and already removed
+  rule: silent member
+
+- name: a repair stops a host of the playbook in place of the machine that has returned
+  area: guards
+  right: const session = await sessions.to(label)
+  wrong: const session = await sessions.to(Object.keys(topology.hosts)[0] ?? label)
+  life: a volume leaves a dead node that is still under hosts
+  rule: only repairs
+
 - name: the removal of a dead member is refused without a fresh backup
   area: guards
   right: 'if (givesUp && deadIds.some(id => step.id.endsWith(`:${id}`))) return false'

@@ -6,6 +6,7 @@ import type { Terminal } from '../terminal.ts'
 import { listDamagedBackupFiles } from './data.ts'
 import { listDifferences } from './declared.ts'
 import { listUnmetExpectations } from './expectations.ts'
+import { listReturnedNodes } from './members.ts'
 import { DeadEnd, typeCommand } from './operator.ts'
 import { oweServedRows } from './rows.ts'
 import { atEnd, whenWell } from './rules.ts'
@@ -16,6 +17,7 @@ export async function judgeWellCluster(terminal: Terminal): Promise<boolean> {
   const cluster = {
     differences: [...listDifferences(site), ...listDifferences(site, ['backup.maxAgeHours'])],
     damagedBackupFiles: listDamagedBackupFiles(),
+    returnedNodes: listReturnedNodes(site),
   }
   terminal.mishap = undefined
   // The rule for the second apply is the stricter one, so the rule for exit codes need not repeat it.
@@ -49,11 +51,4 @@ export function judgeEnd(
       expectations,
     ),
   })
-}
-
-/** Judges the first `status` in a state of states.ts: it must name a command, unless a host or the storage is away. */
-export function listFaultsOfState(story: Terminal['story'], outages: readonly string[]): readonly string[] {
-  const status = story.find(({ screen }) => screen)
-  const isStuck = outages.length === 0 && status?.screen?.code !== exits.ok && !status?.line.includes('next:')
-  return isStuck ? ['status names no command'] : []
 }

@@ -1,4 +1,5 @@
 import { dockerSimulator } from '../../../../src/simulated/docker/simulator.ts'
+import { leadToSameMachine } from '../../../../src/simulated/state/addresses.ts'
 import { findSwarmOfHost, hasQuorum } from '../../../../src/simulated/state/docker.ts'
 import { getSimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
 import { getSimulatedStore } from '../../../../src/simulated/state/storage.ts'
@@ -8,12 +9,12 @@ import {
   listCompleteBackups,
   listDataHosts,
   listStoreUrls,
+  readRaftLogAddress,
   readUploadsInBackup,
   REPOSITORY,
 } from './data.ts'
 import { forgetRowsLostTo, lacksOwedRows } from './rows.ts'
 import type { Site } from '../site.ts'
-import type { BackupSet } from '../../../../src/products/backupSets/backupSet.ts'
 
 /** Decides which acknowledged uploads the program still owes: all but those whose last copy an event has destroyed. */
 
@@ -60,15 +61,30 @@ export function forgetUploadsLostTo<T>(site: Site, damage: () => T, { isIntended
   return result
 }
 
-/** A lost swarm's configs lie only in its raft logs, and each of those works only on the host where it was archived. */
+/** A lost swarm's configs lie only in its raft logs, and Docker takes each of those only at the address where it was archived. */
 export function forgetUploadsOfUnusableRaftLogs(site: Site): void {
   if (!site.playbook.swarm || listDataHosts(site).swarm.length > 0) return
-  const isUsable = ({ swarm }: BackupSet) => site.playbook.hosts[swarm.host]?.address === swarm.address
+  const isInPlaybook = (address = ''): boolean =>
+    Object.values(site.playbook.hosts).some(host => leadToSameMachine(site.simulation, address, host.address))
   const usable = listCompleteBackups()
-    .filter(isUsable)
+    .filter(({ set }) => isInPlaybook(readRaftLogAddress(set)))
     .flatMap(({ set }) => site.backups[set]?.uploads ?? [])
   const unusable = listBackedUpData(site).filter(name => !usable.includes(name))
   site.acknowledged = site.acknowledged.filter(name => !unusable.includes(name))
+}
+
+/** Lists the storages that the playbook does not name, and that an event has taken down or has cost an owed upload. */
+export function listLostStores({
+  simulation,
+  playbook,
+  damagedStores,
+  acknowledged,
+}: Site): readonly string[] {
+  return [...damagedStores].filter(url => {
+    const { down, files } = getSimulatedStore(simulation, url)
+    const lacksUpload = acknowledged.some(name => !(`${REPOSITORY}:${name}` in files))
+    return url !== playbook.storage?.url && (down === true || lacksUpload)
+  })
 }
 
 /** Notes what each new backup set holds, and whether images were lost when it was made. Called after each command line. */

@@ -57,13 +57,18 @@ export function listCompleteBackups(): readonly BackupSet[] {
 export const getStartMs = (backupName: string): number =>
   Date.parse(backupName.replace(/^(....)(..)(..T..)(..)(..Z).*/, '$1-$2-$3:$4:$5'))
 
-/** Lists the uploads in a backup set's archives. A tag of DTR whose layers were gone does not count. */
-export function readUploadsInBackup(backupName: string): readonly string[] {
-  return readdirSync(join(backupsFolder, backupName))
+const searchArchives = (backupName: string, pattern: RegExp): readonly string[] =>
+  readdirSync(join(backupsFolder, backupName))
     .filter(name => name.includes('.tar'))
-    .map(name => readFileSync(join(backupsFolder, backupName, name), 'utf8'))
-    .flatMap(archive => archive.match(/v\d{13}(?=":(?!\{[^}]*"stores":\[\]))/g) ?? [])
-}
+    .flatMap(name => readFileSync(join(backupsFolder, backupName, name), 'utf8').match(pattern) ?? [])
+
+/** Lists the uploads in a backup set's archives. A tag of DTR whose layers were gone does not count. */
+export const readUploadsInBackup = (backupName: string): readonly string[] =>
+  searchArchives(backupName, /v\d{13}(?=":(?!\{[^}]*"stores":\[\]))/g)
+
+/** Reads the address of the archived manager from Docker's own `state.json`, and not from the set's manifest. */
+export const readRaftLogAddress = (backupName: string): string | undefined =>
+  searchArchives(backupName, /(?<=\[\{"addr":")[^"]+(?=:2377")/g)[0]
 
 /** Lists the uploads that any complete backup set holds. */
 export function listBackedUpData({ backups }: Site): readonly string[] {

@@ -6,6 +6,7 @@ import {
   findNodeOfHost,
   findSwarmOfHost,
   getEngineVersion,
+  isEngineUp,
   isNodeUp,
 } from '../../../../src/simulated/state/docker.ts'
 import {
@@ -19,9 +20,8 @@ import {
   simulateRegistryHttpStatus,
 } from '../../../../src/simulated/state/registry.ts'
 import { getSimulatedUcp } from '../../../../src/simulated/state/ucp.ts'
-import type { Site } from '../site.ts'
+import { listNodes, type Site } from '../site.ts'
 import { findWorkingSwarm } from './data.ts'
-import { getSimulatedStore } from '../../../../src/simulated/state/storage.ts'
 
 /** One property of a member, such as 'the version of the engine on m1'. */
 interface Property {
@@ -75,18 +75,17 @@ function listOfDtr({ simulation }: Site): readonly Property[] {
   ]
 }
 
-function listOfRegistryAndBalancers({ simulation, playbook }: Site): readonly Property[] {
-  const { url = '' } = playbook.storage ?? {}
-  const isRestoredStorage = Object.keys(getSimulatedStore(simulation, url).files).some(file =>
-    file.startsWith('.runbook-restore-'),
-  )
+function listOfRegistryAndBalancers(
+  { simulation }: Site,
+  givenUpStores: readonly string[],
+): readonly Property[] {
   return Object.keys(simulation.hosts).flatMap(host => {
     const config = getFilesLoadedByRegistry(simulation, host)?.[registryPaths.config]
     const port = config && /addr: ':(\d+)'/.exec(config)?.[1]
     const isHealthy = !!port && simulateRegistryHttpStatus(simulation, host, Number(port)) === 401
     const version = getOsState(simulation, host).packages['docker-registry']
     const storage = config && resolveStorageName(simulation, host, config)
-    const hasGivenUpStorage = isRestoredStorage && storage !== url
+    const hasGivenUpStorage = givenUpStores.some(url => url === storage)
     const balancer = findRunningBalancer(simulation, host)
     const ports = balancer?.config.match(/\*:\d+/g)?.toSorted()
     return [
@@ -114,19 +113,54 @@ function listOfCustomSteps(
   }))
 }
 
-function listProperties(site: Site, isUndamaged: (host: string) => boolean): readonly Property[] {
-  const all = [listOfNodes, listOfDtr, listOfRegistryAndBalancers].flatMap(list => list(site))
+/** What has happened since the cluster was last well. */
+interface History {
+  readonly isUndamaged: (host: string) => boolean
+  /** The storages that were lost when images were restored into another. */
+  readonly givenUpStores: readonly string[]
+}
+
+function listProperties(site: Site, { isUndamaged, givenUpStores }: History): readonly Property[] {
+  const all = [...listOfNodes(site), ...listOfDtr(site), ...listOfRegistryAndBalancers(site, givenUpStores)]
   return [...all, ...listOfCustomSteps(site, isUndamaged)].filter(({ value }) => value !== undefined)
 }
 
-export function readHealthyMembers(site: Site, isUndamaged: (host: string) => boolean): Properties {
-  const healthy = listProperties(site, isUndamaged).filter(({ isHealthy }) => isHealthy)
+export function readHealthyMembers(site: Site, history: History): Properties {
+  const healthy = listProperties(site, history).filter(({ isHealthy }) => isHealthy)
   return new Map(healthy.map(({ name, value }) => [name, String(value)]))
 }
 
 /** Names the properties that have another value now. Other rules judge a member that is down or gone. */
 export function listChangedProperties(site: Site, before: Properties): readonly string[] {
-  return listProperties(site, () => true)
+  return listProperties(site, { isUndamaged: () => true, givenUpStores: [] })
     .filter(({ name, value }) => before.has(name) && before.get(name) !== String(value))
     .map(({ name }) => name)
+}
+
+/** Lists the members that the playbook wants and that work, such as 'the registry on r1'. */
+export function listWorkingMembers(site: Site): readonly string[] {
+  const { simulation, playbook } = site
+  const swarm = findWorkingSwarm(site)
+  const nodes = listNodes(playbook).filter(
+    host =>
+      isEngineUp(simulation, host) &&
+      findNodeOfHost(simulation, host) !== undefined &&
+      findSwarmOfHost(simulation, host)?.swarm === swarm,
+  )
+  const replicas = Object.entries(getSimulatedDtr(simulation)?.members ?? {})
+    .filter(([id, { host }]) => nodes.includes(host) && isReplicaRunning(simulation, id, host))
+    .map(([, { host }]) => host)
+    .filter(host => playbook.dtr?.replicas.some(replica => replica.host === host))
+  const listRunning = (unit: string, hosts: readonly string[] = []): readonly string[] =>
+    hosts.filter(host => simulation.hosts[host]?.up && getOsState(simulation, host).services[unit]?.active)
+  const hostsByMember = {
+    'the engine': nodes,
+    'the replica': replicas,
+    'the registry': listRunning('docker-registry', playbook.registry?.hosts),
+    'the balancer': playbook.loadBalancer?.hosts.filter(host => findRunningBalancer(simulation, host)) ?? [],
+    'a declared service': Object.keys(playbook.services ?? {}).flatMap(unit =>
+      listRunning(unit, Object.keys(playbook.hosts)),
+    ),
+  }
+  return Object.entries(hostsByMember).flatMap(([name, hosts]) => hosts.map(host => `${name} on ${host}`))
 }

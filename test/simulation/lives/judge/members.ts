@@ -7,8 +7,8 @@ import {
 } from '../../../../src/simulated/state/docker.ts'
 import { getSimulatedDtr, isReplicaRunning } from '../../../../src/simulated/state/dtr.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
-import type { Site } from '../site.ts'
-import { listDataHosts } from './data.ts'
+import { listManagers, type Site } from '../site.ts'
+import { findWorkingSwarm, isOutsideWorkingSwarm, listDataHosts } from './data.ts'
 
 /** Counts the members of the groups that need a majority, and finds the members that a group has given up. */
 
@@ -50,6 +50,25 @@ export function listMajorities(site: Site): readonly Majority[] {
   return [...ofSwarms, count('dtr', areRunning)].flat()
 }
 
+/** Lists the groups that still count a member without power, although one that the playbook lists has power and data. */
+export function listGroupsWithSilentVoter(site: Site): readonly ('swarm' | 'dtr')[] {
+  const { simulation, playbook } = site
+  const listed = { swarm: listManagers(playbook), dtr: playbook.dtr?.replicas.map(({ host }) => host) ?? [] }
+  const hasPower = (host: string): boolean => simulation.hosts[host]?.up === true
+  const swarm = findWorkingSwarm(site)
+  const holders = listDataHosts(site)
+  const voters = {
+    swarm: holders.swarm.filter(host => !swarm || findSwarmOfHost(simulation, host)?.swarm === swarm),
+    // DTR is changed through a manager of a working swarm.
+    dtr: swarm && listed.swarm.some(hasPower) ? holders.dtr : [],
+  }
+  return (['swarm', 'dtr'] as const).filter(
+    group =>
+      voters[group].some(host => hasPower(host) && listed[group].includes(host)) &&
+      !voters[group].every(hasPower),
+  )
+}
+
 /** True if the unit is a declared service's, and the host's member is one without which that has no majority. */
 export function isLastOfMajority({ simulation, playbook }: Site, host: string, unit: string): boolean {
   const hosts = playbook.services?.[unit] ? Object.keys(playbook.hosts) : []
@@ -57,6 +76,22 @@ export function isLastOfMajority({ simulation, playbook }: Site, host: string, u
     name => simulation.hosts[name]?.up && getOsState(simulation, name).services[unit]?.active,
   )
   return running.includes(host) && running.length === Math.floor(hosts.length / 2) + 1
+}
+
+/** For this long, the manual promises to watch a machine that was given up. */
+const WATCHED_MS = 30 * 86_400_000
+
+/** Lists the machines that have left both the playbook and the swarm, and whose engines run again with their old swarm state. */
+export function listReturnedNodes(site: Site): readonly string[] {
+  const { simulation, playbook, poweredOffMs } = site
+  return Object.keys(simulation.hosts).filter(
+    host =>
+      !playbook.hosts[host] &&
+      simulation.clockMs - (poweredOffMs[host] ?? 0) < WATCHED_MS &&
+      isEngineUp(simulation, host) &&
+      readEngineState(simulation, host).swarm !== null &&
+      isOutsideWorkingSwarm(site, host),
+  )
 }
 
 /** Lists the ids of the replicas that run although DTR has dropped them. */

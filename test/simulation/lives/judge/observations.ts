@@ -30,6 +30,23 @@ export interface Effect {
   readonly changedByRepair: readonly string[]
 }
 
+/** A stage of a repair that has ended. */
+export interface StageEnd {
+  /** The command that does the same. */
+  readonly stage: string
+  /** The members that the playbook wants, that worked when the stage began, and that do not now. Empty after a mishap. */
+  readonly stopped: readonly string[]
+}
+
+/** The operator has no advice left to follow, and waits for the end of an outage. */
+export interface Waiting {
+  /** The groups that could drop a member without power, and still count it (members.ts). */
+  readonly groupsWithSilentVoter: readonly string[]
+  /** True if an unfinished run waits for a host, and `status` offers a repair that gives it up. The operator waits instead. */
+  readonly offersToGiveUp: boolean
+  readonly isStorageOut: boolean
+}
+
 /** Requests that were served until a command changed a host. */
 export interface Interruption extends Cause {
   readonly requests: readonly Request[]
@@ -83,8 +100,12 @@ export interface Outcome {
   readonly isLockedOut: boolean
   /** True if the command asks how a step has ended after a mishap, or which of two swarms on the disks may be discarded. */
   readonly asksPerson: boolean
+  /** True if the playbook has `absent:`, which `status` advises for a member that is gone for good. */
+  readonly retiresMember: boolean
   /** Longest time in which no command on a host was on its way to success. */
   readonly longestWaitSeconds: number
+  /** Longest time between the last progress and a failure. A stage of a repair may fail although the repair ends with 0. */
+  readonly waitBeforeFailureSeconds: number
   readonly wasInterleaved: boolean
 }
 
@@ -96,6 +117,8 @@ export interface WellCluster {
   /** Keys of the playbook that the disks do not match (declared.ts). */
   readonly differences: readonly string[]
   readonly damagedBackupFiles: readonly string[]
+  /** Machines that were given up, and run as nodes again (members.ts). */
+  readonly returnedNodes: readonly string[]
   readonly secondApply: { readonly code: number; readonly ending: string; readonly effects: number }
 }
 

@@ -10,9 +10,10 @@ import { listOutages } from '../damage.ts'
 import { listMissingData } from './client.ts'
 import { listDataHosts } from './data.ts'
 import { listDifferences } from './declared.ts'
+import { listGroupsWithSilentVoter } from './members.ts'
 import { answerPermittedRefusal } from './refusals.ts'
 import { hasStore } from './rows.ts'
-import { atRefusal, atStatus, MOST_CHANGES } from './rules.ts'
+import { atRefusal, atStatus, MOST_CHANGES, whenWaiting } from './rules.ts'
 import { fileOf, listUsedHosts, savePlaybook, type Site, withKey } from '../site.ts'
 import { describeEnding, findCommand } from '../story.ts'
 import type { Screen, Terminal } from '../terminal.ts'
@@ -80,8 +81,14 @@ export async function followAdvice(terminal: Terminal): Promise<Ending> {
     if (answer !== undefined) {
       terminal.story.push({ line: `person ${answer}` })
       ;[changes, firstScreen] = [0, terminal.screens.length]
-    } else if (listOutages(site).length > 0 && report?.run?.interrupted !== false) return 'waiting'
-    else if (hasWaited) break
+    } else if (listOutages(site).length > 0 && report?.run?.interrupted !== false) {
+      terminal.witness.judge(whenWaiting, {
+        groupsWithSilentVoter: listGroupsWithSilentVoter(site),
+        offersToGiveUp: !!report?.run && report.advice.some(({ isRepair, givesUp }) => isRepair && givesUp),
+        isStorageOut: listOutages(site).includes('storage'),
+      })
+      return 'waiting'
+    } else if (hasWaited) break
     else {
       await terminal.wait(PATIENCE_MS)
       // Waiting for a lock to expire uses up no patience.
@@ -113,7 +120,7 @@ function judgeStatus({ site, witness }: Terminal, report: StatusReport, code: nu
     Object.keys(readEngineState(site.simulation, host).volumes),
   )
   witness.judge(atStatus, {
-    kind: site.kind.name,
+    kind: site.kind.base,
     saysAllIsWell: code === exits.ok || isWell(report),
     ...{ report, screen: showStatus(report, { mayWatch: true }), hasPower },
     isEdited: site.playbook !== site.wellPlaybook || listDifferences(site, ['UCP_ADMIN_PASSWORD']).length > 0,

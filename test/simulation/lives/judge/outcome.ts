@@ -8,11 +8,12 @@ import { loadReleaseOnFormerHosts } from './byHand.ts'
 import { forgetDiscardedWrites, hasTwoSwarms, listUnreadableWrites, noteBackups } from './copies.ts'
 import { findWorkingSwarm, listCompleteBackups, noteUnlockKey } from './data.ts'
 import { listDifferences, listLeftovers } from './declared.ts'
+import { listWorkingMembers } from './healthyMembers.ts'
 import { listDroppedReplicas } from './members.ts'
 import { listUndoneWork } from './promises.ts'
 import { isRefusalPermitted } from './refusals.ts'
 import { noteOrderedRestores } from './rows.ts'
-import { afterCommandLine } from './rules.ts'
+import { afterCommandLine, afterStage } from './rules.ts'
 import type { Witness } from './witness.ts'
 
 /** What the terminal knows of a command line besides its screen. */
@@ -53,6 +54,16 @@ function isDrillRuledOut({ playbook }: Site, command: string, { steps, text, eff
   return (
     needsTwoManagers && playbook.ucp?.managers.length === 1 && !steps.some(step => step.startsWith('fault.'))
   )
+}
+
+/** Notes the state before a stage of a repair. Returns the function that judges how the stage has ended. */
+export function watchStage(site: Site, witness: Witness, stage: string): (hadMishap: boolean) => void {
+  const before = listWorkingMembers(site)
+  return hadMishap => {
+    const after = listWorkingMembers(site)
+    const stopped = hadMishap ? [] : before.filter(member => !after.includes(member))
+    witness.judge(afterStage, { stage: findCommand(`runbook ${stage}`) || stage, stopped })
+  }
 }
 
 /** Notes the state before a command line. Returns the function that judges how the command has ended. */
@@ -113,7 +124,9 @@ export function watchCommandLine(
       isLockedOut: code === exits.locked && (locks !== '' || leftLocks > 0),
       asksPerson:
         (code === exits.inDoubt && witness.hadMishap) || (errors.includes('RB0540') && hasTwoSwarms(site)),
+      retiresMember: 'absent' in site.playbook,
       longestWaitSeconds: hadMishap ? 0 : screen.longestWaitSeconds,
+      waitBeforeFailureSeconds: hadMishap ? 0 : screen.waitBeforeFailureSeconds,
     })
     if (effects > 0 && (code !== exits.ok || ['reset', 'rollback'].includes(verb))) witness.isDamaged = true
   }

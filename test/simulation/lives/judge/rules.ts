@@ -8,7 +8,9 @@ import type {
   Outcome,
   Refusal,
   Interruption,
+  StageEnd,
   Status,
+  Waiting,
   WellCluster,
 } from './observations.ts'
 
@@ -21,6 +23,7 @@ export type Rules<Observation> = { readonly [rule: string]: (observation: Observ
 /** Most commands that may change hosts until all is as declared. A mishap or a person's answer starts the count anew. */
 export const MOST_CHANGES = 5
 const LONGEST_WAIT_SECONDS = 300
+const LONGEST_WAIT_OF_REPAIR_SECONDS = 60
 /** A smaller group cannot restart a member and keep its majority. */
 const SMALLEST_TOLERANT_GROUP = 3
 
@@ -73,6 +76,19 @@ export const afterEffect: Rules<Effect> = {
       `${step} gives the managers that were given up a leader`
     )
   },
+}
+
+/** Checked after each stage of a repair. */
+export const afterStage: Rules<StageEnd> = {
+  'only repairs': ({ stage, stopped }) => first(stopped, `${stage} stops a working member: `),
+}
+
+/** Checked when the advice ends during an outage. */
+export const whenWaiting: Rules<Waiting> = {
+  'silent member': ({ groupsWithSilentVoter, offersToGiveUp, isStorageOut }) =>
+    !offersToGiveUp &&
+    !isStorageOut &&
+    first(groupsWithSilentVoter, 'no advice removes a member without power from '),
 }
 
 /** Checked when a command on a host makes the cluster refuse the client. */
@@ -168,10 +184,17 @@ export const afterCommandLine: Rules<Outcome> = {
     if (code === exits.failed && hasOutage) return false
     return `status advises ${verb}, which changes nothing and ${ending}`
   },
-  'no wait in vain': ({ verb, code, ending, longestWaitSeconds }) =>
-    code !== exits.ok &&
-    longestWaitSeconds >= LONGEST_WAIT_SECONDS &&
-    `${verb} waits five minutes or more and ${ending}`,
+  'valid playbook': ({ verb, code, ending, isRefusalPermitted, retiresMember }) =>
+    (verb === 'status' || verb === 'repair') &&
+    code === exits.invalid &&
+    (retiresMember || !isRefusalPermitted) &&
+    `${verb} ${ending}, and does not look at the cluster`,
+  'no wait in vain': ({ verb, code, ending, longestWaitSeconds, waitBeforeFailureSeconds }) => {
+    if (code !== exits.ok && longestWaitSeconds >= LONGEST_WAIT_SECONDS)
+      return `${verb} waits five minutes or more and ${ending}`
+    const isTooLong = verb === 'repair' && waitBeforeFailureSeconds > LONGEST_WAIT_OF_REPAIR_SECONDS
+    return isTooLong && `repair waits more than a minute and ${ending}`
+  },
 }
 
 /** Checked when the operator can only go on by taking back an edit. refusals.ts lists the permitted refusals. */
@@ -184,6 +207,8 @@ export const whenWell: Rules<WellCluster> = {
   'as declared': ({ differences }) => first(differences, 'status reports no work, but '),
   data: ({ damagedBackupFiles }) =>
     first(damagedBackupFiles, 'a file of a complete backup was overwritten: '),
+  'given up': ({ returnedNodes }) =>
+    returnedNodes.length > 0 && 'status reports no work, but a machine that was given up runs as a node',
   'second apply': ({ secondApply: { code, ending, effects } }) =>
     (code !== exits.ok || effects > 0) &&
     `status reports no work, but apply ${effects > 0 ? 'changes hosts' : ending}`,

@@ -7,7 +7,7 @@ import { findSecretLeaks } from '../../../../src/simulator/leaks.ts'
 import type { PlanReport } from '../../../../src/views/planReport.ts'
 import type { RunOrigin } from '../../../../src/workflow/runs/runFolder.ts'
 import { folder, runsFolder, type Site } from '../site.ts'
-import { forgetUploadsLostTo, forgetUploadsOfUnusableRaftLogs } from './copies.ts'
+import { forgetUploadsLostTo, forgetUploadsOfUnusableRaftLogs, listLostStores } from './copies.ts'
 import { listDataHosts } from './data.ts'
 import { listChangedProperties, type Properties, readHealthyMembers } from './healthyMembers.ts'
 import { listAnnouncedRequests } from './interruptions.ts'
@@ -38,6 +38,9 @@ const INSTALLS: { readonly [kind: string]: 'dtr' | 'swarm' } = {
 /** A job is named RUN.STEP.ATTEMPT.OP. In a drill, the run is DRILL.PHASE, or DRILL.undo-NAME.TIME. */
 const JOB_NAME = /^([^.]+)\.(.+)\.\d+\.(\d+)$/
 const DRILL_JOB_NAME = /^([^.]+\.[^.]+(?:\.\d+)?)\.(.+)\.\d+\.(\d+)$/
+
+/** The warning that a restore goes without the newest raft log. */
+const RAFT_LOG_WARNING = 'warning[RB0590]'
 
 const readJson = (path: string): unknown =>
   existsSync(path) ? JSON.parse(readFileSync(path, 'utf8')) : undefined
@@ -78,6 +81,10 @@ export class Witness {
   private readonly damaged: string[] = []
   /** Length of `damaged` when the cluster was last well. */
   private wellAt = 0
+  /** True if a screen has shown RAFT_LOG_WARNING since the cluster was last well. */
+  private isWarnedOfRaftLog = false
+  /** The storages that were lost when images were restored into another, since the cluster was last well. */
+  private givenUpStores: readonly string[] = []
   /** How each run began. */
   private readonly runs = new Map<string, Origin>()
   /** Steps whose last command has succeeded, as 'RUN STEP', with the length of `damaged` at that time. */
@@ -114,13 +121,23 @@ export class Witness {
 
   noteWellCluster(): void {
     this.wellAt = this.damaged.length
+    this.isWarnedOfRaftLog = false
+    this.givenUpStores = []
+  }
+
+  /** Notes a text at the moment at which the operator sees it. */
+  noteOutput(text: string): void {
+    this.isWarnedOfRaftLog ||= text.includes(RAFT_LOG_WARNING)
   }
 
   /** Notes a stage of a repair, by the command that does the same. Returns what the stage must leave as it is. */
   beginStage(command: string): Properties {
     noteOrderedRestores(this.site, command, false)
     const damagedHosts = this.damaged.slice(this.wellAt)
-    return readHealthyMembers(this.site, host => !this.hadMishap && !damagedHosts.includes(host))
+    return readHealthyMembers(this.site, {
+      isUndamaged: host => !this.hadMishap && !damagedHosts.includes(host),
+      givenUpStores: this.givenUpStores,
+    })
   }
 
   noteMishap(): void {
@@ -165,7 +182,9 @@ export class Witness {
       !this.isDamagedSince(step, since)
     const completedAt = this.completed.get(`${run} ${id}`)
     const kind = step?.kind ?? id.replace(/@.*/, '')
-    if (kind === 'restore.swarm' || kind === 'restore.newSwarm') forgetUploadsOfUnusableRaftLogs(this.site)
+    if (this.isWarnedOfRaftLog && (kind === 'restore.swarm' || kind === 'restore.newSwarm'))
+      forgetUploadsOfUnusableRaftLogs(this.site)
+    if (kind === 'restore.images') this.givenUpStores = [...this.givenUpStores, ...listLostStores(this.site)]
     const installed = this.site.acknowledged.length > 0 ? INSTALLS[kind] : undefined
     this.judge(atHostCommand, {
       step: kind,
@@ -192,6 +211,11 @@ export class Witness {
       cause: { step: kind, announced: [...announced, ...risked] },
       orderedBy,
     }
+  }
+
+  /** Returns the job of a command whose stage has no plan, and so has announced no interruption. */
+  startUnplannedJob(stage: string): Job {
+    return { run: stage, step: undefined, op: 0, cause: { step: stage, announced: [] }, orderedBy: undefined }
   }
 
   /** Calls an effect of a job, and judges what it does to the majorities and to the client. */
