@@ -118,7 +118,6 @@ export const suites: readonly Suite[] = [
     ['storage', 'rotation', 8, runLabFiles('nfs objectStore storageMove'), long],
     ['swarm', 'rotation', 25, runLabFiles('swarm autolock autolockLoss terraform'), long],
     ['systems', 'rotation', 45, runLabFiles('today systems families familiesRegistry releases'), long],
-    ['quick-starts', 'rotation', 8, runLabFiles('quickStarts'), long],
     ['library', 'rotation', 25, runLabFiles('everyday library ansible'), long],
     [
       'database-servers',
@@ -139,7 +138,8 @@ export const suites: readonly Suite[] = [
     ['drills', 'rotation', 40, 'tsx test/lab/drills/drills.ts lab', { ...long, ...built }],
     ['faults', 'rotation', 20, 'tsx test/lab/faults/faults.ts', built],
     ['life', 'rotation', 65, 'tsx test/lab/life.ts', built],
-    // The nights have no room for these three.
+    // The nights have no room for these four.
+    ['quick-starts', 'manual', 8, runLabFiles('quickStarts'), long],
     ['engine-upgrade', 'manual', 4, runLabFiles('engineUpgrade'), long],
     ['one-moment', 'manual', 55, runLabFiles('oneMoment'), long],
     ['kernel', 'manual', 45, runLabFiles('kernelNfs4 kernelNfs3 kernelDtr kernelMesh'), longAlone],

@@ -30,6 +30,7 @@ describe('the table of suites', () => {
     expect(suites.filter(suite => !run.has(suite)).map(({ id }) => id)).toEqual([
       'sim/mutation',
       'lab/quick',
+      'lab/quick-starts',
       'lab/engine-upgrade',
       'lab/one-moment',
       'lab/kernel',
