@@ -97,6 +97,13 @@ describe('a procedure', () => {
     expect((await site.type('runbook plan own.yml --offline')).text).toMatch(expected)
   })
 
+  it('refuses an undo that needs a registered output', async () => {
+    const step = `command: { argv: [a], undo: { argv: [b] }, env: { WHO: '\${{ facts.who }}' } }`
+    expect(await told(toSteps(WHO, step))).toContainEqual(
+      expect.stringContaining('cannot use a registered output'),
+    )
+  })
+
   it('puts an item of registered JSON into a line', async () => {
     const { site } = await apply(
       toSteps(

@@ -1028,3 +1028,291 @@
   wrong: '!approvers.every(isRequester)'
   test: approvals.test.ts
   title: at the request of
+
+- name: a given-up node that is up is marked for removal
+  area: deletions
+  blind: true
+  right: "classifyNodeState(node) === 'down' && !topology.docker.hosts"
+  wrong: '!topology.docker.hosts'
+  test: diagnosis/successors.test.ts
+  title: stays while the swarm lists it as
+
+- name: the node of a successor with the same name is marked for removal
+  area: deletions
+  blind: true
+  right: ' && !topology.docker.hosts.includes(node.hostname))'
+  wrong: ')'
+  test: diagnosis/successors.test.ts
+  title: is not marked if its successor has the same name
+
+- name: every unlisted node that is down is marked for removal, given up or not
+  area: deletions
+  blind: true
+  right: '.filter(host => machines.some(({ name }) => name === host))'
+  wrong: ''
+  test: diagnosis/successors.test.ts
+  title: is removed if it is down, and other dead nodes stay
+
+- name: a replica that the playbook still lists is marked for removal
+  area: deletions
+  blind: true
+  right: '.filter(id => dtr?.replicas.every(replica => replica.id !== id))'
+  wrong: ''
+  test: diagnosis/successors.test.ts
+  title: is not marked if the playbook still has its id
+
+- name: a healthy replica of a given-up machine is marked for removal
+  area: deletions
+  blind: true
+  right: "one.id === id && one.state !== 'healthy'"
+  wrong: 'one.id === id'
+  test: diagnosis/successors.test.ts
+  title: is removed only if DTR lists it as unhealthy
+
+- name: a given-up node displaces the playbook's absent nodes
+  area: deletions
+  blind: true
+  right: '[...(absent?.nodes ?? []), ...nodes]'
+  wrong: 'nodes'
+  test: diagnosis/successors.test.ts
+  title: beside those that the playbook calls absent
+
+- name: a given-up replica displaces the playbook's absent replicas
+  area: deletions
+  blind: true
+  right: '[...(absent?.replicas ?? []), ...replicas]'
+  wrong: 'replicas'
+  test: diagnosis/successors.test.ts
+  title: beside those that the playbook calls absent
+
+- name: a given-up replica stays while DTR cannot list its members
+  area: deletions
+  blind: true
+  right: "database !== 'listed' || members.some(one => one.id === id"
+  wrong: 'members.some(one => one.id === id'
+  test: diagnosis/successors.test.ts
+  title: is marked while DTR cannot list its members
+
+- name: a secret register prints its output
+  area: secrets
+  blind: true
+  right: '${context.playbookName}`, register.secret)'
+  wrong: '${context.playbookName}`, false)'
+  test: stepGuards.test.ts
+  title: is kept, but not printed, if it is secret
+
+- name: two playbooks share a registered output of the same name
+  area: goals
+  blind: true
+  right: '`${register.name}@${context.playbookName}`'
+  wrong: '`${register.name}@`'
+  test: stepGuards.test.ts
+  title: is not replaced by another playbook's of the same name
+
+- name: a command's environment may overwrite the wrappers' variables
+  area: guards
+  blind: true
+  right: "name.startsWith('rb_'),"
+  wrong: 'false,'
+  test: kinds/command.test.ts
+  title: in its environment
+
+- name: the unless of a command with a user runs as root
+  area: goals
+  blind: true
+  right: "[...keyPath, 'unless'], user)"
+  wrong: "[...keyPath, 'unless'])"
+  test: kinds/command.test.ts
+  title: and its undo as the given user too
+
+- name: the undo of a command with a user runs as root
+  area: goals
+  blind: true
+  right: "[...keyPath, 'undo'], user)"
+  wrong: "[...keyPath, 'undo'])"
+  test: kinds/command.test.ts
+  title: and its undo as the given user too
+
+- name: a command does not get its stdin
+  area: secrets
+  blind: true
+  right: "    ...line,\n    ...(stdin !== undefined && { stdin }),"
+  wrong: '    ...line,'
+  test: kinds/command.test.ts
+  title: takes secrets by environment and standard input
+
+- name: a command without a goal that is in doubt is repeated without a question
+  area: goals
+  blind: true
+  right: "goal.length === 0 && { opaque: true, inDoubt: 'ask' }"
+  wrong: 'goal.length === 0 && { opaque: true }'
+  test: kinds/command.test.ts
+  title: never repeated in doubt
+
+- name: the exit codes that a command accepts are ignored
+  area: goals
+  blind: true
+  right: 'spec.exits === undefined ? argv : acceptExitCodes(argv, spec.exits)'
+  wrong: 'argv'
+  test: kinds/command.test.ts
+  title: may end well with other codes
+
+- name: a check's output is shown with its secrets
+  area: secrets
+  blind: true
+  right: 'masked(actual).slice(0, MAX_OUTPUT_CHARS)'
+  wrong: 'actual.slice(0, MAX_OUTPUT_CHARS)'
+  test: run/observe.test.ts
+  title: nor in an answer that quotes them
+
+- name: an undo may use a registered output
+  area: guards
+  blind: true
+  right: 'undo && JSON.stringify(undo).includes(READ_OUTPUT_SCRIPT_NAME)'
+  wrong: 'undo === null'
+  test: cli/procedures.test.ts
+  title: refuses an undo that needs a registered output
+
+- name: a restored copy stays although an owner or a mode has changed
+  area: restore
+  blind: true
+  right: "find \"$live\" -cnewer \"$mark\" -print -quit) && [ -z \"$changed\" ]; then\n  remove"
+  wrong: "find \"$live\" -newer \"$mark\" -print -quit) && [ -z \"$changed\" ]; then\n  remove"
+  test: volumes/scripts.test.ts
+  title: if only a mode has changed since
+
+- name: an unchanged copy of another set stays in place of the restored one
+  area: restore
+  blind: true
+  right: 'if [ "$(cat "$mark" 2>/dev/null)" = "$copy_id" ] && changed'
+  wrong: 'if [ -e "$mark" ] && changed'
+  test: volumes/scripts.test.ts
+  title: sets aside the copy of another restore
+
+- name: a volume is swapped under a running container
+  area: restore
+  blind: true
+  right: "await_unused \"$volume\"\ncase"
+  wrong: 'case'
+  test: volumes/scripts.test.ts
+  title: a swap leaves a volume alone while a container runs with it
+
+- name: a staging volume is swapped in while a container still writes to it
+  area: restore
+  blind: true
+  right: "await_unused \"$staging\"\nfind_volume"
+  wrong: 'find_volume'
+  test: volumeGuards.test.ts
+  title: waits for the loader to end
+
+- name: a restored mount point keeps its former owner
+  area: restore
+  blind: true
+  right: ' && chown --reference="$new" "$live"'
+  wrong: ''
+  test: volumeGuards.test.ts
+  title: gives a mount point the owner of the restored folder
+
+- name: a restored mount point keeps its former mode
+  area: restore
+  blind: true
+  right: ' && chmod --reference="$new" "$live"'
+  wrong: ''
+  test: volumeGuards.test.ts
+  title: fills a mount point in place
+
+- name: the folder that a restore replaces is deleted
+  area: restore
+  blind: true
+  right: 'rmdir "$aside" 2>/dev/null'
+  wrong: 'rm -rf "$aside" 2>/dev/null'
+  test: volumeGuards.test.ts
+  title: sets a bound folder aside
+
+- name: a volume that a restore creates lacks its stack's label
+  area: restore
+  blind: true
+  right: 'docker volume create --label "@STACK_LABEL@=$stack" "$volume" >/dev/null && find_volume "$volume"; } ;;'
+  wrong: 'docker volume create "$volume" >/dev/null && find_volume "$volume"; } ;;'
+  test: volumeGuards.test.ts
+  title: creates a lost volume for its stack
+
+- name: a swap goes on without its staging volume
+  area: restore
+  blind: true
+  right: "|| fail \"volume $staging is gone\"\nstaged"
+  wrong: "|| :\nstaged"
+  test: volumeGuards.test.ts
+  title: moves nothing without the restored data
+
+- name: stopped containers on a spare host are not seen
+  area: deletions
+  blind: true
+  right: "docker ps --all --format 'holds"
+  wrong: "docker ps --format 'holds"
+  test: copyGuards.test.ts
+  title: is not claimed with a stopped container
+
+- name: a stopped container that came after a drill's claim is not seen
+  area: deletions
+  blind: true
+  right: "docker ps --all --format '{{.CreatedAt}}"
+  wrong: "docker ps --format '{{.CreatedAt}}"
+  test: copyGuards.test.ts
+  title: keeps a container that came after the drill had ended
+
+- name: volumes on a spare host are not seen
+  area: deletions
+  blind: true
+  right: "printf '%s\\n%s\\n' \"$containers\" \"$volumes\""
+  wrong: "printf '%s\\n' \"$containers\""
+  test: copyGuards.test.ts
+  title: is not claimed with a volume
+
+- name: a swarm on a spare host is not seen
+  area: deletions
+  blind: true
+  right: '[ "$swarm" = inactive ] || echo ''holds a swarm'''
+  wrong: ':'
+  test: copyGuards.test.ts
+  title: is not claimed in a swarm
+
+- name: another cluster's claim covers a folder
+  area: deletions
+  blind: true
+  right: 'is_claimed() { [ "$claimant" = "$cluster" ] && grep'
+  wrong: 'is_claimed() { grep'
+  test: copyGuards.test.ts
+  title: that the drill of another cluster has claimed
+
+- name: a claim covers what came hours later
+  area: deletions
+  blind: true
+  right: '$((last + 120))'
+  wrong: '$((last + 12000))'
+  test: copyGuards.test.ts
+  title: keeps a volume that came after the drill had ended
+
+- name: a stopped engine's own data-root is not searched
+  area: deletions
+  blind: true
+  right: '"${root:-/var/lib/docker}/$kind"'
+  wrong: '"/var/lib/docker/$kind"'
+  test: copyGuards.test.ts
+  title: in a silent engine's own data-root
+
+- name: a spare host whose containers cannot be listed counts as empty
+  area: deletions
+  blind: true
+  right: "'holds volume {{.Name}}') || exit"
+  wrong: "'holds volume {{.Name}}')"
+  test: copyGuards.test.ts
+  title: is not claimed if its containers cannot be listed
+
+- name: files behind a symbolic link to a folder are not seen
+  area: deletions
+  blind: true
+  right: "then continue; fi\n    first=$(find \"$folder/\""
+  wrong: "then continue; fi\n    first=$(find \"$folder\""
+  test: copyGuards.test.ts
+  title: is not claimed with files behind a link

@@ -7,10 +7,10 @@ import {
 import { script, tryWithEachFailure } from './failingPrograms.ts'
 import { tryCases } from './shellCases.ts'
 
-/** An engine whose volumes are files, and whose containers are the lines of a file. */
+/** An engine whose volumes are files, and whose containers are the lines of a file. They are all stopped. */
 const docker = `cd "$HOME/volumes"; case "$1 $2 $3" in
-info*) echo inactive ;;
-'ps --all --format') cat ../containers 2>/dev/null || true ;;
+info*) echo "\${SWARM:-inactive}" ;;
+'ps --all --format') cat ../containers 2>/dev/null | case $4 in holds*) sed 's/^/holds container /' ;; *) cat ;; esac ;;
 'volume ls --format') case $4 in holds*) ls | sed 's/^/holds volume /' ;; *) ls | sed "s|.*|& $PWD/&/_data|" ;; esac ;;
 'volume ls'*) ls ;;
 'volume rm'*) shift 3; /bin/rm "$@" ;;
@@ -41,6 +41,15 @@ put data/a rows; ends 3 share; says 'the share nas:/live'; stub df 'echo; echo /
   'is not wiped without a claim': 'put volumes/db rows; ends 3 wipe; has volumes/db rows',
   "is not wiped by another's claim": `put /var/lib/runbook/copy/claim 'other drill'; put volumes/db rows; ends 3 wipe; has volumes/db rows`,
   'is not claimed with a volume': `put volumes/db rows; ends 3 claim; says 'volume db'`,
+  'is not claimed with a stopped container': `put containers wiki; ends 3 claim; says 'container wiki'`,
+  'is not claimed in a swarm': `export SWARM=active; ends 3 claim; says 'holds a swarm'`,
+  'is not claimed if its containers cannot be listed': `stub docker 'case $1 in info) echo inactive ;; ps) false ;; esac'
+ends 1 claim; gone /var/lib/runbook/copy/claim`,
+  'is not claimed with files behind a link': `rmdir data; put disk/a rows; ln -s disk data; ends 3 claim; says 'holds files'`,
+  'is not claimed with files that the drill of another cluster has claimed': `claim; put data/a rows
+sed -i 's/^spare /other /' /var/lib/runbook/copy/claim; ends 3 claim; says 'holds files'`,
+  "is not claimed with data in a silent engine's own data-root": `put /etc/docker/daemon.json '{ "data-root": "/host/disk" }'
+put disk/volumes/db/a rows; stub docker 'exit 1'; ends 3 claim; says 'the volumes of an engine'`,
   'is not claimed with files in a folder': `put data/a rows; ends 3 claim; says 'holds files'`,
   'is not claimed with the data of a silent engine': `put /var/lib/docker/volumes/db/a rows; stub docker 'exit 1'; ends 3 claim`,
   'keeps a folder that was mounted since': `claim; put data/a rows; stub df 'echo; echo nas:/live'; ends 3 claim; ends 3 wipe; has data/a rows`,

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { quote } from '../../../src/plan/quote.ts'
 import { showValue } from '../../../src/plan/show.ts'
 import type { Op } from '../../../src/plan/step.ts'
+import { readRegisteredOutput } from '../../../src/plan/wrapped.ts'
 import type { CustomService, ServiceMember } from '../../../src/products/customServices/declared.ts'
 import { buildHandOverOps } from '../../../src/products/customServices/handOver.ts'
 import { buildRecordClusterIdOp, NOTES_DIR } from '../../../src/products/customServices/identity.ts'
@@ -95,6 +96,28 @@ tryCases('authorized keys', account, '', {
 stub cat 'case $* in *authorized_keys) echo "cat: $2: Permission denied" >&2; exit 1 ;; esac; exec /bin/cat "$@"'
 ends 3 add_key; says 'Permission denied'; grep -q AAAAold .ssh/authorized_keys`,
 })
+
+const toRegistering = (playbook: string, secret: boolean): string => {
+  const spec = { kind: 'command', argv: ['cat', 'token'], timeoutSeconds: 9 } as const
+  return toShell(made({ ...spec, register: { name: 'token', secret } }, { name: playbook }).run[0])
+}
+tryCases(
+  'a registered output',
+  {
+    plain: toRegistering('shop', false),
+    secret: toRegistering('shop', true),
+    of_wiki: toRegistering('wiki', false),
+    read_back: readRegisteredOutput('token@shop').map(quote).join(' '),
+  },
+  'export runbook_run=1; put token hunter2',
+  {
+    'is printed, and kept for later steps':
+      'ends 0 plain; has out hunter2; ends 0 read_back; has out hunter2',
+    'is kept, but not printed, if it is secret': `ends 0 secret; has out ''; has err ''; ends 0 read_back; has out hunter2`,
+    "is not replaced by another playbook's of the same name":
+      'plain; put token other; of_wiki; ends 0 read_back; has out hunter2',
+  },
+)
 
 const member = {
   host: 'm1',

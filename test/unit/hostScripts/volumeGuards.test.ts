@@ -7,6 +7,7 @@ import {
 import * as dumps from '../../../src/products/volumes/dumpScripts.ts'
 import * as scripts from '../../../src/products/volumes/scripts.ts'
 import { beginScript, removeLoaderScript, TRIAL_SCRIPTS } from '../../../src/products/volumes/trialScripts.ts'
+import { OWNER } from './failingPrograms.ts'
 import { tryCases } from './shellCases.ts'
 
 /** An engine whose volumes are the folders in `v`. A container runs with the volume `$USED`. Commands that begin with `$BROKEN` fail. */
@@ -91,6 +92,8 @@ ends 0 copies /host/app; says 'filled restored$'`,
     'fills a mount point in place': `stub mountpoint true; chmod 750 v/new/_data; chmod 710 app; inode=$(stat -c %i app)
 ends 0 swap /host/app new shop id; [ "$(ls -A app) $(stat -c %i app)" = "table $inode" ]
 mode app 750; mode app.before-* 710; has app.before-*/.own live`,
+    'gives a mount point the owner of the restored folder': `stub mountpoint true; chown ${OWNER} v/new/_data
+ends 0 swap /host/app new shop id; [ $(stat -c %u app) = ${OWNER} ]`,
     'tells empty, missing and unknown volumes apart': `rm v/db/_data/table; ends 0 copies db; says ' empty$'
 ends 0 copies lost; has out ''; stub curl 'echo {} 500'; ends 3 copies db`,
     "leaves a bound folder alone until the data is on that folder's disk": `stub sync 'case $2 in *.restoring) false ;; esac'

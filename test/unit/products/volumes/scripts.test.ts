@@ -1,4 +1,13 @@
-import { mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { beforeEach, describe, expect, it } from 'vitest'
@@ -201,6 +210,13 @@ describe('a swap that is made again', () => {
     writeFileSync(table('app'), 'newer')
     await swap('first')
     expect(readSetAside()).toEqual(['newer'])
+  })
+
+  it('sets that copy aside if only a mode has changed since', async () => {
+    await setTimeout(20)
+    chmodSync(table('app'), 0o400)
+    await swap('first')
+    expect(readSetAside()).toEqual(['of the set'])
   })
 
   it('replaces that copy if a file was deleted from it since', async () => {

@@ -138,6 +138,21 @@ describe('a command', () => {
     expect(wrong({ ...spec, user: 'a b' })).toMatchObject([expect.stringContaining('steps.0.command.user')])
   })
 
+  it("runs its 'unless' and its undo as the given user too", () => {
+    const { goal, undo } = made(
+      command({ argv: ['a'], unless: { argv: ['check'] }, undo: { argv: ['back'] }, user: 'daemon' }),
+    )
+    const by = ['runuser', '-u', 'daemon', '--']
+    expect(goal).toMatchObject([{ args: { argv: [...by, 'check'] } }])
+    expect(undo?.run).toMatchObject([{ exec: { argv: [...by, 'back'] } }])
+  })
+
+  it.each(['rb_job', 'A-B'])('cannot have %s in its environment', name => {
+    expect(wrong(command({ argv: ['a'], env: { [name]: 'x' } }))).toEqual([
+      expect.stringContaining(`'${name}' cannot be a variable of the environment`),
+    ])
+  })
+
   it('may end well with other codes', () => {
     const ends = (code: number): number | undefined => {
       const [op] = made({ kind: 'command', shell: `exit ${code}`, exits: [0, 2], timeoutSeconds: 9 }).run
