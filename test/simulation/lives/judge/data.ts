@@ -136,9 +136,10 @@ export function fitPlaybookToBackup(
 ): boolean {
   const backupSet = readSet(name)
   const { host: manager, address } = named ?? backupSet.swarm
-  const including = (hosts: readonly string[], host: string) =>
-    hosts.includes(host) ? hosts : hosts.with(-1, host)
   const { ucp, swarm, dtr, docker, hosts } = site.playbook
+  // A member that neither `hosts` nor the advice has would make the playbook invalid.
+  const including = (members: readonly string[], host: string) =>
+    members.includes(host) || !(hosts[host] || host === named?.host) ? members : members.with(-1, host)
   const minor = backupSet.versions.engine.split('.').slice(0, 2).join('.')
   const managers = including(listManagers(site.playbook), manager)
   const replicaHosts = including(dtr?.replicas.map(({ host }) => host) ?? [''], backupSet.dtr?.host ?? '')
