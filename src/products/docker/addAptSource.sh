@@ -5,6 +5,7 @@ draft=$1 file=$2
 . ../../os/apt.sh
 work=$(mktemp -d) || exit
 trap 'rm -rf -- "$work" "$draft"' EXIT
+trap 'exit 143' TERM INT HUP
 candidate=$work/${file##*/}
 
 # apt tells repositories apart by address and suite, without the scheme. The arguments are options for apt-get.

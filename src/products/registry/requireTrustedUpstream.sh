@@ -6,6 +6,7 @@ said=$(curl -sS --max-time 10 -o /dev/null "$url/v2/" 2>&1)
 if [ -n "$image" ]; then
   container=$(docker create "$image" --version 2>/dev/null) && bundle=$(mktemp) || exit 0
   trap 'rm -f -- "$bundle"; docker rm --volumes "$container" >/dev/null' EXIT
+  trap 'exit 143' TERM INT HUP
   case $(docker inspect --format '{{.Config.Env}}' "$container") in *SSL_CERT_*) exit 0 ;; esac
   for folder in /etc/ssl /etc/pki; do docker cp "$container:$folder" - | tar -xO; done 2>/dev/null |
     sed -n '/-BEGIN CERTIFICATE-/,/-END CERTIFICATE-/p' >"$bundle"
