@@ -29,16 +29,14 @@ if (env.npm_config_global === 'true' && env.npm_execpath !== undefined) {
   }
 }
 
+// `npm ci --omit=dev` in a checkout has nothing to build with, and promises no program.
+const needsProgram = env.npm_lifecycle_event === 'prepack' || !leadsHere(env.npm_config_local_prefix ?? root)
 // For a git address, npm asks twice.
-if (isStale()) {
-  // `npm ci --omit=dev` in a checkout has nothing to build with, and promises no program.
-  const needsProgram =
-    env.npm_lifecycle_event === 'prepack' || !leadsHere(env.npm_config_local_prefix ?? root)
-  if (hasTools()) await import('./build.mjs')
-  else if (needsProgram) {
-    process.stderr.write(
-      `runbook is not built, and its build tools are missing. Run "npm ci" in ${root}, and try again.\n`,
-    )
-    process.exitCode = 1
-  }
+if (hasTools()) {
+  if (isStale()) await import('./build.mjs')
+} else if (needsProgram && isStale()) {
+  process.stderr.write(
+    `runbook is not built, and its build tools are missing. Run "npm ci" in ${root}, and try again.\n`,
+  )
+  process.exitCode = 1
 }
