@@ -36,6 +36,7 @@ import {
   MAX_REPAIR_STAGES,
   type Stage,
 } from '../../workflow/repair/stages.ts'
+import { watchForStoppedRestore } from '../../workflow/repair/stoppedRestore.ts'
 import { connectToPlaybookHosts, loadOrFetchRun } from '../../workflow/runs/fetchRun.ts'
 import { requireNoRunningCommands } from '../../workflow/runs/runningCommands.ts'
 import { inspectCluster } from '../../workflow/status/observeCluster.ts'
@@ -111,6 +112,7 @@ export async function repair(args: RepairArgs, givenIo: Io): Promise<number> {
     backupNames,
   }
   const progress: RepairProgress = { attemptedStages: new Set(), exitCodeByFailedStage: new Map(), consent }
+  const concludeStoppedRestore = watchForStoppedRestore(args, io)
   let mustListRepository = written.topology.backup?.restic !== undefined
   for (;;) {
     const stage = chooseNextRepairStage(status.report, progress, args)
@@ -121,7 +123,11 @@ export async function repair(args: RepairArgs, givenIo: Io): Promise<number> {
       status = await readStatusAfterActiveRun(written, args, io)
       continue
     }
-    if (stage === undefined) return reportOutcome(status.report, progress, args, io)
+    if (stage === undefined) {
+      const hasRepaired = progress.attemptedStages.size > 0 && isRepaired(status.report, consent.givenUp)
+      if (hasRepaired) await concludeStoppedRestore()
+      return reportOutcome(status.report, progress, args, io)
+    }
     const code = await announceAndRunStage(stage, status, progress, args, io).catch((error: unknown) => {
       throw withPlaybookPath(error, args.file)
     })

@@ -32,7 +32,9 @@ async function rememberIfWhole(
   io: Io,
 ): Promise<void> {
   const [first, last] = [events[0], events.at(-1)]
-  if (!first || !last || proofs.length === 0 || !proofs.every(({ ok }) => ok)) return
+  // The duration of a run that was stopped is no recovery time.
+  const isDone = events.some(event => event.kind === 'run-ended' && event.outcome === 'done')
+  if (!first || !last || !isDone || proofs.length === 0 || !proofs.every(({ ok }) => ok)) return
   const seconds = (Date.parse(last.at) - Date.parse(first.at)) / 1000
   await rememberRestore(playbook, store, { set: backupName, at: last.at, seconds, into: plan.name }, io)
 }

@@ -1,0 +1,37 @@
+// A restore that was stopped has not checked its result. The repair that finishes its work does that in its place.
+import { resolve } from 'node:path'
+import { CommandError } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { concludeRun } from '../runs/conclude.ts'
+import { replayJournal } from '../runs/openCommands.ts'
+import { listRunIds, loadRun, type StoredRun } from '../runs/runFolder.ts'
+
+interface RunsOfPlaybook {
+  readonly file: string
+  readonly runsDir: string
+}
+
+/** Notes the last run before a repair. Returns the function to call once that repair is done. */
+export function watchForStoppedRestore(args: RunsOfPlaybook, io: Io): () => Promise<void> {
+  const runsDir = resolve(io.cwd, args.runsDir)
+  const listIds = () => ifReadable(() => listRunIds(runsDir)) ?? []
+  const earlierIds = listIds().slice(0, -1)
+  const isWholeRestore = ({ origin: { by, playbook } }: StoredRun): boolean =>
+    by?.verb === 'restore' && !by.only && by.from === undefined && playbook === resolve(io.cwd, args.file)
+  return async () => {
+    const ids = listIds().filter(id => !earlierIds.includes(id))
+    const restore = ids.flatMap(id => ifReadable(() => loadRun(runsDir, id)) ?? []).findLast(isWholeRestore)
+    if (!restore || replayJournal(restore).outcome === 'done') return
+    await concludeRun(restore, { ...io, isStage: true })
+  }
+}
+
+/** The runs of another user, or a damaged one, stop no repair. */
+function ifReadable<T>(read: () => T): T | undefined {
+  try {
+    return read()
+  } catch (error) {
+    if (error instanceof CommandError) return undefined
+    throw error
+  }
+}
