@@ -3,18 +3,18 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { setFlagsFromString } from 'node:v8'
-import { type Case, isSampled, listCases } from './enumeration/cases.ts'
+import { type Case, isInSlice, isSampled, listCases } from './enumeration/cases.ts'
 import { AS_PLAYER, type Batch, playBatches, serveAsPlayer } from './enumeration/players.ts'
 import { tryWithoutRecipes } from './enumeration/recipes.ts'
 import {
-  formatFault,
+  formatFaults,
   formatTable,
   groupByFault,
   type Played,
   withShortestCases,
 } from './enumeration/report.ts'
 import { appendResult, readResults, type Result } from './enumeration/results.ts'
-import { readCauses, readOpenList, writeOpenList } from './openList.ts'
+import { readNotes, readOpenList, readOpenTest, writeOpenList } from './openList.ts'
 import { root } from './site.ts'
 
 // See lives.ts.
@@ -29,9 +29,9 @@ const options = {
   wrong: { type: 'boolean' },
   'one-order': { type: 'boolean' },
   'every-order': { type: 'boolean' },
-  sample: { type: 'string' },
+  sample: { type: 'string', default: '1' },
   turn: { type: 'string', default: '1' },
-  ci: { type: 'boolean' },
+  slice: { type: 'boolean' },
   list: { type: 'boolean' },
   report: { type: 'boolean' },
   story: { type: 'boolean' },
@@ -48,8 +48,6 @@ const options = {
 } as const
 type Values = ReturnType<typeof parseArgs<{ options: typeof options }>>['values']
 
-/** CI plays one case in this many. */
-const SAMPLE_OF_CI = 100
 const CASES_PER_BATCH = 100
 const CASES_PER_PROGRESS_LINE = 250
 
@@ -58,8 +56,8 @@ function quit(message: string): never {
   process.exit(64)
 }
 
-function readCount(values: Values, name: 'jobs' | 'sample' | 'show' | 'turn', otherwise = 1): number {
-  const count = Number(values[name] ?? otherwise)
+function readCount(values: Values, name: 'jobs' | 'sample' | 'show' | 'turn'): number {
+  const count = Number(values[name])
   return Number.isInteger(count) && count > 0 ? count : quit(`--${name} needs a whole number above 0`)
 }
 
@@ -71,13 +69,13 @@ function chooseCases(values: Values, results: ReadonlyMap<string, Result>): read
   if (unknown !== undefined) quit(`there is no group '${unknown}'; one of ${groups.join(', ')}`)
   const patterns = values.match?.map(text => new RegExp(text)) ?? []
   const fault = values.wrong || values.fault !== undefined ? new RegExp(values.fault ?? '') : undefined
-  const every = readCount(values, 'sample', values.ci ? SAMPLE_OF_CI : 1)
+  const every = readCount(values, 'sample')
   const turn = values.turn === 'today' ? Math.floor(Date.now() / 86_400_000) : readCount(values, 'turn')
   const chosen = all
     .filter(({ group, isReordered }) => named.includes(group) && !(values['one-order'] && isReordered))
     .filter(({ title, life }) => patterns.every(pattern => pattern.test(title) || pattern.test(life)))
     .filter(({ life }) => !fault || results.get(life)?.faults.some(words => fault.test(words)))
-    .filter(one => isSampled(one, every, turn))
+    .filter(one => isSampled(one, every, turn) && (!values.slice || isInSlice(one)))
   return chosen.length > 0 ? chosen : quit('no case fits these options; --list prints the cases')
 }
 
@@ -108,18 +106,20 @@ async function playCases(
   const isDone = ({ life }: Case): boolean =>
     values.keep ? results.has(life) : results.get(life)?.code === code
   const due = values.again || tell ? chosen : chosen.filter(one => !isDone(one))
-  const [jobs, seen] = [readCount(values, 'jobs'), new Set(readOpenList().keys())]
+  const [jobs, isOpen, seen] = [readCount(values, 'jobs'), readOpenTest(), new Set<string>()]
   const counts = { played: 0, mended: 0, broken: 0 }
-  console.log(`playing ${due.length} of ${chosen.length} cases${values.ci ? '' : ` into ${values.results}`}`)
+  console.log(`playing ${due.length} of ${chosen.length} cases into ${values.results}`)
   await playBatches(divide(due, jobs, tell), jobs, ({ story, ...outcome }) => {
     const { life, faults } = outcome
     const wasWrong = results.get(life)?.faults.some(Boolean)
     if (wasWrong === (faults.length === 0)) counts[wasWrong ? 'mended' : 'broken']++
     results.set(life, { ...outcome, code })
-    if (!values.ci) appendResult(values.results, { ...outcome, code })
+    appendResult(values.results, { ...outcome, code })
     if (story !== undefined) console.log(`${life}\n${story}`)
-    for (const fault of faults) if (tell ?? !seen.has(fault)) console.log(`WRONG '${life}': ${fault}`)
-    for (const fault of faults) seen.add(fault)
+    for (const fault of faults.filter(one => tell ?? (!isOpen(one, life) && !seen.has(one)))) {
+      console.log(`WRONG '${life}': ${fault}`)
+      seen.add(fault)
+    }
     if (++counts.played % CASES_PER_PROGRESS_LINE === 0)
       console.log(`played ${counts.played} of ${due.length}`)
   })
@@ -129,25 +129,30 @@ async function playCases(
     )
 }
 
-/** Prints the faults, with those of one cause side by side. Returns true if all are in open.yml. */
+/** Prints the open faults by their causes, and then the new ones. Returns true if none is new. */
 function report(chosen: readonly Case[], played: readonly Played[], shown: number): boolean {
-  const [open, causes, byFault] = [readOpenList(), readCauses(), groupByFault(played)]
-  const explain = (fault: string): string =>
-    open.has(fault) ? `cause: ${causes.get(fault) ?? 'not named in open.yml'}` : 'NEW: not in open.yml'
-  const faults = [...byFault.keys()]
-  const news = faults.filter(fault => !open.has(fault))
-  for (const note of new Set([...faults.filter(fault => open.has(fault)), ...news].map(explain)))
-    for (const [fault, cases] of byFault)
-      if (explain(fault) === note) console.log(`\n${formatFault(fault, cases, shown, note)}`)
-  console.log(
-    `\n${formatTable(chosen, played)}\n\n${faults.length} faults, ${news.length} of them not in open.yml`,
-  )
-  if (faults.length > 0) console.log("see a case with: npm run lives -- --replay 'CASE' --screens")
-  return news.length === 0
+  const [isOpen, notes] = [readOpenTest(), readNotes()]
+  const select = (areOpen: boolean) =>
+    groupByFault(
+      played.map(one => ({
+        ...one,
+        faults: one.faults.filter(fault => isOpen(fault, one.life) === areOpen),
+      })),
+    )
+  const [open, news] = [select(true), select(false)]
+  const findCause = (fault: string): string => notes.get(fault)?.cause ?? 'not named in open.yml'
+  for (const cause of new Set([...open.keys()].map(findCause))) {
+    const faults = new Map([...open].filter(([fault]) => findCause(fault) === cause))
+    console.log(formatFaults(`CAUSE: ${cause}`, faults, shown))
+  }
+  if (news.size > 0) console.log(formatFaults('NEW: not explained by open.yml', news, shown))
+  console.log(`\n${formatTable(chosen, played)}\n\n${open.size} open faults, and ${news.size} new ones`)
+  if (open.size + news.size > 0) console.log("see a case with: npm run lives -- --replay 'CASE' --screens")
+  return news.size === 0
 }
 
 async function enumerate(values: Values): Promise<void> {
-  const results = values.ci ? new Map<string, Result>() : readResults(values.results)
+  const results = readResults(values.results)
   const [chosen, shown] = [chooseCases(values, results), readCount(values, 'show')]
   if (values.list) {
     console.log(chosen.map(({ title, life }) => `${title}\t'${life}'`).join('\n'))
@@ -159,7 +164,7 @@ async function enumerate(values: Values): Promise<void> {
     return result ? { ...one, ...result } : []
   })
   if (played.length === 0) quit(`${values.results} has no result of these cases: play them first`)
-  if (values['without-recipes']) return tryWithoutRecipes(played, readOpenList(), readCount(values, 'jobs'))
+  if (values['without-recipes']) return tryWithoutRecipes(played, readCount(values, 'jobs'))
   if (values.update) writeOpenList(withShortestCases(readOpenList(), played))
   process.exitCode = report(chosen, played, shown) ? 0 : 1
 }

@@ -6,9 +6,6 @@ a plain swarm with a fresh backup can be pruned:
 a refusal names the playbook in the command that it advises:
   - 'swarm-ha: set swarm.managers ["m1","m2","m4"]; days-pass 40; apply --prune'
   - apply --prune 12 RB0869
-status names the recipe for two managers that return after they were given up:
-  - 'swarm-ha: power-off m1; power-off m2; follow-advice'
-  - status next:recover:site-rejoin; recover site-rejoin 0 swarm.rejoin@m1
 former balancers are pruned even if the address has left the playbook:
   - 'registry-ha: set loadBalancer.address null; set loadBalancer.hosts ["lb2"]; set registry.certificates null'
   - apply --prune 0 loadBalancer.addressGone@lb1
@@ -33,9 +30,6 @@ the newest backup is restored, whatever port it was made at:
 a restore that is no longer needed is wound up:
   - 'registry-ha: lose-all-hosts; next-run host-dies 20 0; set registry.hosts ["r3","r4"]; follow-advice; replace-disk r4'
   - restore 17; resume --replan 0
-status sees that no pull works while one balancer is stopped and the other is empty:
-  - 'registry-ha: stop lb2 haproxy; replace-disk lb1'
-  - converge 0 loadBalancer.configure@lb2
 a rebuilt member does not serve an empty storage while the others are off:
   - 'registry-ha: power-off r1; power-off r2; replace-disk r3; set storage.url "nfs://198.51.100.41/export/registry"; follow-advice'
   - status RB1057; never RB1057 registry.member
@@ -453,9 +447,6 @@ a backup does not take the place of an export that has outlived the hosts:
 nothing is advised for a manager that is off and already removed:
   - 'swarm-ha: power-off m1; follow-advice'
   - recover swarm-manager-loss 0 swarm.strike; status 11
-no apply is advised whose steps all need a silent host:
-  - 'dtr-ha: power-off d2; follow-advice'
-  - recover dtr-node-loss 0 dtr.remove; status 11
 no recovery is advised that a former balancer refuses:
   - 'registry-ha: without-record; set loadBalancer.hosts ["lb1","lb3"]'
   - status RB0639; never recover lb-loss 12
@@ -609,9 +600,6 @@ a new plan that is killed leaves no lock on a host that has left the playbook:
 logins leave the balancer before a manager with another CA joins:
   - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; set ucp.certificates null; set ucp.managers ["m1","m2","m3","m4","m5"]'
   - apply 0 dtr.reconfigure@d1:before-joins ucp.join@m4; never dtr.login
-a restore says that the move of the logins interrupts clients:
-  - 'dtr-ha: lose-all-hosts'
-  - restore 0 restore.dtr dtr.balanceLogins
 an install after a reset says that the move of the logins interrupts clients:
   - 'dtr-ha: reset'
   - apply 0 dtr.install dtr.balanceLogins
@@ -1296,12 +1284,6 @@ a resume keeps the constraints of a node's outage:
 a successor gets its volume while a manager is away:
   - 'volumes: successor w1 w6; power-off m2; repair'
   - restore --volume 0 swarm.join@w6 volume.restore@w6:store_orders
-a service's stopped member starts before a successor is added:
-  - 'database: successor w3 w3; stop w1 chrony'
-  - replace 0; converge 0 service.add@w3:chrony
-two successors join the healthy survivor of a service:
-  - 'database: successor w3 w6; successor w1 w7'
-  - converge 0 service.add@w6:chrony service.add@w7:chrony
 a successor with another CA stays out of the balancer:
   - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; successor m3 m6'
   - converge 0 ucp.join@m6; never converge 15

@@ -2,6 +2,7 @@ import { fork } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { setFlagsFromString } from 'node:v8'
+import { isInSlice, listCases } from './enumeration/cases.ts'
 import { kinds } from './kinds.ts'
 import type { Life } from './life.ts'
 import { listChanges, type OpenList, readOpenList, withoutLongLives, writeOpenList } from './openList.ts'
@@ -46,8 +47,8 @@ const { values } = parseArgs({
   },
 })
 
-/** The lives that CI draws. Their seeds are fixed, so that the open list can name them. */
-const DRAWN_IN_CI = kinds.flatMap(kind => [1, 2].map(seed => nameDrawnLife(kind.name, seed, '10')))
+/** The lives that `--ci` draws, unless it is `--short`. Their seeds are fixed, so that the open list can name them. */
+const DRAWN_LIVES = kinds.flatMap(kind => [1, 2].map(seed => nameDrawnLife(kind.name, seed, '10')))
 const FIRST_SEED = values.seed === 'today' ? getSeedOfDay(new Date()) : Number(values.seed)
 const NEW_FAULTS = 'faults that are not in open.yml'
 const LIVES_PER_PROGRESS_LINE = 50
@@ -97,8 +98,16 @@ async function play(name: string): Promise<Life> {
 
 /** Plays CI's lives, and compares their faults with the open list. Returns true if the list is right, or was made so. */
 async function playCiLives(): Promise<boolean> {
-  const listed = values.short && !values.update ? withoutLongLives(readOpenList()) : readOpenList()
-  const regular = [...Object.keys(knownLives), ...DRAWN_IN_CI, ...[...listed.values()].flat()]
+  const isShort = values.short && !values.update
+  const cases = listCases()
+  const beyondSlice = new Set(cases.flatMap(one => (isInSlice(one) ? [] : one.life)))
+  const listed = isShort ? withoutLongLives(readOpenList(), beyondSlice) : readOpenList()
+  const regular = [
+    ...Object.keys(knownLives),
+    ...cases.flatMap(one => (isInSlice(one) ? one.life : [])),
+    ...(isShort ? [] : DRAWN_LIVES),
+    ...[...listed.values()].flat(),
+  ]
   const shortest = new Map([...listed].map(([fault, [name = '']]) => [fault, name]))
   const played = new Map<string, Life>()
   for (const name of arrangeLives([...regular, ...shortest.values(), ...(values.replay ?? [])]))

@@ -177,3 +177,6 @@ export function listCases(usesSymmetry = true): readonly Case[] {
 /** True for about one case in `every`, and for others in the next turn. It depends on the case alone, so that new cases move no others in or out. */
 export const isSampled = ({ life }: Case, every: number, turn: number): boolean =>
   createHash('sha256').update(life).digest().readUInt32BE() % every === turn % every
+
+/** True for the cases that CI plays. */
+export const isInSlice = (one: Case): boolean => isSampled(one, 400, 1)

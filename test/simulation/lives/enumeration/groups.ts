@@ -92,7 +92,7 @@ export const groups: readonly Group[] = [
     grid: { edit: NEW_SERVER, halfway: 7, alike: BEFORE_ANY_CHANGE },
   },
   {
-    ...{ name: 'volume-nodes', kind: 'volumes', members: WORKERS, unit: 'docker', ownStates: ['abandoned'] },
+    ...{ name: 'volume-nodes', kind: 'volumes', members: WORKERS, unit: 'docker' },
     // w1 has a volume that is dumped, w2 one that is copied, and w3 none.
     grid: { edit: 'set stacks.store.variables.TAG "17"', halfway: 5, alike: [] },
   },

@@ -1,5 +1,5 @@
 import type { OpenList } from '../openList.ts'
-import type { Case } from './cases.ts'
+import { type Case, isInSlice } from './cases.ts'
 import type { Result } from './results.ts'
 
 export type Played = Case & Result
@@ -22,15 +22,23 @@ const listGroups = (cases: readonly Case[]): readonly string[] => [
   ...new Set(cases.map(({ group }) => group)),
 ]
 
-export function formatFault(fault: string, cases: readonly Played[], shown: number, note: string): string {
-  const counts = listGroups(cases).map(
-    name => `${cases.filter(({ group }) => group === name).length} ${name}`,
+/** Returns a heading, the number of wrong cases in each group, and then each fault with its shortest cases. */
+export function formatFaults(
+  heading: string,
+  faults: ReadonlyMap<string, readonly Played[]>,
+  shown: number,
+): string {
+  const wrong = [...new Set([...faults.values()].flat())]
+  const counts = listGroups(wrong).map(
+    name => `${wrong.filter(({ group }) => group === name).length} ${name}`,
   )
   return [
-    fault,
-    `  ${note}`,
-    `  wrong: ${counts.sort((a, b) => parseInt(b) - parseInt(a)).join(', ')}`,
-    ...cases.slice(0, shown).map(({ life }) => `    '${life}'`),
+    `\n${heading}`,
+    `  ${wrong.length} wrong: ${counts.join(', ')}`,
+    ...[...faults].flatMap(([fault, cases]) => [
+      `  ${fault} (${cases.length})`,
+      ...cases.slice(0, shown).map(({ life }) => `    '${life}'`),
+    ]),
   ].join('\n')
 }
 
@@ -51,17 +59,18 @@ export function formatTable(chosen: readonly Case[], played: readonly Played[]):
     .join('\n')
 }
 
-/** Returns the list with the shortest case of each fault that it lacks, or for which it has only longer lives. */
+/** Returns the list with the shortest case of each fault, unless it has a life as short, and with the wrong cases of CI's slice. */
 export function withShortestCases(listed: OpenList, played: readonly Played[]): OpenList {
   const list = new Map(listed)
+  const added = played.filter(isInSlice)
   for (const [fault, [shortest]] of groupByFault(played)) {
     const [first] = list.get(fault) ?? []
     if (!shortest || (first !== undefined && countEvents(first) <= countEvents(shortest.life))) continue
-    // CI wants each listed life under all of its faults.
-    for (const shown of shortest.faults) {
-      const others = list.get(shown)?.filter(life => life !== shortest.life) ?? []
-      list.set(shown, shown === fault ? [shortest.life, ...others] : [...others, shortest.life])
-    }
+    list.set(fault, [shortest.life, ...(list.get(fault) ?? [])])
+    added.push(shortest)
   }
+  // CI wants each life that it plays under all of its faults.
+  for (const { life, faults } of added)
+    for (const fault of faults) list.set(fault, [...new Set([...(list.get(fault) ?? []), life])])
   return list
 }
