@@ -5,16 +5,17 @@
 script=$1 errors=$2
 ids=$(sed 's/.*) . \([0-9]* [0-9]*\) .*/\1/' "/proc/$script/stat") || exit
 parent=${ids% *} group=${ids#* }
-# Work is measured in bytes, and a hundredth of a second on a processor counts as 10,000. A database is never quite idle.
+# Work is measured in bytes, and a hundredth of a second on a processor counts as 10,000. A database is never quite idle:
+# PostgreSQL reads 190 kB for each health check, so a database's bytes count a tenth.
 least_work=20000 least_database_work=50000
 list_processes() { grep -ls -e "$2" /proc/[0-9]*/"$1" | sed "s|/$1\$||"; }
 read_files() { for process in $2; do for file in $1; do echo "$process/$file"; done; done | xargs -r grep -ahs ''; }
 # Of restic, only what it writes counts: it reads a pack again for each attempt to send it, and its status lines tell of new data.
 # Whatever Docker's client passes on is a sign of life from a dump.
 measure_work() {
-  read_files 'stat io' "$1" | awk '
+  read_files 'stat io' "$1" | awk -v weight="$2" '
     /^[0-9]+ \(/ { name = $2; sub(/.*\) /, ""); if (name != "(restic)") work += ($12 + $13 + $14 + $15) * 10000 }
-    /^wchar:/ || (/^(rchar|read_bytes):/ && name != "(restic)") { work += $2 * (name == "(docker)" ? 10000 : 1) }
+    /^wchar:/ || (/^(rchar|read_bytes):/ && name != "(restic)") { work += $2 * (name == "(docker)" ? 10000 : weight) }
     END { printf "%.0f", work }'
 }
 # Prints the processes of the container in which `docker exec` runs. If nobody takes the dump, it is not that container that it waits for.
@@ -28,7 +29,7 @@ work=0 database_work=0 error='' has_database_worked='' distrusted_looks=0
 while sleep 2; do
   last_work=$work last_database_work=$database_work last_error=$error had_database_worked=$has_database_worked
   processes=$(list_processes stat ") . [0-9]* $group ")
-  work=$(measure_work "$processes") database_work=$(measure_work "$(list_awaited_processes "$processes")")
+  work=$(measure_work "$processes" 1) database_work=$(measure_work "$(list_awaited_processes "$processes")" 0.1)
   error=$(grep -sF 'returned error, retrying' "$errors" | tail -n 1)
   message='' has_database_worked=''
   [ $((database_work - last_database_work)) -lt $least_database_work ] || has_database_worked=yes
