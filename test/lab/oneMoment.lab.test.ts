@@ -216,7 +216,7 @@ describe.skipIf(reason !== undefined)('Gitea with PostgreSQL', () => {
   test('Gitea is back within two minutes if the host with the store freezes', async () => {
     const nas = site.lab.host('nas')
     site.addHost('nas')
-    site.set('backup', { to: { host: 'nas', path: '/srv/backups' }, stopEngine: false })
+    site.set('backup', { to: { host: { name: 'nas', path: '/srv/backups' } }, stopEngine: false })
     const beganMs = Date.now()
     const freezing = awaitStep(DUMP).then(async () => {
       nas.freeze()
