@@ -8,11 +8,12 @@ import {
   getSimulatedStore,
   listSimulatedImages,
   setSimulatedStore,
+  updateStorageHost,
 } from '../../../src/simulated/state/storage.ts'
 import { getSimulatedUcp } from '../../../src/simulated/state/ucp.ts'
 import { simulateContainerRestart } from '../../../src/simulated/faults/simulator.ts'
 import { createBareHost, getOsState } from '../../../src/os/bareHost.ts'
-import { listBackedUpData, REPOSITORY } from './judge/data.ts'
+import { listBackedUpData, noteUnlockKey, REPOSITORY } from './judge/data.ts'
 import { backupsFolder, type Playbook, savePlaybook, type Site, withKey } from './site.ts'
 import { deleteVolume, rescheduleTask } from './volumes.ts'
 import * as simulated from '../../../src/simulated/faults/damage.ts'
@@ -142,6 +143,12 @@ export const hostDamage: { readonly [event: string]: Damage } = {
     for (const member of Object.values(getSimulatedDtr(simulation)?.members ?? {}))
       if (member.host === host) member.downFromMs ??= simulation.clockMs
   },
+  'stale-mount'(site, host) {
+    const replica = getSimulatedDtr(site.simulation)?.members[findReplicaOn(site, host) ?? '']
+    if (replica) replica.staleMount = true
+    else if (site.playbook.registry?.hosts.includes(host))
+      updateStorageHost(site.simulation, host, { isStale: true })
+  },
   'drain-by-hand'({ simulation, playbook }, host) {
     const pools = playbook.dtr ? ['dtr_https', 'dtr_http'] : ['registry']
     for (const balancer of Object.keys(simulation.hosts).flatMap(
@@ -152,6 +159,8 @@ export const hostDamage: { readonly [event: string]: Damage } = {
   },
 }
 
+const UNLOCK_KEY = `SWMKEY-1-${'A'.repeat(43)}`
+
 /** Damage to the whole site, by the name of its event. */
 export const siteDamage: { readonly [event: string]: (site: Site) => void } = {
   'power-cut'(site) {
@@ -161,6 +170,10 @@ export const siteDamage: { readonly [event: string]: (site: Site) => void } = {
   },
   'stop-engines'(site) {
     for (const host of Object.keys(site.simulation.hosts)) stopService(site, host, 'docker')
+  },
+  'autolock-by-hand'(site) {
+    for (const swarm of Object.values(getSwarms(site.simulation))) swarm.unlockKey ??= UNLOCK_KEY
+    noteUnlockKey(site)
   },
   'remove-stack'({ simulation }) {
     for (const swarm of Object.values(getSwarms(simulation))) delete swarm.stacks

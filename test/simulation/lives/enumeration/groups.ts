@@ -113,7 +113,11 @@ export const siteFailures: { readonly [kind: string]: readonly string[] } = {
     'stop-engines',
     'power-off m1; power-off d1; power-off w1',
     'power-off m2; power-off d2; power-off w2',
+    'set ucp.unlockKey "env:SWARM_KEY"; apply; autolock-by-hand; reboot m1',
+    'set ucp.unlockKey "env:SWARM_KEY"; apply; autolock-by-hand; power-cut',
+    'stale-mount d1',
+    'stale-mount d1; stale-mount d2; stale-mount d3',
   ],
-  'registry-ha': [],
+  'registry-ha': ['stale-mount r1', 'stale-mount r1; stale-mount r2; stale-mount r3'],
   volumes: ['stop-engines', 'delete-volume w1 store_orders', 'delete-volume w2 store_uploads'],
 }
