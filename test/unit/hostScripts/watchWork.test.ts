@@ -25,9 +25,9 @@ tryCases(
   dump() { setsid watched "bash -c 'exec -a \\"docker exec --env CONTAINER_ARGUMENTS 0123456789ab sh\\" /bin/sleep 15' & $1; wait" 2>>err & script=$!; }
   trap 'kill $server; kill -KILL -$script' EXIT`,
   {
-    'works while its database does': `serve 'while :; do cat /bin/sh >/dev/null; /bin/sleep 0.02; done'; dump :; await says ${WORKING_LINE}`,
+    'works while its database does': `serve 'while :; do cat /bin/bash >/dev/null; /bin/sleep 0.02; done'; dump :; await says ${WORKING_LINE}`,
     'stands still while its database is idle': `serve 'exec /bin/sleep 15'; dump :; stays_silent`,
-    'stands still beside a busy database, if nobody takes its output': `serve 'while :; do cat /bin/sh >/dev/null; /bin/sleep 0.02; done'
+    'stands still beside a busy database, if nobody takes its output': `serve 'while :; do cat /bin/bash >/dev/null; /bin/sleep 0.02; done'
       dump 'yes | /bin/sleep 15'; stays_silent`,
   },
 )
@@ -44,6 +44,8 @@ tryCases(
   trap 'kill -KILL -$script' EXIT`,
   {
     'works while restic sends': `upload 'while :; do printf %9999s >/dev/null; done'; await says ${WORKING_LINE}`,
+    "stands still while Docker's client only reads its processor limit": `cp /bin/bash docker; mkfifo idle; echo -1 >limit
+      upload 'exec ./docker -c "while :; do read -r line <limit; read -rt 0.1 <>idle; done"'; stays_silent`,
     'stands still while restic only reads its pack again': `upload 'while :; do read -r line <pack; done'; stays_silent`,
     'stands still while what restic sends is refused': `upload 'while :; do printf %9999s >/dev/null; done'
       echo 'Save(<data/0f4e>) returned error, retrying after 1s: reset' >errors; await says 'store error: Save(<data/0f4e>): reset'
