@@ -54,8 +54,8 @@ const subjects: { readonly [two: string]: string } = {
   '06': 'Load balancer',
   '07': 'Network',
   '08': 'What the hosts say',
-  '09': 'Own steps',
-  '10': 'Open registry',
+  '09': 'Custom steps',
+  '10': 'Open-source registry',
   '13': 'Stacks',
 }
 

@@ -144,7 +144,8 @@ export const commandTable: readonly CommandEntry[] = [
     ],
     flagOverrides: {
       from: {
-        describe: 'A manager of the cluster, or a member of an open registry: ssh://[user@]host[:port]',
+        describe:
+          'A manager of the cluster, or a member of an open-source registry: ssh://[user@]host[:port]',
       },
       out: { describe: 'The playbook to write; by default runbook.yml' },
     },
@@ -239,7 +240,7 @@ export const commandTable: readonly CommandEntry[] = [
   defineCommand({
     usage: 'abort [run] [step]',
     description:
-      'Kill the commands that a run is executing on its hosts: TERM, then KILL after ten seconds. Nothing is undone, so the interrupted steps may be half done (in doubt)',
+      'Kill the commands that a run is executing on its hosts: TERM, then KILL after ten seconds. Nothing is undone, so the interrupted steps may be half done (outcome unknown)',
     positionals: { ...runId, step: { describe: "Kill only this step's command; by default all" } },
     flags: ['runs-dir', 'reason', 'yes'],
     load: async () => (await import('./commands/abort.ts')).abort,
@@ -297,7 +298,8 @@ export const commandTable: readonly CommandEntry[] = [
   defineCommand({
     usage: 'collect <file>',
     alias: 'gc',
-    description: 'Delete unreferenced image layers from the open registry, without losing any pushed image',
+    description:
+      'Delete unreferenced image layers from the open-source registry, without losing any pushed image',
     positionals: playbook,
     flags: ['untagged', 'dry-run', 'commands', 'yes', ...runFlags, 'set'],
     requiredArguments: 'a playbook',

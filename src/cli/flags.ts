@@ -93,7 +93,9 @@ export const flags = {
     ...stringFlag("Limit the run to the hosts that match this Ansible pattern (web,db1 or 'web*:!w3')"),
     alias: 'l',
   },
-  'may-fail': numberFlag("Number of hosts on which the playbook's own steps may fail before the run stops"),
+  'may-fail': numberFlag(
+    "Number of hosts on which the playbook's custom steps may fail before the run stops",
+  ),
   stack: stringFlag('The stack, as the playbook names it'),
   'dry-run': booleanFlag('Show the plan and stop'),
   environments: booleanFlag('List the playbooks that share its base instead, one on each line'),
@@ -133,7 +135,7 @@ export const flags = {
     'Fetch the run from its copy on this host; name the playbook instead of the run, also by -f; by default runbook.yml',
   ),
   assume: stringFlag(
-    'Declare the outcome of a step that is in doubt, after checking the host: STEP=done or STEP=not-done',
+    'Declare how a step with an unknown outcome ended, after checking the host: STEP=done or STEP=not-done',
   ),
   'save-answers': stringFlag(
     'Like --check, and writes the answers to this file, without secrets, names and addresses',
@@ -154,7 +156,7 @@ export const flags = {
   replicas: stringFlag('The registry replicas: their addresses, or a number'),
   balancers: stringFlag('The load balancers: their addresses, or a number'),
   hosts: stringFlag(
-    'The servers for your own steps: their addresses, or a number. For a drill: the spare hosts',
+    'The servers for custom steps: their addresses, or a number. For a drill: the spare hosts',
   ),
   'virtual-ip': stringFlag('The address that several load balancers share'),
   nfs: stringFlag('The NFS export that several replicas share: HOST:/PATH or nfs://HOST/PATH'),
@@ -182,12 +184,12 @@ export const flags = {
   timeout: stringFlag('Stop the command after this time; by default 30s, with --write 10m'),
   set: stringFlag('Override a variable of the playbook (NAME=VALUE); may be repeated'),
   to: stringFlag(
-    "The new registry: the playbook of an open registry, or a URL. The URL's path becomes a prefix of every repository",
+    "The new registry: the playbook of an open-source registry, or a URL. The URL's path becomes a prefix of every repository",
   ),
   volume: stringFlag('Restore only these volumes (a,b), even if they are not lost; may be repeated'),
   path: stringFlag('With --volume: restore only this file or folder, into a new volume beside the live one'),
   repository: stringFlag(
-    'Restore only this repository of the open registry (team/app), and overwrite no tag',
+    'Restore only this repository of the open-source registry (team/app), and overwrite no tag',
   ),
   service: stringFlag('Restore only this one of `services`, even if its data is not lost'),
   cutover: booleanFlag('Copy the last images, then switch the clients to the new registry'),

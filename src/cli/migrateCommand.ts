@@ -8,7 +8,7 @@ const migrateWithAllFlags: CommandEntry = {
   usage: 'migrate <file>',
   description:
     'Migrate images, settings and clients from DTR to another registry. Can also copy images from any registry into the open-source registry',
-  positionals: { file: { describe: "DTR's playbook; with --from, the open registry's" } },
+  positionals: { file: { describe: "DTR's playbook; with --from, the open-source registry's" } },
   flags: [
     'to',
     'from',

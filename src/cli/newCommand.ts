@@ -7,7 +7,7 @@ export const newCommand = defineCommand({
   positionals: {
     kind: {
       describe:
-        'UCP with DTR, the open-source registry, a plain swarm, your own steps, a service with a quorum, or a drill',
+        'UCP with DTR, the open-source registry, a plain swarm, custom steps, a service with a quorum, or a drill',
       choices: ['dtr', 'registry', 'swarm', 'steps', 'procedure', 'service', 'drill'],
     },
   },

@@ -6,7 +6,7 @@ export const resumeCommand = defineCommand({
   description: 'Continue a run that was stopped, failed or killed',
   positionals: {
     run: { describe: 'The id of the run; by default the newest' },
-    step: { describe: 'With --assume: the step that is in doubt' },
+    step: { describe: 'With --assume: the step whose outcome is unknown' },
   },
   flags: [
     ...runFlags,

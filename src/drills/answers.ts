@@ -125,7 +125,7 @@ export async function getAnswer(phase: Phase, drill: Drill, answers: Answers, io
 
 /** The heading is part of each question, so that it stays on the screen while the drill logs above it. */
 async function promptForAnswer(phase: Phase, heading: string, io: Io): Promise<Json> {
-  if (phase.kind === 'declare') return /^y/i.test(await promptLine(`${heading}go on? [y/N] `, io))
+  if (phase.kind === 'declare') return /^y/i.test(await promptLine(`${heading}Continue? [y/N] `, io))
   const expected = phase.kind === 'manual' ? Object.entries(phase.expect) : []
   if (expected.length === 0) return promptLine(`${heading}answer: `, io)
   const answer: { [name: string]: Json } = {}

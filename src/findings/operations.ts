@@ -32,7 +32,7 @@ export const operationsDocs = {
     blocks: ['migrate'],
     title: 'The migration would copy images from a registry that clients no longer push to',
     why: 'Images must be copied from the registry that clients currently push to. Copying in the other direction would overwrite newer images with older ones. runbook sees which registry is in use from the load balancer configuration.',
-    fix: 'If clients already use the open registry, there is nothing left to copy; `--back` returns them to DTR. If a switch of the load balancers was interrupted, `runbook resume` finishes it.',
+    fix: 'If clients already use the open-source registry, there is nothing left to copy; `--back` returns them to DTR. If a switch of the load balancers was interrupted, `runbook resume` finishes it.',
   },
   RB1063: {
     severity: 'note',

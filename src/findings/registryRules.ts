@@ -107,7 +107,7 @@ export const registryRulesDocs = {
     severity: 'error',
     title: 'The playbook has both DTR and the open-source registry',
     why: "A playbook has only one `storage:` section. If DTR and the open-source registry both used it, the garbage collection of each would delete the other's images.",
-    fix: 'Give the open registry a playbook of its own.',
+    fix: 'Give the open-source registry a playbook of its own.',
   },
   RB1003: {
     severity: 'error',

@@ -134,14 +134,14 @@ export const storageRulesDocs = {
     severity: 'warning',
     title: "The AWS region is too new for the registry's S3 driver",
     why: 'The registry\'s S3 driver knows a fixed list of regions. For any other region it fails with "invalid region provided", unless an endpoint is set.',
-    fix: "For DTR, write the region's `endpoint` as the message shows it. The open registry gets that endpoint from runbook, so there the finding is a note.",
+    fix: "For DTR, write the region's `endpoint` as the message shows it. The open-source registry gets that endpoint from runbook, so there the finding is a note.",
     acceptable: true,
   },
   RB1018: {
     severity: 'error',
     title: 'Pushes may fail if Google Cloud Storage is used through its S3 API',
     why: "The registry's S3 driver uses multi-object deletes and multipart copies. The S3 interface of Google Cloud Storage reportedly rejects both, so pushes fail.",
-    fix: 'With DTR, use `kind: gcs`. With the open registry, use NFS (Filestore) or another S3 store. If pushes work in your project, accept the finding.',
+    fix: 'With DTR, use `kind: gcs`. With the open-source registry, use NFS (Filestore) or another S3 store. If pushes work in your project, accept the finding.',
     acceptable: true,
   },
   RB1019: {

@@ -10,7 +10,7 @@ export function describeFailure(failure: Failure): string {
     case 'unreachable':
       return `${failure.host} cannot be reached: ${failure.detail}`
     case 'unobservable':
-      return `${failure.host} could not be asked: ${failure.detail}`
+      return `${failure.host} could not be queried: ${failure.detail}`
     case 'interrupted':
       return failure.refused ? failure.detail : `interrupted on ${failure.host}: ${failure.detail}`
     case 'fenced':

@@ -30,7 +30,7 @@ export interface ImpactLine {
   readonly gist?: string
 }
 
-/** Returns a line such as '8 changes and 5 checks on 4 hosts, about 5 min (maybe 29 min)'. */
+/** Returns a line such as '8 changes and 5 checks on 4 hosts, about 5 min (up to 29 min)'. */
 export function formatPlanHeadline(report: PlanReport): string {
   if (report.unseen) return 'could not see the cluster'
   const pending = listPendingSteps(report)
@@ -43,7 +43,7 @@ export function formatPlanHeadline(report: PlanReport): string {
   const checksNote = checks.length === 0 ? '' : ` and ${pluralize(countSteps(checks), 'check')}`
   const hosts = pluralize(new Set(pending.map(({ host }) => host)).size, 'host')
   const { p50Seconds, p90Seconds } = estimatePlanDuration(report)
-  const duration = `${formatApproxDuration(p50Seconds)}${p90Seconds < 90 ? '' : ` (maybe ${formatMinutes(p90Seconds)})`}`
+  const duration = `${formatApproxDuration(p50Seconds)}${p90Seconds < 90 ? '' : ` (up to ${formatMinutes(p90Seconds)})`}`
   const headline = `${certainChanges}${conditionalNote}${checksNote} on ${hosts}, ${duration}`
   return noChangesOrRefusal === 'no changes' ? headline : `${noChangesOrRefusal}, ${headline}`
 }
@@ -126,7 +126,7 @@ function mayBeRolledBack(report: PlanReport): boolean {
 
 function describeRollbackLimit({ plan }: PlanReport, withoutUndo: readonly Step[]): string {
   const last = withoutUndo.reduce((max, { id }) => Math.max(max, getStepPosition(plan, id)), 0)
-  return `a later rollback cannot undo step ${last} or the steps before it`
+  return `a rollback cannot undo step ${last} or earlier steps`
 }
 
 function listInterruptedServices(

@@ -196,7 +196,7 @@ function renderFooter(report: PlanReport, options: MarkdownOptions): readonly st
     saved === undefined
       ? '`runbook plan` with `--commands`'
       : renderInlineCode(`runbook show ${quote(saved)} --commands`)
-  const commandsHint = link === undefined ? `Every command: ${allCommands}.` : `[Every command](${link}).`
+  const commandsHint = link === undefined ? `All commands: ${allCommands}.` : `[All commands](${link}).`
   const sentences = [
     ...counts.map(escapeMarkdown),
     `Plan \`${report.digest.slice(0, 12)}\`${commit === undefined ? '' : ` of commit ${commit.slice(0, 12)}`} for ${escapeMarkdown(playbook)},`,

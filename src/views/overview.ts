@@ -300,7 +300,7 @@ export function describeOnlySelection({ plan: { only } }: PlanReport): string {
 function describeHostDataSource(report: PlanReport): string {
   const hosts = countQueriedHosts(report)
   if (report.level === 'offline')
-    return `offline plan: no host was asked; it assumes ${report.after === undefined ? 'bare hosts' : `that ${report.after} was applied`}`
+    return `offline plan, which assumes ${report.after === undefined ? 'bare hosts' : `that ${report.after} was applied`}`
   if (report.level === 'snapshot')
     return `offline plan from a snapshot${report.seenAt === undefined ? '' : ` of ${report.seenAt}`}`
   return `live plan: ${hosts === 1 ? '1 host was' : `${hosts} hosts were`} asked`

@@ -1,4 +1,5 @@
 import { isMajorityLost, type Margin } from '../plan/quorum.ts'
+import { pluralize } from './layout.ts'
 
 /** Formats a table cell with the number of cluster members that are up after a step, and how many of them may fail. */
 export function formatQuorumTableCell(duringStep: Margin | undefined, afterStep: Margin | undefined): string {
@@ -29,7 +30,13 @@ export function isMajorityUnknown(margin: Margin): boolean {
 export function describeQuorumFailureTolerance(quorum: Margin): string {
   if (quorum.members === 0) return 'does not exist'
   if (isMajorityUnknown(quorum)) return `state unknown for ${quorum.untold ?? 0}`
-  return isMajorityLost(quorum) ? `${nameQuorum(quorum)} is lost` : `can lose ${quorum.spare}`
+  return isMajorityLost(quorum) ? `${nameQuorum(quorum)} is lost` : formatFailureTolerance(quorum.spare)
+}
+
+/** Formats the number of members that may fail, such as 'tolerates 1 failure'. */
+export function formatFailureTolerance(spare: number, form: 'full' | 'short' = 'full'): string {
+  if (spare === 0) return 'tolerates no failure'
+  return `tolerates ${form === 'short' ? spare : pluralize(spare, 'failure')}`
 }
 
 export function nameQuorum({ needs }: Margin): string {

@@ -39,7 +39,7 @@ export function renderRecipeList(
         ...wrapText(`  ${recipe.when}`, style.columns, '  '),
         ...recipe.outline.flatMap((line, i) => wrapText(`  ${i + 1}. ${line}`, style.columns, '     ')),
       ]),
-    ...(silent.length === 0 ? [] : ['', style.bold('Could not be asked')]),
+    ...(silent.length === 0 ? [] : ['', style.bold('Unreachable')]),
     ...unreachableLines,
     '',
   ].join('\n')

@@ -13,6 +13,7 @@ import {
   formatDuration,
 } from './layout.ts'
 import { joinFirstNames } from './lists.ts'
+import { formatFailureTolerance } from './quorumText.ts'
 import { type Advice, type Cause, chooseAdviceToShow, isExplainCommand, type StatusReport } from './status.ts'
 import { listNotices } from './statusNotices.ts'
 import { renderStatusTables } from './statusTables.ts'
@@ -242,9 +243,10 @@ function formatMembers(members: Members | undefined, isServed: boolean, width: n
   // Without a quorum no member counts as up, although some may run.
   if (!members || members.spare < 0) return ''
   const { noun, up, of, spare } = members
-  const margin = spare > 0 && isServed ? `, can lose ${spare}` : ''
-  const withNoun = `${up} of ${pluralize(of, noun)}${margin}`
-  return withNoun.length <= width ? withNoun : `${up} of ${of}${margin}`
+  const margin = (form: 'full' | 'short'): string =>
+    spare > 0 && isServed ? `, ${formatFailureTolerance(spare, form)}` : ''
+  const roomy = [`${up} of ${pluralize(of, noun)}${margin('full')}`, `${up} of ${of}${margin('full')}`]
+  return roomy.find(text => text.length <= width) ?? `${up} of ${of}${margin('short')}`
 }
 
 const DATA_LABELS = {

@@ -13,7 +13,7 @@ export function renderStatusTables(report: StatusReport, style: Style): readonly
     ({ state, host = '' }) => state !== 'unknown' || !Object.hasOwn(report.unreachable, host),
   )
   return [
-    ...renderSection('Could not be asked', unreachableLines, style),
+    ...renderSection('Unreachable', unreachableLines, style),
     ...renderProductHealth(report.health, style),
     ...renderSection('Quorums', alignColumns(Object.entries(report.quorums).map(formatQuorumRow)), style),
     ...renderStatusRows(rows, style),

@@ -238,14 +238,14 @@ function renderHeadline(report: RunReport, style: Style): readonly string[] {
     ...(already > unneeded && report.run.outcome !== 'done' ? [`${already - unneeded} already done`] : []),
     ...(assumed > 0 ? [`${assumed} assumed done`] : []),
     ...(failed > 0 ? [`${failed} failed`] : []),
-    ...(doubt > 0 ? [`${doubt} in doubt`] : []),
+    ...(doubt > 0 ? [`${doubt} with outcome unknown`] : []),
     ...(left > 0 ? [`${left} not begun`] : []),
   ]
   const outcomeStyles = {
     done: ['done', style.green],
     failed: ['failed', style.red],
     stopped: ['stopped', style.yellow],
-    'in-doubt': ['in doubt', style.red],
+    'in-doubt': ['outcome unknown', style.red],
     open: ['not ended', style.yellow],
   } as const
   const [outcome, colour] = outcomeStyles[report.run.outcome ?? 'open']
@@ -280,7 +280,7 @@ function renderFailure({ step, failure, isInDoubt }: FailedStep, report: RunRepo
   )
   return [
     '',
-    style.red(`${isInDoubt ? 'in doubt' : 'failed'}: ${step.title} (${step.id})`),
+    style.red(`${isInDoubt ? 'outcome unknown' : 'failed'}: ${step.title} (${step.id})`),
     ...reason.split('\n').flatMap(line => wrapText(`  ${line}`, style.columns, '  ')),
     ...details.flatMap(line => wrapText(`  ${line}`, style.columns, '    ')),
     ...(output.length === 0
@@ -305,7 +305,7 @@ function renderWhetherClusterIsSafe({ quorums, verdict }: RunReport, style: Styl
 
 /** Never says yes, since quorums do not show that clients are served or that their data is there. */
 function judgeByQuorums(quorums: RunReport['quorums'], style: Style): string | undefined {
-  if (quorums === undefined) return 'The hosts could not be asked; `runbook status` asks again.'
+  if (quorums === undefined) return 'The hosts could not be queried; `runbook status` tries again.'
   const groups = Object.entries(quorums)
   if (groups.length === 0) return undefined
   const isEmpty = ({ members }: Margin): boolean => members === 0

@@ -85,7 +85,7 @@ describe.skipIf(reason !== undefined)('a declared service on real hosts', () => 
     expect((await type('backup create', '--yes')).code).toBe(0)
     expect(await type('status')).toMatchObject({
       code: 0,
-      text: expect.stringContaining('3 of 3 members, can lose 1') as string,
+      text: expect.stringContaining('3 of 3 members, tolerates 1 failure') as string,
     })
   })
 

@@ -32,7 +32,7 @@ export async function confirmPlan(report: PlanReport, io: Io, brief = false): Pr
     )
   const { plan } = report
   if (countIrreversible(report) === 0)
-    return requireTypedPlanConfirmation('y', '\nGo on? [y/N] ', report, io, brief)
+    return requireTypedPlanConfirmation('y', '\nContinue? [y/N] ', report, io, brief)
   const question = `\n${describeIrreversible(report)}. Type ${plan.name} to go on: `
   return requireTypedPlanConfirmation(plan.name, question, report, io, brief)
 }

@@ -35,7 +35,7 @@ export async function abort(args: AbortArgs, io: Io): Promise<number> {
   for (const { step, host, shown } of commands)
     io.err(`${sanitizeOutput(`${step.id} on ${host}: ${shown}`)}\n`)
   if (!args.yes)
-    await requireConfirmation('Kill this? How far it got will be in doubt, and nothing is undone.', io)
+    await requireConfirmation('Kill this? Its outcome will be unknown, and nothing is undone.', io)
   const { runtime, sessions } = await connectToRunHosts(origin, plan, io)
   let code: number = exits.ok
   try {
@@ -69,7 +69,7 @@ export async function abort(args: AbortArgs, io: Io): Promise<number> {
 function describeAbortedJobState(result: Awaited<ReturnType<typeof abortJob>>): string {
   switch (result?.state) {
     case 'aborted':
-      return 'killed with its process group; its step may be half done (in doubt)'
+      return 'killed with its process group; its step may be half done (outcome unknown)'
     case 'ended':
       return `had ended by itself with exit code ${String(result.code)}; nothing was done`
     case 'gone':

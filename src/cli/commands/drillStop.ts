@@ -66,7 +66,7 @@ export async function drillStop(args: { readonly file: string }, io: Io): Promis
     for (const host of unansweredHosts) {
       const why = unreachable.get(host)
       io.err(
-        `${host}: could not be asked${why === undefined ? ' about its faults' : ` (${sanitizeOutput(why.message)})`}; a fault there is undone by its own timer\n`,
+        `${host}: ${why === undefined ? 'could not be queried for its faults' : `is unreachable (${sanitizeOutput(why.message)})`}; a fault there is undone by its own timer\n`,
       )
     }
     io.err(

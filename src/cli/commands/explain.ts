@@ -85,7 +85,7 @@ function renderExampleStep(step: Step, occurrences: number, width: number): stri
   return [
     `As planned for playbooks/dtr-ha.yml on bare hosts, ${pluralize(occurrences, 'time')}; this is the first:\n`,
     `${step.id}: ${step.title} (section ${step.section})\n`,
-    `Risk: ${risks[rateRisk(step, stepDescriber)]}. In doubt about how it ended: ${step.inDoubt === 'ask' ? 'a person must look' : 'it is safe to repeat'}.\n`,
+    `Risk: ${risks[rateRisk(step, stepDescriber)]}. If its outcome is unknown: ${step.inDoubt === 'ask' ? 'a person must check the host' : 'it is safe to repeat'}.\n`,
     `Takes about ${step.takes.p50Seconds} s, ${step.takes.p90Seconds} s when slow.\n`,
     renderList('Only where', step.requires.map(showCheck)),
     renderList('Runs', wrapOps(step.run)),

@@ -63,7 +63,7 @@ export async function migrate(args: MigrateArgs, io: Io): Promise<number> {
   const dtrUrl = requireDtr(playbook).dtr.externalUrl
   if (to === undefined) {
     if (args.clients === true) return reportClients(playbook, undefined, args, io)
-    const example = `${formatCommand({ verb: 'migrate', file })} --to https://HOST, or --to REGISTRY.yml for the open registry`
+    const example = `${formatCommand({ verb: 'migrate', file })} --to https://HOST, or --to REGISTRY.yml for the open-source registry`
     throw new CommandError('usage', '--to is missing: it must name the registry to migrate to', example)
   }
   const destination = await loadDestination(playbook, to, args, io)

@@ -304,7 +304,7 @@ function parseRepositoryFlag(
     throw refuse('does not go with --volume, --to, --path or --service', 'restore one after the other')
   if (!topology.registry)
     throw refuse(
-      'is for the open registry, which the playbook does not declare',
+      'is for the open-source registry, which the playbook does not declare',
       'DTR keeps its tags in its database, which comes back only whole. If DTR still lists the tags, `runbook restore FILE` adds the layers that its storage lacks. If they were deleted, push them again; to get them, restore the set into another environment with --from, and pull them there',
     )
   if (!/^[a-z0-9][\w.-]*(\/[a-z0-9][\w.-]*)*$/.test(repository))

@@ -41,7 +41,7 @@ export const PLAYBOOK_KINDS = {
     askParts: askSwarm,
   },
   steps: {
-    about: 'your own steps on any servers: packages, files, services',
+    about: 'custom steps on any servers: packages, files, services',
     flags: ['hosts', 'system'],
     askParts: askSteps,
   },
@@ -51,7 +51,7 @@ export const PLAYBOOK_KINDS = {
     askParts: askProcedure,
   },
   service: {
-    about: 'a service with a quorum that your own steps install, such as etcd',
+    about: 'a service with a quorum that custom steps install, such as etcd',
     flags: ['hosts'],
     askParts: askService,
   },

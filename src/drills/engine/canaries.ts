@@ -82,7 +82,7 @@ export function startCanaries(
           ok: result?.ok ?? null,
           ...(isWrite && { tag }),
           ...(result?.digest !== undefined && { digest: result.digest }),
-          ...(result === undefined && { detail: `${drill.canaries.from} could not be asked` }),
+          ...(result === undefined && { detail: `${drill.canaries.from} could not be queried` }),
           ...(result?.detail !== undefined && { detail: result.detail }),
         })
         if (result?.ok === false) await replaceLostTestData(service, seq)

@@ -75,7 +75,7 @@ export type Drain =
     }
   | boolean
 /**
- * Your own command. Give it `goal`, `creates` or `unless`. Without one, nothing can tell whether it is needed: it is then opaque and runs every time. Short form: the text of `shell` alone.
+ * Your own command. Give it `goal`, `creates` or `unless`. Without one, nothing can tell whether it is needed: it is then not idempotent, and runs every time. Short form: the text of `shell` alone.
  */
 export type CommandAction =
   | {
@@ -887,7 +887,7 @@ export interface Playbook {
     [k: string]: FactSpec
   }
   /**
-   * Your own steps, for what runbook does not cover. Each host runs the steps at the same point in this order; docs/step-order.md says when hosts wait for each other.
+   * Custom steps, for what runbook does not cover. Each host runs the steps at the same point in this order; docs/step-order.md says when hosts wait for each other.
    */
   steps?: CustomStep[]
   absent?: Absent
@@ -1453,7 +1453,7 @@ export interface Replica {
   httpsPort?: number
 }
 /**
- * The open registry, CNCF Distribution, on hosts of its own: all members serve the same images from the shared storage under `storage`.
+ * The open-source registry, CNCF Distribution, on hosts of its own: all members serve the same images from the shared storage under `storage`.
  */
 export interface RegistrySection {
   /**
@@ -1605,7 +1605,7 @@ export interface NfsStorage {
    */
   url: string
   /**
-   * Mount options. NFS 4 needs `nfsvers=4`. The open registry adds `lookupcache=positive` unless they set that cache, so that each member sees a new layer at once. DTR gets them unchanged; without them, an installed DTR keeps its mount as it is.
+   * Mount options. NFS 4 needs `nfsvers=4`. The open-source registry adds `lookupcache=positive` unless they set that cache, so that each member sees a new layer at once. DTR gets them unchanged; without them, an installed DTR keeps its mount as it is.
    */
   options?: string
 }
@@ -1767,7 +1767,7 @@ export interface FrontendSpec {
    */
   name: string
   /**
-   * Port that clients use. If another product has 443 at the same address, the default is 8443 for UCP, and 5000 for the open registry beside DTR.
+   * Port that clients use. If another product has 443 at the same address, the default is 8443 for UCP, and 5000 for the open-source registry beside DTR.
    */
   port?: number
   /**
@@ -1792,7 +1792,7 @@ export interface DtrFrontendSpec {
    */
   bind?: string
   /**
-   * Members of the open registry that serve DTR's clients in its place, as address:port by their names. `runbook migrate` says what to write.
+   * Members of the open-source registry that serve DTR's clients in its place, as address:port by their names. `runbook migrate` says what to write.
    */
   servedBy?: {
     /**
@@ -1991,7 +1991,7 @@ export interface StackKeep {
   replicas?: string[]
 }
 /**
- * Services that your own steps install, by name. Steps that restart, upgrade or reboot their members go one member at a time, and are refused if they would cost the quorum.
+ * Services that custom steps install, by name. Steps that restart, upgrade or reboot their members go one member at a time, and are refused if they would cost the quorum.
  */
 export interface CustomServices {
   [k: string]: CustomServiceSection
@@ -2319,7 +2319,7 @@ export interface ResticProgram {
   sha256: string
 }
 /**
- * How the images are kept, since DTR's own backups do not contain them: exactly one of the three. Default for an open registry on a folder or NFS: `copy`.
+ * How the images are kept, since DTR's own backups do not contain them: exactly one of the three. Default for an open-source registry on a folder or NFS: `copy`.
  */
 export interface BackupImages {
   /**

@@ -61,7 +61,7 @@ export const backupStepKinds: readonly KindDoc[] = [
     kind: 'backup.inventory',
     title: "List the registry's tags, and check that each can be pulled",
     when: '`runbook backup create FILE`, before the registry is archived.',
-    does: "Lists all repositories and tags with the playbook's login, and reads the manifests of each tag and the first byte of every layer. With `backup.restic` and the open registry in a folder, one layer of each repository is pulled, and of the others, the link and the first byte are read in the storage, as the registry's user. The list goes into the set as inventory.txt. `restore` compares the registry with it.",
+    does: "Lists all repositories and tags with the playbook's login, and reads the manifests of each tag and the first byte of every layer. With `backup.restic` and the open-source registry in a folder, one layer of each repository is pulled, and of the others, the link and the first byte are read in the storage, as the registry's user. The list goes into the set as inventory.txt. `restore` compares the registry with it.",
     care: 'Only reads. Tags that cannot be pulled do not fail the step: they mark the set (RB1123). It finds missing files, but not damaged content.',
     sources: ['https://github.com/opencontainers/distribution-spec/blob/main/spec.md'],
   },
@@ -83,7 +83,7 @@ export const backupStepKinds: readonly KindDoc[] = [
   {
     kind: 'backup.images',
     title: 'Archive the images',
-    when: '`backup.images` is set to `copy`, which is the default for an open registry that stores images in a folder.',
+    when: '`backup.images` is set to `copy`, which is the default for an open-source registry that stores images in a folder.',
     does: "Archives the registry's image files. DTR's metadata is archived first, so that every tag in the backup has its layers. The open-source registry is archived in the order tags, manifests, layers, so clients can keep pushing.",
     care: 'Needs room for all images on that host.',
   },
@@ -92,7 +92,7 @@ export const backupStepKinds: readonly KindDoc[] = [
     title: "Take a snapshot of the registry's image storage",
     when: '`backup.images` names a command.',
     does: "Runs the snapshot command that the playbook sets in `backup.images`, after the registry's metadata has been archived.",
-    care: 'The effect is up to your command. If its result is in doubt, a person is asked; it is never blindly run twice.',
+    care: 'The effect is up to your command. If its outcome is unknown, runbook prompts you; it is never blindly run twice.',
   },
   {
     kind: 'backup.verify',
@@ -198,14 +198,14 @@ export const backupStepKinds: readonly KindDoc[] = [
   {
     kind: 'restore.claim',
     title: 'Check that a snapshot would replace no images',
-    when: "`runbook restore`, before the snapshot of the open registry's storage is restored.",
+    when: "`runbook restore`, before the snapshot of the open-source registry's storage is restored.",
     does: 'Looks into the storage once more, and notes on the host that the snapshot is due. If the storage has images, neither this step nor the snapshot runs.',
     care: 'The note lets an interrupted restore go on, although the storage is no longer empty.',
   },
   {
     kind: 'restore.snapshot',
     title: "Restore the registry's image storage from a snapshot",
-    when: 'The set names the command, and DTR is restored or the storage of the open registry is empty (RB0535, RB0536).',
+    when: 'The set names the command, and DTR is restored or the storage of the open-source registry is empty (RB0535, RB0536).',
     does: 'Restores the image storage from a snapshot, by running the restore command that was saved with the backup.',
     care: 'The effect is up to your command. Images pushed after the snapshot are lost.',
   },

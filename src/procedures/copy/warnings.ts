@@ -23,7 +23,7 @@ export function warnOfInheritedSteps({ name, original }: Topology): readonly Fin
   if (!original?.inheritedSteps.length) return []
   const steps = original.inheritedSteps.map(step => `'${step}'`).join(', ')
   const message = `${name} runs steps of ${original.name}, which may act on its data: ${steps}`
-  const help = `write \`steps: null\`, or the copy's own steps, in the playbook of ${name}`
+  const help = `write \`steps: null\`, or the copy's custom steps, in the playbook of ${name}`
   return [createFinding('RB0942', ['steps'], message, help)]
 }
 

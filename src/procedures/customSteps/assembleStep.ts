@@ -53,7 +53,7 @@ function countHosts({ hosts }: Topology): number {
 
 function buildSectionTitle({ spec: { before, after }, groups: [group] }: StepEntry): string {
   return [
-    group === undefined ? 'Own steps' : buildGroupHeading(group),
+    group === undefined ? 'Custom steps' : buildGroupHeading(group),
     ...(after === undefined ? [] : [`after ${after}`]),
     ...(before === undefined ? [] : [`before ${before}`]),
   ].join(' ')

@@ -55,7 +55,7 @@ export function buildMarkerCleanupSteps(topology: Topology, facts: Facts): reado
       id: `steps.forget@${host}:${step.replace('@', '-')}`,
       kind: 'steps.forget',
       title: `Forget that '${step}' was owed`,
-      section: 'Own steps',
+      section: 'Custom steps',
       host,
       needs: [],
       requires: [],

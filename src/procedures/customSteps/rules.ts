@@ -365,7 +365,7 @@ function validateStepShape(spec: StepSpec, path: KeyPath, wantsChecks: boolean):
     report('RB0965', ['command'], `'${name}' was not translated from Ansible`, 'write the step anew')
   else if (wantsChecks && isCommandWithoutCheck(spec)) {
     const howOften = spec.when === undefined ? 'every time' : "every time that its 'when' holds"
-    const message = `nothing tells whether '${name}' is needed: opaque, runs ${howOften}`
+    const message = `nothing tells whether '${name}' is needed: not idempotent, runs ${howOften}`
     report('RB0913', ['command'], message, "add 'goal', 'creates' or 'unless'")
   }
   return findings

@@ -24,7 +24,7 @@ const faultTitles: { readonly [kind in FaultKind]: (fault: FaultSpec, host: Host
   'expire-certificate': (_, host) => `Put a certificate that has ended in front of ${host}`,
   'skew-clock': ({ bySeconds = 0 }, host) => `Put the clock of ${host} ${bySeconds} s forward`,
   'lose-data': (_, host) => `Lose all containers and volumes of ${host}, and its place in the swarm`,
-  'lose-images': (_, host) => `Lose all images of the open registry, through ${host}`,
+  'lose-images': (_, host) => `Lose all images of the open-source registry, through ${host}`,
   'lose-service': ({ service = '' }, host) => `Stop ${service} on ${host}, and lose its data`,
 }
 

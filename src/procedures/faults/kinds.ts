@@ -33,7 +33,7 @@ export const drillKindDocs: readonly KindDoc[] = [
   buildFaultDoc(
     'drill.stopService',
     'Stop a service',
-    'A fault has `do: stop-service`, and the name of its unit in `unit`: without it the open registry.',
+    'A fault has `do: stop-service`, and the name of its unit in `unit`: without it the open-source registry.',
     'Stops this unit of systemd. Undone by starting it.',
   ),
   buildFaultDoc(
@@ -86,7 +86,7 @@ export const drillKindDocs: readonly KindDoc[] = [
   ),
   buildFaultDoc(
     'drill.loseImages',
-    'Lose the images of the open registry',
+    'Lose the images of the open-source registry',
     'A fault has `do: lose-images`, on one member. Use it to test a restore from a backup, after `stop-service` on all members.',
     'Moves the images aside in the storage that all members share, into `.runbook-fault-ID`. Undone by moving them back, together with what was pushed meanwhile, unless a restore has begun: then the old images stay there until somebody deletes them.',
   ),

@@ -33,13 +33,13 @@ function findActiveBackend(
   registryTopology: Topology,
   spec: RegistrySpec,
   facts: Facts,
-): 'DTR' | 'the open registry' | 'both' | undefined {
+): 'DTR' | 'the open-source registry' | 'both' | undefined {
   const { loadBalancer } = topology
   if (!loadBalancer?.dtr) return undefined
   if (loadBalancer.kind === 'external') {
     const members = lookUpAnswer(externalMembersQuery(loadBalancer, 'dtr'), facts)
     if (members === undefined) return undefined
-    return spec.hosts.some(host => members?.[host] === true) ? 'the open registry' : 'DTR'
+    return spec.hosts.some(host => members?.[host] === true) ? 'the open-source registry' : 'DTR'
   }
   const afterCutover = withDtrFrontendServers(topology, mapRegistryHostsToEndpoints(registryTopology, spec))
   const { runtime } = balancerPrograms[loadBalancer.kind]
@@ -54,7 +54,7 @@ function findActiveBackend(
   })
   if (usesOpenRegistry.includes(undefined)) return undefined
   if (!usesOpenRegistry.includes(true)) return 'DTR'
-  return usesOpenRegistry.includes(false) ? 'both' : 'the open registry'
+  return usesOpenRegistry.includes(false) ? 'both' : 'the open-source registry'
 }
 
 /** Reports an error unless clients currently use the registry that the migration copies from. */
@@ -66,7 +66,7 @@ export function checkActiveBackend(
   facts: Facts,
 ): readonly Finding[] {
   const active = findActiveBackend(topology, registryTopology, spec, facts)
-  const expectedBackend = way === 'back' ? 'the open registry' : 'DTR'
+  const expectedBackend = way === 'back' ? 'the open-source registry' : 'DTR'
   if (active === expectedBackend) return []
   const finding = { code: 'RB1062', severity: 'error', path: ['loadBalancer', 'dtr'] } as const
   if (active === undefined) {
@@ -74,7 +74,7 @@ export function checkActiveBackend(
     return [{ ...finding, message, help: 'check that the load balancers are running: `runbook status`' }]
   }
   if (active === 'both') {
-    const message = "DTR's clients are led to DTR by one balancer, and to the open registry by another"
+    const message = "DTR's clients are led to DTR by one balancer, and to the open-source registry by another"
     return [{ ...finding, message, help: '`runbook resume` finishes the interrupted switch' }]
   }
   const help =

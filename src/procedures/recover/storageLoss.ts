@@ -61,7 +61,7 @@ export const storageLoss: Recipe = defineRecoveryRecipe({
     const remainingTopology = withoutLostHosts(topology, lost)
     if (!asDtrTopology(remainingTopology)) {
       const reason = topology.registry
-        ? 'for the open registry that is registry-storage-loss'
+        ? 'for the open-source registry that is registry-storage-loss'
         : 'the playbook has no registry'
       return refuseRecovery('storage-loss', reason, ['dtr'])
     }

@@ -75,7 +75,7 @@ export function checkRegistryRestore(
   const isRegistryOnly = !isOfSwarm(source.set)
   if (source.set.addresses) return []
   if (isRegistryOnly && (!topology.registry || getClusterSpec(topology))) {
-    const message = `set ${backupName} is of an open registry alone, and the playbook declares ${topology.registry ? 'a swarm too' : 'none'}`
+    const message = `set ${backupName} is of an open-source registry alone, and the playbook declares ${topology.registry ? 'a swarm too' : 'none'}`
     const help = 'restore with the playbook that the backup set has in its file papers.tar'
     return [createFinding('RB0531', ['registry'], message, help)]
   }

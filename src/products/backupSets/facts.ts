@@ -132,7 +132,7 @@ export const storedImagesFact: Fact<ImagePresenceOrRestoreProgress> = {
   name: 'backup.stored',
   subject: (_, host) => `the images in the storage, seen from ${host}`,
   about:
-    "Whether the open registry's storage has images, args {at, set}: null, 'some', or for a set that is being put back there 'begun' or 'restored'. Test images count only with {countsTests: true}. With {keepsImages: true}, images that were there before count as restored.",
+    "Whether the open-source registry's storage has images, args {at, set}: null, 'some', or for a set that is being put back there 'begun' or 'restored'. Test images count only with {countsTests: true}. With {keepsImages: true}, images that were there before count as restored.",
   scope: 'cluster',
   probe(args) {
     const [folder, backupName] = [requireStringArg(args, 'at'), requireStringArg(args, 'set')]

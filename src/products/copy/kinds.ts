@@ -42,7 +42,7 @@ export const copyKindDocs: readonly KindDoc[] = [
     title: 'Wipe a spare host or its storage',
     when: 'A drill on spare hosts ends, or finds the copy of an earlier one.',
     does: "Leaves the swarm, and deletes all containers and volumes, the volumes' folders and the registry's images. It deletes only what a drill has claimed.",
-    care: 'This cannot be undone. Packages, pulled images and the work of your own steps stay.',
+    care: 'This cannot be undone. Packages, pulled images and the work of custom steps stay.',
   },
   {
     kind: 'drill.release',

@@ -5,7 +5,7 @@ export const customServiceStepKinds: readonly KindDoc[] = [
     kind: 'service.wait',
     title: 'Wait until a member of a service is healthy',
     when: 'A member under `services` is not healthy, as before its first installation.',
-    does: "Waits, after the playbook's own steps, until the member's units run and its `healthy` command passes. Fails early if a unit is stopped or missing, or if the command cannot be run.",
+    does: "Waits, after the playbook's custom steps, until the member's units run and its `healthy` command passes. Fails early if a unit is stopped or missing, or if the command cannot be run.",
     care: 'Changes nothing. It does not start the member: a step of the playbook has to.',
   },
   {
@@ -18,14 +18,14 @@ export const customServiceStepKinds: readonly KindDoc[] = [
   {
     kind: 'service.bootstrap',
     title: 'Start a service from its newest member',
-    when: 'A service has `bootstrap`, all its members have answered, and none is healthy. It comes before the first own step that starts the unit.',
+    when: 'A service has `bootstrap`, all its members have answered, and none is healthy. It comes before the first custom step that starts the unit.',
     does: 'Stops all members and runs `position` on each. Runs `bootstrap` on the one with the highest, or on the first if none has data. Then starts the others one by one.',
     care: 'A member that is starting gets 20 seconds to come up, and is killed if it then does not stop within 20 more. If a member has become healthy meanwhile, `bootstrap` does not run. The other members may replace their data by that of the first.',
   },
   {
     kind: 'service.add',
     title: 'Add a member to a service',
-    when: '`members.list` lacks a host of the service, or, with `members.add`, a member has lost its data, as `data.folder` or `identity` shows. It comes before the first own step that starts the unit.',
+    when: '`members.list` lacks a host of the service, or, with `members.add`, a member has lost its data, as `data.folder` or `identity` shows. It comes before the first custom step that starts the unit.',
     does: 'Stops the units on the new member, moves what its folder has into `FOLDER.before-TIME`, runs `members.add` and starts the units. Without `members.add`, it only restarts them, since a package may have started them with other settings.',
     care: 'The new member counts for the quorum before it runs, so members are added one at a time.',
   },
@@ -46,14 +46,14 @@ export const customServiceStepKinds: readonly KindDoc[] = [
   {
     kind: 'service.clear',
     title: 'Begin the restore of a service',
-    when: "A restore brings back a service's data. It comes before the playbook's own steps.",
+    when: "A restore brings back a service's data. It comes before the playbook's custom steps.",
     does: 'Notes on the member that its data is not whole. If `data` names a folder, stops the units and moves what the folder has into `FOLDER.before-TIME`.',
     care: 'Nothing deletes that folder. Until the restore is done, `status` counts the data as lost.',
   },
   {
     kind: 'service.load',
     title: "Put a service's data in place",
-    when: "After `service.clear`. If the service is not installed, or `load` needs it running, also after the playbook's own steps.",
+    when: "After `service.clear`. If the service is not installed, or `load` needs it running, also after the playbook's custom steps.",
     does: 'Fetches the file from the set. With a folder, unpacks it or runs `load` on each stopped member. With `live`, starts the emptied service and runs `load` once. Without a folder, runs `load` once, on the leader or else the first member.',
     care: 'Without a folder, `load` changes the data in place, and nothing is set aside.',
   },

@@ -150,7 +150,7 @@ export const dtrStepKinds: readonly KindDoc[] = [
     title: 'Make DTR accept pushes again',
     when: 'At the end of `runbook migrate FILE --to NEW --cutover`, when no client is routed to DTR any more. Also when a move to a new storage has failed or was stopped before the switch.',
     does: 'Makes DTR accept pushes again by turning off its setting `readOnlyRegistry`.',
-    care: 'Causes no downtime. After a cutover, an image that somebody still pushes to a replica by its own address is not in the open registry.',
+    care: 'Causes no downtime. After a cutover, an image that somebody still pushes to a replica by its own address is not in the open-source registry.',
   },
   {
     kind: 'dtr.whole',

@@ -77,7 +77,7 @@ const bucketImagesFact: Fact<'some'> = {
   name: 'storage.images',
   subject: (_, host) => `the images in the bucket, seen from ${host}`,
   about:
-    "Whether the open registry's bucket has images, asked without the registry: null or 'some'. Test images do not count.",
+    "Whether the open-source registry's bucket has images, asked without the registry: null or 'some'. Test images do not count.",
   scope: 'cluster',
   probe: args => {
     const { target, cluster } = args as unknown as MarksArgs

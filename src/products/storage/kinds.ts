@@ -27,7 +27,7 @@ export const storageStepKinds: readonly KindDoc[] = [
     kind: 'storage.leave',
     title: 'Give a lost storage up',
     when: "The registry's storage fails, and the playbook names another.",
-    does: 'Stops a member of the open registry, and detaches its mount. DTR is made read-only, switched to the new storage with its tags, and opened again.',
+    does: 'Stops a member of the open-source registry, and detaches its mount. DTR is made read-only, switched to the new storage with its tags, and opened again.',
     care: 'Images that only the old storage has can no longer be pulled. Nothing in it is deleted.',
   },
 ]

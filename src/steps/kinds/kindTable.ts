@@ -116,7 +116,7 @@ export const playbookStepKindDocs: readonly KindDoc[] = [
   {
     kind: 'steps.barrier',
     title: 'Wait until a group of steps has finished on all hosts',
-    when: 'One of your own steps runs on many hosts, and many steps come before or after it.',
+    when: 'A custom step runs on many hosts, and many steps come before or after it.',
     does: 'Waits until a group of earlier steps has finished, so that later steps need one dependency instead of many. This step runs no command, so plans count it as already done.',
     care: 'No host is contacted.',
   },

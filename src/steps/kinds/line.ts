@@ -36,7 +36,7 @@ function draftLineStep(spec: LineSpec, context: HostContext, keyPath: KeyPath): 
       "delete 'occurrence'",
     )
   if (isDeferred && isBlock)
-    throw invalidValue([...keyPath, 'line'], 'a secret or a late value goes into a single line only')
+    throw invalidValue([...keyPath, 'line'], 'a secret or a runtime value goes into a single line only')
   if (isDeferred && !isKnownOnlyAtRunTime(value) && spec.create && spec.mode === undefined)
     throw invalidKeys(
       [...keyPath, 'create'],

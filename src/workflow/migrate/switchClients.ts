@@ -122,7 +122,7 @@ function requireCertificateForDtrName(
   if (spec.certificates === undefined)
     throw new CommandError(
       'refused',
-      `the clients of ${name} speak TLS, and the open registry has no certificate`,
+      `the clients of ${name} speak TLS, and the open-source registry has no certificate`,
       `give it 'certificates' in ${to} for ${name}, and apply that`,
     )
   const { loadBalancer: _, ...alone } = registryTopology
@@ -133,7 +133,7 @@ function requireCertificateForDtrName(
   if (errors.length === 0) return
   throw new CommandError(
     'refused',
-    `the clients of ${name} would not trust the open registry\n${errors.map(({ code, message }) => `  ${code}: ${message}`).join('\n')}`,
+    `the clients of ${name} would not trust the open-source registry\n${errors.map(({ code, message }) => `  ${code}: ${message}`).join('\n')}`,
     `have a certificate issued for both names, write it into ${to}, and apply that`,
   )
 }

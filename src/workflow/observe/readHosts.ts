@@ -261,12 +261,12 @@ export function requireReachable(
     only === undefined
       ? excluded
       : excluded.filter(host => only.hosts.includes(host) || errors.some(error => error.host === host))
-  const subject = errors.length === 1 ? 'a host' : `${errors.length} hosts`
+  const subject = errors.length === 1 ? 'a host is' : `${errors.length} hosts are`
   const pronoun = suggested.length === 1 ? 'it' : 'them'
   const withoutHelp = `; --without ${suggested.join(',')} leaves out the steps that need ${pronoun}`
   throw new CommandError(
     'unreachable',
-    `${subject} could not be asked\n${formatConnectionFailures(failures)}`,
+    `${subject} unreachable\n${formatConnectionFailures(failures)}`,
     `nothing was changed${hasHostsLeft ? withoutHelp : fallbackHelp}`,
   )
 }
@@ -291,7 +291,8 @@ export function requireNoErrorFindings(observed: Pick<Observation, 'findings'>):
   const errors = observed.findings.filter(finding => finding.severity === 'error')
   if (errors.length === 0) return
   const codes = [...new Set(errors.map(finding => finding.code))]
-  const headline = errors.length === 1 ? 'a rule says no' : `${errors.length} rules say no`
+  const headline =
+    errors.length === 1 ? 'a safety rule refused it' : `${errors.length} safety rules refused it`
   const lines = [`${headline}: ${codes.join(', ')}`]
   for (const { message, host, help } of errors.slice(0, MAX_REPEATED_FINDINGS)) {
     const place = host === undefined ? '' : ` (${host})`

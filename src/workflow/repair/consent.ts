@@ -108,7 +108,7 @@ async function askWhetherRepairMayGoOn(
   if (consent.isUnattended || consent.hasAgreedToSuccessors || isCoveredByEarlierYes) return
   const wasOnlySummaryShown = true
   if (report) return confirmPlan(report, io, wasOnlySummaryShown)
-  if (!/^y(es)?$/i.test((await io.question('Go on? [y/N] ')).trim()))
+  if (!/^y(es)?$/i.test((await io.question('Continue? [y/N] ')).trim()))
     throw new CommandError('unanswered', 'not agreed to; nothing was changed')
 }
 

@@ -114,7 +114,7 @@ it.each([
       backup({ ...create, set: 'refused' }, { ...io, env: { ...io.env, ...keys } }),
     )
     expect(failed.out).toMatch(says)
-    expect(failed.out).not.toContain('in doubt')
+    expect(failed.out).not.toContain('outcome unknown')
     expect(failed.code).toBe(15)
     const held = await cluster.run(io => lock({ ...common, what: 'status' } as never, io))
     expect(held.out).not.toContain('refused')

@@ -69,11 +69,11 @@ describe('a declared service', () => {
   it('is installed on all members at once, and is done when they are healthy together', async () => {
     const site = await openSite(writePlaybook(), operate)
     const { code, text } = await site.type('runbook apply site.yml --yes')
-    expect(text).toContain('kv: at the end 3 members, can lose 1')
+    expect(text).toContain('kv: at the end 3 members, tolerates 1 failure')
     expect(text).not.toContain('one at a time')
     expect(code).toBe(0)
     expect((await site.type('runbook status site.yml')).text).toContain(
-      'kv answers, led by e1 3 of 3 members, can lose 1',
+      'kv answers, led by e1 3 of 3 members, tolerates 1 failure',
     )
     expect((await site.type('runbook graph site.yml')).stdout).toContain('["kv"]')
   })
@@ -278,7 +278,7 @@ describe('the declaration', () => {
       return (await site.type('runbook plan site.yml --offline')).text
     }
     const text = await plan(uses('e1, e2, e3') + uses('e4'))
-    expect(text).toContain('kv: at the end 3 members, can lose 1 kv-e4: at the end 1 member')
+    expect(text).toContain('kv: at the end 3 members, tolerates 1 failure kv-e4: at the end 1 member')
     expect(text).toContain("$ sh -c 'ask 7'")
     expect(await plan(uses('e1', ', when: machine.cpus > 1'))).toContain('RB1424')
   })

@@ -29,7 +29,5 @@ it('does not say that no fault is on where no host answered, and says why none d
   const result = await cluster.run(io => drillStop({ file: 'minimal.yml' }, io))
   expect(result.code).toBe(exits.unreachable)
   expect(result.out).toBe('')
-  expect(result.err).toMatch(
-    /^d1: could not be asked \(d1 \(.+\); a fault there is undone by its own timer$/m,
-  )
+  expect(result.err).toMatch(/^d1: is unreachable \(d1 \(.+\); a fault there is undone by its own timer$/m)
 })

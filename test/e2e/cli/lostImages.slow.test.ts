@@ -166,7 +166,9 @@ describe('the images of DTR', { timeout: 240_000 }, () => {
     expect((await site.type('runbook status minimal.yml')).text).not.toContain('RB1123')
     await succeed(site, 'runbook backup create minimal.yml --yes')
     site.reinstall(['m1', 'd1'])
-    expect((await site.type('runbook apply minimal.yml --yes')).text).toContain('a rule says no: RB1120')
+    expect((await site.type('runbook apply minimal.yml --yes')).text).toContain(
+      'a safety rule refused it: RB1120',
+    )
   })
 })
 
@@ -237,7 +239,7 @@ backup: { to: { directory: backups }, images: ${images}, keep: 1 }
     put(site, BUCKET, { 'team/new:1': digestOf('new') })
     site.reinstall(['r1', 'r2'])
     const restore = await site.type('runbook restore own.yml')
-    expect(restore.text).toContain('a rule says no: RB0536')
+    expect(restore.text).toContain('a safety rule refused it: RB0536')
     expect(listTags(site, BUCKET)).toContain('team/new:1')
   })
 

@@ -41,7 +41,7 @@ export function listFindingCodes(text: string, refusal: string): Pick<Screen, 'c
 
 /** Says how a command ended, in words that are the same for lives with the same fault. */
 export function describeEnding({ code, errors, text, refusal }: Screen): string {
-  const step = /^(?:failed|in doubt): .*\(([\w.]+)/m.exec(text)?.[1]
+  const step = /^(?:failed|outcome unknown): .*\(([\w.]+)/m.exec(text)?.[1]
   if (step !== undefined) return `fails at ${step}`
   if (code === exits.ok) return 'ends with 0'
   if (errors.length > 0) return `is refused with ${errors[0]}`

@@ -47,7 +47,7 @@ describe('two of three managers are lost', () => {
       'UCP etcd 1/3 up majority is lost',
       'UCP auth store 1/3 up majority is lost',
     ])
-    expect(countAtEnd(observation)).toEqual(forManagers('1/1 up can lose 0'))
+    expect(countAtEnd(observation)).toEqual(forManagers('1/1 up tolerates no failure'))
   })
 
   it('counts them too if they were rebuilt', async () => {
@@ -56,7 +56,7 @@ describe('two of three managers are lost', () => {
     for (const host of lost) Object.assign(simulation.hosts, { [host]: bare.hosts[host] })
     const observation = await cluster.observe(simulation, quorumLoss.products([]))
     expect(countNow(observation)).toContain('UCP etcd 1/3 up majority is lost')
-    expect(countAtEnd(observation)).toEqual(forManagers('3/3 up can lose 1'))
+    expect(countAtEnd(observation)).toEqual(forManagers('3/3 up tolerates 1 failure'))
   })
 
   it('does not give its majority to an etcd that could not be read', async () => {
@@ -67,7 +67,7 @@ describe('two of three managers are lost', () => {
     const { facts } = await cluster.observe(cut.simulation, quorumLoss.products(lost), lost)
     const unread = new Map([...facts].filter(([key]) => !key.startsWith('ucp.etcd@')))
     expect(countNow({ plan, facts: unread }).slice(0, 2)).toEqual([
-      'swarm raft 1/1 up can lose 0',
+      'swarm raft 1/1 up tolerates no failure',
       'UCP etcd 1/3 up state unknown for 2',
     ])
   })
@@ -78,10 +78,12 @@ describe('two of three managers are lost', () => {
       const { simulation } = await recovered(cluster, damage(), quorumLoss, lost)
       const back = switchPower(simulation, true, 'm1')
       Object.assign(getOsState(back, 'm1').services['docker'] ?? {}, { active: engine === 'running' })
-      expect(countNow(await cluster.observe(back, products))).toEqual(forManagers('1/1 up can lose 0'))
+      expect(countNow(await cluster.observe(back, products))).toEqual(
+        forManagers('1/1 up tolerates no failure'),
+      )
       const rejoin = await cluster.observe(back, siteRejoin.products(['m2']), ['m2'])
-      expect(countNow(rejoin)).toEqual(forManagers('1/1 up can lose 0'))
-      expect(countAtEnd(rejoin)).toEqual(forManagers('2/2 up can lose 0'))
+      expect(countNow(rejoin)).toEqual(forManagers('1/1 up tolerates no failure'))
+      expect(countAtEnd(rejoin)).toEqual(forManagers('2/2 up tolerates no failure'))
     },
   )
 })
@@ -90,10 +92,12 @@ it('does not count replicas that an emergency repair has dropped', async () => {
   const lost = ['d1', 'd2']
   const damaged = switchPower(cluster.setup.simulation, false, ...lost)
   const { simulation } = await recovered(cluster, damaged, majorityLoss, lost)
-  expect(countNow(await cluster.observe(simulation, products))).toContain('DTR database 1/1 up can lose 0')
+  expect(countNow(await cluster.observe(simulation, products))).toContain(
+    'DTR database 1/1 up tolerates no failure',
+  )
   const rejoin = await cluster.observe(switchPower(simulation, true, ...lost), siteRejoin.products([]))
-  expect(countNow(rejoin)).toContain('DTR database 1/1 up can lose 0')
-  expect(countAtEnd(rejoin)).toContain('DTR database 3/3 up can lose 1')
+  expect(countNow(rejoin)).toContain('DTR database 1/1 up tolerates no failure')
+  expect(countAtEnd(rejoin)).toContain('DTR database 3/3 up tolerates 1 failure')
 })
 
 it("does not call the majority of DTR's database lost while it accepts writes", async () => {
@@ -111,5 +115,5 @@ it("does not call the majority of DTR's database lost while it accepts writes", 
     }),
   )
   const margins = computeQuorumMargins(dtr.quorums(cluster.topology, withoutWebServers), withoutWebServers)
-  expect(toLines(margins)).toEqual(['DTR database 3/3 up can lose 1'])
+  expect(toLines(margins)).toEqual(['DTR database 3/3 up tolerates 1 failure'])
 })

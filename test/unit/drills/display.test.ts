@@ -40,7 +40,7 @@ describe('a rehearsal at a terminal', () => {
 
   it('asks for the decision before the name, in real time', () => {
     expect(questions).toEqual([
-      expect.stringMatching(/Are both hosts gone.*\ngo on\? \[y\/N\] $/),
+      expect.stringMatching(/Are both hosts gone.*\nContinue\? \[y\/N\] $/),
       expect.stringMatching(/^who is answering/),
     ])
     expect(drawnWhileAsking).toBe('')

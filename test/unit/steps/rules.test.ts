@@ -142,7 +142,7 @@ describe('custom steps that are wrong', () => {
     ],
     [
       '  - { name: a, command: { argv: [x] } }\n',
-      "RB0913:10 nothing tells whether 'a' is needed: opaque, runs every time",
+      "RB0913:10 nothing tells whether 'a' is needed: not idempotent, runs every time",
     ],
     [
       '  - { name: a, file: { path: /x, content: y } }\n  - { name: b, file: { path: /x, content: z } }\n',

@@ -55,7 +55,7 @@ describe('the size of a plan and of its comment', () => {
     const { text, comment, words } = await showPlan(example)
     expect(countLines(text)).toBeLessThanOrEqual(60)
     expect(Buffer.byteLength(comment)).toBeLessThanOrEqual(4000)
-    expect(words).toContain('at the end 3 members, can lose 1')
+    expect(words).toContain('at the end 3 members, tolerates 1 failure')
     expect(words).toMatch(/Join as a manager .*\[one by one\] m2, m3, 2 x 2 min/)
     expect(text + comment).not.toContain('runbook apply plan.json')
     expect(text).toContain('next: runbook plan site.yml -o plan.json\n')
@@ -69,7 +69,7 @@ describe('the size of a plan and of its comment', () => {
     )
     expect(countLines(text)).toBeLessThanOrEqual(35)
     expect(Buffer.byteLength(comment)).toBeLessThanOrEqual(3000)
-    expect(words).toContain('DTR database: 2 members, can lose 0 -> 3 members, can lose 1')
+    expect(words).toContain('DTR database: 2 members, tolerates no failure -> 3 members, tolerates 1 failure')
     expect(words).toContain('/etc/haproxy/haproxy.cfg: +3 -1')
     expect(words).toContain('+ server d3 198.51.100.23:443')
     expect(words).toContain('Not caused by this change: 1 note (RB0615).')
@@ -183,7 +183,9 @@ it('says that an upgrade of the engines interrupts containers and cannot be undo
   )
   expect(words).toContain('interrupts: the containers on each host, for several minutes (steps 1-8)')
   expect(words).toContain('cannot be undone: Upgrade Docker Engine from 18.09')
-  expect(words).toContain('can lose 1, before and after; during the run only 2 of 3 members up, can lose 0')
+  expect(words).toContain(
+    'tolerates 1 failure, before and after; during the run only 2 of 3 members up, tolerates no failure',
+  )
 })
 
 it('names a new deletion as irreversible, although simulated hosts have nothing to delete', async () => {

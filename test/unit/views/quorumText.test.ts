@@ -10,6 +10,8 @@ it('calls a majority lost only where somebody said so', () => {
   )
   expect(describeQuorumFailureTolerance({ up: 0, members: 3, spare: -2, untold: 1 })).toBe('majority is lost')
   expect(describeQuorumFailureTolerance({ up: 1, members: 3, spare: -1 })).toBe('majority is lost')
-  expect(describeQuorumFailureTolerance({ up: 2, members: 3, spare: 0, untold: 1 })).toBe('can lose 0')
+  expect(describeQuorumFailureTolerance({ up: 2, members: 3, spare: 0, untold: 1 })).toBe(
+    'tolerates no failure',
+  )
   expect(describeQuorumFailureTolerance({ up: 0, members: 0, spare: 0 })).toBe('does not exist')
 })

@@ -85,7 +85,7 @@ const convertUri: ModuleConverter = (args, { scope }) => {
 const convertPause: ModuleConverter = args => {
   const [seconds, minutes, message] = [args.choice('seconds'), args.choice('minutes'), args.text('prompt')]
   if (seconds === undefined && minutes === undefined)
-    return { pause: { message: message ?? 'Go on?', always: true } }
+    return { pause: { message: message ?? 'Continue?', always: true } }
   // Ansible drops fractions, and waits for at least a second.
   return createSleepStep(
     Math.max(1, Math.trunc(Number(seconds ?? minutes)) * (seconds === undefined ? 60 : 1)),

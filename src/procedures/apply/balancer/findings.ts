@@ -91,7 +91,7 @@ function checkRegistryKeepsClients(topology: Topology, spec: ManagedSpec, facts:
     if (migratedHosts.length > 0 && !spec.dtr?.servedBy) {
       const message = `clients were migrated from DTR to the open registry on ${migratedHosts.join(', ')}. This playbook would make load balancer ${host} send them back to DTR, which lacks the images pushed since then`
       const help =
-        'to stay on the open registry, add the `loadBalancer.dtr.servedBy` setting that `runbook migrate` printed. To return to DTR, run `runbook migrate FILE --to NEW --back`'
+        'to stay on the open-source registry, add the `loadBalancer.dtr.servedBy` setting that `runbook migrate` printed. To return to DTR, run `runbook migrate FILE --to NEW --back`'
       return [{ code: 'RB1061', severity: 'error', path: ['loadBalancer', 'dtr'], host, message, help }]
     }
     const replicas = nginxPools['dtr_https'] ?? listDtrHostsUpInBalancer(haproxyPools)

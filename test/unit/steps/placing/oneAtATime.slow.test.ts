@@ -154,7 +154,7 @@ describe('custom steps that restart what a group lives on', () => {
     const { impacts, codes } = await planSteps('swarm-ha', handler(MANAGERS, action))
     expect(codes).toEqual([])
     expect(impacts).toContain(
-      'can lose 1, before and after; during the run only 2 of 3 members up, can lose 0',
+      'tolerates 1 failure, before and after; during the run only 2 of 3 members up, tolerates no failure',
     )
   })
 
@@ -236,17 +236,23 @@ describe('custom steps that stop what a group lives on', () => {
       },
     })
     expect(codes).toContain('error RB0868')
-    expect(impacts).toContain('can lose 1 -> 0 of 3 members up, majority is lost')
+    expect(impacts).toContain('tolerates 1 failure -> 0 of 3 members up, majority is lost')
   })
 
   it('may stop a minority', async () => {
     const { codes, impacts } = await planSteps('swarm-ha', [stop(['m1'])])
-    expect([codes, impacts]).toEqual([[], expect.stringContaining('-> 2 of 3 members up, can lose 0')])
+    expect([codes, impacts]).toEqual([
+      [],
+      expect.stringContaining('-> 2 of 3 members up, tolerates no failure'),
+    ])
   })
 
   it('start each member again before the next one stops', async () => {
     const { plan, setup, codes, impacts } = await planSteps('swarm-ha', [stop(MANAGERS), start(MANAGERS)])
-    expect([codes, impacts]).toEqual([[], expect.stringContaining('can lose 1, before and after; during')])
+    expect([codes, impacts]).toEqual([
+      [],
+      expect.stringContaining('tolerates 1 failure, before and after; during'),
+    ])
     const played = await simulateRun(plan, setup, {})
     expect(traceSteps(played, /:(stop|start)$/)).toBe(inTurn(MANAGERS.flatMap(host => [host, host])))
   })
@@ -279,7 +285,7 @@ it.each<[string, readonly object[]]>([
   const { codes, impacts } = await planSteps('swarm-ha', steps)
   expect(codes).toEqual([])
   expect(impacts).not.toMatch(/^interrupts:|during the run/m)
-  expect(impacts).toContain('can lose 1, before and after')
+  expect(impacts).toContain('tolerates 1 failure, before and after')
 })
 
 it('has no impact for the removal of a package that is not there', async () => {

@@ -26,7 +26,7 @@ function refusal(findings: readonly Finding[]): string {
 
 it('repeats what refuses a plan, with what helps', () => {
   expect(refusal([found('RB0803', 'error', 'm1'), found('RB0804', 'warning'), found('RB0827', 'error')]))
-    .toBe(`2 rules say no: RB0803, RB0827
+    .toBe(`2 safety rules refused it: RB0803, RB0827
   RB0803 is broken (m1)
     = help: mend RB0803
   RB0827 is broken
@@ -38,7 +38,7 @@ it('does not repeat a whole plan', () => {
   const many = Array.from({ length: 30 }, (_, i) => found('RB0803', 'error', `h${i}`))
   expect(refusal(many).split('\n')).toHaveLength(1 + 2 * 10 + 1)
   expect(refusal(many)).toMatch(
-    /^30 rules say no: RB0803\n[^]* {2}and 20 more, among the findings of the plan$/,
+    /^30 safety rules refused it: RB0803\n[^]* {2}and 20 more, among the findings of the plan$/,
   )
 })
 

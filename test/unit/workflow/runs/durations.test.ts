@@ -41,7 +41,7 @@ function keep(day: number, joinSeconds: number): string {
 describe('the estimate', () => {
   it('is the catalog’s where nothing has run yet', () => {
     expect(readRecentDurations(join(runsDir, 'none'))).toEqual({})
-    expect(renderPlanText(report(bare))).toContain('about 3 min (maybe 9 min)')
+    expect(renderPlanText(report(bare))).toContain('about 3 min (up to 9 min)')
     expect(renderPlanText(report(bare), undefined, { commands: true })).not.toContain('earlier runs')
   })
 
@@ -52,7 +52,7 @@ describe('the estimate', () => {
     // 60 seconds are typical in the catalog; six were seen, three of 6 s and three of 12 s.
     expect(paces).toEqual({ 'group.join': { p50: 0.1, p90: 0.2, steps: 6 } })
     const learnt = { ...report(bare), paces }
-    expect(renderPlanText(learnt).replaceAll(/\s+/g, ' ')).toContain('about 1 min (maybe 2 min)')
+    expect(renderPlanText(learnt).replaceAll(/\s+/g, ' ')).toContain('about 1 min (up to 2 min)')
     expect(renderPlanText(learnt)).toMatch(/ node-2, node-3\n/)
     for (const form of [
       renderPlanText(learnt, undefined, { commands: true }),
