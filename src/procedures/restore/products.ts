@@ -396,7 +396,8 @@ function checkDtrSnapshot(topology: Topology, facts: Facts, source: RestoreSourc
 
 /** Lets the plan show a step as "only if still needed", because the restored backup may already contain its result. */
 function markOnlyIfStillNeeded(step: Step, { topology }: Context, { set: backupSet }: RestoreSource): Step {
-  return { ...step, mayFollow: { checks: step.goal, hosts: [pickFirstManager(topology, backupSet)] } }
+  const hosts = [pickFirstManager(topology, backupSet)]
+  return { ...step, mayFollow: { ...step.mayFollow, checks: step.goal, hosts } }
 }
 
 function adaptRegistrySmokeTestToRestore(smokeTest: Product, source: RestoreSource): Product {

@@ -39,16 +39,13 @@ export const planAcceptanceTest: StepPlanner = ({ topology, facts, after }) => {
   // If the test image may already be in DTR's shared storage, new or restarted replicas only need to pull it.
   const pullOnly = mayHaveImage ? newReplicas : []
   const pushStep = buildPushTestImageStep(dtrTopology, contactReplica, client, [trustStep.id], pullOnly)
-  const mayBeUnnecessary = (step: Step): Step => ({
-    ...step,
-    mayFollow: { checks: step.goal, hosts: replicas.map(replica => replica.host) },
-  })
-  // If the client host lacks DTR's CA certificate, UCP may still install it there. Our own step for that is then skipped.
+  const hosts = replicas.map(replica => replica.host)
+  // If the client host lacks DTR's CA certificate, UCP may still install it there. Writing it is quicker than waiting for that.
   const isCaMissing = trustStep.goal.every(check => lookUpAnswer(check, facts) === null)
   const isRegistryStopped = replicas.every(isPortClosed) && replicas.some(isDown)
   return [
-    isCaMissing ? mayBeUnnecessary(trustStep) : trustStep,
-    isRegistryStopped ? mayBeUnnecessary(pushStep) : pushStep,
+    isCaMissing ? { ...trustStep, mayFollow: { checks: trustStep.goal, hosts, atOnce: true } } : trustStep,
+    isRegistryStopped ? { ...pushStep, mayFollow: { checks: pushStep.goal, hosts } } : pushStep,
     ...pullOnly.map(replica => buildPullTestImageStep(dtrTopology, replica, [pushStep.id])),
   ]
 }

@@ -15,6 +15,8 @@ export const haproxyFact: Fact<RuntimeState> = {
   about:
     'What the running HAProxy has loaded, from its runtime socket: {description, servers: {pool: {host: up|down|drain|maint|none}}, endpoints: {pool: {host: {address, port}}}}. While it keeps crashing: {restarts} and no servers. null: no HAProxy of ours runs.',
   scope: 'cluster',
+  isSettled: running =>
+    Object.values(running?.servers ?? {}).some(pool => Object.values(pool).includes('drain')),
   probe: () => scriptCommand(haproxyStateScript, 'runbook-haproxy-state', []),
   reason: (running, host) =>
     running?.restarts === undefined

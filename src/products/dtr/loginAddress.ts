@@ -25,6 +25,7 @@ export const loginAddressFact: Fact<{
   about:
     'Where the registry checks logins, args {port, username, password, wanted}: null if nothing listens, else {at, works, elsewhere}. at: null if it does not say. elsewhere: it names another address than `wanted`, or logins fail with a server error.',
   scope: 'cluster',
+  isSettled: answer => answer?.works === true,
   probe: args => loginManagerFact.probe(args),
   parse(exit, args) {
     if (exit.code === CURL_CANNOT_CONNECT) return null
