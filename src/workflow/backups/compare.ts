@@ -55,11 +55,13 @@ interface Expectation {
   readonly showsLoss?: boolean
 }
 
-interface RestoreGaps {
+interface RestoreState {
   /** True if the restore has left DTR to later commands. */
   readonly isDtrPostponed?: boolean
   /** True if the restore has found other images in the storage, and so has not loaded the set's. */
   readonly hasSkippedImages?: boolean
+  /** Ends once the store knows which cluster the restore has replaced. That decides which backup is the best. */
+  readonly takeover?: Promise<void>
 }
 
 /**
@@ -73,12 +75,13 @@ export function compareRegistryWithBackup(
   playbook: ValidPlaybook,
   restoredBackup: string | undefined,
   io: Io,
-  { isDtrPostponed, hasSkippedImages }: RestoreGaps = {},
+  { isDtrPostponed, hasSkippedImages, takeover }: RestoreState = {},
 ): Promise<string> {
   const isAfterRestore = restoredBackup !== undefined
   const argsToVerifyLayersOnDisk = isAfterRestore ? findStorageArgs(playbook.topology) : undefined
   const options = { isAfterRestore, extraQueryArgs: argsToVerifyLayersOnDisk }
-  return pullRegistryTags(playbook, options, io, (pulled, connection) => {
+  return pullRegistryTags(playbook, options, io, async (pulled, connection) => {
+    await takeover
     const isRegistryDown = pulled.tags === undefined && !pulled.isDenied
     if (isDtrPostponed && isRegistryDown)
       return 'the swarm and UCP are restored, but DTR does not serve yet, as the plan warned. Its images were not checked. `runbook repair` goes on from here'

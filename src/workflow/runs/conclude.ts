@@ -126,9 +126,13 @@ export async function concludeRun(
   const hasRestoredData = kindsOfRestore.some(
     kind => getEffects({ kind }).restores ?? kind === 'restore.images',
   )
-  if (playbook && start && by?.verb === 'restore' && hasRestoredData)
-    await rememberTakeover(playbook, by.set, start.at, io)
-  if (playbook && hasRegistry(playbook) && hasRegistry(planned ?? playbook)) {
+  // The takeover waits for the old machines to stay silent. The tags are pulled meanwhile.
+  const takeover =
+    playbook && start && by?.verb === 'restore' && hasRestoredData
+      ? rememberTakeover(playbook, by.set, start.at, io)
+      : Promise.resolve()
+  const compareTags = async (): Promise<void> => {
+    if (!playbook || !hasRegistry(playbook) || !hasRegistry(planned ?? playbook)) return
     const { compareRegistryWithBackup } = await import('../backups/compare.ts')
     const restoredBackup = by?.verb === 'restore' ? by.set : undefined
     const isDtrPostponed =
@@ -137,10 +141,11 @@ export async function concludeRun(
       !plan.steps.some(({ kind }) => kind.startsWith('dtr.') && kind !== 'dtr.start')
     const hasSkippedImages =
       plan.steps.some(({ kind }) => kind === 'restore.images') && !kindsOfRestore.includes('restore.images')
-    const gaps = { isDtrPostponed, hasSkippedImages }
+    const restore = { isDtrPostponed, hasSkippedImages, takeover }
     const baseline = await readPlaybookWithoutUnappliedEdits(playbook, io)
-    io.err(`${await compareRegistryWithBackup(baseline, restoredBackup, io, gaps)}\n`)
+    io.err(`${await compareRegistryWithBackup(baseline, restoredBackup, io, restore)}\n`)
   }
+  await Promise.all([takeover, compareTags().finally(() => takeover)])
   if (playbook && by?.verb === 'restore') await rememberOwnRestore(file, by.set, run, io)
   if (!io.isStage) io.err(`next: ${suggestCommandAfterRun(origin)}\n`)
 }
