@@ -141,7 +141,7 @@ rb_close() {
   rb_mark e "$1" $rb_bad
 }
 rb_length() {
-  rb_size=$(stat -L -c %s "$1" 2>/dev/null) || rb_size=$(($(wc -c <"$1")))
+  rb_size=$(stat -L -c %s "$1" 2>/dev/null) || rb_size=$(($(wc -c 2>/dev/null <"$1" || echo 0)))
 }
 rb_read() {
   rb_mark b "$1"
@@ -158,19 +158,20 @@ rb_read() {
   rb_mark e "$1" $rb_bad "$rb_size"
 }
 rb_take() {
-  rb_bad=0 rb_to=$2 rb_spilt=
+  rb_bad=0 rb_to=$2 rb_spilt= rb_why=
   rb_ours || rb_bad=97
   rb_fence=
   if [ $rb_bad != 0 ]; then
     :
   elif [ "$3" = 0 ]; then
-    mkdir -p "${2%/*}/" && rm -f "$2" && (umask 077 && : >"$2") && chmod "$4" "$2" || rb_bad=1
+    rb_why=$({ mkdir -p "${2%/*}/" && rm -f "$2" && umask 077 && : >"$2" && chmod "$4" "$2"; } 2>&1) || rb_bad=1
   else
     rb_length "$2"
     if [ "$rb_size" -lt $(($3 * 65536)) ]; then rb_bad=3; else dd if=/dev/null of="$2" bs=65536 seek="$3" count=0 2>/dev/null || rb_bad=1; fi
   fi
   [ $rb_bad = 0 ] || rb_to=/dev/null
   rb_mark b "$1"
+  [ -z "$rb_why" ] || echo "$rb_why" >&2
   if [ "$5" -ge 1000000 ] && dd status=none iflag=fullblock,count_bytes count=0 </dev/null >/dev/null 2>&1; then
     dd status=none bs=65536 iflag=fullblock,count_bytes count="$5"
   else

@@ -61,6 +61,13 @@ describe.each(SHELLS)('big files under %s', (name, command) => {
     expect(await ended).toMatchObject({ code: undefined })
   })
 
+  test('a file that cannot be made, or is gone, fails with its cause, and the connection stays', async () => {
+    writeFileSync(file, whole)
+    const refused = await session.take?.(join(file, 'inner', 'copy'), 0, whole, '0600')
+    expect([refused?.code, refused?.stderr]).toEqual([1, expect.stringContaining('Not a directory')])
+    expect(await session.take?.(join(folder, 'gone'), 2, whole, '0600')).toMatchObject({ code: 3 })
+  })
+
   test('bytes go there as they are, whatever they are, and a piece sent twice is there once', async () => {
     const to = join(folder, 'new folder', `${name}.copy`)
     const pieces = [whole.subarray(0, 2 * BLOCK_BYTES), whole.subarray(2 * BLOCK_BYTES)]
