@@ -77,13 +77,13 @@ export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   const { storedRun, assume } = await selectRunToResume(args, runsDir, io)
   const { at, plan, origin, past } = storedRun
   rememberSetValues(origin.playbook, origin.named, origin.set)
-  if (args.edited === true) return continueWithEditedPlaybook(args, storedRun, io)
   // A collection that fails must not leave the registry read-only.
   const onFailure = origin.by?.verb === 'collect' && !plan.steps.some(isUndo) ? 'rollback' : args.onFailure
   if (origin.fetched) {
     const stepsAhead = listStepsThatResumeMayRun(storedRun, onFailure)
     await confirmFetchedWork(storedRun, stepsAhead, args.yes === true, io)
   }
+  if (args.edited === true) return continueWithEditedPlaybook(args, storedRun, io)
   if (args.replan === true) return finishRunWithNewPlan(args, storedRun, io)
   const folderEvidence = readFolderEvidence(storedRun)
   if (folderEvidence.unstarted !== undefined) {

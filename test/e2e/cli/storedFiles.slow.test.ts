@@ -463,6 +463,7 @@ steps:
     expect(declined.text).toMatch(/e1, e2: echo zzmark .*come from the copy of run \S+ on e1.*not confirmed/)
     expect(listMarked(site.sent)).toEqual([])
     expect((await site.typeLine('runbook resume', 'n')).text).toContain('not confirmed')
+    expect((await site.typeLine('runbook resume --edited', 'n')).text).toContain('come from the copy')
     expect(await site.typeLine('runbook resume --yes', 'n')).toMatchObject({ code: 0 })
     expect(listMarked(site.sent)).not.toEqual([])
   })
