@@ -113,7 +113,7 @@ export const suites: readonly Suite[] = [
     ['patch-day', 'night', 6, runLabFiles('patchDay'), longAlone],
     ['adoption', 'night', 2, runLabFiles('adoption')],
     ['stack-edits', 'rotation', 50, runLabFiles('stackReleases composeEdits'), long],
-    ['older-versions', 'rotation', 50, runLabFiles('earlierVersions beforeRestic'), long],
+    ['older-versions', 'rotation', 60, runLabFiles('earlierVersions beforeRestic firstRestic'), long],
     ['registry', 'rotation', 50, runLabFiles('registry registryChanges registryContainer customSteps'), long],
     ['migrate', 'rotation', 35, runLabFiles('migrate migrateAnywhere'), long],
     ['storage', 'rotation', 8, runLabFiles('nfs objectStore storageMove'), long],

@@ -41,19 +41,24 @@ export async function expectNothingLeft(site: Site): Promise<void> {
 export async function takeOverDtr(runRelease: RunRelease): Promise<void> {
   const site = await raiseExample('dtr-ha.yml')
   try {
-    outputOf(await runRelease(site, 'apply', '--yes'))
-    await pushForPulls(site.lab, 'w1')
-    const { pulls, done: kinds } = await pullEverySecond(site.lab, 'w1', async () => {
-      const planned = await planChanges(site)
-      await site.done('apply', site.file, '--yes')
-      return planned
-    })
-    expect(kinds.filter(kind => !['loadBalancer.configure', 'dtr.balanceLogins'].includes(kind))).toEqual([])
-    console.info(kinds, tell('this version took over', pulls))
-    await expectNothingLeft(site)
-    expect(pulls.failed).toEqual([])
+    await installAndTakeOverDtr(site, runRelease)
   } finally {
     await labDown()
     site.discard()
   }
+}
+
+/** Does the work of `takeOverDtr` on hosts that the caller raises and takes down. */
+export async function installAndTakeOverDtr(site: Site, runRelease: RunRelease): Promise<void> {
+  outputOf(await runRelease(site, 'apply', '--yes'))
+  await pushForPulls(site.lab, 'w1')
+  const { pulls, done: kinds } = await pullEverySecond(site.lab, 'w1', async () => {
+    const planned = await planChanges(site)
+    await site.done('apply', site.file, '--yes')
+    return planned
+  })
+  expect(kinds.filter(kind => !['loadBalancer.configure', 'dtr.balanceLogins'].includes(kind))).toEqual([])
+  console.info(kinds, tell('this version took over', pulls))
+  await expectNothingLeft(site)
+  expect(pulls.failed).toEqual([])
 }
