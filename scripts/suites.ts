@@ -113,7 +113,7 @@ export const suites: readonly Suite[] = [
     ['patch-day', 'night', 6, runLabFiles('patchDay'), longAlone],
     ['adoption', 'night', 2, runLabFiles('adoption')],
     ['stack-edits', 'rotation', 50, runLabFiles('stackReleases composeEdits'), long],
-    ['older-versions', 'rotation', 60, runLabFiles('earlierVersions beforeRestic firstRestic'), long],
+    ['older-versions', 'rotation', 50, runLabFiles('earlierVersions beforeRestic'), long],
     ['registry', 'rotation', 50, runLabFiles('registry registryChanges registryContainer customSteps'), long],
     ['migrate', 'rotation', 35, runLabFiles('migrate migrateAnywhere'), long],
     ['storage', 'rotation', 8, runLabFiles('nfs objectStore storageMove'), long],
@@ -139,7 +139,8 @@ export const suites: readonly Suite[] = [
     ['drills', 'rotation', 40, 'tsx test/lab/drills/drills.ts lab', { ...long, ...built }],
     ['faults', 'rotation', 20, 'tsx test/lab/faults/faults.ts', built],
     ['life', 'rotation', 65, 'tsx test/lab/life.ts', built],
-    // The nights have no room for these four.
+    // The nights have no room for these five.
+    ['first-restic', 'manual', 12, runLabFiles('firstRestic'), long],
     ['quick-starts', 'manual', 8, runLabFiles('quickStarts'), long],
     ['engine-upgrade', 'manual', 4, runLabFiles('engineUpgrade'), long],
     ['one-moment', 'manual', 55, runLabFiles('oneMoment'), long],

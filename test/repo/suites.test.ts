@@ -31,6 +31,7 @@ describe('the table of suites', () => {
       'sim/pull-requests',
       'sim/mutation',
       'lab/quick',
+      'lab/first-restic',
       'lab/quick-starts',
       'lab/engine-upgrade',
       'lab/one-moment',
