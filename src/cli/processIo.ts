@@ -1,5 +1,6 @@
 import { fstatSync } from 'node:fs'
 import type { Interface } from 'node:readline/promises'
+import { Interrupted } from '../adapters/terminal/changeLog.ts'
 import { createColors } from 'picocolors'
 import { CommandError } from '../adapters/terminal/exit.ts'
 import { isInputDisabled, canPrompt } from '../adapters/terminal/interactive.ts'
@@ -87,7 +88,7 @@ function createStreamIo(colour: boolean | undefined, noInput: boolean): Io {
         return await reader.question(escapeControlsExceptColours(text), { signal: promptSignal })
       } catch {
         stderr.write('\n')
-        throw new CommandError('interrupted', 'no answer')
+        throw new Interrupted('interrupted', 'the prompt was cancelled')
       } finally {
         openPrompt = undefined
         reader.close()

@@ -5,7 +5,7 @@ import { joinRepeatedListFlags } from './flags.ts'
 import { parseSimpleArgs } from './plainArgs.ts'
 import { extractSetOptions, rememberSetOptions } from './setOptions.ts'
 import { describeIgnoredFlags, describeRepeatedFlags } from './spellings.ts'
-import { listArgsBeforeSeparator } from './typedCommand.ts'
+import { listArgsBeforeSeparator, splitCommandLine } from './typedCommand.ts'
 
 /** Runs one command line and returns the exit code. Never throws. */
 export async function start(argv: readonly string[]): Promise<number> {
@@ -27,17 +27,35 @@ export async function start(argv: readonly string[]): Promise<number> {
     const joined = joinRepeatedListFlags(argv)
     const { words, set } = extractSetOptions(joined)
     process.stderr.write(describeIgnoredFlags(words) + describeRepeatedFlags(joined))
-    const plain = parseSimpleArgs(words)
-    if (plain !== undefined) {
-      const [handler, { createProcessIo }] = await Promise.all([plain.entry.load(), import('./processIo.ts')])
-      rememberSetOptions(plain.args, set)
-      return await handler(plain.args as never, { ...createProcessIo(undefined), set })
-    }
-    const { runCommand } = await import('./parser.ts')
-    return await runCommand(words, describeVersion(), set)
+    if (!canChangeHosts(words)) return await parseAndRun(words, set)
+    const { reportingInterruption } = await import('./interruption.ts')
+    return await reportingInterruption(argv, () => parseAndRun(words, set))
   } catch (error) {
     return reportFatalError(error, argv)
   }
+}
+
+async function parseAndRun(words: readonly string[], set: readonly string[]): Promise<number> {
+  const plain = parseSimpleArgs(words)
+  if (plain !== undefined) {
+    const [handler, { createProcessIo }] = await Promise.all([plain.entry.load(), import('./processIo.ts')])
+    rememberSetOptions(plain.args, set)
+    return handler(plain.args as never, { ...createProcessIo(undefined), set })
+  }
+  const { runCommand } = await import('./parser.ts')
+  return runCommand(words, describeVersion(), set)
+}
+
+/** The commands that can change hosts. A name includes its subcommands. */
+const CHANGING_COMMANDS = [
+  ...['apply', 'resume', 'rollback', 'abort', 'abandon', 'repair', 'recover', 'restore', 'reset'],
+  ...['collect', 'prune-images', 'exec', 'migrate', 'ci apply'],
+  ...['backup create', 'backup trial', 'backup fetch', 'drill run', 'drill resume', 'drill stop', 'lock'],
+]
+
+function canChangeHosts(words: readonly string[]): boolean {
+  const name = splitCommandLine(words)?.name ?? ''
+  return CHANGING_COMMANDS.some(command => `${name} `.startsWith(`${command} `))
 }
 
 /** Time for the connections of a finished command to close by themselves. */

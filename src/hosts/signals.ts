@@ -26,10 +26,12 @@ function exitUnlessHandled(signal: NodeJS.Signals): void {
   if (!hasOtherSignalHandler(signal, exitUnlessHandled)) exitBySignal(signal)
 }
 
-const exitHandlers = new Set<() => void>()
+type ExitHandler = (signal?: NodeJS.Signals) => void
 
-/** Runs `cleanUp` when the process ends, also by a signal. Returns a function that cancels this. */
-export function cleanUpAtExit(cleanUp: () => void): () => void {
+const exitHandlers = new Set<ExitHandler>()
+
+/** Runs `cleanUp` when the process ends, also by a signal, which it then gets. Returns a function that cancels this. */
+export function cleanUpAtExit(cleanUp: ExitHandler): () => void {
   if (exitHandlers.size === 0)
     process.on('exit', runExitHandlers).on('SIGINT', cleanUpOnSignal).on('SIGTERM', cleanUpOnSignal)
   exitHandlers.add(cleanUp)
@@ -50,7 +52,12 @@ function runExitHandlers(): void {
  */
 function cleanUpOnSignal(signal: 'SIGINT' | 'SIGTERM'): void {
   if (hasOtherSignalHandler(signal, cleanUpOnSignal)) return
-  runExitHandlers()
+  for (const handler of exitHandlers) handler(signal)
   process.off(signal, cleanUpOnSignal)
   exitBySignal(signal)
+}
+
+/** Acts at once on a Ctrl-C that has ended a child process. Node would deliver it only after all synchronous work. */
+export function exitIfCtrlCIsUnhandled(): void {
+  if (exitHandlers.size > 0) cleanUpOnSignal('SIGINT')
 }

@@ -273,6 +273,13 @@ function keepOnlySettledProgress(step: StepRun, succeededOps: readonly number[] 
   }
 }
 
+/** The help of a step that was cancelled by a stop. Journals have no other mark for that. */
+export const STOP_HELP = 'resume'
+
+/** True if the step ended only because the run was asked to stop. */
+export const isStopFailure = (failure: Failure): boolean =>
+  failure.why === 'interrupted' && failure.help === STOP_HELP
+
 /** True if the step's effects may or may not have happened. That includes a command that was killed midway. */
 function doesFailureLeaveStepOutcomeUnknown(failure: Failure, step: StepRun): boolean {
   const hasCompletedOperations = step.ended.length > 0

@@ -8,6 +8,7 @@ import type { Command, HostName, Op, Step, Value } from '../plan/step.ts'
 import { escapeForDisplay } from '../plan/visible.ts'
 import { resolveCommandPlaceholders, bindValue } from './bind.ts'
 import type { Failure } from './event.ts'
+import { STOP_HELP } from './fold.ts'
 import { runCopyOp } from './copyOp.ts'
 import { runTransferOp } from './transfer.ts'
 import { LAST_LINES, maskAndSplitLine } from './outputLines.ts'
@@ -65,7 +66,9 @@ async function askOperator(
     runtime.takeGivenAnswer?.(step.id, question, op.answer) ?? runtime.ask(question, op.answer),
   ).catch((error: unknown) => {
     if (!(error instanceof Error)) throw error
-    const help = 'resume the run in a terminal, or with --answer yes or --answer no'
+    const help = stop.aborted
+      ? STOP_HELP
+      : 'resume the run in a terminal, or with --answer yes or --answer no'
     throw new StepFailed({ ...stopped, detail: error.message, help, unanswered: question })
   })
   record({ kind: 'answered', step: step.id, op: position.op, by: reply.by, answer: reply.answer })

@@ -70,6 +70,8 @@ export function ignoreStoreError(error: unknown): undefined {
 
 /** The files of a backup set that have failed their last check. */
 const DAMAGE_FILE = 'damage.json'
+/** Lists the restores and drills that are reading a backup. */
+export const IN_USE_FILE = 'in-use.json'
 
 /** @throws StoreError if the note cannot be read. It must not be overwritten then. */
 export async function readDamage(store: TextReader, backupName: string): Promise<Damage> {

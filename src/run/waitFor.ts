@@ -5,6 +5,7 @@ import { comesFromPlaybook } from '../plan/only.ts'
 import { showCheck } from '../plan/show.ts'
 import type { Check, FactRef, Json, Precondition, Step } from '../plan/step.ts'
 import type { Failure } from './event.ts'
+import { STOP_HELP } from './fold.ts'
 import type { Observed } from './observe.ts'
 import { LAST_LINES } from './outputLines.ts'
 import { type StepContext, StepFailed, toFailure } from './stepContext.ts'
@@ -240,7 +241,7 @@ export function isWaitOnlyStep({ run }: Pick<Step, 'run'>): boolean {
 }
 
 export function createStopFailure({ host }: Step, detail = 'stopped while it only waited'): Failure {
-  return { why: 'interrupted', host, detail, help: 'resume', refused: true }
+  return { why: 'interrupted', host, detail, help: STOP_HELP, refused: true }
 }
 
 /** Sleeps, and returns how far the clock jumped meanwhile (as after a suspend), so that deadlines can be extended. */

@@ -3,7 +3,11 @@ import { isObject, matchesSubset } from '../plan/check.ts'
 import { showCheck } from '../plan/show.ts'
 import type { Json } from '../plan/step.ts'
 import type { Failure } from '../run/event.ts'
+import { isStopFailure } from '../run/fold.ts'
 import { collapseMultilineArguments, collapseVariables, formatDuration } from './layout.ts'
+
+/** The word with which a log reports a step that did not complete. */
+export const labelFailure = (failure: Failure): string => (isStopFailure(failure) ? 'cancelled' : 'FAILED')
 
 export function describeFailure(failure: Failure): string {
   switch (failure.why) {

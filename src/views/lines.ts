@@ -2,7 +2,7 @@ import { hasLateCondition } from '../plan/actionKinds.ts'
 import { factKey } from '../plan/fact.ts'
 import type { Plan, Step, StepId } from '../plan/step.ts'
 import type { Event, StepResult } from '../run/event.ts'
-import { describeFailure } from './failure.ts'
+import { describeFailure, labelFailure } from './failure.ts'
 import { collapseMultilineArguments, pluralize, formatDuration } from './layout.ts'
 import { escapePlanForDisplay } from './escapedPlan.ts'
 import type { View } from './view.ts'
@@ -77,7 +77,7 @@ export function createLogView(
             return logEnd(event, 'skipped')
           return logEnd(event, doneLabels[event.how])
         case 'step-failed':
-          return logEnd(event, 'FAILED', `: ${describeFailure(event.failure)}`)
+          return logEnd(event, labelFailure(event.failure), `: ${describeFailure(event.failure)}`)
         default: {
           const text = formatRunEventAsLogLine(event)
           if (text !== undefined) logEvent(event, text)

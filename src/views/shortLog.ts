@@ -8,6 +8,7 @@ import { sanitizeOutput } from './clean.ts'
 import { escapePlanForDisplay } from './escapedPlan.ts'
 import { summarizeStepsAsOneLine, groupSteps, type StepGroup } from './groupSteps.ts'
 import { formatDuration } from './layout.ts'
+import { labelFailure } from './failure.ts'
 import { groupBy } from './lists.ts'
 import { isCheck } from './outline.ts'
 import { listPendingSteps } from './overview.ts'
@@ -102,7 +103,11 @@ export function createShortLogView(rawPlan: Plan, options: ShortLogOptions): Vie
     if (event.kind === 'step-failed') {
       flushEarlierLines(event.at, progress, new Set([step.host]))
       flushInOrder(event.at, progress)
-      logSteps(event.at, [step], `FAILED after ${formatDuration((untilMs - sinceMs) / 1000)}`)
+      logSteps(
+        event.at,
+        [step],
+        `${labelFailure(event.failure)} after ${formatDuration((untilMs - sinceMs) / 1000)}`,
+      )
       return
     }
     const checksChange = isWaitFor(step) && changedHosts.has(step.host)

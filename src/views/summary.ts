@@ -39,6 +39,8 @@ export interface RunReport {
   readonly cleanup?: readonly string[]
   readonly waivers?: readonly Waiver[]
   readonly next: string
+  /** True if `next` resumes the run with its original plan, and has no flags. */
+  readonly isPlainResume?: boolean
   /** True for a stage of a repair, where the way on is `repair` and not `resume`. */
   readonly isStage?: true
 }
@@ -137,11 +139,10 @@ function renderDrainedHosts({ plan, run }: RunReport, style: Style): readonly st
     : wrapText(`still out of the load balancer: ${hosts.join(', ')}`, style.columns, '  ').map(style.yellow)
 }
 
-function renderHintForEdits({ plan, run, next }: RunReport): readonly string[] {
+function renderHintForEdits({ plan, run, isPlainResume }: RunReport): readonly string[] {
   const hasOnlyQuestions = [...run.steps.values()].every(({ failure }) => !failure || 'unanswered' in failure)
-  const isPlainResume =
-    !hasOnlyQuestions && next.startsWith('runbook resume ') && !/--(edited|replan|answer)/.test(next)
-  return plan.procedure && run.outcome === 'failed' && isPlainResume
+  const mayNeedEdit = run.outcome === 'failed' && !hasOnlyQuestions
+  return plan.procedure && mayNeedEdit && isPlainResume
     ? ['If you correct the playbook, add --edited to this command:']
     : []
 }
@@ -237,7 +238,7 @@ function renderHeadline(report: RunReport, style: Style): readonly string[] {
     ...(unneeded > 0 ? [`${unneeded} no longer needed`] : []),
     ...(already > unneeded && report.run.outcome !== 'done' ? [`${already - unneeded} already done`] : []),
     ...(assumed > 0 ? [`${assumed} assumed done`] : []),
-    ...(failed > 0 ? [`${failed} failed`] : []),
+    ...(failed > 0 ? [`${failed} ${report.run.outcome === 'stopped' ? 'cancelled' : 'failed'}`] : []),
     ...(doubt > 0 ? [`${doubt} with outcome unknown`] : []),
     ...(left > 0 ? [`${left} not begun`] : []),
   ]
@@ -270,6 +271,7 @@ function explainFailure(step: Step, failure: Failure, run: Run): readonly [strin
 }
 
 function renderFailure({ step, failure, isInDoubt }: FailedStep, report: RunReport, style: Style): string[] {
+  if (report.run.outcome === 'stopped' && !isInDoubt) return [`cancelled: ${step.title} (${step.id})`]
   const likelyCause = report.meaning?.(failure, step)
   const output = getFailureOutputTail(failure)
   const [reason, ...explanation] = explainFailure(step, failure, report.run)

@@ -1,4 +1,6 @@
+import { exitIfCtrlCIsUnhandled } from '../../hosts/signals.ts'
 import { loadChildProcess } from '../terminal/nodeModules.ts'
+import { exits } from '../terminal/exit.ts'
 import { isInputDisabled, canPrompt } from '../terminal/interactive.ts'
 import type { SecretResult, SecretSources } from './sources.ts'
 
@@ -22,7 +24,7 @@ export function readSecretCommand(text: string, { env, folder }: SecretSources):
     return {
       error: `'${program}' is not one of ${allowed.join(', ')}; allow it with ${EXTRA_COMMANDS_VARIABLE}=${program}`,
     }
-  const { status, stdout, stderr, error } = loadChildProcess().spawnSync(program, args, {
+  const { status, signal, stdout, stderr, error } = loadChildProcess().spawnSync(program, args, {
     cwd: folder,
     env,
     stdio: [isInputDisabled(env) ? 'ignore' : 'inherit', 'pipe', 'pipe'],
@@ -30,6 +32,7 @@ export function readSecretCommand(text: string, { env, folder }: SecretSources):
     maxBuffer: MAX_SECRET_BYTES,
     encoding: 'utf8',
   })
+  if (signal === 'SIGINT') exitIfCtrlCIsUnhandled()
   if (error) {
     const code = (error as NodeJS.ErrnoException).code ?? ''
     if (code === 'ENOENT') return { error: `there is no program '${program}' on this machine` }
@@ -50,11 +53,12 @@ export function promptForSecret(question: string, env: NodeJS.ProcessEnv): Secre
   if (isInputDisabled(env)) return { error: 'cannot prompt for it: --no-input was given' }
   if (!canPrompt(env))
     return { error: 'cannot prompt for it: stdin or stderr is not a terminal, or CI is set' }
-  const script = `printf '%s: ' "$1" >&2; stty -echo; trap 'stty echo' EXIT; IFS= read -r answer; echo >&2; printf %s "$answer"`
+  const script = `trap 'stty echo' EXIT; trap 'exit ${exits.interrupted}' INT; stty -echo; printf '%s: ' "$1" >&2; IFS= read -r answer; echo >&2; printf %s "$answer"`
   const { status, stdout } = loadChildProcess().spawnSync('sh', ['-c', script, 'sh', question], {
     stdio: ['inherit', 'pipe', 'inherit'],
     encoding: 'utf8',
   })
+  if (status === exits.interrupted) exitIfCtrlCIsUnhandled()
   return status !== 0 || stdout === '' ? { error: 'no answer was typed' } : { value: stdout }
 }
 

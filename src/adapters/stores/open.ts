@@ -1,11 +1,12 @@
 import { existsSync, readFileSync, realpathSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path'
+import { noteChange } from '../terminal/changeLog.ts'
 import { decodeIfDigestMatches } from '../../plan/encoding.ts'
 import { formatBackupLocation } from '../../plan/show.ts'
 import type { StoreAddress } from '../../plan/step.ts'
 import type { ReportBadFile } from '../../plan/stored.ts'
 import { createSha256 } from '../../run/sha256.ts'
-import { type Bytes, type Store, StoreError, type StoreWatcher } from '../../run/store.ts'
+import { type Bytes, IN_USE_FILE, type Store, StoreError, type StoreWatcher } from '../../run/store.ts'
 import type { Sessions } from '../../run/runtime.ts'
 import { requireSameSandbox } from '../terminal/sandbox.ts'
 import { createAgeCipher } from './age.ts'
@@ -31,8 +32,12 @@ export function openStore(declared: StoreAddress, options: OpenStoreOptions): St
   const store = sandbox === undefined ? declared : moveIntoSandbox(declared, options.folder, sandbox)
   const raw = openRawStore(store, options)
   const cipher = store.age && createAgeCipher(store.age.recipients, store.age.identity, options.secret)
+  const noteWrite = () =>
+    noteChange(`files were written or removed in the backup store (${formatBackupLocation(declared)})`)
   return {
     async put(name, bytes, expected) {
+      // A restore marks its backup before it asks for confirmation. That is no change to the operator.
+      if (basename(name) !== IN_USE_FILE) noteWrite()
       const hash = createSha256()
       let size = 0
       const counted = (async function* (): Bytes {
@@ -51,7 +56,10 @@ export function openStore(declared: StoreAddress, options: OpenStoreOptions): St
     opened: decryptOpenPgp,
     text: (name, mayBlock) => raw.text(name, mayBlock),
     folders: async () => [...(await raw.folders())].sort(),
-    remove: folder => raw.remove(folder),
+    remove(folder) {
+      noteWrite()
+      return raw.remove(folder)
+    },
     reportBadFile: (file, problem) =>
       options.reportBadFile?.(`${file} in ${formatBackupLocation(declared)}`, problem),
   }

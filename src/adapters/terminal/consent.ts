@@ -53,11 +53,7 @@ export async function requireTypedPlanConfirmation(
     const warningNote = warnings === 0 ? '' : `${pluralize(warnings, 'warning')}: see the top of the plan\n`
     io.err(`\n${renderPlanSummary(report, io.errStyle)}\n${io.errStyle.yellow(warningNote)}`)
   }
-  const answer = await io.question(question).catch((error: unknown) => {
-    throw error instanceof CommandError && error.exit === 'interrupted'
-      ? new CommandError('interrupted', NOT_AGREED)
-      : error
-  })
+  const answer = await io.question(question)
   if (expected === 'y' ? /^\s*y(es)?\s*$/i.test(answer) : answer.trim() === expected) return
   throw new CommandError('unanswered', NOT_AGREED)
 }

@@ -1,4 +1,8 @@
 import { closeSync } from 'node:fs'
+import { escapeForDisplay } from '../../plan/visible.ts'
+import { maskKnownSecrets } from '../../run/redact.ts'
+import { describeSignal, renderInterruption } from './changeLog.ts'
+import { exitCodeOfRun } from './exit.ts'
 
 export interface Interrupt {
   /** Aborted by the first signal, after which no new step starts. */
@@ -40,6 +44,25 @@ export function handleInterrupts(
 /** Simulates Ctrl-C, for cases where a prompt has consumed the real one. */
 export function emitSigint(): void {
   process.emit('SIGINT', 'SIGINT')
+}
+
+/** Prints why the command ends, what it has changed, and what to do next. */
+export function printInterruption(reason: string): void {
+  process.stderr.write(escapeForDisplay(maskKnownSecrets(renderInterruption(reason))))
+}
+
+export function printStopBySignal(signal: NodeJS.Signals): void {
+  // Node does not restore the terminal if a signal that has had a listener kills it.
+  if (process.stdin.isTTY && process.stdin.isRaw) process.stdin.setRawMode(false)
+  // The line has the terminal's ^C, or an open prompt.
+  if (process.stderr.isTTY) process.stderr.write('\n')
+  printInterruption(`stopped by ${describeSignal(signal)}`)
+}
+
+/** Ends the process without waiting for anything, as after a second Ctrl-C. */
+export function reportAndExitNow(signal: NodeJS.Signals): never {
+  printStopBySignal(signal)
+  return exitNow(exitCodeOfRun('stopped', signal))
 }
 
 export function exitNow(code: number): never {

@@ -1,6 +1,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, relative, resolve } from 'node:path'
+import { Interrupted } from '../../adapters/terminal/changeLog.ts'
 import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
@@ -28,6 +29,11 @@ const file = 'dtr-ha.yml'
 const drill = 'drills/dtr-replica-loss.yml'
 const READING_SECONDS = 15
 const SCREEN_LINES = 14
+const STOPPED = new CommandError(
+  'interrupted',
+  'the demonstration was stopped; no real host was changed',
+  'to start it again, run `runbook demo`',
+)
 
 export async function demo(args: DemoArgs, io: Io): Promise<number> {
   const startedMs = performance.now()
@@ -36,9 +42,11 @@ export async function demo(args: DemoArgs, io: Io): Promise<number> {
   // Exit on a closed output pipe or Ctrl-C, so that the exit handler cleans up after the demo.
   process.stdout.once('error', () => process.exit())
   process.once('exit', () => args.keep === undefined && rmSync(folder, { recursive: true, force: true }))
-  process.once('SIGINT', () => {
+  process.on('SIGINT', function stop() {
     // While `apply` is running, its own SIGINT handler stops the run cleanly, so do not exit here.
-    if (!hasOtherSignalHandler('SIGINT')) process.exit(exits.interrupted)
+    if (hasOtherSignalHandler('SIGINT', stop)) return
+    io.err(`\nrunbook: ${STOPPED.message}\n  = help: ${STOPPED.help}\n`)
+    process.exit(exits.interrupted)
   })
   await copyPlaybook(join(findOrUnpackExamplesFolder(), file), folder)
   mkdirSync(join(folder, 'drills'))
@@ -114,13 +122,12 @@ async function waitForReader(io: Io): Promise<void> {
   await io
     .question(`\nEnter goes on (by itself in ${READING_SECONDS} s) `, timeout)
     .catch((error: unknown) => {
-      if (!timeout.aborted) throw error
+      if (!timeout.aborted) throw error instanceof Interrupted ? STOPPED : error
     })
 }
 
 function requireDemoExitCode(actual: number, expected: number): void {
-  if (actual === exits.interrupted || actual === exits.terminated)
-    throw new CommandError('interrupted', 'the demonstration was stopped')
+  if (actual === exits.interrupted || actual === exits.terminated) throw STOPPED
   if (actual !== expected)
     throw new Error(`a command of the demonstration ended unexpectedly: exit ${actual}, expected ${expected}`)
 }

@@ -1,10 +1,11 @@
 import { existsSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
+import { adviseIfInterrupted } from '../../adapters/terminal/changeLog.ts'
 import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
-import { handleInterrupts } from '../../adapters/terminal/signals.ts'
+import { handleInterrupts, reportAndExitNow } from '../../adapters/terminal/signals.ts'
 import { refusePullRequestTargetJob } from '../../adapters/terminal/trusted.ts'
 import { needsHumanAnswer, readAnswers, requireAnswers } from '../../drills/answers.ts'
 import type { PhasePlan } from '../../drills/engine/context.ts'
@@ -229,9 +230,13 @@ async function executeDrill(
     signal => {
       display.close()
       journal.close()
-      process.exit(signal === 'SIGTERM' ? exits.terminated : exits.interrupted)
+      reportAndExitNow(signal)
     },
   )
+  if (affectsRealHosts(drill) && !loaded.spare) {
+    const stop = formatCommand({ verb: 'drill stop', file: loaded.path })
+    adviseIfInterrupted({ next: [`runbook drill resume ${drillFolder.id}`, stop] })
+  }
   // Cancel open prompts when the drill ends, so that undoing the faults does not wait for an answer.
   const drillAborted = new AbortController()
   const promptSignal = AbortSignal.any([interrupt.signal, drillAborted.signal])

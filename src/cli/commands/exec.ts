@@ -1,6 +1,8 @@
 import { isUtf8 } from 'node:buffer'
 import { createHash } from 'node:crypto'
+import { adviseIfInterrupted, noteChange } from '../../adapters/terminal/changeLog.ts'
 import { exits, CommandError } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
 import { type Session, Unreachable } from '../../hosts/session.ts'
@@ -85,12 +87,15 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
   let oneOff: Awaited<ReturnType<typeof createOneOffService>> | undefined
   try {
     const service = args.oneOff ? `runbook-${id}` : args.where
+    adviseOnInterruptedCommand(args)
+    if (args.oneOff) noteChange(`a one-off service may be left; remove it with: docker service rm ${service}`)
     if (args.oneOff) oneOff = await createOneOffService(args.where, service, topology, sessions)
     await oneOff?.awaitTask(io)
     const task = isService ? await findRunningTask(service, candidates, sessions) : undefined
     const hosts = task ? [task.host] : candidates
     if (task) io.err(`in ${task.name} on ${task.host}${task.isHealthy ? '' : ', which is not healthy'}\n`)
     const runOnHost = async (host: HostName, session: Session): Promise<Exit | undefined> => {
+      noteChange(`the command was started ${place}, and may still be running there`)
       if (task) return runInTask(session, task, command)
       // A read-only command neither locks the host nor is recorded there.
       if (!args.write) return (await session.probe([commandLine], { timeoutMs }))[0]
@@ -112,6 +117,14 @@ export async function exec(args: ExecArgs, io: Io): Promise<number> {
     await oneOff?.remove(io)
     await sessions.closeAll()
   }
+}
+
+/** Never advises to repeat the command, which may not be idempotent. */
+function adviseOnInterruptedCommand({ playbook: file }: ExecArgs): void {
+  adviseIfInterrupted({
+    next: [formatCommand({ verb: 'status', file })],
+    ifLocked: formatCommand({ verb: 'lock break', file, flags: { reason: 'exec was interrupted' } }),
+  })
 }
 
 /** The exit codes of a program that cannot be run, and of one that does not exist. */

@@ -1,5 +1,6 @@
 // Removes the stacks' old images. It takes no lock and starts no job, since both need room on the disk.
 import { PassThrough } from 'node:stream'
+import { noteChangedHost } from '../../adapters/terminal/changeLog.ts'
 import { CommandError, exits } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { listClusterManagers } from '../../compile/clusterSpec.ts'
@@ -70,6 +71,7 @@ export async function pruneImages({ file, yes, dryRun }: PruneImagesArgs, io: Io
       io.out(`${host}: ${formatNames(old) || 'no old image found'}\n`)
       if (dryRun || old.length === 0) continue
       if (!yes) await requireConfirmation(`Remove them from ${host}?`, io)
+      noteChangedHost(host)
       if (await ask(host, session => removeImages(session, old, listOld))) io.out(`${host}: removed\n`)
     }
     return code

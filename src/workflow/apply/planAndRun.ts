@@ -1,4 +1,5 @@
 import { resolve } from 'node:path'
+import { requireNoStopRequest } from '../../adapters/terminal/changeLog.ts'
 import { countPendingSteps } from '../../adapters/terminal/consent.ts'
 import { exits, CommandError, withPlaybookPath } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
@@ -53,6 +54,7 @@ export async function planAndRun(
   args: RunArgs,
   io: Io,
 ): Promise<{ readonly code: number; readonly steps: number }> {
+  requireNoStopRequest()
   const { playbook, hosts } = await readRequiredHosts(givenRequest, args, io)
   const request = { ...givenRequest, playbook }
   try {

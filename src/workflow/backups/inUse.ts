@@ -5,6 +5,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { withReadErrorsAsWarnings } from '../../adapters/stores/backupSets.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import {
+  IN_USE_FILE,
   ignoreStoreError,
   readStoredFile,
   type Store,
@@ -21,7 +22,6 @@ interface Reader {
   readonly run?: { readonly cluster: string; readonly addresses: readonly string[] }
 }
 
-const IN_USE_FILE = 'in-use.json'
 /** A reader that has died or failed keeps its set for this long, so that it can be resumed. */
 const HOLD_MS = 86_400_000
 

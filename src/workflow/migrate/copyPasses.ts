@@ -1,8 +1,9 @@
 import { resolve } from 'node:path'
+import { noteChange } from '../../adapters/terminal/changeLog.ts'
 import { createImageCopier } from '../../adapters/imageCopy/copyImages.ts'
 import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { exitNow, handleInterrupts } from '../../adapters/terminal/signals.ts'
+import { handleInterrupts, reportAndExitNow } from '../../adapters/terminal/signals.ts'
 import { formatCopyProgress } from '../../run/copyOp.ts'
 import {
   type CopyOptions,
@@ -113,10 +114,8 @@ async function runPassWithProgress(
   const activity = options.look ? 'comparing' : 'copying'
   const stream = io.terminal?.stream
   let lastPrintMs = io.clock.now()
-  const interrupt = handleInterrupts(
-    () => undefined,
-    signal => exitNow(signal === 'SIGTERM' ? exits.terminated : exits.interrupted),
-  )
+  if (!options.look) noteChange('images were being copied; those that have arrived are kept')
+  const interrupt = handleInterrupts(() => undefined, reportAndExitNow)
   const onState = (state: CopyProgress): void => {
     const nowMs = io.clock.now()
     if (nowMs - lastPrintMs < (stream ? REDRAW_MS : PROGRESS_INTERVAL_MS)) return

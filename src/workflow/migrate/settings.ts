@@ -1,3 +1,4 @@
+import { noteChange } from '../../adapters/terminal/changeLog.ts'
 import { requireHarborApiLogin } from '../../adapters/imageCopy/harborApi.ts'
 import { withRegistry } from '../../adapters/imageCopy/registry.ts'
 import { hasStatus } from '../../adapters/imageCopy/requests.ts'
@@ -75,6 +76,7 @@ export function importSettings(
       )
       if (dryRun || count === 0) return exits.ok
       if (!yes) await confirmAction(`Make ${pluralize(count, 'change')} in ${host}`, io)
+      noteChange(`settings were sent to ${host}`)
       const creations = planned.filter(({ createsProject }) => createsProject)
       const failures = await applyHarborChangesAndListFailures(creations)
       // If projects were just created, compute the remaining changes again. They depend on each new project's id and initial

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
+import { connectNotingChanges } from '../../adapters/terminal/changeLog.ts'
 import { maskSecretsAndListUnreadable } from '../../adapters/secrets/secrets.ts'
 import { openStore } from '../../adapters/stores/open.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
@@ -57,7 +58,7 @@ export function connectRuntime(options: RuntimeOptions): Runtime {
   const pathOf = (file: string): string => (isAbsolute(file) ? file : join(folder, file))
   const connectToHost: Connect = redirect === undefined ? direct : host => direct(redirect.at(host))
   const connect: Connect = host => {
-    if (!without.includes(host.name)) return connectToHost(host)
+    if (!without.includes(host.name)) return connectNotingChanges(connectToHost, host)
     const help = 'when the host is back, run the command again without --without'
     return Promise.reject(new Unreachable(host.name, 'lost', `${host.name} is left out`, help))
   }

@@ -1,3 +1,4 @@
+import { requireNoStopRequest } from '../../adapters/terminal/changeLog.ts'
 import { CommandError, exits, withPlaybookPath } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
@@ -98,6 +99,7 @@ export async function repairCluster(args: RepairArgs, commands: StageCommands, g
       if (hasRepaired) await concludeStoppedRestore()
       return reportOutcome(status, progress, args, io)
     }
+    requireNoStopRequest()
     const code = await announceAndRunStage(stage, status, progress, args, commands, io).catch(
       (error: unknown) => {
         throw withPlaybookPath(error, args.file)

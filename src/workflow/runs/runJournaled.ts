@@ -1,9 +1,16 @@
 import { dirname } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
+import {
+  describeSignal,
+  noteChange,
+  noteStopRequest,
+  renderChanges,
+} from '../../adapters/terminal/changeLog.ts'
 import { listSecretReferences } from '../../adapters/secrets/secrets.ts'
 import { exitCodeOfRun, exits, CommandError } from '../../adapters/terminal/exit.ts'
 import { exitNow, type Interrupt, emitSigint, handleInterrupts } from '../../adapters/terminal/signals.ts'
 import { localUserName } from '../../hosts/login/localUser.ts'
+import { isAssertOrShow } from '../../plan/actionKinds.ts'
 import { getOrCompute } from '../../plan/cached.ts'
 import { planDigest } from '../../plan/canonical.ts'
 import { forecastPlan } from '../../plan/forecast.ts'
@@ -30,6 +37,7 @@ import { type Redact, withOutputWithheld } from '../../run/redact.ts'
 import type { Runtime } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { getFailureOutputTail } from '../../views/failure.ts'
+import { pluralize } from '../../views/layout.ts'
 import {
   buildFailureAnnotations,
   renderRunSummary,
@@ -74,6 +82,7 @@ async function executeJournaled(job: JournaledRun): Promise<number> {
   const startedOps: Event[] = past?.events.filter(event => event.kind === 'op-started') ?? []
   const printingSteps = new Set(plan.steps.filter(printsResult).map(({ id }) => id))
   const printShownText = createShownTextPrinter(job, display)
+  const noteProgress = createProgressNoter(job)
   const results = new Map<string, string[]>()
   const recordForSummary = ({ step, stream, line }: Extract<Event, { kind: 'output' }>): void => {
     const isResult = stream === 'out' && printingSteps.has(step)
@@ -89,6 +98,7 @@ async function executeJournaled(job: JournaledRun): Promise<number> {
     job.guard?.replicateRecord(record, event.kind === 'op-started' || event.kind === 'sent-ahead')
     display.show(event)
     printShownText(event)
+    noteProgress(event)
   }
   const waivers = listWaivers(job)
   let run: Run
@@ -124,8 +134,39 @@ async function executeJournaled(job: JournaledRun): Promise<number> {
   const displayError = await display.close()
   if (displayError !== undefined)
     io.err(`progress could not be shown: ${stripVTControlCharacters(displayError)}\n`)
-  await printSummary(job, { run, results }, startedOps, startedMs)
-  return chooseExitCode(job, run, interrupt.stoppedBy(), heartbeat.leaseLost.aborted)
+  const code = chooseExitCode(job, run, interrupt.stoppedBy(), heartbeat.leaseLost.aborted)
+  // The journal records a cancelled wait or prompt as a failure, but to the operator the run has only stopped.
+  const wasStopped = run.outcome === 'failed' && code === exitCodeOfRun('stopped', interrupt.stoppedBy())
+  await printSummary(
+    job,
+    { run: wasStopped ? { ...run, outcome: 'stopped' } : run, results },
+    startedOps,
+    startedMs,
+  )
+  return code
+}
+
+/** Keeps the change log up to date with the steps that the run has started and completed. */
+function createProgressNoter({ plan, at }: JournaledRun): (event: Event) => void {
+  const changingSteps = plan.steps.filter(step => !isWaitOnlyStep(step) && !isAssertOrShow(step))
+  const titles = new Map(changingSteps.map(({ id, title }) => [id, title]))
+  const unfinished = new Set<string>()
+  let changes = 0
+  let lastChange = ''
+  return event => {
+    if (event.kind !== 'op-started' && event.kind !== 'step-done') return
+    const title = titles.get(event.step)
+    if (title === undefined) return
+    if (event.kind === 'op-started') unfinished.add(event.step)
+    else {
+      const wasStarted = unfinished.delete(event.step)
+      if (event.how !== 'changed' && !wasStarted) return
+      changes += 1
+      lastChange = ` (the last: ${title})`
+    }
+    const rest = unfinished.size === 0 ? '' : `, and left ${pluralize(unfinished.size, 'step')} unfinished`
+    noteChange(`run ${at.id} made ${pluralize(changes, 'change')}${lastChange}${rest}`, at.id)
+  }
 }
 
 /** Prints the output of each `show` step when it has ended, so that it stays on the screen. */
@@ -148,14 +189,14 @@ function handleSignals({ io, next, plan }: JournaledRun, journal: Journal, displ
   const hasCleanup = plan.steps.some(({ cleanup }) => cleanup)
   const work = hasCleanup ? 'the running steps and the cleanup' : 'the running steps'
   const announceStop = (signal: NodeJS.Signals): void => {
-    const name = signal === 'SIGINT' ? 'Ctrl-C' : signal
-    display.showNotice(`${name}: stops once ${work} end; repeat it to stop immediately`)
+    noteStopRequest(signal)
+    display.showNotice(`${describeSignal(signal)}: stops once ${work} end; repeat it to stop immediately`)
   }
   return handleInterrupts(announceStop, signal => {
     journal.close()
     display.suspend()
     io.err(
-      `\nstopped now; commands already running on the hosts continue there\nnext: ${io.insteadOfResume ?? next.resume}\n`,
+      `\nstopped now; commands already running on the hosts continue there\n${renderChanges()}next: ${io.insteadOfResume ?? next.resume}\n`,
     )
     exitNow(signal === 'SIGTERM' ? exits.terminated : exits.interrupted)
   })
@@ -246,6 +287,7 @@ async function printSummary(
     meaning: failure =>
       findHintForErrorOutput('line' in failure ? [failure.line] : getFailureOutputTail(failure)),
     next: suggestion.line,
+    isPlainResume: suggestion.isPlainResume === true,
   }
   if (io.env['GITHUB_ACTIONS'] === 'true')
     for (const command of buildFailureAnnotations(report)) io.annotate?.(command, 'err')
@@ -260,7 +302,10 @@ async function printSummary(
   const needsVerdict = run.outcome !== 'done' && !remedy?.length && report.next !== NO_SUGGESTION
   const verdict = needsVerdict ? await job.readVerdict?.() : undefined
   const summary = { ...report, ...(verdict !== undefined && { verdict }) }
-  if (remedy) print(`${renderRunSummary({ ...summary, next: NO_SUGGESTION }, style)}\n${remedy.join('\n')}\n`)
+  if (remedy)
+    print(
+      `${renderRunSummary({ ...summary, next: NO_SUGGESTION, isPlainResume: false }, style)}\n${remedy.join('\n')}\n`,
+    )
   else print(renderRunSummary(summary, style))
   const runArgument = formatRunArgument(at, io.cwd)
   if (run.outcome === 'in-doubt') io.err(formatInDoubtAdvice(run, runArgument))
@@ -312,7 +357,13 @@ const unmountsStorage = ({ run: ops }: Step): boolean =>
 
 const NO_SUGGESTION = ''
 
-async function suggestNextCommand(run: Run, job: JournaledRun): Promise<{ line: string; verb?: string }> {
+interface Suggestion {
+  readonly line: string
+  readonly verb?: string
+  readonly isPlainResume?: boolean
+}
+
+async function suggestNextCommand(run: Run, job: JournaledRun): Promise<Suggestion> {
   const { next, io } = job
   if (run.outcome === 'done') return { line: typeof next.done === 'string' ? next.done : await next.done() }
   // The rollback that follows replaces this run, and has the last word.
@@ -326,7 +377,7 @@ async function suggestNextCommand(run: Run, job: JournaledRun): Promise<{ line: 
   const command = await next.failed?.(run)
   return command
     ? { line: formatCommand(command), verb: command.verb }
-    : { line: next.resume, verb: 'resume' }
+    : { line: next.resume, verb: 'resume', isPlainResume: true }
 }
 
 /** Reads all secrets of the plan up front, which masks them, because any step may print another step's secret. */

@@ -1,6 +1,8 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname } from 'node:path'
+import { adviseIfInterrupted } from '../../adapters/terminal/changeLog.ts'
 import { exits, CommandError } from '../../adapters/terminal/exit.ts'
+import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
 import {
@@ -29,6 +31,7 @@ import { reportSlowHostsDuring } from '../observe/slowHosts.ts'
 import type { JournaledRun } from './job.ts'
 import { type LockedHosts, lockHosts, unlockHosts } from './lock.ts'
 import { mayHaveStepsStillRunning } from './openCommands.ts'
+import { getRunAddress } from './outdated.ts'
 import {
   discardRun,
   readRunFiles,
@@ -85,7 +88,9 @@ const REUSE_FACTS_MS = 20_000
 /** Locks the hosts, reads them again, runs the plan and releases the hosts. Returns the exit code. */
 export async function runLocked(job: LockedRun): Promise<number> {
   const { plan, sessions, io, at } = job
-  const verb = (JSON.parse(readRunFiles(at).run) as RunOrigin).by?.verb
+  const origin = JSON.parse(readRunFiles(at).run) as RunOrigin
+  const verb = origin.by?.verb
+  adviseOnInterruptedRun(job, origin, job.past ? 'begun' : 'unstarted')
   const held = await reportSlowHostsDuring(sessions, io.err, watched =>
     lockHostsOrDiscardRun({ ...job, sessions: watched }, verb === 'backup'),
   )
@@ -105,6 +110,7 @@ export async function runLocked(job: LockedRun): Promise<number> {
     else await recordIfRollback(job, updateRecord)
     await job.beforeSteps?.()
     const replica = startJournalReplication(job, past)
+    adviseOnInterruptedRun(job, origin, 'begun')
     code = await runPlanWithJournal({
       ...job,
       ...(past && { past }),
@@ -116,6 +122,7 @@ export async function runLocked(job: LockedRun): Promise<number> {
         replicateRecord: (record, isIntent) => replica.append('journal.kept', record, isIntent),
       },
     })
+    if (code === exits.ok) adviseOnInterruptedRun(job, origin, 'done')
     if (code === exits.ok)
       await updateRecord((record, nowMs) =>
         withStacksPruned(withHostsRejoined(withRunDone(record, at.id, nowMs), plan, nowMs), plan, nowMs),
@@ -137,6 +144,25 @@ export async function runLocked(job: LockedRun): Promise<number> {
     `${lostHost} was taken over by somebody else during this run; runbook lock status FILE shows by whom\n`,
   )
   return exits.locked
+}
+
+/** Sets the advice for a Ctrl-C that arrives before or after the run's steps. */
+function adviseOnInterruptedRun(
+  { at, plan, next, io }: LockedRun,
+  origin: RunOrigin,
+  state: 'unstarted' | 'begun' | 'done',
+): void {
+  const status = formatCommand({ verb: 'status', file: getRunAddress({ at, plan, origin }, io.cwd).file })
+  // A run that only prepares a host for restic is the first part of the command that was typed.
+  const afterRun = origin.by?.verb === 'fetch' ? {} : { next: [status] }
+  const adviceByState = {
+    unstarted: { ifLocked: `runbook abandon ${formatRunArgument(at, io.cwd)}` },
+    begun: { next: [io.isPipeline ? status : next.resume] },
+    done: { ...afterRun, ifLocked: status },
+  }
+  adviseIfInterrupted(
+    io.insteadOfResume === undefined ? adviceByState[state] : { next: [io.insteadOfResume] },
+  )
 }
 
 async function recordIfRollback({ plan, continues: undoneIds = [] }: LockedRun, update: UpdateRecord) {

@@ -46,12 +46,9 @@ it('asks for the name where what cannot be undone runs only because of an earlie
   expect(questions).toEqual(['\n1 step cannot be undone. Type toy to go on: '])
 })
 
-it('says that nothing was changed when Ctrl-C is the answer', async () => {
-  const question = (): Promise<string> => Promise.reject(new CommandError('interrupted', 'no answer'))
-  await expect(asked('', 200, { question })).rejects.toMatchObject({
-    exit: 'interrupted',
-    message: 'not agreed to; nothing was changed',
-  })
+it('passes a cancelled prompt on, since an earlier plan of the command may have changed hosts', async () => {
+  const cancelled = new CommandError('interrupted', 'the prompt was cancelled')
+  await expect(asked('', 200, { question: () => Promise.reject(cancelled) })).rejects.toBe(cancelled)
 })
 
 it('asks nothing about a plan in which nothing is to run', async () => {

@@ -1,0 +1,147 @@
+// What the running command has changed so far, for the message that it prints when it is interrupted.
+import type { Connect, Session } from '../../hosts/session.ts'
+import type { Host, HostName } from '../../plan/step.ts'
+import { joinFirstNames } from '../../views/lists.ts'
+import { CommandError } from './exit.ts'
+
+interface Advice {
+  /** The commands that continue the work. The default is the command that was typed. */
+  readonly next?: readonly string[]
+  /** The command to give in place of those while hosts are still locked. */
+  readonly ifLocked?: string
+}
+
+interface ChangeLog {
+  readonly typedCommand: string
+  readonly changedHosts: Set<HostName>
+  /** Hosts on which only runbook's own files were written, such as the record of the last apply. */
+  readonly recordHosts: Set<HostName>
+  readonly lockedHosts: Set<HostName>
+  /** Further changes, each as a sentence, by what they concern. */
+  readonly sentences: Map<string, string>
+  advice?: Advice
+  stoppedBy?: NodeJS.Signals
+}
+
+const OWN_FOLDER = '/var/lib/runbook/'
+const MAX_NAMED_HOSTS = 12
+
+/** Undefined unless this process runs a command that can change hosts. */
+let log: ChangeLog | undefined
+
+/** Ends a command between two of its parts, or at a prompt. The command line interface adds what was changed. */
+export class Interrupted extends CommandError {}
+
+export const describeSignal = (signal: NodeJS.Signals): string => (signal === 'SIGINT' ? 'Ctrl-C' : signal)
+
+/** Starts the log, and returns a function that ends it. */
+export function openChangeLog(typedCommand: string): () => void {
+  log = {
+    typedCommand,
+    changedHosts: new Set(),
+    recordHosts: new Set(),
+    lockedHosts: new Set(),
+    sentences: new Map(),
+  }
+  return () => (log = undefined)
+}
+
+/** Notes a change before it is made. A later sentence about the same subject replaces the earlier one. */
+export function noteChange(sentence: string, subject = sentence): void {
+  log?.sentences.set(subject, sentence)
+}
+
+export function noteChangedHost(host: HostName): void {
+  log?.changedHosts.add(host)
+}
+
+/** Sets what to do next if the command is interrupted from now on. */
+export function adviseIfInterrupted(advice: Advice): void {
+  if (log) log.advice = advice
+}
+
+/** Notes a signal that a run handles itself. That run may still complete, so later parts of the command must know. */
+export function noteStopRequest(signal: NodeJS.Signals): void {
+  if (log) log.stoppedBy = signal
+}
+
+/** @throws Interrupted if a signal arrived during an earlier run of this command */
+export function requireNoStopRequest(): void {
+  const signal = log?.stoppedBy
+  if (signal === undefined) return
+  const exit = signal === 'SIGTERM' ? 'terminated' : 'interrupted'
+  throw new Interrupted(exit, `stopped by ${describeSignal(signal)}`)
+}
+
+/** Opens a session that notes each change before sending it. A caller that changes a host through `stream` notes that itself. */
+export function connectNotingChanges(connect: Connect, host: Host): Promise<Session> {
+  const openLog = log
+  return openLog
+    ? connect(host).then(session => withChangesNoted(session, host.name, openLog))
+    : connect(host)
+}
+
+function withChangesNoted(
+  session: Session,
+  host: HostName,
+  { changedHosts, recordHosts, lockedHosts }: ChangeLog,
+): Session {
+  const noted =
+    <Args extends unknown[], Result>(send: (...args: Args) => Result) =>
+    (...args: Args): Result => {
+      changedHosts.add(host)
+      return send(...args)
+    }
+  const sendLease = session.lease?.bind(session)
+  return {
+    ...session,
+    exec(line, options) {
+      if (!options.attachOnly) changedHosts.add(host)
+      return session.exec(line, options)
+    },
+    write(path, ...rest) {
+      const hosts = path.startsWith(OWN_FOLDER) ? recordHosts : changedHosts
+      hosts.add(host)
+      return session.write(path, ...rest)
+    },
+    ...(session.batch && { batch: noted(session.batch.bind(session)) }),
+    ...(session.take && { take: noted(session.take.bind(session)) }),
+    ...(session.attach && { attach: noted(session.attach.bind(session)) }),
+    ...(sendLease && {
+      async lease(action) {
+        if (action.verb === 'take') lockedHosts.add(host)
+        if (action.verb === 'end') recordHosts.add(host)
+        const status = await sendLease(action)
+        const wasRefused = action.verb === 'take' && status.nonce !== action.nonce
+        if (action.verb === 'end' || wasRefused) lockedHosts.delete(host)
+        return status
+      },
+    }),
+  }
+}
+
+/** Lists what the command has changed, as indented lines. Returns '' if it has changed nothing. */
+export function renderChanges(): string {
+  if (!log) return ''
+  const { changedHosts, recordHosts, lockedHosts, sentences } = log
+  const join = (hosts: ReadonlySet<HostName>): string => joinFirstNames([...hosts].sort(), MAX_NAMED_HOSTS)
+  const lines = [...sentences.values()]
+  if (changedHosts.size > 0) lines.push(`changes were sent to ${join(changedHosts)}`)
+  if (lines.length === 0 && recordHosts.size > 0)
+    lines.push(`only runbook's own records were changed, on ${join(recordHosts)}`)
+  const lockNote =
+    lines.length === 0 ? 'nothing was changed, but these hosts are still locked' : 'still locked'
+  if (lockedHosts.size > 0) lines.push(`${lockNote}: ${join(lockedHosts)}`)
+  return lines.map(line => `  ${line}\n`).join('')
+}
+
+/** Renders why the command ends, what it has changed, and what to do next. */
+export function renderInterruption(reason: string): string {
+  if (!log) return `runbook: ${reason}\n`
+  const { typedCommand, advice, lockedHosts } = log
+  const changes = renderChanges()
+  if (changes === '') return `runbook: ${reason}; nothing was changed\nnext: ${typedCommand}\n`
+  const unlock = lockedHosts.size > 0 ? advice?.ifLocked : undefined
+  const commands = unlock === undefined ? (advice?.next ?? [typedCommand]) : [unlock]
+  return `runbook: ${reason}\n${changes}${commands.map(command => `next: ${command}\n`).join('')}`
+}
