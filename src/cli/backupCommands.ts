@@ -12,7 +12,7 @@ export const backupCommand = defineCommand({
     },
     trial: {
       description:
-        "Restore a backup's volumes and services beside the live ones, check them, and remove them again",
+        "Run a test restore: restore a backup's volumes and services next to the live ones, check them, and remove the copies",
       ignores: ['json', 'read-data'],
     },
     verify: {
@@ -20,7 +20,8 @@ export const backupCommand = defineCommand({
       ignores: [...planFlags, 'volume', 'service'],
     },
     fetch: {
-      description: "Copy the restic repository's backups into `backup.to`, as on a new controller",
+      description:
+        'Copy the backups from the restic repository into `backup.to`, for example on a new controller',
       ignores: ['json', 'volume', 'service', 'read-data'],
     },
     list: {
@@ -28,9 +29,9 @@ export const backupCommand = defineCommand({
       ignores: [...planFlags.filter(flag => flag !== 'verbose'), 'volume', 'service', 'read-data'],
     },
   },
-  description: 'Create a backup, verify it, restore it on trial, or list the backups',
+  description: 'Create, list, verify, test-restore or fetch backups',
   positionals: {
-    what: { describe: 'What to do', choices: ['create', 'verify', 'trial', 'list', 'fetch'] },
+    what: { describe: 'The action', choices: ['create', 'verify', 'trial', 'list', 'fetch'] },
     file: { describe: 'The playbook' },
   },
   flags: ['set', 'volume', 'service', 'read-data', 'dry-run', 'commands', 'yes', 'json', ...runFlags],
@@ -38,10 +39,10 @@ export const backupCommand = defineCommand({
     set: {
       preferred: 'backup',
       describe:
-        'Name of the backup to create (by default a timestamp) or to verify or try (by default the one that restore would use). --set NAME=VALUE overrides a variable',
+        'The name of the backup. For create, it defaults to a timestamp; for verify and trial, to the backup that restore would use. --set NAME=VALUE overrides a playbook variable',
     },
-    volume: { describe: 'Try only these volumes (a,b); may be repeated' },
-    service: { describe: 'Try only these declared services (a,b)' },
+    volume: { describe: 'Test-restore only these volumes (a,b); may be repeated' },
+    service: { describe: "Test-restore only these services from the playbook's `services` (a,b)" },
   },
   requiredArguments: 'create, verify, trial, list or fetch, and a playbook',
   load: async () => (await import('./commands/backup.ts')).backup,
@@ -69,14 +70,15 @@ export const restoreCommand = defineCommand({
     set: {
       preferred: 'backup',
       describe:
-        'Name of the backup; by default the newest complete one that has the wanted data neither marked nor damaged. If only marked or damaged sets follow it, a whole restore takes each volume from the newest that has it sound. --set NAME=VALUE overrides a variable',
+        'The name of the backup; defaults to the newest complete backup in which the required data is neither marked nor damaged. If all later backups are marked or damaged, a full restore takes each volume from the newest backup with an intact copy of it. --set NAME=VALUE overrides a playbook variable',
     },
     from: {
-      describe: 'The playbook of another environment, whose set is restored. Its hosts are not contacted',
+      describe:
+        "Restore a backup of another environment, given by its playbook. That environment's hosts are not contacted",
     },
     to: {
       describe:
-        'With --volume: the host to restore it on; by default its own node, or else another suitable one',
+        'With --volume: the host to restore the volume on; defaults to its original node, or else to another suitable one',
     },
   },
   requiredArguments: 'a playbook',

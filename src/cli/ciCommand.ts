@@ -16,9 +16,9 @@ export const ciCommand = defineCommand({
       ignores: ['fail-on'],
     },
     summary: { description: "Write a saved plan into the CI job's summary", ignores: ['fail-on'] },
-    check: { description: 'Report a saved plan as a check of the commit', ignores: [] },
+    check: { description: 'Report a saved plan as a status check on the commit', ignores: [] },
   },
-  description: 'Review and apply pull requests in a pipeline, or post a saved plan to one',
+  description: 'Review and apply pull requests in a CI pipeline, or post a saved plan to a pull request',
   positionals: {
     what: {
       describe: 'What to post; a comment is updated on each push',
@@ -32,7 +32,8 @@ export const ciCommand = defineCommand({
   subcommands: [
     defineCommand({
       usage: 'review <file>',
-      description: "Plan a pull request's merge against the hosts, and post whether it will be applied",
+      description:
+        'Plan the result of merging a pull request against the live hosts, and post the plan and whether it will be applied',
       positionals: playbook,
       flags: [...pipelineFlags, 'pr', 'commit', 'runs-dir'],
       flagOverrides: pipelineDefaults,
@@ -41,7 +42,8 @@ export const ciCommand = defineCommand({
     }),
     defineCommand({
       usage: 'apply <file>',
-      description: "Apply a merged pull request's approved plan, or continue its run, and post the outcome",
+      description:
+        'Apply the approved plan of a merged pull request, or resume its run, and post the outcome',
       positionals: playbook,
       flags: [...pipelineFlags, ...runFlags],
       flagOverrides: { ...pipelineDefaults, 'lock-timeout': { default: '2h' } },

@@ -19,8 +19,8 @@ import { defineCommand, type CommandEntry } from './commandEntry.ts'
 
 const playbook = { file: { describe: 'The playbook' } }
 const savedPlan = { describe: 'A saved plan' }
-const runId = { run: { describe: 'The id of the run; by default the newest' } }
-const unfold = { describe: 'List every warning and step, also where many are alike' }
+const runId = { run: { describe: 'The ID of the run; defaults to the latest run' } }
+const unfold = { describe: 'List every warning and step instead of grouping similar ones' }
 const savePlan = { preferred: 'save-plan' }
 
 /** All commands, in the order of the reference. `help.ts` puts them into groups. */
@@ -30,7 +30,7 @@ export const commandTable: readonly CommandEntry[] = [
     description: 'Check playbooks and drills without contacting any host',
     positionals: {
       file: { describe: 'A playbook, a drill, or a folder of them' },
-      more: { describe: 'Further playbooks, drills or folders' },
+      more: { describe: 'Additional playbooks, drills or folders' },
     },
     flags: ['json', 'set'],
     requiredArguments: 'a playbook',
@@ -38,7 +38,7 @@ export const commandTable: readonly CommandEntry[] = [
   }),
   defineCommand({
     usage: 'plan <file>',
-    description: 'Show what apply would change, without changing any host',
+    description: 'Preview the changes that apply would make, without changing any host',
     positionals: playbook,
     flags: [
       'out',
@@ -85,14 +85,19 @@ export const commandTable: readonly CommandEntry[] = [
   defineCommand({
     usage: 'rehearse <file>',
     description:
-      'Test a plan or drill on simulated hosts while injecting failures. Exits with 12 if the plan cannot cope with a failure, or with 18 if a drill misses its objective',
+      'Test a plan or drill on simulated hosts while injecting failures. Exits with 12 if the plan cannot recover from a failure, or with 18 if a drill misses its objective',
     positionals: { file: { describe: 'The playbook, or a drill' } },
     flags: ['after', 'faults', 'pairs', 'seed', 'format', 'commands', 'verbose', 'out', 'set'],
     flagOverrides: {
       verbose: unfold,
       out: savePlan,
-      after: { describe: 'Assume that this playbook was applied to the hosts; by default they are empty' },
-      format: { describe: 'The output format; md is for a pull request', choices: ['text', 'md', 'json'] },
+      after: {
+        describe: 'Assume that this playbook has already been applied; by default the hosts start empty',
+      },
+      format: {
+        describe: 'The output format; use md for a pull request comment',
+        choices: ['text', 'md', 'json'],
+      },
     },
     requiredArguments: 'a playbook or a drill',
     load: async () => (await import('./commands/rehearse.ts')).rehearsePlaybookOrDrill,
@@ -102,18 +107,18 @@ export const commandTable: readonly CommandEntry[] = [
     description: 'Print a saved plan in the chosen format',
     positionals: { plan: savedPlan },
     flags: ['format', 'commands', 'verbose', 'step', 'out'],
-    flagOverrides: { verbose: unfold, out: { describe: 'The file to write; by default stdout' } },
+    flagOverrides: { verbose: unfold, out: { describe: 'Write to this file instead of stdout' } },
     requiredArguments: 'a saved plan',
     load: async () => (await import('./commands/show.ts')).show,
   }),
   configCommand,
   defineCommand({
     usage: 'graph <file>',
-    description: 'Draw the cluster as Mermaid or SVG',
+    description: 'Draw a diagram of the cluster in Mermaid or SVG format',
     positionals: { file: { describe: 'The playbook, or a saved plan to highlight its changes' } },
     flags: ['format', 'set'],
     flagOverrides: {
-      format: { describe: 'The format of the picture', choices: ['mermaid', 'svg'], default: 'mermaid' },
+      format: { describe: 'The format of the diagram', choices: ['mermaid', 'svg'], default: 'mermaid' },
     },
     requiredArguments: 'a playbook or a saved plan',
     load: async () => (await import('./commands/graph.ts')).graph,
@@ -147,7 +152,7 @@ export const commandTable: readonly CommandEntry[] = [
         describe:
           'A manager of the cluster, or a member of an open-source registry: ssh://[user@]host[:port]',
       },
-      out: { describe: 'The playbook to write; by default runbook.yml' },
+      out: { describe: 'The playbook to write; defaults to runbook.yml' },
     },
     load: async () => (await import('./commands/init.ts')).init,
   }),
@@ -160,8 +165,8 @@ export const commandTable: readonly CommandEntry[] = [
     },
     flags: ['out', 'force', 'inventory', 'vault-vars', 'playbook', 'verbose'],
     flagOverrides: {
-      verbose: { describe: 'Also print the remarks that concern only unusual hosts' },
-      out: { describe: 'The file to write; by default runbook.yml, or drill.yml for a drill' },
+      verbose: { describe: 'Also print notes that apply only to unusual host setups' },
+      out: { describe: 'The file to write; defaults to runbook.yml, or drill.yml for a drill' },
       playbook: { describe: 'The playbook that the drill is for' },
     },
     requiredArguments:
@@ -173,12 +178,12 @@ export const commandTable: readonly CommandEntry[] = [
     usage: 'update [file]',
     alias: 'steps update',
     description:
-      'Fetch the shared step files that playbooks include from git, pin their commits in runbook.lock, and show how the plans change',
+      'Update the shared step files that playbooks include from Git. Pins their commits in runbook.lock, and shows how the plans change',
     positionals: {
-      file: { describe: 'A playbook, or a folder of playbooks; by default the current folder' },
+      file: { describe: 'A playbook, or a folder of playbooks; defaults to the current folder' },
     },
     flags: ['dry-run', 'locked', 'set'],
-    flagOverrides: { 'dry-run': { describe: 'Show the changes, and leave runbook.lock as it is' } },
+    flagOverrides: { 'dry-run': { describe: 'Show the changes without updating runbook.lock' } },
     load: async () => (await import('./commands/update.ts')).update,
   }),
   defineCommand({
@@ -190,14 +195,14 @@ export const commandTable: readonly CommandEntry[] = [
     flagOverrides: {
       out: {
         describe:
-          "The folder to write; by default the playbook's `bundle` setting, or else bundle/ next to the playbook",
+          "The output folder; defaults to the playbook's `bundle` setting, or to bundle/ next to the playbook",
       },
       after: {
         describe: 'The currently applied playbook; also downloads every version needed to upgrade from it',
       },
       from: {
         preferred: 'snapshot',
-        describe: 'Like --after, but reads the current versions from a snapshot that inspect wrote',
+        describe: 'Like --after, but read the current versions from a snapshot saved by `runbook inspect`',
       },
     },
     requiredArguments: 'a playbook',
@@ -205,7 +210,8 @@ export const commandTable: readonly CommandEntry[] = [
   }),
   defineCommand({
     usage: 'apply <file>',
-    description: 'Apply a playbook to the hosts, or run a saved plan exactly as it was saved',
+    description:
+      'Apply a playbook or a saved plan to the hosts. Shows the plan, prompts for confirmation, and runs it. A saved plan runs exactly as it was saved',
     positionals: { file: { describe: 'The playbook, or a saved plan' } },
     flags: [
       'dry-run',
@@ -230,7 +236,7 @@ export const commandTable: readonly CommandEntry[] = [
       'set',
     ],
     flagOverrides: {
-      'dry-run': { describe: 'Show the plan and stop; also accepts the flags of `runbook plan`' },
+      'dry-run': { describe: 'Show the plan without running it; also accepts the flags of `runbook plan`' },
     },
     requiredArguments: 'a playbook or a saved plan',
     load: async () => (await import('./commands/apply.ts')).apply,
@@ -240,8 +246,11 @@ export const commandTable: readonly CommandEntry[] = [
   defineCommand({
     usage: 'abort [run] [step]',
     description:
-      'Kill the commands that a run is executing on its hosts: TERM, then KILL after ten seconds. Nothing is undone, so the interrupted steps may be half done (outcome unknown)',
-    positionals: { ...runId, step: { describe: "Kill only this step's command; by default all" } },
+      'Kill the commands that a run is executing on its hosts. Sends SIGTERM, then SIGKILL after ten seconds. Nothing is undone, so the outcome of the interrupted steps is unknown',
+    positionals: {
+      ...runId,
+      step: { describe: "Kill only this step's command; by default all commands are killed" },
+    },
     flags: ['runs-dir', 'reason', 'yes'],
     load: async () => (await import('./commands/abort.ts')).abort,
   }),
@@ -256,7 +265,7 @@ export const commandTable: readonly CommandEntry[] = [
   defineCommand({
     usage: 'recover <scenario> [file]',
     description:
-      'Repair a broken cluster with a predefined recovery procedure (recipe). Without a recipe name, lists the recipes and shows which one applies',
+      'Run one predefined recovery procedure (a recipe) on a broken cluster. Without a recipe name, lists the recipes and shows which one applies',
     positionals: {
       scenario: { describe: 'The recipe, such as dtr-majority-loss; or the playbook, to list the recipes' },
       file: { describe: 'The playbook' },
@@ -279,7 +288,7 @@ export const commandTable: readonly CommandEntry[] = [
       'yes-name': { describe: 'Like --yes, but only if the cluster has this name' },
       without: {
         describe:
-          'Do not contact these hosts or sites (d3,w1). Most recipes then give them up, as with --give-up; the plan says which',
+          'Do not contact these hosts or sites (d3,w1). Most recipes then declare them lost, as --give-up does; the plan shows which hosts are affected',
       },
       plan: { describe: 'Run only if the current plan matches this saved plan' },
     },
@@ -307,10 +316,11 @@ export const commandTable: readonly CommandEntry[] = [
   }),
   defineCommand({
     usage: 'prune-images <file>',
-    description: "Remove the stacks' images that no kept release, service or Compose file has",
+    description:
+      'Remove stack images that are no longer used by any retained release, service or Compose file',
     positionals: playbook,
     flags: ['dry-run', 'yes', 'set'],
-    flagOverrides: { 'dry-run': { describe: 'List the images and stop' } },
+    flagOverrides: { 'dry-run': { describe: 'List the images without removing them' } },
     requiredArguments: 'a playbook',
     load: async () => (await import('./commands/pruneImages.ts')).pruneImages,
   }),
@@ -324,7 +334,7 @@ export const commandTable: readonly CommandEntry[] = [
     positionals: {
       where: {
         describe:
-          "Roles, hosts and patterns such as 'web*', separated by commas, or all. Or one service, such as shop_db",
+          "Where to run the command: a comma-separated list of roles, hosts and patterns such as 'web*'; all; or one service, such as shop_db",
       },
     },
     flags: ['playbook', 'write', 'stdin', 'one-off', 'yes', 'timeout', 'lock-timeout', 'json', 'set'],
@@ -336,7 +346,8 @@ export const commandTable: readonly CommandEntry[] = [
   lockCommand,
   defineCommand({
     usage: 'history [file]',
-    description: "List past runs, from this folder or from the audit logs on a playbook's hosts",
+    description:
+      'List past runs. Reads the runs stored in this folder or, if you name a playbook, the audit logs on its hosts',
     positionals: { file: { describe: "The playbook whose hosts' audit logs are read" } },
     flags: ['runs-dir', 'stack', 'json', 'set'],
     flagOverrides: {
@@ -348,13 +359,13 @@ export const commandTable: readonly CommandEntry[] = [
   defineCommand({
     usage: 'status <file>',
     description:
-      'Show whether the cluster serves its clients, whether their data is there, and what to do. Exit codes: 0 healthy, 18 needs attention, 20 quorum lost, 11 a host is unreachable',
+      'Show the health of the cluster, its data and its backups, and what to do next. Exit codes: 0 healthy, 18 needs attention, 20 quorum lost, 11 a host is unreachable',
     positionals: playbook,
     flags: ['verbose', 'watch', 'every', 'check', 'format', 'json', 'drills-dir', 'set'],
     flagOverrides: {
       verbose: { describe: 'Also show versions, quorums, every host, drift and findings' },
       format: {
-        describe: "The output format; prometheus is for the node exporter's textfile collector",
+        describe: "The output format; use prometheus for the node exporter's textfile collector",
         choices: ['text', 'json', 'prometheus'],
       },
     },
@@ -364,11 +375,11 @@ export const commandTable: readonly CommandEntry[] = [
   teamCommand,
   defineCommand({
     usage: 'explain <what>',
-    description: 'Explain an error code, an exit code, a key, a kind of step or a fact',
+    description: 'Explain an error code, an exit code, a playbook key, a step type or a fact',
     positionals: {
       what: {
         describe:
-          'Such as RB0312, 12, exit-codes, playbook, drill, ucp.managers, file, dtr.join or docker.node',
+          'The topic, such as RB0312, 12, exit-codes, playbook, drill, ucp.managers, file, dtr.join or docker.node',
       },
     },
     flags: [],
@@ -380,7 +391,7 @@ export const commandTable: readonly CommandEntry[] = [
     usage: 'examples [folder]',
     description: 'Write the example playbooks and the schemas into a folder',
     positionals: {
-      folder: { describe: 'Where to write playbooks/ and schemas/; by default the current folder' },
+      folder: { describe: 'Where to write playbooks/ and schemas/; defaults to the current folder' },
     },
     flags: [],
     load: async () => (await import('./commands/examples.ts')).examples,
@@ -390,7 +401,7 @@ export const commandTable: readonly CommandEntry[] = [
     usage: 'mcp <file> [more..]',
     description:
       'Start a read-only Model Context Protocol server on stdin and stdout, so that an AI assistant can read playbooks, plans, status, runs and drills',
-    positionals: { ...playbook, more: { describe: 'More playbooks' } },
+    positionals: { ...playbook, more: { describe: 'Additional playbooks' } },
     flags: ['set'],
     requiredArguments: 'a playbook',
     load: async () => (await import('./mcpCommand.ts')).mcp,
@@ -398,7 +409,7 @@ export const commandTable: readonly CommandEntry[] = [
   defineCommand({
     usage: 'completion <shell>',
     description: 'Print a shell completion script for commands, options, playbooks and runs',
-    positionals: { shell: { describe: 'Which shell', choices: ['bash', 'zsh', 'fish'] } },
+    positionals: { shell: { describe: 'The shell', choices: ['bash', 'zsh', 'fish'] } },
     flags: [],
     requiredArguments: 'bash, zsh or fish',
     load: async () => (await import('./completionCommand.ts')).completion,
@@ -406,7 +417,7 @@ export const commandTable: readonly CommandEntry[] = [
   sandboxCommand,
   defineCommand({
     usage: 'demo',
-    description: 'Run a demonstration on a simulated cluster; needs neither root nor a network',
+    description: 'Run a demo on a simulated cluster. Requires no root privileges and no network access',
     flags: ['output', 'keep'],
     load: async () => (await import('./commands/demo.ts')).demo,
   }),

@@ -1,12 +1,12 @@
 import { defineCommand } from './commandEntry.ts'
 
-const drillId = { drill: { describe: 'The id of the drill; by default the newest' } }
+const drillId = { drill: { describe: 'The ID of the drill; defaults to the latest drill' } }
 const drillFile = { file: { describe: 'The drill file' } }
 
 export const drillCommand = defineCommand({
   usage: 'drill [drill]',
   description:
-    'Run disaster-recovery drills, which break something on purpose and measure the recovery. Without a subcommand, shows the status of a drill',
+    'Run disaster recovery drills, which inject a failure and measure the recovery. Without a subcommand, shows the status of a drill',
   positionals: drillId,
   flags: ['json', 'drills-dir'],
   load: async () => (await import('./commands/drillReports.ts')).drillStatus,
@@ -59,7 +59,7 @@ export const drillCommand = defineCommand({
       positionals: drillId,
       flags: ['format', 'sign', 'key', 'verify', 'out', 'drills-dir'],
       flagOverrides: {
-        out: { describe: 'The file to write; by default stdout' },
+        out: { describe: 'Write to this file instead of stdout' },
         format: {
           describe: 'The output format',
           choices: ['text', 'md', 'json', 'html', 'junit', 'csv', 'chaostoolkit', 'in-toto'],
@@ -70,14 +70,14 @@ export const drillCommand = defineCommand({
     defineCommand({
       usage: 'history [name]',
       description: 'List the drills that were run from this folder, with the trend of their results',
-      positionals: { name: { describe: 'Only drills of this name' } },
+      positionals: { name: { describe: 'List only the drills with this name' } },
       flags: ['json', 'drills-dir'],
       load: async () => (await import('./commands/drillReports.ts')).drillHistory,
     }),
     defineCommand({
       usage: 'check <file>',
       description:
-        'Check whether a recurring drill is overdue, for one drill file or a whole folder. Exits with 18 if one is',
+        'Check whether recurring drills are overdue, for one drill file or a whole folder. Exits with 18 if any drill is overdue',
       positionals: { file: { describe: 'A drill, or a folder of drills' } },
       flags: ['count', 'drills-dir', 'set'],
       requiredArguments: 'a drill, or a folder of them',

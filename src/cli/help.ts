@@ -26,16 +26,16 @@ const GROUPS = {
 }
 
 const FIRST_STEPS: readonly Row[] = [
-  ['runbook new', 'write a first playbook, runbook.yml'],
-  ['runbook plan', 'show what would change; touches nothing'],
-  ['runbook apply', 'show the plan, ask, and carry it out'],
-  ['runbook demo', 'watch a demonstration on simulated hosts'],
+  ['runbook new', 'create a starter playbook, runbook.yml'],
+  ['runbook plan', 'preview the changes without making them'],
+  ['runbook apply', 'show the plan, prompt for confirmation, and run it'],
+  ['runbook demo', 'watch a demo on simulated hosts'],
 ]
 
 const MORE_HELP: readonly Row[] = [
-  ['runbook help COMMAND', 'its arguments and flags'],
-  ['runbook help all', 'what each command does, and the flags common to all'],
-  ['runbook explain TOPIC', 'an error code, an exit code, or a key of a playbook'],
+  ['runbook help COMMAND', "show a command's arguments and flags"],
+  ['runbook help all', 'describe every command and the global flags'],
+  ['runbook explain TOPIC', 'explain an error code, an exit code or a playbook key'],
 ]
 
 /** Returns the help that a command line asks for, or undefined if `help` is only one of its values. @throws CommandError */
@@ -92,7 +92,7 @@ function renderAllCommands(width: number): string {
     return renderRows(title, rows, width)
   })
   const flagRows = globalFlags.map(({ word, about }): Row => [word, about])
-  return [...sections, renderRows('Flags of every command', flagRows, width)].join('\n')
+  return [...sections, renderRows('Global flags', flagRows, width)].join('\n')
 }
 
 function getShortDescription(command: Command): string {

@@ -4,14 +4,14 @@ export const inspectCommand = defineCommand({
   usage: 'inspect <file>',
   alias: 'snapshot',
   description:
-    "Save a snapshot of the hosts' current state, for planning offline later; or check the answers of UCP and DTR",
+    "Save a snapshot of the hosts' current state for offline planning. With --check, tests whether runbook understands the responses of UCP and DTR",
   positionals: { file: { describe: 'The playbook' } },
   flags: ['out', 'check', 'save-answers', 'set'],
   flagOverrides: {
-    out: { describe: 'The file to write; by default stdout' },
+    out: { describe: 'Write to this file instead of stdout' },
     check: {
       describe:
-        'In place of a snapshot, say which answers of a running UCP and DTR runbook understands. Only reads',
+        'Instead of saving a snapshot, query a running UCP and DTR and report which responses runbook understands. Changes nothing',
     },
   },
   requiredArguments: 'a playbook',

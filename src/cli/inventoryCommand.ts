@@ -2,7 +2,8 @@ import { defineCommand } from './commandEntry.ts'
 
 export const inventoryCommand = defineCommand({
   usage: 'inventory <file>',
-  description: "Print a playbook's hosts, roles and sites for Ansible, as an ssh_config, or as JSON",
+  description:
+    "Print a playbook's hosts, roles and sites as an Ansible inventory, an ssh_config file or JSON",
   positionals: { file: { describe: 'The playbook' } },
   flags: ['format', 'list', 'host', 'set'],
   flagOverrides: {

@@ -5,19 +5,18 @@ export const lockCommand = defineCommand({
   actions: {
     status: { description: 'Show who has locked or frozen the hosts', ignores: ['reason', 'ttl', 'allow'] },
     freeze: {
-      description: 'Freeze the hosts, so that no run can change them; needs --reason',
+      description: 'Start a change freeze, so that no run can change the hosts; requires --reason',
       ignores: ['json'],
     },
-    release: { description: 'End a freeze', ignores: ['ttl', 'allow', 'json'] },
+    release: { description: 'End a change freeze', ignores: ['ttl', 'allow', 'json'] },
     break: {
-      description: "Forcibly remove a run's lock; needs --reason",
+      description: "Forcibly remove a run's lock; requires --reason",
       ignores: ['ttl', 'allow', 'json'],
     },
   },
-  description:
-    'Show, release or break the lock of a run on the hosts, or freeze the hosts so that no run can change them',
+  description: "Show or break a run's lock on the hosts, or start or end a change freeze",
   positionals: {
-    what: { describe: 'What to do', choices: ['status', 'freeze', 'release', 'break'] },
+    what: { describe: 'The action', choices: ['status', 'freeze', 'release', 'break'] },
     file: { describe: 'The playbook' },
   },
   flags: ['reason', 'ttl', 'allow', 'json', 'set'],

@@ -4,7 +4,10 @@ export const logsCommand = defineCommand({
   usage: 'logs <what> <file>',
   description: 'Print the logs of a service, a stack or a product, from all its hosts',
   positionals: {
-    what: { describe: 'Such as shop_web, shop, docker, ucp, dtr, registry or loadBalancer' },
+    what: {
+      describe:
+        'The service, stack or product, such as shop_web, shop, docker, ucp, dtr, registry or loadBalancer',
+    },
     file: { describe: 'The playbook' },
   },
   flags: ['follow', 'since', 'tail', 'limit', 'json', 'set'],

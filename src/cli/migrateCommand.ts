@@ -8,7 +8,9 @@ const migrateWithAllFlags: CommandEntry = {
   usage: 'migrate <file>',
   description:
     'Migrate images, settings and clients from DTR to another registry. Can also copy images from any registry into the open-source registry',
-  positionals: { file: { describe: "DTR's playbook; with --from, the open-source registry's" } },
+  positionals: {
+    file: { describe: 'The DTR playbook or, with --from, the playbook of the open-source registry' },
+  },
   flags: [
     'to',
     'from',
@@ -54,7 +56,7 @@ const migrateWithAllFlags: CommandEntry = {
     out: {
       describe: 'With --to: write a playbook that moves the workloads to the new registry',
     },
-    'dry-run': { describe: 'Show what would be copied or changed, and stop' },
+    'dry-run': { describe: 'Show what would be copied or changed, without doing it' },
   },
   requiredArguments: 'a playbook',
   load: async () => (await import('./commands/migrate.ts')).migrate,
@@ -133,13 +135,13 @@ const subcommands: readonly CommandEntry[] = [
         ignores: ['dry-run', 'yes'],
       },
       import: {
-        description: 'Create the projects, members and policies of that file in Harbor',
+        description: 'Create the projects, members and policies from an exported file in Harbor',
         ignores: ['map', 'only', 'except', 'force'],
       },
     },
     positionals: {
-      what: { describe: 'What to do', choices: ['export', 'import'] },
-      file: { describe: "DTR's playbook" },
+      what: { describe: 'The action', choices: ['export', 'import'] },
+      file: { describe: 'The DTR playbook' },
     },
     flags: ['settings', ...SELECTION, ...LOGIN, 'force', 'dry-run', 'yes', 'set'],
     requiredArguments: 'export or import, and a playbook',

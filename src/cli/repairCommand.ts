@@ -4,7 +4,7 @@ import { runFlags } from './flags.ts'
 export const repairCommand = defineCommand({
   usage: 'repair <file>',
   description:
-    'Bring a broken cluster back, stage by stage, and carry out no edit of the playbook. Asks before it gives up a host or goes back to a backup',
+    'Diagnose a broken cluster and repair it in stages. Does not apply pending playbook edits. Prompts before it declares a host lost or restores a backup',
   positionals: { file: { describe: 'The playbook' } },
   flags: [
     'dry-run',
@@ -19,14 +19,17 @@ export const repairCommand = defineCommand({
     'set',
   ],
   flagOverrides: {
-    'dry-run': { describe: 'Show the stages and the plan of the first one, and stop' },
-    'give-up': { describe: 'Agree to give up these hosts or sites (d3,w1), if they do not answer' },
+    'dry-run': { describe: 'Show the stages and the plan for the first stage, without running it' },
+    'give-up': { describe: 'Allow these hosts or sites (d3,w1) to be declared lost if they are unreachable' },
     out: {
       preferred: 'save-plan',
-      describe: 'With --dry-run: save the plan of the first stage, for approve',
+      describe: 'With --dry-run: save the plan for the first stage, so that it can be approved',
     },
     plan: { describe: 'Run the first stage only if it matches this saved plan' },
-    yes: { describe: 'Do not ask for confirmation. This gives up no host, and restores no backup' },
+    yes: {
+      describe:
+        'Skip the confirmation prompt. This alone never declares a host lost or restores a backup; see --give-up and --restore',
+    },
   },
   requiredArguments: 'a playbook',
   load: async () => (await import('./commands/repair.ts')).repair,

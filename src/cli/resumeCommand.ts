@@ -3,9 +3,9 @@ import { runFlags } from './flags.ts'
 
 export const resumeCommand = defineCommand({
   usage: 'resume [run] [step]',
-  description: 'Continue a run that was stopped, failed or killed',
+  description: 'Continue a run that failed, or was stopped or killed',
   positionals: {
-    run: { describe: 'The id of the run; by default the newest' },
+    run: { describe: 'The ID of the run; defaults to the latest run' },
     step: { describe: 'With --assume: the step whose outcome is unknown' },
   },
   flags: [
@@ -27,11 +27,11 @@ export const resumeCommand = defineCommand({
   ],
   flagOverrides: {
     replan: { describe: 'Continue with a new plan, made from the current state of the hosts' },
-    'start-at': { describe: 'With --edited: begin again at the finished step or group with this name' },
-    'dry-run': { describe: 'With --edited: show the plan and stop' },
+    'start-at': { describe: 'With --edited: restart at the finished step or group with this name' },
+    'dry-run': { describe: 'With --edited: show the plan without running it' },
     out: { describe: 'With --edited: also save the plan as a JSON file, for show and approve' },
     plan: { describe: 'With --edited: continue only if the current plan matches this saved plan' },
-    reason: { describe: 'With --waive: why the check is wrong. The journal keeps it' },
+    reason: { describe: 'With --waive: the reason for skipping the check, which is recorded in the journal' },
   },
   load: async () => (await import('./commands/resume.ts')).resume,
 })

@@ -1,12 +1,12 @@
 import { defineCommand } from './commandEntry.ts'
 
 const load = () => import('./commands/sandbox.ts')
-const image = { image: { describe: 'The image; by default team/app:latest' } }
+const image = { image: { describe: 'The image; defaults to team/app:latest' } }
 
 export const sandboxCommand = defineCommand({
   usage: 'sandbox',
   description:
-    'Practise on simulated hosts, in a folder from which nothing real can be reached. Without a subcommand, shows what is broken there',
+    'Practise on simulated hosts, in a folder that is isolated from real ones. Without a subcommand, shows what is broken in the sandbox',
   flags: [],
   load: async () => (await load()).sandboxStatus,
   subcommands: [
@@ -15,7 +15,7 @@ export const sandboxCommand = defineCommand({
       description:
         'Create the folder sandbox/ with a copy of a playbook, and simulate its hosts. Restarts an existing sandbox',
       positionals: {
-        file: { describe: 'The playbook; by default runbook.yml, or else an example with nine hosts' },
+        file: { describe: 'The playbook; defaults to runbook.yml, or else to an example with nine hosts' },
       },
       flags: ['bare', 'set'],
       load: async () => (await load()).sandboxUp,
@@ -29,7 +29,7 @@ export const sandboxCommand = defineCommand({
     defineCommand({
       usage: 'break <part> [names..]',
       description:
-        'Switch off a host, a site or the storage, stop an engine, wipe a disk or the images, or move an address',
+        'Simulate a failure: power off a host, a site or the storage, stop a Docker engine, wipe a disk or the images, or move an address',
       positionals: {
         part: {
           describe: 'What to break',
@@ -43,21 +43,21 @@ export const sandboxCommand = defineCommand({
     }),
     defineCommand({
       usage: 'repair [names..]',
-      description: 'Switch hosts and storage back on, and start stopped engines. Wiped data stays lost',
-      positionals: { names: { describe: 'Hosts, sites or storage; by default all' } },
+      description: 'Power hosts and storage back on, and start stopped engines. Wiped data stays lost',
+      positionals: { names: { describe: 'Hosts, sites or storage; defaults to all of them' } },
       flags: [],
       load: async () => (await load()).sandboxRepair,
     }),
     defineCommand({
       usage: 'push [image]',
-      description: 'Push an image as a client does. Exits with 15 if that fails',
+      description: 'Push an image, as a client would. Exits with 15 if the push fails',
       positionals: image,
       flags: [],
       load: async () => (await load()).sandboxPush,
     }),
     defineCommand({
       usage: 'pull [image]',
-      description: 'Pull an image as a client does. Exits with 15 if that fails',
+      description: 'Pull an image, as a client would. Exits with 15 if the pull fails',
       positionals: image,
       flags: [],
       load: async () => (await load()).sandboxPull,
@@ -65,7 +65,7 @@ export const sandboxCommand = defineCommand({
     defineCommand({
       usage: 'data <volume> [rows..]',
       description:
-        'Add rows to a volume through its service, as a client does, and list all its rows. Exits with 15 if no task serves it',
+        'Add rows to a volume through its service, as a client would, and list all its rows. Exits with 15 if no running task uses the volume',
       positionals: {
         volume: { describe: 'The volume, such as shop_orders' },
         rows: { describe: 'The rows to add' },

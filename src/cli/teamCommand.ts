@@ -1,6 +1,6 @@
 import { defineCommand } from './commandEntry.ts'
 
-const change = { change: { describe: 'The id of the change, as `runbook team list` shows it' } }
+const change = { change: { describe: 'The ID of the change, as shown by `runbook team list`' } }
 
 export const teamCommand = defineCommand({
   usage: 'team',
@@ -12,11 +12,11 @@ export const teamCommand = defineCommand({
     defineCommand({
       usage: 'start',
       description:
-        'Start a worker that processes requested changes and schedules until Ctrl-C. Several workers can run on different machines',
+        'Start a worker that processes requested changes and scheduled jobs until you press Ctrl-C. Several workers can run on different machines',
       flags: ['database', 'approvals-from'],
       flagOverrides: {
         'approvals-from': {
-          describe: 'Read approvals.yml and team.yml from this branch; by default from HEAD',
+          describe: 'Read approvals.yml and team.yml from this branch; defaults to HEAD',
         },
       },
       load: async () => (await import('./commands/teamStart.ts')).start,
@@ -64,7 +64,7 @@ export const teamCommand = defineCommand({
       usage: 'page',
       description: 'Write or serve a read-only HTML page of clusters, changes, runs, drills and schedules',
       flags: ['out', 'listen', 'runs-dir', 'drills-dir', 'database'],
-      flagOverrides: { out: { describe: 'The HTML file to write; by default stdout' } },
+      flagOverrides: { out: { describe: 'Write the HTML to this file instead of stdout' } },
       load: async () => (await import('./commands/teamPage.ts')).page,
     }),
   ],

@@ -24,25 +24,28 @@ export const exits = {
 
 export const exitMeanings: { readonly [name in ExitName]: string } = {
   ok: 'Success.',
-  bug: 'A bug in runbook. `--debug` adds a stack trace; please report it. (`exec` passes on the highest exit code of its command, which may be 1 too.)',
-  changes: '`--detailed-exitcode`: something would change, or two plans differ.',
-  invalid: 'The playbook is wrong. Each message names the line, the reason and the fix.',
-  unreachable: 'A host cannot be reached, its host key is not the known one, or the login failed.',
-  refused: 'A safety rule refused the plan. The message contains its code: `runbook explain CODE`.',
+  bug: 'A bug in runbook. Please report it, with the stack trace that `--debug` prints. (`exec` returns the highest exit code of its command, which can also be 1.)',
+  changes: 'With `--detailed-exitcode`: the plan contains changes, or two plans differ.',
+  invalid: 'The playbook is invalid. Each message gives the line, the reason and the fix.',
+  unreachable: 'A host is unreachable, its host key does not match the known key, or the login failed.',
+  refused:
+    "A safety rule refused the plan. The message includes the rule's code; run `runbook explain CODE` for details.",
   stale: 'The cluster has changed since the plan was made. Make a new plan and review it.',
-  locked: 'A host is locked by another run, or frozen. `runbook lock status FILE` shows by whom.',
+  locked:
+    'A host is locked by another run, or a change freeze is in effect. `runbook lock status FILE` shows who is responsible.',
   failed:
-    'A step failed; the run stopped cleanly. `runbook resume` continues it. Or images are missing after a restore or recovery.',
-  rolledBack: 'A step failed, and what the run had changed was undone (`--on-failure rollback`).',
+    'A step failed and the run stopped cleanly; `runbook resume` continues it. Also used when images are missing after a restore or recovery.',
+  rolledBack: "A step failed, and the run's changes were rolled back (`--on-failure rollback`).",
   inDoubt:
-    'The result of a step is unknown. Check the host, then `runbook resume RUN STEP --assume done|not-done`.',
+    'The outcome of a step is unknown. Check the host, then run `runbook resume RUN STEP --assume done|not-done`.',
   unsteady:
-    '`status`: the cluster is degraded or not installed, or data is lost; no quorum is lost. `drill`: an objective was missed, a fault is still active, or a drill is overdue. `inspect --check`: an answer is not as expected.',
-  unanswered: 'A secret, an answer, an approval or a confirmation is missing, and runbook cannot ask for it.',
-  lost: '`status`: a group has lost its quorum.',
-  usage: 'The command line is wrong, or `--yes` is missing where there is no terminal.',
-  interrupted: 'Ctrl-C. `runbook resume` continues the run.',
-  terminated: 'SIGTERM. `runbook resume` continues the run.',
+    '`status`: the cluster is degraded or not installed, or data is lost, but no quorum is lost. `drill`: an objective was missed, a fault is still active, or a drill is overdue. `inspect --check`: a response was not as expected.',
+  unanswered:
+    'A secret, an answer, an approval or a confirmation is missing, and runbook cannot prompt for it.',
+  lost: '`status`: a cluster has lost its quorum.',
+  usage: 'The command line is invalid, or `--yes` is required because there is no terminal.',
+  interrupted: 'Interrupted by Ctrl-C. `runbook resume` continues the run.',
+  terminated: 'Terminated by SIGTERM. `runbook resume` continues the run.',
 }
 
 export type ExitName = keyof typeof exits
