@@ -11,7 +11,7 @@ import { measureCommand } from '../runs.ts'
 import { readHostCpuSeconds } from './look.ts'
 
 const SERVICES = 5
-const EXPECTED_TEXTS = { plan: 'hosts asked', status: `${SERVICES} of ${SERVICES} services run` }
+const EXPECTED_TEXTS = { plan: 'hosts queried', status: `${SERVICES} of ${SERVICES} services run` }
 type CommandHandler = keyof typeof EXPECTED_TEXTS
 
 export async function benchManyStacks(

@@ -94,7 +94,7 @@ function describeBackupTransfer(op: Exclude<Transfer, { capture: unknown }>): st
     const unlessFetchedBefore = op.reuses ? ', unless it is there' : ''
     return `fetch ${part}${op.fetch} from ${location} to ${op.to} (mode ${op.mode}, sha256 ${op.sha256.slice(0, 12)})${unlessFetchedBefore}`
   }
-  return `prove ${op.prove.map(({ name }) => name).join(', ')} in ${location}: read back whole, digests and contents looked at`
+  return `verify ${op.prove.map(({ name }) => name).join(', ')} in ${location}: read back in full, with digests and contents checked`
 }
 
 export function formatBackupLocation(store: StoreAddress): string {

@@ -36,12 +36,12 @@ const UPLOAD_BYTES = 1024 * BLOCK_BYTES
 
 const ARCHIVE_HELP = {
   corrupt:
-    'this set stays incomplete, and a resume would only check the same file again: make a new set. If that fails too, check the free space of the host and of the store',
-  unread: 'if the store was away, resume. If the file is gone or damaged, make a new set',
+    'this backup stays incomplete, and a resume would only check the same file again: make a new backup. If that fails too, check the free space of the host and of the store',
+  unread: 'if the store was away, resume. If the file is gone or damaged, make a new backup',
 }
 
-const OTHER_SET_HELP = 'restore another set: `runbook backup list FILE` names them'
-const OTHER_PATH_HELP = 'restore another path, or from another set'
+const OTHER_SET_HELP = 'restore another backup: `runbook backup list FILE` names them'
+const OTHER_PATH_HELP = 'restore another path, or from another backup'
 
 class ArchiveError extends StoreError {
   readonly archive: keyof typeof ARCHIVE_HELP

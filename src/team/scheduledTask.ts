@@ -97,7 +97,7 @@ async function runTask(
       const startArgs = ['backup', 'create', target, '--yes']
       const child = await runOrResume({ runsDir: join(folder, 'runs'), file: target, startArgs }, io)
       // A marked backup ends with 0. The backup set's name is left out, since each new name would be a new notice.
-      const warnings = child.err.matchAll(/^warning\[(\w+)\] set \S+ is marked, because (.*)$/gm)
+      const warnings = child.err.matchAll(/^warning\[(\w+)\] backup \S+ is marked, because (.*)$/gm)
       const marks = [...warnings].map(
         ([, code = '', why = '']) => `the backup is marked (${code}), because ${why}`,
       )

@@ -20,7 +20,7 @@ export function describeFailure(failure: Failure): string {
     case 'fenced':
       return `${failure.host} is locked by somebody else: ${failure.detail}`
     case 'diverged':
-      return `not where the plan left it: ${failure.detail}`
+      return `the state differs from what the plan expects: ${failure.detail}`
     case 'goal-not-met':
       if (failure.awaited !== undefined)
         return `waited ${formatDuration(failure.afterSeconds)} for ${failure.awaited}: ${failure.reason ?? describeMismatch(failure.check.is, failure.seen)}`
@@ -30,9 +30,9 @@ export function describeFailure(failure: Failure): string {
     case 'fatal-line':
       return `${failure.host} printed an error although the exit code was 0: ${failure.line}`
     case 'timeout':
-      return `no end within ${formatDuration(failure.afterSeconds)} on ${failure.host}`
+      return `timed out after ${formatDuration(failure.afterSeconds)} on ${failure.host}`
     case 'in-doubt':
-      return `nobody can say how it ended on ${failure.host}: ${failure.detail}`
+      return `outcome unknown on ${failure.host}: ${failure.detail}`
   }
 }
 

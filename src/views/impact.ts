@@ -79,7 +79,7 @@ export function listPlanImpacts(report: PlanReport, { folds = false } = {}): rea
     }),
   )
   const harmless = [
-    ...(interruptions.length === 0 && !mayInterrupt ? ['interrupts nobody'] : []),
+    ...(interruptions.length === 0 && !mayInterrupt ? ['no downtime'] : []),
     ...(irreversible.length + withoutUndo.length + notUndone.length === 0 ? ['nothing is irreversible'] : []),
   ].join('; ')
   const caveat = hasOwnCommands ? ", unless the playbook's own commands do more than they declare" : ''

@@ -89,7 +89,7 @@ export function createLogView(
         if (nowMs - active.lastMs < HEARTBEAT_MS) continue
         active.lastMs = nowMs
         const waiting = active.waitsFor === undefined ? '' : `, ${active.waitsFor}`
-        const text = `still at it: ${active.step.title} (${formatDuration((nowMs - active.sinceMs) / 1000)}${waiting})`
+        const text = `still running: ${active.step.title} (${formatDuration((nowMs - active.sinceMs) / 1000)}${waiting})`
         writeLine(new Date(nowMs).toISOString(), active.step.host, text)
       }
     },

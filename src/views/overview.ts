@@ -303,5 +303,5 @@ function describeHostDataSource(report: PlanReport): string {
     return `offline plan, which assumes ${report.after === undefined ? 'bare hosts' : `that ${report.after} was applied`}`
   if (report.level === 'snapshot')
     return `offline plan from a snapshot${report.seenAt === undefined ? '' : ` of ${report.seenAt}`}`
-  return `live plan: ${hosts === 1 ? '1 host was' : `${hosts} hosts were`} asked`
+  return `live plan: ${hosts === 1 ? '1 host was' : `${hosts} hosts were`} queried`
 }

@@ -240,14 +240,14 @@ function renderHeadline(report: RunReport, style: Style): readonly string[] {
     ...(assumed > 0 ? [`${assumed} assumed done`] : []),
     ...(failed > 0 ? [`${failed} ${report.run.outcome === 'stopped' ? 'cancelled' : 'failed'}`] : []),
     ...(doubt > 0 ? [`${doubt} with outcome unknown`] : []),
-    ...(left > 0 ? [`${left} not begun`] : []),
+    ...(left > 0 ? [`${left} not started`] : []),
   ]
   const outcomeStyles = {
     done: ['done', style.green],
     failed: ['failed', style.red],
     stopped: ['stopped', style.yellow],
     'in-doubt': ['outcome unknown', style.red],
-    open: ['not ended', style.yellow],
+    open: ['unfinished', style.yellow],
   } as const
   const [outcome, colour] = outcomeStyles[report.run.outcome ?? 'open']
   const text = `${report.plan.name}: ${outcome}, ${parts.join(', ')}, ${formatDuration(report.tookSeconds)}`

@@ -153,9 +153,10 @@ function renderFactCommands(report: PlanReport, style: Style): readonly string[]
 function formatPlanIdAndDataSource(report: PlanReport): string {
   const prefix = `plan ${report.digest.slice(0, 12)}, ${describeOnlySelection(report)}`
   const assumedState = report.after === undefined ? 'fresh hosts' : `${report.after} was applied`
-  if (report.level === 'offline') return `${prefix}no host was asked (assumes ${assumedState})`
-  if (report.level === 'snapshot') return `${prefix}no host was asked (as seen ${report.seenAt ?? 'earlier'})`
-  return `${prefix}${pluralize(countQueriedHosts(report), 'host')} asked`
+  if (report.level === 'offline') return `${prefix}no host was contacted (assumes ${assumedState})`
+  if (report.level === 'snapshot')
+    return `${prefix}no host was contacted (as seen ${report.seenAt ?? 'earlier'})`
+  return `${prefix}${pluralize(countQueriedHosts(report), 'host')} queried`
 }
 
 function renderFindings(

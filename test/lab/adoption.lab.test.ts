@@ -122,7 +122,7 @@ describe.skipIf(reason !== undefined)('a swarm that was built by hand', () => {
     const logins = `    logins: { '${m1.address}:5001': { username: deploy, password: env:PULL_TOKEN } }\n`
     writeFileSync(path, readFileSync(path, 'utf8').replace(/^ +files:/gm, `${logins}$&`))
     const shown = await done('apply', '--yes')
-    expect(shown).toContain('interrupts nobody')
+    expect(shown).toContain('no downtime')
     expect(await listTasks()).toEqual(tasks)
     expect(await done('plan')).toContain('no changes')
     await done('status')

@@ -115,7 +115,7 @@ describe.skipIf(reason !== undefined)('known databases on a real swarm', () => {
     await withWriters(type(0, 'backup', 'create', site.file, '--backup', 'good', '--yes'))
     const before = await listObjects()
     const output = await withWriters(type(0, 'backup', 'trial', site.file, '--yes'))
-    expect(output.match(/restored on trial in .*?, with 5\d{3} (rows|keys)/g)).toHaveLength(4)
+    expect(output.match(/test-restored in .*?, with 5\d{3} (rows|keys)/g)).toHaveLength(4)
     expect(await listObjects()).toEqual(before)
     for (const service of SERVICES) await expectEntries(service, written[service])
   })
@@ -127,7 +127,7 @@ describe.skipIf(reason !== undefined)('known databases on a real swarm', () => {
     )
     const killed = await site.run(['backup', 'trial', site.file, '--volume', 'orders', '--yes'], { killWhen })
     expect(killed.code).toBeUndefined()
-    expect(await withWriters(type(0, 'resume'))).toContain('volume shop_orders: restored on trial')
+    expect(await withWriters(type(0, 'resume'))).toContain('volume shop_orders: test-restored')
     expect(await listObjects()).toEqual(before)
   })
 
@@ -256,11 +256,11 @@ describe.skipIf(reason !== undefined)('known databases on a real swarm', () => {
     const [ended] = await withWriters(Promise.all([type(15, ...trial), shrinkDuringLoad]))
     expect(ended).toMatch(/the trial was ended.* on \/var\/lib\/docker\/volumes.*next: runbook resume/)
     expect(await type(0, 'backup', 'list', site.file)).toMatch(
-      /^room .*?volume shop_orders: not restored on trial/,
+      /^room .*?volume shop_orders: not test-restored/,
     )
 
     await w1.must(`rm ${DISK}/ballast ${DISK}/more`)
-    expect(await withWriters(type(0, 'resume'))).toContain('volume shop_orders: restored on trial')
+    expect(await withWriters(type(0, 'resume'))).toContain('volume shop_orders: test-restored')
     await type(0, 'resume', refused.match(/next: runbook resume (\S+)/)?.[1] ?? '')
     await expectEntries('postgres', 5000)
   })

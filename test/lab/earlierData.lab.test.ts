@@ -198,7 +198,7 @@ describe.skipIf(reason !== undefined)('volumes and etcd that d4e1e101 has built 
       /^volumes: ok .*checksums match.*Drift: 1 change \(Without a restart, pin shop_db to w1\)/,
     )
     expect(await typeUnderClients('backup trial volumes.yml --yes')).toMatch(
-      /shop_orders: restored on trial .* 50,?000 rows.*shop_uploads: restored on trial.*not tried: service etcd/,
+      /shop_orders: test-restored .* 50,?000 rows.*shop_uploads: test-restored.*not test-restored: service etcd/,
     )
   })
 
@@ -238,8 +238,8 @@ describe.skipIf(reason !== undefined)('volumes and etcd that d4e1e101 has built 
 
   test("this version's library takes etcd over, and tries its earlier dump", async () => {
     copyLibrary(examplesFolder)
-    expect(await typeUnderClients('apply volumes.yml --yes')).toContain('interrupts nobody')
-    expect(await typeUnderClients('backup trial volumes.yml --yes')).toContain('etcd: restored on trial')
+    expect(await typeUnderClients('apply volumes.yml --yes')).toContain('no downtime')
+    expect(await typeUnderClients('backup trial volumes.yml --yes')).toContain('etcd: test-restored')
   })
 
   test("all hosts are lost, and come back from the earlier version's set", async () => {

@@ -238,7 +238,7 @@ dpkg-deb -Znone -b /tmp/package update.deb >/dev/null`
     expect((await type('backup create', '--yes')).code).toBe(0)
     await client.during('a trial', async () => {
       expect((await type('backup trial', '--yes')).text).toMatch(
-        /etcd: restored on trial in .*, with \d+ rows next/,
+        /etcd: test-restored in .*, with \d+ rows next/,
       )
     })
     expect([await listStarts(), await client.findLost()]).toEqual([starts, []])

@@ -66,9 +66,7 @@ describe.skipIf(reason !== undefined)('data in bind mounts, of services that are
     await type('apply', site.file, '--yes')
     const rows = await sumRows('w1')
     await type('backup', 'create', site.file, '--yes')
-    expect(await type('backup', 'trial', site.file, '--yes')).toMatch(
-      /orders: restored on trial .* 5000 rows/,
-    )
+    expect(await type('backup', 'trial', site.file, '--yes')).toMatch(/orders: test-restored .* 5000 rows/)
     await on('w1', 'rm -r /srv/shop && docker rm -f $(docker ps -q -f name=shop_db)')
     await on('w2', 'find /srv/html -mindepth 1 -delete && chown 0:0 /srv/html')
     const { out, err } = await site.run(['status', site.file, '--verbose'])

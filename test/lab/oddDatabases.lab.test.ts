@@ -105,7 +105,7 @@ describe.skipIf(reason !== undefined)('odd databases on a real swarm', () => {
   test('the trial proves the whole ones, and names what the others lack', async () => {
     const output = await type(15, 'backup', 'trial', site.file, '--yes')
     for (const [volume, count] of Object.entries({ orders: '100 rows', stock: '2 rows', carts: '1 key' }))
-      expect(output).toMatch(new RegExp(`shop_${volume}: restored on trial in [^,]*, with ${count} `))
+      expect(output).toMatch(new RegExp(`shop_${volume}: test-restored in [^,]*, with ${count} `))
     expect(output).toMatch(
       /1002 rows, but not whole: database archive is not in the dump; table postgres\.public\.adopted is missing/,
     )

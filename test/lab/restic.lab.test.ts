@@ -219,9 +219,7 @@ describe.skipIf(reason !== undefined)('volumes, with restic on MinIO', { timeout
     }
     expect(listSets()).toEqual(['night-5', 'night-6', 'night-7'])
     await type('backup trial --yes')
-    expect(await type('backup list')).toMatch(
-      /shop_orders: restored on trial.*shop_uploads: restored on trial/,
-    )
+    expect(await type('backup list')).toMatch(/shop_orders: test-restored.*shop_uploads: test-restored/)
   })
 
   test('one path comes back beside the live volume, and only it is downloaded', async () => {

@@ -111,7 +111,7 @@ describe.skipIf(reason !== undefined)(
     test('the only replica, after an emergency repair, survives with its engine off', async () => {
       await Promise.all(['d1', 'd2'].map(host => site.lab.host(host).kill()))
       await quorumLost(site.lab, 'd3')
-      expect(await repair('--give-up', 'd1,d2')).toContain('6 of 6 tags can be pulled (compared with set')
+      expect(await repair('--give-up', 'd1,d2')).toContain('6 of 6 tags can be pulled (compared with backup')
       await backUp()
       await restoreWithSurvivor()
     })

@@ -47,7 +47,7 @@ describe.skipIf(reason !== undefined).each(['a folder', 'MinIO'])(
     async function expectImagesBack(): Promise<void> {
       const typed = await followAdvice(site)
       expect(typed.map(({ printed }) => printed).join()).toContain(
-        '6 of 6 tags can be pulled (compared with set',
+        '6 of 6 tags can be pulled (compared with backup',
       )
       expect(await client.findLost()).toEqual([])
     }

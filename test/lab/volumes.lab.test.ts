@@ -188,7 +188,7 @@ describe.skipIf(reason !== undefined)("an application's data on a real swarm", (
     await restore('restore', site.file, '--volume', 'shop_orders', '--to', 'm1')
     await backUp()
     await replaceMachines('m1')
-    expect(await followStatus()).toContain('stays as it is: volume shop_uploads')
+    expect(await followStatus()).toContain('unchanged: volume shop_uploads')
   })
 
   test('uploads that have moved since the backup stay where they are when the swarm is restored', async () => {

@@ -171,7 +171,7 @@ async function* downloadObject({ open, clock }: S3Client, url: string, name: str
     if (!response.ok) {
       const text = await response.text().catch(() => '')
       if (readXmlElement(text, 'Code') === 'NoSuchKey')
-        throw new DamagedFileError(`${failure}: 404 NoSuchKey`, 'put the file back, or take another set')
+        throw new DamagedFileError(`${failure}: 404 NoSuchKey`, 'put the file back, or take another backup')
       requireSuccess({ status: response.status, headers: response.headers, text, mayBeDone: false }, failure)
     }
     if (offset > 0 && response.status !== 206)

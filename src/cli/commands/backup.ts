@@ -78,7 +78,7 @@ async function createBackupSet(args: BackupArgs, io: Io): Promise<number> {
   if (!BACKUP_NAME.test(backupName))
     throw new CommandError(
       'usage',
-      `'${backupName}' is not a valid name for a backup set`,
+      `'${backupName}' is not a valid name for a backup`,
       'letters, digits, dots and dashes, 64 at most',
     )
   const isNew = args.continues === undefined
@@ -175,7 +175,7 @@ async function hasRegistryLogin({ topology: { registry }, folder }: ValidPlayboo
   } catch (error) {
     if (!(error instanceof CommandError) || error.exit !== 'unanswered') throw error
     io.err(
-      `warning[RB1124] the set gets no list of tags, because the secret ${references.join(', ')} is missing\n`,
+      `warning[RB1124] the backup will have no list of tags, because the secret ${references.join(', ')} is missing\n`,
     )
     return false
   }
@@ -189,7 +189,7 @@ async function chooseBackupName({ set: backupName, file, continues }: BackupArgs
     failOnStoreError(readBackupSummary(store, backupName)),
   )
   if (missing.length > 0) return backupName
-  io.err(`set ${backupName} is complete and stays as it is; this plan makes a new set\n`)
+  io.err(`backup ${backupName} is complete and is kept; this plan creates a new backup\n`)
   return generateBackupName(io.clock.now())
 }
 
@@ -208,7 +208,7 @@ async function requireUnusedBackupName(backupName: string, file: string, io: Io)
 function createBackupNameTakenError(backupName: string, conflict: string): CommandError {
   return new CommandError(
     'usage',
-    `backup set ${backupName} ${conflict}; no backup was made`,
+    `backup ${backupName} ${conflict}; no backup was made`,
     'choose another name, or omit it; continue an unfinished backup with `runbook resume`',
   )
 }
@@ -233,7 +233,7 @@ async function printBackupSets(
   const isPartial = mayStoreLackSets(playbook.topology, backupSets, io.clock.now())
   if (isPartial) {
     const fetch = formatCommand({ verb: 'backup fetch', file: args.file })
-    io.err(`the restic repository may have sets that ${location} lacks; \`${fetch}\` gets them\n`)
+    io.err(`the restic repository may have backups that ${location} lacks; \`${fetch}\` fetches them\n`)
   }
   const ownNames = backupSets
     .filter(({ set }) => isBackupOf(playbook.topology, set, 'name'))
@@ -244,7 +244,7 @@ async function printBackupSets(
     io.out(`${JSON.stringify({ format: 'runbook.backups/1', store: location, sets, lastRestore })}\n`)
     return exits.ok
   }
-  if (backupSets.length === 0) io.out(`no set in ${location}\n`)
+  if (backupSets.length === 0) io.out(`no backups in ${location}\n`)
   for (const backupSet of backupSets)
     io.out(formatBackupSet(backupSet, playbook.topology.name, spec.maxAgeSeconds, args.verbose === true, io))
   if (lastRestore) {
@@ -327,15 +327,15 @@ function summarizeUnlistedParts(
 ): string {
   const others = all.filter(part => !named.includes(part))
   const tried = others.filter(({ name }) => Object.hasOwn(trials, name))
-  return `${named.length > 0 ? 'other ' : ''}data parts: ${others.length}, restored on trial: ${tried.length}; --verbose names them`
+  return `${named.length > 0 ? 'other ' : ''}data parts: ${others.length}, test-restored: ${tried.length}; --verbose lists them`
 }
 
 function describeRestoreTrial(part: string, trial: Trial | undefined, io: Io): string {
-  if (!trial) return `${part}: not restored on trial`
+  if (!trial) return `${part}: not test-restored`
   const ago = `${formatBackupAge((io.clock.now() - Date.parse(trial.at)) / 1000)} ago`
   return trial.failure === undefined
-    ? `${part}: restored on trial, ${ago}, in ${Math.ceil(trial.seconds)} s${trial.warning ? `, but ${trial.warning}` : ''}`
-    : `${part}: FAILED its trial, ${ago}: ${trial.failure}`
+    ? `${part}: test-restored, ${ago}, in ${Math.ceil(trial.seconds)} s${trial.warning ? `, but ${trial.warning}` : ''}`
+    : `${part}: FAILED its test restore, ${ago}: ${trial.failure}`
 }
 
 function formatBackupAge(seconds: number): string {
@@ -351,7 +351,7 @@ async function verifyBackupSet(args: BackupArgs, io: Io): Promise<number> {
   if (!Number.isInteger(readData) || readData < 0 || readData > 100)
     throw new CommandError(
       'usage',
-      `--read-data: ${readData} is no percentage`,
+      `--read-data: ${readData} is not a percentage`,
       'give a whole number from 0 to 100',
     )
   return withOpenBackups(args.file, io, async opened => {
@@ -378,22 +378,22 @@ async function verifyBackupSet(args: BackupArgs, io: Io): Promise<number> {
     const without = listDataOutsideBackups(opened.playbook.topology, backupSet.set)
     const caveats = listCaveats(backupSet.data)
     for (const caveat of caveats)
-      log(`warning[${caveat.code}] checksums do not vouch for ${sanitizeOutput(describeCaveat(caveat))}`)
+      log(`warning[${caveat.code}] checksums cannot verify ${sanitizeOutput(describeCaveat(caveat))}`)
     if (args.json)
       io.out(
         `${JSON.stringify({ format: 'runbook.backup-verify/1', set: backupSet.name, good: problems.length === 0, wrong: problems, ...(without.length > 0 && { without }), ...(caveats.length > 0 && { caveats }) })}\n`,
       )
     else if (problems.length === 0)
       io.out(
-        `set ${backupSet.name} is complete, and what must be in it is in it\n${describeDataOutsideBackups(opened.playbook.topology, backupSet.set)}`,
+        `backup ${backupSet.name} is complete, and contains everything that it should\n${describeDataOutsideBackups(opened.playbook.topology, backupSet.set)}`,
       )
     if (problems.length === 0) return exits.ok
     throw new CommandError(
       'refused',
-      `set ${backupSet.name} is refused\n${problems.map(problem => `  ${problem}`).join('\n')}`,
+      `backup ${backupSet.name} is refused\n${problems.map(problem => `  ${problem}`).join('\n')}`,
       mustMendRepository
         ? MEND_REPOSITORY_HELP
-        : `take another: ${formatCommand({ verb: 'backup create', file: args.file })}`,
+        : `create another backup: ${formatCommand({ verb: 'backup create', file: args.file })}`,
     )
   })
 }

@@ -46,10 +46,10 @@ export async function trialRestoreBackupSet(args: TrialArgs, io: Io): Promise<nu
   ]
   if (isEmpty(chosen) || missing.length > 0) {
     io.err(describePartsWithoutRestoreTrial(playbook.topology, source.set, []))
-    const help = `${formatCommand({ verb: 'backup list', file: args.file })} shows what each set has`
+    const help = `${formatCommand({ verb: 'backup list', file: args.file })} shows what each backup has`
     throw new CommandError(
       'refused',
-      `set ${source.set.set} has no ${missing.join(', ') || 'volume or service'} to try`,
+      `backup ${source.set.set} has no ${missing.join(', ') || 'volume or service'} to test-restore`,
       help,
     )
   }
@@ -64,7 +64,7 @@ export async function trialRestoreNewBackupSet(
     return await trialRestoreIfPlaybookAsks(args, io)
   } catch (error) {
     if (!(error instanceof CommandError) || error.exit === 'failed') throw error
-    const message = `backup set ${args.set} is complete, but its trial could not be made: ${error.message}`
+    const message = `backup ${args.set} is complete, but its test restore could not be run: ${error.message}`
     const help = error.help?.replace(/^nothing was changed;?\s*/, '')
     const retry = formatCommand({ verb: 'backup trial', file: args.file, flags: { backup: args.set } })
     const helpLines = [`\`${retry}\` tries it later`, help].filter(Boolean)
@@ -105,7 +105,7 @@ async function loadCompleteBackupSet({ file, set: name }: TrialArgs, io: Io) {
     const help = `${formatCommand({ verb: 'backup create', file })} makes another`
     throw new CommandError(
       'refused',
-      `set ${summary.name} is incomplete: ${summary.missing.join('; ')}`,
+      `backup ${summary.name} is incomplete: ${summary.missing.join('; ')}`,
       help,
     )
   } finally {
@@ -137,8 +137,8 @@ async function planAndRunTrialRestore(
     by: { verb: 'backup', set: backupName, trial: volumes, ...(services.length > 0 && { services }) },
     alsoNeeded: hasSnapshots(source) && source.restic,
     skipsUnneededHosts: true,
-    excludedHostsHelp: 'this trial does not need them',
-    introduce: () => `Trial restore of set ${backupName}\n\n`,
+    excludedHostsHelp: 'this test restore does not need them',
+    introduce: () => `Test restore of backup ${backupName}\n\n`,
     requireApproval: report => (args.yes === true ? undefined : confirmPlan(report, io)),
   }
   return (await planAndRun(request, args, io)).code

@@ -78,9 +78,9 @@ function renderStepKindDoc({ kind, title, when, does, care, sources }: KindDoc, 
 function renderExampleStep(step: Step, occurrences: number, width: number): string {
   const wrapOps = (ops: Step['run']) => ops.flatMap(op => wrapCommand(showOp(op), width - 2))
   const risks = {
-    none: 'interrupts nobody',
-    interrupts: 'interrupts those it serves',
-    irreversible: 'cannot be taken back',
+    none: 'no downtime',
+    interrupts: 'interrupts its clients',
+    irreversible: 'cannot be undone',
   }
   return [
     `As planned for playbooks/dtr-ha.yml on bare hosts, ${pluralize(occurrences, 'time')}; this is the first:\n`,

@@ -56,7 +56,7 @@ async function recoverFromBackup(recipe: Recipe, file: string, args: RecoverArgs
     if (args[flag] !== undefined)
       throw new CommandError(
         'usage',
-        `${recipe.name} restores the whole cluster from a backup set, and takes no ${formatFlagName(flag)}`,
+        `${recipe.name} restores the whole cluster from a backup, and takes no ${formatFlagName(flag)}`,
         formatCommand({ verb: 'recover', subject: recipe.name, file }),
       )
   const playbook = await loadValidPlaybook(file, io)

@@ -126,7 +126,7 @@ async function verifyAndRestore(args: HeldArgs, io: Io): Promise<number> {
     requireApproval: report =>
       requireClusterName(
         report,
-        `This restores set ${backupName}, ${describeBackupAge(restoreSource.keptAt, io)}${hint}`,
+        `This restores backup ${backupName}, ${describeBackupAge(restoreSource.keptAt, io)}${hint}`,
         { ...args, brief },
         io,
       ),
@@ -182,9 +182,9 @@ function describeRestore(
     line => `  ${line}`,
   )
   const lines = io.isBrief
-    ? summary.with(0, `${summary[0]} (set ${made})`)
+    ? summary.with(0, `${summary[0]} (backup ${made})`)
     : [
-        `Restore of set ${backupSet.set}, ${made}`,
+        `Restore of backup ${backupSet.set}, ${made}`,
         ...describeForeignSet(topology, source, io),
         ...summary,
         '',
@@ -196,7 +196,7 @@ function describeForeignSet(topology: Topology, source: RestoreSource, io: Io): 
   const { set: backupSet, keptAt } = source
   if (backupSet.cluster === topology.name) return []
   const age = keptAt === undefined ? '' : `, ${formatAge(keptAt, io.clock.now())} old`
-  const owner = `  a set of cluster ${backupSet.cluster}${age}, into ${topology.name}`
+  const owner = `  a backup of cluster ${backupSet.cluster}${age}, into ${topology.name}`
   if (topology.original && topology.ucp && !source.only)
     return [
       owner,
@@ -224,7 +224,7 @@ async function openSetOfOriginal(from: string, args: HeldArgs, io: Io) {
     throw new CommandError(
       'usage',
       '--from does not go with --repository or --service',
-      'restore the whole set, or volumes',
+      'restore the whole backup, or volumes',
     )
   const copy = await loadValidPlaybook(args.file, io)
   const only = parseScopeFlags(args, copy)
@@ -305,7 +305,7 @@ function parseRepositoryFlag(
   if (!topology.registry)
     throw refuse(
       'is for the open-source registry, which the playbook does not declare',
-      'DTR keeps its tags in its database, which comes back only whole. If DTR still lists the tags, `runbook restore FILE` adds the layers that its storage lacks. If they were deleted, push them again; to get them, restore the set into another environment with --from, and pull them there',
+      'DTR keeps its tags in its database, which comes back only whole. If DTR still lists the tags, `runbook restore FILE` adds the layers that its storage lacks. If they were deleted, push them again; to get them, restore the backup into another environment with --from, and pull them there',
     )
   if (!/^[a-z0-9][\w.-]*(\/[a-z0-9][\w.-]*)*$/.test(repository))
     throw refuse(

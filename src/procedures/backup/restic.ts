@@ -107,8 +107,8 @@ export function checkResticCanRun(
   const hosts = [...new Set(uses.map(({ host }) => host))]
   const isBackupInRestic = hosts.length > 0
   if (isBackupInRestic && !topology.backup?.restic) {
-    const message = 'the set has its data in a restic repository, and the playbook names none'
-    const help = "add 'backup.restic', as the playbook in the set's papers.tar has it"
+    const message = 'the backup has its data in a restic repository, and the playbook names none'
+    const help = "add 'backup.restic', as the playbook in the backup's papers.tar has it"
     return [createFinding('RB0571', ['backup'], message, help)]
   }
   const installations = hosts.map(host => chooseInstallation(topology, facts, host))

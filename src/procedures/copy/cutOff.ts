@@ -35,7 +35,7 @@ export function buildCutOffStep({ topology, facts, after }: Context, host: HostN
     ...stepDefaults,
     id: `restore.cutOff@${host}`,
     kind: 'restore.cutOff',
-    title: `Cut ${host} off from ${topology.original?.name}, and prove it by a probe`,
+    title: `Cut ${host} off from ${topology.original?.name}, and verify that with a probe`,
     notes: [`it lasts until you run \`${END_CUT_OFF}\` on the host`],
     section: 'Cut-off',
     host,

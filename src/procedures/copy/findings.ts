@@ -208,7 +208,7 @@ export function checkPlaybookIsDisposable({ name, copy, services }: Topology): r
       'if a drill may wipe them, write `copy: { disposable: true }`',
     )
   if (!services) return []
-  const help = 'leave them out of the spare playbook; `runbook backup trial FILE` proves their data'
+  const help = 'leave them out of the spare playbook; `runbook backup trial FILE` verifies their data'
   return refuse('services', `a drill cannot wipe the declared services of ${name}`, help)
 }
 

@@ -160,7 +160,7 @@ export function checkRepairPreconditions(
   const unlisted = findUnlistedInstalledReplicas(dtrTopology, assessment.membership).map(({ host }) => host)
   if (unlisted.length > 0)
     return refuse(
-      `${formatHostList(unlisted)} may have newer data: list the replica there in the playbook, or give it up with --without`,
+      `${formatHostList(unlisted)} may have newer data: list the replica there in the playbook, or declare it lost with --without`,
     )
   if (checkReplicaPorts(dtrTopology, assessment, facts).length > 0)
     return refuse('no replica listens on its port in the playbook')

@@ -167,7 +167,7 @@ export const openRegistryStorageLoss: Recipe = defineRecoveryRecipe({
   outline: [
     'repair the storage (server, export, mount, firewall, free space, keys); the registry itself needs no change',
     'each host writes its marker and sees those of all others again: until then the recipe stops here and says what each host was told',
-    'members that do not become healthy by themselves are restarted, one after another, and prove that they write and see what the others do',
+    'members that do not become healthy by themselves are restarted, one after another, and verify that they write and see what the others do',
     'its content is gone: the images of a backup set (`runbook restore`)',
   ],
   source: SOURCE,

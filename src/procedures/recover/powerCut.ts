@@ -201,7 +201,7 @@ export const powerCut: Recipe = defineRecoveryRecipe({
   title: 'Docker Engine or DTR replicas did not start again, for example after a power cut',
   when: 'Hosts answer, but so many engines or replicas are stopped that the swarm or the registry does not work.',
   outline: [
-    'start every engine that belongs to the swarm, except those of managers and replicas that were given up, and wait for the managers',
+    'start every engine that belongs to the swarm, except those of managers and replicas that were declared lost, and wait for the managers',
     'start every replica that is found, also one that has left the playbook, and wait until they see each other',
     'nothing is installed, joined or removed: `runbook apply` does this first by itself, then plans the rest',
   ],

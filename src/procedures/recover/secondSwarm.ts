@@ -34,7 +34,7 @@ export function checkStateOfGivenUpManagers(
     const obstacle =
       secondSwarm.length > 0 && explainWhySecondSwarmCannotBeDissolved(facts, primary, host, secondSwarm)
     if (!obstacle) {
-      const message = `${host} still has the swarm state from when it was given up. Anything that clients have written to that old swarm since is discarded`
+      const message = `${host} still has the swarm state from when it was declared lost. Anything that clients have written to that old swarm since is discarded`
       return [{ ...createFinding('RB0542', path, message), host }]
     }
     const hosts = secondSwarm.join(', ')

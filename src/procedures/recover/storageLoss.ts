@@ -52,7 +52,7 @@ export const storageLoss: Recipe = defineRecoveryRecipe({
     'each host writes its marker and sees those of all others again, which is also the proof that it can be written: until then the recipe stops here and says what each host was told',
     'replicas that do not become healthy by themselves are restarted, one after another, so that they mount anew',
     'an image is pushed and pulled by digest through every replica (`runbook apply`, section of the check)',
-    'it is gone for good: name another in the playbook, and `runbook repair` restores the images there. Without a backup set, copy them there and accept RB0858: this recipe then switches DTR',
+    'it is gone for good: name another in the playbook, and `runbook repair` restores the images there. Without a backup, copy them there and accept RB0858: this recipe then switches DTR',
     'the server has another address under the same name: by hand, `reconfigure --nfs-storage-url "" --storage-migrated`, which lets go of the old one, then `reconfigure --nfs-storage-url URL --storage-migrated`; both erase every tag before DTR 2.6.4',
     'its content is gone: the images of a backup set (`runbook restore`); metadata without blobs gives pulls that fail',
   ],

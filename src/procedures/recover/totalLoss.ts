@@ -19,7 +19,7 @@ export const dtrTotalLoss: Recipe = defineRecoveryRecipe({
   when: 'Swarm and UCP stand, and no host has the database of a replica. The hosts cannot tell this from a registry that never was.',
   outline: [
     'look for a disk that still has volumes dtr-rethink-ID: then it is dtr-majority-loss',
-    'restore the registry from the newest complete set: metadata into a new replica of the same version, images, then joins (`runbook restore`)',
+    'restore the registry from the newest complete backup: metadata into a new replica of the same version, images, then joins (`runbook restore`)',
     'the vulnerability database is downloaded again; new backups',
   ],
   source: 'docker/docs ee/dtr/admin/disaster-recovery/restore-from-backup.md',
@@ -58,8 +58,8 @@ export const openRegistryTotalLoss: Recipe = defineRecoveryRecipe({
   when: 'The storage can be used and has no image. The hosts cannot tell this from a registry that nobody has pushed to yet.',
   outline: [
     'look for the images: another export, another folder, a snapshot of the storage; then `runbook apply` is enough',
-    'the images come out of the newest complete set, before the members start (`runbook restore`)',
-    'what was pushed after that set is pushed again; a new backup',
+    'the images come out of the newest complete backup, before the members start (`runbook restore`)',
+    'what was pushed after that backup is pushed again; a new backup',
   ],
   source: 'distribution.github.io/distribution/about/deploying',
   restores: true,

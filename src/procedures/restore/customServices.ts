@@ -124,11 +124,14 @@ function chooseTargets(topology: Topology, facts: Facts, { set: backupSet, data 
     if (!isWanted) continue
     const refuse = (why: string, help: string) =>
       findings.push(createFinding('RB1426', service.path, `${service.name} cannot be restored: ${why}`, help))
-    if (!part) refuse(`set ${backupSet.set} does not have it`, SEE_OTHER_SETS)
+    if (!part) refuse(`backup ${backupSet.set} does not have it`, SEE_OTHER_SETS)
     else if (!mayRestore(topology, backupSet))
-      refuse(`set ${backupSet.set} is of ${backupSet.cluster}`, 'use the playbook that was backed up')
+      refuse(`backup ${backupSet.set} is of ${backupSet.cluster}`, 'use the playbook that was backed up')
     else if (service.data?.[part.how] === undefined)
-      refuse(`the set has a ${part.how} of it`, "write 'data' as the playbook in the set's papers.tar has it")
+      refuse(
+        `the backup has a ${part.how} of it`,
+        "write 'data' as the playbook in the backup's papers.tar has it",
+      )
     else if (only && !isInstalled(service, facts))
       refuse('a member is not installed', 'restore without --service, or apply first')
     else targets.push({ service, part })

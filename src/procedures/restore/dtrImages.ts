@@ -48,7 +48,7 @@ export function buildRestoreImageSteps(
       ...imageRestoreDefaults,
       id: `restore.images@${host}`,
       kind: 'restore.images',
-      title: `Restore missing images from set ${source.set.set} to where ${host} keeps them`,
+      title: `Restore missing images from backup ${source.set.set} to where ${host} keeps them`,
       host,
       needs,
       goal: isDamaged ? [] : goal,
@@ -84,7 +84,7 @@ export function buildFillNewStorageStep(
     ...imageRestoreDefaults,
     id: `restore.images@${host}`,
     kind: 'restore.images',
-    title: `Add the images of set ${source.set.set} to ${nameStorage(storage)}`,
+    title: `Add the images of backup ${source.set.set} to ${nameStorage(storage)}`,
     host,
     needs: [],
     run:

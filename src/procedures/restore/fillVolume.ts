@@ -73,11 +73,11 @@ export function canRestoreVolumeFromPart(volume: Volume, part: StoredDataPart): 
 
 export function explainWhyDumpCannotBeLoaded({ decision: backupSettings }: Volume, dump: StoredDataPart) {
   const help =
-    "write 'dump' and 'load' that suit this set. The playbook in its papers.tar has those that made it"
+    "write 'dump' and 'load' that suit this backup. The playbook in its papers.tar has those that made it"
   const isCustomDump = dump.database === undefined
   const wantsBuiltInLoad = backupSettings?.database !== undefined
-  const mismatch = "the set has the output of a 'dump' command, which 'database' cannot load"
-  return { why: isCustomDump && wantsBuiltInLoad ? mismatch : 'the set has a dump of it', help }
+  const mismatch = "the backup has the output of a 'dump' command, which 'database' cannot load"
+  return { why: isCustomDump && wantsBuiltInLoad ? mismatch : 'the backup has a dump of it', help }
 }
 
 export function listDiskSpaceArgs({ volume, part, staging, archive }: VolumeRestore): readonly string[] {

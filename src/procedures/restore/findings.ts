@@ -62,21 +62,21 @@ export function checkPlaybookFitsBackup(
   const checkVersion = (product: 'UCP' | 'DTR', declared: string, archived: string): void => {
     if (archived === '' || declared === archived) return
     const path = [product.toLowerCase(), 'version']
-    const message = `backup set ${backupSet.set} was made with ${product} ${archived}, but the playbook says ${declared}`
+    const message = `backup ${backupSet.set} was made with ${product} ${archived}, but the playbook says ${declared}`
     const help = `set the version to ${archived}: a backup can only be restored with its own version; upgrade afterwards`
     findings.push(createFinding('RB0531', path, message, help))
   }
   const spec = getClusterSpec(topology)
   const hadUcp = backupSet.parts.includes('ucp')
   if (!spec || hadUcp !== (ucp !== undefined)) {
-    const message = `set ${backupSet.set} is of a swarm ${hadUcp ? 'with' : 'without'} UCP, and the playbook declares ${!spec ? 'none' : `one ${ucp ? 'with' : 'without'} it`}`
-    const help = 'restore with the playbook that the backup set has in its file papers.tar'
+    const message = `backup ${backupSet.set} is of a swarm ${hadUcp ? 'with' : 'without'} UCP, and the playbook declares ${!spec ? 'none' : `one ${ucp ? 'with' : 'without'} it`}`
+    const help = 'restore with the playbook that the backup has in its file papers.tar'
     return [createFinding('RB0531', [], message, help)]
   }
   if (ucp && restoresCluster) checkVersion('UCP', ucp.version, backupSet.versions.ucp)
   if (dtr) checkVersion('DTR', dtr.version, backupSet.versions.dtr)
   if (!mayRestore(topology, backupSet)) {
-    const message = `backup set ${backupSet.set} belongs to the cluster ${backupSet.cluster}, but the playbook is for ${topology.name}`
+    const message = `backup ${backupSet.set} belongs to the cluster ${backupSet.cluster}, but the playbook is for ${topology.name}`
     const help = 'use the playbook of the cluster that was backed up, or name it with --from to make a copy'
     findings.push(createFinding('RB0531', ['name'], message, help))
   }
@@ -129,7 +129,7 @@ function checkRunningCluster(topology: Topology, backupSet: BackupSet, facts: Fa
   const restoredOn = needsNewSwarm(topology, facts, backupSet) ? undefined : backupSet.swarm.host
   if (restoredOn && survivors.length > 0 && !survivors.includes(restoredOn)) {
     const path = [getClusterSectionName(topology), 'managers']
-    const message = `the swarm of backup set ${backupSet.set} still runs on ${survivors.join(', ')}, so a restore on ${backupSet.swarm.host} would create a second swarm`
+    const message = `the swarm of backup ${backupSet.set} still runs on ${survivors.join(', ')}, so a restore on ${backupSet.swarm.host} would create a second swarm`
     const help = `run \`runbook apply\` to rejoin ${backupSet.swarm.host} to the running swarm; \`runbook recover\` shows what is lost`
     return [{ ...createFinding('RB0534', path, message, help), host: backupSet.swarm.host }]
   }
@@ -160,7 +160,7 @@ function checkRunningCluster(topology: Topology, backupSet: BackupSet, facts: Fa
 }
 
 const KEEP_OR_DISCARD =
-  'it may have data that no backup has: see `runbook status FILE`. To discard it, first check the set with `runbook backup verify FILE`, then run `runbook reset FILE`'
+  'it may have data that no backup has: see `runbook status FILE`. To discard it, first check the backup with `runbook backup verify FILE`, then run `runbook reset FILE`'
 
 /** Reports a manager whose Docker Engine is not answering and might still be in the old swarm. Skips unreachable and lost hosts. */
 function reportUnresponsiveManager(host: HostName, facts: Facts): readonly Finding[] {

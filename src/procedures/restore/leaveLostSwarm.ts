@@ -89,7 +89,7 @@ export function rejoinIfUnknownToBackup(topology: Topology, join: Step): Step {
   const isAboutOwnSwarmState = ({ fact, host }: Check) => isFact(fact, 'docker.swarm') && host === join.host
   return {
     ...irreversibleJoin,
-    title: `Join ${join.host} again, if it is newer than the set`,
+    title: `Join ${join.host} again, if it is newer than the backup`,
     requires: [...join.requires.filter(check => !isAboutOwnSwarmState(check)), ...leave.requires],
     run: [...leave.run, ...join.run],
     risk: 'interrupts',

@@ -191,13 +191,13 @@ function planRegistrySwitch({ topology, facts, after }: Context, source: Restore
 function checkNewStorage(topology: Topology, facts: Facts, source: RestoreSource): readonly Finding[] {
   const { set } = source
   if (!isBackupOf(topology, set, 'name')) {
-    const message = `set ${set.set} is of ${set.cluster}, the playbook of ${topology.name}`
+    const message = `backup ${set.set} is of ${set.cluster}, the playbook of ${topology.name}`
     return [createFinding('RB0531', ['name'], message, 'use the playbook of the cluster that was backed up')]
   }
   const hasMarkers = (findHostsWithStorageMarker(topology, facts) ?? []).length > 0
   if (canFill(topology, source) || hasMarkers) return checkFormerStorage(topology, facts, source)
   const code = topology.dtr ? 'RB0858' : 'RB1057'
-  const message = `set ${set.set} cannot put images into ${nameStorage(topology.storage)}, and no marker there shows a copy of the old storage`
+  const message = `backup ${set.set} cannot put images into ${nameStorage(topology.storage)}, and no marker there shows a copy of the old storage`
   const origin = set.images?.kind === 'elsewhere' ? set.images.where : 'a replica or snapshot'
   const help =
     set.images?.kind === 'copy'

@@ -75,18 +75,18 @@ export function checkRegistryRestore(
   const isRegistryOnly = !isOfSwarm(source.set)
   if (source.set.addresses) return []
   if (isRegistryOnly && (!topology.registry || getClusterSpec(topology))) {
-    const message = `set ${backupName} is of an open-source registry alone, and the playbook declares ${topology.registry ? 'a swarm too' : 'none'}`
-    const help = 'restore with the playbook that the backup set has in its file papers.tar'
+    const message = `backup ${backupName} is of an open-source registry alone, and the playbook declares ${topology.registry ? 'a swarm too' : 'none'}`
+    const help = 'restore with the playbook that the backup has in its file papers.tar'
     return [createFinding('RB0531', ['registry'], message, help)]
   }
   if (!registry || !topology.registry) return []
   const imagesQuery = storedImagesQuery(topology, backupName)
   if (isRegistryOnly && !mayRestore(topology, source.set)) {
-    const message = `set ${backupName} is of ${cluster}, the playbook of ${topology.name}`
+    const message = `backup ${backupName} is of ${cluster}, the playbook of ${topology.name}`
     return [createFinding('RB0531', ['name'], message, 'use the playbook of the cluster that was backed up')]
   }
   if (images?.kind === 'copy' && imagesQuery === undefined) {
-    const message = `the images of set ${backupName} are files, and the playbook keeps images in ${topology.storage.kind}`
+    const message = `the images of backup ${backupName} are files, and the playbook keeps images in ${topology.storage.kind}`
     const help = 'restore onto a folder or an NFS export, then move the images by `runbook migrate`'
     return [createFinding('RB0531', ['storage'], message, help)]
   }
@@ -110,7 +110,7 @@ export function checkFormerStorage(
 ): readonly Finding[] {
   const { set: backupName, registry } = source.set
   if (!registry || registry.storage === nameStorage(topology.storage)) return []
-  const message = `set ${backupName} was made of ${registry.storage}, but the playbook names ${nameStorage(topology.storage)}`
+  const message = `backup ${backupName} was made of ${registry.storage}, but the playbook names ${nameStorage(topology.storage)}`
   const hasSurvived = listFormerStorageIsEmptyChecks(topology, source).some(check =>
     checkHolds({ ...check, is: { hasImages: true } }, facts),
   )
@@ -208,8 +208,8 @@ function buildImageRestoreStep(
     id: `restore.images@${host}`,
     kind: 'restore.images',
     title: isTopUp
-      ? `Add the tags of set ${source.set.set} that the storage lacks`
-      : `Put the images of set ${source.set.set} into the ${mayHaveSurvived ? 'storage, unless it still has images' : 'empty storage'}`,
+      ? `Add the tags of backup ${source.set.set} that the storage lacks`
+      : `Put the images of backup ${source.set.set} into the ${mayHaveSurvived ? 'storage, unless it still has images' : 'empty storage'}`,
     ...(isTopUp && {
       notes: ['no tag is overwritten; tags that were deleted since the backup come back too'],
     }),

@@ -90,11 +90,11 @@ function planRepositoryRestore(
   const refuse = (why: string, help: string): Finding =>
     createFinding('RB0575', ['registry'], `repository ${repository} cannot be restored: ${why}`, help)
   if (!backedUp || images?.kind !== 'copy')
-    return refuse(`set ${backupName} has no copy of the images`, SEE_OTHER_SETS)
+    return refuse(`backup ${backupName} has no copy of the images`, SEE_OTHER_SETS)
   if (!registry || storageFolder === undefined)
     return refuse(
       'the playbook has no registry whose images are backed up as files',
-      "use the set's playbook",
+      "use the backup's playbook",
     )
   const { host, acceptsPushes, spec } = registry
   const hasAnswered = !isBeforeFirstQuery(facts) && lookUpAnswer(acceptsPushes, facts) !== undefined
@@ -109,7 +109,7 @@ function planRepositoryRestore(
     ...partialDefaults,
     id: `restore.repository@${host}`,
     kind: 'restore.repository',
-    title: `Add the tags of ${repository} in set ${backupName} that the storage lacks`,
+    title: `Add the tags of ${repository} in backup ${backupName} that the storage lacks`,
     notes: ['no tag is overwritten; its tags that were deleted since the backup come back too'],
     host,
     requires: [acceptsPushes],
@@ -144,9 +144,9 @@ function planPathRestore(
   const refuse = (why: string, help: string): Finding =>
     createFinding('RB1446', getVolumePlaybookPath(volume), `${refusal}: ${why}`, help)
   const part = data.find(({ name }) => name === nameVolumeData(volume))
-  if (!part) return refuse(`set ${backupSet.set} does not have it`, SEE_OTHER_SETS)
+  if (!part) return refuse(`backup ${backupSet.set} does not have it`, SEE_OTHER_SETS)
   if (part.how === 'dump')
-    return refuse('the set has a dump of it, and no files', 'leave out --path to load the whole dump')
+    return refuse('the backup has a dump of it, and no files', 'leave out --path to load the whole dump')
   const host = only?.to ?? ('host' in located ? located.host : part.host)
   if (!topology.docker.hosts.includes(host))
     return refuse(`${host} is no node of the playbook`, 'name a node with --to')

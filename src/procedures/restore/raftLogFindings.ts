@@ -38,7 +38,7 @@ export function checkRaftLogIsNotPassedOver(
     isBackupOf(topology, backupSet, 'hosts') &&
     (workers.includes(host) || listAnsweringHosts(facts).has(host))
   if (!isThere || managers.some(one => one === host || managesSwarmOf(facts, one, backupSet))) return []
-  const message = `in set ${backupSet.set}, the swarm was archived on ${host} at ${address}, and ${host} is no manager`
+  const message = `in backup ${backupSet.set}, the swarm was archived on ${host} at ${address}, and ${host} is no manager`
   const help = `list ${host} among the managers, so that all configs and secrets come back. To do without them, accept RB0532`
   return [createFinding('RB0532', [getClusterSectionName(topology), 'managers'], message, help)]
 }
@@ -73,10 +73,10 @@ export function checkRestoreWithoutRaftLog(
   const named = undeclared.length > 0 ? `${undeclared.join(', ')}, and ` : ''
   const loss = isNew
     ? `the swarm is made anew from the playbook, also with edits that were never applied. Only the old one had: ${named}earlier releases, and secrets, configs or labels that were made by hand`
-    : `the swarm comes back without the configs and secrets of the later set ${name}`
+    : `the swarm comes back without the configs and secrets of the later backup ${name}`
   const wayBack = chosen.parts.includes('swarm')
     ? `those come back only on a manager ${swarm.host} at ${swarm.address}`
-    : 'the set has no raft log, so make those again by hand'
+    : 'the backup has no raft log, so make those again by hand'
   const earlier =
     isNew && earlierSwarmSet !== undefined
       ? `. To get an earlier state of them, and of all data: \`runbook restore FILE --backup ${earlierSwarmSet}\``

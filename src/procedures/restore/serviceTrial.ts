@@ -63,7 +63,7 @@ function buildSteps(
     buildServiceStep(service, member.host, {
       ...common,
       kind: 'service.trial',
-      title: `Restore ${describeDataPart(part)} on trial, beside the live one`,
+      title: `Test-restore ${describeDataPart(part)} next to the live one`,
       notes: [`started by: ${trial}`, `loaded by: ${load}`],
       run: [
         buildServiceRestoreTrialOp('prepare', service, member, scratch, megabytes),
@@ -76,7 +76,7 @@ function buildSteps(
     buildServiceStep(service, member.host, {
       ...common,
       kind: 'service.discard',
-      title: `Remove the trial's copy of ${part.name}`,
+      title: `Remove the test copy of ${part.name}`,
       run: [buildServiceRestoreTrialOp('discard', service, member, scratch)],
       cleanup: { group, part: 'always' },
     }),

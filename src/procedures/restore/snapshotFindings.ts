@@ -12,7 +12,7 @@ export function checkSnapshotCommand(
   if (images?.kind !== 'snapshot') return []
   const path = ['backup', 'images']
   const declared = findSnapshotRestore(topology)
-  const stored = `set ${backupName} names \`${images.restore.join(' ')}\` on ${images.host} to restore its snapshot`
+  const stored = `backup ${backupName} names \`${images.restore.join(' ')}\` on ${images.host} to restore its snapshot`
   if (!declared) {
     const help = 'if that command is yours, write it under backup.images.snapshot'
     return [createFinding('RB0531', path, `${stored}, and the playbook has no such command`, help)]

@@ -92,7 +92,7 @@ export const SET_ASIDE = 'is set aside as'
 /** The start of a note on data that stays on a host where it is no longer used. */
 export const LEFT_BEHIND = 'is left behind:'
 
-export const SEE_OTHER_SETS = '`runbook backup list FILE` shows the sets that do'
+export const SEE_OTHER_SETS = '`runbook backup list FILE` shows the backups that do'
 
 export function getDataPathInStore(
   { set: backupSet }: RestoreSource,
@@ -169,7 +169,7 @@ export function buildRestoreSwarmStep(
     ...stepDefaults,
     id: `restore.swarm@${host}`,
     kind: 'restore.swarm',
-    title: `Restore the swarm from set ${nameBackupToTakeSwarmFrom(source)} on ${host}, its only manager for now`,
+    title: `Restore the swarm from backup ${nameBackupToTakeSwarmFrom(source)} on ${host}, its only manager for now`,
     section: 'Restore',
     host,
     needs,
@@ -227,7 +227,7 @@ export function buildRestoreUcpStep(
     ...stepDefaults,
     id: `restore.ucp@${host}`,
     kind: 'restore.ucp',
-    title: `Restore UCP ${ucp.version} from set ${source.set.set} on ${host}`,
+    title: `Restore UCP ${ucp.version} from backup ${source.set.set} on ${host}`,
     section: 'Restore',
     host,
     needs: [swarmStepId],
@@ -328,7 +328,7 @@ export function buildRestoreDtrStep(
     ...install,
     id: `restore.dtr@${replica.host}`,
     kind: 'restore.dtr',
-    title: `Restore the registry's metadata from set ${source.set.set} as replica ${replica.id} on ${replica.host}`,
+    title: `Restore the registry's metadata from backup ${source.set.set} as replica ${replica.id} on ${replica.host}`,
     run: [
       ...install.run.slice(0, installIndex),
       buildFetchArchiveOp(source, 'dtr'),

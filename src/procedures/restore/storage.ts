@@ -27,7 +27,7 @@ export function checkRestoreStorage(
     ({ containers }) => containers > 0,
   )
   if (isDtrStillInstalled || isSameStorageLocation(topology.storage, backedUpStorage)) return []
-  const message = `the images of backup set ${backupSet.set} were stored in ${describeStorage(backedUpStorage)}, but the playbook names ${describeStorage(buildStorageLocationSettings(topology.storage))}`
+  const message = `the images of backup ${backupSet.set} were stored in ${describeStorage(backedUpStorage)}, but the playbook names ${describeStorage(buildStorageLocationSettings(topology.storage))}`
   const help = `set the original storage in the playbook. If the images were copied to the new storage, accept ${STORAGE_DIFFERS} instead, and give that as the reason`
   return [createFinding(STORAGE_DIFFERS, ['storage'], message, help)]
 }

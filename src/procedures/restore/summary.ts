@@ -53,13 +53,13 @@ export function summarizeRestore(
   if (backupSet.images?.kind === 'elsewhere') missing.unshift(`the images (${backupSet.images.where})`)
   const lines = [
     `comes back: ${restored.join('; ') || 'nothing'}`,
-    ...(replaced.length > 0 ? [`is replaced: ${replaced.join('; ')}`] : []),
+    ...(replaced.length > 0 ? [`replaced: ${replaced.join('; ')}`] : []),
     ...(replaced.length === 0 && !isBrief ? [NOTHING_REPLACED] : []),
     ...notes.filter(note => note.startsWith(LEFT_BEHIND)),
     ...new Set(notes.filter(note => note.startsWith(DUE_AGAIN))),
   ]
-  if (untouched.length > 0 && !isBrief) lines.push(`stays as it is: ${untouched.join('; ')}`)
-  if (missing.length > 0 && !only) lines.push(`is not in the set: ${missing.join('; ')}`)
+  if (untouched.length > 0 && !isBrief) lines.push(`unchanged: ${untouched.join('; ')}`)
+  if (missing.length > 0 && !only) lines.push(`not in the backup: ${missing.join('; ')}`)
   return lines
 }
 
@@ -91,7 +91,7 @@ function listContents(source: RestoreSource, pending: readonly Step[]) {
       return { name: 'the swarm, made anew from the playbook', isRestored: true }
     const isRestored = pending.some(step => kinds.includes(step.kind))
     const laterSet = isRestored && part === 'swarm' && backupSet.swarm.laterSet
-    return { name: laterSet ? `${name}, from the later set ${laterSet}` : name, isRestored }
+    return { name: laterSet ? `${name}, from the later backup ${laterSet}` : name, isRestored }
   })
   const fetched = pending.flatMap(step => step.run).map(findDownloadedFile)
   const dataContents = data.map(part => {

@@ -142,7 +142,7 @@ function buildTrialSteps(
     ...common,
     id: `volume.trial@${host}:${volume.name}`,
     kind: 'volume.trial',
-    title: `Restore ${describeDataPart(part)} on trial, beside the live one`,
+    title: `Test-restore ${describeDataPart(part)} next to the live one`,
     run: [
       ...removeLoader,
       volumeScriptOp(host, beginScript, 'begin', listDiskSpaceArgs(volumeRestore), long),
@@ -157,7 +157,7 @@ function buildTrialSteps(
     ...common,
     id: `volume.discard@${host}:${volume.name}`,
     kind: 'volume.discard',
-    title: `Remove the trial's copy of ${part.name}`,
+    title: `Remove the test copy of ${part.name}`,
     run: [
       volumeScriptOp(host, verdictScript, 'verdict', [staging, archive]),
       ...removeLoader,

@@ -252,7 +252,7 @@ function buildRestoreStep(
     ...step,
     title: target.hasMovedHere
       ? `Keep the newer copy of volume ${name} on ${host}`
-      : `Use the copy of volume ${name} on ${host} again, of which the set was made`,
+      : `Use the copy of volume ${name} on ${host} again, of which the backup was made`,
     notes: ['it also has what was written there after the backup; a second restore replaces it by the set'],
     run: [hold, rehome],
     takes: { p50Seconds: 5, p90Seconds: 60 },

@@ -310,7 +310,7 @@ function warnOfOtherRelease(topology: Topology, facts: Facts, source: RestoreSou
     const outcome = isSwarmLost
       ? outcomeWithRestoredSwarm
       : `it keeps the release that runs; \`runbook rollback --stack ${stack} --to N\` returns to one that \`runbook history FILE --stack ${stack}\` lists`
-    const message = `set ${backupName} has another release of stack ${stack}: ${differences.join('; ')}`
+    const message = `backup ${backupName} has another release of stack ${stack}: ${differences.join('; ')}`
     return createFinding('RB1447', ['stacks', stack], message, outcome)
   })
 }

@@ -222,7 +222,7 @@ const expectedManifestFields: ArchiveCriteria = {
 /** True for a name that is safe in a path, and in the place of `{set}` in a command. */
 export const isSetName = (name: string): boolean => /^[A-Za-z0-9][\w.-]*$/.test(name)
 
-export const RENAME_HELP = "give the set's folder a name of letters, digits, '.', '_' and '-'"
+export const RENAME_HELP = "give the backup's folder a name of letters, digits, '.', '_' and '-'"
 
 /** Maximum number of data parts that a screen lists in full. Of more, it names those that need attention. */
 export const MAX_NAMED_PARTS = 5

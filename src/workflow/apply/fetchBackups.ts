@@ -49,16 +49,20 @@ export async function fetchBackups(backups: OpenBackups, args: FetchArgs, io: Io
     throw new CommandError(
       'usage',
       `${playbook.file} has no 'backup.restic'`,
-      'name the repository that has the sets there',
+      'name the repository that has the backups there',
     )
   const listing = await openRepository(playbook, restic, args, io)
   if (await copySets(backups, restic, listing, args, io)) return
   const obstacle = await explainObstacle(backups, listing)
   if (obstacle !== undefined && !args.dryRun)
-    throw new CommandError('refused', obstacle, `\`runbook explain ${SETS_NOT_FETCHED}\` shows the ways on`)
+    throw new CommandError(
+      'refused',
+      obstacle,
+      `\`runbook explain ${SETS_NOT_FETCHED}\` shows how to proceed`,
+    )
   const location = formatBackupLocation(backups.spec.store)
   io.err(
-    `${obstacle ?? `the restic repository has no newer set of ${playbook.topology.name} than ${location}`}\n`,
+    `${obstacle ?? `the restic repository has no newer backup of ${playbook.topology.name} than ${location}`}\n`,
   )
 }
 
@@ -96,7 +100,7 @@ export async function gatherBackups(
     return io
   }
   io.err(
-    `warning[${SETS_NOT_FETCHED}] ${formatBackupLocation(backup.store)} cannot be read, so only the sets of the restic repository count: ${sanitizeOutput(hasSetOrError.message)}\n`,
+    `warning[${SETS_NOT_FETCHED}] ${formatBackupLocation(backup.store)} cannot be read, so only the backups of the restic repository count: ${sanitizeOutput(hasSetOrError.message)}\n`,
   )
   const withFolder = { ...io, backupFolder: FOLDER_FOR_FETCHED_SETS }
   if (mayFetch) await open(withFolder, backups => tryToFetch(backups, restic, args, loud))
@@ -118,7 +122,8 @@ async function tryToFetch(backups: OpenBackups, restic: ResticSpec, args: FetchA
     if (!(error instanceof CommandError) || error.exit === 'interrupted') throw error
     return error.message
   })
-  if (obstacle !== undefined) io.err(`warning[${SETS_NOT_FETCHED}] no newer set was fetched: ${obstacle}\n`)
+  if (obstacle !== undefined)
+    io.err(`warning[${SETS_NOT_FETCHED}] no newer backup was fetched: ${obstacle}\n`)
 }
 
 /** Refuses an agreed plan if a set in the repository has the data that it would begin without. A first installation need not be able to look. */
@@ -142,7 +147,7 @@ export async function requireNoBackupInRepository(planned: PlannedRun): Promise<
     if (listing.is !== 'read' || listing.sets.length === 0) {
       const doubt = explainUnfetchedSets(request.playbook.topology, listing, [])
       if (doubt && listing.is !== 'absent')
-        io.err(`warning[${SETS_NOT_FETCHED}] this goes on, although ${doubt}\n`)
+        io.err(`warning[${SETS_NOT_FETCHED}] continuing, although ${doubt}\n`)
       return
     }
     await copySets(backups, restic, listing, args, io)
@@ -170,7 +175,7 @@ async function openRepository(
       products,
       by: { verb: 'fetch' },
       skipsUnneededHosts: true,
-      excludedHostsHelp: 'fetching the backup sets does not need them',
+      excludedHostsHelp: 'fetching the backups does not need them',
       requireApproval: report => (args.yes ? undefined : confirmPlan(report, io)),
     }
     const { code } = await planAndRun(request, args, io)
@@ -224,7 +229,7 @@ async function copySets(
       for (const savedSet of wanted) {
         tried.add(savedSet)
         const outcome = fetchSet(savedSet, { store, restic, host: listing.host, connection }).then(
-          () => `fetched set ${savedSet.name} into ${formatBackupLocation(spec.store)}`,
+          () => `fetched backup ${savedSet.name} into ${formatBackupLocation(spec.store)}`,
           (error: unknown) => {
             if (!(error instanceof DamagedFileError)) throw error
             return `warning: ${error.message}`

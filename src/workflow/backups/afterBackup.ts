@@ -76,7 +76,7 @@ export async function concludeBackup(
     if (created.set?.restic && (await readRepositoryHealth(reachable, io)).damageFoundBy)
       throw new CommandError(
         'failed',
-        `set ${created.name} was made, but may share damaged data of the restic repository`,
+        `backup ${created.name} was made, but may share damaged data of the restic repository`,
         MEND_REPOSITORY_HELP,
       )
     if (
@@ -140,7 +140,7 @@ async function assessNewBackups(
       // Only pruning has to list the store, so a key without that right is enough for a backup.
       if (!(error instanceof StoreError) || spec.keep !== undefined) throw error
       io.err(
-        `warning[RB1124] the new set was not compared with the last one: ${sanitizeOutput(error.message)}\n`,
+        `warning[RB1124] the new backup was not compared with the last one: ${sanitizeOutput(error.message)}\n`,
       )
       return []
     },
@@ -177,8 +177,8 @@ export function formatLossWarning(backupName: string, reason: string, lacksAppDa
     ? [DATA_LOST, 'data', 'the loss']
     : [IMAGES_LOST, 'images', 'that they are gone']
   return (
-    `warning[${code}] set ${backupName} is marked, because ${sanitizeOutput(reason)}\n` +
-    `  \`restore\` takes it only with --backup, and it replaces no older set\n` +
+    `warning[${code}] backup ${backupName} is marked, because ${sanitizeOutput(reason)}\n` +
+    `  \`restore\` uses it only with --backup, and it replaces no older backup\n` +
     `  = help: \`runbook explain ${code}\` shows how to bring the ${subject} back, or to accept ${loss}\n`
   )
 }
@@ -192,17 +192,19 @@ async function reportTagsAndJudgeIfMayPrune(
   const inventory = await readInventory(store, created)
   if (inventory === undefined) return !isMarked(created)
   if (inventory.tags === undefined) {
-    const consequence = inventory.isDenied ? '' : ', and replaces no older set'
-    io.err(`warning[RB1124] set ${created.name} has no list of tags${consequence}: ${inventory.unlisted}\n`)
+    const consequence = inventory.isDenied ? '' : ', and replaces no older backup'
+    io.err(
+      `warning[RB1124] backup ${created.name} has no list of tags${consequence}: ${inventory.unlisted}\n`,
+    )
     return inventory.isDenied && !isMarked(created)
   }
   const { tags = 0, unchecked = 0 } = created.assessment ?? {}
   const { claim, method } = describeHowTagsWereVerified(findStorageArgs(playbook.topology) !== undefined)
-  const result = `set ${created.name}: ${formatTagShare(tags, inventory.tags.length)} ${claim}`
+  const result = `backup ${created.name}: ${formatTagShare(tags, inventory.tags.length)} ${claim}`
   io.err(`${[result, ...method].join('\n')}\n`)
   if (unchecked > 0)
     io.err(
-      `warning[RB1124] set ${created.name} replaces no older set, because ${formatTagShare(unchecked, inventory.tags.length)} could not be checked: ${sanitizeOutput(nameSomeTags(listUncheckedTags(inventory)))}\n`,
+      `warning[RB1124] backup ${created.name} replaces no older backup, because ${formatTagShare(unchecked, inventory.tags.length)} could not be checked: ${sanitizeOutput(nameSomeTags(listUncheckedTags(inventory)))}\n`,
     )
   return !isMarked(created) && unchecked === 0
 }

@@ -25,7 +25,7 @@ export async function noteBadSnapshots(
     if (!summary.set) return
     const text = describeBadSnapshot(summary, file, is)
     await rememberSnapshotProblems(backups, summary, [{ file, text }], false, io)
-    io.err(`Set ${name} is damaged: ${text}.\n`)
+    io.err(`Backup ${name} is damaged: ${text}.\n`)
     parts.push(...summary.data.filter(part => part.file === file).map(part => part.name))
   }
   if (badSnapshots.some(({ is }) => is === 'unreadable'))
@@ -36,8 +36,8 @@ export async function noteBadSnapshots(
   const best = chooseRestore(playbook.topology, await listBackupSummaries(store), { wanted, accepts })?.source
   io.err(
     best
-      ? `The best set without known damage is ${best.name}.\n`
-      : 'No other set has that data. Name a copy of the repository.\n',
+      ? `The best backup without known damage is ${best.name}.\n`
+      : 'No other backup has that data. Name a copy of the repository.\n',
   )
   const { volumes: volume, service, repository, path, to } = scope ?? {}
   const next =

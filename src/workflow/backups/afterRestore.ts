@@ -109,7 +109,7 @@ export async function concludeCopy(
   await readBackupsQuietly(originalFile, { ...io, set: [] }, async backups => {
     const { set: backupSet } = await failOnStoreError(readBackupSummary(backups.store, backupName))
     if (!backupSet)
-      throw new CommandError('failed', `the copy was not checked, since set ${backupName} is gone`)
+      throw new CommandError('failed', `the copy was not checked, since backup ${backupName} is gone`)
     const proofs = await withConnectionToHosts(
       copy,
       listRegistryAccesses(copy.topology, new Map()),
@@ -120,7 +120,7 @@ export async function concludeCopy(
     if (proofs.some(({ ok }) => ok === false))
       throw new CommandError(
         'failed',
-        `set ${backupName} did not come back whole`,
+        `backup ${backupName} was not restored completely`,
         'remove the cause, and make a new backup',
       )
     await rememberIfWhole(backups, backupName, run, proofs, io)

@@ -50,7 +50,7 @@ export async function concludeTrial(
   if (failures.length > 0)
     throw new CommandError(
       'failed',
-      [`set ${backupName} would not restore`, ...failures].join('\n  '),
+      [`backup ${backupName} would not restore`, ...failures].join('\n  '),
       `the live data is untouched. Remove the cause, and make a new backup\nnext: runbook explain ${TRIAL_FAILED}`,
     )
   // Such a set is not noted as failed, or `restore` would prefer an older one, which is likely to lack the same.
@@ -58,7 +58,7 @@ export async function concludeTrial(
   if (incomplete.length > 0)
     throw new CommandError(
       'failed',
-      `set ${backupName} would not restore all of ${incomplete.map(([part]) => part).join(', ')}`,
+      `backup ${backupName} would not restore all of ${incomplete.map(([part]) => part).join(', ')}`,
       `the live data is untouched. Remove the cause, and make a new backup\nnext: runbook explain ${COPY_DIFFERS}`,
     )
   io.err(`next: ${formatCommand({ verb: 'backup list', file })}\n`)
@@ -72,7 +72,7 @@ export function describePassedRestoreTrials(results: ReadonlyMap<string, TrialRe
   const isFolded = plainCount > MAX_NAMED_PARTS
   const lines = (isFolded ? notable : passed).map(([part, result]) => describePass(part, result))
   if (isFolded)
-    lines.unshift(`${plainCount} data parts: restored on trial; \`backup list --verbose\` names them\n`)
+    lines.unshift(`${plainCount} data parts: test-restored; \`backup list --verbose\` lists them\n`)
   return lines.join('')
 }
 
@@ -80,7 +80,7 @@ const hasRestoredNothing = ({ count: amountWithUnit = '' }: TrialResult) => amou
 
 function describePass(part: string, { seconds, count = '', warning }: TrialResult): string {
   const caveat = warning === undefined ? '' : `, but ${warning}`
-  return `${part}: restored on trial in ${formatDuration(seconds)}, with ${dropPluralIfOne(count)}${caveat}\n`
+  return `${part}: test-restored in ${formatDuration(seconds)}, with ${dropPluralIfOne(count)}${caveat}\n`
 }
 
 /** The cause of a failure is the last complaint of the trial's step. The journal has it with secrets masked, and maybe after the verdict. */
@@ -130,5 +130,5 @@ export function describePartsWithoutRestoreTrial(
       const addTrial = how === 'dump' ? "give its 'data' a 'trial' command, or " : ''
       return `${name}; ${addTrial}\`runbook new drill --scenario service-loss\` writes its drill`
     })
-  return [...ofData, ...ofCluster].map(text => `not tried: ${sanitizeOutput(text)}\n`).join('')
+  return [...ofData, ...ofCluster].map(text => `not test-restored: ${sanitizeOutput(text)}\n`).join('')
 }

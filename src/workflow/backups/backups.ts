@@ -150,7 +150,7 @@ export async function findBackupProblems(
   const problems: FileProblem[] = []
   const { passphrase } = spec
   if (backupSet.ucp.encrypted && passphrase === undefined) {
-    const text = `ucp.tar of set ${name} is encrypted by UCP, and the playbook names no backup.passphrase`
+    const text = `ucp.tar of backup ${name} is encrypted by UCP, and the playbook names no backup.passphrase`
     return [{ file: 'set.json', text, mayBeWhole: true }]
   }
   const key = backupSet.ucp.encrypted ? passphrase : undefined
@@ -236,7 +236,7 @@ export async function rememberCheck(
   } catch (error) {
     if (!(error instanceof StoreError)) throw error
     io.err(
-      `warning: the store does not remember this check of set ${name}: ${sanitizeOutput(error.message)}\n`,
+      `warning: the store could not record this verification of backup ${name}: ${sanitizeOutput(error.message)}\n`,
     )
   }
   // `status` reads a folder, but costs no request to a bucket.
@@ -264,7 +264,7 @@ export function describeRestoreSource(
   if (!isSetName(backupSet.set))
     throw new CommandError(
       'refused',
-      `set '${sanitizeOutput(backupSet.set)}' has an unsafe name`,
+      `backup '${sanitizeOutput(backupSet.set)}' has an unsafe name`,
       RENAME_HELP,
     )
   const imagesSnapshot = summary.snapshots[namePartFile(backupSet, 'images')]
@@ -298,10 +298,10 @@ export async function findNamedOrBestBackup(
   const listCommand = formatCommand({ verb: 'backup list', file })
   if (name !== undefined) {
     if (!isSetName(name))
-      throw new CommandError('usage', `'${name}' is not a valid name for a backup set`, RENAME_HELP)
+      throw new CommandError('usage', `'${name}' is not a valid name for a backup`, RENAME_HELP)
     if ((await store.folders()).includes(name)) return readBackupSummary(store, name)
-    const help = `${listCommand} shows the existing sets`
-    throw new CommandError('usage', `there is no backup set ${name}`, help)
+    const help = `${listCommand} shows the existing backups`
+    throw new CommandError('usage', `there is no backup ${name}`, help)
   }
   const listed = await listAssessedBackups(store, topology)
   const allBackups = retriesDamaged
@@ -320,14 +320,14 @@ export async function findNamedOrBestBackup(
   for (const newer of allBackups.slice(0, best ? allBackups.indexOf(best) : 0)) {
     const reason = explainFlaw(newer, wanted)
     if (reason !== undefined)
-      log(`the newer set ${newer.name} is taken only with --backup, because ${sanitizeOutput(reason)}`)
+      log(`the newer backup ${newer.name} is used only with --backup, because ${sanitizeOutput(reason)}`)
   }
   const found = listed.find(backupSet => backupSet.name === best?.name)
   if (found) return found
   const help = topology.backup?.restic
-    ? `${formatCommand({ verb: 'backup fetch', file })} gets the sets of the restic repository`
+    ? `${formatCommand({ verb: 'backup fetch', file })} fetches the backups from the restic repository`
     : `${formatCommand({ verb: 'backup create', file })} makes one`
-  throw new CommandError('refused', 'the backup store contains no backup set', help)
+  throw new CommandError('refused', 'the backup store contains no backup', help)
 }
 
 /**

@@ -137,12 +137,13 @@ async function requireAllTagsAndSummarize(
   const { set: backupSet, tags = actual.tags } = expected
   const comparison = compareInventories(tags, actual.tags)
   const { missing, unchecked, otherBroken } = comparison
-  const basis =
-    backupSet && expected.tags ? `compared with set ${backupSet.set}` : "by the registry's own list"
+  const describeBasis = (noun: string): string =>
+    backupSet && expected.tags ? `compared with ${noun} ${backupSet.set}` : "by the registry's own list"
   const { claim, method } = describeHowTagsWereVerified(
     restoredBackup !== undefined && !!findStorageArgs(topology),
   )
-  const result = `${formatTagShare(comparison.expected - missing.length - unchecked.length, comparison.expected)} ${claim} (${basis})`
+  const share = `${formatTagShare(comparison.expected - missing.length - unchecked.length, comparison.expected)} ${claim}`
+  const result = `${share} (${describeBasis('backup')})`
   const isEmpty = actual.tags.length === 0
   // Without an inventory, an empty registry is right only if the backup set has brought its own copy of the images.
   const lacksCopy = restoredBackup !== undefined && !expected.tags && backupSet?.images?.kind === 'elsewhere'
@@ -167,7 +168,7 @@ async function requireAllTagsAndSummarize(
       (restoredBackup !== undefined || provesNoImageIsLost(topology, comparison, expected.tags))
     if (endsLoss) await writeImageLossRecord(topology, knownLoss.facts, { loss: undefined }, connection, io)
     const ending = endsLoss
-      ? ['images that were pushed between that backup and the loss are not in the set']
+      ? ['images that were pushed between that backup and the loss are not in the backup']
       : []
     return [result, ...method, ...describeMovedTags(comparison), ...ending].join('\n')
   }
@@ -177,9 +178,10 @@ async function requireAllTagsAndSummarize(
     [...missing, ...otherBroken].some(({ tag }) => expected.showsLoss || !tagsBrokenInBackup.has(tag)) &&
     !acceptsLostImages(topology)
   ) {
+    // The symptom reaches monitoring output, whose wording is stable.
     const shortfall = hasOnlyOtherBrokenTags
       ? `${nameSomeTags(otherBroken)} cannot be pulled`
-      : `only ${result}`
+      : `only ${share} (${describeBasis('set')})`
     const symptom = `after a ${restoredBackup === undefined ? 'recovery' : 'restore'}, ${shortfall}`
     // A restore that knows of no loss may leave the images alone, so only one that knew has tried its backup set.
     const tried = knownLoss.loss &&
@@ -216,13 +218,13 @@ async function recordThatOldStorageMayHoldMissingImages(
 }
 
 function describeMovedTags({ moved }: Comparison): readonly string[] {
-  return moved.length === 0 ? [] : [`another image than in the set has the tag ${nameSomeTags(moved)}`]
+  return moved.length === 0 ? [] : [`a different image than in the backup has the tag ${nameSomeTags(moved)}`]
 }
 
 export function listLostTags({ missing, otherBroken }: Comparison): readonly string[] {
   const lines = [
     ...missing.map(({ tag, fault = '' }) => `${tag}: ${fault}`),
-    ...otherBroken.map(({ tag, fault = '' }) => `${tag}: ${fault}, and the set does not have it`),
+    ...otherBroken.map(({ tag, fault = '' }) => `${tag}: ${fault}, and the backup does not have it`),
   ]
   const omittedCount = lines.length - MAX_NAMED_TAGS
   return [
@@ -236,7 +238,7 @@ function adviseOnLostTags(backupSet: BackupSet | undefined, wasRestored: boolean
   const { images } = backupSet ?? {}
   if (!backupSet || !images) return generalAdvice
   if (images.kind === 'elsewhere')
-    return `set ${backupSet.set} has no copy of the images. It says where they are kept: ${images.where}. Put them back into the storage from there`
+    return `backup ${backupSet.set} has no copy of the images. It says where they are kept: ${images.where}. Put them back into the storage from there`
   if (wasRestored)
     return `\`${formatCommand({ verb: 'status', file })}\` says whether a restore can bring back more. ${generalAdvice}`
   return `\`${formatCommand({ verb: 'restore', file, flags: { backup: backupSet.set } })}\` may bring them back. ${generalAdvice}`

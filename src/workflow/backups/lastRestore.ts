@@ -27,7 +27,7 @@ export async function rememberRestore(
   const text = `${JSON.stringify({ format: 'runbook.restored/1', ...note }, null, 2)}\n`
   const warnOf = (place: string) => (error: unknown) => {
     if (!(error instanceof StoreError)) throw error
-    io.err(`note: ${place} does not remember this restore: ${sanitizeOutput(error.message)}\n`)
+    io.err(`note: ${place} could not record this restore: ${sanitizeOutput(error.message)}\n`)
   }
   await openLocalNotes(playbook).put(nameLocalNote(playbook), streamText(text)).catch(warnOf('this machine'))
   const isStillKept = await store.text(`${note.set}/set.json`).then(Boolean, warnOf('the store'))

@@ -96,7 +96,7 @@ export function toSourceOfCopy(source: RestoreSource, copy: ValidPlaybook): Rest
   if (!mayRestore(copy.topology, source.set))
     throw new CommandError(
       'refused',
-      `set ${name} is not one of ${originalName}`,
+      `backup ${name} is not one of ${originalName}`,
       'make a backup of it, or name one with --backup',
     )
   const { store, restic, passphrase, spool } = requireBackupSpec(copy)

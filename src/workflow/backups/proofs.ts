@@ -73,7 +73,7 @@ export function withMissingDataFailed(
   const missing = listDataItems(original)
     .filter(({ name, isDataPart }) => isDataPart && !hasData(backupSet, name))
     .map(({ name }) => name)
-  const detail = `the playbook backs it up, but set ${backupSet.set} does not have it. Make a backup with this playbook`
+  const detail = `the playbook backs it up, but backup ${backupSet.set} does not have it. Make a backup with this playbook`
   return [
     ...proofs.filter(({ part }) => !missing.includes(part)),
     ...missing.map(part => ({ part, ok: false, detail })),
@@ -103,7 +103,7 @@ export async function proveCopy(
   const absent = declared.filter(part => !hasData(backupSet, part))
   const ofParts = [
     ...listProofsOfParts(backupSet, run).filter(({ part }) => part !== 'images'),
-    ...absent.map(part => ({ part, ok: null, detail: 'the set does not have it' })),
+    ...absent.map(part => ({ part, ok: null, detail: 'the backup does not have it' })),
   ]
   if (!backupSet.dtr && !backupSet.registry) return ofParts
   const { ok, detail } = await proveImages(topology, backupSet, store, connection)
@@ -116,7 +116,7 @@ async function proveImages(topology: Topology, backupSet: BackupSet, store: Stor
   if (lacksImages(topology, backupSet))
     return {
       ok: null,
-      detail: `the set has none, and the 'storage' of ${topology.name} names no copy of them`,
+      detail: `the backup has none, and the 'storage' of ${topology.name} names no copy of them`,
     }
   const expected = (await readInventory(store, { name: backupSet.set, set: backupSet }))?.tags
   const pulled = await pullAllTagsWithRetries(accesses, connection)
@@ -128,5 +128,5 @@ async function proveImages(topology: Topology, backupSet: BackupSet, store: Stor
   if (unchecked.length > 0) return { ok: null, detail: `${share}; no verdict on ${nameSomeTags(unchecked)}` }
   return expected
     ? { ok: true, detail: share }
-    : { ok: null, detail: `${share}, but the set has no list of its tags` }
+    : { ok: null, detail: `${share}, but the backup has no list of its tags` }
 }

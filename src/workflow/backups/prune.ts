@@ -70,11 +70,11 @@ export async function pruneOlderBackups(
       // The new backup set is complete, so keys that may not delete must not make the backup look failed.
       if (!(error instanceof StoreError)) throw error
       io.err(
-        `warning: the new set is complete, but set ${name} and older ones were not removed: ${sanitizeOutput(error.message)}\n  = help: allow runbook to delete in the store, or leave out backup.keep and let the store expire old sets, but never the files of a restic repository\n`,
+        `warning: the new backup is complete, but backup ${name} and older ones were not removed: ${sanitizeOutput(error.message)}\n  = help: allow runbook to delete in the store, or leave out backup.keep and let the store expire old backups, but never the files of a restic repository\n`,
       )
       return expired.slice(0, index)
     }
-    io.err(`removed the old backup set ${name}: only ${describeRetention(keep)} sets are kept\n`)
+    io.err(`removed the old backup ${name}: only ${describeRetention(keep)} backups are kept\n`)
   }
   return expired
 }
@@ -83,7 +83,7 @@ export async function pruneOlderBackups(
 async function withoutBackupsInUse(store: Store, newestFirst: readonly BackupSummary[], io: Io) {
   for (const [index, { name }] of [...newestFirst.entries()].toReversed()) {
     if (!(await isBackupInUse(store, name, io))) continue
-    io.err(`set ${name} stays until a later backup, because a restore or a drill is using it\n`)
+    io.err(`backup ${name} stays until a later backup, because a restore or a drill is using it\n`)
     return newestFirst.slice(index + 1)
   }
   return newestFirst

@@ -43,7 +43,7 @@ export async function findBackupWithRepository(
     for (const tag of tags) known.add(getRepository(tag))
     tried.add(summary)
   }
-  const subject = name === undefined ? 'no backup set has a' : `set ${name} has no`
+  const subject = name === undefined ? 'no backup has a' : `backup ${name} has no`
   const help = suggestName(repository, [...known], 'repositories')
   throw new CommandError('usage', `--repository: ${subject} tag in '${repository}'`, help)
 }

@@ -116,7 +116,7 @@ export async function verifyRepository(
   const isAllWhole = hasPassed && percent === 100
   for (const other of others) {
     const found = listSnapshotProblems(other, lines)
-    if (found[0]) io.err(`warning: set ${sanitizeOutput(`${other.name} is damaged: ${found[0].text}`)}\n`)
+    if (found[0]) io.err(`warning: backup ${sanitizeOutput(`${other.name} is damaged: ${found[0].text}`)}\n`)
     await rememberSnapshotProblems(backups, other, found, isAllWhole, io)
   }
   const lostSets = [summary, ...others].filter(one => listSnapshotProblems(one, lines).length > 0).length
@@ -174,7 +174,7 @@ export async function forgetSnapshots(
   if (damage) io.err(`the restic repository was not pruned: ${messages}\n`)
   if (!hasFailed || damage) return
   io.err(
-    `warning: the new set is complete, but the restic repository was not pruned: ${messages}\n  = help: the next pruning makes up for it. If this login may not delete, write 'prune: false' under backup.restic\n`,
+    `warning: the new backup is complete, but the restic repository was not pruned: ${messages}\n  = help: the next pruning makes up for it. If this login may not delete, write 'prune: false' under backup.restic\n`,
   )
 }
 

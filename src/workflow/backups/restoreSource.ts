@@ -58,7 +58,7 @@ export async function verifyBackupForRestore(
   if (mustBeNamed(summary))
     throw new CommandError(
       'refused',
-      `only a set of a replaced cluster has the data (${CLUSTER_REPLACED}): ${describeReplacedBackups([summary])}`,
+      `only a backup of a replaced cluster has the data (${CLUSTER_REPLACED}): ${describeReplacedBackups([summary])}`,
       `to restore it all the same, name it with --backup ${summary.name}`,
     )
   await options.hold?.take(opened.store, summary.name)
@@ -70,9 +70,9 @@ export async function verifyBackupForRestore(
     : []
   if (isChecked) await remember?.(summary, allProblems)
   if (assessment?.marked !== undefined)
-    log?.(`set ${summary.name} is marked, because ${sanitizeOutput(assessment.marked)}`)
+    log?.(`backup ${summary.name} is marked, because ${sanitizeOutput(assessment.marked)}`)
   const failedTrial = explainFailedRestoreTrial(summary, wanted?.parts)
-  if (failedTrial !== undefined) log?.(`warning: in set ${summary.name}, ${sanitizeOutput(failedTrial)}`)
+  if (failedTrial !== undefined) log?.(`warning: in backup ${summary.name}, ${sanitizeOutput(failedTrial)}`)
   const backupSets = await listBackupsIfPossible(opened)
   const ofReplaced = backupSets
     .slice(0, backupSets.findIndex(other => other.name === summary.name) + 1)
@@ -90,8 +90,8 @@ export async function verifyBackupForRestore(
   const choice = nextBest ? `the next best with --backup ${nextBest.name}` : 'one with --backup NAME'
   throw new CommandError(
     'refused',
-    `set ${summary.name} is refused, and nothing was touched\n${problems.map(({ text }) => `  ${text}`).join('\n')}`,
-    `${formatCommand({ verb: 'backup list', file: playbook.file })} lists the other sets; choose ${choice}`,
+    `backup ${summary.name} is refused, and nothing was changed\n${problems.map(({ text }) => `  ${text}`).join('\n')}`,
+    `${formatCommand({ verb: 'backup list', file: playbook.file })} lists the other backups; choose ${choice}`,
   )
 }
 
@@ -163,7 +163,7 @@ function createLaterCopyVerifier(backups: Backups, { log, trustsArchives, rememb
     const { file } = backups.playbook
     const verify = formatCommand({ verb: 'backup verify', file, flags: { backup: later.name } })
     log?.(
-      `the later set ${later.name} has a newer copy of ${subject}, but cannot be used; \`${verify}\` says why`,
+      `the later backup ${later.name} has a newer copy of ${subject}, but cannot be used; \`${verify}\` shows why`,
     )
     return false
   }

@@ -32,7 +32,7 @@ export async function warnOfVolumesOnRemovedNodes(
   const queries = isRecovery && manager !== undefined ? [volumeUsageQuery(topology, manager)] : []
   const answers = await readMissingFacts(queries, facts, without, connection)
   const warnings = listVolumesOnHosts(topology, answers, hosts).map(({ volume, host }): Finding => {
-    const message = `the only live copy of volume ${volume.name} lies on ${host}, which this plan gives up`
+    const message = `the only live copy of volume ${volume.name} is on ${host}, which this plan declares lost`
     const help = isBackedUp(volume.decision)
       ? `do not wipe ${host} until the data is back. \`runbook status FILE\` says how to restore it on another node`
       : `the volume is in no backup of runbook; copy it from the disk of ${host} before you wipe that`

@@ -304,6 +304,6 @@ export function requireNoErrorFindings(observed: Pick<Observation, 'findings'>):
   throw new CommandError(
     'refused',
     lines.join('\n'),
-    `this plan was not run; \`runbook explain ${codes[0] ?? ''}\` says why`,
+    `this plan was not run; \`runbook explain ${codes[0] ?? ''}\` explains why`,
   )
 }

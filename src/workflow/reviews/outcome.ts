@@ -38,7 +38,7 @@ const AFTER_REFUSAL: { readonly [exit in ExitName]?: string } = {
   refused: 'correct the playbook in another pull request',
   invalid: 'correct the playbook in another pull request',
   locked: `when the hosts are free, ${RUN_AGAIN}`,
-  unreachable: `when all hosts and the forge answer, ${RUN_AGAIN}`,
+  unreachable: `when all hosts and the Git host are reachable, ${RUN_AGAIN}`,
 }
 
 function describeFailure(failure: Failure): string {
@@ -55,7 +55,7 @@ function describeFailure(failure: Failure): string {
     case 'unobservable':
       return "a host's state could not be read"
     case 'interrupted':
-      return 'runbook could not go on'
+      return 'runbook could not continue'
     case 'diverged':
       return 'the hosts differ from what the plan expects'
     case 'fenced':

@@ -166,7 +166,7 @@ export async function concludeFailedRun({ at, origin, plan }: StartedRun, io: Io
     failOnStoreError(noteBadSnapshots(backups, badSnapshots, restore, io)),
   ).catch((error: unknown) => {
     if (!(error instanceof CommandError || error instanceof Unreachable)) throw error
-    io.err(`warning: the damage of the set was not noted: ${error.message}\n`)
+    io.err(`warning: the damage to the backup could not be recorded: ${error.message}\n`)
   })
 }
 

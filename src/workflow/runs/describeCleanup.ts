@@ -29,8 +29,8 @@ export function adviseCleanupOfRestoreTrial(rawPlan: Plan, run: Run): readonly s
     const [_sh, _dashC, _source, scriptName, serviceOrVolume, archive = ''] = exec.argv as readonly string[]
     const assignLoaderVariable = `loader=runbook-loader-$(echo ${serviceOrVolume} | cksum | cut -d ' ' -f 1)`
     if (scriptName === 'runbook-volume-unload')
-      return `to end the trial's server, run on ${on}: ${assignLoaderVariable}; docker service rm $loader; sleep 15; docker network rm $loader`
+      return `to stop the test restore's server, run on ${on}: ${assignLoaderVariable}; docker service rm $loader; sleep 15; docker network rm $loader`
     if (scriptName !== 'runbook-volume-discard') return []
-    return `to remove the trial's files, run on ${on}: docker volume rm ${serviceOrVolume}; rm -r ${posix.dirname(archive)}`
+    return `to remove the test restore's files, run on ${on}: docker volume rm ${serviceOrVolume}; rm -r ${posix.dirname(archive)}`
   })
 }

@@ -32,7 +32,7 @@ export function adviseIfVolumeRestoreFailed(
   const listing = formatCommand({ verb: 'backup list', file })
   const hasFailedAgain = (run.steps.get(failed.id)?.attempt ?? 0) > 1
   return [
-    `If the cause lies in the set, choose another from \`${listing}\`, and run \`${olderRestore}\`.`,
+    `If the cause lies in the backup, choose another from \`${listing}\`, and run \`${olderRestore}\`.`,
     ...(restOfRestore ? [`The other volumes need not wait: \`${restOfRestore}\`.`] : []),
     `next: ${hasFailedAgain && !next.includes('--replan') ? restOfRestore || listing : next}`,
   ]

@@ -88,7 +88,7 @@ it('shows the plan and changes nothing where nobody agrees', async () => {
   })
   expect(serializeSimulationWithoutJobsAndTimestamps(cluster.simulation) === before).toBe(true)
   const none = await cluster.run(io => backup(list, io))
-  expect(none.out).toContain('no set in backups')
+  expect(none.out).toContain('no backups in backups')
   const observed = await cluster.run(io => status({ file: 'minimal.yml', json: false, verbose: true }, io))
   expect(observed.out).toMatch(/^degraded +backup +the managers have no record of a\s+backup$/m)
   expect(observed.err).toContain('next: runbook backup create minimal.yml\n')
@@ -170,7 +170,7 @@ it('lists it, and proves it', async () => {
   const json = await cluster.run(io => backup({ ...list, json: true }, io))
   expect(JSON.parse(json.out)).toMatchObject({ sets: [{ set: 'first', complete: true, missing: [] }] })
   const proven = await cluster.run(io => backup(verify, io))
-  expect(proven.out).toContain('set first is complete')
+  expect(proven.out).toContain('backup first is complete')
   expect(proven.code).toBe(0)
 })
 
@@ -225,12 +225,12 @@ it('makes no backup set of a name that there is: nothing would be done, or half 
   const before = readFileSync(kept('SHA256SUMS'), 'utf8')
   await expect(cluster.run(io => backup({ ...create, set: 'first' }, io))).rejects.toMatchObject({
     exit: 'usage',
-    message: 'backup set first already exists; no backup was made',
+    message: 'backup first already exists; no backup was made',
   })
   renameSync(kept('.'), `${kept('.')}-aside`)
   await expect(cluster.run(io => backup({ ...create, set: 'first' }, io))).rejects.toMatchObject({
     exit: 'usage',
-    message: expect.stringMatching(/^backup set first was made before, .*; no backup was made$/) as string,
+    message: expect.stringMatching(/^backup first was made before, .*; no backup was made$/) as string,
   })
   renameSync(`${kept('.')}-aside`, kept('.'))
   expect(readFileSync(kept('SHA256SUMS'), 'utf8')).toBe(before)
@@ -365,7 +365,7 @@ it('warns, and does not fail, where the keys may not delete old backup sets', as
     return 0
   })
   expect(err).toMatch(
-    /the new set is complete, but set first and older ones were not removed: .*AccessDenied/,
+    /the new backup is complete, but backup first and older ones were not removed: .*AccessDenied/,
   )
 })
 

@@ -250,7 +250,7 @@ describe('a site that returns after it was replaced', () => {
     for (const host of ['e1', 'e2', 'e3', 'lb1']) powerOn(site.simulation, host)
     rewritePlaybook(site, () => SERVICE)
     expect(await backUp('stale')).toContain('warning[RB0593]')
-    expect(await type('restore --dry-run')).toContain('Restore of set tuesday')
+    expect(await type('restore --dry-run')).toContain('Restore of backup tuesday')
   })
 })
 
@@ -264,7 +264,7 @@ describe('backup.keep', () => {
     expect(listSets()).toEqual(['tuesday'])
     fails = true
     await type('restore --volume orders --yes-name site', 15)
-    expect(await backUp('wednesday')).toContain('set tuesday stays')
+    expect(await backUp('wednesday')).toContain('backup tuesday stays')
     editFile(site, 'backups/tuesday/in-use.json', /"untilMs":\d+/, '"untilMs":0')
     await backUp('thursday')
     expect(listSets()).toEqual(['thursday'])

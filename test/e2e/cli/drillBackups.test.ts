@@ -78,7 +78,7 @@ describe('a drill that destroys data', () => {
   it('is refused if the set is damaged', async () => {
     const site = await openBackedUpDtr()
     writeFileSync(join(site.folder, 'backups/night/ucp.tar'), 'rot')
-    await expectRefusal(site, /set night is refused/)
+    await expectRefusal(site, /backup night is refused/)
   })
 
   it('is refused if the set is of another version', async () => {
@@ -122,7 +122,7 @@ describe('a drill of an existing backup', () => {
   it("pulls the set's tags, and counts the RPO from the set", async () => {
     const site = await openBackedUpDtr()
     const { code, text } = await site.type(LIVE.replace('live', 'isolated'))
-    expect(text).toMatch(/verify done.*compared with set night/)
+    expect(text).toMatch(/verify done.*compared with backup night/)
     expect([code, text]).toEqual([exits.unsteady, expect.stringMatching(/RPO images MISSED 3h/)])
     expect((await site.type('runbook drill report --format json')).text).not.toContain('disposable')
   })

@@ -111,10 +111,10 @@ it('a trial needs the dead node neither before nor after the restore, unless its
   edit("'data:/data'", `$&${otherMount}`, 'blog.yml')
   expect((await run('backup trial wiki.yml --yes')).code).toBe(11)
   edit(otherMount, '', 'blog.yml')
-  expect(await succeed('backup trial wiki.yml --yes')).toContain('restored on trial')
+  expect(await succeed('backup trial wiki.yml --yes')).toContain(': test-restored')
   expect(isServed()).toBe(false)
   await succeed(RESTORE)
-  expect(await succeed('backup trial wiki.yml --yes')).toContain('restored on trial')
+  expect(await succeed('backup trial wiki.yml --yes')).toContain(': test-restored')
 })
 
 it('a backup whose trial cannot begin says that it is complete', async () => {
@@ -125,7 +125,7 @@ it('a backup whose trial cannot begin says that it is complete', async () => {
   edit('trial: false', 'trial: true')
   const { code, text } = await run('backup create wiki.yml --yes --backup new')
   expect(code, text).toBe(11)
-  expect(text).toMatch(/backup set new is complete, but(?!.*nothing was changed)/)
+  expect(text).toMatch(/backup new is complete, but(?!.*nothing was changed)/)
   expect(text).toContain('runbook backup trial wiki.yml --backup new')
 })
 

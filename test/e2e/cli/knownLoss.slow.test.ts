@@ -79,7 +79,7 @@ ${more}`,
     expect(await expectLoss(site, /backup set later is marked/)).toEqual(restore)
 
     expect((await succeed(site, 'restore')).text).toContain(
-      '3 of 3 tags can be pulled (compared with set good)',
+      '3 of 3 tags can be pulled (compared with backup good)',
     )
     const second = digestOf('second')
     expect(listImages(site)).toEqual({
@@ -107,7 +107,7 @@ ${more}`,
     const site = await backUpAndWipe()
     push(site, ['app:3'])
     rewritePlaybook(site, text => text.replace('secret:', 'users: { ann: "env:NOT_SET" }, secret:'))
-    expect((await succeed(site, 'backup create --set later --yes')).text).toContain('set later is marked')
+    expect((await succeed(site, 'backup create --set later --yes')).text).toContain('backup later is marked')
     expect(readdirSync(join(site.folder, 'backups'))).toEqual(['good', 'later'])
   })
 
@@ -203,6 +203,6 @@ it("a loss of DTR's tags does not end by a backup that cannot read the list of t
   Reflect.deleteProperty(dtr().tags, 'team/app:1')
   await succeed(site, 'backup create --set second --yes')
   writeFileSync(join(site.folder, 'backups/good/inventory.txt'), 'cut off')
-  expect((await succeed(site, 'backup create --set third --yes')).text).toContain('set third is marked')
+  expect((await succeed(site, 'backup create --set third --yes')).text).toContain('backup third is marked')
   expect(readdirSync(join(site.folder, 'backups'))).toEqual(['good', 'second', 'third'])
 })

@@ -61,7 +61,7 @@ describe('the images of DTR', { timeout: 240_000 }, () => {
       const site = await operateInstalled(name, BACKUP)
       push(site, TAGS)
       const { text } = await succeed(site, `runbook backup create ${name}.yml --set good --yes`)
-      expect(text).toContain('set good: 3 of 3 tags can be pulled')
+      expect(text).toContain('backup good: 3 of 3 tags can be pulled')
       return site
     })
     onTestFinished(copy.close)
@@ -101,13 +101,13 @@ describe('the images of DTR', { timeout: 240_000 }, () => {
     })
 
     const backup = await succeed(site, 'runbook backup create minimal.yml --set later --yes')
-    expect(backup.text).toContain('set later is marked, because 1 of 3 tags cannot be pulled: team/app:2')
+    expect(backup.text).toContain('backup later is marked, because 1 of 3 tags cannot be pulled: team/app:2')
     expect(readdirSync(join(site.folder, 'backups'))).toEqual(['good', 'later'])
     expect((await site.type('runbook backup list minimal.yml')).text).toContain('marked: 1 of 3 tags')
 
     const restore = await succeed(site, 'runbook restore minimal.yml')
-    expect(restore.text).toContain('the newer set later is taken only with --backup')
-    expect(restore.text).toContain('3 of 3 tags can be pulled (compared with set good)')
+    expect(restore.text).toContain('the newer backup later is used only with --backup')
+    expect(restore.text).toContain('3 of 3 tags can be pulled (compared with backup good)')
     loseLayers(site, ['team/web:1'])
     await succeed(site, 'runbook restore minimal.yml')
     expect(listPullable(site)).toEqual(TAGS)
@@ -140,9 +140,9 @@ describe('the images of DTR', { timeout: 240_000 }, () => {
     loseLayers(site, ['team/new:1'])
     const restore = await site.type('runbook restore minimal.yml')
     expect(restore.text).toContain(
-      'can be pulled (compared with set good), but images of other tags are missing',
+      'can be pulled (compared with backup good), but images of other tags are missing',
     )
-    expect(restore.text).toContain('team/new:1: a layer is missing, and the set does not have it')
+    expect(restore.text).toContain('team/new:1: a layer is missing, and the backup does not have it')
     expect((await site.type('runbook status minimal.yml')).text.replaceAll(/\s+/g, ' ')).toContain(
       'after a restore, team/new:1 (a layer is missing) cannot be pulled',
     )
@@ -155,7 +155,9 @@ describe('the images of DTR', { timeout: 240_000 }, () => {
     site.reinstall(['d1', 'd2'])
     Reflect.deleteProperty(dtrOf(site).tags, 'team/web:1')
     const { code, text } = await site.type('runbook recover dtr-majority-loss dtr-ha.yml --yes-name dtr-ha')
-    expect(text).toContain('2 of 3 tags can be pulled (compared with set good) team/web:1: the tag is gone')
+    expect(text).toContain(
+      '2 of 3 tags can be pulled (compared with backup good) team/web:1: the tag is gone',
+    )
     expect(code).toBe(15)
   })
 
@@ -272,12 +274,12 @@ backup: { to: { directory: backups }, images: ${images}, keep: 1 }
     for (const backupName of ['second', 'third']) {
       const { text } = await succeed(site, `runbook backup create own.yml --set ${backupName} --yes`)
       expect(text).toContain(
-        `set ${backupName} is marked, because 2 of 3 tags of set good are gone: team/app:1, team/app:2`,
+        `backup ${backupName} is marked, because 2 of 3 tags of set good are gone: team/app:1, team/app:2`,
       )
     }
     // A controller may die between the set and its assessment.
     rmSync(join(site.folder, 'backups/third/assessment.json'))
-    expect((await site.type('runbook backup verify own.yml')).text).toContain('set good is complete')
+    expect((await site.type('runbook backup verify own.yml')).text).toContain('backup good is complete')
     rewritePlaybook(site, text => `${text}accept: [{ code: RB1123, reason: the team has left }]\n`)
     await succeed(site, 'runbook backup create own.yml --set fourth --yes')
     expect(readdirSync(join(site.folder, 'backups'))).toEqual(['fourth'])
@@ -288,7 +290,7 @@ backup: { to: { directory: backups }, images: ${images}, keep: 1 }
     await succeed(site, 'runbook backup create registry-ha.yml --yes')
     rewritePlaybook(site, text => text.replace('env:ALICE_PASSWORD', 'env:NOT_SET'))
     const { text } = await succeed(site, 'runbook backup create registry-ha.yml --set second --yes')
-    expect(text).toContain('the set gets no list of tags, because the secret env:NOT_SET is missing')
+    expect(text).toContain('the backup will have no list of tags, because the secret env:NOT_SET is missing')
     put(site, EXPORT, IMAGES)
     await succeed(site, 'runbook backup create registry-ha.yml --set third --yes')
     rewritePlaybook(site, text => text.replace('env:NOT_SET', 'env:ALICE_PASSWORD'))

@@ -104,7 +104,7 @@ it('hosts and roles: others are neither asked nor locked, and nothing is said of
   up('w2', false)
   up('db2', false)
   expect(await planning('w1,db1', { out: 'saved.json' })).toBe(2)
-  expect(out).toContain('2 hosts asked')
+  expect(out).toContain('2 hosts queried')
   expect(out).not.toMatch(/RB0860|w2|db2/)
   expect(err).toBe('next: runbook apply saved.json\n')
   expect(await planning('db1')).toBe(2)
@@ -130,7 +130,7 @@ it('names a chosen host that does not answer, and how to go on without it', asyn
 
 it('a step: what follows it is owed, in this plan and in later ones, until a whole apply does it', async () => {
   expect(await planning('Release', { out: 'saved.json' })).toBe(2)
-  expect(out).toContain('2 hosts asked')
+  expect(out).toContain('2 hosts queried')
   expect(out).toMatch(/\nleft for the next apply: Application on w1, w2\n/)
   await expect(applying('w1', 'saved.json')).rejects.toMatchObject({
     exit: 'stale',

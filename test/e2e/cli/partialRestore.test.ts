@@ -52,7 +52,7 @@ it('restores one repository from the newest set that has it, and leaves other de
   setImages(others)
   await type(0, 'backup create site.yml --yes --backup second')
   expect(await type(64, 'restore site.yml --repository team/ap')).toContain(
-    "no backup set has a tag in 'team/ap'",
+    "no backup has a tag in 'team/ap'",
   )
   setImages({ ...others, 'team/app:2': 'sha256:a3' })
   await type(64, 'restore site.yml --repository team/app --backup second')
@@ -61,7 +61,7 @@ it('restores one repository from the newest set that has it, and leaves other de
     'team/app: 2 of 2 tags can be pulled; team/app:2 kept the image that was pushed since',
   )
   expect(listImages()).toEqual({ ...others, 'team/app:1': 'sha256:a1', 'team/app:2': 'sha256:a3' })
-  expect(await type(0, 'restore site.yml --repository team/app2')).toContain('Restore of set first')
+  expect(await type(0, 'restore site.yml --repository team/app2')).toContain('Restore of backup first')
 })
 
 it('fails if a tag of the restored repository cannot be pulled', async () => {
@@ -234,7 +234,7 @@ it('restores a path beside its volume and stops nothing; a whole volume is downl
     'has no file or folder doc',
   )
   expect(await type(12, 'restore volumes.yml --volume orders --path base')).toContain(
-    'the set has a dump of it',
+    'the backup has a dump of it',
   )
   for (const flags of [
     '--path a',
@@ -265,7 +265,7 @@ it('refuses a set in a folder whose large file is damaged, before any change', a
   const calls = await backUpLargeVolume()
   damageLargeVolume()
   for (const flags of ['--dry-run', '--volume uploads'])
-    expect(await type(12, `restore volumes.yml ${flags}`)).toContain('set first is refused')
+    expect(await type(12, `restore volumes.yml ${flags}`)).toContain('backup first is refused')
   expect(calls).not.toContain('upload')
 })
 
@@ -277,5 +277,5 @@ it('finds a large file damaged while it downloads, stops nothing, and refuses th
     /is corrupt.*next: runbook (status|backup)/,
   )
   expect(calls).not.toContain('runbook-volume-hold')
-  expect(await type(12, 'restore volumes.yml --volume uploads')).toContain('set first is refused')
+  expect(await type(12, 'restore volumes.yml --volume uploads')).toContain('backup first is refused')
 })

@@ -42,7 +42,7 @@ it('waits for its node, and comes back with its data', async () => {
 it('is pinned without a restart or a release, if an earlier version has deployed it', async () => {
   getDatabase().spec = withPin(getDatabase().spec, undefined)
   const { changedMs } = getDatabase()
-  expect(await succeed('apply FILE --yes --only shop')).toMatch(/1 change on 1 host.*interrupts nobody/)
+  expect(await succeed('apply FILE --yes --only shop')).toMatch(/1 change on 1 host.*no downtime/)
   expect([getPin(), getDatabase().changedMs]).toEqual(['w1', changedMs])
   expect(await succeed('plan FILE')).toContain('no changes')
 })

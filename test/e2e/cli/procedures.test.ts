@@ -191,7 +191,7 @@ describe('a procedure', () => {
   ])('says whether a failed step has held another host: %s for %j', async (isHeld, steps) => {
     const { code, text } = await apply(toSteps(...steps))
     expect(code, text).toBe(15)
-    expect(/held: h1 could not go on.*'lockstep: never'/.test(text), text).toBe(isHeld)
+    expect(/held: h1 could not continue.*'lockstep: never'/.test(text), text).toBe(isHeld)
   })
 
   it.each([

@@ -107,7 +107,7 @@ describe('a backup set with restic', () => {
     await type('backup create --backup one')
     const saved = Object.keys(getSnapshots())
     cpSync(join(site.folder, 'backups/one'), join(site.folder, 'backups/one (keep!)'), { recursive: true })
-    expect(await type('backup create --backup two')).toContain('removed the old backup set one')
+    expect(await type('backup create --backup two')).toContain('removed the old backup one')
     expect(Object.keys(getSnapshots())).toEqual(expect.arrayContaining(saved))
   })
 
@@ -159,7 +159,7 @@ describe('a backup set with restic', () => {
     Object.assign(readEngineState(site.simulation, 'w1').volumes['shop_orders'] ?? {}, {
       files: { setup: '' },
     })
-    expect(await type('backup create --backup bad')).toContain('set bad is marked')
+    expect(await type('backup create --backup bad')).toContain('backup bad is marked')
     await type('restore --volume orders')
     expect(await type('status')).not.toContain('RB1443')
   })
@@ -236,7 +236,7 @@ describe("a restic repository's health", () => {
     expect(next).toEqual([`runbook restore volumes.yml --backup ${older} --volume shop_uploads`])
     expect(text).not.toContain('RB_RESTIC')
     failures.clear()
-    expect(await type('restore --volume uploads')).toContain(`Restore of set ${older}`)
+    expect(await type('restore --volume uploads')).toContain(`Restore of backup ${older}`)
     editPlaybook(site, 'backup:\n', 'backup:\n  keep: 1\n')
     expect(await type('backup create', 15)).not.toContain('removed the old')
     await type('backup verify --read-data 10', 12)
@@ -252,7 +252,7 @@ describe("a restic repository's health", () => {
     await type('backup create')
     expect(await type('backup fetch')).toContain('cannot be read whole')
     failures.clear()
-    expect(await type('backup fetch')).toContain('fetched set')
+    expect(await type('backup fetch')).toContain('fetched backup')
     expect(await type('backup list')).not.toMatch(/damaged|incomplete/)
   })
 
@@ -331,7 +331,7 @@ describe('a new controller with empty hosts', () => {
   it('gets no empty cluster from apply', async () => {
     await openBackedUpShop()
     loseSite()
-    expect(await type('apply --yes', 12)).toMatch(/fetched set.*RB1120/)
+    expect(await type('apply --yes', 12)).toMatch(/fetched backup.*RB1120/)
   })
 
   it('makes a first installation, if there is no repository yet', async () => {

@@ -53,7 +53,7 @@ it.each([
     const { text } = await succeed(site, 'runbook restore site.yml --yes-name site')
     expect(text).toContain(`comes back: ${data}`)
     expect(text).toContain('RB1284')
-    expect(text.includes('compared with set')).toBe(addition !== STACK)
+    expect(text.includes('compared with backup')).toBe(addition !== STACK)
     expect((await site.type('runbook status site.yml')).text).toContain(
       addition === STACK ? 'The swarm says that the tasks run' : 'Clients are served',
     )

@@ -55,9 +55,9 @@ describe('restore', () => {
 
     const { code, text, next } = await site.type('runbook restore dtr-ha.yml')
     const question = text.slice(0, text.search(/run \S+ begins/))
-    expect(text).toMatch(/^Restore of set good, .* comes back: the swarm .*; UCP's users/)
-    expect(text).toMatch(/is replaced: what is left of the lost UCP.* stays as it is: DTR's repositories/)
-    expect(text).toContain('is not in the set: the images (snapshots of the filer)')
+    expect(text).toMatch(/^Restore of backup good, .* comes back: the swarm .*; UCP's users/)
+    expect(text).toMatch(/replaced: what is left of the lost UCP.* unchanged: DTR's repositories/)
+    expect(text).toContain('not in the backup: the images (snapshots of the filer)')
     expect(text).not.toContain('sha256')
     expect(question).not.toContain('Checked on the way')
     expect(text).toMatch(/RB0551.*DTR has only 1 of 3 replicas. `runbook repair dtr-ha.yml` brings DTR back/)

@@ -426,14 +426,16 @@ describe('data that is loaded into the running service', () => {
   it('is restored on trial on a follower, if it has the command', async () => {
     const { type, edit, events } = await openSite('')
     await type('backup create --yes', 0)
-    expect(await type('backup trial --yes', 12)).toContain("not tried: service db; give its 'data' a 'trial'")
+    expect(await type('backup trial --yes', 12)).toContain(
+      "not test-restored: service db; give its 'data' a 'trial'",
+    )
     edit(writePlaybook('').replace('live: true', 'live: true, trial: db-alone'))
     expect(await type('backup trial --yes', 10)).toContain("needs 'folder' and 'count'")
     edit(writePlaybook('').replace('live: true', 'live: true, trial: db-alone, count: db-count'))
     events.length = 0
-    expect(await type('backup trial --service other --yes', 12)).toContain('no service other to try')
+    expect(await type('backup trial --service other --yes', 12)).toContain('no service other to test-restore')
     expect(await type('backup trial --yes', 0)).toMatch(
-      /on trial, beside the live one \[n3\].*db: restored on trial in \S+, with 1 row/,
+      /Test-restore .* next to the live one \[n3\].*db: test-restored in \S+, with 1 row/,
     )
     expect(events).toEqual([])
     expect(await type('status', 0)).toContain('restored on trial')

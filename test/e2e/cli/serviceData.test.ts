@@ -73,7 +73,7 @@ describe('the data of a declared service, without Docker', () => {
     expect([backup.code, backup.text]).toEqual([12, expect.stringContaining('RB1425')])
     empty('e3')
     const restore = await type('restore --yes-name site')
-    expect([restore.code, restore.text]).toEqual([0, expect.stringContaining('stays as it is: service kv')])
+    expect([restore.code, restore.text]).toEqual([0, expect.stringContaining('unchanged: service kv')])
     expect(keys).toEqual(['old', 'new'])
   })
 
@@ -81,7 +81,7 @@ describe('the data of a declared service, without Docker', () => {
     const { type } = await openBackedUp('{ dump: kv-dump, load: kv-load }')
     const { text } = await type('restore --service kv --dry-run')
     expect(text).toContain('deletes: the data that kv has now')
-    expect(text).toContain('is replaced: the data that kv has now')
+    expect(text).toContain('replaced: the data that kv has now')
     expect(text).not.toContain('nothing is irreversible')
   })
 

@@ -136,12 +136,12 @@ describe('a damaged backup set', () => {
     expect(status.text).toMatch(/AT RISK.*set second is damaged/)
     expect(status.next).toEqual(['runbook backup create volumes.yml'])
     expect(await succeed('backup list')).toContain('damaged: second/volume-shop_orders.dump is truncated')
-    expect(await succeed('restore --volume uploads --dry-run')).toContain('Restore of set second')
-    expect(await succeed('restore --volume orders --dry-run')).toContain('Restore of set first')
+    expect(await succeed('restore --volume uploads --dry-run')).toContain('Restore of backup second')
+    expect(await succeed('restore --volume orders --dry-run')).toContain('Restore of backup first')
     writeFileSync(pathOf(ORDERS), whole)
     await succeed('backup verify')
     await succeed('status')
-    expect(await succeed('restore --volume orders --dry-run')).toContain('Restore of set second')
+    expect(await succeed('restore --volume orders --dry-run')).toContain('Restore of backup second')
   })
 
   it('does not count for keep', async () => {
@@ -171,7 +171,7 @@ describe('a damaged backup set', () => {
     reinstall(['e1', 'e2', 'e3'])
     const refused = await run('restore')
     expect(refused.code).toBe(12)
-    expect(refused.text).toMatch(/does not remember.*next best with --backup first/)
+    expect(refused.text).toMatch(/could not record.*next best with --backup first/)
     await succeed('restore --set first')
   })
 

@@ -65,7 +65,7 @@ describe('a drill on spare hosts', () => {
     const { text } = await succeed(site, DRILL)
     expect(text).toContain('every objective met')
     expect(text).toMatch(
-      /Wipe spare2.*Cut spare2 off.*Restore UCP \S+ from set night on spare1.*done: It answers \[spare1]/,
+      /Wipe spare2.*Cut spare2 off.*Restore UCP \S+ from backup night on spare1.*done: It answers \[spare1]/,
     )
     expect([listContainers(site), [...contacted].sort()]).toEqual([[], ['spare1', 'spare2']])
     expect((await succeed(site, 'runbook drill report --format html')).text).toContain('<h2>Trend')
@@ -95,8 +95,8 @@ describe('a drill on spare hosts', () => {
       return (await succeed(site, 'runbook backup create site.yml --yes')).text
     }
     await succeed(site, DRILL)
-    expect(await printed).toContain('set night stays')
-    expect(await backUp()).toContain('removed the old backup set night')
+    expect(await printed).toContain('backup night stays')
+    expect(await backUp()).toContain('removed the old backup night')
   })
 
   it('says that images which the set lacks were not proved', async () => {
@@ -255,7 +255,7 @@ describe('a restore', () => {
     const { site, contacted } = await open()
     mkdirSync(join(site.folder, 'backups/night/restored.json'))
     const { text } = await succeed(site, 'runbook restore spare.yml --from site.yml --yes-name site-spare')
-    expect(text).toMatch(/a set of cluster site, \d+ \w+ old.*images: proved.*the store does not remember/)
+    expect(text).toMatch(/a backup of cluster site, \d+ \w+ old.*images: proved.*the store could not record/)
     expect(text).not.toContain('point DNS')
     expect([...contacted].sort()).toEqual(['spare1', 'spare2'])
     expect((await succeed(site, 'runbook status site.yml')).text).toContain('last full restore')

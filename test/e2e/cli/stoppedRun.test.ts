@@ -39,8 +39,8 @@ it("the repair that finishes a stopped restore compares the tags, and tells of D
   isArmed = true
   expect((await site.type('runbook restore dtr-ha.yml')).code).toBe(130)
   const { text } = await succeed(site, 'runbook repair dtr-ha.yml --yes')
-  expect(text).toContain('compared with set')
+  expect(text).toContain('compared with backup')
   expect(text).toContain('download its vulnerability database')
   site.reinstall(['w1'])
-  expect((await succeed(site, 'runbook repair dtr-ha.yml --yes')).text).not.toContain('compared with set')
+  expect((await succeed(site, 'runbook repair dtr-ha.yml --yes')).text).not.toContain('compared with backup')
 })

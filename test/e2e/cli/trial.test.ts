@@ -47,16 +47,18 @@ async function type(code: number, command: string): Promise<string> {
 
 it('a trial follows each backup if the playbook asks for it, and names what it leaves out', async () => {
   await openShop()
-  expect(await type(0, 'backup create FILE --yes')).not.toContain('on trial')
+  expect(await type(0, 'backup create FILE --yes')).not.toMatch(/test.restore/i)
   editPlaybook(site, 'backup:\n', 'backup:\n  trial: true\n')
   const text = await type(0, 'backup create FILE --yes')
   expect(text).toMatch(
-    /volume shop_orders: restored on trial in 1s, with 2 rows.*not tried: swarm; a drill restores it/,
+    /volume shop_orders: test-restored in 1s, with 2 rows.*not test-restored: swarm; a drill restores it/,
   )
   expect(text.match(/warning\[RB0523]/g)).toHaveLength(1)
   expect(text.match(/next:/g)).toHaveLength(1)
-  expect(await type(0, 'backup list FILE')).toContain('shop_orders: restored on trial')
-  expect(await type(0, 'backup trial FILE --volume orders --yes')).toContain('not tried: volume shop_uploads')
+  expect(await type(0, 'backup list FILE')).toContain('shop_orders: test-restored')
+  expect(await type(0, 'backup trial FILE --volume orders --yes')).toContain(
+    'not test-restored: volume shop_uploads',
+  )
 })
 
 it("a trial's copy of a database is only in a network of its own", async () => {
@@ -75,9 +77,7 @@ it('a volume that does not come back fails the trial with its cause, and the oth
     verdict: { code: 0, out: 'failed 3 volume shop_orders' },
   }
   const text = await type(15, 'backup trial FILE --yes')
-  expect(text).toMatch(
-    /shop_uploads: restored on trial.*would not restore.*shop_orders failed: it has no table/,
-  )
+  expect(text).toMatch(/shop_uploads: test-restored.*would not restore.*shop_orders failed: it has no table/)
   expect(await type(0, 'backup list FILE')).toContain('it has no table')
   answers = {}
   await type(0, 'backup trial FILE --yes')
@@ -111,9 +111,9 @@ it.each(['resume', 'resume --replan'])(
     answers = { check: { code: 1, err: 'Cannot connect to the Docker daemon' } }
     await type(15, 'backup trial FILE --volume orders --yes')
     expect(findVolume(site.simulation, 'w1', 'shop_orders.trial')).toBeUndefined()
-    expect(await type(0, 'backup list FILE')).not.toMatch(/failed|: restored on trial/)
+    expect(await type(0, 'backup list FILE')).not.toMatch(/failed|: test-restored/)
     answers = {}
-    expect(await type(0, `${resume} --yes`)).toContain('shop_orders: restored on trial')
+    expect(await type(0, `${resume} --yes`)).toContain('shop_orders: test-restored')
   },
 )
 

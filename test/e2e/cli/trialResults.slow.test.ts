@@ -43,7 +43,7 @@ it('tells a backup set whose checksums match from one that was restored on trial
   await noteTrial('first', 'orders')
   expect((await run('status')).text).toContain('restored on trial, 6 h ago, but not volume shop_uploads')
   expect((await run('backup list')).text).toMatch(
-    /shop_orders: restored on trial, 6 h ago, in 42 s volume shop_uploads: not restored on trial/,
+    /shop_orders: test-restored, 6 h ago, in 42 s volume shop_uploads: not test-restored/,
   )
   const { stdout } = await run('status --format prometheus')
   expect(stdout).toContain('runbook_backup_tried{cluster="volumes",data="volume shop_uploads"} 0')
@@ -63,12 +63,12 @@ it('lists a backup set of many volumes in few lines, and still names each failed
   await noteTrial('20260101T000000Z-0000', 'v40', 'it has no table')
   expect((await run('backup list')).stdout.split('\n').slice(2)).toEqual([
     '  volume shop_v40 (41 files)',
-    '  volume shop_v40: FAILED its trial, 6 h ago: it has no table',
-    '  other data parts: 49, restored on trial: 1; --verbose names them',
+    '  volume shop_v40: FAILED its test restore, 6 h ago: it has no table',
+    '  other data parts: 49, test-restored: 1; --verbose lists them',
     '',
   ])
   const { text } = await run('backup list --verbose')
-  expect(text.match(/not restored on trial/g)).toHaveLength(48)
+  expect(text.match(/not test-restored/g)).toHaveLength(48)
   expect(text).not.toContain('warning')
 })
 
@@ -78,9 +78,9 @@ it('is at risk after a failed trial, until that set or a later one passes', asyn
   await backUp('second')
   const { text } = await run('status')
   expect(text).toMatch(/AT RISK.* The trial restore failed: volume shop_orders\..*role "app" does not exist/)
-  expect((await run('backup list')).text).toMatch(/shop_orders: FAILED its trial, .*role "app"/)
+  expect((await run('backup list')).text).toMatch(/shop_orders: FAILED its test restore, .*role "app"/)
   expect((await run('restore --volume orders --set first --dry-run')).text).toContain(
-    'warning: in set first, the trial restore of volume shop_orders failed',
+    'warning: in backup first, the trial restore of volume shop_orders failed',
   )
   await noteTrial('second', 'orders')
   expect((await run('status')).text).toContain('volumes: ok')
@@ -112,7 +112,7 @@ it('restores each volume from the newest copy that has not failed its trial', as
   site.reinstall(['m1', 'w1', 'w2'])
   const { code, text } = await run('restore')
   expect(code, text).toBe(0)
-  expect(text).toContain('the newer set second is taken only with --backup, because the trial restore of')
+  expect(text).toContain('the newer backup second is used only with --backup, because the trial restore of')
   expect(listRows(site.simulation, 'shop_orders')).toEqual(['first'])
   expect(listRows(site.simulation, 'shop_uploads')).toEqual(['first', 'second'])
 })

@@ -23,7 +23,7 @@ it.each([
   for (const { text } of [plan, markdown, apply]) {
     expect(text).toContain(`${name}: could not see the cluster`)
     expect(text).toContain(`the state of ${parts} is unknown`)
-    expect(text).not.toMatch(/Install|interrupts nobody|runbook apply/)
+    expect(text).not.toMatch(/Install|no downtime|runbook apply/)
     expect(text.length).toBeLessThan(800)
   }
   expect(plan).toMatchObject({ code: 0, next: [`runbook status ${name}.yml`] })

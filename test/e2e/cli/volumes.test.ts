@@ -221,13 +221,13 @@ describe('a lost volume', () => {
     Object.assign(getSwarm() ?? {}, { configs: { late: 'made by hand' } })
     await run('backup create FILE --yes --set second')
     site.reinstall(['m1', 'w1', 'w2'])
-    expect(await followStatus()).toContain('configs and secrets, from the later set second')
+    expect(await followStatus()).toContain('configs and secrets, from the later backup second')
     expect([listOrders(), getSwarm()?.configs]).toEqual([ROWS, { late: 'made by hand' }])
     site.reinstall(['m1', 'w1', 'w2'])
     appendFileSync(join(site.folder, 'backups/second/swarm.tar'), 'damage')
     const text = await succeed('restore FILE --dry-run')
-    expect(text).toContain('the later set second has a newer copy of the swarm, but cannot be used')
-    expect(text).toContain('Restore the swarm from set first')
+    expect(text).toContain('the later backup second has a newer copy of the swarm, but cannot be used')
+    expect(text).toContain('Restore the swarm from backup first')
   })
 
   it('comes from the older backup set if its later copy is damaged, and the restore says so', async () => {
@@ -236,11 +236,13 @@ describe('a lost volume', () => {
     addRows(site.simulation, 'shop_uploads', ['late'])
     await run('backup create FILE --yes --set second')
     site.reinstall(['w2'])
-    expect(await succeed('restore FILE --dry-run')).toContain('from the later set second')
+    expect(await succeed('restore FILE --dry-run')).toContain('from the later backup second')
     appendFileSync(join(site.folder, 'backups/second/volume-shop_uploads.tar'), 'damage')
     const text = await succeed('restore FILE --dry-run')
-    expect(text).not.toContain('from the later set')
-    expect(text).toContain('the later set second has a newer copy of volume shop_uploads, but cannot be used')
+    expect(text).not.toContain('from the later backup')
+    expect(text).toContain(
+      'the later backup second has a newer copy of volume shop_uploads, but cannot be used',
+    )
   })
 
   it('comes from the named backup set, after a failed restore has put a later copy in its place', async () => {
@@ -273,10 +275,10 @@ describe('a lost volume', () => {
     site.simulation.clockMs += 3_600_000
     addRows(site.simulation, 'shop_uploads', ['new photo'])
     expect((await run('backup create FILE --yes --set after')).text).not.toContain('marked')
-    expect(await succeed('restore FILE --volume uploads --dry-run')).toContain('Restore of set after')
+    expect(await succeed('restore FILE --volume uploads --dry-run')).toContain('Restore of backup after')
     await succeed('reset FILE')
     await succeed('restore FILE --set first')
-    expect(await succeed('restore FILE --volume uploads --dry-run')).toContain('Restore of set first')
+    expect(await succeed('restore FILE --volume uploads --dry-run')).toContain('Restore of backup first')
   })
 
   it('on a worker that outlived the managers is not replaced while its engine hangs', async () => {
@@ -406,7 +408,7 @@ describe('a backup', () => {
     )
     addToPlaybook('      uploads: { copy: true }\n')
     expect(await succeed('backup verify FILE')).toContain('not in the backup: volume shop_uploads')
-    expect(await succeed('restore FILE --dry-run')).toContain('is not in the set: volume shop_uploads')
+    expect(await succeed('restore FILE --dry-run')).toContain('not in the backup: volume shop_uploads')
     expect(await succeed('status FILE')).toContain('does NOT cover volume shop_uploads')
     expect((await run('restore FILE --volume uploads')).text).toContain('does not have it')
   })
@@ -541,11 +543,11 @@ describe('a backup', () => {
     })
     const marked = await succeed('backup create FILE --yes --set bad')
     expect(marked).toContain(
-      'set bad is marked, because volume shop_orders has 0 rows, and had 20 in set good',
+      'backup bad is marked, because volume shop_orders has 0 rows, and had 20 in set good',
     )
     expect(marked).not.toContain('removed')
     expect(await succeed('restore FILE --volume orders')).toMatch(
-      /Restore of set good.*is set aside as volume/,
+      /Restore of backup good.*is set aside as volume/,
     )
     expect(listOrders()).toEqual(ROWS)
     expect(await succeed('status FILE')).toContain('volumes: ok')
@@ -630,7 +632,7 @@ describe('a restore', () => {
     addRows(site.simulation, 'shop_orders', ['late'])
     editFile(site, COMPOSE, 'node.hostname == w1', 'node.hostname == w2')
     site.reinstall(['m1'])
-    expect(await followStatus()).toContain('stays as it is: volume shop_orders')
+    expect(await followStatus()).toContain('unchanged: volume shop_orders')
     expect(listOrders()).toEqual([...ROWS, 'late'])
   })
 
@@ -748,7 +750,7 @@ describe('a bind mount', () => {
     expect((await run('apply FILE --yes')).code).toBe(0)
     addRows(site.simulation, '/srv/html', ['page'])
     await succeed('backup create FILE --yes')
-    expect(await succeed('backup trial FILE --yes')).toContain('volume /srv/html: restored on trial')
+    expect(await succeed('backup trial FILE --yes')).toContain('volume /srv/html: test-restored')
     site.reinstall(['w2'])
     expect((await run('apply FILE --yes')).text).toContain('volume /srv/html is gone from w2')
     await followStatus()

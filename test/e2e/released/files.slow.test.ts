@@ -154,7 +154,7 @@ it.each(releasesWith('backups-dtr'))(
     const [backupName = ''] = readdirSync(join(released, 'backups-dtr/kept'))
     const { run } = await serveHosts(released, 'backups-dtr', 'site.yml')
     expect(await run('backup list site.yml')).toMatch(new RegExp(`^${backupName} .*\n  complete`))
-    expect(await run('backup verify site.yml')).toContain(`set ${backupName} is complete`)
+    expect(await run('backup verify site.yml')).toContain(`backup ${backupName} is complete`)
     await run('restore site.yml --yes-name dtr-ha')
   },
   180_000,
@@ -198,7 +198,7 @@ it.each(releasesWith('notes/marked-sets'))(
     const { run, simulation } = await serveHosts(released, 'notes/marked-sets', 'registry-ha.yml')
     expect(await run('backup list registry-ha.yml')).toMatch(new RegExp(`${markedSet}[^]*2 of 2 tags`))
     expect(await run('restore registry-ha.yml --yes-name registry-ha')).toContain(
-      `Restore of set ${goodBackup}`,
+      `Restore of backup ${goodBackup}`,
     )
     const name = 'lost-images.registry-ha.json'
     const note = { content: readFileSync(join(released, 'notes', name), 'utf8'), mode: '0600' }
@@ -257,7 +257,7 @@ it.each(releasesWith('service-host'))(
       const [backupName = ''] = readdirSync(join(released, folder, 'backups'))
       const stored = readFileSync(join(released, folder, 'backups', backupName, 'trials.json'), 'utf8')
       const { parts: trials } = JSON.parse(stored) as { readonly parts: object }
-      expect(await run('backup verify site.yml')).toContain(`set ${backupName} is complete`)
+      expect(await run('backup verify site.yml')).toContain(`backup ${backupName} is complete`)
       expect(JSON.parse(await run('backup list site.yml --json'))).toMatchObject({
         sets: [{ set: backupName, trials }],
       })

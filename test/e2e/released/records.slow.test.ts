@@ -89,6 +89,6 @@ describe.each(unpackReleases())('what %s recorded', { timeout: 60_000 }, (versio
     expect(await run('backup', 'list', `backups/${playbook}`)).toMatch(
       new RegExp(`^${backupName} .*\n  complete`),
     )
-    expect(await run('backup', 'verify', `backups/${playbook}`)).toContain(`set ${backupName} is complete`)
+    expect(await run('backup', 'verify', `backups/${playbook}`)).toContain(`backup ${backupName} is complete`)
   })
 })

@@ -83,7 +83,7 @@ it.each([0, 15])(
       said: '',
       code,
     } as ChangeEvent)
-    expect(body).toContain('hosts asked')
+    expect(body).toContain('hosts queried')
     expect(body).not.toContain('nothing was changed')
   },
 )

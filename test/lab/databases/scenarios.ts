@@ -200,7 +200,7 @@ export const scenarios: { readonly [title: string]: Scenario } = {
       assert.match(await expectExit(at, 'backup trial', 15, '--yes'), /would not restore/)
     }
     await backUp(at)
-    const passed = new RegExp(`service ${name}: restored on trial in [^,]*, with \\d+ rows next:`)
+    const passed = new RegExp(`service ${name}: test-restored in [^,]*, with \\d+ rows next:`)
     assert.match(await expectExit(at, 'backup trial', 0, '--yes'), passed)
     assert.deepEqual(await listStarts(), starts)
     await onMembers(at, '! ls -d /var/lib/runbook/backup/*.trial')

@@ -98,5 +98,5 @@ test.skipIf(noSshd !== undefined)('the built program opens a key with a passphra
     cwd: sshd.folder,
     env,
   })
-  expect(stdout).toContain('1 host asked')
+  expect(stdout).toContain('1 host queried')
 })

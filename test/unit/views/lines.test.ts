@@ -23,7 +23,7 @@ describe('lines', () => {
       events.slice(0, 8).forEach(event => view.show(event))
       for (let s = 42; s < 140; s += 0.1) view.tick(startMs + s * 1000)
     })
-    const beats = text.split('\n').filter(line => line.includes('still at it'))
+    const beats = text.split('\n').filter(line => line.includes('still running'))
     expect(beats.map(line => line.slice(0, 8))).toEqual(['15:05:12', '15:05:42', '15:06:12'])
     expect(beats[0]).toContain('Start the group on node-1 (1m 11s, waits for group.node on node-1')
   })
@@ -33,7 +33,7 @@ describe('lines', () => {
       events.forEach(event => view.show(event))
       view.tick(startMs + 600_000)
     })
-    expect(text).not.toContain('still at it')
+    expect(text).not.toContain('still running')
   })
 
   it('tells a repeated wait once', () => {

@@ -225,7 +225,7 @@ it('does not say that an irreversible step of the playbook interrupts nobody, si
       '  - { name: Stop, hosts: [w1], risk: irreversible, service: { name: db, state: stopped } }\n',
     ),
   )
-  expect(words).not.toContain('interrupts nobody')
+  expect(words).not.toContain('no downtime')
   expect(words).toContain("the playbook's irreversible steps may also interrupt a service")
 })
 

@@ -46,7 +46,7 @@ function checkStorageIsReadable(topology: Topology, facts: Facts): readonly Find
     const message = `${host} could not read the shared storage: ${listing.unreadable}`
     const help =
       target.kind === 'nfs'
-        ? 'try showmount -e SERVER and a trial mount on this host'
+        ? 'try showmount -e SERVER and a test mount on this host'
         : 'check the address, the keys and the network path from this host to the storage'
     return [{ ...warning, message, help }]
   })

@@ -72,7 +72,7 @@ it.each([
     const steps = plan.steps.map((step): Step => ({ ...step, kind, risk: 'none' }))
     const file = write('kinds.json', bare, steps)
     expect(await run('check', file, environments.github(server.url), { failOn: 'interrupts' })).toBe(code)
-    expect(JSON.stringify(server.checks).includes('interrupts nobody')).toBe(code === 0)
+    expect(JSON.stringify(server.checks).includes('no downtime')).toBe(code === 0)
     await server.close()
   },
 )

@@ -29,9 +29,9 @@ function observe(members: string) {
 }
 
 it.each([
-  ['set a does not have it', 'up up up', { data: [{ ...part, name: 'service other' }] }],
-  ['set a is of staging', 'up up up', { set: { set: 'a', cluster: 'staging' } }],
-  ['the set has a copy of it', 'up up up', { data: [{ ...part, how: 'copy' }] }],
+  ['backup a does not have it', 'up up up', { data: [{ ...part, name: 'service other' }] }],
+  ['backup a is of staging', 'up up up', { set: { set: 'a', cluster: 'staging' } }],
+  ['the backup has a copy of it', 'up up up', { data: [{ ...part, how: 'copy' }] }],
   ['a member is not installed', 'up up bare', {}],
 ])('refuses to restore a service if %s', (why, members, change) => {
   const [, late] = withServiceRestore([customServices], { ...source, ...change } as never)

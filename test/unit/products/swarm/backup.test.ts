@@ -83,6 +83,6 @@ it('restores no backup set of a swarm with UCP into one without', () => {
     ucp: { encrypted: false },
   } as const
   expect(checkSwarmRestore(plainSwarm(), backupSet, new Map()).map(({ message }) => message)).toEqual([
-    `set ${SET} is of a swarm with UCP, and the playbook declares one without it`,
+    `backup ${SET} is of a swarm with UCP, and the playbook declares one without it`,
   ])
 })

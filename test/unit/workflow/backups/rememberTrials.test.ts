@@ -17,5 +17,5 @@ it('does not overwrite a note of trials that cannot be read, and warns', async (
   const trials = { 'volume shop_orders': { at: '2026-01-01T00:00:00Z', seconds: 1 } }
   await rememberTrials({ store, playbook }, 'first', trials, io)
   expect(put).not.toHaveBeenCalled()
-  expect(captured.err).toContain('does not remember this trial of set first: timed out')
+  expect(captured.err).toContain('could not record this test restore of backup first: timed out')
 })
