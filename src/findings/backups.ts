@@ -10,7 +10,7 @@ export const backupsDocs = {
   RB0539: {
     severity: 'error',
     title: 'The managers are not healthy enough for a backup',
-    why: 'A backup needs a healthy swarm manager, and briefly stops Docker on one manager. With unhealthy managers, the backup would fail or make the swarm lose its quorum. A dry run notes nothing, and a wrong key or a broken connection is no damage. A damaged set counts neither for `keep` nor as a recent backup.',
+    why: 'A backup needs a healthy swarm manager, and briefly stops Docker on one manager. With unhealthy managers, the backup would fail or make the swarm lose its quorum. A dry run notes nothing, and a wrong key or a broken connection is no damage. A damaged backup counts neither for `keep` nor as a recent backup.',
     fix: 'Repair the managers as `runbook status FILE` advises, then make a new backup.',
   },
   RB0550: {
@@ -23,16 +23,16 @@ export const backupsDocs = {
   },
   RB0553: {
     severity: 'error',
-    title: 'The only backup set with the lost data is damaged',
-    why: '`backup verify` or `restore` has found a file of the set missing, truncated or changed. The store remembers that, and `runbook backup list FILE` shows it.',
-    fix: 'Put the file back from another copy of the store, then run `runbook backup verify FILE --backup SET`, which ends the note. A volume or service whose own file is whole can still be restored, with `--volume` or `--service`. To go on without the data, accept the finding with which `apply` is refused.',
+    title: 'The only backup with the lost data is damaged',
+    why: '`backup verify` or `restore` has found a file of the backup missing, truncated or changed. The store remembers that, and `runbook backup list FILE` shows it.',
+    fix: 'Put the file back from another copy of the store, then run `runbook backup verify FILE --backup SET`, which ends the note. A volume or service whose own file is whole can still be restored, with `--volume` or `--service`. To continue without the data, accept the finding with which `apply` is refused.',
   },
   RB0869: {
     severity: 'error',
     means: 'backupRequired',
     title: 'The plan makes an irreversible change, and there is no recent backup',
     acceptable: true,
-    why: "Before an irreversible change, runbook requires a verified backup of the running versions. The backup must be newer than `backup.maxAgeHours`. Without a `backup:` section in the playbook, only a switch of the registry's storage requires a backup. `apply` checks that the set is still in the store; if it cannot reach the store, it only warns.",
+    why: "Before an irreversible change, runbook requires a verified backup of the running versions. The backup must be newer than `backup.maxAgeHours`. Without a `backup:` section in the playbook, only a switch of the registry's storage requires a backup. `apply` checks that the backup is still in the store; if it cannot reach the store, it only warns.",
     fix: '`runbook backup create FILE`, then repeat the command. Or accept the finding with the reason why no backup is needed.',
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/restore/restore-ucp.md'],
   },
@@ -60,13 +60,13 @@ export const backupsDocs = {
     severity: 'error',
     title: 'Images are lost',
     acceptable: true,
-    why: "The registry lists tags whose manifests or layers are missing, its storage was wiped, or it has lost more than half of the last good backup's tags. The registry's hosts keep a note of the loss (/var/lib/runbook/lost-images.NAME.json) until the images are back, or the playbook accepts it. A backup of this state is marked: `restore` takes it only with --backup, and no older set is pruned for it. While the note is there, every new set is marked, and `status` pulls every tag. Broken tags that only `status` has seen are not noted before the next backup.",
-    fix: 'If the storage is only not mounted, mount it. If a backup has the images, restore it: `runbook status FILE` names the set, and newer tags stay. Otherwise push the images again. If they are gone for good, accept the finding, run `runbook apply FILE`, delete the broken tags, make a backup, and delete that entry: it would hide the next loss.',
+    why: "The registry lists tags whose manifests or layers are missing, its storage was wiped, or it has lost more than half of the last good backup's tags. The registry's hosts keep a note of the loss (/var/lib/runbook/lost-images.NAME.json) until the images are back, or the playbook accepts it. A backup of this state is marked: `restore` takes it only with --backup, and no older backup is pruned for it. While the note is there, every new backup is marked, and `status` pulls every tag. Broken tags that only `status` has seen are not noted before the next backup.",
+    fix: 'If the storage is only not mounted, mount it. If a backup has the images, restore it: `runbook status FILE` names the backup, and newer tags stay. Otherwise push the images again. If they are gone for good, accept the finding, run `runbook apply FILE`, delete the broken tags, make a backup, and delete that entry: it would hide the next loss.',
   },
   RB1124: {
     severity: 'note',
     title: "The users' own images were not checked",
-    why: "runbook lists the registry's repositories and pulls some of their tags with the playbook's login. The registry did not list them or did not answer in time, so lost images would go unnoticed, and such a backup replaces no older one. Or the registry has no images, and the backup store, which would show whether it had any, cannot be read. Older sets are still deleted if the login only lacks the permission to list tags, or its password is not available.",
+    why: "runbook lists the registry's repositories and pulls some of their tags with the playbook's login. The registry did not list them or did not answer in time, so lost images would go unnoticed, and such a backup replaces no older one. Or the registry has no images, and the backup store, which would show whether it had any, cannot be read. Older backups are still deleted if the login only lacks the permission to list tags, or its password is not available.",
     fix: 'With a token server, give its account the scope `registry:catalog:*`, and the right to pull from all repositories. Otherwise repair the registry as `runbook status FILE` advises.',
   },
 } satisfies FindingDocs

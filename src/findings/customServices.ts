@@ -46,14 +46,14 @@ export const customServiceDocs = {
     acceptable: true,
     title: 'A service cannot be backed up',
     why: 'None of its members is healthy, or a restore of it is unfinished. Only `backup create` reports this.',
-    fix: 'Run `runbook status FILE`. To make sets without the service meanwhile, accept this code.',
+    fix: 'Run `runbook status FILE`. To make backups without the service meanwhile, accept this code.',
   },
   RB1426: {
     severity: 'error',
     blocks: ['restore'],
     title: 'A service cannot be restored',
-    why: 'The set lacks its data, or has it in another form than `data` now says. Or `--service` names one that is not installed, and installs nothing.',
-    fix: "Choose another set, or use the playbook in the set's papers.tar. Without `--service`, a restore installs what is missing.",
+    why: 'The backup lacks its data, or has it in another form than `data` now says. Or `--service` names one that is not installed, and installs nothing.',
+    fix: "Choose another backup, or use the playbook in the backup's papers.tar. Without `--service`, a restore installs what is missing.",
   },
   RB1427: {
     severity: 'error',
@@ -61,7 +61,7 @@ export const customServiceDocs = {
     acceptable: true,
     title: "A service's data is lost, and a backup has it",
     why: 'Fewer members than the service needs have its unit and something in its folder, or a restore of it is unfinished. A member that has a note, and on which `identity` prints nothing, has lost its data even if it is healthy. Or all members belong to another cluster than the noted one. `apply` would start it empty.',
-    fix: 'Run the restore that the message names; on new hosts the service runs empty for a moment. Members that still have files may be newer than the backup: with `bootstrap`, accept this code for one `apply` to go on from the newest. To begin anew, accept this code for one `apply`; after an unfinished restore, also delete /var/lib/runbook/restores/NAME on the members.',
+    fix: 'Run the restore that the message names; on new hosts the service runs empty for a moment. Members that still have files may be newer than the backup: with `bootstrap`, accept this code for one `apply` to continue from the newest. To begin anew, accept this code for one `apply`; after an unfinished restore, also delete /var/lib/runbook/restores/NAME on the members.',
   },
   RB1428: {
     severity: 'error',

@@ -227,9 +227,9 @@ export const customStepsDocs = {
   },
   RB0966: {
     severity: 'warning',
-    title: 'A script goes on after a line that fails',
+    title: 'A script continues after a line that fails',
     why: 'The shell runs every line of a script, and reports only how the last one ended. The step can then succeed although its work has failed.',
-    fix: 'Begin the script with `set -e`. If it is meant to go on, begin it with `set +e`.',
+    fix: 'Begin the script with `set -e`. If it is meant to continue, begin it with `set +e`.',
     acceptable: true,
   },
   RB0967: {

@@ -5,8 +5,8 @@ export const drillsDocs = {
   RB0940: {
     severity: 'error',
     title: 'A whole copy would go onto a cluster that runs',
-    why: 'A whole restore replaces nothing that works, so it would refresh no data, and only cut the cluster off. With the two playbooks swapped, that is an outage of production. If the cluster lacks something that the set has, this is a warning.',
-    fix: 'Name the data with `--volume`, or first run `runbook reset` and delete the volumes that it keeps. A restore that has failed can be repeated with the same set.',
+    why: 'A whole restore replaces nothing that works, so it would refresh no data, and only cut the cluster off. With the two playbooks swapped, that is an outage of production. If the cluster lacks something that the backup has, this is a warning.',
+    fix: 'Name the data with `--volume`, or first run `runbook reset` and delete the volumes that it keeps. A restore that has failed can be repeated with the same backup.',
   },
   RB0941: {
     severity: 'warning',

@@ -159,7 +159,7 @@ export const dtrDocs = {
     blocks: ['apply', 'restore'],
     means: 'backupRequired',
     why: 'An upgrade can only be undone by restoring a backup, and that backup must be of the version before the upgrade.',
-    fix: 'With `backup:` in the playbook, run `runbook backup create FILE`: a complete, verified set younger than backup.maxAgeHours turns this into a note. Without it, back up the metadata (`docker run … backup`) and the images, then accept this finding, giving place and time as the reason.',
+    fix: 'With `backup:` in the playbook, run `runbook backup create FILE`: a complete, verified backup younger than backup.maxAgeHours turns this into a note. Without it, back up the metadata (`docker run … backup`) and the images, then accept this finding, giving place and time as the reason.',
     acceptable: true,
     sources: ['https://github.com/docker/docs/commits/main/ee/dtr/admin/upgrade.md'],
   },

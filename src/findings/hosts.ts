@@ -187,7 +187,7 @@ export const hostsDocs = {
     title: 'The plan could not see the cluster',
     severity: 'warning',
     means: 'clusterUnseen',
-    why: 'The hosts accept logins, but the queries that tell whether the swarm, UCP, DTR or the registry is there timed out or failed. That happens when hosts are overloaded, or when Docker or a storage hangs. No plan can tell then what has to change. `plan` shows no steps except in its JSON, and `apply` asks nobody to agree, and ends with 11. `apply --yes` goes on after this warning, unless data or a quorum is at stake (RB1151); a step whose goal cannot be checked fails without acting.',
+    why: 'The hosts accept logins, but the queries that tell whether the swarm, UCP, DTR or the registry is there timed out or failed. That happens when hosts are overloaded, or when Docker or a storage hangs. No plan can tell then what has to change. `plan` shows no steps except in its JSON, and `apply` asks nobody to agree, and ends with 11. `apply --yes` continues after this warning, unless data or a quorum is at stake (RB1151); a step whose goal cannot be checked fails without acting.',
     fix: 'Look at the load, at Docker and at the storage on the named hosts, then plan again. `--without HOST` plans for the other hosts.',
   },
   RB1151: {
@@ -204,7 +204,7 @@ export const hostsDocs = {
     title: 'A host did not answer a query',
     severity: 'warning',
     means: 'queryFailed',
-    why: 'The host accepts logins, but the named query has timed out or failed twice. A plan goes on, since none of its guards rests on the answer. `status` cannot tell that all is well.',
+    why: 'The host accepts logins, but the named query has timed out or failed twice. A plan continues, since none of its guards rests on the answer. `status` cannot tell that all is well.',
     fix: 'Look at the load, at Docker and at the storage on that host, then try again. `runbook explain QUERY` says what is asked.',
   },
   RB1153: {
@@ -212,7 +212,7 @@ export const hostsDocs = {
     severity: 'warning',
     acceptable: true,
     acceptablePer: 'query',
-    why: "runbook knows this answer only from the vendor's documents, and neither data nor a quorum rests on it. So the run goes on, and the test image shows whether the registry serves clients.",
+    why: "runbook knows this answer only from the vendor's documents, and neither data nor a quorum rests on it. So the run continues, and the test image shows whether the registry serves clients.",
     fix: 'Check by hand what the message names. `runbook inspect FILE --save-answers answers.json` writes a file for a bug report. If the finding is accepted for the query `dtr.registration`, apply no longer restarts DTR to register it.',
   },
   RB1230: {

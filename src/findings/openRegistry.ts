@@ -22,7 +22,7 @@ export const openRegistryDocs = {
     title: 'A host cannot read the shared storage',
     severity: 'warning',
     why: 'If a host cannot reach the storage, its DTR replica fails the health check (503 on /_ping) and cannot serve pulls.',
-    fix: 'Test it on the host: showmount -e SERVER and a trial mount for NFS; curl to the endpoint for S3; ls for a path. Then run apply again.',
+    fix: 'Test it on the host: showmount -e SERVER and a test mount for NFS; curl to the endpoint for S3; ls for a path. Then run apply again.',
   },
   RB0872: {
     title: 'Another registry uses the same storage',

@@ -50,7 +50,7 @@ export const recoveryDocs = {
   RB1127: {
     severity: 'error',
     blocks: ['apply'],
-    title: 'Starting Docker would bring back a manager or a DTR replica that was given up',
+    title: 'Starting Docker would bring back a manager or a DTR replica that was declared lost',
     why: 'The swarm or DTR has gone on without a member that is still on the disk of a stopped engine. Docker would start that member with its old state. Several such members can form a second swarm, or a second DTR that writes to the same storage.',
     fix: '`runbook recover site-rejoin FILE` starts these hosts one at a time, deletes their old state and joins them again. `runbook apply FILE --prune` deletes dropped replicas too. `--without HOST` leaves a host alone.',
   },

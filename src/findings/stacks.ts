@@ -73,7 +73,7 @@ export const stackDocs = {
   RB1312: {
     severity: 'warning',
     title: "An image's digest could not be looked up",
-    why: 'Without an answer from the registry, nobody can tell whether the tag has moved, or whether the nodes can pull it. The step asks again, and fails before it changes the stack if there is still no digest. Only a change that restarts none of its tasks, such as scaling, goes on with the digest that runs.',
+    why: 'Without an answer from the registry, nobody can tell whether the tag has moved, or whether the nodes can pull it. The step asks again, and fails before it changes the stack if there is still no digest. Only a change that restarts none of its tasks, such as scaling, continues with the digest that runs.',
     fix: "Correct the image's name, push it, or add the registry to the stack's `logins`. An image with a digest in the Compose file is not looked up. An image that is in no registry must be loaded on the managers too.",
   },
   RB1313: {
@@ -173,7 +173,7 @@ export const stackDocs = {
     acceptable: true,
     title: 'A release with the same specs has failed before',
     why: 'A swarm stops old tasks before it knows whether the new ones run, unless the service has `order: start-first` and a health check. It may stop the next ones before it sees the first fail.',
-    fix: 'Go on if the cause lay outside the stack and is mended. A `delay` in `update_config` keeps the swarm from stopping a second task.',
+    fix: 'Go on if the cause lay outside the stack and is fixed. A `delay` in `update_config` keeps the swarm from stopping a second task.',
   },
   RB1331: {
     severity: 'error',

@@ -39,16 +39,16 @@ export const volumeDocs = {
     acceptable: true,
     acceptablePer: 'volume',
     title: 'The plan would part a service from its data',
-    why: "The node with the volume is drained or removed, or no longer meets the service's constraints. The service would start with an empty volume on another node. For a volume with `copy` or `dump`, the plan is also refused if a drain would keep its pinned service down, or if its node has left the playbook's lists and does not answer. A recovery that gives up a dead node only warns.",
-    fix: 'To move the data along, make a backup and restore the volume onto the new node with `runbook restore FILE --volume NAME --to HOST`. To let the service wait during an upgrade, tie it to its node by a constraint. To drain the node of a pinned service, or to go on without the data, accept this code for one `apply`, and name the `volume` or the `host` in that entry. After an accepted drain, the service starts elsewhere with an empty volume; it stays down if your own constraint names that node.',
+    why: "The node with the volume is drained or removed, or no longer meets the service's constraints. The service would start with an empty volume on another node. For a volume with `copy` or `dump`, the plan is also refused if a drain would keep its pinned service down, or if its node has left the playbook's lists and does not answer. A recovery that declares a dead node lost only warns.",
+    fix: 'To move the data along, make a backup and restore the volume onto the new node with `runbook restore FILE --volume NAME --to HOST`. To let the service wait during an upgrade, tie it to its node by a constraint. To drain the node of a pinned service, or to continue without the data, accept this code for one `apply`, and name the `volume` or the `host` in that entry. After an accepted drain, the service starts elsewhere with an empty volume; it stays down if your own constraint names that node.',
   },
   RB1443: {
     severity: 'error',
     blocks: ['apply'],
     acceptable: true,
     title: "An application's data is lost",
-    why: "The swarm records where each volume lies. It is gone from that node, or was created anew or emptied there. A backup set is marked if it has such a volume, or less than a tenth of the data that the last set had, or lacks a volume of that set. `apply` is refused while a set has the data, since the service would go on with an empty volume. So is a recovery that lets the wiped node join; without a leader, it can only warn. The record of a backed-up volume outlives `docker stack rm`. After a marked set, `status` says 'at risk' until the data is restored, or a later set has it whole.",
-    fix: 'Run `runbook status FILE`, which names the set to restore. For data that shrank, restore the last set without a mark: `runbook restore FILE --volume NAME`, or `--service NAME`. To go on with what is there, accept this code for one `apply` and one `backup create`. Then delete the entry: it would hide the next loss.',
+    why: "The swarm records where each volume lies. It is gone from that node, or was created anew or emptied there. A backup is marked if it has such a volume, or less than a tenth of the data that the last backup had, or lacks a volume of that backup. `apply` is refused while a backup has the data, since the service would continue with an empty volume. So is a recovery that lets the wiped node join; without a leader, it can only warn. The record of a backed-up volume outlives `docker stack rm`. After a marked backup, `status` says 'at risk' until the data is restored, or a later backup has it whole.",
+    fix: 'Run `runbook status FILE`, which names the backup to restore. For data that shrank, restore the last backup without a mark: `runbook restore FILE --volume NAME`, or `--service NAME`. To continue with what is there, accept this code for one `apply` and one `backup create`. Then delete the entry: it would hide the next loss.',
   },
   RB1444: {
     severity: 'error',
@@ -64,14 +64,14 @@ export const volumeDocs = {
     acceptable: true,
     title: 'A volume cannot be backed up',
     why: 'Its node does not answer, its service does not run there, or several nodes use a copy. Only `backup create` reports this.',
-    fix: 'Run `runbook status FILE`. To make sets without the volume meanwhile, accept this code.',
+    fix: 'Run `runbook status FILE`. To make backups without the volume meanwhile, accept this code.',
   },
   RB1446: {
     severity: 'error',
     blocks: ['restore'],
     title: 'A volume cannot be restored',
-    why: "The set must have the volume, and a node that answers must meet the constraints of the volume's services. A dump is loaded by the playbook's `load` command. A node that has outlived its managers may have newer data, so its engine must run, and the playbook must let the services run there.",
-    fix: '`runbook backup list FILE` shows the volumes of each set. Change the constraints in the Compose file, or bring a node that meets them.',
+    why: "The backup must have the volume, and a node that answers must meet the constraints of the volume's services. A dump is loaded by the playbook's `load` command. A node that has outlived its managers may have newer data, so its engine must run, and the playbook must let the services run there.",
+    fix: '`runbook backup list FILE` shows the volumes of each backup. Change the constraints in the Compose file, or bring a node that meets them.',
   },
   RB1447: {
     severity: 'warning',
@@ -116,13 +116,13 @@ export const volumeDocs = {
   RB1452: {
     severity: 'warning',
     title: 'Files changed while they were copied',
-    why: 'A copy reads one block after another. If a database writes meanwhile, the copy mixes earlier and later states and may be corrupt, although its checksum is right. Files that are written once, such as uploads, are at worst missing or cut off. The set records this warning.',
+    why: 'A copy reads one block after another. If a database writes meanwhile, the copy mixes earlier and later states and may be corrupt, although its checksum is right. Files that are written once, such as uploads, are at worst missing or cut off. The backup records this warning.',
     fix: 'Add `stop: true` beside `copy`, or replace `copy` by `database`, or by `dump` and `load`. Then make a new backup.',
   },
   RB1453: {
     severity: 'warning',
     title: 'A failure before a pipe would go unseen',
-    why: '`dump`, `load` and `count` run with `pipefail`, in bash or else in sh. This sh lacks that option, so `pg_dump | gzip` ends with 0 even if the dump fails half way. The set records this warning.',
+    why: '`dump`, `load` and `count` run with `pipefail`, in bash or else in sh. This sh lacks that option, so `pg_dump | gzip` ends with 0 even if the dump fails half way. The backup records this warning.',
     fix: 'Write the command without a pipe, such as `pg_dump shop >/tmp/dump && gzip </tmp/dump`, or install bash where it runs.',
   },
   RB1454: {
@@ -172,33 +172,33 @@ export const volumeDocs = {
   RB1461: {
     severity: 'error',
     blocks: [],
-    title: 'A volume or service did not come back in a trial restore',
-    why: 'Its checksum is right, but its dump could not be loaded, its service did not start again with the data, or the data was missing or corrupt. The message names the cause, and output.log of the run has all lines. The live data is untouched. A `copy` also fails if it has a database that changed meanwhile. `status` reports the failure until that set or a later one passes. `restore` takes the volume from an older set, and warns if it has to use this copy. A copy that loaded and is only "not whole" is reported too, but `restore` still takes it: see RB1465 and RB1466.',
-    fix: 'For PostgreSQL, MariaDB, MySQL, Redis, Valkey, MongoDB and SQLite, write `database: NAME` in place of your own commands or `copy`. Mount the volume at the very path at which the image keeps its data. A health check must pass without other services. For a declared service, correct `dump`, `load` or `trial`. Then run `runbook backup create FILE` and `runbook backup trial FILE`. If you have changed only `load` or the service, the trial alone will do.',
+    title: 'A volume or service did not come back in a test restore',
+    why: 'Its checksum is right, but its dump could not be loaded, its service did not start again with the data, or the data was missing or corrupt. The message names the cause, and output.log of the run has all lines. The live data is untouched. A `copy` also fails if it has a database that changed meanwhile. `status` reports the failure until that backup or a later one passes. `restore` takes the volume from an older backup, and warns if it has to use this copy. A copy that loaded and is only "not whole" is reported too, but `restore` still takes it: see RB1465 and RB1466.',
+    fix: 'For PostgreSQL, MariaDB, MySQL, Redis, Valkey, MongoDB and SQLite, write `database: NAME` in place of your own commands or `copy`. Mount the volume at the very path at which the image keeps its data. A health check must pass without other services. For a declared service, correct `dump`, `load` or `trial`. Then run `runbook backup create FILE` and `runbook backup trial FILE`. If you have changed only `load` or the service, the test restore alone will do.',
   },
   RB1462: {
     severity: 'error',
     blocks: [],
     title: 'A volume cannot be tried',
-    why: "A dump is loaded by a copy of its deployed service. Unless the set was made with `database`, that needs the playbook's `load`.",
+    why: "A dump is loaded by a copy of its deployed service. Unless the backup was made with `database`, that needs the playbook's `load`.",
     fix: 'Do what the message says, or name the other volumes with `--volume`.',
   },
   RB1463: {
     severity: 'warning',
-    title: "A trial's copy is empty, or has less data than the live service",
-    why: "The set loads, but may not have all data: `dump` may leave out a database, or the volume may be mounted at the wrong path. The service may also have grown since the backup. Such a trial is no proof for `status` and `keep`. A declared service gets this warning below nine tenths of the backup's `count`. If your own `dump` has dumped a known database, the trial counts all data in the copy and in the live service. A tenth less warns, and less than half fails while the set is under an hour old. That needs the official image's login. An empty `copy` fails if the service has filled a folder with a similar name beside the mount.",
+    title: "A test restore's copy is empty, or has less data than the live service",
+    why: "The backup loads, but may not have all data: `dump` may leave out a database, or the volume may be mounted at the wrong path. The service may also have grown since the backup. Such a test restore does not count as verification for `status` and `keep`. A declared service gets this warning below nine tenths of the backup's `count`. If your own `dump` has dumped a known database, the test restore counts all data in the copy and in the live service. A tenth less warns, and less than half fails while the backup is under an hour old. That needs the official image's login. An empty `copy` fails if the service has filled a folder with a similar name beside the mount.",
     fix: 'Write `database` in place of your own commands, or correct them or the mount. Then make a new backup.',
   },
   RB1464: {
     severity: 'warning',
     title: 'Data could not be counted',
-    why: 'A count has failed, so its number may be too low, and a trial proves nothing. The data is copied all the same. A database may be corrupt or stopped, or have a table or an index that only its application can read. MariaDB and MySQL show their accounts only to root.',
-    fix: "Read the count's own error in the run's output.log, and check the database. Then repeat the backup or the trial.",
+    why: 'A count has failed, so its number may be too low, and a test restore verifies nothing. The data is copied all the same. A database may be corrupt or stopped, or have a table or an index that only its application can read. MariaDB and MySQL show their accounts only to root.',
+    fix: "Read the count's own error in the run's output.log, and check the database. Then repeat the backup or the test restore.",
   },
   RB1465: {
     severity: 'warning',
     title: 'A database server has data that its dump lacks',
-    why: "`pg_dumpall` leaves out a database that allows no connections, and the rows of an extension's tables. Without a password for root, MariaDB and MySQL are dumped as the application's user. MariaDB cannot dump any history before 10.11, or while a table is versioned by transaction. The set records this warning.",
+    why: "`pg_dumpall` leaves out a database that allows no connections, and the rows of an extension's tables. Without a password for root, MariaDB and MySQL are dumped as the application's user. MariaDB cannot dump any history before 10.11, or while a table is versioned by transaction. The backup records this warning.",
     fix: 'Allow connections to the database, or take the table out of its extension with `ALTER EXTENSION … DROP TABLE`. Give the service the password of root. Or back the volume up with `copy: true` and `stop: true`, which takes everything.',
     sources: [
       'https://github.com/postgis/docker-postgis/issues/38',
@@ -208,7 +208,7 @@ export const volumeDocs = {
   RB1466: {
     severity: 'warning',
     title: 'A loaded database differs from the server that was backed up',
-    why: "The copy is compared with the inventory that was taken before and after the dump. A table that nobody wrote to meanwhile must have all its rows and, up to 256 MB, its checksum. A busy table must have half of its rows, less 1,000. A trial with any difference is no proof, and it exits with 15 if data, an account, a grant or a login is missing. A restore goes on, unless half of all rows are gone. Some content changes in every load: a materialized view is computed anew, or stays empty if that fails, a MEMORY table is emptied, and MariaDB and MySQL dump only six digits of a FLOAT. Without a password for root, the application's user becomes the definer of views and routines.",
+    why: "The copy is compared with the inventory that was taken before and after the dump. A table that nobody wrote to meanwhile must have all its rows and, up to 256 MB, its checksum. A busy table must have half of its rows, less 1,000. A test restore with any difference does not count as verification, and it exits with 15 if data, an account, a grant or a login is missing. A restore continues, unless half of all rows are gone. Some content changes in every load: a materialized view is computed anew, or stays empty if that fails, a MEMORY table is emptied, and MariaDB and MySQL dump only six digits of a FLOAT. Without a password for root, the application's user becomes the definer of views and routines.",
     fix: "The run's output.log names up to 200 differences. After a restore, the replaced volume NAME.before-TIME may still have what is missing. If the server no longer wants a password, give the service one at once. For later backups, remove the cause, or write `copy: true` and `stop: true`.",
   },
   RB1467: {
@@ -221,13 +221,13 @@ export const volumeDocs = {
   RB1468: {
     severity: 'warning',
     title: 'A database refuses the password that its service has',
-    why: "The image reads its password variables only for a new volume, and the account has been changed since, or the variable has. A dump keeps the password that such an account really had, since clients may use that one. So after a restore, clients with the variable's password are refused. The set records this warning, and its trial is no proof. A server that cannot be dumped without the password fails the backup instead, as Redis, Valkey and MongoDB do.",
+    why: "The image reads its password variables only for a new volume, and the account has been changed since, or the variable has. A dump keeps the password that such an account really had, since clients may use that one. So after a restore, clients with the variable's password are refused. The backup records this warning, and its test restore does not count as verification. A server that cannot be dumped without the password fails the backup instead, as Redis, Valkey and MongoDB do.",
     fix: "Give the account the service's password, or the service the account's. In PostgreSQL, enter `\\password` in `psql -U USER -d postgres` in the container. In MariaDB and MySQL, enter `alter user USER identified by 'NEW';` as root. Then make a new backup.",
   },
   RB1469: {
     severity: 'warning',
     title: 'A loaded database may not fit on its disk',
-    why: 'The dump fits, but the volume that it was made of would not. That size is only an estimate, since logs and unused space do not come back. So the load goes on, and is ended if the disk gets nearly full. Its copy is then deleted, and the live volume is untouched.',
+    why: 'The dump fits, but the volume that it was made of would not. That size is only an estimate, since logs and unused space do not come back. So the load continues, and is ended if the disk gets nearly full. Its copy is then deleted, and the live volume is untouched.',
     fix: 'If the load is ended, make room on that disk and resume, or restore onto another node with `--to`. Do not delete the live volume to make room.',
   },
   RB1472: {

@@ -98,7 +98,7 @@ export interface DrillFile {
        */
       redundancy?: string
       /**
-       * With `spare`: to verify the set and restore it.
+       * With `spare`: to verify the backup and restore it.
        */
       restore?: string
     }
@@ -119,7 +119,7 @@ export interface DrillFile {
        */
       data?: string
       /**
-       * With `spare`: the age of the set.
+       * With `spare`: the age of the backup.
        */
       backup?: string
     }
@@ -266,7 +266,7 @@ export interface DrillFile {
  */
 export interface Phase {
   /**
-   * Makes a set of backups, as `runbook backup create` does. A recovery that restores uses this one.
+   * Makes a backup, as `runbook backup create` does. A recovery that restores uses this one.
    */
   backup?: {
     /**

@@ -35,21 +35,21 @@ export type VirtualAddress =
     }
   | string
 /**
- * How many complete sets to keep: the newest, or one for each of some days, weeks and months. Those are in UTC, and count only if they have a good set. `backup create` removes the others after making a new one. Default: all. Only sets of the same swarm are removed, so clusters can share a store; delete those of a reset or lost cluster yourself.
+ * How many complete backups to keep: the newest, or one for each of some days, weeks and months. Those are in UTC, and count only if they have a good backup. `backup create` removes the others after making a new one. Default: all. Only backups of the same swarm are removed, so clusters can share a store; delete those of a reset or lost cluster yourself.
  */
 export type BackupKeep =
   | number
   | {
       /**
-       * Number of days of which the newest set is kept.
+       * Number of days of which the newest backup is kept.
        */
       daily?: number
       /**
-       * Number of weeks, from Monday to Sunday, of which the newest set is kept.
+       * Number of weeks, from Monday to Sunday, of which the newest backup is kept.
        */
       weekly?: number
       /**
-       * Number of months of which the newest set is kept.
+       * Number of months of which the newest backup is kept.
        */
       monthly?: number
     }
@@ -1941,7 +1941,7 @@ export interface StackVolume {
    */
   database?: 'postgresql' | 'mariadb' | 'mysql' | 'redis' | 'valkey' | 'mongodb' | 'sqlite'
   /**
-   * Stream the volume's files into each backup set. Without `stop`, a file that changes meanwhile may be torn. Keeps owners, modes, times (in whole seconds, from 1970 to 2242), links, sparse files and extended attributes, but no sockets. The node needs GNU tar.
+   * Stream the volume's files into each backup. Without `stop`, a file that changes meanwhile may be torn. Keeps owners, modes, times (in whole seconds, from 1970 to 2242), links, sparse files and extended attributes, but no sockets. The node needs GNU tar.
    */
   copy?: true
   /**
@@ -1949,7 +1949,7 @@ export interface StackVolume {
    */
   stop?: boolean
   /**
-   * A shell command that runs in the service's container, and prints the data on standard output. If it fails, prints nothing or is cut off, the set stays incomplete. A pipe fails with any of its parts. The stack's secrets are masked in its messages; if runbook cannot read one without a prompt, all messages are withheld.
+   * A shell command that runs in the service's container, and prints the data on standard output. If it fails, prints nothing or is cut off, the backup stays incomplete. A pipe fails with any of its parts. The stack's secrets are masked in its messages; if runbook cannot read one without a prompt, all messages are withheld.
    */
   dump?: string
   /**
@@ -2153,7 +2153,7 @@ export interface ServiceData {
   disposable?: true
 }
 /**
- * A bucket in Amazon S3 or a compatible store. The keys need s3:ListBucket, GetObject, PutObject and AbortMultipartUpload; without DeleteObject, `keep` only warns. With versioning or Object Lock, `keep` only hides old sets: a lifecycle rule for noncurrent versions frees the space. With s3:ListBucketMultipartUploads, the next backup removes the parts of a killed upload. A file may have 5 TiB. An upload holds one part in memory: 64 MB at most, or 1/9000 of a larger file. For a volume or dump, whose size is not known, twice the data on its host's fullest local disk counts. Up to that size, the parts are equal, as Cloudflare R2 requires. Uploads are retried for five minutes, and downloads continue where they stopped.
+ * A bucket in Amazon S3 or a compatible store. The keys need s3:ListBucket, GetObject, PutObject and AbortMultipartUpload; without DeleteObject, `keep` only warns. With versioning or Object Lock, `keep` only hides old backups: a lifecycle rule for noncurrent versions frees the space. With s3:ListBucketMultipartUploads, the next backup removes the parts of a killed upload. A file may have 5 TiB. An upload holds one part in memory: 64 MB at most, or 1/9000 of a larger file. For a volume or dump, whose size is not known, twice the data on its host's fullest local disk counts. Up to that size, the parts are equal, as Cloudflare R2 requires. Uploads are retried for five minutes, and downloads continue where they stopped.
  */
 export interface Bucket {
   /**
@@ -2190,17 +2190,17 @@ export interface Bucket {
   ca?: string
 }
 /**
- * Where `runbook backup create` stores its sets, what they contain, and how long a set counts as recent.
+ * Where `runbook backup create` stores its backups, what they contain, and how long a backup counts as recent.
  */
 export interface BackupSection {
   to: BackupTarget
   encrypt?: BackupEncryption
   /**
-   * How many hours a verified set counts as recent.
+   * How many hours a verified backup counts as recent.
    */
   maxAgeHours?: number
   /**
-   * `backup create` also restores the new set's volumes and services on trial, and fails if one does not come back.
+   * `backup create` also test-restores the new backup's volumes and services, and fails if one cannot be restored.
    */
   trial?: boolean
   keep?: BackupKeep
@@ -2269,7 +2269,7 @@ export interface BackupEncryption {
   identity: string
 }
 /**
- * Hosts send images, volumes and dumps straight into a restic repository, which stores only what is new. The rest of each set goes into `to` and into the repository, which is therefore a whole backup. The first backup creates the repository.
+ * Hosts send images, volumes and dumps straight into a restic repository, which stores only what is new. The rest of each backup goes into `to` and into the repository, which is therefore a whole backup. The first backup creates the repository.
  */
 export interface ResticSection {
   /**
@@ -2296,7 +2296,7 @@ export interface ResticSection {
    */
   options?: string[]
   /**
-   * Delete the snapshots of the sets that `keep` removes. Write `false` for an append-only repository, which somebody else prunes.
+   * Delete the snapshots of the backups that `keep` removes. Write `false` for an append-only repository, which somebody else prunes.
    */
   prune?: boolean
   program?: ResticProgram
@@ -2323,12 +2323,12 @@ export interface ResticProgram {
  */
 export interface BackupImages {
   /**
-   * Add the images to the set as an archive, through the disk of the replica's host, which needs room for them. For local and NFS storage.
+   * Add the images to the backup as an archive, through the disk of the replica's host, which needs room for them. For local and NFS storage.
    */
   copy?: true
   snapshot?: BackupSnapshot
   /**
-   * The images outlive the cluster by other means (a versioned bucket, a mirrored array). Say which: the set quotes it.
+   * The images outlive the cluster by other means (a versioned bucket, a mirrored array). Say which: the backup quotes it.
    */
   elsewhere?: string
 }
@@ -2341,7 +2341,7 @@ export interface BackupSnapshot {
    */
   host: string
   /**
-   * Takes the snapshot. A list of arguments, run without a shell. {set} is replaced by the name of the set.
+   * Takes the snapshot. A list of arguments, run without a shell. {set} is replaced by the name of the backup.
    *
    * @minItems 1
    *
@@ -2349,7 +2349,7 @@ export interface BackupSnapshot {
    */
   command: string[]
   /**
-   * Restores the snapshot. A list of arguments, run without a shell. {set} is replaced by the name of the set.
+   * Restores the snapshot. A list of arguments, run without a shell. {set} is replaced by the name of the backup.
    *
    * @minItems 1
    *
@@ -2456,7 +2456,7 @@ export interface CustomStep {
    */
   lockstep?: true | false | 'never'
   /**
-   * On a step with `steps`: on how many of its hosts, or which share of them, it may fail before everything stops. The others go on, and the run ends with exit code 15. Default: 0.
+   * On a step with `steps`: on how many of its hosts, or which share of them, it may fail before everything stops. The others continue, and the run ends with exit code 15. Default: 0.
    */
   mayFail?: number | string
   /**
@@ -2464,7 +2464,7 @@ export interface CustomStep {
    */
   last?: string
   /**
-   * With a `drain` of HAProxy: how long open sessions get to end. After that, the run warns and goes on.
+   * With a `drain` of HAProxy: how long open sessions get to end. After that, the run warns and continues.
    */
   drainSeconds?: number
   drain?: Drain

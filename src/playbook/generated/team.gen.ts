@@ -87,7 +87,7 @@ export interface Schedule {
    */
   drills?: string
   /**
-   * A playbook: make a set of backups.
+   * A playbook: make a backup set.
    */
   backup?: string
 }

@@ -54,7 +54,7 @@ export const customServiceStepKinds: readonly KindDoc[] = [
     kind: 'service.load',
     title: "Put a service's data in place",
     when: "After `service.clear`. If the service is not installed, or `load` needs it running, also after the playbook's custom steps.",
-    does: 'Fetches the file from the set. With a folder, unpacks it or runs `load` on each stopped member. With `live`, starts the emptied service and runs `load` once. Without a folder, runs `load` once, on the leader or else the first member.',
+    does: 'Fetches the file from the backup. With a folder, unpacks it or runs `load` on each stopped member. With `live`, starts the emptied service and runs `load` once. Without a folder, runs `load` once, on the leader or else the first member.',
     care: 'Without a folder, `load` changes the data in place, and nothing is set aside.',
   },
   {
@@ -66,15 +66,15 @@ export const customServiceStepKinds: readonly KindDoc[] = [
   },
   {
     kind: 'service.trial',
-    title: "Restore a service's dump on trial",
+    title: "Test-restore a service's dump",
     when: 'In `backup trial`, and after each backup with `backup.trial`, for a service whose `data` has `trial`.',
     does: 'Runs `trial`, `load` and `count` on one member, if possible not the leader. They see an empty data folder, /tmp and /run, can write nowhere else, and reach no live process and no network. The verdict follows the run.',
     care: "Needs root, `unshare` and `ip`, and room for the dump and the data in `backup.spool`. The copy shares the member's processors and memory. A socket outside of those three folders is not hidden. `reset`, `bootstrap` and the other members' joining are not tried: a drill does that.",
   },
   {
     kind: 'service.discard',
-    title: "Remove what a service's trial has created",
-    when: 'After each trial, also if that fails or is stopped. After runbook was killed, `resume` runs it.',
+    title: "Remove what a service's test restore has created",
+    when: 'After each test restore, also if that fails or is stopped. After runbook was killed, `resume` runs it.',
     does: "Removes the dump and the throwaway server's folder.",
     care: 'Deletes only the copy.',
   },

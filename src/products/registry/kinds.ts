@@ -28,7 +28,7 @@ export const registryStepKinds: readonly KindDoc[] = [
     title: 'Make the registry read-only on one host',
     when: 'Before garbage is collected (`runbook collect`), and before the last copy to a new storage.',
     does: 'Takes the host out of the load balancer, restarts its registry in read-only mode, and puts it back.',
-    care: 'Pulls go on. Pushes get 405 until that work is over; if it is interrupted, `status` says so (RB1051).',
+    care: 'Pulls continue. Pushes get 405 until that work is over; if it is interrupted, `status` says so (RB1051).',
     interrupts: 'all pushes, until the registry takes them again',
   },
   {
@@ -57,8 +57,8 @@ export const registryStepKinds: readonly KindDoc[] = [
   },
   {
     kind: 'registry.forget',
-    title: 'Forget a member that was given up',
-    when: '`runbook repair`, when a successor takes the place of a member.',
+    title: 'Forget a member that was declared lost',
+    when: '`runbook repair`, when a replacement takes the place of a member.',
     does: "Deletes the member's marker file from the storage, so that `runbook collect` no longer waits for it.",
     care: 'Interrupts nobody. Without its marker, the registry on the old machine does not start again.',
   },

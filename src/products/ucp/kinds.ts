@@ -98,7 +98,7 @@ export const ucpStepKinds: readonly KindDoc[] = [
     title: 'Upgrade held-back workers',
     when: 'ucp.upgrade.workersAtOnce holds workers back in an upgrade to 3.2 or later. They follow in waves of that size, replica hosts last.',
     does: 'Upgrades UCP on a worker by removing its label com.docker.ucp.upgrade-hold, and waits until it runs the new version. Workers are upgraded in batches, and only while all managers are healthy.',
-    care: "UCP's agents on that worker restart; application containers go on. There is no way back.",
+    care: "UCP's agents on that worker restart; application containers continue. There is no way back.",
     interrupts: "UCP's agents on each worker, but no application containers",
     sources: ['https://github.com/docker/docs/commits/main/reference/ucp/3.2/cli/upgrade.md'],
   },

@@ -57,16 +57,16 @@ export const volumeStepKinds: readonly KindDoc[] = [
   },
   {
     kind: 'volume.trial',
-    title: 'Restore a volume on trial',
+    title: 'Test-restore a volume',
     when: 'In `backup trial`, and after each backup with `backup.trial`.',
     does: 'Checks for room, and fills the volume NAME.trial beside the live one. A dump is loaded by a copy of the service that reaches no other machine. That copy is restarted once, and its data is counted and checked. The verdict follows the run.',
-    care: "Stops no service, and writes to none of its volumes. The copy shares the node's processors, memory and disk with it. The node needs room for the archive and a second copy. Each disk must have 1 GB to spare, or a small one a tenth of its size, at least 128 MB. Once half of that is used, the trial is ended without a verdict.",
+    care: "Stops no service, and writes to none of its volumes. The copy shares the node's processors, memory and disk with it. The node needs room for the archive and a second copy. Each disk must have 1 GB to spare, or a small one a tenth of its size, at least 128 MB. Once half of that is used, the test restore is ended without a verdict.",
   },
   {
     kind: 'volume.discard',
-    title: 'Remove what a trial has created',
-    when: 'After each trial, also if that fails or is stopped. After runbook was killed, `resume` runs it.',
-    does: "Prints the trial's verdict, and removes its service, network, volume and archive.",
+    title: 'Remove what a test restore has created',
+    when: 'After each test restore, also if that fails or is stopped. After runbook was killed, `resume` runs it.',
+    does: "Prints the test restore's verdict, and removes its service, network, volume and archive.",
     care: 'Deletes only the copy.',
   },
 ]
