@@ -108,7 +108,7 @@ export const describeCaveat = ({ data, code }: Caveat): string => `${data} (${na
 
 export function describeDataPart({ name, count, unit, laterSet, warnings = [] }: StoredDataPart): string {
   const singularUnit = unit.slice(0, -1)
-  const origin = laterSet === undefined ? '' : `, from the later set ${laterSet}`
+  const origin = laterSet === undefined ? '' : `, from the later backup ${laterSet}`
   const caveats = warnings.map(code => `, ${nameCaveat(code)}`).join('')
   return `${name} (${formatCount(count)} ${count === 1 ? singularUnit : unit}${origin}${caveats})`
 }

@@ -122,10 +122,10 @@
   area: restore
   right: |-
     if (!mayRestore(topology, backupSet)) {
-        const message = `backup set ${backupSet.set} belongs
+        const message = `backup ${backupSet.set} belongs
   wrong: |-
     if (false) {
-        const message = `backup set ${backupSet.set} belongs
+        const message = `backup ${backupSet.set} belongs
   test: restoreFindings.test.ts
   title: refuses the backup set of another cluster
 

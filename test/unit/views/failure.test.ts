@@ -20,7 +20,9 @@ describe('failures', () => {
   it.each(Object.values(all).map(failure => [failure.why, failure] as const))(
     '%s names what is wrong',
     (_why, failure) => {
-      expect(describeFailure(failure)).toMatch(/\bh\b/.test(describeFailure(failure)) ? /\S/ : /plan left it/)
+      expect(describeFailure(failure)).toMatch(
+        /\bh\b/.test(describeFailure(failure)) ? /\S/ : /the plan expects/,
+      )
       expect(listFailureDetails(failure).length).toBeGreaterThan(0)
     },
   )

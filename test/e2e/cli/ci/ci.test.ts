@@ -144,7 +144,9 @@ describe.each(forges)('%s', forge => {
     expect(server.comments).toHaveLength(3)
     await run('comment', write('bare.json', bare), env)
     expect(server.comments).toHaveLength(4)
-    expect(server.comments[3]?.text).toMatch(/runbook:plan v1 file=site.yml[^]*asked on 1970-01-01 00:00 UTC/)
+    expect(server.comments[3]?.text).toMatch(
+      /runbook:plan v1 file=site.yml[^]*queried on 1970-01-01 00:00 UTC/,
+    )
     expect(server.comments[3]?.text).not.toContain('bare.json')
     expect(server.comments[3]?.text.includes('```mermaid')).toBe(forge !== 'bitbucket' && forge !== 'azure')
     if (forge !== 'azure') expect(server.comments[3]?.text).toContain('of commit aaaaaaaaaaaa')
