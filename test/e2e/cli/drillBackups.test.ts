@@ -70,7 +70,7 @@ describe('a drill that destroys data', () => {
   ])('needs a backup of %s', async (data, name, fault) => {
     const site = await installForTest(name, PLAYBOOKS[name])
     writeDrill(site, fault)
-    await expectRefusal(site, new RegExp(`destroys ${data}.*no backup set.*backup create`))
+    await expectRefusal(site, new RegExp(`destroys ${data}.*contains no backup.*backup create`))
     await succeed(site, `runbook backup create ${name}.yml --yes`)
     await succeed(site, READINESS)
   })
