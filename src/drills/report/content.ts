@@ -1,8 +1,7 @@
-import type { DataLossMetrics, ObjectiveResult } from '../engine/metrics.ts'
+import { secondsBetween } from '../engine/state.ts'
 import { formatSeconds } from './phrases.ts'
-import type { DrillReport } from './report.ts'
+import { describePhaseOutcome, describeUnmeasuredObjective, type DrillReport } from './report.ts'
 import { formatDuration, formatUtcTime, pluralize } from '../../views/layout.ts'
-import { formatProofStatus } from '../../run/drillEvent.ts'
 
 export const formatObjectiveStatus = (met: boolean | null): string =>
   met === null ? 'unknown' : met ? 'met' : 'MISSED'
@@ -45,98 +44,73 @@ export function describeDrillResult(report: DrillReport): string {
     : 'completed; an objective could not be measured'
 }
 
-/** Lists the milestones that a drill reached, such as T0 (fault injected) and T2 (fault noticed). */
-export function listMilestones({ figures }: DrillReport) {
-  const firstFailed = figures.services.flatMap(service => service.firstFailedAt ?? []).sort()[0]
-  const lastBack = figures.services
-    .flatMap(service => service.backAt ?? [])
-    .sort()
-    .at(-1)
-  const timesByMeaning = {
-    fault: figures.faultAt,
-    'first failed request': firstFailed,
-    noticed: figures.detectedAt,
-    declared: figures.declaredAt,
-    'recovery began': figures.recoveryAt,
-    'every service back': lastBack,
-    'full redundancy': figures.fullAt,
-    'failback done': figures.failbackAt,
-  }
-  return Object.entries(timesByMeaning).flatMap(([what, at], i) =>
-    at === undefined ? [] : [{ name: `T${i}`, what, at }],
+/** Explains why a drill that has ended has no measurements. Returns undefined if it may have broken something. */
+export function explainWhyNothingWasMeasured(report: DrillReport): string | undefined {
+  const { mode, outcome, figures, phases, faults } = report
+  if (outcome === 'not ended' || figures.restore) return undefined
+  if (mode === 'tabletop') return 'A tabletop exercise contacts no host, so nothing was broken or measured.'
+  const hasRecoveryStarted = phases.some(
+    ({ kind, startedAt }) => (kind === 'recover' || kind === 'failback') && startedAt !== undefined,
   )
+  if (figures.faultAt !== undefined || faults.length > 0 || hasRecoveryStarted) return undefined
+  return 'No fault was injected, so nothing was broken or measured.'
 }
 
-function countWrites({ of }: DataLossMetrics, count: number): string {
-  if (of === 'data') return pluralize(count, 'write')
-  return of === 'images' ? pluralize(count, 'image') : pluralize(count, 'repository', 'repositories')
-}
-
-/** Formats an objective's measurement. An RPO says how many writes it is based on, since that may be a single one. */
-export function formatMeasurement({ objective, seconds }: ObjectiveResult, { figures }: DrillReport): string {
-  const loss = figures.losses.find(({ of }) => objective === `RPO ${of}`)
-  return `${formatSeconds(seconds)}${loss ? `; based on ${countWrites(loss, loss.before)} from before the fault` : ''}`
-}
-
-export function buildMetricRows(report: DrillReport): readonly (readonly [string, string, string])[] {
-  const { figures, detectedBy } = report
-  if (figures.restore)
-    return [
-      ['RTO restore', formatSeconds(figures.restore.seconds), 'to verify the set and restore it'],
-      [
-        'RPO backup',
-        formatSeconds(figures.restore.ageSeconds),
-        `the age of ${figures.restore.set ?? 'the set'}`,
-      ],
-      ...(report.proofs ?? []).map(({ part, ok, detail }) => [part, formatProofStatus(ok), detail] as const),
-    ]
-  const byWhom = detectedBy === undefined ? '' : ` by ${detectedBy}`
-  const hadOutage = figures.services.some(service => service.firstFailedAt !== undefined)
-  const workEnd = hadOutage ? 'clients were served' : 'all members were back'
-  return [
-    ...figures.services.map(service => {
-      const unknown = service.unknown > 0 ? `, ${service.unknown} unknown` : ''
-      const outage = service.failed > 0 ? `; outage ${formatSeconds(service.outageSeconds)} in total` : ''
-      const failed = `${service.failed} of ${service.tries} requests failed${unknown}${outage}`
-      return [
-        `RTO ${service.service}`,
-        service.rtoSeconds === 0 ? 'no outage' : formatSeconds(service.rtoSeconds),
-        failed,
-      ] as const
-    }),
-    ...figures.losses.map(loss => {
-      const value =
-        loss.rpoSeconds === 0 && loss.lost.length === 0
-          ? `nothing lost of ${countWrites(loss, loss.before + loss.after - loss.unknown)}`
-          : `${loss.atLeast ? 'at least ' : ''}${formatSeconds(loss.rpoSeconds)}`
-      const counts = `${loss.before} written before the fault, ${loss.after} after it; ${loss.lost.length} lost${loss.unknown > 0 ? `, ${loss.unknown} unknown` : ''}`
-      return [`RPO ${loss.of}`, value, counts] as const
-    }),
-    ...(figures.dataRpoSeconds === undefined || figures.losses.some(({ of }) => of === 'data')
-      ? []
-      : [
-          [
-            'RPO data',
-            formatSeconds(figures.dataRpoSeconds),
-            'from the backup to the fault; anything written in between is lost',
-          ] as const,
-        ]),
-    ['detection', formatSeconds(figures.detectionSeconds), `from the fault until it was noticed${byWhom}`],
-    ...(figures.declaredAt === undefined
-      ? []
-      : [
-          [
-            'decision',
-            formatSeconds(figures.decisionSeconds),
-            'from then until the decision to recover',
-          ] as const,
-        ]),
-    ['work', formatSeconds(figures.workSeconds), `from the start of the recovery until ${workEnd}`],
-    [
-      'without spare',
-      formatSeconds(figures.withoutSpareSeconds),
-      'serving clients, but with members missing',
-    ],
-    ['redundancy', formatSeconds(figures.redundancySeconds), 'from the fault until all members were back'],
+/** Lists the findings for people. If nothing was measured, those that only repeat this are left out. */
+export function listFindingsToShow(report: DrillReport): readonly string[] {
+  if (explainWhyNothingWasMeasured(report) === undefined) return report.findings
+  const repetitions = [
+    ...report.objectives.map(({ objective }) => describeUnmeasuredObjective(objective)),
+    ...report.phases.filter(({ outcome }) => outcome !== 'failed').map(describePhaseOutcome),
   ]
+  return report.findings.filter(finding => !repetitions.includes(finding))
+}
+
+export interface Milestone {
+  readonly label: string
+  readonly at: string
+  /** True for the few milestones that every chart marks. */
+  readonly isMajor: boolean
+}
+
+/** Lists the milestones that a drill reached, in the order of time. */
+export function listMilestones({ figures }: DrillReport): readonly Milestone[] {
+  const failedServices = figures.services.filter(({ firstFailedAt }) => firstFailedAt !== undefined)
+  const [firstFailedAt] = failedServices.map(service => service.firstFailedAt).sort()
+  const backTimes = failedServices.map(({ backAt }) => backAt)
+  const allBackAt = backTimes.includes(undefined) ? undefined : backTimes.sort().at(-1)
+  const milestones = [
+    { label: 'fault injected', at: figures.faultAt, isMajor: true },
+    { label: 'first failed request', at: firstFailedAt, isMajor: false },
+    { label: 'fault detected', at: figures.detectedAt, isMajor: false },
+    { label: 'recovery approved', at: figures.declaredAt, isMajor: false },
+    { label: 'recovery started', at: figures.recoveryAt, isMajor: true },
+    { label: 'all services back', at: allBackAt, isMajor: true },
+    { label: 'all members back', at: figures.fullAt, isMajor: true },
+    { label: 'failback finished', at: figures.failbackAt, isMajor: false },
+  ]
+  return milestones
+    .filter((milestone): milestone is Milestone => milestone.at !== undefined)
+    .toSorted((a, b) => Date.parse(a.at) - Date.parse(b.at))
+}
+
+/** Returns the time from which a report counts: the first fault, or the start of a drill without one. */
+export const getTimeOrigin = ({ figures, startedAt }: DrillReport): string => figures.faultAt ?? startedAt
+
+export function formatTimeSinceOrigin(report: DrillReport, at: string): string {
+  const seconds = secondsBetween(getTimeOrigin(report), at)
+  return `${seconds < 0 ? '-' : '+'}${formatDuration(Math.abs(seconds))}`
+}
+
+/** Says for each service what its test client saw. */
+export function listClientResults({
+  figures,
+}: DrillReport): readonly (readonly [service: string, result: string])[] {
+  return figures.services.map(({ service, tries, failed, unknown, outageSeconds, rtoSeconds }) => {
+    const counts = `${failed} of ${pluralize(tries, 'request')} failed`
+    const unknowns = unknown > 0 ? `, and ${unknown} had an unknown result` : ''
+    const withoutOutage = rtoSeconds === 0 ? '; no outage' : ''
+    const outage = outageSeconds > 0 ? `; down for ${formatSeconds(outageSeconds)} in total` : withoutOutage
+    return [service, `${counts}${unknowns}${outage}`]
+  })
 }

@@ -2,49 +2,63 @@ import { escapeStringsDeep } from '../../plan/visible.ts'
 import { formatSeconds } from './phrases.ts'
 import type { DrillReport } from './report.ts'
 import {
-  buildMetricRows,
+  explainWhyNothingWasMeasured,
+  listClientResults,
+  listFindingsToShow,
   formatObjectiveStatus,
   describeDrillCircumstances,
   describeDrillResult,
   formatDrillHeadline,
   pickDrillConditions,
 } from './content.ts'
-import { type Style, wrapText } from '../../views/layout.ts'
+import { formatMeasuredValue, listMeasurements, RTO_AND_RPO } from './measurements.ts'
+import { formatProofStatus } from '../../run/drillEvent.ts'
+import { alignColumns, type Style, wrapText } from '../../views/layout.ts'
 import { countLostWrites, getRpoSeconds, getRtoSeconds } from '../engine/metrics.ts'
 import { escapeMarkup } from '../../views/markup.ts'
 
-const OBJECTIVES_HEADING = 'Objectives (RTO: time to recover; RPO: how much recent data may be lost)'
-
 export function renderDrillSummary(unescapedReport: DrillReport, style: Style): string {
   const report = escapeStringsDeep(unescapedReport)
-  const metrics = buildMetricRows(report)
-  const labelWidth = Math.max(
-    ...metrics.map(([name]) => name.length),
-    ...report.objectives.map(result => result.objective.length),
-    14,
-  )
-  const objectives = report.objectives.map(result => {
-    const label = result.objective.padEnd(labelWidth)
-    const status = formatObjectiveStatus(result.met).padEnd(8)
-    const line = `  ${label}  ${status}  ${formatSeconds(result.seconds)}, target ${formatSeconds(result.targetSeconds)}`
-    if (result.met === null) return style.yellow(line)
-    return result.met ? style.green(line) : style.red(line)
-  })
-  const valueWidth = Math.max(...metrics.map(([, value]) => value.length), 14)
-  const figures = metrics.map(
-    ([name, value, explanation]) =>
-      `  ${name.padEnd(labelWidth)}  ${value.padEnd(valueWidth)}  ${explanation}`,
-  )
-  const findings = report.findings.map(finding => `  - ${finding}`)
+  const whyUnmeasured = explainWhyNothingWasMeasured(report)
+  const findings = listFindingsToShow(report).map(finding => `- ${finding}`)
   return [
     `${style.bold(formatDrillHeadline(report))}: ${describeDrillResult(report)} (${report.mode})`,
     ...wrapText(describeDrillCircumstances(report), style.columns),
-    ...(objectives.length > 0 ? [OBJECTIVES_HEADING, ...objectives] : []),
-    'Measured',
-    ...figures,
-    ...(findings.length > 0 ? ['Findings', ...findings] : []),
+    ...(whyUnmeasured === undefined ? renderResults(report, style) : [style.bold(whyUnmeasured)]),
+    ...renderSection('Findings', findings),
     '',
   ].join('\n')
+}
+
+function renderResults(report: DrillReport, style: Style): readonly string[] {
+  const proofs = (report.proofs ?? []).map(({ part, ok, detail }) => [part, formatProofStatus(ok), detail])
+  const measurements = listMeasurements(report)
+  const nameWidth = Math.max(14, ...measurements.map(({ name }) => name.length))
+  const objectives: string[] = []
+  const others: string[][] = []
+  for (const measurement of measurements) {
+    const { name, objective, note, hasObservations } = measurement
+    const [label, value] = [name.padEnd(nameWidth), formatMeasuredValue(measurement)]
+    if (!objective) {
+      others.push([label, value, note])
+      continue
+    }
+    const { met, targetSeconds } = objective
+    const status = formatObjectiveStatus(met).padEnd(8)
+    const colour = met === null ? style.yellow : met ? style.green : style.red
+    const result = colour(`${label}  ${status}  ${value}, target ${formatSeconds(targetSeconds)}`)
+    objectives.push(hasObservations ? `${result}; ${note}` : result)
+  }
+  return [
+    ...renderSection('What clients saw', alignColumns(listClientResults(report))),
+    ...renderSection('What was restored', alignColumns(proofs)),
+    ...renderSection(`Objectives (${RTO_AND_RPO})`, objectives),
+    ...renderSection(objectives.length > 0 ? 'Other measurements' : 'Measurements', alignColumns(others)),
+  ]
+}
+
+function renderSection(heading: string, lines: readonly string[]): readonly string[] {
+  return lines.length === 0 ? [] : [heading, ...lines.map(line => `  ${line}`)]
 }
 
 /** Renders a JUnit test suite with one test case per phase and per objective. */

@@ -2,7 +2,7 @@ import type { Event } from '../../run/event.ts'
 import { renderCanaryChart, renderQuorumChart, renderTimelineChart, renderTopologyChart } from './charts.ts'
 import type { DrillReport } from './report.ts'
 import { describeDrillCircumstances, describeDrillResult, formatDrillHeadline } from './content.ts'
-import { type Block, buildDrillOutline, buildProvenanceTable, type Cell, type Section } from './outline.ts'
+import { type Block, buildDrillOutline, type Cell, type Section } from './outline.ts'
 import { escapeMarkup, renderHtmlTable, renderHtmlPage } from '../../views/markup.ts'
 import { BOTH_WIDTHS_STYLE, renderAtBothWidths } from '../../views/pictureSvg.ts'
 import { renderTrendChart } from './trend.ts'
@@ -20,9 +20,10 @@ export function renderDrillHtml(
     quorum: (width: number) => renderQuorumChart(report, events, width),
     topology: (width: number) => renderTopologyChart(report, width),
   }
-  const provenance: Section = { title: 'Provenance', blocks: [buildProvenanceTable(report)] }
-  const parts = [...buildDrillOutline(report), provenance].map(({ title, chart, blocks }) => {
-    const body = `${chart === undefined ? '' : renderAtBothWidths(charts[chart])}${blocks.map(renderBlock).join('')}`
+  const parts = buildDrillOutline(report).map(({ title, chart, blocks }) => {
+    const drawing = chart === undefined ? '' : renderAtBothWidths(charts[chart])
+    const legend = chart && drawing !== '' ? LEGENDS[chart] : undefined
+    const body = `${drawing}${legend === undefined ? '' : `<p class="legend">${legend}</p>`}${blocks.map(renderBlock).join('')}`
     return body === '' ? '' : `<section><h2>${escapeMarkup(title)}</h2>${body}</section>`
   })
   const headline = formatDrillHeadline(report)
@@ -37,17 +38,23 @@ ${parts.filter(part => part !== '').join('\n')}`
   return renderHtmlPage(escapeMarkup(`${headline}: ${describeDrillResult(report)}`), STYLE, body)
 }
 
+const LEGENDS: { readonly [chart in NonNullable<Section['chart']>]?: string } = {
+  canary: 'Each bar is a test request. Short green bars succeeded, and tall red bars failed.',
+  quorum: 'The solid line is the number of members that were up. Below the dashed line, the quorum is lost.',
+}
+
 const STYLE = `
 :root{color-scheme:light dark;--ink:#1c2024;--dim:#5b636b;--page:#fff;--panel:#f4f6f8;--line:#cfd6dd;--bad:#b42318;--warn:#8f5000;--good:#176b3a;--move:#2f6fb0}
 @media (prefers-color-scheme:dark){:root{--ink:#e8eaed;--dim:#a3abb3;--page:#14171a;--panel:#1f2428;--line:#3a4249;--bad:#ff8d80;--warn:#f0b35a;--good:#74d69b;--move:#7db5ec}}
 body{font:15px/1.5 system-ui,sans-serif;color:var(--ink);background:var(--page);max-width:62rem;margin:0 auto;padding:1.5rem}
 h1{font-size:1.5rem;margin:0}h2{font-size:1.1rem;margin:1.8rem 0 .5rem}code{font:13px/1.45 ui-monospace,monospace;overflow-wrap:anywhere}
 .result{font-size:1.15rem;font-weight:600;margin:.4rem 0}.good{color:var(--good)}.bad{color:var(--bad)}.warn{color:var(--warn)}
-.scroll{overflow-x:auto}table{border-collapse:collapse;margin:.3rem 0}th,td{border:1px solid var(--line);padding:.25rem .6rem;text-align:left;vertical-align:top}th{background:var(--panel)}
+.legend{color:var(--dim);font-size:13px;margin:0}ul{margin:.3rem 0;padding-left:1.3rem}.scroll{overflow-x:auto}table{border-collapse:collapse;margin:.3rem 0}th,td{border:1px solid var(--line);padding:.25rem .6rem;text-align:left;vertical-align:top}th{background:var(--panel)}
 ${BOTH_WIDTHS_STYLE}@media (max-width:40rem){body{padding:1rem}}
 svg text{fill:var(--ink);font:13px system-ui,sans-serif}svg .small{fill:var(--dim);font-size:12px}
 svg rect.good{fill:var(--good)}svg rect.bad{fill:var(--bad)}svg rect.warn{fill:var(--warn)}svg rect.move{fill:var(--move)}svg rect.unknown{fill:var(--dim)}
 svg .base{stroke:var(--line)}svg .mark{stroke:var(--dim);stroke-dasharray:2 3}svg .majority{stroke:var(--warn);stroke-dasharray:5 4}
+svg .label{paint-order:stroke;stroke:var(--page);stroke-width:4px}svg circle{fill:var(--ink)}svg .grid{stroke:var(--line);stroke-opacity:.5}
 svg .line{fill:none;stroke:var(--move);stroke-width:2}svg .line.bad{stroke:var(--bad)}
 @media print{:root{color-scheme:light;--ink:#000;--dim:#444;--page:#fff;--panel:#f4f6f8;--line:#999;--bad:#b42318;--warn:#8f5000;--good:#176b3a;--move:#2f6fb0}
 body{max-width:none;padding:0;font-size:10.5pt;-webkit-print-color-adjust:exact;print-color-adjust:exact}svg,tr{break-inside:avoid}h2{break-after:avoid}.scroll{overflow:visible}@page{margin:14mm}}`

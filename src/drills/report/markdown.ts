@@ -1,6 +1,6 @@
 import type { DrillReport } from './report.ts'
 import { describeDrillCircumstances, describeDrillResult, formatDrillHeadline } from './content.ts'
-import { type Block, buildDrillOutline, buildProvenanceTable } from './outline.ts'
+import { type Block, buildDrillOutline } from './outline.ts'
 import { renderMarkdownTable } from '../../views/markup.ts'
 
 export function renderDrillMarkdown(report: DrillReport): string {
@@ -8,8 +8,11 @@ export function renderDrillMarkdown(report: DrillReport): string {
     `# ${escapeReportText(formatDrillHeadline(report))}`,
     `**${escapeReportText(describeDrillResult(report))}**`,
     escapeReportText(describeDrillCircumstances(report)),
-    renderBlock(buildProvenanceTable(report)),
     ...buildDrillOutline(report)
+      .map(({ title, chartAsText, blocks }) => ({
+        title,
+        blocks: chartAsText ? [chartAsText, ...blocks] : blocks,
+      }))
       .filter(({ blocks }) => blocks.length > 0)
       .flatMap(({ title, blocks }) => [`## ${title}`, ...blocks.map(renderBlock)]),
   ]

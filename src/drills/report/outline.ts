@@ -1,6 +1,15 @@
 import { formatGuardResult, formatSeconds, nameDetector } from './phrases.ts'
 import type { DrillReport, ReportPhase } from './report.ts'
-import { buildMetricRows, formatMeasurement, formatObjectiveStatus, listMilestones } from './content.ts'
+import {
+  explainWhyNothingWasMeasured,
+  formatObjectiveStatus,
+  formatTimeSinceOrigin,
+  listClientResults,
+  listFindingsToShow,
+  listMilestones,
+} from './content.ts'
+import { formatMeasuredValue, listMeasurements, RTO_AND_RPO } from './measurements.ts'
+import { formatProofStatus } from '../../run/drillEvent.ts'
 import { formatDuration } from '../../views/layout.ts'
 
 /** Unescaped text of a table cell. Only HTML colours a cell by `passed`, and appends `detail`. */
@@ -20,70 +29,96 @@ export interface Section {
   readonly title: string
   /** Chart above the blocks, in formats that can show one. */
   readonly chart?: 'trend' | 'timeline' | 'canary' | 'quorum' | 'topology'
+  /** Takes the place of the chart in formats that cannot show one. */
+  readonly chartAsText?: Block
   readonly blocks: readonly Block[]
 }
 
 /** Lists the sections of a drill report, which the Markdown and HTML formats share. */
 export function buildDrillOutline(report: DrillReport): readonly Section[] {
-  const { groups, findings, shortcomings } = report
-  const objectives = report.objectives.map(result => [
-    result.objective,
-    formatDuration(result.targetSeconds),
-    formatMeasurement(result, report),
-    { text: formatObjectiveStatus(result.met), passed: result.met },
-  ])
-  const moments = listMilestones(report).map(({ name, what, at }) => [name, what, at])
-  const faults = report.faults.map(row => [
-    row.fault,
-    row.host,
-    row.on,
-    row.undone ?? 'NOT KNOWN',
-    row.by ?? '',
-  ])
-  const quorums = Object.entries(groups.before).map(([name, before]) => [
-    name,
-    before,
-    groups.after[name] ?? 'not known',
+  const { shortcomings } = report
+  const whyUnmeasured = explainWhyNothingWasMeasured(report)
+  const findings = listFindingsToShow(report)
+  const faults = report.faults.map(({ fault, host, on, undone, by = '' }) => [
+    fault,
+    host,
+    formatTime(on),
+    undone === undefined ? 'NOT KNOWN' : formatTime(undone),
+    by,
   ])
   const guards = report.guards.map(({ guard, ok, detail }) => [guard, formatGuardResult(ok), detail])
   const earlier = shortcomings?.map(({ what, owner, due }) => [what, owner, due])
   const controls = report.controls.map(control => [control, 'this report is supporting evidence'])
   const sections = [
-    section(
-      'Objectives and results',
-      objectives.length === 0
-        ? 'The drill has no objectives.'
-        : table(['objective', 'target', 'measured', ''], objectives),
-    ),
-    section('Figures', table(['', '', ''], buildMetricRows(report))),
-    { ...section('Trend'), chart: 'trend' },
-    { ...section('Timeline', table(['', 'what', 'when'], moments)), chart: 'timeline' },
-    { ...section('What clients saw'), chart: 'canary' },
-    { ...section('Members that were up, and the quorum'), chart: 'quorum' },
+    ...(whyUnmeasured === undefined ? buildResultSections(report) : [section('Result', whyUnmeasured)]),
+    findings.length > 0 && section('Findings', { items: findings }),
+    whyUnmeasured === undefined && buildTimelineSection(report),
+    buildQuorumSection(report),
+    whyUnmeasured === undefined && { ...section('Trend'), chart: 'trend' },
     { ...section('The cluster'), chart: 'topology' },
     buildPhaseSection(report.phases),
+    faults.length > 0 &&
+      section('Faults', table(['fault', 'host', 'injected (UTC)', 'undone (UTC)', 'undone by'], faults)),
+    guards.length > 0 && section('Guards', table(['guard', 'result', 'details'], guards)),
     buildStepSection(report.phases),
-    section(
-      'Faults',
-      faults.length === 0 ? 'None.' : table(['fault', 'host', 'injected', 'undone', 'undone by'], faults),
-    ),
-    section('Before and after', table(['group', 'before', 'after'], quorums)),
-    guards.length > 0 && section('Guards', table(['guard', '', ''], guards)),
-    section('Findings', findings.length === 0 ? 'None.' : { items: findings }),
     earlier !== undefined &&
-      section('Shortcomings of earlier drills', table(['what', 'owner', 'due'], earlier)),
-    controls.length > 0 && section('Controls', table(['control', ''], controls), CONTROLS_DISCLAIMER),
+      section('Shortcomings of earlier drills', table(['shortcoming', 'owner', 'due'], earlier)),
+    controls.length > 0 && section('Controls', table(['control', 'status'], controls), CONTROLS_DISCLAIMER),
+    section('Provenance', buildProvenanceTable(report)),
   ] as const
   return sections.filter(candidate => candidate !== false)
 }
 
+/** A drill on spare hosts has no test clients, so its report begins with the restored data. */
+function buildResultSections(report: DrillReport): readonly Section[] {
+  const clients = listClientResults(report).map(([service, result]) => `${service}: ${result}`)
+  const proofs = (report.proofs ?? []).map(({ part, ok, detail }) => [
+    part,
+    { text: formatProofStatus(ok), passed: ok },
+    detail,
+  ])
+  const measurements = listMeasurements(report).map(measurement => {
+    const { name, objective, note } = measurement
+    const target = objective ? formatSeconds(objective.targetSeconds) : ''
+    const result = objective ? { text: formatObjectiveStatus(objective.met), passed: objective.met } : ''
+    return [name, formatMeasuredValue(measurement), target, result, note]
+  })
+  const sections = [
+    clients.length > 0 && { ...section('What clients saw', { items: clients }), chart: 'canary' },
+    proofs.length > 0 && section('What was restored', table(['part', 'result', 'details'], proofs)),
+    measurements.length > 0 &&
+      section(
+        'Objectives and measurements',
+        table(['measurement', 'value', 'target', 'result', 'details'], measurements),
+        `${RTO_AND_RPO}.`,
+      ),
+  ] as const
+  return sections.filter(candidate => candidate !== false)
+}
+
+function buildTimelineSection(report: DrillReport): Section {
+  const rows = listMilestones(report).map(({ label, at }) => [
+    formatTime(at),
+    formatTimeSinceOrigin(report, at),
+    label,
+  ])
+  const chartAsText = table(['time (UTC)', 'elapsed', 'event'], rows)
+  return { ...section('Timeline'), chart: 'timeline', ...(rows.length > 0 && { chartAsText }) }
+}
+
+function buildQuorumSection({ groups: { before, after } }: DrillReport): Section {
+  const rows = Object.entries(before).map(([name, counts]) => [name, counts, after[name] ?? 'not known'])
+  const chartAsText = table(['quorum', 'members up before', 'members up after'], rows)
+  return { ...section('Quorums'), chart: 'quorum', ...(rows.length > 0 && { chartAsText }) }
+}
+
 /** Says which drill ran when, who took part, and from which files. */
-export function buildProvenanceTable(report: DrillReport): Table {
+function buildProvenanceTable(report: DrillReport): Table {
   const { excluded, owner, analysis, suppliers = [], commit, previous } = report
   const roles = Object.entries(report.roles).map(([role, person]) => `${role}: ${person}`)
   const rows = [
     ['drill', `${report.name}, ${report.id}`],
-    ['when', `${report.startedAt} to ${report.endedAt}`],
+    ['when', `${formatDateAndTime(report.startedAt)} to ${formatDateAndTime(report.endedAt)} UTC`],
     ['by', [report.by, ...roles].join(', ')],
     ...(excluded.length === 0 ? [] : [['excluded from helping', excluded.join(', ')]]),
     ...(owner === undefined ? [] : [['owner', owner]]),
@@ -93,7 +128,7 @@ export function buildProvenanceTable(report: DrillReport): Table {
     ['playbook', `sha256 ${report.playbook}${commit === undefined ? '' : `, commit ${commit}`}`],
     ['journal', `sha256 ${report.journal}`],
     ['tool', `runbook ${report.tool}`],
-    ...(previous === undefined ? [] : [['previous', previous]]),
+    ...(previous === undefined ? [] : [['previous run', previous]]),
   ]
   return table(['', ''], rows)
 }
@@ -102,6 +137,8 @@ const CONTROLS_DISCLAIMER = 'Only an auditor can decide whether a control is met
 
 const section = (title: string, ...blocks: readonly Block[]): Section => ({ title, blocks })
 const table = (head: Table['head'], rows: Table['rows']): Table => ({ head, rows })
+const formatTime = (at: string): string => at.slice(11, 19)
+const formatDateAndTime = (at: string): string => `${at.slice(0, 10)} ${formatTime(at)}`
 const formatElapsed = (seconds: number | undefined): string =>
   seconds === undefined ? '' : formatSeconds(seconds)
 
@@ -123,7 +160,7 @@ function buildPhaseSection(phases: readonly ReportPhase[]): Section {
       checkpoint ?? '',
     ],
   )
-  const head = ['phase', 'what', 'planned', 'took', 'outcome', 'by', 'checkpoint']
+  const head = ['phase', 'title', 'planned', 'took', 'outcome', 'by', 'checkpoint']
   return section(`Phases${sum('plannedSeconds') > 0 ? totals : ''}`, table(head, rows))
 }
 

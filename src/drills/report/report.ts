@@ -261,6 +261,11 @@ function summarizeInjectedFaults(
   })
 }
 
+export const describeUnmeasuredObjective = (objective: string): string => `${objective} could not be measured`
+
+export const describePhaseOutcome = ({ id, outcome, detail }: ReportPhase): string =>
+  `phase ${id}: ${outcome}${detail === undefined ? '' : `: ${detail}`}`
+
 function listFindings(
   events: readonly Event[],
   objectives: readonly ObjectiveResult[],
@@ -273,14 +278,12 @@ function listFindings(
     const measured = seconds === null ? 'never reached' : formatSeconds(seconds)
     if (met === false)
       findings.push(`${objective} was ${measured}; the target was ${formatSeconds(targetSeconds)}`)
-    if (met === null) findings.push(`${objective} could not be measured`)
+    if (met === null) findings.push(describeUnmeasuredObjective(objective))
   }
   findings.push(...filterByKind(events, 'caveat').map(({ detail }) => detail))
   for (const { of, lost } of losses)
     if (lost.length > 0) findings.push(`${lost.length} of the test writes (${of}) were lost`)
-  for (const { id, outcome, detail } of phases)
-    if (outcome !== 'done')
-      findings.push(`phase ${id}: ${outcome}${detail === undefined ? '' : `: ${detail}`}`)
+  findings.push(...phases.filter(({ outcome }) => outcome !== 'done').map(describePhaseOutcome))
   for (const { id, kind, startedAt, seconds } of phases)
     if (kind === 'fault' && startedAt !== undefined && seconds === undefined)
       findings.push(`phase ${id} has no recorded end: its faults may still be active`)
