@@ -68,6 +68,12 @@ export interface StatusReport extends MachineReport {
   readonly recipes?: readonly string[]
   /** Disaster-recovery drills that have not run on real hosts within their required interval. */
   readonly overdue?: readonly OverdueDrill[]
+  /** The hosts on which a drill's faults are still active, and the command that undoes them. */
+  readonly drillFaults?: {
+    readonly drill: string
+    readonly hosts: readonly string[]
+    readonly endedBy: string
+  }
   /** The keys in which the playbook differs from what was applied. */
   readonly unapplied?: readonly string[]
   readonly edit?: Edit

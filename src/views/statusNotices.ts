@@ -2,8 +2,8 @@ import { formatHostRanges } from './hostRanges.ts'
 import { formatUtcTime } from './layout.ts'
 import type { StatusReport } from './status.ts'
 
-/** Words what holds the hosts, whatever their health: a run, a freeze, or the isolation of a copy. */
-export function listNotices({ run, freeze, isolation }: StatusReport): readonly string[] {
+/** Words what holds the hosts, whatever their health: a run, a freeze, the isolation of a copy, or a drill's fault. */
+export function listNotices({ run, freeze, isolation, drillFaults }: StatusReport): readonly string[] {
   const notices: string[] = []
   const state = run?.interrupted ? 'is unfinished, and locks the hosts' : 'is in progress'
   if (run) notices.push(`Run ${run.id} (${run.by}, ${formatUtcTime(run.since)}) ${state}.`)
@@ -12,6 +12,12 @@ export function listNotices({ run, freeze, isolation }: StatusReport): readonly 
     const hosts = formatHostRanges(isolation.hosts)
     notices.push(
       `Isolated as a copy: ${hosts}. To let containers out again, run \`${isolation.endedBy}\` there.`,
+    )
+  }
+  if (drillFaults) {
+    const { drill, hosts, endedBy } = drillFaults
+    notices.push(
+      `Drill ${drill} has an active fault on ${formatHostRanges(hosts)}. To undo it, run \`${endedBy}\`.`,
     )
   }
   return notices

@@ -111,14 +111,14 @@ export async function drillResume(args: DrillArgs & { readonly drill?: string },
   if (record.drill.spare !== undefined)
     throw new CommandError(
       'usage',
-      `${at.id} was a drill on spare hosts, which is not resumed`,
-      `${formatCommand({ verb: 'drill run', file: record.file })} wipes them, and begins anew`,
+      `${at.id} was a drill on spare hosts, which cannot be resumed`,
+      `${formatCommand({ verb: 'drill run', file: record.file })} wipes them and starts again`,
     )
   const state = computeDrillState(past.events)
   if (state.ended === 'done') {
     const freed = await releaseLocksOfDrill(savedDrill, io).catch((error: unknown) => {
       if (!(error instanceof CommandError)) throw error
-      io.err(`could not look for locks that the drill still has: ${error.message}\n`)
+      io.err(`could not check whether the drill still holds locks: ${error.message}\n`)
       return 0
     })
     if (args.json === true) io.out(renderSavedDrill(savedDrill, 'json'))
@@ -130,13 +130,13 @@ export async function drillResume(args: DrillArgs & { readonly drill?: string },
   }
   for (const path of [record.playbook, record.file]) rememberSetValues(path, path, record.set)
   const stop = formatCommand({ verb: 'drill stop', file: record.file })
-  const runAnew = `${formatCommand({ verb: 'drill run', file: record.file })} begins anew`
+  const runAnew = `${formatCommand({ verb: 'drill run', file: record.file })} starts the drill again`
   if (past.events.some(event => event.kind === 'aborted'))
     throw new CommandError(
       'refused',
       `${at.id} was aborted on purpose, so it cannot be resumed`,
       // If injected faults may still be active on the hosts, first suggest `runbook drill stop` to undo them.
-      `${state.ended === undefined || state.faults.length > 0 ? `${stop} undoes the active faults; then ` : ''}${formatCommand({ verb: 'recover', file: record.playbook })} says what is left to repair; ${runAnew}`,
+      `${state.ended === undefined || state.faults.length > 0 ? `${stop} undoes the active faults; then ` : ''}${formatCommand({ verb: 'recover', file: record.playbook })} shows what is left to repair; ${runAnew}`,
     )
   if (record.drill.mode === 'rehearse' || record.drill.mode === 'tabletop')
     throw new CommandError(
@@ -175,7 +175,7 @@ async function releaseLocksOfDrill({ at, record }: SavedDrill, io: Io): Promise<
 /** Thrown if another process continued the drill while this process was waiting for the host locks. */
 class DrillContinuedElsewhere extends CommandError {
   constructor(id: string) {
-    super('stale', `${id} was gone on with by another process`, `runbook drill resume ${id}`)
+    super('stale', `${id} was resumed by another process`, `runbook drill resume ${id}`)
   }
 }
 
@@ -224,8 +224,8 @@ async function executeDrill(
     () =>
       display.io.err(
         loaded.spare
-          ? 'stops when what runs now has ended\n'
-          : `stops when what runs now has ended; the faults stay on until \`${formatCommand({ verb: 'drill stop', file: loaded.path })}\` or their timers\n`,
+          ? 'stopping after the running commands have finished\n'
+          : `stopping after the running commands have finished; any injected fault stays active until its timer expires or you run \`${formatCommand({ verb: 'drill stop', file: loaded.path })}\`\n`,
       ),
     signal => {
       display.close()
@@ -302,7 +302,7 @@ async function executeDrill(
 function describeRemainingCopy({ drill }: ValidDrill, events: readonly Event[]): string {
   const { done } = computeDrillState(events)
   if (!done.has('claim') || done.has('wipe')) return ''
-  return `the hosts of ${drill.spare} keep the copy, until the next drill wipes them\n`
+  return `the hosts of ${drill.spare} keep the copy until the next drill wipes them\n`
 }
 
 export function describeRemainingFaults(
@@ -316,7 +316,7 @@ export function describeRemainingFaults(
   const lines: string[] = []
   if (faults.length > 0) {
     const activeFaults = faults.map(({ fault, host }) => `${fault} on ${host}`)
-    lines.push(`still on, until undone by its timer: ${activeFaults.join(', ')}`)
+    lines.push(`faults that stay active until their timers expire: ${activeFaults.join(', ')}`)
     const hasRecoveryBegun = events.some(
       event => event.kind === 'step-started' && startsNewCluster(event.step),
     )
@@ -327,10 +327,12 @@ export function describeRemainingFaults(
   }
   if (off.length > 0)
     lines.push(
-      `a recovery went on without ${off.join(', ')}: what was broken there stays off, since old members together could form a second cluster`,
+      `the recovery continued without ${off.join(', ')}: the old members there stay off, because together they could form a second cluster`,
     )
   if (outcome === 'stopped' || outcome === 'failed') lines.push(`next: runbook drill resume ${id}`)
-  if (outcome === 'stopped' || faults.length > 0) lines.push(`next: ${stopCommand}`)
+  // A fault whose injection was interrupted may be active, although the journal does not list it.
+  const hasRunCommands = events.some(({ kind }) => kind === 'op-started')
+  if ((outcome === 'stopped' && hasRunCommands) || faults.length > 0) lines.push(`next: ${stopCommand}`)
   if (off.length > 0)
     lines.push(`next: ${formatCommand({ verb: 'recover', subject: 'site-rejoin', file: playbook.file })}`)
   return lines.map(line => `${line}\n`).join('')
@@ -355,7 +357,7 @@ function getDrillExitCode(
 function warnThatNothingIsIsolated({ playbook: { topology } }: ValidDrill, io: Io): void {
   const message = `the mode 'isolated' isolates nothing: like 'live', it breaks the playbook's own hosts, those of ${topology.name}`
   const help =
-    "if that cluster has users, name the playbook of a test cluster under 'cluster' in the drill. To prove a backup on spare hosts: runbook new drill --scenario backup"
+    "if that cluster has users, name the playbook of a test cluster under 'cluster' in the drill. To verify a backup on spare hosts: runbook new drill --scenario backup"
   io.err(wrapForTerminal(`warning: ${message}\n  = help: ${help}\n`, io))
 }
 
@@ -363,7 +365,7 @@ async function confirmDrill(loaded: ValidDrill, io: Io): Promise<void> {
   const { drill, playbook, spare } = loaded
   if (spare) {
     const hosts = lockableHosts(spare.topology).join(', ')
-    const warning = `The newest set of ${playbook.topology.name}${await describeNewestBackup(playbook, io)} will be restored on ${hosts}, which drills wipe\n`
+    const warning = `The newest backup of ${playbook.topology.name}${await describeNewestBackup(playbook, io)} will be restored on ${hosts}. The drill wipes these hosts.\n`
     return requireTypedName(spare.topology.name, warning, io)
   }
   const losses = (await describeLosses(loaded, io)).map(loss => `${escapeToOneLine(loss)}\n`).join('')

@@ -3,6 +3,7 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
 import { handleInterrupts } from '../../adapters/terminal/signals.ts'
+import { reportActiveDrillFaults } from '../../drills/activeFaults.ts'
 import { findOverdueDrills } from '../../drills/overdue.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { renderStatusJson, type StatusReport } from '../../views/status.ts'
@@ -105,10 +106,9 @@ async function withStatusReportCollector<T>(
   const collectReport = async (): Promise<StatusReport> => {
     const observed = unusedFirstObservation ?? (await observeAgain(playbook, firstRead, io))
     unusedFirstObservation = undefined
-    return reportStatus(await observeCluster(playbook, observed, firstRead, io), {
-      overdue,
-      tryNewPlan: createDryRunReplanner(io),
-    })
+    const context = await observeCluster(playbook, observed, firstRead, io)
+    const report = await reportStatus(context, { overdue, tryNewPlan: createDryRunReplanner(io) })
+    return { ...report, ...(await reportActiveDrillFaults(context)) }
   }
   const hosts = [...new Set(observation.refs.map(({ host }) => host))].sort()
   return use(collectReport, hosts).finally(() => sessions.closeAll())

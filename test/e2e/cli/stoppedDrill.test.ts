@@ -1,0 +1,39 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, it } from 'vitest'
+import { exits } from '../../../src/adapters/terminal/exit.ts'
+import { installForTest, succeed } from './operated.ts'
+
+const FAULT = '{ fault: { faults: [{ do: stop-engine, on: { host: d3 }, undoAfter: 1h }] } }'
+const QUESTION = '{ declare: { prompt: Ready? } }'
+
+/** Runs a drill whose operator declines at its question. */
+async function stopDrill(phases: readonly string[]) {
+  const site = await installForTest('dtr-ha')
+  const drill = `drill: 1
+name: replica
+cluster: dtr-ha.yml
+objectives: { rto: { pull: 1m } }
+phases: [${phases.join(', ')}, { recover: { recipe: undo } }]
+`
+  writeFileSync(join(site.folder, 'drill.yml'), drill)
+  const { code, text } = await site.type('runbook drill run drill.yml --mode live --yes', 'n')
+  expect(code, text).not.toBe(exits.ok)
+  return { site, text }
+}
+
+it('says that a drill which stopped before its fault broke nothing, and advises no emergency stop', async () => {
+  const { site, text } = await stopDrill([QUESTION, FAULT])
+  expect(text).toContain('nothing was broken')
+  expect(text).not.toMatch(/not known|drill stop/)
+  expect((await succeed(site, 'runbook status dtr-ha.yml')).text).not.toContain('active fault')
+})
+
+it('names a stopped drill in `status` for as long as its fault is active', async () => {
+  const { site } = await stopDrill([FAULT, QUESTION])
+  expect((await site.type('runbook status dtr-ha.yml')).text).toMatch(
+    /Drill \S+-replica-\w+ has an active fault on d3\. To undo it, run `runbook drill stop dtr-ha.yml`/,
+  )
+  await succeed(site, 'runbook drill stop dtr-ha.yml')
+  expect((await site.type('runbook status dtr-ha.yml')).text).not.toContain('active fault')
+})
