@@ -81,9 +81,9 @@ try {
     910,
     `if (document.readyState !== 'complete') throw new Error('the page is not loaded yet')
     const sections = [...document.querySelectorAll('section')]
-    // The README shows the head, the objectives and the charts, without the tables between them.
-    if (!${values.whole}) for (const part of [sections[1], sections[2].lastChild]) part.remove()
-    const last = sections.at(${values.whole ? -1 : 4})
+    // The README shows the result, what clients saw, the measurements and the timeline.
+    const timeline = sections.find(section => section.firstChild.textContent === 'Timeline')
+    const last = ${values.whole} ? sections.at(-1) : timeline
     ;({ x: 0, y: 0, width: innerWidth, height: last.getBoundingClientRect().bottom + 16 })`,
   )
 } finally {

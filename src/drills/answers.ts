@@ -40,7 +40,7 @@ export function readAnswers(file: string | undefined, io: Io): Answers {
       const { by, answer = true, after, ...others } = entry
       const [unknown] = Object.keys(others)
       if (unknown !== undefined) throw invalidFile(`unknown key '${unknown}' in '${id}'`)
-      if (typeof by !== 'string' || by === '') throw invalidFile(`'${id}' does not say who answers ('by')`)
+      if (typeof by !== 'string' || by === '') throw invalidFile(`'${id}' does not name who answers ('by')`)
       if (after !== undefined && (typeof after !== 'string' || !/^(\d+[smhd])+$/.test(after)))
         throw invalidFile(`'after' of '${id}' must be a duration like 90s or 5m`)
       const delay = after !== undefined && { afterSeconds: parseDurationSeconds(after) }

@@ -140,7 +140,7 @@ export async function judgeLoss(loss: Loss, check: BackupCheck): Promise<GuardRe
     const { set: backupSet, keptAt } = await requireRestorableBackup(loss, check)
     const ageSeconds = (check.connection.runtime.clock.now() - Date.parse(keptAt ?? '')) / 1000
     const made = ageSeconds >= 0 ? `${formatDuration(ageSeconds)} ago` : 'at an unknown time'
-    return goBackTo(`set ${backupSet.set}, made ${made},`)
+    return goBackTo(`backup ${backupSet.set}, made ${made},`)
   } catch (error) {
     if (!(error instanceof CommandError)) throw error
     const create = formatCommand({ verb: 'backup create', file: check.playbook.file })
@@ -177,7 +177,7 @@ async function requireRestorableBackup(loss: Loss, check: BackupCheck): Promise<
 function explainMisfit({ items, hosts }: Loss, source: RestoreSource, topology: Topology, facts: Facts) {
   const { set: backupSet } = source
   const lacking = items.find(item => !isBackupOf(topology, backupSet, 'name') || !hasCopy(source, item))
-  if (lacking) return `set ${backupSet.set} has no sound copy of ${lacking.name} of ${topology.name}`
+  if (lacking) return `backup ${backupSet.set} has no intact copy of ${lacking.name} of ${topology.name}`
   if (items.every(({ isDataPart }) => isDataPart)) return undefined
   const factsOfSurvivors = new Map([...facts].filter(([key]) => !hosts.includes(parseFactKey(key).host)))
   const refusal = [

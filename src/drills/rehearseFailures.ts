@@ -64,7 +64,9 @@ export async function rehearseDrillFaults(
       .join(', then in what is left of it ')
     const result = await simulateDrill(loaded, simulation, injected, io)
     if (result.activeFaults.length > 0)
-      stuck.push(`${description}: ended ${result.outcome}, and still on: ${result.activeFaults.join(', ')}`)
+      stuck.push(
+        `${description}: ended ${result.outcome}, and still active: ${result.activeFaults.join(', ')}`,
+      )
     else if (result.outcome !== 'done') endedEarly += 1
   }
   return {
@@ -77,7 +79,7 @@ export async function rehearseDrillFaults(
       ...(pairs.length > 0 && { pairs: pairs.length }),
       seed: sampling.seed,
       inDoubt: endedEarly,
-      stuck: [...baseline.activeFaults.map(fault => `undisturbed, and still on: ${fault}`), ...stuck],
+      stuck: [...baseline.activeFaults.map(fault => `undisturbed, and still active: ${fault}`), ...stuck],
       diverged: [],
       wrong: [],
     },

@@ -94,6 +94,6 @@ export function writeDrillReports(
     writeFileSync(join(folder, name), render(report, saved.journal.events, earlier), { mode: 0o600 })
   const [page] = reportFormats.html
   const others = Object.values(reportFormats).flatMap(([name]) => (name === page ? [] : name))
-  const location = `${relative(io.cwd, join(folder, page))}\n  beside it: ${others.join(', ')}`
+  const location = `${relative(io.cwd, join(folder, page))}\n  in the same folder: ${others.join(', ')}`
   return { location, summary: renderDrillSummary(report, io.outStyle) }
 }

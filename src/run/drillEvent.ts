@@ -20,8 +20,8 @@ export interface Proof {
 }
 
 export function formatProofStatus(ok: Proof['ok']): string {
-  if (ok === null) return 'NOT PROVED'
-  return ok ? 'proved' : 'FAILED'
+  if (ok === null) return 'NOT VERIFIED'
+  return ok ? 'verified' : 'FAILED'
 }
 
 export const describeProof = ({ part, ok, detail }: Proof): string =>

@@ -220,7 +220,7 @@ describe.skipIf(reason !== undefined)('stack.yml on a real swarm, with private i
     writeFileSync(join(site.directory, 'drill.yml'), describeDrill(`http://${m1.address}:8001/`))
     const output = await site.done('drill', 'run', 'drill.yml', '--mode', 'live', '--yes')
     console.info(output)
-    expect(output).toMatch(/RTO url +met[^]*RTO url .* [1-9]\d* of \d+ requests failed/)
+    expect(output).toMatch(/url +[1-9]\d* of \d+ requests failed[^]*RTO url +met/)
     // The drill ends with the first answer. Until the other tasks are back too, a plan would deploy the stack again.
     await until('all tasks', 180_000, async () => ((await plan()).includes('no changes') ? true : undefined))
   })

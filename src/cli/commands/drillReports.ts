@@ -55,8 +55,8 @@ export function drillStatus(
     ...status.phases.map(
       ({ id, title, done }) => `  ${done ? 'done' : 'open'}  ${id}: ${escapeToOneLine(title)}`,
     ),
-    ...status.faults.map(({ fault, host }) => `  fault on: ${fault} on ${host}`),
-    ...(isInFaultPhase ? [`  fault on: perhaps, ${last.phase} has not come to its end`] : []),
+    ...status.faults.map(({ fault, host }) => `  active fault: ${fault} on ${host}`),
+    ...(isInFaultPhase ? [`  a fault may be active: phase ${last.phase} did not finish`] : []),
   ]
   io.out(`${args.json === true ? JSON.stringify(status) : lines.join('\n')}\n`)
   const isSimulated = record.drill.mode === 'rehearse' || record.drill.mode === 'tabletop'
@@ -87,8 +87,8 @@ export function drillReportCommand(args: DrillReportArgs, io: Io): number {
   if (savedDrill.journal.events.length === 0)
     throw new CommandError(
       'usage',
-      `there is nothing to report: ${savedDrill.at.journal} has no whole record`,
-      `runbook drill status ${savedDrill.at.id} says what to do next`,
+      `there is nothing to report: ${savedDrill.at.journal} has no complete record`,
+      `runbook drill status ${savedDrill.at.id} shows what to do next`,
     )
   if (args.out !== undefined && (args.sign || args.verify !== undefined))
     throw new CommandError(
@@ -144,7 +144,7 @@ export function drillHistory(
     return exits.ok
   }
   if (drillReports.length === 0) {
-    io.out(`no drill${args.name === undefined ? '' : ` '${args.name}'`} was carried out here yet\n`)
+    io.out(`no drill${args.name === undefined ? '' : ` '${args.name}'`} has been run here yet\n`)
     return exits.ok
   }
 

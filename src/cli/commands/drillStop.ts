@@ -59,10 +59,14 @@ export async function drillStop(args: { readonly file: string }, io: Io): Promis
     }
     if (abandonedHosts.size > 0)
       io.out(
-        `${[...abandonedHosts].join(', ')}: what was broken there stays off, since a recovery went on without; ${formatCommand({ verb: 'recover', subject: 'site-rejoin', file: playbook })} takes it in again; where that recovery came to nothing: sh /var/lib/runbook/faults/ID/back\n`,
+        `${[...abandonedHosts].join(', ')}: the old member stays off, because a recovery continued without it; ${formatCommand({ verb: 'recover', subject: 'site-rejoin', file: playbook })} adds it to the cluster again. If that recovery failed, run this on the host instead: sh /var/lib/runbook/faults/ID/back\n`,
       )
     if (activeFaults.length === 0 && unansweredHosts.length < hosts.length)
-      io.out(unansweredHosts.length === 0 ? 'no fault is on\n' : 'no fault is on where a host answered\n')
+      io.out(
+        unansweredHosts.length === 0
+          ? 'no fault is active\n'
+          : 'no fault is active on the hosts that responded\n',
+      )
     for (const host of unansweredHosts) {
       const why = unreachable.get(host)
       io.err(
@@ -70,7 +74,7 @@ export async function drillStop(args: { readonly file: string }, io: Io): Promis
       )
     }
     io.err(
-      `nothing else was done. A drill that was cut short: runbook drill resume; or, to abandon it: ${formatCommand({ verb: 'lock break', file: playbook })} --reason WHY\n`,
+      `nothing else was changed. To continue an interrupted drill, run runbook drill resume. To abandon it, run ${formatCommand({ verb: 'lock break', file: playbook })} --reason WHY\n`,
     )
     if (run.outcome !== 'done') return exits.failed
     return unansweredHosts.length > 0 ? exits.unreachable : exits.ok

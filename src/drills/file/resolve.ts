@@ -159,7 +159,7 @@ function resolveAbortRules(
     const names = listQuorumsToMonitor(topology).map(({ name }) => name)
     const [match, ...others] = matchQuorumNames(written, names)
     if (match !== undefined && others.length === 0) return match
-    const problem = match === undefined ? 'is not a quorum' : 'fits several quorums'
+    const problem = match === undefined ? 'is not a quorum' : 'matches several quorums'
     const message = `'${written}' ${problem} of ${topology.name}, so this rule never aborts the drill`
     report('RB0949', path, message, `write one of: ${names.join(', ')}`)
     return written
@@ -319,14 +319,14 @@ function resolvePhase(
       ...common,
       kind: 'detect',
       by: entry.detect.by ?? 'monitor',
-      prompt: entry.detect.prompt ?? 'How did you notice, and who was told?',
+      prompt: entry.detect.prompt ?? 'How did you notice the fault, and who was notified?',
       timeoutSeconds: parseDurationSeconds(entry.detect.timeout ?? '30m'),
     }
   if (entry.declare)
     return {
       ...common,
       kind: 'declare',
-      prompt: entry.declare.prompt ?? 'Is it a disaster, and may the recovery begin?',
+      prompt: entry.declare.prompt ?? 'Declare a disaster and start the recovery?',
       approve: entry.declare.approve ?? [],
       pointOfNoReturn: entry.declare.pointOfNoReturn ?? false,
     }
@@ -373,14 +373,14 @@ function resolveExpectedAnswer(fields: { readonly [name: string]: string | numbe
 }
 
 const defaultPhaseTitles: { readonly [kind in keyof PhaseFile]-?: string } = {
-  backup: 'Make a set of backups',
-  fault: 'Break it',
-  detect: 'Somebody notices',
-  declare: 'Somebody decides',
-  recover: 'Repair it',
-  failback: 'Put everything back',
-  verify: 'Verify that it is healthy',
-  manual: 'A person does something',
+  backup: 'Create a backup',
+  fault: 'Inject the fault',
+  detect: 'Detect the fault',
+  declare: 'Decide whether to recover',
+  recover: 'Recover',
+  failback: 'Return to normal operation',
+  verify: 'Verify that the cluster is healthy',
+  manual: 'Manual task',
 }
 
 function resolveFault(fault: Fault, path: Path, hostsOf: SelectHosts, report: ReportFinding): FaultSpec {

@@ -55,10 +55,10 @@ export function resolveSpareDrill(file: DrillFile, spare: Topology): ReturnType<
     abortWhen: [],
     canaries: { from: firstHost, goodRun: 1, everySeconds: {} },
     phases: [
-      { kind: 'read', id: 'read', title: 'Verify the newest set' },
+      { kind: 'read', id: 'read', title: 'Verify the newest backup' },
       { kind: 'claim', id: 'claim', title: 'Claim the spare hosts' },
-      { kind: 'restore', id: 'restore', title: 'Cut them off, and restore the set' },
-      { kind: 'compare', id: 'compare', title: 'Compare the copy with the set' },
+      { kind: 'restore', id: 'restore', title: 'Isolate the spare hosts and restore the backup' },
+      { kind: 'compare', id: 'compare', title: 'Compare the copy with the backup' },
       ...checks,
       { kind: 'wipe', id: 'wipe', title: 'Wipe the spare hosts' },
     ],

@@ -35,7 +35,7 @@ export function describeDrillResult(report: DrillReport): string {
   if (report.outcome !== 'done')
     return `${report.outcome}${report.outcomeDetail === undefined ? '' : `: ${report.outcomeDetail}`}`
   const unproved = report.proofs?.filter(({ ok }) => !ok).map(({ part }) => part) ?? []
-  if (unproved.length > 0 && report.passed !== false) return `completed; not proved: ${unproved.join(', ')}`
+  if (unproved.length > 0 && report.passed !== false) return `completed; not verified: ${unproved.join(', ')}`
   if (report.objectives.length === 0) return 'completed, without objectives'
   if (report.passed === true) return 'completed, every objective met'
   if (report.passed === false) return 'completed, objectives missed'

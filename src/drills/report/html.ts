@@ -34,7 +34,7 @@ export function renderDrillHtml(
 <p class="result ${resultClass}">${escapeMarkup(describeDrillResult(report))}</p>
 <p>${escapeMarkup(describeDrillCircumstances(report))}</p>
 </header>
-${parts.filter(part => part !== '').join('\n')}`
+<main>${parts.filter(part => part !== '').join('\n')}</main>`
   return renderHtmlPage(escapeMarkup(`${headline}: ${describeDrillResult(report)}`), STYLE, body)
 }
 
@@ -50,7 +50,7 @@ body{font:15px/1.5 system-ui,sans-serif;color:var(--ink);background:var(--page);
 h1{font-size:1.5rem;margin:0}h2{font-size:1.1rem;margin:1.8rem 0 .5rem}code{font:13px/1.45 ui-monospace,monospace;overflow-wrap:anywhere}
 .result{font-size:1.15rem;font-weight:600;margin:.4rem 0}.good{color:var(--good)}.bad{color:var(--bad)}.warn{color:var(--warn)}
 .legend{color:var(--dim);font-size:13px;margin:0}ul{margin:.3rem 0;padding-left:1.3rem}.scroll{overflow-x:auto}table{border-collapse:collapse;margin:.3rem 0}th,td{border:1px solid var(--line);padding:.25rem .6rem;text-align:left;vertical-align:top}th{background:var(--panel)}
-${BOTH_WIDTHS_STYLE}@media (max-width:40rem){body{padding:1rem}}
+${BOTH_WIDTHS_STYLE}@media (max-width:40rem){body{padding:1rem}table:has(td+td+td+td){min-width:44rem}}
 svg text{fill:var(--ink);font:13px system-ui,sans-serif}svg .small{fill:var(--dim);font-size:12px}
 svg rect.good{fill:var(--good)}svg rect.bad{fill:var(--bad)}svg rect.warn{fill:var(--warn)}svg rect.move{fill:var(--move)}svg rect.unknown{fill:var(--dim)}
 svg .base{stroke:var(--line)}svg .mark{stroke:var(--dim);stroke-dasharray:2 3}svg .majority{stroke:var(--warn);stroke-dasharray:5 4}

@@ -136,11 +136,18 @@ function buildProvenanceTable(report: DrillReport): Table {
 const CONTROLS_DISCLAIMER = 'Only an auditor can decide whether a control is met.'
 
 const section = (title: string, ...blocks: readonly Block[]): Section => ({ title, blocks })
-const table = (head: Table['head'], rows: Table['rows']): Table => ({ head, rows })
 const formatTime = (at: string): string => at.slice(11, 19)
 const formatDateAndTime = (at: string): string => `${at.slice(0, 10)} ${formatTime(at)}`
 const formatElapsed = (seconds: number | undefined): string =>
-  seconds === undefined ? '' : formatSeconds(seconds)
+  seconds === undefined ? '' : formatDuration(seconds)
+
+/** Leaves out the columns that are empty in every row. */
+function table(head: Table['head'], rows: Table['rows']): Table {
+  const isUsed = (_: unknown, column: number): boolean => rows.some(row => row[column] !== '')
+  return rows.length === 0
+    ? { head, rows }
+    : { head: head.filter(isUsed), rows: rows.map(row => row.filter(isUsed)) }
+}
 
 function buildPhaseSection(phases: readonly ReportPhase[]): Section {
   const sum = (key: 'plannedSeconds' | 'seconds'): number =>

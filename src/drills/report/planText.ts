@@ -147,12 +147,12 @@ function describePhase(phase: Phase): readonly string[] {
     case 'detect':
       return [
         phase.by === 'human'
-          ? `somebody says: ${phase.prompt}`
+          ? `a person answers: ${phase.prompt}`
           : `by the drill's test clients and quorum checks, within ${formatDuration(phase.timeoutSeconds)}`,
       ]
     case 'declare':
       return [
-        `${phase.approve.length === 0 ? 'somebody' : phase.approve.join(', ')} decides: ${phase.prompt}`,
+        `${phase.approve.length === 0 ? 'a person' : phase.approve.join(', ')} decides: ${phase.prompt}`,
       ]
     case 'recover':
     case 'failback':
@@ -165,7 +165,7 @@ function describePhase(phase: Phase): readonly string[] {
         `every service healthy, every group ${phase.groups === 'full' ? 'complete' : 'with a quorum'}, within ${formatDuration(phase.withinSeconds)}, and stable for ${formatDuration(phase.soakSeconds)}`,
       ]
     case 'manual':
-      return [`${phase.assignee ?? 'somebody'}: ${phase.prompt}`]
+      return [`${phase.assignee ?? 'a person'}: ${phase.prompt}`]
     case 'check':
       return [`on ${phase.host}: ${phase.run}`]
     default:

@@ -114,7 +114,7 @@ describe('a drill that destroys data', () => {
     const site = await openBackedUpDtr()
     const { code, text } = await site.type('runbook drill run drill.yml --mode isolated', 'no')
     expect(code).toBe(exits.unanswered)
-    expect(text).toMatch(/isolates nothing.*destroys DTR's database.*set night, made 3h/)
+    expect(text).toMatch(/isolates nothing.*destroys DTR's database.*backup night, made 3h/)
   })
 })
 

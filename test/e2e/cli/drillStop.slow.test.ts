@@ -19,7 +19,7 @@ it('leaves what a recovery went on without off, and says how it comes back', asy
   const result = await cluster.run(io => drillStop({ file: 'minimal.yml' }, io))
   expect(result.code).toBe(exits.ok)
   expect(result.out).toMatch(
-    /^d1: f1 undone\nd1: what was broken there stays off, .*recover site-rejoin \S*minimal.yml/,
+    /^d1: f1 undone\nd1: the old member stays off, .*recover site-rejoin \S*minimal.yml/,
   )
   expect(services['docker']?.active).toBe(false)
 })

@@ -103,7 +103,7 @@ describe('a drill on spare hosts', () => {
     const { site } = await open()
     editPlaybook(site, 'copy: true', 'elsewhere: on the tapes')
     await succeed(site, 'runbook backup create site.yml --yes')
-    expect((await succeed(site, DRILL)).text).toContain('completed; not proved: images')
+    expect((await succeed(site, DRILL)).text).toContain('completed; not verified: images')
     expect((await succeed(site, 'runbook backup list site.yml')).text).not.toContain('full restore')
   })
 
@@ -185,7 +185,9 @@ it("never sends an open registry's spare host to production's storage", async ()
   await succeed(site, 'runbook backup create registry-ha.yml --yes')
   await succeed(site, 'runbook new drill --playbook registry-ha.yml --scenario backup --yes')
   await succeed(site, DRILL)
-  expect((await succeed(site, DRILL)).text).toMatch(/done: (Put the|Restore missing) images .*images: proved/)
+  expect((await succeed(site, DRILL)).text).toMatch(
+    /done: (Put the|Restore missing) images .*images: verified/,
+  )
   expect(sent.filter(line => line.includes('198.51.100.') && !line.startsWith('runbook-copy-look'))).toEqual(
     [],
   )
@@ -255,7 +257,7 @@ describe('a restore', () => {
     const { site, contacted } = await open()
     mkdirSync(join(site.folder, 'backups/night/restored.json'))
     const { text } = await succeed(site, 'runbook restore spare.yml --from site.yml --yes-name site-spare')
-    expect(text).toMatch(/a backup of cluster site, \d+ \w+ old.*images: proved.*the store could not record/)
+    expect(text).toMatch(/a backup of cluster site, \d+ \w+ old.*images: verified.*the store could not record/)
     expect(text).not.toContain('point DNS')
     expect([...contacted].sort()).toEqual(['spare1', 'spare2'])
     expect((await succeed(site, 'runbook status site.yml')).text).toContain('last full restore')

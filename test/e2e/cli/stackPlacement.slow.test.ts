@@ -103,7 +103,7 @@ describe("a drill with a service's URL as its client", () => {
     write('drill.yml', writeDrill('http://198.51.100.11:8000/'))
     const { code, text } = await site.type('runbook drill run drill.yml --mode rehearse')
     expect(code, text).toBe(0)
-    expect(text).toMatch(/RTO url no outage/)
+    expect(text).toMatch(/url 0 of \d+ requests failed; no outage/)
   })
 
   it('misses it when the only node of the service is lost', async () => {

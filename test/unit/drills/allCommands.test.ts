@@ -159,7 +159,7 @@ describe('the commands of drills', () => {
     // In the record of the end of the first phase, which breaks something.
     left(whole.indexOf('"phase-ended"'))
     expect(drillStatus({ drillsDir: cut }, listening)).toBe(exits.unsteady)
-    expect(takeOutput()).toContain('fault on: perhaps')
+    expect(takeOutput()).toContain('a fault may be active')
     expect(told).toMatch(/journal\.jsonl: the last record was cut short \(\d+ bytes\) and is left out\n/)
     drillReportCommand({ ...report, drillsDir: cut }, io)
     expect(takeOutput()).toMatch(
@@ -190,7 +190,7 @@ describe('the commands of drills', () => {
     )
     await expect(drillCheck({ file: drillsDir, drillsDir }, io)).rejects.toThrow(/no drill file was found in/)
     expect(drillHistory({ drillsDir, json: false, name: 'lb-los' }, io)).toBe(exits.ok)
-    expect(takeOutput()).toBe("no drill 'lb-los' was carried out here yet\n")
+    expect(takeOutput()).toBe("no drill 'lb-los' has been run here yet\n")
   })
 
   it('are named by `status` while they are overdue, the latest first', () => {

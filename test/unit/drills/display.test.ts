@@ -63,7 +63,7 @@ describe('a rehearsal at a terminal', () => {
       expect(text).toMatch(
         /Run by \S+ on 2031-05-06 07:08 UTC .* Cluster dtr-ha, declared as UCP 3.2.6, DTR 2.7.6/,
       )
-      expect(text).toMatch(/based on 1 image from before the fault[^]*nothing lost of \d+ images/)
+      expect(text).toMatch(/nothing lost of \d+ images \(1 written before the fault\)/)
       expect(text).not.toContain('2026-01-01')
     },
   )

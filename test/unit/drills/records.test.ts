@@ -109,12 +109,9 @@ it('gives the HTML report the headings of the Markdown report, without its empty
   const inMarkdown = listHeadings(renderDrillMarkdown(report), /^## (.*)$/gm)
   const inHtml = listHeadings(renderDrillHtml(report, []), /<h2>(.*?)<\/h2>/g)
   expect(inHtml.filter(title => inMarkdown.includes(title))).toEqual([
-    'Objectives and results',
-    'Figures',
-    'Timeline',
-    'Phases',
-    'Faults',
     'Findings',
+    'Phases',
     'Shortcomings of earlier drills',
+    'Provenance',
   ])
 })

@@ -32,7 +32,7 @@ describe('the report of a completed drill', () => {
   const { html, md, text } = render(events)
 
   it('begins with the result and what clients saw', () => {
-    expect(html).toMatch(/every objective met<\/p>.*?<\/header>\s*<section><h2>What clients saw/s)
+    expect(html).toMatch(/every objective met<\/p>.*?<\/header>\s*<main><section><h2>What clients saw/s)
     expect(md).toMatch(/every objective met\*\*\n\n.*\n\n## What clients saw/)
     expect(text).toMatch(/every objective met[^]*\nWhat clients saw\n +pull +\d+ of \d+ requests failed/)
     expect(text.indexOf('What clients saw')).toBeLessThan(text.indexOf('Objectives'))

@@ -147,7 +147,7 @@ it('does not say that timers bring managers back once a recovery has begun to go
     if (event.kind === 'op-ended' && event.step.startsWith('docker.refound@')) throw new Killed()
   })
   await expect(first).rejects.toThrow(Killed)
-  expect(before).toMatch(/still on, until undone by its timer: .* on m\d/)
+  expect(before).toMatch(/stay active until their timers expire: .* on m\d/)
   expect(before).not.toContain('had started to drop')
   expect(left()).toContain('a recovery had started to drop members')
 })
