@@ -31,7 +31,7 @@ const READING_SECONDS = 15
 const SCREEN_LINES = 14
 const STOPPED = new CommandError(
   'interrupted',
-  'the demonstration was stopped; no real host was changed',
+  'the demo was stopped; no real host was changed',
   'to start it again, run `runbook demo`',
 )
 
@@ -48,7 +48,7 @@ export async function demo(args: DemoArgs, io: Io): Promise<number> {
     io.err(`\nrunbook: ${STOPPED.message}\n  = help: ${STOPPED.help}\n`)
     process.exit(exits.interrupted)
   })
-  await copyPlaybook(join(findOrUnpackExamplesFolder(), file), folder)
+  await copyPlaybook(join(findOrUnpackExamplesFolder(), 'demo', file), folder)
   mkdirSync(join(folder, 'drills'))
   writeFileSync(join(folder, drill), readShippedFile(`playbooks/${drill}`))
   await createSandboxHosts(folder, file, true, io)
@@ -64,17 +64,17 @@ export async function demo(args: DemoArgs, io: Io): Promise<number> {
   }
   // Leave the sandbox up, with a server that outlives this process.
   if (args.keep !== undefined) await enterSandbox(folder, io).callServer('hello')
-  const took = `That was ${formatDuration((performance.now() - startedMs) / 1000)} of your time`
+  const took = `The demo took ${formatDuration((performance.now() - startedMs) / 1000)}`
   const [where, first] =
     args.keep === undefined
-      ? ['nothing is left behind', 'runbook sandbox up && cd sandbox']
+      ? ['it left nothing behind', 'runbook sandbox up && cd sandbox']
       : ['the cluster is kept as a sandbox', `cd ${quote(relative(io.cwd, folder) || '.')}`]
   // `npm run demo` runs in a checkout, whose command may not be installed yet.
   const install =
     io.env.npm_lifecycle_event === 'demo' ? '\n  npm link    # installs the runbook command' : ''
   io.out(`
 ${io.outStyle.bold(`== ${took}; ${where}`)}
-To lose a quorum yourself, and be told the way back:${install}
+Try it yourself: switch off two replicas, and runbook shows how to recover.${install}
   ${first}
   runbook sandbox break host d2 d3
   ${formatCommand({ verb: 'status', file })}
@@ -89,22 +89,23 @@ async function runScenes(output: OutputKind, sandbox: Io, io: Io): Promise<void>
   const runArgs = { output, parallel: 10, runsDir: '.runbook/runs' }
   const applyArgs = { ...runArgs, file, dryRun: false, yes: true, brief: true }
 
-  printHeading(`A sandbox of 9 bare, simulated hosts, and a part of ${file}`)
-  printLines(file, /^ucp:.*(?=^storage:)/ms)
+  printHeading(`An excerpt of ${file}: a cluster and a custom step, for 9 simulated hosts`)
+  printLines(file, /^ucp:.*/ms)
   await waitForReader(io)
   printHeading(formatCommand({ verb: 'plan', file }))
   const planArgs = { file, format: 'text', offline: false, detailedExitcode: false } as const
   requireDemoExitCode(await plan(planArgs, { ...sandbox, page: text => io.out(shorten(text)) }), exits.ok)
   await waitForReader(io)
   printHeading(
-    `${formatCommand({ verb: 'apply', file })}   (time is sped up, and one command is made to fail)`,
+    `${formatCommand({ verb: 'apply', file })}   (time is sped up, and one command fails on purpose)`,
   )
   requireDemoExitCode(await apply(applyArgs, sandbox), exits.failed)
   await waitForReader(io)
-  printHeading('runbook resume   (goes on where the run stopped)')
+  printHeading('runbook resume   (continues from the step that failed)')
   requireDemoExitCode(await resume(runArgs, sandbox), exits.ok)
   await waitForReader(io)
   printHeading(formatCommand({ verb: 'drill run', file: drill, flags: { mode: 'live' } }))
+  io.out('This drill stops one registry replica, repairs it, and measures what clients saw.\n')
   printLines(drill, /^phases:.*/ms)
   const drillArgs = { file: drill, mode: 'live', yes: true, drillsDir: '.runbook/drills' }
   requireDemoExitCode(await drillRun(drillArgs, sandbox), exits.ok)
@@ -120,7 +121,7 @@ async function waitForReader(io: Io): Promise<void> {
   if (!io.interactive) return
   const timeout = AbortSignal.timeout(READING_SECONDS * 1000)
   await io
-    .question(`\nEnter goes on (by itself in ${READING_SECONDS} s) `, timeout)
+    .question(`\nPress Enter to continue, or wait ${READING_SECONDS} seconds. `, timeout)
     .catch((error: unknown) => {
       if (!timeout.aborted) throw error instanceof Interrupted ? STOPPED : error
     })
@@ -141,8 +142,7 @@ function failFirstMatchingCommand(connect: Connect, command: RegExp): Connect {
       exec(line, options) {
         if (hasFailed || !command.test(line.argv.join(' '))) return session.exec(line, options)
         hasFailed = true
-        const message =
-          'FATA[0007] write /var/lib/docker/tmp/x: no space left on device (made up for this demonstration)'
+        const message = 'FATA[0007] write /var/lib/docker/tmp/x: no space left on device (a simulated error)'
         options.onLine('err', message)
         return Promise.resolve({ code: 1, stdout: '', stderr: `${message}\n` })
       },
