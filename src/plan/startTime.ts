@@ -9,6 +9,9 @@ const PLACEHOLDER = /@START-([YMDhms_.:TZ-]+)@/g
 
 export const buildStartTimePlaceholder = (format: string): string => `@START-${format}@`
 
+export const replaceStartTimes = (text: string, replacement: string): string =>
+  text.replaceAll(PLACEHOLDER, replacement)
+
 export function listStartTimeFormats(text: string): readonly string[] {
   return [...text.matchAll(PLACEHOLDER)].map(([, format = '']) => format)
 }

@@ -1,4 +1,5 @@
 import type { CommandLine } from '../hosts/commandLine.ts'
+import { isObject } from '../plan/check.ts'
 import type { Command, FactRef, Json, Value } from '../plan/step.ts'
 import type { Runtime } from './runtime.ts'
 import { errorMessage } from '../hosts/errors.ts'
@@ -8,7 +9,12 @@ export class UnboundValueError extends Error {
   override readonly name = 'Unbound'
   readonly ref: FactRef
   constructor(ref: FactRef, pick: string, why?: string) {
-    super(`${ref.fact} on ${ref.host} gave no value for '${pick}'${why === undefined ? '' : `: ${why}`}`)
+    const name = ref.fact === 'step.later' && isObject(ref.args) ? ref.args['name'] : undefined
+    const problem =
+      typeof name === 'string'
+        ? `facts.${name} has no value on ${ref.host}`
+        : `${ref.fact} on ${ref.host} gave no value for '${pick}'`
+    super(`${problem}${why === undefined ? '' : `: ${why}`}`)
     this.ref = ref
   }
 }

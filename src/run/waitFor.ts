@@ -47,7 +47,7 @@ export async function readChecksIntoCache(
     const connectionError = observed.unreachable.get(unknown.host)
     if (clock.now() >= deadlineMs || isLoginFailure(connectionError)) {
       if (connectionError) throw connectionError
-      const detail = `could not tell whether ${showCheck(unknown)}${formatUnknownReason(unknown, observed)}`
+      const detail = `could not ${describeAttempt(unknown, context)}${formatUnknownReason(unknown, observed)}`
       throw new StepFailed({ why: 'unobservable', host: unknown.host, detail, help: HELP })
     }
     deadlineMs += await sleepAndMeasureClockJumpMs(POLL_MAX_MS, ms => clock.sleep(ms), context)
@@ -172,7 +172,7 @@ function describeUnmetCheck(
   if (connectionError) return toFailure(connectionError, step)
   const value = observed.facts.get(factKey(check))
   if (value === undefined) {
-    const detail = `for ${afterSeconds} s nobody could tell whether ${showCheck(check)}${formatUnknownReason(check, observed)}`
+    const detail = `for ${afterSeconds} s runbook could not ${describeAttempt(check, context)}${formatUnknownReason(check, observed)}`
     return { why: 'unobservable', host: check.host, detail, help: HELP }
   }
   const reason = findDeadEnd(check, observed.facts, context) ?? explainFactValue(check, value, context)
@@ -272,6 +272,12 @@ export async function waitUnlessStopped(promise: Promise<void>, stop: AbortSigna
 /** True for login failures. Retrying would not help and could lock the account. */
 function isLoginFailure(error: Unreachable | undefined): boolean {
   return error?.reason === 'auth' || error?.reason === 'sudo' || error?.reason === 'hostkey'
+}
+
+/** Prefers the fact's own words, since the arguments of a check can hold whole scripts. */
+function describeAttempt(check: Check, { runtime }: StepContext): string {
+  const subject = runtime.facts.get(check.fact)?.subject?.(check.args, check.host)
+  return subject === undefined ? `tell whether ${showCheck(check)}` : `check ${subject}`
 }
 
 function formatUnknownReason(check: Check, observed: Observed): string {

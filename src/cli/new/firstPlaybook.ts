@@ -185,6 +185,8 @@ steps:
     assert: int(facts.freeMb) > 500
   - name: Save the settings
     command: umask 077 && tar -czf /var/tmp/etc-\${{ startTime() }}.tar.gz -C / etc
+  - name: Install cron if it is missing
+    package: cron
   - name: Confirm
     pause: Restart cron on each host?
   - name: One host at a time

@@ -3,6 +3,13 @@ import { exit } from '../../os/exit.ts'
 import type { InstantSimulator } from '../../os/scriptCall.ts'
 import type { Exit } from '../../plan/exit.ts'
 
+const DF_OUTPUT = `Filesystem 1024-blocks Used Available Capacity Mounted on
+/dev/sda1 104857600 20971520 83886080 20% /
+`
+
+/** Matches a final `| awk 'END { print $4 }'` or `| awk 'END { print int($4 / 1024) }'`. */
+const AWK_LAST_LINE = /\s*\|\s*awk 'END \{ print (?:\$(\d)|int\(\$(\d) \/ (\d+)\)) \}'$/
+
 /** Simulates a few common programs in user-written commands, with `&&`, `;`, `>` and `>>` between them. */
 export const simulateUserCommand: InstantSimulator = ({ argv, env, stdin }, host, simulation) => {
   const [program, ...words] = argv
@@ -21,6 +28,8 @@ export const simulateUserCommand: InstantSimulator = ({ argv, env, stdin }, host
         return exit(0, `${args.join(' ')}\n`)
       case 'hostname':
         return exit(0, `${getOsState(simulation, host).hostname}\n`)
+      case 'df':
+        return args[0] === '-Pk' ? exit(0, DF_OUTPUT) : undefined
       case 'touch':
         files[last] ??= { content: '', mode: '0644' }
         return exit(0)
@@ -61,11 +70,12 @@ export const simulateUserCommand: InstantSimulator = ({ argv, env, stdin }, host
   let output = ''
   const commands = (words[1] ?? '').split(/&&|;|\n/).map(command => command.trim())
   for (const part of commands.filter(command => command !== '')) {
-    const [, text = '', redirect, target = ''] = /^([^<>|`()]*?)\s*(?:(>>?)\s*(\S+))?$/.exec(part) ?? []
+    const [, text = '', redirect, target = ''] =
+      /^([^<>|`()]*?)\s*(?:(>>?)\s*(\S+))?$/.exec(part.replace(AWK_LAST_LINE, '')) ?? []
     const [name, ...args] = splitShellWords(text, env)
     const result = runProgram(name, args)
     if (result === undefined) return undefined
-    if (redirect === undefined) output += result.stdout
+    if (redirect === undefined) output += applyAwkIfPiped(part, result.stdout)
     else {
       const before = redirect === '>>' ? (files[target]?.content ?? '') : ''
       files[target] = { content: before + result.stdout, mode: files[target]?.mode ?? '0644' }
@@ -73,6 +83,14 @@ export const simulateUserCommand: InstantSimulator = ({ argv, env, stdin }, host
     if (result.code !== 0) return { ...result, stdout: output }
   }
   return exit(0, output)
+}
+
+function applyAwkIfPiped(command: string, input: string): string {
+  const [isPiped, plainColumn, dividedColumn, divisor] = AWK_LAST_LINE.exec(command) ?? []
+  if (isPiped === undefined) return input
+  const lastLine = input.trimEnd().split('\n').at(-1) ?? ''
+  const value = [lastLine, ...lastLine.trim().split(/\s+/)][Number(plainColumn ?? dividedColumn)] ?? ''
+  return `${divisor === undefined ? value : Math.trunc(Number(value) / Number(divisor))}\n`
 }
 
 function splitShellWords(text: string, env: { readonly [name: string]: string }): readonly string[] {

@@ -15,7 +15,7 @@ export const simulateWrappedCommand: Simulator = (line, host, simulation, within
     const output = simulation.shared[getOutputKey(READ_OUTPUT_SCRIPT_NAME)]
     return typeof output === 'string'
       ? exit(0, output)
-      : exit(1, '', 'no simulated command has registered this\n')
+      : exit(1, '', 'its step was skipped, or the simulator cannot run that command\n')
   }
   const argv = unwrapCommand(line.argv)
   if (argv.length === line.argv.length) return undefined

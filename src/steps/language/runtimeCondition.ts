@@ -61,7 +61,10 @@ function requireMember(value: Json, name: string): Json {
  */
 export const conditionFact: Fact = {
   name: CONDITION_FACT,
-  subject: (_, host) => `whether a step is wanted on ${host}`,
+  subject(args, host) {
+    const conditions = (getProperty(args, 'all') ?? []) as unknown as readonly DeferredCondition[]
+    return `the condition '${conditions.map(({ when }) => when).join(' && ')}' on ${host}`
+  },
   about:
     'Whether all conditions hold that ask what is known only after a step, args {all: [{when, seen}]}: each with the values that it reads.',
   scope: 'cluster',

@@ -2,7 +2,9 @@ import type { CommandLine } from '../../hosts/commandLine.ts'
 import { getProperty } from '../../os/text.ts'
 import { listStepCommands } from '../../plan/effects.ts'
 import type { Exit } from '../../plan/exit.ts'
+import { replaceStartTimes } from '../../plan/startTime.ts'
 import type { Plan, Step, Value } from '../../plan/step.ts'
+import { REGISTER_SCRIPT_NAME } from '../../plan/wrapped.ts'
 import type { Simulation, Simulator } from '../../simulator/simulation.ts'
 
 export interface CustomCommandSimulation {
@@ -41,11 +43,13 @@ export function simulateCustomCommands(
     for (const argv of listCommandLines(step)) runs.set(commandKey(step.host, argv), { step, isModelled })
     for (const { key, exit, output } of unmodelledGoals) goalChecks.set(key, { step, exit, output })
   }
+  const runsWithRuntimeValues = [...runs].filter(([key]) => key.includes(RUNTIME_VALUE))
   return {
     taken,
     simulator(line, host, current) {
       const key = commandKey(host, line.argv)
-      const run = runs.get(key)
+      const run =
+        runs.get(key) ?? runsWithRuntimeValues.find(([pattern]) => matchesWithGaps(key, pattern))?.[1]
       if (run?.isModelled) {
         const answer = runFirstMatchingSimulator(simulators, line, host, current)
         const markDone = (exit: Exit, atExit: Simulation): Exit => {
@@ -82,15 +86,32 @@ function runFirstMatchingSimulator(
   host: string,
   simulation: Simulation,
 ): ReturnType<Simulator> {
+  // Later steps read a registered output, so the command inside that wrapper is simulated if it is known.
+  const within = line.argv.includes(REGISTER_SCRIPT_NAME)
+    ? (inner: CommandLine) => runFirstMatchingSimulator(simulators, inner, host, simulation)
+    : undefined
   for (const simulator of simulators) {
-    const answer = simulator(line, host, simulation)
+    const answer = simulator(line, host, simulation, within)
     if (answer !== undefined) return answer
   }
   return undefined
 }
 
+/** Stands for a part of a command that is known only during the run, such as `startTime()`. */
+const RUNTIME_VALUE = 'runbook-runtime-value'
+
 function listCommandLines(step: Step): readonly (readonly string[])[] {
-  return listStepCommands(step).flatMap(({ argv }) => (isStringArray(argv) ? [argv] : []))
+  return listStepCommands(step).map(({ argv }) => argv.map(withPlaceholders))
+}
+
+function withPlaceholders(word: Value): string {
+  if (typeof word === 'string') return replaceStartTimes(word, RUNTIME_VALUE)
+  return 'join' in word ? word.join.map(withPlaceholders).join('') : RUNTIME_VALUE
+}
+
+function matchesWithGaps(key: string, pattern: string): boolean {
+  const literals = pattern.split(RUNTIME_VALUE).map(text => text.replaceAll(/[^\w\s]/g, '\\$&'))
+  return new RegExp(`^${literals.join('.*')}$`).test(key)
 }
 
 function isStringArray(words: unknown): words is readonly string[] {
