@@ -62,8 +62,8 @@ try {
   await clearScreen()
   await type('runbook status', PROMPT, 5)
   await clearScreen()
-  await type('runbook repair', /Type shop to go on:$/, 5)
-  await type('shop', /Stage 2[^]*Type shop to go on:$/, 3)
+  await type('runbook repair', /Type shop to [a-z ]+:$/, 5)
+  await type('shop', /Stage 2[^]*Type shop to [a-z ]+:$/, 3)
   await type('shop', PROMPT, 5)
   run('runbook', ['sandbox', 'pull', 'team/app:1'])
   const title = 'runbook builds a cluster, reports that its registry is down, and repairs it'

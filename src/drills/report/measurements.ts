@@ -78,7 +78,7 @@ function listRecoveryFigures({ figures, detectedBy }: DrillReport): readonly Fig
     {
       name: 'detection',
       seconds: figures.detectionSeconds,
-      note: detectedBy === undefined ? 'from the fault until it was detected' : `detected by ${detectedBy}`,
+      note: `from the fault until it was noticed${detectedBy === undefined ? '' : ` by ${detectedBy}`}`,
       hasObservations: detectedBy !== undefined,
     },
     {

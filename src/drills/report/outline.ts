@@ -54,7 +54,7 @@ export function buildDrillOutline(report: DrillReport): readonly Section[] {
     findings.length > 0 && section('Findings', { items: findings }),
     whyUnmeasured === undefined && buildTimelineSection(report),
     buildQuorumSection(report),
-    whyUnmeasured === undefined && { ...section('Trend'), chart: 'trend' },
+    whyUnmeasured === undefined && ({ ...section('Trend'), chart: 'trend' } as const),
     { ...section('The cluster'), chart: 'topology' },
     buildPhaseSection(report.phases),
     faults.length > 0 &&
@@ -84,7 +84,7 @@ function buildResultSections(report: DrillReport): readonly Section[] {
     return [name, formatMeasuredValue(measurement), target, result, note]
   })
   const sections = [
-    clients.length > 0 && { ...section('What clients saw', { items: clients }), chart: 'canary' },
+    clients.length > 0 && ({ ...section('What clients saw', { items: clients }), chart: 'canary' } as const),
     proofs.length > 0 && section('What was restored', table(['part', 'result', 'details'], proofs)),
     measurements.length > 0 &&
       section(

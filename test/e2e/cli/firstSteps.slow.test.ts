@@ -3,6 +3,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { exits } from '../../../src/adapters/terminal/exit.ts'
+import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { PLAYBOOK_KINDS } from '../../../src/cli/new/firstPlaybook.ts'
 import { shipped } from '../../support/shipped.ts'
 import { createTempFolder } from '../../support/tempFolder.ts'
@@ -61,9 +62,8 @@ it('runs a custom step in the demo, whose versions have no end of support in any
   expect(text).not.toContain('RB0818')
   expect(await succeed('exec -f dtr-ha.yml m1 -- cat /etc/motd', kept)).toContain('m1 is managed by runbook')
 
-  writeFileSync(join(top, 'later.yml'), readFileSync(join(kept, 'dtr-ha.yml')))
   const later = captureIo(top, { clock: { now: () => Date.parse('2099-01-01'), sleep: async () => {} } })
-  await typed(['validate', 'later.yml'], later.io)
-  expect(later.out + later.err).toMatch(/later.yml: .*9 hosts/)
+  const code = await typed(['validate', join(findPackageRoot(), 'playbooks/demo/dtr-ha.yml')], later.io)
+  expect(code, later.err).toBe(exits.ok)
   expect(later.err).not.toContain('RB0818')
 })

@@ -868,5 +868,5 @@ it('the drill that `new` writes loses a node with its volume, and reports RTO an
   await openShop()
   await succeed('new drill --playbook volumes.yml --yes')
   const text = await succeed('drill run drill.yml --yes')
-  expect(text).toMatch(/RTO url +\d.*RPO data +\d/)
+  expect(text).toMatch(/RTO url +met +\d.*RPO data +met +\d/)
 })
