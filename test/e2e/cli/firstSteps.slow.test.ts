@@ -26,6 +26,12 @@ async function succeed(line: string, cwd: string): Promise<string> {
   return text
 }
 
+function stopAfterTest(sandbox: string): void {
+  onTestFinished(async () => {
+    await runbook('sandbox down', sandbox)
+  })
+}
+
 /** Writes the example of this kind, and returns the folder of its sandbox. */
 async function openSandbox(name: string, kind: string, edit = (text: string) => text): Promise<string> {
   const folder = join(top, name)
@@ -34,16 +40,16 @@ async function openSandbox(name: string, kind: string, edit = (text: string) => 
   await succeed(`new ${kind} --yes`, folder)
   writeFileSync(playbook, edit(readFileSync(playbook, 'utf8')))
   await succeed('sandbox up --bare', folder)
-  onTestFinished(async () => void (await runbook('sandbox down', sandbox)))
+  stopAfterTest(sandbox)
   return sandbox
 }
 
 it.each(Object.keys(PLAYBOOK_KINDS))('applies the example of `new %s` in a sandbox', async kind => {
   const sandbox = await openSandbox(kind, kind)
-  if (kind !== 'procedure') return void (await succeed('apply --yes', sandbox))
-  const untilPause = await runbook('apply --yes', sandbox)
-  expect(untilPause.code, untilPause.text).toBe(exits.unanswered)
-  await succeed('resume --answer yes', sandbox)
+  const hasPause = kind === 'procedure'
+  const { code, text } = await runbook('apply --yes', sandbox)
+  expect(code, text).toBe(hasPause ? exits.unanswered : exits.ok)
+  if (hasPause) await succeed('resume --answer yes', sandbox)
 })
 
 it('names the condition and the value that a sandbox cannot work out', async () => {
@@ -57,7 +63,7 @@ it('names the condition and the value that a sandbox cannot work out', async () 
 it('runs a custom step in the demo, whose versions have no end of support in any year', async () => {
   const kept = join(top, 'demo')
   const text = await succeed('demo --keep demo', top)
-  onTestFinished(async () => void (await runbook('sandbox down', kept)))
+  stopAfterTest(kept)
   expect(text).toMatch(/steps: - name: Login banner .* runbook plan .* runbook apply .*\d Login banner \[/)
   expect(text).not.toContain('RB0818')
   expect(await succeed('exec -f dtr-ha.yml m1 -- cat /etc/motd', kept)).toContain('m1 is managed by runbook')
