@@ -1,4 +1,4 @@
-import { exits, CommandError } from '../adapters/terminal/exit.ts'
+import { exits, CommandError, DefaultFileMissing } from '../adapters/terminal/exit.ts'
 import { describeVersion } from '../adapters/terminal/package.ts'
 import { handleSignalsAsPid1 } from '../hosts/signals.ts'
 import { joinRepeatedListFlags } from './flags.ts'
@@ -101,7 +101,11 @@ async function reportFatalError(thrown: unknown, argv: readonly string[]): Promi
   }
   const debug = argv.includes('--debug')
   if (error instanceof CommandError) {
-    printMasked(`runbook: ${error.message}\n${error.help === undefined ? '' : `  = help: ${error.help}\n`}`)
+    const help =
+      error instanceof DefaultFileMissing
+        ? (await import('./unnamedPlaybook.ts')).adviseToNameFile(error, argv, '.')
+        : error.help
+    printMasked(`runbook: ${error.message}\n${help === undefined ? '' : `  = help: ${help}\n`}`)
     return exits[error.exit]
   }
   const { message, stack } = error instanceof Error ? error : { message: String(error), stack: undefined }

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { CommandError } from '../adapters/terminal/exit.ts'
+import { CommandError, DefaultFileMissing } from '../adapters/terminal/exit.ts'
 import { findClosestMatch } from '../plan/nearest.ts'
 import { helpForAnsibleFlag } from './ansibleFlags.ts'
 import { flags, findRepeatedListFlag } from './flags.ts'
@@ -42,26 +42,28 @@ export function toUsageError(message: string, typed: readonly string[]): Command
     return new CommandError(
       'usage',
       `${command.name} takes no '${word}'`,
-      command.name === 'exec' ? 'the command stands behind --: runbook exec m1 -- docker ps' : help,
+      command.name === 'exec' ? explainExecArguments(argv) : help,
     )
   if (word !== undefined) return createUnknownCommandError(word)
   if (message.startsWith('Not enough non-option arguments') && command !== undefined) {
     const file = getDefaultFile(command)
-    const hint =
-      file === undefined || existsSync(file)
-        ? ''
-        : `there is no ${file} here, and \`runbook new\` writes one; see `
-    return new CommandError(
-      'usage',
-      `${command.name} needs ${command.entry.requiredArguments ?? 'more'}`,
-      hint + help,
-    )
+    const need = `${command.name} needs ${command.entry.requiredArguments ?? 'more'}`
+    if (file === undefined || existsSync(file)) return new CommandError('usage', need, help)
+    const hint = `there is no ${file} here, and \`runbook new\` writes one; see ${help}`
+    return new DefaultFileMissing(file, 'usage', need, hint)
   }
   const [, name = '', given = '', choices = ''] =
     /Argument: ([^,]+), Given: (.*), Choices: (.*)/.exec(message) ?? []
   const subject = name === 'what' && command?.entry.actions ? `the subcommand of ${command.name}` : name
   if (name !== '') return new CommandError('usage', `${subject} cannot be ${given}`, `one of ${choices}`)
   return new CommandError('usage', message.replaceAll(/\s*\n\s*/g, ' '), help)
+}
+
+function explainExecArguments(argv: readonly string[]): string {
+  const [where = ''] = argv.slice(argv.indexOf('exec') + 1)
+  return /\.ya?ml$/.test(where)
+    ? `name the hosts first, and the playbook with -f: runbook exec m1 -f ${where} -- docker ps`
+    : 'the command stands behind --: runbook exec m1 -- docker ps'
 }
 
 export function createUnknownCommandError(word: string): CommandError {

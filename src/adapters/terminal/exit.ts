@@ -62,6 +62,15 @@ export class CommandError extends Error {
   }
 }
 
+/** The command line names no playbook or drill, and the default `file` does not exist. */
+export class DefaultFileMissing extends CommandError {
+  readonly file: string
+  constructor(file: string, ...error: ConstructorParameters<typeof CommandError>) {
+    super(...error)
+    this.file = file
+  }
+}
+
 /** Replaces the placeholder FILE with the playbook's path in the help text of a `CommandError`. */
 export function withPlaybookPath(error: unknown, file: string): unknown {
   if (!(error instanceof CommandError) || !error.help?.includes('FILE')) return error

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { exits, CommandError } from '../../adapters/terminal/exit.ts'
+import { exits, CommandError, DefaultFileMissing } from '../../adapters/terminal/exit.ts'
 import { formatCommand, formatFlagName } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { DEFAULT_PLAYBOOK } from '../../adapters/terminal/options.ts'
@@ -32,7 +32,8 @@ export async function recover(typed: RecoverArgs, io: Io): Promise<number> {
   const recipe = findRecipeByName(args.scenario)
   if (args.file === undefined) {
     if (recipe === undefined) return listRecipes(args, io)
-    throw new CommandError('usage', 'recover needs a playbook', `runbook recover ${recipe.name} FILE`)
+    const help = `runbook recover ${recipe.name} FILE`
+    throw new DefaultFileMissing(DEFAULT_PLAYBOOK, 'usage', 'recover needs a playbook', help)
   }
   if (recipe?.restores) return recoverFromBackup(recipe, args.file, args, io)
   return runRecipe(args.scenario, { ...args, file: args.file }, io)

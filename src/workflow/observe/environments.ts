@@ -57,6 +57,12 @@ export function expandAbstractBaseToRunnablePlaybooks(file: string, cwd: string)
   return isIncompletePlaybook ? listRunnablePlaybooksBasedOn(file, cwd) : [file]
 }
 
+/** Lists the playbooks in the folder of a missing file, or the drills if that file is drill.yml. */
+export function listFilesLike(missingFile: string, cwd: string): readonly string[] {
+  const kind = missingFile === 'drill.yml' ? 'drill' : 'runbook'
+  return listYamlFiles(dirname(missingFile), cwd, 0).filter(file => readFileKind(resolve(cwd, file)) === kind)
+}
+
 /** Lists the YAML files in and below a folder, except hidden ones and those in folders that this user may not read. */
 export function listYamlFiles(folder: string, cwd: string, depth = Infinity): readonly string[] {
   if (depth < 0) return []

@@ -1,7 +1,9 @@
+import { existsSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
-import { CommandError } from '../../adapters/terminal/exit.ts'
+import { CommandError, DefaultFileMissing } from '../../adapters/terminal/exit.ts'
 import { insertPlaybookPath } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
+import { DEFAULT_PLAYBOOK } from '../../adapters/terminal/options.ts'
 import { getSandbox } from '../../adapters/terminal/sandbox.ts'
 import { rememberSetValues, getSetFlagAssignments } from '../../adapters/terminal/setValues.ts'
 import { workingFolder } from '../../adapters/terminal/thisProcess.ts'
@@ -26,6 +28,7 @@ import {
 import { renderDiagnostics } from '../../playbook/renderDiagnostics.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { checkPlaybookRules } from '../../procedures/catalog/rules.ts'
+import { joinFirstNames } from '../../views/lists.ts'
 import type { PlacedFinding } from '../../views/planReport.ts'
 import { checkCustomCertificates } from './certificates.ts'
 import { nameFlagsThatSelectHosts, parseWithoutFlag } from './excludeHosts.ts'
@@ -130,18 +133,20 @@ async function load(
       ? { ...loaded.topology, ...additions }
       : loaded.topology
   if (hasErrors(diagnostics) || topology === undefined || digest === undefined || written === undefined) {
-    const environments = (await import('./environments.ts')).expandAbstractBaseToRunnablePlaybooks(
-      file,
-      io.cwd,
-    )
+    const { expandAbstractBaseToRunnablePlaybooks, listFilesLike } = await import('./environments.ts')
+    const environments = expandAbstractBaseToRunnablePlaybooks(file, io.cwd)
     if (!environments.includes(file))
       throw new CommandError(
         'invalid',
         `${file} is only a base; name one of its environments: ${environments.join(', ')}`,
       )
-    const named = diagnostics.map(diagnostic => ({ ...diagnostic, file: displayName(diagnostic.file) }))
+    const nearby = existsSync(path) ? [] : listFilesLike(file, io.cwd)
+    const help = nearby.length > 0 && { help: `check the path; the folder has ${joinFirstNames(nearby, 5)}` }
+    const named = diagnostics.map(one => ({ ...one, ...help, file: displayName(one.file) }))
     io.err(`${renderDiagnostics(named, io.coloured.err)}\n`)
-    throw new CommandError('invalid', `the playbook ${file} cannot be used; nothing was done`)
+    const message = `the playbook ${file} cannot be used; nothing was done`
+    if (help && file === DEFAULT_PLAYBOOK) throw new DefaultFileMissing(file, 'invalid', message)
+    throw new CommandError('invalid', message)
   }
   const place = (findings: readonly Finding[]): readonly PlacedFinding[] =>
     findings.map(original => {
