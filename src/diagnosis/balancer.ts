@@ -1,4 +1,6 @@
 import type { Facts } from '../plan/fact.ts'
+import { isIpAddress } from '../plan/ip.ts'
+import type { Machine } from '../plan/machine.ts'
 import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { readBalancerServerStates } from '../products/balancer/facts.ts'
@@ -7,6 +9,8 @@ import { listPools } from '../products/balancer/pools.ts'
 import { balancerStatus } from '../products/balancer/status.ts'
 import { isUcpBalancerUnreachable } from '../products/balancer/ucpRoute.ts'
 import { isRegistryRolloutUnfinished } from '../products/registry/rollout.ts'
+import type { Diagnosis } from './diagnosis.ts'
+import { listMachines } from './machines.ts'
 import type { RecoveryContext } from './recoveryContext.ts'
 import { withoutLostHosts } from './remainingTopology.ts'
 import type { Group, MemberState } from './nextMove.ts'
@@ -39,6 +43,27 @@ function hasMissingOrDrainedBackends(
 /** Returns the stopped balancers that keep DTR's replicas from reaching UCP. */
 export function findBalancersToStart(topology: Topology, facts: Facts): readonly HostName[] {
   return isUcpBalancerUnreachable(topology, facts) ? listBalancersThatOnlyNeedStart(topology, facts) : []
+}
+
+/** Lists the hosts that have no role but that of a balancer, and the labels of the replaced machines that had no other. */
+export function listHostsThatOnlyBalance(
+  topology: Topology,
+  successions: Diagnosis['successions'] = [],
+): readonly string[] {
+  const { loadBalancer: _, ...otherRoles } = topology.roles
+  const hostsWithOtherRole = new Set(Object.values(otherRoles).flat())
+  // A machine lists only built-in roles and services.
+  const onlyBalances = ({ name, roles }: Machine): boolean =>
+    roles.join() === 'loadBalancer' && !hostsWithOtherRole.has(name)
+  const current = listMachines(topology).filter(onlyBalances)
+  const replaced = successions.filter(({ machine }) => [machine, ...machine.successors].every(onlyBalances))
+  return [...current.map(({ name }) => name), ...replaced.map(({ label }) => label)]
+}
+
+export function listBalancerDnsNames({ loadBalancer: spec }: Topology): readonly string[] {
+  if (!spec || spec.kind === 'external' || spec.address) return []
+  const names = [spec.ucp, spec.dtr, spec.registry].flatMap(frontend => frontend?.name ?? [])
+  return [...new Set(names)].filter(name => !isIpAddress(name))
 }
 
 /** The load balancers as a group. One that lacks a server is faulty; a server that fails its health check is not its fault. */

@@ -15,13 +15,13 @@ export const migrateRestoredData: Remedy = {
 export const offerBackupOfDatabase: Remedy = {
   when: d => d.crashingDatabase !== undefined && d.backup !== 'unused' && d.data.is === 'intact',
   say: ({ crashingDatabase: { service, volume } = { service: '', volume: '' } }) =>
-    `read \`runbook logs ${service} FILE\`. If the data is damaged, \`runbook restore FILE --volume ${volume}\` goes back to the backup`,
+    `read \`runbook logs ${service} FILE\`. If the data is damaged, \`runbook restore FILE --volume ${volume}\` restores it from the backup`,
 }
 
 export const examineFailingStack: Remedy = {
   when: d => Boolean(d.stacksFailingClients?.length) && !d.dueCommands?.length && d.silent.length === 0,
   say: ({ stacksFailingClients: [stack] = [] }) =>
-    `read \`runbook logs ${stack}_SERVICE FILE\`. If a release or a secret is the cause, correct it and apply, or go back with \`runbook rollback FILE --stack ${stack}\``,
+    `read \`runbook logs ${stack}_SERVICE FILE\`. If a release or a secret is the cause, correct it and apply, or roll back with \`runbook rollback FILE --stack ${stack}\``,
 }
 
 export const installRenewedCertificate: Remedy = {
@@ -47,7 +47,7 @@ export function renewCertificate(state: 'ended' | 'ending'): Remedy {
 
 const WAYS_TO_ROOM = {
   engine:
-    "`docker system df` there says what fills the disk, and `runbook prune-images FILE` removes the stacks' old images",
+    "`docker system df` there shows what fills the disk, and `runbook prune-images FILE` removes the stacks' old images",
   volume: 'enlarge the disk, or delete data',
   storage: "enlarge the storage, or delete images and collect the registry's garbage",
   backups: "enlarge the backups' disk, or lower 'backup.keep'",
@@ -67,6 +67,6 @@ export const clearFullDisks: Remedy = {
 export const letClientIn: Remedy = {
   when: d => d.isClientLockedOut,
   say: () =>
-    "if a setting locks the client out, take it back in the playbook and apply. Otherwise check 'client'",
+    "if a setting locks the client out, revert it in the playbook and apply. Otherwise check 'client'",
   isHint: true,
 }

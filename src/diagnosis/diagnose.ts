@@ -8,7 +8,7 @@ import { describeFullDataRoot } from '../products/docker/dataRoot.ts'
 import { buildPingHealthyCheck } from '../products/dtr/queries.ts'
 import { isStorageFull } from '../products/registry/client.ts'
 import { type BackupFlaw, listBackupFlaws, rateNewestBackup } from './backupFreshness.ts'
-import { findBalancersToStart } from './balancer.ts'
+import { findBalancersToStart, listBalancerDnsNames, listHostsThatOnlyBalance } from './balancer.ts'
 import type { Diagnosis } from './diagnosis.ts'
 import { diagnoseHost, getHaltReason } from './hosts.ts'
 import { getSwarmHealth, assessDtr, needsNewManagerCluster } from './lostMembers.ts'
@@ -93,6 +93,8 @@ export function diagnose(
     groups,
     returned: externalState.returned?.filter(({ label }) => !servesAlone(groups.registry, label)) ?? [],
     replaced: findReplacedMembers(context),
+    hostsWithoutData: listHostsThatOnlyBalance(topology, externalState.successions),
+    balancerDnsNames: listBalancerDnsNames(topology),
     areAllSilent: lost.length > 0 && usedHosts(topology).every(isSilent),
     fullDisks: topology.docker.hosts.filter(host => describeFullDataRoot(host, facts) !== undefined),
     section: getClusterSectionName(topology),

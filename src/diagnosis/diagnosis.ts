@@ -59,6 +59,10 @@ export interface Diagnosis {
   }[]
   /** The machines that were given up, and that are on again but refuse the login. */
   readonly refusingMachines?: readonly string[]
+  /** The hosts and replaced machines whose only role is that of a load balancer. */
+  readonly hostsWithoutData?: readonly string[]
+  /** The names that clients resolve to the balancers' own addresses. Empty if the balancers share an address. */
+  readonly balancerDnsNames?: readonly string[]
   readonly areAllSilent: boolean
   /** Advice for a silent host that runs, and refuses only runbook's login. */
   readonly loginHelp: string | undefined
@@ -142,6 +146,8 @@ export interface Diagnosis {
   readonly hasHiddenData: boolean
   /** True if the hosts differ from the baseline. */
   readonly hasDrift: boolean
+  /** True if the plan that ends the drift removes a member from its group. */
+  readonly mustRemoveMember?: boolean
   readonly edit?: Edit | undefined
   /** True if a custom step is due on a host without a broken member. No record tells an edit of it from a change by hand. */
   readonly mayStepsBeEdited?: boolean

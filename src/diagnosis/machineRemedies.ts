@@ -1,5 +1,8 @@
 /** The rows of remedies.ts about machines that leave the playbook, and their successors. */
 import type { Diagnosis } from './diagnosis.ts'
+import type { Machine } from '../plan/machine.ts'
+import { isVolumeUnseen } from './conditions.ts'
+import type { GroupMember } from './nextMove.ts'
 import type { Remedy } from './remedy.ts'
 
 export function formatUnlistedMembers({ unlistedMembers }: Diagnosis): string {
@@ -8,18 +11,73 @@ export function formatUnlistedMembers({ unlistedMembers }: Diagnosis): string {
 }
 
 /** The edit of the playbook for a swarm node that is gone for good. */
-export const RETIRE_NODE =
-  'take it out of `hosts` and its list of members, write `absent: { nodes: [ITS_NAME] }`, and add any successor'
+export const RETIRE_NODE = 'remove it from `hosts` and the member lists, and add its name to `absent.nodes`'
+
+function describeRetirement(nodes: readonly string[]): string {
+  const [subject, pronoun] = nodes.length === 1 ? ['node', 'it'] : ['nodes', 'them']
+  return `To retire the ${subject}, remove ${pronoun} from \`hosts\` and the member lists, and add \`absent: { nodes: [${nodes.join(', ')}] }\``
+}
+
+const describeReplacement = (hosts: readonly string[]): string =>
+  hosts.length === 1
+    ? 'put a new machine at its address, or name a replacement host in the playbook'
+    : 'put new machines at their addresses, or name replacement hosts in the playbook'
+
+export const offerReplacement = ({ silent }: Diagnosis): string | undefined => {
+  if (silent.length === 0) return undefined
+  return silent.length === 1
+    ? 'To replace it instead, first name a replacement host in the playbook'
+    : 'To replace them instead, first name replacement hosts in the playbook'
+}
+
+export const replaceMachine: Omit<Remedy, 'when'> = {
+  say(d) {
+    const { silent, groups, hostsWithoutData = [], balancerDnsNames = [] } = d
+    const isOne = silent.length === 1
+    if (isVolumeUnseen(d))
+      return `replace the ${isOne ? 'machine' : 'machines'}, or continue with the other nodes`
+    const listSilent = (...members: readonly GroupMember[]) =>
+      silent.filter(host => members.some(member => member.host === host))
+    const nodes = listSilent(...groups.managers.members, ...groups.workers.members)
+    const mayLoseData = silent.some(host => !hostsWithoutData.includes(host))
+    const needsDnsChange = balancerDnsNames.length > 0 && listSilent(...groups.balancers.members).length > 0
+    const sentences = [
+      describeReplacement(silent),
+      needsDnsChange && 'A load balancer at a new address needs a DNS change',
+      mayLoseData && `Data that was only on ${isOne ? 'its disk' : 'their disks'} is then lost`,
+      nodes.length > 0 && groups.managers.quorum === 'held' && describeRetirement(nodes),
+    ]
+    return sentences.filter(Boolean).join('. ')
+  },
+  givesUp: true,
+}
 
 export const replaceUnlisted: Omit<Remedy, 'when'> = {
   say: d =>
-    `replace ${d.unlisted.join(', ')}, which the swarm does not list: put a new machine at the same address, or another into the playbook. Or, to retire a host, ${RETIRE_NODE}. If an old machine returns, keep Docker stopped there. Then run \`runbook repair FILE\``,
+    `replace ${d.unlisted.join(', ')}, which the swarm does not list: ${describeReplacement(d.unlisted)}. ${describeRetirement(d.unlisted)}. If an old machine returns, keep Docker stopped there. Then run \`runbook repair FILE\``,
 }
 
 function listSuccessions({ successions = [] }: Diagnosis, areWorking: boolean) {
   const chosen = successions.filter(({ isWorking }) => isWorking === areWorking)
   const successors = new Set(chosen.flatMap(({ machine }) => machine.successors.map(({ name }) => name)))
   return { hosts: chosen.map(({ label }) => label), successors: [...successors] }
+}
+
+/** Returns the DNS change that clients need once the playbook's replacement of a balancer serves at another address. */
+export function describeDnsChange({
+  successions = [],
+  balancerDnsNames = [],
+}: Diagnosis): string | undefined {
+  const isBalancer = ({ roles }: Machine): boolean => roles.includes('loadBalancer')
+  const moves: string[] = []
+  for (const { machine, label, isWorking } of successions) {
+    const replacement = machine.successors.find(isBalancer)
+    if (isWorking || !isBalancer(machine) || !replacement || replacement.address === machine.address) continue
+    moves.push(`${replacement.name} (${replacement.address}) instead of ${label}`)
+  }
+  if (moves.length === 0 || balancerDnsNames.length === 0) return undefined
+  const verb = balancerDnsNames.length === 1 ? 'points' : 'point'
+  return `Update DNS so that ${balancerDnsNames.join(' and ')} ${verb} to ${moves.join(', and to ')}`
 }
 
 export const takeInSuccessors: Remedy = {
@@ -34,7 +92,9 @@ export const takeInSuccessors: Remedy = {
   },
   say(d) {
     const { hosts, successors } = listSuccessions(d, false)
-    return `let ${successors.join(', ')} take ${hosts.length === 1 ? 'its' : 'their'} place`
+    const replacement = `replace ${hosts.length === 1 ? 'it' : 'them'} with ${successors.join(', ')}`
+    const dnsChange = describeDnsChange(d)
+    return dnsChange ? `${replacement}. ${dnsChange}` : replacement
   },
   givesUp: true,
 }
@@ -60,6 +120,6 @@ export const stopReturned: Remedy = {
 export const examineRefusingMachines: Remedy = {
   when: d => Boolean(d.refusingMachines?.length),
   say: ({ refusingMachines = [] }) =>
-    `switch off ${refusingMachines.join(', ')}, which was given up and may serve again. It refuses the login; if your SSH configuration names its user, \`runbook repair FILE\` stops it`,
+    `switch off ${refusingMachines.join(', ')}, which was declared lost and may be serving again. It refuses the SSH login; if your SSH configuration names its user, \`runbook repair FILE\` stops it`,
   isHint: true,
 }

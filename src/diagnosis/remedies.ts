@@ -2,16 +2,19 @@
 import type { Repair } from '../compile/repair.ts'
 import { NOT_ONE_CLUSTER } from '../findings/customServices.ts'
 import { ANONYMOUS_DATA, DATA_LOST } from '../findings/volumes.ts'
-import { badBackupRemedies, bringDataBack } from './backupRemedies.ts'
+import { badBackupRemedies, bringDataBack, warnAgainstApply } from './backupRemedies.ts'
 import type { Diagnosis } from './diagnosis.ts'
 import { describeWayToQuorum } from './customServices.ts'
+import type { GroupName } from './groups.ts'
+import { listWanted } from './nextMove.ts'
 import type { RecipeName } from './recipeName.ts'
 import type { Remedy } from './remedy.ts'
 import {
   formatUnlistedMembers,
   keepWorkingMembers,
+  offerReplacement,
+  replaceMachine,
   replaceUnlisted,
-  RETIRE_NODE,
   stopReturned,
   takeInSuccessors,
   examineRefusingMachines,
@@ -23,7 +26,6 @@ import {
   isMissing,
   lacksQuorum,
   onMove,
-  hasSilent,
   isVolumeUnseen,
   listHostsToBringBack,
   listHostsDroppedOnlyByDtr,
@@ -56,39 +58,46 @@ const startCluster: Omit<Remedy, 'repair'> = {
 
 const isRepairable = (d: Diagnosis): boolean => d.hasDrift && d.data.is === 'intact'
 const lacksProduct = (d: Diagnosis): boolean => listProductStates(d).some(isMissing)
-const GETS_EDITED_STEPS = 'A rebuilt host gets your steps as they are now, although the others differ'
+const GETS_EDITED_STEPS =
+  'A rebuilt host gets the current version of your custom steps, although the other hosts differ'
 const INSTALLS_ANEW =
-  'That makes a new, empty installation. If these hosts had data, restore a backup instead'
+  'That creates a new, empty installation. If these hosts had data, restore a backup instead'
 
 const findUnappliedEdit = ({ edit }: Diagnosis) => (edit?.is === 'older checkout' ? undefined : edit)
 const isStackEdited = (d: Diagnosis): boolean =>
   findUnappliedEdit(d)?.keys.some(key => key.startsWith('stacks.')) === true
 
 const adviseToPinServiceToVolume = ({ strandedVolume }: Diagnosis): string =>
-  `lead the service back to volume ${strandedVolume?.name ?? ''}: give it the constraint \`node.hostname == ${strandedVolume?.host ?? ''}\`, then \`runbook apply FILE\``
+  `move the service back to volume ${strandedVolume?.name ?? ''}: give it the constraint \`node.hostname == ${strandedVolume?.host ?? ''}\`, then run \`runbook apply FILE\``
 
 const abandonLostSite: Omit<Remedy, 'when'> = {
   repair: recover('dc-loss'),
-  say: () => 'go on with the hosts that are left',
+  say: () => 'continue with the remaining hosts',
   givesUp: true,
   alsoGivesUp: d => [...d.replaced.managers, ...(lacksQuorum(d, 'replicas') ? d.replaced.replicas : [])],
+}
+
+/** Names the silent members of a group and the silent workers, such as 'the lost replica and the lost workers'. */
+function nameLostMembers({ groups, silent }: Diagnosis, group: 'managers' | 'replicas'): string {
+  const listSilent = (name: GroupName) =>
+    silent.filter(host => groups[name].members.some(member => member.host === host))
+  const members = listSilent(group)
+  const workers = listSilent('workers').filter(host => !members.includes(host))
+  const counts = { [group === 'managers' ? 'manager' : 'replica']: members.length, worker: workers.length }
+  return Object.entries(counts)
+    .filter(([, count]) => count > 0)
+    .map(([noun, count]) => `the lost ${noun}${count === 1 ? '' : 's'}`)
+    .join(' and ')
 }
 
 const replaceManager: Remedy = {
   when: d => onMove('managers', 'start', 'remove', 'wait')(d) && d.swarm !== 'absent',
   repair: recoverSwarm('manager-loss'),
-  say: d =>
-    d.silent.length > 0
-      ? `take the lost ${hasSilent(d, 'workers') ? 'nodes' : 'manager'} out of the swarm`
-      : 'start the manager, or set it up again',
-  givesUp: true,
-}
-
-const replaceMachine: Omit<Remedy, 'when'> = {
-  say: d =>
-    isVolumeUnseen(d)
-      ? 'replace the machine, or go on with the other nodes'
-      : `put a new machine in its place, or name another in the playbook. Data that was only on its disk is then lost${d.groups.managers.quorum === 'held' ? `. To retire a node, ${RETIRE_NODE}` : ''}`,
+  say(d) {
+    const lost = nameLostMembers(d, 'managers')
+    return lost === '' ? 'start the manager, or set it up again' : `remove ${lost} from the swarm`
+  },
+  aside: offerReplacement,
   givesUp: true,
 }
 
@@ -104,12 +113,12 @@ export const awaitHosts: Remedy = {
 export const awaitHostsForRestore = (backupName: string): Remedy => ({
   when: d => d.silent.length > 0 && d.loginHelp === undefined,
   say: d =>
-    `bring ${d.silent.join(', ')} back (power, network), or put a new machine at the same address, or take what is gone out of the playbook: the restore of set ${backupName} cannot do without ${d.silent.length === 1 ? 'that host' : 'those hosts'}`,
+    `bring ${d.silent.join(', ')} back (power, network), or put a new machine at the same address, or remove the lost hosts from the playbook: the restore of backup ${backupName} needs ${d.silent.length === 1 ? 'that host' : 'those hosts'}`,
 })
 
 const repairStorage: Pick<Remedy, 'say' | 'isLast'> = {
   say: () =>
-    'repair the storage (server, export, network, free space), and take no host out. Replicas and members recover by themselves; only if they do not, this command restarts them',
+    'repair the storage (server, export, network, free space), and do not remove any host. Replicas and members recover by themselves; if they do not, this command restarts them',
   isLast: 'ifShownToUser',
 }
 
@@ -123,7 +132,7 @@ function mentionHostsToBringBack(d: Diagnosis): string {
 const waitForStorageRepair: Remedy = {
   when: d => d.isStorageAway,
   say: d =>
-    `repair the storage (server, export, network), and take no host out. If it is gone for good, name another in the playbook${mentionHostsToBringBack(d)}`,
+    `repair the storage (server, export, network), and do not remove any host. If it is gone for good, name new storage in the playbook${mentionHostsToBringBack(d)}`,
   isLast: 'ifShownToUser',
 }
 
@@ -150,7 +159,7 @@ const remedies: readonly Remedy[] = [
   {
     when: d => listHostsDroppedOnlyByDtr(d).length > 0,
     say: d =>
-      `bring ${listHostsDroppedOnlyByDtr(d).join(', ')} back with Docker stopped, or put a new machine there. DTR has no member there any more. Then \`runbook repair FILE\` lets it join again`,
+      `bring ${listHostsDroppedOnlyByDtr(d).join(', ')} back with Docker stopped, or put a new machine there. DTR no longer has a replica there. Then \`runbook repair FILE\` lets it join again`,
   },
   { ...replaceUnlisted, when: d => d.unlisted.length > 0 && !isVolumeGivenUp(d) },
 
@@ -184,9 +193,9 @@ const remedies: readonly Remedy[] = [
   },
   {
     when: d => d.nodesInError.length > 0,
-    say: d => `read \`journalctl -u docker\` on ${d.nodesInError.join(', ')}, and remove no node`,
+    say: d => `read \`journalctl -u docker\` on ${d.nodesInError.join(', ')}, and do not remove any node`,
   },
-  { when: d => d.areNodesReconnecting, say: () => 'wait half a minute, and ask again' },
+  { when: d => d.areNodesReconnecting, say: () => 'wait half a minute, and check again' },
   {
     ...abandonLostSite,
     when: d => d.isSiteLost && !isDtrGone(d) && (mustRebuildSwarm(d) || d.dtr === 'lost'),
@@ -195,13 +204,13 @@ const remedies: readonly Remedy[] = [
   {
     when: d => d.isUcpUnrepaired,
     repair: recoverSwarm('quorum-loss'),
-    say: () => "finish the rebuild of UCP's databases on the manager that is left",
+    say: () => "finish the rebuild of UCP's databases on the surviving manager",
     isLast: 'always',
   },
   {
     when: mustRebuildSwarm,
     repair: recoverSwarm('quorum-loss'),
-    say: () => 'rebuild the swarm from a manager that is left',
+    say: () => 'rebuild the swarm from a surviving manager',
     givesUp: true,
     alsoGivesUp: d => d.replaced.managers,
   },
@@ -215,6 +224,19 @@ const remedies: readonly Remedy[] = [
     say: d => `start UCP's containers. ${d.ucpStarts.join('; ')}`,
   },
   { ...bringDataBack, when: isDtrGone },
+
+  // UCP does not need the registry's storage, but its clients need a balancer.
+  {
+    when: d =>
+      d.isStorageAway &&
+      d.section === 'ucp' &&
+      d.swarm === 'healthy' &&
+      onMove('balancers', 'join')(d) &&
+      listWanted(d.groups.balancers, 'up', 'faulty').length === 0,
+    repair: recover('lb-loss'),
+    say: () => 'set up the load balancer, so that clients can reach UCP',
+    canRunMeanwhile: true,
+  },
 
   // Losses at which `apply` would only wait.
   waitForStorageRepair,
@@ -234,7 +256,7 @@ const remedies: readonly Remedy[] = [
   {
     when: d => d.dtr === 'no-login',
     repair: recover('dtr-login-loss'),
-    say: () => 'give DTR an address of UCP that works',
+    say: () => 'point DTR to a UCP address that works',
   },
   {
     when: d => onMove('replicas', 'rebuild')(d) && d.swarm !== 'absent',
@@ -256,6 +278,7 @@ const remedies: readonly Remedy[] = [
     when: d => getLostPart(d) === 'service' && d.data.is === 'lost' && d.data.survivors !== undefined,
     repair: () => ({ verb: 'explain', code: 'RB1427' }),
     say: bringDataBack.say,
+    aside: warnAgainstApply,
   },
   { ...bringDataBack, when: d => getLostPart(d) === 'service' },
   {
@@ -267,7 +290,7 @@ const remedies: readonly Remedy[] = [
   {
     when: d => d.isVolumeLost && d.data.is === 'intact',
     repair: () => ({ verb: 'explain', code: DATA_LOST }),
-    say: () => 'look for the old disk, since no backup set has the volume; or go on without its data',
+    say: () => 'look for the old disk, since no backup has the volume, or continue without its data',
   },
   { when: d => d.strandedVolume !== undefined && !isStackEdited(d), say: adviseToPinServiceToVolume },
   // No repair moves a service, so the edit is the way back.
@@ -285,7 +308,7 @@ const remedies: readonly Remedy[] = [
     repair: converge,
     say: d =>
       [
-        'set up again what is stopped or missing',
+        `${d.mustRemoveMember ? 'remove the failed members from the cluster' : 'start what is stopped'}, and set up what is missing`,
         lacksProduct(d) && INSTALLS_ANEW,
         d.mayStepsBeEdited && GETS_EDITED_STEPS,
       ]
@@ -311,7 +334,7 @@ const remedies: readonly Remedy[] = [
   {
     when: d => formatUnlistedMembers(d) !== '' && findUnappliedEdit(d) !== undefined,
     say: d =>
-      `write \`absent: { ${formatUnlistedMembers(d)} }\` into the playbook, so that a repair removes what has left it`,
+      `write \`absent: { ${formatUnlistedMembers(d)} }\` into the playbook, so that a repair removes the members that it no longer lists`,
   },
   {
     when: d => d.servicesWithoutQuorum.length > 0,
@@ -337,10 +360,11 @@ const remedies: readonly Remedy[] = [
   {
     when: d => onMove('replicas', 'start', 'remove', 'wait')(d) || onMove('workers', 'start')(d),
     repair: recover('dtr-node-loss'),
-    say: d =>
-      d.silent.length > 0
-        ? 'take the host of the lost replica out of the cluster'
-        : "set the replica's host up again",
+    say(d) {
+      const lost = nameLostMembers(d, 'replicas')
+      return lost === '' ? "set the replica's host up again" : `remove ${lost} from the cluster`
+    },
+    aside: offerReplacement,
     givesUp: true,
   },
   replaceManager,
@@ -368,13 +392,13 @@ const remedies: readonly Remedy[] = [
     when: d => needsPerson(d) && d.hasDrift,
     repair: converge,
     say: () =>
-      'check that the right storage is mounted. If it is, set the members up again; that brings no image back',
+      'check that the right storage is mounted. If it is, set the members up again; that does not bring any image back',
   },
   { ...bringDataBack, when: needsPerson },
   {
     when: d => d.doesRestoredDatabaseLackData,
     say: () =>
-      'look at the restored data in its service. If it is lacking, correct the mount and restore again. If it is there, make a backup',
+      'inspect the restored data in its service. If it is missing, correct the mount and restore again. If it is there, make a backup',
   },
   {
     when: d => d.hasHiddenData,
@@ -400,12 +424,13 @@ const remedies: readonly Remedy[] = [
   { ...replaceMachine, when: d => listHostsToBringBack(d).length > 0 },
   {
     when: d => d.dtr === 'unwell',
-    say: () => 'check what the replicas share (storage, UCP, clocks, network), and remove none of them',
+    say: () => 'check what the replicas share (storage, UCP, clocks, network), and do not remove any of them',
     isHint: true,
   },
   {
     when: d => listProductStates(d).includes('unknown'),
-    say: () => "check the hosts' load and network, and ask again. Repair nothing while the state is unknown",
+    say: () =>
+      "check the hosts' load and network, and run `runbook status FILE` again. Do not repair anything while the state is unknown",
     isHint: true,
   },
   {
@@ -415,7 +440,7 @@ const remedies: readonly Remedy[] = [
   },
   examineRefusingMachines,
   forClients.letClientIn,
-  { when: d => d.formerCopyAdvice !== undefined, say: d => `mind that ${d.formerCopyAdvice}`, isHint: true },
+  { when: d => d.formerCopyAdvice !== undefined, say: d => `note that ${d.formerCopyAdvice}`, isHint: true },
   {
     when: d => d.hasEvenGroup && d.silent.length === 0,
     say: () =>

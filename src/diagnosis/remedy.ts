@@ -6,6 +6,10 @@ export interface Remedy {
   when(d: Diagnosis): boolean
   /** The advice, as an imperative that begins in lower case. */
   say(d: Diagnosis): string
+  /** A further sentence on what to do instead, or to avoid. `status` shows it, and the heading of a stage does not. */
+  readonly aside?: (d: Diagnosis) => string | undefined
+  /** The remedy need not wait for the manual task that is advised before it. */
+  readonly canRunMeanwhile?: true
   /** Absent for what only a person, or time, can do. */
   readonly repair?: (d: Diagnosis) => Repair
   /** The remedy takes the silent hosts for lost, so it stands behind the condition that they are. */

@@ -77,7 +77,7 @@ export function judgeRun(evidence: RunEvidence): RunState {
     return { is: 'toAbandon', why: `${silence}, and its locks keep the recovery from starting` }
   if (hosts.length > 0) return waiting
   if (why !== undefined) return { is: 'toAbandon', why: `${why}; a new plan for it would be refused` }
-  return { is: 'resumable', why: 'it can go on where it stopped' }
+  return { is: 'resumable', why: 'it can continue where it stopped' }
 }
 
 /** True if the run or a later one may have brought the data back, so that a new plan would drop what clients have written since. */

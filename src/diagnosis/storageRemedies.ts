@@ -11,7 +11,7 @@ const lacksReplica = (d: Diagnosis): boolean =>
 export function listRemediesForLostStorage(bringDataBack: Omit<Remedy, 'when'>): readonly Remedy[] {
   const say = (d: Diagnosis): string =>
     bringDataBack.repair?.(d).verb === 'restore'
-      ? `give up the storage ${getLostStorage(d)}, unless it can come back: add the backup's images to the new one, and switch the registry to it`
+      ? `declare the storage ${getLostStorage(d)} lost, unless it can come back: add the backup's images to the new storage, and switch the registry to it`
       : bringDataBack.say(d)
   return [
     { ...bringDataBack, say, when: d => getLostStorage(d) !== undefined && !lacksReplica(d) },

@@ -24,7 +24,7 @@ export function renderRecipeList(
     wrapText(`  ${prefixWithHost(host, message)}`, style.columns, '    '),
   )
   return [
-    `${style.bold(name)}: ${fits.length === 0 ? 'the hosts point to no recipe' : `the hosts point to ${fits.join(', ')}`}`,
+    `${style.bold(name)}: ${fits.length === 0 ? 'no recipe fits the state of the hosts' : `the state of the hosts calls for ${fits.join(', ')}`}`,
     '',
     ...recipes.flatMap(recipe => {
       const text = `${fits.includes(recipe.name) ? '->' : '  '} ${recipe.name.padEnd(longest)}  ${recipe.title}`

@@ -115,6 +115,10 @@ export interface Advice {
   /** An imperative that begins in lower case. */
   readonly say: string
   readonly next: readonly string[]
+  /** The part of `say` that describes the stage of a repair, if `say` has more. The JSON leaves it out. */
+  readonly heading?: string
+  /** True if this need not wait for the advice before it. The JSON leaves it out. */
+  readonly canRunMeanwhile?: true
   /** The advice holds only if these hosts are gone for good. */
   readonly givesUp?: readonly string[]
   /** The way back as data, which the JSON leaves out. */
@@ -164,7 +168,7 @@ export function chooseAdviceToShow([mostUrgent, ...lessUrgent]: readonly Advice[
 }
 
 export function renderStatusJson(report: StatusReport): string {
-  const advice = report.advice.map(({ repair: _, ...one }) => one)
+  const advice = report.advice.map(({ repair: _, heading: __, canRunMeanwhile: ___, ...one }) => one)
   return `${escapeInvisibleInJson(canonicalJson({ format: 'runbook.status/1', ...report, advice }))}\n`
 }
 

@@ -49,7 +49,7 @@ export function renderStatusScreen(
   const { columns } = style
   const clip = (text: string, lines: number): readonly string[] =>
     clipLines(wrapText(text, columns, '  '), options.verbose ? Infinity : lines, columns)
-  const headline = formatVerdict(report, options.verbose ? Infinity : MAX_NAMES_IN_VERDICT)
+  const headline = formatHeadline(report, options.verbose ? Infinity : MAX_NAMES_IN_VERDICT)
   const verdict = styleVerdict(clip(headline, 2), report, style)
   const notices = [...listNotices(report), ...listWaitingChanges(report)].flatMap(text => clip(text, 2))
   const adviceLines = renderAdvice(raw, options, columns)
@@ -83,10 +83,38 @@ function clipLines(lines: readonly string[], limit: number, columns: number): re
   return [...lines.slice(0, limit - 1), truncate(`${last} ${next.trimStart()}`, columns)]
 }
 
-/** Words the verdict, such as 'shop: DOWN. Nobody can push to registry.example.com.' */
-export function formatVerdict(
+/** The parts in which the first line of a screen differs from that of monitoring output, which must never change. */
+interface VerdictWording {
+  readonly failedTestRestore: string
+  readonly tasksRun: string
+  readonly lacksSpare: (members: Members) => boolean
+}
+
+/** Words the verdict for monitoring, such as 'shop: DOWN. Nobody can push to registry.example.com.' */
+export function formatVerdict(report: StatusReport): string {
+  return describeVerdict(report, Infinity, {
+    failedTestRestore: 'The trial restore failed',
+    tasksRun: 'The swarm says that the tasks run',
+    lacksSpare: hasLostLastSpare,
+  })
+}
+
+/** Words the verdict for a screen. A group that has removed its lost members still counts as having no spare. */
+export function formatHeadline(report: StatusReport, maxNames: number): string {
+  const hasUnreachableHost = ({ noun }: Members): boolean =>
+    report.rows.some(({ item, host = '' }) => item.includes(noun) && Object.hasOwn(report.unreachable, host))
+  const isSingleByDesign = (members: Members): boolean => members.of === 1 && !hasUnreachableHost(members)
+  return describeVerdict(report, maxNames, {
+    failedTestRestore: 'The test restore failed',
+    tasksRun: 'The swarm reports that the tasks are running',
+    lacksSpare: members => hasLostLastSpare(members) || (members.spare === 0 && !isSingleByDesign(members)),
+  })
+}
+
+function describeVerdict(
   { name, verdict, services, data, rows, unreachable, backupFlaws = [] }: StatusReport,
-  maxNames = Infinity,
+  maxNames: number,
+  wording: VerdictWording,
 ): string {
   if (verdict === 'ok') return `${name}: ok`
   const lost = data.filter(({ state }) => state === 'lost').map(dataItem => dataItem.name)
@@ -97,9 +125,9 @@ export function formatVerdict(
     return names.length === 0 ? '' : ` ${label}: ${joinFirstNames(names, maxNames)}.`
   }
   const backupShowsDataLoss = listUnder('The backup is marked', 'marked')
-  const failedRestoreTrials = listUnder('The trial restore failed', 'trial')
+  const failedRestoreTrials = listUnder(wording.failedTestRestore, 'trial')
   const hasAnswers = rows.some(({ host }) => host !== undefined && !(host in unreachable))
-  const impact = describeImpactOnClients(services, verdict, hasAnswers)
+  const impact = describeImpactOnClients(services, verdict, hasAnswers, wording)
   return `${name}: ${verdict.toUpperCase()}.${loss} ${impact}${backupShowsDataLoss}${failedRestoreTrials}`
 }
 
@@ -107,6 +135,7 @@ function describeImpactOnClients(
   bottomUp: readonly ServiceReport[],
   verdict: Verdict,
   hasAnswers: boolean,
+  { tasksRun, lacksSpare }: VerdictWording,
 ): string {
   const clientFacing = bottomUp.toReversed().filter(({ hasClients }) => hasClients)
   const impossibleActions = clientFacing.flatMap(service => service.refused ?? [])
@@ -117,10 +146,8 @@ function describeImpactOnClients(
   if (clientFacing.length === 0) return 'Some hosts need attention.'
   if (verdict === 'data lost') return 'No client can get that data.'
   const groups = bottomUp.flatMap(service => service.members ?? [])
-  const rolesWithoutSpare = groups.filter(hasLostLastSpare).map(({ noun }) => noun)
-  const state = clientFacing.some(({ client }) => client === 'none')
-    ? 'The swarm says that the tasks run'
-    : 'Clients are served'
+  const rolesWithoutSpare = groups.filter(lacksSpare).map(({ noun }) => noun)
+  const state = clientFacing.some(({ client }) => client === 'none') ? tasksRun : 'Clients are served'
   if (rolesWithoutSpare.length === 0) return `${state}.`
   return `${state}, with no ${rolesWithoutSpare.join(' or ')} to spare.`
 }
@@ -170,12 +197,12 @@ export function describeEdit({ is, keys, upgrades = {} }: Edit): string {
   const names = keys.map(key => (upgrades[key] === undefined ? key : `${key} (upgrade to ${upgrades[key]})`))
   const list = joinFirstNames(names, MAX_NAMES_IN_VERDICT)
   return is === 'older checkout'
-    ? `Your checkout is older than what runs (${list}). Run \`git pull\`.`
+    ? `Your checkout is older than what is running (${list}). Run \`git pull\`.`
     : `An edit is ${is}: ${list}.`
 }
 
 function listWaitingChanges({ edit, lostReleases = [] }: StatusReport): readonly string[] {
-  const lost = `A release is waiting, which a restore took back: ${joinFirstNames(lostReleases, MAX_NAMES_IN_VERDICT)}. Deploy it again.`
+  const lost = `A restore rolled back a release: ${joinFirstNames(lostReleases, MAX_NAMES_IN_VERDICT)}. Deploy it again.`
   return [...(edit ? [describeEdit(edit)] : []), ...(lostReleases.length > 0 ? [lost] : [])]
 }
 
@@ -263,7 +290,12 @@ function describeData(data: readonly DataReport[]): readonly RowPart[] {
   })
 }
 
-const FLAW_LABELS = { marked: 'MARKED', damaged: 'DAMAGED', failed: 'FAILED', trial: 'FAILED ITS TRIAL' }
+const FLAW_LABELS = {
+  marked: 'MARKED',
+  damaged: 'DAMAGED',
+  failed: 'FAILED',
+  trial: 'FAILED ITS TEST RESTORE',
+}
 
 function describeBackup(report: StatusReport): readonly RowPart[] {
   const { backup, backupFlaws = [], backupCaveats = [], backupTrials = [], data, verdict } = report
@@ -294,7 +326,7 @@ function describeRepository({ backupRepository }: StatusReport): readonly RowPar
   if (isDamaged) return [['repository DAMAGED']]
   if (checkAgeSeconds === undefined) return [['repository never verified']]
   const overdue = checkAgeSeconds > MAX_CHECK_AGE_SECONDS ? ', OVERDUE' : ''
-  const loss = lostSets > 0 ? `; it had lost ${pluralize(lostSets, 'set')}` : ''
+  const loss = lostSets > 0 ? `; it had lost ${pluralize(lostSets, 'backup')}` : ''
   return [[`repository verified ${formatAge(checkAgeSeconds)} ago${overdue}${loss}`]]
 }
 
@@ -315,14 +347,14 @@ function describeRestoreTrials(
   const passed = trials.flatMap(trial => trial.passed ?? [])
   const untried = trials.flatMap(trial => (trial.passed ? [] : trial.data))
   const warnings = trials.flatMap(({ data, warning }): RowPart[] =>
-    warning ? [[`the trial of ${data} proves nothing:`], [`  ${warning}`]] : [],
+    warning ? [[`the test restore of ${data} is inconclusive:`], [`  ${warning}`]] : [],
   )
   if (passed.length === 0)
-    return trials.some(({ warning }) => !warning) ? [['not restored on trial'], ...warnings] : warnings
-  const subject = passed.every(({ set: backupSet }) => backupSet === newestSet) ? '' : 'an older set was '
+    return trials.some(({ warning }) => !warning) ? [['not test-restored'], ...warnings] : warnings
+  const subject = passed.every(({ set: backupSet }) => backupSet === newestSet) ? '' : 'an older backup was '
   const age = formatAge(Math.max(...passed.map(({ ageSeconds }) => ageSeconds)))
   return [
-    [`${subject}restored on trial, ${age} ago${untried.length === 0 ? '' : ', but not '}`, untried],
+    [`${subject}test-restored ${age} ago${untried.length === 0 ? '' : ', but not '}`, untried],
     ...warnings,
   ]
 }
@@ -364,7 +396,7 @@ function renderFooter(
     (report.verdict === 'at risk' && changes.length > 0 && Object.keys(report.unreachable).length === 0)
   const summary = [
     ...(showsDrift && !report.edit ? [`Drift: ${drift}`] : []),
-    ...(showsDrift && report.driftBesideEdit ? [`Drift beside the edit: ${drift}`] : []),
+    ...(showsDrift && report.driftBesideEdit ? [`Drift apart from the edit: ${drift}`] : []),
     ...(report.verdict === 'ok' && ofNotes ? [ofNotes] : []),
   ]
   const more = style.dim(`more: ${command} --verbose`)
@@ -380,7 +412,7 @@ export function renderShortStatus(
 ): readonly string[] {
   const report = escapeStringsDeep(raw)
   const head = [
-    formatVerdict(report, MAX_NAMES_IN_VERDICT),
+    formatHeadline(report, MAX_NAMES_IN_VERDICT),
     ...report.causes.slice(0, 1).map(formatCause),
     ...listWaitingChanges(report),
   ]
@@ -411,7 +443,7 @@ function renderAdvice(raw: StatusReport, options: ScreenOptions, columns: number
   })
   const later = verbose ? advice.filter(one => !chosen.includes(one)).flatMap(({ next }) => next) : []
   if (lines.length === 0 && verdict !== 'ok')
-    return ['No command of runbook repairs this. Mend the cause by hand.']
+    return ['No runbook command repairs this. Fix the cause by hand.']
   return [...lines, ...later.map(line => `next: ${line}`)]
 }
 
@@ -432,7 +464,7 @@ function namesNextCommand({ next: commands, repair, say: sentence }: Advice, ver
   return repair !== undefined || sentence.includes('`runbook ') || usefulCommands.length > 0
 }
 
-function chooseLeadIn({ givesUp }: Advice, isWaiting: boolean): string {
-  if (!givesUp) return isWaiting ? 'meanwhile, ' : 'then '
+function chooseLeadIn({ givesUp, canRunMeanwhile }: Advice, isWaiting: boolean): string {
+  if (!givesUp) return isWaiting || canRunMeanwhile ? 'meanwhile, ' : 'then '
   return `only if ${formatHostRanges(givesUp)} ${givesUp.length === 1 ? 'is' : 'are'} gone for good, `
 }

@@ -19,7 +19,7 @@ export function renderStatusTables(report: StatusReport, style: Style): readonly
     ...renderStatusRows(rows, style),
     ...renderDriftFromPlaybook(report.drift, style),
     ...renderFindings('Findings', report.findings, style),
-    ...renderFindings('Errors that refuse the repair', report.refusals ?? [], style),
+    ...renderFindings('Errors that block the repair', report.refusals ?? [], style),
     ...renderOverdueDrills(report.overdue ?? [], style),
   ]
 }

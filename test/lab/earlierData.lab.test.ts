@@ -259,7 +259,7 @@ describe.skipIf(reason !== undefined)('volumes and etcd that d4e1e101 has built 
     for (const verb of ['apply', 'backup create', 'backup trial'])
       await typeUnderClients(`${verb} volumes.yml --yes`)
     expect(await typeUnderClients('status volumes.yml')).toMatch(
-      /^volumes: ok .*checksums match restored on trial.*Drift: none/,
+      /^volumes: ok .*checksums match test-restored.*Drift: none/,
     )
   })
 })

@@ -202,7 +202,7 @@ describe.skipIf(reason !== undefined)('a swarm with a stack that 62d1fbdd has bu
         90_000,
         async () => {
           const { code, out } = await site.run(['status', site.file])
-          expect(out).toMatch(/^stack: (ok|AT RISK\. The swarm says that the tasks run)/)
+          expect(out).toMatch(/^stack: (ok|AT RISK\. The swarm reports that the tasks are running)/)
           return code === 0 || undefined
         },
         3000,
@@ -243,7 +243,7 @@ describe.skipIf(reason !== undefined)('a swarm with a stack that 62d1fbdd has bu
       await expectRunning(releases.second, '')
       await expectRestarts('apply stack.yml --yes', [])
       expect(await type('status stack.yml', 18)).toContain(
-        'The swarm says that the tasks run. a backup is due',
+        'The swarm reports that the tasks are running. a backup is due',
       )
     })
   })

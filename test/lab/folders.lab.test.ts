@@ -80,7 +80,7 @@ describe.skipIf(reason !== undefined)('data in bind mounts, of services that are
     )
     expect([await sumRows('w1'), await on('w2', DESCRIBE)]).toEqual([rows, files])
     expect(await on('w1', 'stat -c %a:%u /srv/shop/orders')).toBe('700:999')
-    expect(await type('status', site.file)).toMatch(/volumes: ok .*restored on trial/)
+    expect(await type('status', site.file)).toMatch(/volumes: ok .*test-restored/)
   })
 
   test('a restore keeps what it replaces, and moves the pin', async () => {

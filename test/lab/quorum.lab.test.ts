@@ -79,7 +79,7 @@ describe.skipIf(reason !== undefined)('a cluster without its majorities, on real
   })
 
   test('nothing is lost: every recipe is refused, none is pointed to', async () => {
-    expect(await done('recover', 'lab.yml')).toContain('the hosts point to no recipe')
+    expect(await done('recover', 'lab.yml')).toContain('no recipe fits the state of the hosts')
     const end = await given('recover', 'dtr-majority-loss', 'lab.yml', '--yes-name', 'lab')
     expect(end.code, end.out + end.err).toBe(refused)
     expect(end.err).toContain('RB0862')

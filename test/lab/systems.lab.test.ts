@@ -108,7 +108,9 @@ until docker volume rm shop_uploads; do sleep 1; done`)
       await site.done('restore', '--yes-name', 'swarm')
       expect(await (await fetch(`http://${host.address}:8001/order`)).text()).toBe('paid\n')
       expect(await host.must(`stat -c '%u %a' ${UPLOADS}/order`)).toBe('4321 640')
-      expect((await site.run(['status'])).out).toMatch(/The swarm says that the tasks run[^]*data +present/)
+      expect((await site.run(['status'])).out).toMatch(
+        /The swarm reports that the tasks are running[^]*data +present/,
+      )
     })
 
     test('the open registry in a container is backed up, lost and restored', async () => {

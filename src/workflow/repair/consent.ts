@@ -36,11 +36,16 @@ export function needsConsentToLoss({ repair, givesUp = [] }: Stage, consent: Con
   return isUnagreedRestore || givesUp.some(host => !consent.givenUp.includes(host))
 }
 
+interface Stakes {
+  /** The backups that the stages restore. */
+  readonly sources?: readonly Pick<ListedBackup, 'name' | 'keptAt'>[]
+  readonly hostsWithoutData?: readonly HostName[]
+}
+
 /**
  * Asks what has to be asked before a stage, and adds the answer to `consent`.
  * @param foreseen the known stages. If nobody can be asked, the refusal names their losses too, so that one repetition is enough.
  * @param report the stage's plan, which has been shown. A stage that winds up a run may have none.
- * @param sources the backup sets that the stages restore
  */
 export async function requireConsent(
   stage: Stage,
@@ -49,7 +54,7 @@ export async function requireConsent(
   { file, topology }: ValidPlaybook,
   consent: Consent,
   io: Io,
-  sources: readonly Pick<ListedBackup, 'name' | 'keptAt'>[] = [],
+  { sources = [], hostsWithoutData = [] }: Stakes = {},
 ): Promise<void> {
   if (report && countPendingSteps(report) === 0) return
   const removedHosts =
@@ -71,11 +76,13 @@ export async function requireConsent(
   const restores = backupNames.map(name => describeRestore(`${name} (${describeAge(name)})`, report))
   if (restores.length > 0 && io.namedBackup !== undefined)
     restores.unshift(
-      `Set ${io.namedBackup}, which --restore names, is in no store, or has no sound copy of this data`,
+      `Backup ${io.namedBackup}, which --restore names, is not in any store, or has no sound copy of this data`,
     )
   const releases = report?.findings.filter(({ finding }) => means(finding, 'releaseLost')) ?? []
   if (restores.length > 0) restores.push(...releases.map(one => `A release is lost: ${one.finding.message}`))
-  const losses = [...describeLossOfHosts(hosts), ...restores].map(loss => sanitizeOutput(loss))
+  const losses = [...describeLossOfHosts(hosts, hostsWithoutData), ...restores].map(loss =>
+    sanitizeOutput(loss),
+  )
   if (losses.length === 0) await askWhetherRepairMayGoOn(report, consent, io)
   else {
     const lines = losses.flatMap(loss => wrapText(`${loss}.`, io.errStyle.columns, '  '))
@@ -89,7 +96,7 @@ export async function requireConsent(
     const otherwise = hosts.length > 0 ? `bring ${hosts.join(', ')} back, and repeat this command. Or, ` : ''
     const help = `${otherwise}to agree: ${formatCommand({ verb: 'repair', file, flags })}`
     if (answer.trim() !== topology.name)
-      throw new LossNotAgreed('unanswered', `${losses.join('. ')}. That was not agreed to`, help)
+      throw new LossNotAgreed('unanswered', `${losses.join('. ')}. That was not confirmed`, help)
     consent.givenUp.push(...hosts)
     consent.backupNames.push(...backupNames)
   }
@@ -112,18 +119,25 @@ async function askWhetherRepairMayGoOn(
     throw new CommandError('unanswered', 'not agreed to; nothing was changed')
 }
 
-function describeLossOfHosts(hosts: readonly HostName[]): readonly string[] {
+function describeLossOfHosts(
+  hosts: readonly HostName[],
+  hostsWithoutData: readonly HostName[],
+): readonly string[] {
   if (hosts.length === 0) return []
+  const declaration = `This declares ${hosts.join(', ')} lost for good`
+  const withData = hosts.filter(host => !hostsWithoutData.includes(host))
+  if (withData.length === 0) return [declaration]
   const pronoun = hosts.length === 1 ? 'it' : 'them'
-  return [`This gives up ${hosts.join(', ')} for good: data that lies only on ${pronoun} is lost`]
+  const place = withData.length === hosts.length ? pronoun : withData.join(', ')
+  return [`${declaration}: any data that is only on ${place} is lost`]
 }
 
 function describeRestore(backup: string, report: PlanReport | undefined): string {
   const steps = report ? listPendingSteps(report) : []
   if (steps.some(({ kind }) => kind === 'storage.leave'))
-    return `This gives up the old storage: images that neither the new one nor backup set ${backup} has are lost`
+    return `This declares the old storage lost: images that are neither in the new storage nor in backup ${backup} are lost`
   const replacesData = steps.some(step => getEffects(step).restores)
   return steps.some(({ kind }) => kind === 'restore.images') && !replacesData
-    ? `This adds the images of backup set ${backup} to the storage; newer tags stay`
-    : `This goes back to backup set ${backup}: what was written since to the restored data is lost`
+    ? `This adds the images of backup ${backup} to the storage; newer tags are kept`
+    : `This restores backup ${backup}: later changes to the restored data are lost`
 }

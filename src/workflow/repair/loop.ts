@@ -33,6 +33,7 @@ import {
 } from './stages.ts'
 import { watchForStoppedRestore } from './stoppedRestore.ts'
 import { isBackupOf } from '../../diagnosis/backupOwner.ts'
+import { describeDnsChange } from '../../diagnosis/machineRemedies.ts'
 import { observeMachinesOfBackup } from '../observe/formerMachines.ts'
 import { findLossToRepairFirst } from '../observe/restorable.ts'
 import { inspectCluster, type StatusContext } from '../status/observeCluster.ts'
@@ -55,6 +56,8 @@ interface RepairProgress {
   readonly exitCodeByFailedStage: Map<string, number>
   readonly consent: Consent
   declinedLossError?: LossNotAgreed
+  /** The DNS change that a replaced balancer needs. */
+  reminder?: string | undefined
 }
 
 /** Diagnoses the cluster, runs the most urgent stage, and looks again, until none is left. */
@@ -111,6 +114,7 @@ export async function repairCluster(args: RepairArgs, commands: StageCommands, g
       return reportOutcome(status, progress, args, io)
     if (code === undefined) continue
     if (code !== exits.ok && !RECOVERABLE_EXITS.includes(code)) return code
+    if (code === exits.ok) progress.reminder ??= describeDnsChange(status.diagnosis)
     if (code === exits.ok && stage.repair.verb === 'backup fetch') mustListRepository = false
     if (code !== exits.ok)
       progress.exitCodeByFailedStage.set(identifyFailedStage(stage, status.assessment), code)
@@ -141,7 +145,7 @@ function listAllStores(
   const playbook = { ...written, without: diagnosis.silent }
   return gatherBackups(playbook, { ...flags, named: io.namedBackup }, io).catch((error: unknown) => {
     if (!(error instanceof CommandError) || error.exit === 'interrupted') throw error
-    io.err(`warning[${SETS_NOT_FETCHED}] no set was fetched: ${error.message}\n`)
+    io.err(`warning[${SETS_NOT_FETCHED}] no backup was fetched: ${error.message}\n`)
     return io
   })
 }
@@ -170,7 +174,7 @@ function reportOutcome(
   args: RepairArgs,
   io: Io,
 ): number {
-  const { attemptedStages, exitCodeByFailedStage, consent, declinedLossError } = progress
+  const { attemptedStages, exitCodeByFailedStage, consent, declinedLossError, reminder } = progress
   const lastFailureExitCode = [...exitCodeByFailedStage.values()].at(-1)
   const hasWorkLeftAfterFailure = lastFailureExitCode !== undefined && listRepairStages(assessment).length > 0
   const isDone = isRepaired(assessment, consent.givenUp) && !hasWorkLeftAfterFailure
@@ -182,7 +186,7 @@ function reportOutcome(
     repair: formatCommand({ verb: 'repair', file: args.file }),
   }
   const [hasRunStages, hasGivenUpHosts] = [attemptedStages.size > 0, consent.givenUp.length > 0]
-  io.err(renderRepairEnd(report, { isDone, hasRunStages, hasGivenUpHosts, commands }, io.errStyle))
+  io.err(renderRepairEnd(report, { isDone, hasRunStages, hasGivenUpHosts, reminder, commands }, io.errStyle))
   if (isDone) return exits.ok
   if (declinedLossError) return exits.unanswered
   if (assessment.run?.state === 'running') return exits.locked
@@ -198,7 +202,7 @@ function requireConfirmableAndRunnable(args: RepairArgs, io: Io): void {
     throw new CommandError(
       'usage',
       'cannot ask for confirmation without a terminal, or while CI is set',
-      `${formatSameRepairCommand({ ...args, yes: true })}, or --dry-run to see the stages. With --yes alone, it neither gives up a host nor restores a backup`,
+      `${formatSameRepairCommand({ ...args, yes: true })}, or --dry-run to see the stages. With --yes alone, it neither declares a host lost nor restores a backup`,
     )
   requireRunnable(args, io)
 }
@@ -286,7 +290,7 @@ async function announceAndRunStage(
     (error: unknown) => {
       if (error instanceof LossNotAgreed) {
         progress.declinedLossError = error
-        show('  left out, since that was not agreed to\n')
+        show('  skipped, because it was not confirmed\n')
         return undefined
       }
       const isRecoverable = error instanceof CommandError && RECOVERABLE_EXITS.includes(exits[error.exit])

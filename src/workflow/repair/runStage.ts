@@ -67,13 +67,16 @@ export async function runRepairStage(
   commands: StageCommands,
   io: Io,
 ): Promise<number> {
-  const { repair, say } = stage
+  const { repair, say, heading = say } = stage
   const { playbook, assessment } = status
-  const { silent: silentHosts } = status.diagnosis
+  const { silent: silentHosts, hostsWithoutData = [] } = status.diagnosis
   const knownFindings = [...(playbook.findings ?? []), ...assessment.findings]
   const isShownAgain = (code: string) => repair.verb === 'restore' && means({ code }, 'editTaken')
   const ask = (plan?: PlanReport) =>
-    requireConsent(stage, listForeseenStages(assessment), plan, playbook, consent, io, status.sources)
+    requireConsent(stage, listForeseenStages(assessment), plan, playbook, consent, io, {
+      sources: status.sources,
+      hostsWithoutData,
+    })
   const stageArgs = {
     ...args,
     yes: true,
@@ -87,7 +90,11 @@ export async function runRepairStage(
   if (repair.verb === 'recover') return runRecipe(repair.recipe, { ...stageArgs, ...without }, io)
   if (repair.verb === 'converge') return converge({ ...stageArgs, ...without }, io)
   if (args.plan ?? args.out)
-    throw new CommandError('usage', `the first stage cannot be saved as a plan: ${say}`, 'leave the flag out')
+    throw new CommandError(
+      'usage',
+      `the first stage cannot be saved as a plan: ${heading}`,
+      'leave the flag out',
+    )
   if (repair.verb === 'backup fetch') return commands.fetchBackups(stageArgs, io)
   if (repair.verb === 'restore') {
     if (args.approvalsFrom !== undefined)

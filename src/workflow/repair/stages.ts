@@ -4,7 +4,7 @@ import type { HostName } from '../../plan/step.ts'
 import type { Advice } from '../../views/status.ts'
 import type { ClusterAssessment } from '../status/assess.ts'
 
-export interface Stage extends Pick<Advice, 'say' | 'givesUp'> {
+export interface Stage extends Pick<Advice, 'say' | 'heading' | 'givesUp'> {
   readonly repair: Repair
 }
 

@@ -85,10 +85,12 @@ export async function adviseOnCluster(
     isApplyOrConverge(usefulRepairs[0]) && !mayResumeCarryOutEdit
       ? await adviseOnStoppedRun({ ...context, ...context.connection }, context.io)
       : undefined
+  const isConvergeDue = usefulRepairs.some(({ verb }) => verb === 'converge')
+  const mustRemoveMember = isConvergeDue && (await forecast({ verb: 'converge' })).removesMember === true
   const toAdvice = (remedy: Remedy): Advice =>
     resumeAdvice && isApplyOrConverge(remedy.repair?.(diagnosis))
       ? resumeAdvice
-      : describeRemedy(remedy, diagnosis, context)
+      : describeRemedy(remedy, { ...diagnosis, mustRemoveMember }, context)
   const recoveryContext = {
     topology: playbook.topology,
     facts,
@@ -139,17 +141,17 @@ function adviseOnEditThatRepairNeeds(
   { file, topology }: ValidPlaybook,
   { groups }: Diagnosis,
 ): Advice {
-  if (editState === 'older checkout') return { say: 'update the checkout, and ask again', next: [] }
+  if (editState === 'older checkout') return { say: 'update the checkout, and check again', next: [] }
   const next = [formatCommand({ verb: 'plan', file })]
   const withOtherSecret = keys.includes('registry.secret') ? listWanted(groups.registry, 'outdated') : []
   if (withOtherSecret.length > 0) {
     const [secret] = listSecretReferences(topology.registry?.secret)
-    const say = `${secret} has another value here than the one on ${withOtherSecret.join(', ')}. Set the current value, and repair again. Only if the new value is meant, see what it changes`
+    const say = `${secret} has a different value here than on ${withOtherSecret.join(', ')}. Set the current value, and repair again. If the new value is intended, see what it changes`
     return { say: `the secret ${say}`, next }
   }
   const isOnNoHostYet = editState === 'waiting'
-  const revertOrReview = 'Take it back and ask again, or see what it changes'
-  const say = `no repair can go on without the edit. ${isOnNoHostYet ? revertOrReview : 'See what it changes'}`
+  const revertOrReview = 'Revert it and check again, or see what it changes'
+  const say = `no repair is possible without the edit. ${isOnNoHostYet ? revertOrReview : 'See what it changes'}`
   return { say, next }
 }
 
@@ -200,7 +202,7 @@ function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, context: AdviceCon
   const assignments = listSetFlagsToKeepDeployedValues(context)
   if (repair?.verb === 'apply' && !assignments)
     return {
-      say: 'see what differs, and how to keep the released values, which a plain apply would take back',
+      say: 'see what differs, and how to keep the released values, which a plain apply would revert',
       next: [formatCommand({ verb: 'plan', file, flags: { without: diagnosis.silent } })],
     }
   // The hosts cannot tell a change by hand from an edit of, say, a custom step.
@@ -222,8 +224,11 @@ function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, context: AdviceCon
   const hostsToGiveUp = hostsAtStake.filter(host => !without.includes(host))
   const ofVolumes =
     remedy.givesUp && repair?.verb !== 'restore' ? adviseOnFirstVolumeOfLostHosts(hostsToGiveUp, context) : []
+  const heading = insertPlaybookPath([remedy.say(diagnosis), ...ofVolumes].join('. '), file)
+  const aside = remedy.aside?.(diagnosis)
   return {
-    say: insertPlaybookPath([remedy.say(diagnosis), ...ofVolumes].join('. '), file),
+    ...(aside ? { say: `${heading}. ${aside}`, heading } : { say: heading }),
+    ...(remedy.canRunMeanwhile && { canRunMeanwhile: true }),
     next: repair ? listCommandsOfRepair(repair, diagnosis, file, assignments).map(formatCommand) : [],
     ...(repair && { repair }),
     ...(repair && isAutomaticRepair(repair) && { isRepair: true }),
@@ -247,7 +252,7 @@ function adviseOnFirstVolumeOfLostHosts(
   const [first, ...others] = listVolumesOnHosts(playbook.topology, facts, hosts)
   if (!first) return []
   const andOthers = others.length > 0 ? ` (and ${others.length} more)` : ''
-  const locationSentence = `Volume ${first.volume.name} lies on ${first.host}${andOthers}`
+  const locationSentence = `Volume ${first.volume.name} is on ${first.host}${andOthers}`
   const { data } = diagnosis
   const volumesInBackup = data.is === 'lost' && 'set' in data.wayBack ? data.wayBack.volumes : undefined
   const isBackedUp = volumesInBackup?.includes(first.volume.name)

@@ -23,7 +23,7 @@ export function adviseRollbackOfRelease(context: StatusContext): Advice | undefi
     .healthy(topology)
     .some(check => lookUpAnswer(check, observation.facts) === false)
   if (!isAnyStackUnhealthy) return undefined
-  const say = 'go back to the release before'
+  const say = 'roll back to the previous release'
   const failedRun = findFailedRunToRollBack(context)
   if (failedRun) return { say, next: [formatCommand({ verb: 'rollback', subject: failedRun })] }
   for (const stack of observeStacks(topology, observation.facts)) {

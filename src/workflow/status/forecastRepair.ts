@@ -2,7 +2,7 @@ import type { Product } from '../../compile/product.ts'
 import type { Repair } from '../../diagnosis/remedies.ts'
 import { type Finding, means } from '../../findings/finding.ts'
 import { forecastPlan } from '../../plan/forecast.ts'
-import type { HostName } from '../../plan/step.ts'
+import type { HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { productsForConverge } from '../../procedures/catalog/forConverge.ts'
 import { productsForBackup } from '../../procedures/catalog/forBackup.ts'
@@ -10,6 +10,7 @@ import { products } from '../../procedures/catalog/products.ts'
 import { findRecipeByName, doesRecipeFit } from '../../procedures/recover/recipes.ts'
 import { productsForRestore } from '../../procedures/restore/products.ts'
 import { isSetName } from '../../products/backupSets/backupSet.ts'
+import { getEffects } from '../../products/stepEffects.ts'
 import { isWaitOnlyStep } from '../../run/waitFor.ts'
 import { listPendingSteps } from '../../views/overview.ts'
 import { chooseRecipeToStartStoppedCluster } from '../../procedures/recover/startStoppedCluster.ts'
@@ -27,6 +28,8 @@ import { listDrift } from './drift.ts'
 export interface RepairForecast {
   readonly errors: readonly Finding[]
   readonly hasWork: boolean
+  /** True if a due step removes a member from the swarm, from DTR or from a declared service. */
+  readonly removesMember?: boolean
 }
 
 export const NOT_WORTH_ADVISING: RepairForecast = { errors: [], hasWork: false }
@@ -69,7 +72,10 @@ export async function forecastRepair(repair: Repair, context: StatusContext): Pr
       const { errors } = assessIfRepairHelps({ ...planned, findings: [...planned.findings, ...breaches] })
       const onlyAwaitsTasks = hasWork && dueSteps.every(({ step }) => step.startsWith('stack.wait@'))
       const obstacles = onlyAwaitsTasks ? planned.findings.filter(one => means(one, 'noPlace')) : []
-      return { errors: errors.length > 0 ? errors : obstacles, hasWork }
+      const removesMember = planned.plan.steps.some(
+        step => isRemovalOfMember(step) && dueSteps.some(due => due.step === step.id && due.will === 'run'),
+      )
+      return { errors: errors.length > 0 ? errors : obstacles, hasWork, removesMember }
     }
     case 'recover': {
       const recipe = findRecipeByName(repair.recipe)
@@ -118,6 +124,11 @@ export async function forecastRepair(repair: Repair, context: StatusContext): Pr
     case 'plan':
       return { errors: [], hasWork: true }
   }
+}
+
+function isRemovalOfMember(step: Step): boolean {
+  const { removes } = getEffects(step)
+  return removes === 'node' || removes === 'replica' || step.kind === 'service.remove'
 }
 
 function wouldReconfigureHealthyMembers(

@@ -129,7 +129,7 @@ export async function readRunState(context: RunContext, io: Io): Promise<Unfinis
   // The first sentence names `abandon` already, and a script that takes the first command must give up no run.
   if (state.is === 'waiting' && evidence.withoutCopy === undefined)
     advice.push({
-      say: 'go on without the run',
+      say: 'continue without the run',
       ...windUp(adviseOnRun({ is: 'toAbandon', why: '' }, address)),
       next: [],
       givesUp: state.hosts,
@@ -165,7 +165,7 @@ async function abandonRunIfRepairMustPrecedeEdit(
   if (canRepair || isStorageAway)
     return { is: 'toAbandon', why: 'the cluster is repaired first, and the edit waits for the next apply' }
   if (state.is === 'waiting' || !edit) return state
-  return { ...state, why: `${state.why}. This carries out the edit, since no repair can go on without it` }
+  return { ...state, why: `${state.why}. This carries out the edit, since no repair is possible without it` }
 }
 
 /** Advises to resume the playbook's last `apply` if it was stopped on request with work left. Such a run has released its hosts, so only its folder shows it. */

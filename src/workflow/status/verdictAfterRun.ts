@@ -56,9 +56,9 @@ async function readVerdict(
   if (!playbook || listEndpoints(playbook.topology).length === 0) return undefined
   const { inspectCluster } = await import('./observeCluster.ts')
   const { reportStatus } = await import('./statusReport.ts')
-  const { formatVerdict } = await import('../../views/statusScreen.ts')
+  const { formatHeadline } = await import('../../views/statusScreen.ts')
   const report = await inspectCluster(playbook, quiet, context =>
     reportStatus(context, ownRun === undefined ? {} : { ownRun }),
   )
-  return escapeToOneLine(formatVerdict(report, MAX_NAMES_IN_VERDICT))
+  return escapeToOneLine(formatHeadline(report, MAX_NAMES_IN_VERDICT))
 }

@@ -123,7 +123,7 @@ describe('repair --restore', () => {
     await backUp('tuesday', 'milk')
     site.reinstall(['m1'])
     expect(await type('repair --yes --restore mondy', 19)).toMatch(
-      /Set mondy, which --restore names, is in no store.*set tuesday \(made \d+ min ago\)/,
+      /Backup mondy, which --restore names, is not in any store.*backup tuesday \(made \d+ min ago\)/,
     )
     await type('repair --yes --restore monday,tuesday')
     expect(listOrders()).toEqual(['tea', 'milk'])

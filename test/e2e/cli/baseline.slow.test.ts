@@ -79,7 +79,7 @@ it('shows the lost file of a running balancer beside a waiting edit', async () =
   expect((await site.run('status')).text).not.toContain('Drift')
   Reflect.deleteProperty(site.simulation.hosts['lb1']?.files ?? {}, '/etc/haproxy/haproxy.cfg')
   expect((await site.run('status')).text).toContain(
-    'Drift beside the edit: 1 change (Configure haproxy on lb1)',
+    'Drift apart from the edit: 1 change (Configure haproxy on lb1)',
   )
   expect(await site.readStatus()).toMatchObject({ driftBesideEdit: [{ step: 'loadBalancer.configure@lb1' }] })
 })
@@ -119,7 +119,7 @@ it('names an older checkout, and moves no database back', async () => {
   await site.must('apply')
   site.git('2026-01-02', 'checkout', 'HEAD~1')
   const { text } = await site.run('status')
-  expect(text).toContain('Your checkout is older than what runs (stacks.shop). Run `git pull`.')
+  expect(text).toContain('Your checkout is older than what is running (stacks.shop). Run `git pull`.')
   expect(text).not.toContain('--to w1')
   expect((await site.run('plan')).text).toContain('RB1281')
 })

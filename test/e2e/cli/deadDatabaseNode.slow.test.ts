@@ -76,7 +76,7 @@ it('the way back to the data is on every screen, whole', async () => {
   const change =
     'change the constraint `node.hostname == m1` of service db in blog.yml to `node.hostname == w1`'
   const first = await run('status wiki.yml')
-  expect(first.text).toContain(`Volume blog_data lies on m1. To get it back, ${change}`)
+  expect(first.text).toContain(`Volume blog_data is on m1. To get it back, ${change}`)
   expect(await succeed(`${GIVE_UP} --yes`)).toMatch(/warning\[RB1442\].* volume blog_data lies on m1/)
   const second = await run('status wiki.yml')
   expect(second.text).toContain(`${change}. next:`)
@@ -105,7 +105,7 @@ it('a repair that has given up a worker ends by saying how to retire it', async 
   powerOff(site.simulation, 'w1')
   place('node.hostname == w2')
   const text = await succeed('repair wiki.yml --give-up w1 --restore good --yes')
-  expect(text.split('The repair is done.').at(-1)).toContain('To retire a node')
+  expect(text.split('The repair is done.').at(-1)).toContain('To retire the node')
 })
 
 it.each([
@@ -141,7 +141,7 @@ it('after the restore on another node, status says how to remove the dead one', 
   powerOff(site.simulation, 'w1')
   place('node.hostname == w2')
   await succeed('restore wiki.yml --volume data')
-  expect((await run('status wiki.yml')).text).toContain('write `absent: { nodes: [ITS_NAME] }`')
+  expect((await run('status wiki.yml')).text).toContain('add `absent: { nodes: [w1] }`')
   const edited = PLAYBOOK.replace(' w1: 192.0.2.4,', '').replace('[w1, w2]', '[w2]')
   writeFileSync(join(site.folder, 'wiki.yml'), `${edited}${STACKS}absent: { nodes: [w1] }\n`)
   expect(await succeed('apply wiki.yml --yes')).toContain("Remove w1 from the swarm's list of nodes")

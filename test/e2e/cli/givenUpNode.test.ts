@@ -80,10 +80,9 @@ it('the database stays down from the loss of its manager until the advised resto
   expect(listRows(site.simulation, 'blog_data')).toEqual(['tea'])
 
   expect(await succeed('backup create wiki.yml --dry-run')).toMatch(/RB0524.*help: first bring the swarm to/)
-  for (const command of ['status wiki.yml', 'reset wiki.yml --dry-run'])
-    expect((await run(command)).text).toContain(
-      'take it out of `hosts` and its list of members, write `absent: { nodes: [ITS_NAME] }`, and add any successor',
-    )
+  const retire = 'remove it from `hosts` and the member lists, and add'
+  expect((await run('status wiki.yml')).text).toContain(`${retire} \`absent: { nodes: [m1] }\``)
+  expect((await run('reset wiki.yml --dry-run')).text).toContain(`${retire} its name to \`absent.nodes\``)
   edit(' m1: 192.0.2.1,', '')
   edit('[m1, m2, m3], workers: [w1, w2] }', '[w2, m2, m3], workers: [w1] }\nabsent: { nodes: [m1] }')
   await succeed('apply wiki.yml --yes')
@@ -171,7 +170,7 @@ it('a repair names the host and the backup set at once, and its two stages fit o
 
   const { code, text, lines } = await site.type(command, null)
   expect([code, listRows(site.simulation, 'blog_data')], text).toEqual([0, ['tea']])
-  expect(text).toMatch(/gives up m1.*RB1442.*Stage 2.*is left behind: .*interrupts: Stop blog_db/)
+  expect(text).toMatch(/declares m1 lost.*RB1442.*Stage 2.*is left behind: .*interrupts: Stop blog_db/)
   expect(lines.length, lines.join('\n')).toBeLessThanOrEqual(35)
 })
 

@@ -61,9 +61,7 @@ it('does not wait for hosts that the swarm has given up', async () => {
   for (const host of ['m2', 'm3']) Object.assign(site.simulation.hosts[host] ?? {}, { up: false })
   await site.type('runbook recover swarm-quorum-loss swarm-ha.yml --without m2,m3 --yes')
   const { text } = await site.type('runbook status swarm-ha.yml')
-  expect(text).toContain(
-    'Replace m2, m3, which the swarm does not list: put a new machine at the same address',
-  )
+  expect(text).toContain('Replace m2, m3, which the swarm does not list: put new machines at their addresses')
 })
 
 it('ends a run that has failed for want of a quorum with the remedy, and not with a resume', async () => {
@@ -170,6 +168,6 @@ it('names no restore that a silent host would keep from starting', async () => {
   powerOff(site.simulation, 'd1')
   const { text, next } = await site.type('runbook status dtr-ha.yml')
   expect(text).not.toContain('runbook restore')
-  expect(text).toMatch(/Bring d1 back.* new machine .* the restore of set \S+ cannot do without that host/)
+  expect(text).toMatch(/Bring d1 back.* new machine .* the restore of backup \S+ needs that host/)
   expect(next.join()).not.toContain('explain')
 })

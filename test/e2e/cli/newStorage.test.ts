@@ -24,7 +24,7 @@ describe('the successor of a lost storage', () => {
     powerOff(site.simulation, 'd1')
     editPlaybook(site, 'version: 2.7.6', 'version: 2.7.7\n  moveImages: true')
     expect((await site.type('runbook repair dtr-ha.yml --yes', null)).text).toMatch(
-      /gives up d1 .* gives up the old storage.* not agreed to/,
+      /declares d1 lost.* declares the old storage lost.* not confirmed/,
     )
     const { code, text } = await site.type(`${formatRepair(site)} --give-up d1`, null)
     expect(

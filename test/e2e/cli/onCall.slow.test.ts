@@ -9,7 +9,9 @@ it('says that clients are served before it asks to give up a host, and again aft
   for (const host of ['m1', 'm2', 'w1', 'w2']) stopService(site.simulation, host, 'docker')
   powerOff(site.simulation, 'm3')
   const { code, text } = await site.type('runbook repair swarm-ha.yml', 'y')
-  expect(text).toMatch(/Clients are served.* not urgent.*.gives up m3.* not agreed to .* Clients are served/)
+  expect(text).toMatch(
+    /Clients are served.* not urgent.*.declares m3 lost.* not confirmed .* Clients are served/,
+  )
   expect(code, text).toBe(19)
 })
 

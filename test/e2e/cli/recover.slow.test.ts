@@ -69,7 +69,7 @@ it('refuses a whole cluster with exit 12 and lists the recipes, none of which fi
   const { file: _file, ...rest } = args
   const shown = await cluster.run(io => recover({ ...rest, scenario: 'dtr-ha.yml' }, io))
   expect(shown.code).toBe(0)
-  expect(shown.out).toMatch(/the hosts point to no recipe[^]*dtr-replica-loss[^]*ucp-manager-loss/)
+  expect(shown.out).toMatch(/no recipe fits the state of the hosts[^]*dtr-replica-loss[^]*ucp-manager-loss/)
   expect(shown.out).not.toContain('->')
   expect(serializeSimulationWithoutJobsAndTimestamps(cluster.simulation) === before).toBe(true)
 })

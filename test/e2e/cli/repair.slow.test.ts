@@ -21,7 +21,7 @@ it('gives up hosts only if they are named, and takes them back later, without th
   const countReplicas = () => Object.keys(getSimulatedDtr(site.simulation)?.members ?? {}).length
 
   const preview = await site.type('runbook repair dtr-ha.yml --dry-run')
-  expect(preview.text).toMatch(/Stages, .* 1\. .*\(gives up d2, d3\)/)
+  expect(preview.text).toMatch(/Stages, .* 1\. .*\(declares d2, d3 lost\)/)
   expect([preview.code, preview.next]).toEqual([0, ['runbook repair dtr-ha.yml']])
 
   const refused = await site.type('runbook repair dtr-ha.yml --yes', NO)
@@ -29,7 +29,9 @@ it('gives up hosts only if they are named, and takes them back later, without th
   expect([refused.code, countReplicas()]).toEqual([19, 3])
 
   const agreed = await site.type('runbook repair dtr-ha.yml --give-up d2,d3 --yes', NO)
-  expect(agreed.text).toMatch(/\(gives up d2, d3\).* deletes: .* keep Docker stopped .*The repair is done\./)
+  expect(agreed.text).toMatch(
+    /\(declares d2, d3 lost\).* deletes: .* keep Docker stopped .*The repair is done\./,
+  )
   expect([agreed.code, countReplicas()]).toEqual([0, 1])
 
   for (const host of ['d2', 'd3']) powerOn(site.simulation, host)

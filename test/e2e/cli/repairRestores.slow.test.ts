@@ -65,12 +65,12 @@ it('brings back a release from after the backup, if the playbook has it', async 
 })
 
 it.each([
-  ['an old checkout', '1.27-alpine', 'A release is waiting, which a restore took back: nginx:1.28-alpine'],
+  ['an old checkout', '1.27-alpine', 'A restore rolled back a release: nginx:1.28-alpine'],
   ['a waiting edit', '1.29-alpine', 'An edit is waiting: stacks.shop'],
 ])('names the release that a restore loses with %s', async (_, tag, notice) => {
   const site = await loseManagerAfterRelease(tag)
   expect((await site.type('runbook repair stack.yml --yes', null)).text).toMatch(
-    /A release is lost: shop_web goes from nginx:1.28-alpine to nginx:1.27-alpine\. That was not agreed to/,
+    /A release is lost: shop_web goes from nginx:1.28-alpine to nginx:1.27-alpine\. That was not confirmed/,
   )
   const { code, text } = await site.type('runbook repair stack.yml')
   expect([code, getWebImage(site)], text).toEqual([0, 'nginx:1.27-alpine'])
@@ -123,7 +123,9 @@ it.each(['m1', 'm3'])('restores a volume onto %s while the only worker is off', 
   if (manager !== 'm1') edit(site, /^ {2}m1:.*\n/m, '')
   powerOff(site.simulation, 'm2')
   const { text } = await site.type('runbook repair shop/production.yml', 'shop')
-  expect(text).toMatch(/Stage 1: restore .* shop_orders .* AT RISK\. The swarm says that the tasks run/)
+  expect(text).toMatch(
+    /Stage 1: restore .* shop_orders .* AT RISK\. The swarm reports that the tasks are running/,
+  )
   powerOn(site.simulation, 'm2')
   await succeed(site, 'runbook repair shop/production.yml --yes')
   expect((await site.type('runbook status shop/production.yml')).text).not.toContain('m2')

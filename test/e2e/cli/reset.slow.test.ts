@@ -52,7 +52,7 @@ it('names the way on without a host that is gone for good', async () => {
   Object.assign(cluster.simulation.hosts['d1'] ?? {}, { up: false })
   await expect(cluster.run(io => reset(args, io))).rejects.toMatchObject({
     exit: 'unreachable',
-    help: 'nothing was changed; if a host is gone for good, take it out of `hosts` and its list of members, write `absent: { nodes: [ITS_NAME] }`, and add any successor',
+    help: 'nothing was changed; if a host is gone for good, remove it from `hosts` and the member lists, and add its name to `absent.nodes`',
   })
   Object.assign(cluster.simulation.hosts['d1'] ?? {}, { up: true })
 })

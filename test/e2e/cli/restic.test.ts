@@ -276,7 +276,7 @@ describe("a restic repository's health", () => {
     await type('backup verify')
     mkdirSync(join(site.folder, 'backups/index'))
     expect(await type('backup list')).toMatch(/^(?!.*index).*damaged/)
-    expect(await type('status')).toContain('it had lost 1 set')
+    expect(await type('status')).toContain('it had lost 1 backup')
   })
 })
 

@@ -55,7 +55,7 @@ it.each([
     expect(text).toContain('RB1284')
     expect(text.includes('compared with backup')).toBe(addition !== STACK)
     expect((await site.type('runbook status site.yml')).text).toContain(
-      addition === STACK ? 'The swarm says that the tasks run' : 'Clients are served',
+      addition === STACK ? 'The swarm reports that the tasks are running' : 'Clients are served',
     )
   },
 )

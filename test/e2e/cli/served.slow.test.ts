@@ -81,7 +81,7 @@ it('warns of a disk, and speaks only of tasks without a client', async () => {
   editPlaybook(site, "client: 'true'", '')
   getOsState(site.simulation, 'm2').freeDiskMb = 250
   expect(await read(site, 'status site.yml')).toMatch(
-    /AT RISK. The swarm says that the tasks run.*250 MB.*prune-images/,
+    /AT RISK. The swarm reports that the tasks are running.*250 MB.*prune-images/,
   )
   rewritePlaybook(site, text => `${text}minFreeDiskMb: 200\n`)
   expect(await read(site, 'status site.yml --format prometheus')).toMatch(

@@ -123,7 +123,7 @@ describe('the client of a service', () => {
     client.refuses = () => true
     expect(await type('apply --yes', 15)).toContain('a client gets no answer through n1')
     await type('backup create --yes', 0)
-    expect(await type('status', 18)).toContain('take it back in the playbook')
+    expect(await type('status', 18)).toContain('revert it in the playbook')
   })
 
   it.each([
@@ -216,7 +216,7 @@ describe('members that disagree', () => {
     const { type, identity, events } = await openSite('')
     await type('backup create --yes', 0)
     identity.isLost = true
-    expect(await type('status', 18)).toMatch(/DATA LOST.*Restore backup set.*next: runbook repair site.yml/)
+    expect(await type('status', 18)).toMatch(/DATA LOST.*Restore backup .*next: runbook repair site.yml/)
     expect(await type('apply --yes', 12)).toContain('RB1427')
     await type('backup create --yes', 12)
     expect(await type('restore --yes-name site', 0)).toMatch(/comes back: .*db/)
@@ -399,7 +399,7 @@ describe('data that is loaded into the running service', () => {
     if (hosts === 'new') reinstall(FIRST_THREE)
     else FIRST_THREE.forEach(empty)
     expect(await type('status', hosts === 'new' ? 18 : 20)).toMatch(
-      /DATA LOST.*Restore backup set.*next: runbook repair site.yml/,
+      /DATA LOST.*Restore backup .*next: runbook repair site.yml/,
     )
     expect(await type('restore --yes-name site', 0)).toContain('comes back: service db')
     expect(events.filter(event => /^(reset|load)/.test(event))).toEqual(['reset@n1', 'load@n1'])
@@ -438,7 +438,7 @@ describe('data that is loaded into the running service', () => {
       /Test-restore .* next to the live one \[n3\].*db: test-restored in \S+, with 1 row/,
     )
     expect(events).toEqual([])
-    expect(await type('status', 0)).toContain('restored on trial')
+    expect(await type('status', 0)).toContain('test-restored')
     edit(writePlaybook('').replace('live: true', 'live: true, trial: db-breaks, count: db-count'))
     expect(await type('backup trial --yes', 15)).toContain('service db failed: it is cut off')
   })

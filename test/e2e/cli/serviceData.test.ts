@@ -38,9 +38,7 @@ describe('the data of a declared service, without Docker', () => {
       const { type, keys, reinstall } = await openBackedUp(data)
       expect(await type('status')).toMatchObject({ code: 0 })
       reinstall(['e1', 'e2', 'e3'])
-      expect((await type('status')).text).toMatch(
-        /DATA LOST.*Restore backup set.*next: runbook repair site.yml/,
-      )
+      expect((await type('status')).text).toMatch(/DATA LOST.*Restore backup .*next: runbook repair site.yml/)
       expect(await type('apply --yes')).toMatchObject({
         code: 12,
         text: expect.stringContaining('RB1427') as string,

@@ -68,7 +68,7 @@ describe('a marked backup set', () => {
     await backUp('second')
     renameSync(pathOf('backups'), pathOf('away'))
     const status = await run('status')
-    expect(status.stdout).toMatch(/^volumes: AT RISK.*marked/)
+    expect(status.stdout).toMatch(/^volumes: AT RISK.* The backup is\s+marked/)
     expect(status.text).toContain('volume shop_orders has 0 rows, and had 20 in set first')
     expect([status.code, status.next]).toEqual([18, ['runbook explain RB1443']])
     const check = await run('status --check')
@@ -255,7 +255,7 @@ it('names the member that still has the data of a service before the backup', as
   const { run, simulation, reinstall } = await openKv()
   reinstall(['e2', 'e3'])
   expect((await run('status')).text).toMatch(
-    /data on e1 may be newer.*Otherwise `runbook restore .* backup set first/,
+    /data on e1 may be newer.*Otherwise `runbook restore .* backup first/,
   )
   wipeOrRestoreServiceData(simulation, 'e1', '/var/lib/kv', 'kv', false)
   expect((await run('status')).text).not.toContain('may be newer')

@@ -163,7 +163,7 @@ it('status names logs and rollback after the first crash of a release, and its c
   hasCrashed = true
   const { text, next } = await site.type('runbook status days.yml')
   expect(text).toMatch(
-    /The swarm says that the tasks run.* 1 of 1 tasks run, 1 of them restarted.*`runbook logs shop_web days.yml`/,
+    /The swarm reports that the tasks are running.* 1 of 1 tasks run, 1 of them restarted.*`runbook logs shop_web days.yml`/,
   )
   expect(next).toEqual(['runbook rollback --stack shop -f days.yml'])
 })

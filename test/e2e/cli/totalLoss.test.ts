@@ -26,7 +26,7 @@ async function expectRestoreAdvised(site: Operated, code: string, recipe: string
   expect(status.next).toEqual([`runbook repair ${file}`])
   expect(status.text).not.toContain('install first')
   const recipes = await site.type(`runbook recover ${file}`)
-  expect(recipes.text).toContain(`the hosts point to ${recipe}`)
+  expect(recipes.text).toContain(`the state of the hosts calls for ${recipe}`)
   expect(recipes.next).toEqual([`runbook repair ${file}`, restore])
   expect(await site.type(restore)).toMatchObject({ code: 0 })
   expect(await site.type(`runbook plan ${file} --detailed-exitcode`)).toMatchObject({ code: 0 })

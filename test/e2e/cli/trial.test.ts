@@ -95,7 +95,7 @@ it('a copy that is not whole ends the trial with 15, and its set is still the on
     /table a is missing.*would not restore all of volume shop_orders/,
   )
   expect(await type(0, 'restore FILE --volume orders --dry-run')).not.toContain('older')
-  expect(await type(18, 'status FILE')).toMatch(/AT RISK.*The trial restore failed: volume shop_orders/)
+  expect(await type(18, 'status FILE')).toMatch(/AT RISK.*The test restore failed: volume shop_orders/)
   expect((await site.type('runbook status volumes.yml --format prometheus')).text).toContain(
     'flaw="trial"} 1',
   )

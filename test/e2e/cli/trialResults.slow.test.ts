@@ -39,9 +39,9 @@ async function noteTrial(
 
 it('tells a backup set whose checksums match from one that was restored on trial', async () => {
   await backUp('first')
-  expect((await run('status')).text).toContain('old, checksums match not restored on trial')
+  expect((await run('status')).text).toContain('old, checksums match not test-restored')
   await noteTrial('first', 'orders')
-  expect((await run('status')).text).toContain('restored on trial, 6 h ago, but not volume shop_uploads')
+  expect((await run('status')).text).toContain('test-restored 6 h ago, but not volume shop_uploads')
   expect((await run('backup list')).text).toMatch(
     /shop_orders: test-restored, 6 h ago, in 42 s volume shop_uploads: not test-restored/,
   )
@@ -50,7 +50,7 @@ it('tells a backup set whose checksums match from one that was restored on trial
   expect(stdout).toMatch(/trial_age_seconds\{.*shop_orders"\} 216\d\d\n/)
   expect(stdout).toMatch(/trial_duration_seconds\{.*shop_orders"\} 42\n/)
   await backUp('second')
-  expect((await run('status')).text).toContain('an older set was restored on trial')
+  expect((await run('status')).text).toContain('an older backup was test-restored')
 })
 
 it('lists a backup set of many volumes in few lines, and still names each failed trial', async () => {
@@ -77,7 +77,7 @@ it('is at risk after a failed trial, until that set or a later one passes', asyn
   await noteTrial('first', 'orders', 'role "app" does not exist')
   await backUp('second')
   const { text } = await run('status')
-  expect(text).toMatch(/AT RISK.* The trial restore failed: volume shop_orders\..*role "app" does not exist/)
+  expect(text).toMatch(/AT RISK.* The test restore failed: volume shop_orders\..*role "app" does not exist/)
   expect((await run('backup list')).text).toMatch(/shop_orders: FAILED its test restore, .*role "app"/)
   expect((await run('restore --volume orders --set first --dry-run')).text).toContain(
     'warning: in backup first, the trial restore of volume shop_orders failed',
@@ -91,7 +91,7 @@ it('takes a trial with a warning for no proof, and says why', async () => {
   await noteTrial('first', 'orders', undefined, 'the live service has 900')
   await noteTrial('first', 'uploads')
   expect((await run('status')).text).toMatch(
-    /but not volume shop_orders.*shop_orders proves nothing: the live service has 900/,
+    /but not volume shop_orders.*shop_orders is inconclusive: the live service has 900/,
   )
   expect((await run('backup list')).text).toContain('in 42 s, but the live service has 900')
 })

@@ -55,6 +55,6 @@ it('does not say that newer data is lost, if a restore only adds images', async 
   emptyStores(site.simulation)
   const { text } = await site.type('runbook repair registry-ha.yml --yes', 'no')
   expect(text).toMatch(
-    /This adds the images of backup set \S+ \(made \d+ min ago\) to the storage; newer tags stay/,
+    /This adds the images of backup \S+ \(made \d+ min ago\) to the storage; newer tags are kept/,
   )
 })

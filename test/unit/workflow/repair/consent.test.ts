@@ -62,6 +62,6 @@ it.each(['restore.dtr', 'volume.restore'])(
     const planned = report(bare, { plan: { steps } as never })
     const consent = { isUnattended: true, hasAgreedToRepair: false, givenUp: [], backupNames: [] }
     const asked = requireConsent(restore, [], planned, playbook, consent, captureIo('/').io)
-    await expect(asked).rejects.toThrow('what was written since to the restored data is lost')
+    await expect(asked).rejects.toThrow('later changes to the restored data are lost')
   },
 )

@@ -289,7 +289,7 @@ describe('reportOf', () => {
     const report = await after('three, a manager cannot be reached')
     expect(report.verdict).toBe('at risk')
     expect(showStatus(report, { mayWatch: true })).toMatch(
-      /\nBring (m\d) back.*\nOnly if \1 is gone for good, .*\nnext: runbook repair site.yml\n/,
+      /\nBring (m\d) back.*\nOnly if \1 is gone for good, .*\n {2}.* replacement host in the playbook\.\nnext: runbook repair site.yml\n/,
     )
     expect(showStatus(report, { verbose: true })).toMatch(/\nnext: runbook recover ucp-manager-loss/)
   })
