@@ -5,8 +5,13 @@ import { countStepsByForecast, renderPlanSummary, renderPlanText } from '../../v
 import { CommandError } from './exit.ts'
 import type { Io } from './io.ts'
 import { listPendingSteps } from '../../views/overview.ts'
+import { renderChanges } from './changeLog.ts'
 
-const NOT_AGREED = 'not agreed to; nothing was changed'
+/** An earlier plan of the same command, such as a stage of a repair, may have changed hosts. */
+export function createNotAgreedError(): CommandError {
+  const nothing = renderChanges() === '' ? 'nothing' : 'nothing more'
+  return new CommandError('unanswered', `not agreed to; ${nothing} was changed`)
+}
 
 export function countPendingSteps({ forecasts }: Pick<PlanReport, 'forecasts'>): number {
   const { run, depend } = countStepsByForecast(forecasts)
@@ -55,7 +60,7 @@ export async function requireTypedPlanConfirmation(
   }
   const answer = await io.question(question)
   if (expected === 'y' ? /^\s*y(es)?\s*$/i.test(answer) : answer.trim() === expected) return
-  throw new CommandError('unanswered', NOT_AGREED)
+  throw createNotAgreedError()
 }
 
 /**

@@ -1,5 +1,10 @@
 /** The questions of a repair. `--yes` answers for the stages that lose nothing. */
-import { confirmPlan, countIrreversible, countPendingSteps } from '../../adapters/terminal/consent.ts'
+import {
+  confirmPlan,
+  countIrreversible,
+  countPendingSteps,
+  createNotAgreedError,
+} from '../../adapters/terminal/consent.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
@@ -115,8 +120,7 @@ async function askWhetherRepairMayGoOn(
   if (consent.isUnattended || consent.hasAgreedToSuccessors || isCoveredByEarlierYes) return
   const wasOnlySummaryShown = true
   if (report) return confirmPlan(report, io, wasOnlySummaryShown)
-  if (!/^y(es)?$/i.test((await io.question('Continue? [y/N] ')).trim()))
-    throw new CommandError('unanswered', 'not agreed to; nothing was changed')
+  if (!/^y(es)?$/i.test((await io.question('Continue? [y/N] ')).trim())) throw createNotAgreedError()
 }
 
 function describeLossOfHosts(

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished } from 'vitest'
 import { confirmPlan, requireClusterName } from '../../../../src/adapters/terminal/consent.ts'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import { forecastPlan } from '../../../../src/plan/forecast.ts'
@@ -8,6 +8,7 @@ import { plainStyle } from '../../../../src/views/layout.ts'
 import { bare, half, report } from '../../views/sample.ts'
 import { converting } from '../../steps/converting.ts'
 import { captureIo } from '../../../e2e/cli/captureIo.ts'
+import { noteChangedHost, openChangeLog } from '../../../../src/adapters/terminal/changeLog.ts'
 
 /** What is said on stderr when a plan is asked about on a terminal of so many lines. */
 async function asked(answer: string, rows: number, more: Partial<Io> = {}): Promise<string> {
@@ -49,6 +50,14 @@ it('asks for the name where what cannot be undone runs only because of an earlie
 it('passes a cancelled prompt on, since an earlier plan of the command may have changed hosts', async () => {
   const cancelled = new CommandError('interrupted', 'the prompt was cancelled')
   await expect(asked('', 200, { question: () => Promise.reject(cancelled) })).rejects.toBe(cancelled)
+})
+
+it('does not claim that nothing was changed if a later plan of a command is declined', async () => {
+  onTestFinished(openChangeLog('runbook repair'))
+  const question = () => Promise.resolve('n')
+  await expect(asked('', 200, { question })).rejects.toThrow('nothing was changed')
+  noteChangedHost('d1')
+  await expect(asked('', 200, { question })).rejects.toThrow('nothing more was changed')
 })
 
 it('asks nothing about a plan in which nothing is to run', async () => {
