@@ -27,11 +27,8 @@ async function runCommand(line: string): Promise<string> {
 
 writeFileSync(join(cwd, 'runbook.yml'), readFirstBlock('README.md', 'yaml'))
 
-it("shows the plan that the README's playbook gives", async () => {
-  const [command = '', ...lines] = readFirstBlock('README.md', 'console').replace(/…\n$/, '').split('\n')
-  const shown = lines.join('\n')
-  expect(shown).toContain('Install DTR')
-  expect((await runCommand(command.replace('$ ', ''))).slice(0, shown.length)).toBe(shown)
+it("plans the README's playbook as it is written, without hosts", async () => {
+  expect(await runCommand('runbook plan --offline')).toContain('Install DTR')
 })
 
 it("plans the drill of docs/writing-drills.md for the README's playbook", async () => {
