@@ -57,11 +57,14 @@ export function prefixWithHost(host: string, message: string): string {
   return message.replace(/^host /, '').startsWith(host) ? message : `${host}: ${message}`
 }
 
-/** Wraps at spaces and never splits a word. The first line keeps its indentation; later lines get `hangingIndent`. */
+/** Matches a space, except within a duration such as '1 h 06 min' or '5m 00s'. */
+const SPACE_OUTSIDE_DURATION = / (?!(?<=\d )(?:h|min|s)\b|(?<=\d ?[hm] )\d\d(?:m|s| min)\b)/
+
+/** Wraps at spaces and never splits a word or a duration. The first line keeps its indentation; later lines get `hangingIndent`. */
 export function wrapText(text: string, width: number, hangingIndent = ''): readonly string[] {
   const indentation = /^ */.exec(text)?.[0] ?? ''
   const lines: string[] = []
-  const [firstWord = '', ...laterWords] = text.slice(indentation.length).split(' ')
+  const [firstWord = '', ...laterWords] = text.slice(indentation.length).split(SPACE_OUTSIDE_DURATION)
   let line = indentation + firstWord
   for (const word of laterWords) {
     if (line.length + 1 + word.length <= width) line += ` ${word}`

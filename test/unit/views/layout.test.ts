@@ -70,3 +70,14 @@ describe('layout', () => {
       ]),
     ).toEqual(['a     b', 'long  x']))
 })
+
+it('keeps a duration on one line', () => {
+  expect(wrapText('up to 1 h 06 min, or 5m 00s, or 3 hosts', 7)).toEqual([
+    'up to',
+    '1 h 06 min,',
+    'or',
+    '5m 00s,',
+    'or 3',
+    'hosts',
+  ])
+})
