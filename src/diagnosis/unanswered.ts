@@ -115,7 +115,7 @@ export function checkQueriesAnswered(
   }
   const refusals = unanswered.filter(isGuarding).map(({ fact, host, reason }): Finding => {
     const message = `cannot tell whether this plan would lose data or a quorum: ${host} was asked twice for ${fact}, and ${reason}`
-    const help = `${LOOK_AT_HOST}. To go on without that answer, add to \`accept\`: { code: RB1151, query: ${fact}, host: ${host}, reason: WHY }`
+    const help = `${LOOK_AT_HOST}. To continue without that answer, add to \`accept\`: { code: RB1151, query: ${fact}, host: ${host}, reason: WHY }`
     return { ...createFinding('RB1151', [], message, help), data: { query: fact, host } }
   })
   const others = unanswered.filter(query => !isGuarding(query))

@@ -38,7 +38,7 @@ export async function confirmPlan(report: PlanReport, io: Io, brief = false): Pr
   const { plan } = report
   if (countIrreversible(report) === 0)
     return requireTypedPlanConfirmation('y', '\nContinue? [y/N] ', report, io, brief)
-  const question = `\n${describeIrreversible(report)}. Type ${plan.name} to go on: `
+  const question = `\n${describeIrreversible(report)}. Type ${plan.name} to continue: `
   return requireTypedPlanConfirmation(plan.name, question, report, io, brief)
 }
 
@@ -90,5 +90,5 @@ export async function requireClusterName(
       'the cluster name must be typed to confirm, but this session is not interactive; nothing was changed',
       `confirm in advance with ${continues === undefined ? `--yes-name ${name}` : '--yes'}`,
     )
-  await requireTypedPlanConfirmation(name, `\n${consequence}. Type ${name} to go on: `, report, io, brief)
+  await requireTypedPlanConfirmation(name, `\n${consequence}. Type ${name} to continue: `, report, io, brief)
 }

@@ -195,7 +195,7 @@ function findUnexplainedFault(
   const stop = `systemctl stop ${service.units.join(' ')}`
   const help =
     diagnoseCustomService(service, facts).spare >= 0
-      ? `repair ${host} first, or go on with --without ${host}`
+      ? `repair ${host} first, or continue with --without ${host}`
       : `check that 'healthy' is right. If ${service.name} really is down, run \`${stop}\` on every member: apply then starts them together`
   return { text: `the member on ${host} ${describeHealth(health)}`, help }
 }

@@ -84,7 +84,7 @@ export function compareRegistryWithBackup(
     await takeover
     const isRegistryDown = pulled.tags === undefined && !pulled.isDenied
     if (isDtrPostponed && isRegistryDown)
-      return 'the swarm and UCP are restored, but DTR does not serve yet, as the plan warned. Its images were not checked. `runbook repair` goes on from here'
+      return 'the swarm and UCP are restored, but DTR does not serve yet, as the plan warned. Its images were not checked. `runbook repair` continues from here'
     return requireAllTagsAndSummarize(playbook, pulled, restoredBackup, !hasSkippedImages, connection, io)
   })
 }

@@ -28,7 +28,7 @@ import type { BadSnapshot } from './badSnapshots.ts'
 import { updateRepositoryHealth } from './hostRecords.ts'
 import { withConnectionToHosts } from './registryHosts.ts'
 
-export const MEND_REPOSITORY_HELP = `mend the repository, and verify all of it before the next backup\nnext: runbook explain ${REPOSITORY_UNHEALTHY}`
+export const MEND_REPOSITORY_HELP = `repair the repository, and verify all of it before the next backup\nnext: runbook explain ${REPOSITORY_UNHEALTHY}`
 
 type ResticResult = {
   readonly lines: readonly string[]

@@ -237,7 +237,7 @@ function describeUnfinishedRun({ unfinished }: RunsOnHosts): string {
   const { commit } = unfinished.origin.reviewed ?? {}
   const way =
     commit === undefined
-      ? `${renderInlineCode('runbook status')} says how to go on`
+      ? `${renderInlineCode('runbook status')} shows how to continue`
       : `Running the job of commit ${renderCommit(commit)} again continues it`
   return `**Run ${renderInlineCode(unfinished.id)} has not finished.** ${way}.`
 }

@@ -45,7 +45,7 @@ export function readFolderEvidence(run: StoredRun): RunEvidence {
   const isOtherVersion = runVersion !== undefined && !canRunStepsOf(runVersion)
   const otherVersion =
     isOtherVersion &&
-    `run ${at.id} was started by runbook ${runVersion}, but this is runbook ${packageVersion()}, and only runbook ${majorMinor(runVersion)} can go on with its plan`
+    `run ${at.id} was started by runbook ${runVersion}, but this is runbook ${packageVersion()}, and only runbook ${majorMinor(runVersion)} can continue with its plan`
   const isDone = last?.kind === 'run-ended' && last.outcome === 'done'
   return {
     ...(replaced && { replaced }),

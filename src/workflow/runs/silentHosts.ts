@@ -29,7 +29,7 @@ export async function leaveOutSilentHosts(
   if (errorsByHost.size === 0 || rollback.steps.every(({ host }) => errorsByHost.has(host)))
     return { silent: [], sessions }
   const silent = hosts.filter(host => errorsByHost.has(host))
-  io.err(`no answer from ${silent.join(', ')}: the rollback goes on for the other hosts\n`)
+  io.err(`no answer from ${silent.join(', ')}: the rollback continues on the other hosts\n`)
   const openSession: Sessions['to'] = host => {
     const error = errorsByHost.get(host)
     return error ? Promise.reject(error) : sessions.to(host)

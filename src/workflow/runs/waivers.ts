@@ -123,5 +123,5 @@ export async function formatWaiverOffer(job: JournaledRun, run: Run): Promise<st
   const [waivable] = await listHelpfulWaivers(job, run).catch(() => [])
   if (!waivable) return ''
   const command = `${job.next.resume} --waive ${waivable.name} --reason WHY`
-  return `${waivable.seen}.\nIf you have checked that by hand, go on with: ${command}\n`
+  return `${waivable.seen}.\nIf you have checked that by hand, continue with: ${command}\n`
 }

@@ -122,7 +122,7 @@ it('asks for the name of the cluster before what nothing undoes, and repairs wha
   })
   failingCommands = /emergency-repair/
   const failed = await cluster.run(io => recover(repair, io), ['dtr-ha'])
-  expect(failed.err).toContain('1 step cannot be undone. Type dtr-ha to go on')
+  expect(failed.err).toContain('1 step cannot be undone. Type dtr-ha to continue')
   expect(failed.code).toBe(15)
   expect((await cluster.run(io => recover({ ...repair, yes: true }, io))).code).toBe(15)
 })

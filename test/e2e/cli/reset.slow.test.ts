@@ -59,7 +59,7 @@ it('names the way on without a host that is gone for good', async () => {
 
 it('takes all away when the name was typed, and has nothing to do then', async () => {
   const gone = await cluster.run(io => reset(args, io), ['minimal'])
-  expect(gone.err).toContain('Type minimal to go on')
+  expect(gone.err).toContain('Type minimal to continue')
   expect(gone.out).toMatch(/minimal: done, \d+ changes/)
   expect(gone.code).toBe(0)
   expect(cluster.simulation.shared['ucp']).toBeUndefined()

@@ -116,7 +116,7 @@ function checkAgainstEarlierReleases(stack: StackObservation): readonly Finding[
   const outcome = failed.reason ? `failed (${failed.reason})` : 'did not come up'
   const risks = changed.map(describeRiskOfRepeatedFailure).join('')
   const message = `release ${failed.number} of stack ${spec.name} had the same specs, and ${outcome}${risks}`
-  const help = 'go on only if the cause is mended'
+  const help = 'continue only if the cause is fixed'
   return [...revertedOverrides, createFinding('RB1330', ['stacks', spec.name], message, help)]
 }
 

@@ -58,6 +58,6 @@ export function checkOnlyGivenUpManagersRun(topology: Topology, facts: Facts): r
     return [{ ...createFinding('RB0541', path, message, help), severity: 'warning' }]
   }
   const message = `${outdated}, so the newest state is on ${newManagersWithState.join(', ')}`
-  const help = `bring back ${newManagersWithState.join(', ')}. If that is impossible, accept RB0541 to go on from the old state of ${staleManagers.join(', ')}, without the changes since`
+  const help = `bring back ${newManagersWithState.join(', ')}. If that is impossible, accept RB0541 to continue from the old state of ${staleManagers.join(', ')}, without the changes since`
   return [createFinding('RB0541', path, message, help)]
 }

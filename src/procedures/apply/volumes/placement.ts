@@ -201,7 +201,7 @@ function reportStoppedServiceWithUnseenVolume(located: Located, uses: Uses): Fin
   const silentHost = isWithItsService(located) ? findSilentHostWithData(located) : undefined
   if (!stoppedService || silentHost === undefined || hostsMountingIt.length > 0) return undefined
   const message = `a backup or restore has stopped service ${stoppedService.key}, and this plan cannot see whether ${silentHost} has volume ${volume.name}`
-  const help = '`runbook status FILE` says how to go on'
+  const help = '`runbook status FILE` shows how to continue'
   return createFinding('RB1449', getVolumePlaybookPath(volume), message, help)
 }
 

@@ -44,7 +44,7 @@ it('asks for the name where what cannot be undone runs only because of an earlie
   const { io } = captureIo('/', { interactive: true, question })
   const agreed = confirmPlan({ ...report(bare), plan, facts, forecasts: forecastPlan(plan, facts) }, io)
   await expect(agreed).rejects.toMatchObject({ exit: 'unanswered' })
-  expect(questions).toEqual(['\n1 step cannot be undone. Type toy to go on: '])
+  expect(questions).toEqual(['\n1 step cannot be undone. Type toy to continue: '])
 })
 
 it('passes a cancelled prompt on, since an earlier plan of the command may have changed hosts', async () => {

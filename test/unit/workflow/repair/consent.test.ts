@@ -21,7 +21,7 @@ async function listQuestions(facts: Facts): Promise<readonly string[]> {
 
 it('asks again before a later stage only if a step of it cannot be undone', async () => {
   expect(await listQuestions(half)).toEqual([])
-  expect(await listQuestions(bare)).toEqual(['1 step cannot be undone. Type site to go on:'])
+  expect(await listQuestions(bare)).toEqual(['1 step cannot be undone. Type site to continue:'])
 })
 
 const giveUp: Stage = { say: '', repair: { verb: 'recover', recipe: 'dc-loss' }, givesUp: ['m2', 'm3'] }
