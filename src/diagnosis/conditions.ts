@@ -9,8 +9,7 @@ export const onMove =
   (name: GroupName, ...moves: readonly Move[]) =>
   (d: Diagnosis): boolean =>
     moves.includes(nextMove(d.groups[name]))
-export const hasSilent = (d: Diagnosis, name: GroupName): boolean =>
-  listWanted(d.groups[name], 'silent').length > 0
+const hasSilent = (d: Diagnosis, name: GroupName): boolean => listWanted(d.groups[name], 'silent').length > 0
 export const lacksQuorum = (d: Diagnosis, name: GroupName): boolean => d.groups[name].quorum === 'lost'
 export const mustRebuildSwarm = onMove('managers', 'rebuild')
 export const hasSilentVoter = ({ groups }: Diagnosis): boolean =>
