@@ -67,8 +67,12 @@ describe('writes outside plans', () => {
   const sendsEffect =
     /\b(session|connection)\??\.(exec|write|take|batch|stream|attach)\b|\.to\(\w+\)\)\??\.(exec|write|take|batch|stream|attach)\b|\b(writeNote|streamRestic|callEngine)\(/
   const isEngine = (path: string): boolean => /^(hosts|run|simulator)\//.test(path)
-  // The demo wraps a simulated session, and `runningCommands.ts` only attaches to jobs that have begun.
-  const startNothing = ['cli/commands/demo.ts', 'workflow/runs/runningCommands.ts']
+  // The demo and the change log wrap sessions, and `runningCommands.ts` only attaches to jobs that have begun.
+  const startNothing = [
+    'adapters/terminal/changeLog.ts',
+    'cli/commands/demo.ts',
+    'workflow/runs/runningCommands.ts',
+  ]
 
   it('come from the known files', () => {
     const writers = listFilesWith(sendsEffect).filter(path => !isEngine(path) && !startNothing.includes(path))
