@@ -9,11 +9,11 @@ import { listPools } from '../products/balancer/pools.ts'
 import { balancerStatus } from '../products/balancer/status.ts'
 import { isUcpBalancerUnreachable } from '../products/balancer/ucpRoute.ts'
 import { isRegistryRolloutUnfinished } from '../products/registry/rollout.ts'
-import type { Diagnosis } from './diagnosis.ts'
 import { listMachines } from './machines.ts'
 import type { RecoveryContext } from './recoveryContext.ts'
 import { withoutLostHosts } from './remainingTopology.ts'
 import type { Group, MemberState } from './nextMove.ts'
+import type { ReplacedMachine } from './successors.ts'
 
 /**
  * True if a server is missing from a load balancer, or is drained there.
@@ -48,7 +48,7 @@ export function findBalancersToStart(topology: Topology, facts: Facts): readonly
 /** Lists the hosts that have no role but that of a balancer, and the labels of the replaced machines that had no other. */
 export function listHostsThatOnlyBalance(
   topology: Topology,
-  successions: Diagnosis['successions'] = [],
+  successions: readonly { readonly machine: ReplacedMachine; readonly label: string }[] = [],
 ): readonly string[] {
   const { loadBalancer: _, ...otherRoles } = topology.roles
   const hostsWithOtherRole = new Set(Object.values(otherRoles).flat())

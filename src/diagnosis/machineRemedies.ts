@@ -4,6 +4,7 @@ import type { Machine } from '../plan/machine.ts'
 import { isVolumeUnseen } from './conditions.ts'
 import type { GroupMember } from './nextMove.ts'
 import type { Remedy } from './remedy.ts'
+import type { GroupName } from './groups.ts'
 
 export function formatUnlistedMembers({ unlistedMembers }: Diagnosis): string {
   const lists = Object.entries(unlistedMembers).filter(([, names]) => names.length > 0)
@@ -50,6 +51,19 @@ export const replaceMachine: Omit<Remedy, 'when'> = {
     return sentences.filter(Boolean).join('. ')
   },
   givesUp: true,
+}
+
+/** Names the silent members of a group and the silent workers, such as 'the lost replica and the lost workers'. */
+export function nameLostMembers({ groups, silent }: Diagnosis, group: 'managers' | 'replicas'): string {
+  const listSilent = (name: GroupName) =>
+    silent.filter(host => groups[name].members.some(member => member.host === host))
+  const members = listSilent(group)
+  const workers = listSilent('workers').filter(host => !members.includes(host))
+  const counts = { [group === 'managers' ? 'manager' : 'replica']: members.length, worker: workers.length }
+  return Object.entries(counts)
+    .filter(([, count]) => count > 0)
+    .map(([noun, count]) => `the lost ${noun}${count === 1 ? '' : 's'}`)
+    .join(' and ')
 }
 
 export const replaceUnlisted: Omit<Remedy, 'when'> = {

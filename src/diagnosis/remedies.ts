@@ -5,7 +5,6 @@ import { ANONYMOUS_DATA, DATA_LOST } from '../findings/volumes.ts'
 import { badBackupRemedies, bringDataBack, warnAgainstApply } from './backupRemedies.ts'
 import type { Diagnosis } from './diagnosis.ts'
 import { describeWayToQuorum } from './customServices.ts'
-import type { GroupName } from './groups.ts'
 import { listWanted } from './nextMove.ts'
 import type { RecipeName } from './recipeName.ts'
 import type { Remedy } from './remedy.ts'
@@ -18,6 +17,7 @@ import {
   stopReturned,
   takeInSuccessors,
   examineRefusingMachines,
+  nameLostMembers,
 } from './machineRemedies.ts'
 import { listRemediesForLostStorage } from './storageRemedies.ts'
 import * as forClients from './clientRemedies.ts'
@@ -75,19 +75,6 @@ const abandonLostSite: Omit<Remedy, 'when'> = {
   say: () => 'continue with the remaining hosts',
   givesUp: true,
   alsoGivesUp: d => [...d.replaced.managers, ...(lacksQuorum(d, 'replicas') ? d.replaced.replicas : [])],
-}
-
-/** Names the silent members of a group and the silent workers, such as 'the lost replica and the lost workers'. */
-function nameLostMembers({ groups, silent }: Diagnosis, group: 'managers' | 'replicas'): string {
-  const listSilent = (name: GroupName) =>
-    silent.filter(host => groups[name].members.some(member => member.host === host))
-  const members = listSilent(group)
-  const workers = listSilent('workers').filter(host => !members.includes(host))
-  const counts = { [group === 'managers' ? 'manager' : 'replica']: members.length, worker: workers.length }
-  return Object.entries(counts)
-    .filter(([, count]) => count > 0)
-    .map(([noun, count]) => `the lost ${noun}${count === 1 ? '' : 's'}`)
-    .join(' and ')
 }
 
 const replaceManager: Remedy = {
