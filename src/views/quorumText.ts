@@ -34,9 +34,8 @@ export function describeQuorumFailureTolerance(quorum: Margin): string {
 }
 
 /** Formats the number of members that may fail, such as 'tolerates 1 failure'. */
-export function formatFailureTolerance(spare: number, form: 'full' | 'short' = 'full'): string {
-  if (spare === 0) return 'tolerates no failure'
-  return `tolerates ${form === 'short' ? spare : pluralize(spare, 'failure')}`
+export function formatFailureTolerance(spare: number): string {
+  return `tolerates ${spare === 0 ? 'no failure' : pluralize(spare, 'failure')}`
 }
 
 export function nameQuorum({ needs }: Margin): string {

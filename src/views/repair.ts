@@ -8,7 +8,8 @@ import {
   isManualTask,
   type StatusReport,
 } from './status.ts'
-import { formatCause, formatHeadline, renderShortStatus } from './statusScreen.ts'
+import { formatCause, renderShortStatus } from './statusScreen.ts'
+import { formatHeadline } from './statusVerdict.ts'
 
 type Stage = Pick<Advice, 'say' | 'heading' | 'givesUp' | 'repair'>
 

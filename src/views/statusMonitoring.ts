@@ -5,7 +5,8 @@ import { type Sample, formatGauge } from './gauge.ts'
 import { pluralize } from './layout.ts'
 import { formatMembersUp } from './quorumText.ts'
 import type { StatusReport } from './status.ts'
-import { formatCause, formatVerdict } from './statusScreen.ts'
+import { formatCause } from './statusScreen.ts'
+import { formatVerdict } from './statusVerdict.ts'
 
 /** Renders the status as a single line, for output that cannot be redrawn. */
 export function renderStatusLine(rawReport: StatusReport): string {

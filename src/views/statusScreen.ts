@@ -17,6 +17,7 @@ import { formatFailureTolerance } from './quorumText.ts'
 import { type Advice, type Cause, chooseAdviceToShow, isExplainCommand, type StatusReport } from './status.ts'
 import { listNotices } from './statusNotices.ts'
 import { renderStatusTables } from './statusTables.ts'
+import { formatHeadline } from './statusVerdict.ts'
 
 export interface ScreenOptions {
   /** The `status` command of this playbook, to which the screen adds flags. */
@@ -82,77 +83,6 @@ function clipLines(lines: readonly string[], limit: number, columns: number): re
   const [last = '', next = ''] = lines.slice(limit - 1)
   return [...lines.slice(0, limit - 1), truncate(`${last} ${next.trimStart()}`, columns)]
 }
-
-/** The parts in which the first line of a screen differs from that of monitoring output, which must never change. */
-interface VerdictWording {
-  readonly failedTestRestore: string
-  readonly tasksRun: string
-  readonly lacksSpare: (members: Members) => boolean
-}
-
-/** Words the verdict for monitoring, such as 'shop: DOWN. Nobody can push to registry.example.com.' */
-export function formatVerdict(report: StatusReport): string {
-  return describeVerdict(report, Infinity, {
-    failedTestRestore: 'The trial restore failed',
-    tasksRun: 'The swarm says that the tasks run',
-    lacksSpare: hasLostLastSpare,
-  })
-}
-
-/** Words the verdict for a screen. A group that has removed its lost members still counts as having no spare. */
-export function formatHeadline(report: StatusReport, maxNames: number): string {
-  const hasUnreachableHost = ({ noun }: Members): boolean =>
-    report.rows.some(({ item, host = '' }) => item.includes(noun) && Object.hasOwn(report.unreachable, host))
-  const isSingleByDesign = (members: Members): boolean => members.of === 1 && !hasUnreachableHost(members)
-  return describeVerdict(report, maxNames, {
-    failedTestRestore: 'The test restore failed',
-    tasksRun: 'The swarm reports that the tasks are running',
-    lacksSpare: members => hasLostLastSpare(members) || (members.spare === 0 && !isSingleByDesign(members)),
-  })
-}
-
-function describeVerdict(
-  { name, verdict, services, data, rows, unreachable, backupFlaws = [] }: StatusReport,
-  maxNames: number,
-  wording: VerdictWording,
-): string {
-  if (verdict === 'ok') return `${name}: ok`
-  const lost = data.filter(({ state }) => state === 'lost').map(dataItem => dataItem.name)
-  const loss = lost.length === 0 ? '' : ` Gone: ${joinFirstNames(lost, maxNames)}.`
-  const listUnder = (label: string, flaw: string): string => {
-    const affected = backupFlaws.filter(({ is: kind }) => kind === flaw).map(one => one.data)
-    const names = affected.flatMap(dataName => (dataName && !lost.includes(dataName) ? dataName : []))
-    return names.length === 0 ? '' : ` ${label}: ${joinFirstNames(names, maxNames)}.`
-  }
-  const backupShowsDataLoss = listUnder('The backup is marked', 'marked')
-  const failedRestoreTrials = listUnder(wording.failedTestRestore, 'trial')
-  const hasAnswers = rows.some(({ host }) => host !== undefined && !(host in unreachable))
-  const impact = describeImpactOnClients(services, verdict, hasAnswers, wording)
-  return `${name}: ${verdict.toUpperCase()}.${loss} ${impact}${backupShowsDataLoss}${failedRestoreTrials}`
-}
-
-function describeImpactOnClients(
-  bottomUp: readonly ServiceReport[],
-  verdict: Verdict,
-  hasAnswers: boolean,
-  { tasksRun, lacksSpare }: VerdictWording,
-): string {
-  const clientFacing = bottomUp.toReversed().filter(({ hasClients }) => hasClients)
-  const impossibleActions = clientFacing.flatMap(service => service.refused ?? [])
-  if (impossibleActions.length > 0) return `Nobody can ${impossibleActions.join(', or ')}.`
-  const inUnknownState = clientFacing.filter(({ state }) => state === 'unknown').map(({ name }) => name)
-  if (inUnknownState.length > 0) return `Clients may or may not be served by ${inUnknownState.join(', ')}.`
-  if (verdict === 'cannot tell') return hasAnswers ? 'A check got no answer.' : 'No host answers.'
-  if (clientFacing.length === 0) return 'Some hosts need attention.'
-  if (verdict === 'data lost') return 'No client can get that data.'
-  const groups = bottomUp.flatMap(service => service.members ?? [])
-  const rolesWithoutSpare = groups.filter(lacksSpare).map(({ noun }) => noun)
-  const state = clientFacing.some(({ client }) => client === 'none') ? tasksRun : 'Clients are served'
-  if (rolesWithoutSpare.length === 0) return `${state}.`
-  return `${state}, with no ${rolesWithoutSpare.join(' or ')} to spare.`
-}
-
-const hasLostLastSpare = ({ up, of: total, spare }: Members): boolean => up < total && spare <= 0
 
 function styleVerdict(
   lines: readonly string[],
@@ -270,10 +200,13 @@ function formatMembers(members: Members | undefined, isServed: boolean, width: n
   // Without a quorum no member counts as up, although some may run.
   if (!members || members.spare < 0) return ''
   const { noun, up, of, spare } = members
-  const margin = (form: 'full' | 'short'): string =>
-    spare > 0 && isServed ? `, ${formatFailureTolerance(spare, form)}` : ''
-  const roomy = [`${up} of ${pluralize(of, noun)}${margin('full')}`, `${up} of ${of}${margin('full')}`]
-  return roomy.find(text => text.length <= width) ?? `${up} of ${of}${margin('short')}`
+  const count = `${up} of ${pluralize(of, noun)}`
+  const hasMargin = spare > 0 && isServed
+  const [margin, shortMargin] = hasMargin
+    ? [`, ${formatFailureTolerance(spare)}`, `, ${spare} can fail`]
+    : ['', '']
+  const withNoun = [count + margin, count + shortMargin].find(text => text.length <= width)
+  return withNoun ?? `${up} of ${of}${shortMargin}`
 }
 
 const DATA_LABELS = {

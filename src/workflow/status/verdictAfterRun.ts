@@ -56,7 +56,7 @@ async function readVerdict(
   if (!playbook || listEndpoints(playbook.topology).length === 0) return undefined
   const { inspectCluster } = await import('./observeCluster.ts')
   const { reportStatus } = await import('./statusReport.ts')
-  const { formatHeadline } = await import('../../views/statusScreen.ts')
+  const { formatHeadline } = await import('../../views/statusVerdict.ts')
   const report = await inspectCluster(playbook, quiet, context =>
     reportStatus(context, ownRun === undefined ? {} : { ownRun }),
   )

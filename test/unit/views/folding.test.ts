@@ -163,6 +163,6 @@ it('shortens the row of a service with a long name, rather than cutting off what
     { name, state: 'served', detail: 'pulls and pushes work', hasClients: true, members },
   ] as const
   expect(renderStatusScreen({ ...emptyStatus, services }, { command: 'runbook status' })).toContain(
-    `  ${name}  pulls and pushes work  3 of 3, tolerates 2`,
+    `  ${name}  pulls and pushes work  3 of 3, 2 can fail`,
   )
 })

@@ -1,0 +1,75 @@
+/** Words the first line of `runbook status`, for people and for monitoring. */
+import type { Members, ServiceReport, Verdict } from '../compile/endpoint.ts'
+import { joinFirstNames } from './lists.ts'
+import type { StatusReport } from './status.ts'
+
+/** The parts in which the first line of a screen differs from that of monitoring output, which must never change. */
+interface VerdictWording {
+  readonly failedTestRestore: string
+  readonly tasksRun: string
+  readonly lacksSpare: (members: Members) => boolean
+}
+
+/** Words the verdict for monitoring, such as 'shop: DOWN. Nobody can push to registry.example.com.' */
+export function formatVerdict(report: StatusReport): string {
+  return describeVerdict(report, Infinity, {
+    failedTestRestore: 'The trial restore failed',
+    tasksRun: 'The swarm says that the tasks run',
+    lacksSpare: hasLostLastSpare,
+  })
+}
+
+/** Words the verdict for a screen. A group that has removed its lost members still counts as having no spare. */
+export function formatHeadline(report: StatusReport, maxNames: number): string {
+  const hasUnreachableHost = ({ noun }: Members): boolean =>
+    report.rows.some(({ item, host = '' }) => item.includes(noun) && Object.hasOwn(report.unreachable, host))
+  const isSingleByDesign = (members: Members): boolean => members.of === 1 && !hasUnreachableHost(members)
+  return describeVerdict(report, maxNames, {
+    failedTestRestore: 'The test restore failed',
+    tasksRun: 'The swarm reports that the tasks are running',
+    lacksSpare: members => hasLostLastSpare(members) || (members.spare === 0 && !isSingleByDesign(members)),
+  })
+}
+
+function describeVerdict(
+  { name, verdict, services, data, rows, unreachable, backupFlaws = [] }: StatusReport,
+  maxNames: number,
+  wording: VerdictWording,
+): string {
+  if (verdict === 'ok') return `${name}: ok`
+  const lost = data.filter(({ state }) => state === 'lost').map(dataItem => dataItem.name)
+  const loss = lost.length === 0 ? '' : ` Gone: ${joinFirstNames(lost, maxNames)}.`
+  const listUnder = (label: string, flaw: string): string => {
+    const affected = backupFlaws.filter(({ is: kind }) => kind === flaw).map(one => one.data)
+    const names = affected.flatMap(dataName => (dataName && !lost.includes(dataName) ? dataName : []))
+    return names.length === 0 ? '' : ` ${label}: ${joinFirstNames(names, maxNames)}.`
+  }
+  const backupShowsDataLoss = listUnder('The backup is marked', 'marked')
+  const failedRestoreTrials = listUnder(wording.failedTestRestore, 'trial')
+  const hasAnswers = rows.some(({ host }) => host !== undefined && !(host in unreachable))
+  const impact = describeImpactOnClients(services, verdict, hasAnswers, wording)
+  return `${name}: ${verdict.toUpperCase()}.${loss} ${impact}${backupShowsDataLoss}${failedRestoreTrials}`
+}
+
+function describeImpactOnClients(
+  bottomUp: readonly ServiceReport[],
+  verdict: Verdict,
+  hasAnswers: boolean,
+  { tasksRun, lacksSpare }: VerdictWording,
+): string {
+  const clientFacing = bottomUp.toReversed().filter(({ hasClients }) => hasClients)
+  const impossibleActions = clientFacing.flatMap(service => service.refused ?? [])
+  if (impossibleActions.length > 0) return `Nobody can ${impossibleActions.join(', or ')}.`
+  const inUnknownState = clientFacing.filter(({ state }) => state === 'unknown').map(({ name }) => name)
+  if (inUnknownState.length > 0) return `Clients may or may not be served by ${inUnknownState.join(', ')}.`
+  if (verdict === 'cannot tell') return hasAnswers ? 'A check got no answer.' : 'No host answers.'
+  if (clientFacing.length === 0) return 'Some hosts need attention.'
+  if (verdict === 'data lost') return 'No client can get that data.'
+  const groups = bottomUp.flatMap(service => service.members ?? [])
+  const rolesWithoutSpare = groups.filter(lacksSpare).map(({ noun }) => noun)
+  const state = clientFacing.some(({ client }) => client === 'none') ? tasksRun : 'Clients are served'
+  if (rolesWithoutSpare.length === 0) return `${state}.`
+  return `${state}, with no ${rolesWithoutSpare.join(' or ')} to spare.`
+}
+
+const hasLostLastSpare = ({ up, of: total, spare }: Members): boolean => up < total && spare <= 0
