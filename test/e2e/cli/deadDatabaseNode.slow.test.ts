@@ -77,7 +77,7 @@ it('the way back to the data is on every screen, whole', async () => {
     'change the constraint `node.hostname == m1` of service db in blog.yml to `node.hostname == w1`'
   const first = await run('status wiki.yml')
   expect(first.text).toContain(`Volume blog_data is on m1. To get it back, ${change}`)
-  expect(await succeed(`${GIVE_UP} --yes`)).toMatch(/warning\[RB1442\].* volume blog_data lies on m1/)
+  expect(await succeed(`${GIVE_UP} --yes`)).toMatch(/warning\[RB1442\].* volume blog_data is on m1/)
   const second = await run('status wiki.yml')
   expect(second.text).toContain(`${change}. next:`)
   expect(second.text).toMatch(/^wiki: DOWN/)
