@@ -995,7 +995,7 @@ an upgrade does not wait for a rebuilt manager whose engine is stopped:
   - converge 0 docker.engine@m1; converge 0 ucp.strike; apply 0 ucp.upgrade
 DTR is rebuilt from dropped replicas once its only member is lost:
   - 'dtr-ha: power-off d1; power-off d2; follow-advice; stop-engines; wipe-replica d3'
-  - recover 0 dtr.repair@d3; status RB0885; recover dtr-majority-loss dtr.repair@d1
+  - recover 0 dtr.repair@d3; status RB0885; recover dtr-majority-loss dtr.repair@d2
 the recovery of a balancer sends no client to a port that no replica has yet:
   - 'dtr-ha: set dtr.replicas.1.httpsPort 4443; apply; without-record; set dtr.replicas [{"host":"d2"}]; recover lb-loss'
   - recover lb-loss 12 RB0862
