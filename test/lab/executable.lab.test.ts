@@ -76,7 +76,7 @@ describe.skipIf(reason !== undefined)('the single executable', () => {
       await runInRoot('cat /etc/debian_version; for p in node npm git ssh; do ! command -v $p; done'),
     ).toMatch(/^11\.\d+\n$/)
     expect(await runInRoot('runbook --version')).toMatch(/^\d\S+ \([0-9a-f]{12}(-dirty)?\)\n$/)
-    expect(await runInRoot('runbook demo')).toContain('nothing is left behind')
+    expect(await runInRoot('runbook demo')).toContain('it left nothing behind')
     expect(await runInRoot('ls -A /work /tmp')).toBe('/tmp:\n\n/work:\n')
   })
 
