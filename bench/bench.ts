@@ -98,10 +98,11 @@ function measure(directory: string, save: (section: Section) => void): Promise<S
 async function run(): Promise<number> {
   say('building the bundle')
   await must(['npm', 'run', '--silent', 'build'], { cwd: root })
+  // Paths mean nothing to a reader of the results, but the commit of another build does.
   const typed = process.argv
     .slice(2)
     .join(' ')
-    .replace(/ ?--(out|builds)[ =]\S+/g, '')
+    .replace(/ ?--(out[ =]\S+|builds[ =]\S*[./]\S*)/g, '')
   const origin = `\`npm run bench -- ${typed}\` on ${new Date().toISOString().slice(0, 10)}: ${await describeMachine()}.`
   const directory = mkdtempSync(join(tmpdir(), 'runbook-bench-'))
   process.once('exit', () => rmSync(directory, { recursive: true, force: true }))
