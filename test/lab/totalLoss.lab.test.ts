@@ -103,7 +103,8 @@ describe.skipIf(reason !== undefined)(
       const refused = await site.run(['repair', example, '--yes'])
       expect(refused.code, refused.out + refused.err).toBe(19)
       await repair('--give-up', 'm1')
-      expect(await site.lab.host('m2').must('docker node ls')).not.toContain('m1')
+      const nodes = await site.lab.host('m2').must("docker node ls --format '{{.Hostname}}'")
+      expect(nodes.trim().split('\n').sort()).toEqual(['d1', 'd2', 'd3', 'm2', 'm3', 'w1', 'w2'])
     })
 
     test('one of three replicas survives with its engine off', restoreWithSurvivor)
