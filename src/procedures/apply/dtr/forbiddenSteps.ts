@@ -5,6 +5,7 @@ import {
   type Verdict,
   classifyHealthByCounts,
 } from '../../../diagnosis/dtrVerdict.ts'
+import { getProperty, objectOrEmpty } from '../../../os/text.ts'
 import { factsAfterChecksPass } from '../../../plan/assumeChecks.ts'
 import { checkHolds, isObject } from '../../../plan/check.ts'
 import { type Facts, isFact } from '../../../plan/fact.ts'
@@ -40,6 +41,12 @@ export function findForbiddenSteps(
       for (const id of changes.idsCutOffFromStorage) stateById.set(id, 'healthy')
       verdict = stateById.size === 0 ? verdict : currentVerdict()
     }
+    // Replicas answer at different moments, so one that has just started may know of its health before the others do.
+    if (step.kind === 'dtr.start' && isAlreadyDone)
+      for (const id of listAwaitedReplicaIds(step).filter(id => stateById.get(id) === 'failed')) {
+        stateById.set(id, 'healthy')
+        verdict = currentVerdict()
+      }
     const id = getReplicaIdOfStep(step)
     const operation = getOperationOfStep(step, stateById.get(id ?? ''))
     if (operation === undefined || isAlreadyDone) continue
@@ -83,4 +90,11 @@ function getReplicaIdOfStep({ kind, id, goal }: Step): string | undefined {
   if (kind === 'dtr.login') return undefined
   const expectedReplicasById = goal.find(check => isFact(check.fact, 'dtr.replica'))?.is
   return isObject(expectedReplicasById) ? Object.keys(expectedReplicasById)[0] : undefined
+}
+
+/** Returns the replicas whose health reports a step waits for. */
+function listAwaitedReplicaIds({ goal }: Step): readonly string[] {
+  return goal
+    .filter(check => isFact(check.fact, 'dtr.cluster'))
+    .flatMap(check => Object.keys(objectOrEmpty(getProperty(check.is, 'members'))))
 }

@@ -2,8 +2,10 @@ import { createHash } from 'node:crypto'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { ensureEngineState } from '../../../../src/simulated/state/docker.ts'
 import { needsStorageMigration, canMigrateStorage } from '../../../../src/procedures/apply/dtr/changes.ts'
+import { listDtrFindings } from '../../../../src/procedures/apply/dtr/findings.ts'
 import { dtr } from '../../../../src/procedures/catalog/dtr.ts'
 import { readDtrMembership } from '../../../../src/diagnosis/dtrMembers.ts'
+import type { ClusterStatus } from '../../../../src/products/dtr/clusterStatus.ts'
 import { dtrClusterQuery, asDtrTopology } from '../../../../src/products/dtr/queries.ts'
 import type { StorageSettings } from '../../../../src/products/dtr/settings.ts'
 import {
@@ -693,4 +695,21 @@ it('is told by who went on alone, not by old members that came back together and
   expect(reportingReplica?.host).toBe('d3')
   expect(members.map(({ host }) => host)).toEqual(['d3'])
   expect(leftovers.map(({ host }) => host)).toEqual(['d1', 'd2'])
+})
+
+it.each([
+  ['goes ahead if a replica has become healthy since the first answer', ['d1'], ['d2'], false],
+  ['is refused if two replicas are unhealthy in every answer', ['d1', 'd2', 'd3'], ['d2', 'd3'], true],
+])('an upgrade %s', async (_, reporters, unhealthyHosts, isRefused) => {
+  const topology = playbook(['d1', 'd2', 'd3'], {}, '2.7.8')
+  const wanted = asDtrTopology(topology)
+  if (!wanted) throw new Error('three replicas')
+  const facts = new Map((await observe(topology, three)).facts)
+  for (const replica of wanted.dtr.replicas.filter(({ host }) => reporters.includes(host))) {
+    const key = factKey(dtrClusterQuery(wanted, replica))
+    const status = facts.get(key) as ClusterStatus
+    const unhealthy = unhealthyHosts.map(id).map(id => [id, { ...status.members[id], ok: false }] as const)
+    facts.set(key, { ...status, members: { ...status.members, ...Object.fromEntries(unhealthy) } })
+  }
+  expect(listDtrFindings(topology, facts).some(({ code }) => code === 'RB0885')).toBe(isRefused)
 })
