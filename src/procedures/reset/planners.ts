@@ -15,7 +15,7 @@ import {
   buildRemoveAddressSteps,
 } from '../../products/balancer/addressSteps.ts'
 import { sweepDtrOp } from '../../products/dtr/commands.ts'
-import { buildLeaveSwarmOp } from '../../products/docker/forceNewCluster.ts'
+import { buildFreeGossipPortOp, buildLeaveSwarmOp } from '../../products/docker/forceNewCluster.ts'
 import { dtrHelperContainerQuery, dtrReplicaQuery } from '../../products/dtr/queries.ts'
 import { runInstallerOp, buildUninstallCommand, sweepUcpOp } from '../../products/ucp/commands.ts'
 import { ucpNodeQuery } from '../../products/ucp/facts.ts'
@@ -111,7 +111,7 @@ function buildLeaveSwarmStep(host: HostName, requires: readonly Check[], needs: 
     needs,
     requires,
     // A swarm manager can only leave with --force.
-    run: [buildLeaveSwarmOp('--force')],
+    run: [buildLeaveSwarmOp('--force'), buildFreeGossipPortOp()],
     goal: [{ fact: 'docker.swarm', host, is: { state: 'inactive' } }],
     withinSeconds: 60,
     takes: { p50Seconds: 10, p90Seconds: 60 },

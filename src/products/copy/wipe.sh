@@ -20,6 +20,7 @@ done >/dev/null
 if has_engine; then
   networks=$(docker network ls --quiet --filter scope=swarm) || exit
   [ -z "$networks" ] || systemctl restart docker || exit
+  . ../docker/freeGossipPort.sh
 fi
 for folder; do
   [ -d "$folder" ] || continue

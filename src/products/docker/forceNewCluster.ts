@@ -43,6 +43,8 @@ export const FORCE_NEW_CLUSTER_SCRIPT = embedScript('products/docker/forceNewClu
 export const STOP_ENGINE_SCRIPT = `systemctl stop docker.socket 2>/dev/null
 exec systemctl stop docker`
 
+const FREE_GOSSIP_PORT_SCRIPT = embedScript('products/docker/freeGossipPort.sh')
+
 /** Makes a host leave its old swarm once that swarm has no leader. Waits up to 60 s for Docker to notice the lost leader. */
 export const LEAVE_STALE_SWARM_SCRIPT = `state=$(docker info --format '{{.Swarm.LocalNodeState}}') || exit
 i=0
@@ -51,7 +53,8 @@ while docker node ls >/dev/null 2>&1; do
   [ "$i" -lt 13 ] || { echo 'this host is a manager of a swarm that has a leader: nothing is cleared'; exit 0; }
   sleep 5
 done
-[ "$state" = inactive ] || docker swarm leave --force || exit`
+[ "$state" = inactive ] || docker swarm leave --force || exit
+${FREE_GOSSIP_PORT_SCRIPT}`
 
 const LEAVE_ANY_SWARM_SCRIPT = `[ "$(docker info --format '{{.Swarm.LocalNodeState}}')" = inactive ] || exec docker swarm leave`
 
@@ -147,16 +150,10 @@ export function buildLeaveSwarmOp(...flags: readonly '--force'[]): Op {
   return { exec: { argv: ['docker', 'swarm', 'leave', ...flags], deletes: SWARM_STATE }, timeoutSeconds: 120 }
 }
 
-/**
- * If its peers are gone, an engine may fail to close the port of the overlay networks' gossip (7946). In its next swarm, its containers
- * then find none on other hosts. Seen with Docker 20.10: "timeout waiting for leave broadcast".
- */
-const FREE_GOSSIP_PORT_SCRIPT = `for _ in 1 2 3 4 5 6 7 8 9 10; do
-  grep -qs ':1F0A 0*:0000 0A' /proc/net/tcp /proc/net/tcp6 || exit 0
-  sleep 1
-done
-echo 'runbook: Docker has kept port 7946 of the lost swarm open, and is restarted'
-systemctl restart docker`
+/** Restarts an engine that has left its swarm, if it could not take part in another. */
+export function buildFreeGossipPortOp(): Op {
+  return execOp(['sh', '-c', FREE_GOSSIP_PORT_SCRIPT, 'runbook-docker-free-port'], 300)
+}
 
 /** Passes on a host that has left already, so that a step can be repeated. Docker refuses on a manager. */
 export function buildLeaveLostSwarmOp(): Op {

@@ -44,8 +44,9 @@ export const dockerStepKinds: readonly KindDoc[] = [
     title: 'Make a node leave the swarm permanently',
     when: '`runbook reset`: workers first, then managers one after another.',
     does: "Makes the node leave the swarm with `docker swarm leave --force`. The node is not removed from the swarm's node list, because the whole swarm is being dissolved.",
-    care: 'The swarm is gone, with its services, configs and secrets.',
-    interrupts: 'all services of the swarm, for good',
+    care: 'The swarm is gone, with its services, configs and secrets. The engine is restarted if it keeps port 7946 open.',
+    interrupts:
+      "all services of the swarm, for good, and a host's other containers if its engine must restart",
   },
   {
     kind: 'docker.refound',

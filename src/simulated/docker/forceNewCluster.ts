@@ -38,6 +38,7 @@ export function simulateSwarmRecoveryScript(
     return ensureEngineState(simulation, host).swarm
       ? simulateSwarmCommand(['swarm', 'leave'], undefined, host, simulation)
       : exit(0)
+  if (scriptName === 'runbook-docker-free-port') return exit(0)
   if (scriptName === 'runbook-docker-leave-old') return simulateLeaveStaleSwarm(host, simulation)
   if (scriptName === 'runbook-docker-objects') return simulateListObjects(host, simulation)
   if (scriptName === 'runbook-docker-autolock')

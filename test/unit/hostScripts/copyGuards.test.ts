@@ -38,6 +38,8 @@ touch -d '1 hour' volumes/db /var/lib/runbook/lease/1.beat; claim; wipe; gone vo
 put data/a rows; ends 3 share; says 'the share nas:/live'; stub df 'echo; echo /dev/sda1'; share`,
   'has its engine restarted only if that keeps a network of the former swarm': `stub systemctl 'echo "$*" >>/host/called'; claim; wipe; never 'restart docker' called
     stub docker 'case $1 in info) echo inactive ;; network) echo qjk3873ow5rc ;; esac'; wipe; grep -qx 'restart docker' called`,
+  'has its engine restarted if that keeps the gossip port of the former swarm': `stub systemctl 'echo "$*" >>/host/called'; stub sleep ''
+    stub grep 'case $* in */proc/net/tcp*) ;; *) exec /bin/grep "$@" ;; esac'; claim; wipe; grep -qx 'restart docker' called`,
   'is not wiped without a claim': 'put volumes/db rows; ends 3 wipe; has volumes/db rows',
   "is not wiped by another's claim": `put /var/lib/runbook/copy/claim 'other drill'; put volumes/db rows; ends 3 wipe; has volumes/db rows`,
   'is not claimed with a volume': `put volumes/db rows; ends 3 claim; says 'volume db'`,
