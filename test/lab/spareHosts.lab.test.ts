@@ -71,6 +71,19 @@ async function killDrillDuring(step: string): Promise<void> {
   ).toBeUndefined()
 }
 
+/** The backup of a single manager restarts its engine, and ends before the swarm has started the shop's tasks again. */
+async function waitForOrders(): Promise<void> {
+  const startedMs = Date.now()
+  let takenInARow = 0
+  while (takenInARow < 5) {
+    await pause(1000)
+    const answer = await placeOrder(site, 'm1')
+    takenInARow = answer.startsWith('200 ') ? takenInARow + 1 : 0
+    if (takenInARow === 0) console.info(`${Date.now() - startedMs} ms after the backup: ${answer}`)
+    expect(Date.now() - startedMs, answer).toBeLessThan(60_000)
+  }
+}
+
 async function takeDown(): Promise<void> {
   await labDown()
   site.discard()
@@ -86,6 +99,7 @@ describe.skipIf(reason !== undefined)('the shop on a spare host', { timeout: 1_8
     await site.done('apply', site.file, '--yes')
     await ask('m1', 'create table coupons as select 1; insert into orders_1 select generate_series(-500, -1)')
     await prepareDrill('{ name: An order is taken, run: "curl -fsS --retry 9 http://127.0.0.1:8000/" }')
+    await waitForOrders()
   })
   afterAll(takeDown)
 
@@ -107,7 +121,8 @@ describe.skipIf(reason !== undefined)('the shop on a spare host', { timeout: 1_8
       clearInterval(client)
     }
     console.info(`${orders.length} orders`)
-    expect((await Promise.all(orders)).filter(answer => !answer.startsWith('200 '))).toEqual([])
+    const answersBySecond = [...(await Promise.all(orders)).entries()]
+    expect(answersBySecond.filter(([, answer]) => !answer.startsWith('200 '))).toEqual([])
     await expectNoTrace()
     expect((await site.run(['status', site.file])).out).toContain('last full restore')
   })
