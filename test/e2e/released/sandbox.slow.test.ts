@@ -277,8 +277,10 @@ describe.each(releasesWith('notes/restored.json'))('a sandbox of %s', { timeout:
 
   it("has a successor in a replica's place, which needs no change", () => {
     const { run } = startSandbox(released, 'sandboxes/successor/sandbox')
-    expect(run('status runbook.yml')).toContain('3 of 3 replicas')
     run('plan runbook.yml --detailed-exitcode')
+    // The stored backup gets older each day, and `status` ends with 0 only if none is due.
+    run('backup create runbook.yml --yes')
+    expect(run('status runbook.yml')).toContain('3 of 3 replicas')
   })
 
   it('finishes the run that has waived a check', () => {
