@@ -29,9 +29,7 @@ export default defineConfig({
     isolate: false,
     sequence: { sequencer: GrowthLast },
     // Compiling the sources takes longer than most files' tests, so the result is kept, by content.
-    experimental: { fsModuleCache: true },
-    // Tests do many things a few times: V8 would spend a tenth of their time on functions that hardly run again. Later versions have no such flag.
-    execArgv: process.version.startsWith('v20.') ? ['--interrupt-budget=2000000'] : [],
+    fsModuleCache: true,
     // Each further worker would load the program and install its clusters anew.
     maxWorkers: availableParallelism(),
     // These only end a test that hangs. Beside CI's other parts, a test can take ten times as long as alone.

@@ -20,6 +20,7 @@ import updateValidators from './updateValidators.mjs'
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 const outdir = join(root, 'dist')
+const { name, version, engines } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
 
 const { splitScript } = await tsImport('../src/embed/script.ts', import.meta.url)
 
@@ -93,7 +94,7 @@ const common = {
   absWorkingDir: root,
   bundle: true,
   platform: 'node',
-  target: 'node20',
+  target: 'node26',
   // The default CommonJS build of liquidjs has no named exports that other chunks could import.
   // The default build of tar has five other packages inside, which the SBOM would miss.
   alias: { liquidjs: 'liquidjs/dist/liquid.node.mjs', tar: 'tar/raw' },
@@ -131,7 +132,7 @@ for (const { path, text } of outputFiles) {
     sourcesContent: false,
     format: 'cjs',
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     supported: { 'dynamic-import': false },
     legalComments: 'inline',
   })
@@ -142,7 +143,7 @@ for (const { path, text } of outputFiles) {
     // Only `--debug` reads the map: src/cli/sourceLines.ts.
     sourcemap: 'external',
     sourcesContent: false,
-    target: 'node20',
+    target: 'node26',
     legalComments: 'eof',
     // A script keeps its top-level names, so only local ones get short. Not in libraries, which may read the names of their classes.
     minifyIdentifiers: !inputs.some(input => input.includes('node_modules/')),
@@ -161,13 +162,18 @@ await build({
   entryPoints: ['src/cli/bundled.ts'],
   outfile: entry,
   format: 'cjs',
+  // An older Node.js must be able to parse this file, to be told that it is too old.
+  target: 'node20',
   banner: { js: '#!/usr/bin/env node' },
-  define: { START: JSON.stringify(basename(start[0])), 'import.meta.dirname': '__dirname' },
+  define: {
+    START: JSON.stringify(basename(start[0])),
+    OLDEST_NODE: JSON.stringify(engines.node.replace('>=', '')),
+    'import.meta.dirname': '__dirname',
+  },
 })
 chmodSync(entry, 0o755)
 
 // Copy the files that runbook reads at run time, so that dist is self-contained.
-const { name, version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
 const manifest = { name, version, commit: describeCommit(), type: 'commonjs' }
 writeFileSync(join(outdir, 'package.json'), `${JSON.stringify(manifest)}\n`)
 const isShipped = path => !/(-key\.pem|\.key|\.gitignore)$/.test(path)

@@ -22,7 +22,7 @@ export async function bundleInPlace(entry, outfile, rewrite = (_path, source) =>
     bundle: true,
     platform: 'node',
     format: 'esm',
-    target: 'node20',
+    target: 'node26',
     packages: 'external',
     logLevel: 'warning',
     plugins: [{ name: 'in their places', setup: bundler => bundler.onLoad({ filter: /\.ts$/ }, load) }],

@@ -1,9 +1,8 @@
 // Makes single executables: https://nodejs.org/api/single-executable-applications.html
 import { execFileSync } from 'node:child_process'
-import { chmodSync, copyFileSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { build } from 'esbuild'
-import { inject } from 'postject'
 import { listBundledPackages } from './contents.mjs'
 import { fetchNode, targets } from './nodeRuntime.mjs'
 
@@ -27,38 +26,34 @@ export async function bundleTeamPackages(dist) {
   return listBundledPackages(metafile)
 }
 
-/** Returns the blob with main.cjs and all other files of `dist`. It holds no compiled code, so it fits every target. */
-export function createBlob(dist) {
-  const ownTarget = `${process.platform}-${process.arch}`
-  if (!(ownTarget in targets))
-    throw new Error(`executables are built on ${Object.keys(targets).join(', ')}; this is ${ownTarget}`)
+/** Lists the files of `dist` in its manifest, and returns the configuration of an executable that holds them. */
+export function describeExecutable(dist) {
   const assets = readdirSync(dist, { recursive: true })
     .filter(path => statSync(join(dist, path)).isFile())
     .sort()
   const manifest = JSON.parse(readFileSync(join(dist, 'package.json'), 'utf8'))
   writeFileSync(join(dist, 'package.json'), JSON.stringify({ ...manifest, assets }))
-  const config = {
+  // Without compiled code, the same files fit every target.
+  return {
     main: 'main.cjs',
-    output: 'sea.blob',
     disableExperimentalSEAWarning: true,
     assets: Object.fromEntries(assets.map(path => [path, path])),
   }
-  writeFileSync(join(dist, 'sea.json'), JSON.stringify(config))
-  // Only the version of Node.js that wrote a blob can read it.
-  const node = join(fetchNode(ownTarget), 'bin/node')
-  execFileSync(node, ['--experimental-sea-config', 'sea.json'], { cwd: dist, stdio: 'pipe' })
-  return readFileSync(join(dist, config.output))
 }
 
-export async function writeExecutable(target, blob, path) {
-  copyFileSync(join(fetchNode(target), 'bin/node'), path)
-  chmodSync(path, 0o755)
-  await inject(path, 'NODE_SEA_BLOB', blob, {
-    sentinelFuse: 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2',
-    machoSegmentName: 'NODE_SEA',
+export function writeExecutable(dist, config, target, path) {
+  const ownTarget = `${process.platform}-${process.arch}`
+  if (!(ownTarget in targets))
+    throw new Error(`executables are built on ${Object.keys(targets).join(', ')}; this is ${ownTarget}`)
+  const executable = join(fetchNode(target), 'bin/node')
+  writeFileSync(join(dist, 'sea.json'), JSON.stringify({ ...config, executable, output: path }))
+  // The Node.js that builds an executable must have the same version as the one inside.
+  execFileSync(join(fetchNode(ownTarget), 'bin/node'), ['--build-sea', 'sea.json'], {
+    cwd: dist,
+    stdio: 'pipe',
   })
   if (!target.startsWith('darwin')) return
-  // Injecting removes Node's signature, and macOS on arm64 starts no program without one.
+  // Building removes Node's signature, and macOS on arm64 starts no program without one.
   const sign = ['--force', '--sign', '-', path]
   if (process.platform === 'darwin') execFileSync('codesign', sign)
   else console.warn(`${path} starts only after this command on a Mac: codesign ${sign.join(' ')}`)

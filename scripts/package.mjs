@@ -15,7 +15,7 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { licenseSeparator, renderSbom } from './contents.mjs'
-import { bundleTeamPackages, createBlob, writeExecutable } from './executable.mjs'
+import { bundleTeamPackages, describeExecutable, writeExecutable } from './executable.mjs'
 import { fetchNode, nodeVersion, targets } from './nodeRuntime.mjs'
 
 const root = join(import.meta.dirname, '..')
@@ -93,10 +93,10 @@ async function writeReleaseFiles(staging) {
   const dist = join(staging, 'dist')
   const teamPackages = await bundleTeamPackages(dist)
   names.push(writeLicenses(dist, teamPackages), ...writeSboms(dist, teamPackages))
-  const blob = createBlob(dist)
+  const config = describeExecutable(dist)
   for (const target of options.target) {
     names.push(`runbook-${target}`)
-    await writeExecutable(target, blob, join(out, `runbook-${target}`))
+    writeExecutable(dist, config, target, join(out, `runbook-${target}`))
   }
   return names.sort()
 }

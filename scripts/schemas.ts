@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { compile, type JSONSchema } from 'json-schema-to-typescript'
 import { format, type FormatConfig } from 'oxfmt'
+import { visitNestedObjects } from '../src/plan/collections.ts'
 import { storedSchemas } from './storedSchemas.ts'
 import { generateValidators, readSchema, writeChangedFiles } from './validators.ts'
 
@@ -9,15 +10,27 @@ const root = new URL('../', import.meta.url)
 const headerOf = (schema: string): string =>
   `// Made from schemas/${schema}.schema.json by \`npm run generate\`. Do not edit.\n`
 
+const JSON_IMPORT = "import type { Json } from '../../plan/step.ts'\n"
+
 /** Gives types the code's word. The schema keeps its titles, since editors show them. */
 const renameOwnToCustom = (code: string): string => code.replaceAll(/\bOwn(?=Step|Service)/g, 'Custom')
+
+/** Gives the type `Json` to each value that may be any list or map. The generator would make its contents `unknown`. */
+function typeFreeValuesAsJson(schema: JSONSchema): JSONSchema {
+  visitNestedObjects(schema, (node: JSONSchema) => {
+    const { type, properties, additionalProperties } = node
+    if (Array.isArray(type) && type.includes('object') && !properties && !additionalProperties)
+      node.tsType = type.includes('null') ? 'Json' : 'NonNullable<Json>'
+  })
+  return schema
+}
 
 /** Paths from the top of the checkout with the text each generated file must have. */
 export async function generate(): Promise<{ readonly [path: string]: string }> {
   return {
     ...(await generateValidators()),
     'src/playbook/generated/schema.gen.ts': renameOwnToCustom(
-      await types('playbook', 'Playbook', readSchema('playbook')),
+      await types('playbook', 'Playbook', typeFreeValuesAsJson(readSchema('playbook')), JSON_IMPORT),
     ),
     'src/playbook/generated/validate.gen.d.ts': `${headerOf('playbook')}${declarations}`,
     'src/playbook/generated/drill.gen.ts': await types('drill', 'DrillFile', readSchema('drill')),
@@ -68,14 +81,13 @@ declare const validate: {
 export default validate
 `
 
-async function types(of: string, name: string, schema: JSONSchema): Promise<string> {
+async function types(of: string, name: string, schema: JSONSchema, imports = ''): Promise<string> {
   const style = JSON.parse(readFileSync(new URL('.oxfmtrc.json', root), 'utf8')) as FormatConfig
   const made = await compile(schema, name, {
     additionalProperties: false,
     unreachableDefinitions: false,
     ignoreMinAndMaxItems: true,
-    bannerComment: '',
-    format: false,
+    bannerComment: imports,
   })
   const { code, errors } = await format(`${of}.ts`, `${headerOf(of)}\n${made}`, style)
   if (errors.length > 0) throw new Error(`${of}: ${errors.map(error => error.message).join('; ')}`)

@@ -7,7 +7,7 @@
 
 # Compares the playbook, and each environment with the same base, with that of the target branch. Asks no host.
 runbook plan:
-  image: node:22
+  image: node:26
   rules:
     - if: $CI_PIPELINE_SOURCE == "merge_request_event"
   script:

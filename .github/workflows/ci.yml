@@ -20,7 +20,7 @@ jobs:
     timeout-minutes: 60
     # The tests use Debian's packages, and make namespaces and mounts.
     container:
-      image: node:22-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5

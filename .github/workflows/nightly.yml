@@ -17,7 +17,7 @@ jobs:
     runs-on: ${{ vars.LAB_RUNNER || 'ubuntu-latest' }}
     timeout-minutes: 360
     container:
-      image: node:22-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5
@@ -35,7 +35,7 @@ jobs:
       - uses: actions/checkout@v5
         with: { persist-credentials: false }
       - uses: actions/setup-node@v5
-        with: { node-version: 24 }
+        with: { node-version: 26 }
       - run: npm ci --no-audit --no-fund
       - run: npm run package -- --target linux-x64
       - run: node scripts/audit.mjs release/sbom-executables.cdx.json

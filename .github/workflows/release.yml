@@ -19,7 +19,7 @@ jobs:
       - uses: actions/checkout@v5
         with: { persist-credentials: false }
       - uses: actions/setup-node@v5
-        with: { node-version: 24 }
+        with: { node-version: 26 }
       - name: Check the tag
         run: |
           version=$(node -p 'require("./package.json").version')
@@ -102,7 +102,7 @@ jobs:
       - uses: actions/download-artifact@v7
         with: { pattern: 'tried-*', merge-multiple: true, path: release }
       - uses: actions/setup-node@v5
-        with: { node-version: 24, registry-url: 'https://registry.npmjs.org' }
+        with: { node-version: 26, registry-url: 'https://registry.npmjs.org' }
       # The signature for macOS has changed that executable.
       - name: Write the checksums
         run: |

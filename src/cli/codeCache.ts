@@ -75,7 +75,7 @@ export function createChunkLoader(folder: string, cacheFile: string | undefined)
 }
 
 function readEmbeddedChunk(name: string): string {
-  return Buffer.from(getRawAsset(name) as ArrayBuffer).toString('latin1')
+  return Buffer.from(getRawAsset(name)).toString('latin1')
 }
 
 let readBuffer = Buffer.alloc(0)

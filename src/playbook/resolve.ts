@@ -1,6 +1,6 @@
 import { type Finding, createFinding } from '../findings/finding.ts'
 import { mapValues } from '../plan/collections.ts'
-import type { Host, HostName, Json } from '../plan/step.ts'
+import type { Host, HostName } from '../plan/step.ts'
 import type { FactSpec as WrittenFact, Playbook } from './generated/schema.gen.ts'
 import { type LocalFileKind, inspectLocalFile, type LocalFile } from './localFile.ts'
 import { withoutNfsNegativeCache } from './nfsOptions.ts'
@@ -110,7 +110,7 @@ export function resolvePlaybook(
 function buildFactSpec({ format = 'text', secret, default: fallback, ...command }: WrittenFact): FactSpec {
   return {
     ...command,
-    ...(fallback !== undefined && { default: fallback as Json }),
+    ...(fallback !== undefined && { default: fallback }),
     format,
     ...(secret === true && { secret }),
   }

@@ -62,7 +62,6 @@ function buildRegistryMirrorSpec(mirror: MirroredRegistry): NonNullable<Registry
   return {
     url: url.replace(/\/$/, ''),
     ...(testImage !== undefined && { testImage }),
-    ...(username !== undefined &&
-      password !== undefined && { login: { username, password: { secret: password } } }),
+    ...(username !== undefined && { login: { username, password: { secret: password } } }),
   }
 }

@@ -259,7 +259,7 @@ function resolveStep(
       ],
     }),
     ...(used !== undefined && {
-      uses: { file: used.file, vars: used.vars, with: (step.with ?? {}) as NamedValues, factPrefix },
+      uses: { file: used.file, vars: used.vars, with: step.with ?? {}, factPrefix },
     }),
     ...(atOnce !== undefined && { atOnce }),
     ...(step.last !== undefined && { last: step.last }),

@@ -1,5 +1,6 @@
+import type { ReadEntry } from 'tar'
+import { decompressIfNeeded } from './decompress.ts'
 import type { Bytes } from './store.ts'
-import { toError } from '../hosts/errors.ts'
 
 /** An archive is malformed. The message completes the sentence 'NAME is corrupt: …'. */
 export class CorruptArchiveError extends Error {}
@@ -14,46 +15,60 @@ export interface TarEntry {
  * @param onFile called for each file; may return a callback to receive the file's whole text
  * @throws CorruptArchiveError if the bytes are not a tar archive
  */
-export async function readTar(
+export function readTar(
   bytes: Bytes,
   onFile: (file: TarEntry) => ((text: string) => void) | undefined,
 ): Promise<void> {
-  const { Parser } = await import('tar')
-  const errors: Error[] = []
-  const parser = new Parser({
-    strict: true,
-    onReadEntry(entry) {
-      const path = entry.path.replace(/^\.\//, '')
-      const onText = entry.type === 'Directory' ? undefined : onFile({ path, size: entry.size })
-      if (onText) {
-        const pieces: Buffer[] = []
-        entry.on('data', piece => pieces.push(piece))
-        entry.on('end', () => onText(Buffer.concat(pieces).toString('utf8')))
-      }
-      entry.resume()
-    },
+  return readTarEntries(bytes, async entry => {
+    if (entry.type === 'Directory') return
+    const onText = onFile({ path: entry.path.replace(/^\.\//, ''), size: entry.size })
+    onText?.(Buffer.from(await entry.arrayBuffer()).toString('utf8'))
   })
-  parser.on('error', (error: unknown) => errors.push(toError(error)))
-  const isBroken = (): boolean => errors.length > 0
-  let size = 0
-  // Keep consuming the stream after a parse error, so that the caller can still compute the checksum of the whole file.
-  for await (const piece of bytes) {
-    size += piece.length
-    const isFull =
-      errors.length === 0 && !parser.write(Buffer.from(piece.buffer, piece.byteOffset, piece.byteLength))
-    if (isFull && !isBroken())
-      await new Promise(resolve => {
-        parser.once('drain', resolve)
-        parser.once('error', resolve)
-      })
+}
+
+/** Like `readTar`, for a caller that needs each entry's content as a stream. */
+export async function readTarEntries(
+  bytes: Bytes,
+  onEntry: (entry: ReadEntry) => Promise<void>,
+): Promise<void> {
+  const { entries } = await import('tar')
+  const source = keepOpen(bytes)
+  let damage: Error | undefined
+  try {
+    // The library stops at the archive's end marker, so its own decompression would never reach gzip's checksum.
+    const archive = keepOpen((await decompressIfNeeded(source)).content)
+    for await (const entry of entries(archive, { strict: true })) await onEntry(entry)
+    await archive.readToEnd()
+  } catch (error) {
+    if (!isFromTarOrZlib(error)) throw error
+    damage = error
   }
-  if (errors.length === 0)
-    await new Promise(resolve => {
-      parser.once('end', resolve)
-      parser.once('error', resolve)
-      parser.end()
-    })
-  const [first] = errors
-  if (first) throw new CorruptArchiveError(`it is no readable tar (${first.message})`)
-  if (size === 0) throw new CorruptArchiveError('it is empty')
+  // Read the rest even after a parse error, so that the caller can still compute the checksum of the whole file.
+  if ((await source.readToEnd()) === 0) throw new CorruptArchiveError('it is empty')
+  if (damage) throw new CorruptArchiveError(`it is no readable tar (${damage.message})`)
+}
+
+function isFromTarOrZlib(error: unknown): error is Error {
+  return (
+    error instanceof Error &&
+    ('tarCode' in error || ('code' in error && /^Z(STD)?_/.test(String(error.code))))
+  )
+}
+
+/** Wraps a stream so that a reader that stops early does not close it. `readToEnd` returns the stream's whole size. */
+function keepOpen(bytes: Bytes): Bytes & { readToEnd(): Promise<number> } {
+  const iterator = bytes[Symbol.asyncIterator]()
+  let size = 0
+  const next = async (): Promise<IteratorResult<Uint8Array>> => {
+    const piece = await iterator.next()
+    if (!piece.done) size += piece.value.length
+    return piece
+  }
+  return {
+    [Symbol.asyncIterator]: () => ({ next }),
+    async readToEnd() {
+      while (!(await next()).done);
+      return size
+    },
+  }
 }

@@ -91,8 +91,7 @@ function describeFileWrite(
   const after = showValue(op.content)
   if (lastPatch?.path !== path || lastPatch.before !== before || lastPatch.after !== after)
     lastPatch = { path, before, after, patch: buildPatchWithSecretsMasked(path, before, after) }
-  // Spreading both objects is slow in Node 20, which shows in plans with thousands of files.
-  return Object.assign(target, lastPatch.patch)
+  return { ...target, ...lastPatch.patch }
 }
 
 type Patch = Pick<FileChange, 'isNew' | 'added' | 'removed' | 'diff' | 'note'>

@@ -1,4 +1,4 @@
-import { ProcessOutput } from 'listr2'
+import { ANSI_ESCAPE_CODES, cleanseAnsi, ProcessOutputStream } from 'listr2'
 import type { Style } from './layout.ts'
 
 export interface Terminal {
@@ -16,8 +16,9 @@ const RESTORE_CURSOR = '\u001B8'
  * neither scrolls the screen nor moves the next frame.
  */
 export function createScreen({ stream }: Terminal) {
-  // Pass stderr to listr2 as both of its streams, so that listr2 never intercepts or buffers the real stdout.
-  const output = new ProcessOutput(stream, stream, { dump: ['stderr'], leaveEmptyLine: false })
+  // listr2's ProcessOutput would also listen for signals, which are the run's to handle.
+  const output = new ProcessOutputStream(stream)
+  const buffered: string[] = []
   let height = 0
   let open = false
   return {
@@ -25,7 +26,8 @@ export function createScreen({ stream }: Terminal) {
       if (open) return
       open = true
       height = 0
-      output.hijack()
+      output.write(ANSI_ESCAPE_CODES.CURSOR_HIDE)
+      output.hijack(text => buffered.push(cleanseAnsi(text)))
     },
     draw(drawn: (size: { readonly columns: number; readonly rows: number }) => readonly string[]): void {
       if (!open) return
@@ -34,14 +36,16 @@ export function createScreen({ stream }: Terminal) {
       const rest = lines.length === 0 ? '' : `\u001B[${lines.length}A${SAVE_CURSOR}`
       // Turn off line wrapping, because wide characters could wrap a line and misplace the next frame.
       const content = lines.map(line => `${line}\u001B[K\n`).join('')
-      output.toStderr(`${toTop}\u001B[?7l${content}\u001B[?7h\u001B[J${rest}`, false)
+      output.write(`${toTop}\u001B[?7l${content}\u001B[?7h\u001B[J${rest}`)
       height = lines.length
     },
     end(): void {
       if (!open) return
       open = false
-      if (height > 0) output.toStderr(`${RESTORE_CURSOR}\u001B[${height}B`, false)
+      if (height > 0) output.write(`${RESTORE_CURSOR}\u001B[${height}B`)
       output.release()
+      for (const text of buffered.splice(0)) if (text !== '') output.write(`${text}\n`)
+      output.write(ANSI_ESCAPE_CODES.CURSOR_SHOW)
     },
   }
 }

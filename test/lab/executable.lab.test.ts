@@ -31,10 +31,15 @@ describe.skipIf(reason !== undefined)('the single executable', () => {
   beforeAll(async () => {
     const options = ['--target', 'linux-x64', '--out', release, '--repository', repository]
     await must([process.execPath, 'scripts/package.mjs', ...options])
-    // Less than any installation of Debian 11 has: a shell, and the C and C++ libraries.
+    // Only a shell, and the libraries that docs/install.md names.
     await must([
       ...['mmdebstrap', '--quiet', '--mode=root', '--variant=extract', '--aptopt=Acquire::Languages "none"'],
-      ...['--include=base-files,coreutils,dash,libstdc++6', 'bullseye', root, ...(await ownMirror())],
+      ...[
+        '--include=base-files,coreutils,dash,libstdc++6,libatomic1',
+        'bullseye',
+        root,
+        ...(await ownMirror()),
+      ],
     ])
     cpSync(executable, join(root, 'usr/bin/runbook'))
     mkdirSync(join(root, 'work'))

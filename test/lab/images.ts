@@ -178,7 +178,7 @@ async function bundle(product: 'ucp' | 'dtr'): Promise<string> {
     bundle: true,
     write: false,
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     format: 'esm',
     logLevel: 'error',
   } as const

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Json } from '../../src/plan/step.ts'
 
 /** Any JSON value, keys that JavaScript treats specially included. */

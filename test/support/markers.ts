@@ -1,7 +1,7 @@
 /** Puts markers into the strings of a file that a host or a store hands back, and looks for them in all that reaches a host. */
 import { cpSync, existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { Connect, Session } from '../../src/hosts/session.ts'
 import { parseStored, type StoredKind } from '../../src/plan/stored.ts'
 import type { Operated } from '../e2e/cli/operated.ts'
@@ -150,7 +150,7 @@ export async function findLeaks(
 ): Promise<readonly string[]> {
   const paths = listStringPaths(content)
   const seed = Number(process.env['SEED'] ?? 1)
-  const forms = fc.sample(fc.constantFrom(...ACTIVE_FORMS), { seed, numRuns: paths.length })
+  const forms = await fc.sample(fc.constantFrom(...ACTIVE_FORMS), { seed, numRuns: paths.length })
   const isAccepted = ({ path, mark }: Marking): boolean =>
     !kind || parseStored(kind, JSON.stringify(markStrings(content, [path], mark))).problem === undefined
   const isData = ({ path, mark }: Marking): boolean => mark === asWord && words?.test(path.join('/')) === true

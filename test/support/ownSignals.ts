@@ -2,7 +2,7 @@ import { afterAll, beforeAll } from 'vitest'
 
 /** Hides the SIGINT listeners that earlier test files have left in this worker, since one of them may end the process. */
 export function hideEarlierSigintListeners(): void {
-  let hidden: readonly NodeJS.SignalsListener[] = []
+  let hidden: readonly ((signal: 'SIGINT') => void)[] = []
   beforeAll(() => {
     hidden = process.listeners('SIGINT')
     process.removeAllListeners('SIGINT')

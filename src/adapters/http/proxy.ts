@@ -4,13 +4,16 @@ import { getOrCompute } from '../../plan/cached.ts'
 
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>
 
+/** HTTP/2 would put all parallel transfers on one connection. To a registry, they would then all go to one member. */
+export const HTTP1_ONLY = { allowH2: false } as const
+
 /** @param ca the authority of the servers' certificates, instead of the public ones */
 export function createProxyFetch(env: NodeJS.ProcessEnv, ca?: string): Fetch {
   const getDispatcher = createDispatcherCacheByProxy(ca)
   return async (url, init) => {
     const proxy = findProxy(new URL(url), env)
     if (proxy === undefined && ca === undefined) return fetch(url, init)
-    // Use the undici package, because Node's built-in fetch has no proxy support before Node 24.
+    // Use the undici package, because Node's built-in fetch takes a proxy and an authority only for the whole process.
     const { undici, dispatcher } = await getDispatcher(proxy)
     const options = { ...init, dispatcher } as unknown as Parameters<typeof undici.fetch>[1]
     const response: unknown = await undici.fetch(url, options)
@@ -41,10 +44,10 @@ function createDispatcherCacheByProxy(ca: string | undefined) {
   return async (proxy: string | undefined) => {
     const { default: undici } = await import('undici')
     const dispatcher = getOrCompute(agents, proxy, () =>
-      // Tunnel only https, because many proxies allow CONNECT only to port 443.
+      // By default, undici tunnels only https. That suits the many proxies that allow CONNECT only to port 443.
       proxy === undefined
-        ? new undici.Agent({ connect: { ca } })
-        : new undici.ProxyAgent({ uri: proxy, proxyTunnel: false, ...(ca && { requestTls: { ca } }) }),
+        ? new undici.Agent({ connect: { ...HTTP1_ONLY, ca } })
+        : new undici.ProxyAgent({ uri: proxy, requestTls: { ...HTTP1_ONLY, ...(ca && { ca }) } }),
     )
     return { undici, dispatcher }
   }

@@ -3,6 +3,7 @@ import { isIP } from 'node:net'
 import type { Readable } from 'node:stream'
 import { checkServerIdentity, createSecureContext, rootCertificates } from 'node:tls'
 import type { buildConnector } from 'undici'
+import { HTTP1_ONLY } from '../http/proxy.ts'
 import { type OpenImageRegistry, RegistryError } from '../../run/images.ts'
 import { type Clock, monotonicMs } from '../../run/runtime.ts'
 import { getRetryDelayMsFromHeaders, sendWithRetries } from '../http/retry.ts'
@@ -99,11 +100,11 @@ async function createSender(
 ): Promise<{ readonly send: RegistryConnection['call']; readonly close: () => Promise<void> }> {
   const { default: undici } = await import('undici')
   const registryUrl = new URL(url)
-  const common = { headersTimeout: HEADERS_TIMEOUT_MS, bodyTimeout: BODY_TIMEOUT_MS }
+  const common = { ...HTTP1_ONLY, headersTimeout: HEADERS_TIMEOUT_MS, bodyTimeout: BODY_TIMEOUT_MS }
   const connect = createRoundRobinConnector(
     members,
     registryUrl,
-    undici.buildConnector(buildTlsOptions(registryUrl, ca)),
+    undici.buildConnector({ ...HTTP1_ONLY, ...buildTlsOptions(registryUrl, ca) }),
   )
   // Share one TLS context between all connections, because parsing the public CA certificates takes far longer
   // than a handshake.
@@ -119,7 +120,9 @@ async function createSender(
   const direct = new undici.Agent({ ...common, connections, connect })
   const byName = new undici.EnvHttpProxyAgent({
     ...common,
-    ...(trust && { connect: trust, requestTls: trust }),
+    connect: { ...HTTP1_ONLY, ...trust },
+    requestTls: { ...HTTP1_ONLY, ...trust },
+    proxyTunnel: true,
   })
   const close = async (): Promise<void> => {
     signal?.removeEventListener('abort', abort)

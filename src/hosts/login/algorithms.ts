@@ -4,12 +4,10 @@ import type ssh2 from 'ssh2'
 /** ssh2's published types do not know this name yet. */
 const POST_QUANTUM_KEX = 'mlkem768x25519-sha256' as ssh2.KexAlgorithm
 
-/** True with Node 24.7 or later, unless its OpenSSL is older than 3.5. ssh2 makes the same test, and throws if it is told to offer more. */
+/** True unless Node.js was built with an OpenSSL older than 3.5, as some distributions do. ssh2 makes the same test, and throws if it is told to offer more. */
 export function hasPostQuantumKex(): boolean {
-  if (!('encapsulate' in crypto)) return false
   try {
-    // The types are those of Node 20.
-    crypto.generateKeyPairSync('ml-kem-768' as 'x25519')
+    crypto.generateKeyPairSync('ml-kem-768')
     return true
   } catch {
     return false

@@ -1,7 +1,6 @@
 import { type ChildProcess, execFile, spawn, spawnSync, type StdioOptions } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { closeSync, openSync, readFileSync, writeFileSync } from 'node:fs'
-import { Duplex } from 'node:stream'
 import { promisify } from 'node:util'
 import { quote } from '../../plan/quote.ts'
 import type { Host } from '../../plan/step.ts'
@@ -9,6 +8,7 @@ import type { SshConnection } from '../protocol/link.ts'
 import { ChannelRefused } from '../protocol/pool.ts'
 import { openShell, type Shell, type ShellChannel, ShellLost } from '../protocol/shell.ts'
 import type { PrivateFolder } from './askpass.ts'
+import { joinStdio } from './childStream.ts'
 import { explainMasterFailure } from './masterFailure.ts'
 import type { SshOptions } from './options.ts'
 import { checkPinnedHostKey, parseHostKeyFromLog } from './pins.ts'
@@ -249,9 +249,7 @@ async function answerSshPrompt(
 
 function spawnAsStream(program: string, args: readonly string[]): ShellChannel {
   const child = spawn(program, args, { stdio: 'pipe', detached: true })
-  child.stdin.on('error', () => undefined)
-  const stream = Duplex.from({ readable: child.stdout, writable: child.stdin })
-  stream.on('error', () => undefined)
+  const stream = joinStdio(child)
   child.once('error', () => stream.destroy())
   // Destroy the stream one tick after `ssh` exits, so that its last output is still delivered.
   child.once('close', () => setImmediate(() => stream.destroy()))

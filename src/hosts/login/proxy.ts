@@ -1,7 +1,8 @@
 import { type ChildProcess, spawn } from 'node:child_process'
-import { Duplex } from 'node:stream'
+import type { Duplex } from 'node:stream'
 import { cleanUpAtExit } from '../signals.ts'
 import { resultWithinTimeout } from '../timeout.ts'
+import { joinStdio } from './childStream.ts'
 
 /** A running ProxyCommand whose stdin and stdout carry the SSH connection. */
 export interface ProxyProcess {
@@ -27,9 +28,7 @@ export function startProxyCommand(command: string, env: NodeJS.ProcessEnv = proc
       resolve(`it ended with ${signal ?? String(code)}${stderr.trim() === '' ? '' : `: ${stderr.trim()}`}`)
     })
   })
-  child.stdin.on('error', () => undefined)
-  const stream = Duplex.from({ readable: child.stdout, writable: child.stdin })
-  stream.on('error', () => undefined)
+  const stream = joinStdio(child)
   stream.once('close', () => killProcessGroup(child))
   return {
     stream,

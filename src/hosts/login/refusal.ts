@@ -122,7 +122,7 @@ export const CONNECT_HELP = {
   algorithms:
     "The server accepts none of the built-in SSH client's algorithms. In the playbook, set ssh.transport: openssh.",
   postQuantum:
-    "The server may require the post-quantum key exchange mlkem768x25519-sha256, which this Node.js lacks. Run runbook with Node.js 24.7 or later, or use runbook's single executable. For this or any other key exchange, you can also set ssh.transport: openssh in the playbook, if this machine's ssh can log in.",
+    "The server may require the post-quantum key exchange mlkem768x25519-sha256, which this Node.js lacks because its OpenSSL is older than 3.5. Use a Node.js from nodejs.org, or runbook's single executable. For this or any other key exchange, you can also set ssh.transport: openssh in the playbook, if this machine's ssh can log in.",
   slowLogin: "Check the host's name service and PAM; a login that waits for DNS is the usual cause.",
   brokenLogin:
     "Try again. If it stays so, the server's log says why it hung up (an account that has expired or is locked, a login that crashes).",

@@ -82,7 +82,7 @@ export class PlaybookVariables {
     { name: playbookName, hosts, roles = {}, vars = {}, ssh }: Playbook,
     inventory: ReadonlyMap<string, VariableMap>,
   ) {
-    this.playbookVars = { ...(vars as VariableMap) }
+    this.playbookVars = { ...vars }
     this.inventory = inventory
     this.#importedInventory = inventory
     this.facts = new PlaybookFacts(playbookName)

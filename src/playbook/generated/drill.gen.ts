@@ -59,6 +59,8 @@ export interface DrillFile {
   cluster: string
   /**
    * Mode, unless `--mode` says otherwise.
+   *
+   * @default "rehearse"
    */
   mode?: 'tabletop' | 'readiness' | 'rehearse' | 'isolated' | 'live'
   /**
@@ -155,6 +157,8 @@ export interface DrillFile {
   guards?: {
     /**
      * What must be true before the first fault.
+     *
+     * @default ["quorums-full","canaries-good"]
      */
     require?: ('quorums-full' | 'canaries-good' | 'on-call-acked' | 'business-hours')[]
     /**
@@ -175,11 +179,15 @@ export interface DrillFile {
       canary?: 'pull' | 'push' | 'metadata' | 'url' | 'read' | 'write'
       /**
        * How long this must last.
+       *
+       * @default "60s"
        */
       for?: string
     }[]
     /**
      * Time limit. After it, the faults are undone and the drill ends.
+     *
+     * @default "8h"
      */
     maxDuration?: string
   }
@@ -193,14 +201,20 @@ export interface DrillFile {
     from?: string
     /**
      * How many successful attempts in a row mean that a service is back.
+     *
+     * @default 3
      */
     goodRun?: number
     /**
      * How often to pull an image by digest.
+     *
+     * @default "2s"
      */
     pull?: string
     /**
      * How often to push an image, each with its own number.
+     *
+     * @default "10s"
      */
     push?: string
     /**
@@ -213,6 +227,8 @@ export interface DrillFile {
     url?: string
     /**
      * How often to request `url`.
+     *
+     * @default "2s"
      */
     urlEvery?: string
     /**
@@ -221,6 +237,8 @@ export interface DrillFile {
     service?: string
     /**
      * How often that client reads and writes.
+     *
+     * @default "1s"
      */
     serviceEvery?: string
   }
@@ -256,6 +274,8 @@ export interface DrillFile {
       host?: string
       /**
        * Its time limit.
+       *
+       * @default "5m"
        */
       timeout?: string
     }[]
@@ -335,6 +355,8 @@ export interface Phase {
     planned?: string
     /**
      * monitor: the drill's own clients and quorum checks notice; human: a person says so.
+     *
+     * @default "monitor"
      */
     by?: 'human' | 'monitor'
     /**
@@ -343,6 +365,8 @@ export interface Phase {
     prompt?: string
     /**
      * How long to wait for it.
+     *
+     * @default "30m"
      */
     timeout?: string
   }
@@ -376,6 +400,8 @@ export interface Phase {
     approve?: string[]
     /**
      * Whether what follows cannot be undone.
+     *
+     * @default false
      */
     pointOfNoReturn?: boolean
   }
@@ -406,6 +432,8 @@ export interface Phase {
     on?: Hosts
     /**
      * Undo the faults first, so that what was broken comes back.
+     *
+     * @default false
      */
     undoFaults?: boolean
   }
@@ -436,6 +464,8 @@ export interface Phase {
     on?: Hosts
     /**
      * Undo the faults first, so that what was broken comes back.
+     *
+     * @default false
      */
     undoFaults?: boolean
   }
@@ -461,14 +491,20 @@ export interface Phase {
     planned?: string
     /**
      * Time limit for services and groups to be healthy.
+     *
+     * @default "10m"
      */
     within?: string
     /**
      * How long they must then stay healthy.
+     *
+     * @default "0s"
      */
     soak?: string
     /**
      * full: every group has as many members up as before the drill; majority: more than half of its members are up.
+     *
+     * @default "full"
      */
     groups?: 'full' | 'majority'
   }
@@ -534,30 +570,44 @@ export interface Fault {
   from?: Hosts
   /**
    * After this time, a timer on the host undoes the fault, even if runbook is gone.
+   *
+   * @default "2h"
    */
   undoAfter?: string
   /**
    * stop-containers: the beginning of the containers' names.
+   *
+   * @default "dtr-"
    */
   match?: string
   /**
    * stop-service: the unit of systemd to stop.
+   *
+   * @default "docker-registry"
    */
   unit?: string
   /**
    * fill-disk: a folder on the file system to fill.
+   *
+   * @default "/var"
    */
   path?: string
   /**
    * fill-disk: megabytes to leave free.
+   *
+   * @default 50
    */
   leaveMb?: number
   /**
    * slow-storage: delay of each packet in milliseconds.
+   *
+   * @default 500
    */
   byMs?: number
   /**
    * skew-clock: how far to set the clock forward.
+   *
+   * @default "10m"
    */
   by?: string
   /**

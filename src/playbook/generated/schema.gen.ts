@@ -1,20 +1,239 @@
 // Made from schemas/playbook.schema.json by `npm run generate`. Do not edit.
 
+import type { Json } from '../../plan/step.ts'
+
+/**
+ * A cluster as it should be: its hosts, engine, UCP, registry, storage and load balancer.
+ */
+export type Playbook = (
+  | {
+      ucp?: never
+    }
+  | {
+      docker: DockerSection
+    }
+) &
+  (
+    | {
+        swarm?: never
+      }
+    | {
+        docker: DockerSection
+      }
+  ) &
+  (
+    | {
+        dtr?: never
+      }
+    | {
+        docker: DockerSection
+      }
+  ) &
+  (
+    | {
+        bundleStore?: never
+      }
+    | {
+        /**
+         * Offline bundle: a folder, relative to the playbook, with the images of UCP and DTR and the packages of the engine. `runbook bundle` makes it where there is internet. Hosts then get everything from this machine and pull nothing. With `bundleStore` the folder needs only `bundle.json`: `runbook bundle` puts the files into that bucket, and `apply` brings what the folder lacks.
+         */
+        bundle: string
+      }
+  ) & {
+    /**
+     * Version of this format.
+     */
+    runbook: 1
+    /**
+     * Base playbook, relative to this file. Maps are merged key by key, any other value replaces the base's, and `null` removes a key. `name`, the hosts, `absent` and addresses are never inherited. `runbook config FILE` prints the result.
+     */
+    extends?: string
+    /**
+     * Name of the cluster. Plans, runs and replica ids are derived from it, so do not change it once the cluster exists.
+     */
+    name: string
+    ssh?: SshDefaults
+    hosts: Hosts
+    hostsFrom?: HostsFrom
+    roles?: Roles
+    docker?: DockerSection
+    ucp?: UcpSection
+    swarm?: SwarmSection
+    dtr?: DtrSection
+    registry?: RegistrySection
+    storage?: StorageSection
+    loadBalancer?: LoadBalancerSection
+    stacks?: Stacks
+    services?: CustomServices
+    /**
+     * Offline bundle: a folder, relative to the playbook, with the images of UCP and DTR and the packages of the engine. `runbook bundle` makes it where there is internet. Hosts then get everything from this machine and pull nothing. With `bundleStore` the folder needs only `bundle.json`: `runbook bundle` puts the files into that bucket, and `apply` brings what the folder lacks.
+     */
+    bundle?: string
+    bundleStore?: Bucket
+    backup?: BackupSection
+    /**
+     * `status` is at risk when a disk of an engine, a volume, the registry's storage or the backups has less room. Default: 2048, or a tenth of the disk if that is less.
+     */
+    minFreeDiskMb?: number
+    /**
+     * Whether the steps are a task that is carried out on request, rather than a lasting state. Questions are then asked in every run, a service can be restarted or reloaded without `onChange` and keeps its boot setting, commands need no goal, and no step is reported as drift.
+     *
+     * @default false
+     */
+    procedure?: boolean
+    /**
+     * Files with values (YAML or JSON), relative to the playbook. `vars` wins over them. A later file wins over an earlier one.
+     */
+    varsFiles?: (
+      | string
+      | string[]
+      | {
+          /**
+           * A file, whose text without the last line end is the value.
+           */
+          [k: string]: string
+        }
+    )[]
+    vars?: Values
+    /**
+     * Commands that only read, by the name of their result: asked on each host when a plan is made, and used as `facts.NAME` in conditions, `${{ … }}` and templates. If another result is found before an apply, the plan is refused.
+     */
+    facts?: {
+      [k: string]: FactSpec
+    }
+    /**
+     * Custom steps, for what runbook does not cover. Each host runs the steps at the same point in this order; docs/step-order.md says when hosts wait for each other.
+     */
+    steps?: CustomStep[]
+    absent?: Absent
+    /**
+     * Findings that are known and accepted here, each with a reason.
+     */
+    accept?: Acceptance[]
+    support?: SupportDates
+    /**
+     * For an environment that gets another's backup, by `restore --from` or a drill on spare hosts. It is never inherited.
+     */
+    copy?: {
+      /**
+       * A drill may fill and wipe these hosts and their storage.
+       *
+       * @default false
+       */
+      disposable?: boolean
+      /**
+       * Names, addresses and ranges that the copy's containers may reach, besides its own hosts and storage. None may be the original's.
+       *
+       * Items: A name, an address or a range.
+       */
+      mayReach?: string[]
+      /**
+       * Names and addresses of the original that the copy's hosts may reach, for images or a restic repository. Containers on Docker's networks still cannot.
+       *
+       * Items: A name or an address.
+       */
+      downloadsFrom?: string[]
+    }
+  }
+/**
+ * Makes it a mirror: it gives the images of another registry and keeps them for a week. Nobody can push to it, and each member keeps its own copies, so `storage` is `local`.
+ */
+export type MirroredRegistry = (
+  | {
+      username?: never
+    }
+  | {
+      /**
+       * Password or access token there. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell) or `prompt:QUESTION` (asked at the terminal).
+       */
+      password: string
+    }
+) &
+  (
+    | {
+        password?: never
+      }
+    | {
+        /**
+         * User there. All that this user may pull can be pulled from the mirror.
+         */
+        username: string
+      }
+  ) & {
+    /**
+     * The other registry. Engines use mirrors only for Docker Hub.
+     */
+    url: string
+    /**
+     * User there. All that this user may pull can be pulled from the mirror.
+     */
+    username?: string
+    /**
+     * Password or access token there. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell) or `prompt:QUESTION` (asked at the terminal).
+     */
+    password?: string
+    /**
+     * An image of the other registry, `repository[:tag]`. Its manifest is fetched through each member after a restart. Default: `library/hello-world` for Docker Hub, else none.
+     */
+    testImage?: string
+  }
 /**
  * Where the registry keeps images, DTR or the open one. Several replicas need shared storage.
  */
 export type StorageSection =
   | LocalStorage
-  | PathStorage
-  | NfsStorage
-  | S3Storage
-  | AzureStorage
-  | GcsStorage
-  | SwiftStorage
+  | (PathStorage & {
+      /**
+       * A directory on the hosts.
+       */
+      kind: 'path'
+    })
+  | (NfsStorage & {
+      /**
+       * An NFS server.
+       */
+      kind: 'nfs'
+    })
+  | (S3Storage & {
+      /**
+       * Amazon S3 or a compatible store.
+       */
+      kind: 's3'
+    })
+  | (AzureStorage & {
+      /**
+       * Azure Blob Storage.
+       */
+      kind: 'azure'
+    })
+  | (GcsStorage & {
+      /**
+       * Google Cloud Storage.
+       */
+      kind: 'gcs'
+    })
+  | (SwiftStorage & {
+      /**
+       * OpenStack Swift.
+       */
+      kind: 'swift'
+    })
 /**
  * How clients reach UCP and DTR.
  */
-export type LoadBalancerSection = ManagedBalancer | ExternalBalancer
+export type LoadBalancerSection =
+  | (ManagedBalancer & {
+      /**
+       * Which program. HAProxy checks each member's health; open-source NGINX only notices refused connections.
+       */
+      kind: 'haproxy' | 'nginx'
+    })
+  | (ExternalBalancer & {
+      /**
+       * Not managed by runbook: your commands add and remove members.
+       */
+      kind: 'external'
+    })
 /**
  * One address for all balancers. One of them has it; another takes it over when that one or its host fails (keepalived, VRRP). The names that clients use lead to it.
  */
@@ -118,15 +337,26 @@ export type CommandAction =
        * Items: An exit code.
        */
       exits?: number[]
+      /**
+       * A read-only command, optionally with its expected output, that succeeds once the step is done. It is checked before and after the step.
+       */
       goal?: Look
       /**
        * Absolute path that exists once the command has done its work. May contain `${{ … }}`.
        */
       creates?: string
-      unless?: CommandLineSpec1
-      undo?: CommandLineSpec2
+      /**
+       * A read-only command. If it succeeds, the step is skipped. It must also succeed after the step has run.
+       */
+      unless?: CommandLineSpec
+      /**
+       * The command that `runbook rollback` runs to undo this step.
+       */
+      undo?: CommandLineSpec
       /**
        * Time limit. After it, the command is stopped and the step fails.
+       *
+       * @default 600
        */
       timeoutSeconds?: number
     }
@@ -142,6 +372,8 @@ export type FileAction =
       path: string
       /**
        * What should be there. `link`: a symbolic link to `target`. `absent`: nothing; a folder is removed with everything in it.
+       *
+       * @default "file"
        */
       state?: 'file' | 'directory' | 'link' | 'absent'
       /**
@@ -158,6 +390,8 @@ export type FileAction =
       source?: string
       /**
        * With a folder as `source`: also remove what else is in the folder at `path`. The plan names it.
+       *
+       * @default false
        */
       prune?: boolean
       /**
@@ -206,14 +440,20 @@ export type LineAction =
       insertAfter?: string
       /**
        * Whether the line should be there. `absent` also removes what `match` finds.
+       *
+       * @default "present"
        */
       state?: 'present' | 'absent'
       /**
        * Whether to create the file if it is missing. Otherwise the step fails.
+       *
+       * @default false
        */
       create?: boolean
       /**
        * Which match the line replaces. `all`: the line is there once, and other matches go. `first`, `last`: other matches stay. `first` also selects the first match of `insertAfter` or `insertBefore`.
+       *
+       * @default "all"
        */
       occurrence?: 'last' | 'first' | 'all'
       /**
@@ -222,6 +462,8 @@ export type LineAction =
       insertBefore?: string
       /**
        * Position of new text in the section or file if no line matches `insertAfter` or `insertBefore`.
+       *
+       * @default "end"
        */
       insertAt?: 'start' | 'end'
       /**
@@ -258,10 +500,14 @@ export type BlockAction =
       marker?: string
       /**
        * Text of `{mark}` above the block. May contain `${{ … }}`.
+       *
+       * @default "BEGIN"
        */
       markerBegin?: string
       /**
        * Text of `{mark}` below the block. May contain `${{ … }}`.
+       *
+       * @default "END"
        */
       markerEnd?: string
       /**
@@ -278,14 +524,20 @@ export type BlockAction =
       insertBefore?: string
       /**
        * Position of new text in the section or file if no line matches `insertAfter` or `insertBefore`.
+       *
+       * @default "end"
        */
       insertAt?: 'start' | 'end'
       /**
        * Whether the block should be there.
+       *
+       * @default "present"
        */
       state?: 'present' | 'absent'
       /**
        * Whether to create the file if it is missing. Otherwise the step fails.
+       *
+       * @default false
        */
       create?: boolean
       /**
@@ -366,6 +618,8 @@ export type PermissionsAction =
       group?: string
       /**
        * Also change everything below the path, except links.
+       *
+       * @default false
        */
       recursive?: boolean
       /**
@@ -374,6 +628,8 @@ export type PermissionsAction =
       directoryMode?: string
       /**
        * Create an empty file if the path is missing. Otherwise the step fails.
+       *
+       * @default false
        */
       create?: boolean
     }
@@ -397,6 +653,8 @@ export type FirewallAction =
       from?: string
       /**
        * `absent` deletes the rule for these ports and this `from`.
+       *
+       * @default "open"
        */
       state?: 'open' | 'absent'
       /**
@@ -409,6 +667,8 @@ export type FirewallAction =
       zone?: string
       /**
        * Also switch ufw or firewalld on, which blocks every port without a rule. `ports` must include the SSH port.
+       *
+       * @default false
        */
       enable?: boolean
     }
@@ -528,6 +788,8 @@ export type CronAction =
       name: string
       /**
        * Whether it should be there.
+       *
+       * @default "present"
        */
       state?: 'present' | 'absent'
       /**
@@ -540,6 +802,8 @@ export type CronAction =
       command?: string
       /**
        * User who runs it. May contain `${{ … }}`.
+       *
+       * @default "root"
        */
       user?: string
     }
@@ -586,10 +850,14 @@ export type PackageAction =
       names?: string[]
       /**
        * Whether they should be installed. `latest`: in the newest version that the package sources have.
+       *
+       * @default "present"
        */
       state?: 'present' | 'latest' | 'absent'
       /**
        * With apt: also install the packages that these recommend, unless apt on the host is set not to.
+       *
+       * @default false
        */
       recommends?: boolean
       /**
@@ -617,6 +885,8 @@ export type ServiceAction =
       name: string
       /**
        * Whether it should run. `restarted` and `reloaded` go with `onChange`: it runs, and is restarted or reloaded whenever one of those steps has changed something. A procedure needs no `onChange`. `completed` runs a unit of the type `oneshot`, and waits for its end.
+       *
+       * @default "running"
        */
       state?: 'running' | 'stopped' | 'restarted' | 'reloaded' | 'completed'
       /**
@@ -640,6 +910,8 @@ export type UserAction =
       name: string
       /**
        * Whether the account should exist. `absent` keeps the home folder.
+       *
+       * @default "present"
        */
       state?: 'present' | 'absent'
       /**
@@ -680,6 +952,8 @@ export type UserAction =
       password?: string
       /**
        * Whether to create it as a system user, without a home folder.
+       *
+       * @default false
        */
       system?: boolean
     }
@@ -695,6 +969,8 @@ export type GroupAction =
       name: string
       /**
        * Whether the group should exist.
+       *
+       * @default "present"
        */
       state?: 'present' | 'absent'
       /**
@@ -703,6 +979,8 @@ export type GroupAction =
       gid?: number | string
       /**
        * Whether to create it as a system group, with a low id.
+       *
+       * @default false
        */
       system?: boolean
     }
@@ -718,6 +996,8 @@ export type MountAction =
       path: string
       /**
        * `absent`: not mounted, and not in /etc/fstab.
+       *
+       * @default "mounted"
        */
       state?: 'mounted' | 'absent'
       /**
@@ -730,6 +1010,8 @@ export type MountAction =
       type?: string
       /**
        * Mount options for /etc/fstab. What is mounted already is remounted with them; those that cannot change that way, such as the version of NFS, apply from the next start on. May contain `${{ … }}`.
+       *
+       * @default "defaults"
        */
       options?: string
     }
@@ -756,6 +1038,8 @@ export type RebootAction =
   | {
       /**
        * How long it may take until the host is up again.
+       *
+       * @default 600
        */
       withinSeconds?: number
     }
@@ -774,9 +1058,11 @@ export type WaitForAction =
        */
       address?: string
       http?: HttpLook
-      command?: Look1
+      command?: Look
       /**
        * Time limit. After it, the step fails.
+       *
+       * @default 300
        */
       withinSeconds?: number
     }
@@ -818,105 +1104,76 @@ export type PauseAction =
       message: string
       /**
        * Whether to ask in every run.
+       *
+       * @default false
        */
       always?: boolean
     }
   | string
 
 /**
- * A cluster as it should be: its hosts, engine, UCP, registry, storage and load balancer.
+ * Docker Engine, in the same version on every host of the cluster. Optional if the playbook only has `steps`.
  */
-export interface Playbook {
+export interface DockerSection {
   /**
-   * Version of this format.
+   * Engine version as `docker version` prints it. '19.03' accepts any 19.03.x, and '29' any 29.x. Quote it, or YAML reads a number.
    */
-  runbook: 1
+  version: string
+  install?: EngineInstall
+  upgrade?: EngineUpgrade
+}
+/**
+ * Where Docker Engine is installed from when it is missing.
+ */
+export interface EngineInstall {
   /**
-   * Base playbook, relative to this file. Maps are merged key by key, any other value replaces the base's, and `null` removes a key. `name`, the hosts, `absent` and addresses are never inherited. `runbook config FILE` prints the result.
+   * Package manager of the hosts.
    */
-  extends?: string
+  manager: 'apt' | 'dnf' | 'yum' | 'zypper'
   /**
-   * Name of the cluster. Plans, runs and replica ids are derived from it, so do not change it once the cluster exists.
+   * Packages, as the package manager spells them. A package of the engine or its client that has no version gets the newest one that `docker.version` covers.
+   *
+   * @minItems 1
+   *
+   * Items: One package with its version.
    */
-  name: string
-  ssh?: SshDefaults
-  hosts: Hosts
-  hostsFrom?: HostsFrom
-  roles?: Roles
-  docker?: DockerSection
-  ucp?: UcpSection
-  swarm?: SwarmSection
-  dtr?: DtrSection
-  registry?: RegistrySection
-  storage?: StorageSection
-  loadBalancer?: LoadBalancerSection
-  stacks?: Stacks
-  services?: CustomServices
+  packages: string[]
   /**
-   * Offline bundle: a folder, relative to the playbook, with the images of UCP and DTR and the packages of the engine. `runbook bundle` makes it where there is internet. Hosts then get everything from this machine and pull nothing. With `bundleStore` the folder needs only `bundle.json`: `runbook bundle` puts the files into that bucket, and `apply` brings what the folder lacks.
+   * Package source: a line for /etc/apt/sources.list.d/runbook-docker.list, in which `$codename` stands for the host's release, or the text of a .repo file for dnf, yum or zypper. Without it, the hosts' own sources must have the packages.
    */
-  bundle?: string
-  bundleStore?: Bucket
-  backup?: BackupSection
+  source?: string
   /**
-   * `status` is at risk when a disk of an engine, a volume, the registry's storage or the backups has less room. Default: 2048, or a tenth of the disk if that is less.
+   * Public key that signs the packages: a file, relative to the playbook. apt trusts it for every repository, unless `source` has `signed-by=/etc/apt/keyrings/runbook-docker.asc`, or `.gpg` for a binary key.
    */
-  minFreeDiskMb?: number
+  key?: string
+}
+/**
+ * How engines get to `version`.
+ */
+export interface EngineUpgrade {
   /**
-   * Whether the steps are a task that is carried out on request, rather than a lasting state. Questions are then asked in every run, a service can be restarted or reloaded without `onChange` and keeps its boot setting, commands need no goal, and no step is reported as drift.
+   * Engines on the way, for upgrades over so many releases that no single engine fits every UCP. One is only installed where it is needed.
+   *
+   * @minItems 1
    */
-  procedure?: boolean
+  through?: EngineStop[]
+}
+/**
+ * An engine that is only passed.
+ */
+export interface EngineStop {
   /**
-   * Files with values (YAML or JSON), relative to the playbook. `vars` wins over them. A later file wins over an earlier one.
+   * Its version, older than `docker.version`.
    */
-  varsFiles?: (
-    | string
-    | string[]
-    | {
-        /**
-         * A file, whose text without the last line end is the value.
-         */
-        [k: string]: string
-      }
-  )[]
-  vars?: Values
+  version: string
   /**
-   * Commands that only read, by the name of their result: asked on each host when a plan is made, and used as `facts.NAME` in conditions, `${{ … }}` and templates. If another result is found before an apply, the plan is refused.
+   * Packages with their versions, as the package manager spells them.
+   *
+   * @minItems 1
+   *
+   * Items: One package with its version.
    */
-  facts?: {
-    [k: string]: FactSpec
-  }
-  /**
-   * Custom steps, for what runbook does not cover. Each host runs the steps at the same point in this order; docs/step-order.md says when hosts wait for each other.
-   */
-  steps?: CustomStep[]
-  absent?: Absent
-  /**
-   * Findings that are known and accepted here, each with a reason.
-   */
-  accept?: Acceptance[]
-  support?: SupportDates
-  /**
-   * For an environment that gets another's backup, by `restore --from` or a drill on spare hosts. It is never inherited.
-   */
-  copy?: {
-    /**
-     * A drill may fill and wipe these hosts and their storage.
-     */
-    disposable?: boolean
-    /**
-     * Names, addresses and ranges that the copy's containers may reach, besides its own hosts and storage. None may be the original's.
-     *
-     * Items: A name, an address or a range.
-     */
-    mayReach?: string[]
-    /**
-     * Names and addresses of the original that the copy's hosts may reach, for images or a restic repository. Containers on Docker's networks still cannot.
-     *
-     * Items: A name or an address.
-     */
-    downloadsFrom?: string[]
-  }
+  packages: string[]
 }
 /**
  * Defaults for all SSH connections; a host can override them. What neither sets comes from OpenSSH's configuration on this machine for the host's address (`ssh -G ADDRESS`), then from the defaults here.
@@ -924,10 +1181,14 @@ export interface Playbook {
 export interface SshDefaults {
   /**
    * User to log in as. Default: from OpenSSH's configuration, else `root`.
+   *
+   * @default "root"
    */
   user?: string
   /**
    * Port of the SSH servers. Default: from OpenSSH's configuration, else 22.
+   *
+   * @default 22
    */
   port?: number
   /**
@@ -948,6 +1209,8 @@ export interface SshDefaults {
   hostKeys?: 'strict' | 'accept-new'
   /**
    * Which SSH client to use. `ssh2`: runbook's own. `openssh`: the `ssh` of this machine, with one master connection per host, for what only it can do: FIDO keys, user and host certificates, GSSAPI, PKCS#11.
+   *
+   * @default "ssh2"
    */
   transport?: 'ssh2' | 'openssh'
   /**
@@ -956,10 +1219,14 @@ export interface SshDefaults {
   passphrase?: string
   /**
    * Time limit for opening a connection. Unless this is set, `status` counts a host as unreachable if it accepts no TCP connection within 2.5 s; not so behind a jump host, or with `transport: openssh`.
+   *
+   * @default 15
    */
   connectTimeoutSeconds?: number
   /**
    * How commands get root privileges. `none`: the user already has what is needed (root, or a member of the docker group where that is enough). `nopasswd`: sudo without a password. `password`: sudo with `sudoPassword`.
+   *
+   * @default "none"
    */
   sudo?: 'none' | 'nopasswd' | 'password'
   /**
@@ -1045,7 +1312,7 @@ export interface Values {
   /**
    * A string, number, boolean, list or map. May refer to others, as in `${{ vars.base }}/data`. Left empty, it must be given elsewhere, for example with `--set`.
    */
-  [k: string]: string | number | boolean | unknown[] | {} | null
+  [k: string]: Json
 }
 /**
  * Hosts from a file that Terraform, OpenTofu or Ansible has written. Each output or group becomes a role of its hosts, and its name may stand for them in `managers`, `workers`, `dtr.replicas`, `registry.hosts` and `loadBalancer.hosts`.
@@ -1102,70 +1369,6 @@ export interface RoleSpec {
   )[]
 }
 /**
- * Docker Engine, in the same version on every host of the cluster. Optional if the playbook only has `steps`.
- */
-export interface DockerSection {
-  /**
-   * Engine version as `docker version` prints it. '19.03' accepts any 19.03.x, and '29' any 29.x. Quote it, or YAML reads a number.
-   */
-  version: string
-  install?: EngineInstall
-  upgrade?: EngineUpgrade
-}
-/**
- * Where Docker Engine is installed from when it is missing.
- */
-export interface EngineInstall {
-  /**
-   * Package manager of the hosts.
-   */
-  manager: 'apt' | 'dnf' | 'yum' | 'zypper'
-  /**
-   * Packages, as the package manager spells them. A package of the engine or its client that has no version gets the newest one that `docker.version` covers.
-   *
-   * @minItems 1
-   *
-   * Items: One package with its version.
-   */
-  packages: string[]
-  /**
-   * Package source: a line for /etc/apt/sources.list.d/runbook-docker.list, in which `$codename` stands for the host's release, or the text of a .repo file for dnf, yum or zypper. Without it, the hosts' own sources must have the packages.
-   */
-  source?: string
-  /**
-   * Public key that signs the packages: a file, relative to the playbook. apt trusts it for every repository, unless `source` has `signed-by=/etc/apt/keyrings/runbook-docker.asc`, or `.gpg` for a binary key.
-   */
-  key?: string
-}
-/**
- * How engines get to `version`.
- */
-export interface EngineUpgrade {
-  /**
-   * Engines on the way, for upgrades over so many releases that no single engine fits every UCP. One is only installed where it is needed.
-   *
-   * @minItems 1
-   */
-  through?: EngineStop[]
-}
-/**
- * An engine that is only passed.
- */
-export interface EngineStop {
-  /**
-   * Its version, older than `docker.version`.
-   */
-  version: string
-  /**
-   * Packages with their versions, as the package manager spells them.
-   *
-   * @minItems 1
-   *
-   * Items: One package with its version.
-   */
-  packages: string[]
-}
-/**
  * Universal Control Plane, later Mirantis Kubernetes Engine 3.x.
  */
 export interface UcpSection {
@@ -1201,6 +1404,8 @@ export interface UcpSection {
   keepNodes?: string[]
   /**
    * Name of the administrator created at installation.
+   *
+   * @default "admin"
    */
   adminUsername?: string
   /**
@@ -1219,6 +1424,8 @@ export interface UcpSection {
   sans?: string[]
   /**
    * Port of the web interface and API on every manager.
+   *
+   * @default 443
    */
   controllerPort?: number
   upgrade?: UcpUpgrade
@@ -1238,6 +1445,8 @@ export interface UcpSection {
   }
   /**
    * Address range of Kubernetes pods. Must not overlap the hosts, the swarm's pool (10.0.0.0/8) or the services (10.96.0.0/16). It is set only at installation: a range that differs from that of a running UCP is refused (RB0829).
+   *
+   * @default "192.168.0.0/16"
    */
   podCidr?: string
   /**
@@ -1262,6 +1471,8 @@ export interface UcpUpgrade {
   workersAtOnce?: number
   /**
    * Pass `--force-recent-backup`. From 3.3 on, UCP refuses the upgrade unless it made a backup itself shortly before; this tells it that you have another one.
+   *
+   * @default false
    */
   forceRecentBackup?: boolean
 }
@@ -1318,6 +1529,8 @@ export interface SwarmSection {
   dataPathAddr?: string
   /**
    * UDP port for what containers send to each other. Set only when the swarm is started: another port than that of a running swarm is reported (RB0813).
+   *
+   * @default 4789
    */
   dataPathPort?: number
   /**
@@ -1330,6 +1543,8 @@ export interface SwarmSection {
   defaultAddrPool?: string[]
   /**
    * Size of each overlay network taken from `defaultAddrPool`, as the length of its mask. Set only when the swarm is started: another length than that of a running swarm is reported (RB0813).
+   *
+   * @default 24
    */
   defaultAddrPoolMaskLength?: number
   /**
@@ -1377,10 +1592,14 @@ export interface SwarmNode {
 export interface SwarmNetwork {
   /**
    * Whether containers that belong to no service may join it.
+   *
+   * @default false
    */
   attachable?: boolean
   /**
    * Whether it has no route to the outside.
+   *
+   * @default false
    */
   internal?: boolean
   /**
@@ -1445,10 +1664,14 @@ export interface Replica {
   id?: string
   /**
    * HTTP port on the host.
+   *
+   * @default 80
    */
   httpPort?: number
   /**
    * HTTPS port on the host.
+   *
+   * @default 443
    */
   httpsPort?: number
 }
@@ -1474,6 +1697,8 @@ export interface RegistrySection {
   secret: string
   /**
    * Port on the hosts.
+   *
+   * @default 5000
    */
   port?: number
   /**
@@ -1484,6 +1709,8 @@ export interface RegistrySection {
   users?: RegistryUsers
   /**
    * Number of the user that the registry runs as, 0 for root. It is the same on all hosts, because files in a shared folder belong to numbers, not names.
+   *
+   * @default 5000
    */
   uid?: number
   mirrorOf?: MirroredRegistry
@@ -1515,27 +1742,6 @@ export interface RegistryUsers {
    * The password. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell) or `prompt:QUESTION` (asked at the terminal).
    */
   [k: string]: string
-}
-/**
- * Makes it a mirror: it gives the images of another registry and keeps them for a week. Nobody can push to it, and each member keeps its own copies, so `storage` is `local`.
- */
-export interface MirroredRegistry {
-  /**
-   * The other registry. Engines use mirrors only for Docker Hub.
-   */
-  url: string
-  /**
-   * User there. All that this user may pull can be pulled from the mirror.
-   */
-  username?: string
-  /**
-   * Password or access token there. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell) or `prompt:QUESTION` (asked at the terminal).
-   */
-  password?: string
-  /**
-   * An image of the other registry, `repository[:tag]`. Its manifest is fetched through each member after a restart. Default: `library/hello-world` for Docker Hub, else none.
-   */
-  testImage?: string
 }
 /**
  * Another server says who may pull and push what: clients get a token there. In place of `users`.
@@ -1631,6 +1837,8 @@ export interface S3Storage {
   endpoint?: string
   /**
    * Folder inside the bucket. Empty: the top level.
+   *
+   * @default ""
    */
   rootDirectory?: string
   /**
@@ -1643,14 +1851,20 @@ export interface S3Storage {
   secretKey?: string
   /**
    * Whether to use HTTPS.
+   *
+   * @default true
    */
   secure?: boolean
   /**
    * Whether to accept any certificate from the store.
+   *
+   * @default false
    */
   skipVerify?: boolean
   /**
    * Whether to sign requests with signature version 4.
+   *
+   * @default true
    */
   v4auth?: boolean
 }
@@ -1676,6 +1890,8 @@ export interface AzureStorage {
   container: string
   /**
    * Domain of the service.
+   *
+   * @default "core.windows.net"
    */
   realm?: string
 }
@@ -1697,6 +1913,8 @@ export interface GcsStorage {
   keyFile: string
   /**
    * Folder inside the bucket. Empty: the top level.
+   *
+   * @default ""
    */
   rootDirectory?: string
 }
@@ -1768,10 +1986,14 @@ export interface FrontendSpec {
   name: string
   /**
    * Port that clients use. If another product has 443 at the same address, the default is 8443 for UCP, and 5000 for the open-source registry beside DTR.
+   *
+   * @default 443
    */
   port?: number
   /**
    * Address the balancer listens on: '*' or one of its own. UCP and DTR never share a port on one address.
+   *
+   * @default "*"
    */
   bind?: string
 }
@@ -1785,10 +2007,14 @@ export interface DtrFrontendSpec {
   name: string
   /**
    * Port that clients use.
+   *
+   * @default 443
    */
   port?: number
   /**
    * Address the balancer listens on: '*' or one of its own. UCP and DTR never share a port on one address.
+   *
+   * @default "*"
    */
   bind?: string
   /**
@@ -1916,6 +2142,8 @@ export interface StackSection {
   keep?: StackKeep
   /**
    * How long all services may take until their new tasks run and are healthy, and how long each command under `beforeRelease` may take.
+   *
+   * @default 900
    */
   timeoutSeconds?: number
 }
@@ -2026,6 +2254,8 @@ export interface CustomServiceSection {
   packages?: string[]
   /**
    * How many members must be healthy: `majority`, `one` or a number. With `each`, every host is a service of its own, called NAME-HOST.
+   *
+   * @default "majority"
    */
   needs?: string | number
   /**
@@ -2066,6 +2296,8 @@ export interface CustomServiceSection {
   }
   /**
    * How long a member may take to become healthy, or to hand over.
+   *
+   * @default 120
    */
   withinSeconds?: number
   /**
@@ -2170,6 +2402,8 @@ export interface Bucket {
   bucket: string
   /**
    * Folder inside the bucket. Empty: the top level.
+   *
+   * @default ""
    */
   prefix?: string
   /**
@@ -2197,6 +2431,8 @@ export interface BackupSection {
   encrypt?: BackupEncryption
   /**
    * How many hours a verified backup counts as recent.
+   *
+   * @default 24
    */
   maxAgeHours?: number
   /**
@@ -2206,6 +2442,8 @@ export interface BackupSection {
   keep?: BackupKeep
   /**
    * With false, a backup stops no engine, and so leaves out the swarm's raft log. After the loss of all managers, a restore then makes a new swarm from the playbook, without earlier releases and whatever was made by hand.
+   *
+   * @default true
    */
   stopEngine?: boolean
   /**
@@ -2222,6 +2460,8 @@ export interface BackupSection {
   passphrase?: string
   /**
    * Folder on the hosts for archives until they are in the store. It needs room for the largest one. From there they are streamed through the controller, in about 120 MB of memory, or 220 MB with a bucket.
+   *
+   * @default "/var/lib/runbook/backup"
    */
   spool?: string
   restic?: ResticSection
@@ -2297,6 +2537,8 @@ export interface ResticSection {
   options?: string[]
   /**
    * Delete the snapshots of the backups that `keep` removes. Write `false` for an append-only repository, which somebody else prunes.
+   *
+   * @default true
    */
   prune?: boolean
   program?: ResticProgram
@@ -2380,7 +2622,7 @@ export interface FactSpec {
   /**
    * The value if the command fails. Without it, a failing command refuses the plan where the fact is used.
    */
-  default?: string | number | boolean | unknown[] | {} | null
+  default?: Json
   /**
    * What the output is. `text`: one text, without surrounding white space. `lines`: a list of texts, without empty ones. `json`: any value. Default: `text`.
    */
@@ -2425,7 +2667,7 @@ export interface CustomStep {
   /**
    * Makes the step once for each entry of a list or map, for example `${{ vars.users }}`, worked out for each host. The step reads the entry as `item`, and that of a map as `item.key` and `item.value`.
    */
-  forEach?: string | unknown[] | {}
+  forEach?: NonNullable<Json>
   /**
    * What it may cost. `interrupts`: a service is unavailable for a while. `irreversible`: it cannot be undone. A step that deletes (`state: absent`, `prune`, `replaces`) is always irreversible.
    */
@@ -2444,6 +2686,8 @@ export interface CustomStep {
   tags?: string[] | string
   /**
    * Whether the step runs on only one of its hosts: the first that the run does not leave out.
+   *
+   * @default false
    */
   once?: boolean
   /**
@@ -2453,6 +2697,8 @@ export interface CustomStep {
   register?: Register
   /**
    * On a step with `steps`: whether each of them waits until the one before it has ended on all hosts. With `false`, only some do, such as the step after a `waitFor`. With `never`, only a step with other hosts does.
+   *
+   * @default false
    */
   lockstep?: true | false | 'never'
   /**
@@ -2465,6 +2711,8 @@ export interface CustomStep {
   last?: string
   /**
    * With a `drain` of HAProxy: how long open sessions get to end. After that, the run warns and continues.
+   *
+   * @default 30
    */
   drainSeconds?: number
   drain?: Drain
@@ -2528,7 +2776,7 @@ export interface CustomStep {
     /**
      * A string, number, boolean, list or map.
      */
-    [k: string]: string | number | boolean | unknown[] | {}
+    [k: string]: NonNullable<Json>
   }
   /**
    * On a step with `steps`: steps for each host that began the group and did not finish it, after a failure or Ctrl-C. Unlike in Ansible, the run still fails. They cannot have `rescue` or `always` themselves.
@@ -2559,10 +2807,14 @@ export interface Register {
   name: string
   /**
    * How the output is read.
+   *
+   * @default "text"
    */
   format?: 'text' | 'json'
   /**
    * Whether the output is a secret, which is never shown.
+   *
+   * @default false
    */
   secret?: boolean
   /**
@@ -2588,7 +2840,7 @@ export interface CommandLineSpec {
   shell?: string
 }
 /**
- * A read-only command, optionally with its expected output, that succeeds once the step is done. It is checked before and after the step.
+ * A command that only reads, so it can run at any time. Exit code 0 means success. Short form: the text of `shell` alone.
  */
 export interface Look {
   /**
@@ -2607,40 +2859,6 @@ export interface Look {
    * Expected output, without surrounding white space. Default: any. May contain `${{ … }}`.
    */
   output?: string
-}
-/**
- * A command: a list of arguments, or text for `sh`. Short form: the text of `shell` alone.
- */
-export interface CommandLineSpec1 {
-  /**
-   * The command as a list of arguments, run without a shell. May contain `${{ … }}`. An item that is a single expression giving a list is replaced by the items of that list.
-   *
-   * @minItems 1
-   *
-   * Items: One argument. May contain `${{ … }}`.
-   */
-  argv?: string[]
-  /**
-   * The command as text for `sh`. May contain `${{ … }}`.
-   */
-  shell?: string
-}
-/**
- * A command: a list of arguments, or text for `sh`. Short form: the text of `shell` alone.
- */
-export interface CommandLineSpec2 {
-  /**
-   * The command as a list of arguments, run without a shell. May contain `${{ … }}`. An item that is a single expression giving a list is replaced by the items of that list.
-   *
-   * @minItems 1
-   *
-   * Items: One argument. May contain `${{ … }}`.
-   */
-  argv?: string[]
-  /**
-   * The command as text for `sh`. May contain `${{ … }}`.
-   */
-  shell?: string
 }
 /**
  * Tests the new text before it takes the file's place. `${{ file }}` is the path where it finds it. If the command fails, the step fails and the old file stays as it was. It has 30 seconds. Short form: the text of `shell` alone.
@@ -2704,6 +2922,8 @@ export interface PackageSourceAction {
   name: string
   /**
    * Whether it should be there.
+   *
+   * @default "present"
    */
   state?: 'present' | 'absent'
   /**
@@ -2761,33 +2981,16 @@ export interface HttpLook {
   url: string
   /**
    * The HTTP status to wait for.
+   *
+   * @default 200
    */
   status?: number
   /**
    * Whether to accept any certificate.
+   *
+   * @default false
    */
   insecure?: boolean
-}
-/**
- * A command that only reads, so it can run at any time. Exit code 0 means success. Short form: the text of `shell` alone.
- */
-export interface Look1 {
-  /**
-   * The command as a list of arguments, run without a shell. May contain `${{ … }}`. An item that is a single expression giving a list is replaced by the items of that list.
-   *
-   * @minItems 1
-   *
-   * Items: One argument. May contain `${{ … }}`.
-   */
-  argv?: string[]
-  /**
-   * The command as text for `sh`. May contain `${{ … }}`.
-   */
-  shell?: string
-  /**
-   * Expected output, without surrounding white space. Default: any. May contain `${{ … }}`.
-   */
-  output?: string
 }
 /**
  * What to remove. Nothing is removed just because the playbook does not mention it: name it here, or use `apply --prune` to remove everything that left the playbook; what `ucp.keepNodes` names stays.

@@ -57,7 +57,7 @@ function decryptNodeKey(file: string, unlockKey: Buffer): string {
   })
   const key = file.replaceAll(SWARM_HEADER, '').replace('-----\n\n', '-----\n')
   const pem = createPrivateKey({ key, passphrase: unlockKey }).export({ type: 'pkcs8', format: 'pem' })
-  return String(pem).replace('\n', `\n${headers.join('')}\n`)
+  return pem.replace('\n', `\n${headers.join('')}\n`)
 }
 
 const PROTOBUF_BYTES = { algorithmField: 2, fieldHeader: 2, nonce: 24 }

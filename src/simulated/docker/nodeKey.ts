@@ -20,7 +20,7 @@ export function simulateReadNodeKeyScript(swarm: SimulatedSwarm | undefined, std
 function generateEncryptedNodeKeyFile(unlockKey: string): string {
   const passphrase = Buffer.from(unlockKey.replace('SWMKEY-1-', ''), 'base64')
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
-  return String(privateKey.export({ type: 'pkcs8', format: 'pem', cipher: 'aes-256-cbc', passphrase }))
+  return privateKey.export({ type: 'pkcs8', format: 'pem', cipher: 'aes-256-cbc', passphrase })
 }
 
 /** Returns the failure of `--force-new-cluster` on a manager with autolock, unless the script got the decrypted key file. */

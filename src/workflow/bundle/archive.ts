@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
-import { PassThrough, type Readable } from 'node:stream'
-import { createGunzip } from 'node:zlib'
-import type { ReadEntry } from 'tar'
+import { decompressIfNeeded } from '../../run/decompress.ts'
+import { readTarEntries } from '../../run/readTar.ts'
+import type { Bytes } from '../../run/store.ts'
 
 export async function hashFile(path: string): Promise<string> {
   const hash = createHash('sha256')
@@ -17,72 +17,26 @@ export interface SavedImages {
   readonly unpackedBytes: number
 }
 
-const GZIP_MAGIC = Buffer.from([0x1f, 0x8b, 0x08])
-const ZSTD_MAGIC = Buffer.from([0x28, 0xb5, 0x2f, 0xfd])
-/** Assumed compression ratio of a zstd image layer. Node 20 cannot decompress zstd to measure the real size. */
-const ZSTD_RATIO = 4
-
 /** Reads a `docker save` archive. Returns undefined if the file is damaged or is not such an archive. */
 export async function readImageArchive(path: string): Promise<SavedImages | undefined> {
-  const { Parser } = await import('tar')
-  const sizes: Promise<number>[] = []
-  let manifest: Promise<Buffer> | undefined
-  const parser = new Parser({
-    strict: true,
-    onReadEntry(entry) {
-      if (entry.path === 'manifest.json') manifest = entry.concat()
-      else sizes.push(estimatePackedPlusUnpackedSize(entry).catch(() => Number.NaN))
-    },
-  })
+  let unpackedBytes = 0
+  let manifest = ''
   try {
-    await new Promise((resolve, reject) => {
-      parser.on('error', reject).on('end', resolve)
-      createReadStream(path).on('error', reject).pipe(parser)
+    await readTarEntries(createReadStream(path), async entry => {
+      if (entry.path === 'manifest.json') manifest = await entry.text()
+      else unpackedBytes += entry.size + (await measureDecompressedSize(entry.body))
     })
-    const unpackedBytes = (await Promise.all(sizes)).reduce((sum, size) => sum + size, 0)
-    if (manifest === undefined || Number.isNaN(unpackedBytes)) return undefined
-    const items = JSON.parse((await manifest).toString()) as readonly {
-      readonly RepoTags?: readonly string[] | null
-    }[]
+    const items = JSON.parse(manifest) as readonly { readonly RepoTags?: readonly string[] | null }[]
     return { names: items.flatMap(item => item.RepoTags ?? []), unpackedBytes }
   } catch {
     return undefined
   }
 }
 
-/**
- * Returns the disk space that one file of an image archive needs. For a compressed layer (Docker Engine 29 and later), this
- * is the compressed size plus the unpacked size.
- */
-async function estimatePackedPlusUnpackedSize(entry: ReadEntry): Promise<number> {
-  const stream = entry.pipe(new PassThrough())
-  const head = await peekStream(stream, ZSTD_MAGIC.length)
-  if (!head.subarray(0, GZIP_MAGIC.length).equals(GZIP_MAGIC)) {
-    stream.resume()
-    return head.equals(ZSTD_MAGIC) ? entry.size * (1 + ZSTD_RATIO) : entry.size
-  }
-  let bytes = entry.size
-  try {
-    for await (const chunk of stream.pipe(createGunzip()) as AsyncIterable<Buffer>) bytes += chunk.length
-  } finally {
-    // Drain the stream, or the tar parser would wait forever for the rest of a damaged layer.
-    stream.unpipe().resume()
-  }
+/** Returns the unpacked size of a compressed layer (Docker Engine 29 and later), and 0 for any other file. */
+async function measureDecompressedSize(file: Bytes): Promise<number> {
+  const { wasCompressed, content } = await decompressIfNeeded(file)
+  let bytes = 0
+  if (wasCompressed) for await (const piece of content) bytes += piece.length
   return bytes
-}
-
-function peekStream(stream: Readable, count: number): Promise<Buffer> {
-  return new Promise(resolve => {
-    const finish = (head: Buffer): void => {
-      stream.off('readable', read)
-      resolve(head)
-    }
-    const read = (): void => {
-      const head = stream.read(count) as Buffer | null
-      if (head === null) return
-      finish(head)
-      stream.unshift(head)
-    }
-    stream.on('readable', read).once('end', () => finish(Buffer.alloc(0)))
-  })
 }

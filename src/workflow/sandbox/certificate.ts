@@ -51,6 +51,6 @@ export function makeUpCertificate(
     .replaceAll(/.{1,64}/g, '$&\n')
   return {
     cert: `-----BEGIN CERTIFICATE-----\n${lines}-----END CERTIFICATE-----\n`,
-    key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString().trim(),
+    key: privateKey.export({ type: 'pkcs8', format: 'pem' }).trim(),
   }
 }

@@ -95,7 +95,7 @@ it.skipIf(whyMissing('ssh') !== undefined).for([
   writeFileSync(join(folder, 'ssh'), `#!/bin/sh\nexec "${findProgram('ssh')}" -F config "$@"\n`, {
     mode: 0o755,
   })
-  const child = spawn(process.execPath, ['--require', './bug.cjs', shipped, 'plan', 'site.yml'], {
+  const child = spawn(process.execPath, ['--require', join(folder, 'bug.cjs'), shipped, 'plan', 'site.yml'], {
     cwd: folder,
     env: { PATH: `${folder}:${process.env['PATH']}`, HOME: folder },
   })

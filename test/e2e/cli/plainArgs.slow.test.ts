@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { flags } from '../../../src/cli/flags.ts'
 import { parseSimpleArgs } from '../../../src/cli/plainArgs.ts'
@@ -109,7 +109,7 @@ describe('plainArgs', () => {
     const command = fc.constantFrom(...commandTable.map(getCommandName))
     let taken = 0
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         command,
         fc.array(
           fc.oneof(

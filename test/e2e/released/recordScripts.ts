@@ -14,7 +14,7 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { extract } from 'tar'
+import { extractSync } from 'tar'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { type Program, runScript } from './runScript.ts'
 import { readScripts, RECORDED_CODES, SCRIPTS_PATH } from './scriptFile.ts'
@@ -85,7 +85,7 @@ const chooseScripts = (column: number) =>
 const releases = versions.map(version => {
   const cwd = join(scratch, version, 'released')
   mkdirSync(cwd, { recursive: true })
-  extract({ file: join(root, 'test/support/fixtures/released', `${version}.tar.gz`), cwd, sync: true })
+  extractSync({ file: join(root, 'test/support/fixtures/released', `${version}.tar.gz`), cwd })
   return cwd
 })
 const codesByLine = new Map<number, readonly number[]>()

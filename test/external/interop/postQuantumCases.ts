@@ -1,15 +1,12 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { fetchNode, nodeVersion, targets } from '../../../scripts/nodeRuntime.mjs'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { whyMissing } from '../../support/programs.ts'
 import { shipped } from '../../support/shipped.ts'
 import { startSshd } from '../../unit/hosts/sshd.ts'
 import type { Case } from './cases.ts'
 import { expect, type Transport } from './setup.ts'
-
-const target = `${process.platform}-${process.arch}`
 
 /** Returns the folder with the programs of OpenSSH 10. Downloads them once. */
 function fetchOpenSsh(): string {
@@ -22,8 +19,8 @@ function fetchOpenSsh(): string {
   return join(prefix, 'bin')
 }
 
-/** Runs the built program with this Node, against a server that takes no other key exchange and renews its keys during the output. */
-async function runCommand(node: string, transport: Transport): Promise<void> {
+/** Runs the built program against a server that takes no other key exchange and renews its keys during the output. */
+async function runCommand(transport: Transport): Promise<void> {
   const programs = fetchOpenSsh()
   const settings = ['KexAlgorithms mlkem768x25519-sha256', 'RekeyLimit 32K']
   const sshd = await startSshd(settings, {}, [], join(programs, 'sshd'))
@@ -36,7 +33,11 @@ async function runCommand(node: string, transport: Transport): Promise<void> {
     writeFileSync(join(sshd.folder, 'known_hosts'), sshd.knownHosts)
     const env = { HOME: sshd.folder, PATH: `${programs}:${process.env['PATH']}` }
     const argv = [shipped, 'exec', 'a', '--', 'seq', '20000']
-    const { status, stdout, stderr } = spawnSync(node, argv, { cwd: sshd.folder, env, encoding: 'utf8' })
+    const { status, stdout, stderr } = spawnSync(process.execPath, argv, {
+      cwd: sshd.folder,
+      env,
+      encoding: 'utf8',
+    })
     if (status !== 0) throw new Error(`${stdout}${stderr}`.replaceAll(/\s+/g, ' '))
     expect(/\b19999\n.*\b20000\n/.test(stdout), true)
   } finally {
@@ -45,19 +46,5 @@ async function runCommand(node: string, transport: Transport): Promise<void> {
 }
 
 export function postQuantumCases(): readonly Case[] {
-  const name = 'OpenSSH 10, only ML-KEM'
-  const isOwnNodeTooOld = Number(process.versions.node.split('.')[0]) < 24
-  return [
-    {
-      name: `${name}, Node ${nodeVersion}`,
-      missing: () => (target in targets ? whyMissing('micromamba') : `no Node is pinned for ${target}`),
-      run: transport => runCommand(join(fetchNode(target), 'bin/node'), transport),
-    },
-    {
-      name: `${name}, Node before 24`,
-      missing: () => (isOwnNodeTooOld ? whyMissing('micromamba') : `this is Node ${process.version}`),
-      refusal: { ssh2: /no matching key exchange.*Node\.js 24\.7 or later.*ssh\.transport: openssh/ },
-      run: transport => runCommand(process.execPath, transport),
-    },
-  ]
+  return [{ name: 'OpenSSH 10, only ML-KEM', missing: () => whyMissing('micromamba'), run: runCommand }]
 }

@@ -3,6 +3,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { fetchNode } from '../../../scripts/nodeRuntime.mjs'
 import { products } from '../../../src/procedures/catalog/products.ts'
 import type { Io } from '../../../src/adapters/terminal/io.ts'
 import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
@@ -12,12 +13,10 @@ import { compilePlanOffline } from '../../../src/workflow/observe/observation.ts
 import type { SavedPlan } from '../../../src/plan/saved.ts'
 import { plainStyle } from '../../../src/views/layout.ts'
 import { changes, planOf } from '../../e2e/changes/changes.ts'
-import { reportMissing } from '../../support/programs.ts'
 
 /**
- * Draws every golden plan anew under other versions of Node, in other locales and time zones, and compares the bytes with the
- * golden files. Markdown has none, so it is compared with the first run's. Node comes as packages of the registry into a folder
- * that is removed again; a version that cannot be had is named and skipped.
+ * Draws every golden plan anew under this Node and that of the executable, in other locales and time zones, and compares the bytes
+ * with the golden files. Markdown has none, so it is compared with the first run's.
  *
  *     npm run test:external node
  */
@@ -68,14 +67,14 @@ function main(): void {
   let failed = 0
   let ran = 0
   try {
-    const own = Number(process.versions.node.split('.')[0])
     const places: readonly [locale: string, zone: string][] = [
       ['C', 'UTC'],
       ['tr_TR.UTF-8', 'Asia/Kathmandu'],
     ]
-    for (const major of [...new Set([20, 22, 24, own])].sort()) {
-      const node = major === own ? process.execPath : fetchNode(major, folder)
-      if (node === undefined) continue
+    for (const node of [
+      process.execPath,
+      join(fetchNode(`${process.platform}-${process.arch}`), 'bin/node'),
+    ]) {
       for (const [locale, zone] of places) {
         ran += 1
         const argv = ['--import', 'tsx', fileURLToPath(import.meta.url), '--here', folder]
@@ -92,22 +91,4 @@ function main(): void {
   }
   console.log(failed === 0 ? `the same bytes in all ${ran} runs` : `${failed} of ${ran} runs differ`)
   process.exitCode = failed === 0 ? 0 : 1
-}
-
-/** The binary of a version's newest release; undefined, with the reason printed, where it cannot be had. */
-function fetchNode(major: number, folder: string): string | undefined {
-  const name = `node-${process.platform}-${process.arch}`
-  const prefix = join(folder, String(major))
-  try {
-    const argv = ['install', '--prefix', prefix, '--no-save', '--no-audit', '--no-fund', '--ignore-scripts']
-    execFileSync('npm', [...argv, `${name}@${major}`], { stdio: ['ignore', 'ignore', 'pipe'] })
-    const node = join(prefix, 'node_modules', name, 'bin/node')
-    if (existsSync(node)) return node
-    throw new Error(`the package ${name} has no bin/node`)
-  } catch (error) {
-    const output = String((error as { readonly stderr?: unknown }).stderr ?? error)
-    const line = output.split('\n').find(one => /error/i.test(one)) ?? 'it cannot be installed'
-    reportMissing(`node ${major} (${line.trim()})`)
-  }
-  return undefined
 }

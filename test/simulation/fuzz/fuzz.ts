@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { laws } from './properties.ts'
 
 /**
@@ -15,13 +15,7 @@ if (only !== undefined) {
   const law = laws.find(({ name }) => name === only)
   if (law === undefined) throw new Error(`no law is called ${only}`)
   const { property, end } = law.make()
-  const details = fc.check(property, { numRuns: runs, seed })
-  end?.()
-  if (details.failed) {
-    console.error(fc.defaultReportMessage(details))
-    console.error(details.errorInstance)
-    process.exitCode = 1
-  }
+  await fc.assert(property, { numRuns: runs, seed }).finally(end)
 } else {
   console.log(`seed ${String(seed)}, ${String(runs)} inputs a law`)
   let broken = 0

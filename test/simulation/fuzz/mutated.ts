@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 /** Texts made from good ones by a few cuts, doublings and insertions, and now and then something else altogether. */
 export function mutated(samples: readonly string[]): fc.Arbitrary<string> {

@@ -1,7 +1,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { products } from '../../../src/procedures/catalog/products.ts'
 import { listRequiredFacts } from '../../../src/compile/compile.ts'
 import { checkPlaybookRules } from '../../../src/procedures/catalog/rules.ts'
@@ -31,7 +31,7 @@ import { corpus } from '../../unit/playbook/corpus.ts'
 /** What no input may break. `make` is called once, so that what it reads is read once; `end` takes away what it made. */
 export interface Law {
   readonly name: string
-  make(): { readonly property: fc.IRawProperty<unknown, false>; readonly end?: () => void }
+  make(): { readonly property: fc.Property<unknown>; readonly end?: () => void }
 }
 
 const root = join(import.meta.dirname, '../../..')

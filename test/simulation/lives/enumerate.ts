@@ -2,7 +2,6 @@ import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { setFlagsFromString } from 'node:v8'
 import { type Case, isInSlice, isSampled, listCases } from './enumeration/cases.ts'
 import { AS_PLAYER, type Batch, playBatches, serveAsPlayer } from './enumeration/players.ts'
 import { tryWithoutRecipes } from './enumeration/recipes.ts'
@@ -16,10 +15,6 @@ import {
 import { appendResult, readResults, type Result } from './enumeration/results.ts'
 import { readNotes, readOpenList, readOpenTest, writeOpenList } from './openList.ts'
 import { root } from './site.ts'
-
-// See lives.ts.
-if (process.version.startsWith('v20.'))
-  setFlagsFromString('--interrupt-budget=400000 --max-inlined-bytecode-size-cumulative=300')
 
 /** Plays every small failure as a life. README.md in this folder explains the options. */
 const options = {

@@ -1,7 +1,6 @@
 import { fork } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
-import { setFlagsFromString } from 'node:v8'
 import { isInSlice, listCases } from './enumeration/cases.ts'
 import { kinds } from './kinds.ts'
 import type { Life } from './life.ts'
@@ -18,10 +17,6 @@ import {
 } from './names.ts'
 import { describeEnding, findCommand, formatStory } from './story.ts'
 import { time } from './virtualTime.ts'
-
-// V8 would spend a quarter of the time on optimizing code that gains nothing by it. Later versions lack the first flag.
-if (process.version.startsWith('v20.'))
-  setFlagsFromString('--interrupt-budget=400000 --max-inlined-bytecode-size-cumulative=300')
 
 /** Plays lives of simulated clusters. README.md in this folder explains the options. */
 const { values } = parseArgs({

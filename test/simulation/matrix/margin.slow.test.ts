@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { beforeAll, expect, it } from 'vitest'
 import { ensureEngineState } from '../../../src/simulated/state/docker.ts'
 import { simulateReplicaCrash, getSimulatedDtr } from '../../../src/simulated/state/dtr.ts'
@@ -30,7 +30,7 @@ function fail(simulation: Simulation, host: string, failure: (typeof failures)[n
 it('ends as declared or refuses by name, and the margin is never under the printed one', async () => {
   const ends = { reached: 0, refused: 0 }
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.constantFrom('one', 'two', 'three', 'five' as const),
       fc.constantFrom(...all),
       fc.constantFrom(...failures),

@@ -50,7 +50,7 @@ async function work(share: string): Promise<void> {
       process.send?.({ name, error: error instanceof Error ? (error.stack ?? error.message) : String(error) })
     }
   }
-  process.disconnect()
+  process.disconnect?.()
 }
 
 async function main(): Promise<boolean> {

@@ -119,7 +119,7 @@ async function work(share: string): Promise<void> {
       tell({ error: error instanceof Error ? (error.stack ?? error.message) : String(error) })
     }
   }
-  process.disconnect()
+  process.disconnect?.()
 }
 
 async function main(): Promise<boolean> {

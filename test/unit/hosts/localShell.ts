@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
-import { Duplex } from 'node:stream'
+import { joinStdio } from '../../../src/hosts/login/childStream.ts'
 import type { ShellSetup } from '../../../src/hosts/protocol/calls.ts'
 import type { HostLink } from '../../../src/hosts/protocol/link.ts'
 import { createShellPool } from '../../../src/hosts/protocol/pool.ts'
@@ -29,9 +29,7 @@ function spawnShell(command: readonly string[]): {
 } {
   const [file = 'sh', ...args] = command
   const child = spawn(file, args, { stdio: 'pipe', detached: true })
-  child.stdin.on('error', () => undefined)
-  const duplex = Duplex.from({ readable: child.stdout, writable: child.stdin })
-  const channel = Object.assign(duplex, { stderr: child.stderr }) as ShellChannel
+  const channel = Object.assign(joinStdio(child), { stderr: child.stderr }) as ShellChannel
   channel.on('close', () => {
     child.stdin.destroy()
     child.stdout.destroy()

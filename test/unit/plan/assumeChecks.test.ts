@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { canonicalJson } from '../../../src/plan/canonical.ts'
 import { checkHolds } from '../../../src/plan/check.ts'
@@ -11,8 +11,8 @@ const after = (observed: Json, ...wanted: Json[]): Json | undefined =>
   factsAfterChecksPass(new Map([['f@h', observed]]), wanted.map(check)).get('f@h')
 
 describe('project', () => {
-  it('makes every check come true, whatever was seen before', () => {
-    fc.assert(
+  it('makes every check come true, whatever was seen before', async () => {
+    await fc.assert(
       fc.property(json, json, (observed, wanted) => {
         expect(
           checkHolds(check(wanted), factsAfterChecksPass(new Map([['f@h', observed]]), [check(wanted)])),
@@ -21,8 +21,8 @@ describe('project', () => {
       }),
     )
   })
-  it('leaves the facts it was given alone', () => {
-    fc.assert(
+  it('leaves the facts it was given alone', async () => {
+    await fc.assert(
       fc.property(json, json, (observed, wanted) => {
         const facts = new Map([['f@h', observed]])
         const before = canonicalJson([...facts])
@@ -31,8 +31,8 @@ describe('project', () => {
       }),
     )
   })
-  it('changes nothing when all held already', () => {
-    fc.assert(fc.property(json, value => canonicalJson(after(value, value)) === canonicalJson(value)))
+  it('changes nothing when all held already', async () => {
+    await fc.assert(fc.property(json, value => canonicalJson(after(value, value)) === canonicalJson(value)))
   })
   it('keeps what a check does not mention, and lets the later check win', () => {
     expect(after({ a: 1, deep: { b: 2, c: 3 } }, { deep: { b: 5 } }, { deep: { b: 6 } })).toEqual({

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { canonicalJson, digest } from '../../../src/plan/canonical.ts'
 import type { Json } from '../../../src/plan/step.ts'
@@ -29,12 +29,12 @@ describe('canonical', () => {
     expect(canonicalJson({ b: 1, a: undefined })).toBe('{"b":1}')
   })
 
-  it('gives the same bytes whatever the order of keys', () => {
-    fc.assert(fc.property(json, value => canonicalJson(value) === canonicalJson(reversed(value))))
+  it('gives the same bytes whatever the order of keys', async () => {
+    await fc.assert(fc.property(json, value => canonicalJson(value) === canonicalJson(reversed(value))))
   })
 
-  it('loses nothing: it reads back as the same value', () => {
-    fc.assert(
+  it('loses nothing: it reads back as the same value', async () => {
+    await fc.assert(
       fc.property(json, value => {
         const back = JSON.parse(canonicalJson(value)) as Json
         expect(back).toEqual(JSON.parse(JSON.stringify(value)))
@@ -43,8 +43,8 @@ describe('canonical', () => {
     )
   })
 
-  it('tells different values apart', () => {
-    fc.assert(
+  it('tells different values apart', async () => {
+    await fc.assert(
       fc.property(
         json,
         json,

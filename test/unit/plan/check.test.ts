@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { contradictsExpectedJson, checkHolds, matchesSubset } from '../../../src/plan/check.ts'
 import { json } from '../../support/json.ts'
@@ -33,8 +33,8 @@ describe('matches', () => {
     expect(matchesSubset(wanted, observed)).toBe(true)
   })
 
-  it('holds between every value and itself', () => {
-    fc.assert(fc.property(json, value => matchesSubset(value, value)))
+  it('holds between every value and itself', async () => {
+    await fc.assert(fc.property(json, value => matchesSubset(value, value)))
   })
 })
 
@@ -53,8 +53,10 @@ describe('contradicts', () => {
     expect(contradictsExpectedJson(wanted, observed)).toBe(expected)
   })
 
-  it('never finds a contradiction in an answer that matches', () => {
-    fc.assert(fc.property(json, json, (a, b) => !(matchesSubset(a, b) && contradictsExpectedJson(a, b))))
+  it('never finds a contradiction in an answer that matches', async () => {
+    await fc.assert(
+      fc.property(json, json, (a, b) => !(matchesSubset(a, b) && contradictsExpectedJson(a, b))),
+    )
   })
 })
 

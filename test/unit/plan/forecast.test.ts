@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { forecastPlan } from '../../../src/plan/forecast.ts'
 import type { Check, Json, Plan, Step } from '../../../src/plan/step.ts'
@@ -44,14 +44,14 @@ describe('preview: what could not be told is not absent', () => {
     ])
   })
 
-  it('over random knowledge: hold only where every goal was seen or decided, and never run for lack of knowledge', () => {
+  it('over random knowledge: hold only where every goal was seen or decided, and never run for lack of knowledge', async () => {
     const value = fc.constantFrom<Json | undefined>(undefined, null, up, {
       joined: true,
       version: '2',
       up: true,
     })
     const some = fc.array(fc.tuple(fc.constantFrom(...three), fc.boolean()), { minLength: 1, maxLength: 8 })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.tuple(value, value, value), some, ([a, b, c], picks) => {
         const observed = facts(
           Object.fromEntries(Object.entries({ a, b, c }).filter(([, one]) => one !== undefined)) as {

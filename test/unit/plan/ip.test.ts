@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {
   type Cidr,
@@ -37,13 +37,13 @@ describe('address ranges', () => {
     expect(rangeContains(range('198.51.100.0/25'), parseIpv4('198.51.100.128') ?? 0)).toBe(false)
   })
 
-  it('overlap exactly when they have an address in common', () => {
+  it('overlap exactly when they have an address in common', async () => {
     // Ranges inside one /24, so that all their addresses can be listed.
     const small = fc
       .record({ last: fc.integer({ min: 0, max: 255 }), bits: fc.integer({ min: 24, max: 32 }) })
       .map(({ last, bits }) => range(`198.51.100.${last}/${bits}`))
     const listed = ({ base, bits }: Cidr) => Array.from({ length: 2 ** (32 - bits) }, (_, i) => base + i)
-    fc.assert(
+    await fc.assert(
       fc.property(small, small, (a, b) => {
         expect(rangesOverlap(a, b)).toBe(listed(a).some(ip => listed(b).includes(ip)))
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { sortByDependencies } from '../../../src/plan/order.ts'
 import type { Step } from '../../../src/plan/step.ts'
@@ -25,7 +25,7 @@ describe('order', () => {
     expect(ids([step('a'), step('b', 'd'), step('c'), step('d')])).toBe('a d b c')
   })
 
-  it('puts every step once, after all it needs, over random graphs', () => {
+  it('puts every step once, after all it needs, over random graphs', async () => {
     const graph = fc
       .integer({ min: 1, max: 25 })
       .chain(count =>
@@ -34,7 +34,7 @@ describe('order', () => {
           fc.shuffledSubarray([...Array(count).keys()], { minLength: count }),
         ),
       )
-    fc.assert(
+    await fc.assert(
       fc.property(graph, ([pairs, shuffled]) => {
         const needs = (i: number): string[] => [
           ...new Set(

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { isMajorityLost, type Margin, computeQuorumMargins, countQuorum } from '../../../src/plan/quorum.ts'
 import type { Json, Quorum } from '../../../src/plan/step.ts'
@@ -65,9 +65,9 @@ describe('tally', () => {
     expect(isMajorityLost(countQuorum(quorum(3), facts(...observed)))).toBe(expected)
   })
 
-  it('never gains by knowing less', () => {
+  it('never gains by knowing less', async () => {
     const state = fc.constantFrom<Json>(up, down)
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(state, { minLength: 1, maxLength: 7 }), fc.nat(6), (states, hide) => {
         const all = countQuorum(quorum(states.length), facts(...states))
         const fewer = countQuorum(

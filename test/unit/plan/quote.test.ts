@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { quote } from '../../../src/plan/quote.ts'
 
@@ -17,8 +17,8 @@ describe('quote', () => {
   ])('%j is %s', (word, quoted) => {
     expect(quote(word)).toBe(quoted)
   })
-  it('reads back in a real sh as it was', () => {
-    const words = fc.sample(
+  it('reads back in a real sh as it was', async () => {
+    const words = await fc.sample(
       fc
         .string({ unit: 'binary', maxLength: 12 })
         .filter(word => !word.includes('\0') && !word.includes('\u0001')),

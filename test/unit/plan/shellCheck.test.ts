@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { classifyCommandResultByGlobs, escapeGlob } from '../../../src/plan/shellCheck.ts'
 
@@ -24,8 +24,8 @@ it('gives no answer for a command whose end was not seen, or that timed out', ()
   expect(classifyCommandResultByGlobs(any, exit(0))).toBe('holds')
 })
 
-it('takes text for itself, and refuses what shells do not agree on', () => {
-  fc.assert(
+it('takes text for itself, and refuses what shells do not agree on', async () => {
+  await fc.assert(
     fc.property(fc.string(), fc.string(), (text, other) => {
       const pattern = escapeGlob(text)
       if (pattern === undefined) return /[\\\0]/.test(text)
@@ -35,7 +35,7 @@ it('takes text for itself, and refuses what shells do not agree on', () => {
   )
 })
 
-it('finds what the shell finds', () => {
+it('finds what the shell finds', async () => {
   const pieces = [
     '*',
     '?',
@@ -56,8 +56,8 @@ it('finds what the shell finds', () => {
     '$x',
   ]
   const texts = ['a', '1', '0', '*', '?', '[', ']', '|', '\n', 'ab', '^', '-', '.', '$x', 'c']
-  const cases = fc
-    .sample(
+  const cases = (
+    await fc.sample(
       fc.tuple(
         fc.array(fc.constantFrom(...pieces), { maxLength: 5 }),
         fc.array(fc.constantFrom(...texts), { maxLength: 5 }),
@@ -67,7 +67,7 @@ it('finds what the shell finds', () => {
         seed: 1,
       },
     )
-    .map(([pattern, text]) => ({ pattern: pattern.join(''), text: `0|${text.join('')}x|` }))
+  ).map(([pattern, text]) => ({ pattern: pattern.join(''), text: `0|${text.join('')}x|` }))
   const script = 'while [ $# -gt 0 ]; do case $1 in $2) echo y ;; *) echo n ;; esac; shift 2; done'
   const words = cases.flatMap(({ pattern, text }) => [text, `0|${pattern}x|`])
   const { stdout } = spawnSync('sh', ['-c', script, 'sh', ...words], {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { Topology } from '../../../src/playbook/topology.ts'
 import { readPlaybook } from '../../../src/playbook/read.ts'
@@ -177,8 +177,8 @@ describe('resolve', () => {
 describe('replica ids', () => {
   const names = fc.uniqueArray(fc.stringMatching(/^[a-z][a-z0-9]{0,6}$/), { maxLength: 12 })
 
-  it('are 12 hex digits, all different, and independent of the order', () => {
-    fc.assert(
+  it('are 12 hex digits, all different, and independent of the order', async () => {
+    await fc.assert(
       fc.property(names, fc.string(), (hosts, playbook) => {
         const ids = assignReplicaIds(
           playbook,

@@ -1,5 +1,5 @@
 import { Ajv2020 } from 'ajv/dist/2020.js'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
 import { formatInlineYaml } from '../../../src/playbook/inlineYaml.ts'
@@ -85,12 +85,12 @@ describe('short forms', () => {
   })
 })
 
-it('formats inline YAML that reads back as the same value', () => {
+it('formats inline YAML that reads back as the same value', async () => {
   const text = fc.oneof(
     fc.string(),
     fc.string({ unit: fc.constantFrom(...'0189.ex:_ -#,ayn~'.split('')), maxLength: 5 }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(text), text, (list, key) => {
       const value = { list, [key]: 1 }
       expect(parse(formatInlineYaml(value), { stringKeys: true })).toEqual(value)

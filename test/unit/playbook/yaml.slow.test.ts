@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { checkPlaybookRules } from '../../../src/procedures/catalog/rules.ts'
 import { renderDiagnostics } from '../../../src/playbook/renderDiagnostics.ts'
@@ -199,13 +199,13 @@ describe('any text', () => {
     '  adminPassword: env:A\n',
   )
 
-  it('is read without throwing, and every place is in the text', () => {
+  it('is read without throwing, and every place is in the text', async () => {
     const texts = fc.oneof(
       fc.string(),
       fc.array(bits, { maxLength: 60 }).map(parts => parts.join('')),
       fc.array(fc.oneof(fragments, bits), { maxLength: 40 }).map(parts => parts.join('')),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(texts, text => {
         const { diagnostics, topology } = read(text)
         const lines = text.split('\n')
@@ -221,7 +221,7 @@ describe('any text', () => {
     )
   })
 
-  it('of any values of any shape is read without throwing', () => {
+  it('of any values of any shape is read without throwing', async () => {
     const sections = [
       'runbook',
       'name',
@@ -273,7 +273,7 @@ describe('any text', () => {
       list: fc.array(tie('any'), { maxLength: 4 }),
       map: fc.dictionary(fc.constantFrom(...keys), tie('any'), { maxKeys: 4 }),
     })).any
-    fc.assert(
+    await fc.assert(
       fc.property(fc.dictionary(fc.constantFrom(...sections), value), data => {
         // JSON is YAML.
         read(

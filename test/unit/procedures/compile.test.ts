@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { compilePlan, collectFindings, listRequiredFacts } from '../../../src/compile/compile.ts'
 import type { Product } from '../../../src/compile/product.ts'
@@ -69,12 +69,12 @@ describe('the order of products', () => {
 
 describe('the bytes of a plan', () => {
   const steady = product('s', { facts: [member] })
-  it('are the same whatever the order in which hosts and facts came', () => {
+  it('are the same whatever the order in which hosts and facts came', async () => {
     const entry = fc.tuple(
       fc.constantFrom('web.member@a', 'web.member@b', 'web.member@c {"p":1}'),
       fc.integer(),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uniqueArray(entry, { selector: ([key]) => key }), facts => {
         const backwards = { ...topology, hosts: Object.fromEntries(Object.entries(topology.hosts).reverse()) }
         expect(JSON.stringify(plan([steady], new Map(facts)))).toBe(

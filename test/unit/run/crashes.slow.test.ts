@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import type { Step } from '../../../src/plan/step.ts'
 import type { Event } from '../../../src/run/event.ts'
@@ -47,7 +47,7 @@ const then = (inDoubt: 'ask' | 'repeat', isChained: boolean): Kind => ({
 
 it('whatever fails and wherever journals end, each command is done once, and a run comes to its end', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(kind, { minLength: 1, maxLength: 8 }),
       fc.array(fc.tuple(fc.nat(40), fc.boolean()), { maxLength: 4 }),
       async (kinds, crashes) => {

@@ -1,6 +1,6 @@
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { Exit } from '../../../src/plan/exit.ts'
 import { factKey } from '../../../src/plan/fact.ts'
@@ -449,7 +449,7 @@ describe('the majority of a group', () => {
       undefined,
     )
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.tuple(member, fc.integer({ min: 1, max: 9000 })), { minLength: 1, maxLength: 7 }),
         fc.integer({ min: 1, max: 8 }),
         async (members, width) => {
@@ -499,7 +499,7 @@ describe('the events', () => {
   it('fold to the run they came from, whatever happened, cut off anywhere and resumed', async () => {
     const end = fc.constantFrom<Exit>(ok(), ok(), bad(1), bad(undefined), bad(124), stopped)
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.tuple(fc.array(end, { minLength: 1, maxLength: 4 }), fc.boolean(), fc.boolean()), {
           minLength: 1,
           maxLength: 4,

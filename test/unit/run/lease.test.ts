@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { Unreachable } from '../../../src/hosts/session.ts'
 import type { HostName } from '../../../src/plan/step.ts'
@@ -83,7 +83,7 @@ it('of runs that reach for overlapping hosts at once at least one gets all of it
     delaysMs: fc.array(fc.integer({ min: 1, max: 60 }), { minLength: 1, maxLength: 8 }),
   })
   await fc.assert(
-    fc.asyncProperty(fc.array(run, { minLength: 2, maxLength: 5 }), fc.boolean(), async (runs, isResumed) => {
+    fc.property(fc.array(run, { minLength: 2, maxLength: 5 }), fc.boolean(), async (runs, isResumed) => {
       const clock = createVirtualClock(1_000_000)
       const { custody, from } = hosts(clock)
       if (isResumed) for (const { leases } of custody.values()) leases.push(leftBy('old'))

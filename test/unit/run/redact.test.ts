@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { quote } from '../../../src/plan/quote.ts'
 import type { Event, Failure } from '../../../src/run/event.ts'
@@ -67,8 +67,8 @@ const secrets = fc
   .filter(text => text.trim() === text && new Set(text).size > 6)
 
 describe('redact', () => {
-  it('finds every form of a secret in every place of every event', () => {
-    fc.assert(
+  it('finds every form of a secret in every place of every event', async () => {
+    await fc.assert(
       fc.property(secrets, fc.constantFrom(...Object.keys(forms)), (secret, form) => {
         const redact = createRedact()
         redact.add(secret)
@@ -83,8 +83,8 @@ describe('redact', () => {
     )
   })
 
-  it('finds it inside a longer base64, as in "user:password"', () => {
-    fc.assert(
+  it('finds it inside a longer base64, as in "user:password"', async () => {
+    await fc.assert(
       fc.property(
         secrets,
         fc.string({ maxLength: 5 }),

@@ -1,11 +1,11 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { createVirtualClock } from '../../../src/simulator/clock.ts'
 
 describe('virtual time', () => {
   it('wakes everybody in the order of their times, ties in the order they went to sleep', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.nat(5), { minLength: 1, maxLength: 12 }), async naps => {
+      fc.property(fc.array(fc.nat(5), { minLength: 1, maxLength: 12 }), async naps => {
         const clock = createVirtualClock(1000)
         const woken: { readonly i: number; readonly atMs: number }[] = []
         await Promise.all(

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {
   asciiGlyphs,
@@ -64,7 +64,7 @@ describe('frame', () => {
     )
   })
 
-  it('never takes more rows or columns than there are', () => {
+  it('never takes more rows or columns than there are', async () => {
     const states = fc.constantFrom<ProgressRow['state']>('waiting', 'running', 'done', 'already', 'failed')
     const row = fc.record({
       title: fc.string({ maxLength: 120 }),
@@ -74,7 +74,7 @@ describe('frame', () => {
       tail: fc.array(fc.string({ maxLength: 200 }), { maxLength: 3 }),
       sinceMs: fc.constant(0),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(row, { maxLength: 60 }),
         fc.integer({ min: 30, max: 200 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { Drill } from '../../../../src/plan/drill.ts'
 import type { Event } from '../../../../src/run/event.ts'
@@ -45,8 +45,8 @@ const inOrder = (events: readonly Event[]): Event[] =>
   events.toSorted((a, b) => Date.parse(a.at) - Date.parse(b.at))
 
 describe('the figures of a drill', () => {
-  it('a known outage is measured to within one period of the canary, and never too short', () => {
-    fc.assert(
+  it('a known outage is measured to within one period of the canary, and never too short', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 500, max: 30_000 }),
         fc.integer({ min: 10, max: 900 }),
@@ -73,8 +73,8 @@ describe('the figures of a drill', () => {
     )
   })
 
-  it('known lost writes give the exact loss', () => {
-    fc.assert(
+  it('known lost writes give the exact loss', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 40 }),
         fc.integer({ min: 0, max: 40 }),

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, describe, expect, test, vi } from 'vitest'
 import { BASE_SCRIPT, ON_DEMAND_SCRIPTS } from '../../../../src/hosts/agent/scripts.ts'
 import { cancelUnstartedJob } from '../../../../src/hosts/protocol/abort.ts'
@@ -52,7 +52,7 @@ describe.each(SHELLS)('under %s', (name, command) => {
   test('words, environment and standard input arrive byte by byte', async () => {
     const word = fc.string({ unit: 'binary', maxLength: 30 }).map(text => text.replaceAll('\0', ''))
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(word, { maxLength: 4 }),
         word,
         fc.string({ unit: 'binary' }),
@@ -110,7 +110,7 @@ describe.each(SHELLS)('under %s', (name, command) => {
 
   test('writes files whole, with their mode, whatever is in them', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.uint8Array({ maxLength: 40_000, size: 'max' }),
         fc.constantFrom('0600', '0644', '750'),
         async (content, mode) => {

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { beforeAll, expect, test } from 'vitest'
 import {
   listKnownHostKeyAlgorithms,
@@ -93,13 +93,13 @@ test('asks for the kind of key that is on file', () => {
   expect(listKnownHostKeyAlgorithms(known, 'm3', 22)).toEqual([])
 })
 
-test('what makes no sense is left out, with comments, CRLF and extra words allowed', () => {
+test('what makes no sense is left out, with comments, CRLF and extra words allowed', async () => {
   const known = parseKnownHosts(
     `# m1 ${ed}\r\n\r\nm1 ${ed} and a comment\r\nm2 ssh-rsa ${ed.split(' ')[1] ?? ''}\nm3\nm4 ssh-ed25519 !!!\n`,
     'f',
   )
   expect(known.map(({ names, line }) => [names, line])).toEqual([['m1', 3]])
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string(), text => {
       verifyHostKey(parseKnownHosts(text, 'f'), 'm1', 22, Buffer.from(text))
     }),

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { userInfo } from 'node:os'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { beforeAll, expect, test } from 'vitest'
 import type { SshOptions } from '../../../../src/hosts/login/options.ts'
 import { Unreachable } from '../../../../src/hosts/session.ts'
@@ -218,8 +218,8 @@ test('hops', () => {
   expect(parseJumpHop('a@b@c:22')).toEqual({ user: 'a@b', address: 'c', port: 22 })
 })
 
-test('no text makes the reader fail', () => {
-  fc.assert(
+test('no text makes the reader fail', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary' }), text => {
       const config = parseSshConfig(text, 'asked')
       expect(config.port).toBeGreaterThan(0)

@@ -46,7 +46,7 @@ describe.each(SHELLS)('big files under %s', (name, command) => {
     const output = new PassThrough()
     const script = 'for n in 1 2 3 4 5 6 7; do echo $n; sleep 0.2; done; sleep 3'
     const ended = await session.stream?.({ argv: ['sh', '-c', script], env: {} }, output, 1000)
-    expect([String(output.read()).length, ended?.code, ended?.stderr]).toEqual([
+    expect([output.readableLength, ended?.code, ended?.stderr]).toEqual([
       14,
       undefined,
       'no data has come for 1 s',

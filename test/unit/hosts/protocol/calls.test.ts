@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { createStreamingRemoteCallParser } from '../../../../src/simulator/readCalls.ts'
 import {
@@ -41,8 +41,8 @@ const call: fc.Arbitrary<AgentCall> = fc.oneof(
   fc.record({ call: fc.constant('close' as const), id, size: fc.nat() }),
 )
 
-test('what is encoded is read back, however the text is cut', () => {
-  fc.assert(
+test('what is encoded is read back, however the text is cut', async () => {
+  await fc.assert(
     fc.property(fc.array(call, { maxLength: 6 }), fc.integer({ min: 1, max: 50 }), (calls, size) => {
       const text = calls.map(encodeCall).join('')
       const read = createStreamingRemoteCallParser()
@@ -53,8 +53,8 @@ test('what is encoded is read back, however the text is cut', () => {
   )
 })
 
-test('bytes survive, and only printable ASCII, tab and newline stand for themselves', () => {
-  fc.assert(
+test('bytes survive, and only printable ASCII, tab and newline stand for themselves', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 1000 }), bytes => {
       const text = escapeBytes(bytes)
       expect(text).toMatch(/^[\t\n -~]*$/)
@@ -100,7 +100,7 @@ test('bad input is refused before anything is sent', () => {
   }
 })
 
-test("a job's folder is one safe name, and different jobs have different ones", () => {
+test("a job's folder is one safe name, and different jobs have different ones", async () => {
   expect(jobFolderName('01H/dtr.join@dtr-2/1.0')).toBe('01H%2Fdtr.join@dtr-2%2F1.0')
   expect(jobFolderName('..')).toBe('%2E.')
   expect(jobFolderName("a'b$c*(~)!")).toMatch(/^[A-Za-z0-9._@%-]+$/)
@@ -113,7 +113,7 @@ test("a job's folder is one safe name, and different jobs have different ones", 
     expect(folder.length).toBeLessThanOrEqual(200)
     expect(decodeURIComponent(folder)).toBe(folder)
   }
-  fc.assert(
+  await fc.assert(
     fc.property(word, word, (a, b) => {
       const folder = (text: string): string | undefined => {
         try {

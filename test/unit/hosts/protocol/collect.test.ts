@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { createOutputBuffer, createLineSplitter } from '../../../../src/hosts/protocol/collect.ts'
 
@@ -11,8 +11,8 @@ test('keeps the beginning and the end of too much output, and says how much is m
   expect(kept.size()).toBe(19)
 })
 
-test('output that fits is kept whole, whatever its pieces', () => {
-  fc.assert(
+test('output that fits is kept whole, whatever its pieces', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.string({ unit: 'grapheme' })), parts => {
       const whole = parts.join('')
       const kept = createOutputBuffer(Math.max(2, 2 * bytes(whole).length))

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { formatMarker, createMarkerScanner } from '../../../../src/hosts/protocol/scan.ts'
 
@@ -21,7 +21,7 @@ function scanAll(stream: Uint8Array, size: number): Seen {
   return observed
 }
 
-test('arbitrary output between marks survives, however it is cut', () => {
+test('arbitrary output between marks survives, however it is cut', async () => {
   const output = fc.oneof(
     fc.uint8Array({ maxLength: 200 }),
     // What looks most like a mark: pieces of one, and marks of another session.
@@ -35,7 +35,7 @@ test('arbitrary output between marks survives, however it is cut', () => {
       )
       .map(text => Buffer.from(text)),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(output, { maxLength: 5 }), fc.integer({ min: 1, max: 40 }), (outputs, size) => {
       const stream = Buffer.concat(
         outputs.flatMap((bytes, i) => [

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { isSingleExternalProgramCall } from '../../../../src/hosts/protocol/simpleCommand.ts'
 import { SHELLS } from '../localShell.ts'
@@ -80,9 +80,11 @@ describe.each(SHELLS)('%s', (name, command) => {
       if (!harmless.includes(word)) expect(shell(`${word} a`), word).toBe(false)
   })
 
-  test('what is plain can be read by it, or the whole shell would end of it', () => {
+  test('what is plain can be read by it, or the whole shell would end of it', async () => {
     const characters = fc.constantFrom(...'ab2./:=,@%+-_ >>  '.split(/(?:)/))
-    const texts = fc.sample(fc.string({ unit: characters, maxLength: 12 }), 20_000).filter(shell)
+    const texts = (
+      await fc.sample(fc.string({ unit: characters, maxLength: 12 }), { numRuns: 20_000 })
+    ).filter(shell)
     expect(texts.length).toBeGreaterThan(500)
     execFileSync(file, [...flags, '-n'], { input: texts.join('\n'), stdio: 'pipe' })
   })

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import {
   haproxyDowntimeFact,
@@ -61,8 +61,8 @@ describe('what HAProxy 2.6 says on its socket', () => {
       expect(parseWithStatus(status)).toMatchObject({ servers: { dtr_https: { 'dtr-1': state } } })
   })
 
-  it('is no answer when it is cut short or noise', () => {
-    fc.assert(
+  it('is no answer when it is cut short or noise', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: recorded.indexOf('# pxname') }), at => {
         expect(parseHaproxyState(recorded.slice(0, at))).toBeUndefined()
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { dockerFacts } from '../../../../src/products/docker/facts.ts'
 import type { Json } from '../../../../src/plan/step.ts'
@@ -165,14 +165,14 @@ describe('facts of the engine, on recordings', () => {
 describe('facts of the engine, on what cannot be told', () => {
   const args = { name: 'x', prefix: 'x', role: 'worker' }
 
-  it('never takes a lost link or noise for an answer', () => {
+  it('never takes a lost link or noise for an answer', async () => {
     for (const fact of dockerFacts) {
       expect(fact.parse({ code: undefined, stdout: '', stderr: '' }, args), fact.name).toBeUndefined()
       expect(
         fact.parse({ code: 1, stdout: '', stderr: 'Error response from daemon: something new' }, args),
         fact.name,
       ).toBeUndefined()
-      fc.assert(
+      await fc.assert(
         fc.property(
           fc.string({ minLength: 1 }),
           text => fact.parse({ code: 1, stdout: text, stderr: text }, args) === undefined,

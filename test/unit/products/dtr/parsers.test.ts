@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { FATAL_LINE } from '../../../../src/products/docker/api.ts'
 import { parseClusterStatus } from '../../../../src/products/dtr/clusterStatus.ts'
@@ -114,9 +114,9 @@ describe('cluster_status', () => {
     expect(parseClusterStatus(output('{"replica_health": []}'))).toBeUndefined()
   })
 
-  it('never answers to what was cut short', () => {
+  it('never answers to what was cut short', async () => {
     const whole = output(status)
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: whole.length - 2 }), at => {
         expect(parseClusterStatus(whole.slice(0, at))).toBeUndefined()
       }),
@@ -264,8 +264,8 @@ describe('settings', () => {
 })
 
 describe('any noise', () => {
-  it('never makes a parser throw or return a value that is not JSON', () => {
-    fc.assert(
+  it('never makes a parser throw or return a value that is not JSON', async () => {
+    await fc.assert(
       fc.property(fc.string({ maxLength: 300 }), fc.constantFrom(0, 1, 2, 22, 124, 255), (noise, code) => {
         for (const fact of dtrFacts) {
           const observed: Json | undefined = fact.parse(exit(code, noise, noise), { port: 443 })

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { osFacts } from '../../../../src/os/facts.ts'
 import { allRecorded, answer } from './recorded.ts'
@@ -47,13 +47,13 @@ describe('facts of a machine, on recordings', () => {
 })
 
 describe('facts of a machine, on what cannot be told', () => {
-  it('never takes silence, noise or a lost link for an answer', () => {
+  it('never takes silence, noise or a lost link for an answer', async () => {
     for (const fact of osFacts) {
       const args = { path: '/x', name: 'x', port: 1 }
       expect(fact.parse({ code: undefined, stdout: '', stderr: '' }, args), fact.name).toBeUndefined()
       expect(fact.parse({ code: 0, stdout: '', stderr: '' }, args), fact.name).toBeUndefined()
       expect(fact.parse({ code: 0, stdout: '!!|', stderr: '' }, args), fact.name).toBeUndefined()
-      fc.assert(
+      await fc.assert(
         fc.property(fc.string(), fc.integer({ min: 0, max: 255 }), (text, code) => {
           const observed = fact.parse({ code, stdout: text, stderr: '' }, args)
           return observed === undefined || /^(package .* is not installed|\d{9,}\s*$)/.test(text)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { downgradeAcceptedFindings } from '../../../../src/compile/accept.ts'
 import { getFindingDoc } from '../../../../src/findings/registry.ts'
@@ -152,14 +152,14 @@ describe('answers', () => {
     expect(readActual('noise')).toBeUndefined()
   })
 
-  it('never come from noise or a listing cut short', () => {
+  it('never come from noise or a listing cut short', async () => {
     const whole = 'mark d1 runbook site d1\nmark d2 runbook site d2\nend'
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: whole.length - 1 }), at => {
         expect(parseMarkerFileListing(whole.slice(0, at))).toBeUndefined()
       }),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string(), noise => {
         expect(markersFact.parse(exit(0, noise), {})).toBeUndefined()
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { ucpFacts } from '../../../../src/products/ucp/facts.ts'
 import { allRecorded, answer } from '../os/recorded.ts'
@@ -68,11 +68,11 @@ describe('facts of UCP', () => {
     expect(of('certificates-none')).toBeNull()
   })
 
-  it('never takes noise, silence or half an output for an answer', () => {
+  it('never takes noise, silence or half an output for an answer', async () => {
     for (const fact of ucpFacts) {
       expect(fact.parse({ code: undefined, stdout: '', stderr: '' }, args), fact.name).toBeUndefined()
       expect(fact.parse({ code: 0, stdout: '', stderr: '' }, args), fact.name).toBeUndefined()
-      fc.assert(
+      await fc.assert(
         fc.property(
           fc.string(),
           text => fact.parse({ code: 1, stdout: text, stderr: text }, args) === undefined,

@@ -12,7 +12,7 @@ import {
 } from 'node:fs'
 import { homedir, tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { Exit } from '../../../../src/plan/exit.ts'
 import { applyEdit, editedFact, lineFact } from '../../../../src/steps/kinds/editFile.ts'
@@ -184,7 +184,7 @@ describe('lines of a file', () => {
   })
 
   /** `RUNS=500 npx vitest run test/unit/steps/kinds/line.slow.test.ts` for more. */
-  it('are the same on pretended hosts', () => {
+  it('are the same on pretended hosts', async () => {
     const word = fc.constantFrom('a', 'b', '#a', '', '[s]', '[t]', '# BEGIN n', '# END n')
     const some = fc.record({
       lines: fc.array(word, { maxLength: 8 }),
@@ -201,7 +201,7 @@ describe('lines of a file', () => {
         { at: 'start' },
       ),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(some, ({ lines, text, state, section, match, after, more }) => {
         const before = lines.map(one => `${one}\n`).join('')
         put(before)

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { gzipSync } from 'node:zlib'
+import { gzipSync, zstdCompressSync } from 'node:zlib'
 import { expect, it } from 'vitest'
 import { readImageArchive } from '../../../../src/workflow/bundle/archive.ts'
 import { createTempFolder } from '../../../support/tempFolder.ts'
@@ -18,11 +18,12 @@ function writeArchive(layer: Buffer): string {
 
 const plain = Buffer.concat([Buffer.alloc(1_000_000), randomBytes(500_000)])
 const compressed = gzipSync(plain)
+const frames = Buffer.concat([zstdCompressSync(plain), zstdCompressSync(plain)])
 
 it.each([
   ['a plain layer once', plain, plain.length],
   ['a gzip layer and its unpacked form', compressed, compressed.length + plain.length],
-  ['a zstd layer by an estimate', Buffer.from('28b52ffd000000000000', 'hex'), 50],
+  ['a zstd layer of several frames and its unpacked form', frames, frames.length + 2 * plain.length],
 ])('counts %s', async (_, layer, bytes) => {
   expect(await readImageArchive(writeArchive(layer))).toEqual({
     names: ['docker/ucp:3.2.6'],
