@@ -43,7 +43,8 @@ export const exitMeanings: { readonly [name in ExitName]: string } = {
   unanswered:
     'A secret, an answer, an approval or a confirmation is missing, and runbook cannot prompt for it.',
   lost: '`status`: a cluster has lost its quorum.',
-  usage: 'The command line is invalid, or `--yes` is required because there is no terminal.',
+  usage:
+    'The command line is invalid, `--yes` is required because there is no terminal, or Node.js is too old.',
   interrupted: 'Interrupted by Ctrl-C. `runbook resume` continues the run.',
   terminated: 'Terminated by SIGTERM. `runbook resume` continues the run.',
 }
