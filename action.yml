@@ -34,6 +34,9 @@ runs:
       run: |
         if [ -n "${RUNBOOK_COMMAND:-}" ]; then exit; fi
         cd "$GITHUB_ACTION_PATH"
+        # The runner's Node.js may be too old. Only this action's steps use the newer one.
+        node scripts/provideNode.mjs .node
+        PATH=$GITHUB_ACTION_PATH/.node:$PATH
         npm ci --include=dev --ignore-scripts --no-audit --no-fund
         npm run --silent build
     - name: plan
@@ -46,6 +49,7 @@ runs:
         AFTER: ${{ inputs.after }}
         EVENT_BASE: ${{ github.event.pull_request.base.sha || github.event.merge_group.base_sha }}
       run: |
+        PATH=$GITHUB_ACTION_PATH/.node:$PATH
         set -euo pipefail
         runbook() { ${RUNBOOK_COMMAND:-node "$GITHUB_ACTION_PATH/dist/main.cjs"} "$@"; }
         plan="${RUNNER_TEMP}/plan.json"
@@ -95,6 +99,7 @@ runs:
       env:
         PLAN: ${{ steps.plan.outputs.plan }}
       run: |
+        PATH=$GITHUB_ACTION_PATH/.node:$PATH
         shopt -s nullglob
         for plan in "$PLAN" "$PLAN".*.json; do ${RUNBOOK_COMMAND:-node "$GITHUB_ACTION_PATH/dist/main.cjs"} ci summary "$plan"; done
     - name: comment
@@ -103,6 +108,7 @@ runs:
         PLAN: ${{ steps.plan.outputs.plan }}
         GITHUB_TOKEN: ${{ inputs.token }}
       run: |
+        PATH=$GITHUB_ACTION_PATH/.node:$PATH
         shopt -s nullglob
         for plan in "$PLAN" "$PLAN".*.json; do ${RUNBOOK_COMMAND:-node "$GITHUB_ACTION_PATH/dist/main.cjs"} ci comment "$plan"; done
     - name: check
@@ -112,6 +118,7 @@ runs:
         FAIL_ON: ${{ inputs.fail-on }}
         GITHUB_TOKEN: ${{ inputs.token }}
       run: |
+        PATH=$GITHUB_ACTION_PATH/.node:$PATH
         shopt -s nullglob
         failed=0
         for plan in "$PLAN" "$PLAN".*.json; do

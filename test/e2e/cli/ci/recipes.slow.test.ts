@@ -14,6 +14,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { parse } from 'yaml'
+import { nodeVersion } from '../../../../scripts/nodeRuntime.mjs'
 import { findPackageRoot } from '../../../../src/adapters/terminal/package.ts'
 import { shipped } from '../../../support/shipped.ts'
 import { standIn } from './standIn.ts'
@@ -56,18 +57,43 @@ describe('action.yml', () => {
     }
   })
 
-  it('builds what its own commit holds, unless there is a build', async () => {
-    const [build] = action.runs.steps
-    const own = join(folder, 'action')
-    mkdirSync(own)
+  /** Creates a copy of the action whose build only records which Node.js ran it. */
+  function createAction(name: string, oldestNode: string): string {
+    const own = join(folder, name)
+    cpSync(join(root, 'scripts'), join(own, 'scripts'), { recursive: true })
     const named = { name: 'own', version: '1.0.0' }
     const lock = { ...named, lockfileVersion: 3, packages: { '': named } }
+    const manifest = {
+      ...named,
+      engines: { node: `>=${oldestNode}` },
+      scripts: { build: 'command -v node >built' },
+    }
     writeFileSync(join(own, 'package-lock.json'), JSON.stringify(lock))
-    writeFileSync(join(own, 'package.json'), JSON.stringify({ ...named, scripts: { build: 'echo >built' } }))
+    writeFileSync(join(own, 'package.json'), JSON.stringify(manifest))
+    return own
+  }
+
+  it('builds what its own commit holds, unless there is a build', async () => {
+    const [build] = action.runs.steps
+    const own = createAction('action', process.versions.node)
     await bash(build?.run ?? '', { GITHUB_ACTION_PATH: own })
     expect(existsSync(join(own, 'built'))).toBe(false)
     await bash(build?.run ?? '', { GITHUB_ACTION_PATH: own, RUNBOOK_COMMAND: undefined })
     expect(existsSync(join(own, 'built'))).toBe(true)
+    expect(existsSync(join(own, '.node'))).toBe(false)
+  })
+
+  it("uses the pinned Node.js in every step if the runner's is too old", async () => {
+    const own = createAction('old-runner', '999.0.0')
+    const downloaded = join(
+      own,
+      `node_modules/.cache/node/node-v${nodeVersion}-${process.platform}-${process.arch}/bin`,
+    )
+    mkdirSync(downloaded, { recursive: true })
+    writeFileSync(join(downloaded, 'node'), `#!/bin/sh\nexec '${process.execPath}' "$@"\n`, { mode: 0o755 })
+    await bash(action.runs.steps[0]?.run ?? '', { GITHUB_ACTION_PATH: own, RUNBOOK_COMMAND: undefined })
+    expect(readFileSync(join(own, 'built'), 'utf8')).toBe(`${own}/.node/node\n`)
+    for (const { run } of action.runs.steps) expect(run).toContain('PATH=$GITHUB_ACTION_PATH/.node:$PATH\n')
   })
 
   it('goes on to the comment where a rule refuses the plan, and not where there is none', async () => {
