@@ -1,7 +1,6 @@
 // Accounts for every second of a repair, by its calls to hosts and its journals.
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { groupByKey } from '../../src/plan/collections.ts'
 import type { Event } from '../../src/run/event.ts'
 import { readJournal } from '../../src/run/journal.ts'
 import type { TracedCall } from '../../src/workflow/observe/traceCalls.ts'
@@ -97,7 +96,7 @@ export function measureIdleShare(profile: Profile): number {
 export function describeSeconds(profile: Profile): string {
   const lines = KINDS.map(kind => {
     const spans = profile.filter(span => span.kind === kind)
-    const parts = [...groupByKey(spans, span => span.name)]
+    const parts = [...Map.groupBy(spans, span => span.name)]
       .map(([name, named]) => ({ name, seconds: sumSeconds(named) }))
       .filter(({ seconds }) => seconds >= SMALLEST_SHOWN_SECONDS)
       .sort((a, b) => b.seconds - a.seconds)

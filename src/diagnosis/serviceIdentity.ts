@@ -1,6 +1,5 @@
 /** Whether the members of a declared service are one cluster, and the one that was applied. */
 import { NOT_ONE_CLUSTER } from '../findings/customServices.ts'
-import { groupByKey } from '../plan/collections.ts'
 import { type Facts, lookUpAnswer } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
 import { getDataFolder } from '../products/customServices/data.ts'
@@ -56,7 +55,7 @@ export function compareClusters(service: CustomService, facts: Facts): Agreement
   const members = hasCommand(service, 'identity') ? service.members : []
   const savedIds = members.flatMap(member => lookUpAnswer(identityQuery(service, member), facts)?.note ?? [])
   const notedId = savedIds.toSorted((a, b) => b.seconds - a.seconds)[0]?.id
-  const membersById = groupByKey(
+  const membersById = Map.groupBy(
     members,
     member => findClusterIdOfMember(service, member, facts) ?? UNKNOWN_ID,
   )

@@ -9,7 +9,6 @@ import { diagnoseHost, isEngineStopped } from './hosts.ts'
 import { downgradeAcceptedFindings } from '../compile/accept.ts'
 import { forecastPlan } from '../plan/forecast.ts'
 import { getEffects, isRemoval } from '../products/stepEffects.ts'
-import { groupByKey } from '../plan/collections.ts'
 import { hasFailedToReadSharedStorage } from './storage.ts'
 import { listClusterManagers } from '../compile/clusterSpec.ts'
 import { listTrackedVolumes } from '../products/volumes/declared.ts'
@@ -127,7 +126,7 @@ const MAX_NAMED_QUERIES = 3
 
 /** Returns one warning for each host. */
 export function warnOfUnansweredQueries(unanswered: readonly UnansweredQuery[]): readonly Finding[] {
-  return [...groupByKey(unanswered, ({ host }) => host)].map(([host, queries]) => {
+  return [...Map.groupBy(unanswered, ({ host }) => host)].map(([host, queries]) => {
     const names = [...new Set(queries.map(({ fact }) => fact))]
     const more = names.length > MAX_NAMED_QUERIES ? ' and others' : ''
     const message = `${host} was asked twice for ${names.slice(0, MAX_NAMED_QUERIES).join(', ')}${more}, and ${queries[0]?.reason}`

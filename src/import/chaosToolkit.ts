@@ -1,4 +1,3 @@
-import { groupByKey } from '../plan/collections.ts'
 import type { DrillFile } from '../playbook/generated/drill.gen.ts'
 import { type Leaf, flattenYaml, type ParseError } from './leaves.ts'
 import {
@@ -50,7 +49,7 @@ export function importExperiment(
   const configuration = leaves.find(leaf => leaf.pattern === 'configuration')?.value
   const convertSection = (section: string): readonly Phase[] => {
     const leavesOfSection = leaves.filter(leaf => leaf.path[0] === section)
-    const activities = groupByKey(leavesOfSection, leaf => String(leaf.path[1]))
+    const activities = Map.groupBy(leavesOfSection, leaf => String(leaf.path[1]))
     return [...activities.values()].map((activity, i) =>
       convertActivity(activity, section, i, paths.file, configuration),
     )

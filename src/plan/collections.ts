@@ -1,16 +1,8 @@
-import { getOrCompute } from './cached.ts'
-
 export function mapValues<From, To>(
   object: { readonly [key: string]: From },
   convert: (value: From, key: string) => To,
 ): { [key: string]: To } {
   return Object.fromEntries(Object.entries(object).map(([key, value]) => [key, convert(value, key)]))
-}
-
-export function groupByKey<Item>(items: Iterable<Item>, keyOf: (item: Item) => string): Map<string, Item[]> {
-  const groups = new Map<string, Item[]>()
-  for (const item of items) getOrCompute(groups, keyOf(item), () => []).push(item)
-  return groups
 }
 
 export function visitNestedObjects(value: unknown, visit: (object: object) => void): void {

@@ -1,4 +1,4 @@
-import { groupByKey, getOwn } from './collections.ts'
+import { getOwn } from './collections.ts'
 import type { Step } from './step.ts'
 
 /** How long steps of one kind took in earlier runs, as multiples of the built-in estimate (`takes.p50Seconds`). */
@@ -21,7 +21,7 @@ const MIN_SAMPLES = 3
 
 export function computeActualToEstimateRatiosByKind(samples: readonly DurationSample[]): Paces {
   return Object.fromEntries(
-    [...groupByKey(samples, sample => sample.kind)]
+    [...Map.groupBy(samples, sample => sample.kind)]
       .filter(([, samplesOfKind]) => samplesOfKind.length >= MIN_SAMPLES)
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .map(([kind, samplesOfKind]) => {

@@ -1,6 +1,5 @@
 import { canonicalJson, digest, planDigest } from './canonical.ts'
 import type { ClusterOverview } from './clusterOverview.ts'
-import { groupByKey } from './collections.ts'
 import type { Facts } from './fact.ts'
 import { parseFactKey } from './factChanges.ts'
 import type { StoredFinding } from './finding.ts'
@@ -122,7 +121,7 @@ export function isSavedPlan(document: unknown): document is SavedPlan {
 }
 
 export function digestFactsPerHost(facts: Facts): { readonly [host: HostName]: Digest } {
-  const factsByHost = groupByKey(facts, ([key]) => parseFactKey(key).host)
+  const factsByHost = Map.groupBy(facts, ([key]) => parseFactKey(key).host)
   return Object.fromEntries(
     [...factsByHost]
       .sort(([a], [b]) => (a < b ? -1 : 1))

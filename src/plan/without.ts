@@ -1,5 +1,5 @@
 import { isObject, isGoalMet } from './check.ts'
-import { groupByKey, visitNestedObjects } from './collections.ts'
+import { visitNestedObjects } from './collections.ts'
 import { factKey, type Facts } from './fact.ts'
 import { comesFromPlaybook } from './only.ts'
 import { countNeededMembers } from './quorum.ts'
@@ -57,7 +57,7 @@ export function planWithoutHosts(plan: Plan, excluded: readonly HostName[], fact
   const isMet = (step: Step): boolean => isGoalMet(step, facts) && !awaitsExcludedPeer(step)
   const reasons = new Map(plan.steps.map(step => [step.id, isMet(step) ? undefined : findSkipReason(step)]))
   const runnableSteps = plan.steps.filter(step => reasons.get(step.id) === undefined)
-  const runnableByPrefix = groupByKey(runnableSteps, stepIdPrefix)
+  const runnableByPrefix = Map.groupBy(runnableSteps, stepIdPrefix)
   const skipped = new Map<StepId, string>()
   /** Maps a removed step to the steps that its dependents wait for instead. */
   const bypassed = new Map<StepId, readonly StepId[]>()

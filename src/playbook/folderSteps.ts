@@ -1,5 +1,4 @@
 import { sha256Hex } from '../plan/canonical.ts'
-import { groupByKey } from '../plan/collections.ts'
 import type { TreeEntry } from './localFile.ts'
 import type { Path } from './placed.ts'
 import type { ReportFinding } from './problem.ts'
@@ -89,7 +88,7 @@ function appendHashToNamesWithCollidingSlugs(names: readonly string[]): readonly
       .toLowerCase()
       .replaceAll(/[^\p{L}\p{M}\p{N}]+/gu, '-')
       .replaceAll(/^-|-$/g, '')
-  const namesBySlug = groupByKey(names, slugify)
+  const namesBySlug = Map.groupBy(names, slugify)
   const isUniqueSlug = (slug: string): boolean => slug !== '' && namesBySlug.get(slug)?.length === 1
   return names.map(name => (isUniqueSlug(slugify(name)) ? name : `${name} (${sha256Hex(name).slice(0, 6)})`))
 }

@@ -11,7 +11,13 @@ export function findFilesMatchingPathTemplate(
   const parts = pathTemplate.replaceAll(/\$\{\{.*?\}\}/gs, '\0').split('/')
   let matches: readonly string[] = ['']
   for (const [i, part] of parts.entries()) {
-    const pattern = new RegExp(`^${part.split('\0').map(escapeRegExp).join('[^/]+')}$`, 's')
+    const pattern = new RegExp(
+      `^${part
+        .split('\0')
+        .map(text => RegExp.escape(text))
+        .join('[^/]+')}$`,
+      's',
+    )
     const separator = i === parts.length - 1 ? '' : '/'
     const isBeforeFirstWildcard = !parts.slice(0, i + 1).some(segment => segment.includes('\0'))
     matches = matches.flatMap(folder => {
@@ -45,8 +51,4 @@ export function findExistingFilesByFillingPathTemplate(
 function listStrings(value: unknown): readonly string[] {
   if (typeof value === 'string') return [value]
   return typeof value === 'object' && value !== null ? Object.values(value).flatMap(listStrings) : []
-}
-
-function escapeRegExp(text: string): string {
-  return text.replaceAll(/[.*+?^${}()|[\]\\]/g, String.raw`\$&`)
 }

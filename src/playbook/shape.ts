@@ -1,4 +1,3 @@
-import { groupByKey } from '../plan/collections.ts'
 import { helpForAnsibleList, helpForAnsibleKey } from './ansibleWords.ts'
 import { PLAINTEXT_SECRET_CODE } from './diagnostic.ts'
 import { formatInlineYaml } from './inlineYaml.ts'
@@ -114,7 +113,7 @@ function declaresNothingToInstall(playbook: unknown): boolean {
 function dropRedundantErrors(errors: readonly SchemaProblem[]): readonly SchemaProblem[] {
   const ofKeyword = (wanted: string) => errors.filter(({ keyword }) => keyword === wanted)
   const getPath = ({ instancePath }: SchemaProblem): string => instancePath
-  const unknownKeyErrorsByPath = groupByKey(ofKeyword('additionalProperties'), getPath)
+  const unknownKeyErrorsByPath = Map.groupBy(ofKeyword('additionalProperties'), getPath)
   const missingKindErrors = ofKeyword('required').filter(({ params }) => params['missingProperty'] === 'kind')
   const pathsWithoutKind = new Set(missingKindErrors.map(getPath))
   const mistypedPaths = new Set(ofKeyword('type').map(getPath))

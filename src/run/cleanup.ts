@@ -2,7 +2,6 @@
  * Runs the `rescue` and `always` steps of groups that a failure or a stop request has cut short. The journal gets the list of
  * these steps first, so a resume finishes the same cleanup. The scheduler runs the `always` steps of all other groups.
  */
-import { groupByKey } from '../plan/collections.ts'
 import { stepIdWithoutHost } from '../plan/failing.ts'
 import type { HostName, Plan, Step, StepId } from '../plan/step.ts'
 import { findDueCleanup } from './dueCleanup.ts'
@@ -24,7 +23,7 @@ export class Cleanup {
     // A stop request is one of the reasons for a cleanup, so it must not cancel the cleanup's waits and retries.
     this.context = { ...context, stop: new AbortController().signal }
     this.width = width
-    this.stepsByHost = groupByKey(plan.steps, ({ host }) => host)
+    this.stepsByHost = Map.groupBy(plan.steps, ({ host }) => host)
   }
 
   /** Cleans up on these hosts, or on all. No step may be running. */

@@ -1,5 +1,4 @@
 /** Decides which `rescue` and `always` steps are due in a run that cannot go on. Pure. */
-import { groupByKey } from '../plan/collections.ts'
 import type { HostName, Plan, Step, StepId } from '../plan/step.ts'
 import type { Run, StepRun } from './fold.ts'
 
@@ -19,18 +18,18 @@ export function findDueCleanup(
   run: Run,
   isChosen: (host: HostName) => boolean = () => true,
 ): DueCleanup {
-  const cleanups = groupByKey(
+  const cleanups = Map.groupBy(
     plan.steps.filter(({ cleanup }) => cleanup),
     ({ cleanup }) => cleanup?.group ?? '',
   )
   const blocking = listStepsThatHoldUpTheirDependents(plan, run)
   const memberships = plan.steps.flatMap(step => (step.within ?? []).map(group => ({ group, step })))
-  const bodies = groupByKey(memberships, ({ group }) => group)
+  const bodies = Map.groupBy(memberships, ({ group }) => group)
   const [due, repeat] = [new Set<Step>(), new Set<Step>()]
   for (const [group, cleanupSteps] of cleanups) {
     const body = (bodies.get(group) ?? []).map(({ step }) => step)
-    const bodyByHost = groupByKey(body, ({ host }) => host)
-    const cleanupByHost = groupByKey(cleanupSteps, ({ host }) => host)
+    const bodyByHost = Map.groupBy(body, ({ host }) => host)
+    const cleanupByHost = Map.groupBy(cleanupSteps, ({ host }) => host)
     for (const [host, steps] of cleanupByHost) {
       const ownBody = bodyByHost.get(host)
       if (!isChosen(host) || !(ownBody ?? body).some(({ id }) => hasBegun(run.steps.get(id)))) continue

@@ -1,4 +1,3 @@
-import { groupByKey } from '../plan/collections.ts'
 import { quote } from '../plan/quote.ts'
 import type { ImageCopy, ImageRegistry } from '../plan/step.ts'
 
@@ -126,7 +125,7 @@ export const DROPPED_HEADING =
 
 /** Joins the images that have the same reason, as all those of a refused repository do. */
 export function groupByReason(images: readonly SkippedImage[]): readonly SkippedImage[] {
-  return [...groupByKey(images, ({ why }) => why)].map(([why, sameReason]) => {
+  return [...Map.groupBy(images, ({ why }) => why)].map(([why, sameReason]) => {
     const [first = '', ...others] = sameReason.map(({ image }) => image)
     return { image: others.length === 0 ? first : `${first} and ${others.length} more`, why }
   })

@@ -9,7 +9,6 @@ import type { ReportBadFile } from '../plan/stored.ts'
 import { resolveCommandPlaceholders, type LateFactReader, UnboundValueError } from './bind.ts'
 import type { Sessions, Runtime } from './runtime.ts'
 import { getOrCompute } from '../plan/cached.ts'
-import { groupByKey } from '../plan/collections.ts'
 
 /** Result of querying hosts. A query without an entry in `facts` gave no usable answer. */
 export interface Observed {
@@ -50,7 +49,7 @@ export async function readFactsFromHosts(
   const outputs = new Map<string, string>()
   const unreachable = new Map<HostName, Unreachable>()
   const unique = uniqueQueries(refs)
-  const byHost = groupByKey(unique, ref => ref.host)
+  const byHost = Map.groupBy(unique, ref => ref.host)
   /** Caches the queries whose results are arguments of other queries, so that each runs only once. */
   const lateQueries = new Map<string, Promise<Observed>>()
   const readFact: LateFactReader = async (ref, pick) => {
@@ -130,7 +129,7 @@ export async function readFactsFromHosts(
 /** Maps each query to the one whose command is run for it. That is the query itself, unless its fact lets queries share a command. */
 function combineQueriesPerFact(queries: readonly FactRef[], runtime: Runtime): ReadonlyMap<FactRef, FactRef> {
   const queryToRunByRequested = new Map(queries.map(query => [query, query]))
-  for (const [factName, requested] of groupByKey(queries, query => query.fact)) {
+  for (const [factName, requested] of Map.groupBy(queries, query => query.fact)) {
     const fact = runtime.facts.get(factName)
     if (fact?.combineQueryArgs === undefined) continue
     const combinedArgsPerQuery = fact.combineQueryArgs(requested.map(({ args }) => args ?? null))

@@ -47,10 +47,7 @@ export class Recorder {
 
   /** Awaits a promise, but rejects as soon as the run is aborted by a fatal error. */
   readonly unlessBroken = async <T>(promise: Promise<T>): Promise<T> => {
-    let rejectWait: (error: unknown) => void = () => undefined
-    const aborted = new Promise<never>((_, reject) => {
-      rejectWait = reject
-    })
+    const { promise: aborted, reject: rejectWait } = Promise.withResolvers<never>()
     this.pendingWaits.add(rejectWait)
     if (this.fatal) rejectWait(this.fatal.error)
     try {

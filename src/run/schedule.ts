@@ -5,7 +5,6 @@ import type { Check, HostName, Plan, Quorum, Step, StepId } from '../plan/step.t
 import type { HeldStep } from './event.ts'
 import { type Run, attemptKey } from './fold.ts'
 import type { FactCache } from './factCache.ts'
-import { groupByKey } from '../plan/collections.ts'
 import { isGoalKnownToHold } from './runStep.ts'
 
 export function areHostsAndLaneFree(step: Step, activeSteps: readonly Step[]): boolean {
@@ -140,7 +139,7 @@ export function createGoalPrefetcher(
   steps: readonly Step[],
 ): (first: Step, run: Run, cache: FactCache) => readonly Check[] {
   const byId = new Map(steps.map(step => [step.id, step]))
-  const onHost = groupByKey(steps, step => step.host)
+  const onHost = Map.groupBy(steps, step => step.host)
   return (first, run, cache) => {
     const facts = cache.latest()
     const seemsDone = (id: StepId): boolean => {

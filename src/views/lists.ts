@@ -1,9 +1,8 @@
-import { groupByKey } from '../plan/collections.ts'
 import type { StoredFinding } from '../plan/finding.ts'
 
 /** Groups items by key, in the order in which the keys first occur. */
 export function groupBy<T>(items: readonly T[], getKey: (item: T) => string): [T, ...T[]][] {
-  return [...groupByKey(items, getKey).values()] as [T, ...T[]][]
+  return [...Map.groupBy(items, getKey).values()] as [T, ...T[]][]
 }
 
 /** Returns the item with the greatest value, or the first such item on a tie. Ignores undefined items. */

@@ -26,12 +26,6 @@ interface StepProgress {
 
 type Ending = { readonly how: StepResult } | { readonly failure: string } | 'never begun'
 
-function createDeferred<T>() {
-  let resolve: (value: T) => void = () => {}
-  const promise = new Promise<T>(settle => (resolve = settle))
-  return { promise, resolve }
-}
-
 /**
  * Shows a run's progress as a task list, using the listr2 library for display only.
  * @param past earlier events of a resumed run, so that its finished steps are shown as done
@@ -44,8 +38,8 @@ export function createProgressView(
 ): View {
   const plan = escapePlanForDisplay(rawPlan)
   const progressByStep = new Map<StepId, StepProgress>(plan.steps.map(step => [step.id, { step, tail: [] }]))
-  const begun = new Map(plan.steps.map(step => [step.id, createDeferred<boolean>()]))
-  const ended = new Map(plan.steps.map(step => [step.id, createDeferred<Ending>()]))
+  const begun = new Map(plan.steps.map(step => [step.id, Promise.withResolvers<boolean>()]))
+  const ended = new Map(plan.steps.map(step => [step.id, Promise.withResolvers<Ending>()]))
   const screen = createScreen(terminal)
   let nowMs = 0
   let sinceMs: number | undefined

@@ -6,7 +6,6 @@ import {
   type CiJob,
   type Account,
   type CallApi,
-  collectIntoArray,
   findHeadCommitAtTime,
   findLatestTime,
   getField,
@@ -126,7 +125,7 @@ async function findPullRequest(
   const number = getStringField(listed, 'id')
   // Bitbucket's list of pull requests omits the reviewers, so fetch the full pull request.
   const pull = await callApi('GET', `${base}/pullrequests/${number}`)
-  const activity = await collectIntoArray(
+  const activity = await Array.fromAsync(
     readPaginatedItems(callApi, `${base}/pullrequests/${number}/activity?pagelen=50`),
   )
   const pushes = activity.map(({ update }) => ({

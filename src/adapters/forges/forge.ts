@@ -196,14 +196,8 @@ export async function* readPages(
   )
 }
 
-export async function collectIntoArray<Item>(items: AsyncIterable<Item>): Promise<readonly Item[]> {
-  const collected: Item[] = []
-  for await (const item of items) collected.push(item)
-  return collected
-}
-
 export function readAllPages(callApi: CallApi, url: string): Promise<readonly JsonObject[]> {
-  return collectIntoArray(readPages(page => callApi('GET', `${url}?per_page=100&page=${page}`)))
+  return Array.fromAsync(readPages(page => callApi('GET', `${url}?per_page=100&page=${page}`)))
 }
 
 /** Returns the newest timestamp that the records have at a JSON path, or NaN if there are no records. */

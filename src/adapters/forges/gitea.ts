@@ -10,7 +10,6 @@ import {
   type PullRequest,
   requireEnvVars,
   toReviewAccount,
-  collectIntoArray,
   readPages,
 } from './forge.ts'
 import { createIssueCommentApi, isPullRequestOfCommit, listApprovals, requireHeadSha } from './github.ts'
@@ -77,7 +76,7 @@ async function findPullRequest(
   )
   if (pull === undefined) return undefined
   const number = getStringField(pull, 'number')
-  const reviews = await collectIntoArray(
+  const reviews = await Array.fromAsync(
     readPages(page => callApi('GET', `${base}/pulls/${number}/reviews?limit=50&page=${page}`)),
   )
   return {

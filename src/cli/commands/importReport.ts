@@ -1,6 +1,5 @@
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { ImportReportEntry } from '../../import/outcome.ts'
-import { groupByKey } from '../../plan/collections.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { pluralize } from '../../views/layout.ts'
 
@@ -26,12 +25,12 @@ export function printWeightedReport(
   entries: readonly ImportReportEntry[],
   io: Io,
 ): void {
-  const parts = groupByKey(
+  const parts = Map.groupBy(
     entries.filter(({ became }) => became !== 'carried'),
-    ({ became, weight }) => weight ?? (became === 'left' ? 'left' : 'none'),
+    ({ became, weight }): string => weight ?? (became === 'left' ? 'left' : 'none'),
   )
   for (const [key, heading] of Object.entries(HEADINGS)) {
-    const byText = groupByKey(parts.get(key) ?? [], ({ text }) => text)
+    const byText = Map.groupBy(parts.get(key) ?? [], ({ text }) => text)
     if (byText.size === 0) continue
     if (key === 'rare' && verbose !== true) {
       const cases = 'such as files that are links or lack a line end'

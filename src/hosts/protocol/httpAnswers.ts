@@ -1,6 +1,5 @@
 import type { Exit } from '../../plan/exit.ts'
 import type { HttpResponse } from '../../plan/shortcut.ts'
-import { groupByKey } from '../../plan/collections.ts'
 import type { CommandLine } from '../commandLine.ts'
 
 /** Timeout of a curl call that combines several queries, for every `URLS_PER_TIMEOUT`. After a timeout, each query runs separately. */
@@ -22,7 +21,7 @@ export interface CombinedCurlRequest {
 export function combineHttpQueries(lines: readonly CommandLine[]): readonly CombinedCurlRequest[] {
   const httpQueries = lines.filter(line => line.shortcut !== undefined)
   const formatKey = (line: CommandLine) => JSON.stringify([line.shortcut?.curl, line.stdin, getCurlEnv(line)])
-  const groups = groupByKey(httpQueries, formatKey)
+  const groups = Map.groupBy(httpQueries, formatKey)
   const worthwhile = [...groups.values()].filter(
     members => members.length >= (members[0]?.shortcut?.minQueriesPerBatch ?? 1),
   )

@@ -1,6 +1,6 @@
 import { getOrCompute } from '../../plan/cached.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
-import { mapValues, groupByKey } from '../../plan/collections.ts'
+import { mapValues } from '../../plan/collections.ts'
 import { isSecretName } from '../../plan/secretNames.ts'
 import type { Json } from '../../plan/step.ts'
 import type { Remark } from '../../playbook/draft.ts'
@@ -231,7 +231,7 @@ type Login = Pick<HostSpec, 'user' | 'sudo'>
 function findMostFrequentLogin(hosts: { readonly [name: string]: HostSpec }): Login | undefined {
   const logins = Object.values(hosts).map(({ user, sudo }) => ({ user, sudo }))
   if (logins.some(({ user }) => user === undefined)) return undefined
-  const equalLogins = groupByKey(logins, login => JSON.stringify(login))
+  const equalLogins = Map.groupBy(logins, login => JSON.stringify(login))
   const [mostFrequent] = [...equalLogins].sort(([, a], [, b]) => b.length - a.length)
   return mostFrequent === undefined ? undefined : (JSON.parse(mostFrequent[0]) as Login)
 }

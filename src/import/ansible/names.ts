@@ -1,5 +1,4 @@
 import { canonicalJson } from '../../plan/canonical.ts'
-import { groupByKey } from '../../plan/collections.ts'
 import type { Json } from '../../plan/step.ts'
 import { splitExpressions } from '../../steps/language/reader.ts'
 import { resolveBuiltin } from './builtins.ts'
@@ -282,7 +281,7 @@ function resolveDeclared(name: string, scope: Scope): CelValue | undefined {
       )
     return { ...createSecret(name), ...(!isEverywhere && { definedIf: selectHosts(ownerNames) }) }
   }
-  const byValue = groupByKey(ownerNames, host => JSON.stringify(store.inventory.get(host)?.[name] ?? null))
+  const byValue = Map.groupBy(ownerNames, host => JSON.stringify(store.inventory.get(host)?.[name] ?? null))
   const inner = createDefinitionScope(name, scope)
   if (isEverywhere && byValue.size === 1) return defineVariable(name, owners[0]?.[1][name] ?? null, scope)
   const branches = [...byValue].map(([raw, hosts]): Branch => {

@@ -1,4 +1,3 @@
-import { groupByKey } from '../../plan/collections.ts'
 import type { Json } from '../../plan/step.ts'
 import {
   type CelValue,
@@ -46,7 +45,7 @@ export function findTaskUser(inherited: InheritedContext, delegate?: string): st
     return { name: host.view.name, user, isRoot }
   })
   if (users.every(({ isRoot }) => isRoot)) return undefined
-  const [[usual] = [''], ...others] = groupByKey(users, ({ user }) => user)
+  const [[usual] = [''], ...others] = Map.groupBy(users, ({ user }) => user)
   if (others.length === 0) return usual
   const choice = others.reduce(
     (rest, [user, some]) =>

@@ -1,5 +1,4 @@
 // Finds the Compose file of each running stack. A swarm keeps none, so they are looked for beside the new playbook.
-import { groupByKey } from '../../plan/collections.ts'
 import type { Playbook } from '../../playbook/generated/schema.gen.ts'
 import type { SwarmService } from '../../products/stacks/allServices.ts'
 import type { Texts } from '../../products/stacks/compose/spec.ts'
@@ -20,7 +19,7 @@ export function draftStacks(
   files: readonly ComposeFile[],
   todo: AddPlaybookComment,
 ): NonNullable<Playbook['stacks']> {
-  const servicesByStack = groupByKey(
+  const servicesByStack = Map.groupBy(
     allServices.filter(({ stack }) => stack !== ''),
     ({ stack }) => stack,
   )

@@ -5,7 +5,6 @@ import { createFinding, type Finding } from '../../findings/finding.ts'
 import { installByFamilyOp } from '../../os/packages.ts'
 import { scriptOp } from '../../os/scriptCall.ts'
 import { NO_UNDO, stepDefaults } from '../../os/steps.ts'
-import { groupByKey } from '../../plan/collections.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
 import { factQuery, type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import { showValue } from '../../plan/show.ts'
@@ -45,7 +44,7 @@ export function addResticSetup(context: Context, steps: readonly Step[], owner: 
   if (unordered.length === 0) return steps
   // Hosts that write take turns, since the first one may create the repository.
   const onlyReads = uses.every(({ snapshot }) => snapshot !== undefined)
-  const groups = onlyReads ? [...groupByKey(unordered, ({ host }) => host).values()] : [unordered]
+  const groups = onlyReads ? [...Map.groupBy(unordered, ({ host }) => host).values()] : [unordered]
   const chains = groups.map(group => chainSteps(context.after, group))
   const lastIds = chains.flatMap(chain => chain.at(-1)?.id ?? [])
   const ids = new Set(steps.map(({ id }) => id))
@@ -197,7 +196,7 @@ function buildSetupSteps(
 ): readonly Step[] {
   const restic = topology.backup?.restic
   if (!restic) return []
-  return [...groupByKey(uses, ({ host }) => host)].flatMap(([host, usesOnHost], index): readonly Step[] => {
+  return [...Map.groupBy(uses, ({ host }) => host)].flatMap(([host, usesOnHost], index): readonly Step[] => {
     const goals = usesOnHost.map(({ step }) => step.goal)
     const common = {
       ...stepDefaults,

@@ -4,7 +4,6 @@ import { createFinding, type Finding } from '../../findings/finding.ts'
 import { DATA_LOST } from '../../findings/volumes.ts'
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { stepDefaults } from '../../os/steps.ts'
-import { groupByKey } from '../../plan/collections.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { Command, HostName, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -57,7 +56,7 @@ export function planVolumeBackup(topology: Topology, facts: Facts, target: Backu
     .map(located => chooseSource(topology, facts, located))
   const sources = choices.filter(choice => 'volume' in choice)
   const refusals = choices.filter(choice => 'code' in choice)
-  const stacks = [...groupByKey(sources, ({ volume }) => volume.stack.name)].map(([name, ofStack]) => ({
+  const stacks = [...Map.groupBy(sources, ({ volume }) => volume.stack.name)].map(([name, ofStack]) => ({
     name,
     ofStack,
     stop: chooseStackStop(ofStack),

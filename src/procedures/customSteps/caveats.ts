@@ -1,6 +1,5 @@
 /** Asks each step's kind what it forecasts on its host, and reports that as findings. */
 import { createFinding, type Finding } from '../../findings/finding.ts'
-import { groupByKey } from '../../plan/collections.ts'
 import { factQuery, type Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName, Step } from '../../plan/step.ts'
 import type { ActionSpec } from '../../playbook/steps.ts'
@@ -26,7 +25,7 @@ export function listQueriesForStepWarnings(topology: Topology): readonly FactRef
 export function reportCaveats(topology: Topology, facts: Facts, steps: readonly Step[]): readonly Finding[] {
   let pendingByHost: ReadonlyMap<HostName, readonly Step[]> | undefined
   const listPendingOn = (host: HostName): readonly Step[] =>
-    (pendingByHost ??= groupByKey(listPendingSteps(steps, topology, facts), step => step.host)).get(host) ??
+    (pendingByHost ??= Map.groupBy(listPendingSteps(steps, topology, facts), step => step.host)).get(host) ??
     []
   return expandSteps(topology, facts).selectedEntries.flatMap(({ path, steps: own, actions }) =>
     own.flatMap(step => {

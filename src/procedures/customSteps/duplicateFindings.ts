@@ -1,9 +1,8 @@
 import type { Finding } from '../../findings/finding.ts'
-import { groupByKey } from '../../plan/collections.ts'
 
 /** Merges errors and warnings with the same code and playbook position, so that a problem on several hosts is reported once. */
 export function mergeDuplicateFindings(findings: readonly Finding[]): readonly Finding[] {
-  return [...groupByKey(findings, findingKey).values()].flatMap(([first, ...duplicates]) => {
+  return [...Map.groupBy(findings, findingKey).values()].flatMap(([first, ...duplicates]) => {
     if (first === undefined) return []
     const otherCount = duplicates.filter(({ message }) => message !== first.message).length
     return [otherCount === 0 ? first : { ...first, message: `${first.message} (and on ${otherCount} more)` }]

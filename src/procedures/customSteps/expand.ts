@@ -1,7 +1,6 @@
 import { type Finding, createFinding, means } from '../../findings/finding.ts'
 import { machineQuery } from '../../os/facts.ts'
 import { getOrCompute } from '../../plan/cached.ts'
-import { groupByKey } from '../../plan/collections.ts'
 import { lookUpAnswer, type Fact, type Facts } from '../../plan/fact.ts'
 import type { Check, FactRef, HostName, Json, Step } from '../../plan/step.ts'
 import type { ActionSpec, StepSpec } from '../../playbook/steps.ts'
@@ -263,7 +262,7 @@ function isPruneStep({ spec }: StepEntry): boolean {
 
 function createStepSlugLookup(instances: readonly StepInstance[]): (instance: StepInstance) => string {
   const slugsByFile = new Map<string, ReadonlyMap<string, string>>()
-  for (const [filePrefix, instancesInFile] of groupByKey(instances, ({ prefix }) => prefix))
+  for (const [filePrefix, instancesInFile] of Map.groupBy(instances, ({ prefix }) => prefix))
     slugsByFile.set(filePrefix, buildSlugs(instancesInFile.map(({ name }) => name)))
   return ({ prefix, name }) => {
     const slug = slugsByFile.get(prefix)?.get(name) ?? ''

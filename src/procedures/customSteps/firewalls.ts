@@ -1,7 +1,6 @@
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { getProperty, stringOrEmpty, requireStringArg } from '../../os/text.ts'
 import { getOrCompute } from '../../plan/cached.ts'
-import { groupByKey } from '../../plan/collections.ts'
 import { listStepCommands, commandText } from '../../plan/effects.ts'
 import { type Facts, lookUpAnswer, factQuery } from '../../plan/fact.ts'
 import type { Step, HostName, FactRef } from '../../plan/step.ts'
@@ -85,7 +84,7 @@ function listRules(steps: readonly Step[]) {
 const neededPortsCache = new WeakMap<Topology, ReadonlyMap<HostName, readonly NeededPorts[]>>()
 
 function listPortsNeededOn(topology: Topology, host: HostName): readonly NeededPorts[] {
-  const groupByHost = () => groupByKey(listNeededPorts(topology), need => need.host)
+  const groupByHost = () => Map.groupBy(listNeededPorts(topology), need => need.host)
   return getOrCompute(neededPortsCache, topology, groupByHost).get(host) ?? []
 }
 

@@ -1,7 +1,6 @@
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { getProperty, formatJsonValue, requireStringArg } from '../../os/text.ts'
 import { getOrCompute } from '../../plan/cached.ts'
-import { groupByKey } from '../../plan/collections.ts'
 import { isFact } from '../../plan/fact.ts'
 import type { Check } from '../../plan/step.ts'
 import { applyEdit } from '../../steps/kinds/editFile.ts'
@@ -27,7 +26,7 @@ export function checkLineConflicts(expanded: readonly ExpandedEntry[]): readonly
     for (const { host, run } of entry.steps)
       for (const op of run) if ('write' in op) writers.set(`${host} ${op.replaces ?? op.write}`, entry)
   const editsWithKnownText = edits.filter(({ check }) => getProperty(check.args, 'value') === undefined)
-  const editsByFile = groupByKey(editsWithKnownText, edit => edit.place)
+  const editsByFile = Map.groupBy(editsWithKnownText, edit => edit.place)
   const findings = new Map<ExpandedEntry, Finding>()
   const report = (entry: ExpandedEntry, message: string, help: string): void => {
     if (!findings.has(entry)) findings.set(entry, createFinding('RB0916', entry.path, message, help))

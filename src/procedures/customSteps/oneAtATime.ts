@@ -10,7 +10,6 @@ import { factsAfterChecksPass, updateFactsAsIfChecksPass } from '../../plan/assu
 import { getOrCompute } from '../../plan/cached.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
 import { checkHolds } from '../../plan/check.ts'
-import { groupByKey } from '../../plan/collections.ts'
 import { factKey, type Facts } from '../../plan/fact.ts'
 import { listAnsweringHosts } from '../../plan/factChanges.ts'
 import { comesFromPlaybook } from '../../plan/only.ts'
@@ -253,7 +252,7 @@ function forecastClusterAfterBuiltInSteps(
   const expected = new Map(facts)
   updateFactsAsIfChecksPass(expected, goals)
   const members = products.flatMap(product => product.listMembers?.(topology, expected) ?? [])
-  return { facts: expected, membersByHost: groupByKey(members, ({ host }) => host) }
+  return { facts: expected, membersByHost: Map.groupBy(members, ({ host }) => host) }
 }
 
 /**

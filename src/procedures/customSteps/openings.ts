@@ -1,7 +1,6 @@
 /** Moves the built-in steps that found a group, or change its members, between the custom steps that install and start them. */
 import type { Member } from '../../compile/member.ts'
 import { checkHolds } from '../../plan/check.ts'
-import { groupByKey } from '../../plan/collections.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { Step, StepId } from '../../plan/step.ts'
 import type { ExpandedEntry } from './expansion.ts'
@@ -15,7 +14,7 @@ export function moveMembershipStepsBeforeStarts(
   facts: Facts,
 ): readonly Step[] {
   const withMembershipSteps = members.filter(({ membershipStepIds = [] }) => membershipStepIds.length > 0)
-  const groups = [...groupByKey(withMembershipSteps, ({ group }) => group?.name ?? '').values()]
+  const groups = [...Map.groupBy(withMembershipSteps, ({ group }) => group?.name ?? '').values()]
   return groups.reduce(
     (reordered, group) => moveMembershipStepsOfGroup(reordered, expanded, group, facts),
     steps,

@@ -1,7 +1,6 @@
 /** Joins what custom steps touch with what the products live on, and so finds out when which member is down. */
 import type { SystemDependencies, Member } from '../../compile/member.ts'
 import { checkHolds, contradictsExpectedJson } from '../../plan/check.ts'
-import { groupByKey } from '../../plan/collections.ts'
 import { getMember } from '../../plan/effects.ts'
 import { factKey, type Facts } from '../../plan/fact.ts'
 import { matchesAnyName } from '../../plan/namePatterns.ts'
@@ -156,7 +155,7 @@ export function listHostsThatMayGoDown(
   entries: readonly ExpandedEntry[],
   members: readonly Member[],
 ): ReadonlySet<HostName> {
-  const membersByHost = groupByKey(members, ({ host }) => host)
+  const membersByHost = Map.groupBy(members, ({ host }) => host)
   const takesDown = (disruption: Disruption, host: HostName): boolean => {
     const { unless: skipCheck } = disruption
     const isUsuallySkipped = skipCheck !== undefined && getMember(skipCheck.is, 'version') === undefined

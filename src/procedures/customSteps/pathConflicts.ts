@@ -1,7 +1,6 @@
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { getProperty, formatJsonValue } from '../../os/text.ts'
 import { isObject } from '../../plan/check.ts'
-import { groupByKey } from '../../plan/collections.ts'
 import { isInFolder } from '../../plan/commandPaths.ts'
 import type { FactName } from '../../plan/names.gen.ts'
 import type { Check, Json } from '../../plan/step.ts'
@@ -56,7 +55,7 @@ function listPathGoals(entry: ExpandedEntry): readonly PathGoal[] {
 
 function listInheritedPermissions(goals: readonly PathGoal[]): readonly PathGoal[] {
   const recursiveGoals = goals.filter(goal => goal.treePermissions !== undefined)
-  const recursiveGoalsByHost = groupByKey(recursiveGoals, goal => goal.host)
+  const recursiveGoalsByHost = Map.groupBy(recursiveGoals, goal => goal.host)
   return goals.flatMap(child =>
     (recursiveGoalsByHost.get(child.host) ?? []).flatMap(parent => inheritPermissions(child, parent) ?? []),
   )

@@ -2,7 +2,6 @@ import type { ProductSteps } from '../../compile/product.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import type { Code } from '../../findings/registry.ts'
 import { getOrCompute } from '../../plan/cached.ts'
-import { groupByKey } from '../../plan/collections.ts'
 import type { HostName, Step, StepId } from '../../plan/step.ts'
 import { createBarrierStep } from './barrier.ts'
 import { orderByBatch, type RankHosts } from './batches.ts'
@@ -45,7 +44,9 @@ export function insertPlaybookSteps(
     if (ofKind.length > 0) return { [key]: idsOf(ofKind) }
     return kinds().has(anchorName) ? 'none' : 'unknown'
   }
-  const groups = groupByKey(expanded, ({ spec }) => JSON.stringify([spec.after ?? null, spec.before ?? null]))
+  const groups = Map.groupBy(expanded, ({ spec }) =>
+    JSON.stringify([spec.after ?? null, spec.before ?? null]),
+  )
   // Insert steps with `before` or `after` first, so that steps without a position end up after them too.
   const ordered = [...groups.values()].sort((a, b) => Number(isPlacedLast(a)) - Number(isPlacedLast(b)))
   for (const group of ordered) {

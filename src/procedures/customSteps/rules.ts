@@ -3,7 +3,6 @@ import type { Code } from '../../findings/registry.ts'
 import { serviceFact } from '../../os/facts.ts'
 import { getProperty, requireStringArg } from '../../os/text.ts'
 import { getOrCompute } from '../../plan/cached.ts'
-import { groupByKey } from '../../plan/collections.ts'
 import { lookUpAnswer, factQuery, type Facts, isFact } from '../../plan/fact.ts'
 import { isPlaceholderCommand } from '../../plan/placeholder.ts'
 import type { Check, Step } from '../../plan/step.ts'
@@ -114,7 +113,7 @@ function checkStepConflicts(
   const checks = [checkContentConflicts, checkLineConflicts, ...ofPaths, checkSettingConflicts]
   const conflicts = phases.flatMap(phase => checks.flatMap(check => check(phase.filter(isUnconditional))))
   // Steps that disagree on a file's content often disagree on its mode too. Report each step once.
-  return [...groupByKey(conflicts, findingKey).values()].flatMap(([first]) => first ?? [])
+  return [...Map.groupBy(conflicts, findingKey).values()].flatMap(([first]) => first ?? [])
 }
 
 const mayBeSkipped = ({ onlyFor, given }: Step): boolean => onlyFor !== undefined || given !== undefined

@@ -10,7 +10,6 @@ import { isJoinStep } from '../apply/swarm/join.ts'
 import { listDataOutsideBackups } from '../catalog/endpoints.ts'
 import { LEFT_BEHIND, getDataPathInStore, type RestoreSource, SET_ASIDE } from './steps.ts'
 import { DUE_AGAIN } from './releaseOfBackup.ts'
-import { groupByKey } from '../../plan/collections.ts'
 
 const NOTHING_REPLACED = 'no existing data is replaced'
 
@@ -44,7 +43,7 @@ export function summarizeRestore(
   const deleted = pending
     .filter(step => !isJoinStep(step) && step.kind !== 'dtr.remove')
     .flatMap(step => listDeletions(step).map(data => ({ data, host: step.host })))
-  const deletions = [...groupByKey(deleted, ({ data }) => data)].map(
+  const deletions = [...Map.groupBy(deleted, ({ data }) => data)].map(
     ([data, group]) => `${data} (${group.map(({ host }) => host).join(', ')})`,
   )
   const notes = pending.flatMap(step => step.notes ?? [])

@@ -2,7 +2,6 @@
 import { findCopy, listAnonymousVolumes, locateVolumes, readVolumeUses } from '../../diagnosis/volumes.ts'
 import { stepDefaults } from '../../os/steps.ts'
 import { digest } from '../../plan/canonical.ts'
-import { groupByKey } from '../../plan/collections.ts'
 import { type Facts, factQuery, lookUpAnswer } from '../../plan/fact.ts'
 import type { HostName, Op, Step } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -172,7 +171,7 @@ function listSpaceCheckArgs(source: RestoreSource, target: VolumeTarget, idOfFin
 function buildDiskSpaceCheckOps(source: RestoreSource, targets: readonly VolumeTarget[]) {
   const listArgs = (target: VolumeTarget) =>
     listSpaceCheckArgs(source, target, identifyRestore(source, target).copyId)
-  return [...groupByKey(targets, ({ host }) => host)].map(([host, targetsOnHost]) =>
+  return [...Map.groupBy(targets, ({ host }) => host)].map(([host, targetsOnHost]) =>
     volumeScriptOp(host, roomScript, 'room', targetsOnHost.flatMap(listArgs), LONG_TIMEOUT),
   )
 }

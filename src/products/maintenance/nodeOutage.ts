@@ -3,7 +3,6 @@
 // constraint instead. A swarm then replaces only the tasks whose node no longer fits, as in a release (swarmkit's `IsTaskDirty`).
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { isProgramMissing } from '../../os/text.ts'
-import { groupByKey } from '../../plan/collections.ts'
 import type { Exit } from '../../plan/exit.ts'
 import { type Fact, factQuery } from '../../plan/fact.ts'
 import type { FactRef, HostName, Json, Op, Value } from '../../plan/step.ts'
@@ -142,7 +141,7 @@ function parseServiceStates(exit: Exit, { node, stacks = [], broken = [] }: Part
     task.Status.State === 'running' && (getHost(task) !== node || containerWords.has(task.ID))
   const isListening = (port: number): boolean =>
     containerWords.has(`listens:${port.toString(16).toUpperCase().padStart(4, '0')}`)
-  const tasksByService = groupByKey(answers[1] as unknown as Task[], task => task.ServiceID)
+  const tasksByService = Map.groupBy(answers[1] as unknown as Task[], task => task.ServiceID)
   const judge = (live: StoredService) => {
     const { Spec: spec, UpdateStatus } = live
     const workload = describeWorkload(spec)

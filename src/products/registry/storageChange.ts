@@ -1,4 +1,3 @@
-import { groupByKey } from '../../plan/collections.ts'
 import { factQuery, lookUpAnswer, type Facts } from '../../plan/fact.ts'
 import type { Check, HostName } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
@@ -43,7 +42,10 @@ export function readStorageChange(
   const running = members.filter(({ host }) => lookUpAnswer(runningQuery(spec, host), facts))
   // A new member may have mounted another export and never started. The running members know where the images are.
   const runningOrElseAll = running.length > 0 ? running : members
-  const byLocation = groupByKey(runningOrElseAll.filter(usesOldStorage), ({ oldStorage }) => oldStorage ?? '')
+  const byLocation = Map.groupBy(
+    runningOrElseAll.filter(usesOldStorage),
+    ({ oldStorage }) => oldStorage ?? '',
+  )
   const onePerOldStorage = [...byLocation.values()].flatMap(group => group.slice(0, 1))
   return { sources: onePerOldStorage, hasSwitched: running.some(member => !usesOldStorage(member)) }
 }

@@ -1,6 +1,5 @@
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { getProperty, isProgramMissing, parseJson, stringOrEmpty } from '../../os/text.ts'
-import { groupByKey } from '../../plan/collections.ts'
 import { type Fact, factQuery, type TypedQuery } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
@@ -38,9 +37,9 @@ export const imagesFact: Fact<Lookups> = {
   timeoutSeconds: 120,
   probe(args) {
     const { images, logins } = args as ImagesArgs
-    const byLogin = groupByKey(images, image => String(Object.keys(logins).indexOf(getRegistryName(image))))
+    const byLogin = Map.groupBy(images, image => String(Object.keys(logins).indexOf(getRegistryName(image))))
     const pairs = [...byLogin].flatMap(([login, own]) =>
-      [...groupByKey(own, image => String(own.indexOf(image) % MAX_BATCHES)).values()].flatMap(batch => [
+      [...Map.groupBy(own, image => String(own.indexOf(image) % MAX_BATCHES)).values()].flatMap(batch => [
         login,
         batch.join(' '),
       ]),

@@ -1,7 +1,6 @@
 // Judges a service from its spec and its tasks, for deployments, rollbacks, backups and `status` alike.
 // The rules follow swarmkit's `manager/orchestrator`: restart/restart.go, update/updater.go, and jobs/.
 import { canonicalJson } from '../../plan/canonical.ts'
-import { groupByKey } from '../../plan/collections.ts'
 import { getTasksPerNode, listFittingNodes, type PlacementNode } from './compose/placement.ts'
 import { hasMessage } from '../dockerMessages.ts'
 import type { ServiceSpec } from './compose/spec.ts'
@@ -228,7 +227,7 @@ function groupByCurrentSlot(spec: ServiceSpec, tasks: readonly Task[], { nodes }
     task.DesiredState !== 'remove' && (!isGlobal || isOnFittingNode(task))
   const getSlotKey = (task: Task): string => String(isGlobal ? task.NodeID : (task.Slot ?? 0))
   const isStillPartOfService = (slot: readonly Task[]): boolean => slot.some(isLive) || slot.every(isWanted)
-  return [...groupByKey(tasks, getSlotKey).values()].filter(isStillPartOfService)
+  return [...Map.groupBy(tasks, getSlotKey).values()].filter(isStillPartOfService)
 }
 
 /** @param tasks the newest first */

@@ -2,7 +2,6 @@
 import { dirname } from 'node:path'
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { getProperty, parseJson, requireStringArg } from '../../os/text.ts'
-import { groupByKey } from '../../plan/collections.ts'
 import type { Exit } from '../../plan/exit.ts'
 import { type Fact, factKey, factQuery, type TypedQuery } from '../../plan/fact.ts'
 import type { Check, HostName, Json } from '../../plan/step.ts'
@@ -163,7 +162,7 @@ function parseStackTasks(exit: Exit, args: Json | undefined): Required<StackTask
     getProperty(args, 'isRestart') === true && UpdatedAt
       ? { ...circumstances, deployedMs: Date.parse(UpdatedAt) }
       : circumstances
-  const tasksByService = groupByKey(tasks, task => task.ServiceID)
+  const tasksByService = Map.groupBy(tasks, task => task.ServiceID)
   const prefix = `${requireStringArg(args, 'stack')}_`
   const servicesByName = new Map(apiServices.map(service => [service.Spec.Name.replace(prefix, ''), service]))
   const names =

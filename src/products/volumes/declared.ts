@@ -1,6 +1,6 @@
 // The named volumes and bind mounts of the stacks, with the playbook's decision on each.
 import { getOrCompute } from '../../plan/cached.ts'
-import { getOwn, groupByKey } from '../../plan/collections.ts'
+import { getOwn } from '../../plan/collections.ts'
 import type { DatabaseName, StackSpec, VolumeDecision } from '../../playbook/stacks.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { ServiceSpec } from '../stacks/compose/spec.ts'
@@ -35,7 +35,7 @@ export function listVolumes(topology: Topology): readonly Volume[] {
   const { stacks = [] } = topology
   return getOrCompute(volumesByStacks, stacks, () => {
     const mounts = stacks.flatMap(stack => listMounts(topology, stack))
-    return [...groupByKey(mounts, ({ name }) => name).values()].flatMap(group => toVolume(group) ?? [])
+    return [...Map.groupBy(mounts, ({ name }) => name).values()].flatMap(group => toVolume(group) ?? [])
   })
 }
 

@@ -2,7 +2,6 @@
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { isProgramMissing } from '../../os/text.ts'
 import { getOrCompute } from '../../plan/cached.ts'
-import { groupByKey } from '../../plan/collections.ts'
 import type { Exit } from '../../plan/exit.ts'
 import { type Fact, factKey, factQuery } from '../../plan/fact.ts'
 import type { HostName, Json } from '../../plan/step.ts'
@@ -83,7 +82,7 @@ export const anonymousFact: Fact<readonly AnonymousVolume[]> = {
       isCurrent: task === 'current',
       isWritten: state === 'written',
     }))
-    const byPlace = groupByKey(volumes, ({ place }) => `${place.service} ${place.path}`)
+    const byPlace = Map.groupBy(volumes, ({ place }) => `${place.service} ${place.path}`)
     return [...byPlace.keys()].sort().flatMap(key => {
       const group = byPlace.get(key) ?? []
       const hasData = group.some(({ isCurrent }) => isCurrent) && group.some(({ isWritten }) => isWritten)

@@ -1,7 +1,6 @@
 // The ops and steps that backup and restore share: recording a volume's host, and stopping its services for a while.
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { NO_UNDO, stepDefaults } from '../../os/steps.ts'
-import { groupByKey } from '../../plan/collections.ts'
 import { factQuery } from '../../plan/fact.ts'
 import type { Check, Command, HostName, Op, Step, Value } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -79,7 +78,7 @@ export function buildRetargetServicesOp(
 }
 
 export function listReadyChecks(manager: HostName, services: readonly VolumeUser[]): readonly Check[] {
-  return [...groupByKey(services, ({ stack }) => stack.name)].map(([stack, own]) => {
+  return [...Map.groupBy(services, ({ stack }) => stack.name)].map(([stack, own]) => {
     const keys = own.map(({ key }) => key)
     return { ...tasksQuery(stack, manager, keys), is: { ready: true } }
   })
@@ -88,7 +87,7 @@ export function listReadyChecks(manager: HostName, services: readonly VolumeUser
 /** Waits until the services run or one has failed, and then fails with that task's error and last lines. */
 function buildStartWaitOps(manager: HostName, services: readonly VolumeUser[]): readonly Op[] {
   const withinSeconds = Math.max(...services.map(({ stack }) => stack.timeoutSeconds))
-  return [...groupByKey(services, ({ stack }) => stack.name)].flatMap(([stack, own]) => {
+  return [...Map.groupBy(services, ({ stack }) => stack.name)].flatMap(([stack, own]) => {
     const keys = own.map(({ key }) => key)
     const query = factQuery(tasksFact, manager, { stack, services: keys, isRestart: true })
     const stdin = { join: [{ fact: query, pick: 'failure' }, '\n'] }

@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto'
-import { groupByKey } from '../../plan/collections.ts'
 
 const MAX_SLUG_CHARS = 60
 const HASH_CHARS = 12
@@ -11,7 +10,7 @@ const HASH_CHARS = 12
  */
 export function buildSlugs(allNames: readonly string[]): ReadonlyMap<string, string> {
   const names = [...new Set(allNames)]
-  const namesBySlug = groupByKey(names, toAsciiSlug)
+  const namesBySlug = Map.groupBy(names, toAsciiSlug)
   const collides = (name: string): boolean => (namesBySlug.get(toAsciiSlug(name))?.length ?? 0) > 1
   return new Map(names.map(name => [name, buildAsciiSlugWithHashIfAmbiguous(name, collides(name))]))
 }

@@ -1,7 +1,6 @@
 // The terms of `--only` that name stacks: `shop`, its service `shop_web`, or its kept release `shop@7`.
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
-import { groupByKey } from '../../plan/collections.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { StackSelection } from '../../playbook/stacks.ts'
 import type { SelectedScope, Topology } from '../../playbook/topology.ts'
@@ -46,7 +45,7 @@ export function selectStacks(
       'a stack is deployed on a manager, and none is selected',
       `the managers are ${managers.join(', ')}`,
     )
-  const stacks = [...groupByKey(terms, ({ name }) => name)].map(([name, termsOfStack]): StackSelection => {
+  const stacks = [...Map.groupBy(terms, ({ name }) => name)].map(([name, termsOfStack]): StackSelection => {
     if (termsOfStack.length > 1 && termsOfStack.some(({ release }) => release))
       throw new CommandError(
         'usage',

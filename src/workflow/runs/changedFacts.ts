@@ -1,4 +1,3 @@
-import { groupByKey } from '../../plan/collections.ts'
 import type { Facts } from '../../plan/fact.ts'
 import { diffFacts, type FactChange, formatFactChange } from '../../plan/factChanges.ts'
 import { limitLines } from '../../views/lists.ts'
@@ -13,7 +12,7 @@ export function formatChangedFacts(before: Facts, after: Facts): readonly string
 }
 
 function interleaveByFactName(changes: readonly FactChange[]): readonly FactChange[] {
-  const groups = groupByKey(changes, ({ question }) => question.split(' ')[0] ?? '')
+  const groups = Map.groupBy(changes, ({ question }) => question.split(' ')[0] ?? '')
   const ranks = new Map(
     [...groups.values()].flatMap(group => group.map((change, rank) => [change, rank] as const)),
   )

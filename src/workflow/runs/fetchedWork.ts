@@ -2,7 +2,6 @@
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
-import { groupByKey } from '../../plan/collections.ts'
 import { showOp } from '../../plan/show.ts'
 import type { FactRef, Step } from '../../plan/step.ts'
 import { escapeToOneLine } from '../../plan/visible.ts'
@@ -29,7 +28,7 @@ export function describeCommandsForReview({ plan, origin }: PlanWithOrigin, step
       return 'await' in op ? [] : { host: ('on' in op ? op.on : undefined) ?? host, text }
     }),
   )
-  const linesWithHosts = [...groupByKey([...queries, ...ops], ({ text }) => text)].map(
+  const linesWithHosts = [...Map.groupBy([...queries, ...ops], ({ text }) => text)].map(
     ([text, uses]) => `${[...new Set(uses.map(({ host }) => host))].join(', ')}: ${text}`,
   )
   const originLines = origin.by ? [`made by ${canonicalJson(origin.by)}`] : []

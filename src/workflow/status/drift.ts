@@ -4,7 +4,6 @@ import type { StatusReport } from '../../views/status.ts'
 import type { Step } from '../../plan/step.ts'
 import { type StepForecast, forecastPlan } from '../../plan/forecast.ts'
 import { checkHolds, isObject } from '../../plan/check.ts'
-import { groupByKey } from '../../plan/collections.ts'
 import { isPartOfProcedure } from '../../plan/only.ts'
 
 /** Lists the steps by which the hosts differ from the playbook: not those that run every time, only because another does, or for a while. */
@@ -48,7 +47,7 @@ function identifyTarget({ kind, host, goal: [check] }: Step): string {
 /** A procedure changes something, and later changes it back. The hosts are as declared if they show the later state. */
 function listTemporaryEdits(steps: readonly Step[], facts: Facts): ReadonlySet<string> {
   const targeted = steps.filter(step => identifyTarget(step) !== '')
-  const undone = [...groupByKey(targeted, identifyTarget).values()].filter(
+  const undone = [...Map.groupBy(targeted, identifyTarget).values()].filter(
     edits => edits.length > 1 && edits.at(-1)?.goal.every(check => checkHolds(check, facts)),
   )
   return new Set(undone.flat().map(({ id }) => id))

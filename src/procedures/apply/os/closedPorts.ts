@@ -1,6 +1,5 @@
 import type { Finding } from '../../../findings/finding.ts'
 import { getOrCompute } from '../../../plan/cached.ts'
-import { groupByKey } from '../../../plan/collections.ts'
 import { factQuery, lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { FactRef, HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
@@ -75,7 +74,7 @@ function listRulesToAdd(topology: Topology, facts: Facts, query: FirewallQuery) 
     const zone = findNonDefaultFirewalldZone(topology, facts, host, clientAddress)
     return { port, firewall, zone, kindOfRule: port === 'vrrp' ? 'protocol' : 'port' }
   })
-  const openedByOneRule = groupByKey(blocked, ({ kindOfRule, zone }) => `${kindOfRule} ${zone}`)
+  const openedByOneRule = Map.groupBy(blocked, ({ kindOfRule, zone }) => `${kindOfRule} ${zone}`)
   return [...openedByOneRule.values()].map(group => {
     const { firewall = 'iptables', zone } = group[0] ?? {}
     return { host, firewall, zone, ports: mergePortRanges(group.map(({ port }) => port)) }
@@ -85,7 +84,7 @@ function listRulesToAdd(topology: Topology, facts: Facts, query: FirewallQuery) 
 /** Hosts with the same blocked ports are reported together. */
 export function checkPortsAreOpen(topology: Topology, facts: Facts): readonly Finding[] {
   const rules = listFirewallQueries(topology).flatMap(query => listRulesToAdd(topology, facts, query))
-  const alikeRules = groupByKey(rules, ({ firewall, zone, ports }) => `${firewall} ${zone} ${ports.join()}`)
+  const alikeRules = Map.groupBy(rules, ({ firewall, zone, ports }) => `${firewall} ${zone} ${ports.join()}`)
   return [...alikeRules.values()].map(groups => {
     const { host: first = '', firewall = 'iptables', zone, ports = [] } = groups[0] ?? {}
     const hosts = groups.map(({ host }) => host)

@@ -1,6 +1,6 @@
 // Forecasts what Docker will refuse or ignore, although the Compose files are valid.
 import { createFinding, type Finding } from '../../../findings/finding.ts'
-import { getOwn, groupByKey } from '../../../plan/collections.ts'
+import { getOwn } from '../../../plan/collections.ts'
 import { listPublishedPorts, type SwarmService } from '../../../products/stacks/allServices.ts'
 import { listNetworkDifferences, readNetworkSettings } from '../../../products/stacks/compose/network.ts'
 import { lacksSparePlace, listFittingNodes } from '../../../products/stacks/compose/placement.ts'
@@ -81,7 +81,7 @@ export function checkHostPorts(stacks: readonly StackObservation[]): readonly Fi
       )
     }),
   )
-  return [...groupByKey(users, ({ port }) => port)].flatMap(([port, group]) => {
+  return [...Map.groupBy(users, ({ port }) => port)].flatMap(([port, group]) => {
     const nodes = new Set(group.flatMap(user => user.nodes))
     const tasks = group.reduce((sum, user) => sum + user.tasks, 0)
     if (group.length < 2 || nodes.size === 0 || tasks <= nodes.size) return []

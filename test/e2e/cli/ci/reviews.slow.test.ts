@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
-import { collectIntoArray, readPages } from '../../../../src/adapters/forges/forge.ts'
+import { readPages } from '../../../../src/adapters/forges/forge.ts'
 import { requireReviewsOrSignatures } from '../../../../src/workflow/reviews/reviews.ts'
 import { ci } from '../../../../src/cli/commands/ci.ts'
 import { digest } from '../../../../src/plan/canonical.ts'
@@ -365,8 +365,8 @@ it('rules that need no signature need no people', () => {
 })
 
 it('reads a list without pages once, and refuses one without an end', async () => {
-  expect(await collectIntoArray(readPages(() => Promise.resolve([{ id: 1 }])))).toEqual([{ id: 1 }])
-  await expect(collectIntoArray(readPages(id => Promise.resolve([{ id }])))).rejects.toThrow(
+  expect(await Array.fromAsync(readPages(() => Promise.resolve([{ id: 1 }])))).toEqual([{ id: 1 }])
+  await expect(Array.fromAsync(readPages(id => Promise.resolve([{ id }])))).rejects.toThrow(
     'not read to its end',
   )
 })
