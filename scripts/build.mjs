@@ -96,8 +96,7 @@ const common = {
   platform: 'node',
   target: 'node26',
   // The default CommonJS build of liquidjs has no named exports that other chunks could import.
-  // The default build of tar has five other packages inside, which the SBOM would miss.
-  alias: { liquidjs: 'liquidjs/dist/liquid.node.mjs', tar: 'tar/raw' },
+  alias: { liquidjs: 'liquidjs/dist/liquid.node.mjs' },
   legalComments: 'eof',
   minifySyntax: true,
   minifyWhitespace: true,
