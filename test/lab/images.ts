@@ -230,8 +230,11 @@ async function baseSetup(root: string, staging: string): Promise<void> {
   ])
   const from = join(root, 'usr/lib/x86_64-linux-gnu')
   for (const name of needed) {
-    if (!existsSync(join(from, name))) throw new Error(`library ${name} is not in the hosts' root`)
-    cpSync(join(from, name), join(base, 'lib/x86_64-linux-gnu', name), { dereference: true })
+    // Node.js comes from this machine, and needs libatomic, which the hosts lack.
+    const library = [from, '/usr/lib/x86_64-linux-gnu'].map(folder => join(folder, name)).find(existsSync)
+    if (library === undefined)
+      throw new Error(`library ${name} is neither in the hosts' root nor on this machine`)
+    cpSync(library, join(base, 'lib/x86_64-linux-gnu', name), { dereference: true })
   }
   cpSync(join(from, 'ld-linux-x86-64.so.2'), join(base, 'lib64/ld-linux-x86-64.so.2'), { dereference: true })
   writeFileSync(join(base, 'etc/passwd'), 'root:x:0:0:root:/root:/bin/sh\n')
