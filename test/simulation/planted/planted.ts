@@ -1,5 +1,14 @@
 import { spawnSync } from 'node:child_process'
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { JsonTestResults } from 'vitest/node'
@@ -29,8 +38,7 @@ symlinkSync(join(root, 'node_modules'), join(copy, 'node_modules'))
 writeFileSync(
   join(copy, 'vitest.planted.config.ts'),
   `import config from './vitest.config.ts'
-  const experimental = { fsModuleCache: true, fsModuleCachePath: '.modules' }
-  export default { test: { ...config.test, globalSetup: [], experimental } }`,
+  export default { test: { ...config.test, globalSetup: [], fsModuleCachePath: '.modules' } }`,
 )
 
 function runNode(args: readonly string[], timeout = TIMEOUT_MS): string {
@@ -45,10 +53,11 @@ function runTests(tested: readonly TestedFault[]): (fault: TestedFault) => Outco
   const pattern = tested.map(({ title }) => title.replace(/[.*+?^${}()|[\]\\]/g, '\\$&')).join('|')
   const vitest = 'node_modules/vitest/vitest.mjs run --config vitest.planted.config.ts --reporter=json'
   const args = [...vitest.split(' '), ...tested.map(findTestPath), `--testNamePattern=${pattern}`]
-  const output = runNode(args, TIMEOUT_MS * tested.length)
-  const [json] = /^\{"numTotalTestSuites".*/m.exec(output) ?? []
-  if (json === undefined) return () => ({ is: 'broken', detail: output })
-  const { testResults } = JSON.parse(json) as JsonTestResults
+  const report = join(copy, 'report.json')
+  rmSync(report, { force: true })
+  const output = runNode([...args, `--outputFile=${report}`], TIMEOUT_MS * tested.length)
+  if (!existsSync(report)) return () => ({ is: 'broken', detail: output })
+  const { testResults } = JSON.parse(readFileSync(report, 'utf8')) as JsonTestResults
   return fault => {
     const path = findTestPath(fault)
     const file = testResults.find(({ name }) => name.endsWith(path))
