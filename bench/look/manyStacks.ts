@@ -11,7 +11,11 @@ import { measureCommand } from '../runs.ts'
 import { readHostCpuSeconds } from './look.ts'
 
 const SERVICES = 5
-const EXPECTED_TEXTS = { plan: 'hosts queried', status: `${SERVICES} of ${SERVICES} services run` }
+const EXPECTED_TEXTS = {
+  // The builds of 0.6.0 and earlier print "asked".
+  plan: /hosts (queried|asked)/,
+  status: new RegExp(`${SERVICES} of ${SERVICES} services run`),
+}
 type CommandHandler = keyof typeof EXPECTED_TEXTS
 
 export async function benchManyStacks(
@@ -62,7 +66,7 @@ async function measureCpuSeconds(
   )
   const hostSeconds = sumHostSeconds() - before
   const text = readFileSync(output, 'utf8')
-  if (!text.includes(EXPECTED_TEXTS[verb])) throw new Error(`${verb}, ${id}: ${text.slice(-1000)}`)
+  if (!EXPECTED_TEXTS[verb].test(text)) throw new Error(`${verb}, ${id}: ${text.slice(-1000)}`)
   say(`${verb}, ${id}: exit ${code}, CPU ${cpuSeconds.toFixed(2)} s and ${hostSeconds.toFixed(2)} s on hosts`)
   return cpuSeconds + hostSeconds
 }
