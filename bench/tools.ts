@@ -89,8 +89,7 @@ export function createRunbookTool(id: string, program = bundle, nodeFlags: reado
             file: { path: task.path, mode: task.mode, source: largeFile(dirname(directory)).path },
           }
         const { shell, creates } = task
-        // A short timeout lets the command run in a batch instead of as a separate job.
-        return { name, command: { shell, timeoutSeconds: 10, ...(creates !== undefined && { creates }) } }
+        return { name, command: { shell, ...(creates !== undefined && { creates }) } }
       })
       writeFileSync(
         file,
@@ -110,8 +109,6 @@ export function createRunbookTool(id: string, program = bundle, nodeFlags: reado
         'apply',
         file,
         '--yes',
-        '--parallel',
-        '50',
         '--runs-dir',
         join(directory, 'runs'),
       ]
