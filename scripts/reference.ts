@@ -13,6 +13,7 @@ import { codeDocs, factDocs, kindDocs } from '../src/cli/commands/explainDocs.ts
 import type { RuleDoc } from '../src/findings/registry.ts'
 import { formatInlineYaml } from '../src/playbook/inlineYaml.ts'
 import { supportLines } from '../src/procedures/catalog/support.ts'
+import { describeFinding } from '../src/findings/doc.ts'
 
 const made =
   '<!-- Made by `npm run generate` from the texts of `runbook explain`, `--help` and the schema. Do not edit. -->'
@@ -75,9 +76,10 @@ function findings(): string {
   )
 }
 
-function finding({ code, title, severity, why, fix, acceptable, sources }: RuleDoc): string {
+function finding(doc: RuleDoc): string {
+  const { code, title, severity, fix, acceptable, sources } = doc
   const may = acceptable === true ? ' May be accepted with a reason (`accept:`).' : ''
-  return `### ${code}: ${title}\n\n*${severity}.*${may} ${why}\n\n**What to do:** ${fix}${sourceLinks(sources)}`
+  return `### ${code}: ${title}\n\n*${severity}.*${may} ${describeFinding(doc)}\n\n**What to do:** ${fix}${sourceLinks(sources)}`
 }
 
 /** Addresses as links that say repository and page. */

@@ -2,6 +2,7 @@
 # Put it into .github/workflows/, and write your playbook for site.yml and your drill for drill.yml.
 # Only schedule a drill on spare hosts (docs/spare-hosts.md): a drill checks no approvals.
 # The playbook's backup.to must outlast the job: a bucket, or a folder outside the checkout.
+# If the backup's job fails with exit code 21, the backup is complete, and the log names a risk that needs an edit.
 # Write a commit's full sha for every <sha>. GitHub tells the person who last edited a `cron` line when a run fails.
 name: runbook schedule
 on:

@@ -3,6 +3,7 @@
 # backup, drift or drill.
 # Only schedule a drill on spare hosts (docs/spare-hosts.md): a drill checks no approvals.
 # The playbook's backup.to must outlast the job: a bucket, or a folder outside the checkout.
+# If the backup's job fails with exit code 21, the backup is complete, and the log names a risk that needs an edit.
 
 .runbook schedule:
   tags: [$RUNBOOK_RUNNER]

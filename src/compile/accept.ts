@@ -1,4 +1,4 @@
-import type { Finding } from '../findings/finding.ts'
+import { type Finding, tolerateRisk } from '../findings/finding.ts'
 import { type Code, getFindingDoc } from '../findings/registry.ts'
 import type { Acceptance, Topology } from '../playbook/topology.ts'
 
@@ -21,7 +21,7 @@ export function isAccepted(topology: Topology, code: Code, data?: Finding['data'
 
 /**
  * Turns errors and warnings into notes if the playbook lists their code under `accept`. Not every rule can be accepted.
- * The collectors of findings call this. Products and their checks do not.
+ * Other risks become warnings if the command tolerates them. The collectors of findings call this. Products and their checks do not.
  */
 export function downgradeAcceptedFindings(
   topology: Topology,
@@ -29,7 +29,8 @@ export function downgradeAcceptedFindings(
 ): readonly Finding[] {
   return findings.map(finding => {
     const accepted = findAcceptance(topology, finding.code, finding.data)
-    if (!accepted || !getFindingDoc(finding.code).acceptable || finding.severity === 'note') return finding
+    if (!accepted || !getFindingDoc(finding.code).acceptable || finding.severity === 'note')
+      return topology.toleratesRisks ? tolerateRisk(finding) : finding
     return { ...finding, severity: 'note', message: `${finding.message} (accepted: ${accepted.reason})` }
   })
 }

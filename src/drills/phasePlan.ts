@@ -1,5 +1,5 @@
 import type { Product } from '../compile/product.ts'
-import { means } from '../findings/finding.ts'
+import { means, withRisksThatBlock } from '../findings/finding.ts'
 import type { Drill, Phase } from '../plan/drill.ts'
 import { listPlanQueries } from '../plan/refs.ts'
 import type { Plan, Step } from '../plan/step.ts'
@@ -190,7 +190,9 @@ export async function planFromHosts(
       `${unreachable.join(', ')} cannot be reached; list lost hosts under 'on' of the phase ${phase.id}`,
     )
   const unanswered = checkQueriesAnswered(topology, observed, observed.unanswered ?? [])
-  const errors = [...unanswered, ...observed.findings].filter(({ severity }) => severity === 'error')
+  const work = phase.kind === 'restore' ? (['restore'] as const) : (['recover', 'rebuild'] as const)
+  const rated = phase.kind === 'backup' ? observed.findings : withRisksThatBlock(work, observed.findings)
+  const errors = [...unanswered, ...rated].filter(({ severity }) => severity === 'error')
   if (errors.length > 0)
     throw new CommandError(
       'refused',

@@ -82,6 +82,11 @@ export interface FindingDoc {
    * no list, since it refuses every command. Nor does an error that only the refused command itself reports.
    */
   readonly blocks?: readonly BlockedCommand[]
+  /**
+   * True for an error that must not keep anybody from looking after a cluster that runs. It refuses `validate`, `plan`, `apply`
+   * and what `blocks` lists. All else does its work, and then reports the risk by its verdict or exit code.
+   */
+  readonly isRisk?: true
   readonly means?: Meaning
   /** Beside that error, this one is left out: it only follows from it, and its help would mislead. */
   readonly followsFrom?: `RB${number}`
@@ -93,6 +98,13 @@ export interface FindingDoc {
   readonly acceptablePer?: 'volume' | 'query'
   /** References for the rule: public URLs, or titles of documents that have none. */
   readonly sources?: readonly string[]
+}
+
+/** Returns `why`, and for a risk what it refuses. */
+export function describeFinding({ why, isRisk, blocks = [] }: FindingDoc): string {
+  if (!isRisk) return why
+  const exception = blocks.some(work => work !== 'apply') ? ', unless they would cause this harm' : ''
+  return `${why} This error refuses \`apply\`. Backups, repairs and restores do their work${exception}, and then exit with 21; \`status\` says AT RISK.`
 }
 
 export type FindingDocs = { readonly [code: `RB${number}`]: FindingDoc }

@@ -28,6 +28,32 @@ export function means({ code }: Pick<StoredFinding, 'code'>, meaning: Meaning): 
   return isCode(code) && getFindingDoc(code).means === meaning
 }
 
+/** Turns the error of a risk into a warning, for a command that works on what runs. */
+export function tolerateRisk(finding: Finding): Finding {
+  const isRisk = finding.severity === 'error' && getFindingDoc(finding.code).isRisk
+  return isRisk ? { ...finding, severity: 'warning', isRisk } : finding
+}
+
+/** Makes errors again of the tolerated risks whose harm this work would itself cause. */
+export function withRisksThatBlock(
+  operations: readonly BlockedCommand[],
+  findings: readonly Finding[],
+): readonly Finding[] {
+  return findings.map(finding => {
+    const isBlocking =
+      finding.isRisk && getFindingDoc(finding.code).blocks?.some(one => operations.includes(one))
+    return isBlocking ? { ...finding, severity: 'error' } : finding
+  })
+}
+
+/** Lists the tolerated risks, each once. */
+export function listRisks<F extends Pick<StoredFinding, 'code' | 'message' | 'isRisk'>>(
+  findings: readonly F[],
+): readonly F[] {
+  const risks = findings.filter(({ isRisk }) => isRisk)
+  return [...new Map(risks.map(risk => [`${risk.code} ${risk.message}`, risk])).values()]
+}
+
 export function withoutErrorsCausedByOtherErrors(findings: readonly Finding[]): readonly Finding[] {
   const errors = findings.filter(({ severity }) => severity === 'error')
   const errorCodes = new Set<string | undefined>(errors.map(({ code }) => code))
@@ -43,7 +69,9 @@ export function selectApplyFindingsRelevantTo(
 ): readonly Finding[] {
   const rebuildsLikeApply = operations.includes('restore') || operations.includes('recover')
   return findings.filter(({ code, severity }) => {
-    const { blocks: blockedOperations } = getFindingDoc(code)
+    const { blocks: blockedOperations, isRisk } = getFindingDoc(code)
+    // Work that a risk does not block still reports it.
+    if (isRisk && rebuildsLikeApply && !blockedOperations?.some(one => one !== 'apply')) return true
     if (blockedOperations) return operations.some(operation => blockedOperations.includes(operation))
     return rebuildsLikeApply && severity !== 'error'
   })

@@ -14,4 +14,6 @@ export interface StoredFinding<Code extends string = string> {
   readonly data?: { readonly volume?: string; readonly query?: string; readonly host: string }
   /** The backup set thanks to which this finding is no error. */
   readonly reliesOnBackup?: string
+  /** Set on a warning that `apply` would treat as an error. */
+  readonly isRisk?: true
 }

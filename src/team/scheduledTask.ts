@@ -32,7 +32,8 @@ export async function runScheduledTask(
   }
   const folder = ensureWorkflowFolder('schedules', id, io.cwd)
   const result = await runTask(taskKind, target, folder, io)
-  const isNeededToResumeBackup = taskKind === 'backup' && result.code !== exits.ok
+  const isNeededToResumeBackup =
+    taskKind === 'backup' && result.code !== exits.ok && result.code !== exits.atRisk
   if (!isNeededToResumeBackup) rmSync(folder, { recursive: true, force: true })
   return result
 }
@@ -101,7 +102,11 @@ async function runTask(
       const marks = [...warnings].map(
         ([, code = '', why = '']) => `the backup is marked (${code}), because ${why}`,
       )
-      return toScheduleResult(child, child.code === exits.ok ? marks : [])
+      const risks = [...child.err.matchAll(/^risk\[(\w+)\] (.*)$/gm)].map(
+        ([, code = '', risk = '']) => `the backup was made, but ${risk} (${code})`,
+      )
+      const isComplete = child.code === exits.ok || child.code === exits.atRisk
+      return toScheduleResult(child, isComplete ? [...marks, ...risks] : [])
     }
   }
 }

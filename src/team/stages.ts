@@ -76,7 +76,8 @@ export function createChangeStages(io: Io, rulesBranch: string): ChangeStages {
       const startArgs = ['apply', path, '--yes', `--approvals-from=${rulesBranch}`]
       const result = await runOrResume({ runsDir, file, digest, startArgs }, io)
       return {
-        code: result.code,
+        // A resumed change is done, even if its playbook has a risk. The scheduled checks report that.
+        code: result.code === exits.atRisk ? exits.ok : result.code,
         said: formatOutputTail({ ...result, out: dropPlanHeader(result.out, digest) }),
       }
     },

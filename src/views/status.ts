@@ -65,6 +65,8 @@ export interface StatusReport extends MachineReport {
   }[]
   /** Further errors with which repairs would be refused. They say nothing about the cluster's health. */
   readonly refusals?: readonly ReportedFinding[]
+  /** The errors that refuse `apply`, and that only an edit of the playbook or a person can end. */
+  readonly risks?: readonly ReportedFinding[]
   readonly recipes?: readonly string[]
   /** Disaster-recovery drills that have not run on real hosts within their required interval. */
   readonly overdue?: readonly OverdueDrill[]

@@ -32,7 +32,7 @@ export function formatHeadline(report: StatusReport, maxNames: number): string {
 }
 
 function describeVerdict(
-  { name, verdict, services, data, rows, unreachable, backupFlaws = [] }: StatusReport,
+  { name, verdict, services, data, rows, unreachable, causes, risks, backupFlaws = [] }: StatusReport,
   maxNames: number,
   wording: VerdictWording,
 ): string {
@@ -47,7 +47,11 @@ function describeVerdict(
   const backupShowsDataLoss = listUnder('The backup is marked', 'marked')
   const failedRestoreTrials = listUnder(wording.failedTestRestore, 'trial')
   const hasAnswers = rows.some(({ host }) => host !== undefined && !(host in unreachable))
-  const impact = describeImpactOnClients(services, verdict, hasAnswers, wording)
+  const areHostsWell = verdict === 'at risk' && risks?.length === causes.length
+  const impact =
+    areHostsWell && !services.some(({ hasClients }) => hasClients)
+      ? 'The hosts are healthy.'
+      : describeImpactOnClients(services, verdict, hasAnswers, wording)
   return `${name}: ${verdict.toUpperCase()}.${loss} ${impact}${backupShowsDataLoss}${failedRestoreTrials}`
 }
 

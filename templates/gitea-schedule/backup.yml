@@ -1,4 +1,5 @@
 # A nightly backup. Write your playbook for site.yml. Its backup.to must be a bucket, or a folder outside the checkout.
+# If the backup's job fails with exit code 21, the backup is complete, and the log names a risk that needs an edit.
 # Put it into .gitea/workflows/ or .forgejo/workflows/. Each schedule has a file of its own, since Gitea 1.25 does not tell
 # a job which one has started it.
 name: runbook backup

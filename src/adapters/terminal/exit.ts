@@ -17,6 +17,7 @@ export const exits = {
   unsteady: 18,
   unanswered: 19,
   lost: 20,
+  atRisk: 21,
   usage: 64,
   interrupted: 130,
   terminated: 143,
@@ -39,10 +40,12 @@ export const exitMeanings: { readonly [name in ExitName]: string } = {
   inDoubt:
     'The outcome of a step is unknown. Check the host, then run `runbook resume RUN STEP --assume done|not-done`.',
   unsteady:
-    '`status`: the cluster is degraded or not installed, or data is lost, but no quorum is lost. `drill`: an objective was missed, a fault is still active, or a drill is overdue. `inspect --check`: a response was not as expected.',
+    '`status`: the cluster is degraded or not installed, or data is lost or at risk, but no quorum is lost. `drill`: an objective was missed, a fault is still active, or a drill is overdue. `inspect --check`: a response was not as expected.',
   unanswered:
     'A secret, an answer, an approval or a confirmation is missing, and runbook cannot prompt for it.',
   lost: '`status`: a cluster has lost its quorum.',
+  atRisk:
+    '`backup create`, `repair`, `recover`, `restore`, `resume`, `rollback`: the work is done, and a new backup can be restored, but there is a risk for which `apply` would be refused. The message names it and its fix.',
   usage:
     'The command line is invalid, `--yes` is required because there is no terminal, or Node.js is too old.',
   interrupted: 'Interrupted by Ctrl-C. `runbook resume` continues the run.',

@@ -12,7 +12,7 @@ import type { PlanRequest, RunArgs } from '../../workflow/apply/planRequest.ts'
 import { startClusterThenRun } from '../../workflow/apply/startClusterThenRun.ts'
 import { findRequiredApprovals } from '../../workflow/approvals/approvals.ts'
 import { resolveApplyInput, requireSamePlan, describePlanChanges } from '../../workflow/runs/stale.ts'
-import { loadPlaybookToApply } from '../../workflow/observe/load.ts'
+import { loadPlaybookDespiteRisks, loadPlaybookToApply } from '../../workflow/observe/load.ts'
 import { applyMayFailFlag } from '../../workflow/observe/mayFail.ts'
 import { getWithoutAndOnlyFlagValues } from '../../workflow/observe/onlyFlag.ts'
 import type { ForgeFlags } from '../../workflow/reviews/namedForge.ts'
@@ -32,6 +32,8 @@ export interface ApplyArgs extends RunArgs, PlanScopeFlags, ForgeFlags {
   readonly brief?: boolean
   /** The file in which to save the plan of `resume --edited`. */
   readonly savesAs?: string | undefined
+  /** True if the plan takes a release back, or only finishes a run. */
+  readonly toleratesRisks?: boolean
 }
 
 export async function apply(typed: ApplyArgs, io: Io): Promise<number> {
@@ -59,7 +61,8 @@ export async function apply(typed: ApplyArgs, io: Io): Promise<number> {
   const savedScope = saved && getWithoutAndOnlyFlagValues(saved.plan)
   const [without, only] = [args.without ?? savedScope?.without, args.only ?? savedScope?.only]
   rememberSetValues(resolve(io.cwd, playbook), playbook, saved?.set)
-  const loaded = await loadPlaybookToApply(playbook, io, prune, without, only)
+  const load = args.toleratesRisks ? loadPlaybookDespiteRisks : loadPlaybookToApply
+  const loaded = await load(playbook, io, prune, without, only)
   const resumed = { isResumed: true as const, ...(args.continuation && { continues: args.continuation }) }
   const topology = args.continues ? { ...loaded.topology, ...resumed } : loaded.topology
   // A saved plan keeps its manager, even if an earlier one in the list is back.
@@ -76,7 +79,17 @@ export async function apply(typed: ApplyArgs, io: Io): Promise<number> {
     saved !== undefined && args.replan === true && saved.digest !== currentPlan.digest
   const optionalHosts = [...(validPlaybook.topology.absent?.nodes ?? []), ...validPlaybook.without]
   const applyAgain: RepeatCommand = (flags, { plan }, quiet) =>
-    apply({ ...flags, file: playbook, yes: false, prune, ...getWithoutAndOnlyFlagValues(plan) }, quiet)
+    apply(
+      {
+        ...flags,
+        file: playbook,
+        yes: false,
+        prune,
+        toleratesRisks: args.toleratesRisks === true,
+        ...getWithoutAndOnlyFlagValues(plan),
+      },
+      quiet,
+    )
   const request: PlanRequest = {
     playbook: validPlaybook,
     products,

@@ -50,6 +50,7 @@ import { CLUSTER_REPLACED } from '../../findings/restore.ts'
 import { formatDuration, formatUtcTime } from '../../views/layout.ts'
 import { readLastRestore } from '../../workflow/backups/lastRestore.ts'
 import { isBackupOf } from '../../diagnosis/backupOwner.ts'
+import { reportingRisks } from '../../workflow/apply/reportRisks.ts'
 
 export interface BackupArgs extends TrialArgs {
   readonly what: 'create' | 'verify' | 'trial' | 'list' | 'fetch'
@@ -60,7 +61,7 @@ export interface BackupArgs extends TrialArgs {
 }
 
 export async function backup(args: BackupArgs, io: Io): Promise<number> {
-  if (args.what === 'create') return createBackupSet(args, io)
+  if (args.what === 'create') return reportingRisks('the backup', args, io, createBackupSet)
   if (args.what === 'trial') return trialRestoreBackupSet(args, io)
   if (args.what === 'verify') return verifyBackupSet(args, io)
   if (args.what === 'fetch') return fetchBackupSets(args, io)

@@ -17,6 +17,7 @@ import { pluralize, wrapText, wrapCommand } from '../../views/layout.ts'
 import { compilePlanOffline } from '../../workflow/observe/observation.ts'
 import { listKeyPaths, renderKeyDocs } from './explainKeys.ts'
 import { codeDocs, factDocs, kindDocs } from './explainDocs.ts'
+import { describeFinding } from '../../findings/doc.ts'
 
 export function explain(args: { readonly what: string }, io: Io): number {
   const { columns } = io.outStyle
@@ -45,8 +46,8 @@ function renderExitCodes(topic: string, width: number): readonly string[] {
 }
 
 function renderCodeDoc(doc: RuleDoc, width: number): string {
-  const { code, title, severity, why, fix, sources } = doc
-  return `${code} (${severity}): ${title}\n\n${wrapParagraphs(why, width)}\n\nWhat to do: ${wrapParagraphs(fix, width, 12)}\n\n${renderHowToAcceptFinding(doc, width)}\n${renderList('Sources', sources)}`
+  const { code, title, severity, fix, sources } = doc
+  return `${code} (${severity}): ${title}\n\n${wrapParagraphs(describeFinding(doc), width)}\n\nWhat to do: ${wrapParagraphs(fix, width, 12)}\n\n${renderHowToAcceptFinding(doc, width)}\n${renderList('Sources', sources)}`
 }
 
 function renderHowToAcceptFinding(doc: RuleDoc, width: number): string {

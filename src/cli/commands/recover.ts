@@ -16,6 +16,7 @@ import { readHosts, requireNoErrorFindings, requireReachable } from '../../workf
 import { createDryRunReplanner } from './replan.ts'
 import { restore } from './restore.ts'
 import { type RecipeArgs, runRecipe } from '../../workflow/repair/runRecipe.ts'
+import { reportingRisks } from '../../workflow/apply/reportRisks.ts'
 
 export interface RecoverArgs extends Omit<RecipeArgs, 'file'> {
   /** Name of the recovery procedure to run, or a playbook path to list the available procedures instead. */
@@ -36,7 +37,9 @@ export async function recover(typed: RecoverArgs, io: Io): Promise<number> {
     throw new DefaultFileMissing(DEFAULT_PLAYBOOK, 'usage', 'recover needs a playbook', help)
   }
   if (recipe?.restores) return recoverFromBackup(recipe, args.file, args, io)
-  return runRecipe(args.scenario, { ...args, file: args.file }, io)
+  return reportingRisks('the recovery', { ...args, file: args.file }, io, one =>
+    runRecipe(one.scenario, one, io),
+  )
 }
 
 /** Accepts `recover FILE RECIPE`, and a recipe alone for the default playbook. */

@@ -1,7 +1,7 @@
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import type { RunArgs } from '../../workflow/apply/planRequest.ts'
-import { getRunAddress, type TryNewPlan } from '../../workflow/runs/outdated.ts'
+import { getRunAddress, hasPlaybookChanged, type TryNewPlan } from '../../workflow/runs/outdated.ts'
 import { formatRunArgument, type StartedRun } from '../../workflow/runs/runFolder.ts'
 import { getWithoutAndOnlyFlagValues } from '../../workflow/observe/onlyFlag.ts'
 import { createReplanner, listRunsToReplace } from '../../workflow/apply/planAgain.ts'
@@ -57,6 +57,8 @@ async function repeatCommandOfRun(
           continuation: plan.continues,
           ...common,
           yes,
+          // An edit is judged as by `apply`.
+          toleratesRisks: !(await hasPlaybookChanged(run, { ...io, err: () => undefined })),
           prune: origin.prune === true,
           ...mayFail,
           ...scopeFlags,

@@ -41,6 +41,7 @@ import { toSourceOfCopy, withOriginal } from '../../workflow/backups/original.ts
 import { isBackupOf } from '../../diagnosis/backupOwner.ts'
 import { labelMachine } from '../../diagnosis/machines.ts'
 import { observeMachinesOfBackup } from '../../workflow/observe/formerMachines.ts'
+import { reportingRisks } from '../../workflow/apply/reportRisks.ts'
 
 export interface RestoreArgs extends RunArgs {
   readonly file: string
@@ -62,7 +63,10 @@ export interface RestoreArgs extends RunArgs {
 type HeldArgs = RestoreArgs & { readonly hold?: BackupHold }
 
 /** Rebuilds a cluster from a backup set. Checks the set before it shows the plan and asks for confirmation. */
-export async function restore(args: RestoreArgs, givenIo: Io): Promise<number> {
+export const restore = (args: RestoreArgs, io: Io): Promise<number> =>
+  reportingRisks('the restore', args, io, holdAndRestore)
+
+async function holdAndRestore(args: RestoreArgs, givenIo: Io): Promise<number> {
   requireRunnable(args, givenIo)
   // A repair has listed the stores, and no host of a copy's original is asked.
   const io = args.stage || args.from !== undefined ? givenIo : await listAllStores(args, givenIo)

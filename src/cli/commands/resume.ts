@@ -46,6 +46,7 @@ import { finishRunWithNewPlan, createDryRunReplanner } from './replan.ts'
 import { prepareContinuation } from '../../workflow/runs/continuation.ts'
 import { readBackupsQuietly } from '../../workflow/backups/backups.ts'
 import { releaseAfterResume } from '../../workflow/backups/inUse.ts'
+import { reportRisksOfRun } from '../../workflow/apply/reportRisks.ts'
 
 export interface ResumeArgs extends DisplayFlags, Omit<RunArgs, 'dryRun'> {
   /** Id of the run to resume. With `--from-host`, a playbook path instead. With `--assume`, it may be a step id. */
@@ -73,8 +74,17 @@ export interface ResumeArgs extends DisplayFlags, Omit<RunArgs, 'dryRun'> {
 export async function resume(args: ResumeArgs, io: Io): Promise<number> {
   requireCompatibleFlags(args)
   const waiver = parseWaiver(args)
+  const selected = await selectRunToResume(args, resolvePath(io.cwd, args.runsDir), io)
+  const code = await resumeRun({ ...selected, waiver }, args, io)
+  return args.dryRun ? code : reportRisksOfRun(code, 'the run', selected.storedRun, io)
+}
+
+async function resumeRun(
+  { storedRun, assume, waiver }: RunToResume & Pick<LockedRun, 'waiver'>,
+  args: ResumeArgs,
+  io: Io,
+): Promise<number> {
   const runsDir = resolvePath(io.cwd, args.runsDir)
-  const { storedRun, assume } = await selectRunToResume(args, runsDir, io)
   const { at, plan, origin, past } = storedRun
   rememberSetValues(origin.playbook, origin.named, origin.set)
   // A collection that fails must not leave the registry read-only.

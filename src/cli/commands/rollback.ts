@@ -6,6 +6,7 @@ import { releaseRun } from '../../workflow/runs/lock.ts'
 import { type RollbackArgs, undoRun } from '../../workflow/runs/rollback.ts'
 import { loadRun } from '../../workflow/runs/runFolder.ts'
 import { readVerdictAfterRun } from '../../workflow/status/verdictAfterRun.ts'
+import { reportingRisks, reportRisksOfRun } from '../../workflow/apply/reportRisks.ts'
 
 interface StackFlags {
   readonly stack?: string
@@ -33,7 +34,9 @@ export async function rollback(args: RollbackArgs & StackFlags, io: Io): Promise
         'it takes the number of a release, as history --stack lists them',
       )
     const { apply } = await import('./apply.ts')
-    return apply({ ...flags, file: args.run ?? playbook, dryRun, only: `${stack}@${to ?? 'previous'}` }, io)
+    const only = `${stack}@${to ?? 'previous'}`
+    const applyArgs = { ...flags, file: args.run ?? playbook, dryRun, only, toleratesRisks: true }
+    return reportingRisks('the rollback', applyArgs, io, apply)
   }
   if (to !== undefined || dryRun || playbook !== DEFAULT_PLAYBOOK || io.set?.length)
     throw new CommandError(
@@ -42,7 +45,8 @@ export async function rollback(args: RollbackArgs & StackFlags, io: Io): Promise
       'a run is rolled back as it was planned',
     )
   const { code, undone: undoneSteps } = await undoRun({ ...args, readVerdictAfterRun }, io)
+  const run = loadRun(resolve(io.cwd, args.runsDir), args.run)
   // Release the run's host locks even if there was nothing to undo.
-  if (undoneSteps === 0) await releaseRun(loadRun(resolve(io.cwd, args.runsDir), args.run), 'ok', io)
-  return code
+  if (undoneSteps === 0) await releaseRun(run, 'ok', io)
+  return reportRisksOfRun(code, 'the rollback', run, io)
 }

@@ -8,7 +8,7 @@ import { getSandbox } from '../../adapters/terminal/sandbox.ts'
 import { rememberSetValues, getSetFlagAssignments } from '../../adapters/terminal/setValues.ts'
 import { workingFolder } from '../../adapters/terminal/thisProcess.ts'
 import type { Edit } from '../../compile/repair.ts'
-import { type Finding, means } from '../../findings/finding.ts'
+import { type Finding, means, tolerateRisk } from '../../findings/finding.ts'
 import { sha256Hex } from '../../plan/canonical.ts'
 import type { Digest, HostName, Value } from '../../plan/step.ts'
 import {
@@ -85,21 +85,29 @@ type LoadArgs = [
 /** Loads a playbook and applies `--prune`, `--without` and `--only`. Prints the diagnostics and throws if it has errors. */
 export const loadPlaybookToApply = (...args: LoadArgs) => load({ rate: finding => finding }, ...args)
 
-/** The same for a command that works on what runs. A group is even after the loss of a member, so that only gets a warning. */
-export const loadValidPlaybook = (...args: LoadArgs) => load({ rate: tolerateEvenGroup }, ...args)
+/** The same, but a risk is only a warning. */
+export const loadPlaybookDespiteRisks = (...args: LoadArgs) =>
+  load({ rate: finding => finding, toleratesRisks: true }, ...args)
+
+/** The same for a command that works on what runs. A group is even after the loss of a member, so that too only gets a warning. */
+export const loadValidPlaybook = (...args: LoadArgs) =>
+  load({ rate: tolerateEvenGroup, toleratesRisks: true }, ...args)
 
 /** The same for a command that only connects to hosts, and so needs no values for the playbook's required variables. */
 export const loadPlaybookForItsHosts = (...args: LoadArgs) =>
-  load({ rate: tolerateEvenGroup, needsNoVariables: true }, ...args)
+  load({ rate: tolerateEvenGroup, toleratesRisks: true, needsNoVariables: true }, ...args)
 
 const tolerateEvenGroup = (finding: Finding): Finding =>
   means(finding, 'evenGroup') && finding.severity === 'error' ? { ...finding, severity: 'warning' } : finding
 
+interface LoadOptions {
+  readonly rate: (finding: Finding) => Finding
+  readonly toleratesRisks?: true
+  readonly needsNoVariables?: true
+}
+
 async function load(
-  {
-    rate,
-    needsNoVariables,
-  }: { readonly rate: (finding: Finding) => Finding; readonly needsNoVariables?: true },
+  { rate, toleratesRisks, needsNoVariables }: LoadOptions,
   file: string,
   io: Io,
   prune = false,
@@ -111,8 +119,10 @@ async function load(
   rememberSetValues(path, file, set)
   // TLS certificates are checked later, once the plan exists: a bad certificate matters only if the plan uses it.
   const source = io.cwd === workingFolder() ? file : path
+  const rateAll = (findings: readonly Finding[]) =>
+    (toleratesRisks ? findings.map(tolerateRisk) : findings).map(rate)
   const checked = await loadWithAllRules(rules =>
-    loadPlaybook(source, topology => rules(topology).map(rate), set),
+    loadPlaybook(source, topology => rateAll(rules(topology)), set),
   )
   const blanks = needsNoVariables ? listUnsetVariables(checked).map(name => `${name}=`) : []
   // The rules are left out, since they would judge the blank values.
@@ -125,6 +135,7 @@ async function load(
     ...(loaded.topology?.backup && { playbook: describeCopyForBackups(path, loaded) }),
     ...withBackupFolder(loaded.topology, io),
     ...(getSandbox() !== undefined && { isInSandbox: true as const }),
+    ...(toleratesRisks && { toleratesRisks }),
     ...(prune && { prune: true as const }),
   }
   // Keep the validated object if possible, because its expanded steps are cached by identity.
@@ -170,7 +181,13 @@ async function load(
       hostsFrom: undefined,
     })
     const other = await loadWithAllRules(rules =>
-      readPlaybook(text, path, createLocalFileReader(folder), one => rules(one).map(tolerateEvenGroup), set),
+      readPlaybook(
+        text,
+        path,
+        createLocalFileReader(folder),
+        one => rules(one).map(tolerateEvenGroup).map(tolerateRisk),
+        set,
+      ),
     )
     return other.topology && { ...other.topology, ...additions }
   }

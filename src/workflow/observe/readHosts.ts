@@ -36,6 +36,8 @@ import { planForEmptyHosts, type Observation, observeHosts } from './observation
 import { checkQueriesAnswered } from '../../diagnosis/unanswered.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { findMachinesStillServing } from './formerMachines.ts'
+import type { BlockedCommand } from '../../findings/doc.ts'
+import { tolerateRisk, withRisksThatBlock } from '../../findings/finding.ts'
 
 export interface HostsRead {
   /** The playbook from which the plan was made. Its topology also has the members that run outside of it. */
@@ -62,6 +64,15 @@ export type Purpose =
 
 /** Plans that would succeed on emptied hosts, so that nobody would notice the loss. */
 const MAY_HIDE_LOSS: readonly Purpose[] = ['apply', 'converge', 'recover', 'collect', 'backup']
+
+/** The work that a purpose may be. A recipe has dropped the findings that concern only other kinds of recovery. */
+const WORK_OF_PURPOSE: { readonly [purpose in Purpose]?: readonly BlockedCommand[] } = {
+  converge: ['recover', 'rebuild'],
+  recover: ['recover', 'rebuild', 'joinManager', 'repairDtr', 'repairStorage'],
+  restore: ['restore'],
+  reset: ['reset'],
+  migrate: ['migrate'],
+}
 
 interface ReadOptions {
   /** Default: 'apply'. */
@@ -219,7 +230,10 @@ export async function guardPlan(
       ? finding
       : { ...finding, help: insertPlaybookPath(finding.help, playbook.file) },
   )
-  return { ...checked, findings, unanswered }
+  const rated = topology.toleratesRisks
+    ? withRisksThatBlock(WORK_OF_PURPOSE[purpose] ?? [], findings.map(tolerateRisk))
+    : findings
+  return { ...checked, findings: rated, unanswered }
 }
 
 async function collectHostKeys(

@@ -187,7 +187,7 @@ function reportOutcome(
   }
   const [hasRunStages, hasGivenUpHosts] = [attemptedStages.size > 0, consent.givenUp.length > 0]
   io.err(renderRepairEnd(report, { isDone, hasRunStages, hasGivenUpHosts, reminder, commands }, io.errStyle))
-  if (isDone) return exits.ok
+  if (isDone) return report.risks && !args.dryRun ? exits.atRisk : exits.ok
   if (declinedLossError) return exits.unanswered
   if (assessment.run?.state === 'running') return exits.locked
   return lastFailureExitCode ?? (statusExitCode(report) || exits.unsteady)

@@ -62,11 +62,10 @@ export function describeMachines(context: StatusContext): MachineReport {
     ],
     quorums: computeQuorumMargins(observation.plan.quorums, facts),
     drift: context.drift,
-    findings: downgradeAcceptedFindings(topology, [
-      ...wantedProducts.flatMap(product => product.findings(topology, facts)),
-      ...support.findings,
-      ...context.unchecked,
-    ]).map(finding =>
+    findings: [
+      ...listFindingsOfProducts(context),
+      ...downgradeAcceptedFindings(topology, [...support.findings, ...context.unchecked]),
+    ].map(finding =>
       toReportedFinding({
         ...finding,
         ...(finding.severity === 'error' &&
@@ -79,6 +78,14 @@ export function describeMachines(context: StatusContext): MachineReport {
     ),
   }
   return addLossesToReport(report, context.losses)
+}
+
+export function listFindingsOfProducts({ playbook: { topology }, facts }: StatusContext): readonly Finding[] {
+  const wantedProducts = products.filter(product => product.wanted(topology))
+  return downgradeAcceptedFindings(
+    topology,
+    wantedProducts.flatMap(product => product.findings(topology, facts)),
+  )
 }
 
 /** Names the machines that serve, although the playbook does not have them. */

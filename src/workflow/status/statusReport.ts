@@ -27,6 +27,7 @@ import type { StatusContext } from './observeCluster.ts'
 import { findLastRestore } from './damagedBackups.ts'
 import { listDrift } from './drift.ts'
 import { type AssessOptions, assessCluster, type ClusterAssessment } from './assess.ts'
+import { withRisks } from './risks.ts'
 
 /** Returns the exit code of `runbook status`. A healthy cluster gives 0, even if it differs from the playbook. */
 export function statusExitCode({ state, unreachable }: StatusReport): number {
@@ -62,7 +63,7 @@ export async function reportAssessment(
   const lastRestore =
     topology.backup &&
     (await findLastRestore(playbook, { ...context.observation, facts }, context.connection))
-  return {
+  const report: StatusReport = {
     ...machines,
     health: machines.health.map(product =>
       product.state === 'healthy' || adviceText === '' ? product : { ...product, recipe: adviceText },
@@ -84,6 +85,7 @@ export async function reportAssessment(
     advice,
     next: advice.flatMap(({ next }) => next),
   }
+  return withRisks(report, context)
 }
 
 /** The steps that are due toward the baseline are not the edit's, provided that the baseline leaves all of the edit out. */

@@ -18,6 +18,7 @@ describe('exit codes', () => {
       unsteady: 18,
       unanswered: 19,
       lost: 20,
+      atRisk: 21,
       usage: 64,
       interrupted: 130,
       terminated: 143,

@@ -1,0 +1,51 @@
+import { exits } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { listRisks } from '../../findings/finding.ts'
+import type { StoredFinding } from '../../plan/finding.ts'
+import { sanitizeOutput } from '../../views/clean.ts'
+import { pluralize } from '../../views/layout.ts'
+import type { PlanReport } from '../../views/planReport.ts'
+import type { RunArgs } from './planRequest.ts'
+import { tryLoadPlaybookOfRun } from '../runs/outdated.ts'
+import type { StartedRun } from '../runs/runFolder.ts'
+
+/**
+ * Ends a command that has done its work despite risks: names them, and returns the exit code.
+ * A stage leaves that to its repair. Team mode reads the lines that begin with `risk`.
+ * @param work what is done, such as 'the restore'
+ */
+export function reportRisks(code: number, work: string, findings: readonly StoredFinding[], io: Io): number {
+  const risks = listRisks(findings)
+  if (code !== exits.ok || io.isStage || risks.length === 0) return code
+  io.err(
+    `AT RISK: ${work} is complete, but ${pluralize(risks.length, 'risk')} ${risks.length === 1 ? 'remains' : 'remain'}\n`,
+  )
+  for (const { code, message, help } of risks) {
+    io.err(`risk[${code}] ${sanitizeOutput(message)}\n`)
+    if (help !== undefined) io.err(`  = help: ${sanitizeOutput(help)}\n`)
+  }
+  return exits.atRisk
+}
+
+/** Runs a command that makes plans, and then reports their risks. */
+export async function reportingRisks<Args extends RunArgs>(
+  work: string,
+  args: Args,
+  io: Io,
+  command: (args: Args, io: Io) => Promise<number>,
+): Promise<number> {
+  let findings: readonly StoredFinding[] = []
+  const onPlan = (report: PlanReport): void => {
+    findings = [...findings, ...report.findings.map(({ finding }) => finding)]
+    args.onPlan?.(report)
+  }
+  const code = await command({ ...args, onPlan }, io)
+  return args.dryRun ? code : reportRisks(code, work, findings, io)
+}
+
+/** The same for a command that makes no plan, and so knows only the risks of its run's playbook. */
+export async function reportRisksOfRun(code: number, work: string, run: StartedRun, io: Io): Promise<number> {
+  if (code !== exits.ok || io.isStage) return code
+  const playbook = await tryLoadPlaybookOfRun(run, io)
+  return reportRisks(code, work, playbook?.findings ?? [], io)
+}
