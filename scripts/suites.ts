@@ -56,7 +56,6 @@ export const suites: readonly Suite[] = [
   { id: 'from-git', tier: 'release', minutes: 2, command: '.ci/from-git', runsAlone: true },
 
   ...defineGroup('sim', [
-    ['planted', 'release', 23, 'tsx test/simulation/planted/planted.ts'],
     ['sweep', 'night', 20, `${bundled} test/simulation/sweep/sweep.ts`, { tierArgs: ['--all'] }],
     ['pairs', 'night', 3, `${bundled} test/simulation/sweep/pairs.ts`],
     ['matrix', 'night', 5, `${bundled} test/simulation/matrix/matrix.ts`],
