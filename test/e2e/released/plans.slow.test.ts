@@ -74,8 +74,8 @@ describe.each(unpackReleases())('what %s wrote', { timeout: 60_000 }, (version, 
     await run('validate', join(released, file))
     await run('plan', file, '--offline', '--out', 'now.json')
     const before = join('plans', name.replace(/yml$/, 'json'))
-    // 18ebe913 has the plans of only some examples.
-    if (version === '18ebe913' && !existsSync(join(released, before))) return
+    // These have the plans of only some examples.
+    if (['18ebe913', '5ce17c4f'].includes(version) && !existsSync(join(released, before))) return
     const { gone = [], added = [] } = corrected[version]?.[name] ?? {}
     const [was, is] = [idsIn(before), idsIn('now.json')]
     const newIds = [...added, ...(addedLater[name] ?? []).filter(id => !was.includes(id))]

@@ -14,6 +14,13 @@ import { unpackReleases } from './versions.ts'
 const folder = mkdtempSync(join(tmpdir(), 'runbook-released-'))
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
+/** The runs that ended otherwise than the rest of their folder. */
+const OTHER_OUTCOMES: { readonly [run: string]: string } = {
+  '20270108-163927-edited-11c2b': 'failed',
+  '20270108-164147-site-1ed28': 'not ended',
+  '20270108-170236-site-1edaf': 'failed',
+}
+
 describe.each(unpackReleases())('what %s recorded', { timeout: 60_000 }, (version, released) => {
   const here = join(folder, version)
   cpSync(released, here, { recursive: true })
@@ -29,20 +36,21 @@ describe.each(unpackReleases())('what %s recorded', { timeout: 60_000 }, (versio
   it.each([
     ['runs/.runbook/runs', 'done'],
     ...(hasBackups ? [['backups/runs', 'done']] : []),
-    ...['demo', 'service-host', 'backups-restic', 'backups-encrypted']
+    ...['demo', 'service-host', 'backups-restic', 'backups-encrypted', 'backups-in-use', 'ci']
       .filter(name => existsSync(join(here, name)))
       .map(name => [`${name}/.runbook/runs`, 'done']),
     ...interrupted.map((name): [string, string] => [`interrupted/${name}/.runbook/runs`, 'not ended']),
   ])('the runs in %s: %s', async (runsDir, outcome) => {
     const ids = readdirSync(join(here, runsDir)).sort()
     const lines = (await run('history', '--runs-dir', runsDir, '--json')).trim().split('\n')
-    expect(lines.map(line => JSON.parse(line) as unknown)).toMatchObject(ids.map(id => ({ id, outcome })))
-    for (const id of ids) {
+    const expected = ids.map(id => ({ id, outcome: OTHER_OUTCOMES[id] ?? outcome }))
+    expect(lines.map(line => JSON.parse(line) as unknown)).toMatchObject(expected)
+    for (const { id, outcome: ownOutcome } of expected) {
       const kept = loadRun(join(here, runsDir), id)
       const { steps } = replayJournal(kept)
       expect(steps.size).toBe(kept.plan.steps.length)
       const open = [...steps.values()].filter(({ state }) => state !== 'done')
-      expect(open.length > 0).toBe(outcome !== 'done')
+      expect(open.length > 0).toBe(ownOutcome !== 'done')
     }
   })
 

@@ -85,9 +85,9 @@ function stayUp(folder: string): void {
   writeFileSync(beat, `${Math.floor(uptime())} ${boot}\n`)
 }
 
-/** Moves the only run below `root` there, and serves its host. @param first as for `isolated` */
+/** Moves the last run below `root` there, and serves its host. @param first as for `isolated` */
 async function serveHost(root: string, first: string, originChanges: Partial<RunOrigin> = {}) {
-  const [run = ''] = readdirSync(join(root, '.runbook/runs'))
+  const run = readdirSync(join(root, '.runbook/runs')).sort().at(-1) ?? ''
   const path = join(root, '.runbook/runs', run, 'run.json')
   const origin = JSON.parse(readFileSync(path, 'utf8')) as RunOrigin
   writeFileSync(path, JSON.stringify({ ...origin, playbook: join(root, 'site.yml'), ...originChanges }))
@@ -262,16 +262,17 @@ case $1 in
 esac
 `
 
-/** Serves the host of the declared service `db`, with the files that it had in `backups-restic`. Returns a function that runs commands. */
-async function serveDatabase(released: string, folder: string) {
+/** Serves the host of the declared service `db`, with the files that it had in `hostFolder`. Returns a function that runs commands. */
+async function serveDatabase(released: string, folder: string, hostFolder = 'backups-restic') {
   const root = mkdtempSync(join(tmpdir(), 'runbook-released-'))
   folders.push(root)
   cpSync(join(released, folder), root, { recursive: true })
-  const source = join(released, 'backups-restic')
+  const source = join(released, hostFolder)
   for (const name of ['lib', 'log', 'tmp', 'sbin']) mkdirSync(join(root, name))
   execFileSync('tar', ['-xzf', join(source, 'host-folder.tar.gz'), '-C', join(root, 'lib')])
   execFileSync('tar', ['-xzf', join(source, 'host-files.tar.gz'), '-C', root])
-  cpSync(join(source, 'repository'), join(root, 'srv/ops/backups-restic/repository'), { recursive: true })
+  if (existsSync(join(source, 'repository')))
+    cpSync(join(source, 'repository'), join(root, 'srv/ops/backups-restic/repository'), { recursive: true })
   writeFileSync(join(root, 'sbin/systemctl'), SYSTEMCTL, { mode: 0o755 })
   if (existsSync(join(root, 'backup.agekey'))) chmodSync(join(root, 'backup.agekey'), 0o600)
   const { output } = await serveHost(
@@ -316,18 +317,60 @@ it
   120_000,
 )
 
-it.skipIf(why !== undefined).each(releasesWith('registered'))(
-  'a run of %s goes on with the outputs that it registered and the answer that it got',
+/** Copies a run's folder, with its host's own folder and the host's files in /var/tmp. */
+function copyWithHostFiles(source: string): string {
+  const root = mkdtempSync(join(tmpdir(), 'runbook-released-'))
+  folders.push(root)
+  cpSync(source, root, { recursive: true })
+  for (const folder of ['lib', 'log']) mkdirSync(join(root, folder))
+  execFileSync('tar', ['-xzf', join(root, 'host-folder.tar.gz'), '-C', join(root, 'lib')])
+  execFileSync('tar', ['-xzf', join(root, 'host-files.tar.gz'), '--strip-components=1', '-C', root])
+  return root
+}
+
+async function resumeLastRun(root: string): Promise<void> {
+  const { run, output } = await serveHost(root, '')
+  expect(await typed(['resume', run, '--output', 'plain'], output.io), output.out + output.err).toBe(0)
+}
+
+describe.skipIf(why !== undefined).each([
+  ['registered', 'its registered outputs and its answer', 'read\nlong\n0/16B3748 a throw-away\n'],
+  ['procedure', 'its start time', 'begin 20270108-163820\nlong\nend 20270108-163820 0/16B3748\n'],
+  ['edited', "its first run's values", 'begin 20270108-163927\nlong\nend 20270108-163927 0/16B3748\n'],
+])('the run in interrupted/%s goes on with %s', (name, _, lines) => {
+  it.each(releasesWith(name))('as %s left it', async (_version, released) => {
+    const root = copyWithHostFiles(join(released, 'interrupted', name))
+    await resumeLastRun(root)
+    expect(readFileSync(join(root, 'tmp/site/lines'), 'utf8')).toBe(lines)
+  })
+})
+
+it.skipIf(why !== undefined).each(releases.filter(([, released]) => existsSync(join(released, 'ci'))))(
+  'a failed run that `ci apply` of %s began is finished',
   async (_, released) => {
-    const root = mkdtempSync(join(tmpdir(), 'runbook-released-'))
-    folders.push(root)
-    cpSync(join(released, 'interrupted/registered'), root, { recursive: true })
-    for (const folder of ['lib', 'log']) mkdirSync(join(root, folder))
-    execFileSync('tar', ['-xzf', join(root, 'host-folder.tar.gz'), '-C', join(root, 'lib')])
-    execFileSync('tar', ['-xzf', join(root, 'host-files.tar.gz'), '--strip-components=1', '-C', root])
-    const { run, output } = await serveHost(root, '')
-    expect(await typed(['resume', run, '--output', 'plain'], output.io), output.out + output.err).toBe(0)
-    expect(readFileSync(join(root, 'tmp/site/lines'), 'utf8')).toBe('read\nlong\n0/16B3748 a throw-away\n')
+    const root = copyWithHostFiles(join(released, 'ci'))
+    const checkOut = 'git clone -q repository.bundle job && git -C job show 34f32368:site.yml >site.yml'
+    execFileSync('sh', ['-c', checkOut], { cwd: root, stdio: 'pipe' })
+    writeFileSync(join(root, 'tmp/site/allowed'), '')
+    await resumeLastRun(root)
+    expect(readdirSync(join(root, 'tmp/site')).sort()).toEqual(['allowed', 'settings', 'switched'])
   },
-  120_000,
+)
+
+it
+  .skipIf(why !== undefined)
+  .each(releases.filter(([, released]) => existsSync(join(released, 'backups-in-use'))))(
+  'a restore of %s that was killed is finished, and its backup is no longer in use',
+  async (_, released) => {
+    const { root, run, readRows } = await serveDatabase(released, 'backups-in-use', 'backups-in-use')
+    // The note has expired since it was written.
+    const note = join(root, 'backups/first/in-use.json')
+    writeFileSync(
+      note,
+      readFileSync(note, 'utf8').replace(/"untilMs":\d+/, `"untilMs":${Date.now() + 86_400_000}`),
+    )
+    await run('resume')
+    expect(readRows()).toBe('tea\nmilk\n')
+    expect(JSON.parse(readFileSync(note, 'utf8'))).toMatchObject({ readers: [] })
+  },
 )

@@ -238,11 +238,12 @@ describe.each(releasesWith('status/stack-damaged.prom'))(
   },
 )
 
+/** Ages are left out, since they grow. */
+const parseReport = (text: string): object =>
+  JSON.parse(text, (key, value: unknown) => (key === 'ageSeconds' ? undefined : value)) as object
+
 describe.each(releasesWith('notes/restored.json'))('a sandbox of %s', { timeout: 120_000 }, (_, released) => {
   const read = (name: string): string => readFileSync(join(released, 'status', name), 'utf8')
-  /** Ages are left out, since they grow. */
-  const parseReport = (text: string): object =>
-    JSON.parse(text, (key, value: unknown) => (key === 'ageSeconds' ? undefined : value)) as object
   beforeAll(() => unpackSandboxes(released))
 
   it('knows its drills and its last restore, and wipes the spare hosts that it has claimed', () => {
@@ -288,12 +289,46 @@ describe.each(releasesWith('notes/restored.json'))('a sandbox of %s', { timeout:
   })
 })
 
+describe.each(releasesWith('notes/takeovers.json'))(
+  'a sandbox of %s',
+  { timeout: 120_000 },
+  (_, released) => {
+    const readReport = (name: string): object =>
+      parseReport(readFileSync(join(released, 'status', name), 'utf8'))
+    beforeAll(() => unpackSandboxes(released))
+
+    it('knows that its site was replaced, and passes over the newer backup of the old one', () => {
+      const { run } = startSandbox(released, 'sandboxes/replaced/sandbox')
+      expect(parseReport(run('backup list --json'))).toMatchObject(readReport('backups-replaced.json'))
+      run('sandbox break images')
+      // A restore fails unless every tag of its backup can be pulled.
+      expect(run('restore --yes-name site')).toContain('Restore of backup second')
+    })
+
+    it('restores a swarm whose hosts have DNS names, and that advertises other addresses', () => {
+      const { run } = startSandbox(released, 'sandboxes/named/sandbox')
+      run('sandbox break disk m1 w1 w2')
+      run('restore --yes-name named')
+      expect(run('sandbox data shop_orders')).toBe('shop_orders: tea, milk\n')
+    })
+
+    it('knows its drill, and restores a backup that was made during one stop', () => {
+      const { cwd, run } = startSandbox(released, 'sandboxes/spare/sandbox')
+      cpSync(join(released, 'drills'), join(cwd, '.runbook/drills'), { recursive: true })
+      expect(parseReport(run('drill history --json'))).toMatchObject(readReport('drill-history.json'))
+      run('sandbox data shop_orders late')
+      run('restore stack.yml --volume orders,uploads --yes-name stack')
+      expect(run('sandbox data shop_orders')).toBe('shop_orders: tea, milk\n')
+    })
+  },
+)
+
 describe.each(releasesWith('status'))('the status that %s printed', (_, released) => {
   const schema = JSON.parse(
     readFileSync(join(findPackageRoot(), 'schemas/status.schema.json'), 'utf8'),
   ) as object
   const reports = readdirSync(join(released, 'status')).filter(
-    name => name.endsWith('.json') && !/^(backups|drill-history)/.test(name),
+    name => name.endsWith('.json') && !/^(backups|drill-history|team)/.test(name),
   )
   it.each(reports)("in %s fits today's schema", name => {
     const validate = new Ajv2020({ strict: true, strictRequired: false }).compile(schema)

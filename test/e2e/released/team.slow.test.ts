@@ -59,7 +59,7 @@ it.skipIf(noServer !== undefined).each(releasesWith('team/database-waiting.sql.g
     const [, id = ''] = /^(\S+)\tPENDING\tchange\t/m.exec(dump) ?? []
     const read = (): unknown => JSON.parse(team('show', id, '--json'))
     expect(read()).toMatchObject({ stage: 'to approve' })
-    const isOfSettings = version === '18ebe913'
+    const isOfSettings = ['18ebe913', '5ce17c4f'].includes(version)
     expect(team('show', id)).toContain(isOfSettings ? '/var/tmp/settings' : '/srv/app/conf')
     const worker = spawn(process.execPath, [shipped, 'team', 'start'], { cwd, env, stdio: 'ignore' })
     onTestFinished(() => void worker.kill('SIGKILL'))
@@ -70,7 +70,9 @@ it.skipIf(noServer !== undefined).each(releasesWith('team/database-waiting.sql.g
     const patience = { interval: 2000, timeout: 90_000 }
     await expect.poll(read, patience).toMatchObject({ stage: 'to approve', counts: counts + 1 })
     const list = team('list')
-    expect(list).toMatch(isOfSettings ? /^drift /m : /^drift [^]*^monthly /m)
+    expect(list).toMatch(
+      { '18ebe913': /^drift /m, '5ce17c4f': /^health /m }[version] ?? /^drift [^]*^monthly /m,
+    )
     expect(listChanges(dump).filter(change => !list.includes(change))).toEqual([])
   },
   180_000,
