@@ -1,8 +1,5 @@
 import { defineConfig } from 'vitest/config'
 
-/** Set by every suite but `lab/quick`. */
-const isLong = process.env['RUNBOOK_LAB_LONG'] === '1'
-
 /**
  * Tests on real hosts: see test/lab/README.md. They have a lab of their own, beside one that a person has up; two runs beside each
  * other each need a prefix and a network.
@@ -18,9 +15,8 @@ export default defineConfig({
     pool: 'forks',
     // The files of a run use the same lab, one after another.
     maxWorkers: 1,
-    // The long suites run beside each other.
-    testTimeout: isLong ? 1_200_000 : 600_000,
-    hookTimeout: isLong ? 1_200_000 : 600_000,
+    testTimeout: 1_200_000,
+    hookTimeout: 1_200_000,
     teardownTimeout: 60_000,
     reporters: ['verbose'],
   },

@@ -1,7 +1,20 @@
 // The last lines of .ci/run. Its folder has vitest's reports, PART.json, and `failed` with the names of failed parts.
 import { readdirSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { countTests } from '../scripts/vitestReport.mjs'
+
+/** Counts the tests in a JSON report of vitest. */
+function countTests(path) {
+  const report = JSON.parse(readFileSync(path, 'utf8'))
+  // A file can fail without a failed test: it cannot be loaded, or a hook fails.
+  const brokenFiles = report.testResults.filter(
+    file => file.status === 'failed' && file.assertionResults.every(test => test.status !== 'failed'),
+  )
+  return {
+    passed: report.numPassedTests,
+    failed: report.numFailedTests + brokenFiles.length,
+    skipped: report.numPendingTests,
+  }
+}
 
 const [, , folder] = process.argv
 const failedParts = readFileSync(join(folder, 'failed'), 'utf8').split('\n').filter(Boolean)

@@ -1,10 +1,11 @@
-# Everything that must pass: see test/README.md.
+# The gate for each change and each release: see test/README.md.
 name: ci
 
 on:
   pull_request:
   push:
     branches: [main]
+  workflow_call:
 
 permissions:
   contents: read

@@ -1,10 +1,14 @@
-# The simulations, and a third of the other long suites: see test/README.md.
+# Searches for faults, and blocks nothing: see test/README.md.
 name: nightly
 
 on:
   schedule:
     - cron: '17 1 * * *'
   workflow_dispatch:
+    inputs:
+      suite:
+        description: The name of a suite
+        default: sim/lives
 
 permissions:
   contents: read
@@ -13,7 +17,7 @@ concurrency:
   group: nightly
 
 jobs:
-  night:
+  suite:
     runs-on: ${{ vars.LAB_RUNNER || 'ubuntu-latest' }}
     timeout-minutes: 360
     container:
@@ -26,7 +30,9 @@ jobs:
       - run: git config --system --add safe.directory '*'
       - run: .ci/install
       - run: npm ci --no-audit --no-fund
-      - run: npm run test:all night
+      - run: npm run suite "$SUITE"
+        env:
+          SUITE: ${{ github.event.inputs.suite || 'sim/lives' }}
 
   # The executables hold all packages of the npm package, and those of team mode.
   audit:

@@ -13,7 +13,11 @@ defaults:
     shell: bash
 
 jobs:
+  gate:
+    uses: ./.github/workflows/ci.yml
+
   package:
+    needs: gate
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v5
@@ -34,14 +38,10 @@ jobs:
             echo "::error::CHANGELOG.md has no section '## ${GITHUB_REF_NAME#v}'"
             exit 1
           fi
-      - name: Test
+      - name: Package
         run: |
           npm ci --no-audit --no-fund
-          npm run check
-          # This runner lacks some programs; the workflow `ci` has run their tests.
-          CI=false npm test
-      - name: Package
-        run: npm run package -- --repository "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
+          npm run package -- --repository "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
       - name: Compare Node.js with the builds of nodejs.org
         run: |
           for folder in node_modules/.cache/node/node-v*; do

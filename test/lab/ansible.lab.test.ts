@@ -79,7 +79,7 @@ const SUBJECTS: { readonly [name: string]: Subject } = {
   },
 }
 
-/** The modules that need a running systemd. `npm run test:external ansible` has the others. */
+/** The modules that need a running systemd. `npm run suite external/ansible` has the others. */
 describe.skipIf(reason !== undefined)('an imported task leaves a host as Ansible does', () => {
   let comparison: Comparison
   beforeAll(async () => {

@@ -9,7 +9,7 @@ import { REAL_SERVERS } from './databaseServers/servers.ts'
 
 const isIsolated = networkInterfaces()['lo']?.some(({ address }) => address === OWN_ADDRESS) === true
 const canRun = isIsolated && existsSync(SERVERS_FOLDER)
-if (!canRun) console.warn('skipped: these tests need `npm run test:lab database-servers`')
+if (!canRun) console.warn('skipped: these tests need `npm run suite lab/database-servers`')
 
 const BUSY_TRIALS = Number(process.env['TRIALS'] ?? 20)
 const WHOLE = /^passed: \d+ \w+$/

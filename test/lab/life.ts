@@ -13,7 +13,7 @@ import { raiseExample, type Site } from './shipped.ts'
  * The open registry as it ships lives through random events on real hosts, while a client pushes and pulls.
  * SIGTERM ends the life after the current event, with a report.
  *
- *     npm run test:lab life -- --minutes 60 --seed 1 --every 120
+ *     npm run suite lab/life -- --minutes 60 --seed 1 --every 120
  */
 const { values } = parseArgs({
   options: {

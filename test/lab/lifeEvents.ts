@@ -29,7 +29,7 @@ function changePort(site: Site): void {
   site.set('registry.port', 5001 + edits++)
 }
 
-/** The events of `npm run test:lab life`. After each, the operator follows the advice of `status`. */
+/** The events of `npm run suite lab/life`. After each, the operator follows the advice of `status`. */
 export const lifeEvents: { readonly [name: string]: LifeEvent } = {
   'a member loses power': (site, pick) => cutPower(site, [pick(members)]),
   'a balancer loses power': (site, pick) => cutPower(site, [pick(balancers)]),

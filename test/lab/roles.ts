@@ -25,7 +25,7 @@ import { outputOf, type RunbookEnd, runIn } from './run.ts'
 /**
  * Compares imported playbooks with Ansible on real hosts. The page of the lab describes the folder.
  *
- *     npm run test:lab roles -- FOLDER [NAME …] [--keep DIR]
+ *     npm run suite lab/roles -- FOLDER [NAME …] [--keep DIR]
  */
 const { values, positionals } = parseArgs({
   allowPositionals: true,

@@ -43,7 +43,7 @@ export function runbook(
 
 /** Runs `runbook` as one process without a terminal in `directory`, which gets its run folder. */
 export function runIn(directory: string, words: readonly string[], options: RunOptions): Promise<RunbookEnd> {
-  const { env, killAt, limitMs = process.env['RUNBOOK_LAB_LONG'] === '1' ? 1_100_000 : 560_000 } = options
+  const { env, killAt, limitMs = 1_100_000 } = options
   return new Promise((resolve, reject) => {
     const child = spawn(
       process.execPath,

@@ -52,10 +52,8 @@ describe.skipIf(reason !== undefined)(
       return out + err
     }
 
-    const restoreWithSurvivor = () => loseAndRestore({ d3: 'docker docker.socket' })
-
-    async function loseAndRestore(survivors = {}): Promise<void> {
-      await loseEverything(site, survivors)
+    async function restoreWithSurvivor(): Promise<void> {
+      await loseEverything(site, { d3: 'docker docker.socket' })
       await repair('--restore', readdirSync(join(site.directory, 'backups')).sort().at(-1) ?? '')
       expect(await site.run(['status', example, '--verbose']).then(({ out }) => out)).toContain(
         '3 of 3 replicas',
@@ -78,11 +76,7 @@ describe.skipIf(reason !== undefined)(
       expect(await site.done('status', example, '--verbose')).toMatch(/own images +d1 +6 of 6 tags/)
     })
 
-    test('all hosts and the storage are lost: one repair brings all six tags back', () => loseAndRestore())
-
     test('two of three replicas are destroyed: the survivor is repaired, and they join again', async () => {
-      await site.done('apply', example, '--yes')
-      await backUp()
       site.set('ucp.version', '3.2.7')
       site.set('dtr.version', '2.7.8')
       isUpgradeWaiting = true

@@ -9,10 +9,12 @@ import { parse } from 'yaml'
 const path = '.github/workflows/release.yml'
 const text = readFileSync(path, 'utf8')
 const { jobs } = parse(text) as {
-  readonly jobs: Record<string, { readonly steps: readonly { name?: string; run?: string }[] }>
+  readonly jobs: Record<string, { readonly steps?: readonly { name?: string; run?: string }[] }>
 }
 const scripts = new Map(
-  Object.values(jobs).flatMap(({ steps }) => steps.flatMap(({ name, run }) => (run ? [[name, run]] : []))),
+  Object.values(jobs).flatMap(({ steps = [] }) =>
+    steps.flatMap(({ name, run }) => (run ? [[name, run]] : [])),
+  ),
 )
 
 const parent = mkdtempSync(join(tmpdir(), 'runbook-release-'))
@@ -79,13 +81,13 @@ describe('the release workflow', () => {
     expect(runStep('Write the release notes', 'v2.0.0').status).toBe(1)
   })
 
-  it('stops at a failed check, and packages for its own repository', () => {
-    expect([runStep('Test').status, runStep('Package').status]).toEqual([0, 0])
-    expect(read('calls')).toMatch(
-      /npm test\nnpm run package -- --repository https:..forge.invalid.owner.name\n$/,
+  it('packages only after the gate has passed, and for its own repository', () => {
+    expect(jobs).toMatchObject({ gate: { uses: './.github/workflows/ci.yml' }, package: { needs: 'gate' } })
+    expect(readFileSync('.github/workflows/ci.yml', 'utf8')).toMatch(
+      /^ {2}workflow_call:$[^]*bash \.ci\/run$/m,
     )
-    fakeProgram('bin/npm', '[ "$2" != check ]')
-    expect(runStep('Test').status).toBe(1)
+    expect(runStep('Package').status).toBe(0)
+    expect(read('calls')).toMatch(/\nnpm run package -- --repository https:..forge.invalid.owner.name\n$/)
   })
 
   it('refuses a Node.js that differs from the official build', () => {

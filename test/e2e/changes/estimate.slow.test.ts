@@ -67,7 +67,7 @@ const upgradeBoth = {
   ),
 }
 
-// All changes take too long for CI; `npm run test:sim changes` runs them.
+// All changes take too long for CI; `npm run suite sim/changes` runs them.
 it.each([...(process.env['ALL_CHANGES'] ? changes : []), upgradeBoth])(
   'estimates the time of $name',
   change => staged(change, false, (after, _, simulation) => compare(change.name, after, simulation)),

@@ -1,4 +1,4 @@
-// Kills the controller at every n-th command of a repair. Runs only with KILL_EVERY=n, as in `npm run test:sim other-machines`.
+// Kills the controller at every n-th command of a repair. Runs only with KILL_EVERY=n, as in `npm run suite sim/other-machines`.
 import { cpSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'

@@ -11,7 +11,9 @@ import { shipped } from '../../support/shipped.ts'
 
 const isLong = process.env['RUNBOOK_TEAM_LONG'] !== undefined
 if (!isLong)
-  process.stdout.write('the templates are not run from pull request to cluster: npm run test:sim team does\n')
+  process.stdout.write(
+    'the templates are not run from pull request to cluster: npm run suite sim/team does\n',
+  )
 
 /** For each template, the paths of the scripts that plan for review and that apply. */
 const jobs = {

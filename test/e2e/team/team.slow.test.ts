@@ -20,7 +20,7 @@ import { ticks } from './ticks.ts'
 const isLong = process.env['RUNBOOK_TEAM_LONG'] !== undefined
 if (noServer !== undefined) process.stdout.write(`team mode is not tried with a database: ${noServer}\n`)
 else if (!isLong)
-  process.stdout.write('workers are killed once only, 3 times are due: npm run test:sim team does all\n')
+  process.stdout.write('workers are killed once only, 3 times are due: npm run suite sim/team does all\n')
 
 describe.skipIf(noServer !== undefined)('a team', () => {
   let server: TestServer

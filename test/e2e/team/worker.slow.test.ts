@@ -12,7 +12,7 @@ import { team, until } from './team.ts'
 const isLong = process.env['RUNBOOK_TEAM_LONG'] !== undefined
 if (!isLong)
   process.stdout.write(
-    'notices, the page and poolers are not tried with workers: npm run test:sim team does\n',
+    'notices, the page and poolers are not tried with workers: npm run suite sim/team does\n',
   )
 
 describe.skipIf(noServer !== undefined || !isLong)('a worker', () => {

@@ -1,4 +1,4 @@
-// Compares imported tasks with Ansible itself: npm run test:external ansible -- [--cases N] [--seconds N] [--seed N] [--sample] [SUBJECT …]
+// Compares imported tasks with Ansible itself: npm run suite external/ansible -- [--cases N] [--seconds N] [--seed N] [--sample] [SUBJECT …]
 import { readdirSync, readFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'

@@ -24,7 +24,7 @@ import { type Change, changes, planOf, rehearsed, set } from '../../e2e/changes/
  * Thirteen ways in which another tool's dry-run is wrong, each as the same situation here, on pretended hosts: what the plan said and
  * whether that came true. Prints a table; ends with 1 when a row is not as it should be.
  *
- *     npm run test:external ansible-failures
+ *     npm run suite external/ansible-failures
  */
 interface Row {
   readonly number: number

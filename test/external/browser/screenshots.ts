@@ -10,8 +10,8 @@ import { pages } from './pages.ts'
 /**
  * HTML as a real browser shows it, in light, dark, on a phone and on paper: pictures of it, and what is wrong with it.
  *
- *     npm run test:external browser                           the plans of the examples
- *     npm run test:external browser -- report.html --out DIR  any page
+ *     npm run suite external/browser                           the plans of the examples
+ *     npm run suite external/browser -- report.html --out DIR  any page
  */
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { out: { type: 'string' } } })
 const found = browser()

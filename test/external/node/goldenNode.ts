@@ -18,7 +18,7 @@ import { changes, planOf } from '../../e2e/changes/changes.ts'
  * Draws every golden plan anew under this Node and that of the executable, in other locales and time zones, and compares the bytes
  * with the golden files. Markdown has none, so it is compared with the first run's.
  *
- *     npm run test:external node
+ *     npm run suite external/node
  */
 const forms = [
   ['text', 'txt'],

@@ -20,7 +20,7 @@ const GITEA = '127.0.0.1:3000'
 const PASSWORD = 'gitea-password'
 
 if (whyMissing('docker-registry', 'gitea', ...ARTIFACT_PROGRAMS) !== undefined) process.exit(3)
-ok(Object.keys(networkInterfaces()).join() === 'lo', 'start it as `npm run test:external registries`')
+ok(Object.keys(networkInterfaces()).join() === 'lo', 'start it as `npm run suite external/registries`')
 
 const distribution = new RealRegistry()
 const cwd = distribution.dir

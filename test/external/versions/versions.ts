@@ -27,7 +27,7 @@ import { cannotExitCode, whyNoLab } from '../../lab/machine.ts'
 import { example } from '../../unit/products/dtr/onSimulator.ts'
 import { type Ended, inRoot, type Release, releases, rootOf } from './release.ts'
 
-/** `npm run test:external versions [RELEASE…]`: what we write and send, given to the programs of several Debian releases. Ends with 1 when one refuses it. */
+/** `npm run suite external/versions [RELEASE…]`: what we write and send, given to the programs of several Debian releases. Ends with 1 when one refuses it. */
 
 /** Undefined: held. Else what was said instead. */
 type Outcome = string | undefined

@@ -12,7 +12,7 @@ import { runbook, type RunbookEnd } from '../run.ts'
 import { killed } from './killed.ts'
 
 /**
- * `npm run test:lab drills [NAME …]`: the drills of playbooks/drills, live, on real hosts of a lab, with clients that push and pull
+ * `npm run suite lab/drills [NAME …]`: the drills of playbooks/drills, live, on real hosts of a lab, with clients that push and pull
  * through the balancer all the time. Prints what was measured. Ends with 1 when a drill was not carried out whole.
  */
 const root = join(import.meta.dirname, '../../..')
@@ -159,6 +159,8 @@ if (what === 'killed' && names.length === 0) process.exitCode = (await killed())
 else if (what === 'lab' && unknown.length === 0)
   process.exitCode = await lab(names.length === 0 ? inLab : names)
 else {
-  say(`usage: npm run test:lab drills [NAME …] | npm run test:sim killed-drill\ndrills: ${inLab.join(', ')}`)
+  say(
+    `usage: npm run suite lab/drills [NAME …] | npm run suite sim/killed-drill\ndrills: ${inLab.join(', ')}`,
+  )
   process.exitCode = 64
 }

@@ -5,7 +5,7 @@ import { alignColumns } from '../../../src/views/layout.ts'
 import { playbook, serveHosts, start, type Started } from '../../simulation/faults/processes.ts'
 
 /**
- * `npm run test:sim killed-drill`: the controller of a live drill is a process of its own, over real SSH to pretended hosts, and is killed
+ * `npm run suite sim/killed-drill`: the controller of a live drill is a process of its own, over real SSH to pretended hosts, and is killed
  * with SIGKILL in each phase. Either `drill resume` carries the drill to its end, or nobody comes: then the timer on the host undoes
  * the fault, and `drill stop` finds nothing left to undo; or `drill stop` comes before the timer, and undoes it.
  */

@@ -16,10 +16,10 @@ import { filesWith, watchProcesses } from './watch.ts'
 /**
  * Real hosts, real sshd, real faults between controller and hosts, at a random point of a run; then `runbook resume` until it is done.
  *
- *     npm run test:lab faults                              24 runs of steps, 8 installs (20 min)
- *     npm run test:lab faults -- --steps 48 --installs 0   so many of each
- *     npm run test:lab faults -- --only 'link down'        only this kind
- *     npm run test:lab faults -- --seed 7                  other points, hosts and lengths
+ *     npm run suite lab/faults                              24 runs of steps, 8 installs (20 min)
+ *     npm run suite lab/faults -- --steps 48 --installs 0   so many of each
+ *     npm run suite lab/faults -- --only 'link down'        only this kind
+ *     npm run suite lab/faults -- --seed 7                  other points, hosts and lengths
  */
 const { values } = parseArgs({
   options: {

@@ -15,7 +15,7 @@ import { shipped } from '../../support/shipped.ts'
  */
 const why =
   process.env['RUNS'] === undefined
-    ? 'only in npm run test:sim faults (test/unit/run/batch.test.ts is the short form)'
+    ? 'only in npm run suite sim/faults (test/unit/run/batch.test.ts is the short form)'
     : (noSshd ??
       (process.platform === 'linux' && userInfo().uid === 0
         ? undefined

@@ -9,12 +9,12 @@ import { custodyText } from './custodyText.ts'
 
 /**
  * A random secret through every flow of real `runbook` processes, with hosts that print it back in every form; then it is looked for
- * wherever something was left or said. `npm run test:sim faults` plays it; in CI a story in one process stands for it.
+ * wherever something was left or said. `npm run suite sim/faults` plays it; in CI a story in one process stands for it.
  */
 const isWhole = process.env['RUNS'] !== undefined
 if (!isWhole)
   process.stdout.write(
-    'canaries in real processes: only in npm run test:sim faults (test/e2e/cli/survive.test.ts is the short form)\n',
+    'canaries in real processes: only in npm run suite sim/faults (test/e2e/cli/survive.test.ts is the short form)\n',
   )
 
 const secret = `canary-${randomBytes(9).toString('base64url')} '$&%/+"\\${randomBytes(4).toString('hex')}`

@@ -4,7 +4,7 @@ import { applyLeaseAction } from '../../../src/simulator/lease.ts'
 import { type Cluster, cluster, controller, fetched, go, wrong } from './cluster.ts'
 import { random } from './random.ts'
 
-/** `npm run test:sim faults`: how many runs, and from which seed on (RUNS=500 SEED=7). Printed, so that a failure can be had again. */
+/** `npm run suite sim/faults`: how many runs, and from which seed on (RUNS=500 SEED=7). Printed, so that a failure can be had again. */
 const RUNS = Number(process.env['RUNS'] ?? 8)
 const SEED = Number(process.env['SEED'] ?? 1)
 /** Number of journal records from one kill to the next. The long form kills after each. */

@@ -3,7 +3,7 @@ import { afterEach, describe, expect, test } from 'vitest'
 import { type Hosts, installs, playbook, serveHosts, start, type Started } from './processes.ts'
 
 /**
- * Controllers that are real processes, with clocks of their own, stopped and killed by real signals. In `npm run test:sim faults` all of
+ * Controllers that are real processes, with clocks of their own, stopped and killed by real signals. In `npm run suite sim/faults` all of
  * it; in CI a short form, which says so.
  */
 const isWhole = process.env['RUNS'] !== undefined
@@ -11,7 +11,7 @@ const RACES = isWhole ? [2, 3, 5, 10] : [2]
 /** Every how many records a controller is killed; in the short form once, in the middle. */
 const STRIDE = 4
 const FIRST = isWhole ? 1 : 25
-if (!isWhole) process.stdout.write('a race of 2 only, one kill only: npm run test:sim faults does all\n')
+if (!isWhole) process.stdout.write('a race of 2 only, one kill only: npm run suite sim/faults does all\n')
 
 let hosts: Hosts | undefined
 const alive: Started[] = []

@@ -36,7 +36,7 @@ if (only !== undefined) {
     console.log(`${name.padEnd(32)}${how.padEnd(10)}${seconds.padStart(8)} s`)
     if (how !== 'ok')
       console.log(
-        `${stderr.slice(-3000)}\n  again: SEED=${String(seed)} RUNS=${String(runs)} npm run test:sim fuzz`,
+        `${stderr.slice(-3000)}\n  again: SEED=${String(seed)} RUNS=${String(runs)} npm run suite sim/fuzz`,
       )
   }
   console.log(`${String(broken)} broken`)

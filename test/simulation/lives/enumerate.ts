@@ -65,7 +65,7 @@ function chooseCases(values: Values, results: ReadonlyMap<string, Result>): read
   const patterns = values.match?.map(text => new RegExp(text)) ?? []
   const fault = values.wrong || values.fault !== undefined ? new RegExp(values.fault ?? '') : undefined
   const every = readCount(values, 'sample')
-  const turn = values.turn === 'today' ? Math.floor(Date.now() / 86_400_000) : readCount(values, 'turn')
+  const turn = readCount(values, 'turn')
   const chosen = all
     .filter(({ group, isReordered }) => named.includes(group) && !(values['one-order'] && isReordered))
     .filter(({ title, life }) => patterns.every(pattern => pattern.test(title) || pattern.test(life)))

@@ -10,9 +10,9 @@ import { type Start, starts } from './starts.ts'
 /**
  * Every start with every playbook.
  *
- *     npm run test:sim matrix                        all pairs
- *     npm run test:sim matrix -- ghost engine        starts whose names have one of these words
- *     npm run test:sim matrix -- --sample 120        so many pairs, drawn by `--seed`
+ *     npm run suite sim/matrix                        all pairs
+ *     npm run suite sim/matrix -- ghost engine        starts whose names have one of these words
+ *     npm run suite sim/matrix -- --sample 120        so many pairs, drawn by `--seed`
  */
 const { values, positionals: only } = parseArgs({
   allowPositionals: true,

@@ -1,4 +1,4 @@
-// `npm run test:sim pull-requests -- [EVENTS] [FORGE…]`: every order of push, approve, update, merge, fail and re-run.
+// `npm run suite sim/pull-requests -- [EVENTS] [FORGE…]`: every order of push, approve, update, merge, fail and re-run.
 import type { StandInForge } from '../../e2e/cli/ci/pullRequest.ts'
 import { exploreOrders } from './explore.ts'
 

@@ -15,9 +15,9 @@ import { random } from '../faults/random.ts'
  * What `sweep.ts` leaves out, as it takes long: every call of every example and change beyond its time limit, and pairs of faults, the second
  * of them in the resume.
  *
- *     npm run test:sim pairs                          time-outs everywhere, 60 pairs of each
- *     npm run test:sim pairs -- --pairs 500 --seed 7  so many pairs of each, drawn by this seed
- *     npm run test:sim pairs -- dtr-ha                only this
+ *     npm run suite sim/pairs                          time-outs everywhere, 60 pairs of each
+ *     npm run suite sim/pairs -- --pairs 500 --seed 7  so many pairs of each, drawn by this seed
+ *     npm run suite sim/pairs -- dtr-ha                only this
  */
 const { values, positionals } = parseArgs({
   allowPositionals: true,

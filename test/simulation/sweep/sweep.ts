@@ -21,11 +21,11 @@ import {
  * Rehearses every worked example, every change in the life of a cluster and every recipe for a loss: each call of its run, spoilt in each way, then resumed. The same
  * for the same code, whatever the machine and however many processes share the work.
  *
- *     npm run test:sim sweep                          every case of every example, some of every change and of every loss
- *     npm run test:sim sweep -- --all                 every case of every change and loss too
- *     npm run test:sim sweep -- --losses              every case of every loss and its recipe
- *     npm run test:sim sweep -- dtr-ha upgrade-dtr    every case of only these
- *     npm run test:sim sweep -- --sample 200 --seed 7 so many cases of each, drawn by this seed
+ *     npm run suite sim/sweep                          every case of every example, some of every change and of every loss
+ *     npm run suite sim/sweep -- --all                 every case of every change and loss too
+ *     npm run suite sim/sweep -- --losses              every case of every loss and its recipe
+ *     npm run suite sim/sweep -- dtr-ha upgrade-dtr    every case of only these
+ *     npm run suite sim/sweep -- --sample 200 --seed 7 so many cases of each, drawn by this seed
  */
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -145,7 +145,7 @@ async function main(): Promise<boolean> {
   if (sample !== undefined) console.log(`a sample of ${sample} cases of each, seed ${seed}`)
   else if (names.some(name => drawnOf(name) !== undefined))
     console.log(
-      `of each change a sample of ${OF_A_CHANGE} cases, of three losses ${OF_A_LOSS}, seed ${seed}; all of them: npm run test:sim sweep -- --all`,
+      `of each change a sample of ${OF_A_CHANGE} cases, of three losses ${OF_A_LOSS}, seed ${seed}; all of them: npm run suite sim/sweep -- --all`,
     )
   console.log(row(['playbook', ...columns, 'seconds', 'cases/s']))
   let clean = true

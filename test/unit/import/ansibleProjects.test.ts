@@ -1,4 +1,4 @@
-// The things around the tasks. `npm run test:external ansible-projects` compares them with Ansible itself.
+// The things around the tasks. `npm run suite external/ansible-projects` compares them with Ansible itself.
 import { describe, expect, it } from 'vitest'
 import { BUILT_IN_ROLES } from '../../../src/playbook/references.ts'
 import { importFiles } from './importFiles.ts'

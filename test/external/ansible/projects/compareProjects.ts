@@ -1,5 +1,5 @@
 // Runs whole projects by ansible-playbook, and imported by runbook, and compares which task ran where, as whom, in which order
-// and with which values: npm run test:external ansible-projects -- [--projects N] [--seed N] [--keep FOLDER] [--verbose] [NUMBER …]
+// and with which values: npm run suite external/ansible-projects -- [--projects N] [--seed N] [--keep FOLDER] [--verbose] [NUMBER …]
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

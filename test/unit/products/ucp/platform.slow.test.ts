@@ -50,7 +50,7 @@ describe('the platform on the simulator', () => {
     expect(observed).not.toContain('SWMTKN')
   })
 
-  // Every call is swept by `npm run test:sim sweep`; here each ninth.
+  // Every call is swept by `npm run suite sim/sweep`; here each ninth.
   it('survives single faults, and preview promises what comes', async () => {
     const topology = platform()
     const { setup, plan } = await planOn(topology)

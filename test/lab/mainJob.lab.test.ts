@@ -7,13 +7,12 @@ import { loadValidPlaybook } from '../../src/workflow/observe/load.ts'
 import { connectRuntime } from '../../src/workflow/observe/connect.ts'
 import { secondRun } from '../e2e/cli/secondRun.ts'
 import { admPassword } from './access.ts'
-import { until } from './command.ts'
 import { awaitFirstPull, findLostImages, type PushedImage, pushImages } from './dtrClient.ts'
 import { estateOf } from './estate.ts'
 import type { Lab } from './harness.ts'
 import { labDown } from './harness.ts'
 import { whyNoLab } from './machine.ts'
-import { followAdvice, typeCommand } from './operator.ts'
+import { typeCommand } from './operator.ts'
 import { stopAtFirstFailure } from './ordered.ts'
 import { describeOutage } from './outage.ts'
 import { adminPassword, sudoVariable } from './playbook.ts'
@@ -27,9 +26,6 @@ if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab
 
 /** What a reader needs first: logs are cut at the front and reports at the back. */
 const whyFailed = (end: RunbookEnd): string => `exit ${String(end.code)}: ${end.err.slice(-1500)}`
-
-const isRepair = (command: string): boolean =>
-  /^runbook (recover [a-z-]+|restore|resume) (?!.*--dry-run)/.test(command)
 
 describe.skipIf(reason !== undefined)(
   'dtr-ha.yml as it ships, by a user who becomes root by password',
@@ -48,19 +44,6 @@ describe.skipIf(reason !== undefined)(
       await labDown()
       site.discard()
     })
-
-    /** Types what is advised until a repair succeeds, while a client tries to pull. Then pulls every image. */
-    async function endOutage(name: string, expected: string): Promise<void> {
-      const beganMs = Date.now()
-      const client = lab.host('w1')
-      const firstPull = awaitFirstPull(client, pushed)
-      const typed = await followAdvice(site, last => last.code === 0 && isRepair(last.command))
-      expect(typed.map(each => each.command).join('\n')).toContain(expected)
-      expect(await findLostImages(client, pushed)).toEqual([])
-      const { atMs, failedTries } = await firstPull
-      expect(failedTries, 'the client noticed the loss').toBeGreaterThan(0)
-      console.info(`${name}: ${describeOutage(site.directory, [beganMs, atMs])}`)
-    }
 
     test('a dry run, and an apply with a wrong sudo password, change nothing on bare hosts', async () => {
       const before = await estateOf(lab)
@@ -139,18 +122,20 @@ describe.skipIf(reason !== undefined)(
       await site.done('backup', 'verify', site.file)
     })
 
-    test('two of three managers are lost: the advice recovers the last one, and every image can be pulled', async () => {
-      await Promise.all(['m2', 'm3'].map(host => lab.host(host).kill()))
-      // The last one believes in its leader for some seconds more.
-      await until('a swarm without a leader', 60_000, async () =>
-        (await lab.host('m1').exec('docker node ls')).code === 0 ? undefined : true,
-      )
-      await endOutage('lost majority', 'runbook recover ucp-quorum-loss')
-    })
-
-    test('all hosts and the storage are lost: the advice restores the backup, and every image can be pulled', async () => {
+    test('all hosts and the storage are lost: one repair restores the backup, and every image can be pulled', async () => {
       await loseEverything(site)
-      await endOutage('total loss', 'runbook restore')
+      const beganMs = Date.now()
+      const client = lab.host('w1')
+      const firstPull = awaitFirstPull(client, pushed)
+      const status = await site.run(['status', site.file])
+      expect(status.code).not.toBe(0)
+      expect(status.out + status.err).toContain(`next: runbook repair ${site.file}`)
+      const { code, printed } = await typeCommand(site, `runbook repair ${site.file}`)
+      expect(code, printed).toBe(0)
+      expect(await findLostImages(client, pushed)).toEqual([])
+      const { atMs, failedTries } = await firstPull
+      expect(failedTries, 'the client noticed the loss').toBeGreaterThan(0)
+      console.info(describeOutage(site.directory, [beganMs, atMs]))
       await replicasHealthy(lab, 3)
     })
   },

@@ -14,8 +14,12 @@ import { expectNothingLeft, installAndTakeOverDtr, useRelease } from './takeover
 const reason = (await whyNoLab()) ?? whyMissing('minio', 'mc', 'restic')
 if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab: ${reason}`)
 
-describe.skipIf(reason !== undefined)('a cluster that 0.6.0 has built', () => {
-  const runRelease = useRelease('18ebe913')
+describe.skipIf(reason !== undefined).each([
+  ['0.7.0', '5ce17c4f'],
+  ['0.6.0', '18ebe913'],
+  ['0.5.0', '86ba71fe'],
+])('a cluster that %s has built', (_, commit) => {
+  const runRelease = useRelease(commit)
 
   describe('with DTR', () => {
     let site: Site
