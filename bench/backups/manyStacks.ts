@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { until } from '../../test/lab/command.ts'
 import { labDown, labUp } from '../../test/lab/harness.ts'
@@ -7,6 +7,7 @@ import { placeExample, type Site } from '../../test/lab/shipped.ts'
 import { say } from '../machine.ts'
 import { layWire } from '../wire.ts'
 import type { Measure } from './job.ts'
+import { listStore } from '../../test/support/folders.ts'
 
 export const STACKS = 50
 export const NODES = ['w1', 'w2', 'w3']
@@ -31,7 +32,7 @@ export async function withManyStacks(measure: Measure): Promise<void> {
       words: ['backup', 'create', site.file, '--yes'],
       prepare: () => rmSync(store, { recursive: true, force: true }),
       isDone: () =>
-        readdirSync(store).some(
+        listStore(store).some(
           backupName =>
             readFileSync(join(store, backupName, 'SHA256SUMS'), 'utf8').match(/ volume-/g)?.length === STACKS,
         ),

@@ -16,6 +16,7 @@ import { createRequire } from 'node:module'
 import { createServer, type AddressInfo } from 'node:net'
 import { dirname, join } from 'node:path'
 import { CommandError } from '../adapters/terminal/exit.ts'
+import { ignoreOwnFolder } from '../adapters/terminal/gitignore.ts'
 
 /** A local PostgreSQL server for teams without a database. The server keeps running after the worker exits. */
 export interface LocalPostgres {
@@ -42,6 +43,7 @@ export async function startLocalPostgres(folder: string): Promise<LocalPostgres>
   const user = findPostgresUserIfRoot()
   mkdirSync(dirname(folder), { recursive: true, mode: user === undefined ? 0o700 : 0o711 })
   mkdirSync(folder, { recursive: true, mode: 0o700 })
+  ignoreOwnFolder(folder)
   if (user !== undefined) chownSync(folder, user.uid, user.gid)
   const data = join(folder, 'data')
   if (!existsSync(data)) await initDataFolder(folder, data, user)

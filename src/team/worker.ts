@@ -19,6 +19,7 @@ import { findBranchCommit, readTeamSettings, TEAM_FILE, type TeamSettings } from
 import { createChangeStages, TEAM_DIR } from './stages.ts'
 import { createTables, isPermanentFailure } from './tables.ts'
 import { initTimetableFromLegacySchedules, mergeSchedulesIntoDatabase } from './timetable.ts'
+import { ignoreOwnFolder } from '../adapters/terminal/gitignore.ts'
 
 /** The version of the stored workflow format. Workers ignore workflows of other versions. */
 const WORKFLOW_VERSION = '1'
@@ -138,6 +139,7 @@ function requireUsableWorkerFolder(cwd: string): void {
     accessSync(isSea() ? process.execPath : (process.argv[1] ?? ''))
     accessSync(cwd)
     mkdirSync(join(cwd, TEAM_DIR), { recursive: true, mode: 0o700 })
+    ignoreOwnFolder(join(cwd, TEAM_DIR))
     accessSync(join(cwd, TEAM_DIR), constants.W_OK)
   } catch (error) {
     throw new CommandError(

@@ -10,6 +10,7 @@ import { resticPassword } from './restic.ts'
 import { removeTree } from './root.ts'
 import type { Site } from './shipped.ts'
 import { diskOf } from './storage.ts'
+import { listStore } from '../support/folders.ts'
 
 export const getExportFolder = ({ lab }: Site, server: string): string =>
   join(diskOf(lab.layout), 'export', server)
@@ -91,7 +92,7 @@ export async function keepOnlyCopyOfRepository(site: Site, minio: Minio): Promis
 export async function backUp(site: Site): Promise<string> {
   await site.done('backup', 'create', site.file, '--yes')
   return (
-    readdirSync(join(site.directory, 'backups'))
+    listStore(join(site.directory, 'backups'))
       .filter(name => /^\d/.test(name))
       .sort()
       .at(-1) ?? ''

@@ -18,6 +18,7 @@ import { pullTag } from './registryRequests.ts'
 import { countSnapshots, countTraffic, resticPassword, useRestic } from './restic.ts'
 import { loseEverything, raiseExample, type Site } from './shipped.ts'
 import { diskOf } from './storage.ts'
+import { listStore } from '../support/folders.ts'
 
 const reason = (await whyNoLab()) ?? whyMissing('minio', 'mc', 'restic')
 if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab: ${reason}`)
@@ -38,7 +39,7 @@ async function type(words: string, expectedCode = 0): Promise<string> {
   return (out + err).replaceAll(/\s+/g, ' ')
 }
 
-const listSets = (): readonly string[] => readdirSync(join(site.directory, 'backups'))
+const listSets = (): readonly string[] => listStore(join(site.directory, 'backups'))
 
 /** Interrupts a backup when `host` has sent 80 % of the new data. The next backup may then send only the rest, and what was under way. */
 async function expectOnlyTheRest(

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { findLostImages, type PushedImage, pushImages } from './dtrClient.ts'
@@ -9,6 +9,7 @@ import { stopAtFirstFailure } from './ordered.ts'
 import { loseEverything, raiseExample, type Site } from './shipped.ts'
 import { until } from './command.ts'
 import { quorumLost } from './vendor.ts'
+import { listStore } from '../support/folders.ts'
 
 const reason = await whyNoLab()
 if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab: ${reason}`)
@@ -30,7 +31,7 @@ describe.skipIf(reason !== undefined)(
       expect(printed).toContain('6 of 6 tags can be pulled')
       const backupSets = join(site.directory, 'backups')
       const inventory = readFileSync(
-        join(backupSets, readdirSync(backupSets).sort().at(-1) ?? '', 'inventory.txt'),
+        join(backupSets, listStore(backupSets).sort().at(-1) ?? '', 'inventory.txt'),
         'utf8',
       )
       expect(inventory.match(/(?<=^ok ).*/gm)?.sort()).toEqual(
@@ -54,7 +55,7 @@ describe.skipIf(reason !== undefined)(
 
     async function restoreWithSurvivor(): Promise<void> {
       await loseEverything(site, { d3: 'docker docker.socket' })
-      await repair('--restore', readdirSync(join(site.directory, 'backups')).sort().at(-1) ?? '')
+      await repair('--restore', listStore(join(site.directory, 'backups')).sort().at(-1) ?? '')
       expect(await site.run(['status', example, '--verbose']).then(({ out }) => out)).toContain(
         '3 of 3 replicas',
       )

@@ -26,3 +26,7 @@ export function copyExamples(): string {
   writeExamples(folder)
   return folder
 }
+
+/** Lists what a backup store has, as `ls` does. */
+export const listStore = (folder: string): string[] =>
+  readdirSync(folder).filter(name => !name.startsWith('.'))

@@ -10,6 +10,7 @@ import { dirname, join } from 'node:path'
 import { getProperty, parseJson, stringOrEmpty } from '../../os/text.ts'
 import type { RepositoryPair } from '../../products/repositoryNames.ts'
 import type { CopyOptions, OpenImageCopy } from '../../run/images.ts'
+import { ignoreOwnFolder } from '../terminal/gitignore.ts'
 
 export interface Ledger {
   /** Returns the digest on which the registries last agreed. Their present digests show whether an announced push arrived. */
@@ -135,6 +136,7 @@ export function openLedger({ copy, into, keepNewer }: OpenImageCopy, place: Copy
 
 function openToAppend(path: string): number {
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
+  ignoreOwnFolder(path)
   const file = openSync(path, 'a', 0o600)
   // The first line break ends a line that a killed copy may have left unfinished.
   const formatLine = JSON.stringify({ format: FORMAT })

@@ -5,6 +5,7 @@ import { countBytes, createReader } from '../../run/bytes.ts'
 import { type Bytes, DamagedFileError, StoreError, type StoreWatcher } from '../../run/store.ts'
 import { currentProcessId } from '../terminal/thisProcess.ts'
 import type { RawStore } from './raw.ts'
+import { ignoreStore } from '../terminal/gitignore.ts'
 
 /** Number of reads per turn of the event loop. The last is asynchronous, so that timers and signals can run. */
 const READS_PER_TURN = 32
@@ -31,6 +32,7 @@ export function openDirectoryStore(folder: string, watcher?: StoreWatcher): RawS
       let file: FileHandle | undefined
       try {
         await makePrivateFolderWithParents(dirname(path))
+        ignoreStore(folder, dirname(path))
         await discardUnfinished(name)
         file = await open(temporaryPath, 'wx', 0o600)
         await writeBehind(file, bytes, watcher)

@@ -1,4 +1,4 @@
-import { lstat, writeFile } from 'node:fs/promises'
+import { lstat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { DOWNLOADS_DIR, isPlainFilePath } from '../../plan/fileCopies.ts'
 import type { HostName } from '../../plan/step.ts'
@@ -17,8 +17,6 @@ export async function saveDownload(cwd: string, host: HostName, path: string, by
   const folder = join(cwd, DOWNLOADS_DIR)
   await requireNoLinks(folder, name)
   await openDirectoryStore(folder).put(name, bytes)
-  // A dump must not be committed by accident. The flag 'wx' neither follows a link nor replaces a file.
-  await writeFile(join(folder, '.gitignore'), '*\n', { flag: 'wx' }).catch(() => undefined)
   return `${DOWNLOADS_DIR}/${name}`
 }
 

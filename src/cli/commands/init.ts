@@ -14,6 +14,7 @@ import { pluralize } from '../../views/layout.ts'
 import { adoptCluster, createReadOnlyRuntimeFactory } from '../../workflow/adopt/adopt.ts'
 import { loadPlaybookToApply } from '../../workflow/observe/load.ts'
 import { readHosts } from '../../workflow/observe/readHosts.ts'
+import { ignoreOwnFolder } from '../../adapters/terminal/gitignore.ts'
 
 export interface InitArgs {
   /** SSH URL of the swarm manager from which to read the cluster's setup: ssh://[user@]host[:port]. */
@@ -84,6 +85,7 @@ export function writeWithSchema(
   const schema = join('.runbook', `${kind}.schema.json`)
   try {
     mkdirSync(join(dirname(path), '.runbook'), { recursive: true })
+    ignoreOwnFolder(join(dirname(path), '.runbook'))
     writeFileSync(join(dirname(path), schema), readShippedFile(`schemas/${kind}.schema.json`))
     writeFileSync(path, render((kind === 'playbook' ? findSchemaUrl() : undefined) ?? schema))
   } catch (error) {

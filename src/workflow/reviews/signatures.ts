@@ -4,11 +4,13 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { type SavedPlan, serializeSavedPlan } from '../../plan/saved.ts'
 import { approvalsPath } from '../approvals/approvals.ts'
 import { savePlanOrSnapshot } from '../plans/planFile.ts'
+import { ignoreOwnFolder } from '../../adapters/terminal/gitignore.ts'
 
 /** Saves a pipeline's plan, so that it can be signed, and beside it the signatures that the job was given. */
 export function savePlanWithSignatures(file: string, saved: SavedPlan, io: Io): void {
   const path = resolve(io.cwd, file)
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
+  ignoreOwnFolder(path)
   savePlanOrSnapshot(file, serializeSavedPlan(saved), io)
   const signatures = io.env['RUNBOOK_SIGNATURES']
   if (signatures) writeFileSync(approvalsPath(path), `${signatures}\n`)

@@ -26,6 +26,7 @@ import { type JournalContents, readJournal } from '../../run/journal.ts'
 import type { MigrationOptions } from './migrationOptions.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import { parseIdTime } from '../../plan/startTime.ts'
+import { ignoreOwnFolder } from '../../adapters/terminal/gitignore.ts'
 
 /** Contents of run.json, which records how a run was started and how to reach its hosts, so that the run can be resumed. */
 export interface RunOrigin {
@@ -205,6 +206,7 @@ export function storeFetchedRun(
     )
   try {
     mkdirSync(runFolder.folder, { recursive: true, mode: 0o700 })
+    ignoreOwnFolder(runsDir)
     // Write the journal first, because a run without a journal counts as never started.
     if (isNew || journal.length > localJournal.length) writeAtomically(runFolder.journal, journal)
     for (const [name, content] of Object.entries({ 'plan.json': files.plan, 'run.json': files.origin })) {
@@ -415,6 +417,7 @@ function readJsonOfFormat(path: string, format: string): unknown {
 export function createIdFolder(parentFolder: string, label: string, nowMs: number): string {
   requireSupportedPlatform()
   mkdirSync(parentFolder, { recursive: true, mode: 0o700 })
+  ignoreOwnFolder(parentFolder)
   // Ids must sort by time, so never use a timestamp before that of the newest id, even if the clock was set back.
   const newestMs = Math.max(...readdirSync(parentFolder).map(parseIdTime))
   const stamp = new Date(newestMs >= nowMs + 1000 ? newestMs + 1000 : nowMs)

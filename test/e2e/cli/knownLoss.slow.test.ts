@@ -1,4 +1,4 @@
-import { readdirSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { emptyStores } from '../../../src/simulated/faults/damage.ts'
@@ -11,6 +11,7 @@ import {
 import { getOsState } from '../../../src/os/bareHost.ts'
 import { getMutableSimulatedHostState } from '../../../src/steps/kinds/simulatedState.ts'
 import { installForTest, rewritePlaybook, type Operated, type Screen } from './operated.ts'
+import { listStore } from '../../support/folders.ts'
 
 const EXPORT = 'nfs://198.51.100.40/export/registry'
 const BUCKET = 'https://s3.example.com/images'
@@ -74,7 +75,7 @@ ${more}`,
     expect(await expectLoss(site, /1 of 3 tags of set good cannot be pulled: app:1/)).toEqual(restore)
     expect((await succeed(site, 'apply --yes')).text).toContain('warning[RB1122]')
     await succeed(site, 'backup create --set later --yes')
-    expect(readdirSync(join(site.folder, 'backups'))).toEqual(['good', 'later'])
+    expect(listStore(join(site.folder, 'backups'))).toEqual(['good', 'later'])
     await succeed(site, 'restore --set later')
     expect(await expectLoss(site, /backup set later is marked/)).toEqual(restore)
 
@@ -108,7 +109,7 @@ ${more}`,
     push(site, ['app:3'])
     rewritePlaybook(site, text => text.replace('secret:', 'users: { ann: "env:NOT_SET" }, secret:'))
     expect((await succeed(site, 'backup create --set later --yes')).text).toContain('backup later is marked')
-    expect(readdirSync(join(site.folder, 'backups'))).toEqual(['good', 'later'])
+    expect(listStore(join(site.folder, 'backups'))).toEqual(['good', 'later'])
   })
 
   it('is shown by status once a backup was marked, although the storage was not wiped', async () => {
@@ -204,5 +205,5 @@ it("a loss of DTR's tags does not end by a backup that cannot read the list of t
   await succeed(site, 'backup create --set second --yes')
   writeFileSync(join(site.folder, 'backups/good/inventory.txt'), 'cut off')
   expect((await succeed(site, 'backup create --set third --yes')).text).toContain('backup third is marked')
-  expect(readdirSync(join(site.folder, 'backups'))).toEqual(['good', 'second', 'third'])
+  expect(listStore(join(site.folder, 'backups'))).toEqual(['good', 'second', 'third'])
 })

@@ -1,4 +1,4 @@
-import { readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { simulateEngineStop } from '../../../src/simulated/state/docker.ts'
@@ -19,6 +19,7 @@ import {
   type Screen,
 } from './operated.ts'
 import { interceptCommands } from './wrapSessions.ts'
+import { listStore } from '../../support/folders.ts'
 
 const TAGS = ['team/app:1', 'team/app:2', 'team/web:1']
 const digestOf = (tag: string): string => `sha256:${Buffer.from(tag).toString('hex').padEnd(64, '0')}`
@@ -102,7 +103,7 @@ describe('the images of DTR', { timeout: 240_000 }, () => {
 
     const backup = await succeed(site, 'runbook backup create minimal.yml --set later --yes')
     expect(backup.text).toContain('backup later is marked, because 1 of 3 tags cannot be pulled: team/app:2')
-    expect(readdirSync(join(site.folder, 'backups'))).toEqual(['good', 'later'])
+    expect(listStore(join(site.folder, 'backups'))).toEqual(['good', 'later'])
     expect((await site.type('runbook backup list minimal.yml')).text).toContain('marked: 1 of 3 tags')
 
     const restore = await succeed(site, 'runbook restore minimal.yml')
@@ -282,7 +283,7 @@ backup: { to: { directory: backups }, images: ${images}, keep: 1 }
     expect((await site.type('runbook backup verify own.yml')).text).toContain('backup good is complete')
     rewritePlaybook(site, text => `${text}accept: [{ code: RB1123, reason: the team has left }]\n`)
     await succeed(site, 'runbook backup create own.yml --set fourth --yes')
-    expect(readdirSync(join(site.folder, 'backups'))).toEqual(['fourth'])
+    expect(listStore(join(site.folder, 'backups'))).toEqual(['fourth'])
   })
 
   it('need not exist for a second backup, which needs no password of a user either', async () => {

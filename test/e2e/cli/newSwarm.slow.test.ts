@@ -1,4 +1,4 @@
-import { readdirSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { createBareSimulation, getOsState } from '../../../src/os/bareHost.ts'
@@ -22,6 +22,7 @@ import { replaceAnswers } from './wrapSessions.ts'
 import { exit } from '../../../src/os/exit.ts'
 import { simulateDtrCanary } from '../../../src/simulated/faults/dtrCanary.ts'
 import { getSimulatedDtr } from '../../../src/simulated/state/dtr.ts'
+import { listStore } from '../../support/folders.ts'
 
 const SWARM = `runbook: 1
 name: site
@@ -240,7 +241,7 @@ it('a restore asks by SSH for an old manager that the new hosts cannot reach', a
 
 it('after a start without the data, status names the set that has it, and the empty backup is marked', async () => {
   const site = await openShop()
-  const [full = ''] = readdirSync(join(site.folder, 'backups'))
+  const [full = ''] = listStore(join(site.folder, 'backups'))
   await replaceHosts(site, ['m1', 'w1', 'w2'])
   rewritePlaybook(site, text => `${text}accept: [{ code: RB1120, reason: the site is gone }]\n`)
   await succeed(site, 'runbook apply site.yml --yes')

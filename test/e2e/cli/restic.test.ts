@@ -13,6 +13,7 @@ import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import type { SimulationOptions } from '../../support/simulatedCluster.ts'
 import { editPlaybook, operateInstalled, operateOnce, type Operated } from './operated.ts'
 import { wrapSessions } from './wrapSessions.ts'
+import { listStore } from '../../support/folders.ts'
 
 const RESTIC = '  restic: { repository: /mnt/restic, password: env:S3_SECRET }\n'
 
@@ -171,7 +172,7 @@ describe('a backup set with restic', () => {
     const record = join(site.folder, 'backups/future/set.json.record.json')
     writeFileSync(record, readFileSync(record, 'utf8').replace(/("keptAt": ")\d{4}/, '$12999'))
     await type('backup create --backup new')
-    expect(readdirSync(join(site.folder, 'backups'))).toEqual(['future', 'new'])
+    expect(listStore(join(site.folder, 'backups'))).toEqual(['future', 'new'])
   })
 
   it('is refused by a playbook that names no repository', async () => {
@@ -229,7 +230,7 @@ describe("a restic repository's health", () => {
   it('has the damage that a restore meets, through a new backup, until all data is checked', async () => {
     const failures = new Map([['fetch-volume', DAMAGE]])
     await openBackedUpShop(failScripts(failures))
-    const [older] = readdirSync(join(site.folder, 'backups'))
+    const [older] = listStore(join(site.folder, 'backups'))
     await type('backup create --backup newer')
     expect(await type('status')).toContain('repository never verified')
     const { next, text } = await site.type('runbook restore volumes.yml --volume uploads')

@@ -17,6 +17,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { getXdgUserFolder } from '../../../src/hosts/login/home.ts'
 import { shipped } from '../../support/shipped.ts'
+import { listStore } from '../../support/folders.ts'
 
 const top = mkdtempSync(join(tmpdir(), 'runbook-sandbox-'))
 const sandbox = join(top, 'sandbox')
@@ -95,7 +96,7 @@ describe('a sandbox', () => {
     expect(readFileSync(join(sandbox, 'site.yml'), 'utf8')).toBe(writePlaybook())
     await expectExit('sandbox push team/app:1', 0, '[sandbox]')
     await expectExit('backup create site.yml --yes', 0)
-    expect(readdirSync(join(sandbox, 'stores/sets'))).toHaveLength(1)
+    expect(listStore(join(sandbox, 'stores/sets'))).toHaveLength(1)
   })
 
   it('lets its backup grow older', async () => {

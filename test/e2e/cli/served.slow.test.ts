@@ -14,6 +14,7 @@ import {
   succeed,
 } from './operated.ts'
 import { interceptCommands } from './wrapSessions.ts'
+import { listStore } from '../../support/folders.ts'
 
 const SWARM = `runbook: 1
 name: site
@@ -140,7 +141,7 @@ it('stops the follower without the database, or names what stops', async () => {
 
 it('restores all hosts from a set without a raft log', async () => {
   const site = await openShop()
-  const [set = ''] = readdirSync(join(site.folder, 'backups'))
+  const [set = ''] = listStore(join(site.folder, 'backups'))
   expect(readdirSync(join(site.folder, 'backups', set)).join()).not.toContain('swarm')
   site.reinstall(['m1', 'm2', 'm3'])
   await succeed(site, `runbook repair site.yml --yes --restore ${set}`)

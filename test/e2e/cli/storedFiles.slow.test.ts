@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { describe, expect, it, onTestFinished } from 'vitest'
@@ -25,6 +25,7 @@ import {
   recordTraffic,
 } from '../../support/markers.ts'
 import { type Operated, operateInstalled, operateOnce } from './operated.ts'
+import { listStore } from '../../support/folders.ts'
 
 const REGISTRY = `runbook: 1
 name: shop
@@ -93,7 +94,7 @@ async function backUp({ name, simulation, type }: Operated): Promise<void> {
 
 async function openBackedUp(name: string, playbook: string) {
   const site = await open(name, playbook, backUp)
-  const [backupName = ''] = readdirSync(join(site.folder, 'backups'))
+  const [backupName = ''] = listStore(join(site.folder, 'backups'))
   const locate = (file: string): string => join(site.folder, 'backups', backupName, file)
   const read = (file: string): string => readFileSync(locate(file), 'utf8')
   const writeSet = (content: unknown): void => {

@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { openBackups } from '../../../src/workflow/backups/backups.ts'
@@ -8,6 +8,7 @@ import { listFilesOfBackups } from '../../support/manySets.ts'
 import { connectSimulatedCluster } from '../../support/simulatedCluster.ts'
 import { captureIo } from './captureIo.ts'
 import { type Operated, operateInstalled } from './operated.ts'
+import { listStore } from '../../support/folders.ts'
 
 let site: Operated
 beforeEach(async () => {
@@ -133,7 +134,7 @@ it('takes no later dump that the playbook can no longer load', async () => {
 it('never prunes the last backup set that has passed', async () => {
   const file = join(site.folder, 'volumes.yml')
   writeFileSync(file, readFileSync(file, 'utf8').replace('backups }', 'backups }\n  keep: 1'))
-  const listBackups = () => readdirSync(join(site.folder, 'backups')).join(' ')
+  const listBackups = () => listStore(join(site.folder, 'backups')).join(' ')
   await backUp('a')
   await noteTrial('a', 'orders')
   await backUp('b')

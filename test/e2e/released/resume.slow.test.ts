@@ -21,6 +21,7 @@ import { captureIo } from '../cli/captureIo.ts'
 import { typed } from '../cli/readLine.ts'
 import { noSshd, type Sshd, startSshd } from '../../unit/hosts/sshd.ts'
 import { unpackReleases } from './versions.ts'
+import { listStore } from '../../support/folders.ts'
 
 /**
  * Runs that a released version began, and whose controller was killed, are finished by this one over a real sshd. For that host, /var/lib,
@@ -291,7 +292,7 @@ it
   'a service is restored from the real restic repository of %s',
   async (version, released) => {
     const { root, run, readRows } = await serveDatabase(released, 'backups-restic')
-    const [first = ''] = readdirSync(join(root, 'backups')).sort()
+    const [first = ''] = listStore(join(root, 'backups')).sort()
     // Later versions keep the sets' own files in the repository too, so they are restored without the store.
     if (version !== '86ba71fe') {
       rmSync(join(root, 'backups'), { recursive: true })

@@ -16,6 +16,7 @@ import { beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { shipped } from '../../support/shipped.ts'
 import { unpackReleases } from './versions.ts'
+import { listStore } from '../../support/folders.ts'
 
 const releases = unpackReleases()
 const releasesWith = (path: string) => releases.filter(([, released]) => existsSync(join(released, path)))
@@ -61,7 +62,7 @@ it.each(releasesWith('backups-volumes'))(
   (version, released) => {
     const { cwd, run } = startSandbox(released, 'backups-volumes', 'sandbox up stack.yml --bare')
     cpSync(join(released, 'backups-volumes/backups'), join(cwd, 'backups'), { recursive: true })
-    const [soundSet = ''] = readdirSync(join(cwd, 'backups')).sort()
+    const [soundSet = ''] = listStore(join(cwd, 'backups')).sort()
     expect(run(`backup verify stack.yml --set ${soundSet}`)).toContain('is complete')
     run('restore stack.yml --yes-name stack')
     expect(run('sandbox data shop_orders')).toMatch(/milk[^]*tea|tea[^]*milk/)

@@ -1,8 +1,9 @@
-import { appendFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ScheduleStatus } from '../../../src/team/requests.ts'
 import { playbook, start } from '../../simulation/faults/processes.ts'
 import { team, until } from './team.ts'
+import { listStore } from '../../support/folders.ts'
 
 export interface SeenSchedules {
   /** What each found while nothing was installed, and after `apply`. */
@@ -74,7 +75,7 @@ schedules:
       bare,
       applied: well,
       told: readNotices(),
-      backups: readdirSync(path('backups')),
+      backups: listStore(path('backups')),
     }
   } finally {
     await here.close()

@@ -14,6 +14,7 @@ import { getSimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
 import { getSimulatedUcp } from '../../../../src/simulated/state/ucp.ts'
 import { compareVersions } from '../../../../src/plan/version.ts'
 import { backupsFolder, listManagers, savePlaybook, type Site } from '../site.ts'
+import { listStore } from '../../../support/folders.ts'
 
 export const REPOSITORY = 'team/app'
 
@@ -41,7 +42,7 @@ export function listDataHosts({ simulation }: Site): {
 }
 
 const listBackups = (): readonly string[] =>
-  existsSync(backupsFolder) ? readdirSync(backupsFolder).sort() : []
+  existsSync(backupsFolder) ? listStore(backupsFolder).sort() : []
 
 const readSet = (name: string): BackupSet =>
   JSON.parse(readFileSync(join(backupsFolder, name, 'set.json'), 'utf8')) as BackupSet

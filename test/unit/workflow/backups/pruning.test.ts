@@ -1,10 +1,11 @@
-import { mkdirSync, readdirSync, writeFileSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { recordFileName } from '../../../../src/run/store.ts'
 import { concludeBackup } from '../../../../src/workflow/backups/afterBackup.ts'
 import { captureIo } from '../../../e2e/cli/captureIo.ts'
 import { createTempFolder } from '../../../support/tempFolder.ts'
+import { listStore } from '../../../support/folders.ts'
 
 /** How a backup set differs from a complete one of this cluster. */
 interface Flaws {
@@ -62,7 +63,7 @@ async function listKept(keep: number | undefined, backupSets: readonly Flaws[]):
     writeSet(join(folder, `backups/${i + 1}${flaws.suffix ?? ''}`), i + 1, flaws)
   const simulation = { connect: () => expect.fail('pruning asks no host'), onPlan: () => undefined }
   await concludeBackup('shop.yml', String(backupSets.length), captureIo(folder, { simulation }).io)
-  return readdirSync(join(folder, 'backups')).join(' ')
+  return listStore(join(folder, 'backups')).join(' ')
 }
 
 const good: Flaws = {}
