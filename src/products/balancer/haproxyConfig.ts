@@ -17,7 +17,7 @@ export const haproxyPaths = {
  * - The tunnel timeout is an hour, since DTR needs idle connections kept for more than ten minutes.
  * - Listeners and server states survive a reload. The `description` line tells runbook which configuration is loaded.
  * - A refused connection is retried on another server, since DTR restarts replicas without notice during an upgrade.
- * - Connections to a manager or replica end when its checks fail. A host without power closes none, and its clients would wait.
+ * - Connections to a server end when it is taken out. A host without power closes none, and its clients would wait for an hour.
  * - At its start, HAProxy uses the last known address of each DNS name. Asking a dead DNS server could make the start time out.
  * @param statusFrontend an extra section for the end of the file
  */
@@ -69,11 +69,18 @@ defaults
     timeout client 50s
     timeout server 50s
     timeout tunnel 1h
-    timeout check 5s
     load-server-state-from-file global
     default-server init-addr last,libc,none
 `
 }
+
+/**
+ * A check that is refused or answered with an error fails at once, so seven of them take a server out within two seconds.
+ * One that cannot connect or finish the TLS handshake lasts as long as `inter`. The seventh then begins after seven seconds:
+ * a shorter stall changes nothing, and a dead host is out within nine.
+ * `timeout check` limits only the wait for the answer. The open-source registry does no work for it, and may have no handshake.
+ */
+const CHECK_TIMING = 'inter 1s fastinter 150ms fall 7 rise 2'
 
 function renderPoolSections(pool: Pool): string {
   const { name, bind, port, clientName, servers, isSticky, check: health = DEFAULT_HEALTH_CHECK } = pool
@@ -93,7 +100,8 @@ backend ${name}
     tcp-check send GET\\ ${health.path}\\ HTTP/1.1\\r\\nHost:\\ ${clientName}\\r\\nConnection:\\ close\\r\\n\\r\\n
     tcp-check comment "GET ${health.path} answers ${formatStatusCodes(health)}"
     tcp-check expect rstring ^HTTP/1..\\ ${health.answers.length === 1 ? formatStatusCodes(health) : `(${health.answers.join('|')})`}
-    default-server inter 1s fastinter 250ms fall 2 rise 2${pool.product === 'registry' ? '' : ' on-marked-down shutdown-sessions'}
+    timeout check ${pool.product === 'registry' ? '1s' : '2s'}
+    default-server ${CHECK_TIMING} on-marked-down shutdown-sessions
 ${lines.join('\n')}
 `
 }

@@ -62,6 +62,8 @@ function renderUpstream(
   // NGINX normally spares a lone server by itself. But a pool with a DNS name also gets a dummy server
   // (below), so NGINX sees two.
   const maxFails = servers.length === 1 && servers.every(server => isDnsName(server.address)) ? 0 : 2
+  // Two attempts in vain take a dead server out within ten seconds. A pool's only server gets the time to outlast a stall.
+  const connectSeconds = servers.length === 1 ? 10 : 4
   const options = (host: HostName) =>
     `max_fails=${maxFails} fail_timeout=30s${drainedHosts.includes(host) ? ' down' : ''}`
   const lines = servers.map(server =>
@@ -80,7 +82,7 @@ function renderUpstream(
     server {
         listen ${formatEndpoint(bind, port)}${bind === '::' ? ' ipv6only=off' : ''};
         proxy_pass ${name};
-        proxy_connect_timeout 5s;
+        proxy_connect_timeout ${connectSeconds}s;
         proxy_timeout 1h;
     }
 `

@@ -14,7 +14,7 @@ import { simulateDtrHealthCheck } from '../state/dtr.ts'
 import { getLoadedRegistryConfig, isRegistryServing } from '../state/registry.ts'
 import { findControllerOnHost } from '../state/ucp.ts'
 
-/** Time after a reload until HAProxy's health checks have found out whether a server is up (`inter 1s fall 2 rise 2`). */
+/** Time after a reload until HAProxy's health checks have found out whether a server is up. */
 const CHECKED_AFTER_MS = 2_000
 
 export const haproxySimulator: ProgramSimulator = {

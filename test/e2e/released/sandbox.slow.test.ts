@@ -277,12 +277,22 @@ describe.each(releasesWith('notes/restored.json'))('a sandbox of %s', { timeout:
     run('plan runbook.yml --detailed-exitcode')
   })
 
-  it("has a successor in a replica's place, which needs no change", () => {
+  it("has a successor in a replica's place, and needs no change but the balancer's new timing", () => {
     const { run } = startSandbox(released, 'sandboxes/successor/sandbox')
-    run('plan runbook.yml --detailed-exitcode')
     // The stored backup gets older each day, and `status` ends with 0 only if none is due.
     run('backup create runbook.yml --yes')
     expect(run('status runbook.yml')).toContain('3 of 3 replicas')
+    const expectOnlyBalancerToDiffer = () =>
+      expect(JSON.parse(run('status runbook.yml --json'))).toMatchObject({
+        verdict: 'ok',
+        causes: [],
+        drift: [{ step: expect.stringMatching(/^loadBalancer\.configure@/) as string }],
+      })
+    expectOnlyBalancerToDiffer()
+    run('repair runbook.yml --yes')
+    expectOnlyBalancerToDiffer()
+    run('apply runbook.yml --yes')
+    run('plan runbook.yml --detailed-exitcode')
   })
 
   it('finishes the run that has waived a check', () => {

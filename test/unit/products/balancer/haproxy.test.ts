@@ -107,7 +107,7 @@ describe('the configuration', () => {
     expect(text).toContain(
       'frontend dtr_http_in\n    bind *:80\n    default_backend dtr_http\n\nbackend dtr_http\n    balance leastconn\n' +
         '    option tcp-check\n    tcp-check send GET\\ /_ping\\ HTTP/1.1\\r\\nHost:\\ dtr.example.com\\r\\nConnection:\\ close\\r\\n\\r\\n\n' +
-        '    tcp-check comment "GET /_ping answers 200"\n    tcp-check expect rstring ^HTTP/1..\\ 200\n    default-server inter 1s fastinter 250ms fall 2 rise 2 on-marked-down shutdown-sessions\n' +
+        '    tcp-check comment "GET /_ping answers 200"\n    tcp-check expect rstring ^HTTP/1..\\ 200\n    timeout check 2s\n    default-server inter 1s fastinter 150ms fall 7 rise 2 on-marked-down shutdown-sessions\n' +
         '    server d1 198.51.100.21:80 check port 443 check-ssl verify none\n',
     )
   })
