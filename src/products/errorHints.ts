@@ -1,3 +1,5 @@
+import { isUndo } from '../plan/reversible.ts'
+import type { Plan, Step } from '../plan/step.ts'
 import { getMessagePattern, hasMessage } from './dockerMessages.ts'
 import { serviceErrorHints } from './serviceErrorHints.ts'
 
@@ -200,8 +202,33 @@ export function findHintForErrorOutput(lines: readonly string[]): string | undef
   return undefined
 }
 
+const CONNECTION_CUT =
+  /socket hang up|\baborted\b|connection reset|ECONNRESET|\bEOF\b|broken pipe|failed to poll wait container|504 Gateway/i
+
+/** Only the step that moves DTR's logins sends the installer through a load balancer. */
+function wasInstallerCutOffByBalancer(step: Step, lastLines: readonly string[]): boolean {
+  const usesBalancer = step.kind === 'dtr.balanceLogins' && !isUndo(step)
+  return usesBalancer && lastLines.some(line => CONNECTION_CUT.test(line))
+}
+
+export function findHintForFailedStep(
+  plan: Plan,
+  step: Step,
+  lastLines: readonly string[],
+): string | undefined {
+  if (!wasInstallerCutOffByBalancer(step, lastLines)) return findHintForErrorOutput(lastLines)
+  const balancers = Object.values(plan.hosts).filter(({ roles }) => roles.includes('loadBalancer'))
+  const place = balancers.length === 0 ? '' : ` on ${balancers.map(({ name }) => name).join(', ')}`
+  return `the installer reaches UCP through the load balancer${place}, and that connection was cut. The balancer's log shows whether it has taken a manager out, or ended an idle connection. Once the managers are steady, \`runbook repair\` sets up any replica that was left incomplete`
+}
+
+/** True if a command has failed for a reason that passes, so that its step is worth another attempt. */
+export function isTransientError(step: Step, lastLines: readonly string[]): boolean {
+  return isSwarmUpdateConflict(lastLines) || wasInstallerCutOffByBalancer(step, lastLines)
+}
+
 /** True if the swarm has refused an update because the object had changed since the client read it, as by a node's heartbeat. */
-export function isSwarmUpdateConflict(lastLines: readonly string[]): boolean {
+function isSwarmUpdateConflict(lastLines: readonly string[]): boolean {
   const line = lastLines.at(-1) ?? ''
   return line.startsWith('Error response from daemon: ') && hasMessage('updateConflict', line)
 }

@@ -233,6 +233,7 @@ async function runAttempts(
       retries -= 1
       starts = 0
       if (!(await pauseBeforeRetry(step, context))) throw error
+      await awaitLeftoverWork(step, context)
     }
     await refreshCachedPreconditions(step, context)
     attempt += 1
@@ -284,11 +285,10 @@ async function waitForInterruptedCommandToEnd(
   if (hostStillBusyFailure) throw new StepFailed(addStillRunningNote(interruption, hostStillBusyFailure))
 }
 
-function isTransientFailure({ inDoubt }: Step, error: unknown, { runtime }: StepContext): boolean {
+function isTransientFailure(step: Step, error: unknown, { runtime }: StepContext): boolean {
   const failure = error instanceof StepFailed ? error.failure : undefined
-  return (
-    inDoubt === 'repeat' && failure?.why === 'exit' && runtime.isTransientError?.(failure.lastLines) === true
-  )
+  if (failure?.why !== 'exit' && failure?.why !== 'fatal-line') return false
+  return step.inDoubt === 'repeat' && runtime.isTransientError?.(step, failure.lastLines) === true
 }
 
 function isRetryableFailure(error: unknown): boolean {

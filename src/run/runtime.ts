@@ -1,6 +1,6 @@
 import type { Connect, Session } from '../hosts/session.ts'
 import type { Fact } from '../plan/fact.ts'
-import type { Digest, Host, HostName, Json, StoreAddress } from '../plan/step.ts'
+import type { Digest, Host, HostName, Json, Step, StoreAddress } from '../plan/step.ts'
 import type { ReportBadFile } from '../plan/stored.ts'
 import type { CopyImages } from './images.ts'
 import type { Bytes, Store, StoreWatcher } from './store.ts'
@@ -69,8 +69,8 @@ export interface Runtime {
   ) => ReturnType<Runtime['ask']> | undefined
   /** Reads secrets that a host may print, so that they are masked. Returns the references that cannot be read. */
   readonly maskSecretsAndListUnreadable?: (references: readonly string[]) => Promise<readonly string[]>
-  /** True if a command that ended with these lines has changed nothing, and may succeed a moment later. */
-  readonly isTransientError?: (lastLines: readonly string[]) => boolean
+  /** True if a step whose command ended with these lines may succeed a moment later. */
+  readonly isTransientError?: (step: Step, lastLines: readonly string[]) => boolean
   /** Replaces a faulty script that an earlier version has stored in its plan. */
   readonly withCurrentScript?: (argv: readonly string[]) => readonly string[]
   /** Opens a backup store. Required for backup and restore steps. @throws StoreError if the store is unusable */

@@ -41,7 +41,7 @@ export const dtrStepKinds: readonly KindDoc[] = [
     kind: 'dtr.balanceLogins',
     title: "Make DTR check logins through UCP's load balancer",
     when: "The playbook has 'loadBalancer.ucp' and several managers, and DTR checks logins at another address. That is so after DTR is installed, restored or reconfigured.",
-    does: "Runs the DTR installer's `reconfigure` command with UCP's balanced name as --ucp-url. Pushes and private pulls then go on while any one manager is down. The step is skipped if the replicas cannot use the name; the next plan then warns (RB1125).",
+    does: "Runs the DTR installer's `reconfigure` command with UCP's balanced name as --ucp-url. Pushes and private pulls then go on while any one manager is down. The step is skipped if the replicas cannot use the name; the next plan then warns (RB1125). If the installer's connection is cut, the step waits until the installer's helper has ended, and is repeated up to three times.",
     care: 'Restarts replica by replica. With several replicas the registry stays available, and HAProxy is steered as in an upgrade. From then on, logins need the load balancer.',
     mayInterrupt: 'requests that reach a replica while it restarts',
     sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/reconfigure.md'],

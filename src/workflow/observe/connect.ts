@@ -20,7 +20,7 @@ import type { Digest, HostName, Json, Plan } from '../../plan/step.ts'
 import type { ReportBadFile } from '../../plan/stored.ts'
 import { escapeToOneLine } from '../../plan/visible.ts'
 import type { SshSpec } from '../../playbook/topology.ts'
-import { isSwarmUpdateConflict } from '../../products/errorHints.ts'
+import { isTransientError } from '../../products/errorHints.ts'
 import { withCurrentResticScript } from '../../products/restic/commands.ts'
 import { MAX_POLL_PAUSE_MS } from '../../run/longPoll.ts'
 import { createRedact } from '../../run/redact.ts'
@@ -78,7 +78,7 @@ export function connectRuntime(options: RuntimeOptions): Runtime {
     silences: io.silences,
     redact: createRedact(),
     reportBadFile,
-    isTransientError: isSwarmUpdateConflict,
+    isTransientError,
     withCurrentScript: withCurrentResticScript,
     openStore: (store, sessions, watcher) =>
       openStore(store, { folder, secret, sessions, env: io.env, reportBadFile, watcher }),

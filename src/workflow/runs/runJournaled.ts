@@ -19,7 +19,7 @@ import { uniqueQueries } from '../../plan/refs.ts'
 import type { Plan, Step } from '../../plan/step.ts'
 import { listUrlPasswords } from '../../plan/urlPasswords.ts'
 import { printsResult } from '../../procedures/catalog/describeStep.ts'
-import { findHintForErrorOutput } from '../../products/errorHints.ts'
+import { findHintForFailedStep } from '../../products/errorHints.ts'
 import type { Event } from '../../run/event.ts'
 import { executePlan } from '../../run/execute.ts'
 import { compareRunWithPlan } from '../../run/fidelity.ts'
@@ -284,8 +284,8 @@ async function printSummary(
       past ? undefined : forecastPlan(plan, job.observed.facts),
     ),
     isVerbose: job.verbose === true,
-    meaning: failure =>
-      findHintForErrorOutput('line' in failure ? [failure.line] : getFailureOutputTail(failure)),
+    meaning: (failure, step) =>
+      findHintForFailedStep(plan, step, 'line' in failure ? [failure.line] : getFailureOutputTail(failure)),
     next: suggestion.line,
     isPlainResume: suggestion.isPlainResume === true,
   }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { Unreachable } from '../../../src/hosts/session.ts'
 import type { Op, Step } from '../../../src/plan/step.ts'
-import { isSwarmUpdateConflict } from '../../../src/products/errorHints.ts'
+import { isTransientError } from '../../../src/products/errorHints.ts'
 import type { Event } from '../../../src/run/event.ts'
 import type { StepRun } from '../../../src/run/fold.ts'
 import type { Runtime } from '../../../src/run/runtime.ts'
@@ -283,7 +283,7 @@ describe('an op that ends badly', () => {
     a.show = () => (isUpdated ? up : null)
     const play = async (inDoubt: 'repeat' | 'ask') => {
       const given = setting({ a })
-      const runtime = { ...given.runtime, isTransientError: isSwarmUpdateConflict }
+      const runtime = { ...given.runtime, isTransientError }
       return only(await go(planOf({ ...joinA, inDoubt }), { ...given, runtime }))
     }
     expect(await play('repeat')).toMatchObject({ state: 'done', attempt: 3 })

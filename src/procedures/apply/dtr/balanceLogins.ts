@@ -27,6 +27,7 @@ import {
 } from '../../../products/dtr/queries.ts'
 import { storageMarkersQuery } from '../../../products/storage/facts.ts'
 import { toDirectlyAccessibleStorage } from '../../../products/storage/target.ts'
+import { removeHelperOp } from './clear.ts'
 import { createDtrContext, withTargetVersion } from './context.ts'
 import { buildPullInstallerImageOp } from './preconditions.ts'
 import { buildReconfigureWithFailoverOps, reconfigureStepDefaults } from './reconfigure.ts'
@@ -75,7 +76,8 @@ export const planBalancedLogins: StepPlanner = ({ topology, facts, after }) => {
       ...defaults.requires,
       ...listRouteOpenChecks(topology).map(check => ({ ...check, withinSeconds: ROUTE_WAIT_SECONDS })),
     ],
-    run: buildOps({ ...installer, ucpAddress: address }),
+    // An installer that the balancer has cut off leaves its helper container, whose name would block the next attempt.
+    run: [removeHelperOp, ...buildOps({ ...installer, ucpAddress: address })],
     goal,
     undo: {
       goal: [{ ...queryUcpManagerUsedForDtrLogins(context, contactReplica), is: { direct: true } }],

@@ -1,9 +1,14 @@
-import type { Step, StepId } from '../../../plan/step.ts'
+import type { Op, Step, StepId } from '../../../plan/step.ts'
 import type { ReplicaSpec } from '../../../playbook/topology.ts'
 import { dtrHelperContainerQuery } from '../../../products/dtr/queries.ts'
 import { removeHelperScript } from '../../../products/dtr/scripts.ts'
 import type { DtrContext } from './context.ts'
 import { BOOTSTRAPPER_LANE, DTR_SECTION } from './preconditions.ts'
+
+export const removeHelperOp: Op = {
+  exec: { argv: ['sh', '-c', removeHelperScript, 'runbook-dtr-clear'] },
+  timeoutSeconds: 60,
+}
 
 /** Removes the stopped helper container of DTR's installer, whose name would block the installer's next run. */
 export function buildRemoveHelperStep(
@@ -20,7 +25,7 @@ export function buildRemoveHelperStep(
     needs,
     requires: [{ ...dtrHelperContainerQuery(replica), is: { running: false } }],
     during: [],
-    run: [{ exec: { argv: ['sh', '-c', removeHelperScript, 'runbook-dtr-clear'] }, timeoutSeconds: 60 }],
+    run: [removeHelperOp],
     goal: [{ ...dtrHelperContainerQuery(replica), is: { running: false, left: false } }],
     withinSeconds: 10,
     risk: 'none',
