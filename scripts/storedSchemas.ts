@@ -110,6 +110,7 @@ const backupSet = object(
     machines: listOf(machine()),
     services: mapOf(text),
     variables: mapOf(mapOf(word)),
+    overridden: mapOf(mapOf(text)),
   },
 )
 
@@ -276,7 +277,7 @@ export const storedSchemas: Properties = {
   ),
   release: object(
     { images: mapOf(text), variables: mapOf(text), given: mapOf(listOf(text)), fingerprint: text },
-    { returnsTo: number, isRepeat: boolean },
+    { overridden: mapOf(text), returnsTo: number, isRepeat: boolean },
   ),
   /** A service's spec in a kept release or in a stack's undo record. The swarm checks the rest. */
   serviceSpec: object({ Name: word, TaskTemplate: taskTemplate, Mode: object({}) }),

@@ -148,11 +148,12 @@ export const stackDocs = {
     fix: 'Move the other services to another network, apply, and then apply with `--prune`.',
   },
   RB1329: {
-    severity: 'warning',
+    severity: 'error',
+    blocks: ['apply'],
     acceptable: true,
-    title: 'A plan takes back a value that came by `--set`',
-    why: "The present release got the variable from a command line, as a pipeline gives a tag. Without that `--set`, the playbook's own value is deployed.",
-    fix: 'Repeat the `--set`, write the value into the playbook, or list the variable under `keep.variables`.',
+    title: 'A plan may take back a released value',
+    why: "A value that came by `--set`, or by a return to a release, stays until the playbook's own value changes. Releases of runbook 0.7.0 and earlier do not record that value, so an edit cannot always be told. The Compose files may also have changed so that they refuse the released value.",
+    fix: "To keep the released value, write it into the playbook, or repeat the `--set`. To deploy the playbook's value, give it with `--set`, or accept this code for one `apply`.",
   },
   RB1336: {
     severity: 'warning',
@@ -192,8 +193,8 @@ export const stackDocs = {
   RB1334: {
     severity: 'note',
     title: "A stack runs with another value than the playbook's",
-    why: 'The value came by `--set`, or by a return to an earlier release. `status` does not count it as drift, and advises no `apply` that would take it back.',
-    fix: 'Write the value into the playbook, or list the variable under `keep.variables`.',
+    why: 'The value came by `--set`, or by a return to an earlier release. It is no drift, and every command keeps it until the value in the playbook changes.',
+    fix: 'Nothing. To go back, give the earlier value with `--set`, or run `runbook rollback --stack NAME`.',
   },
   RB1335: {
     severity: 'note',

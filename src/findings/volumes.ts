@@ -77,7 +77,7 @@ export const volumeDocs = {
     severity: 'warning',
     acceptable: true,
     title: 'A backup was made with another release',
-    why: "A stack whose volume is restored keeps its release: the backup's if the swarm is restored too, and otherwise the one that runs. The data may be of an older schema. A stack with `keep` also comes back with a restored swarm as it was. Other stacks get the playbook's release.",
+    why: "A stack whose volume is restored keeps its release: the backup's if the swarm is restored too, and otherwise the one that runs. The data may be of an older schema. A stack with `keep` or with a released value also comes back with a restored swarm as it was. Other stacks get the playbook's release.",
     fix: 'If the running release cannot read the data, return to the older one with `runbook rollback --stack NAME --to NUMBER`. `runbook history` lists the releases.',
   },
   RB1448: {

@@ -7,8 +7,6 @@ export interface AdvisedCommand {
   readonly file?: string | undefined
   /** True to leave out the `--set` values with which the playbook was loaded. */
   readonly omitsSet?: boolean
-  /** Further `--set` values, as NAME=VALUE. */
-  readonly assignments?: readonly string[]
   /** Flags by name, such as `dryRun`. `true` prints the flag alone; `false`, `undefined` and an empty list print nothing. */
   readonly flags?: { readonly [name: string]: string | number | boolean | readonly string[] | undefined }
 }

@@ -59,7 +59,7 @@ export function resolvePlaybook(
   const registry = resolveRegistry(playbook, loadBalancer, pin)
   const storage = resolveStorage(playbook.storage ?? { kind: 'local' }, report)
   const { steps, absent, bundleStore, stacks } = playbook
-  const { vars, hostVars, placeOf } = resolveValues(playbook, { roles, sources, given, report })
+  const { vars, ownVars, hostVars, placeOf } = resolveValues(playbook, { roles, sources, given, report })
   const pinText = (file: string, path: Path): LocalFile => pin(file, 'text', path)
   const stepContext = createStepContext(playbook, roles, { read, sources, given }, pinText, report)
   const customSteps = resolveSteps(playbook, stepContext, vars)
@@ -83,7 +83,7 @@ export function resolvePlaybook(
     // DTR's mount options are left alone, because changing them means reconfiguring every replica.
     storage: registry === undefined ? storage : withoutNfsNegativeCache(storage),
     ...(loadBalancer !== undefined && { loadBalancer }),
-    ...(stacks !== undefined && { stacks: resolveStacks(stacks, vars ?? {}, given, read, report) }),
+    ...(stacks !== undefined && { stacks: resolveStacks(stacks, vars ?? {}, ownVars, given, read, report) }),
     ...(playbook.bundle !== undefined && {
       bundle: resolveBundle(
         playbook.bundle,

@@ -16,6 +16,7 @@ import type { NamedFile, StackSpec } from './stacks.ts'
 export function resolveStacks(
   stacks: NonNullable<Playbook['stacks']>,
   vars: NamedValues,
+  ownVars: NamedValues,
   assignments: readonly string[],
   read: ReadLocal,
   report: ReportFinding,
@@ -40,6 +41,9 @@ export function resolveStacks(
       const usedAssignments = assignments.filter(assignment => used.includes(assignment.split('=')[0]))
       return usedAssignments.length > 0 ? [[key, usedAssignments] as const] : []
     })
+    const ownValues = setOptionsByVariable.map(
+      ([key]) => [key, insertVars(stack.variables?.[key] ?? '', ownVars, [], () => {})] as const,
+    )
     const beforeRelease = mapValues(stack.beforeRelease ?? {}, (command, service) => {
       const fill = (text: string) =>
         insertVars(text, vars, ['stacks', name, 'beforeRelease', service], report)
@@ -61,7 +65,7 @@ export function resolveStacks(
       secrets: mapValues(stack.secrets ?? {}, toReference),
       logins: mapValues(stack.logins ?? {}, login => ({ ...login, password: toReference(login.password) })),
       timeoutSeconds: stack.timeoutSeconds ?? 900,
-      ...(setOptionsByVariable.length > 0 && { given: Object.fromEntries(setOptionsByVariable) }),
+      ...(setOptionsByVariable.length > 0 && { given: Object.fromEntries(setOptionsByVariable), ownValues: Object.fromEntries(ownValues) }),
       ...(stack.beforeRelease && { beforeRelease }),
       ...(stack.client && { request: insertVars(stack.client, vars, ['stacks', name, 'client'], report) }),
       ...(stack.volumes && { volumes: stack.volumes }),

@@ -25,6 +25,8 @@ export interface StackSpec {
   readonly request?: string
   /** The variables that got their values by `--set`, each with those assignments, such as 'tag=1.4'. */
   readonly given?: ByName<readonly string[]>
+  /** The values that the playbook itself has for those variables. */
+  readonly ownValues?: ByName<string>
   /** The variables, and the services' replicas, for which the swarm's value counts and not the playbook's. */
   readonly keep?: { readonly variables?: readonly string[]; readonly replicas?: readonly string[] }
   /** What becomes of each volume's data, by its key in the Compose files. */
@@ -39,7 +41,7 @@ export interface StackSpec {
   readonly client?: string
   /** Set in a baseline: the kept release that counts in place of the edited Compose files. */
   readonly release?: number
-  /** Set by `status`: a value that came by `--set` or by a return to a release is no drift. */
+  /** Set by `status` and repairs: a released value stays, also if its release does not tell whether the playbook has changed since. */
   readonly keepsReleasedValues?: true
   /** Set by `status` if the stack's secrets cannot be read. Their contents then count as unchanged. */
   readonly lacksSecrets?: true

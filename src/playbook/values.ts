@@ -27,6 +27,8 @@ interface Layers {
 export interface Values {
   /** Variables that apply to all hosts. */
   readonly vars?: NamedValues
+  /** The same without `--set`. */
+  readonly ownVars: NamedValues
   /** Per-host variables, which extend or override `vars`. */
   readonly hostVars?: { readonly [host: HostName]: NamedValues }
   /** Finds where a variable is defined (file and key path), since it may come from an included variable file. */
@@ -76,6 +78,7 @@ export function resolveValues(playbook: Playbook, context: VariableContext): Val
   const missing = checkMissingValues(vars, hostVars, playbook, context)
   const hasCommonVars = layers.common.length > 0 || Object.keys(overrides).length > 0
   return {
+    ownVars: mergeLayers(layers.common),
     // Fill missing variables with empty strings to avoid follow-up errors.
     ...(hasCommonVars && { vars: { ...vars, ...Object.fromEntries(missing.map(name => [name, ''])) } }),
     ...(Object.keys(hostVars).length > 0 && { hostVars }),

@@ -8,11 +8,11 @@ export const formatFlagName = (option: string): string =>
 
 /** Prints an advised command. A playbook is followed by the `--set` values with which it was loaded. */
 export function formatCommand(command: AdvisedCommand): string {
-  const { verb, subject, file, omitsSet = false, assignments = [], flags = {} } = command
+  const { verb, subject, file, omitsSet = false, flags = {} } = command
   const operands = [subject, file].filter(operand => operand !== undefined).map(operand => quote(operand))
   const takesSetFlag = COMMANDS_WITH_SET_FLAG.some(name => `${verb} `.startsWith(`${name} `))
   const setValues =
-    takesSetFlag && !omitsSet && file !== undefined ? [...getSetFlagAssignments(file), ...assignments] : []
+    takesSetFlag && !omitsSet && file !== undefined ? getSetFlagAssignments(file) : []
   const words = ['runbook', verb, ...operands, ...setValues.map(value => `--set ${quote(value)}`)]
   for (const [name, value] of Object.entries(flags)) {
     if (value === undefined || value === false || String(value) === '') continue

@@ -5,7 +5,9 @@ import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { findPresentRelease, releasesQuery } from '../../products/stacks/releases.ts'
+import { findOverriddenValue, findPresentRelease, judgeReleasedValue, releasesQuery } from '../../products/stacks/releases.ts'
+import type { Texts } from '../../products/stacks/compose/spec.ts'
+import { selectUnkeptVariables } from '../apply/stacks/preservedValues.ts'
 import { readDeclaredStack } from '../../products/stacks/declared.ts'
 
 /** Lists the services that no stack of the playbook has, and the objects that its stacks only expect to find. */
@@ -48,20 +50,36 @@ export function warnOfUndeclaredObjects(backupSet: BackupSet): readonly Finding[
 }
 
 export function listKeptValueQueries({ stacks = [] }: Topology, manager: HostName) {
-  return stacks.flatMap(({ name, keep }) => (keep?.variables ? releasesQuery(name, manager) : []))
+  const withVariables = stacks.filter(({ variables }) => Object.keys(variables).length > 0)
+  return withVariables.map(({ name }) => releasesQuery(name, manager))
 }
+
+const isSingleWord = (value: string): boolean => /^\w[\w.-]*$/.test(value)
 
 export function readKeptValues(
   { stacks = [] }: Topology,
   facts: Facts,
   manager: HostName,
-): Pick<BackupSet, 'variables'> {
-  const byStack = stacks.flatMap(({ name, keep }) => {
-    const { variables = {} } = findPresentRelease(lookUpAnswer(releasesQuery(name, manager), facts)) ?? {}
-    const kept = Object.entries(variables).filter(
-      ([key, value]) => keep?.variables?.includes(key) && /^\w[\w.-]*$/.test(value),
+): Pick<BackupSet, 'variables' | 'overridden'> {
+  const variables: { [stack: string]: Texts } = {}
+  const overridden: { [stack: string]: Texts } = {}
+  for (const stack of stacks) {
+    const releases = lookUpAnswer(releasesQuery(stack.name, manager), facts)
+    const present = findPresentRelease(releases)
+    const released = Object.entries(selectUnkeptVariables(stack)).flatMap(([name, ownValue]) => {
+      const verdict = judgeReleasedValue(releases, name, ownValue)
+      const before = verdict === 'stays' ? ownValue : (findOverriddenValue(present, name) ?? '')
+      return verdict === 'none' ? [] : [[name, isSingleWord(before) ? before : ''] as const]
+    })
+    const names = [...(stack.keep?.variables ?? []), ...released.map(([name]) => name)]
+    const kept = Object.entries(present?.variables ?? {}).filter(
+      ([name, value]) => names.includes(name) && isSingleWord(value),
     )
-    return kept.length > 0 ? [[name, Object.fromEntries(kept)] as const] : []
-  })
-  return byStack.length > 0 ? { variables: Object.fromEntries(byStack) } : {}
+    if (kept.length > 0) variables[stack.name] = Object.fromEntries(kept)
+    if (released.length > 0) overridden[stack.name] = Object.fromEntries(released)
+  }
+  return {
+    ...(Object.keys(variables).length > 0 && { variables }),
+    ...(Object.keys(overridden).length > 0 && { overridden }),
+  }
 }

@@ -9,7 +9,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { filterByName } from '../../products/stacks/compose/spec.ts'
 import { findValidStack, readDeclaredStack } from '../../products/stacks/declared.ts'
 import { getOwn, mapValues } from '../../plan/collections.ts'
-import { listPreservedVariables } from '../apply/stacks/preservedValues.ts'
+import { listPreservedVariables, selectUnkeptVariables } from '../apply/stacks/preservedValues.ts'
 import { pinImages } from '../../products/stacks/deployOps.ts'
 import { allServicesQuery } from '../../products/stacks/allServices.ts'
 import { isSameImage } from '../../products/stacks/releases.ts'
@@ -59,17 +59,30 @@ function findRunningTag(
 export function withReleaseOfBackup(
   topology: Topology,
   written: StackSpec,
-  { services: backedUp = {}, variables: keptValues = {} }: BackupSet,
+  { services: backedUp = {}, variables: keptValues = {}, overridden = {} }: BackupSet,
   survivors: readonly SurvivingService[],
 ): StackSpec {
-  const kept = filterByName(getOwn(keptValues, written.name) ?? {}, name =>
-    listPreservedVariables(written).includes(name),
+  const released = filterByName(getOwn(overridden, written.name) ?? {}, name =>
+    Object.hasOwn(selectUnkeptVariables(written), name),
+  )
+  const kept = filterByName(
+    getOwn(keptValues, written.name) ?? {},
+    name => listPreservedVariables(written).includes(name) || Object.hasOwn(released, name),
   )
   const current = mapValues(
     kept,
     (value, name) => findRunningTag(topology, written, name, survivors) ?? value,
   )
-  const withKept = { ...written, variables: { ...written.variables, ...current } }
+  // The new swarm's first release records the released values as such, so that the next `apply` keeps them.
+  const ownValues = mapValues(
+    filterByName(released, name => Object.hasOwn(current, name)),
+    (value, name) => value || (written.variables[name] ?? ''),
+  )
+  const withKept = {
+    ...written,
+    variables: { ...written.variables, ...current },
+    ownValues: { ...written.ownValues, ...ownValues },
+  }
   const stack = findValidStack(topology, withKept) ? withKept : written
   const pins = readDeclaredStack(topology, stack).services.flatMap(({ spec, imageAt }) => {
     const inSet = getOwn(backedUp, spec.Name) ?? ''

@@ -213,8 +213,8 @@ export function planStacksOfRestore(context: Context, source: RestoreSource) {
 }
 
 /** True if the swarm knows values of the stack that a deployment must keep. */
-const hasKeptValues = (stack: StackSpec): boolean =>
-  listPreservedVariables(stack).length > 0 || (stack.keep?.replicas ?? []).length > 0
+const hasKeptValues = (stack: StackSpec, { overridden = {} }: RestoreSource['set']): boolean =>
+  Object.hasOwn(overridden, stack.name) || listPreservedVariables(stack).length > 0 || (stack.keep?.replicas ?? []).length > 0
 
 /**
  * Lists the stacks that a restore does not deploy. That would start them before their data is back, or on a node without it,
@@ -244,7 +244,7 @@ function listStacksUnsafeToRedeploy(
     if (source.isStage && isInSet(stack) && edited.some(one => one.stack === stack.name)) return true
     const lacksData = stackNames.includes(stack.name)
     if (runningServices) return lacksData && runningServices.some(service => service.stack === stack.name)
-    return lacksData || (hasKeptValues(stack) && isInSet(stack))
+    return lacksData || (hasKeptValues(stack, source.set) && isInSet(stack))
   })
 }
 

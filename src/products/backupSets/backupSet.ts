@@ -88,8 +88,10 @@ export interface BackupSet {
   readonly machines?: readonly Machine[]
   /** The images that the stacks ran with, by service. */
   readonly services?: { readonly [service: string]: string }
-  /** The values that the swarm had for `keep.variables`, by stack. Only single words, such as tags, are stored. */
+  /** The values that the swarm had for `keep.variables` and for released variables, by stack. Only single words, such as tags, are stored. */
   readonly variables?: { readonly [stack: string]: { readonly [variable: string]: string } }
+  /** What the playbook had for the released variables, by stack. It is '' if that is unknown, or no single word. */
+  readonly overridden?: { readonly [stack: string]: { readonly [variable: string]: string } }
 }
 
 /** A data part with the checksum, size and count from its record in the store. */

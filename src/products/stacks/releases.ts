@@ -24,6 +24,8 @@ export type ReleaseContent = {
   readonly variables: Texts
   /** The variables whose values came by `--set`, each with those assignments. */
   readonly given: { readonly [variable: string]: readonly string[] }
+  /** What the playbook had for each variable that got its value by `--set` or by a return. Older releases do not say. */
+  readonly overridden?: Texts
   /** A digest of the deployed specs. */
   readonly fingerprint: string
   /** The earlier release whose specs it deploys again. */
@@ -86,7 +88,7 @@ function parseReleases(exit: Exit, report?: ReportBadFile): readonly Release[] |
     const content = parseOrReport<ReleaseContent>('release', json, `config ${name}`, report)
     // Without this release, an earlier one would pass for the present one.
     if (!content) throw new Error(`config ${name} is damaged`)
-    const { images, variables, given, fingerprint, returnsTo, isRepeat } = content
+    const { images, variables, given, overridden, fingerprint, returnsTo, isRepeat } = content
     const findEndRecord = (outcome: Release['outcome']) => configs.get(`${name}_${outcome}`)
     const [specs, reason] = [findEndRecord('done'), findEndRecord('failed')].map(
       record => record && unzipConfigData(record, report),
@@ -109,6 +111,7 @@ function parseReleases(exit: Exit, report?: ReportBadFile): readonly Release[] |
       run: config.Spec.Labels?.[RUN_LABEL] ?? '',
       outcome: (['undone', 'done', 'failed'] as const).find(findEndRecord) ?? 'unfinished',
       ...{ images, variables, given, fingerprint, ...(returnsTo !== undefined && { returnsTo }) },
+      ...(overridden && { overridden }),
       ...(isRepeat && { isRepeat }),
       ...(restoredImages.length > 0 && { restoredImages }),
       ...(commands.length > 0 && { commands }),
@@ -147,7 +150,8 @@ export function releasesQuery(stack: string, manager: HostName) {
 
 export const overwrittenVariablesFact: Fact<readonly string[]> = {
   name: 'stack.otherValues',
-  about: 'Those of the variables in args {stack, values} for which the present release has another value.',
+  about:
+    'Those of the variables in args {stack, values, ifReleased} for which the present release has another value. One under ifReleased counts only if that value was released over the same value of the playbook, or over an unknown one.',
   scope: 'cluster',
   probe: args => releasesFact.probe(args),
   parse(exit, args) {
@@ -155,7 +159,10 @@ export const overwrittenVariablesFact: Fact<readonly string[]> = {
     const deployed = findPresentRelease(releases)?.variables ?? {}
     const values = Object.entries(getProperty(args, 'values') as Texts)
     const differing = values.filter(([name, value]) => (getOwn(deployed, name) ?? value) !== value)
-    return releases && differing.map(([name]) => name)
+    const released = Object.entries((getProperty(args, 'ifReleased') ?? {}) as Texts).filter(([name, value]) =>
+      ['stays', 'undecided'].includes(judgeReleasedValue(releases, name, value)),
+    )
+    return releases && [...differing, ...released].map(([name]) => name)
   },
   reason: names =>
     `the swarm keeps another value of ${names?.join(', ') ?? 'a variable'} than the plan has; apply again`,
@@ -173,6 +180,36 @@ export function findPresentRelease(releases: readonly Release[] | null | undefin
 /** True if somebody has chosen the release's values over the playbook's, by returning to an earlier release. */
 export function isRollback({ returnsTo, isRepeat }: Release): boolean {
   return returnsTo !== undefined && !isRepeat
+}
+
+/** True if the variable's value in this release came by `--set` or by a return, and not from the playbook. */
+export function isOverridden(release: Release, name: string): boolean {
+  if (release.overridden && Object.hasOwn(release.overridden, name)) return true
+  return Object.hasOwn(release.given, name) || isRollback(release)
+}
+
+/** Returns what the playbook had when the present value of a variable was released over it, if the release says so. */
+export function findOverriddenValue(release: Release | undefined, name: string): string | undefined {
+  return getOwn(release?.overridden ?? {}, name)
+}
+
+/**
+ * Decides between the playbook's value of a variable and the present release's. A released value `stays` until the playbook's
+ * value is `edited`. `none`: nothing was released over the playbook's value.
+ */
+export function judgeReleasedValue(
+  newestFirst: readonly Release[] | null | undefined,
+  name: string,
+  ownValue: string,
+): 'none' | 'stays' | 'edited' | 'undecided' {
+  const present = findPresentRelease(newestFirst)
+  if (!present || !isOverridden(present, name)) return 'none'
+  if ((getOwn(present.variables, name) ?? ownValue) === ownValue) return 'none'
+  const overridden = findOverriddenValue(present, name)
+  if (overridden !== undefined) return overridden === ownValue ? 'stays' : 'edited'
+  // Another value in the last release from the playbook may have been edited before the present release, or after it.
+  const lastFromPlaybook = newestFirst?.find(one => one.number < present.number && !isOverridden(one, name))
+  return getOwn(lastFromPlaybook?.variables ?? {}, name) === ownValue ? 'stays' : 'undecided'
 }
 
 /** Returns the release to go back to: the newest done one before the current one. Undone releases are skipped. */

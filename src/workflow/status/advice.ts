@@ -25,7 +25,7 @@ import type { Advice, ReportedFinding } from '../../views/status.ts'
 import { adviseRollbackOfRelease } from './brokenRelease.ts'
 import { forecastRepair, NOT_WORTH_ADVISING, type RepairForecast } from './forecastRepair.ts'
 import type { StatusContext } from './observeCluster.ts'
-import { listSetFlagsToKeepDeployedValues, couldApplyRevertDeployedValues } from './releasedValues.ts'
+import { areReleasedValuesUnknown, hasUndecidedValues } from './releasedValues.ts'
 import { adviseOnStoppedRun } from './unfinishedRun.ts'
 import { listDrift } from './drift.ts'
 import { keepWorkingMembers } from '../../diagnosis/machineRemedies.ts'
@@ -177,7 +177,7 @@ async function selectUsefulRemedies(
       if (triedKeys.has(key) || usefulRepairs.some(earlier => doesRepairCoverOther(earlier, repair))) continue
       triedKeys.add(key)
       // The next remedy starts the cluster too, and deploys nothing.
-      if (isApplyOrConverge(repair) && diagnosis.isAsleep && couldApplyRevertDeployedValues(context)) continue
+      if (isApplyOrConverge(repair) && diagnosis.isAsleep && areReleasedValuesUnknown(context)) continue
       const { errors, hasWork } = await forecast(repair)
       if (errors.length > 0 && usefulRepairs.length === 0) refusedRepairs.push({ repair, errors })
       if (errors.length === 0) (hasWork ? usefulRepairs : idleRepairs).push(repair)
@@ -199,10 +199,10 @@ function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, context: AdviceCon
   const repair = remedy.repair?.(diagnosis)
   const rollback = isApplyOrConverge(repair) ? adviseRollbackOfRelease(context) : undefined
   if (rollback) return rollback
-  const assignments = listSetFlagsToKeepDeployedValues(context)
-  if (repair?.verb === 'apply' && !assignments)
+  const isUndecided = hasUndecidedValues(context)
+  if (repair?.verb === 'apply' && isUndecided)
     return {
-      say: 'see what differs, and how to keep the released values, which a plain apply would revert',
+      say: 'see what differs, and choose between the released values and those of the playbook',
       next: [formatCommand({ verb: 'plan', file, flags: { without: diagnosis.silent } })],
     }
   // The hosts cannot tell a change by hand from an edit of, say, a custom step.
@@ -213,7 +213,7 @@ function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, context: AdviceCon
     return {
       say: repair.prune ? remedy.say(diagnosis) : 'see how the hosts differ from the playbook',
       next: [
-        formatCommand({ verb: 'plan', file, assignments: assignments ?? [], flags: { prune: repair.prune } }),
+        formatCommand({ verb: 'plan', file, flags: { prune: repair.prune } }),
       ],
     }
   // Hosts that were named with `--without` have been given up already.
@@ -229,7 +229,7 @@ function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, context: AdviceCon
   return {
     ...(aside ? { say: `${heading}. ${aside}`, heading } : { say: heading }),
     ...(remedy.canRunMeanwhile && { canRunMeanwhile: true }),
-    next: repair ? listCommandsOfRepair(repair, diagnosis, file, assignments).map(formatCommand) : [],
+    next: repair ? listCommandsOfRepair(repair, diagnosis, file, isUndecided).map(formatCommand) : [],
     ...(repair && { repair }),
     ...(repair && isAutomaticRepair(repair) && { isRepair: true }),
     ...(remedy.givesUp && hostsToGiveUp.length > 0 && { givesUp: hostsToGiveUp }),
@@ -291,23 +291,23 @@ function listCommandsOfRepair(
   repair: Repair,
   { silent: without, isAsleep, edit, mayStepsBeEdited }: Diagnosis,
   file: string,
-  assignments: readonly string[] | undefined,
+  hasUndecidedValue: boolean,
 ): readonly AdvisedCommand[] {
   const { verb } = repair
   switch (repair.verb) {
     case 'converge':
     case 'apply': {
-      if (verb === 'converge' && (edit || mayStepsBeEdited || !assignments)) return [{ verb: 'repair', file }]
+      if (verb === 'converge' && (edit || mayStepsBeEdited || hasUndecidedValue)) return [{ verb: 'repair', file }]
       const flags = { without, prune: repair.verb === 'apply' && repair.prune }
       // A stopped cluster cannot show its plan yet.
       const verbs = isAsleep ? ['apply'] : ['plan', 'apply']
-      return verbs.map(verb => ({ verb, file, assignments: assignments ?? [], flags }))
+      return verbs.map(verb => ({ verb, file, flags }))
     }
     case 'recover':
       return [{ verb, subject: repair.recipe, file, flags: { without, 'dry-run': true } }]
     case 'restore':
       return [
-        { verb, file, assignments: assignments ?? [], flags: { backup: repair.set, volume: repair.volumes } },
+        { verb, file, flags: { backup: repair.set, volume: repair.volumes } },
       ]
     case 'replace':
     case 'stopReturned':

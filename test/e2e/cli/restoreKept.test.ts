@@ -4,7 +4,7 @@ import { afterEach, expect, it } from 'vitest'
 import { forgetSetValues } from '../../../src/adapters/terminal/setValues.ts'
 import { getSwarms } from '../../../src/simulated/state/docker.ts'
 import { exit } from '../../../src/os/exit.ts'
-import { operate, type Operated } from './operated.ts'
+import { editPlaybook, operate, type Operated } from './operated.ts'
 
 let site: Operated
 afterEach(() => site.close())
@@ -58,6 +58,21 @@ it.each(['restore', 'resume'])('a kept variable runs after the %s of a lost swar
   isJoinBroken = false
   await type(0, 'resume')
   expect(getWeb()?.TaskTemplate.ContainerSpec.Image).toContain('nginx:1.29')
+})
+
+it.each(['m1', 'n1'])('a released value outlasts the restore of a lost swarm onto %s, and the next apply', async host => {
+  await openSite('{}')
+  await type(0, 'apply site.yml --set tag=1.29 --yes')
+  forgetSetValues()
+  await type(0, 'backup create site.yml --yes')
+  site.reinstall(['m1', 'w1'])
+  editPlaybook(site, /m1/g, host)
+  await type(0, 'restore site.yml')
+  await type(0, 'apply site.yml --yes')
+  expect(getWeb()?.TaskTemplate.ContainerSpec.Image).toContain('nginx:1.29')
+  editPlaybook(site, '1.27', '1.30')
+  await type(0, 'apply site.yml --yes')
+  expect(getWeb()?.TaskTemplate.ContainerSpec.Image).toContain('nginx:1.30')
 })
 
 it('kept replicas run after the restore of a lost swarm whose stack was edited', async () => {

@@ -88,12 +88,46 @@ it('--only deploys one service, without the secrets of the others', async () => 
   expect((await type('apply pipe.yml --yes --only shop_wbe')).text).toContain("did you mean 'shop_web'?")
 })
 
-it('a plan without --set names the step back, also after a release of another service', async () => {
+it("a released value stays until the playbook's own value changes, also after a release of another service", async () => {
   await apply('--only shop_web --set web=2')
-  expect(await apply('--only shop_api --set api=3')).not.toContain('RB1329')
-  expect(await succeed('plan pipe.yml')).toMatch(
-    /WEB of stack shop goes from 2 back to the playbook's 1.*--set web=2/,
-  )
+  await apply('--only shop_api --set api=3')
+  expect(await succeed('plan pipe.yml')).toContain('no changes')
+  edit('shop.yml', 'replicas: 3', 'replicas: 4')
+  await apply()
+  expect(listImages()).toBe('api:3 web:2')
+  edit('pipe.yml', "web: '1'", "web: '4'")
+  expect((await type('status pipe.yml')).text).toContain('An edit is waiting: stacks.shop.')
+  await apply()
+  expect(listImages()).toBe('api:3 web:4')
+  edit('pipe.yml', "web: '4'", "web: '1'")
+  await apply()
+  expect(listImages()).toBe('api:3 web:1')
+})
+
+it("the values of a return stay until the playbook's own value changes", async () => {
+  edit('pipe.yml', "web: '1'", "web: '2'")
+  await apply()
+  await succeed('rollback --stack shop -f pipe.yml --yes')
+  await apply('--set api=2')
+  await apply()
+  expect(listImages()).toBe('api:2 web:1')
+  edit('pipe.yml', "web: '2'", "web: '3'")
+  await apply()
+  expect(listImages()).toBe('api:2 web:3')
+})
+
+it("a release without the playbook's value is kept if the history has that value, and otherwise apply shows both", async () => {
+  await apply('--set web=2')
+  for (const record of Object.values(getStack()?.records ?? {}))
+    Object.assign(record, { text: record.text.replace(/,"overridden":\{.*?\}/, '') })
+  expect(await succeed('plan pipe.yml')).toContain('no changes')
+  edit('pipe.yml', "web: '1'", "web: '3'")
+  const { code, text } = await type('apply pipe.yml --yes')
+  expect([code, listImages()]).toEqual([exits.refused, 'api:1 web:2'])
+  expect(text).toMatch(/RB1329.*has WEB=2 .*the playbook has 3.*--set web=2/)
+  await succeed('status pipe.yml')
+  await apply('--set web=3')
+  expect(await succeed('plan pipe.yml')).toContain('no changes')
 })
 
 it('a kept variable has the value of the last release that has not failed', async () => {

@@ -12,7 +12,7 @@ import { overwrittenVariablesFact } from '../../../products/stacks/releases.ts'
 import { RETAINED_RELEASES, removeScript, removeStacksScript } from '../../../products/stacks/scripts.ts'
 import { stackStepDefaults as defaults } from '../../../products/stacks/wait.ts'
 import { planBeforeRelease } from './beforeRelease.ts'
-import { listPreservedVariables, collectVariablesOfNewRelease } from './preservedValues.ts'
+import { listPreservedVariables, collectVariablesOfNewRelease, selectUnkeptVariables } from './preservedValues.ts'
 import { describeDeployment, describeService } from './notes.ts'
 import { planStackRollback } from './returning.ts'
 import { buildRolloutSteps, identifySpecs, type Rollout, wouldMoveAwayFromItsVolume } from './rollout.ts'
@@ -42,7 +42,7 @@ export const convergeStacks: StepPlanner = ({ topology, facts, after }) =>
   ])
 
 function planDeployment(topology: Topology, stack: StackObservation): Rollout {
-  const { spec, manager, declared, queries, live, tasks, images, releases, present, services } = stack
+  const { spec, manager, declared, queries, live, tasks, images, releases, services } = stack
   const isPruning = topology.prune === true
   const specs = { ...identifySpecs(services), ...mapValues(spec.stopped ?? {}, () => ({})) }
   const asWanted = { services: specs, missing: [], ...(isPruning && { extra: [] }) }
@@ -91,7 +91,7 @@ function planDeployment(topology: Topology, stack: StackObservation): Rollout {
       replicas,
       isOffline,
     }),
-    values: collectVariablesOfNewRelease(spec, declared, present),
+    values: collectVariablesOfNewRelease(stack.written, declared, releases),
   }
 }
 
@@ -99,8 +99,10 @@ function planDeployment(topology: Topology, stack: StackObservation): Rollout {
 function listChecksOfAssumedVariables({ spec, manager, releases }: StackObservation): readonly Check[] {
   const assumedValues = filterByName(spec.variables, name => listPreservedVariables(spec).includes(name))
   const knowsDeployedValues = Boolean(releases)
-  if (knowsDeployedValues || Object.keys(assumedValues).length === 0) return []
-  const args = { stack: spec.name, values: assumedValues }
+  // A host that is no manager yet has no release.
+  const ifReleased = releases === undefined ? selectUnkeptVariables(spec) : {}
+  if (knowsDeployedValues || Object.keys({ ...assumedValues, ...ifReleased }).length === 0) return []
+  const args = { stack: spec.name, values: assumedValues, ifReleased }
   return [{ ...factQuery(overwrittenVariablesFact, manager, args), is: [] }]
 }
 

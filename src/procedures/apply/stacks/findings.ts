@@ -76,7 +76,7 @@ export function listStackFindings(topology: Topology, facts: Facts): readonly Fi
       ...checkIgnoredChanges(stack),
       ...checkRoomForStartFirstUpdates(stack),
       ...checkAgainstEarlierReleases(stack),
-      ...noteReleasedValues(stack.written, stack.present),
+      ...noteReleasedValues(stack.written, stack.releases),
       ...noteUnreadSecrets(stack),
       ...checkTemporaryConstraints(stack),
       ...warnOfSkippedCommands(topology, stack),
@@ -105,12 +105,12 @@ export function listStackFindings(topology: Topology, facts: Facts): readonly Fi
   ]
 }
 
-/** Warns of a deployment that takes a pipeline's value back, or that repeats a release which did not come up. */
+/** Reports a deployment that takes a pipeline's value back, or that repeats a release which did not come up. */
 function checkAgainstEarlierReleases(stack: StackObservation): readonly Finding[] {
-  const { spec, declared, present: currentRelease, services } = stack
+  const { spec, written, declared, releases, services } = stack
   const changed = services.filter(({ difference }) => difference && difference.changes.length > 0)
   if (changed.length === 0) return []
-  const revertedOverrides = checkRevertedOverrides(spec, declared, currentRelease)
+  const revertedOverrides = checkRevertedOverrides(written, declared, releases)
   const failed = findIdenticalFailedRelease(stack)
   if (!failed) return revertedOverrides
   const outcome = failed.reason ? `failed (${failed.reason})` : 'did not come up'

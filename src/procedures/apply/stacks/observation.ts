@@ -91,7 +91,7 @@ function buildStackObservation(topology: Topology, facts: Facts, written: StackS
   const releases = lookUpAnswer(releasesQuery(written.name, manager), facts)
   const present = findPresentRelease(releases)
   const specForCli = withCliVersionIfItAcceptsFiles(topology, facts, manager, written)
-  const spec = resolveStack(topology, specForCli, present)
+  const spec = resolveStack(topology, specForCli, releases)
   const declared = readDeclaredStack(topology, spec)
   const names = declared.services.map(({ name }) => name)
   const queries = {

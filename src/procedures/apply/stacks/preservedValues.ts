@@ -4,99 +4,144 @@ import { getOwn } from '../../../plan/collections.ts'
 import { quote } from '../../../plan/quote.ts'
 import type { StackSpec } from '../../../playbook/stacks.ts'
 import type { Topology } from '../../../playbook/topology.ts'
-import { filterByName } from '../../../products/stacks/compose/spec.ts'
+import { filterByName, type Texts } from '../../../products/stacks/compose/spec.ts'
 import { type DeclaredStack, findValidStack, internSpecVariant } from '../../../products/stacks/declared.ts'
-import { isRollback, type Release, type ReleaseContent } from '../../../products/stacks/releases.ts'
+import {
+  findOverriddenValue,
+  findPresentRelease,
+  isOverridden,
+  judgeReleasedValue,
+  type Release,
+  type ReleaseContent,
+} from '../../../products/stacks/releases.ts'
 
-/** Only `status` and repairs count these, since to them a value from `--set` or from a rollback is no drift. */
-function listToleratedOverrides(spec: StackSpec, release: Release | undefined): readonly string[] {
-  const { keepsReleasedValues: toleratesOverrides } = spec
-  if (!toleratesOverrides || !release) return []
-  const overridesAllVariables = isRollback(release)
-  return Object.keys({ ...(overridesAllVariables ? release.variables : getSetFlagsByVariable(release)) })
+/** The newest first, if a manager has told. */
+type Releases = readonly Release[] | null | undefined
+
+const isSetNow = ({ given = {} }: StackSpec, name: string): boolean => Object.hasOwn(given, name)
+
+const isUnderKeep = ({ keep }: StackSpec, name: string): boolean => keep?.variables?.includes(name) === true
+
+/** Returns the variables that neither `--set` nor `keep` decides, with the playbook's values. */
+export function selectUnkeptVariables(spec: StackSpec): Texts {
+  return filterByName(spec.variables, name => !isSetNow(spec, name) && !isUnderKeep(spec, name))
 }
 
-const getSetFlagsByVariable = (source: StackSpec | Release | undefined) => source?.given ?? {}
+function listReleasedVariables(spec: StackSpec, releases: Releases, verdict: 'stays' | 'undecided') {
+  return Object.entries(selectUnkeptVariables(spec))
+    .filter(([name, value]) => judgeReleasedValue(releases, name, value) === verdict)
+    .map(([name]) => name)
+}
 
-const wouldGetPlaybookValue = (spec: StackSpec, name: string): boolean =>
-  Object.hasOwn(spec.variables, name) && !Object.hasOwn(getSetFlagsByVariable(spec), name)
+/** Lists the variables whose values `status` takes as they are, and about which `apply` has to ask. */
+export function listUndecidedVariables(spec: StackSpec, releases: Releases): readonly string[] {
+  return spec.keepsReleasedValues ? listReleasedVariables(spec, releases, 'undecided') : []
+}
 
 /** Lists the variables for which the present release's value counts. A value from `--set` comes first. */
-export function listPreservedVariables(spec: StackSpec, currentRelease?: Release): readonly string[] {
-  const toProtect = [...(spec.keep?.variables ?? []), ...listToleratedOverrides(spec, currentRelease)]
-  return toProtect.filter(name => wouldGetPlaybookValue(spec, name))
+export function listPreservedVariables(spec: StackSpec, releases?: Releases): readonly string[] {
+  return [
+    ...Object.keys(spec.variables).filter(name => isUnderKeep(spec, name) && !isSetNow(spec, name)),
+    ...listReleasedVariables(spec, releases, 'stays'),
+    ...listUndecidedVariables(spec, releases),
+  ]
 }
 
-/** Lists the variables whose values `status` takes as they are, and that an `apply` would take back. */
-export function listVariablesThatApplyWouldReset(
-  spec: StackSpec,
-  currentRelease: Release | undefined,
-): readonly string[] {
-  return listToleratedOverrides(spec, currentRelease).filter(name => {
-    const differsFromPlaybook = currentRelease?.variables[name] !== spec.variables[name]
-    const isProtectedFromReset = spec.keep?.variables?.includes(name)
-    return wouldGetPlaybookValue(spec, name) && differsFromPlaybook && !isProtectedFromReset
-  })
+function formatFlagsOfRelease({ given }: Release, name: string): string | undefined {
+  return getOwn(given, name)
+    ?.map(assignment => `--set ${quote(assignment)}`)
+    .join(' ')
 }
 
-export function noteReleasedValues(spec: StackSpec, present: Release | undefined): readonly Finding[] {
-  return listVariablesThatApplyWouldReset(spec, present).map(name => {
-    const [deployed, written] = [present?.variables[name], spec.variables[name]]
+export function noteReleasedValues(spec: StackSpec, releases: Releases): readonly Finding[] {
+  const released = listPreservedVariables(spec, releases).filter(name => !isUnderKeep(spec, name))
+  return released.map(name => {
+    const [deployed, written] = [findPresentRelease(releases)?.variables[name], spec.variables[name]]
     const message = `stack ${spec.name} runs with ${name}=${deployed ?? ''}, and the playbook has ${written ?? ''}`
-    return createFinding('RB1334', ['stacks', spec.name, 'variables', name], message)
+    const help = "the released value stays until the playbook's value changes, or --set gives another"
+    return createFinding('RB1334', ['stacks', spec.name, 'variables', name], message, help)
   })
 }
 
 /** Returns the stack as a plan deploys it: with the kept values of the present release, and the selection of `--only`. */
-export function resolveStack(topology: Topology, spec: StackSpec, present: Release | undefined): StackSpec {
+export function resolveStack(topology: Topology, spec: StackSpec, releases: Releases): StackSpec {
   const selected = topology.only?.stacks?.find(({ name }) => name === spec.name)?.services
-  const preservedValues = Object.entries(present?.variables ?? {}).filter(
-    ([name, value]) => listPreservedVariables(spec, present).includes(name) && value !== spec.variables[name],
+  const preserved = listPreservedVariables(spec, releases)
+  const preservedValues = Object.entries(findPresentRelease(releases)?.variables ?? {}).filter(
+    ([name, value]) => preserved.includes(name) && value !== spec.variables[name],
   )
   if (selected === undefined && preservedValues.length === 0) return spec
   return internSpecVariant(spec, JSON.stringify([selected, preservedValues]), () => {
     const withSelection = { ...spec, ...(selected && { selected }) }
     const variables = { ...spec.variables, ...Object.fromEntries(preservedValues) }
     const withPreservedValues = { ...withSelection, variables }
-    // The Compose files may have changed so that they refuse a kept value. The plan then names the step back.
+    // The Compose files may have changed so that they refuse a kept value. `checkRevertedOverrides` then reports the step back.
     return findValidStack(topology, withPreservedValues) ? withPreservedValues : withSelection
   })
 }
 
-/** Returns the values that a release records. Those that it does not change are carried over from the present release. */
-export function collectVariablesOfNewRelease(
-  spec: StackSpec,
-  { variables: valuesBeingDeployed }: DeclaredStack,
-  currentRelease: Release | undefined,
-): Pick<ReleaseContent, 'variables' | 'given'> {
-  const isStillInPlaybook = (name: string): boolean => Object.hasOwn(spec.variables, name)
-  const previousValues = filterByName(currentRelease?.variables ?? {}, isStillInPlaybook)
-  const variables = { ...previousValues, ...valuesBeingDeployed }
-  const keepsPreviousValue = (name: string): boolean =>
-    !Object.hasOwn(valuesBeingDeployed, name) || listPreservedVariables(spec, currentRelease).includes(name)
-  const [oldFlags, newFlags] = [getSetFlagsByVariable(currentRelease), getSetFlagsByVariable(spec)]
-  const flagsThatSetValues = Object.keys(variables).flatMap(name => {
-    const flags = getOwn(keepsPreviousValue(name) ? oldFlags : newFlags, name)
-    return flags ? [[name, flags] as const] : []
-  })
-  return { variables, given: Object.fromEntries(flagsThatSetValues) }
+type RecordedValues = Pick<ReleaseContent, 'variables' | 'given' | 'overridden'>
+
+function pickDefined<Value>(names: readonly string[], find: (name: string) => Value | undefined) {
+  const entries = names.map(name => [name, find(name)] as const)
+  return Object.fromEntries(entries.filter((entry): entry is [string, Value] => entry[1] !== undefined))
 }
 
-/** Warns of each value that the present release got by `--set`, and that a deployment without it would take back. */
+const recordOverridden = (overridden: Texts) => (Object.keys(overridden).length > 0 ? { overridden } : {})
+
+/**
+ * Returns the values that a release records. Those that it does not change are carried over from the present release.
+ * @param written the stack as the playbook has it, without kept values
+ */
+export function collectVariablesOfNewRelease(
+  written: StackSpec,
+  { variables: valuesBeingDeployed }: DeclaredStack,
+  releases: Releases,
+): RecordedValues {
+  const present = findPresentRelease(releases)
+  const previousValues = filterByName(present?.variables ?? {}, name => Object.hasOwn(written.variables, name))
+  const variables = { ...previousValues, ...valuesBeingDeployed }
+  const preserved = listPreservedVariables(written, releases)
+  const staying = listReleasedVariables(written, releases, 'stays')
+  const isCarriedOver = (name: string): boolean =>
+    !Object.hasOwn(valuesBeingDeployed, name) || preserved.includes(name)
+  const names = Object.keys(variables)
+  const given = pickDefined(names, name => getOwn((isCarriedOver(name) ? present : written)?.given ?? {}, name))
+  const overridden = pickDefined(names, name => {
+    if (!isCarriedOver(name)) return getOwn(written.ownValues ?? {}, name)
+    return staying.includes(name) ? written.variables[name] : findOverriddenValue(present, name)
+  })
+  return { variables, given, ...recordOverridden(overridden) }
+}
+
+/** Returns the values that a return to a release records. They override the playbook as it is now, unless a repair only repeats it. */
+export function collectVariablesOfReturn(spec: StackSpec, release: Release): RecordedValues {
+  const { variables, given } = release
+  const ownValues = filterByName({ ...spec.variables, ...spec.ownValues }, name => Object.hasOwn(variables, name))
+  const isRepeat = spec.release === release.number
+  return { variables, given, ...recordOverridden(isRepeat ? (release.overridden ?? {}) : ownValues) }
+}
+
+/** Refuses to take a released value back, unless the playbook's own value is known to have changed since. */
 export function checkRevertedOverrides(
-  spec: StackSpec,
+  written: StackSpec,
   declared: DeclaredStack,
-  present: Release | undefined,
+  releases: Releases,
 ): readonly Finding[] {
+  const present = findPresentRelease(releases)
   if (present === undefined) return []
-  return Object.entries(present.given).flatMap(([name, assignments]) => {
-    const deployed = getOwn(present.variables, name)
-    const wanted = getOwn(declared.variables, name)
-    const isSetAgain = Object.hasOwn(getSetFlagsByVariable(spec), name)
-    if (wanted === undefined || wanted === deployed || isSetAgain) return []
-    const message = `${name} of stack ${spec.name} goes from ${deployed ?? ''} back to the playbook's ${wanted}: release ${present.number} has it by --set (${present.operator}, ${present.at})`
-    const flags = assignments.map(assignment => `--set ${quote(assignment)}`).join(' ')
-    const help = `to keep it, add ${flags}, or write keep: { variables: [${name}] } under the stack`
-    return createFinding('RB1329', ['stacks', spec.name, 'variables', name], message, help)
+  return Object.entries(declared.variables).flatMap(([name, wanted]) => {
+    const deployed = getOwn(present.variables, name) ?? wanted
+    if (wanted === deployed || isSetNow(written, name) || !isOverridden(present, name)) return []
+    const verdict = judgeReleasedValue(releases, name, wanted)
+    if (verdict === 'edited') return []
+    const why =
+      verdict === 'stays'
+        ? 'the Compose files are not valid with that value'
+        : 'that release does not tell whether the playbook was edited since'
+    const message = `release ${present.number} of stack ${written.name} has ${name}=${deployed} (${present.operator}, ${present.at}), and the playbook has ${wanted}; ${why}`
+    const flags = formatFlagsOfRelease(present, name)
+    const help = `to keep ${deployed}, write it into the playbook${flags ? `, or add ${flags}` : ''}. To deploy ${wanted}, give it with --set, or accept RB1329 for one apply`
+    return createFinding('RB1329', ['stacks', written.name, 'variables', name], message, help)
   })
 }

@@ -15,6 +15,7 @@ import { returnScript } from '../../../products/stacks/scripts.ts'
 import { tasksQuery } from '../../../products/stacks/tasks.ts'
 import { describeRemoval, describeService, describeServices } from './notes.ts'
 import { listPlannedNodes } from './placement.ts'
+import { collectVariablesOfReturn } from './preservedValues.ts'
 import { listAutoscaledServices, type Rollout } from './rollout.ts'
 import { listSelectedStacks, pickStackManager, forecastServiceUpdate, observeStack } from './observation.ts'
 
@@ -97,8 +98,7 @@ export function planStackRollback(
     isGoalMet: answer.isDeployed,
     ops: [buildStackUpdateOp(tasksQuery(spec.name, manager), change, call)],
     values: {
-      variables: release.variables,
-      given: release.given,
+      ...collectVariablesOfReturn(spec, release),
       returnsTo: release.number,
       ...(isRepeat && { isRepeat }),
     },
