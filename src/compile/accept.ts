@@ -35,6 +35,11 @@ export function downgradeAcceptedFindings(
   })
 }
 
+/** For the harm of a change that is yet to be applied. A command that works on what runs only warns of it, and is not at risk. */
+export function refuseOnlyApply({ toleratesRisks }: Topology, finding: Finding): Finding {
+  return toleratesRisks && finding.severity === 'error' ? { ...finding, severity: 'warning' } : finding
+}
+
 /** True for an error that the playbook does not accept. */
 export function isRefusal(topology: Topology, finding: Finding): boolean {
   return downgradeAcceptedFindings(topology, [finding])[0]?.severity === 'error'

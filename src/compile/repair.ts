@@ -24,6 +24,7 @@ export type RecipeName =
   | 'registry-storage-loss'
   | 'registry-total-loss'
   | 'volume-loss'
+  | 'volume-node-loss'
   | 'service-loss'
   | 'dc-loss'
   | 'site-rejoin'

@@ -124,6 +124,8 @@ export interface Diagnosis {
   /** A volume whose service runs on another node than its data. */
   readonly strandedVolume: { readonly name: string; readonly host: HostName } | undefined
   readonly isVolumeLost: boolean
+  /** The volumes without a backup whose pinned services wait for a node that is silent, or has left the playbook. */
+  readonly volumesLostWithNode?: readonly { readonly name: string; readonly host: HostName }[]
   /** True if the stacks have volumes, and a node is empty. Only a swarm with a leader tells where they lay. */
   readonly mayVolumeBeLost: boolean
   /** Advice on a node that is back with the copy that a restore has replaced. */

@@ -88,6 +88,20 @@ const replaceManager: Remedy = {
   givesUp: true,
 }
 
+/** Lists the nodes that pinned services wait for, and that have left the playbook. */
+const listFormerVolumeHosts = ({ volumesLostWithNode = [], silent }: Diagnosis): readonly string[] => [
+  ...new Set(volumesLostWithNode.map(({ host }) => host).filter(host => !silent.includes(host))),
+]
+
+const startWithEmptyVolumes: Remedy = {
+  when: d => Boolean(d.volumesLostWithNode?.length) && d.data.is === 'intact',
+  repair: recover('volume-node-loss'),
+  say: ({ volumesLostWithNode = [] }) =>
+    `start with an empty ${volumesLostWithNode.map(({ name }) => name).join(', ')} on another node, since runbook has no backup of that data`,
+  givesUp: true,
+  alsoGivesUp: listFormerVolumeHosts,
+}
+
 export const awaitHosts: Remedy = {
   when: d => listHostsToBringBack(d).length > 0 && !d.isStorageAway,
   say(d) {
@@ -274,6 +288,7 @@ const remedies: readonly Remedy[] = [
     say: d => d.splitAdvice ?? '',
     isLast: 'always',
   },
+  { ...startWithEmptyVolumes, when: d => startWithEmptyVolumes.when(d) && listFormerVolumeHosts(d).length > 0 },
   {
     when: d => d.isVolumeLost && d.data.is === 'intact',
     repair: () => ({ verb: 'explain', code: DATA_LOST }),
@@ -373,6 +388,7 @@ const remedies: readonly Remedy[] = [
   },
 
   { ...bringDataBack, when: isVolumeUnseen, givesUp: true, isLast: 'ifShownToUser' },
+  startWithEmptyVolumes,
   { ...bringDataBack, when: d => getLostPart(d) === 'images' && !needsPerson(d) },
   // The hosts keep a note of the loss, so `apply` cannot hide it.
   {

@@ -7,6 +7,7 @@ import { type Facts, lookUpAnswer } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { classifyNodeState } from '../products/docker/nodeState.ts'
+import { PIN } from '../products/stacks/compose/spec.ts'
 import { findDumpCommands } from '../products/volumes/databases.ts'
 import {
   getVolumePlaybookPath,
@@ -160,6 +161,27 @@ export function listHostsOfBackedUpVolumes(topology: Topology, facts: Facts): re
   const backedUp = locateVolumes(topology, facts).filter(({ volume }) => isBackedUp(volume.decision))
   const withKnownHost = backedUp.filter(located => 'copy' in located)
   return withKnownHost.map(({ host }) => host)
+}
+
+/** Lists the volumes without a backup whose node is silent or has left the playbook, and whose pinned services wait for it. */
+export function listVolumesLostWithNode(topology: Topology, facts: Facts, silentHosts: readonly HostName[]) {
+  const deployed = readVolumeUses(topology, facts)?.services ?? {}
+  const onGoneNodes = locateVolumes(topology, facts).flatMap(located => {
+    if (!('host' in located)) return []
+    const { volume, host, runsOn } = located
+    const hasLeft = !listNodeHosts(topology).includes(host) && !findCopy(topology, facts, volume, host)
+    return (hasLeft || silentHosts.includes(host)) && !runsOn.includes(host) ? { volume, host } : []
+  })
+  const hasBackups = (volume: Volume): boolean => topology.backup !== undefined && isBackedUp(volume.decision)
+  const awaitingRestore = onGoneNodes
+    .filter(({ volume }) => hasBackups(volume))
+    .flatMap(({ volume }) => volume.users.map(({ spec }) => spec.Name))
+  return onGoneNodes.filter(({ volume, host }) =>
+    volume.users.every(
+      ({ spec: { Name } }) =>
+        deployed[Name]?.constraints.includes(PIN + host) && !awaitingRestore.includes(Name),
+    ),
+  )
 }
 
 /** Warns of the copies that a restore has replaced while their nodes were away, once such a node is back or is to be removed. */

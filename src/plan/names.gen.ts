@@ -207,6 +207,7 @@ export type BuiltInKindName =
   | 'volume.record'
   | 'volume.restore'
   | 'volume.start'
+  | 'volume.startEmpty'
   | 'volume.stop'
   | 'volume.trial'
 

@@ -41,7 +41,7 @@ export interface StackSpec {
   readonly client?: string
   /** Set in a baseline: the kept release that counts in place of the edited Compose files. */
   readonly release?: number
-  /** Set by `status` and repairs: a released value stays, also if its release does not tell whether the playbook has changed since. */
+  /** Set by `status`, repairs and restores: a released value stays, also if its release does not tell whether the playbook has changed since. */
   readonly keepsReleasedValues?: true
   /** Set by `status` if the stack's secrets cannot be read. Their contents then count as unchanged. */
   readonly lacksSecrets?: true

@@ -2206,7 +2206,7 @@ export interface StackVolume {
  */
 export interface StackKeep {
   /**
-   * Variables that keep the value of the last release, unless `--set` gives one. The playbook's value is for the first release.
+   * Variables that keep the value of the last release, unless `--set` gives one. The playbook's value is for the first release. Without this key, a released value stays until the playbook's value changes.
    *
    * Items: A key of `variables`.
    */

@@ -16,6 +16,7 @@ import { checkAnonymousVolumes, listAnonymousQueries } from '../backup/anonymous
 import { convergeVolumes, listVolumeQueries } from '../apply/volumes/converge.ts'
 import { checkDatabaseReleases } from '../apply/volumes/databaseRelease.ts'
 import { forecastVolumes } from '../apply/volumes/placement.ts'
+import { checkRenamedVolumes } from '../apply/volumes/renamed.ts'
 import { checkUpdateOrders } from '../apply/volumes/updateOrder.ts'
 import { listVolumeDataItems, listVolumeProblems, listVolumeStatusRows } from '../status/volumes.ts'
 
@@ -44,6 +45,7 @@ export const volumes: Product = {
   rules: checkVolumeDecisions,
   findings: (topology, facts) => [
     ...forecastVolumes(topology, facts).flatMap(({ finding }) => finding ?? []),
+    ...checkRenamedVolumes(topology, facts),
     ...warnOfFormerCopies(topology, facts),
     ...checkAnonymousVolumes(topology, facts),
     ...checkUpdateOrders(topology, facts),

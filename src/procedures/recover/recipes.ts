@@ -19,6 +19,7 @@ import { storageLoss } from './storageLoss.ts'
 import { managersTotalLoss, openRegistryTotalLoss, dtrTotalLoss, swarmTotalLoss } from './totalLoss.ts'
 import { serviceLoss } from './serviceLoss.ts'
 import { volumeLoss } from './volumeLoss.ts'
+import { volumeNodeLoss } from './volumeNodeLoss.ts'
 import { workerLoss } from './workerLoss.ts'
 
 /** All recovery procedures, ordered from the smallest loss to the largest. */
@@ -46,6 +47,7 @@ export const recipes: readonly Recipe[] = [
   openRegistryStorageLoss,
   openRegistryTotalLoss,
   volumeLoss,
+  volumeNodeLoss,
   serviceLoss,
 ]
 
@@ -67,7 +69,7 @@ export function listRecoveryRecipesForTopology(topology: Topology): readonly Rec
   const forOtherKindOfCluster = swarm ? ucpRecipes : plainSwarmRecipes
   const unfit = [...forOtherKindOfCluster]
   if (!registry) unfit.push(...openRegistryRecipes)
-  if (!stacks) unfit.push(volumeLoss)
+  if (!stacks) unfit.push(volumeLoss, volumeNodeLoss)
   if (!services) unfit.push(serviceLoss)
   return recipes.filter(recipe => !unfit.includes(recipe))
 }

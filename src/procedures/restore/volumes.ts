@@ -197,7 +197,8 @@ export function planStacksOfRestore(context: Context, source: RestoreSource) {
       ? withReleaseOfBackup(topology, written, source.set, listServicesOutlivingManagers(topology, facts))
       : written
     // A command before a release would not find its database, which is yet to be restored.
-    const stack = written.beforeRelease ? { ...released, beforeRelease: {} } : released
+    const withoutCommands = written.beforeRelease && { beforeRelease: {} }
+    const stack = { ...released, ...withoutCommands, keepsReleasedValues: true as const }
     const held = listServicesToStopForRestore(targets).filter(service => service.stack.name === stack.name)
     if (held.length === 0 || unsafeStacks.includes(written)) return stack
     return { ...stack, stopped: Object.fromEntries(held.map(one => [one.key, buildHeldLabel(one)])) }
@@ -305,7 +306,7 @@ function warnOfOtherRelease(topology: Topology, facts: Facts, source: RestoreSou
     })
     if (differences.length === 0 || !(isKept || isSwarmLost)) return []
     const outcomeWithRestoredSwarm = isKept
-      ? `it comes back with the backup's release; \`runbook apply FILE\` then deploys the playbook's${hasKeptValues(spec) ? ', with the kept values' : ''}`
+      ? `it comes back with the backup's release; \`runbook apply FILE\` then deploys the playbook's${hasKeptValues(spec, source.set) ? ', with the kept values' : ''}`
       : "the restore deploys the playbook's release"
     const outcome = isSwarmLost
       ? outcomeWithRestoredSwarm

@@ -25,6 +25,8 @@ export interface Volume {
   readonly users: readonly VolumeUser[]
   /** The reason why its data is not a folder on one node, such as 'has a driver'. */
   readonly whyNotLocal: string | undefined
+  /** True if Docker creates it as an empty folder on each node on which a task mounts it. */
+  readonly isCreatedEmpty: boolean
   /** True if runbook records on which node it lies. */
   readonly isTracked: boolean
 }
@@ -50,7 +52,8 @@ function toVolume(mounts: readonly Mount[]): Volume | undefined {
   const services = [...new Map(mounts.map(({ user: service }) => [service.spec.Name, service])).values()]
   const whyNotLocal = explainUnfitFolder(name) ?? explainWhyNotOnOneNode(mounts)
   const isTracked = !whyNotLocal && hasOneCopyWorthKeeping(mainMount, services)
-  return { name, stack, key, decision, users: services, whyNotLocal, isTracked }
+  const isCreatedEmpty = mounts.every(({ external, hasDriver }) => !external && !hasDriver)
+  return { name, stack, key, decision, users: services, whyNotLocal, isCreatedEmpty, isTracked }
 }
 
 function hasOneCopyWorthKeeping({ decision: policy, external }: Mount, services: Volume['users']): boolean {

@@ -24,6 +24,14 @@ export const volumeStepKinds: readonly KindDoc[] = [
     permanent: true,
   },
   {
+    kind: 'volume.startEmpty',
+    title: 'Start a service on another node, without its data',
+    when: 'In `recover volume-node-loss`: the node of a volume without a backup is declared lost.',
+    does: "Pins the volume's services to a working node, waits for their tasks, and records the volume there.",
+    care: 'Clients then use an empty volume. The old copy stays on the disk of the lost node, and is not used again if that returns.',
+    permanent: true,
+  },
+  {
     kind: 'volume.stop',
     title: 'Stop the services of a volume',
     when: 'Before a copy with `stop: true` and the dumps of its stack, and before a restore.',

@@ -52,6 +52,7 @@ export function parseGiveUpFlag(
   const members = [
     ...records.map(readAppliedMembers).flatMap(({ managers, replicas }) => [...managers, ...replicas]),
     ...replaced.map(machine => labelMachine(topology, machine)),
+    ...(status.diagnosis.volumesLostWithNode ?? []).map(({ host }) => host),
   ]
   const former = names.filter(name => !topology.hosts[name] && (members.includes(name) || isIpAddress(name)))
   const others = names.filter(name => !former.includes(name))

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { powerOff } from '../../../src/simulated/faults/damage.ts'
 import { addRows, listRows } from '../../../src/workflow/sandbox/dataClient.ts'
-import { type Operated, operateInstalled, operateOnce } from './operated.ts'
+import { editFile, type Operated, operateInstalled, operateOnce } from './operated.ts'
 
 const PLAYBOOK = `runbook: 1
 name: wiki
@@ -68,6 +68,9 @@ it('a volume without data is advised onto a worker', async () => {
   )
   onTestFinished(site.close)
   place('')
+  expect(await succeed('plan wiki.yml')).not.toContain('RB1441')
+  // A job is not pinned.
+  editFile(site, 'blog.yml', 'deploy: {', 'deploy: { mode: replicated-job,')
   expect(await succeed('plan wiki.yml')).toMatch(/RB1441.*`node\.hostname == w1`/)
 })
 
@@ -132,7 +135,7 @@ it('a plan that prunes the dead node warns of its volume', async () => {
       STACKS.replace('dump: dump, load: load', 'elsewhere: snapshots'),
   )
   expect(await succeed('plan wiki.yml --prune --without m1')).toMatch(
-    /warning\[RB1442\].* volume blog_data lies on m1/,
+    /warning\[RB1442\].* volume blog_data is on m1/,
   )
 })
 

@@ -60,13 +60,14 @@ it.each(['restore', 'resume'])('a kept variable runs after the %s of a lost swar
   expect(getWeb()?.TaskTemplate.ContainerSpec.Image).toContain('nginx:1.29')
 })
 
-it.each(['m1', 'n1'])('a released value outlasts the restore of a lost swarm onto %s, and the next apply', async host => {
+it.each(['100.11', '101.11'])('a released value outlasts the restore of a lost swarm at 198.51.%s, and the next apply', async address => {
   await openSite('{}')
   await type(0, 'apply site.yml --set tag=1.29 --yes')
   forgetSetValues()
   await type(0, 'backup create site.yml --yes')
   site.reinstall(['m1', 'w1'])
-  editPlaybook(site, /m1/g, host)
+  editPlaybook(site, '100.11', address)
+  Object.assign(site.simulation.hosts['m1'] ?? {}, { address: `198.51.${address}` })
   await type(0, 'restore site.yml')
   await type(0, 'apply site.yml --yes')
   expect(getWeb()?.TaskTemplate.ContainerSpec.Image).toContain('nginx:1.29')

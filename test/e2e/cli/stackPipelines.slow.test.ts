@@ -137,8 +137,10 @@ it('a kept variable has the value of the last release that has not failed', asyn
   expect((await type('apply pipe.yml --yes --set web=bad')).code).toBe(exits.failed)
   await apply('--set api=2')
   expect(listImages()).toBe('api:2 web:2')
+  edit('pipe.yml', "web: '1'", "web: '5'")
+  expect(await succeed('plan pipe.yml')).toContain('no changes')
   await apply('--set web=1')
-  expect(listImages()).toBe('api:1 web:1')
+  expect(listImages()).toBe('api:2 web:1')
 })
 
 it('replicas that are left to an autoscaler outlast a release and its return', async () => {

@@ -80,20 +80,32 @@ describe('a plan', () => {
     },
   )
 
-  it('warns with the constraint if a restart may move a service, and the run fails if it does', async () => {
+  it('fails if a service has moved away from its data in spite of the plan', async () => {
+    let isDeployed = false
     await openShop(
       interceptCommands(line => {
-        if (line.argv[3] === 'runbook-stack-deploy')
-          Object.assign(getService('shop_db') ?? {}, { firstOn: 'w2' })
+        const database = getService('shop_db')
+        if (isDeployed && database)
+          Object.assign(database, { spec: withPin(database.spec, undefined), firstOn: 'w2' })
+        isDeployed ||= line.argv[3] === 'runbook-stack-deploy'
         return undefined
       }),
     )
     untieDatabase()
-    editPlaybook(site, / {6}orders:.*\n( {8}.*\n)*/, '')
     const moved = await run('apply FILE --yes --only shop')
     expect(moved.code, moved.text).toBe(15)
-    expect(moved.text).toMatch(/RB1441.*shop_orders lies on w1.*node\.hostname == w1/)
     expect(moved.text).toContain('lies on w1, but its service now runs on w2')
+  })
+
+  it('refuses to go on with a service that an earlier version has let move away from its data', async () => {
+    await openShop()
+    untieDatabase()
+    editPlaybook(site, / {6}orders:.*\n( {8}.*\n)*/, '')
+    await succeed('apply FILE --yes')
+    const database = getService('shop_db') ?? expect.fail('no database')
+    Object.assign(database, { spec: withPin(database.spec, undefined), firstOn: 'w2' })
+    const refused = await run('apply FILE --yes')
+    expect([refused.code, refused.text]).toEqual([12, expect.stringMatching(/RB1444.*node\.hostname == w1/)])
     expect(listOrders()).toEqual([])
     expect((await run('status FILE')).text).toMatch(/DATA LOST.*constraint `node\.hostname == w1`/)
     editPlaybook(site, '      uploads:', '      orders: { copy: true }\n      uploads:')

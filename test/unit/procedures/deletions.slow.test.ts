@@ -2,7 +2,7 @@
 import { getEffects } from '../../../src/products/stepEffects.ts'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import type { RecipeName } from '../../../src/diagnosis/recipeName.ts'
-import { ensureEngineState, readEngineState } from '../../../src/simulated/state/docker.ts'
+import { ensureEngineState, findSwarmOfHost, readEngineState } from '../../../src/simulated/state/docker.ts'
 import { getSimulatedDtr } from '../../../src/simulated/state/dtr.ts'
 import { getKeysSetAside, getServiceKeys } from '../../../src/simulated/state/customServices.ts'
 import {
@@ -16,6 +16,8 @@ import { getOrCompute } from '../../../src/plan/cached.ts'
 import { forecastPlan } from '../../../src/plan/forecast.ts'
 import { cannotBeUndone, listDeletions } from '../../../src/plan/reversible.ts'
 import type { Plan } from '../../../src/plan/step.ts'
+import type { Topology } from '../../../src/playbook/topology.ts'
+import { PIN } from '../../../src/products/stacks/compose/spec.ts'
 import { listCollectProducts } from '../../../src/procedures/catalog/forCollect.ts'
 import { products } from '../../../src/procedures/catalog/products.ts'
 import { findRecipeByName, recipes } from '../../../src/procedures/recover/recipes.ts'
@@ -100,8 +102,26 @@ function setPower(simulation: Simulation, hosts: readonly string[], up: boolean)
   simulation.clockMs += 300_000
 }
 
-const cases: readonly Omit<Loss, 'does'>[] = [
+const cases: readonly (Omit<Loss, 'does'> & { readonly edit?: (topology: Topology) => Topology })[] = [
   ...losses,
+  {
+    what: 'the node of a volume without a backup gone',
+    from: 'volumes',
+    recipe: 'volume-node-loss',
+    lost: ['w2'],
+    edit: ({ backup: _, stacks = [], ...topology }) => ({
+      ...topology,
+      stacks: stacks.map(stack => ({
+        ...stack,
+        files: stack.files.map(file => ({ ...file, text: file.text.replace('node.hostname == w2', '') })),
+      })),
+    }),
+    change: simulation => {
+      const web = findSwarmOfHost(simulation, 'm1')?.swarm.stacks?.['shop']?.services['shop_web']
+      Object.assign(web?.spec.TaskTemplate ?? {}, { Placement: { Constraints: [`${PIN}w2`] } })
+      setPower(simulation, ['w2'], false)
+    },
+  },
   {
     what: 'two dropped replicas that come back',
     from: 'dtr-ha',
@@ -153,6 +173,7 @@ const playCase = (what: string): ReturnType<typeof play> =>
       recipe,
       change,
       lost = [],
+      edit,
     } = cases.find(one => one.what === what) ?? expect.fail(what)
     const cluster = await getCluster(from)
     const simulation = structuredClone(
@@ -163,6 +184,7 @@ const playCase = (what: string): ReturnType<typeof play> =>
       simulation,
       findRecipeByName(recipe)?.products(lost) ?? [],
       lost,
+      edit?.(cluster.topology),
     )
     setSimulatedStore(simulation, EXPORT, { ...getSimulatedStore(simulation, EXPORT), down: false })
     return play(cluster, observation, simulation)

@@ -49,6 +49,12 @@ export function chooseTrialNode(
   return fitting?.hostname ?? volumeHost
 }
 
+/** Lists the nodes that answer and take tasks, the workers first. */
+export function listWorkingNodes(topology: Topology, facts: Facts) {
+  const nodes = listPlannedNodes(topology, facts, pickStackManager(topology, facts)) ?? []
+  return sortWorkersFirst(nodes.filter(one => takesTasks(one) && isActiveNode(facts, one.name)))
+}
+
 /** Words the edit that lets a working node take a volume's services. Returns undefined if one can already, or none works. */
 export function adviseConstraintForWorkingNode(
   topology: Topology,
@@ -56,9 +62,8 @@ export function adviseConstraintForWorkingNode(
   volume: Volume,
 ): string | undefined {
   const { users: services } = volume
-  const nodes = listPlannedNodes(topology, facts, pickStackManager(topology, facts)) ?? []
-  const workingNodes = nodes.filter(one => takesTasks(one) && isActiveNode(facts, one.name))
-  const [node] = sortWorkersFirst(workingNodes)
+  const workingNodes = listWorkingNodes(topology, facts)
+  const [node] = workingNodes
   const needsNoEdit = workingNodes.some(one => services.every(service => fitsNode(service, one)))
   if (!node || needsNoEdit) return undefined
   const hostname = node.hostname ?? node.name

@@ -1,10 +1,10 @@
-// Holds each service with a backed-up volume on the node with its data, so that it waits for that node and never starts empty.
+// Holds each service with a local volume on the node with its data, so that it waits for that node and never starts empty.
 import { findCopy, listHostsWithData, listNodeHosts } from '../../../diagnosis/volumes.ts'
 import { NO_UNDO } from '../../../os/steps.ts'
 import { cacheByPair } from '../../../plan/cached.ts'
 import { getOwn } from '../../../plan/collections.ts'
 import type { Facts } from '../../../plan/fact.ts'
-import type { HostName, Json, Step } from '../../../plan/step.ts'
+import type { HostName, Json, Op, Step } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { PIN } from '../../../products/stacks/compose/spec.ts'
 import { stackScriptOp } from '../../../products/stacks/deployOps.ts'
@@ -12,7 +12,6 @@ import { namesNode } from '../../../products/stacks/pin.ts'
 import { sendScript, withRetryOnVersionConflict } from '../../../products/stacks/scripts.ts'
 import { stackStepDefaults } from '../../../products/stacks/wait.ts'
 import { computeServiceUpdatesAtRunTime, NODE_OF_RUNNING_TASK } from '../../../products/volumes/changes.ts'
-import { isBackedUp } from '../../../products/volumes/declared.ts'
 import { isFolder } from '../../../products/volumes/folders.ts'
 import { observeStacks } from '../stacks/observation.ts'
 import {
@@ -44,9 +43,7 @@ function listHostsToPinTo(topology: Topology, facts: Facts, located: Located): r
 
 /** Gives each service its pin as `host`, if its node is known, and tells whether a step has to set it. */
 const choosePins = cacheByPair((topology: Topology, facts: Facts) => {
-  const forecasts = forecastVolumes(topology, facts).filter(({ located }) =>
-    isBackedUp(located.volume.decision),
-  )
+  const forecasts = forecastVolumes(topology, facts)
   return observeStacks(topology, facts).flatMap(stack =>
     stack.services.map(({ name: key, declaredSpec: spec, progress, difference }) => {
       const live = getOwn(stack.live?.pins ?? {}, key)?.constraint.slice(PIN.length)
@@ -92,16 +89,20 @@ export function buildPinStepAfterDeployments(topology: Topology, facts: Facts): 
   return buildPinStep('late', pins, ({ host }) => host ?? NODE_OF_RUNNING_TASK)
 }
 
+export function buildPinOp(
+  manager: HostName,
+  pins: readonly { readonly stack: string; readonly service: string; readonly host: HostName }[],
+): Op {
+  const changes = pins.map(pin => ({ change: 'pin', ...pin }) as const)
+  const stdin = computeServiceUpdatesAtRunTime(manager, changes)
+  return withRetryOnVersionConflict(stackScriptOp(sendScript, 'pin', [], { stdin }))
+}
+
 function buildPinStep(name: string, pins: readonly Pin[], getHost: (pin: Pin) => HostName): readonly Step[] {
   const [first] = pins
   if (!first) return []
   const { manager } = first.stack
-  const changes = pins.map(
-    pin => ({ change: 'pin', stack: pin.stack.spec.name, service: pin.name, host: getHost(pin) }) as const,
-  )
-  const send = stackScriptOp(sendScript, 'pin', [], {
-    stdin: computeServiceUpdatesAtRunTime(manager, changes),
-  })
+  const changes = pins.map(pin => ({ stack: pin.stack.spec.name, service: pin.name, host: getHost(pin) }))
   return [
     {
       ...stackStepDefaults,
@@ -109,7 +110,7 @@ function buildPinStep(name: string, pins: readonly Pin[], getHost: (pin: Pin) =>
       kind: 'stack.pin',
       title: `Without a restart, ${describePinChanges(pins, getHost)}`,
       host: manager,
-      run: [withRetryOnVersionConflict(send)],
+      run: [buildPinOp(manager, changes)],
       goal: pins.map(pin => ({
         ...pin.stack.queries.services,
         is: { pins: { [pin.key]: buildPinGoal(getHost(pin)) } },

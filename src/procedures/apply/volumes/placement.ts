@@ -1,5 +1,5 @@
 // Tells whether a plan may part, or surely parts, a service from the data in its volume.
-import { isAccepted } from '../../../compile/accept.ts'
+import { isAccepted, refuseOnlyApply } from '../../../compile/accept.ts'
 import { findOutdatedEngineHosts } from '../../../diagnosis/outdatedEngines.ts'
 import {
   listHostsWithData,
@@ -21,8 +21,6 @@ import {
   type Volume,
   type VolumeUser,
 } from '../../../products/volumes/declared.ts'
-import { readConstraintsAndMounts } from '../../../products/volumes/facts.ts'
-import { isFolder } from '../../../products/volumes/folders.ts'
 import { listPlannedNodes, type PlannedNode, takesTasks } from '../stacks/placement.ts'
 import { pickStackManager } from '../stacks/observation.ts'
 
@@ -53,7 +51,7 @@ export const fitsNode = ({ spec }: Pick<VolumeUser, 'spec'>, node: NamedNode): b
 export const findHostWithData = (located: Located): HostName | undefined =>
   'copy' in located ? located.host : undefined
 
-export const isNewVolume = ({ is }: Located): boolean => is === 'none'
+export const isNewVolume = ({ is }: Pick<Located, 'is'>): boolean => is === 'none'
 
 export const isWithItsService = (located: Located): located is Located & { readonly is: 'home' } =>
   located.is === 'home'
@@ -82,13 +80,12 @@ export function forecastVolumes(topology: Topology, facts: Facts): readonly Volu
     // A stack that stays at its release is not deployed, so the constraints in its files move nothing.
     if (volume.stack.release !== undefined) {
       const finding =
-        reportVolumeOnSilentFormerNode(topology, located) ?? reportLostOrStrandedData(located, true)
+        reportVolumeOnSilentFormerNode(topology, located) ?? reportLostOrStrandedData(topology, located, true)
       return { located, finding, staysOn: volumeHost, isGivenUp: false }
     }
     const listPlaces = (user: VolumeUser) =>
       sortWorkersFirst(nodes).filter(node => takesTasks(node) && fitsNode(user, node))
     const getsPin = (user: VolumeUser): boolean =>
-      isBackedUp(volume.decision) &&
       canBePinned(user.spec) &&
       located.is !== 'stranded' &&
       // If the playbook drains the node and accepts the loss, the service goes on elsewhere.
@@ -102,12 +99,11 @@ export function forecastVolumes(topology: Topology, facts: Facts): readonly Volu
     const places = movable ? listPlaces(movable).map(({ name }) => name) : []
     const loss =
       reportVolumeOnSilentFormerNode(topology, located) ??
-      reportLostOrStrandedData(located, movable !== undefined) ??
+      reportLostOrStrandedData(topology, located, movable !== undefined) ??
       reportDataLeftBehind(located, movable, nodes, upgraded, uses)
     const finding =
       loss ??
       reportVolumeOnDrainedNode(topology, located) ??
-      reportVolumeReplacedByEmptyOne(located, uses) ??
       reportStoppedServiceWithUnseenVolume(located, uses) ??
       (movable && warnOfMove(located, movable, places, listHostsWithData(topology, facts, volume)))
     const isGivenUp = loss !== undefined && isAccepted(topology, loss.code, loss.data)
@@ -146,19 +142,20 @@ function reportVolumeOnSilentFormerNode(topology: Topology, located: Located): F
 }
 
 /** Reports data that is lost, or that its service has left behind and that the plan does not lead it back to. */
-function reportLostOrStrandedData(located: Located, mayMove: boolean): Finding | undefined {
+function reportLostOrStrandedData(topology: Topology, located: Located, mayMove: boolean): Finding | undefined {
   const { volume, runsOn } = located
   const path = getVolumePlaybookPath(volume)
   // Only the backup store tells whether refusing the plan would help.
   if (located.is === 'lost') {
-    const help = '`runbook status FILE` says whether a backup has it'
+    const help = '`runbook status FILE` says whether a backup has it, and how to go on if none does'
     const loss = createFinding(DATA_LOST, path, `volume ${volume.name} ${located.why}`, help)
     return { ...loss, severity: 'warning' }
   }
   if (located.is !== 'stranded' || !mayMove) return undefined
   const message = `the data of volume ${volume.name} lies on ${located.host}, but its service runs on ${runsOn.join(', ')}`
   const finding = createFinding('RB1444', path, message, adviseConstraint(located.host))
-  return isBackedUp(volume.decision) && located.copy ? finding : { ...finding, severity: 'warning' }
+  if (!located.copy) return { ...finding, severity: 'warning' }
+  return hasBackups(volume) ? finding : refuseOnlyApply(topology, finding)
 }
 
 /** Reports a drain that keeps a pinned service down. Accepting it gives no data up. */
@@ -173,25 +170,6 @@ function reportVolumeOnDrainedNode(topology: Topology, located: Located): Findin
     `volume ${volume.name} lies on ${host}, and its service is down for as long as that node is drained`,
     `keep ${host} active, or move the data to another node first. To drain ${host} all the same, accept RB1442 with \`host: ${host}\``,
   )
-}
-
-function reportVolumeReplacedByEmptyOne(located: Located, uses: Uses): Finding | undefined {
-  if (!isNewVolume(located)) return undefined
-  const { volume } = located
-  for (const { key, spec } of volume.users)
-    for (const [path, name] of Object.entries(readConstraintsAndMounts(spec).mounts)) {
-      const old = uses?.services?.[spec.Name]?.mounts[path]
-      const replacesOld = name === volume.name && old !== undefined && old !== name
-      if (!replacesOld) continue
-      const message = `service ${key} would get the empty volume ${name} at ${path}, in place of ${old}`
-      const help =
-        isFolder(name) || isFolder(old)
-          ? `copy the data to ${name} first, while no client writes`
-          : `to keep the data, write \`name: ${old}\` under volumes.${volume.key} in the Compose file`
-      const finding = createFinding('RB1448', getVolumePlaybookPath(volume), message, help)
-      return isBackedUp(volume.decision) ? finding : { ...finding, severity: 'warning' }
-    }
-  return undefined
 }
 
 function reportStoppedServiceWithUnseenVolume(located: Located, uses: Uses): Finding | undefined {
@@ -243,7 +221,7 @@ function reportDataLeftBehind(
       `tie it first: \`runbook apply FILE --only ${untied.stack.name}\``,
     )
   // A service without any place starts on the first node that gets to meet its constraints.
-  const mayMove = movable ?? (isBackedUp(volume.decision) ? !stillFits : untied && upgraded.includes(host))
+  const mayMove = movable ?? !stillFits
   if (located.is === 'stranded' || (!isLeaving && !(mayMove && cause))) return undefined
   const target = otherNodes.find(other => fitsNode(user, other))?.name ?? 'HOST'
   const move = isBackedUp(volume.decision)
