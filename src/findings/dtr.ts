@@ -313,8 +313,9 @@ export const dtrDocs = {
     ],
   },
   RB0899: {
-    severity: 'warning',
-    blocks: ['apply', 'restore'],
+    severity: 'error',
+    blocks: ['apply'],
+    isRisk: true,
     acceptable: true,
     title: "The registry's storage settings differ from the playbook",
     why: 'DTR uses the storage that the playbook names, but with different settings, such as the access key or the mount options. `runbook apply` does not change these settings, because reconfiguring the storage can erase every image tag. The S3 access key is the only credential that runbook compares.',

@@ -67,10 +67,11 @@ export const recoveryDocs = {
     fix: 'Nothing needs fixing. `runbook apply FILE` carries the edit out afterwards.',
   },
   RB1281: {
-    severity: 'warning',
+    severity: 'error',
+    acceptable: true,
     title: 'The playbook is from an older commit than the one that was applied',
-    why: "The hosts' record names the commit of the last whole `apply`. This checkout is older and differs, so an `apply` would take that change back.",
-    fix: 'Update the checkout. To go back on purpose, revert the change in a new commit.',
+    why: "The hosts' record names the commit of the last whole `apply`. This checkout is older and differs, so an `apply` would take that change back. Other commands only warn.",
+    fix: 'Update the checkout. To go back on purpose, revert the change in a new commit, or accept this code for one `apply`.',
   },
   RB1282: {
     severity: 'warning',

@@ -162,11 +162,15 @@ describe.skipIf(reason !== undefined)('a week with the shop on a real swarm', ()
   test('a new password works after the advised command', async () => {
     const password = "second-Password'of-the-lab"
     site.env['SHOP_DB_PASSWORD'] = password
-    const plan = await type(0, 'runbook plan production.yml')
+    const plan = await type(12, 'runbook plan production.yml')
     const [, client = '', statement] = /RB1471.*?`(runbook exec .*?)`.*? enter: (\\password)/.exec(plan) ?? []
     writeFileSync(join(site.directory, 'typed'), `${statement}\n${password}\n${password}\n`)
     await type(0, `${client} <typed`)
+    const path = join(site.directory, 'production.yml')
+    const playbook = readFileSync(path, 'utf8')
+    writeFileSync(path, `${playbook}accept: [{ code: RB1471, reason: the server has it }]\n`)
     await type(0, 'runbook apply production.yml --yes')
+    writeFileSync(path, playbook)
     expect(await placeOrder(site, 'm1')).toMatch(/^200 2 /)
   })
 
@@ -174,6 +178,7 @@ describe.skipIf(reason !== undefined)('a week with the shop on a real swarm', ()
     const countOrders = () => ask('select count(*) from orders_2')
     const before = Number(await countOrders())
     editFile(site, 'compose.yml', 'postgres:15', 'postgres:17')
+    await type(0, 'runbook backup create production.yml --yes')
     const [advice = ''] = /RB1470.* loads the dump/.exec(await type(0, 'runbook plan production.yml')) ?? []
     const lines = [...advice.matchAll(/`(.*?)`/g)].map(
       ([, line = '']) => `${line} ${line.includes(' restore ') ? '--yes-name shop' : '--yes'}`,

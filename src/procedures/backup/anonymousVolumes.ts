@@ -1,15 +1,12 @@
 // Finds data in anonymous volumes. An image's VOLUME makes one for each task, and the swarm deletes it with the task.
 import { listAnonymousVolumesWithData, listNodeHosts } from '../../diagnosis/volumes.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
-import { ANONYMOUS_DATA } from '../../findings/volumes.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { VolumeUser } from '../../products/volumes/declared.ts'
 import { anonymousQuery } from '../../products/volumes/facts.ts'
-
-const MOVE_DATA =
-  'move the data into a named volume at that path first; `runbook explain RB1450` has the commands'
+import { MOVE_DATA, warnOfAnonymousData } from '../apply/volumes/anonymousData.ts'
 
 /** A plan for stacks alone asks no worker. */
 export function listAnonymousQueries(topology: Topology): readonly FactRef[] {
@@ -23,11 +20,9 @@ export function checkAnonymousVolumes(
   facts: Facts,
   restartedHost?: HostName,
 ): readonly Finding[] {
-  return listAnonymousVolumesWithData(topology, facts).map(({ stack, service, path, host }) => {
-    const restart = host === restartedHost ? `. This plan restarts the tasks on ${host}` : ''
-    const message = `service ${service} keeps ${path} in an anonymous volume on ${host}: no copy has that data, and any restart or release loses it${restart}`
-    return createFinding(ANONYMOUS_DATA, ['stacks', stack], message, MOVE_DATA)
-  })
+  return listAnonymousVolumesWithData(topology, facts).map(data =>
+    warnOfAnonymousData(data, data.host === restartedHost ? `This plan restarts the tasks on ${data.host}` : undefined),
+  )
 }
 
 /** Refuses to stop services that would start again without the data in their anonymous volumes. */

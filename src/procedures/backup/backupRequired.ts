@@ -18,8 +18,8 @@ import { asDtrTopology } from '../../products/dtr/queries.ts'
 import { planInterleavedUpgrade } from '../upgrade/interleaved.ts'
 import { getEffects } from '../../products/stepEffects.ts'
 
-/** Switching DTR's storage can lose all tags, so it needs a backup even without a `backup` section. */
-const STORAGE_SWITCH_KIND = 'dtr.migrate'
+/** These need a backup even without a `backup` section: a switch of DTR's storage can lose all tags, and a release may convert a database. */
+const KINDS_THAT_ALWAYS_NEED_BACKUP = ['dtr.migrate', 'stack.deploy']
 
 export function listBackupQueries(topology: Topology): readonly FactRef[] {
   return topology.backup === undefined ? [] : listBackupRecordQueries(topology)
@@ -135,7 +135,7 @@ export function checkBackupRequired(topology: Topology, plan: Plan, facts: Facts
     // Removing a dead member is a repair. A backup may be impossible until it is done.
     if (givesUp && deadIds.some(id => step.id.endsWith(`:${id}`))) return false
     return (
-      step.risk === 'irreversible' && (topology.backup !== undefined || step.kind === STORAGE_SWITCH_KIND)
+      step.risk === 'irreversible' && (topology.backup !== undefined || KINDS_THAT_ALWAYS_NEED_BACKUP.includes(step.kind))
     )
   }
   const steps = plan.steps.filter(step => needsBackup(step) && stepsToRun.some(due => due.step === step.id))

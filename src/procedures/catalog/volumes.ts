@@ -12,7 +12,8 @@ import {
 } from '../../products/volumes/facts.ts'
 import { volumeStepKinds } from '../../products/volumes/kinds.ts'
 import { checkVolumeDecisions } from '../../products/volumes/rules.ts'
-import { checkAnonymousVolumes, listAnonymousQueries } from '../backup/anonymousVolumes.ts'
+import { listAnonymousQueries } from '../backup/anonymousVolumes.ts'
+import { checkAnonymousData } from '../apply/volumes/anonymousData.ts'
 import { convergeVolumes, listVolumeQueries } from '../apply/volumes/converge.ts'
 import { checkDatabaseReleases } from '../apply/volumes/databaseRelease.ts'
 import { forecastVolumes } from '../apply/volumes/placement.ts'
@@ -47,7 +48,7 @@ export const volumes: Product = {
     ...forecastVolumes(topology, facts).flatMap(({ finding }) => finding ?? []),
     ...checkRenamedVolumes(topology, facts),
     ...warnOfFormerCopies(topology, facts),
-    ...checkAnonymousVolumes(topology, facts),
+    ...checkAnonymousData(topology, facts),
     ...checkUpdateOrders(topology, facts),
     ...checkDatabaseReleases(topology, facts),
   ],

@@ -6,6 +6,7 @@ import { suggestName } from '../../plan/nearest.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { changeContainer } from './comparable.ts'
+import { toTexts } from './compose/service.ts'
 import type { ComposeProblem, Stack } from './compose/readStack.ts'
 import {
   findNamedFile,
@@ -25,7 +26,7 @@ export function checkStacks(topology: Topology): readonly Finding[] {
     if (spec.files.length === 0) return []
     const reading = readComposeFiles(topology, spec)
     if ('problems' in reading) return reading.problems.map(problem => reportInFile('RB1302', spec, problem))
-    const checks = [checkSecrets, checkFiles, checkSize, checkReferredNames, warnOfSurprises]
+    const checks = [checkSecrets, checkFiles, checkSize, checkReferredNames, checkSurprises]
     return checks.flatMap(check => check(spec, reading.stack))
   })
 }
@@ -118,8 +119,9 @@ function checkReferredNames(spec: StackSpec, { services }: Stack): readonly Find
   ]
 }
 
-function warnOfSurprises(spec: StackSpec, { ignored, services, unsetVariables }: Stack): readonly Finding[] {
+function checkSurprises(spec: StackSpec, { ignored, services, unsetVariables }: Stack): readonly Finding[] {
   const path = ['stacks', spec.name, 'variables']
+  const givenValues = Object.values(spec.variables)
   return [
     ...ignored.map(problem => reportInFile('RB1304', spec, problem)),
     ...services.flatMap(service =>
@@ -132,14 +134,29 @@ function warnOfSurprises(spec: StackSpec, { ignored, services, unsetVariables }:
         }),
     ),
     ...unsetVariables.map(name => {
-      const help = `.env is not read. For a secret, export it and add \`secretVariables: { ${name}: env:${name} }\` to the stack; other values go under 'variables'`
+      const help = `.env is not read. For a secret, export it and add \`secretVariables: { ${name}: env:${name} }\` to the stack; other values go under 'variables'. If it may be empty, write \`\${${name}:-}\``
       return createFinding('RB1305', path, `the variable ${name} has no value, so it is empty`, help)
     }),
     ...Object.entries(spec.variables)
-      .filter(([, value]) => /^env:[A-Z_][A-Z\d_]*$/.test(value))
+      .filter(([name, value]) => looksLikeReference(name, value))
       .map(([name, value]) => {
         const help = "move a reference to 'secretVariables'"
         return createFinding('RB1305', [...path, name], `${name} gets the text '${value}'`, help)
       }),
+    ...services.flatMap(service =>
+      Object.entries(toTexts(service.spec.TaskTemplate.ContainerSpec.Env))
+        .filter(([name, value]) => looksLikeReference(name, value) && !givenValues.includes(value))
+        .map(([name, value]) => {
+          const message = `${name} of service ${service.name} gets the text '${value}'`
+          const help = `write \`\${${name}}\` there, and add \`secretVariables: { ${name}: ${value} }\` to the stack`
+          return reportInFile('RB1305', spec, { ...service, message }, help)
+        }),
+    ),
   ]
+}
+
+/** Texts such as the tag `env:prod` or the address `file:data.db` are references only where a password belongs. */
+function looksLikeReference(name: string, value: string): boolean {
+  const isPassword = /(PASSWORD|PASSWD|PASS|PWD|SECRET|TOKEN|KEY)$/i.test(name)
+  return /^env:[A-Z_][A-Z\d_]*$/.test(value) || (isPassword && /^(env|file|cmd|prompt):./.test(value))
 }

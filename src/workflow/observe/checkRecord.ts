@@ -1,3 +1,4 @@
+import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { isWiped } from '../../diagnosis/contradictions.ts'
 import {
   type PlaybookVersion,
@@ -10,7 +11,9 @@ import {
   type RecordCopies,
 } from '../../diagnosis/record.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
-import type { Facts } from '../../plan/fact.ts'
+import { checkHolds } from '../../plan/check.ts'
+import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import { comesFromPlaybook } from '../../plan/only.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { listStacksNeedingNewRelease } from '../../procedures/apply/stacks/rollout.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
@@ -41,8 +44,8 @@ export function withWipedHostsMarked(copies: RecordCopies, topology: Topology, f
 
 export const describeRun = ({ at, by }: PlaybookVersion): string => `on ${formatUtcTime(at)} by ${by}`
 
-/** Warns of copies of the record that are not used, and of a playbook that is older than the applied one. */
-export function checkRecord(playbook: ValidPlaybook, observation: AnswersOfHosts): readonly Finding[] {
+/** Warns of copies of the record that are not used, and refuses to apply a playbook that is older than the applied one. */
+export function checkRecord(playbook: ValidPlaybook, observation: Observation, isApply: boolean): readonly Finding[] {
   const copies = getRecordOfLastApplyByHost(playbook, observation)
   const path = getRecordPath(playbook.topology.name)
   const findings: Finding[] = []
@@ -57,20 +60,28 @@ export function checkRecord(playbook: ValidPlaybook, observation: AnswersOfHosts
     findings.push(createFinding('RB1283', [], dissent, undefined, host))
   const record = findAgreedRecord(copies)
   const lastVersion = record?.begun ?? record?.applied
-  if (lastVersion) findings.push(...checkCommitIsNotOlder(playbook, lastVersion, observation.facts))
-  return findings
+  const outdated = lastVersion ? checkCommitIsNotOlder(playbook, lastVersion, observation) : []
+  const isRefused = isApply && !playbook.topology.toleratesRisks
+  const rated = isRefused ? outdated : outdated.map((one): Finding => ({ ...one, severity: 'warning' }))
+  return [...findings, ...downgradeAcceptedFindings(playbook.topology, rated)]
 }
 
 function checkCommitIsNotOlder(
   { cluster, folder, topology }: ValidPlaybook,
   playbookVersion: PlaybookVersion,
-  facts: Facts,
+  { plan, facts }: Observation,
 ): readonly Finding[] {
   const { sections, commit } = playbookVersion
   if (!cluster || !commit) return []
   const stackKeys = listStacksNeedingNewRelease(topology, facts).map(({ spec }) => `stacks.${spec.name}`)
-  const edits = [...listEditedKeys(sections, cluster.sections), ...stackKeys]
+  // A plan for stacks alone changes nothing else.
+  const sectionKeys = topology.only?.stacks ? [] : listEditedKeys(sections, cluster.sections)
+  const customSteps = plan.steps.filter(comesFromPlaybook)
+  const changesByCustomStep = customSteps.some(step =>
+    step.goal.some(check => lookUpAnswer(check, facts) !== undefined && !checkHolds(check, facts)),
+  )
+  const edits = [...sectionKeys, ...stackKeys, ...(changesByCustomStep && !topology.toleratesRisks ? ['steps'] : [])]
   if (edits.length === 0 || !isCheckoutOlder(folder, commit)) return []
   const message = `this checkout is older than commit ${commit.id.slice(0, 8)}, which was applied ${describeRun(playbookVersion)}, and differs in ${edits.join(', ')}`
-  return [createFinding('RB1281', [], sanitizeOutput(message), 'run `git pull`, unless you mean to go back')]
+  return [createFinding('RB1281', [], sanitizeOutput(message), 'run `git pull`. To go back, revert the change in a new commit')]
 }

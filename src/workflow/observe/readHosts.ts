@@ -224,7 +224,7 @@ export async function guardPlan(
     ...(purpose === 'recover' ? warnOfReplacedMembers(playbook, observation) : []),
     ...checked.findings,
     ...emptyVolumeHosts,
-    ...checkRecord(playbook, observation),
+    ...checkRecord(playbook, observation, purpose === 'apply'),
   ].map(finding =>
     finding.help === undefined
       ? finding

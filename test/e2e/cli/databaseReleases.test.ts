@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { editFile, operateInstalled, type Operated } from './operated.ts'
+import { editFile, operateInstalled, type Operated, succeed } from './operated.ts'
 
 const FILE = 'shop/production.yml'
 
@@ -7,6 +7,7 @@ let site: Operated
 const plan = async () => (await site.type(`runbook plan ${FILE}`)).text
 const apply = () => site.type(`runbook apply ${FILE} --yes`)
 
+const backUp = () => succeed(site, `runbook backup create ${FILE} --yes`)
 const setImage = (image: string): void => editFile(site, 'shop/compose.yml', /(?<=db:\n +image: ).*/, image)
 const rotateSecret = (): void =>
   editFile(site, 'shop/production.yml', 'env:SHOP_DB_PASSWORD', 'env:CI_PASSWORD')
@@ -32,8 +33,19 @@ it('warns of another major version, and of a tag that does not tell', async () =
   }
 })
 
+it('takes another major version for irreversible, and needs a recent backup for it', async () => {
+  setImage('postgres:18')
+  const { code, text } = await apply()
+  expect([code, text]).toEqual([12, expect.stringMatching(/RB0869.*backup create/)])
+  await backUp()
+  expect(await plan()).toMatch(/Deploy stack shop: db \[[^\]]*irreversible/)
+  expect((await apply()).code).toBe(0)
+  await succeed(site, `runbook rollback --stack shop -f ${FILE} --dry-run`)
+})
+
 it('warns neither of a new volume, nor of the way back from a version that never started', async () => {
   site.simulation.shared['images'] = { 'postgres:18': 'crashing' }
+  await backUp()
   setImage('postgres:18')
   expect((await apply()).code).toBe(15)
   setImage('postgres:17')
@@ -45,6 +57,7 @@ it('warns neither of a new volume, nor of the way back from a version that never
 
 it('compares a database that is down with the last release that ran', async () => {
   site.simulation.shared['images'] = { 'postgres:19': 'crashing' }
+  await backUp()
   setImage('postgres:18')
   expect((await apply()).code).toBe(0)
   setImage('postgres:19')
@@ -53,10 +66,13 @@ it('compares a database that is down with the last release that ran', async () =
   expect(await plan()).toMatch(/RB1470.*from major version 18 to 17/)
 })
 
-it('warns of a new password in a secret or a variable, also on the way back', async () => {
+it('refuses a new password in a secret or a variable until that is accepted, and warns on the way back', async () => {
   editFile(site, 'shop/compose.yml', 'PGUSER: shop', 'PGUSER: other')
   expect(await plan()).not.toContain('RB1471')
   rotateSecret()
+  expect((await apply()).code).toBe(12)
+  await succeed(site, `runbook repair ${FILE} --yes`)
+  editFile(site, FILE, /$/, 'accept: [{ code: RB1471, reason: the server has it }]\n')
   expect((await apply()).text).toMatch(
     /does not undo: a password.*RB1471.*POSTGRES_PASSWORD_FILE.*exec shop_db -f \S+ -- psql -U shop .*ALTER ROLE/,
   )

@@ -295,7 +295,7 @@ it('does not take an edit for applied that --without has skipped', async () => {
   expect(site.readRecord('m1').applied).toEqual(applied)
 })
 
-it('warns of a plan from an older commit than the applied one', async () => {
+it('refuses a plan from an older commit than the applied one', async () => {
   const site = await openSite()
   const git = (date: string, ...args: string[]) =>
     execFileSync('git', ['-c', 'user.name=a', '-c', 'user.email=a@example.com', ...args], {
@@ -310,9 +310,14 @@ it('warns of a plan from an older commit than the applied one', async () => {
   git('2026-01-02', 'commit', '-am', 'second')
   expect((await site.type(`runbook apply ${FILE} --yes`)).text).not.toContain('RB1281')
   git('2026-01-02', 'checkout', 'HEAD~1')
-  expect((await site.type(`runbook plan ${FILE}`)).text).toMatch(
-    /RB1281.* older than commit .* differs in registry\.port/,
-  )
+  const { code, text } = await site.type(`runbook apply ${FILE} --yes`)
+  expect([code, text]).toEqual([12, expect.stringMatching(/RB1281.* older than commit .* differs in registry\.port/)])
+  expect((await site.type(`runbook repair ${FILE} --yes`)).code).toBe(0)
+  site.edit('registry', { port: 5001 })
+  site.edit('steps', [{ name: 'motd', file: { path: '/etc/motd', content: 'old' } }])
+  expect((await site.type(`runbook plan ${FILE}`)).text).toMatch(/error.RB1281.* differs in steps/)
+  site.edit('accept', [{ code: 'RB1281', reason: 'going back' }])
+  expect((await site.type(`runbook plan ${FILE}`)).code).toBe(0)
 })
 
 it.each(['plan', 'status'])(

@@ -117,11 +117,12 @@ it('migrates restored data again, once', async () => {
   await succeed(site, 'runbook plan site.yml --detailed-exitcode')
 })
 
-it('names a skipped migration, and changes the database before one that runs', async () => {
+it('refuses to skip a migration, and changes the database before one that runs', async () => {
   const site = await openShop()
-  expect(await read(site, 'plan site.yml --only shop_worker --set tag=2')).toContain(
-    'shop:2 is released without `bin/migrate`',
-  )
+  expect(await site.type('runbook apply site.yml --only shop_worker --set tag=2 --yes')).toMatchObject({
+    code: 12,
+    text: expect.stringContaining('shop:2 is released without `bin/migrate`') as string,
+  })
   editFile(site, 'shop.yml', 'postgres:16', 'postgres:16.1')
   expect(await read(site, 'plan site.yml --set tag=2')).toContain('first updates db')
   await succeed(site, 'runbook apply site.yml --set tag=2 --yes')

@@ -68,13 +68,15 @@ async function followStatus(): Promise<string> {
 
 describe('a plan', () => {
   it.each(['update_config', 'rollback_config'])(
-    'warns of start-first in %s, unless the volume is only read',
+    'refuses start-first in %s for a database, unless the volume is only read',
     async key => {
       await openShop()
       editFile(site, COMPOSE, '== w1] }', `== w1] }\n      ${key}: { order: start-first }`)
-      expect(await succeed('plan FILE')).toMatch(new RegExp(`RB1454.*shop_orders.*stop-first. in its ${key}`))
-      editFile(site, COMPOSE, 'postgres:17', 'postgres:18')
-      expect(await succeed('plan FILE')).toContain('this update of service db may run two tasks')
+      const { code, text } = await run('apply FILE --yes')
+      expect([code, text]).toEqual([12, expect.stringMatching(`RB1454.*shop_orders.*stop-first. in its ${key}`)])
+      editFile(site, COMPOSE, 'postgres:17', 'postgres:17.1')
+      editPlaybook(site, 'database: postgresql', 'copy: true')
+      expect(await succeed('plan FILE')).toMatch(/warning.RB1454.*this update of service db may run two tasks/)
       editFile(site, COMPOSE, "postgresql/data']", "postgresql/data:ro']")
       expect(await succeed('plan FILE')).not.toContain('RB1454')
     },
@@ -825,15 +827,29 @@ describe('data outside of its volume', () => {
 
   it('is named after the deployment that creates it, by each backup and by status', async () => {
     const isDeployed = () =>
-      getService('shop_db')?.spec.TaskTemplate.ContainerSpec.Image.includes(':18') === true
+      getService('shop_db')?.spec.TaskTemplate.ContainerSpec.Image.includes(':17.1') === true
     await openShopWithAnonymousVolume('/pg', isDeployed)
-    editFile(site, COMPOSE, 'postgres:17', 'postgres:18')
+    editFile(site, COMPOSE, 'postgres:17', 'postgres:17.1')
     for (const command of ['apply FILE --yes', 'backup create FILE --yes'])
       expect(await succeed(command)).toContain(
         '[RB1450] service shop_db keeps /pg in an anonymous volume on w1',
       )
     const { text, next } = await run('status FILE')
     expect([text, next]).toEqual([expect.stringContaining('AT RISK'), ['runbook explain RB1450']])
+  })
+
+  it('keeps a release from replacing its task, also for a new volume that lacks the data', async () => {
+    await openShopWithAnonymousVolume('/pg')
+    editFile(site, COMPOSE, 'nginx:1.27', 'nginx:1.28')
+    await succeed('apply FILE --yes')
+    editFile(site, COMPOSE, 'postgres:17', 'postgres:17.1')
+    const refusal = { code: 12, text: expect.stringMatching(/RB1450.*replaces that task/) as string }
+    expect(await run('apply FILE --yes')).toMatchObject(refusal)
+    editFile(site, COMPOSE, /data'\]([^]*)/, "data', 'moved:/pg']$1  moved:\n")
+    expect(await run('apply FILE --yes')).toMatchObject(refusal)
+    const copy = newVolume(site.simulation.clockMs)
+    readEngineState(site.simulation, 'w1').volumes['shop_moved'] = { ...copy, files: { row: 'tea' } }
+    await succeed('plan FILE')
   })
 
   it('keeps a restore or a copy from stopping its service, and is set aside first if that is accepted', async () => {

@@ -113,8 +113,8 @@ export function listServicesAheadOfData(
   return Object.keys(beforeRelease).filter(service => isAheadOfData(releases ?? [], service))
 }
 
-/** Names the commands that `--only` leaves out, although a selected service gets their image. */
-export function warnOfSkippedCommands(
+/** Refuses to leave a command out by `--only`, although a selected service gets their image. */
+export function checkSkippedCommands(
   topology: Topology,
   { spec, services, releases }: StackObservation,
 ): readonly Finding[] {

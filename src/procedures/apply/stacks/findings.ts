@@ -23,7 +23,7 @@ import { fingerprintSpecs } from './rollout.ts'
 import { pickStackManager, type StackObservation, observeStacks } from './observation.ts'
 import { listTemporaryConstraints } from '../../../products/stacks/pin.ts'
 import { COMMAND_SERVICE } from '../../../products/stacks/scripts.ts'
-import { warnOfSkippedCommands } from './beforeRelease.ts'
+import { checkSkippedCommands } from './beforeRelease.ts'
 
 /** Names the playbook's steps that stand before or after the deployment, which `--only` with a stack does not run. */
 export function warnOfUnselectedSteps({ only, steps = [] }: Topology): readonly Finding[] {
@@ -73,13 +73,13 @@ export function listStackFindings(topology: Topology, facts: Facts): readonly Fi
     ...checkHostPorts(stacks),
     ...stacks.flatMap(stack => [
       ...checkClient(topology, facts, manager, stack.written),
-      ...checkIgnoredChanges(stack),
+      ...checkIgnoredChanges(topology, stack),
       ...checkRoomForStartFirstUpdates(stack),
       ...checkAgainstEarlierReleases(stack),
       ...noteReleasedValues(stack.written, stack.releases),
       ...noteUnreadSecrets(stack),
       ...checkTemporaryConstraints(stack),
-      ...warnOfSkippedCommands(topology, stack),
+      ...checkSkippedCommands(topology, stack),
       ...checkExternalObjects(topology, facts, stack),
     ]),
     ...stacks.flatMap(({ spec, live, images, services }) => {

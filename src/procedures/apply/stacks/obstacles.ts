@@ -1,6 +1,8 @@
 // Forecasts what Docker will refuse or ignore, although the Compose files are valid.
+import { refuseOnlyApply } from '../../../compile/accept.ts'
 import { createFinding, type Finding } from '../../../findings/finding.ts'
 import { getOwn } from '../../../plan/collections.ts'
+import type { Topology } from '../../../playbook/topology.ts'
 import { listPublishedPorts, type SwarmService } from '../../../products/stacks/allServices.ts'
 import { listNetworkDifferences, readNetworkSettings } from '../../../products/stacks/compose/network.ts'
 import { lacksSparePlace, listFittingNodes } from '../../../products/stacks/compose/placement.ts'
@@ -8,7 +10,7 @@ import type { StackObservation } from './observation.ts'
 import { takesTasks } from './placement.ts'
 
 /** Reports the changes of networks and volumes, which a deployment passes over. */
-export function checkIgnoredChanges({ spec, declared, live }: StackObservation): readonly Finding[] {
+export function checkIgnoredChanges(topology: Topology, { spec, declared, live }: StackObservation): readonly Finding[] {
   const path = ['stacks', spec.name]
   return [
     ...declared.networks.flatMap(({ key, name, wanted }) => {
@@ -22,7 +24,7 @@ export function checkIgnoredChanges({ spec, declared, live }: StackObservation):
       const message = `volume ${name} gets another driver or other driver_opts, but a node that has the volume keeps the old ones`
       const help = 'give the volume a new `name`, and copy its data if the new one lies elsewhere'
       const liveDriverHash = getOwn(live?.volumes ?? {}, name) ?? driverHash
-      return liveDriverHash === driverHash ? [] : createFinding('RB1325', path, message, help)
+      return liveDriverHash === driverHash ? [] : refuseOnlyApply(topology, createFinding('RB1325', path, message, help))
     }),
   ]
 }

@@ -1,5 +1,6 @@
-// Warns of a release that a declared database cannot follow by itself: another major version, or another password.
+// Guards a release that a declared database cannot follow by itself: another major version, or another password.
 import { posix } from 'node:path'
+import { isAccepted, refuseOnlyApply } from '../../../compile/accept.ts'
 import type { StepPlanner } from '../../../compile/product.ts'
 import { createFinding, type Finding } from '../../../findings/finding.ts'
 import { getOwn } from '../../../plan/collections.ts'
@@ -36,26 +37,31 @@ interface DatabaseRelease {
 export function checkDatabaseReleases(topology: Topology, facts: Facts): readonly Finding[] {
   return listDatabaseReleases(topology, facts).flatMap(one => [
     ...warnOfMajorVersionChange(one),
-    ...warnOfPasswordChanges(one),
+    ...checkPasswordChanges(one).map(finding => refuseOnlyApply(topology, finding)),
   ])
 }
 
-/** Lets a deployment name what its rollback leaves in a database. */
+/** Lets a deployment name what its rollback leaves in a database. Another major version makes it irreversible, so it needs a backup. */
 export function withDatabaseEffects(planStacks: StepPlanner): StepPlanner {
   return context => {
-    const releases = listDatabaseReleases(context.topology, context.facts)
+    const { topology, facts } = context
+    const releases = listDatabaseReleases(topology, facts)
+    // No repair, restore or rollback waits for a backup.
+    const mayNeedBackup = !topology.toleratesRisks && !isAccepted(topology, 'RB1470')
     return planStacks(context).map(step => {
-      const effects = releases
-        .filter(({ volume }) => step.id === nameDeployStep(volume.stack, step.host))
-        .flatMap(listEffectsThatRollbackCannotUndo)
-      return effects.length === 0 ? step : { ...step, notUndone: [...(step.notUndone ?? []), ...effects] }
+      const own = releases.filter(({ volume }) => step.id === nameDeployStep(volume.stack, step.host))
+      const effects = own.flatMap(listEffectsThatRollbackCannotUndo)
+      if (effects.length === 0) return step
+      const isIrreversible = mayNeedBackup && own.some(one => warnOfMajorVersionChange(one).length > 0)
+      const notUndone = [...(step.notUndone ?? []), ...effects]
+      return { ...step, notUndone, ...(isIrreversible && { risk: 'irreversible' as const }) }
     })
   }
 }
 
 function listEffectsThatRollbackCannotUndo(release: DatabaseRelease): readonly string[] {
   const mayChangeMajorVersion = warnOfMajorVersionChange(release).length > 0
-  const changesPassword = warnOfPasswordChanges(release).length > 0
+  const changesPassword = checkPasswordChanges(release).length > 0
   return [
     ...(mayChangeMajorVersion ? [`what another major version writes to volume ${release.volume.name}`] : []),
     ...(changesPassword ? [`a password that you set in ${release.name}`] : []),
@@ -111,7 +117,7 @@ function warnOfMajorVersionChange(release: DatabaseRelease): readonly Finding[] 
 
 const USER_PLACEHOLDER = 'USER'
 
-function warnOfPasswordChanges(release: DatabaseRelease): readonly Finding[] {
+function checkPasswordChanges(release: DatabaseRelease): readonly Finding[] {
   const { volume, server, name, variables: env, before, wanted } = release
   return server.accounts.flatMap(account => {
     const passwordKeys = account.passwords.flatMap(key => [key, `${key}_FILE`])
@@ -122,7 +128,7 @@ function warnOfPasswordChanges(release: DatabaseRelease): readonly Finding[] {
     const clientCommand = account.client.replace(USER_PLACEHOLDER, () => quote(user))
     const statement = account.statement.replaceAll(USER_PLACEHOLDER, () => user)
     const message = `service ${name} gets another ${keyInUse}, which the server reads only to set up an empty volume. It keeps the old password, and refuses clients with the new one`
-    const help = `unless the server has the new password, run \`runbook exec ${name} -f FILE -- ${clientCommand}\` just before you apply, and enter: ${statement}`
+    const help = `unless the server has the new password, run \`runbook exec ${name} -f FILE -- ${clientCommand}\` and enter: ${statement} Then apply at once, with \`accept: [{ code: RB1471, reason: the server has it }]\` for that one run`
     return createFinding('RB1471', getVolumePlaybookPath(volume), message, help)
   })
 }

@@ -1,15 +1,18 @@
 import { createFinding, type Finding } from '../../../findings/finding.ts'
 import type { Facts } from '../../../plan/fact.ts'
 import type { Topology } from '../../../playbook/topology.ts'
+import { findDumpCommands } from '../../../products/volumes/databases.ts'
 import {
+  findDumpingService,
   getVolumePlaybookPath,
   listTrackedVolumes,
+  type Volume,
   type VolumeUser,
 } from '../../../products/volumes/declared.ts'
 import { nameMount } from '../../../products/volumes/folders.ts'
 import { observeStacks } from '../stacks/observation.ts'
 
-/** Warns of each service whose old and new task would write to one volume at the same time. */
+/** Reports each service whose old and new task would write to one volume at the same time. */
 export function checkUpdateOrders(topology: Topology, facts: Facts): readonly Finding[] {
   return listTrackedVolumes(topology).flatMap(volume =>
     volume.users.flatMap(user => {
@@ -25,10 +28,17 @@ export function checkUpdateOrders(topology: Topology, facts: Facts): readonly Fi
       const update = wouldRestart(topology, facts, user) ? 'this update' : 'the next update'
       const message = `with start-first, ${update} of service ${user.key} may run two tasks that write to volume ${volume.name}, which corrupts a database`
       const help = `write \`order: stop-first\` in its ${startingFirst.join(' and ')}`
-      return createFinding('RB1454', getVolumePlaybookPath(volume), message, help)
+      const finding = createFinding('RB1454', getVolumePlaybookPath(volume), message, help)
+      // The files of a stack that stays at its release are not deployed.
+      const isDeployedDatabase = isDatabase(volume, user) && user.stack.release === undefined
+      return isDeployedDatabase ? finding : { ...finding, severity: 'warning' as const }
     }),
   )
 }
+
+/** SQLite locks its files, so two processes may share them. */
+const isDatabase = (volume: Volume, user: VolumeUser): boolean =>
+  findDumpCommands(volume.decision) !== undefined && findDumpingService(volume) === user
 
 function wouldRestart(topology: Topology, facts: Facts, { stack, key }: VolumeUser): boolean {
   const observation = observeStacks(topology, facts).find(({ spec }) => spec.name === stack.name)

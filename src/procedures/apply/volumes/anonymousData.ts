@@ -1,0 +1,49 @@
+// The swarm deletes an anonymous volume with its task.
+import { refuseOnlyApply } from '../../../compile/accept.ts'
+import { findOutdatedEngineHosts } from '../../../diagnosis/outdatedEngines.ts'
+import { findCopy, listAnonymousVolumesWithData } from '../../../diagnosis/volumes.ts'
+import { createFinding, type Finding } from '../../../findings/finding.ts'
+import { ANONYMOUS_DATA } from '../../../findings/volumes.ts'
+import type { Facts } from '../../../plan/fact.ts'
+import type { Topology } from '../../../playbook/topology.ts'
+import { listVolumes } from '../../../products/volumes/declared.ts'
+import { nameMount } from '../../../products/volumes/folders.ts'
+import { observeStacks, pickStackManager } from '../stacks/observation.ts'
+import { listPlannedNodes } from '../stacks/placement.ts'
+
+type AnonymousData = ReturnType<typeof listAnonymousVolumesWithData>[number]
+
+export const MOVE_DATA =
+  'move the data into a named volume at that path first; `runbook explain RB1450` has the commands'
+
+/** @param effect a further sentence on what the plan does to the task */
+export function warnOfAnonymousData({ stack, service, path, host }: AnonymousData, effect?: string): Finding {
+  const message = `service ${service} keeps ${path} in an anonymous volume on ${host}: no copy has that data, and any restart or release loses it${effect ? `. ${effect}` : ''}`
+  return { ...createFinding(ANONYMOUS_DATA, ['stacks', stack], message, MOVE_DATA), severity: 'warning' }
+}
+
+/** Refuses a plan that replaces a task with data in an anonymous volume, and otherwise warns of that data. */
+export function checkAnonymousData(topology: Topology, facts: Facts): readonly Finding[] {
+  return listAnonymousVolumesWithData(topology, facts).map(data => {
+    if (!wouldLoseData(topology, facts, data)) return warnOfAnonymousData(data)
+    const finding = warnOfAnonymousData(data, 'This plan replaces that task')
+    return refuseOnlyApply(topology, { ...finding, severity: 'error' })
+  })
+}
+
+function wouldLoseData(topology: Topology, facts: Facts, { service, path, host }: AnonymousData): boolean {
+  const services = observeStacks(topology, facts).flatMap(stack => stack.services)
+  const { declaredSpec, difference } = services.find(one => one.declaredSpec.Name === service) ?? {}
+  if (!declaredSpec) return false
+  const nodes = listPlannedNodes(topology, facts, pickStackManager(topology, facts))
+  const { closed } = nodes?.find(({ name }) => name === host) ?? {}
+  const isEmptied = closed === 'is drained' || closed === 'is removed'
+  const isUpgraded = topology.docker.install && findOutdatedEngineHosts(topology, facts).includes(host)
+  if (isEmptied || isUpgraded) return true
+  if (!difference?.changes.length || difference.restarts === false) return false
+  const mount = declaredSpec.TaskTemplate.ContainerSpec.Mounts?.find(({ Target }) => Target === path)
+  if (!mount || (mount.Type === 'volume' && !mount.Source)) return true
+  // Whoever mounts something there has dealt with the data, unless that volume is seen to be empty.
+  const volume = listVolumes(topology).find(({ name, isTracked }) => isTracked && name === nameMount(mount))
+  return volume !== undefined && !findCopy(topology, facts, volume, host)?.isFilled
+}
