@@ -1,4 +1,5 @@
 // The scripts for stacks, on simulated hosts.
+import { CAUSE_PREFIX } from '../plan/failureCause.ts'
 import { dirname, join } from 'node:path'
 import type { CommandLine } from '../hosts/commandLine.ts'
 import { getOsState } from '../os/bareHost.ts'
@@ -144,7 +145,7 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
     if (stdin.trim() === '') return exit(0)
     const text = stdin.replace(/^\S+ /, '')
     recordFailedRelease(readStackState(swarm, stack), text, simulation)
-    return exit(1, '', text)
+    return exit(1, '', CAUSE_PREFIX + text)
   },
   releases: ({ swarm, args: [stack = ''] }) =>
     exitWithLines([JSON.stringify(listRecordConfigs(stack, readStackState(swarm, stack)))]),

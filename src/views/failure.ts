@@ -1,5 +1,6 @@
 import { canonicalJson } from '../plan/canonical.ts'
 import { isObject, matchesSubset } from '../plan/check.ts'
+import { CAUSE_PREFIX } from '../plan/failureCause.ts'
 import { showCheck } from '../plan/show.ts'
 import type { Json } from '../plan/step.ts'
 import type { Failure } from '../run/event.ts'
@@ -8,6 +9,8 @@ import { collapseMultilineArguments, collapseVariables, formatDuration } from '.
 
 /** The word with which a log reports a step that did not complete. */
 export const labelFailure = (failure: Failure): string => (isStopFailure(failure) ? 'cancelled' : 'FAILED')
+
+const isCause = (line: string): boolean => line.startsWith(CAUSE_PREFIX)
 
 export function describeFailure(failure: Failure): string {
   switch (failure.why) {
@@ -26,7 +29,7 @@ export function describeFailure(failure: Failure): string {
         return `waited ${formatDuration(failure.afterSeconds)} for ${failure.awaited}: ${failure.reason ?? describeMismatch(failure.check.is, failure.seen)}`
       return `every command succeeded, yet after ${formatDuration(failure.afterSeconds)} ${failure.check.fact}@${failure.check.host} differs: ${describeMismatch(failure.check.is, failure.seen)}`
     case 'exit':
-      return `exit code ${failure.code} on ${failure.host}`
+      return failure.lastLines.find(isCause)?.slice(CAUSE_PREFIX.length) ?? `exit code ${failure.code} on ${failure.host}`
     case 'fatal-line':
       return `${failure.host} printed an error although the exit code was 0: ${failure.line}`
     case 'timeout':
@@ -72,5 +75,6 @@ export function listFailureDetails(failure: Failure): readonly string[] {
 }
 
 export function getFailureOutputTail(failure: Failure): readonly string[] {
-  return 'lastLines' in failure ? (failure.lastLines ?? []).slice(-15) : []
+  const lines = 'lastLines' in failure ? (failure.lastLines ?? []) : []
+  return lines.filter(line => failure.why !== 'exit' || !isCause(line)).slice(-15)
 }

@@ -165,6 +165,14 @@ export function judgeService(
     if (isReplacing) return 'wait'
     return live.length > wanted ? 'revert' : undefined
   }
+  const tasksOfRelease = tasks.filter(task => beganSinceDeployment(task, circumstances))
+  /** The swarm's own message names only the id of the task at which it has paused or rolled back. */
+  const explainHalt = (problem: string): Failure => {
+    const task =
+      tasksOfRelease.find(one => isCrash(spec, one, circumstances)) ??
+      tasks.find(({ ID }) => updateMessage.split(' ').includes(ID))
+    return { reason: `${problem}: ${task ? describeEnd(spec, task) : updateMessage}`, task }
+  }
   const findTrouble = (): Pick<Verdict, 'state' | 'failure'> => {
     const reportFailure = (state: ServiceState, problem: string, task: Task) => ({
       state,
@@ -179,7 +187,7 @@ export function judgeService(
     if (isPaused && crash)
       return reportFailure('failing', 'has failed, and the swarm has paused its update', crash)
     if (isPaused && unhealthySlots.length === 0)
-      return { state: 'failing', failure: { reason: `is updated in part, and can go on: ${updateMessage}` } }
+      return { state: 'failing', failure: explainHalt('is updated in part, and can go on') }
     if (unplacedTask) return reportFailure('unplaceable', 'cannot be placed', unplacedTask)
     if (taskWithoutImage) return reportFailure('failing', 'cannot get its image', taskWithoutImage)
     if (lastCrashOfLoop) return reportFailure('crash-looping', 'keeps failing', lastCrashOfLoop)
@@ -189,18 +197,11 @@ export function judgeService(
       return { state: 'failing', failure: { reason: 'has surplus tasks, which the swarm does not stop' } }
     return { state: 'starting' }
   }
-  const tasksOfRelease = tasks.filter(task => beganSinceDeployment(task, circumstances))
-  const crashOfUpdate = tasksOfRelease.find(task => isCrash(spec, task, circumstances))
   const taskWithError =
     live.find(task => task.Status.Err) ?? crashes[0] ?? abandoned[0] ?? tasksOfRelease.find(wasEndedByEngine)
   return {
     ...(isDone ? { state: running.length === 0 && wanted > 0 ? 'finished' : 'running' } : findTrouble()),
-    rollback: updateState.startsWith('rollback')
-      ? {
-          reason: `is rolled back by the swarm: ${crashOfUpdate ? describeEnd(spec, crashOfUpdate) : updateMessage}`,
-          task: crashOfUpdate,
-        }
-      : undefined,
+    rollback: updateState.startsWith('rollback') ? explainHalt('is rolled back by the swarm') : undefined,
     wanted,
     finished: finished.length,
     running: updatedTasks,

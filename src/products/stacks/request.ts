@@ -2,6 +2,7 @@
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { noMasking, requireStringArg } from '../../os/text.ts'
 import { type Fact, factQuery } from '../../plan/fact.ts'
+import { isIpAddress } from '../../plan/ip.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { StackSpec } from '../../playbook/stacks.ts'
 
@@ -11,16 +12,23 @@ const MAX_REASON_LENGTH = 200
 /** Time that an application gets to serve, once its tasks run. */
 export const SERVED_WITHIN_SECONDS = 60
 
-/** Arguments: stack, command. Prints the command's last error, and then its exit code. */
+/** Arguments: stack, command. Prints the command's last error, without curl's advice on certificates, and then its exit code. */
 const REQUEST_SCRIPT = `shift
-{ timeout -k 1 ${TIMEOUT_SECONDS} "$@" 2>&1 >/dev/null </dev/null; printf '\\n%s\\n' $?; } | grep . | tail -n 2`
-/** A self-signed certificate is no fault, and `status` judges a certificate's end by itself. */
-const CURL = ['curl', '--fail', '--silent', '--show-error', '--insecure', '--location', '--globoff']
+{ timeout -k 1 ${TIMEOUT_SECONDS} "$@" 2>&1 >/dev/null </dev/null; printf '\\n%s\\n' $?; } | grep . | sed '/^More details here: /,/^[0-9][0-9]*$/{/^[0-9][0-9]*$/!d;}' | tail -n 2`
+/** The endings for which no public authority issues a certificate (RFC 6761, 6762 and 8375), and others that are used in private. */
+const PRIVATE_NAME = /\.(localhost|local|test|example|invalid|internal|arpa|lan|home|corp|intranet|private|localdomain)$/
 
-export const toRequestArgv = (request: string): readonly string[] => [
-  ...(URL_ALONE.test(request) ? CURL : ['sh', '-c']),
-  request,
-]
+function hasPublicName(url: string): boolean {
+  const name = URL.parse(url)?.hostname.replace(/\.$/, '') ?? ''
+  return name.includes('.') && !isIpAddress(name) && !PRIVATE_NAME.test(name)
+}
+
+export function toRequestArgv(request: string): readonly string[] {
+  if (!URL_ALONE.test(request)) return ['sh', '-c', request]
+  // A site's certificate seldom covers an address or a private name, so no browser would test it there.
+  const verification = hasPublicName(request) ? [] : ['--insecure']
+  return ['curl', '--fail', '--silent', '--show-error', ...verification, '--location', '--globoff', request]
+}
 
 export const requestFact: Fact<{ readonly works: boolean; readonly why?: string }> = {
   name: 'stack.client',

@@ -1,4 +1,5 @@
 // The shell scripts that read and deploy stacks on a manager. Secrets come in the environment.
+import { CAUSE_PREFIX } from '../../plan/failureCause.ts'
 import { embedScript } from '../../embed/script.ts'
 import { BINARY_MARK } from '../../plan/exactFile.ts'
 import type { Op } from '../../plan/step.ts'
@@ -159,6 +160,6 @@ export const reportScript = `read -r task reason
 [ -n "$task" ] || exit 0
 ${API}
 ${RECORDS}
-echo "$reason" >&2
+echo "${CAUSE_PREFIX}$reason" >&2
 echo "$reason" | end_release "$1" failed
 ${SHOW_FAILED_TASK}`

@@ -36,7 +36,6 @@ import { isWaitOnlyStep } from '../../run/waitFor.ts'
 import { type Redact, withOutputWithheld } from '../../run/redact.ts'
 import type { Runtime } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
-import { getFailureOutputTail } from '../../views/failure.ts'
 import { pluralize } from '../../views/layout.ts'
 import {
   buildFailureAnnotations,
@@ -285,7 +284,7 @@ async function printSummary(
     ),
     isVerbose: job.verbose === true,
     meaning: (failure, step) =>
-      findHintForFailedStep(plan, step, 'line' in failure ? [failure.line] : getFailureOutputTail(failure)),
+      findHintForFailedStep(plan, step, 'line' in failure ? [failure.line] : ('lastLines' in failure && failure.lastLines) || []),
     next: suggestion.line,
     isPlainResume: suggestion.isPlainResume === true,
   }

@@ -118,6 +118,20 @@ it('a paused update has failed only once the tasks that it was replacing have st
   expect([judgeAfter(5), judgeAfter(60)]).toEqual(['starting', 'failing'])
 })
 
+it('a paused update whose task has recovered names the error at which it has paused', () => {
+  const spec = createSpec('any', { Mode: { Replicated: { Replicas: 2 } } })
+  const { failure } = judge(
+    spec,
+    [
+      ['shutdown/failed', 90, 85, { Status: { State: 'failed', Err: 'task: non-zero exit (3)' } }],
+      ['running/running', 80, 75],
+      ['running/running', 900, 890, { Slot: 2, Spec: { ContainerSpec: { Image: 'old' } } }],
+    ],
+    { UpdateStatus: { State: 'paused', Message: 'update paused due to failure or early termination of task 0' } },
+  )
+  expect(failure).toMatchObject({ reason: expect.stringContaining('non-zero exit (3)') as string, task: { ID: '0' } })
+})
+
 it('a task that has used up its attempts is failing', () => {
   const { TaskTemplate } = createSpec()
   const spec = createSpec('any', { TaskTemplate: { ...TaskTemplate, RestartPolicy: { MaxAttempts: 1 } } })
