@@ -1,4 +1,4 @@
-import { createFinding, type Finding } from '../../findings/finding.ts'
+import { createFinding, type Finding, tolerateRisk } from '../../findings/finding.ts'
 import { suggestName } from '../../plan/nearest.ts'
 import type { VolumeDecision } from '../../playbook/stacks.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -12,7 +12,7 @@ const COMPANIONS = { stop: 'copy', dump: 'load', load: 'dump', count: 'dump', se
 export function checkVolumeDecisions(topology: Topology): readonly Finding[] {
   const stacks = (topology.stacks ?? []).filter(({ volumes, files }) => volumes && files.length > 0)
   // The volumes of a Compose file that cannot be read are not known.
-  if (stacks.length === 0 || checkStacks(topology).some(({ severity }) => severity === 'error')) return []
+  if (stacks.length === 0 || checkStacks(topology).map(tolerateRisk).some(({ severity }) => severity === 'error')) return []
   return stacks.flatMap(stack => {
     const volumes = listVolumes(topology).filter(volume => volume.stack === stack)
     return Object.entries(stack.volumes ?? {}).flatMap(([key, decision]) => {

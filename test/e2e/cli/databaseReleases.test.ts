@@ -70,10 +70,12 @@ it('refuses a new password in a secret or a variable until that is accepted, and
   editFile(site, 'shop/compose.yml', 'PGUSER: shop', 'PGUSER: other')
   expect(await plan()).not.toContain('RB1471')
   rotateSecret()
-  expect((await apply()).code).toBe(12)
+  const refused = await apply()
+  expect(refused.code).toBe(12)
   await succeed(site, `runbook repair ${FILE} --yes`)
   editFile(site, FILE, /$/, 'accept: [{ code: RB1471, reason: the server has it }]\n')
-  expect((await apply()).text).toMatch(
+  expect((await apply()).code).toBe(0)
+  expect(refused.text).toMatch(
     /does not undo: a password.*RB1471.*POSTGRES_PASSWORD_FILE.*exec shop_db -f \S+ -- psql -U shop .*ALTER ROLE/,
   )
   expect(await plan()).not.toContain('RB1471')
