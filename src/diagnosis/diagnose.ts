@@ -121,7 +121,10 @@ export function diagnose(
     doesRestoredDatabaseLackData: listRestoredDatabasesThatLackData(topology, facts).length > 0,
     formerCopyAdvice: formerCopy && `${formerCopy.message}: ${formerCopy.help}`,
     isVolumeLost: volumes.some(({ is }) => is === 'lost'),
-    volumesLostWithNode: listVolumesLostWithNode(topology, facts, lost).map(({ volume, host }) => ({ name: volume.name, host })),
+    volumesLostWithNode: listVolumesLostWithNode(topology, facts, lost).map(({ volume, host }) => ({
+      name: volume.name,
+      host,
+    })),
     mayVolumeBeLost: volumes.length > 0 && topology.docker.hosts.some(isEmpty),
     servicesWithoutQuorum: listServicesWithoutQuorum(context),
     sickMember: findSickMember(context),

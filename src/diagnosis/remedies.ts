@@ -288,7 +288,10 @@ const remedies: readonly Remedy[] = [
     say: d => d.splitAdvice ?? '',
     isLast: 'always',
   },
-  { ...startWithEmptyVolumes, when: d => startWithEmptyVolumes.when(d) && listFormerVolumeHosts(d).length > 0 },
+  {
+    ...startWithEmptyVolumes,
+    when: d => startWithEmptyVolumes.when(d) && listFormerVolumeHosts(d).length > 0,
+  },
   {
     when: d => d.isVolumeLost && d.data.is === 'intact',
     repair: () => ({ verb: 'explain', code: DATA_LOST }),

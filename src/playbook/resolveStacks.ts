@@ -65,7 +65,10 @@ export function resolveStacks(
       secrets: mapValues(stack.secrets ?? {}, toReference),
       logins: mapValues(stack.logins ?? {}, login => ({ ...login, password: toReference(login.password) })),
       timeoutSeconds: stack.timeoutSeconds ?? 900,
-      ...(setOptionsByVariable.length > 0 && { given: Object.fromEntries(setOptionsByVariable), ownValues: Object.fromEntries(ownValues) }),
+      ...(setOptionsByVariable.length > 0 && {
+        given: Object.fromEntries(setOptionsByVariable),
+        ownValues: Object.fromEntries(ownValues),
+      }),
       ...(stack.beforeRelease && { beforeRelease }),
       ...(stack.client && { request: insertVars(stack.client, vars, ['stacks', name, 'client'], report) }),
       ...(stack.volumes && { volumes: stack.volumes }),

@@ -29,7 +29,10 @@ export function describeFailure(failure: Failure): string {
         return `waited ${formatDuration(failure.afterSeconds)} for ${failure.awaited}: ${failure.reason ?? describeMismatch(failure.check.is, failure.seen)}`
       return `every command succeeded, yet after ${formatDuration(failure.afterSeconds)} ${failure.check.fact}@${failure.check.host} differs: ${describeMismatch(failure.check.is, failure.seen)}`
     case 'exit':
-      return failure.lastLines.find(isCause)?.slice(CAUSE_PREFIX.length) ?? `exit code ${failure.code} on ${failure.host}`
+      return (
+        failure.lastLines.find(isCause)?.slice(CAUSE_PREFIX.length) ??
+        `exit code ${failure.code} on ${failure.host}`
+      )
     case 'fatal-line':
       return `${failure.host} printed an error although the exit code was 0: ${failure.line}`
     case 'timeout':

@@ -144,7 +144,14 @@ describe.skipIf(reason !== undefined)(`edits of a Compose file on a real swarm, 
       for (const [path, text] of Object.entries(otherFiles)) write(path, text)
       site.remove('swarm.workers')
       site.set('docker', { version: /^\d+\.\d+/.exec(client)?.[0] })
-      site.set('stacks', { edits: { files: ['edited-stack.yml', 'edited-override.yml'], variables } })
+      const volumes = {
+        data: { disposable: true },
+        named: { disposable: true },
+        '/srv': { disposable: true },
+      }
+      site.set('stacks', {
+        edits: { files: ['edited-stack.yml', 'edited-override.yml'], variables, volumes },
+      })
       writeFiles()
       await site.done('apply', site.file, '--yes')
       before = await observeSettled(host)

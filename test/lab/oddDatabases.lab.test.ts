@@ -116,6 +116,7 @@ describe.skipIf(reason !== undefined)('odd databases on a real swarm', () => {
   test('after a change of the password, a restore lets the application in, and nobody else', async () => {
     const former = connectClients(site)
     site.env['SHOP_DB_PASSWORD'] = 'another-Password-of-the-lab'
+    site.accept('RB1471', 'the restore sets the password')
     await type(0, 'apply', site.file, '--yes')
     const volumes = ['--volume', 'orders,/srv/jobs,stock,posts,carts']
     const output = await type(0, 'restore', site.file, '--backup', 'odd', ...volumes, '--yes-name', 'volumes')

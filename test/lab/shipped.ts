@@ -27,6 +27,8 @@ export interface Site {
   /** Edits the playbook. @param path keys joined by dots, as `registry.port` */
   set(path: string, value: unknown): void
   remove(path: string): void
+  /** Adds an entry under `accept`. */
+  accept(code: string, reason: string): void
   /** Adds a host of the lab to `hosts`. */
   addHost(name: string, more?: object): void
   run(words: readonly string[], options?: RunOptions): Promise<RunbookEnd>
@@ -76,6 +78,12 @@ function openSite(lab: Lab, path: string, copy: string): Site {
     set: (keys, value) => {
       edit(document => {
         document.setIn(keys.split('.'), document.createNode(value))
+      })
+    },
+    accept: (code, reason) => {
+      edit(document => {
+        if (!document.has('accept')) document.set('accept', document.createNode([]))
+        document.addIn(['accept'], document.createNode({ code, reason }))
       })
     },
     remove: keys => {

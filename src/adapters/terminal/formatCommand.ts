@@ -11,8 +11,7 @@ export function formatCommand(command: AdvisedCommand): string {
   const { verb, subject, file, omitsSet = false, flags = {} } = command
   const operands = [subject, file].filter(operand => operand !== undefined).map(operand => quote(operand))
   const takesSetFlag = COMMANDS_WITH_SET_FLAG.some(name => `${verb} `.startsWith(`${name} `))
-  const setValues =
-    takesSetFlag && !omitsSet && file !== undefined ? getSetFlagAssignments(file) : []
+  const setValues = takesSetFlag && !omitsSet && file !== undefined ? getSetFlagAssignments(file) : []
   const words = ['runbook', verb, ...operands, ...setValues.map(value => `--set ${quote(value)}`)]
   for (const [name, value] of Object.entries(flags)) {
     if (value === undefined || value === false || String(value) === '') continue

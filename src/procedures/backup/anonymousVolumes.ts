@@ -21,7 +21,10 @@ export function checkAnonymousVolumes(
   restartedHost?: HostName,
 ): readonly Finding[] {
   return listAnonymousVolumesWithData(topology, facts).map(data =>
-    warnOfAnonymousData(data, data.host === restartedHost ? `This plan restarts the tasks on ${data.host}` : undefined),
+    warnOfAnonymousData(
+      data,
+      data.host === restartedHost ? `This plan restarts the tasks on ${data.host}` : undefined,
+    ),
   )
 }
 

@@ -135,7 +135,8 @@ export function checkBackupRequired(topology: Topology, plan: Plan, facts: Facts
     // Removing a dead member is a repair. A backup may be impossible until it is done.
     if (givesUp && deadIds.some(id => step.id.endsWith(`:${id}`))) return false
     return (
-      step.risk === 'irreversible' && (topology.backup !== undefined || KINDS_THAT_ALWAYS_NEED_BACKUP.includes(step.kind))
+      step.risk === 'irreversible' &&
+      (topology.backup !== undefined || KINDS_THAT_ALWAYS_NEED_BACKUP.includes(step.kind))
     )
   }
   const steps = plan.steps.filter(step => needsBackup(step) && stepsToRun.some(due => due.step === step.id))

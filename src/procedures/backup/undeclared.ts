@@ -5,7 +5,12 @@ import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { findOverriddenValue, findPresentRelease, judgeReleasedValue, releasesQuery } from '../../products/stacks/releases.ts'
+import {
+  findOverriddenValue,
+  findPresentRelease,
+  judgeReleasedValue,
+  releasesQuery,
+} from '../../products/stacks/releases.ts'
 import type { Texts } from '../../products/stacks/compose/spec.ts'
 import { selectUnkeptVariables } from '../apply/stacks/preservedValues.ts'
 import { readDeclaredStack } from '../../products/stacks/declared.ts'

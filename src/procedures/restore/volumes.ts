@@ -215,7 +215,9 @@ export function planStacksOfRestore(context: Context, source: RestoreSource) {
 
 /** True if the swarm knows values of the stack that a deployment must keep. */
 const hasKeptValues = (stack: StackSpec, { overridden = {} }: RestoreSource['set']): boolean =>
-  Object.hasOwn(overridden, stack.name) || listPreservedVariables(stack).length > 0 || (stack.keep?.replicas ?? []).length > 0
+  Object.hasOwn(overridden, stack.name) ||
+  listPreservedVariables(stack).length > 0 ||
+  (stack.keep?.replicas ?? []).length > 0
 
 /**
  * Lists the stacks that a restore does not deploy. That would start them before their data is back, or on a node without it,

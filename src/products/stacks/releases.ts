@@ -159,8 +159,8 @@ export const overwrittenVariablesFact: Fact<readonly string[]> = {
     const deployed = findPresentRelease(releases)?.variables ?? {}
     const values = Object.entries(getProperty(args, 'values') as Texts)
     const differing = values.filter(([name, value]) => (getOwn(deployed, name) ?? value) !== value)
-    const released = Object.entries((getProperty(args, 'ifReleased') ?? {}) as Texts).filter(([name, value]) =>
-      ['stays', 'undecided'].includes(judgeReleasedValue(releases, name, value)),
+    const released = Object.entries((getProperty(args, 'ifReleased') ?? {}) as Texts).filter(
+      ([name, value]) => ['stays', 'undecided'].includes(judgeReleasedValue(releases, name, value)),
     )
     return releases && [...differing, ...released].map(([name]) => name)
   },

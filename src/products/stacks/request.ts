@@ -16,7 +16,8 @@ export const SERVED_WITHIN_SECONDS = 60
 const REQUEST_SCRIPT = `shift
 { timeout -k 1 ${TIMEOUT_SECONDS} "$@" 2>&1 >/dev/null </dev/null; printf '\\n%s\\n' $?; } | grep . | sed '/^More details here: /,/^[0-9][0-9]*$/{/^[0-9][0-9]*$/!d;}' | tail -n 2`
 /** The endings for which no public authority issues a certificate (RFC 6761, 6762 and 8375), and others that are used in private. */
-const PRIVATE_NAME = /\.(localhost|local|test|example|invalid|internal|arpa|lan|home|corp|intranet|private|localdomain)$/
+const PRIVATE_NAME =
+  /\.(localhost|local|test|example|invalid|internal|arpa|lan|home|corp|intranet|private|localdomain)$/
 
 function hasPublicName(url: string): boolean {
   const name = URL.parse(url)?.hostname.replace(/\.$/, '') ?? ''

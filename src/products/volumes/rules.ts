@@ -12,7 +12,13 @@ const COMPANIONS = { stop: 'copy', dump: 'load', load: 'dump', count: 'dump', se
 export function checkVolumeDecisions(topology: Topology): readonly Finding[] {
   const stacks = (topology.stacks ?? []).filter(({ volumes, files }) => volumes && files.length > 0)
   // The volumes of a Compose file that cannot be read are not known.
-  if (stacks.length === 0 || checkStacks(topology).map(tolerateRisk).some(({ severity }) => severity === 'error')) return []
+  if (
+    stacks.length === 0 ||
+    checkStacks(topology)
+      .map(tolerateRisk)
+      .some(({ severity }) => severity === 'error')
+  )
+    return []
   return stacks.flatMap(stack => {
     const volumes = listVolumes(topology).filter(volume => volume.stack === stack)
     return Object.entries(stack.volumes ?? {}).flatMap(([key, decision]) => {

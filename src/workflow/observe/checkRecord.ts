@@ -45,7 +45,11 @@ export function withWipedHostsMarked(copies: RecordCopies, topology: Topology, f
 export const describeRun = ({ at, by }: PlaybookVersion): string => `on ${formatUtcTime(at)} by ${by}`
 
 /** Warns of copies of the record that are not used, and refuses to apply a playbook that is older than the applied one. */
-export function checkRecord(playbook: ValidPlaybook, observation: Observation, isApply: boolean): readonly Finding[] {
+export function checkRecord(
+  playbook: ValidPlaybook,
+  observation: Observation,
+  isApply: boolean,
+): readonly Finding[] {
   const copies = getRecordOfLastApplyByHost(playbook, observation)
   const path = getRecordPath(playbook.topology.name)
   const findings: Finding[] = []
@@ -80,8 +84,19 @@ function checkCommitIsNotOlder(
   const changesByCustomStep = customSteps.some(step =>
     step.goal.some(check => lookUpAnswer(check, facts) !== undefined && !checkHolds(check, facts)),
   )
-  const edits = [...sectionKeys, ...stackKeys, ...(changesByCustomStep && !topology.toleratesRisks ? ['steps'] : [])]
+  const edits = [
+    ...sectionKeys,
+    ...stackKeys,
+    ...(changesByCustomStep && !topology.toleratesRisks ? ['steps'] : []),
+  ]
   if (edits.length === 0 || !isCheckoutOlder(folder, commit)) return []
   const message = `this checkout is older than commit ${commit.id.slice(0, 8)}, which was applied ${describeRun(playbookVersion)}, and differs in ${edits.join(', ')}`
-  return [createFinding('RB1281', [], sanitizeOutput(message), 'run `git pull`. To go back, revert the change in a new commit')]
+  return [
+    createFinding(
+      'RB1281',
+      [],
+      sanitizeOutput(message),
+      'run `git pull`. To go back, revert the change in a new commit',
+    ),
+  ]
 }

@@ -284,7 +284,11 @@ async function printSummary(
     ),
     isVerbose: job.verbose === true,
     meaning: (failure, step) =>
-      findHintForFailedStep(plan, step, 'line' in failure ? [failure.line] : ('lastLines' in failure && failure.lastLines) || []),
+      findHintForFailedStep(
+        plan,
+        step,
+        'line' in failure ? [failure.line] : ('lastLines' in failure && failure.lastLines) || [],
+      ),
     next: suggestion.line,
     isPlainResume: suggestion.isPlainResume === true,
   }

@@ -212,9 +212,7 @@ function describeRemedy(remedy: Remedy, diagnosis: Diagnosis, context: AdviceCon
   if (repair?.verb === 'apply' && mustReviewFirst(repair.prune))
     return {
       say: repair.prune ? remedy.say(diagnosis) : 'see how the hosts differ from the playbook',
-      next: [
-        formatCommand({ verb: 'plan', file, flags: { prune: repair.prune } }),
-      ],
+      next: [formatCommand({ verb: 'plan', file, flags: { prune: repair.prune } })],
     }
   // Hosts that were named with `--without` have been given up already.
   const hostsAtStake =
@@ -297,7 +295,8 @@ function listCommandsOfRepair(
   switch (repair.verb) {
     case 'converge':
     case 'apply': {
-      if (verb === 'converge' && (edit || mayStepsBeEdited || hasUndecidedValue)) return [{ verb: 'repair', file }]
+      if (verb === 'converge' && (edit || mayStepsBeEdited || hasUndecidedValue))
+        return [{ verb: 'repair', file }]
       const flags = { without, prune: repair.verb === 'apply' && repair.prune }
       // A stopped cluster cannot show its plan yet.
       const verbs = isAsleep ? ['apply'] : ['plan', 'apply']
@@ -306,9 +305,7 @@ function listCommandsOfRepair(
     case 'recover':
       return [{ verb, subject: repair.recipe, file, flags: { without, 'dry-run': true } }]
     case 'restore':
-      return [
-        { verb, file, flags: { backup: repair.set, volume: repair.volumes } },
-      ]
+      return [{ verb, file, flags: { backup: repair.set, volume: repair.volumes } }]
     case 'replace':
     case 'stopReturned':
       return [{ verb: 'repair', file }]

@@ -311,7 +311,10 @@ it('refuses a plan from an older commit than the applied one', async () => {
   expect((await site.type(`runbook apply ${FILE} --yes`)).text).not.toContain('RB1281')
   git('2026-01-02', 'checkout', 'HEAD~1')
   const { code, text } = await site.type(`runbook apply ${FILE} --yes`)
-  expect([code, text]).toEqual([12, expect.stringMatching(/RB1281.* older than commit .* differs in registry\.port/)])
+  expect([code, text]).toEqual([
+    12,
+    expect.stringMatching(/RB1281.* older than commit .* differs in registry\.port/),
+  ])
   expect((await site.type(`runbook repair ${FILE} --yes`)).code).toBe(0)
   site.edit('registry', { port: 5001 })
   site.edit('steps', [{ name: 'motd', file: { path: '/etc/motd', content: 'old' } }])

@@ -60,21 +60,24 @@ it.each(['restore', 'resume'])('a kept variable runs after the %s of a lost swar
   expect(getWeb()?.TaskTemplate.ContainerSpec.Image).toContain('nginx:1.29')
 })
 
-it.each(['100.11', '101.11'])('a released value outlasts the restore of a lost swarm at 198.51.%s, and the next apply', async address => {
-  await openSite('{}')
-  await type(0, 'apply site.yml --set tag=1.29 --yes')
-  forgetSetValues()
-  await type(0, 'backup create site.yml --yes')
-  site.reinstall(['m1', 'w1'])
-  editPlaybook(site, '100.11', address)
-  Object.assign(site.simulation.hosts['m1'] ?? {}, { address: `198.51.${address}` })
-  await type(0, 'restore site.yml')
-  await type(0, 'apply site.yml --yes')
-  expect(getWeb()?.TaskTemplate.ContainerSpec.Image).toContain('nginx:1.29')
-  editPlaybook(site, '1.27', '1.30')
-  await type(0, 'apply site.yml --yes')
-  expect(getWeb()?.TaskTemplate.ContainerSpec.Image).toContain('nginx:1.30')
-})
+it.each(['100.11', '101.11'])(
+  'a released value outlasts the restore of a lost swarm at 198.51.%s, and the next apply',
+  async address => {
+    await openSite('{}')
+    await type(0, 'apply site.yml --set tag=1.29 --yes')
+    forgetSetValues()
+    await type(0, 'backup create site.yml --yes')
+    site.reinstall(['m1', 'w1'])
+    editPlaybook(site, '100.11', address)
+    Object.assign(site.simulation.hosts['m1'] ?? {}, { address: `198.51.${address}` })
+    await type(0, 'restore site.yml')
+    await type(0, 'apply site.yml --yes')
+    expect(getWeb()?.TaskTemplate.ContainerSpec.Image).toContain('nginx:1.29')
+    editPlaybook(site, '1.27', '1.30')
+    await type(0, 'apply site.yml --yes')
+    expect(getWeb()?.TaskTemplate.ContainerSpec.Image).toContain('nginx:1.30')
+  },
+)
 
 it('kept replicas run after the restore of a lost swarm whose stack was edited', async () => {
   await openSite('{ replicas: [web] }')

@@ -31,7 +31,12 @@ function writePlaybook(name: string, stacks: Stacks): void {
   writeFileSync(join(site.folder, `${name}.yml`), `${SWARM}stacks: { ${entries.join()} }\n`)
 }
 
-async function planChange(before: Stacks, after: Stacks, flags = '', expectedCode: number = exits.ok): Promise<string> {
+async function planChange(
+  before: Stacks,
+  after: Stacks,
+  flags = '',
+  expectedCode: number = exits.ok,
+): Promise<string> {
   writePlaybook('base', before)
   writePlaybook('next', after)
   const { code, text } = await site.type(`runbook plan next.yml --offline --after base.yml${flags}`)
@@ -51,9 +56,9 @@ it('names the settings that Docker does not change in an existing network', asyn
   const shop = (keys: string) => ({
     shop: `{ db: { image: db, networks: [back] } }\nnetworks: { back: { ${keys} } }`,
   })
-  expect(await planChange(shop(''), shop("internal: true, driver_opts: { encrypted: '' }"), '', exits.refused)).toContain(
-    'network shop_back differs in internal, driver_opts',
-  )
+  expect(
+    await planChange(shop(''), shop("internal: true, driver_opts: { encrypted: '' }"), '', exits.refused),
+  ).toContain('network shop_back differs in internal, driver_opts')
   expect(await planChange(shop(''), shop('internal: true, name: closed'))).not.toContain('RB1324')
 })
 
@@ -62,7 +67,9 @@ it("says that a volume's new options do not take effect", async () => {
     shop: `{ db: { image: db, volumes: ['data:/data'] } }\nvolumes: { data: { ${keys} } }`,
   })
   const [before, after] = ['driver_opts: { device: /a }', 'driver_opts: { device: /b }'] as const
-  expect(await planChange(shop(before), shop(after), '', exits.refused)).toContain('volume shop_data gets another driver')
+  expect(await planChange(shop(before), shop(after), '', exits.refused)).toContain(
+    'volume shop_data gets another driver',
+  )
   expect(await planChange(shop(before), shop(`${after}, name: other`))).not.toContain('RB1325')
 })
 

@@ -109,7 +109,9 @@ describe('the life of a stack', () => {
     const { code, text } = await site.type('runbook apply stack.yml --yes')
     editFile(site, 'stack.yml', 'tag: broken', 'tag: 1.27-alpine')
     expect(code).toBe(15)
-    expect(text).toMatch(/failed: Deploy stack shop.*?\) service web is rolled back by the swarm: task: non-zero exit \(1\)/)
+    expect(text).toMatch(
+      /failed: Deploy stack shop.*?\) service web is rolled back by the swarm: task: non-zero exit \(1\)/,
+    )
     expect(text).not.toContain('exit code 1')
     expect((await site.type('runbook rollback --yes')).code).toBe(0)
     expect(await plan()).toContain('no changes')

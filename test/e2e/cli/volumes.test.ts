@@ -73,10 +73,15 @@ describe('a plan', () => {
       await openShop()
       editFile(site, COMPOSE, '== w1] }', `== w1] }\n      ${key}: { order: start-first }`)
       const { code, text } = await run('apply FILE --yes')
-      expect([code, text]).toEqual([12, expect.stringMatching(`RB1454.*shop_orders.*stop-first. in its ${key}`)])
+      expect([code, text]).toEqual([
+        12,
+        expect.stringMatching(`RB1454.*shop_orders.*stop-first. in its ${key}`),
+      ])
       editFile(site, COMPOSE, 'postgres:17', 'postgres:17.1')
       editPlaybook(site, 'database: postgresql', 'copy: true')
-      expect(await succeed('plan FILE')).toMatch(/warning.RB1454.*this update of service db may run two tasks/)
+      expect(await succeed('plan FILE')).toMatch(
+        /warning.RB1454.*this update of service db may run two tasks/,
+      )
       editFile(site, COMPOSE, "postgresql/data']", "postgresql/data:ro']")
       expect(await succeed('plan FILE')).not.toContain('RB1454')
     },

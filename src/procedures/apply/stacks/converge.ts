@@ -12,7 +12,11 @@ import { overwrittenVariablesFact } from '../../../products/stacks/releases.ts'
 import { RETAINED_RELEASES, removeScript, removeStacksScript } from '../../../products/stacks/scripts.ts'
 import { stackStepDefaults as defaults } from '../../../products/stacks/wait.ts'
 import { planBeforeRelease } from './beforeRelease.ts'
-import { listPreservedVariables, collectVariablesOfNewRelease, selectUnkeptVariables } from './preservedValues.ts'
+import {
+  listPreservedVariables,
+  collectVariablesOfNewRelease,
+  selectUnkeptVariables,
+} from './preservedValues.ts'
 import { describeDeployment, describeService } from './notes.ts'
 import { planStackRollback } from './returning.ts'
 import { buildRolloutSteps, identifySpecs, type Rollout, wouldMoveAwayFromItsVolume } from './rollout.ts'

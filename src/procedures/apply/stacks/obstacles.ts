@@ -10,7 +10,10 @@ import type { StackObservation } from './observation.ts'
 import { takesTasks } from './placement.ts'
 
 /** Reports the changes of networks and volumes, which a deployment passes over. */
-export function checkIgnoredChanges(topology: Topology, { spec, declared, live }: StackObservation): readonly Finding[] {
+export function checkIgnoredChanges(
+  topology: Topology,
+  { spec, declared, live }: StackObservation,
+): readonly Finding[] {
   const path = ['stacks', spec.name]
   return [
     ...declared.networks.flatMap(({ key, name, wanted }) => {
@@ -24,7 +27,9 @@ export function checkIgnoredChanges(topology: Topology, { spec, declared, live }
       const message = `volume ${name} gets another driver or other driver_opts, but a node that has the volume keeps the old ones`
       const help = 'give the volume a new `name`, and copy its data if the new one lies elsewhere'
       const liveDriverHash = getOwn(live?.volumes ?? {}, name) ?? driverHash
-      return liveDriverHash === driverHash ? [] : refuseOnlyApply(topology, createFinding('RB1325', path, message, help))
+      return liveDriverHash === driverHash
+        ? []
+        : refuseOnlyApply(topology, createFinding('RB1325', path, message, help))
     }),
   ]
 }

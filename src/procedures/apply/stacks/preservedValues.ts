@@ -99,14 +99,18 @@ export function collectVariablesOfNewRelease(
   releases: Releases,
 ): RecordedValues {
   const present = findPresentRelease(releases)
-  const previousValues = filterByName(present?.variables ?? {}, name => Object.hasOwn(written.variables, name))
+  const previousValues = filterByName(present?.variables ?? {}, name =>
+    Object.hasOwn(written.variables, name),
+  )
   const variables = { ...previousValues, ...valuesBeingDeployed }
   const preserved = listPreservedVariables(written, releases)
   const staying = listReleasedVariables(written, releases, 'stays')
   const isCarriedOver = (name: string): boolean =>
     !Object.hasOwn(valuesBeingDeployed, name) || preserved.includes(name)
   const names = Object.keys(variables)
-  const given = pickDefined(names, name => getOwn((isCarriedOver(name) ? present : written)?.given ?? {}, name))
+  const given = pickDefined(names, name =>
+    getOwn((isCarriedOver(name) ? present : written)?.given ?? {}, name),
+  )
   const overridden = pickDefined(names, name => {
     if (!isCarriedOver(name)) return getOwn(written.ownValues ?? {}, name)
     return staying.includes(name) ? written.variables[name] : findOverriddenValue(present, name)
@@ -117,7 +121,9 @@ export function collectVariablesOfNewRelease(
 /** Returns the values that a return to a release records. They override the playbook as it is now, unless a repair only repeats it. */
 export function collectVariablesOfReturn(spec: StackSpec, release: Release): RecordedValues {
   const { variables, given } = release
-  const ownValues = filterByName({ ...spec.variables, ...spec.ownValues }, name => Object.hasOwn(variables, name))
+  const ownValues = filterByName({ ...spec.variables, ...spec.ownValues }, name =>
+    Object.hasOwn(variables, name),
+  )
   const isRepeat = spec.release === release.number
   return { variables, given, ...recordOverridden(isRepeat ? (release.overridden ?? {}) : ownValues) }
 }

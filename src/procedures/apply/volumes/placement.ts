@@ -142,7 +142,11 @@ function reportVolumeOnSilentFormerNode(topology: Topology, located: Located): F
 }
 
 /** Reports data that is lost, or that its service has left behind and that the plan does not lead it back to. */
-function reportLostOrStrandedData(topology: Topology, located: Located, mayMove: boolean): Finding | undefined {
+function reportLostOrStrandedData(
+  topology: Topology,
+  located: Located,
+  mayMove: boolean,
+): Finding | undefined {
   const { volume, runsOn } = located
   const path = getVolumePlaybookPath(volume)
   // Only the backup store tells whether refusing the plan would help.

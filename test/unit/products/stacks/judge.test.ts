@@ -127,9 +127,17 @@ it('a paused update whose task has recovered names the error at which it has pau
       ['running/running', 80, 75],
       ['running/running', 900, 890, { Slot: 2, Spec: { ContainerSpec: { Image: 'old' } } }],
     ],
-    { UpdateStatus: { State: 'paused', Message: 'update paused due to failure or early termination of task 0' } },
+    {
+      UpdateStatus: {
+        State: 'paused',
+        Message: 'update paused due to failure or early termination of task 0',
+      },
+    },
   )
-  expect(failure).toMatchObject({ reason: expect.stringContaining('non-zero exit (3)') as string, task: { ID: '0' } })
+  expect(failure).toMatchObject({
+    reason: expect.stringContaining('non-zero exit (3)') as string,
+    task: { ID: '0' },
+  })
 })
 
 it('a task that has used up its attempts is failing', () => {

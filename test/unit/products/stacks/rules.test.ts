@@ -35,7 +35,11 @@ it.each([
   ['    user: $WHO', '', 'RB1305 the variable WHO has no value'],
   ['', 'variables: { A: env:PASSWORD }', "RB1305 A gets the text 'env:PASSWORD'"],
   ['', 'variables: { DB_PASSWORD: file:password }', "RB1305 DB_PASSWORD gets the text 'file:password'"],
-  ['    environment: { A: env:PASSWORD }', '', "RB1305 app/compose.yml:3: A of service web gets the text 'env:PASSWORD'"],
+  [
+    '    environment: { A: env:PASSWORD }',
+    '',
+    "RB1305 app/compose.yml:3: A of service web gets the text 'env:PASSWORD'",
+  ],
   ['', 'variables: { A: "${{ vars.other }}" }', "RB0222 'vars.other' has no value here"],
   ['', 'secrets: { db: env:A }', "RB1303 the Compose files have no secret 'db'"],
   [
