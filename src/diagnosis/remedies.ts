@@ -1,7 +1,7 @@
 /** The one table from a diagnosis to what a person should do. */
 import type { Repair } from '../compile/repair.ts'
 import { NOT_ONE_CLUSTER } from '../findings/customServices.ts'
-import { ANONYMOUS_DATA, DATA_LOST } from '../findings/volumes.ts'
+import { ANONYMOUS_DATA } from '../findings/volumes.ts'
 import { badBackupRemedies, bringDataBack, warnAgainstApply } from './backupRemedies.ts'
 import type { Diagnosis } from './diagnosis.ts'
 import { describeWayToQuorum } from './customServices.ts'
@@ -20,6 +20,7 @@ import {
   nameLostMembers,
 } from './machineRemedies.ts'
 import { listRemediesForLostStorage } from './storageRemedies.ts'
+import { findUnappliedEdit, remediesForPartedVolumes, startWithEmptyVolumes } from './volumeRemedies.ts'
 import * as forClients from './clientRemedies.ts'
 import {
   listProductStates,
@@ -63,13 +64,6 @@ const GETS_EDITED_STEPS =
 const INSTALLS_ANEW =
   'That creates a new, empty installation. If these hosts had data, restore a backup instead'
 
-const findUnappliedEdit = ({ edit }: Diagnosis) => (edit?.is === 'older checkout' ? undefined : edit)
-const isStackEdited = (d: Diagnosis): boolean =>
-  findUnappliedEdit(d)?.keys.some(key => key.startsWith('stacks.')) === true
-
-const adviseToPinServiceToVolume = ({ strandedVolume }: Diagnosis): string =>
-  `move the service back to volume ${strandedVolume?.name ?? ''}: give it the constraint \`node.hostname == ${strandedVolume?.host ?? ''}\`, then run \`runbook apply FILE\``
-
 const abandonLostSite: Omit<Remedy, 'when'> = {
   repair: recover('dc-loss'),
   say: () => 'continue with the remaining hosts',
@@ -86,20 +80,6 @@ const replaceManager: Remedy = {
   },
   aside: offerReplacement,
   givesUp: true,
-}
-
-/** Lists the nodes that pinned services wait for, and that have left the playbook. */
-const listFormerVolumeHosts = ({ volumesLostWithNode = [], silent }: Diagnosis): readonly string[] => [
-  ...new Set(volumesLostWithNode.map(({ host }) => host).filter(host => !silent.includes(host))),
-]
-
-const startWithEmptyVolumes: Remedy = {
-  when: d => Boolean(d.volumesLostWithNode?.length) && d.data.is === 'intact',
-  repair: recover('volume-node-loss'),
-  say: ({ volumesLostWithNode = [] }) =>
-    `start with an empty ${volumesLostWithNode.map(({ name }) => name).join(', ')} on another node, since runbook has no backup of that data`,
-  givesUp: true,
-  alsoGivesUp: listFormerVolumeHosts,
 }
 
 export const awaitHosts: Remedy = {
@@ -288,22 +268,7 @@ const remedies: readonly Remedy[] = [
     say: d => d.splitAdvice ?? '',
     isLast: 'always',
   },
-  {
-    ...startWithEmptyVolumes,
-    when: d => startWithEmptyVolumes.when(d) && listFormerVolumeHosts(d).length > 0,
-  },
-  {
-    when: d => d.isVolumeLost && d.data.is === 'intact',
-    repair: () => ({ verb: 'explain', code: DATA_LOST }),
-    say: () => 'look for the old disk, since no backup has the volume, or continue without its data',
-  },
-  { when: d => d.strandedVolume !== undefined && !isStackEdited(d), say: adviseToPinServiceToVolume },
-  // No repair moves a service, so the edit is the way back.
-  {
-    when: d => d.strandedVolume !== undefined && isStackEdited(d),
-    repair: () => ({ verb: 'plan' }),
-    say: d => `${adviseToPinServiceToVolume(d)}. The plan shows whether the edit of the stack does that`,
-  },
+  ...remediesForPartedVolumes,
 
   forClients.offerBackupOfDatabase,
   forClients.migrateRestoredData,

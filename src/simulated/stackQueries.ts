@@ -26,6 +26,15 @@ export function listNetworks({ stacks = {}, sharedNetworks }: SimulatedSwarm) {
 
 export const formatNetworks = (swarm: SimulatedSwarm): string => JSON.stringify(listNetworks(swarm))
 
+export function formatNodes(swarm: SimulatedSwarm): string {
+  const nodes = Object.entries(swarm.nodes).map(([ID, { hostname, role, availability, labels }]) => ({
+    ID,
+    Spec: { Role: role, Availability: availability, Labels: labels },
+    Description: { Hostname: hostname, Platform: { OS: 'linux', Architecture: 'x86_64' } },
+  }))
+  return JSON.stringify(nodes)
+}
+
 export const formatServices = (stacks: readonly SimulatedStack[]): string =>
   JSON.stringify(
     stacks.flatMap(({ services }) => Object.values(services).map(({ spec }) => ({ Spec: spec }))),

@@ -23,6 +23,7 @@ import { getVersion, applyServiceRequests, splitLinesIntoFields } from './servic
 import {
   findImageDigest,
   formatNetworks,
+  formatNodes,
   formatServices,
   hasExternalObject,
   listNetworks,
@@ -123,14 +124,7 @@ const scripts: { readonly [name: string]: (call: Call) => Exit } = {
   specs: simulateQueryBeforeRollback,
   all: ({ swarm }) =>
     exitWithLines([formatServices(Object.values(swarm.stacks ?? {})), formatNetworks(swarm)]),
-  nodes: ({ swarm }) => {
-    const nodes = Object.entries(swarm.nodes).map(([ID, { hostname, role, availability, labels }]) => ({
-      ID,
-      Spec: { Role: role, Availability: availability, Labels: labels },
-      Description: { Hostname: hostname, Platform: { OS: 'linux', Architecture: 'x86_64' } },
-    }))
-    return exitWithLines([JSON.stringify(nodes)])
-  },
+  nodes: ({ swarm }) => exitWithLines([formatNodes(swarm)]),
   external: ({ swarm, simulation, args }) =>
     exitWithLines(args.map(object => (hasExternalObject(object, swarm, simulation) ? '200' : '404'))),
   config: ({ swarm, args }) => {

@@ -1,12 +1,23 @@
 // Finds data in anonymous volumes. An image's VOLUME makes one for each task, and the swarm deletes it with the task.
 import { listAnonymousVolumesWithData, listNodeHosts } from '../../diagnosis/volumes.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
+import { ANONYMOUS_DATA } from '../../findings/volumes.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import type { VolumeUser } from '../../products/volumes/declared.ts'
 import { anonymousQuery } from '../../products/volumes/facts.ts'
-import { MOVE_DATA, warnOfAnonymousData } from '../apply/volumes/anonymousData.ts'
+
+export type AnonymousData = ReturnType<typeof listAnonymousVolumesWithData>[number]
+
+const MOVE_DATA =
+  'move the data into a named volume at that path first; `runbook explain RB1450` has the commands'
+
+/** @param effect a further sentence on what the plan does to the task */
+export function warnOfAnonymousData({ stack, service, path, host }: AnonymousData, effect?: string): Finding {
+  const message = `service ${service} keeps ${path} in an anonymous volume on ${host}: no copy has that data, and any restart or release loses it${effect ? `. ${effect}` : ''}`
+  return { ...createFinding(ANONYMOUS_DATA, ['stacks', stack], message, MOVE_DATA), severity: 'warning' }
+}
 
 /** A plan for stacks alone asks no worker. */
 export function listAnonymousQueries(topology: Topology): readonly FactRef[] {

@@ -12,7 +12,7 @@ import {
   releasesQuery,
 } from '../../products/stacks/releases.ts'
 import type { Texts } from '../../products/stacks/compose/spec.ts'
-import { selectUnkeptVariables } from '../apply/stacks/preservedValues.ts'
+import { selectUnkeptVariables } from '../../products/stacks/variables.ts'
 import { readDeclaredStack } from '../../products/stacks/declared.ts'
 
 /** Lists the services that no stack of the playbook has, and the objects that its stacks only expect to find. */

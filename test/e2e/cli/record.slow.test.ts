@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { parse, stringify } from 'yaml'
@@ -317,9 +317,10 @@ it('refuses a plan from an older commit than the applied one', async () => {
   ])
   expect((await site.type(`runbook repair ${FILE} --yes`)).code).toBe(0)
   site.edit('registry', { port: 5001 })
-  site.edit('steps', [{ name: 'motd', file: { path: '/etc/motd', content: 'old' } }])
+  const append = (text: string) => appendFileSync(join(site.folder, FILE), text)
+  append('steps: [{ name: motd, file: { path: /etc/motd, content: old } }]\n')
   expect((await site.type(`runbook plan ${FILE}`)).text).toMatch(/error.RB1281.* differs in steps/)
-  site.edit('accept', [{ code: 'RB1281', reason: 'going back' }])
+  append('accept: [{ code: RB1281, reason: going back }]\n')
   expect((await site.type(`runbook plan ${FILE}`)).code).toBe(0)
 })
 

@@ -12,11 +12,8 @@ import { overwrittenVariablesFact } from '../../../products/stacks/releases.ts'
 import { RETAINED_RELEASES, removeScript, removeStacksScript } from '../../../products/stacks/scripts.ts'
 import { stackStepDefaults as defaults } from '../../../products/stacks/wait.ts'
 import { planBeforeRelease } from './beforeRelease.ts'
-import {
-  listPreservedVariables,
-  collectVariablesOfNewRelease,
-  selectUnkeptVariables,
-} from './preservedValues.ts'
+import { listPreservedVariables, collectVariablesOfNewRelease } from './preservedValues.ts'
+import { selectUnkeptVariables } from '../../../products/stacks/variables.ts'
 import { describeDeployment, describeService } from './notes.ts'
 import { planStackRollback } from './returning.ts'
 import { buildRolloutSteps, identifySpecs, type Rollout, wouldMoveAwayFromItsVolume } from './rollout.ts'

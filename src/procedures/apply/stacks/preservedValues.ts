@@ -14,18 +14,10 @@ import {
   type Release,
   type ReleaseContent,
 } from '../../../products/stacks/releases.ts'
+import { isSetNow, isUnderKeep, selectUnkeptVariables } from '../../../products/stacks/variables.ts'
 
 /** The newest first, if a manager has told. */
 type Releases = readonly Release[] | null | undefined
-
-const isSetNow = ({ given = {} }: StackSpec, name: string): boolean => Object.hasOwn(given, name)
-
-const isUnderKeep = ({ keep }: StackSpec, name: string): boolean => keep?.variables?.includes(name) === true
-
-/** Returns the variables that neither `--set` nor `keep` decides, with the playbook's values. */
-export function selectUnkeptVariables(spec: StackSpec): Texts {
-  return filterByName(spec.variables, name => !isSetNow(spec, name) && !isUnderKeep(spec, name))
-}
 
 function listReleasedVariables(spec: StackSpec, releases: Releases, verdict: 'stays' | 'undecided') {
   return Object.entries(selectUnkeptVariables(spec))

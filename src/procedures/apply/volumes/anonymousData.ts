@@ -2,25 +2,14 @@
 import { refuseOnlyApply } from '../../../compile/accept.ts'
 import { findOutdatedEngineHosts } from '../../../diagnosis/outdatedEngines.ts'
 import { findCopy, listAnonymousVolumesWithData } from '../../../diagnosis/volumes.ts'
-import { createFinding, type Finding } from '../../../findings/finding.ts'
-import { ANONYMOUS_DATA } from '../../../findings/volumes.ts'
+import type { Finding } from '../../../findings/finding.ts'
 import type { Facts } from '../../../plan/fact.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { listVolumes } from '../../../products/volumes/declared.ts'
 import { nameMount } from '../../../products/volumes/folders.ts'
+import { type AnonymousData, warnOfAnonymousData } from '../../backup/anonymousVolumes.ts'
 import { observeStacks, pickStackManager } from '../stacks/observation.ts'
 import { listPlannedNodes } from '../stacks/placement.ts'
-
-type AnonymousData = ReturnType<typeof listAnonymousVolumesWithData>[number]
-
-export const MOVE_DATA =
-  'move the data into a named volume at that path first; `runbook explain RB1450` has the commands'
-
-/** @param effect a further sentence on what the plan does to the task */
-export function warnOfAnonymousData({ stack, service, path, host }: AnonymousData, effect?: string): Finding {
-  const message = `service ${service} keeps ${path} in an anonymous volume on ${host}: no copy has that data, and any restart or release loses it${effect ? `. ${effect}` : ''}`
-  return { ...createFinding(ANONYMOUS_DATA, ['stacks', stack], message, MOVE_DATA), severity: 'warning' }
-}
 
 /** Refuses a plan that replaces a task with data in an anonymous volume, and otherwise warns of that data. */
 export function checkAnonymousData(topology: Topology, facts: Facts): readonly Finding[] {
