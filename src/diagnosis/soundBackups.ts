@@ -15,6 +15,8 @@ export interface ListedBackup {
   readonly data: readonly StoredDataPart[]
   /** Reasons why the backup set is incomplete. Empty for a complete backup. */
   readonly missing: readonly string[]
+  /** Set if the store does not give out one of its files. If that is a document, `set` is absent and `keptAt` may be too late. */
+  readonly unreadable?: { readonly reason: string; readonly help: string; readonly isArchived: boolean }
   /** Absent if the backup set was not assessed yet, or has neither an inventory nor data. */
   readonly assessment?: Assessment
   readonly damage: Damage
@@ -47,6 +49,20 @@ export const isMarked = (backupSet: ListedBackup): boolean => explainDataLossSho
 /** True for a set that is never the default, since its cluster had been replaced, and that nobody has named. */
 export const mustBeNamed = ({ replacedAt, isNamed }: ListedBackup): boolean =>
   replacedAt !== undefined && !isNamed
+
+/** Finds a set of which nothing is known, since it cannot be read, and that may be newer than the chosen one. */
+export function findUnreadableNewerBackup<Backup extends ListedBackup>(
+  backups: readonly Backup[],
+  chosen: ListedBackup | undefined,
+): Backup | undefined {
+  const mayBeNewer = ({ keptAt, unreadable }: Backup): boolean => {
+    if (!chosen?.set) return true
+    // Stores archive by age, so an archived set without a date is older than one that can be read.
+    if (keptAt === undefined) return !unreadable?.isArchived
+    return !(Date.parse(keptAt) < Date.parse(chosen.keptAt ?? ''))
+  }
+  return backups.find(backup => backup.unreadable && !backup.set && mayBeNewer(backup))
+}
 
 export const showsDataLossOf = ({ assessment }: ListedBackup, parts: readonly string[]): boolean =>
   assessment?.marks?.some(({ part }) => parts.includes(part)) === true

@@ -61,3 +61,14 @@ export async function* rechunk(bytes: Bytes, size: number): Bytes {
 
 export const countBytes = (pieces: readonly Uint8Array[]): number =>
   pieces.reduce((sum, { length }) => sum + length, 0)
+
+/** Reads a stream as text. Returns undefined, and stops reading, once it has more than `maxBytes`. */
+export async function readLimitedText(bytes: Bytes, maxBytes: number): Promise<string | undefined> {
+  const reader = createReader(bytes)
+  try {
+    const pieces = await reader.listPieces(maxBytes)
+    return (await reader.isAtEnd()) ? Buffer.concat(pieces).toString('utf8') : undefined
+  } finally {
+    await reader.close()
+  }
+}

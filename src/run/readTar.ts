@@ -10,20 +10,26 @@ export interface TarEntry {
   readonly size: number
 }
 
+const MAX_ENTRY_TEXT_BYTES = 64 * 1024 ** 2
+
 /**
  * Streams through a tar archive once, in constant memory.
  * @param onFile called for each file; may return a callback to receive the file's whole text
- * @throws CorruptArchiveError if the bytes are not a tar archive
+ * @throws CorruptArchiveError if the bytes are not a tar archive, or a file whose text is wanted is too large
  */
-export function readTar(
+export async function readTar(
   bytes: Bytes,
   onFile: (file: TarEntry) => ((text: string) => void) | undefined,
 ): Promise<void> {
-  return readTarEntries(bytes, async entry => {
+  const tooLarge: string[] = []
+  await readTarEntries(bytes, async entry => {
     if (entry.type === 'Directory') return
     const onText = onFile({ path: entry.path.replace(/^\.\//, ''), size: entry.size })
-    onText?.(Buffer.from(await entry.arrayBuffer()).toString('utf8'))
+    if (onText && entry.size > MAX_ENTRY_TEXT_BYTES) tooLarge.push(entry.path)
+    else onText?.(Buffer.from(await entry.arrayBuffer()).toString('utf8'))
   })
+  if (tooLarge[0] !== undefined)
+    throw new CorruptArchiveError(`its file ${tooLarge[0]} is too large to be read`)
 }
 
 /** Like `readTar`, for a caller that needs each entry's content as a stream. */

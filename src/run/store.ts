@@ -21,11 +21,14 @@ export interface Store {
   opened(bytes: Bytes, passphrase: string): Bytes
   /**
    * Reads a small file as text. Returns undefined if the file does not exist.
+   * @throws UnreadableFileError if the file has more than `MAX_TEXT_BYTES`, or the store refuses it
    * @param mayBlock true if a folder may be read synchronously. That is several times as fast, but a hanging mount stops all timers.
    */
   text(name: string, mayBlock?: boolean): Promise<string | undefined>
   /** Lists the top-level folders, sorted. */
   folders(): Promise<readonly string[]>
+  /** Finds a file of a folder that the store has moved to an archive, where it cannot be read. */
+  findArchivedFile?: ((folder: string) => Promise<UnreadableFileError | undefined>) | undefined
   remove(folder: string): Promise<void>
   readonly reportBadFile?: ReportBadFile | undefined
 }
@@ -62,6 +65,36 @@ export class StoreError extends Error {
 
 /** A file of the store is gone or cannot be whole. Any other StoreError says nothing about the file. */
 export class DamagedFileError extends StoreError {}
+
+/** The store works, but does not give out this file. Its other files may be readable. */
+export class UnreadableFileError extends StoreError {
+  /** The time at which the file or its folder was last written, if the store tells it. */
+  readonly writtenAt: string | undefined
+  /** True if the store has moved the file to an archive. */
+  readonly isArchived: boolean
+  constructor(
+    message: string,
+    help: string,
+    { writtenAt, isArchived = false }: { writtenAt?: string | undefined; isArchived?: boolean } = {},
+  ) {
+    super(message, help)
+    this.writtenAt = writtenAt
+    this.isArchived = isArchived
+  }
+}
+
+/** The limit of a file that is read as text. runbook's own documents are far smaller. */
+export const MAX_TEXT_BYTES = 16 * 1024 ** 2
+/** The limit of a list of tags, which has a line for each. */
+export const MAX_LIST_BYTES = 400 * 1024 ** 2
+
+export function createTooLargeError(file: string, writtenAt?: string): UnreadableFileError {
+  return new UnreadableFileError(
+    `${file} is larger than ${MAX_TEXT_BYTES / 1024 ** 2} MiB, so runbook has not written it`,
+    'put the file back from another copy, or remove its folder',
+    { writtenAt },
+  )
+}
 
 export function ignoreStoreError(error: unknown): undefined {
   if (error instanceof StoreError) return undefined

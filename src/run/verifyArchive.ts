@@ -1,6 +1,14 @@
-import { text as readText } from 'node:stream/consumers'
 import type { ArchiveCriteria } from '../plan/step.ts'
-import { type Bytes, DamagedFileError, type Store, type StoredRecord, StoreError } from './store.ts'
+import { readLimitedText } from './bytes.ts'
+import {
+  type Bytes,
+  DamagedFileError,
+  MAX_LIST_BYTES,
+  type Store,
+  type StoredRecord,
+  StoreError,
+  UnreadableFileError,
+} from './store.ts'
 import type { Meter } from './meter.ts'
 import { CorruptArchiveError, readTar } from './readTar.ts'
 import { createSha256 } from './sha256.ts'
@@ -62,7 +70,8 @@ export async function verifyArchive(
     else names = await { tar: listTarFiles, json: listJsonKeys, text: listLines }[proof.form](decrypted)
   } catch (error) {
     if (error instanceof StoreError) {
-      const problem = `${name} could not be read back: ${error.message}`
+      const advice = error instanceof UnreadableFileError && error.isArchived ? `; ${error.help}` : ''
+      const problem = `${name} could not be read back: ${error.message}${advice}`
       const mayBeWhole = !(error instanceof DamagedFileError)
       return { bytes: size, sha256: '', entries: 0, wrong: [problem], warnings, isUnread: true, mayBeWhole }
     }
@@ -107,7 +116,9 @@ async function listTarFiles(bytes: Bytes): Promise<readonly string[]> {
 }
 
 async function listLines(bytes: Bytes): Promise<readonly string[]> {
-  return (await readText(bytes)).trimEnd().split('\n')
+  const text = await readLimitedText(bytes, MAX_LIST_BYTES)
+  if (text === undefined) throw new CorruptArchiveError('it is too large for a list')
+  return text.trimEnd().split('\n')
 }
 
 async function listJsonKeys(bytes: Bytes): Promise<readonly string[]> {

@@ -10,6 +10,8 @@ const BLOB = /(?:^|\/)blobs\/sha256\/[0-9a-f]{2}\/([0-9a-f]{64})\/data$/
 
 /** Registries reject manifests above this size. */
 const MAX_MANIFEST_BYTES = 4 * 1024 * 1024
+/** A link file has one digest. */
+const MAX_LINK_BYTES = 1024
 const MAX_LISTED_TAGS = 5
 
 /**
@@ -23,6 +25,7 @@ export async function verifyRegistryArchive(bytes: Bytes): Promise<{
   readonly warnings: readonly string[]
 }> {
   const tags: { folder: string; name: string; repository: string; digest: string }[] = []
+  const tagsWithBadLink: string[] = []
   const incomplete = new Set<string>()
   const manifests = new Set<string>()
   const revisions = new Set<string>()
@@ -32,6 +35,10 @@ export async function verifyRegistryArchive(bytes: Bytes): Promise<{
   await readTar(bytes, ({ path, size }) => {
     files += 1
     const [, tagged, tag] = TAG.exec(path) ?? []
+    if (tagged !== undefined && size > MAX_LINK_BYTES) {
+      tagsWithBadLink.push(`${tagged}:${tag ?? ''}`)
+      return undefined
+    }
     if (tagged !== undefined)
       return text => {
         const digest = text.trim().replace(/^sha256:/, '')
@@ -50,8 +57,11 @@ export async function verifyRegistryArchive(bytes: Bytes): Promise<{
     const [, blob] = BLOB.exec(path) ?? []
     if (blob === undefined) return undefined
     blobs.add(blob)
-    if (!manifests.has(blob) || size > MAX_MANIFEST_BYTES) return undefined
-    return text => referencesByManifest.set(blob, listDigestsInImageManifest(text))
+    if (!manifests.has(blob)) return undefined
+    if (size <= MAX_MANIFEST_BYTES)
+      return text => referencesByManifest.set(blob, listDigestsInImageManifest(text))
+    referencesByManifest.set(blob, 'damaged')
+    return undefined
   })
   const listParts = (digest: string): readonly string[] => {
     const references = referencesByManifest.get(digest) ?? []
@@ -76,6 +86,7 @@ export async function verifyRegistryArchive(bytes: Bytes): Promise<{
       [digest, ...listParts(digest)].some(part => referencesByManifest.get(part) === 'damaged'),
     )
     .map(({ name }) => name)
+    .concat(tagsWithBadLink)
   const problem = `nobody could pull ${formatTags(broken)}: what they lack was lost on the way; make another set`
   const warning = `these tags have a damaged manifest: ${formatTags(damaged)}; push them again, or delete them`
   return {

@@ -51,13 +51,14 @@ function describeVerdict(
   const impact =
     areHostsWell && !services.some(({ hasClients }) => hasClients)
       ? 'The hosts are healthy.'
-      : describeImpactOnClients(services, verdict, hasAnswers, wording)
+      : describeImpactOnClients(services, verdict, lost, hasAnswers, wording)
   return `${name}: ${verdict.toUpperCase()}.${loss} ${impact}${backupShowsDataLoss}${failedRestoreTrials}`
 }
 
 function describeImpactOnClients(
   bottomUp: readonly ServiceReport[],
   verdict: Verdict,
+  lost: readonly string[],
   hasAnswers: boolean,
   { tasksRun, lacksSpare }: VerdictWording,
 ): string {
@@ -68,6 +69,8 @@ function describeImpactOnClients(
   if (inUnknownState.length > 0) return `Clients may or may not be served by ${inUnknownState.join(', ')}.`
   if (verdict === 'cannot tell') return hasAnswers ? 'A check got no answer.' : 'No host answers.'
   if (clientFacing.length === 0) return 'Some hosts need attention.'
+  // Images count as lost from the first tag on.
+  if (lost.includes('images')) return 'Clients cannot get the part that is missing.'
   if (verdict === 'data lost') return 'No client can get that data.'
   const groups = bottomUp.flatMap(service => service.members ?? [])
   const rolesWithoutSpare = groups.filter(lacksSpare).map(({ noun }) => noun)

@@ -21,7 +21,7 @@ export function createProxyFetch(env: NodeJS.ProcessEnv, ca?: string): Fetch {
   }
 }
 
-/** Creates a function that gets a small text, for a third of the processor time of `fetch`. It follows no redirect. */
+/** Creates a function that gets a small file, for a third of the processor time of `fetch`. It follows no redirect. */
 export function createProxyGet(env: NodeJS.ProcessEnv, ca?: string) {
   const getDispatcher = createDispatcherCacheByProxy(ca)
   return async (
@@ -33,7 +33,7 @@ export function createProxyGet(env: NodeJS.ProcessEnv, ca?: string) {
     return {
       status: statusCode,
       headers: new Headers(headers as Record<string, string>),
-      text: await body.text(),
+      body: body as AsyncIterable<Uint8Array>,
     }
   }
 }

@@ -8,6 +8,7 @@ import { type Trials, TRIALS_FILE } from '../../products/backupSets/trials.ts'
 import { type Takeover, TAKEOVERS_FILE } from '../../products/backupSets/takeover.ts'
 import { isPointerFile, type Snapshot } from '../../products/backupSets/snapshot.ts'
 import {
+  ignoreStoreError,
   readDamage,
   readRecord,
   readStoredFile,
@@ -16,6 +17,7 @@ import {
   StoreError,
   streamText,
   type TextReader,
+  UnreadableFileError,
 } from '../../run/store.ts'
 import { forEachConcurrently } from '../imageCopy/concurrency.ts'
 
@@ -44,7 +46,7 @@ export async function listBackupSummaries(store: Store): Promise<readonly Backup
   const reader: TextReader = { text: name => store.text(name, mayBlock), reportBadFile: store.reportBadFile }
   const summaries: BackupSummary[] = []
   await forEachConcurrently(names.entries(), BACKUPS_READ_AT_ONCE, async ([i, name]) => {
-    summaries[i] = await readBackupSummary(reader, name)
+    summaries[i] = await readListedBackup(store, reader, name)
   })
   const getSavedAtMs = (summary: BackupSummary): number => Date.parse(summary.keptAt ?? '') || 0
   const newestFirst = summaries
@@ -52,6 +54,33 @@ export async function listBackupSummaries(store: Store): Promise<readonly Backup
     .sort((a, b) => getSavedAtMs(b) - getSavedAtMs(a))
   return withLineage(newestFirst, await readTakeovers(withReadErrorsAsWarnings(reader)))
 }
+
+/** A set that the store does not give out is listed as unreadable, so that the others stay usable. */
+async function readListedBackup(store: Store, reader: TextReader, name: string): Promise<BackupSummary> {
+  try {
+    const summary = await readBackupSummary(reader, name)
+    const archived = summary.set && (await store.findArchivedFile?.(name))
+    return archived ? { ...summary, unreadable: describeUnreadable(archived) } : summary
+  } catch (error) {
+    if (!(error instanceof UnreadableFileError)) throw error
+    const record = await readRecord(reader, `${name}/set.json`).catch(ignoreStoreError)
+    const keptAt = record?.keptAt ?? error.writtenAt
+    const nothing = { damage: {}, trials: {}, parts: [], data: [], bytes: 0, snapshots: {} }
+    return {
+      ...nothing,
+      name,
+      missing: [error.message],
+      unreadable: describeUnreadable(error),
+      ...(keptAt && { keptAt }),
+    }
+  }
+}
+
+const describeUnreadable = ({ message, help, isArchived }: UnreadableFileError) => ({
+  reason: message,
+  help,
+  isArchived,
+})
 
 /** @throws StoreError if the notes cannot be read. They must not be overwritten then. */
 export async function readTakeovers(store: TextReader): Promise<readonly Takeover[]> {

@@ -1,8 +1,16 @@
-import { createReadStream, readFileSync } from 'node:fs'
-import { type FileHandle, mkdir, open, readdir, readFile, rename, rm } from 'node:fs/promises'
+import { createReadStream, readFileSync, statSync } from 'node:fs'
+import { type FileHandle, mkdir, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { countBytes, createReader } from '../../run/bytes.ts'
-import { type Bytes, DamagedFileError, StoreError, type StoreWatcher } from '../../run/store.ts'
+import {
+  type Bytes,
+  createTooLargeError,
+  DamagedFileError,
+  MAX_TEXT_BYTES,
+  StoreError,
+  type StoreWatcher,
+  UnreadableFileError,
+} from '../../run/store.ts'
 import { currentProcessId } from '../terminal/thisProcess.ts'
 import type { RawStore } from './raw.ts'
 import { ignoreStore } from '../terminal/gitignore.ts'
@@ -55,12 +63,31 @@ export function openDirectoryStore(folder: string, watcher?: StoreWatcher): RawS
       }
     },
     async text(name, mayBlock) {
+      const path = pathOf(name)
       try {
         const blocks = mayBlock && ++readCount % READS_PER_TURN !== 0
-        return blocks ? readFileSync(pathOf(name), 'utf8') : await readFile(pathOf(name), 'utf8')
+        const file = blocks ? statSync(path) : await stat(path)
+        if (!file.isFile())
+          throw new UnreadableFileError(
+            `${path} cannot be read: it is no regular file`,
+            'put the file back from another copy',
+            {
+              writtenAt: await readFolderTime(path),
+            },
+          )
+        if (file.size > MAX_TEXT_BYTES) throw createTooLargeError(path, await readFolderTime(path))
+        return blocks ? readFileSync(path, 'utf8') : await readFile(path, 'utf8')
       } catch (error) {
-        if (errorCodeOf(error) === 'ENOENT') return undefined
-        throw toStoreError(error, `${pathOf(name)} cannot be read`)
+        const code = errorCodeOf(error)
+        if (code === 'ENOENT') return undefined
+        if (code !== 'EACCES' && code !== 'EPERM') throw toStoreError(error, `${path} cannot be read`)
+        throw new UnreadableFileError(
+          `${path} cannot be read: not allowed`,
+          'make the file readable for you',
+          {
+            writtenAt: await readFolderTime(path),
+          },
+        )
       }
     },
     async folders() {
@@ -80,6 +107,11 @@ export function openDirectoryStore(folder: string, watcher?: StoreWatcher): RawS
       }
     },
   }
+}
+
+/** Returns the time at which a file's folder last got or lost a file. That can be read even if the folder cannot. */
+async function readFolderTime(path: string): Promise<string | undefined> {
+  return (await stat(dirname(path)).catch(() => undefined))?.mtime.toISOString()
 }
 
 /** Writes a stream to a file. The disk works while the next bytes are being made, so that little is left for the last sync. */

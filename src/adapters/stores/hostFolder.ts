@@ -1,10 +1,9 @@
-import { buffer } from 'node:stream/consumers'
 import { BLOCK_BYTES } from '../../hosts/protocol/calls.ts'
 import type { Session } from '../../hosts/session.ts'
 import { STALL_SECONDS } from '../../plan/limits.ts'
 import { buildPathProbe, isPathMissing } from '../../plan/pathProbe.ts'
-import { rechunk } from '../../run/bytes.ts'
-import { DamagedFileError, StoreError } from '../../run/store.ts'
+import { readLimitedText, rechunk } from '../../run/bytes.ts'
+import { createTooLargeError, DamagedFileError, MAX_TEXT_BYTES, StoreError } from '../../run/store.ts'
 import type { RawStore } from './raw.ts'
 
 const PIECE_BLOCKS = (4 * 1024 * 1024) / BLOCK_BYTES
@@ -52,7 +51,9 @@ export function openHostFolderStore(host: string, path: string, session: () => P
     },
     async text(name) {
       try {
-        return (await buffer(store.get(name))).toString('utf8')
+        const text = await readLimitedText(store.get(name), MAX_TEXT_BYTES)
+        if (text === undefined) throw createTooLargeError(`${host}: ${pathOf(name)}`)
+        return text
       } catch (error) {
         if (error instanceof DamagedFileError) return undefined
         throw error

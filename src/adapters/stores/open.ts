@@ -56,6 +56,7 @@ export function openStore(declared: StoreAddress, options: OpenStoreOptions): St
     opened: decryptOpenPgp,
     text: (name, mayBlock) => raw.text(name, mayBlock),
     folders: async () => [...(await raw.folders())].sort(),
+    findArchivedFile: raw.findArchivedFile,
     remove(folder) {
       noteWrite()
       return raw.remove(folder)

@@ -7,5 +7,6 @@ export interface RawStore {
   get(name: string): Bytes
   text: Store['text']
   folders(): Promise<readonly string[]>
+  findArchivedFile?: Store['findArchivedFile']
   remove(folder: string): Promise<void>
 }

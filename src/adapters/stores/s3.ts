@@ -1,5 +1,11 @@
 import { type ByteReader, countBytes, createReader } from '../../run/bytes.ts'
-import { type Bytes, DamagedFileError, ignoreStoreError } from '../../run/store.ts'
+import {
+  type Bytes,
+  createTooLargeError,
+  DamagedFileError,
+  ignoreStoreError,
+  UnreadableFileError,
+} from '../../run/store.ts'
 import type { RawStore } from './raw.ts'
 import {
   rootCauseMessage,
@@ -30,18 +36,29 @@ const COMPLETE_TIMEOUT_MS = 30 * 60_000
 /** Number of consecutive interruptions without progress after which a download fails. */
 const MAX_INTERRUPTIONS = 8
 
+/** S3 can return pages without a key while it passes deleted objects. So many in a row mean that a listing does not end. */
+const MAX_PAGES_WITHOUT_NEW_KEY = 1000
+/** The codes with which a store that works refuses a single object. */
+const OBJECT_REFUSED = /^(InvalidObjectState|AccessDenied|KMS\..*)$/
+/** Storage classes whose objects may have to be restored before they can be read. */
+const ARCHIVE_CLASS = /GLACIER$|ARCHIVE/i
+
+interface ListedObject {
+  readonly key: string
+  readonly writtenAt: string | undefined
+  readonly storageClass: string
+}
+
 type S3Client = ReturnType<typeof createS3Client>
 
-/** Opens a backup store in an S3 bucket. Uses path-style URLs, because S3-compatible servers support those too. */
+/** Opens a backup store in an S3 bucket. */
 export function openS3Store(options: S3Options): RawStore {
   const client = createS3Client(options)
   const { bucket, prefix } = options
   const bucketUrl = `${options.endpoint.replace(/\/$/, '')}/${bucket}`
   const urlOfKey = (key: string): string => `${bucketUrl}/${key.split('/').map(encodeURIComponent).join('/')}`
-  const list = async (query: string): Promise<string> => {
-    const response = await client.ask({ method: 'GET', url: `${bucketUrl}?list-type=2&${query}` })
-    return requireSuccess(response, `${bucket} cannot be listed`).text
-  }
+  const listObjects = async (start: string): Promise<readonly ListedObject[]> =>
+    (await Array.fromAsync(listPages(client, bucketUrl, bucket, prefix + start))).flat()
 
   // MinIO lists the uploads of one key only. Keys without the right to list uploads leave them to a lifecycle rule.
   const abortUploads = async (key: string): Promise<void> => {
@@ -73,41 +90,118 @@ export function openS3Store(options: S3Options): RawStore {
     get: name => downloadObject(client, urlOfKey(prefix + name), name, bucket),
     async text(name) {
       const response = await client.ask({ method: 'GET', url: urlOfKey(prefix + name) })
-      if (response.status === 404 && readXmlElement(response.text, 'Code') !== 'NoSuchBucket')
-        return undefined
-      return requireSuccess(response, `${name} cannot be read from ${bucket}`).text
+      const code = response.status >= 400 ? (readXmlElement(response.text, 'Code') ?? '') : ''
+      if (response.status === 404 && code !== 'NoSuchBucket') return undefined
+      if (!response.isTooLarge && !OBJECT_REFUSED.test(code))
+        return requireSuccess(response, `${name} cannot be read from ${bucket}`).text
+      const [listed] = (await listObjects(name).catch(ignoreStoreError)) ?? []
+      if (response.isTooLarge) throw createTooLargeError(`${name} in ${bucket}`, listed?.writtenAt)
+      throw createRefusedObjectError(response, `${name} cannot be read from ${bucket}`, listed)
     },
     // Folders are read from the keys, because with versioning MinIO goes on listing a folder whose objects are all deleted.
     async folders() {
       const names = new Set<string>()
-      for (let page = ''; ;) {
-        const xml = await list(`prefix=${encodeURIComponent(prefix)}${page}`)
-        const folders = readXmlElements(xml, 'Key').map(
-          key => /^([^/]*)\//.exec(key.slice(prefix.length))?.[1],
-        )
-        const last = folders.at(-1)
-        const isLastNew = last !== undefined && !names.has(last)
-        for (const name of folders) if (name !== undefined) names.add(name)
-        const token = readXmlElement(xml, 'NextContinuationToken')
-        if (token === undefined) return [...names]
-        // The rest of the last folder is skipped, however large it is: '0' is the character after the slash.
-        page = isLastNew
-          ? `&start-after=${encodeURIComponent(`${prefix}${last}0`)}`
-          : `&continuation-token=${encodeURIComponent(token)}`
+      const nameFolder = (key: string) => /^([^/]*)\//.exec(key.slice(prefix.length))?.[1]
+      // The rest of a page's last folder is skipped, however large it is: '0' is the character after the slash.
+      const skipped = new Set<string>()
+      const skipFolder = (lastKey: string): string | undefined => {
+        const name = nameFolder(lastKey)
+        if (name === undefined || skipped.has(name)) return undefined
+        skipped.add(name)
+        return `${prefix}${name}0`
       }
+      for await (const page of listPages(client, bucketUrl, bucket, prefix, skipFolder))
+        for (const name of page.map(({ key }) => nameFolder(key))) if (name !== undefined) names.add(name)
+      return [...names]
     },
-    async remove(folder) {
-      for (;;) {
-        const keys = readXmlElements(await list(`prefix=${encodeURIComponent(`${prefix}${folder}/`)}`), 'Key')
-        if (keys.length === 0) return
-        for (const key of keys)
-          requireSuccess(
-            await client.ask({ method: 'DELETE', url: urlOfKey(key) }),
-            `${key} could not be removed from ${bucket}`,
+    // An archived object keeps its class when it is restored, so only a read tells.
+    async findArchivedFile(folder) {
+      const objects = await listObjects(`${folder}/`)
+      for (const listed of objects.filter(({ storageClass }) => ARCHIVE_CLASS.test(storageClass))) {
+        const { key } = listed
+        const response = await client.ask({
+          method: 'GET',
+          url: urlOfKey(key),
+          headers: { Range: 'bytes=0-0' },
+        })
+        if (readXmlElement(response.text, 'Code') === 'InvalidObjectState')
+          return createRefusedObjectError(
+            response,
+            `${key.slice(prefix.length)} cannot be read from ${bucket}`,
+            listed,
           )
       }
+      return undefined
+    },
+    async remove(folder) {
+      for (const { key } of await listObjects(`${folder}/`))
+        requireSuccess(
+          await client.ask({ method: 'DELETE', url: urlOfKey(key) }),
+          `${key} could not be removed from ${bucket}`,
+        )
     },
   }
+}
+
+/**
+ * Yields the pages of the objects whose keys begin with `prefix`. A listing is complete, or it throws.
+ * @param skipAfter gets the last key of a page, and may return a later one after which the listing goes on
+ */
+async function* listPages(
+  { ask }: S3Client,
+  bucketUrl: string,
+  bucket: string,
+  prefix: string,
+  skipAfter?: (lastKey: string) => string | undefined,
+): AsyncIterable<readonly ListedObject[]> {
+  const failure = `${bucket} cannot be listed`
+  const [positions, lastKeys] = [new Set<string>(), new Set<string>()]
+  let pagesWithoutNewKey = 0
+  for (let position = ''; ;) {
+    const url = `${bucketUrl}?list-type=2&prefix=${encodeURIComponent(prefix)}${position}`
+    const { objects, isTruncated, token } = parseListing(
+      requireSuccess(await ask({ method: 'GET', url }), failure),
+      failure,
+    )
+    yield objects
+    if (!isTruncated) return
+
+    const lastKey = objects.at(-1)?.key ?? ''
+    pagesWithoutNewKey = lastKeys.has(lastKey) ? pagesWithoutNewKey + 1 : 0
+    lastKeys.add(lastKey)
+    positions.add(position)
+    const startAfter = skipAfter?.(lastKey) ?? (token === '' ? lastKey : undefined)
+    position =
+      startAfter === undefined
+        ? `&continuation-token=${encodeURIComponent(token)}`
+        : `&start-after=${encodeURIComponent(startAfter)}`
+    if (startAfter === '' || positions.has(position) || pagesWithoutNewKey > MAX_PAGES_WITHOUT_NEW_KEY)
+      throw createS3Error(failure, 'its listing is incomplete, and the store gives no next page')
+  }
+}
+
+function parseListing({ text: xml }: S3Answer, failure: string) {
+  if (!/<\/ListBucketResult>|<ListBucketResult[^>]*\/>/.test(xml))
+    throw createS3Error(
+      failure,
+      xml.includes('<ListBucketResult')
+        ? 'its listing is incomplete'
+        : 'what came back is not an answer of S3',
+    )
+  const objects = listXmlContents(xml, 'Contents').map((entry): ListedObject => ({
+    key: readXmlElement(entry, 'Key') ?? '',
+    writtenAt: readXmlElement(entry, 'LastModified'),
+    storageClass: readXmlElement(entry, 'StorageClass') ?? '',
+  }))
+  const token = readXmlElement(xml, 'NextContinuationToken') ?? ''
+  const isTruncated = token !== '' || readXmlElement(xml, 'IsTruncated')?.trim().toLowerCase() === 'true'
+  return { objects, isTruncated, token }
+}
+
+function createRefusedObjectError(response: S3Answer, failure: string, listed: ListedObject | undefined) {
+  const { message, help } = createS3Error(failure, describeRefusal(response))
+  const isArchived = readXmlElement(response.text, 'Code') === 'InvalidObjectState'
+  return new UnreadableFileError(message, help, { writtenAt: listed?.writtenAt, isArchived })
 }
 
 interface LargeFile {
@@ -144,7 +238,13 @@ async function uploadInParts(
       (etag, i) => `<Part><PartNumber>${String(i + 1)}</PartNumber><ETag>${etag}</ETag></Part>`,
     )
     const body = `<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`
-    const completed = await ask({ method: 'POST', url: uploadUrl, body, limitMs: COMPLETE_TIMEOUT_MS })
+    const completed = await ask({
+      method: 'POST',
+      url: uploadUrl,
+      body,
+      limitMs: COMPLETE_TIMEOUT_MS,
+      resultElement: 'CompleteMultipartUploadResult',
+    })
     // NoSuchUpload can mean that an earlier attempt already completed the upload, so check the object's size to find out.
     if (completed.mayBeDone && completed.text.includes('NoSuchUpload')) {
       const { status, headers } = await ask({ method: 'HEAD', url })
@@ -168,19 +268,18 @@ async function* downloadObject({ open, clock }: S3Client, url: string, name: str
   for (let interruptions = 0; ;) {
     const remainingRange = { Range: `bytes=${offset}-`, ...(etag !== undefined && { 'If-Match': etag }) }
     const response = await open({ method: 'GET', url, headers: offset === 0 ? {} : remainingRange })
-    if (!response.ok) {
-      const text = await response.text().catch(() => '')
-      if (readXmlElement(text, 'Code') === 'NoSuchKey')
-        throw new DamagedFileError(`${failure}: 404 NoSuchKey`, 'put the file back, or take another backup')
-      requireSuccess({ status: response.status, headers: response.headers, text, mayBeDone: false }, failure)
-    }
+    const code = readXmlElement(response.text, 'Code') ?? ''
+    if (code === 'NoSuchKey')
+      throw new DamagedFileError(`${failure}: 404 NoSuchKey`, 'put the file back, or take another backup')
+    if (OBJECT_REFUSED.test(code)) throw createRefusedObjectError(response, failure, undefined)
+    requireSuccess(response, failure)
     if (offset > 0 && response.status !== 206)
       throw createS3Error(failure, 'it broke off, and the store gives no ranges')
     etag ??= response.headers.get('etag') ?? undefined
     try {
-      for await (const chunk of response.body ?? []) {
-        yield chunk as Uint8Array
-        offset += (chunk as Uint8Array).length
+      for await (const chunk of response.body) {
+        yield chunk
+        offset += chunk.length
         interruptions = 0
       }
       return
@@ -206,10 +305,15 @@ export function chooseMultipartUploadPartSize(index: number, expected = 0): numb
 }
 
 function requireSuccess(response: S3Answer, failure: string): S3Answer {
-  const { status, text, mayBeDone: mayHaveTakenEffect } = response
-  if (status >= 200 && status <= 299) return response
-  const reason = `${status} ${readXmlElement(text, 'Code') ?? ''} ${readXmlElement(text, 'Message') ?? ''}`
-  throw createS3Error(failure, reason.trim(), mayHaveTakenEffect)
+  const { status, text, mayBeDone } = response
+  if (status < 200 || status > 299) throw createS3Error(failure, describeRefusal(response), mayBeDone)
+  if (/^\s*<(!doctype html|html)/i.test(text))
+    throw createS3Error(failure, 'a web page came back, which is not an answer of S3')
+  return response
+}
+
+function describeRefusal({ status, text }: S3Answer): string {
+  return `${status} ${readXmlElement(text, 'Code') ?? ''} ${readXmlElement(text, 'Message') ?? ''}`.trim()
 }
 
 function readXmlElements(xml: string, name: string): readonly string[] {

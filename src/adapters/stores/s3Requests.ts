@@ -1,7 +1,7 @@
 import { createHash, createHmac } from 'node:crypto'
 import { AwsV4Signer } from 'aws4fetch'
-import { countBytes } from '../../run/bytes.ts'
-import { StoreError, type StoreWatcher } from '../../run/store.ts'
+import { countBytes, readLimitedText } from '../../run/bytes.ts'
+import { type Bytes, MAX_TEXT_BYTES, StoreError, type StoreWatcher } from '../../run/store.ts'
 import type { Clock } from '../../run/runtime.ts'
 import { createProxyFetch, createProxyGet } from '../http/proxy.ts'
 import { sendWithRetries } from '../http/retry.ts'
@@ -24,12 +24,16 @@ export interface S3Request {
   readonly headers?: { readonly [name: string]: string }
   readonly body?: readonly Uint8Array[] | string
   readonly limitMs?: number
+  /** The element without which an answer of status 200 was cut off. */
+  readonly resultElement?: string
 }
 
 export interface S3Answer {
   readonly status: number
   readonly headers: Headers
   readonly text: string
+  /** True if the body was too large to be read. `text` is empty then. */
+  readonly isTooLarge?: boolean
   /** True if a modifying request may have taken effect although no response confirmed it. */
   readonly mayBeDone: boolean
 }
@@ -52,6 +56,15 @@ const AMBIGUOUS_STATUSES = new Set([500, 502, 504])
 const TRANSIENT_ERROR =
   /<Code>(BadDigest|RequestTimeout|OperationAborted|InternalError|ServiceUnavailable|SlowDown)<\/Code>/
 
+/** The codes with which Alibaba OSS, Tencent COS, Huawei OBS and Volcengine TOS refuse a bucket's name in the path. */
+const PATH_STYLE_REFUSED =
+  /<Code>(SecondLevelDomainForbidden|PathStyleDomainForbidden|VirtualHostDomainRequired|InvalidPathAccess)<\/Code>/
+/** Stands for an answer of status 200 that was cut off. Amazon's own clients also count that as status 500. */
+const CUT_OFF_ANSWER = {
+  status: 500,
+  text: '<Error><Code>IncompleteAnswer</Code><Message>the store did not confirm the request</Message></Error>',
+}
+
 /**
  * Signs with Node's own HMAC. The library's calls of WebCrypto cost more than the rest of a small request.
  * https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_sigv-create-signed-request.html
@@ -72,11 +85,15 @@ class Signer extends AwsV4Signer {
   }
 }
 
-/** Creates a client that signs S3 requests and retries them. All requests are idempotent. Methods throw StoreError. */
+/**
+ * Creates a client that signs S3 requests and retries them. All requests are idempotent. Methods throw StoreError.
+ * Their URLs begin with `ENDPOINT/BUCKET`, which most stores take. If the store refuses that, the bucket moves into the host name.
+ */
 export function createS3Client({ env = {}, clock = createSteadyClock(), ca, watcher, ...access }: S3Access) {
   const fetch = createProxyFetch(env, ca)
-  const getText = createProxyGet(env, ca)
+  const getSmallFile = createProxyGet(env, ca)
   let hasAnswered = false
+  let needsBucketInHost = false
 
   /** Each attempt is signed again, because signatures expire after a few minutes. */
   const sign = async ({ method, url, headers, body }: S3Request) => {
@@ -86,7 +103,7 @@ export function createS3Client({ env = {}, clock = createSteadyClock(), ca, watc
     const signer = new Signer({
       ...access,
       method,
-      url,
+      url: needsBucketInHost ? withBucketInHost(url) : url,
       service: 's3',
       // Buckets with Object Lock require a checksum: https://docs.aws.amazon.com/AmazonS3/latest/API/API_PutObject.html
       headers: { ...headers, ...digest },
@@ -142,28 +159,75 @@ export function createS3Client({ env = {}, clock = createSteadyClock(), ca, watc
       throw createS3Error(failure, rootCauseMessage(error), mayBeDone)
     }
   }
+  const sendForText = async (request: S3Request, signal: AbortSignal) => {
+    if (request.method === 'GET') {
+      const { url, headers } = await sign(request)
+      const answer = await getSmallFile(url, { headers, signal })
+      const withText = await readAnswer(answer, answer.body)
+      const isRedirect = answer.status >= 300 && answer.status < 400
+      if (!isRedirect) return withText
+    }
+    const response = await send(request, signal)
+    return readAnswer(response, streamBody(response, response.ok ? watcher : undefined))
+  }
+  const askRetrying = (request: S3Request): Promise<S3Answer> => {
+    const length = countBytes(listPieces(request.body))
+    const limitMs = (request.limitMs ?? TIMEOUT_MS) + Math.ceil(length / SLOWEST_BYTES_PER_MS)
+    return sendRetrying(request, async () => {
+      const timeout = AbortSignal.timeout(limitMs)
+      const answer = await sendForText(
+        request,
+        watcher ? AbortSignal.any([timeout, watcher.signal]) : timeout,
+      )
+      return isCutOff(request, answer) ? { ...answer, ...CUT_OFF_ANSWER } : answer
+    })
+  }
+  /** Sends a request, and once more with the bucket in the host name if the store asks for that. */
+  const inEitherStyle = async <Answer>(
+    sendOnce: () => Promise<Answer>,
+    readError: (answer: Answer) => string,
+  ) => {
+    const wasBucketInHost = needsBucketInHost
+    const answer = await sendOnce()
+    if (wasBucketInHost || !PATH_STYLE_REFUSED.test(readError(answer))) return answer
+    needsBucketInHost = true
+    return sendOnce()
+  }
+  const openRetrying = async (request: S3Request): Promise<S3Answer & { readonly body: Bytes }> => {
+    const response = await sendRetrying(request, () => send(request, null))
+    const { status, headers, mayBeDone } = response
+    const body = streamBody(response)
+    const text = response.ok ? '' : await readLimitedText(body, MAX_TEXT_BYTES).catch(() => '')
+    return { status, headers, mayBeDone, body, text: text ?? '' }
+  }
+  const readError = ({ status, text }: S3Answer): string => (status >= 400 ? text : '')
   return {
     clock,
-    ask: (request: S3Request): Promise<S3Answer> => {
-      const length = countBytes(listPieces(request.body))
-      const limitMs = (request.limitMs ?? TIMEOUT_MS) + Math.ceil(length / SLOWEST_BYTES_PER_MS)
-      return sendRetrying(request, async () => {
-        const timeout = AbortSignal.timeout(limitMs)
-        const signal = watcher ? AbortSignal.any([timeout, watcher.signal]) : timeout
-        if (request.method === 'GET') {
-          const { url, headers } = await sign(request)
-          const answer = await getText(url, { headers, signal })
-          const isRedirect = answer.status >= 300 && answer.status < 400
-          if (!isRedirect) return answer
-        }
-        const response = await send(request, signal)
-        const text = await (watcher && response.ok ? readWithProgress(response, watcher) : response.text())
-        return { status: response.status, headers: response.headers, text }
-      })
-    },
-    /** Sends a request and returns the response with its body unread. */
-    open: (request: S3Request): Promise<Response> => sendRetrying(request, () => send(request, null)),
+    ask: (request: S3Request) => inEitherStyle(() => askRetrying(request), readError),
+    /** Sends a request. The body of a successful answer is left unread. */
+    open: (request: S3Request) => inEitherStyle(() => openRetrying(request), readError),
   }
+}
+
+function withBucketInHost(pathStyleUrl: string): string {
+  return pathStyleUrl.replace(/^(\w+:\/\/)([^/]+)\/([^/?]+)\/?/, '$1$3.$2/')
+}
+
+async function readAnswer({ status, headers }: Pick<S3Answer, 'status' | 'headers'>, body: Bytes) {
+  const text = await readLimitedText(body, MAX_TEXT_BYTES)
+  return { status, headers, text: text ?? '', isTooLarge: text === undefined }
+}
+
+function isCutOff(
+  { resultElement }: S3Request,
+  { status, text }: Pick<S3Answer, 'status' | 'text'>,
+): boolean {
+  return (
+    resultElement !== undefined &&
+    status === 200 &&
+    !text.includes(resultElement) &&
+    !text.includes('<Error>')
+  )
 }
 
 const furthestSentBytes = new WeakMap<S3Request, number>()
@@ -182,14 +246,12 @@ function* reportProgress(request: S3Request, { onProgress }: StoreWatcher): Iter
     }
 }
 
-/** S3 sends white space while it puts the parts of an upload together. */
-async function readWithProgress({ body }: Response, { onProgress }: StoreWatcher): Promise<string> {
-  const pieces: Uint8Array[] = []
+/** Each piece counts as progress, because S3 sends white space while it puts the parts of an upload together. */
+async function* streamBody({ body }: Response, watcher?: StoreWatcher): Bytes {
   for await (const piece of body ?? []) {
-    pieces.push(piece as Uint8Array)
-    onProgress()
+    watcher?.onProgress()
+    yield piece as Uint8Array
   }
-  return Buffer.concat(pieces).toString('utf8')
 }
 
 function listPieces(body: S3Request['body'] = []): readonly Uint8Array[] {
@@ -232,10 +294,35 @@ const HELP_BY_REASON: readonly (readonly [RegExp, string])[] = [
   ],
   [/NoSuchBucket/, "runbook creates no bucket: check 'bucket' and 'endpoint'"],
   [
+    /InvalidObjectState/,
+    "the store has archived the file: restore the backup's objects there, as with `aws s3api restore-object`, and wait until they are back",
+  ],
+  [
+    /\bkms[:.]/i,
+    "the bucket is encrypted with a KMS key: it must be enabled, and the store's keys need kms:GenerateDataKey and kms:Decrypt for it",
+  ],
+  [
+    /cap exceeded|cap_exceeded/i,
+    'the account has reached a cap on its storage or traffic: raise that at the provider',
+  ],
+  [/Quota|StorageFull/i, 'the bucket is full: make room, also by expiring old versions'],
+  [
+    /explicit deny/i,
+    'a policy forbids this request, whatever rights the keys have: change the policy that the message names',
+  ],
+  [/not authorized to perform/i, 'give the keys the right that the message names'],
+  [
+    /not an answer of S3/,
+    "'endpoint' must be the address of the store's S3 API, and not that of its console or of a login page",
+  ],
+  [
+    /listing is incomplete/,
+    "the store, or a proxy before it, does not list in pages as S3's ListObjectsV2 does: update it, or use another store",
+  ],
+  [
     /AccessDenied/,
     'the keys lack a right: s3:ListBucket, s3:GetObject, s3:PutObject and s3:AbortMultipartUpload are needed, and s3:DeleteObject for `keep`',
   ],
-  [/Quota|StorageFull/i, 'the bucket is full: make room, also by expiring old versions'],
   [
     /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UNREACH|timeout/i,
     "check 'endpoint', DNS, firewalls and the variables https_proxy and no_proxy",

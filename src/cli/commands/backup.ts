@@ -240,10 +240,12 @@ async function printBackupSets(
     .filter(({ set }) => isBackupOf(playbook.topology, set, 'name'))
     .map(({ name }) => name)
   const lastRestore = await readLastRestore(playbook, store, ownNames, io.clock.now())
+  const isAllUnreadable = backupSets.length > 0 && backupSets.every(({ unreadable }) => unreadable)
+  const code = isAllUnreadable ? exits.refused : exits.ok
   if (args.json) {
     const sets = backupSets.map(toBackupSetJson)
     io.out(`${JSON.stringify({ format: 'runbook.backups/1', store: location, sets, lastRestore })}\n`)
-    return exits.ok
+    return code
   }
   if (backupSets.length === 0) io.out(`no backups in ${location}\n`)
   for (const backupSet of backupSets)
@@ -254,7 +256,7 @@ async function printBackupSets(
       `last full restore: ${set}, into ${into}, ${formatBackupAge(ageSeconds)} ago, took ${formatDuration(seconds)}\n`,
     )
   }
-  return exits.ok
+  return code
 }
 
 function toBackupSetJson(summary: BackupSummary): object {
@@ -263,6 +265,7 @@ function toBackupSetJson(summary: BackupSummary): object {
     set: name,
     complete: missing.length === 0,
     missing,
+    ...(summary.unreadable && { unreadable: summary.unreadable.reason }),
     ...(assessment?.tags !== undefined && { tags: assessment.tags }),
     ...(assessment?.marked !== undefined && { marked: assessment.marked }),
     ...(summary.replacedAt !== undefined && { replacedAt: summary.replacedAt }),
@@ -290,6 +293,10 @@ function formatBackupSet(
   const { data, assessment, damage, trials, snapshots } = summary
   const ageSeconds = storedAt === undefined ? undefined : (io.clock.now() - Date.parse(storedAt)) / 1000
   const age = ageSeconds === undefined ? 'age unknown' : `${formatBackupAge(ageSeconds)} old`
+  if (summary.unreadable) {
+    const { reason, help } = summary.unreadable
+    return `${sanitizeOutput(name)}  ${age}\n  unreadable: ${sanitizeOutput(reason)}\n  = help: ${help}\n`
+  }
   const isTooOld = ageSeconds !== undefined && ageSeconds > maxAgeSeconds
   const completeState = isTooOld ? 'complete, and older than backup.maxAgeHours' : 'complete'
   const state = missing.length > 0 ? `incomplete: ${missing.join('; ')}` : completeState

@@ -1,4 +1,3 @@
-import { text as readText } from 'node:stream/consumers'
 import { listBackupSummaries, type BackupSummary } from '../../adapters/stores/backupSets.ts'
 import { isAccepted } from '../../compile/accept.ts'
 import { acceptsLostImages, provesNoImageIsLost } from '../../diagnosis/imageLoss.ts'
@@ -21,7 +20,8 @@ import {
   parseInventory,
   type InventoryFailure,
 } from '../../products/inventory/inventory.ts'
-import { ignoreStoreError, type Store, StoreError, streamText } from '../../run/store.ts'
+import { readLimitedText } from '../../run/bytes.ts'
+import { ignoreStoreError, MAX_LIST_BYTES, type Store, StoreError, streamText } from '../../run/store.ts'
 import { isBackupOf } from '../../diagnosis/backupOwner.ts'
 
 /** Reads the tags of a backup set. Returns undefined for a set that has no inventory. @throws StoreError */
@@ -30,7 +30,8 @@ export async function readInventory(
   { name, set: backupSet }: Pick<BackupSummary, 'name' | 'set'>,
 ): Promise<Inventory | InventoryFailure | undefined> {
   if (backupSet?.inventory !== true) return undefined
-  const inventory = parseInventory(await readText(store.get(`${name}/${INVENTORY_FILE}`)))
+  const text = await readLimitedText(store.get(`${name}/${INVENTORY_FILE}`), MAX_LIST_BYTES)
+  const inventory = text === undefined ? undefined : parseInventory(text)
   if (inventory !== undefined) return inventory
   throw new StoreError(`${name}/${INVENTORY_FILE} is corrupt`, 'make a new backup')
 }

@@ -7,7 +7,13 @@ import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { Product } from '../../compile/product.ts'
-import { explainDamage, explainFlaw, type WantedData, isMarked } from '../../diagnosis/soundBackups.ts'
+import {
+  explainDamage,
+  explainFlaw,
+  findUnreadableNewerBackup,
+  type WantedData,
+  isMarked,
+} from '../../diagnosis/soundBackups.ts'
 import { getOwn } from '../../plan/collections.ts'
 import { formatBackupLocation } from '../../plan/show.ts'
 import { formatBytes } from '../../plan/size.ts'
@@ -316,7 +322,9 @@ export async function findNamedOrBestBackup(
   const need = wanted
     ? { wanted: { ...wanted, swarmIds: listSwarmIds(topology, facts) } }
     : { loss: findLosses({ topology, facts, lost: [] }).find(loss => choose({ loss })) }
-  const best = choose(need) ?? allBackups[0]
+  const chosen = choose(need)
+  requireNoUnreadableNewerBackup(allBackups, chosen)
+  const best = chosen ?? allBackups[0]
   for (const newer of allBackups.slice(0, best ? allBackups.indexOf(best) : 0)) {
     const reason = explainFlaw(newer, wanted)
     if (reason !== undefined)
@@ -328,6 +336,20 @@ export async function findNamedOrBestBackup(
     ? `${formatCommand({ verb: 'backup fetch', file })} fetches the backups from the restic repository`
     : `${formatCommand({ verb: 'backup create', file })} makes one`
   throw new CommandError('refused', 'the backup store contains no backup', help)
+}
+
+function requireNoUnreadableNewerBackup(
+  backups: readonly BackupSummary[],
+  chosen: BackupSummary | undefined,
+): void {
+  const { name = '', unreadable } = findUnreadableNewerBackup(backups, chosen) ?? {}
+  if (!unreadable) return
+  const otherWay = chosen ? `. Or name the newest readable one with --backup ${chosen.name}` : ''
+  throw new CommandError(
+    'refused',
+    sanitizeOutput(`backup ${name} may be the newest, but ${unreadable.reason}`),
+    `${unreadable.help}${otherWay}`,
+  )
 }
 
 /**

@@ -35,7 +35,7 @@ import { explainBrokenImages } from '../../products/inventory/status.ts'
 import { StoreError } from '../../run/store.ts'
 import type { Connection } from '../observe/hostSessions.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
-import { listBackups, adviseToMendBackupFirstIfDamaged } from '../observe/restorable.ts'
+import { listBackupsToChooseFrom, adviseToMendBackupFirstIfDamaged } from '../observe/restorable.ts'
 import type { DataLossReport } from '../observe/observation.ts'
 import { hasSoundInventory, readPullableTags } from './assessedBackups.ts'
 import { readBackupsQuietly } from './backups.ts'
@@ -62,7 +62,7 @@ export async function findLostImages(
   const signs = collectSignsOfImageLoss(topology, facts, knownLoss)
   const { unpullableTags, unexpectedPullError, isUnexpectedlyEmpty: isEmpty, unacceptedLoss: loss } = signs
   if (!loss && (!topology.backup || (unexpectedPullError === undefined && !isEmpty))) return undefined
-  const listing = topology.backup ? await listBackups(topology.backup.store, folder, connection, io) : []
+  const listing = await listBackupsToChooseFrom({ topology, folder }, connection, io)
   if ('unreadable' in listing) {
     const finding = reportUnreadableStore(listing.unreadable, file)
     const help = `${finding.help ?? ''}: ${listing.unreadable}`
@@ -127,7 +127,7 @@ async function findBackupForNewStorage(
   connection: Connection,
   io: Io,
 ): Promise<DataLossReport | undefined> {
-  const listing = topology.backup ? await listBackups(topology.backup.store, folder, connection, io) : []
+  const listing = await listBackupsToChooseFrom({ topology, folder }, connection, io)
   if ('unreadable' in listing)
     return { finding: reportUnreadableStore(listing.unreadable, file), data: { is: 'unknown' } }
   const source = chooseImageBackup(topology, listing, one =>

@@ -37,7 +37,8 @@ export async function findBackupWithRepository(
   if (!first) return undefined
   const known = new Set<string>()
   for (let summary: BackupSummary | undefined = first; summary; summary = chooseNext()) {
-    const isListReadable = summary.missing.length === 0 && Object.keys(summary.damage).length === 0
+    const isListReadable =
+      summary.missing.length === 0 && !summary.unreadable && Object.keys(summary.damage).length === 0
     const tags = isListReadable ? (await readInventory(store, summary))?.tags : undefined
     if (!tags || tags.some(tag => getRepository(tag) === repository)) return summary.name
     for (const tag of tags) known.add(getRepository(tag))

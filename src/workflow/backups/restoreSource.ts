@@ -85,7 +85,10 @@ export async function verifyBackupForRestore(
   }
 
   const accepts = (other: ListedBackup): boolean =>
-    other.name !== summary.name && explainDamage(other, wanted) === undefined && !mustBeNamed(other)
+    other.name !== summary.name &&
+    explainDamage(other, wanted) === undefined &&
+    !mustBeNamed(other) &&
+    !other.unreadable
   const nextBest = chooseRestore(playbook.topology, backupSets, { wanted, accepts })?.source
   const choice = nextBest ? `the next best with --backup ${nextBest.name}` : 'one with --backup NAME'
   throw new CommandError(

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { decompressIfNeeded } from '../../run/decompress.ts'
 import { readTarEntries } from '../../run/readTar.ts'
-import type { Bytes } from '../../run/store.ts'
+import { type Bytes, MAX_TEXT_BYTES } from '../../run/store.ts'
 
 export async function hashFile(path: string): Promise<string> {
   const hash = createHash('sha256')
@@ -23,7 +23,7 @@ export async function readImageArchive(path: string): Promise<SavedImages | unde
   let manifest = ''
   try {
     await readTarEntries(createReadStream(path), async entry => {
-      if (entry.path === 'manifest.json') manifest = await entry.text()
+      if (entry.path === 'manifest.json') manifest = entry.size > MAX_TEXT_BYTES ? '' : await entry.text()
       else unpackedBytes += entry.size + (await measureDecompressedSize(entry.body))
     })
     const items = JSON.parse(manifest) as readonly { readonly RepoTags?: readonly string[] | null }[]

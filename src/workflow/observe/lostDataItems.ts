@@ -8,7 +8,11 @@ import type { Facts } from '../../plan/fact.ts'
 import { adviseConstraintForWorkingNode } from '../../procedures/apply/volumes/otherNode.ts'
 import type { Connection } from './hostSessions.ts'
 import type { ValidPlaybook } from './load.ts'
-import { listBackups, withLossFindingsFirst, adviseToMendBackupFirstIfDamaged } from './restorable.ts'
+import {
+  listBackupsToChooseFrom,
+  withLossFindingsFirst,
+  adviseToMendBackupFirstIfDamaged,
+} from './restorable.ts'
 import type { Observation, DataLossReport } from './observation.ts'
 
 /** Names each volume and service whose data is missing, and is in a backup. Only a loss that was seen refuses the plan. */
@@ -23,7 +27,7 @@ export async function addLostDataItems(
   const silentHosts = [...declaredLost, ...observation.unreachable.keys()]
   const missing = listMissingData(topology, facts, silentHosts)
   if (!topology.backup || missing.length === 0) return observation
-  const backupSets = await listBackups(topology.backup.store, folder, connection, io)
+  const backupSets = await listBackupsToChooseFrom({ topology, folder }, connection, io)
   const found =
     'unreadable' in backupSets
       ? missing.flatMap(one =>

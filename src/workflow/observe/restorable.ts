@@ -13,7 +13,12 @@ import {
   findLosses,
   wouldHideLoss,
 } from '../../diagnosis/loss.ts'
-import { explainDamage, mustBeNamed, type WantedData } from '../../diagnosis/soundBackups.ts'
+import {
+  explainDamage,
+  findUnreadableNewerBackup,
+  mustBeNamed,
+  type WantedData,
+} from '../../diagnosis/soundBackups.ts'
 import { BACKUP_DAMAGED } from '../../findings/backups.ts'
 import { type Finding, means } from '../../findings/finding.ts'
 import { CLUSTER_REPLACED } from '../../findings/restore.ts'
@@ -65,7 +70,7 @@ async function findLossThatPlanWouldHide(
   )
   if (losses.length === 0) return undefined
 
-  const backupSets = await listBackups(topology.backup.store, playbook.folder, connection, io)
+  const backupSets = await listBackupsToChooseFrom(playbook, connection, io)
   const isUnasked = (host: HostName) =>
     !observation.unreachable.has(host) && !playbook.declaredLost?.includes(host)
   const verdicts = losses.flatMap(loss => {
@@ -151,6 +156,21 @@ export async function addLostDataFinding(
 }
 
 type Listing = readonly BackupSummary[] | { readonly unreadable: string }
+
+/** Lists the sets for the choice of a restore. No choice can be made if the newest may be one that cannot be read, unless a person names another. */
+export async function listBackupsToChooseFrom(
+  { topology, folder }: Pick<ValidPlaybook, 'topology' | 'folder'>,
+  connection: Connection,
+  io: Io,
+): Promise<Listing> {
+  const listing = topology.backup ? await listBackups(topology.backup.store, folder, connection, io) : []
+  if ('unreadable' in listing) return listing
+  const best = chooseRestore(topology, listing)?.source
+  const { name = '', unreadable } = findUnreadableNewerBackup(listing, best) ?? {}
+  if (!unreadable || best?.isNamed) return listing
+  const otherWay = best ? ` (\`runbook repair --restore ${best.name}\` goes on without it)` : ''
+  return { unreadable: `backup ${name} may be the newest${otherWay}, but ${unreadable.reason}` }
+}
 
 export async function listBackups(
   address: StoreAddress,

@@ -30,6 +30,7 @@ async function succeed(site: Operated, command: string): Promise<Screen> {
 async function expectLoss(site: Operated, text: RegExp): Promise<readonly string[]> {
   const status = await site.type(`runbook status ${site.topology.name}.yml`)
   expect(status.text).toMatch(/^\S+: DATA LOST\. Gone: images\..*RB1123/)
+  expect(status.text).not.toContain('No client can get')
   expect(status.text).toMatch(text)
   expect(status.code).toBe(18)
   return site.adviseByHand()

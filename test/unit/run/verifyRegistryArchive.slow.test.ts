@@ -1,8 +1,9 @@
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { Readable } from 'node:stream'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { verifyRegistryArchive } from '../../../src/run/verifyRegistryArchive.ts'
 
@@ -95,3 +96,22 @@ it.each(['', '{"layers": [', 'null', '{"layers": [null]}'])(
     })
   },
 )
+
+it('takes a link or a manifest above its limit for damaged, without reading it', async () => {
+  manifest('big', { annotations: { text: 'x'.repeat(4 * 1024 * 1024) } }, '1')
+  write('v2/repositories/link/_manifests/tags/2/current/link', 'x'.repeat(2000))
+  const bytes = execFileSync('tar', ['-C', folder, '-cf', '-', 'v2/repositories', 'v2/blobs'], {
+    maxBuffer: 2 ** 24,
+  })
+  expect(await verifyRegistryArchive(Readable.from([bytes]))).toMatchObject({
+    wrong: [],
+    warnings: [expect.stringContaining('damaged manifest: big:1, link:2;')],
+  })
+})
+
+it('refuses a huge list of incomplete tags', async () => {
+  write('incomplete', '')
+  truncateSync(join(folder, 'incomplete'), 65 * 1024 * 1024)
+  const { stdout } = spawn('tar', ['-C', folder, '-cf', '-', 'incomplete'])
+  await expect(verifyRegistryArchive(stdout)).rejects.toThrow('its file incomplete is too large')
+})

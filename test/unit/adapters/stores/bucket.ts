@@ -15,6 +15,8 @@ interface Moods {
   readonly trouble?: (method: string, url: URL) => Trouble
   /** It has Object Lock: whatever is put must come with its digest. */
   readonly isLocked?: boolean
+  /** Tells which objects a lifecycle rule has moved to Glacier. */
+  readonly isArchived?: (key: string) => boolean
 }
 
 /** The secret that goes with the key `access`. */
@@ -24,13 +26,16 @@ const SECRET = 'geheim/+='
  * A bucket on loopback, as far as a store needs one: signatures of version 4 are checked, parts are put together, lists come in pages of two.
  * Written from the published protocol, not from our client.
  */
-export function bucket(objects: Map<string, Buffer>, { trouble, isLocked = false }: Moods = {}) {
+export function bucket(
+  objects: Map<string, Buffer>,
+  { trouble, isLocked = false, isArchived = () => false }: Moods = {},
+) {
   const uploads = new Map<string, { readonly key: string; readonly parts: Map<number, Buffer> }>()
   const act = (method: string, url: URL, body: Buffer, md5: Buffer): Answer => {
     const key = decodeURIComponent(url.pathname.split('/').slice(2).join('/'))
     const query = url.searchParams
     const upload = query.get('uploadId')
-    if (query.has('list-type')) return { code: 200, body: list(objects, query) }
+    if (query.has('list-type')) return { code: 200, body: list(objects, query, isArchived) }
     if (method === 'POST' && query.has('uploads')) {
       const id = `up&${String(uploads.size)}`
       uploads.set(id, { key, parts: new Map() })
@@ -68,6 +73,8 @@ export function bucket(objects: Map<string, Buffer>, { trouble, isLocked = false
       return { code: 204 }
     }
     const found = objects.get(key)
+    if (found && method === 'GET' && isArchived(key))
+      return { code: 403, body: '<Error><Code>InvalidObjectState</Code></Error>' }
     return found === undefined
       ? { code: 404, body: '<Error><Code>NoSuchKey</Code></Error>' }
       : { code: 200, body: found, etag: `"${createHash('md5').update(found).digest('hex')}"` }
@@ -121,13 +128,22 @@ const escapeXml = (text: string): string =>
 
 const PAGE_KEYS = 1000
 
-function list(objects: Map<string, Buffer>, query: URLSearchParams): string {
+function list(
+  objects: Map<string, Buffer>,
+  query: URLSearchParams,
+  isArchived: (key: string) => boolean,
+): string {
   const prefix = query.get('prefix') ?? ''
   const keys = [...objects.keys()].filter(key => key.startsWith(prefix)).sort()
   if (query.get('delimiter') === null) {
     const after = query.get('continuation-token') ?? query.get('start-after') ?? ''
     const rest = keys.filter(key => key > after)
-    const contents = rest.slice(0, PAGE_KEYS).map(key => `<Contents><Key>${escapeXml(key)}</Key></Contents>`)
+    const contents = rest
+      .slice(0, PAGE_KEYS)
+      .map(
+        key =>
+          `<Contents><Key>${escapeXml(key)}</Key><StorageClass>${isArchived(key) ? 'GLACIER' : 'STANDARD'}</StorageClass></Contents>`,
+      )
     const token = `<NextContinuationToken>${escapeXml(rest[PAGE_KEYS - 1] ?? '')}</NextContinuationToken>`
     return `<ListBucketResult>${contents.join('')}${rest.length > PAGE_KEYS ? token : ''}</ListBucketResult>`
   }

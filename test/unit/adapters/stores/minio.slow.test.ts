@@ -2,16 +2,22 @@ import { execFile, execFileSync, spawn } from 'node:child_process'
 import { createHash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import { request as sendHttps } from 'node:https'
+import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { AwsV4Signer } from 'aws4fetch'
-import { beforeAll, describe, expect, it, vi } from 'vitest'
+import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { createProxyFetch } from '../../../../src/adapters/http/proxy.ts'
+import { listBackupSummaries } from '../../../../src/adapters/stores/backupSets.ts'
 import { openStore } from '../../../../src/adapters/stores/open.ts'
-import { streamText } from '../../../../src/run/store.ts'
+import { findUnreadableNewerBackup } from '../../../../src/diagnosis/soundBackups.ts'
+import { MAX_TEXT_BYTES, streamText } from '../../../../src/run/store.ts'
+import { listFilesOfBackups } from '../../../support/manySets.ts'
 import { whyMissing } from '../../../support/programs.ts'
 import { freePort } from '../../products/registry/real.ts'
 
@@ -38,6 +44,7 @@ describe.skipIf(missing !== undefined)('a bucket of MinIO with Object Lock and a
     const env = {
       ...{ PATH: process.env['PATH'], HOME: folder, MINIO_UPDATE: 'off', MINIO_BROWSER: 'off' },
       ...{ MINIO_ROOT_USER: root.accessKeyId, MINIO_ROOT_PASSWORD: root.secretAccessKey },
+      MINIO_DOMAIN: 'store.test',
       MC_HOST_m: `https://${root.accessKeyId}:${root.secretAccessKey}@${address}`,
     }
     const server = spawn('minio', ['server', '--address', address, '--certs-dir', 'certs', 'data'], {
@@ -57,18 +64,18 @@ describe.skipIf(missing !== undefined)('a bucket of MinIO with Object Lock and a
     }
   })
 
-  function open(more: object = {}) {
+  function open(more: object = {}, env: NodeJS.ProcessEnv = {}) {
     const keys = { accessKey: { secret: root.accessKeyId }, secretKey: { secret: root.secretAccessKey } }
     const s3 = { endpoint, region: 'us-east-1', bucket: 'sets', prefix: '', ca, ...keys, ...more }
-    return openStore({ s3 }, { folder, secret: text => text, sessions: undefined as never })
+    return openStore({ s3 }, { folder, secret: text => text, sessions: undefined as never, env })
   }
 
   /** Asks for temporary keys that may do everything but delete. */
-  async function fetchNarrowKeys() {
+  async function fetchNarrowKeys(...denials: readonly object[]) {
     const Action = ['s3:ListBucket', 's3:GetObject', 's3:PutObject', 's3:AbortMultipartUpload']
     const Policy = JSON.stringify({
       Version: '2012-10-17',
-      Statement: [{ Effect: 'Allow', Action, Resource: ['arn:aws:s3:::*'] }],
+      Statement: [{ Effect: 'Allow', Action, Resource: ['arn:aws:s3:::*'] }, ...denials],
     })
     const body = new URLSearchParams({ Action: 'AssumeRole', Version: '2011-06-15', Policy }).toString()
     const headers = { 'content-type': 'application/x-www-form-urlencoded' }
@@ -136,6 +143,64 @@ describe.skipIf(missing !== undefined)('a bucket of MinIO with Object Lock and a
     [{ bucket: 'typo' }, 'creates no bucket'],
   ])('says what to do about %o', async (more, help) => {
     await expect(open(more).text('a/set.json')).rejects.toHaveProperty('help', expect.stringContaining(help))
+  })
+
+  it('lists a set that the keys may not read, with the time that the bucket has for it', async () => {
+    const files = listFilesOfBackups(2, [])
+    for (const [name, text] of files) await open({ prefix: 'denied/' }).put(name, streamText(text))
+    const [older, newer] = ['20260101T000000Z-0000', '20260101T010000Z-0000']
+    const denial = {
+      Effect: 'Deny',
+      Action: ['s3:GetObject'],
+      Resource: [`arn:aws:s3:::sets/denied/${newer}/*`],
+    }
+    const sets = await listBackupSummaries(open({ prefix: 'denied/', ...(await fetchNarrowKeys(denial)) }))
+    expect(sets).toMatchObject([
+      { name: newer, unreadable: { reason: expect.stringContaining('403 AccessDenied') as string } },
+      { name: older, missing: [] },
+    ])
+    expect(Date.now() - Date.parse(sets[0]?.keptAt ?? '')).toBeLessThan(600_000)
+    expect(findUnreadableNewerBackup(sets, sets[1])?.name).toBe(newer)
+  })
+
+  it('does not read a huge document', async () => {
+    const store = open({ prefix: 'huge/' })
+    await store.put('a/set.json', Readable.from([Buffer.alloc(MAX_TEXT_BYTES + 1)]))
+    const [set] = await listBackupSummaries(store)
+    expect(set?.unreadable?.reason).toContain('a/set.json in sets is larger than 16 MiB')
+  })
+
+  it('puts the bucket into the host name for a store that refuses it in the path', async () => {
+    // MinIO takes both styles, so a proxy before it gives the refusal of Alibaba OSS.
+    const hosts: string[] = []
+    const proxy = createServer((request, response) => {
+      const { host, pathname, search } = new URL(request.url ?? '')
+      hosts.push(host)
+      if (host === 'store.test')
+        return void response.writeHead(403).end('<Error><Code>SecondLevelDomainForbidden</Code></Error>')
+      const options = {
+        method: request.method,
+        headers: request.headers,
+        ca: pem,
+        checkServerIdentity: () => undefined,
+      }
+      request.pipe(
+        sendHttps(endpoint + pathname + search, options, answer =>
+          answer.pipe(response.writeHead(answer.statusCode ?? 0, answer.headers)),
+        ),
+      )
+    })
+    await once(proxy.listen(0, '127.0.0.1'), 'listening')
+    onTestFinished(() => {
+      proxy.close().closeAllConnections()
+    })
+    const env = { http_proxy: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}` }
+    const openBehindProxy = () => open({ endpoint: 'http://store.test', prefix: 'virtual/' }, env)
+    const store = openBehindProxy()
+    await store.put('a/set.json', streamText('{}'))
+    expect([await store.folders(), await store.text('a/set.json')]).toEqual([['a'], '{}'])
+    expect(hosts).toEqual(['store.test', 'sets.store.test', 'sets.store.test', 'sets.store.test'])
+    expect(String(await buffer(openBehindProxy().get('a/set.json')))).toBe('{}')
   })
 
   it('refuses an authority that has changed since the plan', () => {

@@ -5,6 +5,7 @@ import { afterEach, expect, it, vi } from 'vitest'
 import { type Bytes, DamagedFileError } from '../../../../src/run/store.ts'
 import { openStore } from '../../../../src/adapters/stores/open.ts'
 import { chooseMultipartUploadPartSize } from '../../../../src/adapters/stores/s3.ts'
+import { createS3Error } from '../../../../src/adapters/stores/s3Requests.ts'
 import { bucket, type Trouble } from './bucket.ts'
 
 const MIB = 1024 * 1024
@@ -14,6 +15,8 @@ let objects: Map<string, Buffer>
 let asked: string[]
 /** The answer that the bucket gives to matching requests, in place of its own. */
 let forced: readonly [request: RegExp, status: number, code: string] | undefined
+/** Returns the body of a response of status 200, in place of the bucket's own. */
+let answerInstead: ((request: string) => string | undefined) | undefined
 
 /** A store whose bucket has the given troubles, each once for the first request that it is for. */
 async function open(troubles: readonly (readonly [request: RegExp, Trouble])[], isLocked = false) {
@@ -28,7 +31,10 @@ async function open(troubles: readonly (readonly [request: RegExp, Trouble])[], 
   }
   const answer = bucket(objects, { trouble, isLocked })
   forced = undefined
+  answerInstead = undefined
   server = createServer((request, response) => {
+    const body = answerInstead?.(`${request.method} ${request.url}`)
+    if (body !== undefined) return void request.resume().on('end', () => response.end(body))
     const [which, status = 0, code] = forced ?? []
     if (!which?.test(`${request.method} ${request.url}`)) return answer(request, response)
     request.resume().on('end', () => response.writeHead(status).end(`<Error><Code>${code}</Code></Error>`))
@@ -187,4 +193,73 @@ it('fails and aborts an upload whose completion reports an error with status 200
   forced = [/^POST .*uploadId=/, 200, 'InvalidPart']
   await expect(store.put('set/big.tar', of(big.subarray(0, 9 * MIB)))).rejects.toThrow('not put together')
   expect(asked.at(-1)).toMatch(/^DELETE .*uploadId=/)
+})
+
+const formatPage = (keys: readonly string[], rest: string): string =>
+  `<ListBucketResult>${keys.map(key => `<Contents><Key>${key}</Key></Contents>`).join('')}${rest}</ListBucketResult>`
+const TRUNCATED = '<IsTruncated>true</IsTruncated>'
+const EMPTY_TOKEN = '<NextContinuationToken></NextContinuationToken>'
+
+it.each(['', EMPTY_TOKEN])(
+  'goes on after the last key of a truncated page with the token "%s"',
+  async token => {
+    const store = await open([])
+    for (const name of ['new/x', 'a/x']) objects.set(name, Buffer.from(''))
+    answerInstead = request =>
+      request.includes('start-after') ? undefined : formatPage(['a/x'], TRUNCATED + token)
+    expect(await store.folders()).toEqual(['a', 'new'])
+  },
+)
+
+it('ends a listing whose last page has an empty token', async () => {
+  const store = await open([])
+  answerInstead = () => formatPage(['a/x'], `<IsTruncated>false</IsTruncated>${EMPTY_TOKEN}`)
+  expect(await store.folders()).toEqual(['a'])
+})
+
+let pageCount = 0
+const formatToken = (token: string | number) =>
+  `${TRUNCATED}<NextContinuationToken>${token}</NextContinuationToken>`
+it.each([
+  ['the same page without a token', () => formatPage(['a/x'], TRUNCATED), 'incomplete'],
+  ['neither a key nor a token', () => formatPage([], TRUNCATED), 'incomplete'],
+  ['the same token', () => formatPage(['a/x'], formatToken('t')), 'incomplete'],
+  ['new tokens for the same page', () => formatPage(['a/x'], formatToken(pageCount++)), 'incomplete'],
+  ['half a page', () => formatPage(['a/x'], '').slice(0, -5), 'incomplete'],
+  ['a web page', () => '<!DOCTYPE html><html><title>Console</title></html>', 'not an answer of S3'],
+  ['nothing', () => '', 'not an answer of S3'],
+])('fails a listing and a removal if the store keeps answering with %s', async (_, answer, reason) => {
+  const store = await open([])
+  answerInstead = answer
+  await expect(store.folders()).rejects.toThrow(reason)
+  await expect(store.remove('a')).rejects.toThrow(reason)
+})
+
+it('takes a web page neither for a file nor for the receipt of one', async () => {
+  const store = await open([])
+  answerInstead = () => '<html><title>Console</title></html>'
+  const error = { help: expect.stringContaining('console') as string }
+  await expect(store.text('a/set.json')).rejects.toMatchObject(error)
+  await expect(store.put('a/set.json', of(Buffer.from('{}')))).rejects.toMatchObject(error)
+})
+
+it('completes an upload again after an empty answer', async () => {
+  const store = await open([])
+  const answers = [' \n']
+  answerInstead = request => (/^POST .*uploadId=/.test(request) ? answers.pop() : undefined)
+  await store.put('set/big.tar', of(big))
+  expect(objects.get('set/big.tar')?.equals(big)).toBe(true)
+})
+
+it.each([
+  ['403 AccessDenied User: a is not authorized to perform: kms:GenerateDataKey on resource: k', 'KMS key'],
+  ['403 AccessDenied Cannot upload files, storage cap exceeded.', 'a cap on its storage'],
+  [
+    '403 AccessDenied User: a is not authorized to perform: s3:PutObject with an explicit deny',
+    'a policy forbids',
+  ],
+  ['403 AccessDenied Access Denied', 's3:ListBucket'],
+  ['403 InvalidObjectState', 'restore-object'],
+])('advises on "%s"', (reason, advice) => {
+  expect(createS3Error('it failed', reason).help).toContain(advice)
 })
