@@ -6,7 +6,7 @@ import type { Command, Digest, HostName } from './step.ts'
  * - tabletop: people decide and take notes, and no host is contacted.
  * - readiness: hosts are only checked for whether the drill could start.
  * - rehearse: the drill runs on simulated hosts.
- * - isolated: the same as live. It is the mode of a drill on spare hosts, and otherwise the user's label for a test cluster.
+ * - isolated: the drill runs on spare hosts. Stored drills may also have it without any, and then ran as in live.
  * - live: the drill runs on the real cluster.
  */
 export const drillModes = ['tabletop', 'readiness', 'rehearse', 'isolated', 'live'] as const

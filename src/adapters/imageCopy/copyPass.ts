@@ -148,7 +148,6 @@ export async function copyAllImages(
   const findStorageProblem = createStorageCheck(pass)
   const inspectRepository = async (names: RepositoryPair): Promise<ListedRepository> => {
     const repository = await listRepository(names, pass)
-    if (!request.reverse && !isDryRun) sides.ledger.addRepository(names)
     const isEmpty = repository.tags.length + repository.untagged.length + listAskedDigests(names).length === 0
     if (isEmpty) return repository
     const problem = repository.problem ?? (await findStorageProblem(repository))

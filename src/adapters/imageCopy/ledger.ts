@@ -28,9 +28,6 @@ export interface Ledger {
   readonly confirmPush: (names: RepositoryPair, tag: string, digest: string) => void
   /** True if a copy has pushed the tag's recorded image to the target. With a digest, it has to be that image. */
   readonly hasPushed: (names: RepositoryPair, tag: string, digest?: string) => boolean
-  /** Records that a repository is migrated, even if it has no image yet. */
-  readonly addRepository: (names: RepositoryPair) => void
-  readonly hasRepository: (names: RepositoryPair) => boolean
   /** True if a pass of this command has seen both registries have this digest. */
   readonly isVerified: (names: RepositoryPair, tag: string, digest: string) => boolean
   /** Says when both registries were seen to have this digest, if that spares asking the target again. */
@@ -54,8 +51,6 @@ interface TagSyncState {
 }
 
 const FORMAT = 'runbook.ledger/1'
-/** Stands for the tag in the entry of a whole repository. Ledgers of 0.3.0 and earlier have no such entries. */
-const NO_TAG = ''
 
 /** Opens the ledger of a copy's two registries. Without a place, the ledger lasts only as long as the copy. */
 export function openLedger({ copy, into, keepNewer }: OpenImageCopy, place: CopyOptions['ledger']): Ledger {
@@ -111,10 +106,6 @@ export function openLedger({ copy, into, keepNewer }: OpenImageCopy, place: Copy
       const entry = entries.get(formatKey(names, tag))
       return entry?.pushedTo === targetHost && (digest === undefined || digest === entry.digest)
     },
-    addRepository(names) {
-      if (!entries.has(formatKey(names, NO_TAG))) write(formatKey(names, NO_TAG), {})
-    },
-    hasRepository: names => entries.has(formatKey(names, NO_TAG)),
     isVerified: (names, tag, digest) => place?.verified?.get(formatKey(names, tag)) === digest,
     findAgreement(names, tag, digest) {
       // Clients push to the target, so only the target can say what it has.

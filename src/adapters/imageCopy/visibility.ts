@@ -7,7 +7,6 @@ import { formatPullScope } from './login.ts'
 import { withProbeBlob } from './probeBlob.ts'
 import type { Registry } from './registry.ts'
 import { discardBody, fallBackOnStatus } from './requests.ts'
-import { createUploadApi } from './upload.ts'
 
 const MAX_LISTED_MEMBERS = 10
 /** Statuses with which a registry or its token service turns a client without a login away. */
@@ -38,34 +37,11 @@ export async function checkVisibility(
     if (isNew) await warnOfMembers(names.target, pass)
     return undefined
   }
-  // A user who names a registry without logins has chosen one that is open to all.
-  if (await acceptsAnonymousPushes(names.target, pass)) {
-    target.warnings.add(
-      `${target.host} needs no login, so images that are private in ${source.host} become public to all who reach it`,
-    )
-    return undefined
-  }
   const exposure = `${names.source} is private in ${source.host}, but ${names.target} is public in ${target.host}`
-  if (request.reverse && (await wasMigrated(repository, pass))) {
-    target.warnings.add(`${exposure}, where it came from; its new images become public too`)
-    return undefined
-  }
   if (!isNew) target.warnings.add(`${exposure}, and has images there already`)
+  if (!hasLogin(request.into))
+    return `${exposure}, which is used without a login; give that registry users, or add --allow-public ${oldName}, or --allow-public '*' for all`
   return `${exposure}; make it private there, ${request.reverse ? '' : 'give it another name with --map, '}or add --allow-public ${oldName}`
-}
-
-/** True if two repositories are one that was migrated, and not just namesakes: the ledger says so, or they agree on a tag. */
-async function wasMigrated(
-  { names, inSource, inTarget }: ListedRepository,
-  { source, target, ledger }: CopyPass,
-): Promise<boolean> {
-  const oldTags = [...(inTarget?.tags ?? [])]
-  if (ledger.hasRepository(names) || oldTags.some(tag => ledger.get(names, tag) !== undefined)) return true
-  for (const tag of oldTags.filter(tag => inSource.tags.has(tag))) {
-    const digest = await source.getDigest(names.source, tag)
-    if (digest !== null && digest === (await target.getDigest(names.target, tag))) return true
-  }
-  return false
 }
 
 /** Returns undefined if a client without a login gets 404: the repository is missing or hidden. */
@@ -93,18 +69,6 @@ async function probeIfRepositoryIsPublic(
   // The images' own pushes will be refused too, and are then named one by one.
   const ifPushIsRefused = fallBackOnStatus([403, 404, 405], false)
   return (await withProbeBlob(target, repository, isBlobPublic).catch(ifPushIsRefused)) === true
-}
-
-async function acceptsAnonymousPushes(
-  repository: string,
-  { request, target, maySendTestPush }: CopyPass,
-): Promise<boolean> {
-  const copyItselfPushesAnonymously = !hasLogin(request.into)
-  if (copyItselfPushesAnonymously) return true
-  const vendorAlwaysRequiresLogin = target.repositories.vendor !== 'other'
-  if (vendorAlwaysRequiresLogin || !maySendTestPush) return false
-  const anonymousUploads = createUploadApi(target.requestAnonymously, request.into.url)
-  return anonymousUploads.acceptsPushes(repository).catch(fallBackOnStatus(LOGIN_REFUSALS, false))
 }
 
 async function warnOfMembers(repository: string, { request, target }: CopyPass): Promise<void> {

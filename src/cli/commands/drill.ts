@@ -63,6 +63,7 @@ interface DrillRunArgs extends DrillArgs {
 
 export async function drillRun(args: DrillRunArgs, io: Io): Promise<number> {
   const written = await loadValidDrill(args.file, io, args.mode)
+  requireSpareHostsIfIsolated(written)
   const answers = readAnswers(args.answers, io)
   const isOnRealHosts = affectsRealHosts(written.drill)
   if (isOnRealHosts) refusePullRequestTargetJob(io.env)
@@ -77,7 +78,6 @@ export async function drillRun(args: DrillRunArgs, io: Io): Promise<number> {
     )
   const loaded = await withLastAppliedPlaybook(args.keepCopy ? withoutWipe(written) : written, io)
   const { drill, playbook } = loaded
-  if (drill.mode === 'isolated' && !loaded.spare) warnThatNothingIsIsolated(loaded, io)
   if (needsConfirmation) await confirmDrill(loaded, io)
   const commit = readHeadCommit(playbook.folder)?.id
   const record = {
@@ -354,11 +354,13 @@ function getDrillExitCode(
   return stoppedBy === 'SIGTERM' ? exits.terminated : exits.interrupted
 }
 
-function warnThatNothingIsIsolated({ playbook: { topology } }: ValidDrill, io: Io): void {
-  const message = `the mode 'isolated' isolates nothing: like 'live', it breaks the playbook's own hosts, those of ${topology.name}`
-  const help =
-    "if that cluster has users, name the playbook of a test cluster under 'cluster' in the drill. To verify a backup on spare hosts: runbook new drill --scenario backup"
-  io.err(wrapForTerminal(`warning: ${message}\n  = help: ${help}\n`, io))
+function requireSpareHostsIfIsolated({ drill, spare, file, playbook }: ValidDrill): void {
+  if (drill.mode !== 'isolated' || spare) return
+  throw new CommandError(
+    'refused',
+    `the mode 'isolated' needs spare hosts, but ${file} has no 'spare', and would break the hosts of ${playbook.topology.name}; nothing was done`,
+    'to break those hosts, as on a test cluster, use --mode live. To verify a backup on spare hosts, write a drill with `runbook new drill --scenario backup`',
+  )
 }
 
 async function confirmDrill(loaded: ValidDrill, io: Io): Promise<void> {

@@ -108,7 +108,7 @@ async function withStatusReportCollector<T>(
     unusedFirstObservation = undefined
     const context = await observeCluster(playbook, observed, firstRead, io)
     const report = await reportStatus(context, { overdue, tryNewPlan: createDryRunReplanner(io) })
-    return { ...report, ...(await reportActiveDrillFaults(context)) }
+    return { ...report, ...reportActiveDrillFaults(context) }
   }
   const hosts = [...new Set(observation.refs.map(({ host }) => host))].sort()
   return use(collectReport, hosts).finally(() => sessions.closeAll())

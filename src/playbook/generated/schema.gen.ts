@@ -2385,7 +2385,7 @@ export interface ServiceData {
   disposable?: true
 }
 /**
- * A bucket in Amazon S3 or a compatible store. The keys need s3:ListBucket, GetObject, PutObject and AbortMultipartUpload; without DeleteObject, `keep` only warns. With versioning or Object Lock, `keep` only hides old backups: a lifecycle rule for noncurrent versions frees the space. With s3:ListBucketMultipartUploads, the next backup removes the parts of a killed upload. A file may have 5 TiB. An upload holds one part in memory: 64 MB at most, or 1/9000 of a larger file. For a volume or dump, whose size is not known, twice the data on its host's fullest local disk counts. Up to that size, the parts are equal, as Cloudflare R2 requires. Uploads are retried for five minutes, and downloads continue where they stopped.
+ * A bucket in Amazon S3 or a compatible store. If the store refuses the bucket's name in the path, as Alibaba OSS and Tencent COS do, runbook puts it into the host name. The keys need s3:ListBucket, GetObject, PutObject and AbortMultipartUpload; without DeleteObject, `keep` only warns. With versioning or Object Lock, `keep` only hides old backups: a lifecycle rule for noncurrent versions frees the space. With s3:ListBucketMultipartUploads, the next backup removes the parts of a killed upload. A file may have 5 TiB. An upload holds one part in memory: 64 MB at most, or 1/9000 of a larger file. For a volume or dump, whose size is not known, twice the data on its host's fullest local disk counts. Up to that size, the parts are equal, as Cloudflare R2 requires. Uploads are retried for five minutes, and downloads continue where they stopped.
  */
 export interface Bucket {
   /**

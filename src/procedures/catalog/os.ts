@@ -7,6 +7,7 @@ import { firewallFact } from '../../products/firewall/fact.ts'
 import { zonesFact } from '../../products/firewall/zones.ts'
 import { cgroupsFact } from '../apply/os/cgroups.ts'
 import { listOsPreflightQueries, checkOperatingSystems } from '../apply/os/findings.ts'
+import { listDrillFaultQueries } from '../faults/facts.ts'
 import { packagingFact } from '../apply/os/packaging.ts'
 import { reportReplacedMachines } from '../apply/os/replaced.ts'
 import { servedCertificateFact } from '../../os/certificate.ts'
@@ -23,6 +24,7 @@ const listStatusQueries = (topology: Topology) => [
   ...[...listServedCertificates(topology), ...listWatchedFolders(topology)].map(({ query }) => query),
   ...listRenewalQueries(topology),
   ...listCutOffQueries(topology),
+  ...listDrillFaultQueries(topology),
 ]
 
 /** Operating system facts that all products use: machine, files, services and packages. Plans no steps. */

@@ -1,5 +1,7 @@
+import { lockableHosts } from '../../compile/usedHosts.ts'
 import type { Fact } from '../../plan/fact.ts'
-import type { Json } from '../../plan/step.ts'
+import type { FactRef, Json } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
 import { listFaultsScript } from './scripts.ts'
 
 /** Reads the faults that failure drills have injected on a host, each with its state (about to be injected, active or undone). */
@@ -22,3 +24,6 @@ export const drillFaultsFact: Fact = {
     return Object.keys(faultsById).length === 0 ? null : faultsById
   },
 }
+
+export const listDrillFaultQueries = (topology: Topology): readonly FactRef[] =>
+  lockableHosts(topology).map(host => ({ fact: drillFaultsFact.name, host }))

@@ -34,7 +34,8 @@ export const giveUpScript = `dir=${FAULTS_DIR}/$1
 [ ! -e "$dir/off" ] || { ln -f "$dir/undo" "$dir/back" && mv -f "$dir/off" "$dir/undo"; }`
 
 /** Prints `ID STATE` or `ID undone BY [off]` for every fault on the host, then `end`. Read-only. */
-export const listFaultsScript = `cd ${FAULTS_DIR} 2>/dev/null || { echo end; exit 0; }
+export const listFaultsScript = `[ -e ${FAULTS_DIR} ] || { echo end; exit 0; }
+cd ${FAULTS_DIR} || exit
 for dir in *; do
   if [ -e "$dir/undone" ]; then echo "$dir undone $(cat "$dir/undone")$([ ! -e "$dir/stays-off" ] || echo ' off')"
   elif [ -e "$dir/state" ]; then state=$(cat "$dir/state"); echo "$dir \${state:-armed}"; fi

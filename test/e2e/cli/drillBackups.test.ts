@@ -110,18 +110,25 @@ describe('a drill that destroys data', () => {
     await expectRefusal(site, /backs up no copy of DTR's database/)
   })
 
-  it('says before the confirmation that nothing is isolated, and what would be lost', async () => {
+  it('is refused as isolated, since it has no spare hosts', async () => {
     const site = await openBackedUpDtr()
-    const { code, text } = await site.type('runbook drill run drill.yml --mode isolated', 'no')
+    const { code, text } = await site.type(LIVE.replace('live', 'isolated'))
+    expect([code, text]).toEqual([exits.refused, expect.stringMatching(/needs spare hosts.*--mode live/)])
+    await succeed(site, 'runbook status site.yml')
+  })
+
+  it('says before the confirmation what would be lost', async () => {
+    const site = await openBackedUpDtr()
+    const { code, text } = await site.type('runbook drill run drill.yml --mode live', 'no')
     expect(code).toBe(exits.unanswered)
-    expect(text).toMatch(/isolates nothing.*destroys DTR's database.*backup night, made 3h/)
+    expect(text).toMatch(/destroys DTR's database.*backup night, made 3h/)
   })
 })
 
 describe('a drill of an existing backup', () => {
   it("pulls the set's tags, and counts the RPO from the set", async () => {
     const site = await openBackedUpDtr()
-    const { code, text } = await site.type(LIVE.replace('live', 'isolated'))
+    const { code, text } = await site.type(LIVE)
     expect(text).toMatch(/verify done.*compared with backup night/)
     expect([code, text]).toEqual([exits.unsteady, expect.stringMatching(/RPO images MISSED 3h/)])
     expect((await site.type('runbook drill report --format json')).text).not.toContain('disposable')

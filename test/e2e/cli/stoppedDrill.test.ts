@@ -37,3 +37,10 @@ it('names a stopped drill in `status` for as long as its fault is active', async
   await succeed(site, 'runbook drill stop dtr-ha.yml')
   expect((await site.type('runbook status dtr-ha.yml')).text).not.toContain('active fault')
 })
+
+it('still names the fault after another command has locked its host', async () => {
+  const { site } = await stopDrill([FAULT, QUESTION])
+  await site.type('runbook lock break dtr-ha.yml --reason test --yes')
+  await succeed(site, 'runbook lock freeze dtr-ha.yml --reason test')
+  expect((await site.type('runbook status dtr-ha.yml')).text).toContain('has an active fault on d3')
+})

@@ -68,3 +68,11 @@ it('status cannot tell of a volume whose check fails, and says why', async () =>
   expect(text).toMatch(/w1 was asked twice for volume.copies.*runbook explain RB1152/)
   expect((await site.type('runbook repair volumes.yml --yes')).code).toBe(18)
 })
+
+it('status cannot tell while a host does not say whether a drill has left a fault on it', async () => {
+  const { site, timeOut } = await install()
+  timeOut(/^w1 .*runbook-drill-look/s)
+  const { code, lines, text } = await site.type('runbook status volumes.yml')
+  expect([code, lines[0]]).toEqual([18, 'volumes: CANNOT TELL. A check got no answer.'])
+  expect(text).toContain('w1 was asked twice for drill.faults')
+})

@@ -191,6 +191,7 @@ describe.skipIf(missing !== undefined)('a registry outside of any playbook', () 
       reverse: true,
       keepNewer: true,
       quietSeconds: 1,
+      allowPublic: ['*'],
     } as const
     const conflicts = [{ image: 'a/two:1' }]
     expect(await copyImages(back, { onState, ledger })).toMatchObject({ copied: 2, failed: [], conflicts })

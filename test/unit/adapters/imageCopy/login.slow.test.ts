@@ -39,7 +39,7 @@ describe.skipIf(missing !== undefined)('a registry with tokens and an API of its
     repositories: '/api/v0/repositories',
   })
   const open = (): OpenImageCopy['into'] => ({ url: young.url, members: [`127.0.0.1:${String(young.port)}`] })
-  const there = (): OpenImageCopy => ({ copy: old(), into: open(), also: [], except: [] })
+  const there = (): OpenImageCopy => ({ copy: old(), into: open(), also: [], except: [], allowPublic: ['*'] })
 
   it('copies from every page of its list, with a token for each repository', async () => {
     for (const name of ['team/app', 'team/web', 'ops/tools']) await back.push(name, '1')

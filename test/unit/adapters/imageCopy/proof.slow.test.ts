@@ -180,7 +180,7 @@ describe.skipIf(missing !== undefined)('between real registries', () => {
     it.each([
       ['reads', 'lets anybody pull', exposed],
       ['hides', 'hides its repositories behind 404', { copied: 1 }],
-      ['open', 'has no logins', { copied: 1, warnings: [containing('become public')] }],
+      ['open', 'has no logins', exposed],
     ])('is judged by an anonymous client (%s) where the registry %s', async (kind, _, result) => {
       const name = `${kind}/app`
       await old.push(name, '1')
@@ -307,7 +307,11 @@ describe.skipIf(missing !== undefined)('between real registries', () => {
         young,
         ({ method, reference }) => method === 'PUT' && reference === digest && reply(400),
       )
-      await expectStranded(more => copy(dtr, target, 'bare/app', more), `bare/app@${digest}`, '400')
+      await expectStranded(
+        more => copy(dtr, target, 'bare/app', { ...more, allowPublic: ['*'] }),
+        `bare/app@${digest}`,
+        '400',
+      )
     })
 
     it.each([
@@ -343,7 +347,7 @@ describe.skipIf(missing !== undefined)('between real registries', () => {
       'projects/robot/repositories/app/artifacts': 403,
       repositories: [{ name: 'robot/app' }, { name: 'other/app' }],
     })
-    const back = await copy(harbor, direct(old), '*', { except: ['*@*'] })
+    const back = await copy(harbor, direct(old), '*', { allowPublic: ['*'], except: ['*@*'] })
     expect([back.copied, stopsSwitch(back)]).toEqual([1, false])
     expect((await copy(direct(old), harbor, 'robot/app')).warnings).toEqual([containing('--back')])
   })
@@ -366,7 +370,7 @@ describe.skipIf(missing !== undefined)('between real registries', () => {
       if (reference === slowest) await new Promise(resolve => setTimeout(resolve, 200))
       return undefined
     })
-    await copy(dtr, target, 'order/app')
+    await copy(dtr, target, 'order/app', { allowPublic: ['*'] })
     const arrivals = target.seen.flatMap(line => /^PUT .*\/manifests\/(.*)/.exec(line)?.[1] ?? [])
     expect(arrivals).toEqual([untagged, '1.9', '1.10', '1.11'])
   })
@@ -399,7 +403,10 @@ describe.skipIf(missing !== undefined)('between real registries', () => {
       ({ kind, reference }) =>
         kind === 'referrers' && reply(200, { manifests: reference === image ? [{ digest }] : [] }),
     )
-    expect(await copy(harbor, direct(old), 'signed/app')).toMatchObject({ copied: 2, failed: [] })
+    expect(await copy(harbor, direct(old), 'signed/app', { allowPublic: ['*'] })).toMatchObject({
+      copied: 2,
+      failed: [],
+    })
     expect([await old.digest('signed/app', `${tag}.sig`), await old.digest('signed/app', tag)]).toEqual([
       digest,
       null,

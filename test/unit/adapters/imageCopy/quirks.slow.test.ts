@@ -331,6 +331,7 @@ describe.skipIf(missing !== undefined)('quirks', () => {
       copy: { url: registries.copy.url, members: [] },
       into: { url: registries.into.url, members: [] },
       [side]: { url: front.url, members: [], ...login },
+      allowPublic: [repository],
       ...{ also: [], except: [], only: [repository], map: [`*=${prefix}/*`], ...quirk.request },
     }).finally(front.close)
     expect(done).toMatchObject({ failed: [], ...result })

@@ -322,23 +322,25 @@ describe.skipIf(missing !== undefined)('between real registries', () => {
       expect(result).toMatchObject({ same: 1, copied: 1, dropped: ['limit/app:1'] })
     })
 
-    it('enters a public repository only if that was migrated', async () => {
+    it('enters a public repository only with --allow-public, even if that was migrated', async () => {
       const isRead = (method: string) => ['GET', 'HEAD'].includes(method)
       const source = await open(
         old,
         ({ method, authorization }) => !isRead(method) && !authorization && reply(401),
       )
       const target = await open(young, ({ authorization }) => !authorization && reply(401))
-      for (const name of ['public/moved', 'public/namesake']) await old.push(name, '1')
+      await old.push('public/moved', '1')
       await copy(source, target, 'public/moved')
-      const pushAndReturn = async (name: string, tag: string, ledger = {}) => {
-        await young.push(name, tag)
-        return copy(target, source, name, back, ledger)
-      }
-      expect(await pushAndReturn('public/moved', '2')).toMatchObject({ copied: 1, failed: [] })
-      expect(await pushAndReturn('public/moved', '3', { runsDir: young.dir })).toMatchObject({ copied: 1 })
-      expect(await pushAndReturn('public/namesake', '2')).toMatchObject({
-        failed: [{ why: containing('--allow-public') }],
+      expect(await copy(target, source, 'public/moved', back)).toMatchObject({ same: 1, failed: [] })
+      await young.push('public/moved', '2')
+      expect(await copy(target, source, 'public/moved', back)).toMatchObject({
+        failed: [{ why: containing('--allow-public public/moved') }],
+      })
+      expect(
+        await copy(target, source, 'public/moved', { ...back, allowPublic: ['public/*'] }),
+      ).toMatchObject({
+        copied: 1,
+        failed: [],
       })
     })
   })
