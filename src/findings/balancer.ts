@@ -25,10 +25,11 @@ export const balancerDocs = {
     fix: 'Set `loadBalancer.address.routerId` to a free number.',
   },
   RB0637: {
-    severity: 'warning',
+    severity: 'error',
+    blocks: ['apply', 'restore', 'rebuild'],
     title: 'keepalived has a configuration that runbook did not write',
     why: 'The host already has a keepalived.conf that runbook did not write. `runbook apply` replaces the whole file, so any other virtual addresses in it are lost.',
-    fix: 'Look at the difference in the plan. The old file is kept beside the new one as `keepalived.conf.before-runbook`.',
+    fix: 'Move those addresses to other hosts, or accept the finding for one `apply`. The old file is then kept beside the new one as `keepalived.conf.before-runbook`.',
     acceptable: true,
   },
   RB0638: {
@@ -84,10 +85,11 @@ export const balancerDocs = {
   },
   RB0873: {
     title: "The load balancer's configuration has lines that runbook did not write",
-    severity: 'warning',
+    severity: 'error',
+    blocks: ['apply', 'restore', 'rebuild'],
     acceptable: true,
-    why: "runbook replaces the load balancer's whole configuration file. The next `runbook apply` removes manual changes, including any other services that were configured there.",
-    fix: 'Look at the difference in the plan. Move what has to stay to another balancer, or keep this one and write `kind: external`.',
+    why: "runbook replaces the load balancer's whole configuration file. If somebody else wrote that file, any other sites in it would go offline. The file that the package has installed does not count, and a manual change of runbook's own file is only a warning.",
+    fix: 'Look at the difference in the plan. Move what has to stay to another balancer, or keep this one and write `kind: external`. Otherwise accept the finding for one `apply`. A replaced file that is not as runbook wrote it is always kept beside the new one, with the ending `.before-runbook` or `.kept-CHECKSUM`.',
   },
   RB0875: {
     title: 'A server is drained in the load balancer',

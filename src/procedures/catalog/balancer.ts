@@ -2,6 +2,7 @@ import type { Product } from '../../compile/product.ts'
 import { deliveryFact } from '../../products/balancer/addressDelivery.ts'
 import { sharedAddressFacts } from '../../products/balancer/addressFacts.ts'
 import { listSharedAddressQueries, hasSharedAddress } from '../../products/balancer/addressSteps.ts'
+import { configAuthorFact, listConfigAuthorQueries } from '../../products/balancer/configAuthor.ts'
 import { queriesForUnchosenBalancerPrograms, balancerFacts } from '../../products/balancer/facts.ts'
 import {
   listQueriesToFindSharedIpHolder,
@@ -27,7 +28,7 @@ import { listQueriesForGivenUpBalancers } from '../apply/balancer/addressFinding
 export const loadBalancer: Product = {
   name: 'loadBalancer',
   wanted: topology => topology.loadBalancer !== undefined,
-  facts: [...balancerFacts, ...sharedAddressFacts, deliveryFact, haproxyDowntimeFact],
+  facts: [...balancerFacts, ...sharedAddressFacts, deliveryFact, haproxyDowntimeFact, configAuthorFact],
   listPlanningQueries: topology => {
     const spec = topology.loadBalancer
     if (!spec || spec.kind === 'external') return []
@@ -41,6 +42,7 @@ export const loadBalancer: Product = {
   listFindingQueries: (topology, facts) => [
     ...listQueriesToFindSharedIpHolder(topology, facts),
     ...listQueriesForGivenUpBalancers(topology, facts),
+    ...listConfigAuthorQueries(topology, facts),
   ],
   planners: { converge: convergeBalancer },
   quorums: () => [],

@@ -10,6 +10,7 @@ runs() { systemctl is-active --quiet keepalived; }
 refuse() { echo "runbook: $1" >&2; exit 4; }
 . ./addressInUse.sh
 . ./hearVrrp.sh
+. ./keepCopy.sh
 if ! ours || ! runs; then
   heard=$(hear "$dev" 3 "$ip")
   case $heard in *listened*) ;; *) refuse "could not listen for VRRP on $dev, so the address was left alone" ;; esac
@@ -23,8 +24,9 @@ if ! ours || ! runs; then
   fi
 fi
 if [ -e "$new" ]; then
-  if [ -e "$cfg" ] && ! ours; then cp -p "$cfg" "$cfg.before-runbook" || exit 1; was=foreign; fi
-  cp -p "$new" "$cfg.new" && mv -f "$cfg.new" "$cfg" || exit 1
+  if [ -e "$cfg" ] && ! ours; then was=foreign; fi
+  keep_copy && cp -p "$new" "$cfg.new" && mv -f "$cfg.new" "$cfg" || exit 1
+  note_written
 fi
 if command -v restorecon >/dev/null; then restorecon -R /etc/keepalived /usr/libexec/keepalived; fi
 systemctl daemon-reload && systemctl enable keepalived || exit 1

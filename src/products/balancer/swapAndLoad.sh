@@ -3,13 +3,12 @@
 # confirmed the new configuration three times in a row.
 # The surrounding script must define `$cfg`, `$new`, `$unit`, `prepare CONFIG` and `is_loaded`.
 # shellcheck disable=SC2154
+. ./keepCopy.sh
 next=$cfg; [ ! -e "$new" ] || next=$new
 prepare "$next" || { [ ! -e "$cfg" ] || prepare "$cfg" >/dev/null 2>&1; exit 1; }
 if [ -e "$new" ]; then
-  if [ -e "$cfg" ]; then
-    cp -p "$cfg" "$cfg.former" || exit 1
-    grep -q '^# Written by runbook' "$cfg" || cp -p "$cfg" "$cfg.before-runbook" || exit 1
-  fi
+  [ ! -e "$cfg" ] || cp -p "$cfg" "$cfg.former" || exit 1
+  keep_copy || exit 1
   mv -f "$new" "$cfg" || exit 1
 fi
 systemctl enable "$unit" || exit 1
@@ -27,4 +26,5 @@ while [ "$answers" -lt 3 ]; do
   sleep 0.1
   if is_loaded; then answers=$((answers + 1)); else answers=0; fi
 done
+[ "$next" = "$cfg" ] || note_written
 rm -f "$cfg.former"

@@ -45,6 +45,12 @@ export const balancerSimulator: Simulator = (line, host, simulation) => {
     replaced.enabled = replaced.active
     return result
   }
+  // Simulated packages bring no configuration.
+  if (scriptName === 'runbook-config-author') {
+    const text = simulation.hosts[host]?.files[firstArg]?.content
+    if (text === undefined) return exit(1)
+    return exit(0, text.startsWith('# Written by runbook') ? 'runbook\n' : 'foreign\n')
+  }
   if (scriptName === 'runbook-haproxy-first-checks') return { tookMs: 3_000, finish: () => exit(0) }
   for (const simulator of Object.values(programSimulators)) {
     const result = simulator.runScript?.(simulation, host, scriptName, args)

@@ -1,10 +1,12 @@
 import { haproxyActivate, nginxActivate } from '../../../src/products/balancer/activation.ts'
+import { configAuthorScript } from '../../../src/products/balancer/configAuthor.ts'
 import * as scripts from '../../../src/products/balancer/scripts.ts'
 import { tryCases } from './shellCases.ts'
 
 const programs = {
   load_haproxy: haproxyActivate,
   load_nginx: nginxActivate,
+  author: configAuthorScript,
   await_idle: scripts.haproxyWaitIdleScript,
   set_state: scripts.haproxySetStateScript,
   close_old: scripts.closeOldConnectionsScript,
@@ -26,6 +28,18 @@ ends 1 load_haproxy; never new $haproxy; grep -q reload-or-restart calls`,
 ends 1 load_nginx; never new $nginx`,
   'keeps the handwritten configuration through later changes': `offer $nginx; put $nginx.before-runbook mine; stub curl 'echo new'
 load_nginx; has $nginx.before-runbook mine; gone $nginx.former`,
+  'keeps each edit of its own configuration, and no file as it was written': `offer $nginx; stub curl 'echo new'
+change() { put $nginx.runbook "# Written by runbook $1 \\"new\\""; load_nginx; }
+change 1; rm $nginx.kept-*; change 2; gone $nginx.kept-*
+echo first-edit >>$nginx; load_nginx; change 3; echo second-edit >>$nginx; change 4
+grep -q first-edit $nginx.kept-*; grep -q second-edit $nginx.kept-*`,
+  'keeps a second foreign configuration beside the first': `offer $nginx; put $nginx other; put $nginx.before-runbook mine; stub curl 'echo new'
+load_nginx; has $nginx.before-runbook mine; grep -q other $nginx.kept-*`,
+  "tells a package's configuration from an edited one, and from one with other sites": `put $nginx stock
+stub dpkg-query "echo ' $nginx $(md5sum <$nginx | cut -c 1-32)'"; ends 0 author $nginx; says package
+put /etc/nginx/conf.d/shop.conf shop; ends 0 author $nginx; says foreign; rm /etc/nginx/conf.d/shop.conf
+echo more >>$nginx; ends 0 author $nginx; says foreign
+offer $nginx; ends 0 author $nginx; says runbook; ends 1 author $haproxy`,
   'waits for the sessions of the drained servers alone': `put stat 'web,a,0,0,2\nweb,b,0,0,9\napi,a,0,0,9'; stub socat 'cat stat'
 ends 0 await_idle 0 web/a; says ' 2 sessions'; stub sleep 'sed -i s/2/0/ stat'; ends 0 await_idle 5 web/a; has err ''`,
   'waits for the sessions of all drained servers': `put stat 'web,a,0,0,2\napi,a,0,0,1\nadmin,a,0,0,0'; stub socat 'cat stat'

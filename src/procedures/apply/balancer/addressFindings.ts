@@ -13,6 +13,8 @@ import {
   networkQuery,
   networkScanQuery,
 } from '../../../products/balancer/addressFacts.ts'
+import { configAuthorQuery } from '../../../products/balancer/configAuthor.ts'
+import { keepalivedPaths } from '../../../products/balancer/keepalivedConfig.ts'
 import {
   listFrontends,
   mapBalancersToNetworkAddresses,
@@ -86,9 +88,11 @@ function reportAddressConflictsOnHost(
     const message = `${host} hears another virtual router with the number ${rival.id}, for ${rival.ips.join(', ')}`
     findings.push(createFinding('RB0636', path, message, "write another 'routerId'"))
   }
-  if (config?.ours === false) {
-    const message = `keepalived on ${host} has a configuration that runbook has not written: all of it is replaced`
-    findings.push(createFinding('RB0637', path, message))
+  const author = lookUpAnswer(configAuthorQuery(host, keepalivedPaths.config), facts)
+  if (config?.ours === false && author !== 'package') {
+    const message = `keepalived on ${host} has a configuration that runbook has not written, and all of it would be replaced`
+    const help = `move its addresses to other hosts. To replace it, add: accept: [{ code: RB0637, reason: WHY }]`
+    findings.push(createFinding('RB0637', path, message, help))
   }
   return findings.map(finding => ({ ...finding, host }))
 }

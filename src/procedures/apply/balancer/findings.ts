@@ -1,8 +1,9 @@
-import type { Finding } from '../../../findings/finding.ts'
+import { createFinding, type Finding } from '../../../findings/finding.ts'
 import { machineQuery, fileFact, packageFact, serviceFact } from '../../../os/facts.ts'
 import { sha256Hex } from '../../../plan/canonical.ts'
 import { lookUpAnswer, factQuery, type Facts } from '../../../plan/fact.ts'
 import type { Topology } from '../../../playbook/topology.ts'
+import { configAuthorQuery } from '../../../products/balancer/configAuthor.ts'
 import { balancerQuery, haproxyQuery } from '../../../products/balancer/facts.ts'
 import {
   findLineRejectedByHaproxy,
@@ -35,22 +36,28 @@ export function checkBalancerState(topology: Topology, facts: Facts): readonly F
   ]
 }
 
-/** Warns if a load balancer's configuration was written or edited by hand, since `apply` replaces the whole file. */
+/** `apply` replaces the whole file. Somebody else's may serve other sites, whereas an edit of runbook's own is drift. */
 function checkHandEditedConfigs(topology: Topology, spec: ManagedSpec, facts: Facts): readonly Finding[] {
   const { service: unit, config, description, text } = renderBalancerConfig(topology, spec)
+  const otherWays =
+    "move what must stay to another load balancer, or set 'loadBalancer.kind: external' to manage this one yourself"
   return spec.hosts.flatMap((host): readonly Finding[] => {
     const fileState = lookUpAnswer(factQuery(fileFact, host, { path: config }), facts)
+    if (!fileState) return []
     const loaded = lookUpAnswer(balancerQuery(spec.kind, host), facts)
-    const isForeign =
+    const author = lookUpAnswer(configAuthorQuery(host, config), facts)
+    const runsUnknownConfig =
       loaded === null && lookUpAnswer(factQuery(serviceFact, host, { name: unit }), facts)?.active === true
-    const isEdited = loaded?.description === description && fileState?.sha256 !== sha256Hex(text)
-    if (!fileState || !(isForeign || isEdited)) return []
-    const backupHint = isForeign ? `, and keeps the old file as ${config}.before-runbook` : ''
-    const message = isForeign
-      ? `${unit} runs on ${host} with a configuration that runbook has not written: all of ${config} is replaced`
-      : `${config} on ${host} was changed by hand, and apply will overwrite the change`
-    const help = `\`runbook apply\` removes the configuration lines that the plan shows${backupHint}. If you still need those lines, move them to another load balancer, or set 'loadBalancer.kind: external' to manage this one yourself`
-    return [{ code: 'RB0873', severity: 'warning', path: ['loadBalancer'], host, message, help }]
+    if (author === undefined ? runsUnknownConfig : author === 'foreign') {
+      const message = `${unit} on ${host} has a configuration that runbook has not written, and all of ${config} would be replaced`
+      const help = `${otherWays}. To replace it, add: accept: [{ code: RB0873, reason: WHY }]. The old file is then kept beside the new one`
+      return [createFinding('RB0873', ['loadBalancer'], message, help, host)]
+    }
+    const isEdited = loaded?.description === description && fileState.sha256 !== sha256Hex(text)
+    if (!isEdited) return []
+    const message = `${config} on ${host} was changed by hand, and apply will overwrite the change`
+    const help = `the edited file is kept as ${config}.kept-CHECKSUM. If you still need its lines, ${otherWays}`
+    return [{ ...createFinding('RB0873', ['loadBalancer'], message, help, host), severity: 'warning' }]
   })
 }
 

@@ -86,13 +86,14 @@ describe('a balancer of ours', () => {
     const file = edited.hosts['lb1']?.files[haproxyPaths.config]
     if (file) file.content += 'frontend shop\n    bind *:8080\n'
     expect(await listFindings(edited)).toMatchObject([
-      { host: 'lb1', message: expect.stringMatching(/changed by hand/) as string },
+      { host: 'lb1', severity: 'warning', message: expect.stringMatching(/changed by hand/) as string },
     ])
     const foreign = structuredClone(edited)
     delete foreign.hosts['lb1']?.state['loadBalancer']
     expect(await listFindings(foreign)).toMatchObject([
       {
         host: 'lb1',
+        severity: 'error',
         message: expect.stringMatching(/a configuration that runbook has not written/) as string,
       },
     ])

@@ -1,0 +1,18 @@
+import { expect, it, onTestFinished } from 'vitest'
+import { operate, rewritePlaybook, succeed } from './operated.ts'
+
+it.each([
+  ['/etc/haproxy/haproxy.cfg', 'RB0873'],
+  ['/etc/keepalived/keepalived.conf', 'RB0637'],
+])('replaces a foreign %s only as the refusal advises', async (path, code) => {
+  const site = await operate('registry-ha', '')
+  onTestFinished(site.close)
+  const files = site.simulation.hosts['lb1']?.files ?? {}
+  files[path] = { content: '# of the shop\n', mode: '0644' }
+  const refused = await site.type('runbook apply registry-ha.yml --yes')
+  expect([refused.code, refused.text]).toEqual([12, expect.stringContaining(`refused it: ${code}`)])
+  expect(files[path].content).toBe('# of the shop\n')
+  const [entry = ''] = /accept: \[.*?\]/.exec(refused.text) ?? []
+  rewritePlaybook(site, text => `${text}${entry}\n`)
+  await succeed(site, 'runbook apply registry-ha.yml --yes')
+})
