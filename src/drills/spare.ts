@@ -10,7 +10,7 @@ import {
   productsToClaimSpareHosts,
   productsToWipeSpareHosts,
 } from '../procedures/copy/spareHosts.ts'
-import { warnOfReplacedClients } from '../procedures/copy/warnings.ts'
+import { warnOfReplacedClients } from '../procedures/copy/remainingWays.ts'
 import type { RestoreSource } from '../procedures/restore/steps.ts'
 import { findNamedOrBestBackup } from '../workflow/backups/backups.ts'
 import { createBackupHold } from '../workflow/backups/inUse.ts'

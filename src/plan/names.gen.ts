@@ -287,6 +287,7 @@ export type FactName =
   | 'inventory.loss'
   | 'inventory.page'
   | 'inventory.sample'
+  | 'loadBalancer.author'
   | 'loadBalancer.checkScript'
   | 'loadBalancer.delivery'
   | 'loadBalancer.downtime'

@@ -30,6 +30,7 @@ export interface DataPlace {
 /** A stack's client that would have reached the original. */
 export interface ReplacedClient {
   readonly stack: string
+  readonly original: string
   readonly host: string
   /** The same request to the copy. Without it, the stack has no client. */
   readonly request?: string
@@ -42,5 +43,4 @@ export interface Original {
   readonly places: readonly DataPlace[]
   /** The names of the custom steps that the copy has in common with it. */
   readonly inheritedSteps: readonly string[]
-  readonly replacedClients: readonly ReplacedClient[]
 }

@@ -61,7 +61,11 @@ function overrideBaseWithFile(base: LocatedNode, file: PlaybookFile, read: ReadL
 
 function withoutNeverInheritedSections(base: LocatedNode, extendingFile: LocatedNode): LocatedNode {
   const mustStayForNullToDelete = (section: string) => getNodeAt(extendingFile, [section])?.value === null
-  const dropped = NEVER_INHERITED_SECTIONS.filter(section => !mustStayForNullToDelete(section))
+  // The original's steps may act on the original's data, wherever they run.
+  const ofOriginal = getNodeAt(extendingFile, ['copy'])?.members ? ['steps'] : []
+  const dropped = [...NEVER_INHERITED_SECTIONS, ...ofOriginal].filter(
+    section => !mustStayForNullToDelete(section),
+  )
   return withoutMembers(base, dropped)
 }
 

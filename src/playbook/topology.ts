@@ -6,7 +6,7 @@ import type { AbsentSpec } from './removals.ts'
 import type { ResticSpec } from './restic.ts'
 import type { StackSelection, StackSpec } from './stacks.ts'
 import type { FactSpec, StepSpec } from './steps.ts'
-import type { CopySpec, Original } from './copy.ts'
+import type { CopySpec, Original, ReplacedClient } from './copy.ts'
 import type { Machine } from '../plan/machine.ts'
 import type { BundleSpec } from './bundleSpec.ts'
 
@@ -32,6 +32,7 @@ export interface Topology {
   readonly minFreeDiskMb?: number
   readonly bundle?: BundleSpec
   readonly copy?: CopySpec
+  readonly replacedClients?: readonly ReplacedClient[]
   readonly original?: Original // Set while its backup is restored here. `backup` is then the original's.
   /** DTR replicas and swarm nodes that the playbook marks for removal. */
   readonly absent?: AbsentSpec

@@ -120,7 +120,7 @@ export async function askSparePlaybook(
     ...(registry && {
       registry: { hosts: managers, ...removeKeys(registry, 'externalUrl', 'certificates') },
     }),
-    ...removeKeys(original, 'storage', 'loadBalancer', 'backup', 'services', 'steps', 'roles'),
+    ...removeKeys(original, 'storage', 'loadBalancer', 'backup', 'services', 'roles'),
   }
   const lines = Object.entries(sections).map(([key, value]) => `${key}: ${formatInlineYaml(value)}`)
   return `runbook: 1

@@ -112,7 +112,7 @@ export type Playbook = (
     accept?: Acceptance[]
     support?: SupportDates
     /**
-     * For an environment that gets another's backup, by `restore --from` or a drill on spare hosts. It is never inherited.
+     * For an environment that gets another's backup, by `restore --from` or a drill on spare hosts. It is never inherited, and a playbook that has it inherits no `steps`.
      */
     copy?: {
       /**

@@ -24,14 +24,30 @@ export function listReplacedClients(original: Topology, copy: Topology): readonl
   // A name without a domain, such as a service's, means something else in each environment.
   const publicHosts = (original.stacks ?? []).flatMap(listHostsInUrls).filter(host => /[.:]/.test(host))
   const ofOriginal = [...addresses, ...publicHosts].filter(host => !LOOPBACK.test(host))
-  return (copy.stacks ?? []).flatMap(stack => {
-    const words = (stack.request ?? '').toLowerCase().split(/[^\w.-]+/)
-    const inCommand = words.filter(word => word.includes('.') && addresses.includes(word))
-    const host = [...listHostsInUrls(stack), ...inCommand].find(one => ofOriginal.includes(one))
-    if (host === undefined) return []
-    const request = buildRequestToCopy(copy, stack)
-    return { stack: stack.name, host, ...(request !== undefined && { request }) }
+  const isReplaced = ({ name }: StackSpec) => copy.replacedClients?.some(({ stack }) => stack === name)
+  return (copy.stacks ?? [])
+    .filter(stack => !isReplaced(stack))
+    .flatMap(stack => {
+      const words = (stack.request ?? '').toLowerCase().split(/[^\w.-]+/)
+      const inCommand = words.filter(word => word.includes('.') && addresses.includes(word))
+      const host = [...listHostsInUrls(stack), ...inCommand].find(one => ofOriginal.includes(one))
+      if (host === undefined) return []
+      const request = buildRequestToCopy(copy, stack)
+      return { stack: stack.name, original: original.name, host, ...(request !== undefined && { request }) }
+    })
+}
+
+/** Returns the copy's topology with no client that would ask the original. */
+export function withOwnClients(original: Topology, copy: Topology): Topology {
+  const replacedClients = listReplacedClients(original, copy)
+  if (!copy.stacks || replacedClients.length === 0) return copy
+  const stacks = copy.stacks.map(stack => {
+    const replaced = replacedClients.find(client => client.stack === stack.name)
+    if (!replaced) return stack
+    const { request: _, ...rest } = stack
+    return replaced.request === undefined ? rest : { ...rest, request: replaced.request }
   })
+  return { ...copy, stacks, replacedClients: [...(copy.replacedClients ?? []), ...replacedClients] }
 }
 
 /** Sends a URL's request to the manager itself, under the same name. A redirect is not followed, since it may lead to the original. */

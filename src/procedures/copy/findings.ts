@@ -1,4 +1,4 @@
-// The guards that keep a copy of a cluster away from its original. None asks the original's hosts, and none can be accepted.
+// The guards that keep a copy of a cluster away from its original. None asks the original's hosts.
 import { lockableHosts } from '../../compile/usedHosts.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
@@ -74,7 +74,7 @@ function describeWhatMustDiffer(topology: Topology) {
   }
 }
 
-/** Refuses a share or bucket on which both keep data. Of other shares that both can write to, it warns. */
+/** Refuses a share or bucket on which both keep data. Another share that both can write to may be accepted. */
 function checkPlaces(
   { name }: Topology,
   places: readonly DataPlace[],

@@ -18,7 +18,7 @@ import { buildCutOffStep } from './cutOff.ts'
 import { withStorageOfCopy } from './dtrStorage.ts'
 import { checkHostsAreApart, listCopyQueries } from './findings.ts'
 import { buildFinishSteps, buildNoteUnfinishedOp, checkNoClusterRuns } from './runningCluster.ts'
-import { warnOfCutOff, warnOfInheritedSteps, warnOfReplacedClients } from './warnings.ts'
+import { checkCutOff, checkNoStepsAreShared, warnOfReplacedClients } from './remainingWays.ts'
 
 /** An environment that gets only a part keeps its connections, unless its playbook calls it a copy. */
 export const isCutOff = ({ copy }: Topology, { only }: RestoreSource): boolean => !only || copy !== undefined
@@ -37,8 +37,8 @@ export function productsForCopy(source: RestoreSource): readonly Product[] {
     listPlanningQueries: listCopyQueries,
     findings: (topology, facts) => [
       ...checkHostsAreApart(topology, facts, only?.volumes),
-      ...(only ? [] : [...checkNoClusterRuns(topology, facts, source), ...warnOfInheritedSteps(topology)]),
-      ...(isCutOff(topology, source) ? warnOfCutOff(topology, facts) : []),
+      ...(only ? [] : [...checkNoClusterRuns(topology, facts, source), ...checkNoStepsAreShared(topology)]),
+      ...(isCutOff(topology, source) ? checkCutOff(topology, facts) : []),
       ...warnOfReplacedClients(topology),
     ],
     planners: {

@@ -37,7 +37,7 @@ export function buildFinishSteps({ topology, after }: Context): readonly Step[] 
   }))
 }
 
-/** Refuses a whole copy onto a running cluster. If that lacks something which the set has, it only warns. */
+/** Refuses a whole copy onto a running cluster, which it would cut off. */
 export function checkNoClusterRuns(
   topology: Topology,
   facts: Facts,
@@ -58,6 +58,6 @@ export function checkNoClusterRuns(
   const outcome = getsData ? 'adds only what it lacks, and cuts it off' : 'would only cut it off'
   const message = `${name} already runs, so a whole restore from ${set.cluster} ${outcome}`
   const help = `check that the two playbooks are not swapped. To replace some data of ${name}, name it with --volume. To replace all, first run \`runbook reset FILE\`, and delete the volumes that it keeps`
-  const finding = createFinding('RB0940', ['hosts'], message, help)
-  return [getsData ? { ...finding, severity: 'warning' } : finding]
+  const ifWanted = getsData ? `. To add what it lacks, accept RB0940 in the playbook of ${name}` : ''
+  return [createFinding('RB0940', ['hosts'], message, help + ifWanted)]
 }

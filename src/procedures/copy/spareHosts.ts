@@ -20,7 +20,7 @@ import {
   listCopyQueries,
   readCopyHost,
 } from './findings.ts'
-import { warnOfCutOff, warnOfInheritedSteps, warnOfReplacedClients } from './warnings.ts'
+import { checkCutOff, checkNoStepsAreShared, warnOfReplacedClients } from './remainingWays.ts'
 import type { Phase } from '../../plan/drill.ts'
 
 function buildDrillStep(
@@ -55,7 +55,7 @@ export function buildCheckStep({
 }
 
 /** Returns products that run the planners one after the other, behind all guards. */
-function guardInOrder(planners: readonly StepPlanner[]): readonly Product[] {
+function guardInOrder(planners: readonly StepPlanner[], isRestoreAhead = true): readonly Product[] {
   const always = { ...emptyProduct, name: 'spare', wanted: () => true }
   const guards: Product = {
     ...always,
@@ -64,8 +64,7 @@ function guardInOrder(planners: readonly StepPlanner[]): readonly Product[] {
     findings: (topology, facts) => [
       ...checkHostsAreApart(topology, facts),
       ...checkHostsAreDisposable(topology, facts),
-      ...warnOfInheritedSteps(topology),
-      ...warnOfCutOff(topology, facts),
+      ...(isRestoreAhead ? [...checkNoStepsAreShared(topology), ...checkCutOff(topology, facts)] : []),
       ...warnOfReplacedClients(topology),
     ],
   }
@@ -159,5 +158,5 @@ export function productsToWipeSpareHosts(source: RestoreSource): readonly Produc
     lockableHosts(topology).map(host =>
       buildDrillStep({ kind: 'drill.release', host, title: `Release ${host}` }, command, after),
     )
-  return guardInOrder([...listWipePlanners(source), planStorage('release'), releaseHosts])
+  return guardInOrder([...listWipePlanners(source), planStorage('release'), releaseHosts], false)
 }

@@ -2,12 +2,14 @@
 import { existsSync, realpathSync } from 'node:fs'
 import { relative, resolve } from 'node:path'
 import { CommandError } from '../../adapters/terminal/exit.ts'
+import { downgradeAcceptedFindings } from '../../compile/accept.ts'
 import { rebaseSecret } from '../../playbook/basePaths.ts'
 import { createLocalFileReader } from '../../playbook/read.ts'
 import type { BackupSpec, Topology } from '../../playbook/topology.ts'
 import { checkPlaybooksAreApart, type CopyExtent } from '../../procedures/copy/findings.ts'
 import type { RestoreSource } from '../../procedures/restore/steps.ts'
-import { describeOriginal, toCopyOf } from '../../procedures/copy/original.ts'
+import { withOwnClients } from '../../procedures/copy/clients.ts'
+import { describeOriginal } from '../../procedures/copy/original.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import { requireNoErrorFindings } from '../observe/readHosts.ts'
 import { requireBackupSpec } from './backups.ts'
@@ -44,9 +46,8 @@ export function withOriginal(
     ...playbook,
     topology,
   })
-  requireNoErrorFindings({
-    findings: checkPlaybooksAreApart(withBackupSeenFrom(copy.folder, copy), topology, original, extent),
-  })
+  const findings = checkPlaybooksAreApart(withBackupSeenFrom(copy.folder, copy), topology, original, extent)
+  requireNoErrorFindings({ findings: downgradeAcceptedFindings(copy.topology, findings) })
   if ('host' in store)
     throw new CommandError(
       'refused',
@@ -62,11 +63,11 @@ export function withOriginal(
   const { cluster } = copy
   const resolveWith: NonNullable<typeof cluster>['resolveWith'] = async (...recorded) => {
     const applied = await cluster?.resolveWith(...recorded)
-    return applied && { ...toCopyOf(original, applied), backup }
+    return applied && { ...withOwnClients(topology, applied), original, backup }
   }
   return {
     ...copy,
-    topology: { ...toCopyOf(original, copy.topology), backup },
+    topology: { ...withOwnClients(topology, copy.topology), original, backup },
     ...(cluster && { cluster: { ...cluster, resolveWith } }),
   }
 }

@@ -138,11 +138,11 @@ async function load(
     ...(toleratesRisks && { toleratesRisks }),
     ...(prune && { prune: true as const }),
   }
+  const clients = await redirectInheritedClients(path, loaded, set)
+  const ownTopology = loaded.topology && clients.redirect(loaded.topology)
   // Keep the validated object if possible, because its expanded steps are cached by identity.
   const topology =
-    loaded.topology && Object.keys(additions).length > 0
-      ? { ...loaded.topology, ...additions }
-      : loaded.topology
+    ownTopology && Object.keys(additions).length > 0 ? { ...ownTopology, ...additions } : ownTopology
   if (hasErrors(diagnostics) || topology === undefined || digest === undefined || written === undefined) {
     const { expandAbstractBaseToRunnablePlaybooks, listFilesLike } = await import('./environments.ts')
     const environments = expandAbstractBaseToRunnablePlaybooks(file, io.cwd)
@@ -189,11 +189,11 @@ async function load(
         set,
       ),
     )
-    return other.topology && { ...other.topology, ...additions }
+    return other.topology && { ...clients.redirect(other.topology), ...additions }
   }
   const cluster = { written, sections: pickClusterSections(written), resolveWith }
   const hasOwnConnectTimeout = written.ssh?.connectTimeoutSeconds !== undefined
-  const { findings = [] } = loaded
+  const findings = [...(loaded.findings ?? []), ...clients.findings]
   const common = { file, path, folder, digest, set, place, cluster, findings, hasOwnConnectTimeout }
   const reduced =
     topology.steps && excluded.length > 0
@@ -244,6 +244,16 @@ export function checkPlaybookText(text: string): Promise<LoadedPlaybook> {
 }
 
 type Rules = (topology: Topology) => readonly Finding[]
+
+async function redirectInheritedClients(
+  path: string,
+  { topology, source }: LoadedPlaybook,
+  set: readonly string[],
+) {
+  const mayInheritClient = topology?.stacks?.some(({ request }) => request) && source.includes('extends')
+  if (!topology || !mayInheritClient) return { redirect: (one: Topology) => one, findings: [] }
+  return (await import('./originals.ts')).redirectClientsOfEnvironment(path, topology, set)
+}
 
 /** Loads and validates a playbook. The slow-loading template engines are imported only if it has custom steps. */
 export async function loadWithAllRules(

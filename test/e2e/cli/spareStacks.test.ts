@@ -20,6 +20,7 @@ import {
   rewritePlaybook,
   succeed,
 } from './operated.ts'
+import { wrapSessions } from './wrapSessions.ts'
 
 const SITE = `runbook: 1
 name: site
@@ -139,12 +140,12 @@ describe('a whole copy', () => {
   })
 })
 
-describe("a copy that inherits production's mount", () => {
+describe("a copy that repeats production's mount", () => {
   const openWithMount = async (keys: string, more = '') => {
     const steps = `vars: { server: nas.example.com, more: '' }
 steps: [{ name: Mount, hosts: manager, before: docker, ${more} mount: { source: '\${{ vars.server }}:/export\${{ vars.more }}', type: nfs, ${keys} } }]\n`
     const site = await openWith(text => text + steps)
-    editFile(site, 'spare.yml', 'steps: null', '')
+    editFile(site, 'spare.yml', /$/, steps.replace(/^vars.*\n/, ''))
     return site
   }
 
@@ -175,19 +176,64 @@ steps: [{ name: Mount, hosts: manager, before: docker, ${more} mount: { source: 
       true,
     ],
     ['a variable names another server', 'path: /srv/uploads', 'vars: { server: nas2.example.com }', false],
-  ])('only gets a warning if %s', async (_, keys, ofSpare, mayWrite) => {
+  ])('is refused until that is accepted if %s', async (_, keys, ofSpare, mayWrite) => {
     const site = await openWithMount(keys)
     editFile(site, 'spare.yml', /$/, ofSpare)
-    const { text } = await succeed(site, `${FILL} --dry-run`)
-    expect(text).toMatch(/RB0942.*runs steps of site, which may act on its data: 'Mount'/)
-    expect(text.includes('lets site-spare write to nas.example.com:/export')).toBe(mayWrite)
+    const { code, text } = await site.type(`${FILL} --dry-run`)
+    const problem = mayWrite
+      ? 'lets site-spare write to nas.example.com:/export'
+      : "runs steps of site, which may act on its data: 'Mount'"
+    expect([code, text]).toEqual([exits.refused, expect.stringMatching(`RB0942.*${problem}`)])
+    editFile(site, 'spare.yml', /$/, '\naccept: [{ code: RB0942, reason: the step is safe }]\n')
     expect((await succeed(site, `${FILL} --dry-run --json`)).stdout).toContain(
       'restore.checkShare@spare1:/srv/uploads',
     )
   })
 })
 
+it("a copy inherits none of production's steps", async () => {
+  const site = await openWith(text => `${text}steps: [{ name: Send the invoices, command: invoices }]\n`)
+  expect((await succeed(site, `${FILL} --dry-run --json`)).stdout).not.toContain('invoices')
+})
+
 describe("a copy's client", () => {
+  it.each([
+    ['is a declared copy', (spare: string) => spare],
+    ["only extends production's playbook", (spare: string) => spare.replace(/^copy:.*/m, '')],
+    ['shares a base with production', (spare: string) => spare.replace('site.yml', 'base.yml')],
+  ])('goes to the copy in `status` and `plan` if that %s', async (_, change) => {
+    const sent: string[] = []
+    const site = await open(
+      wrapSessions(session => ({
+        probe(lines, options) {
+          sent.push(...lines.map(({ argv }) => argv.join(' ')).filter(line => line.includes('shop.example')))
+          return session.probe(lines, options)
+        },
+      })),
+    )
+    rewritePlaybook(site, text => `${text}    client: https://shop.example.com/\n`)
+    editFile(site, 'shop.yml', 'image:', "ports: ['443:443'], image:")
+    await succeed(site, NEW_DRILL)
+    await succeed(site, FILL)
+    const [own = '', base = ''] = readFileSync(join(site.folder, 'site.yml'), 'utf8').split(/(?=^docker:)/m)
+    writeFileSync(join(site.folder, 'base.yml'), `runbook: 1\n${base}`)
+    writeFileSync(
+      join(site.folder, 'site.yml'),
+      `${own}extends: base.yml\n${/^backup:.*/m.exec(base)?.[0]}\n`,
+    )
+    writeFileSync(
+      join(site.folder, 'spare.yml'),
+      change(readFileSync(join(site.folder, 'spare.yml'), 'utf8')),
+    )
+    sent.length = 0
+    await site.type('runbook status spare.yml')
+    expect((await site.type('runbook plan spare.yml --verbose')).text).toContain('is sent to site-spare')
+    expect(sent).not.toEqual([])
+    expect(sent.filter(line => !line.includes('--resolve shop.example.com:443:127.0.0.1'))).toEqual([])
+    await site.type('runbook status site.yml')
+    expect(sent.at(-1)).not.toContain('--resolve')
+  })
+
   /** Returns the requests that a whole restore plans, if production has `client` and the stack publishes `port`. */
   async function planRequests(client: string, port: number, ofSpare = '') {
     const site = await openWith(text => `${text}    client: ${client}\n`)
@@ -250,19 +296,24 @@ describe("a copy's client", () => {
   })
 })
 
-describe('the cut-off warns', () => {
-  it('of a name of production that the spare host cannot resolve', async () => {
+describe('a cut-off is refused', () => {
+  it('for a name of production that the spare host cannot resolve', async () => {
     const site = await openWith(text => text.replace('198.51.100.11', 'm1.production.invalid'))
-    expect((await succeed(site, DRILL)).text).toContain(
-      'warning[RB0943] spare1 cannot resolve m1.production.invalid',
-    )
+    const { code, text } = await site.type(DRILL)
+    expect([code, text]).toEqual([
+      exits.refused,
+      expect.stringMatching(/RB0943.*spare1 cannot resolve m1.production.invalid/),
+    ])
+    editFile(site, 'spare.yml', /$/, 'accept: [{ code: RB0943, reason: a firewall separates them }]\n')
+    await succeed(site, DRILL)
   })
 
-  it("of a spare host with IPv6, if production's addresses are of IPv4", async () => {
+  it("for a spare host with IPv6, if production's addresses are of IPv4", async () => {
     const site = await openWith(text => text)
     expect((await succeed(site, `${FILL} --dry-run`)).text).not.toContain('RB0943')
     getOsState(site.simulation, 'spare1').address = '2001:db8::201'
-    expect((await succeed(site, `${FILL} --dry-run`)).text).toContain('spare1 may reach site by IPv6')
+    const { code, text } = await site.type(`${FILL} --dry-run`)
+    expect([code, text]).toEqual([exits.refused, expect.stringContaining('spare1 may reach site by IPv6')])
   })
 })
 

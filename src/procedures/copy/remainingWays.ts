@@ -9,31 +9,31 @@ import { getRegistryName } from '../../products/stacks/images.ts'
 import { observeStacks } from '../apply/stacks/observation.ts'
 import { readCopyHost, resolveOnHosts } from './findings.ts'
 
-export function warnOfReplacedClients({ name, original }: Topology): readonly Finding[] {
-  return (original?.replacedClients ?? []).map(({ stack, host, request }): Finding => {
+export function warnOfReplacedClients({ name, replacedClients = [] }: Topology): readonly Finding[] {
+  return replacedClients.map(({ stack, original, host, request }): Finding => {
     const outcome = request === undefined ? 'is not tried' : `is sent to ${name} instead`
-    const message = `the client of stack ${stack} would ask ${original?.name} at ${host}, and ${outcome}`
+    const message = `the client of stack ${stack} would ask ${original} at ${host}, and ${outcome}`
     const help = `give the stack its own 'client' in the playbook of ${name}, such as http://127.0.0.1:PORT/`
     const finding = createFinding('RB0941', ['stacks', stack, 'client'], message, help)
     return request === undefined ? finding : { ...finding, severity: 'note' }
   })
 }
 
-export function warnOfInheritedSteps({ name, original }: Topology): readonly Finding[] {
+export function checkNoStepsAreShared({ name, original }: Topology): readonly Finding[] {
   if (!original?.inheritedSteps.length) return []
   const steps = original.inheritedSteps.map(step => `'${step}'`).join(', ')
   const message = `${name} runs steps of ${original.name}, which may act on its data: ${steps}`
-  const help = `write \`steps: null\`, or the copy's custom steps, in the playbook of ${name}`
+  const help = `write \`steps: null\`, or the copy's custom steps, in the playbook of ${name}. If they are safe on a copy, accept RB0942 there`
   return [createFinding('RB0942', ['steps'], message, help)]
 }
 
-export function warnOfCutOff(topology: Topology, facts: Facts): readonly Finding[] {
+export function checkCutOff(topology: Topology, facts: Facts): readonly Finding[] {
   const { original } = topology
   if (!original) return []
   return [
     ...warnOfBarredRegistries(topology, facts),
-    ...warnOfUnresolvedNames(topology, facts, original),
-    ...warnOfUnknownIpv6Addresses(topology, facts, original),
+    ...checkNamesResolve(topology, facts, original),
+    ...checkIpv6AddressesAreKnown(topology, facts, original),
   ]
 }
 
@@ -51,8 +51,8 @@ function warnOfBarredRegistries(topology: Topology, facts: Facts): readonly Find
   )
 }
 
-function warnOfUnresolvedNames(topology: Topology, facts: Facts, original: Original): readonly Finding[] {
-  const warn = (names: readonly string[], consequence: string): readonly Finding[] => {
+function checkNamesResolve(topology: Topology, facts: Facts, original: Original): readonly Finding[] {
+  const report = (names: readonly string[], consequence: string): readonly Finding[] => {
     const findUnresolved = (host: string) =>
       readCopyHost(topology, facts, host)?.unresolved.filter(name => names.includes(name)) ?? []
     const hosts = lockableHosts(topology).filter(host => findUnresolved(host).length > 0)
@@ -64,13 +64,19 @@ function warnOfUnresolvedNames(topology: Topology, facts: Facts, original: Origi
   }
   const allowed = listAllowedAddresses(topology).map(({ address }) => address)
   return [
-    ...warn(listBarredAddresses(topology), `no rule keeps the hosts themselves from ${original.name} there`),
-    ...warn(allowed, "the copy's containers cannot reach that"),
+    ...report(
+      listBarredAddresses(topology),
+      `no rule keeps the hosts themselves from ${original.name} there`,
+    ),
+    ...report(allowed, "the copy's containers cannot reach that").map((finding): Finding => ({
+      ...finding,
+      severity: 'warning',
+    })),
   ]
 }
 
 /** The original's hosts are never asked, so only their names can tell their IPv6 addresses. */
-function warnOfUnknownIpv6Addresses(
+function checkIpv6AddressesAreKnown(
   topology: Topology,
   facts: Facts,
   original: Original,
@@ -84,6 +90,6 @@ function warnOfUnknownIpv6Addresses(
   const names = unknown.map(({ path }) => path[1]).join(', ')
   const message = `${hosts.join(', ')} may reach ${original.name} by IPv6, since its playbook gives no IPv6 address of ${names}`
   const help =
-    "containers are cut off all the same. For the hosts, use names with AAAA records in the original's playbook, or switch IPv6 off on the copy"
+    "containers are cut off all the same. For the hosts, use names with AAAA records in the original's playbook, or switch IPv6 off on the copy. If your firewall separates the two, accept RB0943 in the copy's playbook"
   return [createFinding('RB0943', ['hosts'], message, help)]
 }

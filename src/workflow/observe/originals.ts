@@ -1,0 +1,41 @@
+// An environment inherits its stacks' clients. Without this, its `status` would report the answers of production.
+import { dirname, relative, resolve } from 'node:path'
+import { downgradeAcceptedFindings } from '../../compile/accept.ts'
+import { loadPlaybook } from '../../playbook/read.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { withOwnClients } from '../../procedures/copy/clients.ts'
+import { warnOfReplacedClients } from '../../procedures/copy/remainingWays.ts'
+import { listRunnablePlaybooksBasedOn, readExtendsChainOfPlaybook } from './environments.ts'
+
+/** Returns a function that keeps a playbook's clients from asking its originals, and the findings that say so. */
+export function redirectClientsOfEnvironment(path: string, topology: Topology, set: readonly string[]) {
+  const originals = listOriginals(path, topology, set)
+  const redirect = (one: Topology) =>
+    originals.reduce((copy, original) => withOwnClients(original, copy), one)
+  return {
+    redirect,
+    findings: downgradeAcceptedFindings(topology, warnOfReplacedClients(redirect(topology))),
+  }
+}
+
+/** Lists the other clusters whose playbooks this one extends. For a declared copy, the other environments of its base count too. */
+function listOriginals(path: string, topology: Topology, set: readonly string[]): readonly Topology[] {
+  const { bases } = readExtendsChainOfPlaybook(path)
+  const siblings = topology.copy ? listSiblings(path, bases) : []
+  const load = (file: string) =>
+    loadPlaybook(file, undefined, set).topology ?? loadPlaybook(file).topology ?? []
+  const ownAddresses = Object.values(topology.hosts).map(({ address }) => address)
+  const isOtherCluster = ({ name, hosts }: Topology): boolean =>
+    name !== topology.name && !Object.values(hosts).some(({ address }) => ownAddresses.includes(address))
+  return [...bases.flatMap(load), ...siblings.flatMap(load).filter(({ copy }) => !copy)].filter(
+    isOtherCluster,
+  )
+}
+
+function listSiblings(path: string, bases: readonly string[]): readonly string[] {
+  const folder = dirname(path)
+  return listRunnablePlaybooksBasedOn(relative(folder, bases.at(-1) ?? path), folder)
+    .map(file => resolve(folder, file))
+    .filter(file => file !== path && !bases.includes(file))
+    .filter(file => !readExtendsChainOfPlaybook(file).bases.includes(path))
+}
