@@ -13,6 +13,6 @@ it.each([
   expect([refused.code, refused.text]).toEqual([12, expect.stringContaining(`refused it: ${code}`)])
   expect(files[path].content).toBe('# of the shop\n')
   const [entry = ''] = /accept: \[.*?\]/.exec(refused.text) ?? []
-  rewritePlaybook(site, text => `${text}${entry}\n`)
+  rewritePlaybook(site, text => `${text}${entry.replace('WHY', 'the shop has moved')}\n`)
   await succeed(site, 'runbook apply registry-ha.yml --yes')
 })
