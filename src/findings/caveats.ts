@@ -2,6 +2,15 @@ import type { HostFindingDocs } from './doc.ts'
 
 /** Docs about steps that would fail on a host, stay without effect, or do more than they say. */
 export const caveatDocs = {
+  RB0968: {
+    severity: 'error',
+    blocks: ['apply'],
+    isRisk: true,
+    title: "A host's output would run as code",
+    why: 'runbook quotes a fact in a `shell` script, so that it stays one word. That is impossible where a second program runs the text, as `sh -c`, `su -c`, `ssh`, `eval` and `python -c` do, in a here-document, between backticks, and after an expression has mixed the fact with other text. A blank, a quote or a semicolon in the output would then change the command. A value that is read during the run is always refused there, and another one if it has such a character.',
+    fix: 'Pass the value in `env`, and write `"$VALUE"` in the script. `sudo` and `su -` clear the environment, so use the key `user` in their place. A `waitFor` has no `env`: put the value after the script and a name for it, as in `[sh, -c, SCRIPT, sh, VALUE]`, and write `"$1"`. For several words, write `${{ facts.files.map(name, quote(name)).join(" ") }}`.',
+    acceptable: true,
+  },
   RB1270: {
     means: 'realHostsOnly',
     severity: 'warning',

@@ -39,7 +39,7 @@ export const customStepsDocs = {
     severity: 'error',
     means: 'failsOnOneHost',
     title: 'An expression is undefined on a host, or has the wrong type there',
-    why: 'An expression in the playbook has no value on this host, or a value of the wrong type. For example, it reads `host.site`, which is not set. runbook stops instead of using an empty string.',
+    why: 'An expression in the playbook has no value on this host, or a value of the wrong type. For example, it reads `host.site`, which is not set. runbook stops instead of using an empty string. It also stops if a fact is empty or has `..` where it is part of a path, since that would be another path.',
     fix: 'Test with has() for what may be missing, join lists, and convert with int() and string().',
   },
   RB0906: {
@@ -226,10 +226,11 @@ export const customStepsDocs = {
     fix: 'Write the step anew and remove its tags `unconverted` and `always`: the comment above it has the task and the reason. To apply all other steps meanwhile, add `--skip-tags unconverted`. Later steps may then lack what the task would have done or set.',
   },
   RB0966: {
-    severity: 'warning',
-    title: 'A script continues after a line that fails',
-    why: 'The shell runs every line of a script, and reports only how the last one ended. The step can then succeed although its work has failed.',
-    fix: 'Begin the script with `set -e`. If it is meant to continue, begin it with `set +e`.',
+    severity: 'error',
+    isRisk: true,
+    title: "A script's pipes cannot be checked for errors",
+    why: 'A script stops at its first error, also inside a pipe. For that, runbook has to find its pipes, which it cannot do in a script with a syntax error.',
+    fix: 'Correct the script. Or begin it with a line `set +e`, and check for errors yourself.',
     acceptable: true,
   },
   RB0967: {
@@ -237,13 +238,6 @@ export const customStepsDocs = {
     title: 'An expression compares a secret',
     why: "A plan is made without the values of secrets, because its steps would reveal the result of a comparison. A secret therefore counts as different from every text, and from every other secret. That is right for telling a secret from a word such as 'none', but it cannot find out whether a secret is still 'changeme'.",
     fix: 'If the real value matters, pass the secret in `env` to a command that compares it. To ask only whether a secret is given, use the empty text in place of the word, and compare with `""`.',
-    acceptable: true,
-  },
-  RB0968: {
-    severity: 'warning',
-    title: "A host's output is inserted into a script",
-    why: 'A shell runs the text after `-c` as code, and so do `su -c`, `ssh` and `python -c`. If a fact or a registered output is a part of that text, a quote or a semicolon in it changes the command. Whoever can influence the output can then run commands, often as root and on another host.',
-    fix: 'Pass the value in `env`, and write `"$VALUE"` in the script. `sudo` and `su -` clear the environment, so use the key `user` in their place. A `waitFor` has no `env`: put the value after the script and a name for it, as in `[sh, -c, SCRIPT, sh, VALUE]`, and write `"$1"`.',
     acceptable: true,
   },
   RB0969: {

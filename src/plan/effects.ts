@@ -2,6 +2,7 @@ import { isObject } from './check.ts'
 import { stripHandlerBookkeeping } from './markers.ts'
 import { normalizePath, findAccessedPaths } from './commandPaths.ts'
 import type { Check, Command, HostName, Json, Step, Touches } from './step.ts'
+import { withScriptAsWritten } from './strictScript.ts'
 
 /** True for a step that the user wrote in the playbook, false for a built-in step. */
 export function isPlaybookAction({ kind }: Pick<Step, 'kind'>): boolean {
@@ -63,7 +64,9 @@ export function listStepCommands({ run }: Pick<Step, 'run'>): readonly Command[]
 }
 
 export function commandText({ argv, env, stdin }: Command): string {
-  return [...argv, ...Object.values(env ?? {}), stdin].filter(value => typeof value === 'string').join('\n')
+  return [...withScriptAsWritten(argv), ...Object.values(env ?? {}), stdin]
+    .filter(value => typeof value === 'string')
+    .join('\n')
 }
 
 /** Caches the normalized path of each check, because planning compares every check with every earlier step. */

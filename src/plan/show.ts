@@ -2,6 +2,7 @@ import { canonicalJson } from './canonical.ts'
 import { DOWNLOADS_DIR } from './fileCopies.ts'
 import { quote } from './quote.ts'
 import type { Check, Command, ImageCopy, Op, StoreAddress, Transfer, Value } from './step.ts'
+import { withScriptAsWritten } from './strictScript.ts'
 import { hideUrlPasswords } from './urlPasswords.ts'
 import { escapeForDisplay, escapeToOneLine } from './visible.ts'
 
@@ -28,6 +29,11 @@ function isExpression(pick: string): boolean {
 
 /** Formats a command as a shell line for display. Secrets appear as references, and invisible characters are escaped. */
 export function showCommand(command: Command): string {
+  return showCommandToType({ ...command, argv: withScriptAsWritten(command.argv) })
+}
+
+/** Also shows the text by which a user's script checks its pipes. */
+export function showCommandToType(command: Command): string {
   const env = Object.entries(command.env ?? {}).map(([name, value]) => `${name}=${showArgument(value)}`)
   const line = [...env, ...command.argv.map(showArgument)].join(' ')
   return command.stdin === undefined ? line : `${line} <<< ${showArgument(command.stdin)}`

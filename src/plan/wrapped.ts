@@ -1,4 +1,5 @@
 import type { Command, Value } from './step.ts'
+import { STRICT_FLAG, withScriptAsWritten } from './strictScript.ts'
 
 /** Runs a command and treats the exit codes listed in $1 as success. */
 const ACCEPT_EXITS_SCRIPT =
@@ -13,8 +14,11 @@ const SAVE_RESULT_SCRIPT_NAME = 'runbook-keep-result'
 /** A host keeps the last output of each `register`, in a file named after the run, so that no other run reads it. */
 const FIND_OUTPUT =
   'in=~/.runbook; [ "$(id -u)" != 0 ] || in=/var/lib/runbook; in=$in/outputs/$1; file=$in/run-$runbook_run'
-const REGISTER_SCRIPT = `${FIND_OUTPUT}; shift; mkdir -p -m 700 "$in" && rm -f "$in"/run-* || exit; "$@" >"$file"; code=$?`
-const READ_OUTPUT_SCRIPT = `${FIND_OUTPUT}; [ -e "$file" ] || { echo "no step of this run has registered $1 here" >&2; exit 1; }; cat "$file"`
+const REGISTER_SCRIPT = `${FIND_OUTPUT}; shift; mkdir -p -m 700 "$in" && rm -f "$in"/run-* || exit; "$@" >"$file.part"; code=$?`
+/** The output gets its name only after a success, so a command that fails or is killed registers nothing. */
+const KEEP_OUTPUT_OF_SUCCESS = '[ $code = 0 ] || { rm -f "$file.part"; exit $code; }; mv "$file.part" "$file"'
+export const NOT_REGISTERED = 'no step of this run has registered'
+const READ_OUTPUT_SCRIPT = `${FIND_OUTPUT}; [ -e "$file" ] || { echo "${NOT_REGISTERED} $1 here" >&2; exit 1; }; cat "$file"`
 export const REGISTER_SCRIPT_NAME = 'runbook-step-register'
 export const READ_OUTPUT_SCRIPT_NAME = 'runbook-step-registered'
 /** The environment that both scripts need. */
@@ -22,9 +26,9 @@ export const RUN_ENV = { runbook_run: { run: 'first' } } as const
 
 /** The output of a command under `facts:` is limited, because it is stored in the plan and read by reviewers. */
 export const MAX_FACT_CHARS = 100_000
-const PRINT_OUTPUT = 'cat "$file"; '
+const PRINT_OUTPUT = 'cat "$file.part"; '
 /** Counts characters, by leaving out the continuation bytes of UTF-8. */
-const CHECK_OUTPUT_SIZE = String.raw`size=$(($(LC_ALL=C tr -d '\200-\277' <"$file" | wc -c))); [ $size -le ${MAX_FACT_CHARS} ] || { echo "the command printed $size characters, but a later step can read at most ${MAX_FACT_CHARS} from 'register'; write them to a file instead" >&2; exit 125; }; `
+const CHECK_OUTPUT_SIZE = String.raw`size=$(($(LC_ALL=C tr -d '\200-\277' <"$file.part" | wc -c))); [ $size -le ${MAX_FACT_CHARS} ] || { echo "the command printed $size characters, but a later step can read at most ${MAX_FACT_CHARS} from 'register'; write them to a file instead" >&2; exit 125; }; `
 
 /** Makes a registering command fail if its output is too large for a fact. A secret output has no limit. */
 export function withOutputLimit(command: Command): Command {
@@ -37,7 +41,7 @@ export function withOutputLimit(command: Command): Command {
 }
 
 export function registerOutput(argv: readonly Value[], key: string, isSecret = false): readonly Value[] {
-  const script = `${REGISTER_SCRIPT}; ${isSecret ? '' : PRINT_OUTPUT}exit $code`
+  const script = `${REGISTER_SCRIPT}; ${isSecret ? '' : PRINT_OUTPUT}${KEEP_OUTPUT_OF_SUCCESS}`
   return ['sh', '-c', script, REGISTER_SCRIPT_NAME, key, ...argv]
 }
 
@@ -59,8 +63,10 @@ export function saveResult(argv: readonly string[], folder: string): string[] {
   return ['sh', '-c', SAVE_RESULT_SCRIPT, SAVE_RESULT_SCRIPT_NAME, folder, ...argv]
 }
 
+/** Returns the user's command inside runbook's wrappers. A script comes back as `sh -c` with its text as it was written. */
 export function unwrapCommand<Word extends Value>(argv: readonly Word[]): readonly Word[] {
   if (argv[0] === 'runuser' && argv[1] === '-u' && argv[3] === '--') return unwrapCommand(argv.slice(4))
+  if (argv.length === 3 && argv[1] === STRICT_FLAG) return withScriptAsWritten(argv).with(1, '-c' as Word)
   const [_sh, _flag, _script, scriptName, _scriptArgument, ...innerCommand] = argv
   const isWrapped = [ACCEPT_EXITS_SCRIPT_NAME, SAVE_RESULT_SCRIPT_NAME, REGISTER_SCRIPT_NAME].some(
     name => name === scriptName,
@@ -69,11 +75,18 @@ export function unwrapCommand<Word extends Value>(argv: readonly Word[]): readon
 }
 
 export function listAcceptedExitCodes(argv: readonly string[]): readonly number[] {
-  return argv[3] === ACCEPT_EXITS_SCRIPT_NAME ? (argv[4] ?? '').split(' ').map(Number) : [0]
+  const nameIndex = argv.indexOf(ACCEPT_EXITS_SCRIPT_NAME)
+  return nameIndex < 0 ? [0] : (argv[nameIndex + 1] ?? '').split(' ').map(Number)
 }
 
 export function readsRegisteredOutput([shell, flag, script]: readonly Value[]): boolean {
   return shell === 'sh' && flag === '-c' && script === READ_OUTPUT_SCRIPT
+}
+
+/** Returns the name under which the playbook knows the output that such a command reads. */
+export function getRegisteredName(argv: readonly Value[]): string {
+  const key = argv.at(-1)
+  return typeof key === 'string' ? key.replaceAll(/^.*:|@.*$/g, '') : ''
 }
 
 /** Returns the command as the playbook has it, without what `register` adds. */

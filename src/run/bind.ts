@@ -1,6 +1,7 @@
 import type { CommandLine } from '../hosts/commandLine.ts'
 import { isObject } from '../plan/check.ts'
 import type { Command, FactRef, Json, Value } from '../plan/step.ts'
+import { explainHowValueChangesPath } from '../plan/valueInPath.ts'
 import type { Runtime } from './runtime.ts'
 import { errorMessage } from '../hosts/errors.ts'
 
@@ -16,6 +17,14 @@ export class UnboundValueError extends Error {
         : `${ref.fact} on ${ref.host} gave no value for '${pick}'`
     super(`${problem}${why === undefined ? '' : `: ${why}`}`)
     this.ref = ref
+  }
+}
+
+/** Thrown if a host's output would turn a path of a command into another one. */
+export class UnsafeValueError extends UnboundValueError {
+  constructor(ref: FactRef, pick: string, problem: string) {
+    super(ref, pick)
+    this.message = `${pick} on ${ref.host} ${problem}; the command was not started`
   }
 }
 
@@ -35,20 +44,32 @@ export async function resolveCommandPlaceholders(
 ): Promise<CommandLine> {
   if (command.argv.some(argument => containsSecret(argument, runtime)))
     throw new Error('a secret must not be passed in argv, where every user of the host can read it')
-  const resolve = (value: Value): Promise<string> => bindValue(value, runtime, readFact)
+  const resolve = (value: Value): Promise<string> => bindWord(value, runtime, readFact)
   const literals = command.argv.filter(argument => typeof argument === 'string')
   const [argv, env, stdin] = await Promise.all([
     literals.length === command.argv.length ? literals : Promise.all(command.argv.map(resolve)),
     Promise.all(
       Object.entries(command.env ?? {}).map(async ([name, value]) => [name, await resolve(value)] as const),
     ),
-    command.stdin === undefined ? undefined : resolve(command.stdin),
+    command.stdin === undefined ? undefined : bindValue(command.stdin, runtime, readFact),
   ])
   return {
     argv: runtime.withCurrentScript?.(argv) ?? argv,
     env: Object.fromEntries(env),
     ...(stdin !== undefined && { stdin }),
   }
+}
+
+async function bindWord(word: Value, runtime: Runtime, readFact: LateFactReader): Promise<string> {
+  if (typeof word === 'string' || !('join' in word)) return bindValue(word, runtime, readFact)
+  const texts = await Promise.all(word.join.map(part => bindValue(part, runtime, readFact)))
+  for (const [i, part] of word.join.entries()) {
+    if (typeof part === 'string' || !('fact' in part) || part.fact.fact !== 'step.later') continue
+    const [before, after] = [texts.slice(0, i).join(''), texts.slice(i + 1).join('')]
+    const problem = explainHowValueChangesPath(before, texts[i] ?? '', after)
+    if (problem !== undefined) throw new UnsafeValueError(part.fact, part.pick, runtime.redact.text(problem))
+  }
+  return texts.join('')
 }
 
 export async function bindValue(value: Value, runtime: Runtime, readFact: LateFactReader): Promise<string> {

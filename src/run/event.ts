@@ -138,7 +138,8 @@ export type Event = { readonly at: string } & (
     }
   /** An operator declared whether a step with an unknown outcome had completed. */
   | { readonly kind: 'assumed'; readonly step: StepId; readonly done: boolean; readonly by: string }
-  | { readonly kind: 'step-done'; readonly step: StepId; readonly how: StepResult }
+  /** `lacks` names the output without which a cleanup step was skipped, because no step had registered it. */
+  | { readonly kind: 'step-done'; readonly step: StepId; readonly how: StepResult; readonly lacks?: string }
   | { readonly kind: 'step-failed'; readonly step: StepId; readonly failure: Failure }
   | {
       readonly kind: 'run-ended'

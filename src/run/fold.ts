@@ -21,6 +21,8 @@ export interface StepRun {
   /** Set from the moment at which a resume reopens the step's group until the step begins again. */
   readonly reopened?: true
   readonly how?: StepResult
+  /** The output that a skipped cleanup step would have needed. */
+  readonly lacks?: string
   readonly startedAt?: string
   readonly endedAt?: string
   readonly failure?: Failure
@@ -234,7 +236,8 @@ function advanceStep(
       const step = getStepAndAssertState(run, event.step, event, ['waiting', 'running', 'in-doubt'])
       // The step found nothing to do, but an earlier attempt may have made the change. In that case, record it as "changed".
       const how = event.how === 'already' && step.touched ? 'changed' : event.how
-      return { ...keepOnlySettledProgress(step), state: 'done', how, endedAt: event.at }
+      const { lacks, at: endedAt } = event
+      return { ...keepOnlySettledProgress(step), state: 'done', how, endedAt, ...(lacks && { lacks }) }
     }
     case 'step-failed': {
       const step = getStepAndAssertState(run, event.step, event, ['waiting', 'running', 'in-doubt'])

@@ -6,6 +6,7 @@ import type { Check, Op, Step } from '../plan/step.ts'
 import { SHORT_COMMAND_SECONDS } from './batchable.ts'
 import type { Failure } from './event.ts'
 import type { StepRun } from './fold.ts'
+import { findUnregisteredValue } from './lackingValue.ts'
 import { type InDoubtFailure, runStepOperation } from './runOp.ts'
 import { toFailure, type StepContext, StepFailed } from './stepContext.ts'
 import {
@@ -51,6 +52,11 @@ export async function runStep(step: Step, before: StepRun, context: StepContext)
       record({ kind: 'step-done', step: step.id, how: before.touched ? 'changed' : 'already' })
     const inDoubt = before.state === 'in-doubt' && !mustRestartAfterCleanup(step, before)
     const { ended, open }: Pick<StepRun, 'ended' | 'open'> = inDoubt ? before : { ended: [] }
+    const lacks = step.cleanup && !inDoubt ? await findUnregisteredValue(step, context) : undefined
+    if (lacks !== undefined) {
+      record({ kind: 'step-done', step: step.id, how: 'already', lacks })
+      return
+    }
     const mayStillRun = isLongCommand(step.run[open ?? -1])
     const idleChecks = before.touched && !mayStillRun ? listIdleChecks(step, context) : []
     const hasLeftoverWork = !(await doAllChecksPass(idleChecks, context))

@@ -2,7 +2,7 @@ import type { Facts } from '../plan/fact.ts'
 import type { Check, HostName, Step, FactRef, StepId } from '../plan/step.ts'
 import { Fenced } from '../hosts/agent/lease.ts'
 import { Unreachable } from '../hosts/session.ts'
-import { type LateFactReader, UnboundValueError, UnresolvedReferenceError } from './bind.ts'
+import { type LateFactReader, UnboundValueError, UnresolvedReferenceError, UnsafeValueError } from './bind.ts'
 import type { Event, Failure, Waiver } from './event.ts'
 import type { FactCache } from './factCache.ts'
 import type { Run } from './fold.ts'
@@ -65,6 +65,10 @@ export function toFailure(error: unknown, step: Step): Failure {
   if (error instanceof Fenced) {
     const help = 'see who has the lock with `runbook lock status FILE`; do not start this run again blindly'
     return { why: 'fenced', host: error.host, detail: error.message, help }
+  }
+  if (error instanceof UnsafeValueError) {
+    const help = "skip the step for this value with 'when', then run `runbook resume --edited`"
+    return { why: 'interrupted', host: step.host, detail: error.message, help }
   }
   if (error instanceof UnboundValueError) {
     const help = 'check on the host by hand why runbook could not read this value, then resume the run'

@@ -1,6 +1,6 @@
 import { type Fact, isFact } from '../plan/fact.ts'
 import { estimateStepDuration } from '../plan/pace.ts'
-import { showCheck, showCommand, showOp } from '../plan/show.ts'
+import { showCheck, showCommand, showCommandToType, showOp } from '../plan/show.ts'
 import { cannotBeUndone } from '../plan/reversible.ts'
 import { rateRisk } from '../plan/risk.ts'
 import type { Check, Step, Value } from '../plan/step.ts'
@@ -69,7 +69,7 @@ function renderManualStep(report: PlanReport, step: Step, facts: FactDefinitions
     ...(step.run.length === 0 ? [] : ['', 'Type:', '']),
     ...step.run.flatMap(op => {
       const on = 'await' in op || 'ask' in op ? step.host : (op.on ?? step.host)
-      const shown = 'exec' in op ? showCommand(op.exec) : showOp(op)
+      const shown = 'exec' in op ? showCommandToType(op.exec) : showOp(op)
       const instruction = 'write' in op ? `${shown}, content:\n${formatFileContent(op.content)}` : shown
       return [`- [ ] on ${escapeMarkdown(on)}`, '', ...renderIndentedCode(instruction), '']
     }),

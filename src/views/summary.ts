@@ -64,7 +64,7 @@ function countStepsByOutcome({ plan, run }: RunReport) {
   for (const planned of plan.steps) {
     const step = run.steps.get(planned.id)
     if (!step || (planned.cleanup?.part === 'rescue' && !step.touched && !step.failure)) continue
-    if (step.state === 'done') tally[classifyDoneStep(planned, step.how)] += 1
+    if (step.state === 'done') tally[step.lacks ? 'skipped' : classifyDoneStep(planned, step.how)] += 1
     else if (step.state === 'failed' || step.state === 'in-doubt') tally[step.state] += 1
     else tally.left += 1
   }

@@ -168,7 +168,10 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
         const hostLanguage = selectExpressionLanguage(scope, language)
         const onUndecided = (error: UndecidedError) =>
           isOptional ? undefined : reportUndecided(path, host, error)
-        return buildHostStep(instance, site, topology, scope, hostLanguage, onUndecided)
+        const read = createValueReader(hostLanguage, scope, error =>
+          reportError([...path, ...error.path], error),
+        )
+        return buildHostStep(instance, { ...site, read }, topology, hostLanguage, onUndecided)
       } catch (error) {
         if (!(error instanceof StepError)) throw error
         if (!isOptional) reportError([...path, ...error.path], error)
@@ -211,7 +214,9 @@ function expandStepsUncached(topology: Topology, facts: Facts): Expansion {
         groupsInSameFile(entry.groups).includes(group) && hostScopes.has(host),
     )
     const scope = inside?.scopes.get(host) ?? scopeOf(host)
-    return createValueReader(selectExpressionLanguage(scope, language), scope)
+    return createValueReader(selectExpressionLanguage(scope, language), scope, error =>
+      reportError(error.path, error),
+    )
   }
   const lastHosts = new Map<StepSpec, readonly HostName[]>()
   for (const { spec, path } of listGroupEntries(specs).filter(group => group.spec.last !== undefined)) {
@@ -296,15 +301,14 @@ export function listQueriesNeededToBuildSteps(topology: Topology): readonly Fact
 
 function buildHostStep(
   { entry, name }: StepInstance,
-  site: Omit<HostContext, 'read'>,
+  context: HostContext,
   topology: Topology,
-  scope: Scope,
   language: ExpressionLanguage,
   onUndecided: (error: UndecidedError) => void,
 ): readonly { readonly step: Step; readonly draft: StepDraft; readonly action: ActionSpec }[] {
-  const { host, slug } = site
+  const { host, slug, read } = context
+  const { scope } = read
   const { spec, groups } = entry
-  const read = createValueReader(language, scope)
   const undecidedConditions = [...(scope.open ?? [])]
   const runtimeConditions = [...(scope.later ?? [])]
   let missingQuery: FactRef | undefined
@@ -324,7 +328,6 @@ function buildHostStep(
     if (applies === false) return []
     if (applies === undefined) undecidedConditions.push(when.trim())
   }
-  const context: HostContext = { read, ...site }
   const action = omitNullKeys(spec.actions[0] ?? evaluateWholeAction(spec, read), read)
   let decidingQuery: FactRef | undefined
   const rememberMissingQuery = (error: UndecidedError): void => {

@@ -33,14 +33,13 @@ import {
 } from '../../steps/language/reader.ts'
 import { hasExpression } from '../../steps/language/variables.ts'
 import { validateDrain } from './drain.ts'
-import { findingKey, mergeDuplicateFindings } from './duplicateFindings.ts'
+import { findingKey } from './duplicateFindings.ts'
 import { getCachedExpressionLanguage, listVarSets, expandSteps } from './expand.ts'
 import type { ExpandedEntry, Expansion } from './expansion.ts'
 import { findInactiveFirewalls } from './firewalls.ts'
 import { checkLineConflicts } from './lineConflicts.ts'
 import { findMissingDollarSign, createNameResolver } from './missingDollar.ts'
 import { validateOnChange } from './onChange.ts'
-import { warnIfOutputRunsAsCode } from './outputAsCode.ts'
 import { checkPathConflicts } from './pathConflicts.ts'
 import { isCommandWithoutCheck, isProcedure, splitIntoPhases } from './procedure.ts'
 import { checkSettingConflicts } from './settingConflicts.ts'
@@ -85,7 +84,6 @@ export function validatePlaybookSteps(topology: Topology): readonly Finding[] {
     ...entries.flatMap(warnOfUnseenDeletion),
     ...expansion.selectedEntries.flatMap(warnOfPatternInPath),
     ...checkUrlPasswords(expansion.selectedEntries),
-    ...mergeDuplicateFindings(expansion.selectedEntries.flatMap(warnIfOutputRunsAsCode)),
     ...typeErrors,
     ...expansionErrors,
     ...checkVariableDefinitions(topology).filter(
@@ -356,10 +354,6 @@ function validateStepShape(spec: StepSpec, path: KeyPath, wantsChecks: boolean):
   if (spec.hosts.length === 0) report('RB0914', ['hosts'], `no host is meant by step '${spec.name}'`)
   if (action?.kind === 'download' && action.sha256 === undefined && action.extract === undefined)
     report('RB0919', ['download'], `nothing tells whether '${name}' fetches what is meant`, "add 'sha256'")
-  if (action?.kind === 'command' && goesOnAfterFailedLine(action.shell ?? '')) {
-    const message = `the script of '${name}' goes on after a line that fails`
-    report('RB0966', ['command'], message, "begin it with 'set -e', or with 'set +e' if that is meant")
-  }
   if (action?.kind === 'command' && isPlaceholderCommand(action.argv ?? []))
     report('RB0965', ['command'], `'${name}' was not translated from Ansible`, 'write the step anew')
   else if (wantsChecks && isCommandWithoutCheck(spec)) {
@@ -368,17 +362,6 @@ function validateStepShape(spec: StepSpec, path: KeyPath, wantsChecks: boolean):
     report('RB0913', ['command'], message, "add 'goal', 'creates' or 'unless'")
   }
   return findings
-}
-
-/** True if a script has several commands on lines of their own, and does not say what a failure means. */
-function goesOnAfterFailedLine(script: string): boolean {
-  if (!script.includes('\n') || /\bset\s+(?:-\w+\s+)*[-+](?:[a-z]*e|o errexit)/.test(script)) return false
-  const heredocsQuotesAndComments = /<<-?\s*['"]?(\w+)[^]*?\n\s*\1$|'[^']*'|"(?:\\.|[^"\\])*"|(?<!\S)#.*/gm
-  const isContinuedOrHandled = /(?:^|[\\|{(]|&&|\b(?:then|else|do|in|fi|done|esac)|^[})]|\|\|.*)$/
-  const lines = script
-    .replaceAll(heredocsQuotesAndComments, text => (text.startsWith('#') ? '' : '_'))
-    .split('\n')
-  return lines.filter(line => !isContinuedOrHandled.test(line.trim())).length > 1
 }
 
 function typeCheckStep(

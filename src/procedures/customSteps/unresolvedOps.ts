@@ -88,6 +88,7 @@ class Placeholders {
     return {
       typeOf: source => language.typeOf(source),
       listVarNames: source => language.listVarNames(source),
+      listFlows: source => language.listFlows(source),
       deferConditionToRunTime: (source, scope) => language.deferConditionToRunTime(source, scope),
       withItemVariable: language,
       evaluate: (source, scope) => {

@@ -12,7 +12,7 @@ import type { Check, Command, Json, Op, Touches, Value } from '../../plan/step.t
 import { acceptExitCodes, READ_OUTPUT_SCRIPT_NAME, registerOutput, RUN_ENV } from '../../plan/wrapped.ts'
 import type { CommandSpec, CheckCommandSpec } from '../../playbook/steps.ts'
 import { invalidValue, type KeyPath } from '../errors.ts'
-import { buildCommand } from '../language/commandLine.ts'
+import { buildCommand, buildReadOnlyArgv } from '../language/commandLine.ts'
 import { readValueMap } from '../language/reader.ts'
 import { upgradesFact } from './availableUpgrades.ts'
 import { findDisruptionsInCommand } from './disruptions.ts'
@@ -84,11 +84,9 @@ function draftCommandStep(spec: CommandSpec, context: HostContext, keyPath: KeyP
     keyPath,
     user,
   )
-  const argv = register
-    ? registerOutput(words, `${register.name}@${context.playbookName}`, register.secret)
-    : words
+  const argv = spec.exits === undefined ? words : acceptExitCodes(words, spec.exits)
   const exec: Command = {
-    argv: spec.exits === undefined ? argv : acceptExitCodes(argv, spec.exits),
+    argv: register ? registerOutput(argv, `${register.name}@${context.playbookName}`, register.secret) : argv,
     ...line,
     ...(stdin !== undefined && { stdin }),
   }
@@ -150,7 +148,7 @@ export function buildCommandCheck(
 ): Check {
   const output =
     check.output === undefined ? undefined : context.read.text(check.output, [...keyPath, 'output']).trim()
-  const { argv } = buildCommand(check, {}, context, keyPath, user)
+  const argv = buildReadOnlyArgv(check, context, keyPath, user)
   return {
     fact: commandFact.name,
     host: context.host,
@@ -165,7 +163,7 @@ export function buildCommandCheck(
 
 export const commandKind: StepKind<CommandSpec> = {
   title: 'Run a command',
-  does: 'Runs a command on the host. The command is skipped if the check under `goal:` passes, or if the path under `creates:` exists. Without these keys, it runs on every apply. With `onChange`, it runs only after one of the named steps has changed something.',
+  does: 'Runs a command on the host. A script stops at its first error, also inside a pipe, unless it says `set +e`. The command is skipped if the check under `goal:` passes, or if the path under `creates:` exists. Without these keys, it runs on every apply. With `onChange`, it runs only after one of the named steps has changed something.',
   care: 'The effect is up to you: `risk:` says whether it interrupts or is irreversible, `undo:` how to undo it. Without either, a command that visibly deletes data (`rm /srv/data`, `userdel`, `mkfs`) is irreversible. One that visibly restarts what a product lives on (`systemctl restart docker`) goes one member at a time.',
   facts: [commandFact],
   draft: draftCommandStep,

@@ -2,6 +2,7 @@ import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
 import type { InstantSimulator } from '../../os/scriptCall.ts'
 import type { Exit } from '../../plan/exit.ts'
+import { unwrapCommand } from '../../plan/wrapped.ts'
 
 const DF_OUTPUT = `Filesystem 1024-blocks Used Available Capacity Mounted on
 /dev/sda1 104857600 20971520 83886080 20% /
@@ -12,7 +13,7 @@ const AWK_LAST_LINE = /\s*\|\s*awk 'END \{ print (?:\$(\d)|int\(\$(\d) \/ (\d+)\
 
 /** Simulates a few common programs in user-written commands, with `&&`, `;`, `>` and `>>` between them. */
 export const simulateUserCommand: InstantSimulator = ({ argv, env, stdin }, host, simulation) => {
-  const [program, ...words] = argv
+  const [program, ...words] = argv[0] === 'sh' && argv.length === 3 ? unwrapCommand(argv) : argv
   const files = simulation.hosts[host]?.files ?? {}
   const exists = (path: string): boolean => files[path] !== undefined || files[`${path}/`] !== undefined
 

@@ -2,6 +2,7 @@ import { exit } from '../../os/exit.ts'
 import type { Exit } from '../../plan/exit.ts'
 import {
   listAcceptedExitCodes,
+  NOT_REGISTERED,
   READ_OUTPUT_SCRIPT_NAME,
   REGISTER_SCRIPT_NAME,
   unwrapCommand,
@@ -15,7 +16,7 @@ export const simulateWrappedCommand: Simulator = (line, host, simulation, within
     const output = simulation.shared[getOutputKey(READ_OUTPUT_SCRIPT_NAME)]
     return typeof output === 'string'
       ? exit(0, output)
-      : exit(1, '', 'its step was skipped, or the simulator cannot run that command\n')
+      : exit(1, '', `${NOT_REGISTERED} it: its step was skipped, or the simulator cannot run that command\n`)
   }
   const argv = unwrapCommand(line.argv)
   if (argv.length === line.argv.length) return undefined
@@ -25,8 +26,9 @@ export const simulateWrappedCommand: Simulator = (line, host, simulation, within
     finished.code !== undefined && successCodes.includes(finished.code) ? { ...finished, code: 0 } : finished
   if (result === undefined) return undefined
   if (line.argv.includes(REGISTER_SCRIPT_NAME) && 'stdout' in result) {
-    simulation.shared[getOutputKey(REGISTER_SCRIPT_NAME)] = result.stdout
-    return mapExitCode({ ...result, stdout: '' })
+    const exited = mapExitCode({ ...result, stdout: '' })
+    simulation.shared[getOutputKey(REGISTER_SCRIPT_NAME)] = exited.code === 0 ? result.stdout : null
+    return exited
   }
   return 'finish' in result
     ? { ...result, finish: atExit => mapExitCode(result.finish(atExit)) }

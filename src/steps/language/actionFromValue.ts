@@ -1,9 +1,11 @@
-import { mapValues } from '../../plan/collections.ts'
+import { mapValues, visitNestedObjects } from '../../plan/collections.ts'
 import type { Json } from '../../plan/step.ts'
 import type { ActionSpec, StepSpec } from '../../playbook/steps.ts'
 import { findShortKey, parseComputedAction } from '../../playbook/wholeAction.ts'
 import { type Data, isList, isMap, isDeferred, describeType } from './data.ts'
 import { StepError } from '../errors.ts'
+import { createOutputAsCodeError, listTextsThatAddCode } from './hostValuesInScripts.ts'
+import { listInterpretedWords } from './interpretedWords.ts'
 import type { ValueReader } from './reader.ts'
 
 /** Evaluates an action that is given as a single `${{ … }}`. @throws StepError if the result violates the playbook schema */
@@ -23,6 +25,16 @@ export function evaluateWholeAction({ whole = [] }: StepSpec, read: ValueReader)
       `'${keys}' is ${describeType(value)}, and a map is wanted`,
       'as in { name: ann }',
     )
+  const unquoted = read.listHostTexts(keys).filter(({ isQuoted }) => !isQuoted)
+  visitNestedObjects(value, object => {
+    const { shell, argv } = object as { shell?: unknown; argv?: unknown }
+    const words = Array.isArray(argv) ? argv.filter(word => typeof word === 'string') : []
+    const scripts = [kind === 'user' ? undefined : shell, ...listInterpretedWords(words)]
+    if (
+      scripts.some(script => typeof script === 'string' && listTextsThatAddCode(script, unquoted).length > 0)
+    )
+      read.report(createOutputAsCodeError(keys.replaceAll(/^\$\{\{|\}\}$/g, ''), [kind]))
+  })
   const action = parseComputedAction(kind, serializeToPlaybookValue(value))
   if ('kind' in action) return action
   const { itemAt } = read.scope

@@ -1,16 +1,52 @@
 import type { Command, Value } from '../../plan/step.ts'
 import { runAsUser } from '../../plan/wrapped.ts'
-import type { CommandLine } from '../../playbook/steps.ts'
-import { invalidKeys, type KeyPath } from '../errors.ts'
+import type { CommandLine, CommandSpec } from '../../playbook/steps.ts'
+import { invalidKeys, type KeyPath, StepError } from '../errors.ts'
+import { readArguments, readScript } from './hostValuesInScripts.ts'
 import type { ValueReader } from './reader.ts'
+import { stopAtFirstError } from './stopAtFirstError.ts'
 
+interface Context {
+  readonly read: ValueReader
+}
+
+/** Builds a command whose script stops at its first error. */
 export function buildCommand(
-  line: CommandLine,
+  line: CommandLine & Pick<CommandSpec, 'exits' | 'register'>,
   env: { readonly [name: string]: Value },
-  { read }: { readonly read: ValueReader },
+  { read }: Context,
   keyPath: KeyPath,
   user?: string,
 ): Command {
+  const reportUncheckedPipes = (problem: string): void => {
+    const message = `the pipes of this script cannot be checked for errors: ${problem}`
+    const help = "correct that, or begin the script with a line 'set +e' and check for errors yourself"
+    read.report(new StepError('RB0966', [...keyPath, 'shell'], message, help))
+  }
+  const argv = readArgv(line, read, keyPath, script => stopAtFirstError(script, line, reportUncheckedPipes))
+  return { argv: asUser(argv, user), ...(Object.keys(env).length > 0 && { env }) }
+}
+
+/** Builds the argv of a goal, a fact or a wait. Its script has the shell's usual meaning, since a failure is an answer there. */
+export function buildReadOnlyArgv(
+  line: CommandLine,
+  { read }: Context,
+  keyPath: KeyPath,
+  user?: string,
+): readonly Value[] {
+  const argv = readArgv(line, read, keyPath, script => ['sh', '-c', script])
+  return asUser(argv, user)
+}
+
+const asUser = (argv: readonly Value[], user: string | undefined): readonly Value[] =>
+  user === undefined ? argv : runAsUser(argv, user)
+
+function readArgv(
+  line: CommandLine,
+  read: ValueReader,
+  keyPath: KeyPath,
+  runScript: (script: string) => readonly string[],
+): readonly Value[] {
   if ((line.argv === undefined) === (line.shell === undefined))
     throw invalidKeys(
       keyPath,
@@ -19,12 +55,9 @@ export function buildCommand(
     )
   const argv =
     line.argv === undefined
-      ? ['sh', '-c', read.text(line.shell ?? '', [...keyPath, 'shell'])]
-      : read.values(line.argv, [...keyPath, 'argv'])
+      ? runScript(readScript(line.shell ?? '', read, [...keyPath, 'shell']))
+      : readArguments(line.argv, read, [...keyPath, 'argv'])
   if (argv.length === 0 || argv[0] === '')
     throw invalidKeys([...keyPath, 'argv'], "'argv' needs at least the name of a program")
-  return {
-    argv: user === undefined ? argv : runAsUser(argv, user),
-    ...(Object.keys(env).length > 0 && { env }),
-  }
+  return argv
 }

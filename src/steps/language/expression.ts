@@ -22,6 +22,7 @@ import {
 import { HOST_TYPES, MACHINE_TYPES, type Scope, type DeferredCondition } from './scope.ts'
 import { listFailedInputs } from './failedInputs.ts'
 import { registerFunctions } from './functions.ts'
+import { type Flow, listFlows } from './hostValues.ts'
 import { getLoadedInterpreter } from './interpreters.ts'
 import { countAgainstItemLimit, startCountingItems } from './size.ts'
 import { guardAgainstUnknownValues, LateValueError } from './unknownValues.ts'
@@ -32,6 +33,7 @@ export interface ExpressionLanguage {
   /** The evaluator for use inside a `forEach` loop, where the variable `item` is defined too. */
   readonly withItemVariable: ExpressionLanguage
   listVarNames(source: string): readonly string[]
+  listFlows(source: string): readonly Flow[]
   /** Evaluates a CEL expression. @throws StepError if it is invalid, UndecidedError if it needs a fact that is not known yet */
   evaluate(source: string, scope: Scope, lookUpLocal?: (name: string) => Data | undefined): unknown
   /** Returns the condition and its inputs if it can be evaluated only during the run, else undefined. */
@@ -108,6 +110,7 @@ function buildLanguage(declarations: Declarations, hasItem = false): ExpressionL
       return (looped ??= hasItem ? this : buildLanguage(declarations, true))
     },
     listVarNames: source => parsed(source).varNames,
+    listFlows: source => parsed(source).flows,
     evaluate(source, scope, lookUpLocal) {
       const expression = parseAndCheckInputs(source, scope)
       const { run, type, factNames, names } = expression
@@ -167,6 +170,7 @@ function needsNestedRuntimeValue(source: string, { run, varNames }: ParsedExpres
 
 interface ParsedExpression extends ExpressionInputs {
   readonly type: string
+  readonly flows: readonly Flow[]
   readonly run: (context: object) => unknown
   readonly problem?: string
   readonly help?: string
@@ -179,6 +183,7 @@ function parseExpression(
 ): ParsedExpression {
   const invalid = (problem: string, help = describeCelVariables(vars, facts)): ParsedExpression => ({
     type: '',
+    flows: [],
     names: new Set(),
     varNames: [],
     factNames: [],
@@ -204,10 +209,11 @@ function parseExpression(
       if (node.op === 'rcall' && node.args[0] === 'matches') node.args[0] = SAFE_MATCHES
     })
     if (factsMentions > factNames.length) factNames.push(ANY_NAME)
+    const flows = listFlows(expression.ast)
     const { valid, type = '', error } = expression.check()
     if (valid) walkAst(expression.ast, patchCelLoopToEnforceItemLimit)
     if (valid) walkAst(expression.ast, node => guardAgainstUnknownValues(node, source))
-    if (valid) return { type, names, varNames: [...varNames], factNames, run: expression }
+    if (valid) return { type, flows, names, varNames: [...varNames], factNames, run: expression }
     const declaredFacts = Object.keys(facts)
     const unknown = vars && factNames.find(name => name !== ANY_NAME && !declaredFacts.includes(name))
     if (unknown === undefined)

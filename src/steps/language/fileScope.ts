@@ -19,7 +19,17 @@ export function evaluateExpressionsDeep(value: Json, read: ValueReader, path: Ke
 }
 
 export function withoutLocalValues(scope: Scope): Omit<Scope, 'vars'> {
-  const { item: _, itemAt, vars: __, failed, facts, failedFacts, ...shared } = scope
+  const {
+    item: _,
+    itemAt,
+    hostTextsOfItem,
+    vars: __,
+    hostTextsOfVars,
+    failed,
+    facts,
+    failedFacts,
+    ...shared
+  } = scope
   return shared
 }
 

@@ -62,7 +62,8 @@ export class HostScopes {
   /** Adds a lazy `vars` property. The property is not enumerable, so a template that prints a whole host omits it. */
   #withLazyVars(view: HostView): HostView {
     const get = (): DataMap => this.#variablesOf(view.name).vars
-    return Object.defineProperty({ ...view }, 'vars', { get, enumerable: false })
+    const hostTextsOfVars = { get: () => this.#variablesOf(view.name).hostTextsOfVars, enumerable: false }
+    return Object.defineProperties({ ...view }, { vars: { get, enumerable: false }, hostTextsOfVars })
   }
 }
 

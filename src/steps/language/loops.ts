@@ -136,7 +136,9 @@ function enterIncludedFile(entry: StepEntry, frame: LoopFrame, loopContext: Loop
         evaluateExpressionsDeep(value, read, ['with', key]),
       )
       const ownFacts = selectFactsOfFile(loopContext.scopeOf(host), uses.factPrefix)
-      const inner = buildScopeOfFile(uses, path, { ...withoutLocalValues(scope), ...ownFacts }, passedVars)
+      const hostTextsOfVars = mapValues(uses.with, value => read.listHostTexts(value))
+      const shared = { ...withoutLocalValues(scope), ...ownFacts, hostTextsOfVars }
+      const inner = buildScopeOfFile(uses, path, shared, passedVars)
       scopes.set(host, { ...inner, open: undecidedConditions, later: runtimeConditions })
     } catch (error) {
       if (error instanceof UndecidedError) loopContext.reportUndecided(path, host, error)
@@ -181,12 +183,14 @@ function listLoopIterationsAcrossHosts(
     }
     try {
       if (!mayConditionHoldForSomeLoopItem(spec, scope, loopContext)) continue
-      for (const { item, itemKey } of evaluateLoopItems(forEach, scope, loopContext)) {
+      const items = evaluateLoopItems(forEach, scope, loopContext)
+      const hostTextsOfItem = createReaderForScope(scope, loopContext).listHostTexts(forEach)
+      for (const { item, itemKey } of items) {
         if (++itemCount > MAX_STEPS) break
         const pathOf = scope.pathOf ?? ((name: string) => loopContext.pathOf(host, name))
         const where = findSourcePathOfLoopItem(forEach, itemKey, path, pathOf)
         try {
-          const inner: Scope = { ...scope, item, itemAt: where }
+          const inner: Scope = { ...scope, item, itemAt: where, hostTextsOfItem }
           const label = buildLoopItemLabel(entry, inner, loopContext)
           if (usedLabels.has(label)) {
             const message = `two items give the step '${[spec.name, ...frame.labels, label].join(' ')}'`

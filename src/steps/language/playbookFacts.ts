@@ -15,7 +15,7 @@ import {
   UndecidedError,
   type KeyPath,
 } from '../errors.ts'
-import { buildCommand } from './commandLine.ts'
+import { buildReadOnlyArgv } from './commandLine.ts'
 import { type Data, describeType, LATER_FACT, DeferredValue } from './data.ts'
 import { createLanguageWithFacts, getUntypedLanguage } from './expression.ts'
 import { type FactValues, HostScopes } from './hostScopes.ts'
@@ -139,8 +139,7 @@ function buildFactQuery(
 ): FactRef | StepError {
   const path = locateFact(name, spec)
   try {
-    const { argv } = buildCommand(spec, {}, { read: reader() }, [])
-    const words = argv as readonly string[]
+    const words = buildReadOnlyArgv(spec, { read: reader() }, []) as readonly string[]
     const { secret, format, after, default: defaultValue } = spec
     if (secret) return { fact: secretPlaybookFact.name, host, args: { argv: words } }
     if (after === undefined && listStartTimeFormats(JSON.stringify(words)).length > 0)

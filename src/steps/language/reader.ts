@@ -1,6 +1,7 @@
 import { mapValues } from '../../plan/collections.ts'
 import { showValue } from '../../plan/show.ts'
-import type { Value } from '../../plan/step.ts'
+import type { Json, Value } from '../../plan/step.ts'
+import { explainHowValueChangesPath, leadsToParentFolder } from '../../plan/valueInPath.ts'
 import type { Interpolated } from '../../playbook/steps.ts'
 import {
   type Data,
@@ -15,7 +16,8 @@ import {
 } from './data.ts'
 import type { ExpressionLanguage } from './expression.ts'
 import { StepError, type KeyPath, LateValueError } from '../errors.ts'
-import type { Scope, DeferredCondition } from './scope.ts'
+import { listHostTexts } from './hostValues.ts'
+import type { Scope, DeferredCondition, HostText } from './scope.ts'
 import { requireSizeWithinLimit } from './size.ts'
 
 /** A piece of a string: literal text, or an expression between `${{` and `}}`. */
@@ -79,18 +81,46 @@ export interface ValueReader {
   condition(source: string, path: KeyPath): boolean
   /** Prepares a `when` condition for evaluation during the run. Returns undefined if it can be evaluated now. */
   deferConditionToRunTime(source: string, path: KeyPath): DeferredCondition | undefined
+  /** Lists the texts of hosts that the expressions in a value may insert. */
+  listHostTexts(input: Json): readonly HostText[]
+  /** Reports an error that the playbook may accept, so the step is built all the same. */
+  report(error: StepError): void
   /** Placeholder values for `machine` (the host's system details), used to display a step when its host has not been queried. */
   readonly unseen?: { readonly [name: string]: DeferredValue }
 }
 
-export function createValueReader(language: ExpressionLanguage, scope: Scope): ValueReader {
+export function createValueReader(
+  language: ExpressionLanguage,
+  scope: Scope,
+  report: ValueReader['report'] = () => undefined,
+): ValueReader {
+  const traceExpression = (source: string) => listHostTexts(language.listFlows(source), scope)
+  const trace = (input: Json): readonly HostText[] => {
+    if (typeof input !== 'string') return Object.values(input ?? {}).flatMap(trace)
+    const pieces = input.includes('${{') ? splitExpressions(input, []) : []
+    return pieces.flatMap(piece => (typeof piece === 'string' ? [] : traceExpression(piece.expression)))
+  }
+  const requireSamePaths = (pieces: readonly TextPiece[], results: readonly Data[], path: KeyPath): void => {
+    if (KEYS_WITHOUT_PATHS.test(path.join('.'))) return
+    const texts = results.map(result => (typeof result === 'string' ? result : 'VALUE'))
+    for (const [i, piece] of pieces.entries()) {
+      if (typeof piece === 'string') continue
+      const problem = explainChangeOfPath(piece.expression, traceExpression(piece.expression), texts, i)
+      if (problem === undefined) continue
+      const message = `'${abbreviateSource(piece.expression)}' on ${scope.host.name} ${problem}`
+      throw new StepError('RB0905', path, message, "skip the step for this value with 'when'")
+    }
+  }
   const evaluate = (source: string, path: KeyPath): Data =>
     withDefaultErrorLocation(path, () =>
       fromCel(requireSizeWithinLimit(language.evaluate(source, scope), source, path), source, path),
     )
   const evaluateSingle = (input: Interpolated, path: KeyPath): Data => {
     const [only] = splitExpressions(input, path)
-    return typeof only === 'object' ? evaluate(only.expression, path) : input
+    if (typeof only !== 'object') return input
+    const result = evaluate(only.expression, path)
+    requireSamePaths([only], [result], path)
+    return result
   }
   const value = (input: Interpolated, path: KeyPath): Value => {
     if (!input.includes('${{')) return input
@@ -98,12 +128,14 @@ export function createValueReader(language: ExpressionLanguage, scope: Scope): V
       const result = toStringOrDeferredValue(evaluateSingle(input, path), input, path, 'one text is wanted')
       return toPlanValue(result)
     }
-    const parts = splitExpressions(input, path).map(piece => {
+    const pieces = splitExpressions(input, path)
+    const parts = pieces.map(piece => {
       if (typeof piece === 'string') return piece
       const { expression } = piece
       return toStringOrDeferredValue(evaluate(expression, path), expression, path, 'stands inside a text')
     })
     requireSizeWithinLimit(parts, input, path)
+    requireSamePaths(pieces, parts, path)
     if (parts.every(part => typeof part === 'string')) return parts.join('')
     return { join: parts.map(toPlanValue) }
   }
@@ -123,6 +155,8 @@ export function createValueReader(language: ExpressionLanguage, scope: Scope): V
     })
   return {
     scope,
+    report,
+    listHostTexts: trace,
     text,
     value,
     values,
@@ -164,6 +198,25 @@ export function createValueReader(language: ExpressionLanguage, scope: Scope): V
     deferConditionToRunTime: (source, path) =>
       withDefaultErrorLocation(path, () => language.deferConditionToRunTime(source, scope)),
   }
+}
+
+const KEYS_WITHOUT_PATHS =
+  /(?:^|\.)(?:content|stdin|message|line|variables|name|url|output|match|marker|replace\.with)(?:\.|$)/
+
+/** @param texts the pieces of a string, of which the one at `index` is the result of `source` */
+function explainChangeOfPath(
+  source: string,
+  hostTexts: readonly HostText[],
+  texts: readonly string[],
+  index: number,
+): string | undefined {
+  if (hostTexts.length === 0) return undefined
+  const result = texts[index] ?? ''
+  const joinsPath = /["']\S*\/["'] *\+|\+ *["']\//.test(source)
+  const lostName = hostTexts.some(({ text }) => text === '') && /\/$|(?<!:)\/\//.test(result)
+  const leavesFolder = leadsToParentFolder(result) && hostTexts.some(({ text }) => leadsToParentFolder(text))
+  if (joinsPath && (lostName || leavesFolder)) return `would be the path ${JSON.stringify(result)}`
+  return explainHowValueChangesPath(texts.slice(0, index).join(''), result, texts.slice(index + 1).join(''))
 }
 
 /** Converts an expression's result to text. For a list or a map, throws an error whose message ends with `whyTextIsNeeded`. */

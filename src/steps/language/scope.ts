@@ -4,11 +4,21 @@ import type { Host, HostName, Json } from '../../plan/step.ts'
 import type { KeyPath } from '../errors.ts'
 import type { Data, DataMap } from './data.ts'
 
+/** A text that a host has printed, and whether it has passed through `quote()` since. */
+export interface HostText {
+  readonly text: string
+  readonly isQuoted: boolean
+}
+
+export type HostTextsByName = { readonly [name: string]: readonly HostText[] }
+
 export interface Scope {
   readonly host: HostView
   /** The host's distribution, CPUs and memory. Undefined until the host has been queried. */
   readonly machine: { readonly [name: string]: Json } | undefined
   readonly vars: DataMap
+  /** The texts of hosts that each variable was made of. */
+  readonly hostTextsOfVars?: HostTextsByName
   /** Variables that failed to evaluate on this host. The error is reported when a step uses the variable. */
   readonly failed?: ReadonlyMap<string, Error>
   /** The values of the playbook's `facts:`. Absent where facts cannot be used. */
@@ -18,6 +28,7 @@ export interface Scope {
   readonly hosts: readonly HostView[]
   readonly roles: { readonly [role: string]: readonly HostName[] }
   readonly item?: Data
+  readonly hostTextsOfItem?: readonly HostText[]
   /** The source text of a `forEach` expression whose items are unknown until the host has been queried. */
   readonly itemsOf?: string
   /** Returns where in the playbook a variable is defined. Only set inside an included (`uses`) file. */
@@ -40,6 +51,7 @@ export interface HostView {
   readonly site?: string
   /** The host's variables. Omitted when a template prints the whole host. */
   readonly vars?: DataMap
+  readonly hostTextsOfVars?: HostTextsByName | undefined
 }
 
 export const HOST_TYPES = {

@@ -7,9 +7,9 @@ import { StepError, UndecidedError, type KeyPath } from '../errors.ts'
 import type { Data, DataMap } from './data.ts'
 import { getUntypedLanguage } from './expression.ts'
 import { splitExpressions, createValueReader } from './reader.ts'
-import type { Scope } from './scope.ts'
+import type { HostText, Scope } from './scope.ts'
 
-export type HostValues = Pick<Scope, 'vars' | 'failed'>
+export type HostValues = Pick<Scope, 'vars' | 'failed' | 'hostTextsOfVars'>
 
 /** Variables as written in the playbook, with their expressions unevaluated. */
 export type RawVars = { readonly [name: string]: Json }
@@ -61,6 +61,7 @@ class VariableResolver {
   readonly #baseScope: Omit<Scope, 'vars'>
   readonly #pathOf: (name: string) => KeyPath
   readonly #resolved: Map<string, Data>
+  readonly #hostTexts: { [name: string]: readonly HostText[] }
   readonly #failed = new Map<string, Error>()
 
   constructor(
@@ -70,6 +71,7 @@ class VariableResolver {
     passedValues: DataMap = {},
   ) {
     this.#resolved = new Map(Object.entries(passedValues))
+    this.#hostTexts = { ...baseScope.hostTextsOfVars }
     this.#raw = raw
     this.#baseScope = baseScope
     this.#pathOf = pathOf
@@ -79,6 +81,7 @@ class VariableResolver {
     for (const name of Object.keys(this.#raw)) this.#resolve(name, [])
     return {
       vars: Object.fromEntries(this.#resolved),
+      ...(Object.keys(this.#hostTexts).length > 0 && { hostTextsOfVars: this.#hostTexts }),
       ...(this.#failed.size > 0 && { failed: this.#failed }),
     }
   }
@@ -137,6 +140,9 @@ class VariableResolver {
       for (const name of getUntypedLanguage().listVarNames(piece.expression)) this.#resolve(name, chain)
     }
     const scope = { ...this.#baseScope, vars: Object.fromEntries(this.#resolved), failed: this.#failed }
-    return createValueReader(getUntypedLanguage(), scope).plain(text, path)
+    const read = createValueReader(getUntypedLanguage(), { ...scope, hostTextsOfVars: this.#hostTexts })
+    const [name = '', hostTexts] = [chain.at(-1), read.listHostTexts(text)]
+    if (hostTexts.length > 0) this.#hostTexts[name] = [...(this.#hostTexts[name] ?? []), ...hostTexts]
+    return read.plain(text, path)
   }
 }

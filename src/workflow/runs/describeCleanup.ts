@@ -10,14 +10,18 @@ export function describeCleanup(rawPlan: Plan, run: Run): readonly string[] {
   const plan = escapePlanForDisplay(rawPlan)
   const started = new Set(run.cleanup?.steps)
   const isDone = ({ id }: Step): boolean => run.steps.get(id)?.state === 'done'
+  const getLack = ({ id }: Step): string | undefined => run.steps.get(id)?.lacks
   const due = new Set(findDueCleanup(plan, run).steps)
   const describe = (label: string, steps: readonly Step[]): readonly string[] => {
     const names = groupSteps(plan, steps).map(({ title, hosts }) => `${title} on ${hosts}`)
     return names.length === 0 ? [] : [`${label}: ${names.join('; ')}`]
   }
-  const finished = plan.steps.filter(step => started.has(step.id) && isDone(step))
+  const finished = plan.steps.filter(step => started.has(step.id) && isDone(step) && !getLack(step))
   const pending = plan.steps.filter(step => due.has(step) || (started.has(step.id) && !isDone(step)))
-  return [...describe('cleaned up', finished), ...describe('not cleaned up', pending)]
+  const skipped = [...Map.groupBy(plan.steps.filter(getLack), getLack)].flatMap(([name, steps]) =>
+    describe(`skipped, since facts.${name} was never registered`, steps),
+  )
+  return [...describe('cleaned up', finished), ...skipped, ...describe('not cleaned up', pending)]
 }
 
 /** Names the commands that remove what an abandoned trial has left: its copy of a service, which goes on running, and its files. */

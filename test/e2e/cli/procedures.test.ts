@@ -53,6 +53,38 @@ describe('a procedure', () => {
     expect((await apply(toSteps('assert: host.name == "h1"'))).code).toBe(15)
   })
 
+  it.each([
+    ['', '${{ facts.folder }}'],
+    [', format: json', '${{ facts.folder.name }}'],
+  ])(
+    'skips a cleanup whose value was never registered, and begins the group again%s',
+    async (format, value) => {
+      const { site, code, text } = await apply(`steps:
+  - name: Release
+    hosts: h1
+    steps: [{ name: Name, command: cat /name, register: { name: folder${format} } }]
+    always:
+      - { name: Remove, command: { argv: [touch, '/removed/${value}'] } }
+      - { name: Open, command: touch /open }
+`)
+      const files = site.simulation.hosts['h1']?.files ?? {}
+      expect(code, text).toBe(15)
+      expect(text).toContain('skipped, since facts.folder was never registered: Remove on h1')
+      expect(Object.keys(files).filter(path => /^\/(removed|open)/.test(path))).toEqual(['/open'])
+      files['/name'] = { content: format === '' ? 'r1' : '{"name": "r1"}', mode: '0644' }
+      const resumed = await site.type('runbook resume', NO_TERMINAL)
+      expect(resumed.code, resumed.text).toBe(0)
+      expect(site.simulation.hosts['h1']?.files).toHaveProperty(['/removed/r1'])
+    },
+  )
+
+  it.each(['true', 'echo ..'])('starts no command whose path the output of `%s` would change', async ask => {
+    const use = "command: { argv: [touch, '/releases/${{ facts.folder }}'] }"
+    const { code, text } = await apply(toSteps(`command: "${ask}", register: folder`, use))
+    expect(code, text).toBe(15)
+    expect(text).toMatch(/facts.folder on h1 is (empty|".."), so the path would be/)
+  })
+
   const WHO = 'command: hostname, register: who'
 
   it('asks only about the hosts that a late condition selects, and calls the others skipped', async () => {
@@ -205,7 +237,8 @@ describe('a procedure', () => {
 
   it.each([
     ['hosts: "${{ vars.dir }}", command: a', ['RB0201', 'RB0914']],
-    ['command: "a\\nb"', ['RB0966']],
+    ['command: "a\\nb"', []],
+    ['command: "if a | b"', ['RB0966']],
     ['command: "set -eu\\na\\nb"', []],
     ['command: "a &&\\nb <<END\\nc\\nEND\\n"', []],
     ['waitFor: { command: a }', []],

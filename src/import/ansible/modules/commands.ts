@@ -1,3 +1,4 @@
+import { isOneCommandList } from '../../../steps/language/stopAtFirstError.ts'
 import { splitWordsBeforeComment } from '../../shellWords.ts'
 import { type ModuleArgs, parseKeyValuePairs } from '../args.ts'
 import { fromPlaybookValue, stringifyValue } from '../celValue.ts'
@@ -58,9 +59,21 @@ const createCommandConverter =
       creates: createsPath,
       unless: removesPath === undefined ? undefined : { argv: ['test', '!', '-e', removesPath] },
     })
-    const isPlainShell = script !== undefined && folder === undefined && program === undefined
+    const isPlainShell =
+      script !== undefined &&
+      meansTheSameUnderShell(script, task) &&
+      folder === undefined &&
+      program === undefined
     return { command: { ...(isPlainShell ? { shell: script } : { argv }), ...goal, ...options } }
   }
+
+/** Under `shell`, a script stops at its first error, and facts are quoted. Ansible does neither, and nor does `argv`. */
+function meansTheSameUnderShell(script: string, { scope }: TaskContext): boolean {
+  const withoutExpressions = script.replaceAll(/\$\{\{.*?\}\}/g, '')
+  return (
+    !/\bfacts\./.test(script) && [withoutExpressions, ...scope.listTextsOf(script)].every(isOneCommandList)
+  )
+}
 
 /** Ansible adds no line end to an empty input. */
 function appendNewlineUnlessEmpty(stdin: string, { scope }: TaskContext): string {

@@ -1,10 +1,5 @@
-/** Warns if a host's output is inserted into the text that a shell or another interpreter runs. */
-import { createFinding, type Finding } from '../../findings/finding.ts'
-import { visitNestedObjects } from '../../plan/collections.ts'
-import type { Step, Value } from '../../plan/step.ts'
-import { LATER_FACT } from '../../steps/language/data.ts'
-import { playbookFact } from '../../steps/language/playbookFacts.ts'
-import type { ExpandedEntry } from './expansion.ts'
+/** Finds the arguments that a shell or another interpreter runs as code. */
+import type { Value } from '../../plan/step.ts'
 
 type FindCode = (args: readonly Value[]) => readonly Value[]
 
@@ -61,36 +56,10 @@ function findValueOfLeadingOption(option: RegExp): FindCode {
 }
 
 /** Looks at every word, since any program may start an interpreter, as `sudo`, `timeout` and `docker exec` do. */
-function listCode(argv: readonly Value[]): readonly Value[] {
+export function listInterpretedWords(argv: readonly Value[]): readonly Value[] {
   return argv.flatMap((word, i) => {
     const program = typeof word === 'string' ? word.slice(word.lastIndexOf('/') + 1) : ''
     const [, findCode] = INTERPRETERS.find(([name]) => name.test(program)) ?? []
     return findCode?.(argv.slice(i + 1)) ?? []
   })
-}
-
-/** Names the facts that a word inserts as they are. An expression that computes with a fact may have quoted it. */
-function listOutputs(word: Value): readonly string[] {
-  if (typeof word === 'string') return []
-  if ('join' in word) return word.join.flatMap(listOutputs)
-  const isOutput = 'fact' in word && [LATER_FACT, playbookFact.name].includes(word.fact.fact)
-  return isOutput && /^[\w.[\]]+$/.test(word.pick) ? [word.pick] : []
-}
-
-/** Covers the commands of a step's checks and of its undo too. */
-function listOutputsRunAsCode(step: Step): readonly string[] {
-  const outputs: string[] = []
-  visitNestedObjects([step.run, step.goal, step.undo], object => {
-    const argv = 'argv' in object && Array.isArray(object.argv) ? (object.argv as readonly Value[]) : []
-    if (argv.some(word => typeof word !== 'string')) outputs.push(...listCode(argv).flatMap(listOutputs))
-  })
-  return outputs
-}
-
-export function warnIfOutputRunsAsCode({ spec, path, steps }: ExpandedEntry): readonly Finding[] {
-  const [output] = steps.flatMap(listOutputsRunAsCode)
-  if (output === undefined) return []
-  const message = `step '${spec.name}' inserts '${output}' into a script, so whatever the host has printed there runs as code`
-  const help = `pass it in 'env', as in env: { VALUE: '\${{ ${output} }}' }, and write "$VALUE" in the script; behind sudo, or without 'env', pass it as an argument`
-  return [createFinding('RB0968', path, message, help)]
 }

@@ -1,0 +1,144 @@
+/** Keeps a host's value from becoming code: in a script it is quoted for its place, and where that is impossible, the step is refused. */
+import { forEachChild, parse, type SyntaxNode } from 'unbash'
+import { quote } from '../../plan/quote.ts'
+import { showValue } from '../../plan/show.ts'
+import type { Value } from '../../plan/step.ts'
+import type { Interpolated } from '../../playbook/steps.ts'
+import { type KeyPath, StepError } from '../errors.ts'
+import { abbreviateSource, isKnownOnlyAtRunTime } from './data.ts'
+import { listInterpretedWords } from './interpretedWords.ts'
+import { splitExpressions, type ValueReader } from './reader.ts'
+import type { HostText } from './scope.ts'
+
+/** Matches the characters that may have a meaning for a shell. */
+const SPECIAL = /[^\w@%+=:,./\-\P{ASCII}]/gu
+const PLAIN_REFERENCE = /^[\w.[\]]+$/
+/** Takes the place of a value while the script is parsed. */
+const GAP = 'RUNBOOKVALUE'
+
+/** Lists the host's texts that may have put a special character into a result. The playbook's own characters are meant as code. */
+export function listTextsThatAddCode(result: string, hostTexts: readonly HostText[]): readonly HostText[] {
+  const specials = [...new Set(result.match(SPECIAL))]
+  return hostTexts.filter(({ text }) => specials.some(special => text.includes(special)))
+}
+
+export function createOutputAsCodeError(source: string, path: KeyPath): StepError {
+  const expression = abbreviateSource(source)
+  const message = `'${expression}' comes from a host, and would run as code at this place in a script`
+  const help = `pass it in 'env', as in env: { VALUE: '\${{ ${expression} }}' }, and write "$VALUE" in the script; behind sudo, or without 'env', pass it as an argument`
+  return new StepError('RB0968', path, message, help)
+}
+
+interface Piece {
+  readonly text: string
+  /** Set if the text cannot be inserted as it is. */
+  readonly unsafe?: { readonly source: string; readonly kind: 'value' | 'quoted' | 'mixed' }
+}
+
+function readExpression(source: string, read: ValueReader, path: KeyPath): Piece {
+  const written = `\${{ ${source} }}`
+  const text = read.text(written, path)
+  const hostTexts = read.listHostTexts(written)
+  const isEmptyValue = text === '' && PLAIN_REFERENCE.test(source) && hostTexts.length > 0
+  const isDecoded = hostTexts.length > 0 && source.includes('fromBase64(')
+  const risky = listTextsThatAddCode(text, isDecoded ? hostTexts.map(one => ({ ...one, text })) : hostTexts)
+  if (risky.length === 0 && !isEmptyValue) return { text }
+  if (!isEmptyValue && risky.every(({ isQuoted }) => isQuoted))
+    return { text, unsafe: { source, kind: 'quoted' } }
+  const isAllFromHost = isEmptyValue || risky.some(one => one.text.includes(text))
+  return { text, unsafe: { source, kind: isAllFromHost ? 'value' : 'mixed' } }
+}
+
+function readPieces(input: Interpolated, read: ValueReader, path: KeyPath): readonly Piece[] {
+  return splitExpressions(input, path).map(piece =>
+    typeof piece === 'string' ? { text: piece } : readExpression(piece.expression, read, path),
+  )
+}
+
+/** Evaluates the text of a script, in which each value of a host stays one word. */
+export function readScript(input: Interpolated, read: ValueReader, path: KeyPath): string {
+  const plain = read.text(input, path)
+  if (read.listHostTexts(input).length === 0) return plain
+  const pieces = readPieces(input, read, path)
+  const outline = pieces.map(({ text, unsafe }) => (unsafe ? GAP : text))
+  const script = parse(outline.join(''))
+  return pieces
+    .map(({ text, unsafe }, i) => {
+      if (!unsafe) return text
+      const quoting = findQuoting(script, outline.slice(0, i).join(''))
+      if (unsafe.kind === 'quoted' && quoting === 'none') return text
+      if (unsafe.kind === 'value' && quoting) return ESCAPES[quoting](text)
+      read.report(createOutputAsCodeError(unsafe.source, path))
+      return text
+    })
+    .join('')
+}
+
+const ESCAPES = {
+  none: quote,
+  single: (text: string) => text.replaceAll("'", `'\\''`),
+  double: (text: string) => `"${quote(text)}"`,
+}
+
+/** In these, and in no others, quotes work as they do in a plain word. */
+const PLACES_WITH_PLAIN_QUOTING =
+  /^(?:Script|Statement|CompoundList|Pipeline|AndOr|If|Elif|For|While|Function|Subshell|BraceGroup|Case|CaseItem|Redirected|Redirect|Command|CommandExpansion|Assignment|Word|Literal|SingleQuoted|DoubleQuoted)$/
+
+/** Returns the quotes around the gap after a text, or undefined if no quoting keeps a value there from being run. */
+function findQuoting(script: SyntaxNode, textBefore: string): keyof typeof ESCAPES | undefined {
+  const ancestors = listNodesAt(script, textBefore.length)
+  const types = ancestors.map(({ type }) => type)
+  const innerTypes = types.slice(types.lastIndexOf('Script'))
+  const isPlain = types.every(type => PLACES_WITH_PLAIN_QUOTING.test(type)) && innerTypes.includes('Word')
+  if (!isPlain || /[\\$]$/.test(textBefore) || ancestors.some(isReadTwice)) return undefined
+  if (innerTypes.includes('SingleQuoted')) return 'single'
+  return innerTypes.includes('DoubleQuoted') ? 'double' : 'none'
+}
+
+function listNodesAt(node: SyntaxNode, position: number): readonly SyntaxNode[] {
+  const nodes = [node]
+  forEachChild(node, child => {
+    if (child.pos <= position && position < child.end) nodes.push(...listNodesAt(child, position))
+  })
+  return nodes
+}
+
+function listWords(node: SyntaxNode): readonly string[] {
+  if (node.type !== 'Command') return []
+  return [node.name, ...node.args].map(word => (word?.type === 'Word' ? word.value : ''))
+}
+
+/** True if a second shell reads the gap, after the first has removed its quotes. */
+function isReadTwice(node: SyntaxNode): boolean {
+  if (node.type === 'Script') return node.errors?.length !== undefined && node.errors.length > 0
+  if (node.type === 'CommandExpansion') return node.text.startsWith('`')
+  if (node.type === 'Pipeline') return node.commands.slice(1).map(listWords).some(endsWithShell)
+  const words = listWords(node)
+  const isCode = (word: Value): boolean => typeof word === 'string' && word.includes(GAP)
+  return /^(?:eval|trap)$/.test(words[0] ?? '') || listInterpretedWords(words).some(isCode)
+}
+
+const endsWithShell = (words: readonly string[]): boolean =>
+  /(?:^|\/)(?:ba|da|a)?sh$/.test(words.findLast(word => !word.startsWith('-')) ?? '')
+
+/** Evaluates an argv, and reports each value of a host in a word that an interpreter runs. */
+export function readArguments(
+  input: readonly Interpolated[],
+  read: ValueReader,
+  path: KeyPath,
+): readonly Value[] {
+  const argv = read.values(input, path)
+  const code = input.some(word => word.includes('${{')) ? listInterpretedWords(argv) : []
+  if (code.length === 0) return argv
+  const report = (source: string): void => read.report(createOutputAsCodeError(source, path))
+  for (const part of code.flatMap(word => (typeof word === 'object' && 'join' in word ? word.join : word)))
+    if (isKnownOnlyAtRunTime(part)) report(showValue(part).replaceAll(/^\$\{\{ | \}\}$/g, ''))
+  for (const written of input) {
+    const unquoted = read.listHostTexts(written).filter(({ isQuoted }) => !isQuoted)
+    const words = unquoted.length === 0 ? [] : read.values([written], path)
+    const texts = words.filter(word => typeof word === 'string').filter(word => code.includes(word))
+    if (texts.some(text => listTextsThatAddCode(text, unquoted).length > 0))
+      report(/\$\{\{(.*?)\}\}/s.exec(written)?.[1] ?? written)
+  }
+  return argv
+}
