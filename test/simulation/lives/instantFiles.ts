@@ -30,6 +30,7 @@ export function makeFileCallsInstant(): void {
     readFile: toPromising(fs.readFileSync),
     rename: toPromising(fs.renameSync),
     rm: toPromising(fs.rmSync),
+    stat: toPromising(fs.statSync),
   })
   Object.assign(fs, {
     createReadStream: (path: string, range?: object) => Readable.from(readRange(path, range)),
