@@ -88,6 +88,9 @@ const backupSet = object(
         origin: word,
         followsReset: boolean,
         undeclared: listOf(text),
+        services: mapOf(
+          object({ volumes: listOf(text), secrets: listOf(text), hasOneTask: boolean, runsOnce: boolean }),
+        ),
         laterSet: false,
       },
     ),
@@ -121,6 +124,8 @@ const backupRecord = object(
     ...{ complete: boolean, verified: boolean, restored: boolean, reset: boolean },
     ...{ parts: listOf(text), data: listOf(text), versions: mapOf(text), marks, trials },
     caveats: listOf(object({ data: text, code: text })),
+    missing: listOf(text),
+    incomplete: listOf(text),
     lostReleases: listOf(object({ service: text, lost: text, restored: text })),
   },
 )

@@ -60,7 +60,7 @@ export const suites: { readonly [name: string]: string } = {
   'lab/stack-edits': runLabFiles('stackReleases composeEdits'),
   'lab/application': runLabFiles('application'),
   'lab/served': runLabFiles('served runningOut'),
-  'lab/volumes': runLabFiles('volumes folders secondSwarm'),
+  'lab/volumes': runLabFiles('volumes folders secondSwarm madeByHand'),
   'lab/databases': runLabFiles('databases oddDatabases'),
   'lab/database-servers': `test/lab/databaseServers/run.sh ${runLabFiles('databaseServers')}`,
   'lab/one-moment': runLabFiles('oneMoment'),

@@ -40,6 +40,12 @@ export function refuseOnlyApply({ toleratesRisks }: Topology, finding: Finding):
   return toleratesRisks && finding.severity === 'error' ? { ...finding, severity: 'warning' } : finding
 }
 
+/** For a warning about data that may not come back. It counts as a risk, but does not refuse `apply`, which may be the cure. */
+export function asRiskUnlessAccepted(topology: Topology, warning: Finding): Finding {
+  const isRisk = topology.toleratesRisks && !isAccepted(topology, warning.code, warning.data)
+  return isRisk ? { ...warning, isRisk } : warning
+}
+
 /** True for an error that the playbook does not accept. */
 export function isRefusal(topology: Topology, finding: Finding): boolean {
   return downgradeAcceptedFindings(topology, [finding])[0]?.severity === 'error'

@@ -1,5 +1,6 @@
 import type { FindingDocs } from './doc.ts'
 
+export const NOT_BACK = 'RB0594'
 export const REPOSITORY_ON_SAME_DISK = 'RB0572'
 export const PASSWORD_OF_HOST = 'RB0573'
 export const BROKEN_BLOBS = 'RB0574'
@@ -164,8 +165,8 @@ export const restoreDocs = {
   RB0590: {
     severity: 'warning',
     title: "The swarm's newest raft log cannot come back",
-    why: "A raft log works only on a manager with the name and address that it was archived on, and the playbook has none. So the restore takes an earlier log, or makes a new swarm. That gets its nodes, labels, networks, stacks and their secrets from the playbook, and UCP, DTR, the images' tags and the data from the backup.",
-    fix: 'Go on, and afterwards create again what was made by hand. To get that back instead, give one manager the old name and address.',
+    why: "A raft log works only on a manager with the name and address that it was archived on, and the playbook has none. So the restore takes an earlier log, or makes a new swarm. That gets its nodes, labels, networks, stacks and their secrets from the playbook, and UCP, DTR, the images' tags, the data, and the services, networks and configs that were made by hand from the backup.",
+    fix: 'Go on, and afterwards create again the secrets and labels that were made by hand. To get that back instead, give one manager the old name and address.',
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/restore/restore-ucp.md'],
   },
   RB0591: {
@@ -179,8 +180,15 @@ export const restoreDocs = {
     severity: 'warning',
     acceptable: true,
     title: 'Part of the swarm would not come back on other machines',
-    why: 'On managers with other names or addresses, a restore makes a new swarm from the playbook. These services, networks, secrets or configs are in no playbook, and only the raft log has them. Without UCP, the external overlay networks of the stacks do come back, with all settings but their labels.',
-    fix: "Declare them under `stacks`, `swarm.networks` or a stack's `secrets`. Accept this finding if something else creates them again.",
+    why: 'On managers with other names or addresses, a restore makes a new swarm from the playbook. The backup has the specs of the services, networks and configs that were made by hand. But Docker hands out no secret, and the volumes of such services are in no backup. A service that lacks either, or that runs only once, is not started in a new swarm.',
+    fix: 'Declare them under `stacks`, with their `secrets` and `volumes`. Accept this finding if something else creates them again.',
+  },
+  RB0594: {
+    severity: 'warning',
+    acceptable: true,
+    title: 'A new swarm lacks something that the old one had',
+    why: 'A restore into a new swarm creates the services, networks and configs that were made by hand, but no backup has such a secret. A service is not started in a copy, or if it runs only once, fits no node, or lacks a secret or a volume. With one task, it starts on the only node that still has its volumes. Backups of runbook 0.7.0 and earlier have no specs. Until all exist, `status` says AT RISK, and a restore or repair exits with 21.',
+    fix: "Create the secrets, put each service's volumes on one node, and run `runbook restore FILE --backup NAME` again: it keeps what is there, and starts those services. The file swarm-objects.txt in the backup's papers.tar has all specs. To do without the rest, accept this code.",
   },
   RB0593: {
     severity: 'warning',

@@ -13,6 +13,7 @@ export const DUMP_LACKS = 'RB1465'
 export const COPY_DIFFERS = 'RB1466'
 export const NEW_SERVER = 'RB1467'
 export const LOGIN_REFUSED = 'RB1468'
+export const DATABASE_CHANGED = 'RB1473'
 export const MAY_NOT_FIT = 'RB1469'
 
 export const volumeRulesDocs = {
@@ -117,13 +118,14 @@ export const volumeDocs = {
   RB1452: {
     severity: 'warning',
     title: 'Files changed while they were copied',
-    why: 'A copy reads one block after another. If a database writes meanwhile, the copy mixes earlier and later states and may be corrupt, although its checksum is right. Files that are written once, such as uploads, are at worst missing or cut off. The backup records this warning.',
+    why: 'A copy reads one block after another. If a database writes meanwhile, the copy mixes earlier and later states and may be corrupt, although its checksum is right. Files that are written once, such as uploads, are at worst missing or cut off. The backup records this warning, and RB1473 if it recognizes a database.',
     fix: 'Add `stop: true` beside `copy`, or replace `copy` by `database`, or by `dump` and `load`. Then make a new backup.',
   },
   RB1453: {
     severity: 'warning',
+    acceptable: true,
     title: 'A failure before a pipe would go unseen',
-    why: '`dump`, `load` and `count` run with `pipefail`, in bash or else in sh. This sh lacks that option, so `pg_dump | gzip` ends with 0 even if the dump fails half way. The backup records this warning.',
+    why: '`dump`, `load` and `count` run with `pipefail`, in bash or else in sh. This sh lacks that option, so `pg_dump | gzip` ends with 0 even if the dump fails half way. Such a backup replaces no older one and exits with 21, and `status` says AT RISK, until a later one is whole or you accept this code.',
     fix: 'Write the command without a pipe, such as `pg_dump shop >/tmp/dump && gzip </tmp/dump`, or install bash where it runs.',
   },
   RB1454: {
@@ -201,8 +203,9 @@ export const volumeDocs = {
   },
   RB1465: {
     severity: 'warning',
+    acceptable: true,
     title: 'A database server has data that its dump lacks',
-    why: "`pg_dumpall` leaves out a database that allows no connections, and the rows of an extension's tables. Without a password for root, MariaDB and MySQL are dumped as the application's user. MariaDB cannot dump any history before 10.11, or while a table is versioned by transaction. The backup records this warning.",
+    why: "`pg_dumpall` leaves out a database that allows no connections, and the rows of an extension's tables. Without a password for root, MariaDB and MySQL are dumped as the application's user. MariaDB cannot dump any history before 10.11, or while a table is versioned by transaction. Such a backup replaces no older one and exits with 21, and `status` says AT RISK, until a later one is whole or you accept this code.",
     fix: 'Allow connections to the database, or take the table out of its extension with `ALTER EXTENSION … DROP TABLE`. Give the service the password of root. Or back the volume up with `copy: true` and `stop: true`, which takes everything.',
     sources: [
       'https://github.com/postgis/docker-postgis/issues/38',
@@ -211,8 +214,9 @@ export const volumeDocs = {
   },
   RB1466: {
     severity: 'warning',
+    acceptable: true,
     title: 'A loaded database differs from the server that was backed up',
-    why: "The copy is compared with the inventory that was taken before and after the dump. A table that nobody wrote to meanwhile must have all its rows and, up to 256 MB, its checksum. A busy table must have half of its rows, less 1,000. A test restore with any difference does not count as verification, and it exits with 15 if data, an account, a grant or a login is missing. A restore continues, unless half of all rows are gone. Some content changes in every load: a materialized view is computed anew, or stays empty if that fails, a MEMORY table is emptied, and MariaDB and MySQL dump only six digits of a FLOAT. Without a password for root, the application's user becomes the definer of views and routines.",
+    why: "The copy is compared with the inventory that was taken before and after the dump. A table that nobody wrote to meanwhile must have all its rows and, up to 256 MB, its checksum. A busy table must have half of its rows, less 1,000. A test restore with any difference does not count as verification, and it exits with 15 if data, an account, a grant or a login is missing. A restore continues, unless half of all rows are gone. If any of those is missing, it then exits with 15, and `status` says AT RISK until the volume is restored whole or you accept this code. Some content changes in every load: a materialized view is computed anew, or stays empty if that fails, a MEMORY table is emptied, and MariaDB and MySQL dump only six digits of a FLOAT. Without a password for root, the application's user becomes the definer of views and routines.",
     fix: "The run's output.log names up to 200 differences. After a restore, the replaced volume NAME.before-TIME may still have what is missing. If the server no longer wants a password, give the service one at once. For later backups, remove the cause, or write `copy: true` and `stop: true`.",
   },
   RB1467: {
@@ -233,6 +237,13 @@ export const volumeDocs = {
     title: 'A loaded database may not fit on its disk',
     why: 'The dump fits, but the volume that it was made of would not. That size is only an estimate, since logs and unused space do not come back. So the load continues, and is ended if the disk gets nearly full. Its copy is then deleted, and the live volume is untouched.',
     fix: 'If the load is ended, make room on that disk and resume, or restore onto another node with `--to`. Do not delete the live volume to make room.',
+  },
+  RB1473: {
+    severity: 'warning',
+    acceptable: true,
+    title: 'A database changed while its files were copied',
+    why: 'By their names, the files that changed belong to PostgreSQL, MariaDB, MySQL, MongoDB, SQLite, etcd or LMDB. The copy mixes earlier and later states, and may not open. Such a backup replaces no older one and exits with 21, and `status` says AT RISK, until a later one is whole or you accept this code.',
+    fix: 'Add `stop: true` beside `copy`, or replace `copy` by `database`, or by `dump` and `load`. Then make a new backup.',
   },
   RB1472: {
     severity: 'note',

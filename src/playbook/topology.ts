@@ -45,6 +45,7 @@ export interface Topology {
   /** Set by `--prune`: cluster members that the playbook no longer lists are removed, not just reported. */
   readonly prune?: true
   readonly isResumed?: true // Set if the plan replaces the rest of a run, as by `resume --replan`.
+  readonly restoredObjects?: readonly string[] // Set by a restore: the networks and configs that it creates, as `KIND NAME`.
   readonly toleratesRisks?: true // Set for a command that works on what runs. See `FindingDoc.isRisk`.
   readonly isInSandbox?: true // Set if the command runs in a sandbox. It changes advice, never a step.
   /** True if the health check of `runbook status` must only pull from the registry, and not push a test layer. */

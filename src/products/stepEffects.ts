@@ -86,7 +86,7 @@ const EFFECTS: { readonly [kind in KindName]?: StepEffects } = {
   ...row({}, 'storage.prove', 'swarm.demote', 'swarm.init', 'swarm.network', 'swarm.node', 'swarm.nodesBack'),
   ...row({}, 'ucp.authStore', 'ucp.demote', 'ucp.etcd', 'ucp.install', 'ucp.nodesBack', 'ucp.scheduling'),
   ...row({}, 'volume.check', 'volume.count', 'volume.discard', 'volume.forget', 'volume.record'),
-  ...row({}, 'volume.startEmpty'),
+  ...row({}, 'volume.startEmpty', 'restore.objects'),
   ...row({}, 'volume.start', 'volume.stop', 'volume.trial', 'restore.network', 'registry.forget'),
 } satisfies Record<ProductKindName, StepEffects>
 

@@ -38,6 +38,7 @@ import {
   findConfigOfDoneRelease,
   findLastBegunRelease,
 } from './stackReleases.ts'
+import { swarmObjectScripts } from './swarmObjects.ts'
 import { getImages, listTasks, updateService } from './stackTasks.ts'
 import { findHostByAddress, leadToSameMachine } from './state/addresses.ts'
 import {
@@ -97,6 +98,7 @@ const recordFailedRelease = (stack: SimulatedStack, text: string, { clockMs }: S
 const send = ({ stdin = '', swarm, simulation }: Call): Exit => applyServiceRequests(stdin, swarm, simulation)
 
 const scripts: { readonly [name: string]: (call: Call) => Exit } = {
+  ...swarmObjectScripts,
   owned: ({ swarm, args: [playbook] }) => {
     const owned = Object.entries(swarm.stacks ?? {}).filter(([, { objects }]) =>
       Object.values(objects).some(object => object.playbook === playbook),

@@ -96,7 +96,7 @@ describe.skipIf(reason !== undefined)('odd databases on a real swarm', () => {
   })
 
   test('the backup names at once what its dumps lack', async () => {
-    const output = await type(0, 'backup', 'create', site.file, '--backup', 'odd', '--yes')
+    const output = await type(21, 'backup', 'create', site.file, '--backup', 'odd', '--yes')
     expect(output).toMatch(/RB1465.*database archive .*table postgres\.public\.adopted/)
     expect(output).toMatch(/RB1465.*database forum .*dumped as app/)
     expect(output).toContain('volume shop_notes (100 rows)')
@@ -119,7 +119,16 @@ describe.skipIf(reason !== undefined)('odd databases on a real swarm', () => {
     site.accept('RB1471', 'the restore sets the password')
     await type(0, 'apply', site.file, '--yes')
     const volumes = ['--volume', 'orders,/srv/jobs,stock,posts,carts']
-    const output = await type(0, 'restore', site.file, '--backup', 'odd', ...volumes, '--yes-name', 'volumes')
+    const output = await type(
+      15,
+      'restore',
+      site.file,
+      '--backup',
+      'odd',
+      ...volumes,
+      '--yes-name',
+      'volumes',
+    )
     expect(output).toMatch(/RB1467.*empty WAL archive/)
     expect(output).toMatch(/RB1466.*adopted is missing/)
     const clients = connectClients(site)

@@ -1,3 +1,4 @@
+import type { StoredFinding } from '../../plan/finding.ts'
 import type { Repair } from '../../compile/repair.ts'
 import type { SshOptions } from '../../hosts/login/options.ts'
 import type { Connect } from '../../hosts/session.ts'
@@ -59,6 +60,8 @@ export interface Io {
   readonly insteadOfResume?: string
   /** True while a command is a stage of `runbook repair`, which says itself what comes next. */
   readonly isStage?: true
+  /** Takes the risks that show only after a run, for the command that reports them at its end. */
+  readonly onRisks?: (risks: readonly StoredFinding[]) => void
   /** The memory of machines and exports that have not answered during this repair. */
   readonly silences?: Silences
   /** True within `ci apply`, whose run folder ends with the job. It says itself how to go on. */

@@ -25,6 +25,7 @@ import {
 import {
   archiveFileName,
   getBackupName,
+  listSavedObjects,
   namePartFile,
   type PartName,
   substituteBackupName,
@@ -39,6 +40,7 @@ import { chooseHealthyManager, buildReplicaMinVersionChecks } from '../../produc
 import { pullImageScript } from '../../products/dtr/scripts.ts'
 import { withDtrVersion } from '../../products/dtr/upgradePath.ts'
 import { getStorageFolder } from '../../products/registry/config.ts'
+import { buildSaveObjectsOp } from '../../products/swarmObjects/saved.ts'
 import { buildNodeByNameCheck } from '../../products/swarm/checks.ts'
 import {
   buildUcpDatabasesDownCheck,
@@ -153,6 +155,7 @@ function buildBackUpConfigStep(
 ): Step {
   const { manager, managers, folder, set: backupSet, spec } = backup
   const { script, ...head } = describeConfigBackup(backup)
+  const objects = listSavedObjects(backupSet)
   const killedFolder = `${spec.spool}/${killedBackupName}`
   const discard = scriptOp('rm -rf "$1"', 'runbook-backup-discard', [killedFolder], 3600)
   const hostsToClean = killedBackupName ? [...listAnsweringHosts(backup.facts)].sort() : []
@@ -171,6 +174,7 @@ function buildBackUpConfigStep(
         on,
       })),
       { write: `${folder}/papers/playbook.yml`, content: playbook, mode: '0600' },
+      ...(objects.length > 0 ? [buildSaveObjectsOp(`${folder}/papers`, objects)] : []),
       { exec: { argv: script }, timeoutSeconds: 120 },
       ...buildUploadArchiveOps(backup, 'papers'),
     ],

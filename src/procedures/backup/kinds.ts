@@ -127,6 +127,13 @@ export const backupStepKinds: readonly KindDoc[] = [
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/restore/restore-swarm.md'],
   },
   {
+    kind: 'restore.objects',
+    title: 'Create what was made by hand in the lost swarm',
+    when: 'In a restore into a new swarm: the networks and configs before the stacks, and the services at the end.',
+    does: "Creates each one that the swarm lacks from its spec in the backup's papers.tar. If one cannot be created, it warns and goes on, and `status` reports that (RB0594).",
+    care: "Does not wait for the services' tasks. A service with a private image needs `docker service update --with-registry-auth`, since no backup has its login.",
+  },
+  {
     kind: 'restore.newSwarm',
     title: 'Start a swarm in the place of a lost one',
     when: '`runbook restore`, if the swarm is lost, and no manager has the name and address on which it was backed up.',

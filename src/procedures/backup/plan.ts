@@ -32,7 +32,7 @@ import { planServiceBackup } from './customServices.ts'
 import { planVolumeBackup } from './volumes.ts'
 import { type RegistryBackup, planRegistryBackup, listReachableRegistryHosts } from './openRegistry.ts'
 import { backupSetsFact } from '../../products/backupSets/facts.ts'
-import { listUndeclaredObjects, readKeptValues, readUndeclaredNetworks } from './undeclared.ts'
+import { readKeptValues, readUndeclaredObjects } from './undeclared.ts'
 import { listServicesOnManager } from './stackServices.ts'
 import { readMachines } from '../../diagnosis/addresses.ts'
 import { isSameIp } from '../../plan/ip.ts'
@@ -135,7 +135,6 @@ function chooseBackupSources(topology: Topology, facts: Facts, name: string): Ba
   const origin = getSwarmField(facts, manager, 'origin')
   const address = topology.hosts[swarmHost]?.address ?? ''
   const advertised = getSwarmField(facts, swarmHost, 'nodeAddr')
-  const undeclared = listUndeclaredObjects(topology, facts, manager)
   const followsReset = lookUpAnswer(factQuery(backupSetsFact, manager), facts)?.some(({ reset }) => reset)
   const withoutManagers = listRemovedManagersWithOldState(topology, facts)
   const { images } = spec
@@ -160,8 +159,7 @@ function chooseBackupSources(topology: Topology, facts: Facts, name: string): Ba
       clusterId: clusterId ?? '',
       ...(origin && { origin }),
       ...(followsReset && { followsReset }),
-      ...(undeclared.length > 0 && { undeclared }),
-      ...(topology.swarm && readUndeclaredNetworks(undeclared, facts, manager)),
+      ...readUndeclaredObjects(topology, facts, manager),
       ...(withoutManagers.length > 0 && { withoutManagers }),
     },
     ucp: { encrypted: ucp !== undefined && spec.passphrase !== undefined },

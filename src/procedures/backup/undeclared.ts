@@ -1,7 +1,8 @@
 // The notes in a set that a restore onto other machines needs, since it goes without the raft log.
-import { allServicesQuery, networksQuery } from '../../products/stacks/allServices.ts'
-import { type BackupSet, listObjectsOnlyInRaftLog } from '../../products/backupSets/backupSet.ts'
-import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import { COMMAND_SERVICE } from '../../products/stacks/scripts.ts'
+import { splitObject, swarmObjectsQuery } from '../../products/swarmObjects/listing.ts'
+import { type BackupSet, isOfSwarm, listObjectsOnlyInRaftLog } from '../../products/backupSets/backupSet.ts'
+import { type Facts, isBeforeFirstQuery, lookUpAnswer } from '../../plan/fact.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -15,39 +16,59 @@ import type { Texts } from '../../products/stacks/compose/spec.ts'
 import { selectUnkeptVariables } from '../../products/stacks/variables.ts'
 import { readDeclaredStack } from '../../products/stacks/declared.ts'
 
-/** Lists the services that no stack of the playbook has, and the objects that its stacks only expect to find. */
-export function listUndeclaredObjects(
+/** The names under which UCP and DTR make their own objects. */
+const OF_DOCKER_ENTERPRISE = /^\w+ (ucp-|dtr-|com\.docker\.)/
+
+/** Leaves out the objects that the playbook makes. It gives the secrets of its stacks names of their own. */
+export function withoutDeclaredObjects(topology: Topology, objects: readonly string[]): readonly string[] {
+  const { stacks = [], swarm } = topology
+  const declared = [
+    ...Object.keys(swarm?.networks ?? {}).map(name => `network ${name}`),
+    ...stacks.flatMap(stack => [
+      `stack ${stack.name}`,
+      `service ${stack.name}_${COMMAND_SERVICE}`,
+      ...readDeclaredStack(topology, stack).services.map(({ spec }) => `service ${spec.Name}`),
+    ]),
+  ]
+  const external = stacks.flatMap(stack => readDeclaredStack(topology, stack).external)
+  const isSecretOfStack = (object: string): boolean =>
+    stacks.some(({ name }) => object.startsWith(`secret ${name}_`)) && !external.includes(object)
+  return objects.filter(object => !declared.includes(object) && !isSecretOfStack(object))
+}
+
+/** Lists the services, networks, configs and secrets that no playbook makes. */
+export function readUndeclaredObjects(
   topology: Topology,
   facts: Facts,
   manager: HostName,
-): readonly string[] {
-  const { stacks = [], ucp, swarm } = topology
-  const services = (lookUpAnswer(allServicesQuery(manager), facts) ?? []).filter(
-    ({ name, stack }) =>
-      !stacks.some(declared => declared.name === stack) && !(ucp && name.startsWith('ucp-')),
-  )
-  const networks = Object.keys(swarm?.networks ?? {}).map(name => `network ${name}`)
-  const external = stacks.flatMap(stack => readDeclaredStack(topology, stack).external)
-  const names = services.map(({ name, stack }) => (stack === '' ? `service ${name}` : `stack ${stack}`))
-  return [...new Set([...names, ...external])].filter(object => !networks.includes(object))
+): Pick<BackupSet['swarm'], 'undeclared' | 'services'> {
+  const { stacks = [], ucp } = topology
+  const objects = lookUpAnswer(swarmObjectsQuery(manager), facts) ?? {}
+  const candidates = Object.entries(objects)
+    .filter(([, { stack, needs }]) => needs !== undefined || !stacks.some(({ name }) => name === stack))
+    .map(([object]) => object)
+    .filter(object => !(ucp && OF_DOCKER_ENTERPRISE.test(object)))
+  const undeclared = withoutDeclaredObjects(topology, candidates)
+  const services = undeclared.flatMap(object => {
+    const { needs } = objects[object] ?? {}
+    return needs ? [[splitObject(object).name, needs] as const] : []
+  })
+  return undeclared.length > 0 ? { undeclared, services: Object.fromEntries(services) } : {}
 }
 
-/** Reads the settings of the undeclared overlay networks, without which a new swarm would refuse the stacks. */
-export function readUndeclaredNetworks(
-  undeclared: readonly string[],
+export function warnOfUndeclaredObjects(
+  backupSet: BackupSet,
   facts: Facts,
   manager: HostName,
-): Pick<BackupSet['swarm'], 'networks'> {
-  const networks = Object.entries(lookUpAnswer(networksQuery(manager), facts) ?? {})
-    .filter(([name]) => undeclared.includes(`network ${name}`))
-    .map(([name, { attachable, internal, driver_opts: options, ipam }]) => {
-      const [subnet] = ipam
-      return [name, { attachable, internal, options, ...(subnet && { subnet }) }] as const
-    })
-  return networks.length > 0 ? { networks: Object.fromEntries(networks) } : {}
-}
-
-export function warnOfUndeclaredObjects(backupSet: BackupSet): readonly Finding[] {
+): readonly Finding[] {
+  if (
+    isOfSwarm(backupSet) &&
+    !isBeforeFirstQuery(facts) &&
+    lookUpAnswer(swarmObjectsQuery(manager), facts) === undefined
+  ) {
+    const message = `${manager} has not listed the swarm's objects, so a new swarm would get none of those that were made by hand`
+    return [{ ...createFinding('RB0592', ['backup'], message, 'make another backup'), isRisk: true }]
+  }
   const undeclared = listObjectsOnlyInRaftLog(backupSet)
   if (undeclared.length === 0) return []
   const message = `on machines with other addresses, a restore would not bring back ${undeclared.join(', ')}`

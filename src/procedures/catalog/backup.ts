@@ -8,6 +8,10 @@ import {
 import { backupFacts } from '../../products/backupSets/facts.ts'
 import { resticFolderFact, resticProgramFact } from '../../products/restic/facts.ts'
 import { resticHealthFact } from '../../products/restic/health.ts'
+import { objectRequestFact } from '../../products/swarmObjects/saved.ts'
+import { absentObjectsFact, swarmObjectsFact } from '../../products/swarmObjects/listing.ts'
+import { checkDataIsWhole } from '../status/doubtfulData.ts'
+import { checkObjectsAreBack, listMissingObjectQueries } from '../status/missingObjects.ts'
 import { backupStepKinds } from '../backup/kinds.ts'
 import { checkBackupSpec } from '../backup/rules.ts'
 import { buildBackupStatusRows, listBackupProblems } from '../status/backup.ts'
@@ -17,8 +21,17 @@ export const backup: Product = {
   ...emptyProduct,
   name: 'backup',
   wanted: topology => topology.backup !== undefined,
-  facts: [...backupFacts, resticFolderFact, resticHealthFact, resticProgramFact],
-  listPlanningQueries: topology => [
+  facts: [
+    ...backupFacts,
+    resticFolderFact,
+    resticHealthFact,
+    resticProgramFact,
+    swarmObjectsFact,
+    absentObjectsFact,
+    objectRequestFact,
+  ],
+  listPlanningQueries: (topology, facts = new Map()) => [
+    ...listMissingObjectQueries(topology, facts),
     ...listBackupRecordQueries(topology),
     ...listBackupQueriesBeforePrune(topology),
     ...listRepositoryHealthQueries(topology),
@@ -26,5 +39,9 @@ export const backup: Product = {
   status: buildBackupStatusRows,
   listProblems: listBackupProblems,
   rules: checkBackupSpec,
+  findings: (topology, facts) => [
+    ...checkObjectsAreBack(topology, facts),
+    ...checkDataIsWhole(topology, facts),
+  ],
   kinds: backupStepKinds,
 }

@@ -15,7 +15,7 @@ import { archiveFileName, isOfSwarm } from '../../products/backupSets/backupSet.
 import { dtrPingQuery, getReplicaRunState } from '../../products/dtr/queries.ts'
 import { listHostsWithServiceData } from '../../products/customServices/data.ts'
 import { sharedMountQuery } from '../../products/registry/mount.ts'
-import { allServicesQuery, networksQuery } from '../../products/stacks/allServices.ts'
+import { allServicesQuery } from '../../products/stacks/allServices.ts'
 import { ucpPingQuery } from '../../products/ucp/facts.ts'
 import { pickStackManager } from '../apply/stacks/observation.ts'
 import { checkAnonymousVolumes, listAnonymousQueries } from '../backup/anonymousVolumes.ts'
@@ -27,6 +27,7 @@ import { type BackupContext, createBackupContext } from '../backup/plan.ts'
 import { withResticSetup } from '../backup/restic.ts'
 import { warnOfQuorumLoss } from '../backup/rules.ts'
 import { products } from './products.ts'
+import { swarmObjectsQuery } from '../../products/swarmObjects/listing.ts'
 import { listKeptValueQueries, warnOfUndeclaredObjects } from '../backup/undeclared.ts'
 
 /** The products whose quorum is checked before a backup, because the backup briefly stops one of their members. */
@@ -93,7 +94,7 @@ function listQueriesOfBackedUpProducts(topology: Topology, facts: Facts = new Ma
     .concat(listHostsWithServiceData(topology).map(machineQuery))
     .concat(listBackupRecordQueries(topology))
     .concat(getClusterSpec(topology) ? allServicesQuery(pickStackManager(topology, facts)) : [])
-    .concat(topology.swarm && topology.stacks ? networksQuery(pickStackManager(topology, facts)) : [])
+    .concat(getClusterSpec(topology) ? swarmObjectsQuery(pickStackManager(topology, facts)) : [])
 }
 
 function checkBackupIsPossible(topology: Topology, facts: Facts, backupName: string): readonly Finding[] {
@@ -103,7 +104,7 @@ function checkBackupIsPossible(topology: Topology, facts: Facts, backupName: str
     ...checkSwarmExists(topology, facts),
     ...checkManagerCount(topology, facts),
     ...(backup?.data ?? []).flatMap(data => data.findings),
-    ...(backup ? warnOfUndeclaredObjects(backup.set) : []),
+    ...(backup ? warnOfUndeclaredObjects(backup.set, facts, backup.manager) : []),
     ...(backup ? checkManagerHealth(topology, facts, backup) : []),
     ...(backup ? checkReplicaHealth(topology, facts, backup) : []),
   ]

@@ -19,14 +19,18 @@ import { scriptOp } from '../../os/scriptCall.ts'
 import type { Context } from '../../compile/product.ts'
 import { buildStartContainersStep } from '../apply/dtr/start.ts'
 import { dtrReplicaQuery } from '../../products/dtr/queries.ts'
+import { buildCreateDefinitionsStep, listSavedDefinitions } from './undeclared.ts'
 import { findDtrMembership } from '../../diagnosis/dtrMembers.ts'
 
-/** Declares the networks that were made by hand in the lost swarm. They come first, so that their subnets are still free. */
-export function withNetworksOfBackup(topology: Topology, facts: Facts, backupSet: BackupSet): Topology {
+/** Tells the stacks which external objects the restore creates. The networks of an older set are declared, and come first. */
+export function withObjectsOfBackup(topology: Topology, facts: Facts, backupSet: BackupSet): Topology {
   const { swarm } = topology
   const { networks } = backupSet.swarm
-  if (!swarm || !networks || !needsNewSwarm(topology, facts, backupSet)) return topology
-  return { ...topology, swarm: { ...swarm, networks: { ...networks, ...swarm.networks } } }
+  if (!needsNewSwarm(topology, facts, backupSet)) return topology
+  if (swarm && networks)
+    return { ...topology, swarm: { ...swarm, networks: { ...networks, ...swarm.networks } } }
+  const restoredObjects = listSavedDefinitions(backupSet)
+  return restoredObjects.length > 0 ? { ...topology, restoredObjects } : topology
 }
 
 export const restoreIntoNewSwarm: StepReplacer = ({ topology, facts }, source, step) => {
@@ -48,15 +52,17 @@ export const restoreIntoNewSwarm: StepReplacer = ({ topology, facts }, source, s
     .map(leave => (keepsDtr ? withReplicaDetached(topology, facts, leave) : leave))
   const needs = [...step.needs, ...leaves.map(({ id }) => id)]
   const init = buildInitSwarmStep(topology, host, needs, { [ORIGIN_LABEL]: getSwarmOrigin(source.set) })
+  const { undeclared = [] } = source.set.swarm
+  const missing = undeclared.length > 0 ? JSON.stringify(undeclared) : undefined
   const swarm: Step = {
     ...init,
     id: `restore.newSwarm@${host}`,
     kind: 'restore.newSwarm',
     title: `Start a new swarm on ${host}, ${topology.original ? 'for the copy' : 'in the place of the lost one'}`,
     section: 'Restore',
-    run: [buildRecordRestoreOp(source.set), ...init.run],
+    run: [buildRecordRestoreOp(source.set, [], missing), ...init.run],
   }
-  if (!ucp) return [...leaves, swarm]
+  if (!ucp) return [...leaves, swarm, ...buildCreateDefinitionsStep(topology, source, swarm)]
   const network = keepsDtr ? [buildDtrNetworkStep(swarm)] : []
   // A manager that was given up still shows the lost swarm's network.
   const lostNetworks = network.flatMap(({ goal }) => goal).map(check => ({ ...check, is: { names: [] } }))
@@ -70,6 +76,7 @@ export const restoreIntoNewSwarm: StepReplacer = ({ topology, facts }, source, s
     restored,
     certificate,
     ...login,
+    ...buildCreateDefinitionsStep(topology, source, login[0] ?? certificate),
   ]
 }
 

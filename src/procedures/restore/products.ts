@@ -83,11 +83,12 @@ import {
 } from './replaceInstalls.ts'
 import { asItRuns, spareHealthyMembers } from '../catalog/healthyMembers.ts'
 import { getEffects } from '../../products/stepEffects.ts'
-import { restoreIntoNewSwarm, startSurvivingReplicas, withNetworksOfBackup } from './newSwarm.ts'
+import { restoreIntoNewSwarm, startSurvivingReplicas, withObjectsOfBackup } from './newSwarm.ts'
 import { needsNewSwarm } from '../../diagnosis/backupOwner.ts'
 import { checkRestoreWithoutRaftLog, listFormerManagerQueries } from './raftLogFindings.ts'
 import { withRestoreIntoNewStorage } from './newStorage.ts'
 import { withoutJoinsOfSilentWorkers, withoutSilentRegistryHosts } from './silentHosts.ts'
+import { createUndeclaredServicesProduct } from './undeclared.ts'
 import { isOfSwarm } from '../../products/backupSets/backupSet.ts'
 
 /** How a restore changes the products of `apply`. The others stay as they are. */
@@ -134,7 +135,9 @@ function adaptProductsToRestoreScope(source: RestoreSource): readonly Product[] 
     .map(product => leaveOutOutdatedManagers(product, source.set))
     .map(withoutSilentRegistryHosts)
     .map(withoutJoinsOfSilentWorkers)
-  return isPartOfRepair ? wholeRestore.map(product => adaptToRepair(product, source)) : wholeRestore
+  const adapted = isPartOfRepair ? wholeRestore.map(product => adaptToRepair(product, source)) : wholeRestore
+  const position = adapted.findIndex(({ name }) => name === stackClients.name)
+  return adapted.toSpliced(position, 0, createUndeclaredServicesProduct(source))
 }
 
 function adaptToRepair(product: Product, source: RestoreSource): Product {
@@ -210,7 +213,7 @@ function adaptClusterToRestore(product: Product, source: RestoreSource): Product
   const converge = (context: Context) =>
     product.planners.converge({
       ...context,
-      topology: withNetworksOfBackup(context.topology, context.facts, source.set),
+      topology: withObjectsOfBackup(context.topology, context.facts, source.set),
     })
   return {
     ...withPlanner(product, context => {
@@ -415,7 +418,7 @@ const isRegistryLeftForRepair = (context: Context, { set: backupSet }: RestoreSo
 function adaptStacksToRestore(product: Product, source: RestoreSource): Product {
   const notes = ['its services come back with the swarm; those that differ from the playbook are updated']
   const findings: Product['findings'] = (topology, facts) =>
-    product.findings(withNetworksOfBackup(topology, facts, source.set), facts)
+    product.findings(withObjectsOfBackup(topology, facts, source.set), facts)
   return withPlanner({ ...product, findings }, context => {
     const { topology, facts } = context
     if (isRegistryLeftForRepair(context, source)) return []

@@ -1,10 +1,6 @@
 // The guards of a restore that goes without the newest raft log.
 import { type RestoreSource, pickFirstManager } from './steps.ts'
-import {
-  type BackupSet,
-  listManagersOfBackup,
-  listObjectsOnlyInRaftLog,
-} from '../../products/backupSets/backupSet.ts'
+import { type BackupSet, listManagersOfBackup } from '../../products/backupSets/backupSet.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -69,10 +65,8 @@ export function checkRestoreWithoutRaftLog(
   if (!isSwarmGone(topology, facts) || !(isNew || newerSwarmLeftOut)) return []
   const path = [getClusterSectionName(topology), 'managers']
   const { set: name, swarm } = newerSwarmLeftOut ?? chosen
-  const undeclared = listObjectsOnlyInRaftLog(newerSwarmLeftOut ?? chosen)
-  const named = undeclared.length > 0 ? `${undeclared.join(', ')}, and ` : ''
   const loss = isNew
-    ? `the swarm is made anew from the playbook, also with edits that were never applied. Only the old one had: ${named}earlier releases, and secrets, configs or labels that were made by hand`
+    ? `the swarm is made anew from the playbook, also with edits that were never applied. Only the old one had the earlier releases, and the secrets and nodes' labels that were made by hand`
     : `the swarm comes back without the configs and secrets of the later backup ${name}`
   const wayBack = chosen.parts.includes('swarm')
     ? `those come back only on a manager ${swarm.host} at ${swarm.address}`

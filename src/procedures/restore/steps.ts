@@ -1,7 +1,7 @@
 import type { Context } from '../../compile/product.ts'
 import { scriptCommand, scriptOp } from '../../os/scriptCall.ts'
 import { stepDefaults } from '../../os/steps.ts'
-import type { Check, HostName, Op, Step, StepId, StoreAddress } from '../../plan/step.ts'
+import type { Check, HostName, Op, Step, StepId, StoreAddress, Value } from '../../plan/step.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { ResticSpec } from '../../playbook/restic.ts'
 import type { Topology, UcpSpec } from '../../playbook/topology.ts'
@@ -142,12 +142,21 @@ export function pickFirstReplicaHost({ dtr }: Topology, backupSet: BackupSet): H
   return (dtr?.replicas.find(({ id }) => id === backupSet.dtr?.replicaId) ?? dtr?.replicas[0])?.host ?? ''
 }
 
-/** Records which backup is being restored. If the restore stops before DTR is back, `apply` then refuses to install an empty one. */
-export function buildRecordRestoreOp(backupSet: BackupSet, lostReleases: readonly object[] = []): Op {
+/**
+ * Records which backup is being restored. If the restore stops before DTR is back, `apply` then refuses to install an empty one.
+ * @param missing the objects that a new swarm lacks, as a JSON list
+ */
+export function buildRecordRestoreOp(
+  backupSet: BackupSet,
+  lostReleases: readonly object[] = [],
+  missing?: Value,
+): Op {
   const record = { ...buildBackupRecord(backupSet, true), ...(lostReleases.length > 0 && { lostReleases }) }
   return {
     write: `${BACKUP_RECORDS_DIR}/${backupSet.set}.json`,
-    content: `${JSON.stringify(record)}\n`,
+    content: missing
+      ? { join: [`${JSON.stringify(record).slice(0, -1)},"missing":`, missing, '}\n'] }
+      : `${JSON.stringify(record)}\n`,
     mode: '0600',
   }
 }

@@ -1,6 +1,7 @@
 import {
   CHANGED_DURING_COPY,
   COUNT_FAILED,
+  DATABASE_CHANGED,
   DUMP_LACKS,
   LOGIN_REFUSED,
   UNCHECKED_PIPE,
@@ -89,6 +90,7 @@ export function hasKeptAtLeastHalfOfTags(inventory: Inventory, earlier: Inventor
 
 const CAVEATS = new Map([
   [CHANGED_DURING_COPY, 'changed during the copy'],
+  [DATABASE_CHANGED, 'with a database that may be corrupt'],
   [UNCHECKED_PIPE, 'from an unchecked pipe'],
   [DUMP_LACKS, 'without some of its data'],
   [COUNT_FAILED, 'not fully counted'],

@@ -55,7 +55,9 @@ export interface BackupSet {
     readonly followsReset?: true
     /** The objects that only the raft log has, and no playbook, such as 'service cron'. Older backup sets do not say. */
     readonly undeclared?: readonly string[]
-    /** The settings of the overlay networks among these, which a new swarm gets before its stacks. */
+    /** What the services among these need. If this is set, papers.tar has the specs of all but the secrets. */
+    readonly services?: { readonly [name: string]: ServiceNeeds }
+    /** In older sets: the settings of the overlay networks that the stacks expect. */
     readonly networks?: { readonly [name: string]: SwarmNetwork }
     /** The playbook's managers that the swarm had gone on without. Their state is older than this backup. */
     readonly withoutManagers?: readonly string[]
@@ -92,6 +94,16 @@ export interface BackupSet {
   readonly variables?: { readonly [stack: string]: { readonly [variable: string]: string } }
   /** What the playbook had for the released variables, by stack. It is '' if that is unknown, or no single word. */
   readonly overridden?: { readonly [stack: string]: { readonly [variable: string]: string } }
+}
+
+/** What a service needs besides its spec, before another swarm may start it. */
+export type ServiceNeeds = {
+  /** Its local volumes, and the folders that it writes to. */
+  readonly volumes: readonly string[]
+  readonly secrets: readonly string[]
+  readonly hasOneTask: boolean
+  /** True if a task that has ended is not started again. */
+  readonly runsOnce: boolean
 }
 
 /** A data part with the checksum, size and count from its record in the store. */
@@ -242,10 +254,17 @@ export function listManagersOfBackup({ swarm, machines = [] }: BackupSet) {
   return [{ name: swarm.host, address: swarm.address, addresses }, ...others]
 }
 
-/** Lists the undeclared objects that a restore into a new swarm does not bring back. */
-export function listObjectsOnlyInRaftLog({
-  swarm: { undeclared = [], networks = {} },
-}: BackupSet): readonly string[] {
-  const recorded = Object.keys(networks).map(name => `network ${name}`)
-  return undeclared.filter(object => !recorded.includes(object))
+/** Lists the undeclared objects whose specs the backup has. Their names become arguments on a host. */
+export function listSavedObjects({ swarm: { undeclared = [], services } }: BackupSet): readonly string[] {
+  return services ? undeclared.filter(object => /^(service|network|config) \w[\w.-]*$/.test(object)) : []
+}
+
+/** Lists the undeclared objects that a restore onto new machines does not bring back. */
+export function listObjectsOnlyInRaftLog(backupSet: BackupSet): readonly string[] {
+  const { undeclared = [], networks = {}, services = {} } = backupSet.swarm
+  const incomplete = Object.entries(services)
+    .filter(([, { volumes, secrets, runsOnce }]) => runsOnce || volumes.length + secrets.length > 0)
+    .map(([name]) => `service ${name}`)
+  const saved = [...listSavedObjects(backupSet), ...Object.keys(networks).map(name => `network ${name}`)]
+  return undeclared.filter(object => !saved.includes(object) || incomplete.includes(object))
 }

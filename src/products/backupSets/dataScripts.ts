@@ -1,6 +1,6 @@
 // Shell code that the backups of volumes and of declared services share.
 import { embedScript } from '../../embed/script.ts'
-import { CHANGED_DURING_COPY, UNCHECKED_PIPE } from '../../findings/volumes.ts'
+import { CHANGED_DURING_COPY, DATABASE_CHANGED, UNCHECKED_PIPE } from '../../findings/volumes.ts'
 
 /**
  * Runs the user's command in `$1`, so that a pipeline fails with any of its parts. BusyBox has `pipefail`, and Debian 12's dash
@@ -13,4 +13,7 @@ else
   sh -c "$1"
 fi`
 
-export const WARN_OF_CHANGES = embedScript('products/backupSets/warnOfChanges.sh', { CHANGED_DURING_COPY })
+export const WARN_OF_CHANGES = embedScript('products/backupSets/warnOfChanges.sh', {
+  CHANGED_DURING_COPY,
+  DATABASE_CHANGED,
+})

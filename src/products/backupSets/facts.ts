@@ -69,6 +69,10 @@ export type BackupRecord = {
   readonly restored?: boolean
   /** The images that services ran until this backup was restored, and those that they got; '' for none. */
   readonly lostReleases?: readonly Readonly<Record<'service' | 'lost' | 'restored', string>>[]
+  /** The objects, such as 'secret token', that the restore of this backup into a new swarm has not brought back. */
+  readonly missing?: readonly string[]
+  /** The volumes that lack data, a grant or a login since their last restore, from whichever backup. */
+  readonly incomplete?: readonly string[]
   /** True if `runbook reset` has removed the cluster since the backup. */
   readonly reset?: boolean
   readonly parts?: readonly string[]

@@ -121,9 +121,13 @@ export function writeConfigArchive(
   otherFiles: { readonly [name: string]: string },
 ): Exit {
   const files = simulation.hosts[host]?.files ?? {}
-  const playbook = files[`${folder}/papers/playbook.yml`]?.content ?? ''
-  Reflect.deleteProperty(files, `${folder}/papers/playbook.yml`)
+  const prefix = `${folder}/papers/`
+  const paths = Object.keys(files).filter(path => path.startsWith(prefix))
+  const written = Object.fromEntries(
+    paths.map(path => [path.slice(prefix.length), files[path]?.content ?? '']),
+  )
+  for (const path of paths) Reflect.deleteProperty(files, path)
   const toAscii = (text: string): string => text.replaceAll(/[^\n -~]/g, '?')
-  const archive = packTextTar(mapValues({ 'playbook.yml': playbook, ...otherFiles }, toAscii))
+  const archive = packTextTar(mapValues({ 'playbook.yml': '', ...written, ...otherFiles }, toAscii))
   return simulateFileWrite(simulation, host, `${folder}/papers.tar`, archive)
 }

@@ -93,6 +93,8 @@ export interface SimulatedSwarm {
   unlockKey?: string
   nodes: { [id: string]: SimulatedNode }
   configs: { [name: string]: string }
+  /** The names of the secrets that were made by hand. */
+  secrets?: string[]
   /** Address pools given to `swarm init`; undefined means Docker's default. */
   pools?: string[]
   labels?: { [name: string]: string }

@@ -39,7 +39,8 @@ export async function reportingRisks<Args extends RunArgs>(
     findings = [...findings, ...report.findings.map(({ finding }) => finding)]
     args.onPlan?.(report)
   }
-  const code = await command({ ...args, onPlan }, io)
+  const onRisks = (risks: readonly StoredFinding[]): void => void (findings = [...findings, ...risks])
+  const code = await command({ ...args, onPlan }, { ...io, onRisks })
   return args.dryRun ? code : reportRisks(code, work, findings, io)
 }
 

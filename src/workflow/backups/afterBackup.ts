@@ -27,6 +27,8 @@ import { wrapText } from '../../views/layout.ts'
 import { joinFirstNames } from '../../views/lists.ts'
 import { type Connection, disconnectAfter } from '../observe/hostSessions.ts'
 import { buildDetectedImageLoss, readRecordedImageLoss, writeImageLossRecord } from '../observe/knownLoss.ts'
+import { listRisks } from '../../findings/finding.ts'
+import { checkCaveats } from '../../procedures/status/doubtfulData.ts'
 import { type AssessedBackup, listAssessedBackups, readInventory, saveAssessment } from './assessedBackups.ts'
 import { openBackups, type OpenBackups, failOnStoreError } from './backups.ts'
 import { readRepositoryHealth, recordBackupFlawsOnHosts } from './hostRecords.ts'
@@ -69,7 +71,15 @@ export async function concludeBackup(
       )
     await discardInterruptedUploads(store, backupSets, created)
     const mayReplaceOlderBackups = await failOnStoreError(reportTagsAndJudgeIfMayPrune(backups, created, io))
-    if (mayReplaceOlderBackups && !damageFoundBy && !lacksSetFiles && spec.keep !== undefined) {
+    const doubts = listRisks(checkCaveats(playbook.topology, listCaveats(created.data)))
+    io.onRisks?.(doubts)
+    if (
+      mayReplaceOlderBackups &&
+      doubts.length === 0 &&
+      !damageFoundBy &&
+      !lacksSetFiles &&
+      spec.keep !== undefined
+    ) {
       const removed = await pruneOlderBackups(store, backupSets, created, spec.keep, io)
       if (spec.restic) await forgetSnapshots(reachable, backupSets, removed, io)
     }

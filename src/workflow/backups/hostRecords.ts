@@ -66,6 +66,25 @@ export function clearLossMarksOfRestoredFiles(
   )
 }
 
+/** Notes in each host's newest record which of the restored parts are incomplete, in place of what earlier restores have noted of them. */
+export function recordIncompleteRestores(
+  playbook: ValidPlaybook,
+  restored: readonly string[],
+  incompleteNow: readonly string[],
+  io: Io,
+): Promise<void> {
+  return tryToUpdateRecords(playbook, io, records =>
+    records.flatMap((record, index) => {
+      const { incomplete: before = [] } = record
+      const incomplete = [
+        ...before.filter(part => !restored.includes(part)),
+        ...(index === 0 ? incompleteNow : []),
+      ]
+      return isDeepStrictEqual(before, incomplete) ? [] : { ...record, incomplete }
+    }),
+  )
+}
+
 /** A restore is recorded on the manager on which it begins. The others get a copy, so that the record outlives that host. */
 export function copyRestoreRecordToAllHosts(
   playbook: ValidPlaybook,

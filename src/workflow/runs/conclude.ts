@@ -67,7 +67,7 @@ export function suggestCommandInSummary(origin: RunOrigin, plan: Plan): string {
 /**
  * Looks at the result of a run whose steps have all ended well: the images after a restore or recovery, each new backup, and a trial.
  * @param planned the playbook as the plan followed it, which lacks a registry that only a waiting edit adds
- * @throws CommandError 'failed' if images are missing, or a trial has failed
+ * @throws CommandError 'failed' if images or restored data are missing, or a trial has failed
  */
 export async function concludeRun(
   { at, origin, plan }: StartedRun,
@@ -110,13 +110,19 @@ export async function concludeRun(
     const { clearLossMarksOfRestoredFiles } = await import('../backups/hostRecords.ts')
     await clearLossMarksOfRestoredFiles(playbook, restoredFiles, io)
   }
-  if (!mayLoseImages(origin)) return
+  const { noteIncompleteVolumes } = await import('../backups/incompleteRestore.ts')
+  const run = { plan, events: readRunJournal(at).events }
+  // The comparison of a copy has its own verdict.
+  const incompleteness = playbook && !isCopy ? await noteIncompleteVolumes(playbook, run, io) : undefined
+  if (!mayLoseImages(origin)) {
+    if (incompleteness) throw incompleteness
+    return
+  }
   if (playbook && by?.verb === 'restore') {
     const { copyRestoreRecordToAllHosts } = await import('../backups/hostRecords.ts')
     await copyRestoreRecordToAllHosts(playbook, by.set, io)
   }
   const { concludeCopy, rememberOwnRestore, rememberTakeover } = await import('../backups/afterRestore.ts')
-  const run = { plan, events: readRunJournal(at).events }
   if (playbook && isCopy) {
     await concludeCopy(playbook, by.from, by.set, run, io)
     io.err(`next: ${suggestCommandAfterRun(origin)}\n`)
@@ -147,6 +153,7 @@ export async function concludeRun(
   }
   await Promise.all([takeover, compareTags().finally(() => takeover)])
   if (playbook && by?.verb === 'restore') await rememberOwnRestore(file, by.set, run, io)
+  if (incompleteness) throw incompleteness
   if (!io.isStage) io.err(`next: ${suggestCommandAfterRun(origin)}\n`)
 }
 

@@ -253,18 +253,6 @@ it('after a start without the data, status names the set that has it, and the em
   expect(rowsOf(site)).toEqual(['tea'])
 })
 
-it('a backup and a restore name a stack that is in no playbook', async () => {
-  const site = await openShop()
-  rewritePlaybook(site, () => SWARM)
-  expect((await succeed(site, 'runbook backup create site.yml --yes')).text).toMatch(
-    /RB0592.*would not bring back stack shop/,
-  )
-  await replaceHosts(site, ['m1', 'w1', 'w2'])
-  expect((await succeed(site, 'runbook repair site.yml --dry-run')).text).toContain(
-    'Only the old one had: stack shop',
-  )
-})
-
 it.each([
   ['every host', ['m1', 'd1', 'lb1'], ['1']],
   ['the manager', ['m1'], ['1', '2']],

@@ -162,6 +162,7 @@ function checkExternalObjects(
   return declared.external.flatMap(object => {
     const [kind = '', name = ''] = object.split(' ')
     const isNetwork = kind === 'network'
+    if (topology.restoredObjects?.includes(object)) return []
     if (isNetwork && Object.hasOwn(plannedNetworks, name)) return []
     const canBeDeclared = isNetwork && swarm !== undefined && !only?.stacks
     const isAbsent = isNewSwarm || absent.includes(object)

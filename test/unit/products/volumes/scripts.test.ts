@@ -56,7 +56,7 @@ describe('a copy', () => {
     const { code, stderr } = await sh.run(copyScript, ['db', ''])
     expect(code).toBe(0)
     expect(stderr).toMatch(
-      /^warning\[RB1452\] volume db .*: \.\/n\.db\. .*stop: true.*dump'\nmegabytes 1\ncount 2\n$/,
+      /^warning\[RB1452\] volume db .*: \.\/n\.db\. .*stop: true.*dump'\nwarning\[RB1473\] .*: \.\/n\.db\nmegabytes 1\ncount 2\n$/,
     )
   })
 

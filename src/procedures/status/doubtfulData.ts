@@ -1,0 +1,45 @@
+// Backups that may not bring a database back, and restores that have not.
+import { asRiskUnlessAccepted } from '../../compile/accept.ts'
+import { listBackupCaveats, listBackupRecordQueries } from '../../diagnosis/backupFreshness.ts'
+import { createFinding, type Finding } from '../../findings/finding.ts'
+import { getFindingDoc } from '../../findings/registry.ts'
+import { COPY_DIFFERS, DATABASE_CHANGED, DUMP_LACKS, UNCHECKED_PIPE } from '../../findings/volumes.ts'
+import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import type { Caveat } from '../../products/backupSets/assessment.ts'
+
+const DOUBTS = [
+  { code: DATABASE_CHANGED, doubt: 'has a database that changed during the copy' },
+  { code: DUMP_LACKS, doubt: 'lacks some data of the server' },
+  { code: UNCHECKED_PIPE, doubt: 'comes from a pipe whose failure would go unseen' },
+] as const
+
+/** Reports the copies and dumps of a backup that may lack data, although their checksums match. */
+export function checkCaveats(topology: Topology, caveats: readonly Caveat[]): readonly Finding[] {
+  return DOUBTS.flatMap(({ code, doubt }) =>
+    caveats
+      .filter(caveat => caveat.code === code)
+      .map(({ data }) =>
+        createFinding(code, ['backup'], `the newest backup of ${data} ${doubt}`, getFindingDoc(code).fix),
+      )
+      .map(finding => asRiskUnlessAccepted(topology, finding)),
+  )
+}
+
+export function checkDataIsWhole(topology: Topology, facts: Facts): readonly Finding[] {
+  const records = listBackupRecordQueries(topology).flatMap(query => lookUpAnswer(query, facts) ?? [])
+  const parts = new Set(records.flatMap(({ incomplete = [], reset }) => (reset ? [] : incomplete)))
+  const help = `restore it from another backup, or add what the restore's log names and accept ${COPY_DIFFERS}`
+  const ofRestores = [...parts].map(part =>
+    createFinding(
+      COPY_DIFFERS,
+      ['backup'],
+      `the restore of ${part} has left out data, a grant or a login`,
+      help,
+    ),
+  )
+  return [
+    ...checkCaveats(topology, listBackupCaveats(topology, facts)),
+    ...ofRestores.map(finding => asRiskUnlessAccepted(topology, finding)),
+  ]
+}

@@ -1,0 +1,40 @@
+// What a restore into a new swarm has not brought back keeps the cluster at risk, until it exists or the playbook accepts that.
+import { asRiskUnlessAccepted } from '../../compile/accept.ts'
+import { listBackupRecordQueries } from '../../diagnosis/backupFreshness.ts'
+import { createFinding, type Finding } from '../../findings/finding.ts'
+import { NOT_BACK } from '../../findings/restore.ts'
+import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import type { FactRef } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { listAbsentObjects, swarmObjectsQuery } from '../../products/swarmObjects/listing.ts'
+import { pickStackManager } from '../apply/stacks/observation.ts'
+import { withoutDeclaredObjects } from '../backup/undeclared.ts'
+
+/** Lists the restored backups that have left something missing. */
+function listRestoresWithGaps(topology: Topology, facts: Facts) {
+  const records = listBackupRecordQueries(topology).flatMap(query => lookUpAnswer(query, facts) ?? [])
+  const withGaps = records.filter(({ missing, reset }) => missing?.length && !reset)
+  return [...Map.groupBy(withGaps, ({ set }) => set)].map(([backupName, copies]) => ({
+    backupName,
+    noted: withoutDeclaredObjects(topology, [...new Set(copies.flatMap(({ missing = [] }) => missing))]),
+  }))
+}
+
+export function listMissingObjectQueries(topology: Topology, facts: Facts): readonly FactRef[] {
+  const manager = listRestoresWithGaps(topology, facts).length > 0 ? pickStackManager(topology, facts) : ''
+  return manager === '' ? [] : [swarmObjectsQuery(manager)]
+}
+
+export function reportMissingObjects(topology: Topology, backupName: string, message: string): Finding {
+  const help = `create the secrets and volumes that are missing, and run \`runbook restore FILE --backup ${backupName}\` again, which keeps what is there, and starts the services that waited for them. To do without the rest, accept ${NOT_BACK}`
+  return asRiskUnlessAccepted(topology, createFinding(NOT_BACK, ['backup'], message, help))
+}
+
+export function checkObjectsAreBack(topology: Topology, facts: Facts): readonly Finding[] {
+  return listRestoresWithGaps(topology, facts).flatMap(({ backupName, noted }) => {
+    const present = lookUpAnswer(swarmObjectsQuery(pickStackManager(topology, facts)), facts)
+    const missing = present === null ? [] : listAbsentObjects(noted, present ?? {})
+    const message = `the restored swarm ${present ? 'lacks' : 'may still lack'} ${missing.join(', ')}`
+    return missing.length === 0 ? [] : reportMissingObjects(topology, backupName, message)
+  })
+}

@@ -1,0 +1,43 @@
+// A restore goes on if a loaded database lacks something, since most of the data is better than none. It must not pass for whole.
+import { CommandError } from '../../adapters/terminal/exit.ts'
+import type { Io } from '../../adapters/terminal/io.ts'
+import { isAccepted } from '../../compile/accept.ts'
+import { COPY_DIFFERS } from '../../findings/volumes.ts'
+import { NOT_WHOLE } from '../../products/backupSets/trials.ts'
+import { findWarningCode } from '../../run/outputLines.ts'
+import type { ValidPlaybook } from '../observe/load.ts'
+import { recordIncompleteRestores } from './hostRecords.ts'
+import type { RestoreRun } from './proofs.ts'
+
+/** Tells the hosts which volumes a run has restored incompletely. Returns the error with which that run ends, if any. */
+export async function noteIncompleteVolumes(
+  playbook: ValidPlaybook,
+  { plan, events }: RestoreRun,
+  io: Io,
+): Promise<CommandError | undefined> {
+  const started = new Set(events.flatMap(event => (event.kind === 'op-started' ? event.step : [])))
+  const restored = plan.steps
+    .filter(({ id, kind }) => kind === 'volume.restore' && started.has(id))
+    .map(({ id }) => ({ id, part: `volume ${id.slice(id.indexOf(':') + 1)}` }))
+  if (restored.length === 0) return undefined
+  const tellsOfLoss = (line: string): boolean =>
+    findWarningCode(line) === COPY_DIFFERS && line.includes(NOT_WHOLE)
+  const incomplete = restored
+    .filter(({ id }) =>
+      events.some(event => event.kind === 'output' && event.step === id && tellsOfLoss(event.line)),
+    )
+    .map(({ part }) => part)
+  await recordIncompleteRestores(
+    playbook,
+    restored.map(({ part }) => part),
+    incomplete,
+    io,
+  )
+  // A repair goes on, and reports the risk at its end.
+  if (incomplete.length === 0 || io.isStage || isAccepted(playbook.topology, COPY_DIFFERS)) return undefined
+  return new CommandError(
+    'failed',
+    `the restore has ended and the services run, but ${incomplete.join(', ')} lacks data, a grant or a login`,
+    `the run's output.log names each difference. Restore another backup, or add what is missing and accept ${COPY_DIFFERS}\nnext: runbook explain ${COPY_DIFFERS}`,
+  )
+}
