@@ -20,7 +20,10 @@ import {
 } from './replica.ts'
 import { ucpEndpointFromFlags } from './trust.ts'
 
-/** Simulates DTR's `remove` and `destroy` commands. Both clean the host, but only `remove` updates the database. */
+/**
+ * Simulates DTR's `remove` and `destroy` commands. Both clean the host, but only `remove` updates the database.
+ * By its manual, `remove` takes a list of ids, and needs all other replicas to be healthy.
+ */
 export function simulateRemoval(
   verb: 'remove' | 'destroy',
   image: string,
@@ -28,25 +31,29 @@ export function simulateRemoval(
   simulation: Simulation,
 ): Exit | PendingCommand {
   const dtr = getSimulatedDtr(simulation)
-  const id = (flag('--replica-ids') || flag('--replica-id')).split(',')[0] ?? ''
+  const ids = (flag('--replica-ids') || flag('--replica-id')).split(',')
   if (verb === 'remove') {
     const existingId = flag('--existing-replica-id')
-    if (!dtr?.members[id]) return fatalExit(`Replica ${id} was not found`)
+    const unknownId = ids.find(id => !dtr?.members[id])
+    if (!dtr || unknownId !== undefined) return fatalExit(`Replica ${unknownId} was not found`)
     const error = explainWhyReplicaIsUnusable(simulation, dtr, existingId, image)
     if (error !== undefined) return fatalExit(error)
-    if (existingId === id) return fatalExit('The existing replica and the replica to remove are the same')
-    const stoppedIds = listStoppedReplicaIds(simulation, dtr)
-    if (stoppedIds.length > 0 && !stoppedIds.includes(id))
-      return fatalExit(formatUnhealthyReplicasError(stoppedIds))
+    if (ids.includes(existingId))
+      return fatalExit('The existing replica and the replica to remove are the same')
+    const otherStoppedIds = listStoppedReplicaIds(simulation, dtr).filter(id => !ids.includes(id))
+    if (otherStoppedIds.length > 0) return fatalExit(formatUnhealthyReplicasError(otherStoppedIds))
   }
-  const belongsToReplica = (name: string): boolean => name.startsWith('dtr-') && name.endsWith(`-${id}`)
+  const belongsToReplica = (name: string): boolean =>
+    name.startsWith('dtr-') && ids.some(id => name.endsWith(`-${id}`))
   return {
     tookMs: COMMAND_DURATION_MS[verb],
     finish: current => {
       for (const host of Object.keys(current.hosts).filter(name => current.hosts[name]?.up))
         removeContainersAndVolumes(ensureEngineState(current, host), belongsToReplica)
-      keepReplicaForEmergencyRepair(current, id)
-      if (verb === 'remove') Reflect.deleteProperty(getSimulatedDtr(current)?.members ?? {}, id)
+      for (const id of ids) {
+        keepReplicaForEmergencyRepair(current, id)
+        if (verb === 'remove') Reflect.deleteProperty(getSimulatedDtr(current)?.members ?? {}, id)
+      }
       const heading = `Beginning Docker Trusted Registry replica ${verb}`
       return successExit(heading, 'Force removing replica', 'Replica removed.')
     },
