@@ -184,7 +184,7 @@ export const dtrDocs = {
     title: 'DTR replicas cannot be added or removed while a replica is unhealthy',
     severity: 'error',
     blocks: ['apply', 'restore', 'recover'],
-    why: 'Adding a DTR replica while another is unhealthy can split the cluster. Removing a healthy replica while another is unhealthy can lose the quorum. runbook cannot tell the health of replicas that `--limit` or `--only` leaves out.',
+    why: 'Adding a DTR replica while another is unhealthy can split the cluster. Removing a healthy replica while another is unhealthy can lose the quorum, and DTR removes dead replicas only if all the others are healthy. runbook cannot tell the health of replicas that `--limit` or `--only` leaves out.',
     fix: 'Follow the advice printed with the finding, then run the command again.',
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/disaster-recovery/repair-a-single-replica.md',

@@ -94,3 +94,7 @@ export const getEffects = ({ kind }: { readonly kind: KindName }): StepEffects =
 
 export const isRemoval = (step: { readonly kind: KindName }): boolean =>
   getEffects(step).removes !== undefined
+
+/** Lists the ids of the node or the replicas that a step removes. They end its id, as in `dtr.remove@HOST:ID,ID`. */
+export const listRemovedIds = ({ id }: { readonly id: string }): readonly string[] =>
+  id.slice(id.lastIndexOf(':') + 1).split(',')

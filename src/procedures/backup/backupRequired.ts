@@ -16,7 +16,7 @@ import type { Topology } from '../../playbook/topology.ts'
 import { classifyNodeState } from '../../products/docker/nodeState.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
 import { planInterleavedUpgrade } from '../upgrade/interleaved.ts'
-import { getEffects } from '../../products/stepEffects.ts'
+import { getEffects, listRemovedIds } from '../../products/stepEffects.ts'
 
 /** These need a backup even without a `backup` section: a switch of DTR's storage can lose all tags, and a release may convert a database. */
 const KINDS_THAT_ALWAYS_NEED_BACKUP = ['dtr.migrate', 'stack.deploy']
@@ -133,7 +133,7 @@ export function checkBackupRequired(topology: Topology, plan: Plan, facts: Facts
     // Upgrades have a check of their own. No backup of runbook has configuration, or the data that a custom step deletes.
     if (changes === 'version' || removes === 'configuration' || step.inferredRisk) return false
     // Removing a dead member is a repair. A backup may be impossible until it is done.
-    if (givesUp && deadIds.some(id => step.id.endsWith(`:${id}`))) return false
+    if (givesUp && listRemovedIds(step).every(id => deadIds.includes(id))) return false
     return (
       step.risk === 'irreversible' &&
       (topology.backup !== undefined || KINDS_THAT_ALWAYS_NEED_BACKUP.includes(step.kind))

@@ -21,7 +21,7 @@ import { comesFromPlaybook } from '../../plan/only.ts'
 import { compareLiveServicesWithWanted } from '../apply/stacks/returning.ts'
 import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
 import { findReachable } from '../customSteps/place.ts'
-import { getEffects } from '../../products/stepEffects.ts'
+import { getEffects, listRemovedIds } from '../../products/stepEffects.ts'
 import { isPreReleaseCommandDue } from '../apply/stacks/beforeRelease.ts'
 import { listHostsWithData, listNodeHosts, locateVolumes } from '../../diagnosis/volumes.ts'
 import {
@@ -254,7 +254,7 @@ export function checkHealthyMembersStay(plan: Plan, facts: Facts, topology: Topo
     const { changes, removes } = getEffects(step)
     if (renewsEndingCertificate(step, topology, facts)) return true
     if (removes === 'replica')
-      return !listHealthyMembersToRemove(topology, facts).some(replicaId => step.id.endsWith(`:${replicaId}`))
+      return !listHealthyMembersToRemove(topology, facts).some(id => listRemovedIds(step).includes(id))
     // A node that has outlived its managers is not healthy. The versions and images of the registries still count.
     if (restored.includes('cluster')) return !/^(dtr\.(upgrade|migrate)|registry\.)/.test(step.kind)
     if (changes === 'engine version') return !isActiveNode(facts, step.host)

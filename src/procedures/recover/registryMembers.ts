@@ -8,7 +8,9 @@ import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
 import type { Finding } from '../../findings/finding.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { Topology, ReplicaSpec } from '../../playbook/topology.ts'
+import { asDtrTopology } from '../../products/dtr/queries.ts'
 import { findReplicasWithStorageErrors } from '../../products/dtr/withoutStorage.ts'
+import { computeDtrChanges } from '../apply/dtr/changes.ts'
 import { checkSwarmOutages } from '../apply/swarm/nodeFindings.ts'
 import { reuseApplySteps, hostSetupKinds, replicaJoinAndRemovalKinds } from './applySteps.ts'
 import { defineRecoveryRecipe } from './defineRecipe.ts'
@@ -20,22 +22,40 @@ import { readReplicas } from '../../diagnosis/replicaGroup.ts'
 const SOURCE =
   'docker/docs ee/dtr/admin/disaster-recovery/repair-a-single-replica.md; the article "Unhealthy DTR replica" of Docker’s knowledge base'
 
-/** Marks the failed replicas as `absent`, so that the plan removes them and joins them again. A replica that has never joined is left to `apply`. */
+/** Marks the failed replicas as `absent`, so that the plan removes them and joins them again. */
 function markFailedReplicasForRemoval(topology: Topology, facts: Facts): Topology {
   const { dtr, absent = { nodes: [], replicas: [] } } = topology
-  const context = { topology, facts, lost: [] }
-  const { membership, diagnosis } = assessDtr(context) ?? {}
+  const { membership, diagnosis } = assessDtr({ topology, facts, lost: [] }) ?? {}
   if (!dtr || membership?.database !== 'listed') return topology
-  const replicas = dtr.replicas.filter(({ host }) => !listNewcomers(readReplicas(context)).includes(host))
   const isFailed = ({ id }: ReplicaSpec) =>
     membership.members.some(one => one.id === id && one.state === 'failed')
   const failed =
-    diagnosis?.verdict === 'unwell' || diagnosis?.verdict === 'lost' ? [] : replicas.filter(isFailed)
+    diagnosis?.verdict === 'unwell' || diagnosis?.verdict === 'lost' ? [] : dtr.replicas.filter(isFailed)
   return {
     ...topology,
-    dtr: { ...dtr, replicas },
     absent: { ...absent, replicas: [...new Set([...absent.replicas, ...failed.map(({ id }) => id)])] },
   }
+}
+
+/** A replica that has never joined is left to `apply`. */
+function withoutNewReplicas(topology: Topology, facts: Facts): Topology {
+  const { dtr } = topology
+  const context = { topology, facts, lost: [] }
+  if (!dtr || assessDtr(context)?.membership.database !== 'listed') return topology
+  const newcomers = listNewcomers(readReplicas(context))
+  return {
+    ...topology,
+    dtr: { ...dtr, replicas: dtr.replicas.filter(({ host }) => !newcomers.includes(host)) },
+  }
+}
+
+/** DTR removes a lost replica only if all others are healthy, so the failed ones leave in the same call. */
+function markFailedReplicasIfOthersAreRemoved(topology: Topology, facts: Facts): Topology {
+  const dtrTopology = asDtrTopology(topology)
+  const removesReplicas = dtrTopology && computeDtrChanges(dtrTopology, facts).unhealthyToRemove.length > 0
+  // A replica without its storage could not join again. `storage-loss` makes it healthy.
+  const isStorageFailing = findReplicasWithStorageErrors(topology, facts).length > 0
+  return removesReplicas && !isStorageFailing ? markFailedReplicasForRemoval(topology, facts) : topology
 }
 
 /** Reports DTR hosts whose swarm node is locked, failed or reconnecting. A replica there could be removed, but not joined again. */
@@ -62,7 +82,7 @@ export const replicaLoss: Recipe = defineRecoveryRecipe({
   when: 'Some replicas are unhealthy, but more than half are still healthy.',
   outline: [
     'its containers are there and have stopped, or its engine has: start them; its data is on that host, and nothing changes for the others',
-    'it runs and is unhealthy, or nothing of it is left: remove its id through a healthy member, out of the balancer first, one id a run',
+    'it runs and is unhealthy, or nothing of it is left: take it out of the balancer, and remove it through a healthy member; one call names all such replicas',
     'only then join it anew on its host: joining before removing can split the registry in two halves that both write',
     'the quorum is gone meanwhile: dtr-majority-loss',
   ],
@@ -91,7 +111,7 @@ export const replicaLoss: Recipe = defineRecoveryRecipe({
     reuseApplySteps(
       { docker: ['docker.start'], dtr: replicaJoinAndRemovalKinds },
       lostHosts,
-      markFailedReplicasForRemoval,
+      (topology, facts) => markFailedReplicasForRemoval(withoutNewReplicas(topology, facts), facts),
     ),
 })
 
@@ -133,5 +153,6 @@ export const nodeLoss: Recipe = defineRecoveryRecipe({
         dtr: replicaJoinAndRemovalKinds,
       },
       lostHosts,
+      markFailedReplicasIfOthersAreRemoved,
     ),
 })

@@ -27,7 +27,8 @@ export const dtrVendorCommands = [
   {
     name: 'remove',
     form: 'docker run --rm -e UCP_USERNAME -e UCP_PASSWORD IMAGE remove --ucp-url --ucp-ca --existing-replica-id --replica-ids',
-    source: 'docker/docs reference/dtr/2.7/cli/remove.md, docs.mirantis.com msr/2.9/cli-ref/remove',
+    source:
+      'docker/docs reference/dtr/2.7/cli/remove.md, ee/dtr/admin/disaster-recovery/repair-a-single-replica.md, docs.mirantis.com msr/2.9/cli-ref/remove',
     versions: '2.6 to 2.10',
   },
   {
@@ -128,9 +129,13 @@ export function buildJoinCommand(
 
 const REPLICA_DATA = "a replica's volumes, with its copy of DTR's database and any images on its disk"
 
-/** Builds DTR's `remove` command, which deletes a replica from the database and from its host. */
-export function buildRemoveCommand(installer: BootstrapperContext, via: ReplicaSpec, id: string): Command {
-  const flags = ['--existing-replica-id', via.id, '--replica-ids', id]
+/** Builds DTR's `remove` command, which deletes replicas from the database and from their hosts. All others must be healthy. */
+export function buildRemoveCommand(
+  installer: BootstrapperContext,
+  via: ReplicaSpec,
+  ids: readonly string[],
+): Command {
+  const flags = ['--existing-replica-id', via.id, '--replica-ids', ids.join(',')]
   return { ...buildBootstrapperCommand(installer, 'remove', flags), deletes: REPLICA_DATA }
 }
 

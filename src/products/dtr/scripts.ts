@@ -45,6 +45,7 @@ exit 22`
 export const switchStorageScript = embedScript('products/dtr/switchStorage.sh')
 export const assertNotMemberScript = embedScript('products/dtr/assertNotMember.sh')
 export const removeIfMemberScript = embedScript('products/dtr/removeIfMember.sh')
+export const removeListedScript = embedScript('products/dtr/removeListed.sh')
 export const removeFailedJoinScript = embedScript('products/dtr/removeFailedJoin.sh')
 
 /** Removes the stopped helper container of DTR's installer, then pulls the installer image $1 if it is missing. */

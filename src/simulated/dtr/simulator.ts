@@ -143,6 +143,19 @@ function simulateScript(
         ? simulateBootstrapper({ ...line, argv: args.slice(2) }, simulation)
         : notMemberResult
     }
+    case 'runbook-dtr-remove': {
+      const [port = '', ids = '', ...command] = args
+      const lookUp = (id: string) =>
+        simulateApiScript('runbook-dtr-unknown', [port, id], stdin, host, simulation)
+      const failure = ids
+        .split(',')
+        .map(lookUp)
+        .find(({ code }) => code !== 0 && code !== 3)
+      const listed = ids.split(',').filter(id => lookUp(id).code === 3)
+      if (failure || listed.length === 0) return failure ?? exit(0)
+      const argv = command.map(word => (word === ids ? listed.join(',') : word))
+      return simulateBootstrapper({ ...line, argv }, simulation)
+    }
     case 'runbook-dtr-login': {
       const [port, ...command] = args
       const status = simulateApiRequest(simulation, host, Number(port), stdin, '/api/v0/meta/cluster_status')

@@ -49,6 +49,7 @@ echo new | put_certificate cert.pem; has cert.pem new; mode cert.pem 640; [ $(st
 
 const replica = {
   undo_join: dtr.removeFailedJoinScript,
+  remove_listed: dtr.removeListedScript,
   is_stranger: dtr.assertNotMemberScript,
   whose: dtr.readMarkerScript,
   finish: dtr.finishInstallScript,
@@ -61,6 +62,8 @@ const MEMBER = `put answer '{"replica_health":{"a":"down"}}\n200'; mark=/run/run
 tryCases('a DTR replica', replica, MEMBER, {
   'is taken out only if it is listed and runbook began its join': `ends 3 undo_join none 1 a touch removed; undo_join ours 1 b touch removed; gone removed
 undo_join ours 1 a touch removed; [ -e removed ]`,
+  'is named in a repeated removal only if DTR still lists it': `ends 0 remove_listed 1 b,a echo 'two words' b,a </dev/null; has out 'two words a'
+remove_listed 1 b,c touch removed </dev/null; put answer 503; ends 22 remove_listed 1 a,b touch removed </dev/null; gone removed`,
   'is not taken out if DTR cannot answer':
     'put answer 503; ends 22 undo_join ours 1 a touch removed; gone removed',
   'is not taken for a stranger if DTR names no replicas': `for body in {} '{"replica_health":{}}'; do put answer "$body\n200"; ends 1 is_stranger 1 a; done`,

@@ -24,7 +24,11 @@ import { planStorageSwitch } from './migrate.ts'
 import { planObjectStorage } from './objectStorage.ts'
 import { planPortChanges, planDtrReconfiguration } from './reconfigure.ts'
 import { planUcpRegistrationAfterInstall, planRegistration } from './register.ts'
-import { buildDestroyLeftoverReplicaStep, buildRemoveReplicaStep } from './remove.ts'
+import {
+  buildDestroyLeftoverReplicaStep,
+  buildRemoveHealthyReplicaStep,
+  buildRemoveReplicasStep,
+} from './remove.ts'
 import { withSkipIfReplicaComesUpByItself } from './selfRecovery.ts'
 import { buildStartContainersStep, buildStartReplicaStep } from './start.ts'
 import { planLoginsAwayFromOldBalancerAddress, planUcpTrustChange } from './ucpTrustChange.ts'
@@ -62,7 +66,7 @@ export function planDtrRecoveryThenUndrainJoinedHosts(
 /**
  * Plans the steps that bring the registry to the playbook's state, one installer run at a time:
  * 1. Start stopped replicas.
- * 2. Remove broken members. Joining first could cause a split brain.
+ * 2. Remove all broken members at once. Joining first could cause a split brain.
  * 3. Install the first replica, set its object storage, and join the others.
  * 4. Remove members that left the playbook. Doing so after the joins preserves redundancy.
  * 5. Upgrade, reconfigure and verify.
@@ -107,13 +111,15 @@ function planDtrSteps(
   const memberIds = new Set(members.map(member => member.id))
   const removeMember = (stepContext: DtrContext, member: ObservedMember): void => {
     memberIds.delete(member.id)
-    const willRejoin = hasId(replicas, member.id)
-    steps.push(buildRemoveReplicaStep(stepContext, member, [...memberIds].sort(), needs(), willRejoin))
+    steps.push(buildRemoveHealthyReplicaStep(stepContext, member, [...memberIds].sort(), needs()))
   }
   // The login step removes lost replicas too, but is skipped if earlier steps have made logins work.
-  for (const id of loginsFail ? listAbsentReplicaIdsNotRunning(context) : [])
-    removeMember(context, { ...UNSEEN_MEMBER, id })
-  for (const member of changes.unhealthyToRemove) removeMember(context, member)
+  const deadMembers = loginsFail
+    ? listAbsentReplicaIdsNotRunning(context).map(id => ({ ...UNSEEN_MEMBER, id }))
+    : changes.unhealthyToRemove
+  for (const { id } of deadMembers) memberIds.delete(id)
+  if (deadMembers.length > 0)
+    steps.push(buildRemoveReplicasStep(context, deadMembers, [contactReplica.id], needs()))
   addInSequence(planLoginsAwayFromOldBalancerAddress(context))
   if (!isShortOfReplicas) addInSequence(planPortChanges(context))
   // Mixed DTR versions mean an interrupted upgrade, which must finish before replicas join or leave.

@@ -10,6 +10,7 @@ import { factsAfterChecksPass } from '../../../plan/assumeChecks.ts'
 import { checkHolds, isObject } from '../../../plan/check.ts'
 import { type Facts, isFact } from '../../../plan/fact.ts'
 import type { Step } from '../../../plan/step.ts'
+import { listRemovedIds } from '../../../products/stepEffects.ts'
 import type { DtrChanges } from './changes.ts'
 
 export interface ForbiddenStep {
@@ -48,17 +49,22 @@ export function findForbiddenSteps(
         verdict = currentVerdict()
       }
     const id = getReplicaIdOfStep(step)
-    const operation = getOperationOfStep(step, stateById.get(id ?? ''))
+    const removedIds = step.kind === 'dtr.remove' ? listRemovedIds(step) : []
+    const removesHealthy = removedIds.some(removed => stateById.get(removed) === 'healthy')
+    const operation = getOperationOfStep(step, removesHealthy)
     if (operation === undefined || isAlreadyDone) continue
     // A recovery plan may include the install or join of a DTR replica that is already healthy. Ignore such a step.
     if ((operation === 'install' || operation === 'join') && stateById.get(id ?? '') === 'healthy') continue
-    if (!ALLOWED_OPERATIONS[verdict].includes(operation)) forbiddenSteps.push({ step, operation, verdict })
+    for (const removed of removedIds) stateById.delete(removed)
+    // DTR's `remove` demands that all the replicas which it does not name are healthy.
+    const leavesUnhealthyReplica = removedIds.length > 0 && count('healthy') < stateById.size
+    if (leavesUnhealthyReplica || !ALLOWED_OPERATIONS[verdict].includes(operation))
+      forbiddenSteps.push({ step, operation, verdict })
     expectedFacts = factsAfterChecksPass(expectedFacts, step.goal)
     if (id !== undefined) {
       // An emergency repair drops all other replicas from DTR's database.
       if (operation === 'emergency-repair') stateById.clear()
       if (['emergency-repair', 'install', 'join', 'start'].includes(operation)) stateById.set(id, 'healthy')
-      if (operation === 'remove-failed' || operation === 'remove-healthy') stateById.delete(id)
     }
     // If the states of DTR's replicas are unknown, assume that starting a replica makes DTR healthy. The run verifies this
     // later.
@@ -80,14 +86,13 @@ const OPERATION_BY_STEP_KIND: { readonly [kind: string]: Operation } = {
   'dtr.migrate': 'reconfigure',
 }
 
-function getOperationOfStep({ kind }: Step, replicaState: MemberState | undefined): Operation | undefined {
-  if (kind === 'dtr.remove') return replicaState === 'healthy' ? 'remove-healthy' : 'remove-failed'
+function getOperationOfStep({ kind }: Step, removesHealthy: boolean): Operation | undefined {
+  if (kind === 'dtr.remove') return removesHealthy ? 'remove-healthy' : 'remove-failed'
   return OPERATION_BY_STEP_KIND[kind]
 }
 
-function getReplicaIdOfStep({ kind, id, goal }: Step): string | undefined {
-  if (kind === 'dtr.remove') return id.split(':').at(-1)
-  if (kind === 'dtr.login') return undefined
+function getReplicaIdOfStep({ kind, goal }: Step): string | undefined {
+  if (kind === 'dtr.remove' || kind === 'dtr.login') return undefined
   const expectedReplicasById = goal.find(check => isFact(check.fact, 'dtr.replica'))?.is
   return isObject(expectedReplicasById) ? Object.keys(expectedReplicasById)[0] : undefined
 }

@@ -52,7 +52,7 @@ export function buildJoinReplicaStep(
   const port = String(contactReplica.httpsPort)
   const guard = [removeFailedJoinScript, 'runbook-dtr-anew', interruptedJoinMarker, port, replica.id]
   // An interrupted join has only copied data that the other replicas still have.
-  const { deletes: _, ...remove } = buildRemoveCommand(installer, contactReplica, replica.id)
+  const { deletes: _, ...remove } = buildRemoveCommand(installer, contactReplica, [replica.id])
   const removeFailedJoin = wrapCommandInScriptWithAdminLogin(context, guard, remove)
   const isHostEmpty = lookUpAnswer(dtrReplicaQuery(replica), context.facts) === null
   return {
@@ -139,7 +139,7 @@ function buildJoinRollback(context: DtrContext, replica: ReplicaSpec): Change {
   const removeIfMember = wrapCommandInScriptWithAdminLogin(
     context,
     guard,
-    buildRemoveCommand(installer, contactReplica, replica.id),
+    buildRemoveCommand(installer, contactReplica, [replica.id]),
   )
   return {
     goal: [notMemberCheck, { ...dtrReplicaQuery(replica), is: null }],

@@ -1,5 +1,5 @@
 // Switches DTR from a storage that has failed. No replica is healthy before that, so no step here waits for one to be.
-import { readDtrMembership } from '../../../diagnosis/dtrMembers.ts'
+import { type ObservedMember, readDtrMembership } from '../../../diagnosis/dtrMembers.ts'
 import { findDtrSettings, SWITCH_BEGUN } from '../../../diagnosis/lostStorage.ts'
 import { execOp } from '../../../os/steps.ts'
 import { type Facts, lookUpAnswer } from '../../../plan/fact.ts'
@@ -15,7 +15,7 @@ import { storageSwitchCommands, buildObjectStoreSwitchOp } from './migrate.ts'
 import { buildPullInstallerImageOp } from './preconditions.ts'
 import { buildSetReadOnlyCommand } from './readOnly.ts'
 import { reconfigureStepDefaults, buildReconfigureOp, buildWaitForHealthyReplicasOp } from './reconfigure.ts'
-import { buildRemoveReplicaStep } from './remove.ts'
+import { buildRemoveReplicasStep } from './remove.ts'
 import { nameStorage } from '../../../products/backupSets/backupSet.ts'
 import {
   type DtrTopology,
@@ -50,9 +50,20 @@ export function planLeavingLostStorage(context: DtrContext): readonly Step[] {
   )
   return [
     ...withHelper.map(replica => buildRemoveHelperStep(context, replica, [])),
-    ...lost.map(member => buildRemoveReplicaStep(context, member, [], [], false, [])),
+    ...(lost.length > 0 ? [buildRemoveLostReplicasStep(context, lost)] : []),
     buildSwitchStep(context),
   ]
+}
+
+function buildRemoveLostReplicasStep(context: DtrContext, lost: readonly ObservedMember[]): Step {
+  const step = buildRemoveReplicasStep(context, lost, [], [])
+  return { ...step, run: [...buildStartStoppedReplicasOps(context), ...step.run] }
+}
+
+function buildStartStoppedReplicasOps({ dtr, facts }: DtrContext): readonly Op[] {
+  return dtr.replicas
+    .filter(replica => getReplicaRunState(replica, facts) !== 'running')
+    .map(({ id, host }) => execOp(['sh', '-c', START_WHAT_CAN, 'runbook-dtr-start', id], 300, host))
 }
 
 function buildSwitchStep(context: DtrContext): Step {
@@ -64,7 +75,6 @@ function buildSwitchStep(context: DtrContext): Step {
     facts,
   } = context
   const hosts = dtr.replicas.map(({ host }) => host)
-  const stopped = dtr.replicas.filter(replica => getReplicaRunState(replica, facts) !== 'running')
   const setReadOnly = (isReadOnly: boolean): Op => ({
     exec: buildSetReadOnlyCommand(ucp, contactReplica, isReadOnly),
     timeoutSeconds: 180,
@@ -78,9 +88,7 @@ function buildSwitchStep(context: DtrContext): Step {
     title: `Switch DTR to ${nameStorage(storage)}, and keep its tags`,
     run: [
       buildPullInstallerImageOp(context),
-      ...stopped.map(({ id, host }) =>
-        execOp(['sh', '-c', START_WHAT_CAN, 'runbook-dtr-start', id], 300, host),
-      ),
+      ...buildStartStoppedReplicasOps(context),
       ...hosts.map(on => ({ ...buildOpToMarkHandlersPending('restore', [SWITCH_BEGUN]), on })),
       setReadOnly(true),
       ...(objectStoreOp ? [objectStoreOp] : commands.map(command => buildReconfigureOp(context, command))),

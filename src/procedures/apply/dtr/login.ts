@@ -94,7 +94,7 @@ export function buildFixLoginsStep(
     ],
     run: [
       buildPullInstallerImageOp(context),
-      ...deadIds.map(id => buildBestEffortRemoveOp(context, id)),
+      ...buildBestEffortRemoveOps(context, deadIds),
       buildReconfigureIfLoginFailsOp(context, contactReplica),
     ],
     goal,
@@ -162,13 +162,21 @@ export function listAbsentReplicaIdsNotRunning({ topology, changes }: DtrContext
 }
 
 /**
- * Removes a DTR replica and ignores errors, because the replica may have been removed already.
- * runbook cannot check that first: listing the replicas needs a login, and DTR's logins are failing at this point.
+ * Removes DTR replicas and ignores errors, because some may have been removed already. runbook cannot check that first:
+ * listing the replicas needs a login, and DTR's logins are failing at this point.
+ * One call names all of them. DTR may refuse it for an id that is gone, so each id is then tried alone.
  */
-function buildBestEffortRemoveOp({ installer, contactReplica }: DtrContext, id: string): Op {
-  const command = buildRemoveCommand(installer, contactReplica, id)
-  return {
-    exec: { ...command, argv: ['sh', '-c', ignoreFailureScript, 'runbook-dtr-try', ...command.argv] },
-    timeoutSeconds: BOOTSTRAPPER_TIMEOUT_SECONDS,
-  }
+function buildBestEffortRemoveOps(
+  { installer, contactReplica }: DtrContext,
+  deadIds: readonly string[],
+): readonly Op[] {
+  const singleIds = deadIds.map(id => [id])
+  const idsPerCall = deadIds.length > 1 ? [deadIds, ...singleIds] : singleIds
+  return idsPerCall.map(ids => {
+    const command = buildRemoveCommand(installer, contactReplica, ids)
+    return {
+      exec: { ...command, argv: ['sh', '-c', ignoreFailureScript, 'runbook-dtr-try', ...command.argv] },
+      timeoutSeconds: BOOTSTRAPPER_TIMEOUT_SECONDS,
+    }
+  })
 }

@@ -1,7 +1,7 @@
 import type { ObservedMember, LeftoverReplica } from '../../../diagnosis/dtrMembers.ts'
 import { isEngineStopped } from '../../../diagnosis/hosts.ts'
 import { factQuery } from '../../../plan/fact.ts'
-import type { Check, Step, StepId } from '../../../plan/step.ts'
+import type { Check, Command, Step, StepId } from '../../../plan/step.ts'
 import { takeOutOfBalancers } from '../../../products/balancer/drain.ts'
 import { curlLoginConfig } from '../../../products/curlLogin.ts'
 import { FATAL_LINE } from '../../../products/docker/api.ts'
@@ -17,61 +17,98 @@ import {
   buildReplicaHealthyOrAbsentCheck,
   buildMemberHealthyCheck,
 } from '../../../products/dtr/queries.ts'
-import { assertNotMemberScript } from '../../../products/dtr/scripts.ts'
+import { assertNotMemberScript, removeListedScript } from '../../../products/dtr/scripts.ts'
 import { waitForPeers } from '../../upgrade/inService.ts'
-import type { DtrContext } from './context.ts'
+import { type DtrContext, hasId } from './context.ts'
 import {
   buildPullInstallerImageOp,
   BOOTSTRAPPER_LANE,
   listInstallerPreconditions,
   DTR_SECTION,
+  wrapCommandInScriptWithAdminLogin,
 } from './preconditions.ts'
 
-/** Drains a DTR replica and removes it. A healthy replica is removed only while all others are healthy. */
-export function buildRemoveReplicaStep(
+/** Drains a healthy replica and removes it, while all the remaining ones are healthy. */
+export function buildRemoveHealthyReplicaStep(
   context: DtrContext,
   member: ObservedMember,
   remainingIds: readonly string[],
   needs: readonly StepId[],
-  willRejoin = false,
-  healthyIds = member.state === 'healthy' ? remainingIds : [context.contactReplica.id],
 ): Step {
-  const { contactReplica, installer, topology, facts } = context
-  const onHost = member.host === undefined ? '' : ` on ${member.host}`
-  const isHealthy = member.state === 'healthy'
-  const notMemberCheck: Check = { ...dtrMemberQuery(context, contactReplica, member.id), is: null }
+  const { topology, facts } = context
+  const step = buildRemoveReplicasStep(context, [member], remainingIds, needs)
+  const waitOps = member.host === undefined ? [] : waitForPeers(topology, facts, member.host, ['dtr'])
+  return { ...step, run: [...waitOps, ...step.run] }
+}
+
+/**
+ * Takes replicas out of the balancers, and removes them in one call of DTR's installer. The call must name every dead
+ * replica, because DTR demands that all others are healthy.
+ * @param healthyIds the replicas that must be healthy before and after the call
+ */
+export function buildRemoveReplicasStep(
+  context: DtrContext,
+  members: readonly ObservedMember[],
+  healthyIds: readonly string[],
+  needs: readonly StepId[],
+): Step {
+  const { contactReplica, topology, facts } = context
+  const ids = members.map(({ id }) => id)
+  const hosts = members.map(({ host }) => host).filter(host => host !== undefined)
+  const notMemberChecks = ids.map(id => buildNotMemberCheck(context, id))
   const healthyChecks = healthyIds.map(id => buildMemberHealthyCheck(context, contactReplica, id))
   return {
-    id: `dtr.remove@${contactReplica.host}:${member.id}`,
+    id: `dtr.remove@${contactReplica.host}:${ids.join(',')}`,
     kind: 'dtr.remove',
-    title: `Remove ${isHealthy ? '' : `${member.state} `}replica ${member.id}${onHost} for good`,
+    title: `Remove ${members.map(describeMember).join(' and ')} for good`,
     section: DTR_SECTION,
     host: contactReplica.host,
     needs,
     requires: [...listInstallerPreconditions(context), ...healthyChecks],
     during: [],
     run: [
-      ...(isHealthy && member.host !== undefined ? waitForPeers(topology, facts, member.host, ['dtr']) : []),
-      ...(member.host === undefined ? [] : takeOutOfBalancers(topology, facts, member.host)),
+      ...hosts.flatMap(host => takeOutOfBalancers(topology, facts, host)),
       buildPullInstallerImageOp(context),
-      { exec: buildRemoveCommand(installer, contactReplica, member.id), ...installerOpDefaults },
-      { await: [notMemberCheck, ...healthyChecks], withinSeconds: 600 },
+      { exec: buildRepeatableRemoveCommand(context, ids), ...installerOpDefaults },
+      { await: [...notMemberChecks, ...healthyChecks], withinSeconds: 600 },
     ],
-    // If a later step adds this DTR replica again, accept the replica as either removed or healthy.
-    // The reason: runbook repeats every step's checks at the end of the run, and by then the replica is back.
-    goal: willRejoin
-      ? [
-          buildReplicaHealthyOrAbsentCheck(context, contactReplica, member.id),
-          ...buildReplicaNoLongerIncompleteChecks(member),
-        ]
-      : [notMemberCheck, ...buildReplicaRemovedChecks(context, member)],
+    goal: members.flatMap(member => buildRemovalGoal(context, member)),
     withinSeconds: 120,
     risk: 'irreversible',
-    // Repeating the removal is safe, because the step first checks whether the DTR replica is already gone.
+    // Repeating the removal is safe, because the step first checks whether the replicas are already gone.
     inDoubt: 'repeat',
     lane: BOOTSTRAPPER_LANE,
     takes: { p50Seconds: 75, p90Seconds: 600 },
   }
+}
+
+function describeMember({ id, host, state }: ObservedMember): string {
+  const noun = state === 'healthy' ? 'replica' : `${state} replica`
+  return host === undefined ? `${noun} ${id}` : `${noun} ${id} on ${host}`
+}
+
+function buildNotMemberCheck(context: DtrContext, id: string): Check {
+  return { ...dtrMemberQuery(context, context.contactReplica, id), is: null }
+}
+
+/** A call for several replicas may fail after it has removed some, and DTR may then refuse their ids. */
+function buildRepeatableRemoveCommand(context: DtrContext, ids: readonly string[]): Command {
+  const { installer, contactReplica } = context
+  const command = buildRemoveCommand(installer, contactReplica, ids)
+  if (ids.length === 1) return command
+  const guard = [removeListedScript, 'runbook-dtr-remove', String(contactReplica.httpsPort), ids.join(',')]
+  return wrapCommandInScriptWithAdminLogin(context, guard, command)
+}
+
+/** Goals are checked again at the end of the run. By then, a replica that the playbook still lists has joined again. */
+function buildRemovalGoal(context: DtrContext, member: ObservedMember): readonly Check[] {
+  const willRejoin = hasId(context.dtr.replicas, member.id)
+  if (!willRejoin)
+    return [buildNotMemberCheck(context, member.id), ...buildReplicaRemovedChecks(context, member)]
+  return [
+    buildReplicaHealthyOrAbsentCheck(context, context.contactReplica, member.id),
+    ...buildReplicaNoLongerIncompleteChecks(member),
+  ]
 }
 
 /**
@@ -98,7 +135,7 @@ export function buildDestroyLeftoverReplicaStep(
     needs,
     requires: [
       ...listInstallerPreconditions(context),
-      { ...dtrMemberQuery(context, contactReplica, leftover.id), is: null },
+      buildNotMemberCheck(context, leftover.id),
       buildMemberHealthyCheck(context, contactReplica, contactReplica.id),
     ],
     during: [],

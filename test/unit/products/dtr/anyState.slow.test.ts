@@ -110,7 +110,8 @@ describe('a failed replica', () => {
     const { steps } = await will(playbook(['d1', 'd2', 'd3', 'd4', 'd5']), found)
     const kinds = steps.map(step => step.kind)
     expect(kinds.lastIndexOf('dtr.remove')).toBeLessThan(kinds.indexOf('dtr.join'))
-    expect(kinds.filter(kind => kind === 'dtr.remove')).toHaveLength(2)
+    const removals = steps.filter(step => step.kind === 'dtr.remove')
+    expect(removals.map(step => step.id)).toEqual([`dtr.remove@d1:${id('d2')},${id('d5')}`])
   })
 
   it('is replaced on another host, its dead one out of reach and out of the playbook', async () => {
