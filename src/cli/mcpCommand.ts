@@ -1,7 +1,7 @@
 import { StdioServerTransport } from '@modelcontextprotocol/sdk/server/stdio.js'
 import { exits } from '../adapters/terminal/exit.ts'
 import type { Io } from '../adapters/terminal/io.ts'
-import { loadPlaybookDespiteRisks } from '../workflow/observe/load.ts'
+import { loadValidPlaybook } from '../workflow/observe/load.ts'
 import { type ServedPlaybook, serveMcp } from './mcpServer.ts'
 
 /** Runs a read-only Model Context Protocol (MCP) server for the given playbooks on stdin and stdout. */
@@ -11,7 +11,7 @@ export async function mcp(
 ): Promise<number> {
   const servedPlaybooks: ServedPlaybook[] = []
   for (const file of [args.file, ...(args.more ?? [])]) {
-    const { path, digest } = await loadPlaybookDespiteRisks(file, io)
+    const { path, digest } = await loadValidPlaybook(file, io)
     servedPlaybooks.push({ file, path, digest })
   }
   const transport = new StdioServerTransport()

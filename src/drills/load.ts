@@ -10,7 +10,7 @@ import { formatDiagnosticCounts, renderDiagnostics } from '../playbook/renderDia
 import { findRecipeByName, recipes } from '../procedures/recover/recipes.ts'
 import { requireBackupSpec } from '../workflow/backups/backups.ts'
 import { readPlaybookWithoutUnappliedEdits } from '../workflow/observe/appliedPlaybook.ts'
-import { checkPlaybook, loadPlaybookDespiteRisks, type ValidPlaybook } from '../workflow/observe/load.ts'
+import { checkPlaybook, loadValidPlaybook, type ValidPlaybook } from '../workflow/observe/load.ts'
 import { loadDrill } from './file/read.ts'
 import { resolveDrill } from './file/resolve.ts'
 import { SANDBOX_TITLE_PREFIX } from './report/phrases.ts'
@@ -91,11 +91,10 @@ export async function loadValidDrill(file: string, io: Io, mode?: string): Promi
     throw new CommandError('invalid', `${file} is not a valid drill file; nothing was done`)
   }
   const playbook = resolve(dirname(path), parsed.file.cluster)
-  const validPlaybook = await loadPlaybookDespiteRisks(playbook, io)
+  const validPlaybook = await loadValidPlaybook(playbook, io)
   rememberSetValues(path, file, validPlaybook.set)
   const spare =
-    parsed.file.spare &&
-    (await loadPlaybookDespiteRisks(resolve(dirname(path), parsed.file.spare.playbook), io))
+    parsed.file.spare && (await loadValidPlaybook(resolve(dirname(path), parsed.file.spare.playbook), io))
   const { drill, findings } = spare
     ? resolveSpareDrill(parsed.file, spare.topology)
     : resolveDrill(parsed.file, validPlaybook.topology, recipeNames)

@@ -21,11 +21,11 @@ export const clusterRulesDocs = {
     fix: 'Run `runbook bundle FILE` where there is internet, and copy the whole folder beside the playbook.',
   },
   RB0321: {
-    means: 'evenGroup',
-    severity: 'error',
+    means: 'poorMemberCount',
+    severity: 'warning',
     title: 'The swarm has an even number of managers',
     why: 'A swarm needs more than half of its managers to be up. Two managers tolerate no failure, and four tolerate only one, the same as three.',
-    fix: 'Use 1, 3, 5 or 7 managers. Until then, `status`, `repair` and backups only warn.',
+    fix: 'Use 1, 3, 5 or 7 managers. `apply` refuses to create this number, but works on a cluster that already has it, as after the loss of a manager. `validate` and `plan --offline` cannot tell, and only warn.',
     acceptable: true,
     sources: [
       'https://github.com/docker/docs/commits/main/ee/ucp/admin/configure/join-nodes/index.md',
@@ -191,6 +191,20 @@ export const clusterRulesDocs = {
     sources: [
       'https://docs.mirantis.com/containers/v3.0/dockeree-products/mke/cli/mke-cli-upgrade.html',
       'https://github.com/docker/docs/commits/main/reference/ucp/3.2/cli/upgrade.md',
+    ],
+  },
+  RB0408: {
+    means: 'tooOldForEngine',
+    severity: 'warning',
+    title: 'DTR or UCP is too old for the API of Docker Engine',
+    why: 'Docker Engine 29 refuses clients below API version 1.40. The installer of DTR 2.9 speaks version 1.24, and fails at its start; runbook assumes the same of older releases. runbook needs that installer to install, back up, restore and reconfigure DTR, and to add, remove or repair a replica. Because of API changes, the vendor also demands UCP 3.8.11 before the newer engines. An engine cannot be downgraded, so `apply` refuses an upgrade or an installation that ends in such a pair. Where the pair already runs, no command is refused. `validate` and `plan --offline` cannot tell, and only warn.',
+    fix: 'Raise `dtr.version` to 2.10 and `ucp.version` to 3.8.11 or later, together with `docker.version`: `apply` then upgrades them before the engines. Or stay on Engine 25. If the pair already runs, let the engines accept old clients as `runbook explain RB1404` describes, make a backup, and then upgrade. If your engines have that setting, you can accept the finding.',
+    acceptable: true,
+    sources: [
+      'https://docs.mirantis.com/mcr/29/ref-arch/engine-api-and-clients.html',
+      'https://github.com/Mirantis/launchpad/commit/99011950aa1595fc47fb44983bbf3cdd3a151ca6',
+      'https://docs.mirantis.com/msr/2.10/compat-matrix/msr-compatibility-matrix/',
+      'https://docs.mirantis.com/mke4/3.9/release-notes/3-9-7/',
     ],
   },
   RB0701: {

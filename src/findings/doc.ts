@@ -32,8 +32,10 @@ export type Meaning =
   | 'mayBeStale'
   /** A restore takes back a release that was made after the backup. */
   | 'releaseLost'
-  /** A group has a number of members that adds no safety. */
-  | 'evenGroup'
+  /** A group has an even number of members, or too many. `apply` refuses to create that, and keeps it where it runs. */
+  | 'poorMemberCount'
+  /** A product is too old for the engine's API. `apply` refuses to create that pair, and keeps it where it runs. */
+  | 'tooOldForEngine'
   /** A repaired host gets an edit. */
   | 'editTaken'
   /** Another host has or may take the balancers' shared address. */

@@ -10,22 +10,22 @@ export const registryRulesDocs = {
     sources: ['https://github.com/docker/docs/commits/main/ee/dtr/admin/install/system-requirements.md'],
   },
   RB0311: {
-    means: 'evenGroup',
-    severity: 'error',
+    means: 'poorMemberCount',
+    severity: 'warning',
     title: 'Two replicas',
     why: 'With two DTR replicas, every write needs both. So the registry survives no failure, and may be slower than with one replica. Use two only temporarily, while growing from one replica to three.',
-    fix: 'Use 1 replica, or 3 to tolerate one failure.',
+    fix: 'Use 1 replica, or 3 to tolerate one failure. `apply` refuses to create this number, but works on a cluster that already has it, as after the loss of a replica. `validate` and `plan --offline` cannot tell, and only warn.',
     acceptable: true,
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/set-up-high-availability.md',
     ],
   },
   RB0312: {
-    means: 'evenGroup',
-    severity: 'error',
+    means: 'poorMemberCount',
+    severity: 'warning',
     title: 'DTR has an even number of replicas',
     why: 'The DTR database needs more than half of its replicas. Four replicas therefore tolerate only one failure, the same as three. An even number can also split into two equal halves, which is very hard to repair.',
-    fix: 'Use 1, 3, 5 or 7 replicas.',
+    fix: 'Use 1, 3, 5 or 7 replicas. `apply` refuses to create this number, but works on a cluster that already has it, as after the loss of a replica. `validate` and `plan --offline` cannot tell, and only warn.',
     acceptable: true,
     sources: [
       'https://github.com/docker/docs/commits/main/ee/dtr/admin/configure/set-up-high-availability.md',
@@ -33,10 +33,11 @@ export const registryRulesDocs = {
     ],
   },
   RB0313: {
-    severity: 'error',
+    means: 'poorMemberCount',
+    severity: 'warning',
     title: 'More than seven replicas',
     why: 'Every DTR replica adds replication work. The DTR installer recommends at most seven replicas, and larger clusters are not documented.',
-    fix: 'Use at most 7 replicas.',
+    fix: 'Use at most 7 replicas. `apply` refuses to create more, but works on a cluster that already has this number.',
     sources: ['https://github.com/docker/docs/commits/main/reference/dtr/2.7/cli/join.md'],
   },
   RB0314: {

@@ -66,12 +66,34 @@ export function checkDtrVersion({ ucp, dtr, docker }: Topology): readonly Findin
     const dtrEngineRule = findViolatedCompatibilityRules(versions).find(
       ({ since, requires }) => [since[0], requires[0]].sort().join() === 'dtr,engine',
     )
-    if (!dtrEngineRule) return []
+    if (!dtrEngineRule || isDtrInstallerTooOld(dtr.version, docker.version)) return []
     const message = `DTR ${dtr.version} was not released for engine ${docker.version}`
     return [createFinding('RB0402', path, message, formatCompatibilityRule(dtrEngineRule))]
   }
   const help = `use ${compatible.dtr.map(dtrLine => `${dtrLine}.x`).join(' or ')}, or another UCP`
   return [createFinding('RB0402', path, `DTR ${dtr.version} was not released for UCP ${ucp.version}`, help)]
+}
+
+/** True if the engine's minimum API version is 1.40 or higher. Up to Engine 28, it is at most 1.24. RB0408 has the sources. */
+export const refusesOldClients = (engineVersion: string): boolean => isVersionAtLeast(engineVersion, '29')
+
+export const isDtrInstallerTooOld = (dtrVersion: string, engineVersion: string): boolean =>
+  refusesOldClients(engineVersion) && !isVersionAtLeast(dtrVersion, '2.10')
+
+const ONLY_IF_IT_RUNS = 'An engine cannot be downgraded, so `apply` refuses this pair unless it already runs'
+
+export function checkEngineAcceptsDtr({ dtr, docker }: Topology): readonly Finding[] {
+  if (!dtr || !isDtrInstallerTooOld(dtr.version, docker.version)) return []
+  const message = `the installer of DTR ${dtr.version} cannot talk to Docker Engine ${docker.version}, so DTR could not be installed, backed up, restored or repaired, and no replica could join or leave`
+  const help = `set dtr.version to 2.10.0 or later, or keep docker.version at 25. ${ONLY_IF_IT_RUNS}`
+  return [createFinding('RB0408', ['dtr', 'version'], message, help)]
+}
+
+export function checkEngineAcceptsUcp({ ucp, docker }: Topology): readonly Finding[] {
+  if (!ucp || !refusesOldClients(docker.version) || isVersionAtLeast(ucp.version, '3.8.11')) return []
+  const message = `Docker Engine ${docker.version} has dropped old API versions, and UCP ${ucp.version} was not released for it, so UCP may fail, and so may its backups, restores and upgrades`
+  const help = `set ucp.version to 3.8.11 or later, or keep an older docker.version. ${ONLY_IF_IT_RUNS}`
+  return [createFinding('RB0408', ['ucp', 'version'], message, help)]
 }
 
 /** True if the versions are equal in all components that both have, such as '23' and '23.0.8'. */

@@ -12,7 +12,7 @@ import type { PlanRequest, RunArgs } from '../../workflow/apply/planRequest.ts'
 import { startClusterThenRun } from '../../workflow/apply/startClusterThenRun.ts'
 import { findRequiredApprovals } from '../../workflow/approvals/approvals.ts'
 import { resolveApplyInput, requireSamePlan, describePlanChanges } from '../../workflow/runs/stale.ts'
-import { loadPlaybookDespiteRisks, loadPlaybookToApply } from '../../workflow/observe/load.ts'
+import { loadValidPlaybook, loadPlaybookToApply } from '../../workflow/observe/load.ts'
 import { applyMayFailFlag } from '../../workflow/observe/mayFail.ts'
 import { getWithoutAndOnlyFlagValues } from '../../workflow/observe/onlyFlag.ts'
 import type { ForgeFlags } from '../../workflow/reviews/namedForge.ts'
@@ -61,7 +61,7 @@ export async function apply(typed: ApplyArgs, io: Io): Promise<number> {
   const savedScope = saved && getWithoutAndOnlyFlagValues(saved.plan)
   const [without, only] = [args.without ?? savedScope?.without, args.only ?? savedScope?.only]
   rememberSetValues(resolve(io.cwd, playbook), playbook, saved?.set)
-  const load = args.toleratesRisks ? loadPlaybookDespiteRisks : loadPlaybookToApply
+  const load = args.toleratesRisks ? loadValidPlaybook : loadPlaybookToApply
   const loaded = await load(playbook, io, prune, without, only)
   const resumed = { isResumed: true as const, ...(args.continuation && { continues: args.continuation }) }
   const topology = args.continues ? { ...loaded.topology, ...resumed } : loaded.topology

@@ -7,7 +7,7 @@ import {
   readExtendsChainOfPlaybook,
   expandAbstractBaseToRunnablePlaybooks,
 } from '../../workflow/observe/environments.ts'
-import { loadPlaybookDespiteRisks } from '../../workflow/observe/load.ts'
+import { loadValidPlaybook } from '../../workflow/observe/load.ts'
 
 /** Prints a playbook merged with its bases, or the playbooks that share its base. Contacts no host. */
 export async function config(
@@ -17,7 +17,7 @@ export async function config(
   if (args.environments)
     for (const file of listPlaybooksExtendingSameBase(args.file, io.cwd)) io.out(`${file}\n`)
   else {
-    const { cluster } = await loadPlaybookDespiteRisks(args.file, io)
+    const { cluster } = await loadValidPlaybook(args.file, io)
     if (cluster !== undefined) io.out(formatPlaybook(cluster.written))
   }
   return exits.ok

@@ -3,7 +3,7 @@ import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatFlagName } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { DEFAULT_PLAYBOOK } from '../../adapters/terminal/options.ts'
-import { loadPlaybookDespiteRisks } from '../../workflow/observe/load.ts'
+import { loadValidPlaybook } from '../../workflow/observe/load.ts'
 import { askDrill } from '../new/firstDrill.ts'
 import { askPlaybook, PLAYBOOK_KINDS } from '../new/firstPlaybook.ts'
 import { askChoice, createAsk } from '../new/questions.ts'
@@ -34,7 +34,7 @@ export async function writeFirstFile(args: NewArgs, io: Io): Promise<number> {
   const out = args.out ?? (isDrill ? 'drill.yml' : DEFAULT_PLAYBOOK)
   requireNewFile(out, args.force, io)
   const cluster = relative(dirname(resolve(io.cwd, out)), resolve(io.cwd, args.playbook))
-  const playbook = isDrill ? await loadPlaybookDespiteRisks(args.playbook, io) : undefined
+  const playbook = isDrill ? await loadValidPlaybook(args.playbook, io) : undefined
   const text = playbook
     ? await askDrill(playbook.topology, cluster, ask)
     : await askPlaybook(kind as keyof typeof PLAYBOOK_KINDS, ask)

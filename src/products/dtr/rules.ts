@@ -6,7 +6,8 @@ import type { DtrSpec, Topology } from '../../playbook/topology.ts'
 import { checkExtraFlags, findFlagValue } from '../extraFlags.ts'
 import { interlockPorts, listUcpPorts } from '../ports.ts'
 import { findSiteWhoseLossBreaksQuorum } from '../spread.ts'
-import { checkDtrVersion } from '../versions.ts'
+import { ONLY_IF_IT_RUNS } from '../swarm/sizing.ts'
+import { checkDtrVersion, checkEngineAcceptsDtr } from '../versions.ts'
 
 export function checkDtrSpec(topology: Topology): readonly Finding[] {
   const { dtr } = topology
@@ -19,6 +20,7 @@ export function checkDtrSpec(topology: Topology): readonly Finding[] {
     ...checkPortConflicts(topology, dtr),
     ...checkOverlaySubnet(topology, dtr),
     ...checkDtrVersion(topology),
+    ...checkEngineAcceptsDtr(topology),
     ...checkExtraFlags('dtr', dtr.extraFlags),
   ]
 }
@@ -32,16 +34,18 @@ function checkReplicaCount(count: number): readonly Finding[] {
   const report = (code: Code, message: string, help: string) => [
     createFinding(code, ['dtr', 'replicas'], message, help),
   ]
+  const reportPoorCount = (code: Code, message: string, help: string) =>
+    report(code, message, `${help}. ${ONLY_IF_IT_RUNS}`)
   if (count === 1)
     return report('RB0316', 'one replica: the registry does not survive its loss', 'three tolerate one lost')
   if (count === 2)
-    return report(
+    return reportPoorCount(
       'RB0311',
       '2 replicas tolerate 0 lost: each needs the other to write',
       'use 1, or 3 (tolerates 1)',
     )
   if (count > 7)
-    return report(
+    return reportPoorCount(
       'RB0313',
       `${count} replicas are too many: DTR recommends at most 7`,
       'use 7 (tolerates 3) or fewer',
@@ -50,7 +54,7 @@ function checkReplicaCount(count: number): readonly Finding[] {
   const tolerated = count / 2 - 1
   const message = `${count} replicas tolerate ${tolerated} lost, the same as ${count - 1}, and cost one more`
   const help = `use ${count - 1} (tolerates ${tolerated}) or ${count + 1} (tolerates ${tolerated + 1})`
-  return report('RB0312', message, help)
+  return reportPoorCount('RB0312', message, help)
 }
 
 function checkDtrSurvivesSiteLoss(topology: Topology, { replicas }: DtrSpec): readonly Finding[] {

@@ -4,6 +4,8 @@ import type { HostName } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { findSiteWhoseLossBreaksQuorum } from '../spread.ts'
 
+export const ONLY_IF_IT_RUNS = '`apply` refuses this number unless the cluster already has it'
+
 /** Reports an even number of managers, a single manager, or more than seven. */
 export function checkManagerCount(path: Finding['path'], count: number): readonly Finding[] {
   const findings: Finding[] = []
@@ -18,7 +20,7 @@ export function checkManagerCount(path: Finding['path'], count: number): readonl
     report(
       'RB0321',
       `${count} is an even number of managers: the swarm survives the loss of ${tolerated}, no more than with ${count - 1}`,
-      help,
+      `${help}. ${ONLY_IF_IT_RUNS}`,
     )
   }
   const majority = Math.floor(count / 2) + 1

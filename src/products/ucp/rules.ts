@@ -3,7 +3,7 @@ import type { Topology, UcpSpec } from '../../playbook/topology.ts'
 import { checkExtraFlags } from '../extraFlags.ts'
 import { checkUcpNetwork } from '../swarm/networkRules.ts'
 import { checkManagerCount, checkSwarmSurvivesSiteLoss } from '../swarm/sizing.ts'
-import { checkUcpVersion } from '../versions.ts'
+import { checkEngineAcceptsUcp, checkUcpVersion } from '../versions.ts'
 
 export function checkUcpSpec(topology: Topology): readonly Finding[] {
   const { ucp } = topology
@@ -12,6 +12,7 @@ export function checkUcpSpec(topology: Topology): readonly Finding[] {
     ...checkManagerAndReplicaRedundancy(topology, ucp),
     ...checkUcpNetwork(topology, ucp),
     ...checkUcpVersion(topology),
+    ...checkEngineAcceptsUcp(topology),
     ...checkExtraFlags('ucp', ucp.extraFlags),
   ]
 }

@@ -3,6 +3,7 @@ import { mapValues } from '../../plan/collections.ts'
 import type { Exit } from '../../plan/exit.ts'
 import { NO_NODES_ERROR } from '../../products/dtr/messages.ts'
 import type { Simulation } from '../../simulator/simulation.ts'
+import { rejectInstallerIfTooOld } from '../dtr/engineApi.ts'
 import { explainWhyReplicaIsUnusable } from '../dtr/replica.ts'
 import { findNodeOfHost, findSwarmOfHost, type SimulatedSwarm } from '../state/docker.ts'
 import { type SimulatedDtr, getSimulatedDtr } from '../state/dtr.ts'
@@ -84,6 +85,8 @@ export function buildDtrArchive(
   const dtr = getSimulatedDtr(simulation)
   const ucp = getSimulatedUcp(simulation)
   if (!dtr) return fatalExit(`Replica ${id} was not found`)
+  const rejection = rejectInstallerIfTooOld(simulation, image)
+  if (rejection) return rejection
   const refusal = explainWhyReplicaIsUnusable(simulation, dtr, id, image)
   if (refusal !== undefined) return fatalExit(refusal)
   if (!ucp || !isUcpAdmin(ucp, env['UCP_USERNAME'], env['UCP_PASSWORD'] ?? ''))

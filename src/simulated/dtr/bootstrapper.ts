@@ -27,6 +27,7 @@ import { unpackTextTar } from '../state/textTar.ts'
 import { getStoredLicense, readTomlSetting, getSimulatedUcp, splitImageTag } from '../state/ucp.ts'
 import { fatalExit, formatLog } from '../ucp/logText.ts'
 import { simulateReconfigure, simulateRemoval, simulateUpgrade } from './changes.ts'
+import { rejectInstallerIfTooOld } from './engineApi.ts'
 import { parseFlags, findUnknownFlag } from './flags.ts'
 import { simulateEmergencyRepair } from './repair.ts'
 import {
@@ -125,6 +126,8 @@ export function simulateBootstrapper(
     return fatalExit('Failed to authenticate with UCP: unauthorized')
   if (!flags.has('--ucp-insecure-tls') && !isUcpTrusted(simulation, flag('--ucp-url'), flag('--ucp-ca')))
     return fatalExit('x509: certificate signed by unknown authority')
+  const rejection = rejectInstallerIfTooOld(simulation, image)
+  if (rejection) return rejection
   if (readTomlSetting(ucp.toml, 'scheduling_configuration', 'enable_admin_ucp_scheduling') !== 'true')
     return fatalExit(NO_NODES_ERROR)
   const hasInstallerContainer = (name: string) => 'dtr-phase2' in readEngineState(simulation, name).containers

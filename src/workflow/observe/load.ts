@@ -83,31 +83,22 @@ type LoadArgs = [
 ]
 
 /** Loads a playbook and applies `--prune`, `--without` and `--only`. Prints the diagnostics and throws if it has errors. */
-export const loadPlaybookToApply = (...args: LoadArgs) => load({ rate: finding => finding }, ...args)
+export const loadPlaybookToApply = (...args: LoadArgs) => load({}, ...args)
 
-/** The same, but a risk is only a warning. */
-export const loadPlaybookDespiteRisks = (...args: LoadArgs) =>
-  load({ rate: finding => finding, toleratesRisks: true }, ...args)
-
-/** The same for a command that works on what runs. A group is even after the loss of a member, so that too only gets a warning. */
-export const loadValidPlaybook = (...args: LoadArgs) =>
-  load({ rate: tolerateEvenGroup, toleratesRisks: true }, ...args)
+/** The same for a command that works on what runs, to which a risk is only a warning. */
+export const loadValidPlaybook = (...args: LoadArgs) => load({ toleratesRisks: true }, ...args)
 
 /** The same for a command that only connects to hosts, and so needs no values for the playbook's required variables. */
 export const loadPlaybookForItsHosts = (...args: LoadArgs) =>
-  load({ rate: tolerateEvenGroup, toleratesRisks: true, needsNoVariables: true }, ...args)
-
-const tolerateEvenGroup = (finding: Finding): Finding =>
-  means(finding, 'evenGroup') && finding.severity === 'error' ? { ...finding, severity: 'warning' } : finding
+  load({ toleratesRisks: true, needsNoVariables: true }, ...args)
 
 interface LoadOptions {
-  readonly rate: (finding: Finding) => Finding
   readonly toleratesRisks?: true
   readonly needsNoVariables?: true
 }
 
 async function load(
-  { rate, toleratesRisks, needsNoVariables }: LoadOptions,
+  { toleratesRisks, needsNoVariables }: LoadOptions,
   file: string,
   io: Io,
   prune = false,
@@ -119,8 +110,7 @@ async function load(
   rememberSetValues(path, file, set)
   // TLS certificates are checked later, once the plan exists: a bad certificate matters only if the plan uses it.
   const source = io.cwd === workingFolder() ? file : path
-  const rateAll = (findings: readonly Finding[]) =>
-    (toleratesRisks ? findings.map(tolerateRisk) : findings).map(rate)
+  const rateAll = (findings: readonly Finding[]) => (toleratesRisks ? findings.map(tolerateRisk) : findings)
   const checked = await loadWithAllRules(rules =>
     loadPlaybook(source, topology => rateAll(rules(topology)), set),
   )
@@ -181,13 +171,7 @@ async function load(
       hostsFrom: undefined,
     })
     const other = await loadWithAllRules(rules =>
-      readPlaybook(
-        text,
-        path,
-        createLocalFileReader(folder),
-        one => rules(one).map(tolerateEvenGroup).map(tolerateRisk),
-        set,
-      ),
+      readPlaybook(text, path, createLocalFileReader(folder), one => rules(one).map(tolerateRisk), set),
     )
     return other.topology && { ...clients.redirect(other.topology), ...additions }
   }

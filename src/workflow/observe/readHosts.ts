@@ -9,6 +9,7 @@ import { listRecordHosts, listRecordQueries } from '../../diagnosis/record.ts'
 import type { PinnedHostKeys } from '../../hosts/login/pins.ts'
 import type { Unreachable } from '../../hosts/session.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
+import { withErrorsForWhatIsNew } from '../../procedures/apply/refuseIfNew.ts'
 import { listLostHostsRemovedBySteps } from '../../procedures/removals.ts'
 import { swarmQuery } from '../../products/docker/swarmFacts.ts'
 import { buildSilentServerGuard } from '../../products/storage/target.ts'
@@ -200,7 +201,12 @@ export async function guardPlan(
     purpose === 'migrate' || purpose === 'start' || !hasAllProducts
       ? undefined
       : await readKnownImageLoss(topology, observation.facts, skipped, connection)
-  const guarded = { ...addPlaybookFindings(safe, playbook, secret), ...(knownLoss && { knownLoss }) }
+  const ruled = addPlaybookFindings(safe, playbook, secret)
+  const guarded = {
+    ...ruled,
+    ...(purpose === 'apply' && { findings: withErrorsForWhatIsNew(ruled.findings, topology, ruled.facts) }),
+    ...(knownLoss && { knownLoss }),
+  }
   const withLoss =
     hasAllProducts && MAY_HIDE_LOSS.includes(purpose)
       ? await addLostDataFinding(playbook, guarded, connection, io)

@@ -7,6 +7,7 @@ import { isPlaybookAction } from '../../plan/effects.ts'
 import { factKey } from '../../plan/fact.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import type { Check, Plan } from '../../plan/step.ts'
+import { withErrorsForWhatIsNew } from '../../procedures/apply/refuseIfNew.ts'
 import { postponeBackupDemandToApply } from '../../procedures/backup/backupRequired.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { openSessions } from '../../run/runtime.ts'
@@ -58,7 +59,7 @@ export async function planAfter(
   const plan = isCorrected ? compilePlan(topology, digest, products, facts) : observed.plan
   const guarded = addSafetyFindings({ ...observed, facts, plan }, without, topology)
   const findings = guarded.findings.map(finding => postponeBackupDemandToApply(finding, topology, facts))
-  const observation = { ...guarded, findings }
+  const observation = { ...guarded, findings: withErrorsForWhatIsNew(findings, topology, facts) }
   return {
     observation,
     edit: summarizeEdit(earlier, playbook),

@@ -14,6 +14,7 @@ import { decodeText } from '../../plan/encoding.ts'
 import { digestFactsPerHost } from '../../plan/saved.ts'
 import type { Digest, HostName, Json } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import { withErrorsForWhatIsNew } from '../../procedures/apply/refuseIfNew.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import type { Observation } from '../observe/observation.ts'
 
@@ -85,7 +86,8 @@ export function compilePlanFromSnapshot(
   const volatileFacts = Object.entries(snapshot.seen.volatile ?? {})
   const plan = compilePlan(topology, playbook, products, new Map([...volatileFacts, ...facts]))
   const refs = listRequiredFacts(topology, products, plan)
-  return { plan, facts, refs, unreachable: new Map(), findings: collectFindings(topology, products, facts) }
+  const findings = withErrorsForWhatIsNew(collectFindings(topology, products, facts), topology, facts)
+  return { plan, facts, refs, unreachable: new Map(), findings }
 }
 
 export function formatAge(timestamp: string, nowMs: number): string {

@@ -288,7 +288,7 @@ describe('on what was built', () => {
 
 describe('explain', () => {
   it.each([
-    ['rb0312', /^RB0312 \(error\): /],
+    ['rb0312', /^RB0312 \(warning\): /],
     ['dtr.join', /^dtr\.join: [^]*Runs\n[^]*Done when\n/],
     ['docker.swarm', /^docker\.swarm: a question put to a host/],
   ])('%s', async (what, page) => expect((await run(io => explain({ what }, io))).out).toMatch(page))

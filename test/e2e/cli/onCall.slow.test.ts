@@ -35,7 +35,7 @@ it('names the variable of a secret that differs from what the members run with',
   expect(text).toContain('S3_SECRET')
 })
 
-it('shows the status of a swarm whose playbook has two managers left, but plans no such swarm', async () => {
+it('shows the status of a swarm whose playbook has two managers left, and plans for it', async () => {
   const site = await installForTest('swarm-ha')
   powerOff(site.simulation, 'm3')
   editPlaybook(site, '[m1, m2, m3]', '[m1, m2]')
@@ -43,5 +43,5 @@ it('shows the status of a swarm whose playbook has two managers left, but plans 
   const status = await site.type('runbook status swarm-ha.yml')
   expect(status.text).toMatch(/AT RISK\. Clients are served.* use 3 managers/)
   const plan = await site.type('runbook plan swarm-ha.yml')
-  expect([plan.code, plan.text]).toEqual([10, expect.stringMatching(/error\W*RB0321/)])
+  expect([plan.code, plan.text]).toEqual([0, expect.stringMatching(/warning\W*RB0321/)])
 })

@@ -47,8 +47,9 @@ describe('how many', () => {
     [7, []],
     [8, ['RB0313']],
     [9, ['RB0313']],
-  ])('%i replicas', (count, errors) => {
-    expect(codes(cluster(3, count), 'error')).toEqual(errors)
+  ])('%i replicas', (count, warnings) => {
+    expect(codes(cluster(3, count), 'error')).toEqual([])
+    expect(codes(cluster(3, count), 'warning').filter(code => code !== 'RB0325')).toEqual(warnings)
   })
 
   it.each([
@@ -58,8 +59,9 @@ describe('how many', () => {
     [4, ['RB0321']],
     [5, []],
     [7, []],
-  ])('%i managers', (count, errors) => {
-    expect(codes(cluster(count, 1), 'error')).toEqual(errors)
+  ])('%i managers', (count, warnings) => {
+    expect(codes(cluster(count, 1), 'error')).toEqual([])
+    expect(codes(cluster(count, 1), 'warning').filter(code => code !== 'RB0325')).toEqual(warnings)
   })
 
   it.each([
@@ -88,13 +90,11 @@ describe('accepting a finding', () => {
   })
 
   it('accepts two replicas too, and never more than seven', () => {
-    expect(codes(cluster(3, 2, 'accept: [{ code: RB0311, reason: for a demonstration }]'), 'error')).toEqual(
-      [],
+    expect(codes(cluster(3, 2, 'accept: [{ code: RB0311, reason: for a demonstration }]'), 'note')).toContain(
+      'RB0311',
     )
-    expect(codes(cluster(3, 9, 'accept: [{ code: RB0313, reason: for a demonstration }]'), 'error')).toEqual([
-      'RB0313',
-      'RB0209',
-    ])
+    const nine = cluster(3, 9, 'accept: [{ code: RB0313, reason: for a demonstration }]')
+    expect([codes(nine, 'warning'), codes(nine, 'error')]).toEqual([['RB0313'], ['RB0209']])
   })
 })
 
