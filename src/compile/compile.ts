@@ -54,7 +54,8 @@ export function completePlan(
   products: readonly Product[],
   facts: Facts,
 ): Plan {
-  const { name, hosts, only, continues, procedure } = topology
+  const { name, only, continues, procedure } = topology
+  const hosts = { ...topology.hosts, ...topology.leaving }
   const customStepsProduct = selectProducts(topology, products).find(product => product.place)
   return {
     format: 'runbook.plan/1',
@@ -133,7 +134,7 @@ export function listRequiredFacts(
   const healthChecks = wantedProducts.flatMap(product => product.healthy(topology))
   const queries = uniqueQueries([...planningQueries, ...listPlanQueries(plan), ...healthChecks])
   // Before the first answers, a restore plans on the host of its backup, which may have left the playbook.
-  return queries.filter(({ host }) => host in topology.hosts)
+  return queries.filter(({ host }) => host in topology.hosts || topology.leaving?.[host])
 }
 
 export function collectFindings(

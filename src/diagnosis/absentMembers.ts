@@ -1,15 +1,25 @@
 import type { Facts } from '../plan/fact.ts'
 import type { Topology } from '../playbook/topology.ts'
-import { findDtrMembership } from './dtrMembers.ts'
+import { findDtrMembership, type ObservedMember } from './dtrMembers.ts'
 import { findNodesToRemove } from './nodesToRemove.ts'
+
+/** True if `absent` names a replica, or the node of a replica that the playbook no longer lists. */
+export function isReplicaAbsent(
+  { absent, dtr }: Topology,
+  { id, host }: Pick<ObservedMember, 'id' | 'host'>,
+): boolean {
+  if (!absent) return false
+  const isWanted = dtr?.replicas.some(replica => replica.id === id)
+  return absent.replicas.includes(id) || (!isWanted && host !== undefined && absent.nodes.includes(host))
+}
 
 /** Lists the nodes' names and replicas' ids under `absent` that still work. Their removal is an edit, and no repair. */
 export function listHealthyMembersToRemove(topology: Topology, facts: Facts): readonly string[] {
-  const { absent: toRemove, dtr } = topology
-  if (!toRemove) return []
+  const { absent, dtr } = topology
+  if (!absent) return []
   const replicas = findDtrMembership(topology, facts)?.members ?? []
   const unplanned = replicas.filter(({ id }) => !dtr?.replicas.some(replica => replica.id === id))
-  const healthyReplicaIds = unplanned.filter(({ state }) => state === 'healthy').map(({ id }) => id)
+  const healthyReplicas = unplanned.filter(one => one.state === 'healthy' && isReplicaAbsent(topology, one))
   const liveNodeNames = findNodesToRemove(topology, facts).flatMap(({ alive, name }) => (alive ? name : []))
-  return [...liveNodeNames, ...healthyReplicaIds.filter(id => toRemove.replicas.includes(id))]
+  return [...liveNodeNames, ...healthyReplicas.map(({ id }) => id)]
 }

@@ -1,6 +1,7 @@
 import { getClusterSpec, listClusterManagers } from '../compile/clusterSpec.ts'
 import type { ProductHealth } from '../compile/product.ts'
 import type { HostName } from '../plan/step.ts'
+import { isReplicaAbsent } from './absentMembers.ts'
 import { type ObservedMember, findDtrMembership } from './dtrMembers.ts'
 import { diagnoseRegistry } from './dtrVerdict.ts'
 import { listStoppedManagersDroppedBySwarm } from './givenUpAtRest.ts'
@@ -21,10 +22,10 @@ export function assessDtr({ topology, facts }: RecoveryContext) {
 
 /** Returns DTR's unhealthy members that the playbook neither lists nor marks for removal. */
 export function listUnhealthyUnlistedReplicas(context: RecoveryContext): readonly ObservedMember[] {
-  const { dtr, absent } = context.topology
-  const knownIds = [...(dtr?.replicas.map(({ id }) => id) ?? []), ...(absent?.replicas ?? [])]
+  const { topology } = context
+  const isWanted = ({ id }: ObservedMember) => topology.dtr?.replicas.some(replica => replica.id === id)
   const members = assessDtr(context)?.membership.members ?? []
-  return members.filter(({ id, state }) => state !== 'healthy' && !knownIds.includes(id))
+  return members.filter(one => one.state !== 'healthy' && !isWanted(one) && !isReplicaAbsent(topology, one))
 }
 
 export function getSwarmHealth({ topology, facts }: RecoveryContext): ProductHealth['state'] {

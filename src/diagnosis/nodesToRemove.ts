@@ -14,7 +14,7 @@ export interface NodeToRemove {
   readonly manager: boolean
   /** False if the swarm lists the node as down. */
   readonly alive: boolean
-  /** The playbook host that reports this node's id, if any. Only such a host can be told to leave the swarm. */
+  /** The host that reports this node's id, if any. Only such a host can be told to leave the swarm. */
   readonly host?: HostName
   /** Why the node is removed: its host was reinstalled ('rebuilt'), or the playbook drops it ('unwanted'). */
   readonly why: 'rebuilt' | 'unwanted'
@@ -40,7 +40,8 @@ export function findNodesToRemove(topology: Topology, facts: Facts): readonly No
     const isUnwanted = !wanted.has(name) && (isMarkedAbsent(topology, name) || isPruned)
     if (!isRebuilt && !isUnwanted) return []
     const why = isRebuilt ? 'rebuilt' : 'unwanted'
-    const canBeToldToLeave = isPlaybookHost && getSwarmField(facts, name, 'nodeId') === id
+    const hasLogin = isPlaybookHost || topology.leaving?.[name] !== undefined
+    const canBeToldToLeave = hasLogin && getSwarmField(facts, name, 'nodeId') === id
     const manager = node.role === 'manager'
     return [{ id, name, manager, alive, why, ...(canBeToldToLeave && { host: name }) }]
   })
@@ -55,12 +56,13 @@ export function listDeadUnlistedNodes(topology: Topology, facts: Facts): readonl
     .map(({ name }) => name)
 }
 
-/** Returns the playbook hosts that must leave the swarm because of `absent.nodes` or `--prune`. */
+/** Returns the hosts that must leave the swarm because of `absent.nodes` or `--prune`. */
 export function findHostsToRemove(topology: Topology, spec: ClusterSpec): readonly HostName[] {
   const clusterHosts = new Set([...spec.managers, ...spec.workers])
   const isPruned = (host: HostName): boolean => topology.prune === true && !isInKeepNodes(spec, host)
   const otherHosts = usedHosts(topology).filter(host => !clusterHosts.has(host))
-  return otherHosts.filter(host => isPruned(host) || isMarkedAbsent(topology, host))
+  const ofPlaybook = otherHosts.filter(host => isPruned(host) || isMarkedAbsent(topology, host))
+  return [...ofPlaybook, ...Object.keys(topology.leaving ?? {})]
 }
 
 export function isInKeepNodes({ keepNodes }: ClusterSpec, name: string): boolean {

@@ -223,7 +223,7 @@ export const clusterDocs = {
     severity: 'error',
     blocks: ['apply', 'restore', 'recover'],
     means: 'nodeOfOtherCluster',
-    why: 'A node can belong to only one swarm. Removing this host from its current swarm could make that swarm lose its quorum and its services.',
+    why: 'A node can belong to only one swarm. Removing this host from its current swarm could make that swarm lose its quorum and its services. `apply` clears a host only if this same swarm has removed it, and it is a worker without a volume of a stack.',
     fix: 'Find out who owns the other swarm. Then make the host leave that swarm, or remove the host from the playbook.',
   },
   RB0841: {

@@ -80,7 +80,7 @@ export const dtrDocs = {
     severity: 'error',
     blocks: ['apply', 'restore'],
     why: 'DTR has a replica that is not under `dtr.replicas` in the playbook, so the plan would miscalculate the quorum. runbook never removes a replica just because the playbook omits it.',
-    fix: 'Add it to the playbook with its id, or remove it: `absent: {replicas: [ID]}` in the playbook, or `--prune`.',
+    fix: 'Add it to the playbook with its id, or remove it. `absent: {replicas: [ID]}` removes only the replica. `absent: {nodes: [HOST]}` and `--prune` also take its host out of the swarm, and clean it.',
   },
   RB0856: {
     title: "DTR's database still lists a replica that no longer exists",

@@ -236,6 +236,7 @@ export type FactName =
   | 'docker.listed'
   | 'docker.managerPort'
   | 'docker.members'
+  | 'docker.membership'
   | 'docker.networks'
   | 'docker.node'
   | 'docker.nodekey'

@@ -40,6 +40,8 @@ export interface Topology {
   readonly givenUp?: readonly (Machine & { readonly successors?: readonly Machine[] })[]
   /** The machines that have left the playbook, and on which a declared service is seen to run still. */
   readonly stillServing?: readonly Machine[]
+  /** The hosts that have left `hosts`, and that answer as nodes which the plan removes. Only those steps reach them. */
+  readonly leaving?: { readonly [name: HostName]: Host }
   /** The playbook's file or merged text, which each backup set has. Absent if backups are not set up. */
   readonly playbook?: Value
   /** Set by `--prune`: cluster members that the playbook no longer lists are removed, not just reported. */

@@ -2997,7 +2997,7 @@ export interface HttpLook {
  */
 export interface Absent {
   /**
-   * Ids of DTR replicas to remove: unwanted or dead members, ghosts, and remains of replicas that the registry does not know.
+   * Ids of DTR replicas to remove, besides those on the nodes in `absent.nodes`: unwanted or dead members, ghosts, and remains of replicas that the registry does not know.
    *
    * Items: Id of a registry replica: 12 hex digits.
    */

@@ -106,10 +106,14 @@ export function findBackupThatPlanReliesOn(
 function listDeadMemberIds(topology: Topology, facts: Facts): readonly string[] {
   const dtrTopology = asDtrTopology(topology)
   const replicas = dtrTopology ? readDtrMembership(dtrTopology, facts).members : []
-  return [
-    ...findNodesToRemove(topology, facts).filter(({ alive }) => !alive),
-    ...replicas.filter(({ state }) => state === 'ghost' || state === 'half'),
-  ].map(({ id }) => id)
+  const deadNodes = findNodesToRemove(topology, facts).filter(({ alive }) => !alive)
+  const deadReplicas = replicas.filter(
+    ({ state, host }) =>
+      state === 'ghost' ||
+      state === 'half' ||
+      (state === 'failed' && deadNodes.some(({ name }) => name === host)),
+  )
+  return [...deadNodes, ...deadReplicas].map(({ id }) => id)
 }
 
 /** True if a manager that the plan removes is down, so that a backup, which stops another one, would cost the quorum. */

@@ -13,6 +13,7 @@ import {
   workloadsFact,
 } from '../../products/maintenance/nodeOutage.ts'
 import { checkSwarmSpec } from '../../products/swarm/rules.ts'
+import { withDroppedNodesCleared } from '../apply/swarm/dropped.ts'
 import { convergeSwarm } from '../apply/swarm/converge.ts'
 import { listSwarmPreflightQueries, checkSwarm } from '../apply/swarm/findings.ts'
 import { buildSwarmStatusRows } from '../status/swarm.ts'
@@ -25,7 +26,7 @@ export const swarm: Product = {
   wanted: topology => topology.swarm !== undefined,
   facts: [swarmSettingsFact, networksFact, nodeTasksFact, workloadsFact, outageFact, outageRequestsFact],
   listPlanningQueries: listSwarmPreflightQueries,
-  planners: { converge: convergeSwarm },
+  planners: { converge: withDroppedNodesCleared(convergeSwarm) },
   serves: listSwarmEndpoints,
   holds: listSwarmDataItems,
   healthy: ({ swarm: spec }) => {

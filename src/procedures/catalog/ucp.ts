@@ -13,6 +13,7 @@ import { ucpFacts } from '../../products/ucp/facts.ts'
 import { ucpStepKinds } from '../../products/ucp/kinds.ts'
 import { etcdHealthFact } from '../../products/ucp/repair.ts'
 import { checkUcpSpec } from '../../products/ucp/rules.ts'
+import { withDroppedNodesCleared } from '../apply/swarm/dropped.ts'
 import { convergeUcp } from '../apply/ucp/converge.ts'
 import { listUcpPreflightQueries, checkUcp } from '../apply/ucp/findings.ts'
 import { listSwarmDataItems, listUcpEndpoints, listUcpProblems } from '../status/swarmEndpoint.ts'
@@ -25,7 +26,7 @@ export const ucp: Product = {
   wanted: topology => topology.ucp !== undefined,
   facts: [...ucpFacts, etcdHealthFact],
   listPlanningQueries: listUcpPreflightQueries,
-  planners: { converge: convergeUcp },
+  planners: { converge: withDroppedNodesCleared(convergeUcp) },
   quorums: getUcpQuorums,
   serves: listUcpEndpoints,
   holds: listSwarmDataItems,

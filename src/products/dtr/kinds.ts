@@ -75,7 +75,7 @@ export const dtrStepKinds: readonly KindDoc[] = [
   {
     kind: 'dtr.remove',
     title: 'Remove a DTR replica permanently',
-    when: 'A replica is missing, broken or incomplete, or was dropped from the playbook (absent.replicas, --prune). Broken replicas are removed before any join, to avoid split brain.',
+    when: 'A replica is missing, broken or incomplete, or was dropped from the playbook (absent, --prune). Broken replicas are removed before any join, to avoid split brain.',
     does: "Takes a DTR replica out of the load balancer, and gives open transfers two minutes to finish. Then removes the replica with the DTR installer's `remove` command. Finally checks that the other replicas are healthy and that nothing is left on the host.",
     care: 'Irreversible: the id does not come back. DTR demands that all other replicas are healthy. So one step removes all broken replicas in one call, and healthy ones follow one at a time.',
     sources: [

@@ -97,7 +97,7 @@ export const swarmStepKinds: readonly KindDoc[] = [
     title: 'Remove a node from the swarm without contacting its host',
     when: 'A node is down for good, or a host was rebuilt and its old entry is left. Before anything joins.',
     does: "Removes a node from the swarm's node list by force, without contacting its host. A manager is demoted first.",
-    care: 'Cannot be undone. The host keeps its old swarm state: wipe it before it joins again.',
+    care: 'Cannot be undone. The host keeps its old swarm state. If the playbook lists it again, `apply` or `repair` clears that state first.',
     sources: [ADMIN_GUIDE],
   },
   {

@@ -122,7 +122,7 @@ export const ucpStepKinds: readonly KindDoc[] = [
     title: 'Remove a node from the swarm without contacting its host',
     when: 'A node is down for good, or a host was rebuilt and its old entry is left. Before anything joins.',
     does: 'Force-removes the node from the swarm, using a healthy manager. If the node is a manager, it is demoted first.',
-    care: 'Cannot be undone. The host keeps its old swarm state: wipe it before it joins again.',
+    care: 'Cannot be undone. The host keeps its old swarm state. If the playbook lists it again, `apply` or `repair` clears that state first.',
     sources: ['https://docs.docker.com/engine/swarm/admin_guide/'],
   },
   {

@@ -1,22 +1,18 @@
 /** Chooses the login for a machine that has left the playbook. The record's route only selects one that the playbook or the SSH configuration defines. */
 
 import type { Host } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
 import type { ValidPlaybook } from './load.ts'
 import type { Machine } from '../../plan/machine.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { type Connection, openHostSessions, URGENT_TCP_SECONDS } from './hostSessions.ts'
 import { listMachines, hasSameAddress, labelMachine } from '../../diagnosis/machines.ts'
 
-const sendsPassword = ({ password, sudo }: Host): boolean =>
+export const sendsPassword = ({ password, sudo }: Host): boolean =>
   password !== undefined || typeof sudo === 'object'
 
-/** Logs in to the machine, beside the playbook's hosts. Returns undefined if its address is unknown, or the playbook has a use for it. */
-export async function connectToFormerMachine(
-  { topology, folder, hasOwnConnectTimeout }: ValidPlaybook,
-  machine: Machine,
-  access: 'look' | 'change',
-  io: Io,
-): Promise<Connection | undefined> {
+/** Returns undefined if the machine's address is unknown, or the playbook has a use for it. */
+export function chooseFormerLogin(topology: Topology, machine: Machine) {
   const { address, port, roles, login: route } = machine
   const hosts = Object.values(topology.hosts)
   const inUse = listMachines(topology)
@@ -33,15 +29,31 @@ export async function connectToFormerMachine(
   const isJumpDefined = route && (route.jump === undefined || Object.hasOwn(topology.hosts, route.jump))
   const jump = isJumpDefined ? route.jump : peer.jump
   const name = labelMachine(topology, machine)
+  const host: Host = { ...login, name, address, port, ...(jump && { jump }) }
+  return { host, open }
+}
+
+/** Logs in to the machine, beside the playbook's hosts. Returns undefined if it has no login. */
+export async function connectToFormerMachine(
+  { topology, folder, hasOwnConnectTimeout }: ValidPlaybook,
+  machine: Machine,
+  access: 'look' | 'change',
+  io: Io,
+): Promise<Connection | undefined> {
+  const login = chooseFormerLogin(topology, machine)
+  if (!login) return undefined
+  const { host, open } = login
   const ssh = {
     ...topology.ssh,
-    open: { ...topology.ssh.open, [name]: open },
-    ...(sendsPassword(login) && { hostKeys: 'strict' as const }),
+    open: { ...topology.ssh.open, [host.name]: open },
+    ...(sendsPassword(host) && { hostKeys: 'strict' as const }),
     ...(!hasOwnConnectTimeout && { tcpTimeoutSeconds: URGENT_TCP_SECONDS }),
   }
-  const withMachine = {
-    ...topology.hosts,
-    [name]: { ...login, name, address, port, ...(jump && { jump }) },
-  }
-  return openHostSessions({ hosts: withMachine, ssh }, folder, io, undefined, access)
+  return openHostSessions(
+    { hosts: { ...topology.hosts, [host.name]: host }, ssh },
+    folder,
+    io,
+    undefined,
+    access,
+  )
 }

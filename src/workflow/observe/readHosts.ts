@@ -26,6 +26,7 @@ import { warnOfVolumesOnRemovedNodes } from './givenUpVolumes.ts'
 import { warnOfReplacedMembers } from './replacedMembers.ts'
 import { type Connection, URGENT_TCP_SECONDS } from './hostSessions.ts'
 import { readKnownImageLoss } from './knownLoss.ts'
+import { findLeavingMachines, withLeavingMachines } from './leavingHosts.ts'
 import { addLostDataItems } from './lostDataItems.ts'
 import type { ValidPlaybook } from './load.ts'
 import { addPlaybookFindings } from './playbookFindings.ts'
@@ -97,10 +98,11 @@ export async function readHosts(
   products: readonly Product[],
   access: 'look' | 'change',
   io: Io,
-  { purpose = 'apply', pins, alsoNeeded, prefetch = [], excludedHostsHelp, isUrgent }: ReadOptions = {},
+  options: ReadOptions = {},
 ): Promise<HostsRead> {
+  const { purpose = 'apply', pins, alsoNeeded, prefetch = [], excludedHostsHelp, isUrgent } = options
   const { topology, folder, spareManagers = [] } = playbook
-  const { hosts } = topology
+  const hosts = { ...topology.hosts, ...topology.leaving }
   const offlineObservation = excludeHosts(
     { ...planForEmptyHosts(topology, playbook.digest, products), findings: [] },
     playbook.without,
@@ -137,6 +139,13 @@ export async function readHosts(
       observeHosts(current, playbook.digest, products, runtime, watched, { without, prefetch: firstQueries }),
     )
   const first = await observe(topology)
+  const mayReachLeavingHosts = purpose === 'apply' && !isUrgent && !topology.leaving && !topology.only
+  const leaving = mayReachLeavingHosts ? await findLeavingMachines(playbook, first, io) : []
+  if (leaving.length > 0) {
+    await sessions.closeAll()
+    const withLeaving = { ...playbook, topology: withLeavingMachines(topology, leaving) }
+    return readHosts(withLeaving, products, access, io, options)
+  }
   const stillServing = topology.stillServing ? [] : await findMachinesStillServing(playbook, first, io)
   const planned =
     stillServing.length > 0 ? { ...playbook, topology: { ...topology, stillServing } } : playbook

@@ -1,4 +1,5 @@
 import { compilePlan } from '../../compile/compile.ts'
+import { listMachines } from '../../diagnosis/machines.ts'
 import type { Finding } from '../../findings/finding.ts'
 import { updateFactsAsIfChecksPass } from '../../plan/assumeChecks.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
@@ -7,10 +8,12 @@ import { isPlaybookAction } from '../../plan/effects.ts'
 import { factKey } from '../../plan/fact.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
 import type { Check, Plan } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
 import { withErrorsForWhatIsNew } from '../../procedures/apply/refuseIfNew.ts'
 import { postponeBackupDemandToApply } from '../../procedures/backup/backupRequired.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { openSessions } from '../../run/runtime.ts'
+import { matchMachinesToLeavingNodes, withLeavingMachines } from '../observe/leavingHosts.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
 import { addPlaybookFindings } from '../observe/playbookFindings.ts'
 import { type Observation, observeHosts, compilePlanOffline } from '../observe/observation.ts'
@@ -32,21 +35,32 @@ export async function planAfter(
   readonly present: SavedPlan['present']
   readonly earlierFindings: readonly Finding[]
 }> {
-  const { topology, digest, without } = playbook
+  const { digest, without } = playbook
   const { simulation, assumed = [] } = await createSimulatedHosts(playbook, earlier)
   const simulated = createSimulatedPlanningEnvironment(playbook, simulation)
   const moved = mapMovedSecrets(earlier, playbook)
   const runtime = {
     ...simulated,
+    hosts: { ...earlier.topology.hosts, ...playbook.topology.hosts },
     secret: (reference: string) => simulated.secret(moved.get(reference) ?? reference),
   }
   // A renamed host is the same machine.
-  const dropped = Object.values(earlier.topology.hosts).filter(({ name }) => !topology.hosts[name])
+  const dropped = Object.values(earlier.topology.hosts).filter(({ name }) => !playbook.topology.hosts[name])
   const earlierNames = new Map(dropped.map(host => [host.address, host.name]))
-  const sessions = openSessions(topology.hosts, host =>
+  const sessions = openSessions(runtime.hosts, host =>
     runtime.connect({ ...host, name: earlierNames.get(host.address) ?? host.name }),
   )
-  const observed = await observeHosts(topology, digest, products, runtime, sessions, { without })
+  const observe = (current: Topology) =>
+    observeHosts(current, digest, products, runtime, sessions, { without })
+  const first = await observe(playbook.topology)
+  const leaving = matchMachinesToLeavingNodes(playbook.topology, first.facts, listMachines(earlier.topology))
+  const topology = playbook.topology.only
+    ? playbook.topology
+    : withLeavingMachines(
+        playbook.topology,
+        leaving.map(({ machine }) => machine),
+      )
+  const observed = topology.leaving ? await observe(topology) : first
   const queriedKeys = new Set(observed.refs.map(factKey))
   const corrections = assumed.filter(check => queriedKeys.has(factKey(check)))
   const facts = new Map(observed.facts)

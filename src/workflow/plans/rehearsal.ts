@@ -143,7 +143,8 @@ export function createSimulatedPlanningEnvironment(playbook: ValidPlaybook, simu
   const clock = createVirtualClock(simulation.clockMs)
   const connect = connectSimulator(structuredClone(simulation), setup.simulators, clock)
   const ask = (): Promise<never> => Promise.reject(new Error('planning must not prompt the operator'))
-  return { ...setup, hosts: playbook.topology.hosts, connect, clock, ask, redact: createRedact() }
+  const hosts = { ...playbook.topology.hosts, ...playbook.topology.leaving }
+  return { ...setup, hosts, connect, clock, ask, redact: createRedact() }
 }
 
 export async function planAgainstSimulatedHosts(
@@ -152,7 +153,7 @@ export async function planAgainstSimulatedHosts(
 ): Promise<Observation> {
   const { topology, without } = playbook
   const runtime = createSimulatedPlanningEnvironment(playbook, simulation)
-  const sessions = openSessions(topology.hosts, runtime.connect)
+  const sessions = openSessions(runtime.hosts, runtime.connect)
   const observation = await observeHosts(topology, playbook.digest, products, runtime, sessions, { without })
   const findings = observation.findings.filter(finding => !means(finding, 'realHostsOnly'))
   return excludeHosts({ ...observation, findings }, without)
@@ -168,7 +169,12 @@ export async function rehearsePlan(
   { from, simulation }: SimulatedHosts,
   sampling: FaultSampling,
 ): Promise<RehearsalResult> {
-  const simulated = await planAgainstSimulatedHosts(playbook, simulation)
+  const outsiders = Object.entries(planned.plan.hosts).filter(([name]) => !playbook.topology.hosts[name])
+  const topology =
+    outsiders.length > 0
+      ? { ...playbook.topology, leaving: Object.fromEntries(outsiders) }
+      : playbook.topology
+  const simulated = await planAgainstSimulatedHosts({ ...playbook, topology }, simulation)
   const { plan } = simulated
   const [simulatedIds, realIds] = [listPendingStepIds(simulated), listPendingStepIds(planned)]
   const extraIds = simulatedIds.filter(id => !realIds.includes(id))

@@ -6,6 +6,7 @@ import type { Plan, Step } from '../../plan/step.ts'
 import { planWithoutHosts } from '../../plan/without.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import { loadValidPlaybook, type ValidPlaybook } from '../observe/load.ts'
+import { listLeavingMachinesOfPlan, withLeavingMachines } from '../observe/leavingHosts.ts'
 import { applyMayFailFlag } from '../observe/mayFail.ts'
 import { getWithoutAndOnlyFlagValues } from '../observe/onlyFlag.ts'
 import { compilePlanOffline } from '../observe/observation.ts'
@@ -49,7 +50,11 @@ export async function compileEditedPlaybook(
 
 /** Compiles a playbook as `apply` does, from these facts, and with the manager that an earlier plan has used. */
 export function compileWithFacts(playbook: ValidPlaybook, earlier: Plan, facts: Facts): Plan {
-  const { topology, digest, without, spareManagers = [] } = playbook
+  const { digest, without, spareManagers = [] } = playbook
+  const topology = withLeavingMachines(
+    playbook.topology,
+    listLeavingMachinesOfPlan(playbook.topology, earlier),
+  )
   const isRunsManager = (host: string) =>
     spareManagers.includes(host) && !earlier.without?.hosts.includes(host)
   const excluded = [...without, ...spareManagers].filter(host => !isRunsManager(host))

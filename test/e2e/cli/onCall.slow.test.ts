@@ -35,13 +35,13 @@ it('names the variable of a secret that differs from what the members run with',
   expect(text).toContain('S3_SECRET')
 })
 
-it('shows the status of a swarm whose playbook has two managers left, and plans for it', async () => {
+it('shows the status of a swarm whose playbook has two managers left, and removes the third', async () => {
   const site = await installForTest('swarm-ha')
   powerOff(site.simulation, 'm3')
   editPlaybook(site, '[m1, m2, m3]', '[m1, m2]')
   editPlaybook(site, /^ +m3: .*\n/gm, '')
   const status = await site.type('runbook status swarm-ha.yml')
-  expect(status.text).toMatch(/AT RISK\. Clients are served.* use 3 managers/)
-  const plan = await site.type('runbook plan swarm-ha.yml')
-  expect([plan.code, plan.text]).toEqual([0, expect.stringMatching(/warning\W*RB0321/)])
+  expect(status.text).toMatch(/AT RISK\. Clients are served.* next: runbook apply swarm-ha.yml --prune/)
+  const { code, text } = await site.type('runbook apply swarm-ha.yml --prune --yes')
+  expect([code, text]).toEqual([0, expect.stringMatching(/warning\W*RB0321/)])
 })

@@ -527,7 +527,7 @@ the loss of a site joins no replica on a host that is no node yet:
   - recover dc-loss 0 dtr.join@d2; never status next:apply next:recover:dc-loss
 a worker that was removed while its engine was off is started before its join is planned:
   - 'swarm-ha: stop w2 docker; set swarm.workers ["w1"]; apply --prune; follow-advice; set swarm.workers ["w1","w2"]; apply'
-  - recover site-rejoin 0 swarm.join@w2; never apply 15; never converge 15
+  - apply 0 docker.engine@w2 swarm.join@w2; never apply 15; never converge 15
 a run that would wait at the balancer for a stopped replica gets a new plan:
   - 'dtr-ha: drain-by-hand d1; next-run killed 1 0; apply; stop-replica d2'
   - resume --replan 0 dtr.start@d2; never resume 15

@@ -1,4 +1,5 @@
 import { isAccepted } from '../../../compile/accept.ts'
+import { isReplicaAbsent } from '../../../diagnosis/absentMembers.ts'
 import {
   type DtrMembership,
   readDtrMembership,
@@ -88,17 +89,16 @@ export function computeDtrChanges(dtrTopology: DtrTopology, facts: Facts): DtrCh
   const { topology, dtr } = dtrTopology
   const membership = readDtrMembership(dtrTopology, facts)
   const isPlanned = (id: string): boolean => dtr.replicas.some(replica => replica.id === id)
-  const isListedAbsent = (id: string): boolean => topology.absent?.replicas.includes(id) === true
-  const isToBeRemoved = (id: string): boolean =>
-    isListedAbsent(id) || (topology.prune === true && !isPlanned(id))
+  const isToBeRemoved = (replica: ObservedMember | LeftoverReplica): boolean =>
+    isReplicaAbsent(topology, replica) || (topology.prune === true && !isPlanned(replica.id))
   const { members, leftovers } = membership
   const unhealthyToRemove = members.filter(
     member =>
       member.state !== 'healthy' &&
-      (isToBeRemoved(member.id) || (['ghost', 'half'].includes(member.state) && isPlanned(member.id))),
+      (isToBeRemoved(member) || (['ghost', 'half'].includes(member.state) && isPlanned(member.id))),
   )
   const leaving = members.filter(
-    member => member.state === 'healthy' && isToBeRemoved(member.id) && !isPlanned(member.id),
+    member => member.state === 'healthy' && isToBeRemoved(member) && !isPlanned(member.id),
   )
   const needsHost = (candidate: ObservedMember): boolean =>
     dtr.replicas.some(replica => replica.host === candidate.host && replica.id !== candidate.id)
@@ -126,8 +126,10 @@ export function computeDtrChanges(dtrTopology: DtrTopology, facts: Facts): DtrCh
     unhealthyToRemove,
     blockingMembers: leaving.filter(needsHost),
     healthyToRemove: leaving.filter(member => !needsHost(member)),
-    leftoversToDestroy: leftovers.filter(leftover => isListedAbsent(leftover.id) || topology.prune === true),
-    unlistedReplicas: [...members, ...leftovers].filter(({ id }) => !isPlanned(id) && !isToBeRemoved(id)),
+    leftoversToDestroy: leftovers.filter(
+      leftover => isReplicaAbsent(topology, leftover) || topology.prune === true,
+    ),
+    unlistedReplicas: [...members, ...leftovers].filter(one => !isPlanned(one.id) && !isToBeRemoved(one)),
     upgradePath:
       membership.version === undefined
         ? undefined

@@ -114,12 +114,16 @@ function checkPortChangeDuringUpgrade({ membership, portChanges }: DtrChanges): 
   return [createFinding('RB0894', path, message, help)]
 }
 
-function checkUnlistedReplicas({ dtr, changes }: ObservedDtr): readonly Finding[] {
+function checkUnlistedReplicas({ ucp, dtr, changes }: ObservedDtr): readonly Finding[] {
   return changes.unlistedReplicas.flatMap(({ id, host }) => {
     const onHost = host === undefined ? '' : ` on ${host}`
     if (hasId(changes.membership.members, id)) {
       const message = `the registry has a member ${id}${onHost} that is not in the playbook`
-      const help = `to keep the replica, add its id and host to the playbook; to remove it, list it under 'absent: {replicas: ["${id}"]}' or use --prune`
+      const isNodeUnwanted = host !== undefined && ![...ucp.managers, ...ucp.workers].includes(host)
+      const removal = isNodeUnwanted
+        ? `to remove it and its node, write 'absent: {nodes: [${host}]}'`
+        : `to remove it, list it under 'absent: {replicas: ["${id}"]}'`
+      const help = `to keep the replica, add its id and host to the playbook; ${removal} or use --prune`
       return [createFinding('RB0855', path, message, help)]
     }
     if (dtr.replicas.some(replica => replica.host === host)) return []

@@ -185,14 +185,14 @@ function buildLeaveSwarmSteps(
   return product === 'ucp' ? [...steps, cleanUpStep] : steps
 }
 
-/** Force-removes a node without contacting its host. The host must be wiped before it can join again. */
+/** Force-removes a node without contacting its host. The host is cleared if it joins again. */
 function buildForceRemoveNodeStep(
   { product, primaryManager }: RemovalContext,
   { alive, id, manager, name, why }: NodeToRemove,
   section: string,
 ): Step {
   const remark =
-    why === 'rebuilt' ? 'its host was rebuilt' : 'its host is not touched: wipe it before it joins again'
+    why === 'rebuilt' ? 'its host was rebuilt' : 'its host is not touched, and keeps its swarm state'
   return {
     ...stepDefaults,
     id: `${product}.strike@${primaryManager}:${id}`,

@@ -1,3 +1,4 @@
+import { listDroppedNodeQueries } from '../../../diagnosis/droppedNodes.ts'
 import { findHostsToRemove } from '../../../diagnosis/nodesToRemove.ts'
 import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
 import type { Finding } from '../../../findings/finding.ts'
@@ -17,11 +18,12 @@ import {
   checkQuorumCanReturn,
 } from './nodeFindings.ts'
 
-export function listSwarmPreflightQueries(topology: Topology): readonly FactRef[] {
+export function listSwarmPreflightQueries(topology: Topology, facts?: Facts): readonly FactRef[] {
   const { swarm } = topology
   if (!swarm) return []
   return [
     ...findHostsToRemove(topology, swarm).map(swarmQuery),
+    ...listDroppedNodeQueries(topology, facts),
     ...swarm.managers.flatMap(host => [
       swarmNodesQuery(host),
       factQuery(swarmMembersFact, host),

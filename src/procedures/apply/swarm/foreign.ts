@@ -1,4 +1,5 @@
 import { type ClusterSpec, getClusterSectionName, getClusterSpec } from '../../../compile/clusterSpec.ts'
+import { explainWhyNodeIsNotCleared, listDroppedNodesToClear } from '../../../diagnosis/droppedNodes.ts'
 import { reportsNoSwarm, getHaltReason, diagnoseHost, hasManagerState } from '../../../diagnosis/hosts.ts'
 import { isInKeepNodes, findNodesToRemove } from '../../../diagnosis/nodesToRemove.ts'
 import { lacksManagerState, listKnownManagers } from '../../../diagnosis/orphans.ts'
@@ -29,11 +30,13 @@ export function checkForeignSwarms(
     reportsNoSwarm(facts, primaryManager) && spec.managers.some(host => getHaltReason(facts, host))
   if (isOwnSwarmUnknown) return []
   const unlistedNodeFindings = checkUnlistedNodes(topology, spec, primaryManager, facts)
+  const toClear = listDroppedNodesToClear(topology, facts)
+  const foreignHosts = findForeignNodes(playbookHosts, primaryManager, facts).filter(
+    host => !toClear.includes(host),
+  )
   return [
     ...checkPrimaryIsNoStrandedNode(topology, primaryManager, facts),
-    ...findForeignNodes(playbookHosts, primaryManager, facts).map(host =>
-      createForeignSwarmFinding(host, primaryManager, topology, facts),
-    ),
+    ...foreignHosts.map(host => createForeignSwarmFinding(host, primaryManager, topology, facts)),
     ...unlistedNodeFindings.map(finding => ({ ...finding, ...unlistedAs })),
   ]
 }
@@ -63,8 +66,8 @@ function createForeignSwarmFinding(
   if (wasInOwnSwarm && !isPrimaryOutsideSwarm && !halted)
     return {
       ...common,
-      message: `host ${host} still considers itself a member of the swarm, but manager ${primaryManager} no longer lists it`,
-      help: 'the node was removed from the swarm while it was offline: run `runbook recover site-rejoin FILE` to reset it and join it again',
+      message: `host ${host} still considers itself a member of the swarm, but manager ${primaryManager} does not list it. This plan does not clear the host, because ${explainWhyNodeIsNotCleared(topology, facts, host)}`,
+      help: 'if this swarm has removed the host, run `runbook recover site-rejoin FILE` to reset it and join it again',
     }
   if (halted)
     return {

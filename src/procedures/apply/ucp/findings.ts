@@ -1,3 +1,4 @@
+import { listDroppedNodeQueries } from '../../../diagnosis/droppedNodes.ts'
 import { findHostsToRemove } from '../../../diagnosis/nodesToRemove.ts'
 import { pickPrimaryManager } from '../../../diagnosis/primaryManager.ts'
 import {
@@ -59,6 +60,7 @@ export function listUcpPreflightQueries(topology: Topology, facts?: Facts): read
     ...(topology.backup ? ucp.managers.map(host => factQuery(backupNamesFact, host)) : []),
     ...listPodRangeQueries(topology),
     ...listQueriesAboutUnrepairedUcp(topology, facts),
+    ...listDroppedNodeQueries(topology, facts),
     ...ucp.managers.flatMap(host => [
       swarmNodesQuery(host),
       factQuery(swarmMembersFact, host),

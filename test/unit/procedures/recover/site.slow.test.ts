@@ -116,12 +116,12 @@ describe('a site that comes back', () => {
     expect(findings.find(({ host }) => host === 'm1')?.help).toContain('site-rejoin')
   })
 
-  it('may be a single worker that was removed, as the refusal of apply advises', async () => {
+  it('may be a single worker that was removed, which apply would take back too', async () => {
     const simulation = structuredClone(cluster.setup.simulation)
     const own = findNodeOfHost(simulation, 'w2')
     Reflect.deleteProperty(findSwarmOfHost(simulation, 'w2')?.swarm.nodes ?? {}, own?.id ?? '')
     const { findings } = await cluster.observe(simulation, products)
-    expect(findings.find(({ code }) => code === 'RB0840')?.help).toContain('recover site-rejoin')
+    expect(findings.filter(({ severity }) => severity === 'error')).toEqual([])
     const { run, observation, simulation: after } = await recovered(cluster, simulation, siteRejoin)
     expect([run.outcome, errors(observation)]).toEqual(['done', []])
     expect(observation.plan.steps.find(({ id }) => id === 'ucp.join@w2')).toMatchObject({

@@ -237,7 +237,7 @@ describe('a standing cluster', () => {
     expect(failures).toEqual([])
     expect(willRun.filter(({ id }) => id.startsWith('ucp.')).map(({ title }) => title)).toEqual([
       'Demote m3, which is down, so that it counts as a manager no more',
-      "Remove m3 from the swarm's list of nodes; its host is not touched: wipe it before it joins again",
+      "Remove m3 from the swarm's list of nodes; its host is not touched, and keeps its swarm state",
       'Join m4 as a manager and wait until its UCP is healthy',
     ])
     expect(names(done.simulation)).toEqual(NODES_WITH_M4)

@@ -1,0 +1,65 @@
+/** Hosts that the swarm has removed without their knowledge, and that the playbook wants as nodes again. */
+import { listClusterManagers } from '../compile/clusterSpec.ts'
+import { type Facts, lookUpAnswer } from '../plan/fact.ts'
+import type { FactRef, HostName } from '../plan/step.ts'
+import type { Topology } from '../playbook/topology.ts'
+import { getSwarmField } from '../products/docker/engineState.ts'
+import { nodeMembershipQuery } from '../products/docker/swarmFacts.ts'
+import { listTrackedVolumes } from '../products/volumes/declared.ts'
+import { lacksManagerState, listKnownManagers } from './orphans.ts'
+import { diagnoseSwarm } from './swarm.ts'
+import { getUcpVersion } from './ucpNodes.ts'
+import { findCopy } from './volumes.ts'
+
+/** Asks each host that the swarm does not list which managers it follows. */
+export function listDroppedNodeQueries(topology: Topology, facts: Facts = new Map()): readonly FactRef[] {
+  return diagnoseSwarm(topology, facts).foreign.flatMap(host => {
+    const nodeId = getSwarmField(facts, host, 'nodeId')
+    return nodeId ? nodeMembershipQuery(host, nodeId) : []
+  })
+}
+
+/** Lists the hosts that a plan may clear of their swarm state and join again. */
+export function listDroppedNodesToClear(topology: Topology, facts: Facts): readonly HostName[] {
+  const { foreign } = diagnoseSwarm(topology, facts)
+  return foreign.filter(host => explainWhyNodeIsNotCleared(topology, facts, host) === undefined)
+}
+
+/** Returns why clearing a host that the swarm does not list could lose something, or undefined if it cannot. */
+export function explainWhyNodeIsNotCleared(
+  topology: Topology,
+  facts: Facts,
+  host: HostName,
+): string | undefined {
+  const mayHaveBeenManager =
+    listClusterManagers(topology).includes(host) || !lacksManagerState(topology, facts, host)
+  if (mayHaveBeenManager) return "it may have a manager's copy of a swarm's data"
+  if (!followsOnlyCurrentManagers(topology, facts, host))
+    return 'it follows other managers than those that this swarm has now'
+  const [formerManager] = diagnoseSwarm(topology, facts).givenUp
+  if (formerManager) return `it may work for ${formerManager}, a manager that this swarm has given up`
+  const volume = listTrackedVolumes(topology).find(one => findCopy(topology, facts, one, host) !== null)
+  if (volume) return `it may have data of volume ${volume.name}`
+  const ucpVersion = getUcpVersion(host, facts)
+  const isCurrent = listClusterManagers(topology).some(
+    manager => getUcpVersion(manager, facts) === ucpVersion,
+  )
+  return ucpVersion === undefined || isCurrent ? undefined : `it runs another version of UCP, ${ucpVersion}`
+}
+
+/**
+ * A worker does not know its swarm's id. The managers' addresses alone would also match a former swarm on the same machines,
+ * and their node ids alone would match a copy that was restored from a backup.
+ */
+function followsOnlyCurrentManagers(topology: Topology, facts: Facts, host: HostName): boolean {
+  const managers = diagnoseSwarm(topology, facts).nodes.filter(({ role }) => role === 'manager')
+  const nodeId = getSwarmField(facts, host, 'nodeId')
+  const membership = nodeId ? lookUpAnswer(nodeMembershipQuery(host, nodeId), facts) : undefined
+  if (!membership || membership.managerIds.length === 0) return false
+  return (
+    membership.managerIds.every(known => managers.some(({ id }) => id === known)) &&
+    listKnownManagers(topology, facts, host).every(known =>
+      managers.some(({ hostname }) => hostname === known),
+    )
+  )
+}
