@@ -48,7 +48,7 @@ export const errorHints: readonly ErrorHint[] = [
   },
   {
     pattern: /replicas that are not working correctly|Unhealthy replicas:/,
-    hint: 'another DTR replica is unhealthy, or was destroyed without being removed from DTR. A replica can only join if all others are healthy: repair or remove that replica first, and never use --unsafe-join',
+    hint: 'another DTR replica is unhealthy, or was destroyed without being removed from DTR. A replica can only join or leave if all others are healthy: repair or remove that replica first, and never use --unsafe-join',
   },
   {
     pattern: /failed to poll wait container|504 Gateway Time-?out/i,
