@@ -7,7 +7,11 @@ import type { Topology } from '../../playbook/topology.ts'
 import { doBalancersForwardToProduct } from '../../products/balancer/front.ts'
 import { findImageSample } from '../../products/inventory/facts.ts'
 import { listBrokenTags } from '../../products/inventory/inventory.ts'
-import { listClientResults, isPullFailureSpecificToTest } from '../../products/registry/client.ts'
+import {
+  isCertificateUnverified,
+  listClientResults,
+  isPullFailureSpecificToTest,
+} from '../../products/registry/client.ts'
 import { registryMemberQuery } from '../../products/registry/facts.ts'
 import { staleMountQuery } from '../../products/registry/mount.ts'
 import { SERVER_IS_SILENT } from '../../products/storage/scripts.ts'
@@ -40,6 +44,9 @@ export function listRegistryEndpoints(topology: Topology): readonly ClientEndpoi
     if (answered.some(({ push = 'ok' }) => push === 'ok'))
       return { state: 'served', detail: 'answers; no pull tried', members }
     if (answered.length > 0) return { ...describeRefusedPushes(name), detail: 'pushes fail', members }
+    // Clients may trust a CA that runbook does not know.
+    if (results.some(isCertificateUnverified))
+      return { state: 'unknown', detail: 'its certificate is not trusted', members }
     const isDown = results.length > 0 || doBalancersForwardToProduct(topology, facts, 'registry') === false
     if (!isDown) return { state: 'unknown', detail: 'could not tell', members }
     // On a mount that hangs, a member still passes its own check.

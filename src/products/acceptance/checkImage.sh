@@ -3,11 +3,17 @@
 # pipe of its own. The checksums arrive in order, because each sha256sum holds the later pipes open until it ends.
 # shellcheck disable=SC2154
 base=$url/v2/$repository
+# A download may be redirected to an object store whose certificate DTR's CA has not signed. It gets no token, and the checksum vouches for it.
+is_whole_in_store() {
+  target=$(as -o /dev/null -w '%{redirect_url}' -H "$accept" "$base/$1") && [ -n "$target" ] || return 1
+  sum=$(printf 'url = "%s"\n' "$target" | curl -sS -k -g -L --max-time 10 --config - | sha256sum)
+  [ "sha256:${sum%% *}" = "${1#*/}" ]
+}
 verify() {
   sums=$({ { { as -L -H "$accept" "$base/$1" ${2+"$base/$2"} ${3+"$base/$3"} -o - -o /proc/self/fd/4 -o /proc/self/fd/3 |
     sha256sum >&5; } 4>&1 | sha256sum >&5; } 3>&1 | sha256sum; } 5>&1)
   for path in "$1" ${2-} ${3-}; do
-    [ "sha256:${sums%% *}" = "${path#*/}" ] || { echo "broken ${path#*/}"; exit 0; }
+    [ "sha256:${sums%% *}" = "${path#*/}" ] || is_whole_in_store "$path" || { echo "broken ${path#*/}"; exit 0; }
     sums=${sums#*-?}
   done
 }

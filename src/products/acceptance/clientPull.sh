@@ -1,12 +1,11 @@
 # Pulls an image through the load balancer, as a client would, and verifies its checksums.
 # If `$actions` is 'pull,push' and the image is intact, the script also pushes a layer.
-# TLS certificates are verified only during the login. Layer downloads may be redirected to an object store, whose certificate is
-# not signed by DTR's CA.
+# The password and the token are sent only to a verified certificate.
 . ../dtr/readArguments.sh
 actions=$5
 ca=/etc/docker/certs.d/$registry/ca.crt
 get() {
-  if [ -n "${token-}" ]; then set -- -k "$@"; elif [ -r "$ca" ]; then set -- --cacert "$ca" "$@"; fi
+  [ ! -r "$ca" ] || set -- --cacert "$ca" "$@"
   curl -sS --max-time 10 -H "Host: $registry" "$@"
 }
 head=$(get -o /dev/null -D - "$url/v2/") || exit

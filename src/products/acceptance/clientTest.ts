@@ -15,13 +15,14 @@ const CURL_FAILURES: { readonly [code: number]: string } = {
   7: 'the connection is refused',
   28: 'the connection times out',
   35: 'the connection is closed before TLS, as by a balancer without a healthy replica',
+  51: 'the certificate is for another name',
   52: 'the connection is closed without an answer',
   56: 'the connection is reset',
   60: 'the certificate is not trusted',
 }
 
 /** The failures that may concern only the asking host. */
-const LOCAL_FAILURES = [6, 60]
+const LOCAL_FAILURES = [6, 51, 60]
 
 type PullResult = {
   readonly pulled: 'whole' | 'absent' | 'broken' | 'failed'
@@ -42,7 +43,7 @@ export const clientPullFact: Fact<PullResult> = {
   name: 'acceptance.front',
   subject: (_, host) => `a pull by the registry's public name from ${host}`,
   about:
-    "A login and a pull of the test image by the registry's public name, so through the balancer, args {registry, port, repository, ref, actions, username, password}: null without curl, else {pulled: whole, absent, broken or failed, why, push}. With the actions 'pull,push' it also pushes a layer of 14 bytes, always the same. The password is sent only to a certificate that this host trusts.",
+    "A login and a pull of the test image by the registry's public name, so through the balancer, args {registry, port, repository, ref, actions, username, password}: null without curl, else {pulled: whole, absent, broken or failed, why, push}. With the actions 'pull,push' it also pushes a layer of 14 bytes, always the same. The password and the token are sent only to a certificate that this host trusts.",
   scope: 'cluster',
   volatile: true,
   probe: args => ({

@@ -3,7 +3,7 @@ import type { StatusRow } from '../../compile/product.ts'
 import { scriptCommand } from '../../os/scriptCall.ts'
 import { noMasking, parseKeyValueLines, getProperty, requireStringArg } from '../../os/text.ts'
 import { lookUpAnswer, factQuery, type Fact, type Facts, type TypedQuery } from '../../plan/fact.ts'
-import type { HostName } from '../../plan/step.ts'
+import type { HostName, Value } from '../../plan/step.ts'
 import type { RegistrySpec, Topology } from '../../playbook/topology.ts'
 import { isWildcardBind } from '../balancer/bindAddress.ts'
 import { balancerQuery } from '../balancer/facts.ts'
@@ -16,6 +16,7 @@ import {
   listArgsAndTokenServer,
 } from './facts.ts'
 import { digestOf, testImage } from './image.ts'
+import { loadedCopyPath, registryPaths } from './paths.ts'
 import { runningQuery } from './running.ts'
 
 /**
@@ -25,7 +26,11 @@ import { runningQuery } from './running.ts'
 const TEST_LAYER = 'runbook status'
 const TEST_LAYER_DIGEST = digestOf(TEST_LAYER)
 
-export const clientScript = embedScript('products/registry/client.sh', { TEST_LAYER, TEST_LAYER_DIGEST })
+export const clientScript = embedScript('products/registry/client.sh', {
+  TEST_LAYER,
+  TEST_LAYER_DIGEST,
+  LOADED_CERTIFICATE: loadedCopyPath(registryPaths.certificate),
+})
 
 /** Results of the test pull and push: 'ok' or the reason for the failure. `push` is absent if it was not tried. */
 type ClientResult = { readonly pull: string; readonly push?: string }
@@ -33,13 +38,17 @@ type ClientResult = { readonly pull: string; readonly push?: string }
 export const clientFact: Fact<ClientResult> = {
   name: 'registry.client',
   about:
-    "What a client gets at args {url}, asked by `status` alone: {pull, push}, each 'ok' or why it fails. It pulls the test image and pushes a layer of 14 bytes, always the same, to runbook/check. With {anonymous}, it only asks whether the registry answers.",
+    "What a client gets at args {url}, asked by `status` alone: {pull, push}, each 'ok' or why it fails. It pulls the test image and pushes a layer of 14 bytes, always the same, to runbook/check. It sends its login only once it has verified the certificate, by the CA in {authority}, the host's CAs or the member's own certificate. With {anonymous}, it only asks whether the registry answers.",
   scope: 'cluster',
   volatile: true,
   probe(args) {
     const scriptArgs = listArgsAndTokenServer(args, ['url', 'name', 'manifest', 'config', 'push'])
     const command = scriptCommand(clientScript, 'runbook-registry-client', scriptArgs)
-    return { ...command, stdin: buildCurlLoginFromArgs(args) }
+    const env = {
+      RB_TRUST: getProperty(args, 'anonymous') ? 'any' : 'own',
+      RB_AUTHORITY: (getProperty(args, 'authority') ?? '') as Value,
+    }
+    return { ...command, env, stdin: buildCurlLoginFromArgs(args) }
   },
   parse({ code, stdout }, args, masked = noMasking) {
     const fields = parseKeyValueLines(masked(stdout))
@@ -57,6 +66,8 @@ const STORAGE_FULL = 'the storage is full'
 const NO_TEST_IMAGE = 'the test image is not in the storage'
 const ONLY_ANSWERS = 'answers; no member could be asked to try a pull'
 const LOGIN_REFUSED = "the playbook's login is refused"
+const UNVERIFIED =
+  "its certificate cannot be verified, so no login was sent. Check that the address leads to this registry, and that 'registry.certificates.ca' or the member has the certificate's CA"
 
 /** Explanations for the registry's error responses. File system errors appear as errno numbers. */
 const KNOWN_CAUSES: readonly (readonly [RegExp, string])[] = [
@@ -69,6 +80,8 @@ const KNOWN_CAUSES: readonly (readonly [RegExp, string])[] = [
   [/^40[13] (?!no token)/, LOGIN_REFUSED],
   [/^405/, 'a member is read-only'],
   [/^503/, 'a member does not reach its storage'],
+  // curl before 7.49 cannot verify a name at another address.
+  [/^000 curl: \((51|60|77)\)|option --connect-to/, UNVERIFIED],
   [
     /^000 curl: \((35|52|56)\)/,
     'the connection is closed at once, as by a balancer without a member that is up',
@@ -126,6 +139,7 @@ export function listPushPullTestQueries(
       config: configDigest,
       push: spec.mirrorOf === undefined && !topology.withoutPush ? 'yes' : 'no',
       ...buildTestLoginQueryArgs(spec),
+      ...(spec.certificates && { authority: { ...spec.certificates.ca } }),
     }),
   )
 }
@@ -183,6 +197,8 @@ export function listClientResults(topology: Topology, facts: Facts): readonly Cl
 export function isPullFailureSpecificToTest({ pull }: ClientResult): boolean {
   return [NO_TEST_IMAGE, LOGIN_REFUSED, ONLY_ANSWERS].some(reason => pull.startsWith(reason))
 }
+
+export const isCertificateUnverified = ({ pull }: ClientResult): boolean => pull.startsWith(UNVERIFIED)
 
 export function isStorageFull(topology: Topology, facts: Facts): boolean {
   return listClientResults(topology, facts).some(({ push }) => push?.startsWith(STORAGE_FULL))
