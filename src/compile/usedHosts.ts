@@ -40,3 +40,10 @@ function groupHostsByUse(topology: Topology) {
   const jumpHosts = new Set(Object.values(hosts).flatMap(({ jump }) => jump ?? []))
   return { hostsWithRole, jumpHosts, allHosts: Object.keys(hosts) }
 }
+
+/** Returns the hosts that `apply` does without if they do not answer. One without a role may be a former member that is gone. */
+export function listOptionalHosts(topology: Topology): HostName[] {
+  const used = usedHosts(topology)
+  const withoutRole = topology.prune ? [] : lockableHosts(topology).filter(host => !used.includes(host))
+  return [...(topology.absent?.nodes ?? []), ...withoutRole]
+}

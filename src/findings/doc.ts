@@ -24,6 +24,8 @@ export type BlockedCommand =
 export type Meaning =
   /** The data is not lost, but on hosts or in a storage that the playbook no longer names. */
   | 'dataElsewhere'
+  /** `apply` ends the finding, without an edit. */
+  | 'endsWithApply'
   /** A fresh backup ends the finding. */
   | 'backupRequired'
   /** The swarm has too few managers to keep its quorum during a backup. */

@@ -187,10 +187,7 @@ describe.skipIf(reason !== undefined)('registry-ha.yml as it ships, through the 
   test('goes from three members to two', async () => {
     site.set('registry.hosts', ['r1', 'r2'])
     const phase = await client.during('3 to 2 members', async () => {
-      expect((await type('plan', site.file)).output).toContain(
-        `runbook apply ${site.file} --prune to stop the registry`,
-      )
-      await site.done('apply', site.file, '--prune', '--yes')
+      await site.done('apply', site.file, '--yes')
       await expectHealthy()
     })
     expect(failures(phase)).toEqual({})

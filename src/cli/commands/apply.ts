@@ -13,6 +13,7 @@ import { startClusterThenRun } from '../../workflow/apply/startClusterThenRun.ts
 import { findRequiredApprovals } from '../../workflow/approvals/approvals.ts'
 import { resolveApplyInput, requireSamePlan, describePlanChanges } from '../../workflow/runs/stale.ts'
 import { loadValidPlaybook, loadPlaybookToApply } from '../../workflow/observe/load.ts'
+import { listOptionalHosts } from '../../compile/usedHosts.ts'
 import { applyMayFailFlag } from '../../workflow/observe/mayFail.ts'
 import { getWithoutAndOnlyFlagValues } from '../../workflow/observe/onlyFlag.ts'
 import type { ForgeFlags } from '../../workflow/reviews/namedForge.ts'
@@ -77,7 +78,7 @@ export async function apply(typed: ApplyArgs, io: Io): Promise<number> {
   const style = args.output === 'json' ? io.errStyle : io.outStyle
   const isReplanned = (currentPlan: SavedPlan): boolean =>
     saved !== undefined && args.replan === true && saved.digest !== currentPlan.digest
-  const optionalHosts = [...(validPlaybook.topology.absent?.nodes ?? []), ...validPlaybook.without]
+  const optionalHosts = [...listOptionalHosts(validPlaybook.topology), ...validPlaybook.without]
   const applyAgain: RepeatCommand = (flags, { plan }, quiet) =>
     apply(
       {

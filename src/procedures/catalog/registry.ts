@@ -10,6 +10,7 @@ import { registryMemberQuery, registryFacts } from '../../products/registry/fact
 import {
   hasPlaybookRegistryQuery,
   belongsFact,
+  listFormerRegistryQueries,
   listHostsToRemoveRegistryFrom,
   reportFormerRegistryHostsLeftRunning,
 } from '../../products/registry/formerMembers.ts'
@@ -54,13 +55,16 @@ export const registry: Product = {
         listenerQuery(host, spec.port),
         accountQuery(host, spec.uid),
       ]),
-      ...listHostsToRemoveRegistryFrom(topology).map(host => hasPlaybookRegistryQuery(topology, host)),
+      ...listHostsToRemoveRegistryFrom(topology, facts ?? new Map()).map(host =>
+        hasPlaybookRegistryQuery(topology, host),
+      ),
       ...listQueriesForPreinstalledEngines(topology),
       ...listUpstreamQueries(topology),
       ...(facts ? listLostStorageQueries(topology, facts) : []),
       ...(facts ? listStaleMountQueries(topology, facts) : []),
     ]
   },
+  listFindingQueries: listFormerRegistryQueries,
   planners: { converge: convergeRegistry },
   quorums: () => [],
   listMembers: listRegistryMembers,

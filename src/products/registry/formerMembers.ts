@@ -55,12 +55,31 @@ function reportUnreadableStorageMarkers(topology: Topology, facts: Facts): reado
   })
 }
 
-/** Warns of hosts removed from `registry.hosts` whose registry this run does not stop. */
+/** Reports the hosts removed from `registry.hosts` whose registry this run does not stop. */
 export function reportFormerRegistryHostsLeftRunning(topology: Topology, facts: Facts): readonly Finding[] {
-  return findFormerRegistryHosts(topology, facts)
-    .filter(host => !listHostsToRemoveRegistryFrom(topology).includes(host))
-    .filter(host => !topology.givenUp?.some(({ name }) => name === host))
-    .map(host => reportFormerRegistryHost(topology, host, 'RB1054', 'warning'))
+  const hasRegistry = (host: HostName) => lookUpAnswer(hasPlaybookRegistryQuery(topology, host), facts)
+  const isStopped = (host: HostName): boolean =>
+    listHostsToRemoveRegistryFrom(topology, facts).includes(host) && hasRegistry(host) !== undefined
+  const isUpInBalancer = (host: HostName): boolean =>
+    readBalancerServerStates(topology.loadBalancer, facts).some(
+      state => state?.servers['registry']?.[host] === 'up',
+    )
+  return listFormerMembers(topology, facts)
+    .filter(host => !isStopped(host) && hasRegistry(host) !== false)
+    .map(host => {
+      const isKnownToServe = hasRegistry(host) === true || (!topology.hosts[host] && isUpInBalancer(host))
+      return reportFormerRegistryHost(topology, host, 'RB1054', isKnownToServe ? 'error' : 'warning')
+    })
+}
+
+/** Lists the hosts that the storage or a balancer knows as members, and that have neither stayed nor been given up. */
+function listFormerMembers(topology: Topology, facts: Facts): readonly HostName[] {
+  const inBalancers = listServersInBalancers(topology, facts, 'registry').filter(
+    host => topology.hosts[host] && !topology.registry?.hosts.includes(host),
+  )
+  return [...new Set([...findFormerRegistryHosts(topology, facts), ...inBalancers])].filter(
+    host => !topology.givenUp?.some(({ name }) => name === host),
+  )
 }
 
 function reportFormerRegistryHost(
@@ -75,13 +94,17 @@ function reportFormerRegistryHost(
     severity,
     path: ['registry', 'hosts'],
     message: `'${host}' is no longer a registry host in the playbook, but its registry may still accept pushes`,
-    help: `${addHostAdvice}run runbook apply FILE --prune to stop the registry on the removed host. If that host no longer exists, delete its marker file .runbook-${topology.name}.${host} from the storage`,
+    help: `${addHostAdvice}run runbook apply FILE to stop the registry on the removed host. If that host no longer exists, delete its marker file .runbook-${topology.name}.${host} from the storage`,
   }
 }
 
-export function listHostsToRemoveRegistryFrom(topology: Topology): readonly HostName[] {
-  if (!topology.prune) return []
-  return lockableHosts(topology).filter(host => !topology.registry?.hosts.includes(host))
+/** `apply` stops the former members that it knows of. With `--prune`, it looks on every host. */
+export function listHostsToRemoveRegistryFrom(topology: Topology, facts: Facts): readonly HostName[] {
+  const others = lockableHosts(topology).filter(host => !topology.registry?.hosts.includes(host))
+  if (topology.prune) return others
+  // A repair or a restore must not depend on a former member.
+  if (topology.toleratesRisks) return []
+  return listFormerMembers(topology, facts).filter(host => others.includes(host))
 }
 
 export const belongsFact: Fact<boolean> = {

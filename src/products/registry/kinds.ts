@@ -65,7 +65,7 @@ export const registryStepKinds: readonly KindDoc[] = [
   {
     kind: 'registry.remove',
     title: 'Remove the registry from a host permanently',
-    when: '`runbook reset`, on every member of an open-source registry; `runbook apply FILE --prune`, on a host of the playbook that is no member any more.',
+    when: '`runbook reset`, on every member of an open-source registry; `runbook apply`, on a host of the playbook that is no member any more.',
     does: 'Stops and disables the registry, and deletes the files that runbook wrote: configuration, users, certificate, key and systemd unit.',
     care: 'After a reset clients can neither push nor pull. Images stay, on shared storage and on the disks of the hosts; so do packages and mounts. `runbook apply` brings the registry back with them.',
     mayInterrupt: 'all pushes and pulls that go to a removed member',

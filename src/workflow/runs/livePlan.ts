@@ -1,3 +1,4 @@
+import { listOptionalHosts } from '../../compile/usedHosts.ts'
 import { resolve } from 'node:path'
 import { products } from '../../procedures/catalog/products.ts'
 import type { ValidPlaybook } from '../observe/load.ts'
@@ -29,7 +30,7 @@ export async function planAgainstHosts(
       playbook.path,
       resolve(io.cwd, runsDir),
     )
-    requireReachable(observation, [...(playbook.topology.absent?.nodes ?? []), ...playbook.without], playbook)
+    requireReachable(observation, [...listOptionalHosts(playbook.topology), ...playbook.without], playbook)
     const present = await readCurrentFiles(observation, runtime, sessions)
     const at = new Date(io.clock.now()).toISOString()
     const paces = readRecentDurations(resolve(io.cwd, runsDir))

@@ -1,6 +1,6 @@
 /** Adds the risks to a report. They are no part of the assessment, so a repair neither waits for them nor tries to end them. */
-import { insertPlaybookPath } from '../../adapters/terminal/formatCommand.ts'
-import { listRisks } from '../../findings/finding.ts'
+import { formatCommand, insertPlaybookPath } from '../../adapters/terminal/formatCommand.ts'
+import { listRisks, means } from '../../findings/finding.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import type { Advice, ReportedFinding, StatusReport } from '../../views/status.ts'
 import { listFindingsOfProducts, toReportedFinding } from './machines.ts'
@@ -25,6 +25,7 @@ export function withRisks(report: StatusReport, context: StatusContext): StatusR
   // A fault without advice has its own closing sentence.
   const isFaultUnadvised = verdict !== 'ok' && advice.length === 0
   const position = advice.findIndex(one => verdict === 'ok' || shouldFollowEdit(one))
+  const riskAdvice = adviseOnRisks(risks, playbook.file)
   return {
     ...report,
     verdict: verdict === 'ok' ? 'at risk' : verdict,
@@ -33,7 +34,8 @@ export function withRisks(report: StatusReport, context: StatusContext): StatusR
     risks,
     advice: isFaultUnadvised
       ? advice
-      : advice.toSpliced(position === -1 ? advice.length : position, 0, adviseOnRisks(risks)),
+      : advice.toSpliced(position === -1 ? advice.length : position, 0, riskAdvice),
+    next: isFaultUnadvised ? report.next : [...new Set([...report.next, ...riskAdvice.next])],
   }
 }
 
@@ -42,7 +44,12 @@ function shouldFollowEdit({ next }: Advice): boolean {
   return next.some(command => /^runbook (plan|apply|backup create)\b/.test(command))
 }
 
-function adviseOnRisks(risks: readonly ReportedFinding[]): Advice {
+function adviseOnRisks(risks: readonly ReportedFinding[], file: string): Advice {
+  if (risks.every(risk => means(risk, 'endsWithApply')))
+    return {
+      say: 'apply the playbook, which ends this risk',
+      next: [formatCommand({ verb: 'plan', file }), formatCommand({ verb: 'apply', file })],
+    }
   const fixes = risks.map(({ code, message, help = message }) => sanitizeOutput(`${code}: ${help}`))
   const subject = risks.length === 1 ? 'this risk' : 'these risks'
   const heading = `end ${subject}, or accept ${risks.length === 1 ? 'it' : 'them'} as \`runbook explain CODE\` shows:`

@@ -17,7 +17,7 @@ a former balancer is pruned although no balancer remembers it:
   - apply --prune 0 loadBalancer.addressGone@lb1
 removing configuration needs no backup:
   - 'registry-ha: set registry.hosts ["r3","r4"]; follow-advice; set loadBalancer.hosts ["lb1","lb3"]; replace-disk r3; set registry.port 5001'
-  - apply --prune 0 registry.remove@r1; never apply 12 RB0869
+  - apply 0 registry.remove@r1; never apply 12 RB0869
 no restore is advised while former members have the images:
   - 'registry-ha: replace-disk r3; set registry.hosts ["r3","r4"]; set storage.url "nfs://198.51.100.41/export/registry"'
   - status RB1057; never status RB1057 next:restore
@@ -314,7 +314,7 @@ no empty DTR is installed because a rebuilt host has Docker off:
   - apply 137; restore 0 restore.dtr; never dtr.install
 the twin sends clients of NGINX only to its servers:
   - 'registry-ha: set loadBalancer.kind "nginx"; set registry.hosts ["r1","r2"]; rotate REGISTRY_SECRET'
-  - apply 0 loadBalancer.configure; registry.remove@r3
+  - apply 0 registry.remove@r3 loadBalancer.configure
 a resume without a host does not hide that the storage was wiped:
   - 'registry-ha: power-off r1; next-run host-dies 11 0; rotate ALICE_PASSWORD; apply --without r1; pause-uploads; lose-storage'
   - apply --without 17; restore 0 restore.images; never resume 0
@@ -322,8 +322,8 @@ a new plan for a backup does not overwrite the set that is complete:
   - 'dtr-ha: next-run killed 17 0; backup create; replace-disk m1'
   - backup create 137 backup.dtr; resume --replan
 a locked apply advises fetching a run that began on another machine:
-  - 'registry-ha: replace-disk r3; set registry.hosts ["r1","r2"]; follow-advice; storage-full; next-run controller-lost 1 0; set registry.uid 5001; follow-advice'
-  - apply --prune 14; resume --from-host
+  - 'registry-ha: replace-disk r3; set registry.hosts ["r1","r2"]; follow-advice; storage-full; next-run controller-lost 1 0; set registry.uid 5001; apply; apply; follow-advice'
+  - apply 14; resume --from-host
 DTR is not pointed at a manager whose new certificate is half installed:
   - 'dtr-ha: next-run fails 16 0; wipe-replica d2; set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply --prune'
   - apply --prune 15 ucp.recertify; 0 ucp.recertify
@@ -566,7 +566,7 @@ a drill does not refill an emptied storage while the playbook names another one:
   - drill 12 RB1057; restore 0 restore.images@r1
 a new plan frees a host that has left the playbook:
   - 'registry-ha: own-steps 2; next-run killed 3 0; apply; set registry.hosts ["r1","r2"]; set loadBalancer.registry.port 443'
-  - resume --replan 0; apply --prune 0 registry.remove@r3
+  - resume --replan 0 registry.remove@r3
 a start of a replica that has hung is repeated at once:
   - 'dtr-ha: stop-replica d2; next-run hangs 0 0; apply; wipe-replica d1'
   - apply 17 dtr.start@d2; resume dtr.start@d2
@@ -596,7 +596,7 @@ no run is resumed that would wait for a quorum which DTR has lost:
   - status next:abandon; recover dtr-majority-loss 0 dtr.repair@d3; never resume
 a new plan that is killed leaves no lock on a host that has left the playbook:
   - 'registry-ha: set registry.port 5001; next-run host-dies 1 0; apply; set registry.hosts ["r2","r3","r4"]; power-on r1; next-run killed 1 0; follow-advice'
-  - resume --replan 137; apply --prune 0 registry.remove@r1
+  - resume --replan 137; resume 0 registry.remove@r1
 logins leave the balancer before a manager with another CA joins:
   - 'dtr-ha: set ucp.certificates {"ca":"files/ca.pem","cert":"files/ucp-cert.pem","key":"file:files/ucp-key.pem"}; apply; set ucp.certificates null; set ucp.managers ["m1","m2","m3","m4","m5"]'
   - apply 0 dtr.reconfigure@d1:before-joins ucp.join@m4; never dtr.login
@@ -824,7 +824,7 @@ a backup does not take the place of a wiped export that got new images:
   - status RB1057; person edits; never RB0552 registry.member
 a former member is pruned although its unit was deleted:
   - 'registry-ha: delete-file r2 /etc/systemd/system/docker-registry.service; set registry.hosts ["r1","r3"]; apply; apply --prune'
-  - apply --prune 0 registry.remove@r2
+  - apply 0 registry.remove@r2
 a recovery that gives the members a new scheme also sets the balancers up:
   - 'registry-ha: without-record; set registry.certificates null; set loadBalancer.kind "nginx"; stop r2 docker-registry; recover registry-member-loss'
   - recover registry-member-loss 0 loadBalancer.configure; never recover lb-loss
@@ -974,7 +974,7 @@ a former balancer that no new one knows is named as the holder of the address:
   - apply 12 RB0639; never apply RB0635
 the marker of a former member with a new disk blocks no collection:
   - 'registry-ha: set registry.hosts ["r1","r2"]; replace-disk r3; apply; collect'
-  - apply 0 RB1054; collect 0 registry.collect
+  - apply 0; collect 0 registry.collect
 members keep their scheme while no balancer answers:
   - 'registry-ha: set loadBalancer.hosts ["lb2"]; set registry.certificates null; power-off lb2; follow-advice'
   - status 11; apply --prune 0 registry.member; never --without registry.member
@@ -1106,7 +1106,7 @@ a run is planned anew if a rotated secret makes its rest interrupt uploads:
   - resume --replan 0 RB1058 registry.member@r1
 a lock that is left on a former member does not keep it from being pruned:
   - 'registry-ha: stop r2 docker-registry; next-run host-dies 0 15; apply; set registry.hosts ["r2","r3"]; apply; power-on r1; follow-advice'
-  - apply 11; apply --prune 0 registry.remove@r1
+  - apply 11; resume --replan 0 registry.remove@r1
 a repair of replaced members does not run beside the apply of the new ones:
   - 'registry-ha: set registry.hosts ["r1","r2"]; apply --prune; set registry.hosts ["r3","r4"]; storage-down; next-run second-operator 0 0; recover registry-storage-loss; follow-advice'
   - recover registry-storage-loss 14

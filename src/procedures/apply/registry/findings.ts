@@ -96,11 +96,11 @@ function reportUidSharedWithUser({ uid }: RegistrySpec, facts: Facts, host: Host
   return [
     {
       code: 'RB1056',
-      severity: 'warning',
+      severity: 'error',
       path: ['registry', 'uid'],
       host,
       message: `the registry's uid ${uid} belongs to the user '${account.name}' on ${host}, who could read the registry's key and change its images`,
-      help: "set 'registry.uid' in the playbook to a user id that is unused on all registry hosts",
+      help: "set 'registry.uid' in the playbook to a user id that is unused on all registry hosts, and give the stored images to it. If that account is the registry's own, accept RB1056",
     },
   ]
 }

@@ -20,7 +20,7 @@ import { findHostsWithStorageMarker } from '../../../diagnosis/registry.ts'
 export const removeMembers: StepPlanner = context =>
   (context.topology.registry?.hosts ?? []).map(host => buildRemoveStep(context, host))
 
-/** With `--prune`, stops the registry on hosts that left `registry.hosts`, and deletes their marker files from the storage. */
+/** Stops the registry on hosts that left `registry.hosts`, and deletes their marker files from the storage. */
 export const pruneMembers: StepPlanner = context => {
   const { topology, facts } = context
   const folder = getStorageFolder(topology.storage)
@@ -30,7 +30,7 @@ export const pruneMembers: StepPlanner = context => {
   const areMarkersUnread = listStorageMarkerFileQueries(topology).some(
     query => lookUpAnswer(query, facts)?.unreadable !== undefined,
   )
-  return listHostsToRemoveRegistryFrom(topology).flatMap(host => {
+  return listHostsToRemoveRegistryFrom(topology, facts).flatMap(host => {
     const hasRegistry = lookUpAnswer(hasPlaybookRegistryQuery(topology, host), facts)
     const mayHaveMarker = hostsWithMarker.includes(host) || (hasRegistry === true && areMarkersUnread)
     const hasMarker = folder !== undefined && member !== undefined && mayHaveMarker

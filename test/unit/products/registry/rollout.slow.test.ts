@@ -185,9 +185,10 @@ describe('a rolling change of the registry', () => {
     expect(warning?.message).toContain('unmounted and mounted again on r1, r2, r3')
   })
 
-  it('stops a former member with --prune, and warns of it without', async () => {
+  it('stops a former member with --prune, and refuses to leave one running that it cannot reach', async () => {
     const fewer = changed({ hosts: ['r1', 'r2'] })
-    expect(await findingsOf(fewer, whole, 'RB1054')).toHaveLength(1)
+    const { r3: _, ...hosts } = fewer.hosts
+    expect(await findingsOf({ ...fewer, hosts }, whole, 'RB1054')).toMatchObject([{ severity: 'error' }])
     const { simulation, failures } = await apply({ ...fewer, prune: true }, whole)
     expect([failures, getFilesLoadedByRegistry(simulation, 'r3'), inService(simulation)]).toEqual([
       [],
@@ -224,7 +225,9 @@ describe('hosts that had a life before', () => {
       shell: '/bin/bash',
       home: '/home/ann',
     }
-    expect(await findingsOf(topology, simulation, 'RB1056')).toMatchObject([{ host: 'r1' }])
+    expect(await findingsOf(topology, simulation, 'RB1056')).toMatchObject([
+      { host: 'r1', severity: 'error' },
+    ])
     expect(await findingsOf(topology, whole, 'RB1056')).toEqual([])
   })
 
