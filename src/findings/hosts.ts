@@ -318,7 +318,9 @@ export const hostsDocs = {
     fix: 'Bring the node back, then resume the run. `runbook apply` removes the constraints too, and restarts no task for that.',
   },
   RB1255: {
-    severity: 'warning',
+    severity: 'error',
+    blocks: ['apply'],
+    isRisk: true,
     acceptable: true,
     title: 'A step cannot wait for the step before it on the other hosts',
     why: 'A `when` that uses a fact with `after` may hold on any host, so runbook takes the members down one at a time. One host then runs all steps from the stop to the start before the next host begins.',

@@ -124,6 +124,14 @@ export const referencesDocs = {
     why: 'A step file declares its parameters under `vars`. Parameters without a default must be passed under `with`.',
     fix: 'Give under `with` what the message names.',
   },
+  RB0227: {
+    severity: 'error',
+    isRisk: true,
+    acceptable: true,
+    title: 'A variable does not reach the steps for which it seems to be meant',
+    why: 'A step file sees only its own defaults and what `with` passes. If its caller has another value of the same name, runbook cannot tell which one is meant. A `--set` of a variable that nothing reads would change nothing.',
+    fix: 'Name the variable under `with`, with the value that the file is to use. Leave out a `--set` that is not needed.',
+  },
   RB0228: {
     severity: 'error',
     title: 'A folder cannot be copied because it is empty or has too many files',

@@ -86,12 +86,6 @@ export const textDocs = {
     why: 'YAML drops the zeros of unquoted numbers: the version `1.10` is read as 1.1, and the file mode `0644` as 644 (or 420 in YAML 1.1).',
     fix: 'Quote it if the zero matters; drop the zero if it does not.',
   },
-  RB0115: {
-    severity: 'warning',
-    title: 'yes, no, on and off are read as strings, not as booleans',
-    why: 'YAML 1.1 reads yes, no, on and off as booleans, but playbooks use YAML 1.2, which reads them as strings.',
-    fix: 'Write true or false, or quote the word.',
-  },
   RB0116: {
     severity: 'error',
     title: 'The YAML merge key `<<` needs a map as its value',

@@ -83,6 +83,7 @@ export interface Fact<Answer extends Json = Json> {
     args: Json | undefined,
     masked?: (text: string) => string,
     report?: ReportBadFile,
+    readSecret?: (reference: string) => string,
   ): Answer | null | undefined
   /**
    * Returns glob patterns that tell from the command's output whether the answer matches the expected value `is`.

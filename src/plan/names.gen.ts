@@ -373,6 +373,7 @@ export type FactName =
   | 'step.cron'
   | 'step.decided'
   | 'step.dependencies'
+  | 'step.downloadedFrom'
   | 'step.edited'
   | 'step.file'
   | 'step.firewall'

@@ -162,10 +162,6 @@ function convertScalar(node: Node, range: Range, text: string, report: Report): 
     const help = `quote it ('${written}') when each digit counts; write ${String(value)} when not`
     report('RB0114', range, `${written} is read as the number ${String(value)}`, help)
   }
-  if (isPlain && /^(?:yes|no|on|off)$/i.test(written)) {
-    const help = `write true or false, or quote it ('${written}') when the text is meant`
-    report('RB0115', range, `${written} is a string in YAML 1.2, not a boolean`, help)
-  }
   if (typeof value === 'string' && value.includes('\0')) {
     const message = 'this text contains a NUL character, which no command, path or name can carry'
     const help = `delete it ("\\0"); a file with such content is sent as it is by 'file.source'`

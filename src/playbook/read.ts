@@ -112,11 +112,10 @@ export function readPlaybook(
   const overlaps =
     root === undefined ? [] : [...checkOwnIdentity(root, files), ...checkInheritedAddresses(root, files)]
   const schemaErrorOffsets = new Set(shape.problems.map(({ range }) => range.start))
-  // Avoid double reports: drop the warning about an ambiguous value (an unquoted `no`) if it also has a schema error.
-  const isAmbiguousScalar = (code: string) => code === 'RB0114' || code === 'RB0115'
+  // Avoid double reports: drop the warning about an ambiguous value (an unquoted 0644) if it also has a schema error.
   const fromText = files
     .flatMap(({ problems }) => problems)
-    .filter(({ code, range }) => !isAmbiguousScalar(code) || !schemaErrorOffsets.has(range.start))
+    .filter(({ code, range }) => code !== 'RB0114' || !schemaErrorOffsets.has(range.start))
   const placed = [...fromText, ...fromMerge, ...fromHostsFile, ...overlaps, ...shape.problems].map(problem =>
     locateInFiles(files, problem.range, { ...problem, severity: getFindingDoc(problem.code).severity }),
   )

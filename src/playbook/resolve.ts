@@ -26,6 +26,7 @@ import { resolveSupport } from './resolveSupport.ts'
 import { Sources } from './sources.ts'
 import type { FactSpec } from './steps.ts'
 import type { SshSpec, Topology } from './topology.ts'
+import { listUnreadSetNames } from './unreachedValues.ts'
 import { resolveValues, type Values } from './values.ts'
 
 export const EMPTY_RESOLVE_CONTEXT: ResolveContext = {
@@ -104,7 +105,13 @@ export function resolvePlaybook(
     ...(playbook.procedure && { procedure: true }),
     ...(services.length > 0 && { services }),
   }
-  return { topology, findings, placeOf }
+  const hasErrors = findings.some(({ severity }) => severity === 'error')
+  const unreadSetNames = hasErrors ? [] : listUnreadSetNames(playbook, topology, given)
+  return {
+    topology: unreadSetNames.length > 0 ? { ...topology, unreadSetNames } : topology,
+    findings,
+    placeOf,
+  }
 }
 
 function buildFactSpec({ format = 'text', secret, default: fallback, ...command }: WrittenFact): FactSpec {

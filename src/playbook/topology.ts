@@ -60,6 +60,8 @@ export interface Topology {
   readonly only?: SelectedScope
   readonly procedure?: true // The custom steps are a task, and no lasting state.
   readonly continues?: Continuation // Set by `resume --edited`.
+  /** The variables that `--set` gives, and that nothing reads. */
+  readonly unreadSetNames?: readonly string[]
   /** Warnings and errors that the playbook's `accept` section waives, each with a reason. */
   readonly accepts?: readonly Acceptance[]
   readonly support?: readonly SupportOverride[] // End-of-support dates that override the built-in ones.

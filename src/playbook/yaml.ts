@@ -23,8 +23,8 @@ export function parseYaml(text: string): Parsed {
   return convertYamlDocument(document, text, lines)
 }
 
-/** YAML problems that matter only in playbooks: custom tags, numbers that lose digits, and an unquoted `yes` or `no`. */
-const PLAYBOOK_ONLY_CODES = new Set(['RB0110', 'RB0114', 'RB0115'])
+/** YAML problems that matter only in playbooks: custom tags, and numbers that lose digits. */
+const PLAYBOOK_ONLY_CODES = new Set(['RB0110', 'RB0114'])
 
 /** Parses YAML written for another tool, with a playbook's size and depth limits but without its style rules. */
 export function parseNonPlaybookYaml(

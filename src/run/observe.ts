@@ -99,7 +99,11 @@ export async function readFactsFromHosts(
           const answer =
             exit?.code === undefined
               ? undefined
-              : tryParseQueryOutput(fact, { ...exit, asking }, ref.args, { redact: runtime.redact, report })
+              : tryParseQueryOutput(fact, { ...exit, asking }, ref.args, {
+                  redact: runtime.redact,
+                  secret: runtime.secret,
+                  report,
+                })
           if (answer === undefined) {
             const reason = fact.secret ? SECRET_ANSWER_REASON : describeFailedQuery(exit, runtime)
             failureReasons.set(key, reason)
@@ -194,10 +198,14 @@ export function tryParseQueryOutput(
   fact: Fact,
   exit: Exit,
   args: Json | undefined,
-  { redact, report }: Pick<Runtime, 'redact'> & { readonly report?: ReportBadFile },
+  {
+    redact,
+    report,
+    secret,
+  }: Pick<Runtime, 'redact'> & Partial<Pick<Runtime, 'secret'>> & { readonly report?: ReportBadFile },
 ): Json | undefined {
   try {
-    return fact.parse(exit, args, text => redact.text(text), report)
+    return fact.parse(exit, args, text => redact.text(text), report, secret)
   } catch {
     return undefined
   }

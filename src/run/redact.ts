@@ -21,6 +21,8 @@ const MIN_SECRET_LENGTH = 4
 /** Minimum length of a masked base64 fragment. Shorter fragments could match by chance. */
 const MIN_FRAGMENT_LENGTH = 6
 
+export const isTooShortToMask = (secret: string): boolean => secret.trim().length < MIN_SECRET_LENGTH
+
 /** All secrets registered in this process, with their patterns. Used to mask the crash message. */
 const knownSecrets = new Map<string, SecretPatterns>()
 

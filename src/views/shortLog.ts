@@ -36,6 +36,7 @@ export interface ShortLogOptions {
 interface EndedStep {
   readonly step: Step
   readonly result: StepResult
+  readonly lacksValue: boolean
   readonly sinceMs: number
   readonly untilMs: number
 }
@@ -113,7 +114,13 @@ export function createShortLogView(rawPlan: Plan, options: ShortLogOptions): Vie
     const checksChange = isWaitFor(step) && changedHosts.has(step.host)
     if (event.how !== 'already' && !isCheck(step)) changedHosts.add(step.host)
     if (event.how !== 'already' || !progress.hidesNoOps || checksChange) {
-      progress.ended.push({ step, result: event.how, sinceMs, untilMs })
+      progress.ended.push({
+        step,
+        result: event.how,
+        lacksValue: event.lacks !== undefined,
+        sinceMs,
+        untilMs,
+      })
       heldLines.add(progress)
     }
     if (progress.stepsLeft === 0) flushInOrder(event.at, progress)
@@ -202,7 +209,9 @@ function groupStepsIntoLogLines(
 function summarizeStepResults(endedSteps: readonly EndedStep[]): string {
   const count = (result: StepResult): number => endedSteps.filter(step => step.result === result).length
   const unchanged = endedSteps.every(({ step }) => isWaitFor(step)) ? 'passed' : 'already done'
-  const idle = endedSteps.some(({ step }) => hasLateCondition(step)) ? 'skipped' : unchanged
+  const idle = endedSteps.some(({ step, lacksValue }) => lacksValue || hasLateCondition(step))
+    ? 'skipped'
+    : unchanged
   if (count('already') === endedSteps.length) return idle
   const firstMs = Math.min(...endedSteps.map(({ sinceMs }) => sinceMs))
   const lastMs = Math.max(...endedSteps.map(({ untilMs }) => untilMs))

@@ -4,7 +4,7 @@ import { isAbsolute, join } from 'node:path'
 import { visitNestedObjects } from '../../plan/collections.ts'
 import { toUtf8 } from '../../plan/encoding.ts'
 import { BINARY_MARK, EXACT_FILE } from '../../plan/exactFile.ts'
-import { noteResolvedSecret } from '../../run/redact.ts'
+import { isTooShortToMask, noteResolvedSecret } from '../../run/redact.ts'
 import { CommandError } from '../terminal/exit.ts'
 import { requireSameSandbox } from '../terminal/sandbox.ts'
 import { readSecretAge } from './age.ts'
@@ -20,6 +20,14 @@ export function listSecretReferences(value: unknown): readonly string[] {
     if ('secret' in node && typeof node.secret === 'string') references.add(node.secret)
   })
   return [...references].sort()
+}
+
+const isTooShortByReference = new Map<string, boolean>()
+
+/** Lists the secrets in a value that have been read, and were too short to be masked. */
+export function listUnmaskedSecrets(value: unknown): readonly string[] {
+  if (!isTooShortByReference.values().some(Boolean)) return []
+  return listSecretReferences(value).filter(reference => isTooShortByReference.get(reference))
 }
 
 /**
@@ -82,6 +90,7 @@ export function readAndMaskSecrets(
     const result = lookUp?.(reference) ?? readSecret(reference, sources)
     if ('error' in result) return result
     noteResolvedSecret(result.value)
+    isTooShortByReference.set(reference, isTooShortToMask(result.value))
     values.set(reference, result.value)
     return result
   }

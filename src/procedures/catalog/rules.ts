@@ -3,6 +3,7 @@ import { type Finding, createFinding } from '../../findings/finding.ts'
 import type { FindingDoc } from '../../findings/doc.ts'
 import { expressionRuleDocs, getFindingDoc, hostDocs, isCode, ruleDocs } from '../../findings/registry.ts'
 import type { Acceptance, Topology } from '../../playbook/topology.ts'
+import { checkValuesReachSteps } from '../../playbook/unreachedValues.ts'
 import { checkBalancerSpec } from '../../products/balancer/rules.ts'
 import { checkDockerSpec } from '../../products/docker/rules.ts'
 import { checkDtrSpec } from '../../products/dtr/rules.ts'
@@ -17,6 +18,7 @@ import { checkVolumeDecisions } from '../../products/volumes/rules.ts'
 import { checkBackupSpec } from '../backup/rules.ts'
 
 const productRules = [
+  checkValuesReachSteps,
   checkDockerSpec,
   checkBundleHasReleases,
   checkUcpSpec,

@@ -11,6 +11,7 @@ import { readHandOverCommand } from '../../products/customServices/handOver.ts'
 import { isNodeOutageOp, outageFact } from '../../products/maintenance/nodeOutage.ts'
 import { upgradesFact } from '../../steps/kinds/availableUpgrades.ts'
 import { commandFact } from '../../steps/kinds/command.ts'
+import { downloadSourceFact } from '../../steps/kinds/downloadSource.ts'
 import { versionsFact } from '../../steps/kinds/upgrade.ts'
 import { VALIDATE_SCRIPT_NAME } from '../../steps/kinds/validatedWrite.ts'
 import { conditionFact } from '../../steps/language/runtimeCondition.ts'
@@ -93,6 +94,7 @@ const UNDESCRIBED_FACTS = [
   conditionFact.name,
   commandFact.name,
   outageFact.name,
+  downloadSourceFact.name,
 ]
 const PATH_FACTS: readonly FactName[] = ['step.path', 'step.file', 'step.same', 'step.line']
 const CONTENT_FIELDS = ['sha256', 'same', 'content']

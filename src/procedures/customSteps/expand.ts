@@ -53,7 +53,7 @@ import type { RawVars } from '../../steps/language/variables.ts'
 import { assembleStep } from './assembleStep.ts'
 import { goesLast } from './batches.ts'
 import { attachCleanupGroups } from './cleanupGroups.ts'
-import { withWarningsOfComparedSecrets } from './comparedSecrets.ts'
+import { withErrorsOfDoubtfulResults } from './doubtfulResults.ts'
 import { listPathsCreatedOnHost } from './createdPaths.ts'
 import { addDrainSteps } from './drain.ts'
 import { mergeDuplicateFindings } from './duplicateFindings.ts'
@@ -112,7 +112,7 @@ export function expandSteps(topology: Topology, facts: Facts): Expansion {
   const recent = expansionCache.get(topology) ?? []
   const cached = recent.find(entry => entry.inputsKey === inputsKey)
   if (cached !== undefined) return cached.expansion
-  const expansion = withWarningsOfComparedSecrets(topology, () =>
+  const expansion = withErrorsOfDoubtfulResults(topology, () =>
     reportThrownErrorAsFinding(() => expandStepsUncached(topology, facts)),
   )
   expansionCache.set(topology, [...recent.slice(-1), { inputsKey, expansion }])

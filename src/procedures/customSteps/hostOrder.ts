@@ -49,7 +49,7 @@ export function addWaitsAcrossHosts(
       const ends = idsOf(listLastOfEachHost(earlier.at(-1)?.steps ?? []))
       if (mayHostsTakeTurns && graph.runsBefore(starts, ends)) {
         for (const start of starts) waitAsFarAsTurnsAllow(start, earlier, graph)
-        findings.push(...warnIfConditionsDiffer(entry, previous))
+        findings.push(...checkConditionsAreEqual(entry, previous))
         continue
       }
       const createBarrier = () => createBarrierStep('before', entry, ends)
@@ -68,11 +68,11 @@ function waitAsFarAsTurnsAllow(start: Step['id'], earlier: Stretch, graph: StepG
   graph.addDependencies(start, idsOf(listLastOfEachHost(possible)))
 }
 
-/** Warns if two steps may be meant for different hosts, as in a switchover. */
-function warnIfConditionsDiffer(entry: ExpandedEntry, previous: ExpandedEntry): readonly Finding[] {
+/** Refuses the order if two steps may be meant for different hosts, as in a switchover. */
+function checkConditionsAreEqual(entry: ExpandedEntry, previous: ExpandedEntry): readonly Finding[] {
   if (findRuntimeCondition(entry) === findRuntimeCondition(previous)) return []
   const message = `'${entry.name}' may run on one host before '${previous.name}' has run on another, because members go down one at a time`
   const help =
-    "if that order matters, choose the steps' hosts with 'hosts', or with a fact that has no 'after'"
+    "if that order matters, choose the steps' hosts with 'hosts', or with a fact that has no 'after'; otherwise accept RB1255"
   return [createFinding('RB1255', entry.path, message, help)]
 }

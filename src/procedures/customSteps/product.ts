@@ -26,7 +26,8 @@ import { takeMembersDownOneAtATime } from './oneAtATime.ts'
 import { moveMembershipStepsBeforeStarts } from './openings.ts'
 import {
   listPendingHandlerQueries,
-  buildMarkerCleanupSteps,
+  listQueriesForRenamedHandlers,
+  withStepsForOrphanedMarkers,
   reportOrphanedMarkers,
 } from './orphanedMarkers.ts'
 import { insertPlaybookSteps, type Placement } from './place.ts'
@@ -47,6 +48,7 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
     listPlanningQueries: (topology, facts = new Map()) => [
       ...listQueriesNeededToBuildSteps(topology),
       ...listPendingHandlerQueries(topology),
+      ...listQueriesForRenamedHandlers(topology, facts),
       ...listSourceHosts(expandSteps(topology, facts).selectedEntries).map(machineQuery),
       ...listQueriesForStepWarnings(topology),
       ...listOutageQueries(topology, expandSteps(topology, facts).selectedEntries),
@@ -68,9 +70,8 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
     place({ topology, facts }, stepsByProduct) {
       const builtIn = stepsByProduct.filter(({ name }) => name !== 'steps')
       const { steps } = insertUserStepsAmongBuiltInSteps(topology, facts, builtIn, products)
-      // Add steps that discard pending `onChange` actions whose step was removed from the playbook.
-      // Do not do so with `--only`, because a step that was merely not selected would look removed.
-      return topology.only === undefined ? [...steps, ...buildMarkerCleanupSteps(topology, facts)] : steps
+      // With `--only`, a step that was merely not selected would look removed.
+      return topology.only === undefined ? withStepsForOrphanedMarkers(steps, topology, facts) : steps
     },
     listUnselectedHandlers: listHandlersExcludedByOnlyFlag,
   }

@@ -19,8 +19,7 @@ import {
 } from '../../steps/entries.ts'
 import { StepError, type KeyPath } from '../../steps/errors.ts'
 import { warnIfBranchCommitIsUnknown } from '../../steps/kinds/git.ts'
-import { reportUnderstatedRiskOfDeletion } from '../../steps/kinds/risk.ts'
-import { warnOfUnseenDeletion } from '../../steps/kinds/unseenDeletions.ts'
+import { explainRiskOfUnseenDeletion, reportUnderstatedRiskOfDeletion } from '../../steps/kinds/risk.ts'
 import { type ExpressionLanguage, getUntypedLanguage } from '../../steps/language/expression.ts'
 import { reportFactCommandsWithoutResult } from '../../steps/language/factCommands.ts'
 import { HostScopes } from '../../steps/language/hostScopes.ts'
@@ -81,8 +80,8 @@ export function validatePlaybookSteps(topology: Topology): readonly Finding[] {
     ]),
     ...entries.flatMap(entry => validateOnChange(entry, entries)),
     ...entries.flatMap(reportUnderstatedRiskOfDeletion),
-    ...entries.flatMap(warnOfUnseenDeletion),
-    ...expansion.selectedEntries.flatMap(warnOfPatternInPath),
+    ...entries.flatMap(explainRiskOfUnseenDeletion),
+    ...expansion.selectedEntries.flatMap(checkPathIsNoPattern),
     ...checkUrlPasswords(expansion.selectedEntries),
     ...typeErrors,
     ...expansionErrors,
@@ -214,6 +213,9 @@ export function checkStepsAgainstFacts(topology: Topology, facts: Facts): readon
   )
   const staticExpansion = expandSteps(topology, new Map())
   const staticErrors = new Set(staticExpansion.findings.map(findingKey))
+  const staticPatterns = new Set(
+    staticExpansion.selectedEntries.flatMap(checkPathIsNoPattern).map(findingKey),
+  )
   const chosen = topology.only?.hosts ?? Object.keys(topology.hosts)
   const unanswered = undecided
     .filter(({ host }) => chosen.includes(host))
@@ -225,6 +227,7 @@ export function checkStepsAgainstFacts(topology: Topology, facts: Facts): readon
     })
   return [
     ...errors.filter(finding => !staticErrors.has(findingKey(finding))),
+    ...expanded.flatMap(checkPathIsNoPattern).filter(finding => !staticPatterns.has(findingKey(finding))),
     ...unanswered,
     ...reportFactCommandsWithoutResult(topology, facts),
     ...hostFindings,
@@ -308,9 +311,13 @@ function checkIdsAreUnique(expanded: readonly ExpandedEntry[]): readonly Finding
   })
 }
 
-function warnOfPatternInPath({ name, path, spec, steps: [step] }: ExpandedEntry): readonly Finding[] {
-  const target = getProperty(step?.goal[0]?.args, 'path')
-  if (spec.actions[0]?.kind === 'command' || typeof target !== 'string' || !target.includes('*')) return []
+function checkPathIsNoPattern({ name, path, spec, steps }: ExpandedEntry): readonly Finding[] {
+  const [action] = spec.actions
+  const copiesFileOfThatName = action?.kind === 'file' && action.source?.file.includes('*')
+  if (action?.kind === 'command' || copiesFileOfThatName) return []
+  const targets = steps.map(({ goal }) => getProperty(goal[0]?.args, 'path'))
+  const target = targets.filter(one => typeof one === 'string').find(one => one.includes('*'))
+  if (target === undefined) return []
   const message = `'${name}' means a file whose name has a '*', since ${target} is not a pattern`
   return [createFinding('RB0972', path, message, "use a 'command', whose shell expands patterns")]
 }

@@ -141,7 +141,7 @@ const daemonFact: Fact<string> = {
   parse: ({ code, stdout }) => (code === 0 ? /^(running|stopped|missing)\n$/.exec(stdout)?.[1] : undefined),
 }
 
-function warnIfCronIsNotRunning(
+function checkCronRuns(
   spec: CronSpec,
   { step, facts, listPendingSteps }: ForecastContext,
 ): readonly Caveat[] {
@@ -160,7 +160,7 @@ export const cronKind: StepKind<CronSpec> = {
   care: 'The host needs cron: package cron on Debian, cronie on Red Hat. Commands get a short PATH, /usr/bin:/bin, so name programs by their whole path.',
   facts: [daemonFact],
   draft: draftCronStep,
-  forecast: warnIfCronIsNotRunning,
+  forecast: checkCronRuns,
   warningFact: daemonFact,
   simulate: line => (parseScriptCall(line)?.name === DAEMON_SCRIPT_NAME ? exit(0, 'running\n') : undefined),
   touches: () => ({ goalPaths: true }),

@@ -5,6 +5,7 @@ import type { Op } from '../../plan/step.ts'
 import { hideUrlPasswords } from '../../plan/urlPasswords.ts'
 import type { DownloadSpec } from '../../playbook/steps.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
+import { downloadSourceFact, rememberSource, simulateDownloadSource } from './downloadSource.ts'
 import {
   validateAbsolutePath,
   validateFilePath,
@@ -60,13 +61,19 @@ function draftDownloadStep(spec: DownloadSpec, context: HostContext, keyPath: Ke
     const { goal, op } = draftExtraction(target, mode, { tempPath, sha256, member }, host)
     return { goal, run: [buildFetchOp(url, tempPath, sha256), op], withinSeconds: 30, takes }
   }
+  const source = sha256 === '' ? [rememberSource(path, url, host)] : []
   return {
     goal: [
       sha256 === ''
         ? { fact: pathFact.name, host, args: { path }, is: { kind: 'file', ...expectedAttributes(target) } }
         : buildFileContentCheck(target, { file: url, sha256 }, host),
+      ...source.map(({ check }) => check),
     ],
-    run: [buildFetchOp(url, tempPath, sha256, target.mode, path), ...buildChownOps(target)],
+    run: [
+      buildFetchOp(url, tempPath, sha256, target.mode, path),
+      ...buildChownOps(target),
+      ...source.map(({ op }) => op),
+    ],
     withinSeconds: 30,
     takes,
   }
@@ -75,7 +82,8 @@ function draftDownloadStep(spec: DownloadSpec, context: HostContext, keyPath: Ke
 /** Simulates a download that always succeeds with the expected digest. */
 const simulateDownload: InstantSimulator = (line, host, simulation) => {
   const script = parseScriptCall(line)
-  if (script?.name !== FETCH_SCRIPT_NAME) return simulateExtraction(line, host, simulation)
+  if (script?.name !== FETCH_SCRIPT_NAME)
+    return simulateDownloadSource(line, host, simulation) ?? simulateExtraction(line, host, simulation)
   const [url = '', tempPath = '', sha256 = '', mode = '', path = ''] = script.args
   const files = simulation.hosts[host]?.files ?? {}
   files[path || tempPath] = { content: sha256 === '' ? url : `sha256:${sha256}`, mode: mode || '0644' }
@@ -85,8 +93,8 @@ const simulateDownload: InstantSimulator = (line, host, simulation) => {
 export const downloadKind: StepKind<DownloadSpec> = {
   title: 'Download a file, optionally extracting it from an archive',
   does: 'Downloads a file on the host with curl or wget, and verifies its sha256 checksum before replacing the old file. With `extract`, the download is an archive, and a file or folder from it is installed.',
-  care: 'Without `sha256` a newer file at the same address is not noticed. A folder is laid over what is there: files that an earlier archive brought and this one does not are removed, and changed ones are replaced. Archives are read by tar, which needs xz or zstd for some; zip needs unzip.',
-  facts: [unpackedFact],
+  care: 'Without `sha256`, the file is downloaded again only if the URL changes. A folder is laid over what is there: files that an earlier archive brought and this one does not are removed, and changed ones are replaced. Archives are read by tar, which needs xz or zstd for some; zip needs unzip.',
+  facts: [unpackedFact, downloadSourceFact],
   draft: draftDownloadStep,
   forecast: listFileWriteWarnings,
   warningFact: mountedFact,

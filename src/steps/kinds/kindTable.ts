@@ -136,9 +136,9 @@ export const playbookStepKindDocs: readonly KindDoc[] = [
   },
   {
     kind: 'steps.forget',
-    title: 'Discard the pending `onChange` action of a renamed or deleted step',
+    title: 'Hand over or discard the pending `onChange` action of a renamed or deleted step',
     when: 'A step with `onChange` was renamed or deleted while it was still pending.',
-    does: 'Discards a pending `onChange` action, such as a restart, whose step is no longer in the playbook. It deletes the file on the host that marks the action as pending (RB0918).',
-    care: 'The pending action is not run. Restart the service yourself if it must pick up the change.',
+    does: 'Marks the step that now follows the same change as pending, in place of the old one. If there is no such step, and the playbook accepts RB0918, the action is discarded.',
+    care: 'A discarded action is not run. Restart the service yourself if it must pick up the change.',
   },
 ]

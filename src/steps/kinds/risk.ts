@@ -23,7 +23,7 @@ export function determineStepRisk(
     action.kind === 'command'
       ? declaredRisk === undefined &&
         action.undo === undefined &&
-        listCommandTexts(action, draft).some(isDestructiveCommand)
+        listCommandTexts(action, draft).some(line => isDestructiveCommand(line) || deletesUnseenFiles(line))
       : declaredRisk !== 'irreversible' && deletesData(action) && draft.run.length > 0
   return isDestructive
     ? { risk: 'irreversible', inferredRisk: true }
@@ -35,6 +35,22 @@ export function reportUnderstatedRiskOfDeletion({ spec, path }: StepEntry): read
   if (risk === undefined || risk === 'irreversible' || !actions.some(deletesData)) return []
   const message = `step '${name}' deletes data, so it is irreversible although it says 'risk: ${risk}'`
   return [createFinding('RB0960', [...path, 'risk'], message, "delete 'risk'")]
+}
+
+export function explainRiskOfUnseenDeletion({ spec, path }: StepEntry): readonly Finding[] {
+  const isRatedForIt = (action: ActionSpec): boolean =>
+    action.kind === 'command' &&
+    action.undo === undefined &&
+    deletesUnseenFiles(getWrittenCommandText(action))
+  if (spec.risk !== undefined || !spec.actions.some(isRatedForIt)) return []
+  const message = `step '${spec.name}' counts as irreversible, since the plan cannot see which files 'xargs rm' gets`
+  return [createFinding('RB0971', path, message, "write 'risk: none' if they are disposable")]
+}
+
+/** True for `xargs rm`, unless a `find` with an absolute path leads straight into it. That path is rated instead. */
+function deletesUnseenFiles(line: string): boolean {
+  const commands = listShellCommands(line)
+  return commands.some((command, i) => isXargsRm(command) && !commands[i - 1]?.startsWith('find /'))
 }
 
 /** Temporary and cache folders. Deleting files there does not count as data loss. */
@@ -52,8 +68,7 @@ const toText = (word: Value): string =>
   typeof word === 'string' ? word : 'join' in word ? word.join.map(toText).join('') : '$VALUE'
 const toLine = (words: Command['argv']): string => unwrapCommand(words).map(toText).join(' ')
 
-export const getWrittenCommandText = ({ argv = [], shell }: CommandSpec): string =>
-  shell ?? toLine([argv].flat())
+const getWrittenCommandText = ({ argv = [], shell }: CommandSpec): string => shell ?? toLine([argv].flat())
 
 /** Returns the command as it is written, which is all that is known of an undecided step, and as the plan shows it. */
 function listCommandTexts(action: CommandSpec, { run: [op] }: StepDraft): readonly string[] {
@@ -62,7 +77,7 @@ function listCommandTexts(action: CommandSpec, { run: [op] }: StepDraft): readon
 }
 
 /** True if a command line visibly deletes data. The content of scripts and the values of the shell's variables are not known. */
-export function isDestructiveCommand(line: string): boolean {
+function isDestructiveCommand(line: string): boolean {
   const commands = listShellCommands(line)
   const dropsDatabase = /\bdrop\s+database\b/i.test(line) && commands.some(one => SQL_CLIENT.test(one))
   return (

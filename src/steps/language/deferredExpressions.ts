@@ -43,6 +43,9 @@ export function hasRuntimeValue(value: unknown): boolean {
 /** Stands for a secret among the inputs of a condition, where it stays unknown. */
 export const MASKED_SECRET = '(a secret that no condition reads)'
 
+/** Holds the entries of a map that would look like a reference, such as a host's JSON with the key `secret`. */
+export const PLAIN_MAP = '(entries)'
+
 /**
  * Turns an expression such as `facts.token`, whose value is known only at run time, into a reference to that value.
  * Throws if the expression does more than name the value, as in `facts.port + 1`.
@@ -106,13 +109,13 @@ function serializeConditionInput(value: Data, masksSecrets: boolean): Json {
       return { fact: { ...factOrSecret.fact }, pick: 'json', ...(memberPath.length > 0 && { memberPath }) }
     }
     if (masksSecrets) return MASKED_SECRET
-    throw new StepError(
-      'RB0906',
-      [],
-      'a secret cannot be used in a condition, because the result would reveal something about it',
-    )
+    if (typeof factOrSecret === 'object' && 'secret' in factOrSecret) return factOrSecret
+    const help = "pass it in 'env' to a command that compares it"
+    throw new StepError('RB0906', [], 'a secret that a host prints cannot be used in a condition', help)
   }
   if (typeof value !== 'object' || value === null) return value
   if (isList(value)) return value.map(item => serializeConditionInput(item, masksSecrets))
-  return mapValues(value, member => serializeConditionInput(member, masksSecrets))
+  const members = mapValues(value, member => serializeConditionInput(member, masksSecrets))
+  const looksLikeReference = typeof value['secret'] === 'string' || ('fact' in value && 'pick' in value)
+  return looksLikeReference ? { [PLAIN_MAP]: Object.entries(members) } : members
 }

@@ -20,6 +20,7 @@ import {
   snapshotInputs,
 } from './deferredExpressions.ts'
 import { HOST_TYPES, MACHINE_TYPES, type Scope, type DeferredCondition } from './scope.ts'
+import { watchDoubts } from './doubts.ts'
 import { listFailedInputs } from './failedInputs.ts'
 import { registerFunctions } from './functions.ts'
 import { type Flow, listFlows } from './hostValues.ts'
@@ -150,9 +151,12 @@ function buildLanguage(declarations: Declarations, hasItem = false): ExpressionL
     deferConditionToRunTime(source, scope) {
       const expression = parseAndCheckInputs(source, scope)
       const isNested = findExpressionInputsKnownOnlyAtRunTime(expression, scope).size === 0
-      if (isNested && !needsNestedRuntimeValue(source, expression, scope)) return undefined
+      const trial = watchDoubts(() => !isNested || needsNestedRuntimeValue(source, expression, scope))
+      const comparesSecret = trial.doubts.some(({ about }) => about === 'comparedSecret')
+      if (!trial.result && !comparesSecret) return undefined
       for (const { error } of listFailedInputs(source, expression, scope)) throw error
-      return { when: source.trim(), seen: snapshotInputs(expression, scope, isNested) }
+      const seen = snapshotInputs(expression, scope, isNested && !comparesSecret)
+      return { when: source.trim(), seen }
     },
   }
 }

@@ -58,7 +58,7 @@ function readPieces(input: Interpolated, read: ValueReader, path: KeyPath): read
 /** Evaluates the text of a script, in which each value of a host stays one word. */
 export function readScript(input: Interpolated, read: ValueReader, path: KeyPath): string {
   const plain = read.text(input, path)
-  if (read.listHostTexts(input).length === 0) return plain
+  if (!input.includes('${{') || read.listHostTexts(input).length === 0) return plain
   const pieces = readPieces(input, read, path)
   const outline = pieces.map(({ text, unsafe }) => (unsafe ? GAP : text))
   const script = parse(outline.join(''))

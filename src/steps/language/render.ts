@@ -1,4 +1,4 @@
-import type { Liquid, Template } from 'liquidjs'
+import type { Context, Liquid, Template } from 'liquidjs'
 import { mapValues } from '../../plan/collections.ts'
 import type { Value } from '../../plan/step.ts'
 import {
@@ -15,7 +15,7 @@ import type { Scope } from './scope.ts'
 import { evaluateInTemplate } from './expression.ts'
 import { getLoadedInterpreter } from './interpreters.ts'
 import { EVALUATOR, registerTags, type TagEvaluator } from './templateTags.ts'
-import { noteSecretComparison } from './secretComparisons.ts'
+import { noteDoubt, noteIfTakenForTrue, noteIfWordMeetsBoolean } from './doubts.ts'
 import { createUnknownValueError, mayHaveAnyType } from './unknownValues.ts'
 
 const MAX_TEMPLATE_BYTES = 4_000_000
@@ -95,7 +95,7 @@ class SecretPlaceholder {
       isKnownOnlyAtRunTime(this.#value.value)
     )
       return this.toString()
-    if (text !== '') noteSecretComparison(this.#comparableIn)
+    if (text !== '') noteDoubt('comparedSecret', this.#comparableIn)
     return false
   }
   gt(): never {
@@ -145,6 +145,35 @@ function allowUndefinedBeforeDefaultFilter(templates: readonly Template[]): void
   }
 }
 
+/** Key under which a template's file is stored among its variables. Templates cannot refer to this key. */
+const FILE = '\0file'
+
+const getFile = ({ environments }: Context): string => (environments as { [FILE]?: string })[FILE] ?? ''
+
+/** Notes each `if` and `unless` that takes a word such as `no` for true. */
+function watchConditions(templates: readonly Template[]): void {
+  const { toValueSync, IfTag, UnlessTag } = getLoadedInterpreter('liquid')
+  for (const template of templates) {
+    const branches = template instanceof IfTag || template instanceof UnlessTag ? template.branches : []
+    for (const { value: condition } of branches) {
+      const evaluate = condition.value.bind(condition)
+      condition.value = function* (context, isLenient) {
+        const result: unknown = yield* evaluate(context, isLenient)
+        noteIfTakenForTrue(result, getFile(context))
+        return result
+      }
+    }
+    if (template.children !== undefined) watchConditions(toValueSync(template.children(false, true)))
+  }
+}
+
+function watchOperands(operator: string, operands: readonly unknown[]): void {
+  const [left, right] = operands
+  const file = getFile(operands.at(-1) as Context)
+  if (operator === '==' || operator === '!=') noteIfWordMeetsBoolean(left, right, file)
+  if (['and', 'or', 'not'].includes(operator)) for (const value of operands) noteIfTakenForTrue(value, file)
+}
+
 let engine: Liquid | undefined
 
 /** Returns the shared Liquid engine, which is strict, has time and memory limits, and cannot read files. */
@@ -157,7 +186,8 @@ function getLiquidEngine(): Liquid {
     strictVariables: true,
     strictFilters: true,
     // On the left, `empty` and `blank` would not ask the placeholder.
-    operators: mapValues(defaultOperators, operator => (...operands: unknown[]) => {
+    operators: mapValues(defaultOperators, (operator, name) => (...operands: unknown[]) => {
+      watchOperands(name, operands)
       const [left, right] = operands
       if (right instanceof SecretPlaceholder && toValue(left) === '') operands.splice(0, 2, right, left)
       return (operator as (...all: unknown[]) => boolean)(...operands)
@@ -249,6 +279,7 @@ export function renderTemplate(
   try {
     const templates = getLiquidEngine().parse(template)
     allowUndefinedBeforeDefaultFilter(templates)
+    watchConditions(templates)
     if (machine === undefined && /\bmachine\b/.test(template))
       throw new UndecidedError(`template '${file}' asks what ${scope.host.name} is`)
     return replacePlaceholdersWithSecrets(
@@ -262,6 +293,7 @@ export function renderTemplate(
         ...(facts !== undefined && { facts }),
         ...stepVariables,
         [EVALUATOR]: evaluate,
+        [FILE]: file,
         ...(machine !== undefined && { machine }),
       }) as string,
       secrets,

@@ -5,7 +5,8 @@ import { mapValues } from '../../plan/collections.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { FactRef, Json, Step, Value } from '../../plan/step.ts'
 import { CONDITION_FACT, DeferredValue, LATER_FACT, COMPUTED_FACT } from './data.ts'
-import { MASKED_SECRET } from './deferredExpressions.ts'
+import { MASKED_SECRET, PLAIN_MAP } from './deferredExpressions.ts'
+import { watchDoubts } from './doubts.ts'
 import { getUntypedLanguage } from './expression.ts'
 import type { Scope, DeferredCondition } from './scope.ts'
 import { printValue } from './functionValues.ts'
@@ -39,15 +40,24 @@ function buildJsonTextWithGapsForRuntimeValues(json: Json): Value {
 }
 
 /** The host prints whole facts in place of the plan's references. Narrows each fact to the member that its reference names. */
-function pickMembers(planned: Json | undefined, printed: Json): unknown {
+function pickMembers(planned: Json | undefined, printed: Json, readSecret: ReadSecret): unknown {
   if (planned === MASKED_SECRET) return new DeferredValue(MASKED_SECRET)
   if (isRuntimeReference(planned)) return (planned.memberPath ?? []).reduce(requireMember, printed)
+  const secret = getProperty(planned, 'secret')
+  if (typeof secret === 'string' && Object.keys(planned ?? {}).length === 1) return readSecret(secret)
   if (Array.isArray(planned))
-    return (printed as readonly Json[]).map((item, i) => pickMembers(planned[i] as Json, item))
-  return isObject(printed)
-    ? mapValues(printed, (item, name) => pickMembers(getProperty(planned, name), item))
-    : printed
+    return (printed as readonly Json[]).map((item, i) => pickMembers(planned[i] as Json, item, readSecret))
+  if (!isObject(printed)) return printed
+  const members = mapValues(printed, (item, name) =>
+    pickMembers(getProperty(planned, name), item, readSecret),
+  )
+  return PLAIN_MAP in members ? Object.fromEntries(members[PLAIN_MAP] as [string, unknown][]) : members
 }
+
+type ReadSecret = (reference: string) => unknown
+
+/** A message may not depend on a secret, so there it stays unknown. */
+const leaveUnknown: ReadSecret = reference => new DeferredValue(reference)
 
 function requireMember(value: Json, name: string): Json {
   const member = Array.isArray(value) ? (value as readonly Json[])[Number(name)] : getProperty(value, name)
@@ -58,6 +68,7 @@ function requireMember(value: Json, name: string): Json {
 /**
  * A host query that evaluates `when` conditions during the run.
  * The host only prints back the values that the conditions use. runbook then evaluates the conditions with those values.
+ * A secret travels only as its reference.
  */
 export const conditionFact: Fact = {
   name: CONDITION_FACT,
@@ -72,9 +83,9 @@ export const conditionFact: Fact = {
     argv: ['cat'],
     stdin: buildJsonTextWithGapsForRuntimeValues(getProperty(args, 'all') ?? []),
   }),
-  parse: ({ code, stdout }, args) =>
+  parse: ({ code, stdout }, args, _masked, _report, readSecret) =>
     code === 0
-      ? readExpressions(stdout, args).every(condition => {
+      ? readExpressions(stdout, args, readSecret).every(condition => {
           const holds = evaluate(condition)
           if (typeof holds !== 'boolean') throw new Error(`'${condition.when}' gives neither true nor false`)
           return holds
@@ -101,16 +112,20 @@ export const computedFact: Fact = {
       : undefined,
 }
 
-function readExpressions(printed: string, args: Json | undefined): readonly DeferredCondition[] {
-  return pickMembers(getProperty(args, 'all'), JSON.parse(printed) as Json) as readonly DeferredCondition[]
+function readExpressions(
+  printed: string,
+  args: Json | undefined,
+  readSecret = leaveUnknown,
+): readonly DeferredCondition[] {
+  return pickMembers(getProperty(args, 'all'), JSON.parse(printed) as Json, readSecret) as DeferredCondition[]
 }
 
 function evaluate({ when, seen: inputs }: DeferredCondition): unknown {
   const emptyScope = { host: { port: 0 }, machine: {}, vars: {}, facts: {}, hosts: [], roles: {} }
-  return getUntypedLanguage().withItemVariable.evaluate(when, {
-    ...emptyScope,
-    ...inputs,
-  } as unknown as Scope)
+  const scope = { ...emptyScope, ...inputs } as unknown as Scope
+  const { result, doubts } = watchDoubts(() => getUntypedLanguage().withItemVariable.evaluate(when, scope))
+  if (doubts.some(({ about }) => about === 'comparedSecret')) throw new Error(`'${when}' lacks a secret`)
+  return result
 }
 
 const getInputs = (condition: DeferredCondition): Json => condition.seen

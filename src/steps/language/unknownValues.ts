@@ -1,14 +1,14 @@
 /**
  * A secret or a late fact can be passed on, but no result may depend on it before it is read. Each operation of an expression
  * checks its operands here, however the value got there. `render.ts` has the same rule for templates.
- * The exception is a comparison of a secret (`secretComparisons.ts`).
+ * The exception is a comparison of a secret (`doubts.ts`), which a condition leaves to the run.
  */
 import type { ASTNode } from '@marcbachmann/cel-js'
 import { getProperty } from '../../os/text.ts'
 import { StepError } from '../errors.ts'
 import { DeferredValue, isKnownOnlyAtRunTime } from './data.ts'
 import { getLoadedInterpreter } from './interpreters.ts'
-import { noteSecretComparison } from './secretComparisons.ts'
+import { noteDoubt, noteIfWordMeetsBoolean } from './doubts.ts'
 
 /** A condition that throws this can wait for the run. */
 export class LateValueError extends StepError {}
@@ -63,9 +63,10 @@ function isSecretAndOtherText(left: DeferredValue, right: unknown): boolean {
 
 function requireComparable(left: unknown, right: unknown, source: string): void {
   if (left === right) return
+  noteIfWordMeetsBoolean(left, right, source)
   if (left instanceof DeferredValue) {
     if (right === '') requireKnownIfEmpty(left)
-    else if (isSecretAndOtherText(left, right)) noteSecretComparison(source)
+    else if (isSecretAndOtherText(left, right)) noteDoubt('comparedSecret', source)
     else if (typeof right === 'string' || right instanceof DeferredValue) requireKnown(left)
     else requireKnownType(left)
   } else if (right instanceof DeferredValue) requireComparable(right, left, source)

@@ -1,10 +1,16 @@
 /** The guards between showing a plan and asking for its approval. Each throws before anything is changed. */
-import { fetchAndMaskSecrets, listSecretReferences } from '../../adapters/secrets/secrets.ts'
+import {
+  fetchAndMaskSecrets,
+  listSecretReferences,
+  listUnmaskedSecrets,
+} from '../../adapters/secrets/secrets.ts'
 import { requireWorkingDecryptionKey } from '../../adapters/stores/tryIdentity.ts'
 import { countPendingSteps } from '../../adapters/terminal/consent.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import { formatCommand } from '../../adapters/terminal/formatCommand.ts'
 import { parseDurationFlag } from '../../adapters/terminal/seconds.ts'
+import { downgradeAcceptedFindings } from '../../compile/accept.ts'
+import { createFinding } from '../../findings/finding.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { isPlaceholderCommand, PLACEHOLDER_TAG } from '../../plan/placeholder.ts'
 import { findBackupThatPlanReliesOn } from '../../procedures/backup/backupRequired.ts'
@@ -36,7 +42,21 @@ export async function requireValidPlan(planned: PlannedRun): Promise<void> {
     requireNoErrorFindings({ findings: checkHealthyMembersStay(plan, facts, request.playbook.topology) })
   }
   request.compareWithSavedPlan?.(saved, choosePlanStream(args, io))
+  requireSecretsCanBeMasked(planned)
   await requireReadableBackups(planned)
+}
+
+function requireSecretsCanBeMasked({ request, report }: PlannedRun): void {
+  const findings = listUnmaskedSecrets(listPendingSteps(report)).map(reference => {
+    const message = `the secret ${reference} has fewer than four characters, so it cannot be masked`
+    return createFinding(
+      'RB0973',
+      [],
+      message,
+      'choose a longer one, or make it a variable if it is no secret',
+    )
+  })
+  requireNoErrorFindings({ findings: downgradeAcceptedFindings(request.playbook.topology, findings) })
 }
 
 /** Runs the guards again under the lock. The same steps may have become dangerous, or a host may only now say so. */

@@ -60,7 +60,7 @@ it('still takes members down one at a time, and waits for the steps before their
   expect(codes).not.toContain('RB1255')
 })
 
-it('warns if that lets a step overtake one with another condition', async () => {
+it('is refused if that lets a step overtake one with another condition', async () => {
   const { codes } = await planSteps([`${STOP}, ${ON_PRIMARY}`, `${PLAIN}, ${ON_STANDBY}`, START])
   expect(codes).toContain('RB1255')
 })

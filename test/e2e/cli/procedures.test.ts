@@ -69,6 +69,7 @@ describe('a procedure', () => {
 `)
       const files = site.simulation.hosts['h1']?.files ?? {}
       expect(code, text).toBe(15)
+      expect(text).toContain('Remove [h1] skipped')
       expect(text).toContain('skipped, since facts.folder was never registered: Remove on h1')
       expect(Object.keys(files).filter(path => /^\/(removed|open)/.test(path))).toEqual(['/open'])
       files['/name'] = { content: format === '' ? 'r1' : '{"name": "r1"}', mode: '0644' }
@@ -93,7 +94,7 @@ describe('a procedure', () => {
       WHO,
       `${when}, pause: "Stop \${{ host.name }}?"`,
       `${when}, command: hostname`,
-      'show: x',
+      'show: "${{ vars.to }}"',
     )
     onTestFinished(forgetSetValues)
     const { site } = await apply(steps, ' --set to=h1')
@@ -178,22 +179,6 @@ describe('a procedure', () => {
       'db1:stop-the-primary': ['db1:confirm'],
       'db2:promote': ['db1:stop-the-primary'],
     })
-  })
-
-  it.each([
-    'when: item.key != "none", command: a',
-    'when: \'!(item.key in ["none", "off"])\', command: a',
-    'template: { source: t, path: "/${{ item.name }}" }',
-  ])('counts a secret as different from a word, and warns: %s', async keys => {
-    const users = `[{ name: ann, key: '\${{ secret("env:KEY") }}' }, { name: bob, key: none }]`
-    const playbook = toSteps(`hosts: h1, forEach: ${users}, ${keys}`)
-    const files = { t: '{% if item.key != "none" and "" != item.key %}keyed{% endif %}' }
-    const steps = await planned(playbook, files)
-    const chosen = steps.filter(
-      ({ kind, run }) => kind === 'step.command' || JSON.stringify(run).includes('keyed'),
-    )
-    expect(chosen.map(({ title }) => title)).toEqual([expect.stringContaining('ann')])
-    expect(await told(playbook, files)).toContainEqual(expect.stringMatching(/^toy.yml:6:\d+ RB0967 /))
   })
 
   it('waits for all hosts after a check, and in lockstep', async () => {

@@ -89,7 +89,7 @@ it.each([
     user: 'root',
     state: 'present',
   } as const
-  expect(await forecast([job], { 'step.cron': state })).toContain(`warning RB1273 cron is ${text}`)
+  expect(await forecast([job], { 'step.cron': state })).toContain(`error RB1273 cron is ${text}`)
   expect(await forecast([job, install('cronie')], { 'step.cron': state })).toBe('')
 })
 

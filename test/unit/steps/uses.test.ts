@@ -6,7 +6,7 @@ name: toy
 hosts:
   a: { address: 198.51.100.1 }
   b: { address: 198.51.100.2 }
-vars: { port: 1, secret: of the caller }
+vars: { major: 1, secret: of the caller }
 `
 const exporter = `vars: { version: , port: 9100, url: "http://localhost:\${{ vars.port }}/" }
 steps:
@@ -25,7 +25,7 @@ describe('uses', () => {
   const use = (more: string): string => `steps: [{ uses: exporter.steps.yml, ${more} }]\n`
 
   it('takes steps from a file, with its defaults and what it is given', async () => {
-    const steps = await planned(use('hosts: [a], with: { version: "${{ vars.port }}.8" }'), files)
+    const steps = await planned(use('hosts: [a], with: { version: "${{ vars.major }}.8" }'), files)
     expect(steps.map(({ id, title, section }) => `${section}: ${title} (${id})`)).toEqual([
       'exporter: Unit on a (step.template@a:exporter.unit)',
       'exporter: Answers on a (step.waitFor@a:exporter.answers)',

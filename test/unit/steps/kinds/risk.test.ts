@@ -82,7 +82,8 @@ describe('the risk of a command', () => {
     ['runuser -u app -- grep -c rm /srv/log', 'none'],
     ["su app -c 'rm -rf /tmp/build'", 'none'],
     ['cd /tmp && sudo -u app rm -rf build', 'none'],
-    ['ls -d /srv/releases/* | xargs rm -r', 'none'],
+    ['ls -d /srv/releases/* | xargs rm -r', 'irreversible'],
+    ['find /tmp/a | xargs rm', 'none'],
     ['rm -rf /tmp/build "$work" /var/run/app.pid', 'none'],
     ['echo rm -rf /srv/data', 'none'],
     ['docker run --rm -v /srv:/srv app', 'none'],
@@ -90,7 +91,7 @@ describe('the risk of a command', () => {
     expect(riskOf(shell(line))).toBe(risk)
   })
 
-  it('is only warned of where `xargs rm` hides the files', () => {
+  it('explains its rating where `xargs rm` hides the files', () => {
     const isWarnedOf = (action: ActionSpec, more: Partial<StepSpec> = {}) =>
       validatePlaybookSteps(topologyOf([step(action, more)])).some(({ code }) => code === 'RB0971')
     const line = 'ls -1dt /srv/releases/* | tail -n +4 | xargs -r rm -rf'

@@ -7,7 +7,7 @@ import { HostScopes } from '../../../../src/steps/language/hostScopes.ts'
 import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import { renderTemplate } from '../../../../src/steps/language/render.ts'
 import type { Scope } from '../../../../src/steps/language/scope.ts'
-import { watchSecretComparisons } from '../../../../src/steps/language/secretComparisons.ts'
+import { watchDoubts } from '../../../../src/steps/language/doubts.ts'
 import { seen, topologyOf } from '../toy.ts'
 
 const late = (format: string) =>
@@ -46,7 +46,7 @@ function listWrong(
         evaluate(source, { ...base, item, vars: { m: { k: item }, l: [item] } }, known)
       try {
         const expected = run(known)
-        const { result: actual, sources: warnedOf } = watchSecretComparisons(() => run(unknown))
+        const { result: actual, doubts: warnedOf } = watchDoubts(() => run(unknown))
         // A secret counts as different, which is right unless it is the text that it is compared with.
         if (warnedOf.length > 0 && known === 'a') return []
         compared += 1

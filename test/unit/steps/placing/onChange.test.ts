@@ -181,8 +181,26 @@ describe('onChange', () => {
     ])
   })
 
-  it('is forgotten with a warning when it was renamed or deleted while it was owed', async () => {
+  it('still runs if it was renamed while it was owed', async () => {
     const topology = topologyOf([servers(), restart({ name: 'Clock' })])
+    const setup = createSetup(topology)
+    getOsState(setup.simulation, 'm1').services['chrony'] = { active: true, enabled: true }
+    const files = setup.simulation.hosts['m1']?.files ?? {}
+    files['/etc/chrony.conf'] = { content: 'one\n', mode: '0644' }
+    files[`${OWED}/its-servers`] = { content: 'R7\n', mode: '0600' }
+    const { plan, facts } = await setup.plan()
+    expect(reportOrphanedMarkers(topology, facts)).toEqual([])
+    expect(lines(plan, facts)).toEqual([
+      "+ Keep 'time-service@m1' pending as 'clock@m1'",
+      expect.stringContaining('Clock'),
+    ])
+    await setup.apply()
+    expect(Object.keys(files)).toEqual(['/etc/chrony.conf'])
+    expect((await setup.plan()).plan.steps).toHaveLength(2)
+  })
+
+  it('is refused if several steps could be its successor, and forgotten if that is accepted', async () => {
+    const topology = topologyOf([servers(), restart({ name: 'Clock' }), restart({ name: 'Watch' })])
     const setup = createSetup(topology)
     getOsState(setup.simulation, 'm1').services['chrony'] = { active: true, enabled: true }
     const files = setup.simulation.hosts['m1']?.files ?? {}
@@ -192,6 +210,7 @@ describe('onChange', () => {
     expect(reportOrphanedMarkers(topology, facts)).toMatchObject([
       {
         code: 'RB0918',
+        severity: 'error',
         host: 'm1',
         message:
           "'time-service' on m1 has been pending since run R7, but the playbook no longer has an onChange step of that name there",
@@ -200,7 +219,7 @@ describe('onChange', () => {
     expect(lines(plan, facts)).toEqual(["+ Forget that 'time-service@m1' was owed"])
     await setup.apply()
     expect(Object.keys(files)).toEqual(['/etc/chrony.conf'])
-    expect((await setup.plan()).plan.steps).toHaveLength(2)
+    expect((await setup.plan()).plan.steps).toHaveLength(3)
   })
 
   it('is forgotten also where no step follows a change any more, and changes no other plan', async () => {

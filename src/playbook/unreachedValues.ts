@@ -1,0 +1,81 @@
+/** Finds values that a user has given, and that do not reach the steps for which they seem to be meant. */
+import { createFinding, type Finding } from '../findings/finding.ts'
+import { getOwn } from '../plan/collections.ts'
+import type { Json } from '../plan/step.ts'
+import type { NamedValues } from '../plan/valuesByFile.ts'
+import type { Playbook } from './generated/schema.gen.ts'
+import type { Path } from './placed.ts'
+import type { StepSpec } from './steps.ts'
+import type { Topology } from './topology.ts'
+
+type ListValues = (name: string, spec: StepSpec) => readonly (Json | undefined)[]
+
+export function checkValuesReachSteps(topology: Topology): readonly Finding[] {
+  const unread = (topology.unreadSetNames ?? []).map(name => {
+    const help = `use \${{ vars.${name} }} in a step, or pass it to a step file under 'with'`
+    return createFinding(
+      'RB0227',
+      ['vars'],
+      `--set ${name} would change nothing, since nothing reads it`,
+      help,
+    )
+  })
+  return [...checkDefaultsOfStepFiles(topology), ...unread]
+}
+
+/** Reports each default of a step file that is used although its caller has another value of that name. */
+function checkDefaultsOfStepFiles({ steps = [], vars = {}, hostVars = {} }: Topology): readonly Finding[] {
+  const listPlaybookValues: ListValues = (name, { hosts }) =>
+    hosts.map(host => getOwn(hostVars[host] ?? {}, name) ?? getOwn(vars, name))
+  return checkUses(steps, [], listPlaybookValues)
+}
+
+function checkUses(
+  specs: readonly StepSpec[],
+  parent: Path,
+  listOuterValues: ListValues,
+): readonly Finding[] {
+  return specs.flatMap((spec, i) => {
+    const { uses, steps = [], cleanup } = spec
+    const path = [...parent, cleanup?.part ?? 'steps', cleanup?.index ?? i]
+    if (uses === undefined) return checkUses(steps, path, listOuterValues)
+    const isAmbiguous = ([name, fallback]: [string, Json]): boolean =>
+      !Object.hasOwn(uses.with, name) &&
+      listOuterValues(name, spec).some(
+        value => JSON.stringify(value ?? fallback) !== JSON.stringify(fallback),
+      )
+    const findings = Object.entries(uses.vars)
+      .filter(isAmbiguous)
+      .map(([name]) => {
+        const message = `${uses.file} would use its own default for '${name}', although '${name}' has another value here`
+        const help = `add with: { ${name}: '\${{ vars.${name} }}' }, or write the value that the file is to use there`
+        return createFinding('RB0227', [...path, 'uses'], message, help)
+      })
+    const valuesOfFile: NamedValues = { ...uses.vars, ...uses.with }
+    return [...findings, ...checkUses(steps, path, name => [getOwn(valuesOfFile, name)])]
+  })
+}
+
+/** Matches `vars` where an expression or a template may read any of its members. */
+const READS_ANY_VARIABLE = /\bvars *(?:[[|),]|\}\}|-?%\})|\bin +vars\b(?!\.)/
+
+/** Lists the variables of `--set` that nothing reads. A step file's `vars` are its own, unless it reads a host's. */
+export function listUnreadSetNames(
+  playbook: Playbook,
+  topology: Topology,
+  given: readonly string[],
+): readonly string[] {
+  if (given.length === 0) return []
+  const { vars = {}, hostVars = {}, steps } = topology
+  const withoutStepFiles = (_: string, value: unknown): unknown =>
+    (value as Partial<StepSpec> | null)?.uses ? undefined : value
+  const ownText = JSON.stringify([playbook, vars, hostVars]) + JSON.stringify([steps], withoutStepFiles)
+  const allText = JSON.stringify([steps, topology.services, topology.facts])
+  if (READS_ANY_VARIABLE.test(ownText)) return []
+  const isRead = (name: string): boolean => {
+    const reference = String.raw`vars\.\??${RegExp.escape(name)}\b`
+    return new RegExp(reference).test(ownText) || new RegExp(String.raw`\.${reference}`).test(allText)
+  }
+  const names = new Set(given.map(assignment => assignment.slice(0, assignment.indexOf('='))))
+  return [...names].filter(name => !isRead(name))
+}

@@ -1,0 +1,32 @@
+import { createFinding, type Finding } from '../../findings/finding.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { listGroupEntries, listStepEntries } from '../../steps/entries.ts'
+import { abbreviateSource } from '../../steps/language/data.ts'
+import { type Doubt, watchDoubts } from '../../steps/language/doubts.ts'
+import type { Expansion } from './expansion.ts'
+
+const WORDINGS = {
+  comparedSecret: {
+    code: 'RB0967',
+    problem: 'compares a secret while the plan is made, which does not read it for that',
+    help: "compare it in a step's 'when' or in an 'assert', or pass it in 'env' to a command",
+  },
+  wordAsBoolean: {
+    code: 'RB0115',
+    problem: 'uses a word such as no or off as a truth value, but it is a string',
+    help: 'write true or false where the value is set, or compare it with the word, as in == "no"',
+  },
+} as const
+
+/** Adds an error for each expression or template whose result is likely to be wrong. */
+export function withErrorsOfDoubtfulResults({ steps = [] }: Topology, expand: () => Expansion): Expansion {
+  const { result: expansion, doubts } = watchDoubts(expand)
+  const report = ({ about, source }: Doubt): Finding => {
+    const escaped = JSON.stringify(source.trim()).slice(1, -1)
+    const entries = [...listStepEntries(steps), ...listGroupEntries(steps)]
+    const { path = ['vars'] } = entries.find(({ spec }) => JSON.stringify(spec).includes(escaped)) ?? {}
+    const { code, problem, help } = WORDINGS[about]
+    return createFinding(code, path, `'${abbreviateSource(source)}' ${problem}`, help)
+  }
+  return { ...expansion, findings: [...expansion.findings, ...doubts.map(report)] }
+}
