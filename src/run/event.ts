@@ -1,3 +1,4 @@
+import type { Gone } from '../plan/exit.ts'
 import type { Check, Digest, HostName, Json, StepId } from '../plan/step.ts'
 import type { DrillEvent } from './drillEvent.ts'
 
@@ -49,7 +50,12 @@ export type Failure =
   /** Another runbook process took the host's lock. The operation did not start, and this run must stop. */
   | { readonly why: 'fenced'; readonly host: HostName; readonly detail: string; readonly help: string }
   /** The operation started, but its result is unknown. `aborted` is set if an operator killed the command. */
-  | (FailedOp & { readonly why: 'in-doubt'; readonly detail: string; readonly aborted?: true })
+  | (FailedOp & {
+      readonly why: 'in-doubt'
+      readonly detail: string
+      readonly aborted?: true
+      readonly gone?: Gone
+    })
 
 export type Outcome = 'done' | 'failed' | 'stopped' | 'in-doubt'
 /** How a step ended: 'already' needed no change, 'changed' made one, 'assumed' was declared done with `--assume`. */

@@ -154,6 +154,7 @@ async function runEffect(
       ...location,
       detail: lastError === '' ? 'nobody saw how the command ended' : lastError,
       ...(exit.aborted && { aborted: true }),
+      ...(exit.gone && { gone: exit.gone }),
     }
     // Do not automatically retry a command that the operator just aborted. A later resume may retry.
     if (exit.aborted && !(position.wasInterrupted && exit.atOnce)) throw new StepFailed(doubt)

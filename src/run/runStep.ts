@@ -15,6 +15,7 @@ import {
   readChecksIntoCache,
   refreshCachedPreconditions,
   explainFactValue,
+  SELF_RECOVERY_SECONDS,
   waitForChecksToSelfRecover,
   waitForPreconditionsWithTimeout,
   waitUnlessStopped,
@@ -287,7 +288,13 @@ async function waitForInterruptedCommandToEnd(
   interruption: InDoubtFailure,
   context: StepContext,
 ): Promise<void> {
-  const hostStillBusyFailure = await waitForPreconditionsWithTimeout(step, context)
+  const bootSeconds = findSecondsLeftToBoot(interruption) ?? Infinity
+  const requires = step.requires.map(check =>
+    check.host === interruption.host && (check.withinSeconds ?? 0) > bootSeconds
+      ? { ...check, withinSeconds: bootSeconds }
+      : check,
+  )
+  const hostStillBusyFailure = await waitForPreconditionsWithTimeout({ ...step, requires }, context)
   if (hostStillBusyFailure) throw new StepFailed(addStillRunningNote(interruption, hostStillBusyFailure))
 }
 
@@ -311,27 +318,45 @@ function addStillRunningNote(
 
 /**
  * Returns how long to wait for a step's desired state. The wait is short after a command of unknown outcome that
- * - was short, and came right before another effect: the step has not got far enough, and is repeated
- * - an operator aborted, if a precondition can detect work that continues on the host
+ * - is over, or was short, and came right before another effect: the step has not got far enough, and is repeated
+ * - was killed, if a precondition can detect work that continues on the host
+ * - has died with its host, whose services only need the time to start
  */
 function chooseSecondsToWaitForGoal(step: Step, interruption: InDoubtFailure | undefined): number {
+  if (interruption === undefined) return step.withinSeconds
   const isLongWaitPointless =
-    interruption !== undefined &&
-    (isRepeatableStepStuckHalfway(step, interruption) || isAbortedCommandKnownToBeDead(step, interruption))
-  return isLongWaitPointless ? Math.min(step.withinSeconds, SHORT_WAIT_SECONDS) : step.withinSeconds
+    isRepeatableStepStuckHalfway(step, interruption) || isKilledCommandKnownToBeDead(step, interruption)
+  if (isLongWaitPointless) return Math.min(step.withinSeconds, SHORT_WAIT_SECONDS)
+  const bootSeconds = findSecondsLeftToBoot(interruption)
+  if (bootSeconds === undefined || mayIrreversibleWorkGoOnElsewhere(step, interruption))
+    return step.withinSeconds
+  return Math.min(step.withinSeconds, bootSeconds)
 }
 
-function isRepeatableStepStuckHalfway(step: Step, { op: interruptedIndex }: InDoubtFailure): boolean {
+/** Returns the time that a host's services still get to start, if a reboot has ended the command. */
+function findSecondsLeftToBoot({ gone }: InDoubtFailure): number | undefined {
+  if (gone?.upSeconds === undefined) return undefined
+  return Math.max(SHORT_WAIT_SECONDS, SELF_RECOVERY_SECONDS - gone.upSeconds)
+}
+
+/** An upgrade of a whole cluster may go on without the host that began it, and must not be begun a second time meanwhile. */
+function mayIrreversibleWorkGoOnElsewhere({ risk, goal, requires }: Step, { host }: InDoubtFailure): boolean {
+  const changesOtherHosts = goal.some(check => check.host !== host)
+  return risk === 'irreversible' && changesOtherHosts && !requires.some(isAwaitedPrecondition)
+}
+
+function isRepeatableStepStuckHalfway(step: Step, { op: interruptedIndex, gone }: InDoubtFailure): boolean {
   const [interruptedOp, nextOp] = step.run.slice(interruptedIndex)
   const isRepeatable = step.inDoubt === 'repeat'
   const hasUnsentWork = nextOp !== undefined && !isWait(nextOp)
-  const mayStillBeRunning = isLongCommand(interruptedOp)
+  const mayStillBeRunning = isLongCommand(interruptedOp) && gone?.upSeconds === undefined
   return isRepeatable && hasUnsentWork && !mayStillBeRunning
 }
 
-function isAbortedCommandKnownToBeDead({ requires }: Step, { aborted }: InDoubtFailure): boolean {
+function isKilledCommandKnownToBeDead({ requires }: Step, { aborted, gone }: InDoubtFailure): boolean {
+  const wasKilled = aborted === true || (gone !== undefined && gone.upSeconds === undefined)
   const wouldHaveNoticedBusyHost = requires.some(isAwaitedPrecondition)
-  return aborted === true && wouldHaveNoticedBusyHost
+  return wasKilled && wouldHaveNoticedBusyHost
 }
 
 function holdInCache(checks: readonly Check[], cache: Pick<FactCache, 'latest'>): boolean {

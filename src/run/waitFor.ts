@@ -286,7 +286,7 @@ function formatUnknownReason(check: Check, observed: Observed): string {
 }
 
 /** Time that a UCP manager or a rebooted server needs to start serving again. */
-const SELF_RECOVERY_SECONDS = 180
+export const SELF_RECOVERY_SECONDS = 180
 
 /** Checks may pass without any action, as after a reboot. Returns true if they do. */
 export async function waitForChecksToSelfRecover(step: Step, context: StepContext): Promise<boolean> {

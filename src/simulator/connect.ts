@@ -37,6 +37,7 @@ export const TIMEOUT_RESULT: Exit = {
   timedOut: true,
 }
 const unknownResult = (detail: string): Exit => ({ code: undefined, stdout: '', stderr: detail })
+const REBOOTED_RESULT: Exit = { ...unknownResult('the job is gone and left no exit'), gone: { upSeconds: 0 } }
 export const PROBE_TIMEOUT_RESULT = unknownResult('the question was not answered in time')
 
 function createCommandRunner(simulation: Simulation, simulators: readonly Simulator[], clock: VirtualClock) {
@@ -197,8 +198,7 @@ export function connectSimulator(
       const existingJob = host.jobs[job] as unknown as { exit?: Exit } | undefined
       let ended: Promise<Exit>
       if (existingJob?.exit) ended = Promise.resolve(existingJob.exit)
-      else if (existingJob)
-        ended = running.get(key) ?? Promise.resolve(unknownResult('the job is gone and left no exit'))
+      else if (existingJob) ended = running.get(key) ?? Promise.resolve(REBOOTED_RESULT)
       else if (attachOnly) return unknownResult('the host knows no such job')
       else {
         assertLeaseCurrent(host, fence)

@@ -35,7 +35,7 @@
 #
 # States at the end of a `follow`: `rc N` ended, `late N` ended by the time limit, `aborted` ended
 # by a person (abort.ts), `run` still running (`run late`: although the time limit has struck),
-# `wait` about to start, `gone` started and now neither running nor ended with a known code,
+# `wait` about to start, `gone` started and now neither running nor ended with a known code (`gone N`: the host has rebooted since, N seconds ago),
 # `none` not started (why is on stderr), `fenced` not started because the lease it was sent under is over (lease.ts).
 #
 # What a login sets must not lead a question elsewhere: nobody is asked about this host through a

@@ -109,6 +109,10 @@ rb_follow() {
   done
   rb_none=
   [ "$rb_state" != run ] || [ ! -e "$rb_dir/late" ] || rb_state='run late'
+  if [ "$rb_state" = gone ] && read -r rb_now </proc/sys/kernel/random/boot_id && read -r rb_up rb_x </proc/uptime; then
+    read -r rb_pid rb_since rb_boot <"$rb_dir/sup"
+    [ "$rb_boot" = "$rb_now" ] || rb_state="gone ${rb_up%.*}"
+  fi
   rb_mark e "$rb_id" "$rb_state"
 }
 rb_open() {

@@ -15,15 +15,15 @@ export function currentTimestamp(): Timestamp {
 }
 
 /**
- * Checks whether the host may have rebooted since a command was sent. Returns false only if the uptime rules out a reboot.
+ * Checks whether the host has rebooted since a command was sent. Returns undefined if it does not tell its uptime.
  * A rebooted host may have forgotten that it started the command, so resending could run the command twice.
  */
-export async function hostMayHaveRebootedSince(shell: Shell, sent: Timestamp): Promise<boolean> {
+export async function hasRebootedSince(shell: Shell, sent: Timestamp): Promise<boolean | undefined> {
   const now = currentTimestamp()
   const elapsedMs = Math.max(now.wallMs - sent.wallMs, now.awakeMs - sent.awakeMs)
   const line = { argv: ['cat', '/proc/uptime'], env: {} }
   const call = { call: 'probe', id: 0, seconds: 10, line } as const
   const { out } = await sendAndAwaitResponse(shell, call, RESPONSE_GRACE_MS)
   const uptimeMs = Number.parseFloat(out.toString()) * 1000
-  return Number.isNaN(uptimeMs) || uptimeMs < elapsedMs
+  return Number.isNaN(uptimeMs) ? undefined : uptimeMs < elapsedMs
 }

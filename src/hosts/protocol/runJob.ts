@@ -7,7 +7,7 @@ import { type AgentCall, fenceCalls, jobFolderName } from './calls.ts'
 import { createOutputBuffer, createLineSplitter } from './collect.ts'
 import type { HostLink } from './link.ts'
 import { appendNote, ceilToSeconds, RESPONSE_GRACE_MS, responseTimeoutError } from './request.ts'
-import { type Timestamp, hostMayHaveRebootedSince, currentTimestamp } from './rebootCheck.ts'
+import { type Timestamp, hasRebootedSince, currentTimestamp } from './rebootCheck.ts'
 import type { OutputSink } from './shell.ts'
 
 /** The first polls of a job come quickly, so that short commands finish with little delay. */
@@ -20,6 +20,8 @@ const STOP_GRACE_MS = 60_000
 
 const NOTES = {
   gone: 'the command was started, and is gone without an exit code (killed, or the host went down): its progress is unknown',
+  rebooted:
+    'the command was started, and is gone without an exit code, because the host has rebooted: its progress is unknown',
   restarted:
     'the host rebooted after the command was sent, or did not tell its uptime: it is unknown whether the command started and how far it got',
   neverSeen: 'the host knows no such command: it never began, or was forgotten',
@@ -52,6 +54,10 @@ export async function runJob(target: JobHost, line: CommandLine, options: ExecOp
     : `stopped after ${seconds} s, its time limit`
   const output = createJobOutput(options.onLine)
   const { finish } = output
+  const finishWithoutTrace = (note: string, upSeconds = 0): Exit => ({
+    ...finish(undefined, note),
+    gone: { upSeconds },
+  })
   const job: TrackedJob = { line, options, output, isStarted: options.attachOnly === true, pollCount: 0 }
   let startDeadline = performance.now() + JOB_START_TIMEOUT_MS
   let deadline = options.renewsTimeout ? Infinity : performance.now() + options.timeoutMs + STOP_GRACE_MS
@@ -71,15 +77,19 @@ export async function runJob(target: JobHost, line: CommandLine, options: ExecOp
           ...(job.pollCount === 1 && { atOnce: true }),
         }
       case 'gone':
+        if (code === '') return { ...finish(undefined, NOTES.gone), gone: {} }
+        return finishWithoutTrace(NOTES.rebooted, Number(code) || 0)
       case 'restarted':
-        return finish(undefined, NOTES[state])
+        return finishWithoutTrace(NOTES.restarted)
+      case 'noUptime':
+        return finish(undefined, NOTES.restarted)
       case 'fenced':
         throw new Fenced(target.host)
       case 'none':
         return finish(NOT_STARTED_CODE, `the command was not started: ${startError.trim()}`)
       case 'wait':
-        if (options.attachOnly) return finish(undefined, NOTES.neverSeen)
-        if (job.isStarted) return finish(undefined, NOTES.forgotten)
+        if (options.attachOnly) return finishWithoutTrace(NOTES.neverSeen)
+        if (job.isStarted) return finishWithoutTrace(NOTES.forgotten)
         if (performance.now() > startDeadline) {
           // The job has not started in time, so cancel it. If left pending, it could start later and run at the same time as a
           // retry.
@@ -110,7 +120,8 @@ async function pollJob(
   let startError = ''
   const status = await link.use(async (shell, pool, progress) => {
     const unconfirmedSince = isStarted ? undefined : job.firstSentAt
-    if (unconfirmedSince && (await hostMayHaveRebootedSince(shell, unconfirmedSince))) return ['restarted']
+    const hasRebooted = unconfirmedSince ? await hasRebootedSince(shell, unconfirmedSince) : false
+    if (hasRebooted !== false) return [hasRebooted ? 'restarted' : 'noUptime']
     job.firstSentAt ??= currentTimestamp()
     const isShortOfShells = pool.limit() < 3
     const usualWaitSeconds = isShortOfShells ? 2 : 10

@@ -6,7 +6,7 @@ import { type BatchCall, buildBatchCalls, type BatchEventWord } from './batchCal
 import { fenceCalls, JOB } from './calls.ts'
 import { createOutputBuffer } from './collect.ts'
 import type { HostLink } from './link.ts'
-import { type Timestamp, hostMayHaveRebootedSince, currentTimestamp } from './rebootCheck.ts'
+import { type Timestamp, hasRebootedSince, currentTimestamp } from './rebootCheck.ts'
 import { RESPONSE_GRACE_MS, responseTimeoutError } from './request.ts'
 import { createJobOutput } from './runJob.ts'
 import type { BatchReceiver } from './shell.ts'
@@ -25,7 +25,7 @@ export async function sendBatch(link: HostLink, batch: Batch, host: string): Pro
   let timedOutStep: number | undefined
   return link.use(async (shell, _, progress) => {
     const lost = firstSentAt !== undefined
-    if (firstSentAt !== undefined && (await hostMayHaveRebootedSince(shell, firstSentAt)))
+    if (firstSentAt !== undefined && (await hasRebootedSince(shell, firstSentAt)) !== false)
       return { index: firstUnfinished, at: 'look', lost: true }
     firstSentAt ??= currentTimestamp()
     const calls = buildBatchCalls(steps.slice(firstUnfinished), soon)

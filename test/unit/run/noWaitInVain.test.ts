@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import type { Gone } from '../../../src/plan/exit.ts'
 import type { Fact } from '../../../src/plan/fact.ts'
 import type { Json, Step } from '../../../src/plan/step.ts'
 import { join, member, toyFacts } from '../../support/toy.ts'
@@ -71,6 +72,59 @@ it('does not give a step the time to come true by itself again when it is resume
   const { run, seconds } = await time(step, setup, { past: first.events })
   expect(run.outcome).toBe('done')
   expect(seconds).toBeLessThan(5)
+})
+
+describe('a long command that its host has lost', () => {
+  const step: Step = {
+    ...joinA,
+    withinSeconds: 900,
+    run: [{ exec: { argv: ['web', 'join'] }, timeoutSeconds: 3600 }],
+  }
+
+  function loseFirstCommand(gone: Gone): Script {
+    const host: Script = scripted({
+      show: () => (effects(host).length > 1 ? up : null),
+      exec: () => (effects(host).length > 1 ? ok() : { ...bad(undefined), gone }),
+    })
+    return host
+  }
+
+  it.each([
+    ['is repeated once the services have had their time to start', { upSeconds: 20 }, 160],
+    ['is repeated almost at once if the reboot was long ago', { upSeconds: 600 }, 30],
+    ['keeps its time without a reboot, since a container of it may be at work', {}, 900],
+  ])('%s', async (_, gone, expectedSeconds) => {
+    const { run, seconds } = await time(step, setting({ a: loseFirstCommand(gone) }))
+    expect([run.outcome, Math.round(seconds)]).toEqual(['done', expectedSeconds])
+  })
+
+  it('is not repeated if that is unsafe, and a person is asked without the long wait', async () => {
+    const a = loseFirstCommand({ upSeconds: 600 })
+    const { run, seconds } = await time({ ...step, inDoubt: 'ask' }, setting({ a }))
+    expect([run.steps.get(step.id)?.state, effects(a).length, Math.round(seconds)]).toEqual([
+      'in-doubt',
+      1,
+      30,
+    ])
+  })
+
+  it('keeps its time if it has begun an irreversible change of other hosts', async () => {
+    const upgrade: Step = { ...step, risk: 'irreversible', goal: [...step.goal, ...join('b', []).goal] }
+    const hosts = { a: loseFirstCommand({ upSeconds: 600 }), b: scripted({ show: () => up }) }
+    expect((await time(upgrade, setting(hosts))).seconds).toBeGreaterThanOrEqual(900)
+  })
+
+  it('is not taken to be at work in the programs that the host has started anew', async () => {
+    const idle = { fact: 'web.member', host: 'a', is: null, withinSeconds: 900 }
+    const a = loseFirstCommand({ upSeconds: 600 })
+    a.show = () => (effects(a).length > 0 ? { busy: true } : null)
+    const { run, seconds } = await time({ ...step, requires: [idle] }, setting({ a }))
+    expect([run.steps.get(step.id)?.state, effects(a).length, Math.round(seconds)]).toEqual([
+      'in-doubt',
+      1,
+      30,
+    ])
+  })
 })
 
 describe('a helper that outlives the command of its step', () => {

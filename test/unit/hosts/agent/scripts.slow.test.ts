@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { uptime } from 'node:os'
 import { join } from 'node:path'
 import * as fc from 'fast-check'
 import { afterAll, describe, expect, test, vi } from 'vitest'
@@ -273,10 +274,16 @@ describe.each(SHELLS)('under %s', (name, command) => {
     const dir = folderOf(job)
     const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
     rmSync(join(dir, 'rc.0'))
-    for (const text of [`${String(process.pid)} 1 ${boot}\n`, `1 0 another-boot\n`]) {
+    for (const [text, gone] of [
+      [`${String(process.pid)} 1 ${boot}\n`, {}],
+      [`1 0 another-boot\n`, { upSeconds: expect.closeTo(uptime(), -2) as number }],
+      // A power cut can leave the files empty.
+      ['', { upSeconds: expect.closeTo(uptime(), -2) as number }],
+    ] as const) {
       writeFileSync(join(dir, 'sup'), text)
       writeFileSync(join(dir, 'pid'), text)
-      expect((await session.exec(sh('true'), { job, ...quiet })).code).toBeUndefined()
+      const exit = await session.exec(sh('true'), { job, ...quiet })
+      expect([exit.code, exit.gone]).toEqual([undefined, gone])
     }
   })
 
