@@ -9,6 +9,7 @@ import { buildPingHealthyCheck } from '../products/dtr/queries.ts'
 import { isStorageFull } from '../products/registry/client.ts'
 import { type BackupFlaw, listBackupFlaws, rateNewestBackup } from './backupFreshness.ts'
 import { findBalancersToStart, listBalancerDnsNames, listHostsThatOnlyBalance } from './balancer.ts'
+import { listClosedNodesToReport } from './closedNodes.ts'
 import type { Diagnosis } from './diagnosis.ts'
 import { diagnoseHost, getHaltReason } from './hosts.ts'
 import { getSwarmHealth, assessDtr, needsNewManagerCluster } from './lostMembers.ts'
@@ -104,6 +105,7 @@ export function diagnose(
     swarm:
       managers.length === 0 ? 'unused' : needsNewManagerCluster(context) ? 'lost' : getSwarmHealth(context),
     nodesInError: halted.filter(host => getHaltReason(facts, host) === 'error'),
+    closedNodes: listClosedNodesToReport(topology, facts).filter(({ host }) => !isSilent(host)),
     areNodesReconnecting: halted.some(host => getHaltReason(facts, host) === 'pending'),
     isSiteLost: isSiteLost(context),
     isUcpUnrepaired: findManagerWithUnrepairedUcp(topology, facts) !== undefined,

@@ -1,5 +1,6 @@
 import type { Edit } from '../compile/repair.ts'
 import type { HostName } from '../plan/step.ts'
+import type { ClosedNode } from './closedNodes.ts'
 import type { Verdict } from './dtrVerdict.ts'
 import type { RecipeName } from './recipeName.ts'
 import type { Members } from './replacedMembers.ts'
@@ -82,6 +83,7 @@ export interface Diagnosis {
   readonly swarm: ProductHealth['state'] | 'unused'
   /** The nodes whose swarm state is in error. */
   readonly nodesInError: readonly HostName[]
+  readonly closedNodes: readonly ClosedNode[]
   readonly areNodesReconnecting: boolean
   /** True if both a manager and a replica are silent. */
   readonly isSiteLost: boolean

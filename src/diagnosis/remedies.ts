@@ -21,6 +21,7 @@ import {
 } from './machineRemedies.ts'
 import { listRemediesForLostStorage } from './storageRemedies.ts'
 import { findUnappliedEdit, remediesForPartedVolumes, startWithEmptyVolumes } from './volumeRemedies.ts'
+import { activateAfterMaintenance, describeStart, startCluster } from './startRemedies.ts'
 import * as forClients from './clientRemedies.ts'
 import {
   listProductStates,
@@ -51,11 +52,6 @@ const recover = (recipe: RecipeName) => (): Repair => ({ verb: 'recover', recipe
 const recoverSwarm =
   (loss: 'locked' | 'quorum-loss' | 'manager-loss') =>
   ({ section }: Diagnosis): Repair => ({ verb: 'recover', recipe: `${section}-${loss}` })
-
-const startCluster: Omit<Remedy, 'repair'> = {
-  when: d => d.isAsleep && !isDtrGone(d),
-  say: () => 'start what is stopped',
-}
 
 const isRepairable = (d: Diagnosis): boolean => d.hasDrift && d.data.is === 'intact'
 const lacksProduct = (d: Diagnosis): boolean => listProductStates(d).some(isMissing)
@@ -278,7 +274,7 @@ const remedies: readonly Remedy[] = [
     repair: converge,
     say: d =>
       [
-        `${d.mustRemoveMember ? 'remove the failed members from the cluster' : 'start what is stopped'}, and set up what is missing`,
+        `${d.mustRemoveMember ? 'remove the failed members from the cluster' : describeStart(d)}, and set up what is missing`,
         lacksProduct(d) && INSTALLS_ANEW,
         d.mayStepsBeEdited && GETS_EDITED_STEPS,
       ]
@@ -411,6 +407,7 @@ const remedies: readonly Remedy[] = [
   },
   examineRefusingMachines,
   forClients.letClientIn,
+  activateAfterMaintenance,
   { when: d => d.formerCopyAdvice !== undefined, say: d => `note that ${d.formerCopyAdvice}`, isHint: true },
   {
     when: d => d.hasEvenGroup && d.silent.length === 0,

@@ -156,12 +156,12 @@ export const clusterDocs = {
     ],
   },
   RB0831: {
-    title: 'A swarm node that the playbook lists is drained',
+    title: 'A swarm node that the playbook lists is drained or paused',
     severity: 'warning',
     blocks: ['apply', 'restore'],
     acceptable: true,
-    why: 'A drained node runs no tasks. Somebody may have drained it on purpose, or an engine upgrade was interrupted and not resumed.',
-    fix: 'Make the node active again, or accept the finding with the reason why it is drained.',
+    why: 'A drained node runs no tasks, and a paused one gets no new ones. Somebody may be maintaining it, or an engine upgrade was interrupted and not resumed. No container of DTR can start on such a node, so a step that starts one makes the node active first.',
+    fix: 'Make the node active again. If it is meant to stay so, declare that under `swarm.nodes`, or accept the finding with the reason.',
   },
   RB0832: {
     title: 'UCP would be upgraded while it enforces content trust',

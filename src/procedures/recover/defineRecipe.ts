@@ -1,6 +1,7 @@
 import { disableProduct } from '../../compile/idle.ts'
 import type { StepPlanner, Product } from '../../compile/product.ts'
 import type { HostName } from '../../plan/step.ts'
+import { withNodesActivated } from '../apply/dtr/activateNodes.ts'
 import { tolerateAnyDockerVersion } from '../apply/docker/anyVersion.ts'
 import { products } from '../catalog/products.ts'
 import type { Recipe } from './recipe.ts'
@@ -41,7 +42,12 @@ function replaceInstallStepsByRecovery(
       ...disableProduct(product),
       wanted: () => true,
       listPlanningQueries: recovery.listQueries ?? (() => []),
-      planners: { converge: context => recovery.planner(context).map(tolerateAnyDockerVersion) },
+      planners: {
+        converge: context =>
+          withNodesActivated(recovery.planner(context), context.topology, context.facts).map(
+            tolerateAnyDockerVersion,
+          ),
+      },
       quorums: recovery.quorums ?? (() => []),
       findings: (topology, facts) => [
         ...(recovery.findings?.(topology, facts) ?? []),

@@ -8,6 +8,7 @@ import type {
   Problem,
   Service,
 } from '../../compile/endpoint.ts'
+import { describeClosedNode, listClosedNodes } from '../../diagnosis/closedNodes.ts'
 import {
   diagnoseHost,
   findManagersWithQuorum,
@@ -129,6 +130,7 @@ export function listSwarmDataItems(topology: Topology): readonly DataItem[] {
 export function listNodeProblems(topology: Topology, facts: Facts): readonly Problem[] {
   const swarm = diagnoseSwarm(topology, facts)
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
+  const blockingNodes = listClosedNodes(topology, facts).filter(({ replica }) => replica === 'blocked')
   const describeNode = (host: HostName): string | undefined => {
     const { is, engine } = diagnoseHost(facts, host)
     const halt = getHaltReason(facts, host)
@@ -144,7 +146,9 @@ export function listNodeProblems(topology: Topology, facts: Facts): readonly Pro
     if (swarm.givenUp.includes(host) && is !== 'empty') return 'removed from the swarm by a recovery'
     if (is === 'empty' && [...managers, ...workers].includes(host))
       return 'in no swarm, like a new or wiped host'
-    return swarm.downNodes.includes(host) ? 'no contact with the swarm' : undefined
+    if (swarm.downNodes.includes(host)) return 'no contact with the swarm'
+    const blockingNode = blockingNodes.find(node => node.host === host)
+    return blockingNode && describeClosedNode(blockingNode)
   }
   return [
     ...topology.docker.hosts.flatMap(host => {

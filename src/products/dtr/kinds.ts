@@ -12,7 +12,7 @@ export const dtrStepKinds: readonly KindDoc[] = [
     kind: 'dtr.start',
     title: 'Start an existing replica',
     when: 'A replica is installed, but some of its containers are stopped or it is unhealthy.',
-    does: "Starts the replica's containers and waits until it is healthy. If several replicas are stopped, they are started together, because no replica becomes healthy until a majority is running.",
+    does: "Starts the replica's containers and waits until it is healthy. A drained or paused node is made active first. If several replicas are stopped, they are started together, because no replica becomes healthy until a majority is running.",
     care: 'Causes no downtime. The replica keeps its existing data.',
   },
   {

@@ -58,7 +58,7 @@ export function simulateReplicaStart(
   )
   if (replicaContainers.length === 0)
     return exit(3, '', `runbook: no container of replica ${id} is on this host\n`)
-  if (findNodeOfHost(simulation, host)?.node.availability === 'drain')
+  if ((findNodeOfHost(simulation, host)?.node.availability ?? 'active') !== 'active')
     return exit(1, '', 'Error response from daemon: network dtr-ol not found\n')
   return {
     tookMs: 15_000,

@@ -178,7 +178,7 @@ const SWARM_LOCKED_MESSAGE =
   'Swarm is encrypted and needs to be unlocked before it can be used. Please use "docker swarm unlock" to unlock it.'
 
 /**
- * Simulates an engine stop or restart. With autolock on, a manager becomes locked. On a drained node, DTR containers
+ * Simulates an engine stop or restart. With autolock on, a manager becomes locked. On a drained or paused node, DTR containers
  * cannot attach to their overlay network and stay down (observed with engine 20.10).
  */
 export function simulateEngineStop(simulation: Simulation, host: string): void {
@@ -189,7 +189,7 @@ export function simulateEngineStop(simulation: Simulation, host: string): void {
     engine.halted ??= { state: 'locked', said: SWARM_LOCKED_MESSAGE }
   const { stacks = {} } = findSwarmOfHost(simulation, host)?.swarm ?? {}
   endTasksOnNode(stacks, findNodeOfHost(simulation, host)?.id ?? '')
-  if (ownNode?.availability !== 'drain') return
+  if ((ownNode?.availability ?? 'active') === 'active') return
   for (const container of Object.values(engine.containers))
     if ('com.docker.dtr.replica' in container.labels) container.exitCode ??= FAILED_TO_START
 }

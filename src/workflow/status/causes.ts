@@ -1,4 +1,5 @@
 import type { Problem } from '../../compile/endpoint.ts'
+import { describeClosedNode } from '../../diagnosis/closedNodes.ts'
 import { IMAGES_LOST } from '../../findings/backups.ts'
 import { means } from '../../findings/finding.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
@@ -34,13 +35,22 @@ export async function findCauses(
   // No other problem of a host explains its certificate or its disk.
   const ending = machines.rows.filter(({ state, endsAt, source }) => state !== 'ok' && endsAt && !source)
   const hasEnded = ({ endsAt = '' }: StatusRow): boolean => Date.parse(endsAt) < Date.parse(machines.at)
-  const otherRows = machines.rows.filter(row => !ending.includes(row) && row.item !== 'disk')
+  const { closedNodes } = context.diagnosis
+  const isOfClosedNode = ({ host, detail }: StatusRow): boolean =>
+    closedNodes.some(node => node.host === host) && /ready, (drain|pause)$/.test(detail)
+  const otherRows = machines.rows.filter(
+    row => !ending.includes(row) && row.item !== 'disk' && !isOfClosedNode(row),
+  )
   const shownProblems = chooseProblems(context, productProblems, { ...machines, rows: otherRows }, advice)
   const problems = [
     ...ending.filter(hasEnded).map(rowToProblem),
     ...groupBy(shownProblems, ({ host, text }) => host ?? text).map(([first]) => first),
     ...(await listDiskProblems(context.diagnosis, connection)),
     ...ending.filter(row => !hasEnded(row)).map(rowToProblem),
+    // A drain that blocks no replica explains nothing else, so it comes last.
+    ...closedNodes
+      .filter(({ host }) => !shownProblems.some(problem => problem.host === host))
+      .map(node => ({ host: node.host, text: describeClosedNode(node) })),
   ]
 
   const queries = problems.some(({ host }) => host !== undefined)

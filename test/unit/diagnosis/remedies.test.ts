@@ -20,7 +20,13 @@ const healthy = {
   ...groups(),
   ...{ silent: [], unlisted: [], fullDisks: [], enginesToStart: [], ucpStarts: [] },
   ...{ isUcpUnrepaired: false, replaced: { managers: [], replicas: [] } },
-  ...{ servicesWithoutQuorum: [], unlistedMembers: {}, nodesInError: [], data: { is: 'intact' } },
+  ...{
+    servicesWithoutQuorum: [],
+    unlistedMembers: {},
+    nodesInError: [],
+    closedNodes: [],
+    data: { is: 'intact' },
+  },
   ...{ section: 'ucp', swarm: 'healthy', dtr: 'healthy', backup: 'fresh' },
 }
 const lost = (part: string, more = {}) => ({ data: { is: 'lost', part, wayBack: { set: 'a' }, ...more } })

@@ -27,6 +27,7 @@ import {
 } from '../../../products/dtr/queries.ts'
 import { storageMarkersQuery } from '../../../products/storage/facts.ts'
 import { toDirectlyAccessibleStorage } from '../../../products/storage/target.ts'
+import { withNodesActivated } from './activateNodes.ts'
 import { removeHelperOp } from './clear.ts'
 import { createDtrContext, withTargetVersion } from './context.ts'
 import { buildPullInstallerImageOp } from './preconditions.ts'
@@ -87,7 +88,7 @@ export const planBalancedLogins: StepPlanner = ({ topology, facts, after }) => {
     ...(isFirstInstall && { risk: 'none' }),
     ...(isAddressHidden && { mayFollow: { checks: goal, hosts: usedHosts(topology).sort() } }),
   }
-  return [step]
+  return withNodesActivated([step], topology, facts)
 }
 
 /** True if the balancers still know DTR's replicas, the storage has their markers, or a manager remembers a backup of DTR. */

@@ -14,6 +14,7 @@ import {
   wasInstallOrJoinInterrupted,
 } from '../../../products/dtr/queries.ts'
 import { planInterleavedUpgrade } from '../../upgrade/interleaved.ts'
+import { withNodesActivated } from './activateNodes.ts'
 import type { DtrChanges } from './changes.ts'
 import { buildRemoveHelperStep } from './clear.ts'
 import { hasId, type DtrContext, createDtrContext, withTargetVersion } from './context.ts'
@@ -161,7 +162,9 @@ function planDtrSteps(
   steps.push(...planDtrReconfiguration(context, needs()))
   addInSequence(planUcpTrustChange(context))
   return [
-    ...steps.map(step => withSkipIfReplicaComesUpByItself(step, dtrTopology, facts)),
+    ...withNodesActivated(steps, topology, facts).map(step =>
+      withSkipIfReplicaComesUpByItself(step, dtrTopology, facts),
+    ),
     buildVerifyClusterStep(context, needs()),
   ]
 }

@@ -48,7 +48,7 @@ export function checkSwarm(topology: Topology, facts: Facts): readonly Finding[]
     ...checkRenamedHosts(swarm, facts),
     ...checkDuplicateNodeNames(topology, swarm, primary, facts),
     ...checkManagerAddresses(topology, swarm, facts),
-    ...checkDrainedNodes(topology, swarm, facts),
+    ...checkDrainedNodes(topology, facts),
     ...checkJoinKeepsQuorum(topology, swarm, facts),
     ...checkImmutableSettings(swarm, primary, facts),
     ...checkNetworkSettings(swarm, primary, facts),

@@ -1,8 +1,8 @@
 import { type ClusterSpec, getClusterSectionName } from '../../../compile/clusterSpec.ts'
+import { describeClosedNode, listClosedNodes } from '../../../diagnosis/closedNodes.ts'
 import { findManagersWithQuorum, getHaltReason, diagnoseHost } from '../../../diagnosis/hosts.ts'
 import { lacksManagerState } from '../../../diagnosis/orphans.ts'
 import { diagnoseSwarm } from '../../../diagnosis/swarm.ts'
-import { listSwarmNodes } from '../../../diagnosis/swarmNodes.ts'
 import { createFinding, type Finding } from '../../../findings/finding.ts'
 import type { Facts } from '../../../plan/fact.ts'
 import type { HostName } from '../../../plan/step.ts'
@@ -89,17 +89,19 @@ export function checkOneManagerRemains(
   return [createFinding('RB0848', ['absent', 'nodes'], message, help)]
 }
 
-/** Warns about drained nodes, which an interrupted upgrade can leave behind. */
-export function checkDrainedNodes(topology: Topology, spec: ClusterSpec, facts: Facts): readonly Finding[] {
-  const playbookHosts = new Set([...spec.managers, ...spec.workers])
-  return listSwarmNodes(spec, facts).flatMap((node): readonly Finding[] => {
-    const host = node.hostname
-    const isIntended = topology.swarm?.nodes?.[host]?.availability !== undefined
-    if (!playbookHosts.has(host) || node.availability !== 'drain' || isIntended) return []
-    const message = `${host} is drained, so the swarm schedules no tasks on it`
-    const help = `if the drain is not intended, run: docker node update --availability active ${node.id}`
-    return [
-      { code: 'RB0831', severity: 'warning', message, path: [getClusterSectionName(topology)], host, help },
-    ]
+/** Warns about drained and paused nodes, which maintenance or an interrupted upgrade can leave behind. */
+export function checkDrainedNodes(topology: Topology, facts: Facts): readonly Finding[] {
+  return listClosedNodes(topology, facts).map((node): Finding => {
+    const { host, id } = node
+    const message = `${host} is ${describeClosedNode(node)}`
+    const help = `if that is not intended, run: docker node update --availability active ${id}`
+    return {
+      code: 'RB0831',
+      severity: 'warning',
+      message,
+      path: [getClusterSectionName(topology)],
+      host,
+      help,
+    }
   })
 }

@@ -96,7 +96,7 @@ export function checkUcp(topology: Topology, facts: Facts): readonly Finding[] {
     ...checkHostResources(topology, ucp, facts),
     ...checkAdminLogin(topology, ucp, primary, facts),
     ...checkInstallAddress(topology, primary),
-    ...checkDrainedNodes(topology, ucp, facts),
+    ...checkDrainedNodes(topology, facts),
     ...checkOneManagerRemains(topology, ucp, facts),
     ...checkJoinKeepsQuorum(topology, ucp, facts),
   ]
