@@ -39,6 +39,7 @@ import type { SandboxHosts } from '../src/workflow/sandbox/state.ts'
 import { captureIo } from '../test/e2e/cli/captureIo.ts'
 import { typed } from '../test/e2e/cli/readLine.ts'
 import { type Block, listBlocks, listPages, readPage } from '../test/support/manual.ts'
+import { writeBackupKey } from '../test/support/folders.ts'
 
 const START_MS = Date.parse('2026-01-01T00:00:00Z')
 /** Time before each command, in which the cluster notices damage. */
@@ -144,6 +145,7 @@ async function makeScreen(block: Block, blocks: readonly Block[]): Promise<strin
   try {
     cpSync(join(findPackageRoot(), 'playbooks'), '.', { recursive: true })
     chmodSync('files/registry-key.pem', 0o600)
+    writeBackupKey('.')
     for (const { file, text } of blocks) if (file !== undefined) writeFileSync(file, text)
     const simulation = { hosts: {}, shared: {}, clockMs: START_MS }
     const hosts: SandboxHosts = { simulation, machines: {}, commands: {} }

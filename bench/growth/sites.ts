@@ -31,6 +31,7 @@ const SWARM = {
   docker: { version: '26.1', install: { manager: 'apt', packages: ['docker.io'] } },
   swarm: { managers: ['h1', 'h2', 'h3'] },
   backup: { to: { directory: 'backups' } },
+  accept: [{ code: 'RB0523', reason: 'earlier builds are measured too' }],
 }
 
 /** The first service of each stack has a volume that is backed up. */

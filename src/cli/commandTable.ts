@@ -288,7 +288,7 @@ export const commandTable: readonly CommandEntry[] = [
       'yes-name': { describe: 'Like --yes, but only if the cluster has this name' },
       without: {
         describe:
-          'Do not contact these hosts or sites (d3,w1). Most recipes then declare them lost, as --give-up does; the plan shows which hosts are affected',
+          'Do not contact these hosts or sites (d3,w1). A recipe that would remove them from the cluster needs --give-up instead',
       },
       plan: { describe: 'Run only if the current plan matches this saved plan' },
     },

@@ -7,8 +7,8 @@ export const newCommand = defineCommand({
   positionals: {
     kind: {
       describe:
-        'What to create (UCP with DTR, the open-source registry, a plain swarm, custom steps, a procedure, a service with a quorum, or a drill)',
-      choices: ['dtr', 'registry', 'swarm', 'steps', 'procedure', 'service', 'drill'],
+        'What to create (UCP with DTR, the open-source registry, a plain swarm, custom steps, a procedure, a service with a quorum, a drill, or a key for backups)',
+      choices: ['dtr', 'registry', 'swarm', 'steps', 'procedure', 'service', 'drill', 'key'],
     },
   },
   flags: [
@@ -33,7 +33,10 @@ export const newCommand = defineCommand({
   flagOverrides: {
     name: { describe: 'The name of the cluster or drill' },
     playbook: { describe: 'The playbook that the drill is for' },
-    out: { describe: 'The file to write; defaults to runbook.yml, or drill.yml for a drill' },
+    out: {
+      describe:
+        'The file to write; defaults to runbook.yml, drill.yml for a drill, or backup.agekey for a key',
+    },
     yes: { describe: 'Use the defaults instead of prompting' },
   },
   load: async () => (await import('./commands/new.ts')).writeFirstFile,

@@ -29,6 +29,10 @@ import { findDtrMembership } from './dtrMembers.ts'
 import { listSwarmNodes } from './swarmNodes.ts'
 import { getUcpVersion } from './ucpNodes.ts'
 import { listSwarmIdsOfManager } from './backupOwner.ts'
+import { getStorageFolder } from '../products/registry/config.ts'
+import { registryMemberQuery } from '../products/registry/facts.ts'
+import { diagnoseCustomService } from './customServices.ts'
+import { locateVolumes } from './volumes.ts'
 
 export type BackupFreshness =
   /** The backup is complete, verified, and younger than `backup.maxAgeHours`. */
@@ -46,7 +50,7 @@ export type BackupFreshness =
 
 /** Something that is wrong with the last backup, however recent a usable one is. */
 export interface BackupFlaw {
-  readonly is: 'marked' | 'damaged' | 'failed' | 'trial' | 'repository'
+  readonly is: 'marked' | 'damaged' | 'missing' | 'incomplete' | 'failed' | 'trial' | 'repository'
   readonly set: string
   readonly text: string
   /** The volume or service that a mark or a failed trial is about. */
@@ -145,6 +149,9 @@ function couldContentsBeFromPlaybook(topology: Topology, record: BackupRecord): 
 
 const isRecordOfCreatedBackup = ({ restored, reset }: BackupRecord): boolean => !restored && !reset
 
+export const isInRepository = (topology: Topology, facts: Facts, backupName: string): boolean =>
+  listBackupRecords(topology, facts)?.some(({ set, restic }) => set === backupName && restic) === true
+
 /** Lists the backup sets that the hosts call verified, newest first. */
 export function listVerifiedBackups(topology: Topology, facts: Facts): readonly string[] {
   const records = listPlaybookBackupRecords(topology, facts)?.filter(
@@ -159,11 +166,12 @@ export function withDamagedBackup(
   facts: Facts,
   backupName: string,
   damage: string,
+  isMissing = false,
 ): Facts {
   const corrected = new Map(facts)
   for (const query of listBackupRecordQueries(topology)) {
     const records = lookUpAnswer(query, facts)?.map(record =>
-      record.set === backupName ? { ...record, verified: false, damage } : record,
+      record.set === backupName ? { ...record, verified: false, damage, isMissing } : record,
     )
     if (records) corrected.set(factKey(query), records)
   }
@@ -176,12 +184,45 @@ export function listBackupFlaws(topology: Topology, facts: Facts): readonly Back
   const [newest] = records
   if (newest?.complete === false)
     flaws.push({ is: 'failed', set: newest.set, text: `backup ${newest.set} has failed` })
-  const { set: backupName = '', damage } = records.find(({ complete }) => complete) ?? {}
-  if (damage !== undefined)
+  const { set: backupName = '', damage, isMissing } = records.find(({ complete }) => complete) ?? {}
+  if (damage !== undefined && isMissing)
+    flaws.push({ is: 'missing', set: backupName, text: `backup ${backupName} ${damage}` })
+  else if (damage !== undefined)
     flaws.push({ is: 'damaged', set: backupName, text: `set ${backupName} is damaged: ${damage}` })
   const ofRepository = explainRepositoryFlaw(topology, facts)
   if (ofRepository !== undefined) flaws.push({ is: 'repository', set: backupName, text: ofRepository })
-  return flaws
+  return flaws.length > 0 ? flaws : listDataLackingInBackup(topology, facts, records)
+}
+
+/** Lists the data that exists and should be backed up, and that was added or declared after the newest backup. */
+function listDataLackingInBackup(
+  topology: Topology,
+  facts: Facts,
+  records: readonly BackupRecord[],
+): readonly BackupFlaw[] {
+  const { set: backupName = '', parts, data = [] } = records.find(({ verified }) => verified) ?? {}
+  if (!parts) return []
+  const volumes = locateVolumes(topology, facts).filter(
+    located => located.is === 'home' && located.copy && isBackedUp(located.volume.decision),
+  )
+  const services = listBackedUpServices(topology).filter(
+    service => diagnoseCustomService(service, facts).up > 0,
+  )
+  const names = [...volumes.map(({ volume }) => nameVolumeData(volume)), ...services.map(nameServiceData)]
+  const lacking = names.filter(name => !data.includes(name))
+  if (hasImagesToCopy(topology, facts) && !parts.includes('images')) lacking.push('images')
+  return lacking.map(name => ({
+    is: 'incomplete',
+    set: backupName,
+    text: `backup ${backupName} lacks ${name === 'images' ? 'the images' : name}`,
+    data: name,
+  }))
+}
+
+function hasImagesToCopy({ registry, storage, backup }: Topology, facts: Facts): boolean {
+  const isCopied = (backup?.images?.kind ?? 'copy') === 'copy' && getStorageFolder(storage) !== undefined
+  if (!registry || registry.mirrorOf || !isCopied) return false
+  return registry.hosts.some(host => lookUpAnswer(registryMemberQuery(registry, host), facts)?.serves)
 }
 
 function listVolumeNamesToBackUp(topology: Topology): readonly string[] {

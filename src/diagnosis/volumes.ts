@@ -242,9 +242,10 @@ export function listAnonymousVolumesWithData(topology: Topology, facts: Facts) {
   )
 }
 
-/** Lists the hidden data of services that look safe, because they also have a volume that is backed up. */
+/** Lists the hidden data of services that look safe, because the playbook has backups, or one of their volumes is backed up. */
 export function listAnonymousDataOfBackedUpServices(topology: Topology, facts: Facts) {
   if (isAccepted(topology, ANONYMOUS_DATA)) return []
+  if (topology.backup) return listAnonymousVolumesWithData(topology, facts)
   const backedUp = listTrackedVolumes(topology).filter(({ decision }) => isBackedUp(decision))
   const services = backedUp.flatMap(({ users }) => users.map(({ spec }) => spec.Name))
   return listAnonymousVolumesWithData(topology, facts).filter(({ service }) => services.includes(service))

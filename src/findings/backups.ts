@@ -3,10 +3,39 @@ import type { FindingDocs } from './doc.ts'
 /** The code of lost images. A playbook accepts it to say that they were deleted on purpose. */
 export const IMAGES_LOST = 'RB1123'
 
+export const STORE_UNSEEN = 'RB0579'
+
 export const BACKUP_DAMAGED = 'RB0553'
 
 /** Docs about missing backups and lost data. */
 export const backupsDocs = {
+  RB0527: {
+    severity: 'error',
+    isRisk: true,
+    blocks: ['apply'],
+    acceptable: true,
+    acceptablePer: 'volume',
+    means: 'undeclaredVolume',
+    title: 'No backup has a volume of a service that was made by hand',
+    why: 'A service of the swarm mounts a volume or a writable folder, and no stack of the playbook has that service. runbook backs up only the volumes that the playbook lists, so this one would be lost with its node.',
+    fix: "Declare the service's Compose file under `stacks`, and give the volume a decision. If its data is kept elsewhere or may be lost, accept this code for that `volume`.",
+  },
+  RB0572: {
+    severity: 'error',
+    isRisk: true,
+    blocks: ['apply'],
+    acceptable: true,
+    title: 'The restic repository is on a disk that it should protect',
+    why: "A folder in `backup.restic.repository` is a path on the hosts, and is created if nothing is mounted there. This one is on the file system of the host's system, of its volumes or of the images. The loss of that disk would take the backups too. The backup that creates the repository only warns.",
+    fix: "Move the repository's folder to a file server or another disk, and mount that at the same path on every host with data. Or name a repository on another machine, and make a backup.",
+  },
+  RB0579: {
+    severity: 'warning',
+    acceptable: true,
+    title: 'The backup could not be seen in its store',
+    why: 'The hosts remember each backup, but only the store can show that it still exists. So `status` looks there, and says AT RISK if it cannot read the store, or if a folder on this machine lacks the backup.',
+    fix: 'Make the store readable here, or make a new backup. If `status` runs on a machine that does not have the folder, or may not read the store, accept this code, and schedule `runbook backup verify` where the backups are made.',
+  },
   RB0539: {
     severity: 'error',
     title: 'The managers are not healthy enough for a backup',

@@ -26,6 +26,8 @@ export type Meaning =
   | 'dataElsewhere'
   /** `apply` ends the finding, without an edit. */
   | 'endsWithApply'
+  /** The finding is about a volume that only the hosts know. */
+  | 'undeclaredVolume'
   /** A fresh backup ends the finding. */
   | 'backupRequired'
   /** The swarm has too few managers to keep its quorum during a backup. */

@@ -115,17 +115,11 @@ export const restoreDocs = {
     why: 'The backup only names its snapshots. The repository and its password always come from the playbook, never from the store.',
     fix: "Add `backup.restic` again. The playbook in the backup's papers.tar has that section.",
   },
-  RB0572: {
-    severity: 'warning',
-    title: 'The restic repository is on a disk that it should protect',
-    why: "A folder in `backup.restic.repository` is a path on the hosts, and is created if nothing is mounted there. This one is on the file system of the host's system, of its volumes or of the images. The loss of that disk would take the backups too.",
-    fix: "Move the repository's folder to a file server or another disk, and mount that at the same path on every host with data. Or name a repository on another machine, and make a backup.",
-  },
   RB0573: {
     severity: 'warning',
     title: "Only a host's own password opens the restic repository",
-    why: 'The host has RESTIC_PASSWORD_FILE or RESTIC_PASSWORD_COMMAND in its environment, and runbook 0.5.0 created the repository with that password. It is still used while `backup.restic.password` is refused. If the host is lost, nothing may open the backups.',
-    fix: "On that host, run `restic --repo REPOSITORY key add`, and enter the playbook's password as the new one. If runbook has installed restic from a file, it is /usr/local/lib/runbook/restic.",
+    why: 'The host has RESTIC_PASSWORD_FILE or RESTIC_PASSWORD_COMMAND in its environment, and runbook 0.5.0 created the repository with that password. Each backup tries to add `backup.restic.password` as a further key, and this warning appears until that has worked. If the host is lost, nothing may open the backups.',
+    fix: "Make a backup. If the warning remains, go to that host, run `restic --repo REPOSITORY key add`, and enter the playbook's password as the new one. If runbook has installed restic from a file, it is /usr/local/lib/runbook/restic.",
   },
   RB0574: {
     severity: 'warning',
@@ -145,7 +139,7 @@ export const restoreDocs = {
     acceptable: true,
     means: 'setsNotFetched',
     title: 'The hosts lack data, and the restic repository may have backups',
-    why: 'This is a first installation or a loss. `backup.to` has no backup, as on a new controller, or another controller may have made a newer one. Only the repository can tell. A host needs restic to read it. `apply` installs that and looks first: it stops if a backup has the data, and continues if it cannot look.',
+    why: 'This is a first installation or a loss. `backup.to` has no backup, as on a new controller, or another controller may have made a newer one. Only the repository can tell. A host needs restic to read it. `apply` installs that and looks first: it stops if a backup has the data, or if it cannot look.',
     fix: 'After a loss, run `runbook repair FILE`, or only `runbook backup fetch FILE`. Hosts must reach the repository or a copy of it, so mount a folder first. A backup of an earlier version needs its files back in `backup.to`. For a first installation, apply. Accept this finding to continue without the repository.',
   },
   RB0577: {
@@ -159,7 +153,7 @@ export const restoreDocs = {
     severity: 'note',
     acceptable: true,
     title: 'The backups would be lost with the controller',
-    why: '`backup.to` is a folder on the machine that runs runbook, and no restic repository has the backup. The loss of a site often takes that machine too.',
+    why: '`backup.to` is a folder on the machine that runs runbook, and no restic repository has the backup. The loss of a site often takes that machine too. In a CI job, a folder inside the checkout is an error, and no backup is made into it.',
     fix: 'Name a bucket in `backup.to.s3`, or add `backup.restic`, which takes each backup that has images, volumes or services. If the folder is mounted from another site or copied there, accept this finding.',
   },
   RB0590: {

@@ -103,10 +103,11 @@ export const storageRulesDocs = {
   },
   RB0523: {
     title: 'Backups with private keys are not encrypted',
-    severity: 'warning',
+    severity: 'error',
+    isRisk: true,
     acceptable: true,
     why: 'A swarm, UCP and DTR make private keys for themselves, even if the playbook sets no certificate. A backup contains them, password hashes and possibly the swarm unlock key. The archive of the swarm also has the secrets of the stacks and the values of their `secretVariables`. Without encryption, only the file permissions (0600) protect them.',
-    fix: 'Write backup.encrypt with the public keys (age) of those who may restore. Or accept the finding, giving what else protects the place as the reason.',
+    fix: 'Run `runbook new key`, write `encrypt: { identity: file:backup.agekey }` under `backup`, and keep a copy of that key elsewhere. Earlier backups can still be restored, and stay unencrypted. Or accept the finding, giving what else protects the place as the reason.',
   },
   RB0524: {
     title: 'The swarm loses its quorum during the backup',
@@ -116,6 +117,14 @@ export const storageRulesDocs = {
     why: 'Backing up the swarm state stops Docker on one manager. With fewer than three managers, the swarm has no quorum during that time: services keep running, but nothing can be changed.',
     fix: 'Run backups when the cluster is idle, or use at least three managers.',
     sources: ['https://github.com/docker/docs/commits/main/ee/admin/backup/back-up-swarm.md'],
+  },
+  RB0526: {
+    title: 'No backup has some of the data',
+    severity: 'error',
+    isRisk: true,
+    acceptable: true,
+    why: "With a `backup` section, a good backup should mean that all data can come back. So the playbook needs a decision for each volume and writable folder of a stack, for each of its `services`, and for a registry's images in a bucket.",
+    fix: 'Add the entry that the error names, and make a backup. Write `elsewhere` for data that something else keeps safe, and `disposable: true` for data that may be lost.',
   },
   RB0525: {
     title: 'The host chosen for a backup has the wrong role',

@@ -338,6 +338,7 @@ export type FactName =
   | 'registry.upstream'
   | 'registry.used'
   | 'registry.users'
+  | 'restic.disk'
   | 'restic.folder'
   | 'restic.health'
   | 'restic.program'

@@ -55,7 +55,7 @@ export interface Command {
 
 /** A location outside the cluster for large files, such as backups. */
 export type StoreAddress = {
-  /** Backup files are encrypted with the tool `age` for all `recipients` before upload. `identity` is the private key. */
+  /** Backup files are encrypted with the tool `age` for all `recipients` before upload, or without any for `identity`, the private key. */
   readonly age?: { readonly recipients: readonly string[]; readonly identity: { readonly secret: string } }
 } & (
   | { readonly directory: string }

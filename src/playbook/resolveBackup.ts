@@ -13,7 +13,10 @@ export function buildBackupSpec(
   read: ReadLocal,
 ): BackupSpec {
   const { encrypt, images, restic, spool = '/var/lib/runbook/backup' } = section
-  const ageEncryption = encrypt && { recipients: encrypt.recipients, identity: { secret: encrypt.identity } }
+  const ageEncryption = encrypt && {
+    recipients: encrypt.recipients ?? [],
+    identity: { secret: encrypt.identity },
+  }
   return {
     store: {
       ...getBackupDestination(section.to, hashLocalFile),

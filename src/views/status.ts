@@ -41,8 +41,10 @@ export interface StatusReport extends MachineReport {
     | { readonly is: 'outdated'; readonly set: string; readonly madeWith: string }
     | { readonly is: 'unverified'; readonly set: string }
     | { readonly is: 'none' | 'unknown'; readonly restored?: string }
+  /** The reason why the newest backup was not seen in its store. */
+  readonly backupUnseen?: string
   readonly backupFlaws?: readonly {
-    readonly is: 'marked' | 'damaged' | 'failed' | 'trial' | 'repository'
+    readonly is: 'marked' | 'damaged' | 'missing' | 'incomplete' | 'failed' | 'trial' | 'repository'
     readonly set: string
     readonly text: string
     /** The volume or service that a mark or a failed trial is about. */

@@ -114,11 +114,17 @@ export function renderStatusMetrics(report: StatusReport, hosts: readonly string
     ),
     gauge(
       'backup_flaw',
-      '1 if the last backup is marked for a volume or service, is damaged, has failed, or has failed its trial restore.',
+      '1 if the last backup is marked for a volume or service, is damaged, missing or incomplete, has failed, or has failed its trial restore.',
       backup && backup.is !== 'unknown'
-        ? ['marked', 'damaged', 'failed', 'trial', ...(report.backupRepository ? ['repository'] : [])].map(
-            flaw => [{ flaw }, backupFlaws.some(({ is }) => is === flaw)],
-          )
+        ? [
+            'marked',
+            'damaged',
+            'missing',
+            'incomplete',
+            'failed',
+            'trial',
+            ...(report.backupRepository ? ['repository'] : []),
+          ].map(flaw => [{ flaw }, backupFlaws.some(({ is }) => is === flaw)])
         : [],
     ),
     gauge(

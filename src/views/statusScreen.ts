@@ -226,12 +226,22 @@ function describeData(data: readonly DataReport[]): readonly RowPart[] {
 const FLAW_LABELS = {
   marked: 'MARKED',
   damaged: 'DAMAGED',
+  missing: 'NOT IN THE STORE',
+  incomplete: 'INCOMPLETE',
   failed: 'FAILED',
   trial: 'FAILED ITS TEST RESTORE',
 }
 
 function describeBackup(report: StatusReport): readonly RowPart[] {
-  const { backup, backupFlaws = [], backupCaveats = [], backupTrials = [], data, verdict } = report
+  const {
+    backup,
+    backupUnseen,
+    backupFlaws = [],
+    backupCaveats = [],
+    backupTrials = [],
+    data,
+    verdict,
+  } = report
   if (!backup) return [['none in the playbook']]
   // The advice names the backup set, which it has from the store.
   const wereRecordsLostWithData = verdict === 'data lost' && !('set' in backup)
@@ -242,7 +252,7 @@ function describeBackup(report: StatusReport): readonly RowPart[] {
   )
   return [
     ...(missing.length === 0 ? [] : [['does NOT cover ', missing] as const]),
-    ...[...flaws, describeNewestBackup(backup)].map(text => [text] as const),
+    ...[...flaws, describeNewestBackup(backup, backupUnseen)].map(text => [text] as const),
     ...describeRepository(report),
     ...('ageSeconds' in backup ? describeRestoreTrials(backupTrials, backup.set) : []),
     ...describeLastRestore(report),
@@ -292,11 +302,14 @@ function describeRestoreTrials(
   ]
 }
 
-function describeNewestBackup(backup: NonNullable<StatusReport['backup']>): string {
+function describeNewestBackup(
+  backup: NonNullable<StatusReport['backup']>,
+  whyUnseen: string | undefined,
+): string {
   switch (backup.is) {
     case 'fresh':
     case 'stale':
-      return `${formatAge(backup.ageSeconds)} old, checksums match`
+      return `${formatAge(backup.ageSeconds)} old, ${whyUnseen === undefined ? 'checksums match' : `NOT SEEN in the store: ${whyUnseen}`}`
     case 'outdated':
       return `made with ${backup.madeWith}, which no longer runs`
     case 'unverified':

@@ -2,6 +2,7 @@ import { cpSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Document, parseDocument } from 'yaml'
 import type { Playbook } from '../../src/playbook/generated/schema.gen.ts'
+import { writeBackupKey } from '../support/folders.ts'
 
 export const examplesFolder = join(import.meta.dirname, '../../playbooks')
 
@@ -27,11 +28,24 @@ export function copyExampleFiles(folder: string): void {
   const isPlaybook = (path: string): boolean =>
     path.endsWith('.yml') && /^runbook:/m.test(readFileSync(path, 'utf8')) && !path.endsWith('shop/base.yml')
   cpSync(examplesFolder, folder, { recursive: true, filter: path => !isPlaybook(path) })
+  for (const inner of ['shop', 'library/examples']) writeBackupKey(join(folder, inner))
 }
 
 export const valuesOf = (document: Document): Playbook => document.toJS() as Playbook
 
-/** The example as it ships, with the user's own values in it. */
+const PLAIN_BACKUPS = { code: 'RB0523', reason: 'tests and earlier versions read the archives' }
+
+/** Accepts unencrypted backups for as long as the playbook has them. */
+export function acceptPlainBackups(document: Document): Document {
+  const { backup, accept = [] } = valuesOf(document)
+  const others = accept.filter(({ code }) => code !== PLAIN_BACKUPS.code)
+  const entries = backup && !backup.encrypt ? [...others, PLAIN_BACKUPS] : others
+  if (entries.length > 0) document.set('accept', document.createNode(entries))
+  else if (accept.length > 0) document.delete('accept')
+  return document
+}
+
+/** The example as it ships, with the user's own values in it. The tests of volumes read the archives, or set their own key. */
 export function fillExample(example: string, own: OwnValues): Document {
   const document = readExample(example)
   const { hosts, storage, dtr } = valuesOf(document)
@@ -45,6 +59,8 @@ export function fillExample(example: string, own: OwnValues): Document {
   replace(['loadBalancer', 'ucp', 'name'], own.names.ucp)
   replace(['loadBalancer', 'dtr', 'name'], own.names.dtr)
   replace(['dtr', 'externalUrl'], `https://${own.names.dtr}`)
+  if (example === 'volumes.yml') document.deleteIn(['backup', 'encrypt'])
+  acceptPlainBackups(document)
   if (storage?.kind !== 'nfs') return document
   if (dtr) document.set('storage', document.createNode({ kind: 'path', path: own.storageFolder }))
   else replace(['storage', 'url'], storage.url.replace(/\/\/[^/]+/, `//${own.storageServer}`))

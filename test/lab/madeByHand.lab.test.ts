@@ -45,7 +45,7 @@ describe.skipIf(reason !== undefined)('a swarm with things that were made by han
     site.set('swarm', { managers: ['m1'] })
     site.set('docker', { version })
     site.set('backup', { to: { directory: 'backups' }, stopEngine: false })
-    site.accept('RB0523', 'the lab has no keys')
+    site.accept('RB0527', 'the test loses the volume that was made by hand')
     for (const host of lab.hosts) await host.must('tar -c -C /usr/bin busybox | docker import - tool:1')
     await type(0, 'apply', '--yes')
     await on('m1', MAKE_BY_HAND)

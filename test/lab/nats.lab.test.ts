@@ -29,7 +29,7 @@ describe.skipIf(reason !== undefined)('NATS as a declared service, by one declar
     site = await placeExample(lab, 'library/examples/etcd.yml')
     const declaration = parse(readFileSync(join(FOLDER, 'nats.yml'), 'utf8')) as Record<string, unknown>
     for (const [key, value] of Object.entries(declaration)) site.set(key, value)
-    for (const key of ['backup', 'accept']) site.remove(key)
+    site.remove('backup')
     copyFileSync(join(FOLDER, 'client.py'), join(site.directory, 'client.py'))
     site.env['NATS_PASSWORD'] = PASSWORD
   })

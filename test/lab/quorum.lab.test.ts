@@ -88,7 +88,7 @@ describe.skipIf(reason !== undefined)('a cluster without its majorities, on real
   test('two of three replicas without power: the survivor alone; then they come back', async () => {
     for (const host of ['d2', 'd3']) await lab.host(host).kill()
     await quorumLost(lab, 'd1')
-    await done('recover', 'dtr-majority-loss', 'lab.yml', '--without', 'd2,d3', '--yes-name', 'lab')
+    await done('recover', 'dtr-majority-loss', 'lab.yml', '--give-up', 'd2,d3', '--yes-name', 'lab')
     await replicasAre(['d1'])
     for (const host of ['d2', 'd3']) await lab.host(host).start()
     expect(await done('recover', 'lab.yml')).toMatch(/^-> site-rejoin/m)
@@ -105,7 +105,7 @@ describe.skipIf(reason !== undefined)('a cluster without its majorities, on real
     )
     expect((await etcdctl(lab, 'm1', 'cluster-health')).code).not.toBe(0)
     expect(await done('recover', 'lab.yml', '--without', 'm2,m3')).toMatch(/^-> ucp-quorum-loss/m)
-    await done('recover', 'ucp-quorum-loss', 'lab.yml', '--without', 'm2,m3', '--yes-name', 'lab')
+    await done('recover', 'ucp-quorum-loss', 'lab.yml', '--give-up', 'm2,m3', '--yes-name', 'lab')
     await managersAre(['m1'])
   })
 

@@ -19,6 +19,7 @@ export function useRestic(site: Site, target: string | Minio, options: readonly 
   site.env['RESTIC_PASSWORD'] = resticPassword
   if (typeof target === 'string') {
     site.set('backup.restic', { repository: target, ...common })
+    site.accept('RB0572', 'all folders of the lab are on one disk')
     return
   }
   Object.assign(site.env, { S3_KEY: target.accessKey, S3_SECRET: target.secretKey })

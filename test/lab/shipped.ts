@@ -9,7 +9,7 @@ import { type DebianRelease, hostDirectory, spelled } from './layout.ts'
 import { removeTree } from './root.ts'
 import { diskOf } from './storage.ts'
 import { giveEarlierLives } from './earlierLife.ts'
-import { copyExampleFiles, fillExample, readExample, valuesOf } from './example.ts'
+import { acceptPlainBackups, copyExampleFiles, fillExample, readExample, valuesOf } from './example.ts'
 import { type Lab, labDown, labUp } from './harness.ts'
 import { type PlaceOptions, valuesFor } from './playbook.ts'
 import { outputOf, type RunbookEnd, runIn, type RunOptions } from './run.ts'
@@ -54,11 +54,12 @@ export async function placeExample(lab: Lab, example: string, options: PlaceOpti
   return openSite(lab, path, copy)
 }
 
-/** Has `runbook new` write a playbook for a lab that is up, and adds only the lab's keys to it. */
+/** Has `runbook new` write a playbook for a lab that is up, and adds the lab's keys to it. A test that makes backups sets `backup` itself. */
 export async function placeNewPlaybook(lab: Lab, words: readonly string[]): Promise<Site> {
   const folder = mkdtempSync(join(tmpdir(), 'runbook-lab-'))
   const site = openSite(lab, join(folder, 'runbook.yml'), folder)
   await site.done('new', ...words, '--yes')
+  if (/^backup:/m.test(readFileSync(join(folder, 'runbook.yml'), 'utf8'))) site.remove('backup')
   for (const [key, value] of Object.entries(valuesFor(lab, {}).login)) site.set(`ssh.${key}`, value)
   return site
 }
@@ -68,7 +69,7 @@ function openSite(lab: Lab, path: string, copy: string): Site {
   const edit = (change: (document: Document) => void): void => {
     const document = parseDocument(readFileSync(path, 'utf8'))
     change(document)
-    writeFileSync(path, String(document))
+    writeFileSync(path, String(acceptPlainBackups(document)))
   }
   const site: Site = {
     lab,

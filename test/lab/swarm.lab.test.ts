@@ -85,7 +85,7 @@ describe.skipIf(reason !== undefined)('swarm-ha.yml as it ships, on real engines
       (await lab.host('m1').exec('docker node ls')).code === 0 ? undefined : true,
     )
     expect(await done('recover', site.file, '--without', 'm2,m4')).toMatch(/^-> swarm-quorum-loss/m)
-    await done('recover', 'swarm-quorum-loss', site.file, '--without', 'm2,m4', '--yes-name', 'swarm-ha')
+    await done('recover', 'swarm-quorum-loss', site.file, '--give-up', 'm2,m4', '--yes-name', 'swarm-ha')
     expect(await nodes()).toEqual([member('m1'), ...workers])
   })
 

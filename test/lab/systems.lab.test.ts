@@ -86,7 +86,6 @@ describe.skipIf(reason !== undefined).each(SYSTEMS)(
       site.set('ssh.user', 'deploy')
       site.set('ssh.sudo', 'nopasswd')
       site.set('backup', { to: { directory: 'backups' } })
-      site.set('accept', [{ code: 'RB0523', reason: 'the lab has no keys' }])
       for (const [key, value] of Object.entries(engine)) site.set(`docker.${key}`, value)
       return site
     }

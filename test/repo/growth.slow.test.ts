@@ -224,7 +224,13 @@ it('more stacks with volumes are planned with work that grows as they do, in as 
     const stacks = numbers(size).map(i => `  s${i}: { files: [c.yml], volumes: { data: { copy: true } } }`)
     const head = ['runbook: 1', 'name: growth', 'hosts: { m: 198.51.100.1 }', 'swarm: { managers: [m] }']
     const docker = "docker: { version: '26.1', install: { manager: apt, packages: [docker.io] } }"
-    const text = [...head, docker, 'backup: { to: { directory: b } }', 'stacks:', ...stacks].join('\n')
+    const text = [
+      ...head,
+      docker,
+      'backup: { to: { directory: b }, encrypt: { identity: file:backup.agekey } }',
+      'stacks:',
+      ...stacks,
+    ].join('\n')
     const [applied, playbook] = [load(text, { 'c.yml': compose }), load(text, { 'c.yml': compose })]
     const { simulation } = await createSimulatedHosts(applied, applied)
     const runtime = createSimulatedPlanningEnvironment(playbook, simulation)

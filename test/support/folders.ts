@@ -18,12 +18,21 @@ export function rememberFolder(source: string): (target: string) => void {
   }
 }
 
+const FOLDERS_WITH_BACKUPS = ['.', 'shop', 'drills/clusters', 'library/examples']
+const BACKUP_KEY = 'AGE-SECRET-KEY-19YYCZZ83W49Z2D5LKQP0FDFK9L8HA7MY6SHGKXEV076364L98S9S3PDFR3'
+
+/** Writes the file that `runbook new key` would, with a key that is the same in all tests. */
+export function writeBackupKey(folder: string): void {
+  writeFileSync(join(folder, 'backup.agekey'), `${BACKUP_KEY}\n`, { mode: 0o600 })
+}
+
 const writeExamples = rememberFolder(join(findPackageRoot(), 'playbooks'))
 
-/** Returns a new temporary folder with the example playbooks. */
+/** Returns a new temporary folder with the example playbooks, and the key of their backups. */
 export function copyExamples(): string {
   const folder = mkdtempSync(join(tmpdir(), 'runbook-examples-'))
   writeExamples(folder)
+  for (const inner of FOLDERS_WITH_BACKUPS) writeBackupKey(join(folder, inner))
   return folder
 }
 

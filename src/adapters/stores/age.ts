@@ -10,6 +10,7 @@ import { errorMessage } from '../../hosts/errors.ts'
 import { type ByteReader, createReader } from '../../run/bytes.ts'
 import { type Bytes, DamagedFileError, StoreError } from '../../run/store.ts'
 
+const MAGIC = 'age-encryption.org/'
 const CIPHER = 'chacha20-poly1305'
 const CHUNK_BYTES = 64 * 1024
 const NONCE_BYTES = 16
@@ -24,16 +25,23 @@ export interface StreamCipher {
 /**
  * Encrypts and decrypts backups as streams, in the age format: https://age-encryption.org/v1
  * The library handles the header. The payload goes through Node's cipher, which is ten times as fast as the library's.
- * The private key (`identity`) is read only for decryption.
+ * The private key (`identity`) is read only for decryption, and for encryption without `recipients`.
  */
 export function createAgeCipher(
   recipients: readonly string[],
   identity: { readonly secret: string },
   secret: (reference: string) => string,
 ): StreamCipher {
+  const readKeys = (): readonly string[] =>
+    secret(identity.secret)
+      .split('\n')
+      .filter(line => line.startsWith('AGE-SECRET-KEY-'))
+      .map(line => line.trim())
   return {
     async *encrypt(bytes) {
-      const { header, fileKey } = await generateAgeHeaderAndKeyForStreaming(recipients)
+      const { header, fileKey } = await generateAgeHeaderAndKeyForStreaming(
+        recipients.length > 0 ? recipients : await deriveRecipients(readKeys(), identity.secret),
+      )
       const nonce = randomBytes(NONCE_BYTES)
       yield Buffer.concat([header, nonce])
       const reader = createReader(bytes)
@@ -46,15 +54,21 @@ export function createAgeCipher(
     async *decrypt(bytes) {
       const { Decrypter } = await import('age-encryption')
       const decrypter = new Decrypter()
-      const keys = secret(identity.secret)
-        .split('\n')
-        .filter(line => line.startsWith('AGE-SECRET-KEY-'))
-      for (const key of keys) decrypter.addIdentity(key.trim())
       const reader = createReader(bytes)
       try {
-        const fileKey = await decrypter.decryptHeader(await readHeader(reader)).catch((error: unknown) => {
-          throw createDecryptionError(errorMessage(error))
-        })
+        const beginning = await reader.collect(MAGIC.length)
+        // A store keeps the backups from before its encryption. Their checksums still have to match.
+        if (beginning.toString('latin1') !== MAGIC) {
+          yield beginning
+          while (!(await reader.isAtEnd())) yield* await reader.listPieces(CHUNK_BYTES)
+          return
+        }
+        for (const key of readKeys()) decrypter.addIdentity(key)
+        const fileKey = await decrypter
+          .decryptHeader(Buffer.concat([beginning, await readHeader(reader)]))
+          .catch((error: unknown) => {
+            throw createDecryptionError(errorMessage(error))
+          })
         yield* decryptPayload(reader, derivePayloadKey(fileKey, await reader.collect(NONCE_BYTES)))
       } finally {
         await reader.close()
@@ -70,6 +84,16 @@ function createDecryptionError(reason: string): StoreError {
     `it could not be decrypted: ${reason}`,
     'check that the backup was encrypted for the key in `backup.encrypt.identity`, and that the file is complete',
   )
+}
+
+async function deriveRecipients(keys: readonly string[], reference: string): Promise<readonly string[]> {
+  if (keys.length === 0)
+    throw new StoreError(
+      `${reference} has no line that begins with AGE-SECRET-KEY-`,
+      '`runbook new key` makes a key',
+    )
+  const { identityToRecipient } = await import('age-encryption')
+  return Promise.all(keys.map(key => identityToRecipient(key)))
 }
 
 async function generateAgeHeaderAndKeyForStreaming(recipients: readonly string[]) {

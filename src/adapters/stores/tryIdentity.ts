@@ -18,6 +18,13 @@ export async function requireWorkingDecryptionKey(
     await buffer(cipher.decrypt(Readable.from([ciphertext])))
   } catch (error) {
     if (error instanceof CommandError || !(error instanceof Error)) throw error
+    // The library's message may quote the key.
+    if (recipients.length === 0)
+      throw new CommandError(
+        'refused',
+        `${identity.secret} is no valid age key`,
+        '`runbook new key` makes one; nothing was changed',
+      )
     throw new CommandError(
       'refused',
       `the identity ${identity.secret} cannot read a backup for ${recipients.join(', ')}: a test of encrypting and decrypting one byte failed: ${error.message}`,

@@ -1,5 +1,5 @@
 import { basename, dirname, join, relative, resolve } from 'node:path'
-import { CommandError } from '../../adapters/terminal/exit.ts'
+import { CommandError, exits } from '../../adapters/terminal/exit.ts'
 import { formatFlagName } from '../../adapters/terminal/formatCommand.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { DEFAULT_PLAYBOOK } from '../../adapters/terminal/options.ts'
@@ -10,6 +10,8 @@ import { askChoice, createAsk } from '../new/questions.ts'
 import { requireNewFile, writeWithSchema } from './init.ts'
 import { validate } from './validate.ts'
 import { askSparePlaybook, SPARE_PLAYBOOK } from '../new/spareDrill.ts'
+import { BACKUP_KEY_FILE, ENCRYPT_SETTING } from '../../products/backupSets/key.ts'
+import { writeBackupKey } from '../new/backupKey.ts'
 
 interface NewArgs {
   readonly playbook: string
@@ -23,6 +25,7 @@ interface NewArgs {
 const KINDS = {
   ...PLAYBOOK_KINDS,
   drill: { about: 'a disaster-recovery drill for a playbook that you have', flags: ['scenario', 'hosts'] },
+  key: { about: 'a key that encrypts the backups of a playbook that you have', flags: [] as string[] },
 }
 
 /** Writes a first playbook or drill from flags and answers, and validates it. Contacts no host. */
@@ -30,6 +33,13 @@ export async function writeFirstFile(args: NewArgs, io: Io): Promise<number> {
   const ask = createAsk(args, io.interactive && !args.yes, io)
   const kind = await askChoice(ask, 'kind', 'What do you want to write?', KINDS)
   requireFlagsOfKind(kind, args)
+  if (kind === 'key') {
+    await writeBackupKey(args.out ?? BACKUP_KEY_FILE, io)
+    io.out(
+      `  TODO add under 'backup': ${ENCRYPT_SETTING.replace(BACKUP_KEY_FILE, () => args.out ?? BACKUP_KEY_FILE)}\n`,
+    )
+    return exits.ok
+  }
   const isDrill = kind === 'drill'
   const out = args.out ?? (isDrill ? 'drill.yml' : DEFAULT_PLAYBOOK)
   requireNewFile(out, args.force, io)
@@ -49,6 +59,7 @@ export async function writeFirstFile(args: NewArgs, io: Io): Promise<number> {
     )
   }
   writeNewFile(isDrill ? 'drill' : 'playbook', text, out, io)
+  if (text.includes(ENCRYPT_SETTING)) await writeBackupKey(join(dirname(out), BACKUP_KEY_FILE), io)
   return validate({ file: out, json: false }, io)
 }
 

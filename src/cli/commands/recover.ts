@@ -22,14 +22,17 @@ export interface RecoverArgs extends Omit<RecipeArgs, 'file'> {
   /** Name of the recovery procedure to run, or a playbook path to list the available procedures instead. */
   readonly scenario: string
   readonly file?: string
-  /** The name of `without` that says what most recipes do with these hosts. */
+  /** Further hosts to leave out, which the recipe may remove from the cluster. */
   readonly giveUp?: string
 }
 
 /** Runs the named recovery procedure. If none is named, lists the procedures and marks those that fit the failure. */
 export async function recover(typed: RecoverArgs, io: Io): Promise<number> {
   const without = [typed.without ?? [], typed.giveUp ?? []].flat().join()
-  const args = normalizeRecipeAndFileArguments({ ...typed, ...(typed.giveUp && { without }) }, io)
+  const args = normalizeRecipeAndFileArguments(
+    { ...typed, onlySkips: typed.without, ...(typed.giveUp && { without }) },
+    io,
+  )
   const recipe = findRecipeByName(args.scenario)
   if (args.file === undefined) {
     if (recipe === undefined) return listRecipes(args, io)

@@ -1,6 +1,7 @@
 import { formatInlineYaml } from '../../playbook/inlineYaml.ts'
 import { type Ask, buildAddressQuestion, buildKeyQuestion } from './questions.ts'
 import { askSystem, askVersions, DTR_OFFERS, type Offer } from './versions.ts'
+import { ENCRYPT_SETTING } from '../../products/backupSets/key.ts'
 
 type Hosts = { readonly [name: string]: string }
 
@@ -96,7 +97,7 @@ async function askDtr(ask: Ask): Promise<Parts> {
     }),
     storage,
     ...balancer.sections,
-    IMAGES_EXAMPLE,
+    BACKUP_WITH_IMAGES,
   ]
   return { hosts: { ...managers, ...replicas, ...workers, ...balancer.hosts }, sections }
 }
@@ -118,25 +119,25 @@ async function askRegistry(ask: Ask): Promise<Parts> {
       formatSection('registry', registry, todo),
       storage,
       ...balancer.sections,
-      IMAGES_EXAMPLE,
+      BACKUP_WITH_IMAGES,
     ],
   }
 }
 
-const BACKUP_EXAMPLE = `# backup:
-#   to: { directory: backups }
-#   # Has each whole set, and so outlives this machine; see \`runbook explain backup.restic\`
-#   restic: { repository: 'sftp:backup.example.com:site', password: env:RESTIC_PASSWORD }`
+const BACKUP = `backup:
+  to: { directory: backups }
+  # Keep a copy of this key elsewhere. Git ignores it, and no backup can be restored without it.
+  ${ENCRYPT_SETTING}
+  # Has each whole backup, and so outlives this machine; see \`runbook explain backup.restic\`
+  # restic: { repository: 'sftp:backup.example.com:site', password: env:RESTIC_PASSWORD }`
 
-const IMAGES_EXAMPLE = `# To back up the images:
-${BACKUP_EXAMPLE}
-#   images: { copy: true }`
+const BACKUP_WITH_IMAGES = `${BACKUP}
+  images: { copy: true }`
 
-const formatStackExample = (
-  hasOneManager: boolean,
-): string => `# To deploy a Compose file and back up its database:
-${BACKUP_EXAMPLE}
-#   trial: true${hasOneManager ? '\n#   stopEngine: false' : ''}
+const formatBackupAndStackExample = (hasOneManager: boolean): string => `${BACKUP}
+  trial: true${hasOneManager ? '\n  stopEngine: false' : ''}
+
+# To deploy a Compose file and back up its database:
 # stacks:
 #   shop:
 #     files: [compose.yml]
@@ -153,7 +154,7 @@ async function askSwarm(ask: Ask): Promise<Parts> {
     sections: [
       formatEngine(await askVersions(engines, ask)),
       formatSection('swarm', listNodes(managers, workers)),
-      formatStackExample(Object.keys(managers).length === 1),
+      formatBackupAndStackExample(Object.keys(managers).length === 1),
     ],
   }
 }

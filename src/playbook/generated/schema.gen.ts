@@ -2492,17 +2492,17 @@ export interface BackupHost {
   path: string
 }
 /**
- * Encrypt each archive with age before it leaves this machine. Archives contain private keys and the unlock key. The key is tested before a backup starts.
+ * Encrypt each archive with age before it leaves this machine. Archives contain private keys and the unlock key. `runbook new key` makes a key, which is tested before a backup starts. Backups from before this setting can still be restored.
  */
 export interface BackupEncryption {
   /**
-   * Public keys. Whoever has the private key of one of them can open the archives.
+   * Public keys. Whoever has the private key of one of them can open the archives. Default: the public key of `identity`.
    *
    * @minItems 1
    *
    * Items: One public key.
    */
-  recipients: string[]
+  recipients?: string[]
   /**
    * Private key (`AGE-SECRET-KEY-1…`) of one of the recipients, to read backups. A reference, never the secret itself: `env:NAME` (environment variable), `file:PATH` (relative to the playbook; a final line break is dropped), `age:PATH` (file encrypted with age to one of your identities), `cmd:COMMAND` (output of a password manager, run without a shell) or `prompt:QUESTION` (asked at the terminal).
    */

@@ -65,15 +65,11 @@ export function withStorageStillInUse(topology: Topology, facts: Facts): Topolog
   return reliesOnBucketsOwnBackup ? { ...current, backup: { ...backup, images: { kind: 'copy' } } } : current
 }
 
-/**
- * Plans the backup of the open-source registry, or returns undefined if there is none to back up.
- * Mirrors are never backed up. A registry next to a swarm is backed up only if the playbook sets `backup.images`.
- */
+/** Plans the backup of the open-source registry, or returns undefined if there is none to back up. Mirrors are never backed up. */
 export function planRegistryBackup(topology: Topology, facts: Facts): RegistryBackup | undefined {
-  const { registry: spec, storage, backup } = topology
+  const { registry: spec, storage } = topology
   const images = imageBackupMethod(topology)
   if (!spec || spec.mirrorOf || !images) return undefined
-  if (getClusterSpec(topology) && backup?.images === undefined) return undefined
   const stateOf = (host: HostName) => lookUpAnswer(registryMemberQuery(spec, host), facts)
   const endpointOf = (host: HostName) => lookUpAnswer(runningQuery(spec, host), facts) ?? undefined
   const writable = spec.hosts.filter(member => stateOf(member)?.serves && !stateOf(member)?.readOnly)

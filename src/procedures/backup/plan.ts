@@ -137,7 +137,7 @@ function chooseBackupSources(topology: Topology, facts: Facts, name: string): Ba
   const advertised = getSwarmField(facts, swarmHost, 'nodeAddr')
   const followsReset = lookUpAnswer(factQuery(backupSetsFact, manager), facts)?.some(({ reset }) => reset)
   const withoutManagers = listRemovedManagersWithOldState(topology, facts)
-  const { images } = spec
+  const images = openRegistry?.images ?? spec.images
   const parts: readonly PartName[] = [
     'papers',
     ...(spec.omitsRaftLog ? [] : (['swarm'] as const)),

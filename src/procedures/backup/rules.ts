@@ -2,6 +2,10 @@ import { getClusterSectionName, getClusterSpec } from '../../compile/clusterSpec
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { Topology } from '../../playbook/topology.ts'
+import { ENCRYPT_SETTING } from '../../products/backupSets/key.ts'
+import { checkDataIsCovered } from './coverage.ts'
+
+const ENCRYPT_HELP = `run \`runbook new key\` in the playbook's folder, and add '${ENCRYPT_SETTING}' under 'backup'`
 
 export function warnOfQuorumLoss(managerCount: number, help = 'choose a quiet hour'): readonly Finding[] {
   if (managerCount === 0 || managerCount >= 3) return []
@@ -13,7 +17,7 @@ export function checkBackupSpec(topology: Topology): readonly Finding[] {
   const { backup, ucp, dtr, storage } = topology
   if (!backup) return []
   const managers = getClusterSpec(topology)?.managers
-  const findings: Finding[] = []
+  const findings = [...checkDataIsCovered(topology)]
   const { images, passphrase, swarmHost, replicaHost } = backup
   if (dtr && images === undefined) {
     const message = 'the playbook does not say how the images are backed up'
@@ -32,7 +36,7 @@ export function checkBackupSpec(topology: Topology): readonly Finding[] {
   }
   if (backup.store.age === undefined) {
     const message = `the backups will contain unencrypted ${describeSensitiveContent(topology)}`
-    findings.push(createFinding('RB0523', ['backup'], message, "add 'encrypt: {recipients, identity}'"))
+    findings.push(createFinding('RB0523', ['backup'], message, ENCRYPT_HELP))
   }
   if (!backup.omitsRaftLog) findings.push(...warnOfQuorumLoss(managers?.length ?? 0))
   if (swarmHost !== undefined && managers?.includes(swarmHost) !== true) {

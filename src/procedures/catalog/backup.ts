@@ -6,7 +6,7 @@ import {
   listRepositoryHealthQueries,
 } from '../../diagnosis/backupFreshness.ts'
 import { backupFacts } from '../../products/backupSets/facts.ts'
-import { resticFolderFact, resticProgramFact } from '../../products/restic/facts.ts'
+import { resticDiskFact, resticFolderFact, resticProgramFact } from '../../products/restic/facts.ts'
 import { resticHealthFact } from '../../products/restic/health.ts'
 import { objectRequestFact } from '../../products/swarmObjects/saved.ts'
 import { absentObjectsFact, swarmObjectsFact } from '../../products/swarmObjects/listing.ts'
@@ -15,6 +15,8 @@ import { checkObjectsAreBack, listMissingObjectQueries } from '../status/missing
 import { backupStepKinds } from '../backup/kinds.ts'
 import { checkBackupSpec } from '../backup/rules.ts'
 import { buildBackupStatusRows, listBackupProblems } from '../status/backup.ts'
+import { checkUndeclaredVolumes, listCoverageQueries } from '../backup/coverage.ts'
+import { checkRepositoryDisk, listRepositoryDiskQueries } from '../backup/repositoryDisk.ts'
 
 /** The backup plugin: host queries, help texts and simulator. Backup and restore steps are planned in procedures/backup and procedures/restore. */
 export const backup: Product = {
@@ -23,6 +25,7 @@ export const backup: Product = {
   wanted: topology => topology.backup !== undefined,
   facts: [
     ...backupFacts,
+    resticDiskFact,
     resticFolderFact,
     resticHealthFact,
     resticProgramFact,
@@ -39,9 +42,15 @@ export const backup: Product = {
   status: buildBackupStatusRows,
   listProblems: listBackupProblems,
   rules: checkBackupSpec,
+  listFindingQueries: (topology, facts) => [
+    ...listCoverageQueries(topology, facts),
+    ...listRepositoryDiskQueries(topology),
+  ],
   findings: (topology, facts) => [
     ...checkObjectsAreBack(topology, facts),
     ...checkDataIsWhole(topology, facts),
+    ...checkUndeclaredVolumes(topology, facts),
+    ...checkRepositoryDisk(topology, facts),
   ],
   kinds: backupStepKinds,
 }

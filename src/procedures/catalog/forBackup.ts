@@ -29,6 +29,8 @@ import { warnOfQuorumLoss } from '../backup/rules.ts'
 import { products } from './products.ts'
 import { swarmObjectsQuery } from '../../products/swarmObjects/listing.ts'
 import { listKeptValueQueries, warnOfUndeclaredObjects } from '../backup/undeclared.ts'
+import { checkUndeclaredVolumes } from '../backup/coverage.ts'
+import { checkRepositoryDisk } from '../backup/repositoryDisk.ts'
 
 /** The products whose quorum is checked before a backup, because the backup briefly stops one of their members. */
 const quorumProducts = ['docker', 'ucp', 'swarm', 'dtr', 'services']
@@ -103,6 +105,8 @@ function checkBackupIsPossible(topology: Topology, facts: Facts, backupName: str
     ...checkRegistryBackup(topology, facts),
     ...checkSwarmExists(topology, facts),
     ...checkManagerCount(topology, facts),
+    ...checkUndeclaredVolumes(topology, facts),
+    ...checkRepositoryDisk(topology, facts),
     ...(backup?.data ?? []).flatMap(data => data.findings),
     ...(backup ? warnOfUndeclaredObjects(backup.set, facts, backup.manager) : []),
     ...(backup ? checkManagerHealth(topology, facts, backup) : []),

@@ -75,7 +75,7 @@ function checkLimitedAcceptance(
     return [createFinding('RB0209', path, message, "delete 'volume' and 'host' to accept it for all")]
   }
   const names = listVolumes(topology).map(({ name }) => name)
-  if (volume === undefined || names.includes(volume)) return []
+  if (volume === undefined || names.includes(volume) || doc.means === 'undeclaredVolume') return []
   const message = `${code} is accepted for volume ${volume}, which no stack has`
   const help = names.length > 0 ? `write one of: ${names.join(', ')}` : 'delete the entry'
   return [createFinding('RB0210', [...path, 'volume'], message, help)]

@@ -19,6 +19,7 @@ import { withStorageOfCopy } from './dtrStorage.ts'
 import { checkHostsAreApart, listCopyQueries } from './findings.ts'
 import { buildFinishSteps, buildNoteUnfinishedOp, checkNoClusterRuns } from './runningCluster.ts'
 import { checkCutOff, checkNoStepsAreShared, warnOfReplacedClients } from './remainingWays.ts'
+import { tolerateRisk } from '../../findings/finding.ts'
 
 /** An environment that gets only a part keeps its connections, unless its playbook calls it a copy. */
 export const isCutOff = ({ copy }: Topology, { only }: RestoreSource): boolean => !only || copy !== undefined
@@ -75,7 +76,8 @@ function adaptToCopy(product: Product, source: RestoreSource): Product {
   if (product.name === backup.name)
     return {
       ...product,
-      rules: topology => product.rules(topology).filter(({ severity }) => severity === 'error'),
+      rules: topology =>
+        product.rules(topology).filter(finding => tolerateRisk(finding).severity === 'error'),
     }
   return product
 }

@@ -58,7 +58,7 @@ function lockedManagersRecipe(section: ClusterSection): Recipe {
     outline: [
       'a manager is at work: it tells the key, and the others are unlocked with it',
       `if no manager is running: the key comes from \`${section}.unlockKey\` of the playbook, or is asked at the terminal`,
-      'nobody has the key: each backup has it, in the file papers.tar; without one, the managers have to be declared lost (`--without`)',
+      'nobody has the key: each backup has it, in the file papers.tar; without one, the managers have to be declared lost (`--give-up`)',
     ],
     source: 'https://docs.docker.com/engine/swarm/swarm_manager_locking/',
     applies: onlyForClusterKind(section, name, context => {

@@ -160,7 +160,7 @@ export function checkRepairPreconditions(
   const unlisted = findUnlistedInstalledReplicas(dtrTopology, assessment.membership).map(({ host }) => host)
   if (unlisted.length > 0)
     return refuse(
-      `${formatHostList(unlisted)} may have newer data: list the replica there in the playbook, or declare it lost with --without`,
+      `${formatHostList(unlisted)} may have newer data: list the replica there in the playbook, or declare it lost with --give-up`,
     )
   if (checkReplicaPorts(dtrTopology, assessment, facts).length > 0)
     return refuse('no replica listens on its port in the playbook')
@@ -181,7 +181,7 @@ function listRepairRisks(context: RecoveryContext, candidates: readonly Survivor
   const findings: Finding[] = []
   if (startable.length > 0) {
     const message = `replicas on ${formatHostList(startable)} could be started, and with them the registry would have its quorum`
-    const help = 'run `runbook apply FILE` to start them; pass permanently lost hosts with --without'
+    const help = 'run `runbook apply FILE` to start them; pass permanently lost hosts with --give-up'
     findings.push(createFinding('RB0863', path, message, help))
   }
   if (isNewestReplicaAmbiguous(candidates)) {

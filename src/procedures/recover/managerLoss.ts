@@ -20,7 +20,7 @@ function managerLossRecipe(section: ClusterSection): Recipe {
     when: 'The managers have a leader, and one of the playbook is not reachable for them or not among them.',
     outline: [
       'if the host is reachable and Docker is stopped: start Docker, and the manager resumes its role',
-      'if the manager is lost (`--without HOST`): demote it, then remove it from the node list',
+      'if the manager is lost (`--give-up HOST`): demote it, then remove it from the node list',
       `a new machine stands under its name: the same, then engine, join as a manager, and wait until ${isUcp ? 'its controller answers with 200' : 'the others reach it'}`,
       `there is no leader any more: ${section}-quorum-loss`,
     ],

@@ -121,7 +121,7 @@ export const nodeLoss: Recipe = defineRecoveryRecipe({
   when: 'A host of a replica does not answer any more, or answers as a bare machine, while more than half of the members are healthy.',
   outline: [
     'bring the host back as it was: then it is dtr-replica-loss, or nothing at all',
-    'it is gone (`--without HOST`): strike its node off the swarm, remove its id through a healthy member; what remains is seen whole',
+    'it is gone (`--give-up HOST`): strike its node off the swarm, remove its id through a healthy member; what remains is seen whole',
     'a new machine stands under its name: the same, then engine, swarm and join on it',
     'the quorum is gone meanwhile: dtr-majority-loss',
   ],

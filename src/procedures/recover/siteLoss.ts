@@ -101,7 +101,7 @@ function planLossOfReplicas(lost: readonly HostName[]): StepPlanner {
 export const siteLoss: Recipe = defineRecoveryRecipe({
   name: 'dc-loss',
   title: 'One site (data centre) is lost, and the cluster continues at another site',
-  when: 'The hosts of a site are gone (`--without SITE`), and with them managers and members of the registry, a majority of either or not.',
+  when: 'The hosts of a site are gone (`--give-up SITE`), and with them managers and members of the registry, a majority of either or not.',
   outline: [
     'make sure that the site is gone and stays so: two halves that both act are worse than one that stands still; until here all is undone by bringing it back',
     'the managers lost their quorum: as ucp-quorum-loss, on a manager of the other site; else the managers of the site are demoted and struck off',

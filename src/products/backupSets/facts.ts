@@ -61,6 +61,8 @@ export type BackupRecord = {
   readonly verified?: boolean
   /** The problem for which a later check has refused the backup set. */
   readonly damage?: string
+  /** Set by `status`, never by a host: the store does not have the set. */
+  readonly isMissing?: boolean
   /** The backup set's marks, without those of data that was restored since. They replace the marks of all older records. */
   readonly marks?: readonly Mark[]
   readonly caveats?: readonly Caveat[]

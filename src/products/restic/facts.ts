@@ -4,6 +4,7 @@ import { parseKeyValueLines } from '../../os/text.ts'
 import type { Fact } from '../../plan/fact.ts'
 import { isVersionAtLeast } from '../../plan/version.ts'
 import type { ResticSpec } from '../../playbook/restic.ts'
+import { REPOSITORY_ON_SAME_DISK } from '../../findings/restore.ts'
 
 /** The first version with all that the scripts use. `--stdin-from-command` came with 0.17, and `--exclude-xattr` with 0.18. */
 export const MIN_VERSION = '0.18.0'
@@ -46,5 +47,20 @@ export const resticFolderFact: Fact<boolean> = {
   parse({ code, stderr }) {
     if (code === 0) return true
     return stderr.includes('No such file') ? false : undefined
+  },
+}
+
+const COMPARE_DISKS = embedScript('products/restic/compareDisks.sh', { REPOSITORY_ON_SAME_DISK })
+
+export const resticDiskFact: Fact<boolean> = {
+  name: 'restic.disk',
+  subject: (_, host) => `the disk of the restic repository on ${host}`,
+  about:
+    "Whether the host has a restic repository in a folder that is on the file system of the host's system, of its volumes or of the images, args {folder, images}.",
+  scope: 'host',
+  probe: createScriptProbe(COMPARE_DISKS, 'runbook-restic-disk', ['folder', 'images']),
+  parse({ code, stdout }) {
+    const answer = stdout.trim()
+    return code === 0 && ['shared', 'apart'].includes(answer) ? answer === 'shared' : undefined
   },
 }

@@ -3,7 +3,13 @@
 purpose=$1
 shift
 . ./restic.sh
-[ -z "$uses_host_password" ] ||
+# The playbook's password becomes a further key. A reader writes nothing to the repository.
+add_own_key() {
+  [ "$purpose" != read ] && printf %s "$RESTIC_PASSWORD" >"$notes/key" &&
+    try_restic key add --new-password-file "$notes/key" >/dev/null &&
+    echo "added backup.restic.password as a key of the restic repository at $RB_RESTIC_LOCATION"
+}
+[ -z "$uses_host_password" ] || add_own_key ||
   echo "warning[@PASSWORD_OF_HOST@] backup.restic.password does not open $RB_RESTIC_LOCATION. Only this host's RESTIC_PASSWORD_FILE or RESTIC_PASSWORD_COMMAND does, which is lost with the host. Add the playbook's password there with \`restic key add\`" >&2
 # A short first attempt shows the store's errors early. An answer that will not change gets no second one.
 try_to_open() {

@@ -3,7 +3,7 @@ import { type Fact, factQuery } from '../../plan/fact.ts'
 import type { HostName } from '../../plan/step.ts'
 import { type ApiNetwork, type NetworkSettings, readNetworkSettings } from './compose/network.ts'
 import { compareValues } from './compose/service.ts'
-import { type ServiceSpec, STACK_LABEL } from './compose/spec.ts'
+import { type Mount, type ServiceSpec, STACK_LABEL } from './compose/spec.ts'
 import { parseApiLines } from './liveStack.ts'
 import { allServicesScript } from './scripts.ts'
 
@@ -20,11 +20,24 @@ export function listPublishedPorts({ EndpointSpec }: ServiceSpec) {
   )
 }
 
+/** Lists the mounts of a service. Without any, the member is left out. */
+function describeMounts({ TaskTemplate }: ServiceSpec): { readonly mounts?: readonly MountSummary[] } {
+  const mounts = (TaskTemplate.ContainerSpec.Mounts ?? []).map(({ Type, Source = '', ReadOnly = false }) => ({
+    Type,
+    Source,
+    ReadOnly,
+  }))
+  return mounts.length > 0 ? { mounts } : {}
+}
+
+type MountSummary = Required<Pick<Mount, 'Type' | 'Source' | 'ReadOnly'>>
+
 const describeService = (spec: ServiceSpec, networks: ApiNetworks) => ({
   name: spec.Name,
   stack: spec.Labels?.[STACK_LABEL] ?? '',
   image: spec.TaskTemplate.ContainerSpec.Image,
   ports: listPublishedPorts(spec),
+  ...describeMounts(spec),
   networks: (spec.TaskTemplate.Networks ?? []).flatMap(({ Target }) => {
     const network = networks.find(({ Id }) => Id === Target)
     return network ? { name: network.Name, stack: network.Labels?.[STACK_LABEL] ?? '' } : []
@@ -36,7 +49,7 @@ export type SwarmService = ReturnType<typeof describeService>
 export const allServicesFact: Fact<readonly SwarmService[]> = {
   name: 'stack.allServices',
   about:
-    'Every service of the swarm, read on a manager: [{name, stack, image, ports: [{port, isOnHost}], networks: [{name, stack}]}]; null on a host that is no manager.',
+    'Every service of the swarm, read on a manager: [{name, stack, image, ports: [{port, isOnHost}], networks: [{name, stack}], mounts: [{Type, Source, ReadOnly}]}]; null on a host that is no manager.',
   scope: 'cluster',
   probe: () => scriptCommand(allServicesScript, 'runbook-stack-all', []),
   parse(exit) {

@@ -18,12 +18,12 @@ export function explainUnfitFolder(path: string): string | undefined {
 export const isFolder = (name: string): boolean => name.startsWith('/')
 
 /** Returns the name of the volume that a mount stands for, or '' if it has none. */
-export function nameMount({ Type, Source = '' }: Mount): string {
+export function nameMount({ Type, Source = '' }: Pick<Mount, 'Type' | 'Source'>): string {
   if (Type === 'bind') return posix.normalize(Source).replace(/(.)\/$/, '$1')
   return Type === 'volume' ? Source : ''
 }
 
-export function mayHoldData(mount: Mount): boolean {
+export function mayHoldData(mount: Pick<Mount, 'Type' | 'Source' | 'ReadOnly'>): boolean {
   return mount.Type === 'bind'
     ? !mount.ReadOnly && !SYSTEM_PATH.test(nameMount(mount))
     : nameMount(mount) !== ''

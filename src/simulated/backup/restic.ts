@@ -35,6 +35,7 @@ export const resticSimulator: Simulator = (line, host, simulation) => {
   const isInstalled = simulation.hosts[host]?.files[PROGRAM] !== undefined
   if (script === 'program') return exitWithLines([`version=${isInstalled ? MIN_VERSION : ''}`, 'end=1'])
   if (script === 'health') return exit(0, simulation.hosts[host]?.files[args[0] ?? '']?.content ?? '')
+  if (script === 'disk') return exit(0, 'apart\n')
   if (script === 'folder')
     return ['', 'local:'].some(prefix => simulation.shared[nameState(`${prefix}${args[0]}`)])
       ? exit(0)

@@ -126,7 +126,7 @@ async function tryToFetch(backups: OpenBackups, restic: ResticSpec, args: FetchA
     io.err(`warning[${SETS_NOT_FETCHED}] no newer backup was fetched: ${obstacle}\n`)
 }
 
-/** Refuses an agreed plan if a set in the repository has the data that it would begin without. A first installation need not be able to look. */
+/** Refuses an agreed plan if a set in the repository has the data that it would begin without. So is one for which runbook cannot look. */
 export async function requireNoBackupInRepository(planned: PlannedRun): Promise<void> {
   const { request, hosts, io } = planned
   if (!hosts.observation.losses?.some(({ data }) => 'mayBeInRepository' in data)) return
@@ -147,7 +147,11 @@ export async function requireNoBackupInRepository(planned: PlannedRun): Promise<
     if (listing.is !== 'read' || listing.sets.length === 0) {
       const doubt = explainUnfetchedSets(request.playbook.topology, listing, [])
       if (doubt && listing.is !== 'absent')
-        io.err(`warning[${SETS_NOT_FETCHED}] continuing, although ${doubt}\n`)
+        throw new CommandError(
+          'refused',
+          `${SETS_NOT_FETCHED}: this plan would start without data, although ${doubt}`,
+          `make the repository readable from the hosts. If it has no backup of this cluster, add '{ code: ${SETS_NOT_FETCHED}, reason: a first installation }' under 'accept' for one run`,
+        )
       return
     }
     await copySets(backups, restic, listing, args, io)

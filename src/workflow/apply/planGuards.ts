@@ -31,6 +31,7 @@ import { checkHealthyMembersStay } from '../../procedures/catalog/healthyMembers
 import type { Observation } from '../observe/observation.ts'
 import { collectFindings } from '../../compile/compile.ts'
 import { factKey } from '../../plan/fact.ts'
+import { checkStoreOutlastsJob } from './storeInCheckout.ts'
 
 /** Throws if the plan is wrong in itself. A dry run ends with the same error. */
 export async function requireValidPlan(planned: PlannedRun): Promise<void> {
@@ -43,6 +44,9 @@ export async function requireValidPlan(planned: PlannedRun): Promise<void> {
   }
   request.compareWithSavedPlan?.(saved, choosePlanStream(args, io))
   requireSecretsCanBeMasked(planned)
+  // A repair goes on, since its backup only has to outlast the repair.
+  if (!isPartOfRepair && makesBackup(planned))
+    requireNoErrorFindings({ findings: checkStoreOutlastsJob(request.playbook, io) })
   await requireReadableBackups(planned)
 }
 
@@ -129,13 +133,16 @@ function requireClusterSeen(report: PlanReport, file: string): void {
   throw new CommandError('unreachable', 'no plan is run for a cluster that could not be seen', help)
 }
 
+const makesBackup = ({ report }: PlannedRun): boolean =>
+  listPendingSteps(report).some(({ kind }) => kind === 'backup.verify')
+
 /** Throws if the plan makes an encrypted backup that the playbook's decryption key could not decrypt. */
-async function requireReadableBackups({ request, hosts, report, args, io }: PlannedRun): Promise<void> {
+async function requireReadableBackups(planned: PlannedRun): Promise<void> {
+  const { request, hosts, args, io } = planned
   const { topology, folder } = request.playbook
   const { dryRun } = args
   const age = topology.backup?.store.age
-  const makesBackup = listPendingSteps(report).some(({ kind }) => kind === 'backup.verify')
-  if (age === undefined || !makesBackup) return
+  if (age === undefined || !makesBackup(planned)) return
   try {
     const secret = dryRun
       ? await fetchAndMaskSecrets([age.identity.secret], { env: io.env, folder })

@@ -167,7 +167,7 @@ async function assessNewBackups(
     const imageLoss = isMarkedForData ? undefined : reason
     // Only a backup set that was judged against the loss can end it.
     const endsLoss = knownLoss.loss !== undefined && tags !== undefined
-    // `status` does not ask the store, so it learns of the mark from the hosts.
+    // `status` may not see the store, so it learns of the mark from the hosts.
     if (isNewest && (imageLoss !== undefined || endsLoss)) {
       const loss =
         imageLoss === undefined ? undefined : { ...continueOrBeginLoss(imageLoss), markedSet: name }

@@ -53,6 +53,7 @@ import { type RestoreNeed, chooseRestore } from '../../diagnosis/chooseRestore.t
 import { findLosses } from '../../diagnosis/loss.ts'
 import { listSwarmIds } from '../../diagnosis/backupFreshness.ts'
 import { isBackupOf } from '../../diagnosis/backupOwner.ts'
+import { ENCRYPT_SETTING } from '../../products/backupSets/key.ts'
 
 export interface OpenBackups {
   readonly playbook: ValidPlaybook
@@ -113,7 +114,7 @@ export function requireBackupSpec({ topology, file }: Pick<ValidPlaybook, 'topol
   throw new CommandError(
     'usage',
     `${basename(file)} has no 'backup' section`,
-    `add a line such as:\n  backup: { to: { directory: backups }${images} }\n\`runbook explain backup\` shows other stores, and encryption`,
+    `run \`runbook new key\`, and add a line such as:\n  backup: { to: { directory: backups }, ${ENCRYPT_SETTING}${images} }\n\`runbook explain backup\` shows other stores`,
   )
 }
 
@@ -245,7 +246,7 @@ export async function rememberCheck(
       `warning: the store could not record this verification of backup ${name}: ${sanitizeOutput(error.message)}\n`,
     )
   }
-  // `status` reads a folder, but costs no request to a bucket.
+  // `status` may run where the bucket's keys are not set.
   if ('s3' in spec.store) await recordBackupDamageOnHosts(playbook, name, Object.values(damage)[0], io)
 }
 

@@ -14,7 +14,7 @@ const NOTE_FILE = 'restored.json'
 /** Number of sets in which a note is looked for, since each costs a request. */
 const MAX_READ_SETS = 16
 
-/** This machine keeps the note too: the set may be read-only or pruned, and `status` asks no bucket. */
+/** This machine keeps the note too: the set may be read-only or pruned, and `status` asks no bucket for it. */
 const openLocalNotes = ({ folder }: ValidPlaybook) => openDirectoryStore(join(folder, '.runbook'))
 const nameLocalNote = ({ topology }: ValidPlaybook): string => `${topology.name}.${NOTE_FILE}`
 

@@ -20,7 +20,7 @@ import {
 import { listBackups } from './restorable.ts'
 
 const FETCH_HELP =
-  '`runbook repair FILE` fetches the sets and restores. apply looks there first too, for which it installs restic, and stops if a set has the data'
+  '`runbook repair FILE` fetches the sets and restores. apply looks there first too, for which it installs restic, and stops if a set has the data or it cannot look'
 const NEWER_SETS_HELP =
   'a restore looks there for a newer set first. If it cannot, it goes by the sets of backup.to'
 const ABSENT_HELP =

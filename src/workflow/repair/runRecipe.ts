@@ -18,11 +18,14 @@ import { readPlaybookWithoutUnappliedEdits } from '../observe/appliedPlaybook.ts
 import { loadValidPlaybook, type ValidPlaybook } from '../observe/load.ts'
 import { createRemedyConsultant } from '../status/consult.ts'
 import { type RepeatCommand, createReplanner } from '../apply/planAgain.ts'
+import { parseWithoutFlag } from '../observe/excludeHosts.ts'
 
 export interface RecipeArgs extends RunArgs {
   readonly file: string
   /** Comma-separated hosts and sites that are lost. */
   readonly without?: string
+  /** Those of them that were only named with `--without`, and so must stay members. */
+  readonly onlySkips?: string | undefined
   readonly yes: boolean
   /** The cluster's name, given to confirm irreversible steps without a prompt. */
   readonly yesName?: string
@@ -74,6 +77,7 @@ export async function runRecipe(name: string, args: RecipeArgs, io: Io): Promise
       if (saved !== undefined) requireSamePlan(saved, now)
     },
     requireApproval(report, now) {
+      requireSkippedHostsStay()
       requireApprovals(args, file, now, io)
       if (args.yesName !== undefined)
         return requireClusterName(report, describeIrreversible(report), args, io)
@@ -90,9 +94,24 @@ export async function runRecipe(name: string, args: RecipeArgs, io: Io): Promise
     )
     args.onPlan?.(report)
   }
+  const listSkipped = () => playbook.without.filter(host => !givenUp.includes(host))
+  function requireSkippedHostsStay(): void {
+    const removed = parseWithoutFlag(args.onlySkips, written.topology).filter(host => givenUp.includes(host))
+    if (removed.length === 0) return
+    const command = formatCommand({
+      verb: 'recover',
+      subject: recipe.name,
+      file,
+      flags: { giveUp: givenUp, without: listSkipped() },
+    })
+    throw new CommandError(
+      'refused',
+      `${recipe.name} would remove ${removed.join(', ')} from the cluster, and --without only skips hosts`,
+      `nothing was changed. For hosts that are gone for good:\nnext: ${command}`,
+    )
+  }
   const { code, steps } = await planAndRun(request, { ...args, onPlan }, io)
-  const skipped = playbook.without.filter(host => !givenUp.includes(host))
-  const flags = args.out === undefined ? { giveUp: givenUp, without: skipped } : { plan: args.out }
+  const flags = args.out === undefined ? { giveUp: givenUp, without: listSkipped() } : { plan: args.out }
   if (args.dryRun && !io.isStage && code === exits.ok && (steps > 0 || args.out !== undefined))
     io.err(`next: ${formatCommand({ verb: 'recover', subject: recipe.name, file, flags })}\n`)
   return code

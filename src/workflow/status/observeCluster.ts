@@ -24,7 +24,7 @@ import type { ValidPlaybook } from '../observe/load.ts'
 import { findLossToRepairFirst } from '../observe/restorable.ts'
 import { type Observation, observeHosts, type DataLossReport } from '../observe/observation.ts'
 import { guardPlan, readHosts } from '../observe/readHosts.ts'
-import { addDamageOfBackups } from './damagedBackups.ts'
+import { checkStore, type StoreCheck } from './backupStore.ts'
 import { readForStatus } from './readForStatus.ts'
 import { listBrokenHosts } from '../../procedures/catalog/healthyMembers.ts'
 import type { Finding } from '../../findings/finding.ts'
@@ -55,6 +55,7 @@ export interface StatusContext extends Pick<Observation, 'facts' | 'unreachable'
   /** The warnings about the queries that the hosts have left unanswered. */
   readonly unchecked: readonly Finding[]
   readonly disks: readonly Disk[]
+  readonly store: Omit<StoreCheck, 'facts'>
   readonly record: ClusterRecord | undefined
   readonly diagnosis: Diagnosis
   readonly connection: Connection
@@ -115,7 +116,7 @@ export async function observeCluster(
     observeFormerMachines(written, asWritten, record, connection, io),
   ])
   const { unreachable } = observed
-  const facts = await addDamageOfBackups(playbook, observed, connection)
+  const { facts, ...store } = await checkStore(playbook, observed, connection, io)
   const isRegistryInDoubt = observation.losses?.some(({ data }) =>
     data.is === 'lost' ? data.part !== 'volume' && data.part !== 'service' : data.is === 'unknown',
   )
@@ -164,6 +165,7 @@ export async function observeCluster(
     unreachable,
     losses,
     disks,
+    store,
     record,
     diagnosis,
     connection,

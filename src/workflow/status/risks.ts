@@ -7,8 +7,13 @@ import { listFindingsOfProducts, toReportedFinding } from './machines.ts'
 import type { StatusContext } from './observeCluster.ts'
 
 export function withRisks(report: StatusReport, context: StatusContext): StatusReport {
-  const { playbook, observation } = context
-  const findings = [...(playbook.findings ?? []), ...observation.findings, ...listFindingsOfProducts(context)]
+  const { playbook, observation, store } = context
+  const findings = [
+    ...(playbook.findings ?? []),
+    ...observation.findings,
+    ...listFindingsOfProducts(context),
+    ...(store.risk ? [store.risk] : []),
+  ]
   const risks = listRisks(findings).map(({ help, ...risk }) =>
     toReportedFinding({
       ...risk,

@@ -24,7 +24,7 @@ import {
 import { listLocksInSnapshot } from '../runs/lock.ts'
 import { findCauses } from './causes.ts'
 import type { StatusContext } from './observeCluster.ts'
-import { findLastRestore } from './damagedBackups.ts'
+import { findLastRestore } from './backupStore.ts'
 import { listDrift } from './drift.ts'
 import { type AssessOptions, assessCluster, type ClusterAssessment } from './assess.ts'
 import { withRisks } from './risks.ts'
@@ -74,6 +74,7 @@ export async function reportAssessment(
     data,
     causes: verdict === 'ok' ? [] : await findCauses(context, machines, advice),
     ...reportBackups(context, Date.parse(machines.at)),
+    ...(context.store.unseen !== undefined && { backupUnseen: context.store.unseen }),
     ...(lastRestore && { lastRestore }),
     ...(edit && { edit, unapplied: edit.keys }),
     ...reportDriftNotCausedByPlaybookEdit(context),

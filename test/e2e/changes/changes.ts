@@ -145,7 +145,11 @@ export const changes: readonly Change[] = [
     before: released('25.0', '3.8.5', '2.9.20', '3'),
     after: all(
       released('29.2', '3.9.7', '2.10.4', '1'),
-      set('backup', { to: { directory: 'backups' }, images: { elsewhere: 'snapshots of the filer' } }),
+      set('backup', {
+        to: { directory: 'backups' },
+        encrypt: { identity: 'file:backup.agekey' },
+        images: { elsewhere: 'snapshots of the filer' },
+      }),
     ),
   },
   {

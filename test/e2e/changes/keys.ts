@@ -58,7 +58,11 @@ const smallest = all(
   set('dtr.replicas', [{ host: 'd1' }]),
 )
 
-const backedUp = set('backup', { to: { directory: 'backups' }, images: { copy: true } })
+const backedUp = set('backup', {
+  to: { directory: 'backups' },
+  encrypt: { identity: 'file:backup.agekey' },
+  images: { copy: true },
+})
 
 /** Clusters that stand, each as an edit of dtr-ha, and by keys of the schema what is changed on them. */
 export const clusters: {

@@ -17,7 +17,9 @@ const host = (name: string, octet: number): Edit => [
   `  ${name}: { address: 198.51.100.${octet}, site: c }\n  lb1:`,
 ]
 const append = (text: string): Edit => [/$/, `${text}\n`]
-const backup = append('backup: { to: { directory: backups }, images: { copy: true } }')
+const backup = append(
+  'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, images: { copy: true } }',
+)
 const ucp = (line: string): Edit => ['  adminUsername', `  ${line}\n  adminUsername`]
 
 const EDITS: { readonly [name: string]: readonly Edit[] } = {

@@ -3,7 +3,8 @@ import { changeAnswers } from '../../support/changedAnswers.ts'
 import { installForTest, operate, type Operated } from '../cli/operated.ts'
 import { cases, type Ending } from './vendorAnswers.ts'
 
-const BACKUP = 'backup: { to: { directory: backups }, images: { copy: true } }\n'
+const BACKUP =
+  'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, images: { copy: true } }\n'
 const SAMPLE = 'replica_timestamp is seldom renewed'
 
 /** Types a command, and then the waiver that it offers. */

@@ -61,7 +61,10 @@ beforeAll(async () => {
     exit: 'usage',
     message: "minimal.yml has no 'backup' section",
   })
-  appendFileSync(playbook, '\nbackup:\n  to:\n    directory: backups\n  keep: 2\n  images:\n    copy: true\n')
+  appendFileSync(
+    playbook,
+    '\nbackup:\n  to:\n    directory: backups\n  keep: 2\n  images:\n    copy: true\naccept:\n  - { code: RB0523, reason: the tests read the archives }\n',
+  )
   const dtr = cluster.simulation.shared['dtr'] as { repositories: string[]; tags: unknown }
   dtr.repositories = ['team/app']
   dtr.tags = TAGS
@@ -190,7 +193,7 @@ it('does nothing that cannot be undone where the backup set that the managers re
     ) as string,
   })
   // Somebody who knows of another one says so.
-  appendFileSync(path, 'accept: [{ code: RB0882, reason: copied by hand }]\n')
+  appendFileSync(path, '  - { code: RB0882, reason: copied by hand }\n')
   await expect(upgrade(['no'])).rejects.toMatchObject({ exit: 'unanswered' })
   renameSync(kept('sums-aside'), kept('SHA256SUMS'))
   writeFileSync(path, playbook)

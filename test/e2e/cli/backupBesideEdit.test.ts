@@ -22,6 +22,7 @@ hosts: { r1: 198.51.100.21, r2: 198.51.100.22 }
 registry: { hosts: [${hosts}], version: '2.8', secret: env:REGISTRY_SECRET }
 storage: ${storage}
 backup: { to: { directory: backups }, images: { ${storage === BUCKET ? 'elsewhere: a replica' : 'copy: true'} } }
+accept: [{ code: RB0523, reason: the tests read the archives }]
 `
 
 /** @param unreadHost a member beside r2 whose mounts cannot be read after the edit */

@@ -28,6 +28,7 @@ docker: { version: '26.1', install: { manager: apt, packages: [docker.io] } }
 swarm: { managers: [m1] }
 backup:
   to: { directory: backups }
+  encrypt: { identity: file:backup.agekey }
   restic: { repository: 'sftp:backup.example.com:site', password: env:S3_SECRET }
   stopEngine: false
 `

@@ -22,7 +22,7 @@ beforeAll(async () => {
   cluster = await standing('dtr-ha')
   appendFileSync(
     join(cluster.folder, 'dtr-ha.yml'),
-    '\nbackup:\n  to:\n    directory: backups\n  images:\n    copy: true\n',
+    '\nbackup:\n  to:\n    directory: backups\n  encrypt: { identity: file:backup.agekey }\n  images:\n    copy: true\n',
   )
 })
 afterAll(() => cluster.close())

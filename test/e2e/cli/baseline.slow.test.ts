@@ -7,7 +7,8 @@ import { powerOff, powerOn } from '../../../src/simulated/faults/damage.ts'
 import type { StatusReport } from '../../../src/views/status.ts'
 import { operateInstalled } from './operated.ts'
 
-const BACKUP = '\nbackup: { to: { directory: backups }, images: { copy: true } }\n'
+const BACKUP =
+  '\nbackup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, images: { copy: true } }\n'
 const ORDERS = 'files/orders/compose.yml'
 
 async function openSite(name: string, more = '') {

@@ -19,7 +19,7 @@ it('takes the dump of a service from its leader', async () => {
   const playbook = `runbook: 1
 name: site
 hosts: { e1: 198.51.100.1, e2: 198.51.100.2, e3: 198.51.100.3 }
-backup: { to: { directory: backups } }
+backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }
 services:
   kv: { healthy: kv-health, leader: kv-leads, data: { dump: kv-dump, load: kv-load } }
 steps: [{ name: kv package, package: kv-server }, { name: kv service, service: kv }]`

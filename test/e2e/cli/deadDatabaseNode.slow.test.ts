@@ -11,10 +11,10 @@ name: wiki
 hosts: { m1: 192.0.2.1, m2: 192.0.2.2, m3: 192.0.2.3, w1: 192.0.2.4, w2: 192.0.2.5 }
 docker: { version: '26.1', install: { manager: apt, packages: [docker.io] } }
 swarm: { managers: [m1, m2, m3], workers: [w1, w2] }
-backup: { to: { directory: backups } }
+backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }
 `
 const STACKS = 'stacks: { blog: { files: [blog.yml], volumes: { data: { dump: dump, load: load } } } }\n'
-const GIVE_UP = 'recover swarm-manager-loss wiki.yml --without m1'
+const GIVE_UP = 'recover swarm-manager-loss wiki.yml --give-up m1'
 
 async function installWiki(stacks = STACKS): Promise<Operated> {
   const site = await operateInstalled('wiki', PLAYBOOK)

@@ -11,7 +11,7 @@ docker: { version: '19.03' }
 ucp: { version: 3.2.6, managers: [m1], adminPassword: env:UCP_ADMIN_PASSWORD }
 dtr: { version: 2.7.6, replicas: [d1], externalUrl: https://198.51.100.21 }
 storage: { kind: nfs, url: nfs://198.51.100.40/export/dtr }
-backup: { to: { directory: backups }, images: { copy: true } }
+backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, images: { copy: true } }
 `
 const SERVICE = `runbook: 1
 name: kv
@@ -20,7 +20,7 @@ services:
   kv: { hosts: [e1, e2, e3], unit: kv, healthy: kv-health, data: { copy: /var/lib/kv, stop: true } }
 steps: [{ name: kv package, package: kv-server }, { name: kv service, service: kv }]
 `
-const BACKUP = 'backup: { to: { directory: backups } }\n'
+const BACKUP = 'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }\n'
 const PLAYBOOKS: Record<string, string> = { site: DTR, 'registry-ha': BACKUP, kv: SERVICE + BACKUP }
 const LOSE_DTR = 'do: lose-data, on: { host: d1 }'
 const READINESS = 'runbook drill run drill.yml --mode readiness'

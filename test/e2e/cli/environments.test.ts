@@ -139,7 +139,7 @@ it('a base without name and hosts stands for its environments', async () => {
 
 it('a saved plan goes stale with its base, and a backup has a playbook that stands alone', async () => {
   const own =
-    'extends: minimal.yml\nname: copy\nhosts: { m1: 192.0.2.1, d1: 192.0.2.2 }\nbackup: { to: { directory: sets }, images: { copy: true } }\ndtr: { externalUrl: https://192.0.2.2 }\n'
+    'extends: minimal.yml\nname: copy\nhosts: { m1: 192.0.2.1, d1: 192.0.2.2 }\nbackup: { to: { directory: sets }, images: { copy: true } }\naccept: [{ code: RB0523, reason: the tests read the archives }]\ndtr: { externalUrl: https://192.0.2.2 }\n'
   const copy = await operate('copy', own)
   onTestFinished(copy.close)
   const base = read('minimal.yml', copy)

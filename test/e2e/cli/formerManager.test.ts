@@ -8,7 +8,7 @@ name: wiki
 hosts: { m1: 192.0.2.1, m2: 192.0.2.2, m3: 192.0.2.3, m4: 192.0.2.4, m5: 192.0.2.5 }
 docker: { version: '26.1', install: { manager: apt, packages: [docker.io] } }
 swarm: { managers: [m1, m2, m3] }
-backup: { to: { directory: backups } }
+backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }
 `
 
 it("advises the backup that the playbook fits, although a former manager's record does not", async () => {

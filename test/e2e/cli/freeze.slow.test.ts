@@ -17,7 +17,7 @@ beforeAll(async () => {
   cluster = await standing('minimal')
   appendFileSync(
     join(cluster.folder, file),
-    '\nbackup:\n  to:\n    directory: backups\n  images:\n    copy: true\n',
+    '\nbackup:\n  to:\n    directory: backups\n  encrypt: { identity: file:backup.agekey }\n  images:\n    copy: true\n',
   )
 })
 afterAll(() => cluster.close())

@@ -13,10 +13,10 @@ name: wiki
 hosts: { m1: 192.0.2.1, m2: 192.0.2.2, m3: 192.0.2.3, w1: 192.0.2.4, w2: 192.0.2.5 }
 docker: { version: '26.1', install: { manager: apt, packages: [docker.io] } }
 swarm: { managers: [m1, m2, m3], workers: [w1, w2] }
-backup: { to: { directory: backups }, trial: false }
+backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, trial: false }
 `
 const STACKS = 'stacks: { blog: { files: [blog.yml], volumes: { data: { database: postgresql } } } }\n'
-const GIVE_UP = 'recover swarm-manager-loss wiki.yml --without m1 --yes'
+const GIVE_UP = 'recover swarm-manager-loss wiki.yml --give-up m1 --yes'
 const RESTORE = 'restore wiki.yml --backup good --volume blog_data'
 
 let site: Operated
@@ -92,7 +92,7 @@ it('the database stays down from the loss of its manager until the advised resto
 it('the database stays down through worker-loss and `absent`', async () => {
   await backUpDatabase('worker')
   powerOff(site.simulation, 'w1')
-  await run('recover worker-loss wiki.yml --without w1 --yes')
+  await run('recover worker-loss wiki.yml --give-up w1 --yes')
   expect(isServed()).toBe(false)
   edit('[w1, w2] }', '[w2] }\nabsent: { nodes: [w1] }')
   expect((await run('apply wiki.yml --yes --without w1')).code).toBe(12)
@@ -145,8 +145,8 @@ it('a swarm without a leader warns of its wiped node, and the advice brings the 
   await backUpDatabase()
   site.reinstall(['m1', 'm2'])
   const recover = 'recover swarm-quorum-loss wiki.yml'
-  expect(await succeed(`${recover} --dry-run`)).toMatch(/warning\[RB1443].*blog_data.*--without m1,m2/)
-  await succeed(`${recover} --without m1,m2 --yes`)
+  expect(await succeed(`${recover} --dry-run`)).toMatch(/warning\[RB1443].*blog_data.*--give-up m1,m2/)
+  await succeed(`${recover} --give-up m1,m2 --yes`)
   expect(isServed()).toBe(false)
   const [restore = ''] = await site.adviseByHand()
   await succeed(restore.replace('runbook ', ''))

@@ -10,7 +10,7 @@ import { getSimulatedBalancer } from '../../../src/simulated/state/balancer.ts'
 const HEAD = `runbook: 1
 name: site
 hosts: { m1: 198.51.100.11, w1: 198.51.100.21 }
-backup: { to: { directory: backups } }
+backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }
 `
 const SWARM = `${HEAD}docker: { version: '26.1', install: { manager: apt, packages: [docker.io] } }
 swarm:
@@ -31,7 +31,7 @@ ucp:
 const DTR = `runbook: 1
 name: site
 hosts: { m1: 198.51.100.11, m2: 198.51.100.12, m3: 198.51.100.13, d1: 198.51.100.21, w1: 198.51.100.31, lb1: 198.51.100.51 }
-backup: { to: { directory: backups }, images: { copy: true } }
+backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, images: { copy: true } }
 docker: { version: '19.03', install: { manager: apt, packages: [docker-ee] } }
 ucp:
   version: 3.2.6

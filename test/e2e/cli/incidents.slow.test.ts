@@ -59,7 +59,7 @@ it('neither awaits the hosts of a site that was given up, nor gives them up agai
 it('does not wait for hosts that the swarm has given up', async () => {
   const site = await installForTest('swarm-ha')
   for (const host of ['m2', 'm3']) Object.assign(site.simulation.hosts[host] ?? {}, { up: false })
-  await site.type('runbook recover swarm-quorum-loss swarm-ha.yml --without m2,m3 --yes')
+  await site.type('runbook recover swarm-quorum-loss swarm-ha.yml --give-up m2,m3 --yes')
   const { text } = await site.type('runbook status swarm-ha.yml')
   expect(text).toContain('Replace m2, m3, which the swarm does not list: put new machines at their addresses')
 })
@@ -93,7 +93,10 @@ it('ends a run that has failed for want of a quorum with the remedy, and not wit
 })
 
 it("names a stack's volume, which no backup has, in the backup, its check and status", async () => {
-  const site = await installForTest('stack', 'backup: { to: { directory: backups } }\n')
+  const site = await installForTest(
+    'stack',
+    'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }\n',
+  )
   editPlaybook(site, 'cache: { disposable: true }', '{}')
   for (const command of ['backup create stack.yml --yes', 'backup verify stack.yml'])
     expect((await site.type(`runbook ${command}`)).text).toContain('not in the backup: volume shop_cache')
@@ -103,7 +106,10 @@ it("names a stack's volume, which no backup has, in the backup, its check and st
 })
 
 it("counts the open registry's images as backed up, which they are by default", async () => {
-  const site = await installForTest('registry-ha', 'backup: { to: { directory: backups } }\n')
+  const site = await installForTest(
+    'registry-ha',
+    'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }\n',
+  )
   expect((await site.type('runbook backup create registry-ha.yml --yes')).text).toMatch(
     /^(?!.*not in the backup).*done/,
   )
@@ -161,7 +167,7 @@ it('deploys although a task that the swarm keeps replacing has changed its state
 it('names no restore that a silent host would keep from starting', async () => {
   const site = await installForTest(
     'dtr-ha',
-    'backup: { to: { directory: backups }, images: { copy: true } }\n',
+    'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, images: { copy: true } }\n',
   )
   await site.type('runbook backup create dtr-ha.yml --yes')
   site.reinstall(['m1', 'm2', 'm3', 'd2', 'd3'])

@@ -59,7 +59,7 @@ ssh: { connectTimeoutSeconds: 120 }
 hosts: { m1: { address: 127.0.0.1, port: ${port} } }
 docker: { version: '28.5' }
 swarm: { managers: [m1] }
-backup: { to: { directory: backups } }
+backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }
 `
     writeFileSync(join(folder, 'silent.yml'), playbook)
     writeFileSync(

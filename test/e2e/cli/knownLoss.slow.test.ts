@@ -17,7 +17,8 @@ const EXPORT = 'nfs://198.51.100.40/export/registry'
 const BUCKET = 'https://s3.example.com/images'
 const NFS = `{ kind: nfs, url: "${EXPORT}" }`
 const S3 = '{ kind: s3, bucket: images, region: r, endpoint: "https://s3.example.com" }'
-const BACKUP = 'backup: { to: { directory: backups }, images: { copy: true }, keep: 1 }\n'
+const BACKUP =
+  'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, images: { copy: true }, keep: 1 }\n'
 const ACCEPT = 'accept: [{ code: RB1123, reason: they are gone }]\n'
 const digestOf = (word: string): string => `sha256:${Buffer.from(word).toString('hex').padEnd(64, '0')}`
 

@@ -42,7 +42,8 @@ async function followAdvice(site: Operated): Promise<readonly (Screen & { readon
 }
 
 describe('the images of DTR', { timeout: 240_000 }, () => {
-  const BACKUP = 'backup: { to: { directory: backups }, images: { copy: true }, keep: 1 }\n'
+  const BACKUP =
+    'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, images: { copy: true }, keep: 1 }\n'
   const dtrOf = ({ simulation }: Operated) => {
     const dtr = getSimulatedDtr(simulation)
     if (!dtr) throw new Error('no DTR is installed')
@@ -187,7 +188,7 @@ name: own
 hosts: { r1: { address: 192.0.2.1 }, r2: { address: 192.0.2.2 } }
 registry: { hosts: [r1, r2], version: '2.8', secret: "env:REGISTRY_SECRET" }
 storage: ${storage}
-backup: { to: { directory: backups }, images: ${images}, keep: 1 }
+backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, images: ${images}, keep: 1 }
 `
   const put = ({ simulation }: Operated, store: string, files: { readonly [name: string]: string }): void =>
     setSimulatedStore(simulation, store, {
@@ -287,7 +288,10 @@ backup: { to: { directory: backups }, images: ${images}, keep: 1 }
   })
 
   it('need not exist for a second backup, which needs no password of a user either', async () => {
-    const site = await installForTest('registry-ha', 'backup: { to: { directory: backups } }\n')
+    const site = await installForTest(
+      'registry-ha',
+      'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }\n',
+    )
     await succeed(site, 'runbook backup create registry-ha.yml --yes')
     rewritePlaybook(site, text => text.replace('env:ALICE_PASSWORD', 'env:NOT_SET'))
     const { text } = await succeed(site, 'runbook backup create registry-ha.yml --set second --yes')

@@ -22,7 +22,7 @@ hosts: { m1: 198.51.100.11, w1: 198.51.100.21 }
 docker: { version: '26.1', install: { manager: apt, packages: [docker.io] } }
 swarm: { managers: [m1], workers: [w1] }
 backup: { to: { directory: backups } }
-accept: [{ code: RB0523, reason: test data }]
+accept: [{ code: RB0523, reason: test data }, { code: RB0527, volume: tools_pages, reason: test data }]
 `
 const TOOLS = `version: '3.8'
 services:
@@ -46,7 +46,11 @@ beforeEach(async () => {
       secrets: ['token'],
     })
     writeFileSync(join(old.folder, 'tools.yml'), TOOLS)
-    rewritePlaybook(old, text => `${text}stacks: { tools: { files: [tools.yml] } }\n`)
+    rewritePlaybook(
+      old,
+      text =>
+        `${text}stacks: { tools: { files: [tools.yml], volumes: { pages: { elsewhere: copied by hand } } } }\n`,
+    )
     await succeed(old, 'runbook apply site.yml --yes')
     addRows(old.simulation, 'tools_pages', ['home'])
     rewritePlaybook(old, () => SWARM)

@@ -5,7 +5,7 @@ import { fetchAndMaskSecrets } from '../../../src/adapters/secrets/secrets.ts'
 import { forgetKnownSecrets, maskKnownSecrets } from '../../../src/run/redact.ts'
 import { addRows } from '../../../src/workflow/sandbox/dataClient.ts'
 import type { SimulationOptions } from '../../support/simulatedCluster.ts'
-import { operate, type Operated, operateInstalled } from './operated.ts'
+import { editPlaybook, operate, type Operated, operateInstalled } from './operated.ts'
 
 const PRINTED = 'connecting with shop-Pa55-db\n'
 
@@ -60,8 +60,9 @@ it("masks a stack's secret in the trial of a dump alone", async () => {
   expect(text).toContain('connecting with ‹masked›')
 })
 
-it('warns that an unencrypted backup has the values of secretVariables', async () => {
+it('says that an unencrypted backup has the values of secretVariables', async () => {
   site = await operate('volumes', '    secretVariables: { TOKEN: env:SHOP_API_TOKEN }\n')
+  editPlaybook(site, /^ {2}encrypt:.*\n/m, '')
   const { text } = await site.type('runbook validate volumes.yml')
   expect(text).toMatch(/RB0523.*the values of the stacks' secretVariables/)
 })

@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
@@ -59,7 +59,7 @@ it('asks for what the flags do not say, and again after a wrong answer', async (
   expect(answers).toEqual([])
   expect(shown.err.match(/ {2}expected /g)).toHaveLength(3)
   expect(read('runbook.yml')).toMatch(
-    /name: site\n[^]* {2}m3: 192\.0\.2\.3\n[^]*managers: \[m1, m2, m3\]\n\n#/,
+    /name: site\n[^]* {2}m3: 192\.0\.2\.3\n[^]*managers: \[m1, m2, m3\]\n\nbackup:/,
   )
 })
 
@@ -103,6 +103,21 @@ it('takes an NFS export in the form that mount has', async () => {
   expect(await run('new dtr --nfs 192.0.2.9:/export/images')).toBe(0)
   expect(read('runbook.yml')).toContain('nfs://192.0.2.9/export/images')
 })
+
+it.each(['dtr', 'registry', 'swarm'])(
+  'gives a new %s encrypted backups, and keeps their key out of Git',
+  async kind => {
+    writeFileSync(join(folder, '.gitignore'), 'mine')
+    await run(`new ${kind}`)
+    expect(read('runbook.yml')).toMatch(/^backup:\n[^]*^ {2}encrypt: \{ identity: file:backup\.agekey \}$/m)
+    expect(shown.out).toMatch(/wrote backup\.agekey.*\n.*keep a copy of it elsewhere/)
+    const key = read('backup.agekey')
+    expect(key).toMatch(/^AGE-SECRET-KEY-1/m)
+    expect(statSync(join(folder, 'backup.agekey')).mode & 0o777).toBe(0o600)
+    await run(`new ${kind} --force`)
+    expect([read('backup.agekey'), read('.gitignore')]).toEqual([key, 'mine\n/backup.agekey\n'])
+  },
+)
 
 it('overwrites no file unless forced', async () => {
   writeFileSync(join(folder, 'runbook.yml'), 'mine')
@@ -153,7 +168,7 @@ it('mentions the end of support beside the plan, which stays the same', async ()
 it('shows settings of several nodes as one step', async () => {
   await run('new swarm')
   const nodes = '  nodes: { m1: { availability: drain }, m2: { availability: drain } }\n'
-  writeFileSync(join(folder, 'runbook.yml'), read('runbook.yml') + nodes)
+  writeFileSync(join(folder, 'runbook.yml'), read('runbook.yml').replace('swarm:\n', `$&${nodes}`))
   await run('plan runbook.yml --offline')
   expect(shown.out).toContain('Set on each node: availability drain')
 })

@@ -29,7 +29,7 @@ name: site
 hosts: { m1: 198.51.100.11, w1: 198.51.100.21, w2: 198.51.100.22 }
 docker: { version: '26.1', install: { manager: apt, packages: [docker.io] } }
 swarm: { managers: [m1], workers: [w1, w2] }
-backup: { to: { directory: backups } }
+backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }
 `
 const STACK = `stacks:
   shop:
@@ -52,7 +52,7 @@ ucp: { version: 3.2.6, managers: [m1], adminPassword: env:UCP_ADMIN_PASSWORD, li
 dtr: { version: 2.7.6, replicas: [d1], externalUrl: https://dtr.example.com }
 storage: { kind: nfs, url: nfs://198.51.100.40/export/images }
 loadBalancer: { kind: haproxy, hosts: [lb1], ucp: ucp.example.com, dtr: dtr.example.com }
-backup: { to: { directory: backups }, images: { copy: true } }
+backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, images: { copy: true } }
 `
 
 /** A shop at release 2, which only the swarm knows. Its backup has the row 'tea', and 'milk' came later. */

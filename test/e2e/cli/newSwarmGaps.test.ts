@@ -12,7 +12,7 @@ name: site
 hosts: { m1: 198.51.100.11 }
 docker: { version: '26.1', install: { manager: apt, packages: [docker.io] } }
 swarm: { managers: [m1] }
-backup: { to: { directory: backups } }
+backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }
 `
 const STACK = 'stacks: { shop: { files: [shop.yml], volumes: { orders: { database: postgresql } } } }\n'
 const COMPOSE = `version: '3.8'

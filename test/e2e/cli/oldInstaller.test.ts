@@ -11,7 +11,7 @@ docker: { version: '25.0', install: { manager: apt, packages: ['docker-ee=5:25.0
 ucp: { version: 3.8.11, managers: [m1], adminPassword: env:UCP_ADMIN_PASSWORD }
 dtr: { version: 2.9.28, replicas: [d1], externalUrl: https://dtr.example.com }
 storage: { kind: nfs, url: nfs://198.51.100.40/export/images }
-backup: { to: { directory: backups }, images: { copy: true } }
+backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, images: { copy: true } }
 `
 const APPLY = 'runbook apply pair.yml --yes'
 const BACKUP = 'runbook backup create pair.yml --yes'

@@ -21,7 +21,8 @@ import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { sha256Hex } from '../../../src/plan/canonical.ts'
 import { isSetName } from '../../../src/products/backupSets/backupSet.ts'
 
-export const BACKUP = 'backup: { to: { directory: backups }, images: { copy: true } }\n'
+export const BACKUP =
+  'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, images: { copy: true } }\n'
 
 export function request({ simulation }: Operated, verb: 'push' | 'pull', image: string): boolean {
   const dtr = getSimulatedDtr(simulation)
@@ -77,7 +78,7 @@ hosts:
   e2: { address: 198.51.100.2, roles: [kv] }
   e3: { address: 198.51.100.3, roles: [kv] }
   lb1: { address: 198.51.100.8, roles: [front] }
-backup: { to: { directory: backups } }
+backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }
 services:
   kv: { hosts: kv, healthy: kv-health, data: { dump: kv-dump, load: kv-load, folder: /var/lib/kv } }
 steps:

@@ -27,7 +27,7 @@ name: site
 hosts: { r1: 198.51.100.21 }
 registry: { hosts: [r1], version: '2.8', secret: env:REGISTRY_SECRET }
 storage: { kind: path, path: /srv/images }
-backup: { to: { directory: backups }, images: { copy: true } }
+backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, images: { copy: true } }
 `
 const getStoreName = () => resolveFolderStore(site.simulation, 'r1', '/srv/images')
 const listImages = () =>
@@ -274,7 +274,7 @@ it('finds a large file damaged while it downloads, stops nothing, and refuses th
     if (script === 'runbook-volume-prepare') damageLargeVolume()
   })
   expect(await type(12, 'restore volumes.yml --volume uploads')).toMatch(
-    /is corrupt.*next: runbook (status|backup)/,
+    /was changed or cut short.*next: runbook (status|backup)/,
   )
   expect(calls).not.toContain('runbook-volume-hold')
   expect(await type(12, 'restore volumes.yml --volume uploads')).toContain('backup first is refused')

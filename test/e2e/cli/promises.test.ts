@@ -32,7 +32,7 @@ function writePlaybook(text: string): string {
 const WITH_SECRETS = `hosts: { m1: 198.51.100.11 }
 docker: { version: '19.03' }
 ucp: { version: 3.2.6, managers: [m1], adminPassword: env:ADMIN_PASSWORD }
-backup: { to: { directory: backups }, passphrase: 'cmd:pass show backup' }
+backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, passphrase: 'cmd:pass show backup' }
 `
 
 it.each(['validate', 'plan --offline'])(
@@ -136,7 +136,7 @@ name: shop
 hosts: { m1: 198.51.100.11, m2: 198.51.100.12, m3: 198.51.100.13 }
 docker: { version: '26.1' }
 swarm: { managers: [m1, m2, m3] }
-backup: { to: { directory: backups } }
+backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }
 `
   async function backUp(): Promise<Operated> {
     const site = await operateInstalled('small', SHOP)

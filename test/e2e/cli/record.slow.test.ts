@@ -81,7 +81,7 @@ it('takes a replacement from the playbook, and none of the other edits', async (
   site.edit('registry', { hosts: ['r1', 'r2'], port: 5001 })
   powerOff(site.simulation, 'r3')
   site.reinstall(['lb2'])
-  const { code, text } = await site.type(`runbook recover lb-loss ${FILE} --without r3 --yes`)
+  const { code, text } = await site.type(`runbook recover lb-loss ${FILE} --give-up r3 --yes`)
   expect(code, text).toBe(0)
   const configuration = site.filesOf('lb2')['/etc/haproxy/haproxy.cfg']?.content
   expect(configuration).toMatch(/r2 .*:5000\b/)
@@ -92,7 +92,7 @@ it('recovers through managers that an unapplied edit has dropped', async () => {
   const site = await openSite('swarm-ha')
   site.edit('swarm', { managers: ['m1'], nodes: undefined })
   powerOff(site.simulation, 'm1')
-  const { code, text } = await site.type('runbook recover swarm-manager-loss swarm-ha.yml --without m1 --yes')
+  const { code, text } = await site.type('runbook recover swarm-manager-loss swarm-ha.yml --give-up m1 --yes')
   expect(code, text).toBe(0)
   expect(text).toContain('leaves out the edit of swarm.managers')
 })
@@ -100,7 +100,7 @@ it('recovers through managers that an unapplied edit has dropped', async () => {
 it('remembers a manager that was given up, until it has joined again', async () => {
   const site = await openSite('swarm-ha')
   powerOff(site.simulation, 'm3')
-  await site.type('runbook recover swarm-manager-loss swarm-ha.yml --without m3 --yes')
+  await site.type('runbook recover swarm-manager-loss swarm-ha.yml --give-up m3 --yes')
   powerOff(site.simulation, 'm2')
   const { text } = await site.type('runbook status swarm-ha.yml')
   expect(text).toContain('Bring m2 back (power, network). It rejoins by itself.')

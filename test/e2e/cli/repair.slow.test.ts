@@ -61,7 +61,10 @@ it('leaves a storage that is away to a person', async () => {
 })
 
 it('goes back to a backup only if the set is named', async () => {
-  const site = await installForTest('swarm-ha', 'backup: { to: { directory: backups } }\n')
+  const site = await installForTest(
+    'swarm-ha',
+    'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }\n',
+  )
   await site.type('runbook backup create swarm-ha.yml --yes')
   site.reinstall(['m1', 'm2', 'm3'])
   const refused = await site.type('runbook repair swarm-ha.yml --yes', NO)

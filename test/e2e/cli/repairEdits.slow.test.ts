@@ -5,7 +5,8 @@ import { expect, it } from 'vitest'
 import { changeStores, powerOff, stopService } from '../../../src/simulated/faults/damage.ts'
 import { editPlaybook, installForTest } from './operated.ts'
 
-const BACKUP = 'backup: { to: { directory: backups }, images: { elsewhere: snapshots of the filer } }\n'
+const BACKUP =
+  'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, images: { elsewhere: snapshots of the filer } }\n'
 const MOTD = `${BACKUP}steps: [{ name: motd, hosts: [m1], file: { path: /etc/motd, content: old } }]\n`
 
 it('restores DTR, and leaves settings, certificates and custom steps of healthy managers', async () => {

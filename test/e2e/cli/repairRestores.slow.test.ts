@@ -12,8 +12,9 @@ import {
 import { getSwarms } from '../../../src/simulated/state/docker.ts'
 import { type Operated, operate, operateInstalled, operateOnce, succeed } from './operated.ts'
 
-const BACKUP = 'backup: { to: { directory: backups } }\n'
-const NO_IMAGES = 'backup: { to: { directory: backups }, images: { elsewhere: snapshots of the filer } }\n'
+const BACKUP = 'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }\n'
+const NO_IMAGES =
+  'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, images: { elsewhere: snapshots of the filer } }\n'
 
 async function installAndBackUp(name: string, more: string): Promise<Operated> {
   const site = await operateInstalled(name, more)

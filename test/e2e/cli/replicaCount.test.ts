@@ -31,7 +31,7 @@ ucp: { version: 3.9.7, managers: [m1], adminPassword: env:UCP_ADMIN_PASSWORD }
 dtr: { version: 2.10.0, replicas: [${replicas.join(', ')}], externalUrl: https://dtr.example.com }
 storage: { kind: nfs, url: nfs://198.51.100.40/export/images }
 loadBalancer: { kind: haproxy, hosts: [lb1], ucp: ucp.example.com, dtr: dtr.example.com }
-backup: { to: { directory: backups }, images: { copy: true } }
+backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, images: { copy: true } }
 ${more}
 `
 

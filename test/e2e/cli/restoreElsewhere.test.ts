@@ -13,9 +13,9 @@ ucp: { version: 3.2.6, managers: [m1], adminPassword: env:UCP_ADMIN_PASSWORD }
 const SWARM = `${HOSTS}docker: { version: '26.1', install: { manager: apt, packages: [docker.io] } }
 swarm: { managers: [m1], workers: [w1] }
 `
-const BACKUP = 'backup: { to: { directory: backups } }\n'
+const BACKUP = 'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }\n'
 const IMAGES = `storage: { kind: nfs, url: nfs://198.51.100.40/export/images }
-backup: { to: { directory: backups }, images: { copy: true } }
+backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, images: { copy: true } }
 `
 const DTR = `dtr: { version: 2.7.6, replicas: [w1], externalUrl: https://198.51.100.21 }\n${IMAGES}`
 const REGISTRY = `registry: { version: '2.8', hosts: [w2], secret: env:REGISTRY_SECRET }\n${IMAGES}`

@@ -14,7 +14,7 @@ name: site
 hosts: { m1: 198.51.100.11, w1: 198.51.100.31 }
 docker: { version: '26.1', install: { manager: apt, packages: [docker.io] } }
 swarm: { managers: [m1], workers: [w1] }
-backup: { to: { directory: backups } }
+backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }
 vars: { tag: '1.27' }
 stacks:
   shop: { files: [files/web.yml], variables: { TAG: "\${{ vars.tag }}" }, keep: ${keep} }

@@ -3,7 +3,8 @@ import { replaceDisk, stopService } from '../../../src/simulated/faults/damage.t
 import { createBareSimulation } from '../../../src/os/bareHost.ts'
 import { operate, operateInstalled } from './operated.ts'
 
-const BACKUP = 'backup: { to: { directory: backups }, images: { elsewhere: snapshots of the filer } }\n'
+const BACKUP =
+  'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, images: { elsewhere: snapshots of the filer } }\n'
 
 describe('backup create', () => {
   it('shows the section that a playbook lacks', async () => {
@@ -31,7 +32,10 @@ describe('backup create', () => {
 
 describe('restore', () => {
   it('is remembered after any one manager is wiped', async () => {
-    const site = await operateInstalled('swarm-ha', 'backup: { to: { directory: backups } }\n')
+    const site = await operateInstalled(
+      'swarm-ha',
+      'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }\n',
+    )
     onTestFinished(site.close)
     const wipe = (hosts: readonly string[]) => {
       for (const [host, bare] of Object.entries(createBareSimulation(site.topology).hosts))

@@ -1,14 +1,12 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it, onTestFinished } from 'vitest'
 import { exits } from '../../../src/adapters/terminal/exit.ts'
 import { getFindingDoc } from '../../../src/findings/registry.ts'
 import type { StatusReport } from '../../../src/views/status.ts'
 import { editPlaybook, installForTest, type Operated, succeed } from './operated.ts'
 
 const doc = getFindingDoc('RB0523')
-Object.assign(doc, { severity: 'error', isRisk: true })
-afterAll(() => void Object.assign(doc, { severity: 'warning', isRisk: undefined }))
 
 const ACCEPTANCE = 'accept: [{ code: RB0523, reason: the disk is encrypted }]'
 const PLAYBOOK = `

@@ -68,6 +68,7 @@ storage: { kind: nfs, url: 'nfs://127.0.0.1/images', options: 'nfsvers=4.1,hard,
 backup:
   to:
     s3: { endpoint: 'http://127.0.0.1:${port}', region: x, bucket: sets, accessKey: env:KEY, secretKey: env:SECRET }
+  encrypt: { identity: file:backup.agekey }
   images: { copy: true }
 `
 
@@ -237,7 +238,7 @@ name: site
 hosts: { m1: 198.51.100.11 }
 docker: { version: '26.1', install: { manager: apt, packages: [docker.io] } }
 swarm: { managers: [m1] }
-backup: { to: { directory: backups } }
+backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }
 stacks:
   shop: { files: [shop.yml], client: 'https://shop.example.com/health' }
   wiki: { files: [wiki.yml], client: 'https://wiki.example.com:8443/' }

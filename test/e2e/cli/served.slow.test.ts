@@ -21,7 +21,7 @@ name: site
 hosts: { m1: 198.51.100.11, m2: 198.51.100.12, m3: 198.51.100.13 }
 docker: { version: '26.1', install: { manager: apt, packages: [docker.io] } }
 swarm: { managers: [m1, m2, m3] }
-backup: { to: { directory: backups }, stopEngine: false }
+backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, stopEngine: false }
 `
 const STACK = `vars: { tag: '1' }
 stacks:

@@ -20,7 +20,7 @@ function writePlaybook(keys: string, members = FIRST_THREE, hosts = ['n1', 'n2',
 name: site
 hosts: { ${hosts.map(host => `${host}: 198.51.100.${host.slice(1)}`).join(', ')} }
 vars: { size: 1 }
-backup: { to: { directory: backups } }
+backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }
 services:
   db: { hosts: [${members.join()}], healthy: db-health, leader: db-leads, identity: db-id, client: { read: db-get, write: db-put },
     data: { dump: db-dump, load: db-load, folder: /var/lib/db, live: true, reset: db-reset }, ${keys} }

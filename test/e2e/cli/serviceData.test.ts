@@ -8,7 +8,7 @@ const OFFLINE = '{ dump: kv-dump, load: kv-load, count: kv-count, folder: /var/l
 const writePlaybook = (data: string): string => `runbook: 1
 name: site
 hosts: { e1: 198.51.100.1, e2: 198.51.100.2, e3: 198.51.100.3 }
-backup: { to: { directory: backups }, keep: 1 }
+backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, keep: 1 }
 services:
   kv: { healthy: kv-health, leader: kv-leads, client: { read: kv-get, write: kv-put }, data: ${data} }
 steps:

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { appendFileSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { describe, expect, it, onTestFinished } from 'vitest'
@@ -14,6 +14,7 @@ const KV = `runbook: 1
 name: site
 hosts: { e1: 198.51.100.1, e2: 198.51.100.2, e3: 198.51.100.3 }
 backup: { to: { directory: backups } }
+accept: [{ code: RB0523, reason: the tests read the archives }]
 services:
   kv: { healthy: kv-health, data: { dump: kv-dump, load: kv-load, folder: /var/lib/kv } }
 steps:
@@ -62,11 +63,12 @@ async function openKv() {
 
 describe('a marked backup set', () => {
   it('is in the verdict, the check and the metrics, even without the store, until each part is restored', async () => {
-    const { run, succeed, backUp, empty, pathOf } = await openShop()
+    const { run, succeed, backUp, empty, pathOf, edit } = await openShop()
     empty('w1', 'shop_orders')
     empty('w2', 'shop_uploads')
     await backUp('second')
     renameSync(pathOf('backups'), pathOf('away'))
+    edit('backup:\n', 'accept: [{ code: RB0579, reason: another machine has the store }]\nbackup:\n')
     const status = await run('status')
     expect(status.stdout).toMatch(/^volumes: AT RISK.* The backup is\s+marked/)
     expect(status.text).toContain('volume shop_orders has 0 rows, and had 20 in set first')
@@ -84,7 +86,7 @@ describe('a marked backup set', () => {
   })
 
   it('of a service is shown until its data is back in a backup, or the loss is accepted', async () => {
-    const { run, succeed, backUp, keys, pathOf } = await openKv()
+    const { run, succeed, backUp, keys, edit } = await openKv()
     keys.splice(0)
     await backUp('second')
     expect((await run('status')).stdout).toMatch(/^site: AT RISK.*marked: service kv/)
@@ -93,7 +95,7 @@ describe('a marked backup set', () => {
     await succeed('status')
     keys.splice(0)
     await backUp('fourth')
-    appendFileSync(pathOf('site.yml'), 'accept: [{ code: RB1443, reason: cleaned up }]\n')
+    edit('accept: [', 'accept: [{ code: RB1443, reason: cleaned up }, ')
     await succeed('status')
   })
 

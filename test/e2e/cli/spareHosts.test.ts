@@ -24,7 +24,7 @@ docker: { version: '19.03' }
 ucp: { version: 3.2.6, managers: [m1], adminPassword: env:UCP_ADMIN_PASSWORD }
 dtr: { version: 2.7.6, replicas: [d1], externalUrl: https://dtr.example.com }
 storage: { kind: nfs, url: nfs://198.51.100.40/export/dtr }
-backup: { to: { directory: backups }, images: { copy: true } }
+backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, images: { copy: true } }
 `
 const DRILL = 'runbook drill run drill.yml --yes'
 const OWN_EXPORT = 'nfs://203.0.113.40/dtr'
@@ -121,7 +121,11 @@ describe('a drill on spare hosts', () => {
       ['storage: null', 'storage: { url: nfs://198.51.100.40/other }', "leads to 'storage'"],
       ['https://203.0.113.202', 'https://dtr.example.com:443', "leads to 'dtr.externalUrl'"],
       ['backup: null', balancer, "leads to 'dtr.externalUrl'"],
-      ['backup: null', 'backup: { to: { directory: ./files/../backups/ } }', "the same 'backup.to'"],
+      [
+        'backup: null',
+        'backup: { to: { directory: ./files/../backups/ }, encrypt: { identity: file:backup.agekey } }',
+        "the same 'backup.to'",
+      ],
       ['disposable: true', 'disposable: true, mayReach: [198.51.100.0/24]', "'copy.mayReach'"],
       ['disposable: true', '', 'does not call its hosts disposable'],
     ] as const) {
@@ -171,7 +175,7 @@ it("never sends an open registry's spare host to production's storage", async ()
   const sent: string[] = []
   const site = await installForTest(
     'registry-ha',
-    'backup: { to: { directory: backups } }\n',
+    'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }\n',
     connect => async host => {
       const session = await connect(host)
       const probe: typeof session.probe = (lines, options) => {

@@ -14,7 +14,7 @@ hosts:
   m1: { address: 198.51.100.11 }
   w1: { address: 198.51.100.31 }
 docker: { version: '20.10', install: { manager: apt, packages: [docker.io] } }
-backup: { to: { directory: backups } }
+backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }
 vars: { tag: good }
 stacks:
   shop: { files: [compose.yml], variables: { TAG: '\${{ vars.tag }}' } }

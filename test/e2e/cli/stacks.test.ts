@@ -48,7 +48,10 @@ it("warns of the services that mount Docker's socket before an upgrade to Engine
 
 describe('the life of a stack', () => {
   beforeAll(async () => {
-    site = await operate('stack', 'backup: { to: { directory: backups } }\n')
+    site = await operate(
+      'stack',
+      'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }\n',
+    )
     editFile(site, 'stack.yml', 'env:SHOP_API_TOKEN', 'file:token')
     write('token', TOKENS[0])
     site.simulation.shared['images'] = { 'nginx:1.27-alpine': OLD_DIGEST }

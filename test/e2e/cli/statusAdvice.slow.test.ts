@@ -3,7 +3,8 @@ import { changeStores, powerOff } from '../../../src/simulated/faults/damage.ts'
 import { installForTest, type Operated, rewritePlaybook, succeed } from './operated.ts'
 import { replaceHosts } from './replaceHosts.ts'
 
-const BACKUP = 'backup: { to: { directory: backups }, images: { copy: true } }\n'
+const BACKUP =
+  'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, images: { copy: true } }\n'
 const DNS = 'DNS so that ucp.example.com and dtr.example.com point to lb2 (198.51.100.110) instead of lb1'
 
 async function installAndSwitchOff(...hosts: readonly string[]): Promise<Operated> {

@@ -2,7 +2,8 @@ import { expect, it } from 'vitest'
 import { installForTest, succeed } from './operated.ts'
 import { interceptCommands } from './wrapSessions.ts'
 
-const BACKUP = 'backup: { to: { directory: backups }, images: { elsewhere: snapshots of the filer } }\n'
+const BACKUP =
+  'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, images: { elsewhere: snapshots of the filer } }\n'
 
 it('a restore that is stopped before DTR is back ends with the verdict of status', async () => {
   let isArmed = false

@@ -34,6 +34,7 @@ registry: { hosts: [r1], version: '2.8', secret: env:REGISTRY_SECRET, users: { c
 storage: { kind: nfs, url: 'nfs://198.51.100.40/export/registry' }
 backup:
   to: { directory: backups }
+  encrypt: { identity: file:backup.agekey }
   images:
     snapshot: { host: r1, command: [echo, '{set}'], restore: [echo, reviewed, '{set}'] }
 `

@@ -67,7 +67,7 @@ describe('the open registry, with its backup sets in a bucket', () => {
     const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
     site = await operate(
       'registry-ha',
-      `backup: { to: { s3: { endpoint: "${endpoint}", region: r, bucket: backups, accessKey: "env:S3_KEY", secretKey: "env:S3_SECRET" } } }\n`,
+      `backup: { to: { s3: { endpoint: "${endpoint}", region: r, bucket: backups, accessKey: "env:S3_KEY", secretKey: "env:S3_SECRET" } }, encrypt: { identity: file:backup.agekey } }\n`,
     )
   })
   afterAll(async () => {
@@ -89,22 +89,24 @@ describe('the open registry, with its backup sets in a bucket', () => {
     expect([refused.code, accepted.code]).toEqual([12, 0])
   })
 
-  it('costs no request to the store while it is healthy: plan even without images, status with them', async () => {
+  it('costs `plan` no request to the store while it is healthy, and `status` looks for the backup', async () => {
     await installAndBackUp(site)
     requests = 0
     expect(await site.type('runbook plan registry-ha.yml')).toMatchObject({ code: 0 })
-    setSimulatedStore(site.simulation, EXPORT, { files: { ...stored(), ...IMAGES } })
-    await site.type('runbook status registry-ha.yml')
     expect(requests).toBe(0)
+    setSimulatedStore(site.simulation, EXPORT, { files: { ...stored(), ...IMAGES } })
+    const kept = [...objects]
+    objects.clear()
+    const { code, text } = await site.type('runbook status registry-ha.yml')
+    for (const [name, bytes] of kept) objects.set(name, bytes)
+    expect([code, text]).toEqual([18, expect.stringContaining('NOT IN THE STORE')])
   })
 
-  it('is at risk while `verify` has refused its backup set, without a request of status to the store', async () => {
+  it('is at risk while `verify` has refused its backup set', async () => {
     const [key = '', whole = Buffer.of()] = [...objects].find(([name]) => name.endsWith('papers.tar')) ?? []
     objects.set(key, Buffer.from('short'))
     expect(await site.type('runbook backup verify registry-ha.yml')).toMatchObject({ code: 12 })
-    requests = 0
     expect((await site.type('runbook status registry-ha.yml')).text).toMatch(/AT RISK.*set good is damaged/)
-    expect(requests).toBe(0)
     objects.set(key, whole)
     await site.type('runbook backup verify registry-ha.yml')
     expect((await site.type('runbook status registry-ha.yml')).text).not.toContain('damaged')
@@ -143,10 +145,11 @@ describe('the open registry, with its backup sets in a bucket', () => {
 })
 
 it.each([
-  ['registry-ha', '{ to: { host: { name: lb1, path: /srv/backups } } }', 'registry-total-loss'],
-  ['swarm-ha', '{ to: { directory: backups } }', 'swarm-total-loss'],
+  ['registry-ha', '{ host: { name: lb1, path: /srv/backups } }', 'registry-total-loss'],
+  ['swarm-ha', '{ directory: backups }', 'swarm-total-loss'],
 ])('%s is restored after a total loss, with backup: %s', async (name, backup, recipe) => {
-  const site = await operate(name, `backup: ${backup}\n`)
+  const accept = 'accept: [{ code: RB0523, reason: a simulated host keeps only text }]'
+  const site = await operate(name, `backup: { to: ${backup} }\n${accept}\n`)
   onTestFinished(site.close)
   await installAndBackUp(site)
   const { lb1 } = site.simulation.hosts
@@ -158,7 +161,10 @@ it.each([
 describe('UCP and DTR', () => {
   let site: Operated
   beforeAll(async () => {
-    site = await operate('minimal', 'backup: { to: { directory: backups }, images: { copy: true } }\n')
+    site = await operate(
+      'minimal',
+      'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, images: { copy: true } }\n',
+    )
     await installAndBackUp(site)
   })
   afterAll(() => site.close())
@@ -166,7 +172,7 @@ describe('UCP and DTR', () => {
   it('refuses a backup that the identity could not read, before its first step', async () => {
     const [own, other] = [await generateIdentity(), await generateIdentity()]
     const encrypt = `encrypt: { recipients: [${await identityToRecipient(other)}], identity: "file:key" }`
-    editPlaybook(site, text => text.replace('images: { copy', `${encrypt}, $&`))
+    editPlaybook(site, text => text.replace(/encrypt: \{.*?\}/, encrypt))
     const withoutKey = await site.type('runbook backup create minimal.yml --dry-run')
     expect(withoutKey).toMatchObject({ code: 0, text: expect.stringContaining('not tested') as string })
     writeFileSync(join(site.folder, 'key'), own, { mode: 0o600 })

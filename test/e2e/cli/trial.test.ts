@@ -53,7 +53,7 @@ it('a trial follows each backup if the playbook asks for it, and names what it l
   expect(text).toMatch(
     /volume shop_orders: test-restored in 1s, with 2 rows.*not test-restored: swarm; a drill restores it/,
   )
-  expect(text.match(/warning\[RB0523]/g)).toHaveLength(1)
+  expect(text.match(/warning\[RB0524]/g)).toHaveLength(1)
   expect(text.match(/next:/g)).toHaveLength(1)
   expect(await type(0, 'backup list FILE')).toContain('shop_orders: test-restored')
   expect(await type(0, 'backup trial FILE --volume orders --yes')).toContain(

@@ -12,7 +12,7 @@ it('lets an upgrade wait while a manager is away', async () => {
   const site = await openEditedSite('dtr-ha', '2.7.6', '2.7.7')
   await site.type('runbook backup create dtr-ha.yml --yes')
   powerOff(site.simulation, 'm3')
-  await site.type('runbook recover ucp-manager-loss dtr-ha.yml --without m3 --yes')
+  await site.type('runbook recover ucp-manager-loss dtr-ha.yml --give-up m3 --yes')
   const { text, next } = await site.type('runbook status dtr-ha.yml')
   expect(text).toContain('An edit is waiting: dtr.version (upgrade to 2.7.7).')
   expect(next.filter(line => line.includes('apply'))).toEqual([])

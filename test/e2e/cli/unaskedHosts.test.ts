@@ -9,7 +9,7 @@ name: site
 hosts: { m1: 198.51.100.11, m2: 198.51.100.12, m3: 198.51.100.13, w1: 198.51.100.31, w2: 198.51.100.32 }
 docker: { version: '26.1', install: { manager: apt, packages: [docker.io] } }
 swarm: { managers: [m1, m2, m3], workers: [w1, w2] }
-backup: { to: { directory: backups } }
+backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }
 `
 const STACK = 'stacks: { shop: { files: [shop.yml], volumes: { orders: { database: postgresql } } } }\n'
 const COMPOSE = `version: '3.8'

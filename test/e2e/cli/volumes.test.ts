@@ -108,6 +108,7 @@ describe('a plan', () => {
     await openShop()
     untieDatabase()
     editPlaybook(site, / {6}orders:.*\n( {8}.*\n)*/, '')
+    addToPlaybook('accept: [{ code: RB0526, reason: the test needs no backup of it }]\n')
     await succeed('apply FILE --yes')
     const database = getService('shop_db') ?? expect.fail('no database')
     Object.assign(database, { spec: withPin(database.spec, undefined), firstOn: 'w2' })
@@ -422,13 +423,16 @@ describe('a backup', () => {
   it('names each volume that it lacks, in every command', async () => {
     await openShop()
     editPlaybook(site, '      uploads: { copy: true }\n', '')
-    expect(await succeed('backup create FILE --yes')).toContain(
-      'in the backup: volume shop_orders (20 rows) not in the backup: volume shop_uploads',
-    )
+    expect(await run('backup create FILE --yes')).toMatchObject({
+      code: 21,
+      text: expect.stringContaining(
+        'in the backup: volume shop_orders (20 rows) not in the backup: volume shop_uploads',
+      ) as string,
+    })
     addToPlaybook('      uploads: { copy: true }\n')
     expect(await succeed('backup verify FILE')).toContain('not in the backup: volume shop_uploads')
     expect(await succeed('restore FILE --dry-run')).toContain('not in the backup: volume shop_uploads')
-    expect(await succeed('status FILE')).toContain('does NOT cover volume shop_uploads')
+    expect((await run('status FILE')).text).toMatch(/AT RISK.*does NOT cover volume shop_uploads/)
     expect((await run('restore FILE --volume uploads')).text).toContain('does not have it')
   })
 
@@ -531,7 +535,11 @@ describe('a backup', () => {
     const importer =
       "{ image: 'nginx:1.27', volumes: ['shared:/in'], deploy: { placement: { constraints: [node.hostname == w1] } } }"
     editFile(site, COMPOSE, 'services:\n', `services:\n  importer: ${importer}\n`)
-    editPlaybook(site, 'uploads: { copy: true }', 'shared: { copy: true, stop: true }')
+    editPlaybook(
+      site,
+      'uploads: { copy: true }',
+      'uploads: { disposable: true }\n      shared: { copy: true, stop: true }',
+    )
     await succeed('apply FILE --yes')
     await succeed('backup create FILE --yes')
     expect(seen).toEqual(['dump beside shop_web, shop_db', 'copy beside shop_web'])
@@ -753,10 +761,12 @@ describe('a bind mount', () => {
       "'/srv/html/:/html', '/run/a.sock:/a', '/srv/ca:/ca:ro'",
     )
 
-  it('is named if it is writable and has no decision, and refuses nothing', async () => {
+  it('is named if it is writable and has no decision, and refuses until that is accepted', async () => {
     await openShop()
     mountFolder()
     editPlaybook(site, / +uploads: .*\n/, '')
+    expect((await run('apply FILE --yes')).text).toContain('error[RB0526]: no backup has volume /srv/html')
+    addToPlaybook('accept: [{ code: RB0526, reason: the test needs no backup of it }]\n')
     await succeed('apply FILE --yes')
     expect(await succeed('backup create FILE --yes')).toContain('not in the backup: volume /srv/html next:')
     expect(await succeed('status FILE')).toContain('does NOT cover volume /srv/html')
@@ -851,6 +861,7 @@ describe('data outside of its volume', () => {
     const refusal = { code: 12, text: expect.stringMatching(/RB1450.*replaces that task/) as string }
     expect(await run('apply FILE --yes')).toMatchObject(refusal)
     editFile(site, COMPOSE, /data'\]([^]*)/, "data', 'moved:/pg']$1  moved:\n")
+    addToPlaybook('      moved: { copy: true }\n')
     expect(await run('apply FILE --yes')).toMatchObject(refusal)
     const copy = newVolume(site.simulation.clockMs)
     readEngineState(site.simulation, 'w1').volumes['shop_moved'] = { ...copy, files: { row: 'tea' } }

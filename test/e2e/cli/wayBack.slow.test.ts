@@ -6,7 +6,8 @@ import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { captureIo } from './captureIo.ts'
 import { editPlaybook, installForTest } from './operated.ts'
 
-const BACKUP = 'backup: { to: { directory: backups }, images: { elsewhere: snapshots of the filer } }\n'
+const BACKUP =
+  'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, images: { elsewhere: snapshots of the filer } }\n'
 
 it('names a storage that is away first, although a move of the images waits', async () => {
   const site = await installForTest('dtr-ha', BACKUP)
@@ -50,7 +51,10 @@ it('asks for a pull, and then for a repair, if an older checkout is in the way',
 })
 
 it('does not say that newer data is lost, if a restore only adds images', async () => {
-  const site = await installForTest('registry-ha', 'backup: { to: { directory: backups } }\n')
+  const site = await installForTest(
+    'registry-ha',
+    'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }\n',
+  )
   await site.type('runbook backup create registry-ha.yml --yes')
   emptyStores(site.simulation)
   const { text } = await site.type('runbook repair registry-ha.yml --yes', 'no')

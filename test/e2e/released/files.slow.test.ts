@@ -23,6 +23,7 @@ import { captureIo } from '../cli/captureIo.ts'
 import { typed } from '../cli/readLine.ts'
 import { VOLUME_CONSTANTS } from '../../../src/products/volumes/scripts.ts'
 import { unpackReleases } from './versions.ts'
+import { acceptRisksFor, withoutKnownRisk } from './risks.ts'
 
 const releases = unpackReleases()
 const releasesWith = (path: string) => releases.filter(([, released]) => existsSync(join(released, path)))
@@ -43,7 +44,9 @@ function openFolder(cwd: string, env: NodeJS.ProcessEnv = {}) {
   const captured = captureIo(cwd, { env: { ...SECRETS, ...env } })
   const run = async (line: string, code = 0, io = captured.io): Promise<string> => {
     captured.clear()
-    expect(await typed(line.split(' '), io), captured.out + captured.err).toBe(code)
+    acceptRisksFor(line, cwd)
+    const ended = await typed(line.split(' '), io)
+    expect(withoutKnownRisk(ended, captured.err), captured.out + captured.err).toBe(code)
     return captured.out
   }
   return { io: captured.io, run }

@@ -10,6 +10,7 @@ import { exits } from '../../../src/adapters/terminal/exit.ts'
 import { captureIo } from '../cli/captureIo.ts'
 import { typed } from '../cli/readLine.ts'
 import { unpackReleases } from './versions.ts'
+import { acceptRisksFor } from './risks.ts'
 
 /** Steps that a playbook has no more, or has now, for a reason: where what was planned then was wrong. By version and playbook. */
 const corrected: {
@@ -61,6 +62,7 @@ const ymlIn = (path: string): readonly string[] => readdirSync(path).filter(name
 
 describe.each(unpackReleases())('what %s wrote', { timeout: 60_000 }, (version, released) => {
   const captured = captureIo(released)
+  acceptRisksFor('plan', join(released, 'playbooks'))
   const run = async (...argv: readonly string[]): Promise<string> => {
     captured.clear()
     expect(await typed(argv, captured.io), captured.out + captured.err).toBe(0)

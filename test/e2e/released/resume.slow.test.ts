@@ -22,6 +22,7 @@ import { typed } from '../cli/readLine.ts'
 import { noSshd, type Sshd, startSshd } from '../../unit/hosts/sshd.ts'
 import { unpackReleases } from './versions.ts'
 import { listStore } from '../../support/folders.ts'
+import { withoutKnownRisk } from './risks.ts'
 
 /**
  * Runs that a released version began, and whose controller was killed, are finished by this one over a real sshd. For that host, /var/lib,
@@ -281,8 +282,10 @@ async function serveDatabase(released: string, folder: string, hostFolder = 'bac
     'mount --bind "$0/srv" /srv && mount --bind "$0/sbin" /usr/local/sbin || exit',
   )
   const io = { ...output.io, env: { RESTIC_PASSWORD: 'throw-away' } }
-  const run = async (line: string): Promise<void> =>
-    expect(await typed(line.split(' '), io), output.out + output.err).toBe(0)
+  const run = async (line: string): Promise<void> => {
+    const code = await typed(line.split(' '), io)
+    expect(withoutKnownRisk(code, output.err), output.out + output.err).toBe(0)
+  }
   return { root, run, readRows: () => readFileSync(join(root, 'srv/app/db/rows'), 'utf8') }
 }
 

@@ -17,6 +17,7 @@ import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { shipped } from '../../support/shipped.ts'
 import { unpackReleases } from './versions.ts'
 import { listStore } from '../../support/folders.ts'
+import { acceptRisksFor, withoutKnownRisk } from './risks.ts'
 
 const releases = unpackReleases()
 const releasesWith = (path: string) => releases.filter(([, released]) => existsSync(join(released, path)))
@@ -26,9 +27,10 @@ function startSandbox(released: string, folder: string, upLine = 'sandbox up') {
   const copy = mkdtempSync(join(released, 'copy-'))
   cpSync(join(released, folder), copy, { recursive: true })
   const runIn = (cwd: string, line: string, code = 0): string => {
+    acceptRisksFor(line, cwd)
     const options = { cwd, env: { PATH: process.env['PATH'] }, encoding: 'utf8' } as const
     const { status, stdout, stderr } = spawnSync(process.execPath, [shipped, ...line.split(' ')], options)
-    expect(status, `${line}\n${stdout}${stderr}`).toBe(code)
+    expect(withoutKnownRisk(status, stderr), `${line}\n${stdout}${stderr}`).toBe(code)
     return stdout
   }
   const greeting = runIn(copy, upLine)

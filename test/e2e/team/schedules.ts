@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import type { ScheduleStatus } from '../../../src/team/requests.ts'
 import { playbook, start } from '../../simulation/faults/processes.ts'
 import { team, until } from './team.ts'
-import { listStore } from '../../support/folders.ts'
+import { listStore, writeBackupKey } from '../../support/folders.ts'
 
 export interface SeenSchedules {
   /** What each found while nothing was installed, and after `apply`. */
@@ -20,9 +20,10 @@ export async function watchSchedules(url: string): Promise<SeenSchedules> {
   const here = await team(url, 1)
   const path = (name: string): string => join(here.folder, name)
   const known = ['drift', 'ready', 'backup']
+  writeBackupKey(here.folder)
   appendFileSync(
     path(playbook),
-    '\nbackup:\n  to: { directory: backups }\n  images: { elsewhere: copied by hand }\n',
+    '\nbackup:\n  to: { directory: backups }\n  encrypt: { identity: file:backup.agekey }\n  images: { elsewhere: copied by hand }\n',
   )
   writeFileSync(
     path('drill.yml'),

@@ -89,7 +89,10 @@ it.each([0, 15])(
 )
 
 it("tells the team of a cluster's new verdict, and shows it on the page with the age of the backup", async () => {
-  const site = await installForTest('swarm-ha', 'backup: { to: { directory: backups } }\n')
+  const site = await installForTest(
+    'swarm-ha',
+    'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }\n',
+  )
   await site.type('runbook backup create swarm-ha.yml --yes')
   const schedule = { name: 'health', does: 'status', file: 'swarm-ha.yml', at: '* * * * *' } as const
   const check = async () => {
@@ -124,7 +127,10 @@ it("tells the team of a cluster's new verdict, and shows it on the page with the
 })
 
 it('schedules a drill only if it runs on spare hosts', async () => {
-  const site = await installForTest('swarm-ha', 'backup: { to: { directory: backups } }\n')
+  const site = await installForTest(
+    'swarm-ha',
+    'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }\n',
+  )
   replaceOwnProgram('console.log(process.argv.slice(2).join(" "))')
   const run = (file: string) =>
     runScheduledTask({ name: 'weekly', does: 'drill', file, at: '@weekly' }, 'id', captureIo(site.folder).io)

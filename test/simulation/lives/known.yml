@@ -112,7 +112,7 @@ stopped replicas are started before the storage is compared:
   - 'dtr-ha: set storage.url "nfs://198.51.100.41/export/dtr"; stop-replica d2; stop-replica d3; apply'
   - apply 12 RB0858 dtr.start@d2
 the recovery of a DTR host demotes a rebuilt manager before it removes its node:
-  - 'dtr-ha: power-off d1; follow-advice; replace-disk m2; set storage.url "nfs://198.51.100.41/export/dtr"; recover dtr-node-loss --without d1'
+  - 'dtr-ha: power-off d1; follow-advice; replace-disk m2; set storage.url "nfs://198.51.100.41/export/dtr"; recover dtr-node-loss --give-up d1'
   - recover dtr-node-loss 0 ucp.demote ucp.strike
 the plan shows that a rebuilt node gets its labels again:
   - 'swarm-ha: set swarm.nodes.w1.labels.disk "hdd"; set swarm.nodes.w1.availability "drain"; apply; replace-disk w1; apply'
@@ -700,7 +700,7 @@ two lost volumes each come back from the newest set that has their data:
   - 'volumes: delete-volume w1 store_orders; days-pass 1; backup create; delete-volume w2 store_uploads; replace-disk w1'
   - restore --volume store_uploads 0; restore 0 volume.restore@w1
 the engine of a wiped node is started to see whether its volume is lost:
-  - 'volumes: replace-disk w1; power-off m3; recover swarm-manager-loss --without m3; stop w1 docker; power-on m3'
+  - 'volumes: replace-disk w1; power-off m3; recover swarm-manager-loss --give-up m3; stop w1 docker; power-on m3'
   - recover power-cut 0 docker.engine@w1; never converge 12; restore 0 volume.restore@w1
 status answers although the engines are stopped and the only listed manager is away:
   - 'volumes: set swarm.managers ["m1"]; stop-engines; power-off m1; follow-advice'
@@ -856,7 +856,7 @@ two steps in doubt do not wait for each other:
   - 'volumes: next-run link-lost 4 5; restore --volume store_orders; next-run hangs 0 7; follow-advice'
   - resume 0; never resume 130
 a third plan starts the node of a volume before its service is deployed:
-  - 'volumes: replace-disk w2; power-off m2; recover swarm-manager-loss --without m2; remove-stack; stop-engines; set swarm.managers ["m1"]; power-on m2; apply'
+  - 'volumes: replace-disk w2; power-off m2; recover swarm-manager-loss --give-up m2; remove-stack; stop-engines; set swarm.managers ["m1"]; power-on m2; apply'
   - apply 12 RB1443 docker.engine@w2
 a former balancer does not keep a member from being recovered:
   - 'registry-ha: without-record; set loadBalancer.hosts ["lb1","lb3"]; replace-disk r2'
@@ -1123,7 +1123,7 @@ a wipe is seen by the last old member although its restart broke off:
   - 'registry-ha: backup create; stop r1 docker-registry; next-run fails 6 0; apply; lose-storage; replace-disk r2; replace-disk r3'
   - status RB1123; restore 0 restore.images
 a recovery that leaves out the only balancer of a shared address does not crash:
-  - 'dtr-ha: set loadBalancer.address "198.51.100.7"; apply; power-off lb1; recover lb-loss --without lb1'
+  - 'dtr-ha: set loadBalancer.address "198.51.100.7"; apply; power-off lb1; recover lb-loss --give-up lb1'
   - recover lb-loss 12
 a former balancer that has lost its configuration is pruned, although no peer names it:
   - 'registry-ha: set loadBalancer.hosts ["lb1"]; apply --prune; delete-file lb1 /etc/keepalived/keepalived.conf; set loadBalancer.hosts ["lb2"]'

@@ -83,6 +83,9 @@ describe.skipIf(whyMissing('restic', 'perl') !== undefined)('restic', () => {
     'still open a repository that 0.5.0 has created with them': `put own secret; export RESTIC_PASSWORD=other RESTIC_PASSWORD_FILE=/host/own
       ends 0 open read; says RB0573
       put own third; ends 3 open read; says 'password does not open'; never RB0573 err`,
+    "give way to the playbook's password at the next backup": `put own secret; export RESTIC_PASSWORD=other RESTIC_PASSWORD_FILE=/host/own
+      ends 0 open write; never RB0573 err
+      unset RESTIC_PASSWORD_FILE; ends 0 open read`,
   })
 
   tryCases('a repository in a folder', programs, `${prepared}\npush a; put volumes/v/_data/f one`, {

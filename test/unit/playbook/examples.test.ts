@@ -27,8 +27,8 @@ describe('the worked examples', () => {
   it.each(names)('%s has no error and no unexpected warning, and tells editors its schema', name => {
     const { diagnostics, topology } = load(name)
     expect(diagnostics.filter(({ severity }) => severity !== 'note').map(({ code }) => code)).toEqual(
-      // An example cannot bring the user's key for backups, so who copies it must be warned. It also has one manager.
-      name === 'volumes.yml' ? ['RB0523', 'RB0524'] : [],
+      // This example has one manager.
+      name === 'volumes.yml' ? ['RB0524'] : [],
     )
     expect(topology).toBeDefined()
     expect(readFileSync(folder + name, 'utf8').split('\n')[0]).toBe(

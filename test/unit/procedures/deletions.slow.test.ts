@@ -209,7 +209,7 @@ const serviceRestores: readonly (readonly [RecipeName, string, readonly string[]
 const writeServicePlaybook = (data: string): string => `runbook: 1
 name: site
 hosts: { e1: 198.51.100.1 }
-backup: { to: { directory: backups } }
+backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }
 services: { kv: { healthy: kv-health, data: ${data} } }
 steps: [{ name: kv package, package: kv-server }, { name: kv service, service: kv }]
 `

@@ -116,7 +116,9 @@ function buildBackupBeforeUpgradeSteps(
   if (!playbook || !ucp || !spec) return []
   const where = 'in the storage of the registry, which an upgrade leaves as it is'
   const withoutImageCopy =
-    spec.images?.kind === 'copy' ? { ...spec, images: { kind: 'elsewhere', where } as const } : spec
+    (spec.images?.kind ?? 'copy') === 'copy'
+      ? { ...spec, images: { kind: 'elsewhere', where } as const }
+      : spec
   const existingBackupNames = ucp.managers.flatMap(
     host => lookUpAnswer(factQuery(backupNamesFact, host), facts) ?? [],
   )

@@ -1,6 +1,6 @@
 # Backups of a cluster of one manager, whose keys lie in the clear, without images, through hosts that do something else.
 # at 12: RB0520 copy
-# at 12: RB0523 recipients
+# at 12: RB0523 runbook new key
 runbook: 1
 name: backup
 hosts:

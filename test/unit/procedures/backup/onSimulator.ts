@@ -20,7 +20,10 @@ import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import type { SimulationSetup } from '../../../../src/simulator/simulateRun.ts'
 
 const NOW_MS = Date.UTC(2026, 0, 1)
-export const store: StoreAddress = { directory: 'backups' }
+export const store: StoreAddress = {
+  directory: 'backups',
+  age: { recipients: [], identity: { secret: 'file:backup.agekey' } },
+}
 export const SET = '20260101T000000Z'
 
 /** The same cluster with backups that take the images along. */

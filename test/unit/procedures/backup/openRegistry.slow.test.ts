@@ -156,7 +156,7 @@ describe('the open registry on pretended hosts', () => {
   })
 })
 
-it('is in the backup set of the swarm beside it where the playbook says what becomes of its images', async () => {
+it('is in the backup set of the swarm beside it, although the playbook says nothing of its images', async () => {
   const [swarm, registry] = [simulated.example('swarm-ha'), simulated.example('registry-ha')]
   const { docker: _, ...own } = registry
   const both: Topology = {
@@ -174,14 +174,7 @@ it('is in the backup set of the swarm beside it where the playbook says what bec
   push(simulation, IMAGES)
   const whole: SimulationSetup = { ...setup, simulation }
   const { images: __, ...silent } = topology.backup ?? { spool: '' }
-  const kinds = async (of: Topology): Promise<readonly string[]> =>
-    (await planned(of, whole, creating('registry-ha'))).plan.steps.map(({ kind }) => kind)
-  expect(await kinds({ ...both, backup: silent } as Topology)).toEqual([
-    'backup.papers',
-    'backup.swarm',
-    'backup.verify',
-  ])
-  const create = await planned(topology, whole, creating('registry-ha'))
+  const create = await planned({ ...both, backup: silent } as Topology, whole, creating('registry-ha'))
   expect(create.plan.steps.map(({ kind }) => kind)).toContain('backup.images')
   const made = await simulateRun(create.plan, whole, {})
   expect(made.run.outcome).toBe('done')

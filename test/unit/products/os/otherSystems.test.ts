@@ -51,9 +51,9 @@ function checkMachine(stdout: string, more: string): readonly string[] {
 it('warns of a host without tar, if the playbook has backups', () => {
   const { stdout } = runWithStubs([{ exec: machineFact.probe(undefined), timeoutSeconds: 9 }], { find: '' })
   expect(checkMachine(stdout, '')).toEqual([])
-  expect(checkMachine(stdout, 'backup: { to: { directory: backups } }')).toEqual([
-    "m1 lacks GNU's tar, so a backup or restore fails there",
-  ])
+  expect(
+    checkMachine(stdout, 'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }'),
+  ).toEqual(["m1 lacks GNU's tar, so a backup or restore fails there"])
 })
 
 it('warns of a confined curl', () => {

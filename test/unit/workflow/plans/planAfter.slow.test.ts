@@ -65,7 +65,7 @@ it.each([
   'announces the backup that an upgrade will need (%s), since no host was asked for one',
   async (code, from, to) => {
     cpSync(join(findPackageRoot(), 'playbooks'), folder, { recursive: true })
-    const playbook = `${readFileSync(join(folder, 'minimal.yml'), 'utf8')}backup: { to: { directory: backups }, images: { copy: true } }\n`
+    const playbook = `${readFileSync(join(folder, 'minimal.yml'), 'utf8')}backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, images: { copy: true } }\n`
     writeFileSync(join(folder, 'old.yml'), playbook)
     writeFileSync(join(folder, 'new.yml'), playbook.replace(from, to))
     const captured = captureIo(folder)

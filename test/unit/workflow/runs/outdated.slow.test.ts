@@ -99,7 +99,7 @@ it('resumes a half-done upgrade after a step was appended', async () => {
   onTestFinished(site.close)
   const path = join(site.folder, 'minimal.yml')
   await site.type('runbook apply minimal.yml --yes')
-  const upgraded = `${readFileSync(path, 'utf8').replace('2.7.6', '2.8.2')}backup: { to: { directory: kept }, images: { copy: true } }\n`
+  const upgraded = `${readFileSync(path, 'utf8').replace('2.7.6', '2.8.2')}backup: { to: { directory: kept }, encrypt: { identity: file:backup.agekey }, images: { copy: true } }\n`
   writeFileSync(path, upgraded)
   await site.type('runbook backup create minimal.yml --yes')
   failing = /--existing-replica-id/
@@ -147,7 +147,7 @@ it('names a new backup after an archive was cut short on its host', async () => 
   let isCutting = false
   const site = await operate(
     'swarm-ha',
-    'backup: { to: { directory: backups } }\n',
+    'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }\n',
     connect => async host => {
       const session = await connect(host)
       return {
