@@ -292,7 +292,7 @@ workers that outlived all managers get their upgrade in a restore:
   - 'swarm-ha: set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; replace-disk m1; replace-disk m2; replace-disk m3'
   - restore 0 docker.upgrade@w1 docker.upgrade@w2
 a run that would be held back is given up if no new plan is accepted:
-  - 'swarm-ha: next-run host-dies 1 10; backup create; power-on m3; stop m1 docker'
+  - 'swarm-ha: next-run host-dies 2 10; backup create; power-on m3; stop m1 docker'
   - backup create 17; abandon 0; never resume
 a rebuilt manager that has left the playbook blocks no upgrade:
   - 'swarm-ha: replace-disk m2; set docker {"version":"23.0","install":{"manager":"apt","packages":["docker.io=23.0.6"]}}; set swarm.managers ["m3","m4","m5"]'
@@ -408,6 +408,12 @@ a swarm with autolock gets its quorum back:
 a restore warns that the raft log cannot come back on successors:
   - 'swarm-ha: backup create; successor m1 m6; successor m2 m7; successor m3 m8'
   - restore 0 RB0590 restore.newSwarm@m6
+a new swarm gets the configs that were made by hand:
+  - 'volumes: replace-disk m2; set swarm.managers ["m1"]; follow-advice; successor m1 m1'
+  - restore 0 restore.newSwarm@m1 restore.objects@m1
+a new swarm gets the newest configs, although an earlier set has a usable raft log:
+  - 'swarm-ha: backup create; successor m3 m6; follow-advice; successor m6 m6; lose-all-hosts; set swarm.managers ["m3","m4","m5"]'
+  - restore 0 restore.newSwarm@m3 restore.objects@m3
 a swarm with autolock is restored:
   - 'swarm-ha: set swarm.autolock true; apply; backup create; lose-all-hosts'
   - restore 0 restore.swarm
@@ -982,7 +988,7 @@ a new port behind a former balancer is announced as interrupting:
   - 'registry-ha: set loadBalancer.hosts ["lb2"]; set registry.port 5001'
   - client refused (registry.member); apply --prune 0 loadBalancer.addressGone@lb1
 a resumed backup stops the service again that its cleanup has started:
-  - 'volumes: set stacks.store.volumes.uploads.stop true; set swarm.managers ["m1"]; next-run host-dies 10 11; backup create'
+  - 'volumes: set stacks.store.volumes.uploads.stop true; set swarm.managers ["m1"]; next-run host-dies 11 11; backup create'
   - backup 17 volume.stop; resume 0 volume.start volume.stop backup.data@w1 backup.data@w2
 the start of a worker waits for a restore on other hosts:
   - 'volumes: stop w2 docker; next-run second-operator 1 0; restore --volume store_orders'
