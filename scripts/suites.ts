@@ -47,7 +47,7 @@ export const suites: { readonly [name: string]: string } = {
   'lab/quorum': runLabFiles('quorum'),
   'lab/advice': runLabFiles('advice anyHost'),
   'lab/upgrades': runLabFiles('scale climb offline'),
-  'lab/storage': runLabFiles('nfs objectStore storageMove'),
+  'lab/storage': runLabFiles('nfs objectStore storageMove lostShare'),
   'lab/registry': runLabFiles('registry registryChanges registryContainer customSteps'),
   'lab/migrate': runLabFiles('migrate migrateAnywhere'),
   'lab/life': 'tsx test/lab/life.ts',

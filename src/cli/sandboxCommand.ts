@@ -29,16 +29,16 @@ export const sandboxCommand = defineCommand({
     defineCommand({
       usage: 'break <part> [names..]',
       description:
-        'Simulate a failure: power off a host, a site or the storage, stop a Docker engine, wipe a disk or the images, or move an address',
+        "Simulate a failure: power off a host, a site or the storage, unmount a host's share, stop a Docker engine, wipe a disk or the images, or move an address",
       positionals: {
         part: {
           describe: 'What to break',
-          choices: ['host', 'site', 'storage', 'engine', 'disk', 'images', 'address'],
+          choices: ['host', 'site', 'storage', 'share', 'engine', 'disk', 'images', 'address'],
         },
         names: { describe: 'The hosts or sites' },
       },
       flags: [],
-      requiredArguments: 'host, site, storage, engine, disk, images or address',
+      requiredArguments: 'host, site, storage, share, engine, disk, images or address',
       load: async () => (await load()).sandboxBreak,
     }),
     defineCommand({

@@ -23,6 +23,8 @@ export interface Service {
   readonly detail: string
   /** Stands in for the endpoint's `use` if only a part of it is down. */
   readonly refused?: string
+  /** A sentence for the verdict, if only some clients or some images are affected. */
+  readonly impact?: string
   readonly members?: Members
   /** The running versions, such as the tags of a stack's images. */
   readonly runs?: string

@@ -20,6 +20,7 @@ export type RecipeName =
   | 'swarm-total-loss'
   | 'worker-loss'
   | 'storage-loss'
+  | 'share-loss'
   | 'registry-member-loss'
   | 'registry-storage-loss'
   | 'registry-total-loss'

@@ -41,6 +41,8 @@ import {
 } from './volumes.ts'
 import { readGroups, type Groups, listNewcomers } from './groups.ts'
 import { servesAlone } from './nextMove.ts'
+import { listFailingMembers } from './failingMembers.ts'
+import { listShareFaults } from './lostShare.ts'
 
 /** The states that need more than the hosts' facts: the plan of `apply`, the backup store, the record and the connections. */
 interface ExternalState extends Pick<
@@ -118,6 +120,8 @@ export function diagnose(
     isDtrStorageFailing: isDtrStorageFailing(context),
     isStorageAway: isSharedStorageDown(context, groups) || mustAwaitLostStorage(context, externalState),
     isStorageFull: isStorageFull(topology, facts),
+    shareFaults: listShareFaults(topology, facts),
+    hostsFailingClients: listFailingMembers(topology, facts).map(({ host }) => host),
     strandedVolume: findStrandedVolume(volumes),
     hasHiddenData: listAnonymousDataOfBackedUpServices(topology, facts).length > 0,
     doesRestoredDatabaseLackData: listRestoredDatabasesThatLackData(topology, facts).length > 0,

@@ -9,6 +9,7 @@ import type { ReplacedMachine } from './successors.ts'
 import type { Disk, ClientEndpoint } from '../compile/endpoint.ts'
 import type { Groups } from './groups.ts'
 import type { ProductHealth } from '../compile/product.ts'
+import type { ShareFault } from './lostShare.ts'
 
 /** Whether the users' data is on the hosts. Only the backup store tells lost data from data that never was. */
 export type DataState =
@@ -100,6 +101,10 @@ export interface Diagnosis {
   /** True if a host of the registry cannot read the storage at this moment. */
   readonly isStorageAway: boolean
   readonly isStorageFull: boolean
+  /** The members that use their own disks in place of the shared storage, or have done so. */
+  readonly shareFaults?: readonly ShareFault[]
+  /** The hosts whose members pass their health checks, and fail their clients for another cause. */
+  readonly hostsFailingClients?: readonly HostName[]
   /** The declared services that are not known to have their quorum, each with the user's own procedure for that. */
   readonly servicesWithoutQuorum: readonly {
     readonly name: string

@@ -18,6 +18,7 @@ import { usedStorageQuery } from '../products/registry/usedStorage.ts'
 import { listSwarmIds } from './backupFreshness.ts'
 import { findPossiblyWipedRegistry } from './loss.ts'
 import { listStorageMarkerQueries } from './registry.ts'
+import { mayImagesBeOnLocalDisk } from './lostShare.ts'
 
 /** True if the playbook says that the registry is meant to be without its earlier images. */
 export function acceptsLostImages(topology: Topology): boolean {
@@ -84,7 +85,7 @@ export function describeSignOfRegistryWipe(topology: Topology, facts: Facts): st
   const dtrTopology = asDtrTopology(topology)
   const registry = findPossiblyWipedRegistry(topology, facts)
   const isWiped = dtrTopology
-    ? hasLostTestLayers(dtrTopology, facts)
+    ? hasLostTestLayers(dtrTopology, facts) && !mayImagesBeOnLocalDisk(topology, facts)
     : registry !== undefined && hasLostTestImages(topology, registry, facts)
   return isWiped ? "the registry's storage was wiped or replaced: runbook's test images are gone" : undefined
 }

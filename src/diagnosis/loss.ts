@@ -29,6 +29,7 @@ import {
 import type { RecipeName } from './recipeName.ts'
 import type { RecoveryContext } from './recoveryContext.ts'
 import { isBackupOf } from './backupOwner.ts'
+import { mayImagesBeOnLocalDisk } from './lostShare.ts'
 
 /** A component that is missing on the hosts and may have to be restored from a backup. */
 export interface Loss {
@@ -207,7 +208,7 @@ function findDtrPossiblyOlderThanBackup(topology: Topology, facts: Facts): Loss 
 /** Returns the registry's settings if its storage may have been wiped: no host finds the test image that runbook pushed. */
 export function findPossiblyWipedRegistry(topology: Topology, facts: Facts): RegistrySpec | undefined {
   const { registry } = topology
-  if (!registry || registry.mirrorOf) return undefined
+  if (!registry || registry.mirrorOf || mayImagesBeOnLocalDisk(topology, facts)) return undefined
   const findsTestImage = (host: HostName): boolean =>
     checkHolds(buildSeesTestImageCheck(topology, registry, host, host), facts)
   return registry.hosts.some(findsTestImage) ? undefined : registry

@@ -19,9 +19,9 @@ import {
   examineRefusingMachines,
   nameLostMembers,
 } from './machineRemedies.ts'
-import { listRemediesForLostStorage } from './storageRemedies.ts'
 import { findUnappliedEdit, remediesForPartedVolumes, startWithEmptyVolumes } from './volumeRemedies.ts'
 import { activateAfterMaintenance, describeStart, startCluster } from './startRemedies.ts'
+import { examineFailingMembers, listRemediesForLostStorage, remediesForLostShare } from './storageRemedies.ts'
 import * as forClients from './clientRemedies.ts'
 import {
   listProductStates,
@@ -153,6 +153,7 @@ const remedies: readonly Remedy[] = [
   takeInSuccessors,
   { ...startCluster, when: d => keepWorkingMembers.when(d), repair: recover('power-cut') },
   keepWorkingMembers,
+  ...remediesForLostShare,
   // Other failures can be told only once the cluster runs.
   // The rest of an `apply` would wait for the services of silent hosts, or be refused for a lost volume.
   {
@@ -406,6 +407,7 @@ const remedies: readonly Remedy[] = [
     isHint: true,
   },
   examineRefusingMachines,
+  examineFailingMembers,
   forClients.letClientIn,
   activateAfterMaintenance,
   { when: d => d.formerCopyAdvice !== undefined, say: d => `note that ${d.formerCopyAdvice}`, isHint: true },

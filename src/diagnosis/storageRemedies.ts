@@ -1,7 +1,9 @@
-/** The rows of the table of remedies for a storage that has failed, while the playbook names another. */
+/** The rows of the table of remedies for a storage that has failed while the playbook names another, or that a member lacks. */
 import type { Diagnosis } from './diagnosis.ts'
 import type { Remedy } from './remedy.ts'
 import { listWanted } from './nextMove.ts'
+import { SHARE_MISSING } from '../findings/openRegistry.ts'
+import { adviseToMountShare, type ShareFault } from './lostShare.ts'
 
 const getLostStorage = ({ data }: Diagnosis) => (data.is === 'lost' ? data.lostStorage : undefined)
 /** DTR changes its storage only with all its replicas. */
@@ -23,4 +25,55 @@ export function listRemediesForLostStorage(bringDataBack: Omit<Remedy, 'when'>):
       alsoGivesUp: d => d.replaced.replicas,
     },
   ]
+}
+
+const nameHosts = (faults: readonly ShareFault[]): string => faults.map(({ host }) => host).join(', ')
+
+/** A replica cannot return to a swarm without a leader, so that is rebuilt first. */
+const listShareFaultsToRepair = ({ shareFaults = [], swarm }: Diagnosis) =>
+  swarm === 'lost' ? [] : shareFaults
+const listUnmountable = (d: Diagnosis) => listShareFaultsToRepair(d).filter(fault => fault.needsPerson)
+
+function describeShareRepair(d: Diagnosis): string {
+  const faults = listShareFaultsToRepair(d)
+  const nameWhere = (test: (fault: ShareFault) => boolean): string => nameHosts(faults.filter(test))
+  const toWithdraw = nameWhere(fault => fault.servesLocalFolder || fault.needsPerson)
+  const toMount = nameWhere(({ is, needsPerson }) => is === 'unmounted' && !needsPerson)
+  const toCopy = nameWhere(({ needsPerson }) => !needsPerson)
+  const toRestart = nameWhere(({ is, needsPerson }) => is !== 'hidesFiles' && !needsPerson)
+  const tasks = [
+    toWithdraw && `take ${toWithdraw} out of service`,
+    toMount && `mount the shared storage on ${toMount}`,
+    toCopy && `copy what ${toCopy} wrote locally to the shared storage`,
+    toRestart && `put ${toRestart} back into service`,
+  ]
+  return new Intl.ListFormat('en').format(tasks.filter(task => task !== ''))
+}
+
+/** The rows after these would start the member again, without its share. */
+export const remediesForLostShare: readonly Remedy[] = [
+  {
+    when: d => listShareFaultsToRepair(d).length > 0,
+    repair: () => ({ verb: 'recover', recipe: 'share-loss' }),
+    say: describeShareRepair,
+    aside: d =>
+      listUnmountable(d).length > 0
+        ? `You then have to ${adviseToMountShare(listUnmountable(d))}`
+        : undefined,
+    isLast: 'ifShownToUser',
+  },
+  {
+    when: d => listUnmountable(d).length > 0,
+    repair: () => ({ verb: 'explain', code: SHARE_MISSING }),
+    say: d =>
+      `${adviseToMountShare(listUnmountable(d))}. Leave the files that are in the folder. Then \`runbook repair FILE\` copies them to the shared storage, and puts the member back`,
+    isLast: 'ifShownToUser',
+  },
+]
+
+export const examineFailingMembers: Remedy = {
+  when: d => Boolean(d.hostsFailingClients?.length),
+  say: ({ hostsFailingClients = [] }) =>
+    `read the registry's log on ${hostsFailingClients.join(', ')}, and check that the storage can be read and written from there. Then restart the registry there`,
+  isHint: true,
 }

@@ -54,6 +54,8 @@ export type Meaning =
   | 'noPlace'
   /** Only the restic repository can tell whether missing data is lost. */
   | 'setsNotFetched'
+  /** `status` names the same cause as a problem of the host, and need not repeat it. */
+  | 'shownAsProblem'
   /** Hosts are skipped or given up, which a repair says in its own words. */
   | 'hostsLeftOut'
   /** The host did not answer a query. */

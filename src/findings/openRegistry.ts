@@ -1,5 +1,7 @@
 import type { HostFindingDocs } from './doc.ts'
 
+export const SHARE_MISSING = 'RB1075'
+
 /** Docs about the state of the open registry and of the image storage. */
 export const openRegistryDocs = {
   RB0870: {
@@ -31,6 +33,15 @@ export const openRegistryDocs = {
     acceptable: true,
     why: "Two registries that share a storage delete each other's images, because garbage collection removes every image that its own registry does not know. This usually happens when a playbook is copied without changing its `storage:`.",
     fix: 'Give each cluster its own storage. If the other cluster no longer exists, delete its markers.',
+  },
+  [SHARE_MISSING]: {
+    title: 'A member of the registry does not use the shared storage',
+    severity: 'error',
+    blocks: ['apply', 'restore'],
+    means: 'shownAsProblem',
+    why: 'A member without its share uses the folder on its own disk. It passes its health check, but its clients cannot pull, and what they push is missing on all other members. Mounting the share hides those files, and a running container keeps the old folder.',
+    fix: "Run `runbook repair FILE`. It takes the member out of service, mounts the share if /etc/fstab or a mount unit declares it, copies the local files to it, and puts the member back. If the share is not declared, mount it yourself, and repair again. If DTR's folder is no longer meant to be a mount, delete /etc/runbook/share-guard on that host.",
+    sources: ['https://github.com/moby/moby/issues/17485'],
   },
   RB1051: {
     severity: 'warning',

@@ -30,6 +30,7 @@ export const acceptanceSimulator: Simulator = (line, host, simulation) => {
     return { tookMs: 4_000, finish: laterSimulation => simulatePush(laterSimulation, host, args, stdin) }
   if (scriptName === 'runbook-acceptance-pull') return simulatePull(simulation, host, args, stdin)
   if (scriptName === 'runbook-acceptance-front') return simulatePullThroughBalancer(simulation, args, stdin)
+  if (scriptName === 'runbook-acceptance-replica') return simulatePullAndPush(simulation, host, args, stdin)
   if (scriptName === 'runbook-acceptance-tag') return simulateTagLookup(simulation, host, args, stdin)
   return undefined
 }
@@ -132,16 +133,28 @@ function simulatePull(
 
 function simulatePullThroughBalancer(
   simulation: Simulation,
-  [registry = '', , repository = '', ref = '', actions]: readonly string[],
+  [registry = '', , repository = '', ref = '', actions = '']: readonly string[],
   curlConfig: string,
 ): Exit {
   const dtr = getSimulatedDtr(simulation)
   const replicaId = (dtr && findReplicaIdThatServesClients(simulation, dtr)) ?? ''
   const replica = dtr?.members[replicaId]
   if (!replica) return exit(7, '', `curl: (7) Failed to connect to ${registry}\n`)
-  const pullArgs = [registry, String(replica.httpsPort), repository, ref]
-  const pull = simulatePull(simulation, replica.host, pullArgs, curlConfig)
-  if (actions === 'pull' || !pull.stdout.startsWith('digest')) return pull
+  const args = [registry, String(replica.httpsPort), repository, ref, actions]
+  return simulatePullAndPush(simulation, replica.host, args, curlConfig)
+}
+
+function simulatePullAndPush(
+  simulation: Simulation,
+  host: string,
+  args: readonly string[],
+  curlConfig: string,
+): Exit {
+  const [, port, , , actions] = args
+  const dtr = getSimulatedDtr(simulation)
+  const replicaId = findRunningReplicaIdOnPort(simulation, host, Number(port)) ?? ''
+  const pull = simulatePull(simulation, host, args, curlConfig)
+  if (!dtr || actions === 'pull' || !pull.stdout.startsWith('digest')) return pull
   const isFull = isStoreFull(simulation, getBlobStoreId(simulation, dtr, replicaId))
   const statusIfWritable = isFull ? 500 : 201
   return { ...pull, stdout: `${pull.stdout}push ${dtr.readOnly === true ? 405 : statusIfWritable}\n` }

@@ -63,8 +63,10 @@ function describeImpactOnClients(
   { tasksRun, lacksSpare }: VerdictWording,
 ): string {
   const clientFacing = bottomUp.toReversed().filter(({ hasClients }) => hasClients)
-  const impossibleActions = clientFacing.flatMap(service => service.refused ?? [])
-  if (impossibleActions.length > 0) return `Nobody can ${impossibleActions.join(', or ')}.`
+  const impossibleActions = clientFacing.flatMap(({ refused, impact }) => (impact ? [] : (refused ?? [])))
+  const forEverybody = impossibleActions.length > 0 ? [`Nobody can ${impossibleActions.join(', or ')}.`] : []
+  const impacts = [...forEverybody, ...clientFacing.flatMap(({ impact }) => impact ?? [])]
+  if (impacts.length > 0) return impacts.join(' ')
   const inUnknownState = clientFacing.filter(({ state }) => state === 'unknown').map(({ name }) => name)
   if (inUnknownState.length > 0) return `Clients may or may not be served by ${inUnknownState.join(', ')}.`
   if (verdict === 'cannot tell') return hasAnswers ? 'A check got no answer.' : 'No host answers.'

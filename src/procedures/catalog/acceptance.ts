@@ -10,6 +10,7 @@ import {
   clientPullFact,
   buildClientStatusRows,
   listClientProblems,
+  replicaTestFact,
 } from '../../products/acceptance/clientTest.ts'
 import {
   hasOrWillGetLicense,
@@ -26,7 +27,7 @@ export const acceptance: Product = {
   ...emptyProduct,
   name: 'acceptance',
   wanted: topology => asDtrTopology(topology) !== undefined,
-  facts: [...acceptanceFacts, clientPullFact],
+  facts: [...acceptanceFacts, clientPullFact, replicaTestFact],
   listPlanningQueries: ({ ucp }) => (ucp && !ucp.license ? ucp.managers.map(buildLicenseStoredCheck) : []),
   planners: { converge: planAcceptanceTest },
   // DTR accepts no push without a licence, so there is no test image to check then.

@@ -26,6 +26,8 @@ import { checkRegistryBackup, planRegistryBackup } from '../backup/openRegistry.
 import { type BackupContext, createBackupContext } from '../backup/plan.ts'
 import { withResticSetup } from '../backup/restic.ts'
 import { warnOfQuorumLoss } from '../backup/rules.ts'
+import { checkServingMembersUseShare } from '../apply/storage/findings.ts'
+import { listShareQueries } from '../../diagnosis/lostShare.ts'
 import { products } from './products.ts'
 import { swarmObjectsQuery } from '../../products/swarmObjects/listing.ts'
 import { listKeptValueQueries, warnOfUndeclaredObjects } from '../backup/undeclared.ts'
@@ -52,6 +54,8 @@ export function productsForBackup(
     // Keep the load balancer's queries, because the backup takes a manager out of the load balancer before stopping it.
     if (name === 'loadBalancer')
       return { ...withoutSteps, listPlanningQueries: topology => product.listPlanningQueries(topology) }
+    if (name === 'storage')
+      return { ...withoutSteps, listPlanningQueries: listShareQueries, findings: checkServingMembersUseShare }
     if (name === 'stacks')
       return {
         ...withoutSteps,

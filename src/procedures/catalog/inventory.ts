@@ -8,8 +8,10 @@ import {
   checkSampledImagesCanBePulled,
 } from '../../products/inventory/status.ts'
 import { listImageDataItems } from '../status/registryEndpoint.ts'
+import { isImageSampleMisleading, listQueriesToTestMembers } from '../../diagnosis/failingMembers.ts'
+import { buildFailingMemberRows, listFailingMemberProblems } from '../status/members.ts'
 
-/** The users' own images in DTR or the open registry, of which `status` pulls a few. */
+/** The users' own images in DTR or the open registry, of which `status` pulls a few, and the members that serve them. */
 export const inventory: Product = {
   ...emptyProduct,
   name: 'inventory',
@@ -19,12 +21,20 @@ export const inventory: Product = {
   listStatusQueries: (topology, facts) => [
     ...listImageSampleQueries(topology, facts),
     ...listFormerStorageQueries(topology, facts),
+    ...listQueriesToTestMembers(topology, facts),
   ],
-  listExpectedStatusQueries: topology => listImageSampleQueries(topology, new Map()),
+  listExpectedStatusQueries: topology => [
+    ...listImageSampleQueries(topology, new Map()),
+    ...listQueriesToTestMembers(topology, new Map()),
+  ],
   holds: listImageDataItems,
-  status: buildImageSamplePullStatusRows,
+  listProblems: listFailingMemberProblems,
+  status: (topology, facts) => [
+    ...buildImageSamplePullStatusRows(topology, facts),
+    ...buildFailingMemberRows(topology, facts),
+  ],
   findings: (topology, facts) => [
-    ...checkSampledImagesCanBePulled(topology, facts),
+    ...(isImageSampleMisleading(topology, facts) ? [] : checkSampledImagesCanBePulled(topology, facts)),
     ...checkFormerStorage(topology, facts),
   ],
 }

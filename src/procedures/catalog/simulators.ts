@@ -16,6 +16,7 @@ import { osSimulator } from '../../simulated/os.ts'
 import { registrySimulator } from '../../simulated/registry/simulator.ts'
 import { serviceClusterSimulator } from '../../simulated/serviceCluster.ts'
 import { serviceDataSimulator } from '../../simulated/serviceData.ts'
+import { shareSimulator } from '../../simulated/share.ts'
 import { stacksSimulator } from '../../simulated/stacks.ts'
 import { storageSimulator } from '../../simulated/storage.ts'
 import { swarmServicesSimulator } from '../../simulated/swarmServices.ts'
@@ -37,6 +38,7 @@ export const simulators: readonly Simulator[] = [
   ucpSimulator,
   swarmServicesSimulator,
   storageSimulator,
+  shareSimulator,
   dtrSimulator,
   mirrorSimulator,
   registrySimulator,

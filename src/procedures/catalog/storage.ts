@@ -8,15 +8,20 @@ import { toDirectlyAccessibleStorage, replicaHosts } from '../../products/storag
 import { convergeStorage } from '../apply/storage/converge.ts'
 import { checkSharedStorage } from '../apply/storage/findings.ts'
 import { listStorageProblems } from '../status/registryEndpoint.ts'
+import { listShareQueries } from '../../diagnosis/lostShare.ts'
+import { shareFact } from '../../products/storage/share.ts'
+import { listShareProblems } from '../status/members.ts'
 
 /** The plugin that checks the image storage which all registry hosts share. */
 export const storage: Product = {
   ...emptyProduct,
   name: 'storage',
   wanted: topology => replicaHosts(topology).length > 0,
-  facts: storageFacts,
-  listPlanningQueries: topology =>
-    ['s3', 'nfs'].includes(topology.storage.kind) ? replicaHosts(topology).map(storageToolsQuery) : [],
+  facts: [...storageFacts, shareFact],
+  listPlanningQueries: topology => [
+    ...(['s3', 'nfs'].includes(topology.storage.kind) ? replicaHosts(topology).map(storageToolsQuery) : []),
+    ...listShareQueries(topology),
+  ],
   planners: { converge: convergeStorage },
   healthy: topology => {
     const target = toDirectlyAccessibleStorage(topology.storage)
@@ -24,8 +29,17 @@ export const storage: Product = {
     // version is unknown here.
     return target && target.kind !== 's3' ? buildSharedStorageChecks(topology, target) : []
   },
-  listProblems: listStorageProblems,
-  status: storageStatus,
+  listProblems: (topology, facts) => [
+    ...listShareProblems(topology, facts),
+    ...listStorageProblems(topology, facts),
+  ],
+  status(topology, facts) {
+    const problems = listShareProblems(topology, facts)
+    return storageStatus(topology, facts).map(row => {
+      const problem = problems.find(({ host }) => host === row.host)
+      return problem ? { ...row, state: 'degraded', detail: problem.text } : row
+    })
+  },
   rules: listStorageRuleFindings,
   findings: checkSharedStorage,
   kinds: storageStepKinds,

@@ -1,5 +1,6 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
+import { findShareFolder } from '../../diagnosis/lostShare.ts'
 import type { RecoveryContext } from '../../diagnosis/recoveryContext.ts'
 import { listRemedies } from '../../diagnosis/remedies.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -13,6 +14,7 @@ import { powerCut } from './powerCut.ts'
 import { quorumLoss, swarmQuorumLoss } from './quorumLoss.ts'
 import type { Recipe } from './recipe.ts'
 import { nodeLoss, replicaLoss } from './registryMembers.ts'
+import { shareLoss } from './shareLoss.ts'
 import { siteLoss } from './siteLoss.ts'
 import { siteRejoin } from './siteRejoin.ts'
 import { storageLoss } from './storageLoss.ts'
@@ -29,6 +31,7 @@ export const recipes: readonly Recipe[] = [
   lockedManagers,
   lockedSwarm,
   storageLoss,
+  shareLoss,
   loginLoss,
   replicaLoss,
   nodeLoss,
@@ -62,7 +65,7 @@ const openRegistryRecipes = [memberLoss, openRegistryStorageLoss, openRegistryTo
 export function listRecoveryRecipesForTopology(topology: Topology): readonly Recipe[] {
   const { swarm, ucp, registry, stacks, services } = topology
   if (!swarm && !ucp && (registry ?? services)) {
-    const fitting = registry ? [balancerLoss, ...openRegistryRecipes] : []
+    const fitting = registry ? [balancerLoss, shareLoss, ...openRegistryRecipes] : []
     if (services) fitting.push(serviceLoss)
     return fitting
   }
@@ -70,13 +73,16 @@ export function listRecoveryRecipesForTopology(topology: Topology): readonly Rec
   const unfit = [...forOtherKindOfCluster]
   if (!registry) unfit.push(...openRegistryRecipes)
   if (!stacks) unfit.push(volumeLoss, volumeNodeLoss)
+  if (findShareFolder(topology) === undefined) unfit.push(shareLoss)
   if (!services) unfit.push(serviceLoss)
   return recipes.filter(recipe => !unfit.includes(recipe))
 }
 
 /** True if the recipe works through a swarm manager, and every manager of the playbook is lost. */
 export function lacksManager(recipe: Recipe, { topology, lost }: Omit<RecoveryContext, 'facts'>): boolean {
-  const needsManager = ![powerCut, balancerLoss, serviceLoss, ...openRegistryRecipes].includes(recipe)
+  const needsManager = ![powerCut, balancerLoss, shareLoss, serviceLoss, ...openRegistryRecipes].includes(
+    recipe,
+  )
   return needsManager && getClusterSpec(topology)?.managers.every(host => lost.includes(host)) === true
 }
 

@@ -3,6 +3,7 @@ import { disableProduct } from '../../compile/idle.ts'
 import type { StepPlanner, Product } from '../../compile/product.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { removeMembers } from '../apply/registry/remove.ts'
+import { removeShareGuard } from '../apply/storage/guard.ts'
 import { noteResetInBackupRecords } from '../backup/resetNote.ts'
 import { products } from '../catalog/products.ts'
 import { checkReset, listResetQueries } from './findings.ts'
@@ -20,6 +21,7 @@ type Removal = readonly [product: string, planRemoval: StepPlanner, queriesAndGu
 const removals: readonly Removal[] = [
   ['registry', removeMembers],
   ['dtr', removeDtr],
+  ['storage', removeShareGuard],
   ['ucp', uninstallUcp],
   ['docker', dissolveSwarm, { listPlanningQueries: listResetQueries, findings: checkReset }],
   ['loadBalancer', removeSharedAddress, { listPlanningQueries: listAddressQueries }],

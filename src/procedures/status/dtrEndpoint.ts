@@ -12,6 +12,7 @@ import { doBalancersForwardToProduct } from '../../products/balancer/front.ts'
 import { asDtrTopology, dtrPingQuery, type DtrTopology } from '../../products/dtr/queries.ts'
 import { findReplicasWithStorageErrors } from '../../products/dtr/withoutStorage.ts'
 import { countMembers, hasLeader, NOT_INSTALLED } from './swarmEndpoint.ts'
+import { withTestsOfMembers } from './members.ts'
 
 export const NO_REQUEST_WORKS: Service = { state: 'down', detail: 'pulls and pushes fail' }
 
@@ -38,7 +39,10 @@ export function listDtrEndpoints(topology: Topology): readonly ClientEndpoint[] 
     }
   }
   return [
-    { ...buildRegistryClientEndpoint(name, judge), certificate: { item: 'DTR certificate', section: 'dtr' } },
+    {
+      ...buildRegistryClientEndpoint(name, withTestsOfMembers(topology, name, judge)),
+      certificate: { item: 'DTR certificate', section: 'dtr' },
+    },
   ]
 }
 

@@ -22,6 +22,8 @@ import { NOT_INSTALLED } from './swarmEndpoint.ts'
 import { planRegistryBackup } from '../backup/openRegistry.ts'
 import { REGISTRY_CERTIFICATE } from './certificates.ts'
 import { readRegistryMembers } from '../../diagnosis/registry.ts'
+import { isImageSampleMisleading } from '../../diagnosis/failingMembers.ts'
+import { withTestsOfMembers } from './members.ts'
 
 export function listRegistryEndpoints(topology: Topology): readonly ClientEndpoint[] {
   const { registry } = topology
@@ -58,7 +60,7 @@ export function listRegistryEndpoints(topology: Topology): readonly ClientEndpoi
   }
   return [
     {
-      ...buildRegistryClientEndpoint(name, judge),
+      ...buildRegistryClientEndpoint(name, withTestsOfMembers(topology, name, judge)),
       certificate: { item: REGISTRY_CERTIFICATE, section: 'registry' },
     },
   ]
@@ -94,7 +96,7 @@ export function listImageDataItems(topology: Topology): readonly DataItem[] {
   if (isOnlyMirror) return []
   const judge: DataItem['judge'] = facts => {
     const tags = findImageSample(topology, facts)?.tags
-    if (!tags) return 'unknown'
+    if (!tags || isImageSampleMisleading(topology, facts)) return 'unknown'
     if (tags.length === 0) return 'absent'
     return listBrokenTags({ tags }).length > 0 && !acceptsLostImages(topology) ? 'lost' : 'there'
   }

@@ -8,7 +8,7 @@ import { buildCurlLoginFromArgs } from '../dtr/facts.ts'
 import { dtrSettingsQuery, chooseContactReplica, asDtrTopology } from '../dtr/queries.ts'
 import { findReplicasWithStorageErrors } from '../dtr/withoutStorage.ts'
 import { hasOrWillGetLicense, pickClientHost, buildTestImageQueryArgs } from './converge.ts'
-import { clientPullScript } from './scripts.ts'
+import { clientPullScript, replicaTestScript } from './scripts.ts'
 
 const CURL_FAILURES: { readonly [code: number]: string } = {
   6: 'the name does not resolve',
@@ -73,6 +73,35 @@ export const clientPullFact: Fact<PullResult> = {
   },
 }
 
+export const replicaTestFact: Fact<PullResult> = {
+  ...clientPullFact,
+  name: 'acceptance.replica',
+  subject: (_, host) => `a pull and a push through the replica on ${host}`,
+  about: 'The same as acceptance.front, through the replica on this host and past the balancer.',
+  probe: args => ({
+    argv: [
+      ...['sh', '-c', replicaTestScript, 'runbook-acceptance-replica'],
+      ...['registry', 'port', 'repository', 'ref', 'actions'].map(name => requireStringArg(args, name)),
+    ],
+    stdin: buildCurlLoginFromArgs(args),
+  }),
+}
+
+/** Returns the queries that test each replica as a client would. The test by the public name covers a single one. */
+export function listReplicaTestQueries(topology: Topology) {
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology || dtrTopology.dtr.replicas.length < 2 || topology.loadBalancer?.dtr?.servedBy) return []
+  const actions = topology.withoutPush ? 'pull' : 'pull,push'
+  return dtrTopology.dtr.replicas.map(replica =>
+    factQuery(replicaTestFact, replica.host, { ...buildTestImageQueryArgs(dtrTopology, replica), actions }),
+  )
+}
+
+/** Returns why a push with this HTTP status has failed, or undefined if it has not. */
+export function explainPushStatus(status: string): string | undefined {
+  return status === '201' ? undefined : (PUSH_FAILURES[status] ?? `the registry answers HTTP ${status}`)
+}
+
 /** Returns the query that pulls the test image as a client would, through DTR's public name. Undefined if that test cannot run. */
 export function buildClientPullQuery(
   topology: Topology,
@@ -123,8 +152,7 @@ export function explainClientPushFailure(topology: Topology, facts: Facts): stri
   if (!dtrTopology || !clientTest) return undefined
   if (clientTest.pulled === 'failed') return clientTest.why
   const { push: pushStatus } = clientTest
-  if (pushStatus === '201') return undefined
-  if (pushStatus !== undefined) return PUSH_FAILURES[pushStatus] ?? `the registry answers HTTP ${pushStatus}`
+  if (pushStatus !== undefined) return explainPushStatus(pushStatus)
   const contactReplica = chooseContactReplica(dtrTopology, facts)
   const settings = lookUpAnswer(dtrSettingsQuery(dtrTopology, contactReplica), facts)
   if (settings?.readOnly) return 'the registry is read-only'

@@ -1,6 +1,6 @@
 import { embedScript } from '../../embed/script.ts'
 import { sha256Hex } from '../../plan/canonical.ts'
-import { LOG_IN_TO_LOCAL_REPLICA } from '../dtr/scripts.ts'
+import { LOCAL_LOG_IN, LOG_IN_TO_LOCAL_REPLICA } from '../dtr/scripts.ts'
 
 export const repositoryScript = embedScript('products/acceptance/createRepository.sh')
 export const pushScript = embedScript('products/acceptance/push.sh')
@@ -35,3 +35,10 @@ export const clientPullScript = embedScript('products/acceptance/clientPull.sh',
   TEST_LAYER,
   TEST_LAYER_SHA256,
 })
+
+/** Tests the replica on this host as `clientPullScript` tests the public name, with the same arguments and output. */
+export const replicaTestScript = `actions=$5
+${LOCAL_LOG_IN}
+${READ_TAG}
+${CHECK_IMAGE}
+${embedScript('products/acceptance/pushLayer.sh', { TEST_LAYER, TEST_LAYER_SHA256 })}`

@@ -129,19 +129,39 @@ export function listPushPullTestQueries(
   if (!spec) return []
   const host = chooseClientHost(spec, facts)
   if (host === undefined) return listRegistryPingsWithoutLogin(topology, spec, facts)
-  const { digest, configDigest } = testImage(topology.name, host)
   return listClientUrls(topology, spec, facts, host).map(url =>
-    factQuery(clientFact, host, {
-      url,
-      name: new URL(spec.externalUrl).host,
-      // A pull-through mirror accepts no pushes, so it has no test image of its own.
-      manifest: spec.mirrorOf === undefined ? digest : '',
-      config: configDigest,
-      push: spec.mirrorOf === undefined && !topology.withoutPush ? 'yes' : 'no',
-      ...buildTestLoginQueryArgs(spec),
-      ...(spec.certificates && { authority: { ...spec.certificates.ca } }),
-    }),
+    factQuery(clientFact, host, { url, ...buildTestArgs(topology, spec, host) }),
   )
+}
+
+/** Returns the queries that test each member as a client would, all with the same image. A read-only member is known without a test. */
+export function listMemberTestQueries(topology: Topology, facts: Facts): readonly TypedQuery<ClientResult>[] {
+  const { registry: spec } = topology
+  const pusher = spec && chooseClientHost(spec, facts)
+  if (!spec || pusher === undefined || spec.hosts.length < 2) return []
+  const servingHosts = spec.hosts.filter(host => {
+    const member = lookUpAnswer(registryMemberQuery(spec, host), facts)
+    return member?.serves && !member.readOnly
+  })
+  return servingHosts.map(host => {
+    const scheme = lookUpAnswer(runningQuery(spec, host), facts)?.scheme ?? getUrlScheme(spec)
+    const url = `${scheme}://${formatEndpoint('127.0.0.1', spec.port)}`
+    return factQuery(clientFact, host, { url, ...buildTestArgs(topology, spec, pusher) })
+  })
+}
+
+/** @param pusher the member whose test image is pulled */
+function buildTestArgs(topology: Topology, spec: RegistrySpec, pusher: HostName) {
+  const { digest, configDigest } = testImage(topology.name, pusher)
+  return {
+    name: new URL(spec.externalUrl).host,
+    // A pull-through mirror accepts no pushes, so it has no test image of its own.
+    manifest: spec.mirrorOf === undefined ? digest : '',
+    config: configDigest,
+    push: spec.mirrorOf === undefined && !topology.withoutPush ? 'yes' : 'no',
+    ...buildTestLoginQueryArgs(spec),
+    ...(spec.certificates && { authority: { ...spec.certificates.ca } }),
+  }
 }
 
 /** Members that do not answer by SSH may still serve. A balancer's host or a wiped member can tell, and gets no password for that. */
@@ -199,6 +219,8 @@ export function isPullFailureSpecificToTest({ pull }: ClientResult): boolean {
 }
 
 export const isCertificateUnverified = ({ pull }: ClientResult): boolean => pull.startsWith(UNVERIFIED)
+
+export const isLoginRefused = ({ pull }: ClientResult): boolean => pull.startsWith(LOGIN_REFUSED)
 
 export function isStorageFull(topology: Topology, facts: Facts): boolean {
   return listClientResults(topology, facts).some(({ push }) => push?.startsWith(STORAGE_FULL))

@@ -11,7 +11,13 @@ import {
   readEngineState,
   restartContainer,
 } from '../state/docker.ts'
-import { getSimulatedDtr, hasMajority, isReplicaRunning, type SimulatedDtr } from '../state/dtr.ts'
+import {
+  getSimulatedDtr,
+  hasMajority,
+  isReplicaRunning,
+  releaseLocalFolder,
+  type SimulatedDtr,
+} from '../state/dtr.ts'
 import { splitImageTag, deleteKeysWhere } from '../state/ucp.ts'
 
 /** How long each command of DTR's installer takes in a simulation. Real installs and joins took 100 to 183 s. */
@@ -70,6 +76,7 @@ export function simulateReplicaStart(
       const member = getSimulatedDtr(current)?.members[id]
       delete member?.downFromMs
       delete member?.staleMount
+      if (restarts) releaseLocalFolder(current, host)
       return exit(0, replicaContainers.map(([name]) => `${name}\n`).join(''))
     },
   }

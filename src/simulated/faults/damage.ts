@@ -4,11 +4,20 @@ import { isIpAddress } from '../../plan/ip.ts'
 import type { Simulation } from '../../simulator/simulation.ts'
 import { getIpAddress } from '../state/addresses.ts'
 import { findNodeOfHost, isEngineUp, simulateEngineStop, readEngineState } from '../state/docker.ts'
-import { getSimulatedDtr } from '../state/dtr.ts'
-import { simulateRegistryBoot } from '../state/registry.ts'
+import { getSimulatedDtr, releaseLocalFolder, stopServingContainers } from '../state/dtr.ts'
+import { getLoadedRegistryConfig, resolveStorageName, simulateRegistryBoot } from '../state/registry.ts'
 import { updateSharedIpHeldSinceTimes } from '../state/sharedAddress.ts'
-import { getSimulatedStore, setSimulatedStore, type SimulatedStore } from '../state/storage.ts'
+import {
+  getSimulatedHostStorage,
+  getSimulatedStore,
+  setSimulatedStore,
+  type SimulatedStore,
+  updateStorageHost,
+} from '../state/storage.ts'
 import { recordWhenHostStoppedResponding, simulateContainerRestart } from './simulator.ts'
+import { registryPaths } from '../../products/registry/paths.ts'
+import { guardPaths } from '../../products/storage/share.ts'
+import { getMutableSimulatedHostState } from '../../steps/kinds/simulatedState.ts'
 
 export function powerOff(simulation: Simulation, name: string): void {
   const host = simulation.hosts[name]
@@ -28,6 +37,12 @@ export function powerOn(simulation: Simulation, name: string): void {
   const { services } = getOsState(simulation, name)
   for (const service of Object.values(services)) service.active = service.enabled
   if (isEngineUp(simulation, name)) simulateContainerRestart(simulation, name)
+  if (getSimulatedHostStorage(simulation, name).canMount)
+    updateStorageHost(simulation, name, { ownDisk: false })
+  releaseLocalFolder(simulation, name)
+  const isStoppedByGuard =
+    getSimulatedHostStorage(simulation, name).ownDisk && guardPaths.settings in host.files
+  if (isStoppedByGuard) stopServingContainers(simulation, name)
   if (services['docker-registry']?.active) simulateRegistryBoot(simulation, name)
   updateSharedIpHeldSinceTimes(simulation)
 }
@@ -39,6 +54,22 @@ export function stopService(simulation: Simulation, host: string, unit: string):
   service.active = false
   if (unit === 'docker') recordWhenHostStoppedResponding(simulation, host)
   updateSharedIpHeldSinceTimes(simulation)
+}
+
+/** Unmounts a host's share, and leaves its member running on the folder beneath. Returns false if it has no such member. */
+export function unmountShare(simulation: Simulation, host: string): boolean {
+  const dtr = getSimulatedDtr(simulation)
+  const hasReplica = Object.values(dtr?.members ?? {}).some(member => member.host === host)
+  if (hasReplica && dtr?.storage.kind === 'path') {
+    updateStorageHost(simulation, host, { ownDisk: true, canMount: true, isMemberOnOwnDisk: true })
+    return true
+  }
+  const store = resolveStorageName(simulation, host, getLoadedRegistryConfig(simulation, host) ?? '')
+  if (store.startsWith('nfs://'))
+    return Reflect.deleteProperty(getMutableSimulatedHostState(simulation, host).mounts, registryPaths.shared)
+  const isSharedFolder = store.startsWith('path:') && !store.endsWith(`@${host}`)
+  if (isSharedFolder) updateStorageHost(simulation, host, { ownDisk: true, canMount: true })
+  return isSharedFolder
 }
 
 function createBareHostLike(name: string, { address, ip, privateIp, aliases }: OsState) {

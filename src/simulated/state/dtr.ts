@@ -2,7 +2,7 @@ import { getOsState } from '../../os/bareHost.ts'
 import { stringOrEmpty } from '../../os/text.ts'
 import type { Simulation, MutableJson } from '../../simulator/simulation.ts'
 import { findContainerOnHost, isEngineUp, ensureEngineState } from './docker.ts'
-import { getSimulatedHostStorage, getSimulatedStore } from './storage.ts'
+import { getSimulatedHostStorage, getSimulatedStore, updateStorageHost } from './storage.ts'
 
 export interface SimulatedDtrMember {
   host: string
@@ -126,7 +126,8 @@ export function getBlobStoreId(
 ): string {
   const host = dtr.members[replicaId]?.host ?? ''
   const { kind } = storage
-  const unsharedDiskSuffix = getSimulatedHostStorage(simulation, host).ownDisk ? `@${host}` : ''
+  const { ownDisk, isMemberOnOwnDisk } = getSimulatedHostStorage(simulation, host)
+  const unsharedDiskSuffix = ownDisk || isMemberOnOwnDisk ? `@${host}` : ''
   if (kind === 'local') return `local:${replicaId}`
   if (kind === 'nfs') return `${stringOrEmpty(storage['url'])}${unsharedDiskSuffix}`
   if (kind === 'path') return `path:${stringOrEmpty(storage['path'])}${unsharedDiskSuffix}`
@@ -199,4 +200,17 @@ export function simulateReplicaCrash(simulation: Simulation, id: string): void {
   member.downFromMs = simulation.clockMs
   for (const [name, container] of Object.entries(ensureEngineState(simulation, member.host).containers))
     if (name.endsWith(`-${id}`)) container.exitCode = 137
+}
+
+/** Stops the containers of a host's replica that take clients or use the storage. */
+export function stopServingContainers(simulation: Simulation, host: string): void {
+  recordReplicaStopTime(simulation, host)
+  for (const [name, container] of Object.entries(ensureEngineState(simulation, host).containers))
+    if (/^dtr-(nginx|api|registry|jobrunner)-/.test(name)) container.exitCode = 0
+  releaseLocalFolder(simulation, host)
+}
+
+export function releaseLocalFolder(simulation: Simulation, host: string): void {
+  if (getSimulatedHostStorage(simulation, host).isMemberOnOwnDisk)
+    updateStorageHost(simulation, host, { isMemberOnOwnDisk: false })
 }

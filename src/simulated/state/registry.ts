@@ -63,7 +63,9 @@ export function isStorageMarkerMissing(simulation: Simulation, host: string): bo
 
 export function resolveStorageName(simulation: Simulation, host: string, config: string): string {
   const storageUrl = readStorageUrlFromRegistryConfig(simulation, host, config)
-  const isDefaultLocalFolder = storageUrl === `path:${registryPaths.data}`
+  const isDefaultLocalFolder = [registryPaths.data, registryPaths.shared].some(
+    folder => storageUrl === `path:${folder}`,
+  )
   const { ownDisk: sharesNoStorage } = getSimulatedHostStorage(simulation, host)
   const isPrivateToHost = isDefaultLocalFolder || sharesNoStorage
   return isPrivateToHost ? `${storageUrl}@${host}` : storageUrl

@@ -14,6 +14,10 @@ export interface StorageHost {
   curl: string
   cutOff: boolean
   ownDisk: boolean
+  /** True if the host's /etc/fstab has the shared folder. */
+  canMount?: boolean
+  /** True if the DTR replica has started without the share. Its container keeps the local folder until it starts again. */
+  isMemberOnOwnDisk?: boolean
   /** True if the server refuses the handle of the registry's mount. A new mount works. */
   isStale?: boolean
 }

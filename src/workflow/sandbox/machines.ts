@@ -54,10 +54,20 @@ function findMachines({ machines }: SandboxHosts, names: readonly string[]): rea
   })
 }
 
+function unmountShare(simulation: Simulation, { id, name }: Machine): void {
+  if (damage.unmountShare(simulation, id)) return
+  throw new CommandError(
+    'usage',
+    `${name} runs no registry on a shared folder that the host mounts`,
+    "name a member of the open-source registry on NFS or a path, or a replica of DTR with 'storage: { kind: path }'",
+  )
+}
+
 const DAMAGE_BY_KEYWORD = {
   host: ['switched off', (simulation, { id }) => damage.powerOff(simulation, id)],
   site: ['switched off', (simulation, { id }) => damage.powerOff(simulation, id)],
   engine: ['Docker Engine stopped', (simulation, { id }) => damage.stopService(simulation, id, 'docker')],
+  share: ['shared storage unmounted; the registry goes on with the local folder', unmountShare],
   disk: [
     'disk wiped, and switched on as a bare machine',
     (simulation, { id, fresh }) => damage.replaceDisk(simulation, id, structuredClone(fresh)),

@@ -88,7 +88,7 @@ function chooseProblems(
     ...findings.filter(finding => means(finding, 'setsNotFetched')).map(errorToProblem),
     ...describeFormerMachines(context),
     ...listUnreachableHostProblems(context),
-    ...errors.filter(isAdvised).map(errorToProblem),
+    ...errors.filter(error => isAdvised(error) && !means(error, 'shownAsProblem')).map(errorToProblem),
     ...productProblems.filter(problem => !problem.isSymptom && !repeatsLoss(problem)),
     ...context.unchecked.map(errorToProblem),
   ]

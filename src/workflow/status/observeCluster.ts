@@ -42,6 +42,7 @@ import { listDisks, listEndingCertificates } from './runningOut.ts'
 import { listRenewableSections } from '../../procedures/status/certificates.ts'
 import { listDrift } from './drift.ts'
 import { isLoginRefused } from '../../hosts/session.ts'
+import { isImageSampleMisleading } from '../../diagnosis/failingMembers.ts'
 
 /** One observation of a cluster, with its diagnosis and the open connection on which further plans can be made. */
 export interface StatusContext extends Pick<Observation, 'facts' | 'unreachable'> {
@@ -120,9 +121,10 @@ export async function observeCluster(
   const isRegistryInDoubt = observation.losses?.some(({ data }) =>
     data.is === 'lost' ? data.part !== 'volume' && data.part !== 'service' : data.is === 'unknown',
   )
-  const lostImages = isRegistryInDoubt
-    ? undefined
-    : await findLostImages(playbook, facts, observation.knownLoss?.loss, connection, io)
+  const lostImages =
+    isRegistryInDoubt || isImageSampleMisleading(topology, facts)
+      ? undefined
+      : await findLostImages(playbook, facts, observation.knownLoss?.loss, connection, io)
   const losses = [...(observation.losses ?? []), ...(lostImages ? [lostImages] : [])]
   const restorable = findLossToRepairFirst(losses)
   const lostHosts = [...new Set([...without, ...observation.unreachable.keys()])].sort()

@@ -40,14 +40,19 @@ const corrected: {
 /**
  * Steps that not every released version planned, by playbook. DTR is registered with UCP if its installer has not done so, and checks
  * logins at UCP's balanced name, so that any manager may fail. A stack's tasks are awaited by a step of their own.
+ * A replica on a path is kept from serving without its share.
  */
 const addedLater: { readonly [playbook: string]: readonly string[] } = {
   'dtr-5-s3.yml': ['dtr.install@d1:register', 'dtr.balanceLogins@d1'],
   'dtr-ha.yml': ['dtr.install@d1:register', 'dtr.balanceLogins@d1'],
   'msr-2.9-mke-3.yml': ['dtr.install@msr1:register', 'dtr.balanceLogins@msr1'],
-  'multi-site.yml': ['dtr.install@d1.east.example.com:register', 'dtr.balanceLogins@d1.east.example.com'],
+  'multi-site.yml': [
+    'dtr.install@d1.east.example.com:register',
+    'dtr.balanceLogins@d1.east.example.com',
+    ...['d1.east', 'd2.west', 'd3.north'].map(host => `storage.guard@${host}.example.com`),
+  ],
   'minimal.yml': ['dtr.install@d1:register'],
-  'steps.yml': ['dtr.install@d1:register'],
+  'steps.yml': ['dtr.install@d1:register', 'storage.guard@d1'],
   'stack.yml': ['stack.wait@m1:shop'],
 }
 

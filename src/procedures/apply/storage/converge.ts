@@ -17,14 +17,21 @@ import {
   type DirectStorage,
   writeMarkerFileCommand,
 } from '../../../products/storage/target.ts'
+import { planShareGuard } from './guard.ts'
 
 const section = 'Shared storage'
+
+export const convergeStorage: StepPlanner = context => {
+  const tests = planStorageTest(context)
+  const proofs = tests.filter(({ kind }) => kind === 'storage.prove').map(({ id }) => id)
+  return [...tests, ...planShareGuard(context, proofs.length > 0 ? proofs : context.after)]
+}
 
 /**
  * Plans the test that all registry hosts share one storage: each host writes a marker file, then must see the files of all others.
  * Storage that only the registry can access gets no steps here; a test push checks it later.
  */
-export const convergeStorage: StepPlanner = context => {
+const planStorageTest: StepPlanner = context => {
   const { topology } = context
   const target = toDirectlyAccessibleStorage(topology.storage)
   const hosts = replicaHosts(topology)
@@ -103,11 +110,11 @@ function buildSharedFolderIsMountedChecks(
   target: DirectStorage,
   host: HostName,
 ): readonly Check[] {
-  if (target.kind !== 'path' || !topology.registry) return []
+  if (target.kind !== 'path') return []
   const buildSeesMarkerCheck = (reader: HostName, writer: HostName): Check =>
     buildHostSeesMarkerFilesCheck(topology, target, reader, [writer])
   const seesOwnMarker = (member: HostName) => checkHolds(buildSeesMarkerCheck(member, member), facts)
-  const hostsKnownToHaveMount = topology.registry.hosts.filter(seesOwnMarker)
+  const hostsKnownToHaveMount = replicaHosts(topology).filter(seesOwnMarker)
   const [referenceHost] = hostsKnownToHaveMount
   const isFolderNew = referenceHost === undefined
   if (isFolderNew || hostsKnownToHaveMount.includes(host)) return []

@@ -1,4 +1,6 @@
-import type { Finding } from '../../../findings/finding.ts'
+import { describeShareFault, listShareFaults, type ShareFault } from '../../../diagnosis/lostShare.ts'
+import { createFinding, type Finding } from '../../../findings/finding.ts'
+import { SHARE_MISSING } from '../../../findings/openRegistry.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { storageMarkersQuery, storageToolsQuery } from '../../../products/storage/facts.ts'
@@ -6,7 +8,30 @@ import { toDirectlyAccessibleStorage, replicaHosts } from '../../../products/sto
 import { canTestStorage } from './converge.ts'
 
 export function checkSharedStorage(topology: Topology, facts: Facts): readonly Finding[] {
-  return [...reportOtherClustersInStorage(topology, facts), ...checkStorageIsReadable(topology, facts)]
+  return [
+    ...reportOtherClustersInStorage(topology, facts),
+    ...checkStorageIsReadable(topology, facts),
+    ...listShareFaults(topology, facts).map(reportShareFault),
+  ]
+}
+
+/** A backup may read the images through any member that serves, and would take its local folder for the registry. */
+export function checkServingMembersUseShare(topology: Topology, facts: Facts): readonly Finding[] {
+  return listShareFaults(topology, facts)
+    .filter(fault => fault.servesLocalFolder)
+    .map(reportShareFault)
+}
+
+function reportShareFault(fault: ShareFault): Finding {
+  const help =
+    '`runbook repair FILE` brings the member back to the shared storage, with what it wrote locally'
+  return createFinding(
+    SHARE_MISSING,
+    ['storage'],
+    `${fault.host} ${describeShareFault(fault)}`,
+    help,
+    fault.host,
+  )
 }
 
 /** Reports another cluster that uses the same storage, since each registry's garbage collection would delete the other's images. */

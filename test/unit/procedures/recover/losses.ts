@@ -1,6 +1,7 @@
 import { ensureEngineState, findSwarmOfHost } from '../../../../src/simulated/state/docker.ts'
 import { simulateReplicaCrash, getSimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
 import { setSimulatedBalancer, getSimulatedBalancer } from '../../../../src/simulated/state/balancer.ts'
+import { unmountShare } from '../../../../src/simulated/faults/damage.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import type { RecipeName } from '../../../../src/diagnosis/recipeName.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
@@ -321,6 +322,15 @@ export const losses: readonly Loss[] = [
       rebuilt(simulation, bare, 'r3')
     },
     does: ['storage.client@r3', 'registry.mount@r3', 'registry.install@r3', 'registry.member@r3'],
+  },
+  {
+    what: 'a member of the open registry that has lost its mount',
+    from: 'registry-ha',
+    recipe: 'share-loss',
+    change: simulation => {
+      unmountShare(simulation, 'r2')
+    },
+    does: ['storage.withdraw@r2', 'storage.mount@r2', 'storage.rescue@r2', 'storage.return@r2'],
   },
   {
     what: 'a balancer of the open registry on a new machine',

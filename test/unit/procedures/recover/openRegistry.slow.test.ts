@@ -29,6 +29,7 @@ it('offers a playbook its own recipes', async () => {
     listRecoveryRecipesForTopology(of.topology).map(({ name }) => name)
   expect(names(open)).toEqual([
     'lb-loss',
+    'share-loss',
     'registry-member-loss',
     'registry-storage-loss',
     'registry-total-loss',

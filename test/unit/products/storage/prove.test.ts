@@ -47,6 +47,9 @@ describe('which storage is proved from the hosts', () => {
       'storage.prove@d1',
       'storage.prove@d2',
       'storage.prove@d3',
+      'storage.guard@d1',
+      'storage.guard@d2',
+      'storage.guard@d3',
     ])
     expect(play(with_({ kind: 'nfs', url: 'nfs://n/x' }))).toContain('storage.client@d1')
     expect(play(with_(s3))).toHaveLength(6)

@@ -1,0 +1,77 @@
+/** The members of a registry that pass their health checks and fail their clients. A test through the balancer reaches only one member. */
+import { lookUpAnswer, type Facts } from '../plan/fact.ts'
+import type { FactRef, HostName } from '../plan/step.ts'
+import type { Topology } from '../playbook/topology.ts'
+import { explainPushStatus, listReplicaTestQueries } from '../products/acceptance/clientTest.ts'
+import { externalMembersQuery, listPoolEntries } from '../products/balancer/facts.ts'
+import { isLoginRefused, listMemberTestQueries } from '../products/registry/client.ts'
+import { listImageSampleQueries } from '../products/inventory/facts.ts'
+import { mayImagesBeOnLocalDisk, passesHealthCheck } from './lostShare.ts'
+
+export interface FailingMember {
+  readonly host: HostName
+  readonly action: 'pull' | 'push'
+  readonly why: string
+}
+
+/** What a client gets from one member: 'ok', or why it fails. An action that was not tried is absent. */
+interface MemberTest {
+  readonly host: HostName
+  readonly pull: string
+  readonly push?: string | undefined
+}
+
+export function listQueriesToTestMembers(topology: Topology, facts: Facts): readonly FactRef[] {
+  return [...listReplicaTestQueries(topology), ...listMemberTestQueries(topology, facts)]
+}
+
+function readReplicaTests(topology: Topology, facts: Facts): readonly MemberTest[] {
+  return listReplicaTestQueries(topology).flatMap((query): MemberTest | [] => {
+    const result = lookUpAnswer(query, facts)
+    if (!result) return []
+    const pull = result.pulled === 'whole' ? 'ok' : (result.why ?? 'the test image is not found')
+    const push = result.push === undefined ? undefined : (explainPushStatus(result.push) ?? 'ok')
+    return { host: query.host, pull, push }
+  })
+}
+
+function readOpenRegistryTests(topology: Topology, facts: Facts): readonly MemberTest[] {
+  return listMemberTestQueries(topology, facts).flatMap((query): MemberTest | [] => {
+    const result = lookUpAnswer(query, facts)
+    return result && !isLoginRefused(result) ? { host: query.host, ...result } : []
+  })
+}
+
+/** Lists the members that fail a test which another member passes. What fails everywhere is no member's fault. */
+export function listFailingMembers(topology: Topology, facts: Facts): readonly FailingMember[] {
+  // The members with the share cannot serve what was pushed to another's disk.
+  const actions = mayImagesBeOnLocalDisk(topology, facts) ? [] : (['pull', 'push'] as const)
+  const tests = [...readReplicaTests(topology, facts), ...readOpenRegistryTests(topology, facts)]
+  const worksSomewhere = actions.filter(action => tests.some(test => test[action] === 'ok'))
+  return tests.flatMap((test): FailingMember | [] => {
+    const action = worksSomewhere.find(one => (test[one] ?? 'ok') !== 'ok')
+    if (action === undefined || !passesHealthCheck(topology, facts, test.host)) return []
+    return { host: test.host, action, why: test[action] ?? '' }
+  })
+}
+
+/** True if the member passes its health check, and no balancer is known to keep clients from it. */
+export function mayGetClients(topology: Topology, facts: Facts, host: HostName): boolean {
+  if (!passesHealthCheck(topology, facts, host)) return false
+  const { loadBalancer: spec, dtr } = topology
+  const product = dtr ? 'dtr' : 'registry'
+  if (!spec?.[product]) return true
+  if (spec.kind === 'external') {
+    const members = lookUpAnswer(externalMembersQuery(spec, product), facts)
+    return !members || Boolean(members[host])
+  }
+  const entries = listPoolEntries(topology, facts, dtr ? 'dtr_https' : 'registry')
+  return entries.some(entry => entry.host === host && entry.mayGetClients)
+}
+
+/** True if tags that the sample could not pull may only be out of reach of the member that was asked. */
+export function isImageSampleMisleading(topology: Topology, facts: Facts): boolean {
+  const [sample] = listImageSampleQueries(topology, facts)
+  const isSampledMember = ({ host, action }: FailingMember) => host === sample?.host && action === 'pull'
+  return mayImagesBeOnLocalDisk(topology, facts) || listFailingMembers(topology, facts).some(isSampledMember)
+}

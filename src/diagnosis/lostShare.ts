@@ -1,0 +1,113 @@
+/** Members that use a folder on their own disk in place of the shared storage, or have done so. Their health checks pass. */
+import { cacheByPair } from '../plan/cached.ts'
+import { factQuery, lookUpAnswer, type Facts } from '../plan/fact.ts'
+import type { HostName } from '../plan/step.ts'
+import type { Topology } from '../playbook/topology.ts'
+import { dtrPingQuery, getReplicaRunState } from '../products/dtr/queries.ts'
+import { registryMemberQuery } from '../products/registry/facts.ts'
+import { registryPaths, REGISTRY_UNIT } from '../products/registry/paths.ts'
+import { runningQuery } from '../products/registry/running.ts'
+import { shareFact, type ShareView } from '../products/storage/share.ts'
+import { replicaHosts } from '../products/storage/target.ts'
+
+export interface ShareFault {
+  readonly host: HostName
+  readonly folder: string
+  /**
+   * - unmounted: the host does not have the share.
+   * - mountedLate: the host has it, and the member's container still has the folder beneath it.
+   * - hidesFiles: both have it, and the mount hides what the member wrote without it.
+   */
+  readonly is: 'unmounted' | 'mountedLate' | 'hidesFiles'
+  /** True if the member passes its health check, and so serves from the local folder. */
+  readonly servesLocalFolder: boolean
+  /** True if the share is not mounted, and runbook does not know how to mount it. */
+  readonly needsPerson: boolean
+  /** True if the member is known to have written to the host's disk. */
+  readonly hasLocalFiles: boolean
+  /** The hosts whose marker files show that a folder is the share. */
+  readonly markers: readonly HostName[]
+}
+
+/** Returns the folder at which the members' hosts mount the storage. An engine mounts DTR's export itself, or starts no container. */
+export function findShareFolder({ storage, registry }: Topology): string | undefined {
+  if (storage.kind === 'path') return storage.path.replace(/\/+$/, '')
+  return storage.kind === 'nfs' && registry ? registryPaths.shared : undefined
+}
+
+export function shareQuery(topology: Topology, folder: string, host: HostName) {
+  const replica = topology.dtr?.replicas.find(one => one.host === host)
+  const ofOpenRegistry = topology.registry?.image === undefined ? '' : REGISTRY_UNIT
+  const container = replica ? `dtr-registry-${replica.id}` : ofOpenRegistry
+  return factQuery(shareFact, host, { folder, cluster: topology.name, host, container })
+}
+
+export function listShareQueries(topology: Topology) {
+  const folder = findShareFolder(topology)
+  return folder === undefined ? [] : replicaHosts(topology).map(host => shareQuery(topology, folder, host))
+}
+
+export const listShareFaults = cacheByPair((topology: Topology, facts: Facts): readonly ShareFault[] => {
+  const folder = findShareFolder(topology)
+  if (folder === undefined) return []
+  const views = new Map<HostName, ShareView>()
+  for (const query of listShareQueries(topology)) {
+    const view = lookUpAnswer(query, facts)
+    if (view) views.set(query.host, view)
+  }
+  return [...views].flatMap(([host, view]): ShareFault | [] => {
+    // This host has once written to the folder that the other one has, and does not have that folder now.
+    const [witness] =
+      [...views].find(([other, { sees }]) => sees[host] && sees[other] && !view.sees[other]) ?? []
+    const isUnmounted = witness !== undefined || (view.lacksMount && !view.sees[host])
+    const fault = {
+      host,
+      folder,
+      servesLocalFolder: passesHealthCheck(topology, facts, host),
+      needsPerson: false,
+      hasLocalFiles: view.hidesFiles === true,
+      markers: witness === undefined ? [host] : [host, witness],
+    }
+    if (isUnmounted) {
+      if (!wouldUseLocalFolder(topology, facts, host, view)) return []
+      const needsPerson = topology.storage.kind === 'path' && !view.canMount
+      return { ...fault, is: 'unmounted', needsPerson, hasLocalFiles: view.hasUnmarkedFiles }
+    }
+    if (view.isContainerUnshared) return { ...fault, is: 'mountedLate' }
+    return view.hidesFiles ? { ...fault, is: 'hidesFiles', servesLocalFolder: false } : []
+  })
+})
+
+export function passesHealthCheck({ dtr, registry }: Topology, facts: Facts, host: HostName): boolean {
+  const replica = dtr?.replicas.find(one => one.host === host)
+  if (replica) return lookUpAnswer(dtrPingQuery(replica), facts)?.healthy === true
+  return registry !== undefined && lookUpAnswer(registryMemberQuery(registry, host), facts)?.serves === true
+}
+
+/** False for a host that has yet to get its member. `apply` also mounts the export for a member that has not started without it. */
+function wouldUseLocalFolder(topology: Topology, facts: Facts, host: HostName, view: ShareView): boolean {
+  const { dtr, registry, storage } = topology
+  const replica = dtr?.replicas.find(one => one.host === host)
+  if (replica) return getReplicaRunState(replica, facts) !== 'absent'
+  if (!registry) return false
+  if (storage.kind === 'path') return Boolean(lookUpAnswer(registryMemberQuery(registry, host), facts))
+  const runningStorage = lookUpAnswer(runningQuery(registry, host), facts)?.storage
+  return !view.isMountPoint && runningStorage?.includes(`"${registryPaths.shared}"`) === true
+}
+
+/** True if a host's disk may have images that the share lacks. What cannot be pulled is then not known to be lost. */
+export function mayImagesBeOnLocalDisk(topology: Topology, facts: Facts): boolean {
+  return listShareFaults(topology, facts).length > 0
+}
+
+/** Completes a sentence that begins with the host's name. */
+export function describeShareFault({ is, folder }: ShareFault): string {
+  if (is === 'unmounted') return `does not have the shared storage at ${folder}`
+  if (is === 'mountedLate') return `still uses its own disk in place of the shared storage at ${folder}`
+  return `has pushed data on its own disk, hidden by the mount of ${folder}`
+}
+
+export function adviseToMountShare(faults: readonly ShareFault[]): string {
+  const hosts = faults.map(({ host }) => host).join(', ')
+  return `add the shared storage to /etc/fstab on ${hosts}, or mount it at ${faults[0]?.folder ?? ''} there`
+}

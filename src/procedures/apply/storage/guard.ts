@@ -1,0 +1,75 @@
+/** The guard that keeps a DTR replica from serving without its share. The open-source registry's unit has a check of its own. */
+import type { Context, StepPlanner } from '../../../compile/product.ts'
+import { findShareFolder, shareQuery } from '../../../diagnosis/lostShare.ts'
+import { findDtrSettings } from '../../../diagnosis/lostStorage.ts'
+import { scriptOp } from '../../../os/scriptCall.ts'
+import { stepDefaults } from '../../../os/steps.ts'
+import type { HostName, Step, StepId } from '../../../plan/step.ts'
+import { asDtrTopology } from '../../../products/dtr/queries.ts'
+import {
+  enableGuardScript,
+  guardPaths,
+  guardScript,
+  guardUnit,
+  removeGuardScript,
+} from '../../../products/storage/share.ts'
+import { replicaHosts } from '../../../products/storage/target.ts'
+import { draftWorldReadableFile } from '../../../steps/kinds/paths.ts'
+
+const guardStep = {
+  ...stepDefaults,
+  section: 'Shared storage',
+  withinSeconds: 10,
+  takes: { p50Seconds: 1, p90Seconds: 5 },
+} as const
+
+/** Plans the guard for DTR on a path, and its removal when DTR leaves a path. @param needs the steps that prove the share */
+export function planShareGuard({ topology, facts }: Context, needs: readonly StepId[]): readonly Step[] {
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology) return []
+  const folder = findShareFolder(topology)
+  if (folder === undefined) {
+    const leavesPath = findDtrSettings(dtrTopology, facts)?.storage?.['kind'] === 'path'
+    return leavesPath ? replicaHosts(topology).map(host => buildRemoveGuardStep(host, needs)) : []
+  }
+  return replicaHosts(topology).map((host): Step => {
+    const files = [
+      draftWorldReadableFile(guardPaths.script, guardScript, host),
+      draftWorldReadableFile(guardPaths.unit, guardUnit, host),
+    ]
+    return {
+      ...guardStep,
+      id: `storage.guard@${host}`,
+      kind: 'storage.guard',
+      title: `Keep the replica on ${host} from serving whenever it starts without ${folder}`,
+      host,
+      needs,
+      run: [
+        ...files.flatMap(({ run }) => run),
+        scriptOp(enableGuardScript, 'runbook-share-guard', [folder, topology.name, host], 60),
+      ],
+      goal: [
+        ...files.flatMap(({ goal }) => goal),
+        { ...shareQuery(topology, folder, host), is: { isGuarded: true } },
+      ],
+    }
+  })
+}
+
+export const removeShareGuard: StepPlanner = ({ topology, after }) =>
+  topology.dtr && topology.storage.kind === 'path'
+    ? replicaHosts(topology).map(host => buildRemoveGuardStep(host, after))
+    : []
+
+function buildRemoveGuardStep(host: HostName, needs: readonly StepId[]): Step {
+  return {
+    ...guardStep,
+    id: `storage.unguard@${host}`,
+    kind: 'storage.unguard',
+    title: `Remove the check for the shared folder from ${host}`,
+    host,
+    needs,
+    run: [scriptOp(removeGuardScript, 'runbook-share-unguard', [], 60)],
+    goal: [{ fact: 'os.file', host, args: { path: guardPaths.script }, is: null }],
+  }
+}

@@ -1,0 +1,104 @@
+/** A storage folder that each member's host has to mount, and what happens there if one has not. */
+import { embedScript } from '../../embed/script.ts'
+import { createScriptProbe } from '../../os/scriptCall.ts'
+import type { Fact } from '../../plan/fact.ts'
+import { quote } from '../../plan/quote.ts'
+
+const GUARD_UNIT = 'runbook-share-guard.service'
+
+/** The files of the guard that keeps a DTR replica from serving without its share. */
+export const guardPaths = {
+  script: '/etc/runbook/share-guard.sh',
+  unit: `/etc/systemd/system/${GUARD_UNIT}`,
+  link: `/etc/systemd/system/docker.service.wants/${GUARD_UNIT}`,
+  /** Three lines: the folder, this host's marker file, and the mount point of the share. */
+  settings: '/etc/runbook/share-guard',
+  /** The containers that the guard has to start again. */
+  stopped: '/etc/runbook/share-guard.stopped',
+} as const
+
+const WRITTEN_BY = '# Written by runbook. Changes made here are replaced by the next apply.'
+
+export const guardScript = `${WRITTEN_BY}\n${embedScript('products/storage/guard.sh', { guardPaths })}\n`
+
+/** The engine does not depend on this unit: its other containers, and its vote in the swarm, need no share. */
+export const guardUnit = `${WRITTEN_BY}
+[Unit]
+Description=Keeps the DTR replica from serving without its shared storage
+After=docker.service
+PartOf=docker.service
+
+[Service]
+ExecStart=/bin/sh ${guardPaths.script}
+
+[Install]
+WantedBy=docker.service
+`
+
+export const enableGuardScript = embedScript('products/storage/enableGuard.sh', { guardPaths, GUARD_UNIT })
+
+/** The script goes last: as long as it exists, a later run knows that the removal is unfinished. */
+export const removeGuardScript = `systemctl stop ${GUARD_UNIT} 2>/dev/null
+rm -f ${guardPaths.link} ${guardPaths.unit} ${guardPaths.settings} ${guardPaths.stopped} && systemctl daemon-reload && rm -f ${guardPaths.script}`
+
+export const stopReplicaScript = `${embedScript('products/storage/stopServing.sh')}
+names=$(list_serving "$1")
+[ -z "$names" ] || docker stop $names`
+
+export const mountShareScript = embedScript('products/storage/mountShare.sh')
+
+export const copyLocalFilesScript = embedScript('products/storage/copyLocalFiles.sh')
+
+/** Copies what the mount hides to the share. Arguments: FOLDER CLUSTER HOST. */
+export const rescueScript = `folder=$1 marker=$1/.runbook-$2.$3
+${embedScript('products/storage/findMount.sh')}
+[ "$point" = / ] || beneath_mount ${quote(copyLocalFilesScript)}`
+
+const UNREADABLE = 32
+
+export const readShareScript = `[ -z "\${silent_storage-}" ] || exit ${UNREADABLE}
+${embedScript('products/storage/listMounts.sh')}
+mounts=$([ -z "$4" ] || list_mounts "$4") timeout -s KILL 10 sh -c ${quote(embedScript('products/storage/readShare.sh', { guardPaths }))} "$0" "$@" || exit ${UNREADABLE}`
+
+export type ShareView = {
+  /** The hosts whose marker files are in the folder. */
+  readonly sees: { readonly [host: string]: true }
+  readonly isMountPoint: boolean
+  /** True if the folder should lie on a file system that is not mounted. */
+  readonly lacksMount: boolean
+  /** True if /etc/fstab or a mount unit declares that file system. */
+  readonly canMount: boolean
+  /** True if the folder has layers, and lacks this host's marker. */
+  readonly hasUnmarkedFiles: boolean
+  /** True if the member's container has another folder than its host. */
+  readonly isContainerUnshared: boolean
+  /** True if the mount hides what a member has written to the host's disk. Absent if that could not be told. */
+  readonly hidesFiles?: boolean
+  readonly isGuarded: boolean
+}
+
+export const shareFact: Fact<ShareView> = {
+  name: 'storage.share',
+  subject: (_, host) => `the storage folder on ${host}`,
+  about:
+    "The storage folder as a host and its member's container have it, args {folder, cluster, host, container}: {sees: {host: true}, isMountPoint, lacksMount, canMount, hasUnmarkedFiles, isContainerUnshared, hidesFiles, isGuarded}. null: the host has no folder there that can be read. What the mount hides is read in a mount namespace of its own.",
+  scope: 'cluster',
+  probe: createScriptProbe(readShareScript, 'runbook-share-read', ['folder', 'cluster', 'host', 'container']),
+  parse({ code, stdout }) {
+    if (code === UNREADABLE) return null
+    const lines = stdout.trimEnd().split('\n')
+    if (code !== 0 || lines.at(-1) !== 'end') return undefined
+    const has = (word: string): boolean => lines.some(line => line.split(' ')[0] === word)
+    const hosts = [...stdout.matchAll(/^sees (\S+)$/gm)].map(([, host = '']) => host)
+    return {
+      sees: Object.fromEntries(hosts.map(host => [host, true])),
+      isMountPoint: has('mountpoint'),
+      lacksMount: has('declared') || has('missing'),
+      canMount: has('declared'),
+      hasUnmarkedFiles: has('files'),
+      isContainerUnshared: has('unshared'),
+      ...((has('hidden=yes') || has('hidden=no')) && { hidesFiles: has('hidden=yes') }),
+      isGuarded: has('guarded'),
+    }
+  },
+}
