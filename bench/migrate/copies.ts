@@ -9,6 +9,7 @@ import { must } from '../../test/lab/command.ts'
 import { RealRegistry } from '../../test/unit/adapters/imageCopy/real.ts'
 import { bundle } from '../machine.ts'
 import { readTags, startCounter } from './registries.ts'
+import { OPEN_REGISTRY_ACCEPTS } from '../../test/support/openRegistry.ts'
 
 export interface Cost {
   readonly seconds: number
@@ -46,7 +47,13 @@ export async function withEmptyTarget(
   const write = (name: string, content: object): void =>
     writeFileSync(join(cwd, name), JSON.stringify(content))
   const registry = { hosts: ['r1'], version: '2.8', port: to.port, secret: 'env:UNUSED' }
-  write('own.yml', { runbook: 1, name: 'own', hosts: { r1: { address: '127.0.0.1' } }, registry })
+  write('own.yml', {
+    runbook: 1,
+    name: 'own',
+    hosts: { r1: { address: '127.0.0.1' } },
+    registry,
+    accept: OPEN_REGISTRY_ACCEPTS,
+  })
   write('sync.yml', {
     [from.host]: { 'tls-verify': false, images: Object.fromEntries(names.map(name => [name, []])) },
   })

@@ -7,8 +7,8 @@ export const newCommand = defineCommand({
   positionals: {
     kind: {
       describe:
-        'What to create (UCP with DTR, the open-source registry, a plain swarm, custom steps, a procedure, a service with a quorum, a drill, or a key for backups)',
-      choices: ['dtr', 'registry', 'swarm', 'steps', 'procedure', 'service', 'drill', 'key'],
+        'What to create (UCP with DTR, the open-source registry, a plain swarm, custom steps, a procedure, a service with a quorum, a drill, a key for backups, or a certificate for the registry)',
+      choices: ['dtr', 'registry', 'swarm', 'steps', 'procedure', 'service', 'drill', 'key', 'certificate'],
     },
   },
   flags: [

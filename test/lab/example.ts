@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { type Document, parseDocument } from 'yaml'
 import type { Playbook } from '../../src/playbook/generated/schema.gen.ts'
 import { writeBackupKey } from '../support/folders.ts'
+import { OPEN_REGISTRY_ACCEPTS } from '../support/openRegistry.ts'
 
 export const examplesFolder = join(import.meta.dirname, '../../playbooks')
 
@@ -35,11 +36,19 @@ export const valuesOf = (document: Document): Playbook => document.toJS() as Pla
 
 const PLAIN_BACKUPS = { code: 'RB0523', reason: 'tests and earlier versions read the archives' }
 
-/** Accepts unencrypted backups for as long as the playbook has them. */
-export function acceptPlainBackups(document: Document): Document {
-  const { backup, accept = [] } = valuesOf(document)
-  const others = accept.filter(({ code }) => code !== PLAIN_BACKUPS.code)
-  const entries = backup && !backup.encrypt ? [...others, PLAIN_BACKUPS] : others
+/** Accepts unencrypted backups, and a registry without TLS or a login, for as long as the playbook has them. */
+export function acceptUnsafeSettings(document: Document): Document {
+  const { backup, registry, accept = [] } = valuesOf(document)
+  const isNeeded: { readonly [code: string]: unknown } = {
+    RB0523: backup && !backup.encrypt,
+    RB1004: registry && !registry.certificates,
+    RB1005: registry && !(registry.users ?? registry.tokenServer ?? registry.mirrorOf),
+  }
+  const others = accept.filter(({ code }) => !(code in isNeeded))
+  const entries = [
+    ...others,
+    ...[PLAIN_BACKUPS, ...OPEN_REGISTRY_ACCEPTS].filter(({ code }) => isNeeded[code]),
+  ]
   if (entries.length > 0) document.set('accept', document.createNode(entries))
   else if (accept.length > 0) document.delete('accept')
   return document
@@ -60,7 +69,7 @@ export function fillExample(example: string, own: OwnValues): Document {
   replace(['loadBalancer', 'dtr', 'name'], own.names.dtr)
   replace(['dtr', 'externalUrl'], `https://${own.names.dtr}`)
   if (example === 'volumes.yml') document.deleteIn(['backup', 'encrypt'])
-  acceptPlainBackups(document)
+  acceptUnsafeSettings(document)
   if (storage?.kind !== 'nfs') return document
   if (dtr) document.set('storage', document.createNode({ kind: 'path', path: own.storageFolder }))
   else replace(['storage', 'url'], storage.url.replace(/\/\/[^/]+/, `//${own.storageServer}`))

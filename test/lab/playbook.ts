@@ -1,7 +1,7 @@
 import { cpSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Document } from 'yaml'
-import { acceptPlainBackups, examplesFolder, fillExample, type OwnValues, valuesOf } from './example.ts'
+import { acceptUnsafeSettings, examplesFolder, fillExample, type OwnValues, valuesOf } from './example.ts'
 import type { Lab } from './harness.ts'
 import { sharedAddress, storageMount } from './layout.ts'
 
@@ -122,5 +122,5 @@ export function editedExample(own: OwnValues, options: PlaybookOptions): Documen
     if (value !== undefined) playbook.setIn(path.split('.'), playbook.createNode(value))
   if (balancer === undefined) playbook.delete('loadBalancer')
   if (Object.keys(options.accept ?? {}).length === 0) playbook.delete('accept')
-  return acceptPlainBackups(playbook)
+  return acceptUnsafeSettings(playbook)
 }

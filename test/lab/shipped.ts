@@ -9,7 +9,7 @@ import { type DebianRelease, hostDirectory, spelled } from './layout.ts'
 import { removeTree } from './root.ts'
 import { diskOf } from './storage.ts'
 import { giveEarlierLives } from './earlierLife.ts'
-import { acceptPlainBackups, copyExampleFiles, fillExample, readExample, valuesOf } from './example.ts'
+import { acceptUnsafeSettings, copyExampleFiles, fillExample, readExample, valuesOf } from './example.ts'
 import { type Lab, labDown, labUp } from './harness.ts'
 import { type PlaceOptions, valuesFor } from './playbook.ts'
 import { outputOf, type RunbookEnd, runIn, type RunOptions } from './run.ts'
@@ -60,6 +60,8 @@ export async function placeNewPlaybook(lab: Lab, words: readonly string[]): Prom
   const site = openSite(lab, join(folder, 'runbook.yml'), folder)
   await site.done('new', ...words, '--yes')
   if (/^backup:/m.test(readFileSync(join(folder, 'runbook.yml'), 'utf8'))) site.remove('backup')
+  // The lab's clients know neither the certificate nor the name that it is for.
+  if (words[0] === 'registry') for (const key of ['users', 'certificates']) site.remove(`registry.${key}`)
   for (const [key, value] of Object.entries(valuesFor(lab, {}).login)) site.set(`ssh.${key}`, value)
   return site
 }
@@ -69,7 +71,7 @@ function openSite(lab: Lab, path: string, copy: string): Site {
   const edit = (change: (document: Document) => void): void => {
     const document = parseDocument(readFileSync(path, 'utf8'))
     change(document)
-    writeFileSync(path, String(acceptPlainBackups(document)))
+    writeFileSync(path, String(acceptUnsafeSettings(document)))
   }
   const site: Site = {
     lab,

@@ -12,7 +12,8 @@ import { products } from '../../procedures/catalog/products.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { pluralize } from '../../views/layout.ts'
 import { adoptCluster, createReadOnlyRuntimeFactory } from '../../workflow/adopt/adopt.ts'
-import { loadPlaybookToApply } from '../../workflow/observe/load.ts'
+import { listRisks } from '../../findings/finding.ts'
+import { loadValidPlaybook } from '../../workflow/observe/load.ts'
 import { readHosts } from '../../workflow/observe/readHosts.ts'
 import { ignoreOwnFolder } from '../../adapters/terminal/gitignore.ts'
 
@@ -105,14 +106,17 @@ export function writeGeneratedPlaybook(draft: Draft, out: string, io: Io): void 
 
 /** Checks that the generated playbook matches the cluster, by printing any steps that `apply` would run. */
 async function checkGeneratedPlaybook(out: string, io: Io): Promise<number> {
-  const playbook = await loadPlaybookToApply(out, io)
+  const playbook = await loadValidPlaybook(out, io)
   const { observation, sessions } = await readHosts(playbook, products, 'look', io)
   await sessions.closeAll()
   const steps = new Map(observation.plan.steps.map(step => [step.id, step]))
   const pending = forecastPlan(observation.plan, observation.facts).filter(
     forecast => forecast.will !== 'hold',
   )
-  const errors = observation.findings.filter(finding => finding.severity === 'error')
+  const errors = [
+    ...observation.findings.filter(finding => finding.severity === 'error'),
+    ...listRisks([...(playbook.findings ?? []), ...observation.findings]),
+  ]
   if (pending.length === 0) io.out('its plan is empty: what it declares is what is there\n')
   else {
     io.out(`its plan is not empty (${pending.length}): look at these before you apply it\n`)

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
 import { CommandError, exits } from '../../adapters/terminal/exit.ts'
 import { formatFlagName } from '../../adapters/terminal/formatCommand.ts'
@@ -11,6 +12,8 @@ import { requireNewFile, writeWithSchema } from './init.ts'
 import { validate } from './validate.ts'
 import { askSparePlaybook, SPARE_PLAYBOOK } from '../new/spareDrill.ts'
 import { BACKUP_KEY_FILE, ENCRYPT_SETTING } from '../../products/backupSets/key.ts'
+import { formatInlineYaml } from '../../playbook/inlineYaml.ts'
+import { CERTIFICATE_FILES, CERTIFICATES_SETTING, writeRegistryCertificate } from '../new/certificate.ts'
 import { writeBackupKey } from '../new/backupKey.ts'
 
 interface NewArgs {
@@ -26,6 +29,10 @@ const KINDS = {
   ...PLAYBOOK_KINDS,
   drill: { about: 'a disaster-recovery drill for a playbook that you have', flags: ['scenario', 'hosts'] },
   key: { about: 'a key that encrypts the backups of a playbook that you have', flags: [] as string[] },
+  certificate: {
+    about: 'a self-signed certificate for the open-source registry of a playbook that you have',
+    flags: [] as string[],
+  },
 }
 
 /** Writes a first playbook or drill from flags and answers, and validates it. Contacts no host. */
@@ -40,13 +47,14 @@ export async function writeFirstFile(args: NewArgs, io: Io): Promise<number> {
     )
     return exits.ok
   }
+  if (kind === 'certificate') return writeCertificateForPlaybook(args, io)
   const isDrill = kind === 'drill'
   const out = args.out ?? (isDrill ? 'drill.yml' : DEFAULT_PLAYBOOK)
   requireNewFile(out, args.force, io)
   const cluster = relative(dirname(resolve(io.cwd, out)), resolve(io.cwd, args.playbook))
   const playbook = isDrill ? await loadValidPlaybook(args.playbook, io) : undefined
-  const text = playbook
-    ? await askDrill(playbook.topology, cluster, ask)
+  const { text, registryName } = playbook
+    ? { text: await askDrill(playbook.topology, cluster, ask), registryName: undefined }
     : await askPlaybook(kind as keyof typeof PLAYBOOK_KINDS, ask)
   if (playbook?.cluster && /^spare:/m.test(text)) {
     const spareFile = join(dirname(args.playbook), SPARE_PLAYBOOK)
@@ -58,9 +66,33 @@ export async function writeFirstFile(args: NewArgs, io: Io): Promise<number> {
       io,
     )
   }
+  if (registryName !== undefined) requireNewCertificate(dirname(out), args.force, io)
   writeNewFile(isDrill ? 'drill' : 'playbook', text, out, io)
   if (text.includes(ENCRYPT_SETTING)) await writeBackupKey(join(dirname(out), BACKUP_KEY_FILE), io)
+  if (registryName !== undefined) writeRegistryCertificate(registryName, dirname(out), io)
   return validate({ file: out, json: false }, io)
+}
+
+async function writeCertificateForPlaybook({ playbook, force }: NewArgs, io: Io): Promise<number> {
+  const { registry } = (await loadValidPlaybook(playbook, io)).topology
+  if (!registry) throw new CommandError('usage', `${playbook} has no 'registry' section`)
+  requireNewCertificate(dirname(playbook), force, io)
+  writeRegistryCertificate(new URL(registry.externalUrl).hostname, dirname(playbook), io)
+  if (registry.certificates?.cert.file !== CERTIFICATES_SETTING.cert)
+    io.out(`  TODO write under 'registry': certificates: ${formatInlineYaml(CERTIFICATES_SETTING)}\n`)
+  return exits.ok
+}
+
+function requireNewCertificate(folder: string, force: boolean, io: Io): void {
+  const taken = CERTIFICATE_FILES.map(file => join(folder, file)).find(file =>
+    existsSync(resolve(io.cwd, file)),
+  )
+  if (taken !== undefined && !force)
+    throw new CommandError(
+      'usage',
+      `${taken} is there already`,
+      '--force replaces it; clients that trust it then need the new one',
+    )
 }
 
 function writeNewFile(kind: 'drill' | 'playbook', text: string, out: string, io: Io): void {

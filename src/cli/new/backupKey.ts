@@ -23,7 +23,7 @@ async function generateKey(): Promise<string> {
   return `# public key: ${await identityToRecipient(identity)}\n${identity}\n`
 }
 
-function addToGitignore(path: string): void {
+export function addToGitignore(path: string): void {
   const gitignore = join(dirname(path), '.gitignore')
   const rules = existsSync(gitignore) ? readFileSync(gitignore, 'utf8') : ''
   const rule = `/${basename(path).replaceAll(/[*?[\\ ]/g, String.raw`\$&`)}`

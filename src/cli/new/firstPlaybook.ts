@@ -1,4 +1,5 @@
 import { formatInlineYaml } from '../../playbook/inlineYaml.ts'
+import { CERTIFICATES_SETTING } from './certificate.ts'
 import { type Ask, buildAddressQuestion, buildKeyQuestion } from './questions.ts'
 import { askSystem, askVersions, DTR_OFFERS, type Offer } from './versions.ts'
 import { ENCRYPT_SETTING } from '../../products/backupSets/key.ts'
@@ -9,6 +10,8 @@ type Hosts = { readonly [name: string]: string }
 interface Parts {
   readonly hosts: Hosts
   readonly sections: readonly string[]
+  /** The host name for which the playbook needs a certificate. */
+  readonly registryName?: string | undefined
 }
 
 /** The range of addresses that is reserved for documentation (RFC 5737). */
@@ -58,20 +61,20 @@ export const PLAYBOOK_KINDS = {
   },
 }
 
-/** Asks for a playbook of this kind, and returns its text. */
-export async function askPlaybook(kind: keyof typeof PLAYBOOK_KINDS, ask: Ask): Promise<string> {
+/** Asks for a playbook of this kind, and returns its text, with the name of its open-source registry. */
+export async function askPlaybook(kind: keyof typeof PLAYBOOK_KINDS, ask: Ask) {
   const name = await ask(
     'name',
     buildKeyQuestion('Name', `my-${kind}`, 'name', "small letters, digits and '-'"),
   )
-  const { hosts, sections } = await PLAYBOOK_KINDS[kind].askParts(ask)
+  const { hosts, sections, registryName } = await PLAYBOOK_KINDS[kind].askParts(ask)
   const user = await ask('user', buildKeyQuestion('SSH user', 'root', 'ssh.user', 'the name of a user'))
   const hasExamples = Object.values(hosts).some(address => address.startsWith(EXAMPLE_NETWORK))
   const todo = hasExamples ? `TODO replace the example addresses (${EXAMPLE_NETWORK}x)` : undefined
   const ssh = user === 'root' ? { user } : { user, sudo: 'nopasswd' }
   const head = `runbook: 1\nname: ${formatInlineYaml(name)}`
   const paragraphs = [head, formatSection('ssh', ssh), formatSection('hosts', hosts, todo), ...sections]
-  return `${paragraphs.join('\n\n')}\n`
+  return { text: `${paragraphs.join('\n\n')}\n`, registryName }
 }
 
 async function askDtr(ask: Ask): Promise<Parts> {
@@ -109,11 +112,19 @@ async function askRegistry(ask: Ask): Promise<Parts> {
   const balancer = await askBalancer({ registry: { name: `registry.${domain}`, port: 443 } }, ask)
   const { hasRegistryPackage, engines } = await askSystem(ask)
   const program = hasRegistryPackage ? { version: '2.8' } : { version: '3', image: 'registry:3' }
-  const registry = { hosts: Object.keys(members), ...program, secret: 'env:REGISTRY_SECRET' }
+  const registry = {
+    hosts: Object.keys(members),
+    ...program,
+    secret: 'env:REGISTRY_SECRET',
+    users: { ci: 'env:CI_PASSWORD' },
+    certificates: CERTIFICATES_SETTING,
+  }
   const engine = hasRegistryPackage ? [] : [formatEngine(await askVersions(engines, ask))]
-  const todo = 'TODO add `certificates` and `users`; `runbook explain registry` shows how'
+  const todo =
+    "TODO if you change the registry's name, run `runbook new certificate --force`, or name a certificate of your own"
   return {
     hosts: { ...members, ...balancer.hosts },
+    registryName: balancer.sections.length > 0 ? `registry.${domain}` : Object.values(members)[0],
     sections: [
       ...engine,
       formatSection('registry', registry, todo),

@@ -18,7 +18,8 @@ export function checkMirrorLogin(spec: RegistrySpec): readonly Finding[] {
   }
   if (users === undefined && tokenServer === undefined) {
     const message = `anybody who reaches the mirror can pull the private images of '${login.username}'`
-    const help = "add 'users', or use a login that reads only public images"
+    const help =
+      "add under 'registry': users: { ci: env:CI_PASSWORD }. If that login reads only public images, accept RB1015"
     findings.push(createFinding('RB1015', path, message, help))
   }
   return findings

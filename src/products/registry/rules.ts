@@ -16,13 +16,28 @@ export function checkRegistrySpec(topology: Topology): readonly Finding[] {
     ...listContainerRuleFindings(topology, registry),
     ...checkTokenServerSpec(registry),
     ...checkMirrorLogin(registry),
-    ...(registry.certificates === undefined
-      ? [createFinding('RB1004', ['registry'], 'the registry speaks plain HTTP', "add 'certificates'")]
-      : []),
-    ...((registry.users ?? registry.tokenServer ?? registry.mirrorOf) === undefined
-      ? [createFinding('RB1005', ['registry'], 'anybody who reaches the registry may push', "add 'users'")]
-      : []),
+    ...checkTls(topology, registry),
+    ...checkLogin(registry),
   ]
+}
+
+function checkTls({ copy }: Topology, { certificates }: RegistrySpec): readonly Finding[] {
+  if (certificates !== undefined) return []
+  const message =
+    'the registry speaks plain HTTP, so passwords and images can be read and changed on their way'
+  const help =
+    "add 'certificates' under 'registry'; `runbook new certificate --playbook FILE` writes a self-signed one. If something in front of it speaks TLS, accept RB1004"
+  const finding = createFinding('RB1004', ['registry'], message, help)
+  // A drill's copy is only asked from its own hosts.
+  return [copy?.disposable ? { ...finding, severity: 'warning' } : finding]
+}
+
+function checkLogin({ users, tokenServer, mirrorOf }: RegistrySpec): readonly Finding[] {
+  if ((users ?? tokenServer ?? mirrorOf) !== undefined) return []
+  const message = 'anybody who reaches the registry may pull, replace and delete every image'
+  const help =
+    "add under 'registry': users: { ci: env:CI_PASSWORD }. If the network keeps others out, accept RB1005"
+  return [createFinding('RB1005', ['registry'], message, help)]
 }
 
 function checkStorage({ storage, dtr }: Topology, { hosts, mirrorOf }: RegistrySpec): readonly Finding[] {

@@ -5,6 +5,7 @@ import { exit } from '../../../src/os/exit.ts'
 import { resolveFolderStore } from '../../../src/simulated/state/registry.ts'
 import { getSimulatedStore, setSimulatedStore } from '../../../src/simulated/state/storage.ts'
 import { operate, type Operated } from './operated.ts'
+import { acceptOpenRegistry } from '../../support/openRegistry.ts'
 
 const EXPORT = 'nfs://198.51.100.40/export/registry'
 const NFS = `{ kind: nfs, url: '${EXPORT}' }`
@@ -22,8 +23,7 @@ hosts: { r1: 198.51.100.21, r2: 198.51.100.22 }
 registry: { hosts: [${hosts}], version: '2.8', secret: env:REGISTRY_SECRET }
 storage: ${storage}
 backup: { to: { directory: backups }, images: { ${storage === BUCKET ? 'elsewhere: a replica' : 'copy: true'} } }
-accept: [{ code: RB0523, reason: the tests read the archives }]
-`
+${acceptOpenRegistry({ code: 'RB0523', reason: 'the tests read the archives' })}`
 
 /** @param unreadHost a member beside r2 whose mounts cannot be read after the edit */
 async function applyThenEdit(applied: string, edited: string, unreadHost?: string): Promise<void> {

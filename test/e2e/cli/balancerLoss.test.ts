@@ -4,6 +4,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { getRecordPath } from '../../../src/diagnosis/record.ts'
 import { powerOff, powerOn } from '../../../src/simulated/faults/damage.ts'
 import { operate } from './operated.ts'
+import { acceptOpenRegistry } from '../../support/openRegistry.ts'
 
 const COMMON = `runbook: 1
 name: site
@@ -16,7 +17,7 @@ ucp: { version: 3.2.6, managers: [m1], adminPassword: env:UCP_ADMIN_PASSWORD }
 dtr: { version: 2.7.6, replicas: [a], externalUrl: https://dtr.example.com }
 loadBalancer: { kind: haproxy, hosts: [lb], dtr: { name: dtr.example.com, port: 443 } }
 `,
-  'the open registry': `registry: { version: '2.8', hosts: [a], secret: env:REGISTRY_SECRET, externalUrl: http://registry.example.com:5000 }
+  'the open registry': `${acceptOpenRegistry()}registry: { version: '2.8', hosts: [a], secret: env:REGISTRY_SECRET, externalUrl: http://registry.example.com:5000 }
 loadBalancer: { kind: haproxy, hosts: [lb], registry: { name: registry.example.com, port: 5000 } }
 `,
 }

@@ -5,6 +5,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { createBareSimulation } from '../../../src/os/bareHost.ts'
 import { loadPlaybook } from '../../../src/playbook/read.ts'
 import { operate } from './operated.ts'
+import { acceptOpenRegistry } from '../../support/openRegistry.ts'
 
 type Addresses = { readonly [name: string]: string }
 
@@ -52,7 +53,7 @@ it.each([
   [
     'the load balancer',
     `hosts: { lb1: 198.51.100.8 }
-registry: { hosts: [members], version: '2.8', secret: env:REGISTRY_SECRET }
+${acceptOpenRegistry()}registry: { hosts: [members], version: '2.8', secret: env:REGISTRY_SECRET }
 storage: { kind: nfs, url: 'nfs://198.51.100.40/export/registry' }
 loadBalancer: { kind: haproxy, hosts: [lb1], registry: { name: registry.example.com } }`,
   ],

@@ -12,6 +12,7 @@ import { getOsState } from '../../../src/os/bareHost.ts'
 import { getMutableSimulatedHostState } from '../../../src/steps/kinds/simulatedState.ts'
 import { installForTest, rewritePlaybook, type Operated, type Screen } from './operated.ts'
 import { listStore } from '../../support/folders.ts'
+import { acceptOpenRegistry } from '../../support/openRegistry.ts'
 
 const EXPORT = 'nfs://198.51.100.40/export/registry'
 const BUCKET = 'https://s3.example.com/images'
@@ -19,7 +20,7 @@ const NFS = `{ kind: nfs, url: "${EXPORT}" }`
 const S3 = '{ kind: s3, bucket: images, region: r, endpoint: "https://s3.example.com" }'
 const BACKUP =
   'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, images: { copy: true }, keep: 1 }\n'
-const ACCEPT = 'accept: [{ code: RB1123, reason: they are gone }]\n'
+const ACCEPT = acceptOpenRegistry({ code: 'RB1123', reason: 'they are gone' })
 const digestOf = (word: string): string => `sha256:${Buffer.from(word).toString('hex').padEnd(64, '0')}`
 
 async function succeed(site: Operated, command: string): Promise<Screen> {
@@ -44,7 +45,7 @@ describe('a loss in the open registry', () => {
       `runbook: 1
 name: own
 hosts: { r1: 192.0.2.1, r2: 192.0.2.2 }
-registry: { hosts: [r1, r2], version: '2.8', secret: "env:REGISTRY_SECRET" }
+${acceptOpenRegistry()}registry: { hosts: [r1, r2], version: '2.8', secret: "env:REGISTRY_SECRET" }
 storage: ${storage}
 ${more}`,
     )
@@ -142,11 +143,11 @@ ${more}`,
       await succeed(site, 'apply --yes')
     }
     expect(await expectLoss(site, /storage was wiped/)).toEqual(['runbook explain RB1123'])
-    rewritePlaybook(site, text => text + ACCEPT)
+    rewritePlaybook(site, text => text.replace(acceptOpenRegistry(), ACCEPT))
     expect((await succeed(site, 'apply --yes')).text).toMatch(
       /the loss of images is accepted.* delete the tags .* Only then delete the entry/,
     )
-    rewritePlaybook(site, text => text.replace(ACCEPT, ''))
+    rewritePlaybook(site, text => text.replace(ACCEPT, acceptOpenRegistry()))
     await succeed(site, 'status')
   })
 

@@ -20,6 +20,7 @@ import {
 } from './operated.ts'
 import { interceptCommands } from './wrapSessions.ts'
 import { listStore } from '../../support/folders.ts'
+import { acceptOpenRegistry } from '../../support/openRegistry.ts'
 
 const TAGS = ['team/app:1', 'team/app:2', 'team/web:1']
 const digestOf = (tag: string): string => `sha256:${Buffer.from(tag).toString('hex').padEnd(64, '0')}`
@@ -186,7 +187,7 @@ describe('the images of the open registry', () => {
   const playbookOn = (storage: string, images: string): string => `runbook: 1
 name: own
 hosts: { r1: { address: 192.0.2.1 }, r2: { address: 192.0.2.2 } }
-registry: { hosts: [r1, r2], version: '2.8', secret: "env:REGISTRY_SECRET" }
+${acceptOpenRegistry()}registry: { hosts: [r1, r2], version: '2.8', secret: "env:REGISTRY_SECRET" }
 storage: ${storage}
 backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, images: ${images}, keep: 1 }
 `
@@ -282,7 +283,9 @@ backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey },
     // A controller may die between the set and its assessment.
     rmSync(join(site.folder, 'backups/third/assessment.json'))
     expect((await site.type('runbook backup verify own.yml')).text).toContain('backup good is complete')
-    rewritePlaybook(site, text => `${text}accept: [{ code: RB1123, reason: the team has left }]\n`)
+    rewritePlaybook(site, text =>
+      text.replace(acceptOpenRegistry(), acceptOpenRegistry({ code: 'RB1123', reason: 'the team has left' })),
+    )
     await succeed(site, 'runbook backup create own.yml --set fourth --yes')
     expect(listStore(join(site.folder, 'backups'))).toEqual(['fourth'])
   })

@@ -7,6 +7,7 @@ import { missing, RealRegistry } from '../../unit/adapters/imageCopy/real.ts'
 import { captureIo } from './captureIo.ts'
 import { typed } from './readLine.ts'
 import { copyExamplesForSuite } from '../../support/tempFolder.ts'
+import { OPEN_REGISTRY_ACCEPTS } from '../../support/openRegistry.ts'
 
 const folder = copyExamplesForSuite()
 // Should a check of the flags fail to stop the command, it finds no host but this machine.
@@ -57,7 +58,13 @@ it.skipIf(missing !== undefined)('takes over a part of another registry, and giv
       externalUrl: own.url,
       secret: 'env:SECRET',
     }
-    const playbook = { runbook: 1, name: 'own', hosts: { r1: { address: '127.0.0.1' } }, registry }
+    const playbook = {
+      runbook: 1,
+      name: 'own',
+      hosts: { r1: { address: '127.0.0.1' } },
+      registry,
+      accept: OPEN_REGISTRY_ACCEPTS,
+    }
     writeFileSync(join(folder, 'own.yml'), JSON.stringify(playbook))
     const digest = await other.push('team/app', '1')
     await other.push('theirs/app', '1')

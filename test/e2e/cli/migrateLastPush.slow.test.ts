@@ -10,6 +10,7 @@ import { IMAGE, LIST, missing, RealRegistry } from '../../unit/adapters/imageCop
 import { TokenFront } from '../../unit/adapters/imageCopy/tokenFront.ts'
 import { captureIo } from './captureIo.ts'
 import { typed } from './readLine.ts'
+import { OPEN_REGISTRY_ACCEPTS } from '../../support/openRegistry.ts'
 
 if (missing !== undefined) process.stdout.write(`migrate --from is not tried: ${missing}\n`)
 
@@ -21,7 +22,13 @@ describe.skipIf(missing !== undefined)('migrate --from', () => {
     await Promise.all([old.start(), own.start(), front.start()])
     front.registryPort = old.port
     const registry = { hosts: ['r1'], version: '2.8', port: own.port, externalUrl: own.url, secret: 'env:S' }
-    const playbook = { runbook: 1, name: 'own', hosts: { r1: { address: '127.0.0.1' } }, registry }
+    const playbook = {
+      runbook: 1,
+      name: 'own',
+      hosts: { r1: { address: '127.0.0.1' } },
+      registry,
+      accept: OPEN_REGISTRY_ACCEPTS,
+    }
     writeFileSync(join(folder, 'own.yml'), JSON.stringify(playbook))
   })
   afterAll(async () => {

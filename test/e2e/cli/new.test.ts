@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto'
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -37,6 +38,34 @@ it.each([
   expect(await run(line), shown.out).toBe(0)
   expect(shown.err).toContain('next: runbook plan runbook.yml')
   expect(await run('plan runbook.yml --offline')).toBe(0)
+})
+
+it('gives a registry a login, and a certificate for its name that can be made anew', async () => {
+  const readCertificate = () => new X509Certificate(read('registry-cert.pem'))
+  expect(await run('new registry --domain corp.example'), shown.out).toBe(0)
+  expect(shown.out + shown.err).not.toMatch(/RB100[45]/)
+  expect(readCertificate().checkHost('registry.corp.example')).toBeDefined()
+  expect(read('.gitignore')).toContain('/registry-key.pem')
+  expect(statSync(join(folder, 'registry-key.pem')).mode & 0o777).toBe(0o600)
+
+  writeFileSync(join(folder, 'runbook.yml'), read('runbook.yml').replace('registry.corp', 'images.corp'))
+  expect(await run('validate runbook.yml')).not.toBe(0)
+  await expect(run('new certificate')).rejects.toThrow('registry-cert.pem is there already')
+  expect(await run('new certificate --force')).toBe(0)
+  expect(await run('validate runbook.yml'), shown.out).toBe(0)
+})
+
+it.each([
+  ['users', 'RB1005'],
+  ['certificates', 'RB1004'],
+])('refuses a registry without %s', async (key, code) => {
+  await run('new registry')
+  writeFileSync(
+    join(folder, 'runbook.yml'),
+    read('runbook.yml').replace(new RegExp(`^  ${key}:.*\\n(    .*\\n)*`, 'm'), ''),
+  )
+  expect(await run('validate runbook.yml')).toBe(10)
+  expect(shown.out + shown.err).toContain(`error[${code}]`)
 })
 
 it('asks for what the flags do not say, and again after a wrong answer', async () => {
@@ -115,7 +144,8 @@ it.each(['dtr', 'registry', 'swarm'])(
     expect(key).toMatch(/^AGE-SECRET-KEY-1/m)
     expect(statSync(join(folder, 'backup.agekey')).mode & 0o777).toBe(0o600)
     await run(`new ${kind} --force`)
-    expect([read('backup.agekey'), read('.gitignore')]).toEqual([key, 'mine\n/backup.agekey\n'])
+    const ofRegistry = kind === 'registry' ? '/registry-key.pem\n' : ''
+    expect([read('backup.agekey'), read('.gitignore')]).toEqual([key, `mine\n/backup.agekey\n${ofRegistry}`])
   },
 )
 

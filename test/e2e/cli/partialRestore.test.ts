@@ -12,6 +12,7 @@ import {
 import type { SimulationOptions } from '../../support/simulatedCluster.ts'
 import { type Operated, operateInstalled, operateOnce } from './operated.ts'
 import { interceptCommands, wrapSessions } from './wrapSessions.ts'
+import { acceptOpenRegistry } from '../../support/openRegistry.ts'
 
 let site: Operated
 afterEach(() => site.close())
@@ -25,7 +26,7 @@ async function type(code: number, command: string): Promise<string> {
 const REGISTRY = `runbook: 1
 name: site
 hosts: { r1: 198.51.100.21 }
-registry: { hosts: [r1], version: '2.8', secret: env:REGISTRY_SECRET }
+${acceptOpenRegistry()}registry: { hosts: [r1], version: '2.8', secret: env:REGISTRY_SECRET }
 storage: { kind: path, path: /srv/images }
 backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, images: { copy: true } }
 `

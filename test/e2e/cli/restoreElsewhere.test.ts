@@ -2,6 +2,7 @@ import { cpSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { installForTest, operate, rewritePlaybook, succeed } from './operated.ts'
+import { acceptOpenRegistry } from '../../support/openRegistry.ts'
 
 const HOSTS = `runbook: 1
 name: site
@@ -18,7 +19,7 @@ const IMAGES = `storage: { kind: nfs, url: nfs://198.51.100.40/export/images }
 backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, images: { copy: true } }
 `
 const DTR = `dtr: { version: 2.7.6, replicas: [w1], externalUrl: https://198.51.100.21 }\n${IMAGES}`
-const REGISTRY = `registry: { version: '2.8', hosts: [w2], secret: env:REGISTRY_SECRET }\n${IMAGES}`
+const REGISTRY = `${acceptOpenRegistry()}registry: { version: '2.8', hosts: [w2], secret: env:REGISTRY_SECRET }\n${IMAGES}`
 const STACK = `stacks: { shop: { files: [shop.yml], volumes: { orders: { copy: true } } } }\n${BACKUP}`
 const COMPOSE = `version: '3.8'
 services: { db: { image: 'db:1', volumes: ['orders:/data'], deploy: { placement: { constraints: [node.role == worker] } } } }

@@ -30,6 +30,7 @@ import { listStore } from '../../support/folders.ts'
 const REGISTRY = `runbook: 1
 name: shop
 hosts: { r1: 198.51.100.21 }
+accept: [{ code: RB1004, reason: only the test reaches the registry }]
 registry: { hosts: [r1], version: '2.8', secret: env:REGISTRY_SECRET, users: { ci: env:CI_PASSWORD } }
 storage: { kind: nfs, url: 'nfs://198.51.100.40/export/registry' }
 backup:

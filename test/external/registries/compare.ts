@@ -14,6 +14,7 @@ import { command, must, until } from '../../lab/command.ts'
 import { ARTIFACT_PROGRAMS, createArtifactClients } from '../../support/artifactClients.ts'
 import { whyMissing } from '../../support/programs.ts'
 import { RealRegistry } from '../../unit/adapters/imageCopy/real.ts'
+import { OPEN_REGISTRY_ACCEPTS } from '../../support/openRegistry.ts'
 
 const KILLS_EACH_WAY = 5
 const GITEA = '127.0.0.1:3000'
@@ -56,7 +57,7 @@ function countCopiedImages(): number {
 async function migrate(way: string, busyRepository?: string): Promise<void> {
   const main = join(import.meta.dirname, '../../../dist/main.cjs')
   const argv =
-    `${main} migrate own.yml --from http://${GITEA}/acme --username acme --password env:PASSWORD --yes --quiet-time 1s ${way}`.split(
+    `${main} migrate own.yml --from http://${GITEA}/acme --username acme --password env:PASSWORD --allow-public * --yes --quiet-time 1s ${way}`.split(
       ' ',
     )
   const client = new AbortController()
@@ -88,7 +89,13 @@ try {
   const registry = { hosts: ['r1'], version: '2.8', port: distribution.port, secret: 'env:UNUSED' }
   write(
     'own.yml',
-    JSON.stringify({ runbook: 1, name: 'own', hosts: { r1: { address: '127.0.0.1' } }, registry }),
+    JSON.stringify({
+      runbook: 1,
+      name: 'own',
+      hosts: { r1: { address: '127.0.0.1' } },
+      registry,
+      accept: OPEN_REGISTRY_ACCEPTS,
+    }),
   )
   await until('Gitea', 120_000, () => fetch(`http://${GITEA}/api/healthz`).catch(() => undefined))
   await run(`crane auth login ${GITEA} -u acme -p ${PASSWORD}`)

@@ -184,7 +184,19 @@ export function withKey<T extends object>(parent: T, key: string, value: unknown
 
 export function savePlaybook(site: Site, playbook: Playbook): void {
   site.playbook = playbook
-  writeFileSync(join(folder, fileOf(site)), stringify(withLogins(site.kind, withPlainBackups(playbook))))
+  writeFileSync(
+    join(folder, fileOf(site)),
+    stringify(withLogins(site.kind, withPlainBackups(withPlainHttp(playbook)))),
+  )
+}
+
+/** An operator who takes the registry's certificates away has chosen plain HTTP. */
+function withPlainHttp(playbook: Playbook & { readonly accept?: readonly object[] }): typeof playbook {
+  if (!playbook.registry || playbook.registry.certificates) return playbook
+  return {
+    ...playbook,
+    accept: [...(playbook.accept ?? []), { code: 'RB1004', reason: 'the network is trusted' }],
+  }
 }
 
 /** The judge reads the archives, so they are not encrypted. */

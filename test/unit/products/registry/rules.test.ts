@@ -50,8 +50,13 @@ it.each<[string, Topology, string[]]>([
     { ...topology, storage: { kind: 'gcs', bucket: 'b', rootDirectory: '', keyFile: { secret: 'env:K' } } },
     ['error RB1003'],
   ],
-  ['plain HTTP', { ...topology, registry: plain }, ['warning RB1004']],
-  ['no users', { ...topology, registry: open }, ['warning RB1005']],
+  ['plain HTTP', { ...topology, registry: plain }, ['error RB1004']],
+  [
+    'plain HTTP in a disposable copy',
+    { ...topology, registry: plain, copy: { disposable: true } },
+    ['warning RB1004'],
+  ],
+  ['no users', { ...topology, registry: open }, ['error RB1005']],
   ['no users, as is wanted', { ...topology, registry: open, accepts }, ['note RB1005']],
   [
     'a URL that misses the balancer',

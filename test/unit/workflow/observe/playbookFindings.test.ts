@@ -4,6 +4,7 @@ import { checkPlaybookRules } from '../../../../src/procedures/catalog/rules.ts'
 import { readPlaybook } from '../../../../src/playbook/read.ts'
 import { addPlaybookFindings } from '../../../../src/workflow/observe/playbookFindings.ts'
 import { compilePlanOffline } from '../../../../src/workflow/observe/observation.ts'
+import { acceptOpenRegistry } from '../../../support/openRegistry.ts'
 
 const PLAYBOOK = `runbook: 1
 name: test
@@ -13,7 +14,7 @@ hosts:
   spare: { address: 198.51.100.23 }
 registry: { hosts: [r1, r2], version: '2.8', secret: 'env:SECRET' }
 storage: { kind: s3, bucket: images, region: eu-south-2 }
-accept: [{ code: RB1008, reason: left over from an earlier version }]
+${acceptOpenRegistry({ code: 'RB1008', reason: 'left over from an earlier version' })}
 `
 
 it('gives a plan every finding of validate, once', () => {
