@@ -110,10 +110,7 @@ async function load(
   rememberSetValues(path, file, set)
   // TLS certificates are checked later, once the plan exists: a bad certificate matters only if the plan uses it.
   const source = io.cwd === workingFolder() ? file : path
-  const rateAll = (findings: readonly Finding[]) => (toleratesRisks ? findings.map(tolerateRisk) : findings)
-  const checked = await loadWithAllRules(rules =>
-    loadPlaybook(source, topology => rateAll(rules(topology)), set),
-  )
+  const checked = await loadWithAllRules(rules => loadPlaybook(source, rules, set), { toleratesRisks })
   const blanks = needsNoVariables ? listUnsetVariables(checked).map(name => `${name}=`) : []
   // The rules are left out, since they would judge the blank values.
   const loaded = blanks.length > 0 ? loadPlaybook(source, () => [], [...set, ...blanks]) : checked
@@ -170,8 +167,9 @@ async function load(
       ...(storage && { storage }),
       hostsFrom: undefined,
     })
-    const other = await loadWithAllRules(rules =>
-      readPlaybook(text, path, createLocalFileReader(folder), one => rules(one).map(tolerateRisk), set),
+    const other = await loadWithAllRules(
+      rules => readPlaybook(text, path, createLocalFileReader(folder), rules, set),
+      { toleratesRisks: true },
     )
     return other.topology && { ...clients.redirect(other.topology), ...additions }
   }
@@ -219,7 +217,7 @@ function describeCopyForBackups(path: string, { source, bases = [], written }: L
 
 export function checkPlaybook(path: string, setValues: readonly string[] = []): Promise<LoadedPlaybook> {
   const checkCertificates: Rules = topology => checkCustomCertificates(topology, dirname(path))
-  return loadWithAllRules(rules => loadPlaybook(path, rules, setValues), checkCertificates)
+  return loadWithAllRules(rules => loadPlaybook(path, rules, setValues), { checkFiles: checkCertificates })
 }
 
 /** Validates a playbook that is given as text. Any file that it refers to is reported as missing. */
@@ -242,12 +240,16 @@ async function redirectInheritedClients(
 /** Loads and validates a playbook. The slow-loading template engines are imported only if it has custom steps. */
 export async function loadWithAllRules(
   read: (rules: Rules) => LoadedPlaybook,
-  checkFiles: Rules = () => [],
+  { checkFiles = () => [], toleratesRisks }: { checkFiles?: Rules; toleratesRisks?: true | undefined } = {},
 ): Promise<LoadedPlaybook> {
+  const check = (topology: Topology, more: readonly Finding[] = []): readonly Finding[] => {
+    const findings = checkPlaybookRules(topology, [...checkFiles(topology), ...more])
+    return toleratesRisks ? findings.map(tolerateRisk) : findings
+  }
   let loadedTopology: Topology | undefined
   const loaded = read(topology => {
     loadedTopology = topology
-    return checkPlaybookRules(topology, checkFiles(topology))
+    return check(topology)
   })
   if (!loadedTopology?.steps?.length && !loadedTopology?.services) return loaded
   const [{ loadInterpretersForPlaybook }, { products }] = await Promise.all([
@@ -257,9 +259,9 @@ export async function loadWithAllRules(
   await loadInterpretersForPlaybook(loadedTopology)
   const customStepProducts = products.filter(product => product.place ?? product.followsCustomSteps)
   return loaded.recheckWithRules(topology =>
-    checkPlaybookRules(topology, [
-      ...checkFiles(topology),
-      ...customStepProducts.flatMap(product => product.rules(topology)),
-    ]),
+    check(
+      topology,
+      customStepProducts.flatMap(product => product.rules(topology)),
+    ),
   )
 }

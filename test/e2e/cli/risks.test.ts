@@ -39,6 +39,12 @@ describe('an error that is a risk', () => {
     expect([code, text]).toEqual([exits.invalid, expect.stringContaining('RB0523')])
   })
 
+  it('stops no backup of a playbook with custom steps, which is checked twice', async () => {
+    const site = await installWithRisk()
+    editPlaybook(site, '# no acceptance', 'steps: [{ name: Tools, package: curl }]')
+    await expectRiskAfter(site, 'runbook backup create risky.yml --yes')
+  })
+
   it('keeps the verdict from ok until it is accepted, and status names its fix', async () => {
     const site = await installWithRisk()
     await expectRiskAfter(site, 'runbook backup create risky.yml --yes')
