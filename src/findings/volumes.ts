@@ -23,6 +23,14 @@ export const volumeRulesDocs = {
     why: "Each entry under a stack's `volumes` names a volume or the path of a bind mount that a service has, and has exactly one of `database`, `copy`, `dump`, `elsewhere` and `disposable`. Only a local volume that lies on one node can be copied or dumped.",
     fix: 'Correct the entry. For a volume with a driver, or with a copy on each node, write `elsewhere` or `disposable`.',
   },
+  RB1472: {
+    severity: 'error',
+    isRisk: true,
+    acceptable: true,
+    title: "A stack's files and database are saved at different moments",
+    why: 'The application goes on writing between the dump and the copy. After a restore, the database may then name files that are missing, or lack the rows for files that are there. A stack with both must say `stop: true` or `stop: false` beside each `copy`. After that choice, a backup without one stop for all only has this as a note.',
+    fix: "Add `stop: true` beside each `copy` of the stack. The services that mount those volumes then stay stopped for the dumps too. A dump that runs in the application's own container cannot be made during its stop: give that volume `copy` and `stop` in place of the dump. If the files need not agree with the database, write `stop: false`.",
+  },
 } as const satisfies FindingDocs
 
 export const volumeDocs = {
@@ -244,12 +252,5 @@ export const volumeDocs = {
     title: 'A database changed while its files were copied',
     why: 'By their names, the files that changed belong to PostgreSQL, MariaDB, MySQL, MongoDB, SQLite, etcd or LMDB. The copy mixes earlier and later states, and may not open. Such a backup replaces no older one and exits with 21, and `status` says AT RISK, until a later one is whole or you accept this code.',
     fix: 'Add `stop: true` beside `copy`, or replace `copy` by `database`, or by `dump` and `load`. Then make a new backup.',
-  },
-  RB1472: {
-    severity: 'note',
-    acceptable: true,
-    title: "A stack's files and database are saved at different moments",
-    why: 'The application goes on writing between the dump and the copy. After a restore, the database may then name files that are missing, or lack the rows for files that are there.',
-    fix: "Add `stop: true` beside each `copy` of the stack. The services that mount those volumes then stay stopped for the dumps too. A dump that runs in the application's own container cannot be made during its stop: give that volume `copy` and `stop` in place of the dump.",
   },
 } as const satisfies HostFindingDocs

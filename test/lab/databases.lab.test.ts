@@ -154,7 +154,7 @@ describe.skipIf(reason !== undefined)('known databases on a real swarm', () => {
   test("the trial names the flaws of people's own commands", async () => {
     site.set('stacks.shop.volumes.orders', OWN.withoutRoles)
     site.set('stacks.shop.volumes.stock', OWN.replacingHealthUser)
-    site.set('stacks.shop.volumes.notes', { copy: true })
+    site.set('stacks.shop.volumes.notes', { copy: true, stop: false })
     site.set('backup.trial', true)
     // The copy takes a moment only, so it needs a faster writer.
     await site.lab

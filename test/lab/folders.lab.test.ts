@@ -38,7 +38,7 @@ describe.skipIf(reason !== undefined)('data in bind mounts, of services that are
     editCompose(site, 'node.hostname == w1', 'node.role == worker')
     site.set('stacks.shop.volumes', {
       '/srv/shop/orders': { database: 'postgresql' },
-      '/srv/html': { copy: true },
+      '/srv/html': { copy: true, stop: false },
     })
     await loadShopImages(site)
     await on('w1', 'mkdir -p /srv/shop/orders')

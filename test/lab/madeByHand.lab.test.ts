@@ -39,7 +39,7 @@ describe.skipIf(reason !== undefined)('a swarm with things that were made by han
     await labDown()
     const lab = await labUp({ hosts: ['m1', 'm2'], images: false })
     const version = await lab.host('m1').must('docker version -f {{.Server.Version}} | cut -d . -f 1,2')
-    site = await placeNewPlaybook(lab, ['swarm', '--docker', version, '--managers', lab.host('m1').address])
+    site = await placeNewPlaybook(lab, ['swarm', '--docker', '26.1', '--managers', lab.host('m1').address])
     site.set('name', 'tools')
     site.set('hosts', { m1: lab.host('m1').address })
     site.set('swarm', { managers: ['m1'] })

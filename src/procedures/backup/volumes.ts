@@ -101,9 +101,10 @@ export function planVolumeBackup(topology: Topology, facts: Facts, target: Backu
 }
 
 function checkMoments(topology: Topology, parts: readonly DataPart[]): readonly Finding[] {
-  return listStacksFromDifferentMoments(topology, parts).map(({ stack, message }) =>
-    createFinding('RB1472', ['stacks', stack, 'volumes'], message),
-  )
+  return listStacksFromDifferentMoments(topology, parts).map(({ stack, message }) => ({
+    ...createFinding('RB1472', ['stacks', stack, 'volumes'], message),
+    severity: 'note',
+  }))
 }
 
 function chooseSource(topology: Topology, facts: Facts, located: Located): Source | Finding {

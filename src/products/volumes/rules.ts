@@ -3,7 +3,14 @@ import { suggestName } from '../../plan/nearest.ts'
 import type { VolumeDecision } from '../../playbook/stacks.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { checkStacks } from '../stacks/rules.ts'
-import { findDumpingService, isBackedUp, isDatabaseServer, listVolumes, type Volume } from './declared.ts'
+import {
+  findDumpingService,
+  getVolumePlaybookPath,
+  isBackedUp,
+  isDatabaseServer,
+  listVolumes,
+  type Volume,
+} from './declared.ts'
 
 const KINDS = ['database', 'copy', 'dump', 'elsewhere', 'disposable'] as const
 /** The keys that make sense only beside another. */
@@ -21,11 +28,25 @@ export function checkVolumeDecisions(topology: Topology): readonly Finding[] {
     return []
   return stacks.flatMap(stack => {
     const volumes = listVolumes(topology).filter(volume => volume.stack === stack)
-    return Object.entries(stack.volumes ?? {}).flatMap(([key, decision]) => {
+    const violations = Object.entries(stack.volumes ?? {}).flatMap(([key, decision]) => {
       const [message, help] = findViolation(key, decision, volumes) ?? []
       const path = ['stacks', stack.name, 'volumes', key]
       return message === undefined ? [] : createFinding('RB1440', path, `volume ${key} ${message}`, help)
     })
+    return violations.length > 0 || !topology.backup ? violations : checkStopIsChosen(volumes)
+  })
+}
+
+/** A stop costs downtime, and without one the files and the database may not agree. Only the playbook can choose. */
+function checkStopIsChosen(volumesOfStack: readonly Volume[]): readonly Finding[] {
+  const database = volumesOfStack.find(({ decision }) => decision?.database ?? decision?.dump)
+  if (!database) return []
+  const undecided = volumesOfStack.filter(({ decision }) => decision?.copy && decision.stop === undefined)
+  return undecided.map(volume => {
+    const message = `the files in volume ${volume.key} and the database in ${database.key} would be saved at different moments, and may not agree`
+    const help =
+      "add 'stop: true' beside 'copy', which stops its services during the backup; or 'stop: false' if they need not agree"
+    return createFinding('RB1472', getVolumePlaybookPath(volume), message, help)
   })
 }
 

@@ -81,7 +81,7 @@ describe("a drill is judged against production's playbook", () => {
   })
 
   it.each([
-    ['says that files and database are from different moments', '', 1],
+    ['says that files and database are from different moments', ', stop: false', 1],
     ['does not say so of a backup with a stop', ', stop: true', 0],
   ])('%s', async (_, stop, count) => {
     const site = await open()

@@ -184,12 +184,20 @@ describe('a plan', () => {
   })
 
   it.each([
-    ['uploads: { copy: true }', 'upload: { copy: true }', "did you mean 'uploads'"],
-    ['uploads: { copy: true }', 'uploads: { copy: true, disposable: true }', 'has copy and disposable'],
+    ['uploads: { copy: true, stop: false }', 'upload: { copy: true }', "did you mean 'uploads'"],
+    [
+      'uploads: { copy: true, stop: false }',
+      'uploads: { copy: true, disposable: true }',
+      'has copy and disposable',
+    ],
     ['postgresql }', 'postgresql, load: psql }', "has 'load' without 'dump'"],
     ['postgresql }', 'sqlite, count: wc }', "has 'count' without 'dump'"],
-    ['uploads: { copy: true }', 'uploads: { dump: cat x }', "has 'dump' without 'load'"],
-    ['uploads: { copy: true }', 'uploads: { dump: a, load: b, service: db }', "under 'service': web"],
+    ['uploads: { copy: true, stop: false }', 'uploads: { dump: cat x }', "has 'dump' without 'load'"],
+    [
+      'uploads: { copy: true, stop: false }',
+      'uploads: { dump: a, load: b, service: db }',
+      "under 'service': web",
+    ],
   ])('of %s as %s is invalid', async (before, after, message) => {
     await openShop()
     editPlaybook(site, before, after)
@@ -422,14 +430,14 @@ describe('a backup', () => {
 
   it('names each volume that it lacks, in every command', async () => {
     await openShop()
-    editPlaybook(site, '      uploads: { copy: true }\n', '')
+    editPlaybook(site, / {6}uploads: .*\n/, '')
     expect(await run('backup create FILE --yes')).toMatchObject({
       code: 21,
       text: expect.stringContaining(
         'in the backup: volume shop_orders (20 rows) not in the backup: volume shop_uploads',
       ) as string,
     })
-    addToPlaybook('      uploads: { copy: true }\n')
+    addToPlaybook('      uploads: { copy: true, stop: false }\n')
     expect(await succeed('backup verify FILE')).toContain('not in the backup: volume shop_uploads')
     expect(await succeed('restore FILE --dry-run')).toContain('not in the backup: volume shop_uploads')
     expect((await run('status FILE')).text).toMatch(/AT RISK.*does NOT cover volume shop_uploads/)
@@ -449,7 +457,7 @@ describe('a backup', () => {
         },
       })),
     )
-    editPlaybook(site, '{ copy: true }', '{ copy: true, stop: true }')
+    editPlaybook(site, 'stop: false', 'stop: true')
     const failed = await run('backup create FILE --yes')
     expect([failed.code, failed.text]).toEqual([
       15,
@@ -465,7 +473,7 @@ describe('a backup', () => {
     expect(await succeed('plan FILE')).toContain('no changes')
   })
 
-  const WITH_STOP = ['{ copy: true }', '{ copy: true, stop: true }'] as const
+  const WITH_STOP = ['stop: false', 'stop: true'] as const
   const isRunning = (service: string): boolean => getService(service)?.spec.Mode.Replicated?.Replicas === 1
 
   /** Notes each dump and copy with the services that run meanwhile. */
@@ -485,6 +493,19 @@ describe('a backup', () => {
     )
     return seen
   }
+
+  it('without a choice about the stop is made, but is a risk that refuses apply', async () => {
+    await openShop()
+    editPlaybook(site, ', stop: false', '')
+    expect(await run('apply FILE --yes')).toMatchObject({
+      code: 10,
+      text: expect.stringContaining('RB1472') as string,
+    })
+    expect(await run('backup create FILE --yes')).toMatchObject({
+      code: 21,
+      text: expect.stringContaining('risk[RB1472]') as string,
+    })
+  })
 
   it('without a stop says that files and database are from different moments', async () => {
     await openShop()
@@ -537,7 +558,7 @@ describe('a backup', () => {
     editFile(site, COMPOSE, 'services:\n', `services:\n  importer: ${importer}\n`)
     editPlaybook(
       site,
-      'uploads: { copy: true }',
+      'uploads: { copy: true, stop: false }',
       'uploads: { disposable: true }\n      shared: { copy: true, stop: true }',
     )
     await succeed('apply FILE --yes')
@@ -668,7 +689,7 @@ describe('a restore', () => {
     untieDatabase()
     editFile(site, COMPOSE, "postgresql/data']", "postgresql/data', 'log:/log']")
     editFile(site, COMPOSE, '  orders:\n', '  orders:\n  log:\n')
-    addToPlaybook('      log: { copy: true }\n')
+    addToPlaybook('      log: { copy: true, stop: false }\n')
     await succeed('apply FILE --yes')
     addRows(site.simulation, 'shop_log', ['entry'])
     await succeed('backup create FILE --yes')
@@ -861,7 +882,7 @@ describe('data outside of its volume', () => {
     const refusal = { code: 12, text: expect.stringMatching(/RB1450.*replaces that task/) as string }
     expect(await run('apply FILE --yes')).toMatchObject(refusal)
     editFile(site, COMPOSE, /data'\]([^]*)/, "data', 'moved:/pg']$1  moved:\n")
-    addToPlaybook('      moved: { copy: true }\n')
+    addToPlaybook('      moved: { copy: true, stop: false }\n')
     expect(await run('apply FILE --yes')).toMatchObject(refusal)
     const copy = newVolume(site.simulation.clockMs)
     readEngineState(site.simulation, 'w1').volumes['shop_moved'] = { ...copy, files: { row: 'tea' } }

@@ -6,7 +6,7 @@ import { exits } from '../../../src/adapters/terminal/exit.ts'
 import type { Playbook } from '../../../src/playbook/generated/schema.gen.ts'
 
 /** The risks that stored playbooks have, by the section that has them. */
-const RISKS = { backup: ['RB0523', 'RB0526'] } as const
+const RISKS = { backup: ['RB0523', 'RB0526', 'RB1472'] } as const
 
 /** Accepts the risks in an unpacked folder, if the command would be refused for them, or is `status`. Others get the playbooks as stored. */
 export function acceptRisksFor(line: string, folder: string): void {

@@ -27,7 +27,10 @@ export const volumesKind: Omit<Kind, 'base'> = {
       store: {
         files: ['files/store.yml'],
         variables: { TAG: '16', ORDERS_ON: tieTo('w1'), UPLOADS_ON: tieTo('w2') },
-        volumes: { orders: { dump: 'dump', load: 'load', count: 'count' }, uploads: { copy: true } },
+        volumes: {
+          orders: { dump: 'dump', load: 'load', count: 'count' },
+          uploads: { copy: true, stop: false },
+        },
       },
     },
   },

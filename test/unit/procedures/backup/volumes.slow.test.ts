@@ -79,7 +79,7 @@ async function countConcurrentSteps(uploads: VolumeDecision) {
 }
 
 it('a first backup copies on two nodes while it records on the manager, and does nothing beside a stop', async () => {
-  expect(await countConcurrentSteps({ copy: true })).toEqual({ running: 3, duringStop: 0 })
+  expect(await countConcurrentSteps({ copy: true, stop: false })).toEqual({ running: 3, duringStop: 0 })
   expect(await countConcurrentSteps({ copy: true, stop: true })).toEqual({ running: 1, duringStop: 1 })
 })
 
@@ -90,7 +90,7 @@ describe('after a fault at any call and a resume, no service stays stopped and t
   })
 
   it('in a backup of two nodes at the same time', async () => {
-    const { topology, setup } = await openShop({ copy: true })
+    const { topology, setup } = await openShop({ copy: true, stop: false })
     expect(await listOutcomes(topology, setup, creating('volumes'))).toEqual(['done false true false kept'])
   })
 
