@@ -484,7 +484,7 @@ describe('plays', () => {
   it('come from any editor', () => {
     const text =
       '\uFEFF---\r\n- hosts: all\r\n  tasks:\r\n  - name: A\r\n    shell: |\r\n      id\r\n      who\r\n'
-    expect(stepsOf(made(text))).toMatchObject([{ name: 'A', command: { shell: 'id\nwho' } }])
+    expect(stepsOf(made(text))).toMatchObject([{ name: 'A', command: { argv: ['sh', '-c', 'id\nwho'] } }])
     expect(importPlays('- apt: name=x\n', options)).toMatchObject({
       message: expect.stringContaining('this file has tasks') as string,
     })

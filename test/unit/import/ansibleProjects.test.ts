@@ -189,11 +189,16 @@ describe('a result', () => {
     expect(importTasks(remove).steps).toEqual([{ name: 'Remove', command: { argv: ['rm', '-v', '/srv/x'] } }])
     const { playbook, load } = importTasks(
       remove,
-      `{ shell: "echo {{ hostvars[groups.manager[0]].r.stdout }}" }`,
+      `{ command: "echo {{ hostvars[groups.manager[0]].r.stdout }}" }`,
     )
     expect(playbook.facts).toMatchObject({ r_stdout_c: { host: 'c', after: 'Remove' } })
     expect(load().findings).toEqual([])
     expect(load().selectedEntries[0]?.steps[0]?.risk).toBe('irreversible')
+  })
+
+  it('is refused as a part of a script, where it would run as code', () => {
+    const { load } = importTasks('{ command: make, register: r }', '{ shell: "echo {{ r.stdout }}" }')
+    expect(load().findings).toMatchObject([{ code: 'RB0968' }])
   })
 
   it('can be tested by a filter, as before Ansible 2.9', () => {

@@ -1,0 +1,3 @@
+vars: { port: 80 }
+steps:
+  - { name: Answers, waitFor: { port: '${{ vars.port }}' } }
