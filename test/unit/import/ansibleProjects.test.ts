@@ -189,16 +189,20 @@ describe('a result', () => {
     expect(importTasks(remove).steps).toEqual([{ name: 'Remove', command: { argv: ['rm', '-v', '/srv/x'] } }])
     const { playbook, load } = importTasks(
       remove,
-      `{ command: "echo {{ hostvars[groups.manager[0]].r.stdout }}" }`,
+      `{ shell: "echo {{ hostvars[groups.manager[0]].r.stdout }}" }`,
     )
     expect(playbook.facts).toMatchObject({ r_stdout_c: { host: 'c', after: 'Remove' } })
     expect(load().findings).toEqual([])
     expect(load().selectedEntries[0]?.steps[0]?.risk).toBe('irreversible')
   })
 
-  it('is refused as a part of a script, where it would run as code', () => {
-    const { load } = importTasks('{ command: make, register: r }', '{ shell: "echo {{ r.stdout }}" }')
-    expect(load().findings).toMatchObject([{ code: 'RB0968' }])
+  it('becomes an argument of a script, and is refused where it would run as code', () => {
+    const use = (script: string) => importTasks('{ command: make, register: r }', `{ shell: "${script}" }`)
+    expect(use('echo {{ r.stdout }} >/a').steps[1]).toMatchObject({
+      command: { argv: ['sh', '-c', 'echo "${1}" >/a', 'sh', '${{ facts.r_stdout }}'] },
+    })
+    for (const script of ['rm -r /srv/{{ r.stdout }}', 'ssh db echo {{ r.stdout }}'])
+      expect(use(script).load().findings).toMatchObject([{ code: 'RB0968' }])
   })
 
   it('can be tested by a filter, as before Ansible 2.9', () => {

@@ -1,3 +1,4 @@
+import { listInterpretedWords } from '../../../steps/language/interpretedWords.ts'
 import { isOneCommandList } from '../../../steps/language/stopAtFirstError.ts'
 import { splitWordsBeforeComment } from '../../shellWords.ts'
 import { type ModuleArgs, parseKeyValuePairs } from '../args.ts'
@@ -37,7 +38,10 @@ const createCommandConverter =
     )
     const line = rest === '' ? stringifyValue(args.take('cmd')) : rest
     const script = isShell ? convertString(line, task.scope) : undefined
-    const words = script === undefined ? readCommandArgv(line, args, task) : [program ?? 'sh', '-c', script]
+    const words =
+      script === undefined
+        ? readCommandArgv(line, args, task)
+        : [program ?? 'sh', '-c', ...withResultsAsArguments(script, task)]
     if (words.length === 0 || script === '') throw new UnsupportedError('there is no command')
     const options = omitUndefined({
       stdin: stdin && (addsNewline ? appendNewlineUnlessEmpty(stdin, task) : stdin),
@@ -66,6 +70,24 @@ const createCommandConverter =
       program === undefined
     return { command: { ...(isPlainShell ? { shell: script } : { argv }), ...goal, ...options } }
   }
+
+/**
+ * Returns the words after `sh -c`. An earlier step's output would run as code inside a script, so it becomes an argument if it
+ * is a word of its own there. runbook refuses it anywhere else.
+ */
+function withResultsAsArguments(script: string, { scope }: TaskContext): readonly string[] {
+  const results: string[] = []
+  const withParameters = script.replaceAll(/(?<= )\$\{\{ facts\.\w+ \}\}(?=\s|$)/g, word =>
+    scope.fields.store.facts.usesSavedResult(word) ? `"\${${results.push(word)}}"` : word,
+  )
+  const written = script.replaceAll(/\$\{\{.*?\}\}/g, 'VALUE')
+  const hasQuotesOrParameters = /['"`(\\]|<<|\$\{?[\d@*#]|\b(?:set|shift|eval)\b/.test(written)
+  const startsInterpreter =
+    listInterpretedWords(written.split(/[\s;&|]+/)).length > 0 || /\| *\S*sh\b/.test(written)
+  if (results.length === 0 || hasQuotesOrParameters || startsInterpreter) return [script]
+  scope.warn("an earlier step's output is one argument here, and Ansible splits it at blanks")
+  return [withParameters, 'sh', ...results]
+}
 
 /** Under `shell`, a script stops at its first error, and facts are quoted. Ansible does neither, and nor does `argv`. */
 function meansTheSameUnderShell(script: string, { scope }: TaskContext): boolean {
