@@ -65,6 +65,7 @@ function createStreamIo(colour: boolean | undefined, noInput: boolean): Io {
     coloured,
     terminal: canRedraw ? { stream: stderr, style: errStyle, unicode: supportsUnicode(env) } : undefined,
     interactive,
+    isScreen: interactive && stdout.isTTY,
     ...(mayHavePipedInput() && { readInput: () => process.stdin }),
     env,
     cwd: process.cwd(),

@@ -1,7 +1,7 @@
 import { type Finding, withoutErrorsCausedByOtherErrors } from '../findings/finding.ts'
 import { digest } from '../plan/canonical.ts'
 import { filterStepsKeepingDependencies } from '../plan/dependencies.ts'
-import type { Facts } from '../plan/fact.ts'
+import { factKey, type Facts } from '../plan/fact.ts'
 import { MAJORITY_LOSS_CODE } from '../plan/majority.ts'
 import { comesFromPlaybook, selectsUntaggedBuiltInSteps } from '../plan/only.ts'
 import { sortByDependencies } from '../plan/order.ts'
@@ -60,7 +60,7 @@ export function completePlan(
   return {
     format: 'runbook.plan/1',
     name,
-    from: { playbook, facts: digest(Object.fromEntries(withoutVolatileOrSecretFacts(products, facts))) },
+    from: { playbook, facts: digest(Object.fromEntries(selectFactsForReview(products, draft, facts))) },
     hosts: Object.fromEntries(Object.entries(hosts).sort(([a], [b]) => (a < b ? -1 : 1))),
     ...draft,
     ...(continues && { continues }),
@@ -82,10 +82,33 @@ function selectProducts(topology: Topology, products: readonly Product[]): reado
   return selectedNames ? wantedProducts.filter(({ name }) => selectedNames.includes(name)) : wantedProducts
 }
 
-/**
- * Returns the host facts to include in a plan's checksum. Leaves out secrets, and values that change on their
- * own (such as the time).
- */
+/** Returns the facts that a saved plan stores, and that its digest covers. They tell nothing of the text of a host's file. */
+export function selectFactsForReview(
+  products: readonly Product[],
+  { steps }: PlanDraft,
+  facts: Facts,
+): Facts {
+  const concealing = new Map(
+    products
+      .flatMap(product => product.facts.filter(fact => 'conceal' in fact))
+      .map(fact => [fact.name, fact]),
+  )
+  const checks = steps.flatMap(step => [...step.goal, ...(step.onlyFor ?? [])])
+  const checksByKey = Map.groupBy(
+    checks.filter(({ fact }) => concealing.has(fact)),
+    factKey,
+  )
+  const selected = new Map(withoutVolatileOrSecretFacts(products, facts))
+  for (const [key, answer] of selected) {
+    const fact = concealing.get(key.slice(0, key.indexOf('@')))
+    if (!fact?.conceal || answer === null) continue
+    const expected = (checksByKey.get(key) ?? []).map(({ is }) => is)
+    selected.set(key, fact.conceal(answer, expected))
+  }
+  return selected
+}
+
+/** Leaves out secrets, and values that change on their own (such as the time). */
 export function withoutVolatileOrSecretFacts(products: readonly Product[], facts: Facts): Facts {
   const unstableFacts = products
     .flatMap(product => product.facts)

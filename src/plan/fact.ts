@@ -70,6 +70,11 @@ export interface Fact<Answer extends Json = Json> {
    * lacks only such answers, the step prints this line and is done.
    */
   readonly warningIfUnmet?: string
+  /**
+   * Returns the answer as a saved plan stores it: without a part of a host's file, or a digest from which that could be guessed.
+   * What one of the plan's checks expects must stay, so that each check gives the same result.
+   */
+  conceal?(answer: Answer, expected: readonly Json[]): Json
   probe(args: Json | undefined): Probe
   /** Lets the queries to one host share commands. Returns for each the arguments of a query whose output answers it too. */
   combineQueryArgs?(allArgs: readonly Json[]): readonly Json[]

@@ -406,6 +406,7 @@ export type FactName =
   | 'step.reboot'
   | 'step.remaining'
   | 'step.same'
+  | 'step.seal'
   | 'step.secretAnswer'
   | 'step.sysctl'
   | 'step.system'

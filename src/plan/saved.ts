@@ -42,7 +42,7 @@ export interface SavedPlan {
   /** The position of each host in the playbook, as `file:line:column`. */
   readonly places: { readonly [host: HostName]: string }
   /**
-   * Text that is needed to display the plan's changes. Secrets are masked, as are lines that only a file's owner may read.
+   * Text that is needed to display the plan's changes. Secrets are masked, as are lines that only a host's file has.
    * There are three kinds of entry:
    * - Key `host:path`: the current content of that file, or null if the file is missing.
    * - A step id as key: the diff of the file that the step edits.

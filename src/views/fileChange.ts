@@ -53,15 +53,26 @@ function listFileChangesFromLineEdit(step: Step, currentFiles: CurrentFiles): re
 }
 
 /** Returns a unified diff with secrets masked. */
-export function diffFileWithSecretsMasked(path: string, before: string | null, after: string): string {
-  return buildUnifiedDiff(path, before === null, maskOldText(before ?? '', after), after, 3).diff
+export function diffFileWithSecretsMasked(
+  path: string,
+  before: string | null,
+  after: string,
+  hidesOldLines = false,
+): string {
+  return buildUnifiedDiff(path, before === null, maskOldText(before ?? '', after, hidesOldLines), after, 3)
+    .diff
 }
 
 /**
- * Returns the diff of an edit to a file that is not world-readable. It has no context, and shows only the lines of `ownText`,
+ * Returns the diff of an edit for readers who may not see the host's file. It has no context, and shows only the lines of `ownText`,
  * which is the playbook's. Any other line may hold a secret that no pattern finds, even if the edit changes a part of it.
  */
-export function diffPrivateFile(path: string, before: string | null, after: string, ownText: string): string {
+export function diffOwnLinesOnly(
+  path: string,
+  before: string | null,
+  after: string,
+  ownText: string,
+): string {
   const { diff } = buildUnifiedDiff(path, before === null, maskOldText(before ?? '', after, true), after, 0)
   const ownLines = new Set(escapeForDisplay(maskSecrets(ownText)).split('\n'))
   const hideUnlessOwn = (line: string): string =>
@@ -139,7 +150,7 @@ function noteWhatDiffDoesNotShow(
   const { values: secretCount, lines: lineCount } = countHiddenChanges(maskedBefore)
   const notes: string[] = []
   if (secretCount > 0) notes.push(pluralize(secretCount, 'hidden value differs', 'hidden values differ'))
-  if (lineCount > 0) notes.push(`${pluralize(lineCount, 'line')} removed that not everybody may read`)
+  if (lineCount > 0) notes.push(`${pluralize(lineCount, 'old line')} not shown`)
   return notes.length === 0 ? {} : { note: notes.join(', ') }
 }
 

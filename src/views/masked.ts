@@ -5,7 +5,7 @@ import { SECRET_WORDS } from '../plan/secretNames.ts'
 const HIDDEN = '(hidden)'
 /** Shown in a diff in place of a secret whose value changes. */
 const HIDDEN_CHANGED = '(hidden, differs)'
-/** Shown in a diff in place of a line of a file that is not world-readable. */
+/** Shown in a diff in place of a line that only the host's file has. */
 export const HIDDEN_LINE = '(hidden line)'
 
 const VALUE = String.raw`("(?:[^"\\\n]|\\.)*"|"[^"\n]*"|'(?:[^'\n]|'')*'|[^\s,;#"'][^\s,;"']*)`
@@ -85,9 +85,9 @@ function isFalseSecretMatch(lineStart: string, prefix: string, matchedValue: str
 
 /**
  * Hides the secrets in the "before" side of a diff. A secret whose value changes is shown as '(hidden, differs)'.
- * @param isPrivate if true, removed lines are hidden completely
+ * @param hidesOldLines if true, removed lines are hidden completely
  */
-export function maskOldText(before: string, after: string, isPrivate = false): string {
+export function maskOldText(before: string, after: string, hidesOldLines = false): string {
   const marked = (text: string): readonly string[] => replaceSecrets(text, toHashMarker).split('\n')
   const [old, next] = [marked(before), marked(after)]
   const changes = diffArrays([...old], [...next])
@@ -99,7 +99,7 @@ export function maskOldText(before: string, after: string, isPrivate = false): s
       if (isNew) return []
       if (!removed) return value.map(removeHashMarkers)
       return value.map(line => {
-        if (isPrivate) return line === '' ? line : HIDDEN_LINE
+        if (hidesOldLines) return line === '' ? line : HIDDEN_LINE
         // If only a secret changed, the diff's old and new line would look identical once masked, so label the secret as
         // changed.
         const looksUnchanged = maskedAddedLines.has(removeHashMarkers(line))

@@ -47,6 +47,8 @@ export interface Io {
   /** Terminal for animated progress. Undefined if the output must be plain lines. */
   readonly terminal: Terminal | undefined
   readonly interactive: boolean
+  /** True if all output goes to a person's terminal, and none to a file, a pipe or the log of a CI job. */
+  readonly isScreen?: boolean
   /** Opens standard input. Absent if that is a terminal, or is known to be empty. */
   readonly readInput?: () => AsyncIterable<Uint8Array>
   readonly env: NodeJS.ProcessEnv

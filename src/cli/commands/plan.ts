@@ -11,6 +11,7 @@ import { escapeToOneLine } from '../../plan/visible.ts'
 import { products } from '../../procedures/catalog/products.ts'
 import type { PlanFormat } from '../../views/planFormats.ts'
 import { listPendingSteps } from '../../views/overview.ts'
+import type { ShowFiles } from '../../workflow/plans/currentFiles.ts'
 import { planAfter } from '../../workflow/plans/planAfter.ts'
 import {
   type PlanDetailFlags,
@@ -64,14 +65,16 @@ export async function plan(typed: PlanArgs, io: Io): Promise<number> {
   validatePlanFlags(args)
   const after = args.after === undefined ? undefined : await loadPlaybookToApply(args.after, io)
   const planned = await buildPlan(playbook, after, args, io)
-  const { observation } = planned
+  const { observation, showFiles } = planned
   const saved =
     args.rehearse === true ? await addRehearsalResults(playbook, after, planned, args, io) : planned.saved
   if (args.out !== undefined) savePlanOrSnapshot(args.out, serializeSavedPlan(saved), io)
   const report = getPlanReport(saved)
   const show = io.page ?? io.out
   const renderOptions = { ...args, folds: true, ...(args.out !== undefined && { savedFileName: args.out }) }
-  show(await renderPlan(saved, args.format, io.outStyle, renderOptions))
+  const isForOperator = io.isScreen && args.format === 'text'
+  const shown = isForOperator && showFiles ? { ...saved, present: showFiles('operator') } : saved
+  show(await renderPlan(shown, args.format, io.outStyle, renderOptions))
   if (args.out !== undefined && !args.out.endsWith('.json'))
     io.err(
       `${args.out} is the saved plan, which is always JSON; \`runbook show PLAN --format html -o page.html\` writes a file in another format\n`,
@@ -121,7 +124,7 @@ async function buildPlan(
   after: ValidPlaybook | undefined,
   args: PlanArgs,
   io: Io,
-): Promise<{ readonly saved: SavedPlan; readonly observation: Observation }> {
+): Promise<{ readonly saved: SavedPlan; readonly observation: Observation; readonly showFiles?: ShowFiles }> {
   if (args.from !== undefined) {
     if (!args.offline)
       throw new CommandError(

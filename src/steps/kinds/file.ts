@@ -3,6 +3,7 @@ import type { Value } from '../../plan/step.ts'
 import type { FileSpec } from '../../playbook/steps.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { isKnownOnlyAtRunTime } from '../language/data.ts'
+import { sealFact, simulateSeal } from './fileSeal.ts'
 import { simulateLinks, draftLinkStep, linkFact } from './link.ts'
 import {
   validateFilePath,
@@ -160,7 +161,7 @@ export const fileKind: StepKind<FileSpec> = {
   title: 'Create or remove a file or folder',
   does: 'Writes a file on the host and sets its mode, owner and group. The content is given inline, or comes from a local file, folder or archive (`extract`). `state: link` creates a symbolic link instead, and `state: absent` deletes the path.',
   care: 'An existing file is replaced atomically. Without `mode` it gets the default mode, whatever it had before (RB1271).',
-  facts: [linkFact, extraFilesFact, mountedFact],
+  facts: [linkFact, extraFilesFact, mountedFact, sealFact],
   draft: draftFileStep,
   forecast: listFileWriteWarnings,
   warningFact: mountedFact,
@@ -168,6 +169,7 @@ export const fileKind: StepKind<FileSpec> = {
   deletesData: spec => spec.state === 'absent' || spec.keep !== undefined,
   simulate: (line, host, simulation) =>
     simulateLinks(line, host, simulation) ??
+    simulateSeal(line, host, simulation) ??
     simulateExtraFiles(line, host, simulation) ??
     simulateMountedPaths(line, host, simulation),
 }

@@ -1,7 +1,7 @@
 import { embedScript } from '../../embed/script.ts'
 import { exit } from '../../os/exit.ts'
 import { scriptOp, parseScriptCall, type InstantSimulator } from '../../os/scriptCall.ts'
-import { getProperty, requireStringArg } from '../../os/text.ts'
+import { getProperty, objectOrEmpty, requireStringArg } from '../../os/text.ts'
 import { canonicalJson } from '../../plan/canonical.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { type Fact, type Facts, lookUpAnswer } from '../../plan/fact.ts'
@@ -35,6 +35,14 @@ export const mountFact: Fact = {
       now: now === undefined ? null : summarizeMountSettings(now, boot),
       boot: boot === undefined ? null : { ...boot, type: normalizeFsType(boot.type) },
     }
+  },
+  // The options in /etc/fstab may have a password.
+  conceal(answer, expected) {
+    const boot = getProperty(answer, 'boot') ?? null
+    const isExpected = expected.some(
+      is => canonicalJson(getProperty(is, 'boot') ?? null) === canonicalJson(boot),
+    )
+    return boot === null || isExpected ? answer : { ...objectOrEmpty(answer), boot: {} }
   },
 }
 

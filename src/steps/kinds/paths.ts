@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
 import { parseScriptCall, type InstantSimulator } from '../../os/scriptCall.ts'
-import { getProperty, requireStringArg } from '../../os/text.ts'
+import { getProperty, objectOrEmpty, requireStringArg } from '../../os/text.ts'
 import type { Exit } from '../../plan/exit.ts'
 import type { Fact } from '../../plan/fact.ts'
 import { buildPathProbe, isPathMissing, parsePathQueryCommand } from '../../plan/pathProbe.ts'
@@ -52,6 +52,10 @@ export const fileFact: Fact = {
     if (!parsed?.status) return parsed?.status
     const sha256 = /^([0-9a-f]{64})\b/.exec(parsed.laterLines)?.[1] ?? ''
     return parsed.status.kind === 'file' && sha256 === '' ? undefined : { ...parsed.status, sha256 }
+  },
+  conceal(answer, expected) {
+    const isExpected = expected.some(is => getProperty(is, 'sha256') === getProperty(answer, 'sha256'))
+    return isExpected ? answer : { ...objectOrEmpty(answer), sha256: '' }
   },
   shellCheck: (_, is) => pathShellCheck(is, false),
 }

@@ -127,16 +127,16 @@ async function buildPlanAndReport(
 ): Promise<PlannedRun> {
   const { runsDir, dryRun, yes } = args
   const { observation, runtime, sessions, hostKeys } = hosts
-  const currentFiles = await readCurrentFiles(observation, runtime, sessions)
+  const showFiles = await readCurrentFiles(observation, runtime, sessions)
   const now = new Date(io.clock.now()).toISOString()
   const durations = readRecentDurations(resolve(io.cwd, runsDir))
   const saved = buildSavedPlan(request.playbook, observation, 'live', {
-    present: currentFiles,
+    present: showFiles('anybody'),
     at: now,
     hostKeys,
     paces: durations,
   })
-  const report = getPlanReport(saved)
+  const report = getPlanReport(io.isScreen ? { ...saved, present: showFiles('operator') } : saved)
   // A script is only warned of an unseen cluster, and gets the steps: each checks its goal again before it acts.
   const { unseen: _refusalOfUnreadableCluster, ...reportThatOnlyWarns } = report
   const mustRunUnattended = !dryRun && (yes === true || !io.interactive)

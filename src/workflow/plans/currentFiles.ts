@@ -12,7 +12,7 @@ import { getOwnTextOfEdit } from '../../steps/kinds/editFile.ts'
 import { findRemarkQuery } from '../../steps/kinds/planRemarks.ts'
 import {
   diffFileWithSecretsMasked,
-  diffPrivateFile,
+  diffOwnLinesOnly,
   findLineEditCheck,
   hasSecret,
   isWorldReadableMode,
@@ -32,6 +32,12 @@ interface PlannedFile {
 }
 
 /**
+ * Returns the texts for a plan's diffs. Whoever reads a comment, a log or a saved plan may have no account on the host, so
+ * `anybody` gets only lines that the playbook has. The `operator` at a terminal also gets those of world-readable files.
+ */
+export type ShowFiles = (reader: 'anybody' | 'operator') => SavedPlan['present']
+
+/**
  * Reads the files that the plan will overwrite on the hosts, to show diffs. Skips files that contain secrets: the host's
  * copy may hold an old secret, which runbook does not know and so cannot mask.
  */
@@ -39,7 +45,7 @@ export async function readCurrentFiles(
   observation: Observation,
   runtime: Runtime,
   sessions: Sessions,
-): Promise<SavedPlan['present']> {
+): Promise<ShowFiles> {
   const { plan } = observation
   const pendingSteps = listPendingSteps({ plan, forecasts: forecastPlan(plan, observation.facts) })
   const files = pendingSteps.flatMap(step => listPlannedFiles(step, observation, runtime))
@@ -70,27 +76,37 @@ export async function readCurrentFiles(
     if (typeof text === 'string') return runtime.redact.text(text)
     return text === null ? null : undefined
   }
-  const contents: { [key: string]: string | null } = {}
-  for (const { key, ref, describe } of remarkQueries) {
-    const answer = facts.get(factKey(ref))
-    const remark = answer === undefined ? '' : describe(answer)
-    if (remark !== '') contents[key] = remark
+  return reader => {
+    const contents: { [key: string]: string | null } = {}
+    for (const { key, ref, describe } of remarkQueries) {
+      const answer = facts.get(factKey(ref))
+      const remark = answer === undefined ? '' : describe(answer)
+      if (remark !== '') contents[key] = remark
+    }
+    for (const { step, path, before, after } of edits) {
+      const [oldText, newText] = [getText(before), getText(after)]
+      if (oldText === undefined || typeof newText !== 'string') continue
+      const mode = formatJsonValue(getProperty(facts.get(factKey(after)), 'mode'))
+      contents[step] =
+        reader === 'operator' && isWorldReadableMode(mode)
+          ? diffFileWithSecretsMasked(path, oldText, newText)
+          : diffOwnLinesOnly(path, oldText, newText, getOwnTextOfEdit(after.args))
+    }
+    for (const { ref, name, exists, isPrivate, after, copy } of files) {
+      const before = exists ? getText(ref) : null
+      if (before === undefined) continue
+      const hidesOldLines = isPrivate || reader === 'anybody'
+      if (copy)
+        contents[copy.step] = diffFileWithSecretsMasked(
+          copy.path,
+          before,
+          runtime.redact.text(after),
+          hidesOldLines,
+        )
+      else contents[name] = before === null ? null : maskOldText(before, after, hidesOldLines)
+    }
+    return contents
   }
-  for (const { step, path, before, after } of edits) {
-    const [oldText, newText] = [getText(before), getText(after)]
-    if (oldText === undefined || typeof newText !== 'string') continue
-    const mode = formatJsonValue(getProperty(facts.get(factKey(after)), 'mode'))
-    contents[step] = isWorldReadableMode(mode)
-      ? diffFileWithSecretsMasked(path, oldText, newText)
-      : diffPrivateFile(path, oldText, newText, getOwnTextOfEdit(after.args))
-  }
-  for (const { ref, name, exists, isPrivate, after, copy } of files) {
-    const before = exists ? getText(ref) : null
-    if (before === undefined) continue
-    if (copy) contents[copy.step] = diffFileWithSecretsMasked(copy.path, before, runtime.redact.text(after))
-    else contents[name] = before === null ? null : maskOldText(before, after, isPrivate)
-  }
-  return contents
 }
 
 function listPlannedFiles(step: Step, { facts }: Observation, runtime: Runtime): readonly PlannedFile[] {

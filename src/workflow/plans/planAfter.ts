@@ -77,7 +77,8 @@ export async function planAfter(
   return {
     observation,
     edit: summarizeEdit(earlier, playbook),
-    present: await readCurrentFiles(observation, runtime, sessions),
+    // The simulated hosts have only what the earlier playbook wrote.
+    present: (await readCurrentFiles(observation, runtime, sessions))('operator'),
     earlierFindings: before.findings,
   }
 }

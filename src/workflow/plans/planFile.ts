@@ -1,9 +1,9 @@
-import { readFileSync, statSync, writeFileSync } from 'node:fs'
+import { chmodSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { describeVersion, packageVersion } from '../../adapters/terminal/package.ts'
-import { withoutVolatileOrSecretFacts } from '../../compile/compile.ts'
+import { selectFactsForReview } from '../../compile/compile.ts'
 import { type Finding, means } from '../../findings/finding.ts'
 import { getOrCompute } from '../../plan/cached.ts'
 import { decodeText } from '../../plan/encoding.ts'
@@ -64,7 +64,7 @@ export function buildSavedPlan(
     ...(playbook.topology.prune === true && { prune: true as const }),
     ...(playbook.topology.mayFail !== undefined && { mayFail: playbook.topology.mayFail }),
     ...(playbook.set.length > 0 && { set: playbook.set }),
-    facts: withoutVolatileOrSecretFacts(products, observation.facts),
+    facts: selectFactsForReview(products, observation.plan, observation.facts),
     findings: markPreexistingFindings(playbook.place(observation.findings), extras.earlierFindings ?? []),
     places: Object.fromEntries(places),
     present: extras.present ?? {},
@@ -206,9 +206,11 @@ export function loadSavedPlan(file: string, io: Io): SavedPlan {
   }
 }
 
-export function writeOutputFile(file: string, text: string, io: Io, mode = 0o666): void {
+export function writeOutputFile(file: string, text: string, io: Io, mode?: number): void {
+  const path = resolve(io.cwd, file)
   try {
-    writeFileSync(resolve(io.cwd, file), text, { mode })
+    if (mode !== undefined && statSync(path, { throwIfNoEntry: false })?.isFile()) chmodSync(path, mode)
+    writeFileSync(path, text, { mode })
   } catch (error) {
     throw new CommandError(
       'usage',
@@ -225,7 +227,7 @@ export function redirectResult(file: string | undefined, io: Io): Io {
   return { ...io, out: write, page: write, outStyle: plainStyle }
 }
 
-/** Writes a plan or snapshot. Refuses to overwrite a file that is not JSON, such as the playbook itself. */
+/** Writes a plan or snapshot for its owner alone. Refuses to overwrite a file that is not JSON, such as the playbook itself. */
 export function savePlanOrSnapshot(file: string, text: string, io: Io): void {
   const firstCharacter = readFirstCharacter(resolve(io.cwd, file))
   if (firstCharacter !== '' && firstCharacter !== '{')
@@ -234,7 +236,7 @@ export function savePlanOrSnapshot(file: string, text: string, io: Io): void {
       `${file} already exists, and is neither a saved plan nor a snapshot`,
       'name another file',
     )
-  writeOutputFile(file, text, io)
+  writeOutputFile(file, text, io, 0o600)
 }
 
 function readFirstCharacter(path: string): string {

@@ -7,7 +7,7 @@ import type { SavedPlan } from '../../plan/saved.ts'
 import type { Observation } from '../observe/observation.ts'
 import { readHosts, requireReachable } from '../observe/readHosts.ts'
 import { warnOfUnseenCluster } from '../observe/unseen.ts'
-import { readCurrentFiles } from '../plans/currentFiles.ts'
+import { readCurrentFiles, type ShowFiles } from '../plans/currentFiles.ts'
 import { readRecentDurations } from './durations.ts'
 import { buildSavedPlan } from '../plans/planFile.ts'
 import { warnOfRepeatedSteps } from './repeatedSteps.ts'
@@ -17,7 +17,7 @@ export async function planAgainstHosts(
   playbook: ValidPlaybook,
   runsDir: string,
   io: Io,
-): Promise<{ readonly saved: SavedPlan; readonly observation: Observation }> {
+): Promise<{ readonly saved: SavedPlan; readonly observation: Observation; readonly showFiles: ShowFiles }> {
   const {
     observation: compiled,
     runtime,
@@ -31,11 +31,12 @@ export async function planAgainstHosts(
       resolve(io.cwd, runsDir),
     )
     requireReachable(observation, [...listOptionalHosts(playbook.topology), ...playbook.without], playbook)
-    const present = await readCurrentFiles(observation, runtime, sessions)
+    const showFiles = await readCurrentFiles(observation, runtime, sessions)
+    const present = showFiles('anybody')
     const at = new Date(io.clock.now()).toISOString()
     const paces = readRecentDurations(resolve(io.cwd, runsDir))
     const saved = buildSavedPlan(playbook, observation, 'live', { present, at, hostKeys, paces })
-    return { observation, saved }
+    return { observation, saved, showFiles }
   } finally {
     await sessions.closeAll()
   }

@@ -260,12 +260,15 @@ export async function planOf(change: Change, turned = false): Promise<SavedPlan>
   return staged(change, turned, async (after, before, simulation) => {
     const observation = await planAgainstSimulatedHosts(after, simulation)
     const runtime = createSimulatedPlanningEnvironment(after, simulation)
-    const present = await readCurrentFiles(
+    const showFiles = await readCurrentFiles(
       observation,
       runtime,
       openSessions(after.topology.hosts, runtime.connect),
     )
-    return buildSavedPlan(after, observation, 'offline', { after: before.file, present })
+    return buildSavedPlan(after, observation, 'offline', {
+      after: before.file,
+      present: showFiles('operator'),
+    })
   })
 }
 

@@ -12,7 +12,7 @@ it.each<[string, string, string]>([
   ['with the lines around it', '0644', ' a\n password (hidden)\n-old\n+new\n b'],
   ['alone where only the owner may read the file', '0600', '-(hidden line)\n+new'],
   ['alone where only a group may read the file', '0640', '-(hidden line)\n+new'],
-])('a plan shows what an edit changes, %s', async (_, mode, expected) => {
+])('a terminal shows what an edit changes, %s', async (_, mode, expected) => {
   const topology = topologyOf([
     step({ kind: 'line', path: '/etc/a', line: 'new', match: '^old', state: 'present', create: false }),
   ])
@@ -21,7 +21,9 @@ it.each<[string, string, string]>([
   if (host) host.files['/etc/a'] = { content: 'a\npassword hunter3\nold\nb\n', mode }
   const { plan, facts } = await setup.plan()
   const sessions = openSessions(topology.hosts, setup.runtime.connect)
-  const present = await readCurrentFiles({ plan, facts, findings: [] } as never, setup.runtime, sessions)
+  const present = (await readCurrentFiles({ plan, facts, findings: [] } as never, setup.runtime, sessions))(
+    'operator',
+  )
   const [change] = plan.steps.flatMap(one => listFileChanges(one, new Map(Object.entries(present))))
   expect(change).toMatchObject({ path: '/etc/a', added: 1, removed: 1 })
   expect(change?.diff.split('\n').slice(3).join('\n')).toBe(expected)
@@ -39,7 +41,9 @@ it.each([
   if (host) host.files['/etc/a'] = { content: 'pool 5\ndb:5432:shop:ann:hunter3', mode: '0640' }
   const { plan, facts } = await setup.plan()
   const sessions = openSessions(topology.hosts, setup.runtime.connect)
-  const present = await readCurrentFiles({ plan, facts, findings: [] } as never, setup.runtime, sessions)
+  const present = (await readCurrentFiles({ plan, facts, findings: [] } as never, setup.runtime, sessions))(
+    'operator',
+  )
   expect(Object.values(present).join()).toContain(expected)
   expect(JSON.stringify([plan, [...facts], present])).not.toContain('hunter3')
 })
@@ -51,7 +55,9 @@ it('a plan shows the commit that a checkout leaves', async () => {
   if (host) host.files['/srv/a/.git/HEAD'] = { content: `/srv/origin ${'ab'.repeat(20)}\n`, mode: '0644' }
   const { plan, facts } = await setup.plan()
   const sessions = openSessions(topology.hosts, setup.runtime.connect)
-  const present = await readCurrentFiles({ plan, facts, findings: [] } as never, setup.runtime, sessions)
+  const present = (await readCurrentFiles({ plan, facts, findings: [] } as never, setup.runtime, sessions))(
+    'operator',
+  )
   const report = { plan, facts, present: new Map(Object.entries(present)) }
   expect(plan.steps.flatMap(planned => listChangeDetails(report as never, planned, false))).toEqual([
     { type: 'note', text: 'from commit abababababab to v2' },

@@ -49,7 +49,7 @@ it('a plan does not show the secret that stands in a file by now, also where a g
   }
 })
 
-/** Plans the second playbook's step where the first one's was applied, in every form that shows files. */
+/** Plans the second playbook's step where the first one's was applied, in every form that shows files. The text is for a terminal. */
 async function changed(before: object, after: object): Promise<Record<'text' | 'md' | 'html', string>> {
   const folder = mkdtempSync(join(tmpdir(), 'runbook-review-'))
   const person = captureIo(folder)
@@ -67,7 +67,10 @@ async function changed(before: object, after: object): Promise<Record<'text' | '
     const shown = { text: '', md: '', html: '' }
     for (const format of ['text', 'md', 'html'] as const) {
       person.clear()
-      await plan({ file: 'after.yml', format, offline: false, detailedExitcode: false }, io)
+      await plan(
+        { file: 'after.yml', format, offline: false, detailedExitcode: false },
+        { ...io, isScreen: true },
+      )
       shown[format] = person.out
     }
     return shown
@@ -83,10 +86,9 @@ it('shows what becomes of rights, though a password is spoken of', async () => {
     { path, content: '%ops ALL=(ALL) NOPASSWD: /usr/bin/docker\n' },
     { path, content: '%ops ALL=(ALL) NOPASSWD: ALL\n' },
   )
-  for (const shown of Object.values(plans)) {
-    expect(shown).toContain('-%ops ALL=(ALL) NOPASSWD: /usr/bin/docker')
-    expect(shown).toContain('+%ops ALL=(ALL) NOPASSWD: ALL')
-  }
+  expect(plans.text).toContain('-%ops ALL=(ALL) NOPASSWD: /usr/bin/docker')
+  for (const shown of [plans.md, plans.html]) expect(shown).not.toContain('/usr/bin/docker')
+  for (const shown of Object.values(plans)) expect(shown).toContain('+%ops ALL=(ALL) NOPASSWD: ALL')
 })
 
 it('says that a value differs which it does not show', async () => {
@@ -95,11 +97,10 @@ it('says that a value differs which it does not show', async () => {
     { path, content: 'user = me\npassword = hunter2\n' },
     { path, content: 'user = me\npassword = hunter3\n' },
   )
-  for (const shown of Object.values(plans)) {
-    expect(shown).toContain('1 hidden value differs')
-    expect(shown).toContain('-password = (hidden, differs)')
-    expect(shown).not.toContain('hunter')
-  }
+  expect(plans.text).toContain('1 hidden value differs')
+  expect(plans.text).toContain('-password = (hidden, differs)')
+  for (const shown of [plans.md, plans.html]) expect(shown).toContain('-(hidden line)')
+  for (const shown of Object.values(plans)) expect(shown).not.toContain('hunter')
 })
 
 it.each(['0600', '0640'])('shows nothing of a file with mode %s that is not in the playbook', async mode => {
@@ -110,7 +111,7 @@ it.each(['0600', '0640'])('shows nothing of a file with mode %s that is not in t
   )
   for (const shown of Object.values(plans)) {
     expect(shown).toContain('/etc/app.conf: +1 -1')
-    expect(shown).toContain('1 line removed that not everybody may read')
+    expect(shown).toContain('1 old line not shown')
     expect(shown).toMatch(/\+workers 8(<.ins>)?\n/)
     expect(shown).not.toContain('workers 4')
   }
@@ -131,14 +132,15 @@ it('shows what goes of a configuration that takes its place only once it was tes
     file.content += 'frontend shop\n    bind *:8080\n    stats auth admin:hunter2\n'
     const args = { file: 'dtr-ha.yml', format: 'text', offline: false, detailedExitcode: false } as const
     const planned = async () => {
-      const { out } = await cluster.run(io => plan({ ...args, out: 'plan.json' }, io))
+      const { out } = await cluster.run(io => plan({ ...args, out: 'plan.json' }, { ...io, isScreen: true }))
       return { out, saved: readFileSync(join(cluster.folder, 'plan.json'), 'utf8') }
     }
     const open = await planned()
     expect(open.out).toMatch(/\/etc\/haproxy\/haproxy\.cfg: \+0 -3\n[^]*-frontend shop/)
     expect(open.out + open.saved).not.toContain('hunter2')
+    expect(open.saved).not.toContain('frontend shop')
     file.mode = '0600'
-    expect((await planned()).saved).not.toContain('frontend shop')
+    expect((await planned()).out).not.toContain('frontend shop')
   } finally {
     await cluster.close()
   }
