@@ -56,9 +56,9 @@ export const caveatDocs = {
   RB1271: {
     severity: 'warning',
     acceptable: true,
-    title: 'A step without `mode` changes the mode of an existing file or folder',
-    why: 'Without `mode`, a file gets 0644, or 0600 if its text has a secret, and a folder gets 0755. Here that lets more users in than before, or keeps a program from running.',
-    fix: 'Write `mode` in the step.',
+    title: 'A secret closes an existing file to other users',
+    why: 'The file is open to all users, and the step writes a secret into it without naming a `mode`. Only its owner can read it afterwards, so a service that runs as another user cannot.',
+    fix: "Write the service's user under `owner`, or its `group` and `mode: '0640'`.",
   },
   RB1272: {
     severity: 'warning',

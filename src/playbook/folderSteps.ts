@@ -3,7 +3,7 @@ import type { TreeEntry } from './localFile.ts'
 import type { Path } from './placed.ts'
 import type { ReportFinding } from './problem.ts'
 import { type Actions, resolveStepActions, type LocalFileAccess } from './resolveActions.ts'
-import type { StepSpec } from './steps.ts'
+import type { FileSpec, StepSpec } from './steps.ts'
 
 type FileKeys = NonNullable<Actions['file']>
 
@@ -48,13 +48,23 @@ export function expandFolderCopy(
     ...(retries !== undefined && { retries }),
   }
   const folderMode = mode !== undefined && { mode: addExecuteWhereReadable(mode) }
-  const toFileAction = ({ name: entryName, kind, target = '', runs: isExecutable }: TreeEntry): FileKeys => {
+  const toFileAction = ({
+    name: entryName,
+    kind,
+    target = '',
+    runs,
+  }: TreeEntry): FileKeys & Pick<FileSpec, 'isExecutable'> => {
     const destination = `${to.replace(/\/+$/, '')}/${entryName}`
     if (kind === 'link') return { path: destination, state: 'link', target }
     const common = { path: destination, ...owners }
     if (kind === 'folder') return { ...common, state: 'directory', ...folderMode }
     const localFile = `${source.replace(/\/+$/, '')}/${entryName}`
-    return { ...common, source: localFile, mode: mode ?? (isExecutable ? '0755' : '0644') }
+    return {
+      ...common,
+      source: localFile,
+      ...(mode !== undefined && { mode }),
+      ...(runs && { isExecutable: true }),
+    }
   }
   const steps = tree.slice(0, MAX_FILES).map((entry, i): StepSpec => ({
     name: `${name} ${names[i] ?? ''}`,

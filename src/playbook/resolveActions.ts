@@ -42,7 +42,7 @@ const RESOLVERS: ActionResolvers = {
     const pinned = source === undefined || sourceOf !== undefined ? undefined : copy(source, at)
     // Warn about Windows line endings only in executables. Other files may be meant for Windows clients.
     const isExecutable = (text: string): boolean =>
-      text.startsWith('#!') || /[1357]/.test(rest.mode?.slice(-3) ?? '')
+      text.startsWith('#!') || 'isExecutable' in rest || /[1357]/.test(rest.mode?.slice(-3) ?? '')
     if (source !== undefined && pinned !== undefined) warnAboutCrlf(source, at, isExecutable)
     return { state: 'file', ...rest, ...(pinned && { source: pinned }), ...(sourceOf && { sourceOf }) }
   },

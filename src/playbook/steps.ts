@@ -168,6 +168,8 @@ export interface FileSpec extends FileAttributes, Validated {
   readonly extract?: Interpolated
   /** Names of the files to keep in the folder on the host. All other files in that folder are deleted. */
   readonly keep?: readonly string[]
+  /** True for a program in a `source` folder. If it is new on the host, it gets mode 0755. */
+  readonly isExecutable?: true
   /** For a `source` path that contains `${{ … }}` expressions: the path, and all local files that could match. */
   readonly sourceOf?: { readonly name: Interpolated; readonly files: readonly LocalFile[] }
 }

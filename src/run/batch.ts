@@ -1,6 +1,7 @@
 import { Fenced } from '../hosts/agent/lease.ts'
 import type { BatchCheck, BatchEffect, BatchStep, BatchStop } from '../hosts/batch.ts'
 import { type Session, Unreachable } from '../hosts/session.ts'
+import { formatModeForHost } from '../plan/fileMode.ts'
 import type { Check, Step, StepId } from '../plan/step.ts'
 import { BatchTracker } from './batchTracker.ts'
 import { resolveCommandPlaceholders, bindValue } from './bind.ts'
@@ -135,7 +136,7 @@ async function bindBatchStep(step: Step, attempt: number, context: StepContext):
       effects.push({ exec, job, timeoutSeconds: op.timeoutSeconds })
     } else if ('write' in op) {
       const content = Buffer.from(await bindValue(op.content, runtime, rejectLateFact))
-      effects.push({ write: op.write, content, mode: op.mode })
+      effects.push({ write: op.write, content, mode: formatModeForHost(op) })
     } else throw new Error('neither a command nor a file')
   }
   return { needs: await bindChecks(step.requires), goal: await bindChecks(step.goal), effects }

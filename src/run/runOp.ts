@@ -2,6 +2,7 @@ import type { ExecOptions, Session } from '../hosts/session.ts'
 import { checkHolds } from '../plan/check.ts'
 import { isPlaybookAction } from '../plan/effects.ts'
 import type { Exit } from '../plan/exit.ts'
+import { formatModeForHost } from '../plan/fileMode.ts'
 import { STALL_SECONDS } from '../plan/limits.ts'
 import { showOp } from '../plan/show.ts'
 import type { Command, HostName, Op, Step, Value } from '../plan/step.ts'
@@ -219,5 +220,5 @@ async function prepareFileWrite(
   context: StepContext,
 ): Promise<PreparedOperation> {
   const content = Buffer.from(await bindValue(op.content, context.runtime, createHostQueryReader(context)))
-  return { sendTo: session => session.write(op.write, content, op.mode) }
+  return { sendTo: session => session.write(op.write, content, formatModeForHost(op)) }
 }

@@ -4,6 +4,7 @@ import { runBatchSequentially } from '../hosts/protocol/batch.ts'
 import { type Fence, Fenced, type LeaseAction, type LeaseStatus } from '../hosts/agent/lease.ts'
 import { BLOCK_BYTES } from '../hosts/protocol/calls.ts'
 import type { Exit } from '../plan/exit.ts'
+import { chooseMode } from '../plan/fileMode.ts'
 import type { HostName } from '../plan/step.ts'
 import type { VirtualClock } from './clock.ts'
 import {
@@ -138,7 +139,11 @@ export function connectSimulator(
         await Promise.resolve()
         assertLeaseCurrent(host, fence)
         const date = options.datesFiles && { writtenMs: clock.now() }
-        host.files[path] = { content: new TextDecoder().decode(content), mode, ...date }
+        host.files[path] = {
+          content: new TextDecoder().decode(content),
+          mode: chooseMode(mode, host.files[path]?.mode),
+          ...date,
+        }
         return { code: 0, stdout: '', stderr: '' }
       },
       async read(path, from, blocks) {

@@ -1,6 +1,7 @@
 import { getOrCompute } from '../plan/cached.ts'
 import { visitNestedObjects } from '../plan/collections.ts'
 import { factKey } from '../plan/fact.ts'
+import { formatModeForHost } from '../plan/fileMode.ts'
 import { quote } from '../plan/quote.ts'
 import { rateRisk } from '../plan/risk.ts'
 import { showCheck, showOp } from '../plan/show.ts'
@@ -139,7 +140,7 @@ function renderOperation(op: Op, step: Step, script: ScriptScope): readonly stri
     return [
       ...renderRuntimeLookups([op.content], script),
       `input=${renderValueAsBashWord(op.content, script)}`,
-      `put ${on} ${quoteForBash(op.write)} ${op.mode} || stop ${quote(`${step.id}: ${escapeToOneLine(op.write)} could not be written`)}`,
+      `put ${on} ${quoteForBash(op.write)} ${formatModeForHost(op)} || stop ${quote(`${step.id}: ${escapeToOneLine(op.write)} could not be written`)}`,
     ]
   return [
     ...renderRuntimeLookups(listCommandValues(op.exec), script),

@@ -1,3 +1,8 @@
+import { embedScript } from '../embed/script.ts'
+import { quote } from '../plan/quote.ts'
+
+const CHOOSE_MODE = embedScript('hosts/agent/chooseMode.sh')
+
 /** Helper functions at the top of every exported bash script. The helpers pass secrets on stdin, to hide them from `ps`. */
 export const BASH_HEAD = String.raw`declare -A target port jump root rootpw
 words=() vars=() input=''
@@ -36,8 +41,9 @@ on() { # HOST SECONDS FAILS-ON: a command that changes something; its output is 
   if [ -n "$3" ] && grep -qP -- "$3" "$log"; then code=1; fi
   rm -f "$log"; return "$code"
 }
+choose_mode=${quote(CHOOSE_MODE)}
 put() { # HOST PATH MODE: writes input as a whole file
-  printf %s "$input" | reach "$1" "mkdir -p $(q "$(dirname "$2")") && umask 077 && t=\$(mktemp $(q "$2.XXXXXX")) && cat > \"\$t\" && { [ ! -f $(q "$2") ] || chown --reference=$(q "$2") \"\$t\" 2>/dev/null || :; } && chmod $3 \"\$t\" && mv -f \"\$t\" $(q "$2")"
+  printf %s "$input" | reach "$1" "$choose_mode; mkdir -p $(q "$(dirname "$2")") && umask 077 && t=\$(mktemp $(q "$2.XXXXXX")) && cat > \"\$t\" && { [ ! -f $(q "$2") ] || chown --reference=$(q "$2") \"\$t\" 2>/dev/null || :; } && rb_choose_mode $3 $(q "$2") && chmod \$rb_mode \"\$t\" && mv -f \"\$t\" $(q "$2")"
 }
 judge() { # held|needs|until HOST SECONDS WHAT: shows what words say until a person sees that it is so
   local said end=$((SECONDS + $3))

@@ -329,6 +329,7 @@ rb_plain() {
   rb_here=
   hash -r
 }
+. ./chooseMode.sh
 rb_puts() {
   if [ -d "$1" ]; then
     echo "$1 is a directory" >&2
@@ -341,7 +342,7 @@ rb_puts() {
   rb_bad=$?
   umask 022
   [ ! -f "$1" ] || { chown --reference="$1" "$rb_file" || chown "$(stat -L -c %u:%g "$1")" "$rb_file"; chcon --reference="$1" "$rb_file"; } 2>/dev/null
-  if [ $rb_bad = 0 ] && chmod "$2" "$rb_file" && mv -f "$rb_file" "$1"; then
+  if [ $rb_bad = 0 ] && rb_choose_mode "$2" "$1" && chmod "$rb_mode" "$rb_file" && mv -f "$rb_file" "$1"; then
     rb_settle "$1"
     return 0
   fi

@@ -115,8 +115,9 @@ rb_follow() {
   fi
   rb_mark e "$rb_id" "$rb_state"
 }
+. ./chooseMode.sh
 rb_open() {
-  rb_path=$2 rb_bad=0 rb_file=${2%/*}/.runbook.$$.tmp
+  rb_path=$2 rb_wanted=$3 rb_bad=0 rb_file=${2%/*}/.runbook.$$.tmp
   rb_mark b "$1"
   if [ -d "$rb_path" ]; then
     echo "$rb_path is a directory" >&2
@@ -124,7 +125,6 @@ rb_open() {
   else
     mkdir -p "${2%/*}/" && rm -f "$rb_file" && (umask 077 && : >"$rb_file") || rb_bad=1
     [ ! -f "$rb_path" ] || { chown --reference="$rb_path" "$rb_file" || chown "$(stat -L -c %u:%g "$rb_path")" "$rb_file"; chcon --reference="$rb_path" "$rb_file"; } 2>/dev/null
-    chmod "$3" "$rb_file" || rb_bad=1
   fi
   rb_mark e "$1" $rb_bad
 }
@@ -137,6 +137,7 @@ rb_close() {
     echo "only $(($(wc -c <"$rb_file"))) of $2 bytes could be written to $rb_file (is the disk full?)" >&2
     rb_bad=1
   fi
+  if [ $rb_bad = 0 ]; then rb_choose_mode "$rb_wanted" "$rb_path" && chmod "$rb_mode" "$rb_file" || rb_bad=1; fi
   if [ $rb_bad = 0 ] && ! rb_ours; then rb_bad=97; fi
   rb_fence=
   if [ $rb_bad != 0 ]; then :; elif mv -f "$rb_file" "$rb_path"; then rb_settle "$rb_path"; else rb_bad=1; fi

@@ -74,7 +74,7 @@ async function writeRemoteFile(
 ): Promise<Exit> {
   if (!path.startsWith('/') || path.endsWith('/'))
     throw new RangeError(`a file to write needs an absolute path: ${path}`)
-  if (!/^[0-7]{3,4}$/.test(mode))
+  if (!/^((keep|narrow):)?[0-7]{3,4}$/.test(mode))
     throw new RangeError(`a file's mode is three or four octal digits, as a string: ${mode}`)
   const calls: AgentCall[] = [...fenceCalls(fence), { call: 'open', id: 0, path, mode }]
   for (let offset = 0; offset < content.length; offset += DATA_BYTES)

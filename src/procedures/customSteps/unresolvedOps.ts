@@ -44,7 +44,7 @@ export function draftUnresolvedOps(
     // Unevaluated expressions are handled like secrets, so a file that contains one was given the private mode 0600.
     // Show the usual default 0644 instead, unless the file really contains a secret.
     const isPublic = 'write' in op && !hasMode && !JSON.stringify(op.content).includes('"secret":')
-    return isPublic ? { ...op, mode: '0644' } : op
+    return isPublic ? { ...op, mode: '0644', oldMode: 'keep' } : op
   })
 }
 

@@ -3,6 +3,7 @@ import { exit } from '../../os/exit.ts'
 import { type InstantSimulator, parseScriptCall, scriptOp } from '../../os/scriptCall.ts'
 import { sha256Hex } from '../../plan/canonical.ts'
 import { DOWNLOADS_DIR, READ_FILE_SCRIPT_NAME } from '../../plan/fileCopies.ts'
+import { chooseMode, formatModeForHost } from '../../plan/fileMode.ts'
 import { STALL_SECONDS } from '../../plan/limits.ts'
 import { suggestName } from '../../plan/nearest.ts'
 import { showValue } from '../../plan/show.ts'
@@ -46,14 +47,21 @@ function draftCopyStep(spec: CopyFileSpec, context: HostContext, keyPath: KeyPat
       suggestName(from, hosts, 'hosts'),
     )
   const source = readSourcePath(read, spec.source, [...keyPath, 'source'])
-  const { path, mode, owner, group } = readFileTarget(spec, '0600', context, keyPath, validateFilePath)
+  const target = readFileTarget(spec, '0600', context, keyPath, validateFilePath)
+  const { path, owner, group } = target
+  const mode = target.oldMode ? `${target.mode} if new` : target.mode
   const part = `${path.slice(0, path.lastIndexOf('/'))}/.runbook-copy-${sha256Hex(path).slice(0, 16)}`
   const ownership = `${owner ?? ''}${group === undefined ? '' : `:${group}`}`
   return {
     ...RUNS_EVERY_TIME,
     run: [
       { relay: source, on: from, to: { path, part }, timeoutSeconds: SILENCE_SECONDS },
-      scriptOp(PLACE_SCRIPT, PLACE_SCRIPT_NAME, [part, path, mode, ownership], STALL_SECONDS),
+      scriptOp(
+        PLACE_SCRIPT,
+        PLACE_SCRIPT_NAME,
+        [part, path, formatModeForHost(target), ownership],
+        STALL_SECONDS,
+      ),
     ],
     notes: [`${from}:${showValue(source)} -> ${path}, mode ${mode}${ownership && `, owner ${ownership}`}`],
     touches: { paths: [path] },
@@ -90,7 +98,7 @@ const simulatePlace: InstantSimulator = (line, host, simulation) => {
   const copied = files[files[`${part}.sha256`]?.content === 'there' ? path : part]
   for (const name of [part, `${part}.sha256`]) Reflect.deleteProperty(files, name)
   if (copied === undefined) return exit(1, '', `${part}: No such file or directory\n`)
-  files[path] = { ...copied, mode }
+  files[path] = { ...copied, mode: chooseMode(mode, files[path]?.mode) }
   if (ownership === '') return exit(0)
   return simulateFileCommands({ argv: ['chown', ownership, path], env: {} }, host, simulation)
 }

@@ -19,6 +19,5 @@ elif [ -n "$sha256" ] && [ "${sum%% *}" != "$sha256" ]; then
 fi
 [ -n "$path" ] || exit 0
 if [ -d "$path" ]; then echo "$path is a folder" >&2; exit 1; fi
-. ./selinuxLabel.sh
-keep_label "$path" "$part"
-chmod "$mode" "$part" && mv -f -- "$part" "$path"
+. ./takeOver.sh
+take_over "$path" "$part" "$mode" && mv -f -- "$part" "$path"

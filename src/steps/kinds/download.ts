@@ -1,6 +1,7 @@
 import { embedScript } from '../../embed/script.ts'
 import { exit } from '../../os/exit.ts'
 import { scriptOp, parseScriptCall, type InstantSimulator } from '../../os/scriptCall.ts'
+import { chooseMode, formatModeForHost } from '../../plan/fileMode.ts'
 import type { Op } from '../../plan/step.ts'
 import { hideUrlPasswords } from '../../plan/urlPasswords.ts'
 import type { DownloadSpec } from '../../playbook/steps.ts'
@@ -70,7 +71,7 @@ function draftDownloadStep(spec: DownloadSpec, context: HostContext, keyPath: Ke
       ...source.map(({ check }) => check),
     ],
     run: [
-      buildFetchOp(url, tempPath, sha256, target.mode, path),
+      buildFetchOp(url, tempPath, sha256, formatModeForHost(target), path),
       ...buildChownOps(target),
       ...source.map(({ op }) => op),
     ],
@@ -86,7 +87,10 @@ const simulateDownload: InstantSimulator = (line, host, simulation) => {
     return simulateDownloadSource(line, host, simulation) ?? simulateExtraction(line, host, simulation)
   const [url = '', tempPath = '', sha256 = '', mode = '', path = ''] = script.args
   const files = simulation.hosts[host]?.files ?? {}
-  files[path || tempPath] = { content: sha256 === '' ? url : `sha256:${sha256}`, mode: mode || '0644' }
+  files[path || tempPath] = {
+    content: sha256 === '' ? url : `sha256:${sha256}`,
+    mode: chooseMode(mode || '0644', files[path]?.mode),
+  }
   return exit(0)
 }
 

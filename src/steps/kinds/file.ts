@@ -12,6 +12,7 @@ import {
   pathFact,
   readFileTarget,
   expectedAttributes,
+  type FileTarget,
   type FileTargetSpec,
 } from './paths.ts'
 import { simulateExtraFiles, extraFilesFact, draftPruneStep, findPathsDeletedByPrune } from './prune.ts'
@@ -46,17 +47,15 @@ function draftFileStep(rawSpec: FileSpec, context: HostContext, keyPath: KeyPath
     throw invalidKeys([...keyPath, 'target'], "only a link has a 'target'", "add 'state: link'")
   if (spec.state === 'directory') {
     const target = readFileTarget(spec, '0755', context, keyPath)
-    const { path, mode } = target
+    const { path, mode, oldMode } = target
     // Append a slash so that `stat` follows a symlink to the folder. Docker's data folder is often such a symlink.
     const pathFollowingSymlink = `${path}/`
     const expected = { kind: 'directory', ...expectedAttributes(target) }
+    // `mkdir` leaves an existing folder alone. With fewer than five digits, `install` would keep the setgid bit of the parent.
+    const argv = oldMode ? ['mkdir', '-p', '-m', mode, path] : ['install', '-d', '-m', `0${mode}`, path]
     return {
       goal: [{ fact: pathFact.name, host, args: { path: pathFollowingSymlink }, is: expected }],
-      // Pass a five-digit mode, or the new folder would keep the setgid bit of its parent.
-      run: [
-        { exec: { argv: ['install', '-d', '-m', `0${mode}`, path] }, timeoutSeconds: 30 },
-        ...buildChownOps(target),
-      ],
+      run: [{ exec: { argv }, timeoutSeconds: 30 }, ...buildChownOps(target)],
       ...QUICK_STEP_TIMING,
     }
   }
@@ -135,20 +134,23 @@ function resolveSourceFile(
   return { ...spec, source }
 }
 
-/** Builds a step that writes a text file. The default mode is 0600 if the text contains a secret, else 0644. */
+/** Builds a step that writes a text file. Without `mode`, a text with a secret is closed to other users. */
 export function draftWriteStep(
   content: Value,
-  spec: FileTargetSpec & Pick<FileSpec, 'validate'>,
+  spec: FileTargetSpec & Pick<FileSpec, 'validate' | 'isExecutable'>,
   context: HostContext,
   keyPath: KeyPath,
 ): StepDraft {
   const isPublic = typeof content === 'string' || 'file' in content || isKnownOnlyAtRunTime(content)
-  const target = readFileTarget(spec, isPublic ? '0644' : '0600', context, keyPath, validateFilePath)
+  const named = readFileTarget(spec, spec.isExecutable ? '0755' : '0644', context, keyPath, validateFilePath)
+  const target: FileTarget =
+    isPublic || !named.oldMode ? named : { ...named, mode: '0600', oldMode: 'narrow' }
+  const { path, mode, oldMode } = target
   return {
     goal: [buildFileContentCheck(target, content, context.host)],
     run: [
       ...(spec.validate === undefined
-        ? [{ write: target.path, content, mode: target.mode }]
+        ? [{ write: path, content, mode, ...(oldMode && { oldMode }) }]
         : buildValidatedWrite(target, content, spec.validate, context, [...keyPath, 'validate'])),
       ...buildChownOps(target),
     ],
@@ -160,7 +162,7 @@ export function draftWriteStep(
 export const fileKind: StepKind<FileSpec> = {
   title: 'Create or remove a file or folder',
   does: 'Writes a file on the host and sets its mode, owner and group. The content is given inline, or comes from a local file, folder or archive (`extract`). `state: link` creates a symbolic link instead, and `state: absent` deletes the path.',
-  care: 'An existing file is replaced atomically. Without `mode` it gets the default mode, whatever it had before (RB1271).',
+  care: 'An existing file is replaced atomically. It keeps its owner and mode unless the step names them, but a secret in its text closes it to other users (RB1271).',
   facts: [linkFact, extraFilesFact, mountedFact, sealFact],
   draft: draftFileStep,
   forecast: listFileWriteWarnings,

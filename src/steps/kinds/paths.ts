@@ -5,8 +5,9 @@ import { parseScriptCall, type InstantSimulator } from '../../os/scriptCall.ts'
 import { getProperty, objectOrEmpty, requireStringArg } from '../../os/text.ts'
 import type { Exit } from '../../plan/exit.ts'
 import type { Fact } from '../../plan/fact.ts'
+import { chooseMode, isClosedToOthers } from '../../plan/fileMode.ts'
 import { buildPathProbe, isPathMissing, parsePathQueryCommand } from '../../plan/pathProbe.ts'
-import type { Change, Check, Json, Op, Value } from '../../plan/step.ts'
+import type { Change, Check, Json, OldModeRule, Op, Value } from '../../plan/step.ts'
 import { invalidValue, type KeyPath } from '../errors.ts'
 import type { ValueReader } from '../language/reader.ts'
 import { pathShellCheck, existsShellCheck } from './shellChecks.ts'
@@ -64,7 +65,7 @@ export const fileFact: Fact = {
 export const sameContentFact: Fact = {
   name: 'step.same',
   about:
-    'Whether the file at args {path} has the content args {content}: null, or {kind, mode, owner, group, same}.',
+    'Whether the file at args {path} has the content args {content}: null, or {kind, mode, owner, group, same, private}. A private file grants nothing to other users than its owner and group.',
   scope: 'host',
   probe: args => ({
     argv: ['sh', '-c', COMPARE_SCRIPT, 'runbook-step-same', requireStringArg(args, 'path')],
@@ -75,7 +76,7 @@ export const sameContentFact: Fact = {
     if (!parsed?.status) return parsed?.status
     const answer = parsed.laterLines.trim()
     if (parsed.status.kind === 'file' && answer !== 'same' && answer !== 'other') return undefined
-    return { ...parsed.status, same: answer === 'same' }
+    return { ...parsed.status, same: answer === 'same', private: isClosedToOthers(parsed.status.mode) }
   },
   shellCheck: (_, is) => pathShellCheck(is, false),
 }
@@ -83,6 +84,7 @@ export const sameContentFact: Fact = {
 interface PathStatus {
   readonly [name: string]: Json
   readonly kind: 'file' | 'directory' | 'other'
+  readonly mode: string
 }
 
 type StatOutput = { readonly status: PathStatus | null; readonly laterLines: string }
@@ -99,7 +101,8 @@ function parseStatOutput(result: Exit): StatOutput | undefined {
 
 export type GoalAndOps = Pick<Change, 'goal' | 'run'>
 
-export type FileTarget = FileTargetSpec & { readonly mode: string }
+/** `oldMode` is set if the step names no mode. `mode` is then that of a new file. */
+export type FileTarget = FileTargetSpec & { readonly mode: string; readonly oldMode?: OldModeRule }
 
 export interface FileTargetSpec {
   readonly path: string
@@ -122,6 +125,7 @@ export function readFileTarget(
   return {
     path: validatePath(read.text(spec.path, [...keyPath, 'path']), [...keyPath, 'path']),
     mode,
+    ...(spec.mode === undefined && { oldMode: 'keep' }),
     ...(owner !== undefined && { owner }),
     ...(group !== undefined && { group }),
   }
@@ -176,8 +180,15 @@ export function validateAccountName(name: string, keyPath: KeyPath): string {
   )
 }
 
-export function expectedAttributes({ mode, owner, group }: FileTarget): { readonly [name: string]: Json } {
-  return { mode, ...(owner !== undefined && { owner }), ...(group !== undefined && { group }) }
+export function expectedAttributes({ mode, oldMode, owner, group }: FileTarget): {
+  readonly [name: string]: Json
+} {
+  return {
+    ...(oldMode === undefined && { mode }),
+    ...(oldMode === 'narrow' && { private: true }),
+    ...(owner !== undefined && { owner }),
+    ...(group !== undefined && { group }),
+  }
 }
 
 export function buildChownOps({ path, mode, owner, group }: FileTarget): readonly Op[] {
@@ -255,13 +266,13 @@ export const simulateFileCommands: InstantSimulator = (line, host, simulation) =
     return exit(0, content === undefined ? status : `${status}${simulatedDigest(content)}  -\n`)
   }
   if (script?.name === MOVE_UPLOAD_SCRIPT_NAME) {
-    const [tempPath = '', sha256 = '', path = ''] = script.args
+    const [tempPath = '', sha256 = '', path = '', mode] = script.args
     const uploaded = files[tempPath]
     Reflect.deleteProperty(files, tempPath)
     const isIntact = uploaded !== undefined && simulatedDigest(uploaded.content) === sha256
     if (!isIntact || files[`${path}/`] !== undefined)
       return exit(1, '', 'what came is not what was planned\n')
-    files[path] = uploaded
+    files[path] = { ...uploaded, mode: chooseMode(mode ?? uploaded.mode, files[path]?.mode) }
     return exit(0)
   }
   if (program === 'chmod') {

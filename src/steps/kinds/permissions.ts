@@ -73,7 +73,7 @@ export function readPermissions(
   context: HostContext,
   keyPath: KeyPath,
 ): { readonly path: string; readonly permissions: Permissions } {
-  const { path, mode, ...ownership } = readFileTarget(spec, '0644', context, keyPath)
+  const { path, mode, oldMode: _, ...ownership } = readFileTarget(spec, '0644', context, keyPath)
   return { path, permissions: { ...(spec.mode !== undefined && { mode }), ...ownership } }
 }
 

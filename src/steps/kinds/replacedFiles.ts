@@ -1,4 +1,4 @@
-/** Steps replace a file by renaming a new one. This file forecasts what gets lost that way: the old mode, and mounts of the old file. */
+/** Steps replace a file by renaming a new one. This file forecasts who then loses sight of it: other users, and containers that mount it. */
 import { embedScript } from '../../embed/script.ts'
 import { exit } from '../../os/exit.ts'
 import { type InstantSimulator, parseScriptCall, scriptCommand } from '../../os/scriptCall.ts'
@@ -40,31 +40,19 @@ function warnIfContainerKeepsReadingOldFile(context: ForecastContext): readonly 
   return [{ code: 'RB1272', message, help }]
 }
 
-const GROUP_AND_OTHERS_BITS = 0o077
-const OWNER_EXECUTE_BIT = 0o100
-
-function warnIfDefaultModeIsHarmful({ step, facts }: ForecastContext): readonly Caveat[] {
-  return step.goal.flatMap((check): readonly Caveat[] => {
-    const currentMode = getProperty(lookUpAnswer(check, facts), 'mode')
-    const defaultMode = getProperty(check.is, 'mode')
-    if (typeof currentMode !== 'string' || typeof defaultMode !== 'string') return []
-    const [oldBits, newBits] = [parseInt(currentMode, 8), parseInt(defaultMode, 8)]
-    const widensAccess = (newBits & ~oldBits & GROUP_AND_OTHERS_BITS) !== 0
-    const losesExecuteBit = (oldBits & ~newBits & OWNER_EXECUTE_BIT) !== 0
-    if (!widensAccess && !losesExecuteBit) return []
-    const path = stringOrEmpty(getProperty(check.args, 'path'))
-    const message = `the step has no 'mode', so ${path} goes from ${currentMode} to the default, ${defaultMode}`
-    const help = `write mode: '${currentMode}' to keep it, or mode: '${defaultMode}'`
-    return [{ code: 'RB1271', message, help }]
-  })
+function warnIfSecretNarrowsMode({ step, facts }: ForecastContext): readonly Caveat[] {
+  const check = step.goal.find(({ is }) => getProperty(is, 'private') === true)
+  const existing = check && lookUpAnswer(check, facts)
+  if (getProperty(existing, 'kind') !== 'file' || getProperty(existing, 'private') !== false) return []
+  const path = stringOrEmpty(getProperty(check?.args, 'path'))
+  const mode = stringOrEmpty(getProperty(existing, 'mode'))
+  const message = `${path} gets a secret, so it goes from mode ${mode} to its owner alone`
+  const help = "if a service of another user reads it, write its 'owner', or its 'group' and mode: '0640'"
+  return [{ code: 'RB1271', message, help }]
 }
 
-export function listFileWriteWarnings(
-  spec: { readonly mode?: string },
-  context: ForecastContext,
-): readonly Caveat[] {
-  const modeWarnings = spec.mode === undefined ? warnIfDefaultModeIsHarmful(context) : []
-  return [...modeWarnings, ...warnIfContainerKeepsReadingOldFile(context)]
+export function listFileWriteWarnings(_spec: unknown, context: ForecastContext): readonly Caveat[] {
+  return [...warnIfSecretNarrowsMode(context), ...warnIfContainerKeepsReadingOldFile(context)]
 }
 
 export function listFileEditWarnings(

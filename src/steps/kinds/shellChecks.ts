@@ -5,7 +5,7 @@ import { escapeGlob, type ShellCheck } from '../../plan/shellCheck.ts'
 /** Matches the failure of `stat` for a path that does not exist. */
 const ABSENT = '1||*No such file or directory*'
 const SHA256_GLOB = '[0-9a-f]'.repeat(64)
-const SUPPORTED_MEMBERS = new Set(['kind', 'mode', 'owner', 'group', 'sha256', 'same'])
+const SUPPORTED_MEMBERS = new Set(['kind', 'mode', 'owner', 'group', 'sha256', 'same', 'private'])
 
 export function existsShellCheck(expected: Json): ShellCheck | undefined {
   return expected === true ? buildShellCheck('0|there|*', [ABSENT, ''], true) : undefined
@@ -28,7 +28,7 @@ export function pathShellCheck(expected: Json, isStatOnly: boolean): ShellCheck 
   // A command that also reads the content fits only a content check of a regular file.
   const checksContent = contentLine !== CONTENT_IS_NOT_CHECKED
   if (isStatOnly ? checksContent : !checksContent || kind !== 'file') return undefined
-  const mode = modeGlob(expected['mode'])
+  const mode = expected['private'] === true ? '[0-7]*0' : modeGlob(expected['mode'])
   const statGlobs = [type, mode, ...['owner', 'group'].map(name => accountGlob(expected[name]))]
   if (statGlobs.includes(undefined)) return undefined
   // Match only exit code 0, which guarantees that the command finished hashing or comparing the file's content.

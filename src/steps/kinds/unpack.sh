@@ -3,7 +3,7 @@
 # Files that came from the previous archive and are not in the new one are deleted.
 part=$1 path=$2 from="$3 $4" member=$4 mode=$5 owner=$6
 . ./unpackRecord.sh
-. ./selinuxLabel.sh
+. ./takeOver.sh
 dir=$(mktemp -d "${path%/*}/.runbook-XXXXXX") || exit
 trap 'rm -rf -- "$dir"' EXIT
 trap 'exit 143' TERM INT HUP
@@ -16,6 +16,8 @@ else echo "$part is no tar archive that this host can read, and there is no unzi
 chmod 755 "$all" || exit
 new=$all/$member
 if [ ! -e "$new" ]; then echo "the archive has no $member; it has: $(cd "$all" && echo ./* | cut -c1-200)" >&2; exit 1; fi
+# A single file that exists keeps its owner and mode.
+[ ! -f "$new" ] || [ -L "$new" ] || take_over "$path" "$new" "keep:$(stat -c %a -- "$new")" || exit
 [ -z "$owner" ] || chown -R "$owner" "$new" || exit
 # With fewer than five digits a folder keeps the group bit that it has from the one above it.
 [ -z "$mode" ] || chmod "0$mode" "$new" || exit
@@ -36,7 +38,6 @@ if [ -d "$new" ]; then
 else
   names=${path##*/}
   if [ -d "$path" ]; then echo "$path is a folder" >&2; exit 1; fi
-  keep_label "$path" "$new"
   mv -f -- "$new" "$path" && cd -- "${path%/*}/" || exit
 fi
 { printf '%s\n' "$from" && printf '%s\n' "$names" | files; } >"$record" && rm -f -- "$part"

@@ -46,7 +46,7 @@ export function readArchiveMember(read: ValueReader, text: string, keyPath: KeyP
   throw invalidValue(keyPath, `'${name}' is not a relative path inside an archive`)
 }
 
-/** Builds a step that extracts a file or folder and deletes the archive. By default, files keep their modes and belong to root. */
+/** Builds a step that extracts a file or folder and deletes the archive. By default, new files have the archive's modes and belong to root. */
 export function draftExtraction(
   { path, owner = '', group = '' }: FileTarget,
   mode: string,
@@ -81,6 +81,6 @@ export const simulateExtraction: InstantSimulator = (line, host, simulation) => 
   if (script?.name !== EXTRACT_SCRIPT_NAME) return undefined
   const [tempPath = '', path = '', sha256 = '', member = '', mode = ''] = script.args
   Reflect.deleteProperty(files, tempPath)
-  files[path] = { content: fingerprint(sha256, member), mode: mode === '' ? '0755' : mode }
+  files[path] = { content: fingerprint(sha256, member), mode: mode || (files[path]?.mode ?? '0755') }
   return exit(0)
 }

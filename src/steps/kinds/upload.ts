@@ -1,5 +1,7 @@
 import { scriptOp } from '../../os/scriptCall.ts'
+import { formatModeForHost } from '../../plan/fileMode.ts'
 import type { LocalFile } from '../../playbook/localFile.ts'
+import type { FileSpec } from '../../playbook/steps.ts'
 import type { KeyPath } from '../errors.ts'
 import {
   validateFilePath,
@@ -10,15 +12,13 @@ import {
   type FileTargetSpec,
 } from './paths.ts'
 import type { StepDraft, HostContext } from './stepKind.ts'
-import { KEEP_LABEL } from './validatedWrite.ts'
+import { TAKE_OVER } from './validatedWrite.ts'
 
 const MOVE_UPLOAD_SCRIPT = [
   'if [ -d "$3" ]; then echo "$3 is a folder" >&2; exit 1; fi',
   // Prefer openssl, which hashes four times as fast as sha256sum.
   'sum=$(openssl dgst -sha256 -r <"$1" 2>/dev/null) || sum=$(sha256sum <"$1")',
-  // chown clears the setuid and setgid bits, so set the mode again.
-  'if [ -f "$3" ]; then mode=$(stat -c %a "$1") && chown "$(stat -L -c %u:%g "$3")" "$1" 2>/dev/null; chmod "$mode" "$1"; fi',
-  `${KEEP_LABEL}; keep_label "$3" "$1"`,
+  `${TAKE_OVER}; take_over "$3" "$1" "$4" || exit`,
   // Flush the file to disk before the step counts as done, as jobs.sh does.
   'if [ "${sum%% *}" = "$2" ]; then mv -f -- "$1" "$3" || exit; dd if=/dev/null of="$3" conv=notrunc,fsync 2>/dev/null; exit 0; fi',
   'rm -f -- "$1"',
@@ -34,20 +34,25 @@ const HASHED_BYTES_PER_SECOND = 20_000_000
 export function draftUploadStep(
   { file, sha256 }: LocalFile,
   bytes: number,
-  spec: FileTargetSpec,
+  spec: FileTargetSpec & Pick<FileSpec, 'isExecutable'>,
   context: HostContext,
   keyPath: KeyPath,
 ): StepDraft {
-  const target = readFileTarget(spec, '0644', context, keyPath, validateFilePath)
-  const { path, mode } = target
+  const target = readFileTarget(spec, spec.isExecutable ? '0755' : '0644', context, keyPath, validateFilePath)
+  const { path } = target
   const tempPath = `${path.slice(0, path.lastIndexOf('/'))}/.runbook-${sha256.slice(0, 16)}`
   const uploadSeconds = Math.ceil(bytes / MIN_BYTES_PER_SECOND)
   const hashSeconds = Math.ceil(bytes / HASHED_BYTES_PER_SECOND)
   return {
     goal: [buildFileContentCheck(target, { file, sha256 }, context.host)],
     run: [
-      { send: file, sha256, bytes, to: tempPath, mode, timeoutSeconds: 60 + uploadSeconds },
-      scriptOp(MOVE_UPLOAD_SCRIPT, MOVE_UPLOAD_SCRIPT_NAME, [tempPath, sha256, path], 60 + hashSeconds),
+      { send: file, sha256, bytes, to: tempPath, mode: '0600', timeoutSeconds: 60 + uploadSeconds },
+      scriptOp(
+        MOVE_UPLOAD_SCRIPT,
+        MOVE_UPLOAD_SCRIPT_NAME,
+        [tempPath, sha256, path, formatModeForHost(target)],
+        60 + hashSeconds,
+      ),
       ...buildChownOps(target),
     ],
     withinSeconds: 5 + hashSeconds,

@@ -1,14 +1,16 @@
 import { embedScript } from '../../embed/script.ts'
 import { exit } from '../../os/exit.ts'
 import { scriptOp, parseScriptCall, type InstantSimulator } from '../../os/scriptCall.ts'
+import { chooseMode, formatModeForHost } from '../../plan/fileMode.ts'
 import { quote } from '../../plan/quote.ts'
 import type { Op, Value } from '../../plan/step.ts'
 import type { CommandLine } from '../../playbook/steps.ts'
 import { invalidKeys, type KeyPath } from '../errors.ts'
 import { buildCommand } from '../language/commandLine.ts'
+import type { FileTarget } from './paths.ts'
 import type { HostContext } from './stepKind.ts'
 
-export const KEEP_LABEL = embedScript('steps/kinds/selinuxLabel.sh')
+export const TAKE_OVER = embedScript('steps/kinds/takeOver.sh')
 export const VALIDATE_SECONDS = 30
 const FILE_PLACEHOLDER = /\$\{\{\s*file\s*\}\}/g
 
@@ -23,12 +25,11 @@ rm -f -- "$part"
 echo "the old file stays as it was: $1 refuses the new text" >&2
 exit 1`
 
-/** Moves a validated file into place and keeps the old owner and label. Arguments: temporary file, destination. */
-const REPLACE_SCRIPT = `part=$1 path=$2
+/** Moves a validated file into place. Arguments: temporary file, destination, mode. */
+const REPLACE_SCRIPT = `part=$1 path=$2 mode=$3
 if [ -d "$path" ]; then echo "$path is a folder" >&2; exit 1; fi
-if [ -f "$path" ]; then mode=$(stat -c %a "$part") && chown "$(stat -L -c %u:%g "$path")" "$part" 2>/dev/null; chmod "$mode" "$part"; fi
-${KEEP_LABEL}
-keep_label "$path" "$part"
+${TAKE_OVER}
+take_over "$path" "$part" "$mode" || exit
 mv -f -- "$part" "$path" && dd if=/dev/null of="$path" conv=notrunc,fsync 2>/dev/null`
 
 /** Returns the temporary path for validation. The leading dot hides the file from programs that load a whole folder. */
@@ -59,18 +60,19 @@ export function buildValidateArgv(
 
 /** Returns operations that write a temporary file, validate it, and only then replace the real file. @throws StepError */
 export function buildValidatedWrite(
-  { path, mode }: { readonly path: string; readonly mode: string },
+  target: FileTarget,
   content: Value,
   validate: CommandLine,
   context: HostContext,
   keyPath: KeyPath,
 ): readonly Op[] {
+  const { path, mode } = target
   const tempPath = tempPathFor(path)
   const validateArgv = buildValidateArgv(validate, tempPath, context, keyPath)
   return [
     { write: tempPath, content, mode, replaces: path },
     scriptOp(VALIDATE_SCRIPT, VALIDATE_SCRIPT_NAME, [tempPath, ...validateArgv], VALIDATE_SECONDS),
-    scriptOp(REPLACE_SCRIPT, 'runbook-step-tested', [tempPath, path], 30),
+    scriptOp(REPLACE_SCRIPT, 'runbook-step-tested', [tempPath, path, formatModeForHost(target)], 30),
   ]
 }
 
@@ -79,11 +81,11 @@ export const simulateValidatedWrite: InstantSimulator = (line, host, simulation)
   const script = parseScriptCall(line)
   if (script?.name === VALIDATE_SCRIPT_NAME) return exit(0)
   if (script?.name !== 'runbook-step-tested') return undefined
-  const [tempPath = '', path = ''] = script.args
+  const [tempPath = '', path = '', mode] = script.args
   const files = simulation.hosts[host]?.files ?? {}
   const candidate = files[tempPath]
   if (candidate === undefined || files[`${path}/`] !== undefined) return exit(1, '', `${path} is a folder\n`)
   Reflect.deleteProperty(files, tempPath)
-  files[path] = candidate
+  files[path] = { ...candidate, mode: chooseMode(mode ?? candidate.mode, files[path]?.mode) }
   return exit(0)
 }

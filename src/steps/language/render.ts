@@ -356,7 +356,7 @@ function dropUnusedRuntimeFacts(template: string, facts: DataMap): DataMap {
 }
 
 function replacePlaceholdersWithSecrets(renderedText: string, secrets: readonly DeferredValue[]): Value {
-  if (secrets.length === 0) return renderedText
+  if (secrets.length === 0 || !renderedText.includes('\0')) return renderedText
   // The template printed each secret as NUL, its index in `secrets`, NUL.
   // Splitting at NUL therefore gives literal text and indexes in turn.
   const values = renderedText.split('\0').map((part, i): Value => {

@@ -71,13 +71,6 @@ describe.skipIf(cannot !== undefined)(
       expect(fs.readdirSync(at('b/new'))).toEqual(["it's $a"])
     })
 
-    it('replaces a link, and leaves alone the equal file behind it', async () => {
-      fs.writeFileSync(at('b/behind'), content, { mode: 0o644 })
-      fs.symlinkSync('behind', at('b/link'))
-      expect(await copy('/mnt/dump', '/mnt/link')).toMatchObject({ code: 0 })
-      expect(['b/link', 'b/behind'].map(path => fs.lstatSync(at(path)).mode)).toEqual([0o100600, 0o100644])
-    })
-
     it.each([
       ['continues', content.subarray(0, 1_000_000), true],
       ['discards', randomBytes(1_000_000), false],

@@ -59,7 +59,6 @@ const REMARKS: readonly (readonly [remark: RegExp, aspect: RegExp, situation?: R
   [/^an alternative that is installed/, /^(tool|other é) (link owner|target)$/, /--install[^]*other é/],
   [/^the kernel module is also loaded at every boot/, /^\/etc\/modules-load\.d\//],
   [/^the boolean is set if its current/, /^(now|boot)\//, /echo (on|off) >now.*\necho (?!\1)/],
-  [/^no mode is given/, /^\/etc\/yum\.repos\.d\/ours\.repo mode$/, /umask 77/],
   [
     /^the source is looked for in its own file/,
     /^\/etc\/apt\/sources\.list\.d\//,

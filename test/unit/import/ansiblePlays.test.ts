@@ -74,7 +74,7 @@ describe('a task becomes a step', () => {
     ],
     [
       'copy: { content: "pw={{ db_password }}", dest: /x }',
-      { file: { path: '/x', content: 'pw=${{ secret("env:DB_PASSWORD") }}', mode: '0644' } },
+      { file: { path: '/x', content: 'pw=${{ secret("env:DB_PASSWORD") }}' } },
     ],
     [
       'template: { src: plain.j2, dest: /x, mode: "0644", validate: "visudo -cf %s" }',
@@ -184,7 +184,7 @@ describe('a task becomes a step', () => {
     ],
     ['wait_for: port={{ port }} timeout=30', { waitFor: { port: '${{ vars.port }}', withinSeconds: 30 } }],
     ['hostname: name=w1', { system: { hostname: 'w1' } }],
-    ['copy: { src: site/, dest: /srv/ }', { file: { path: '/srv', source: 'files/site', mode: '0644' } }],
+    ['copy: { src: site/, dest: /srv/ }', { file: { path: '/srv', source: 'files/site' } }],
     [
       'copy: { src: site, dest: /srv, mode: 0600 }',
       { file: { path: '/srv/site', source: 'files/site', mode: '0600' } },

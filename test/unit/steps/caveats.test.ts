@@ -57,14 +57,14 @@ describe('a step whose subject is missing', () => {
 })
 
 describe('a file that is replaced', () => {
-  const old = (mode: string) => ({ 'step.file': { kind: 'file', mode, sha256: 'old' } })
-  it.each(['0600', '0640', '0755'])('loses its mode %s only with a warning', async mode => {
-    expect(await forecast([file], old(mode))).toContain(`goes from ${mode} to the default, 0644`)
-    expect(await forecast([{ ...file, mode: '0644' }], old(mode))).toBe('')
+  const old = (mode: string) => ({
+    'step.same': { kind: 'file', mode, same: false, private: mode.endsWith('0') },
   })
-
-  it('may become stricter', async () => {
-    expect(await forecast([file], old('0664'))).toBe('')
+  it('is closed to other users by a secret with a warning', async () => {
+    const withSecret = { ...file, content: '${{ secret("env:TOKEN") }}' }
+    expect(await forecast([withSecret], old('0644'))).toContain('goes from mode 0644 to its owner alone')
+    expect(await forecast([withSecret], old('0640'))).toBe('')
+    expect(await forecast([{ ...withSecret, mode: '0644' }], old('0644'))).toBe('')
   })
 
   it.each([file, line])('stays the old one in a container: %j', async action => {

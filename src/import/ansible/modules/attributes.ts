@@ -84,10 +84,6 @@ export function completeAttributes(
       `'${given.mode}' becomes ${attributes.mode}: Ansible starts from the mode of an existing ${kind}`,
     )
   }
-  if (attributes.mode === undefined || attributes.mode.includes('null'))
-    task.scope.warn(
-      `no mode is given, and Ansible keeps that of an existing ${kind}: here it becomes ${formatMode(defaultMode)}`,
-    )
   if (kind === 'file' && (attributes.owner === undefined || attributes.group === undefined))
     task.scope.warnOfRareCase(
       "a file that replaces a link keeps the owner and group of the link's target unless they are named",

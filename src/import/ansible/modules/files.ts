@@ -73,10 +73,10 @@ function buildSkipIfExistsCondition(
   return args.flag(['force', 'thirsty']) === false ? { when: negate(task.exists(path)) } : {}
 }
 
-/** Returns mode 0644, Ansible's usual default, if the file contains a secret. runbook's default for such files is owner-only. */
-function forceDefaultModeIfSecret(text: string, { scope }: TaskContext): FileAttributes {
+function remarkOnPrivateFile(text: string, { mode }: FileAttributes, { scope }: TaskContext): void {
   const usesSecret = JSON.stringify([text, scope.fields.store.selectUsed([text])]).includes('secret(')
-  return usesSecret ? { mode: '0644' } : {}
+  if (usesSecret && mode === undefined)
+    scope.warn('no mode is given, and the text has a secret: here other users cannot read the file')
 }
 
 const convertCopy: ModuleConverter = (args, task) => {
@@ -92,10 +92,8 @@ const convertCopy: ModuleConverter = (args, task) => {
     if (typeof content === 'object' || kind === 'list' || kind === 'map')
       throw new UnsupportedError("'content' is a list or a map")
     const text = convertString(stringifyValue(content), task.scope)
-    const attributes = {
-      ...forceDefaultModeIfSecret(text, task),
-      ...readNewFileAttributes(args, task),
-    }
+    const attributes = readNewFileAttributes(args, task)
+    remarkOnPrivateFile(text, attributes, task)
     return {
       ...buildSkipIfExistsCondition(args, destination, task),
       file: { path: destination, content: text, ...attributes, ...readValidateCommand(args) },
@@ -128,10 +126,9 @@ function convertFolderCopy(
   const folder = destination.replace(/\/+$/, '')
   const path = source.name.endsWith('/') ? folder : resolveCopyDestination(`${folder}/`, source.name, task)
   task.scope.warn(
-    'in a copied folder, links stay links, and folders get their mode and owner in another way than in Ansible',
+    'in a copied folder, links stay links, new programs stay executable, and folders get their mode and owner in another way than in Ansible',
   )
-  // Default to mode 0644 for all copied files, because Ansible's `copy` does not keep their executable bits either.
-  return { file: { path, source: source.path, mode: '0644', ...readNewFileAttributes(args, task) } }
+  return { file: { path, source: source.path, ...readNewFileAttributes(args, task) } }
 }
 
 function convertCopyWithinHost(
@@ -175,7 +172,8 @@ const convertTemplate: ModuleConverter = (args, task) => {
   if (liquid === text && !/\{[{%]/.test(text))
     return { ...condition, file: { path, source: source.path, ...keys } }
   const template = { source: task.write(source.name, liquid), path }
-  return { ...condition, template: { ...template, ...forceDefaultModeIfSecret(liquid, task), ...keys } }
+  remarkOnPrivateFile(liquid, keys, task)
+  return { ...condition, template: { ...template, ...keys } }
 }
 
 const convertGetUrl: ModuleConverter = (args, task) => {
@@ -200,8 +198,6 @@ const convertGetUrl: ModuleConverter = (args, task) => {
   args.ignore('force')
   if (sha256 === undefined) task.scope.warn("without 'sha256', an existing file is never fetched again")
   const attributes = readNewFileAttributes(args, task)
-  if (attributes.owner === undefined || attributes.group === undefined)
-    task.scope.warn('a file that is fetched again does not keep its owner and group unless they are named')
   return { download: { url, path, ...omitUndefined({ sha256 }), ...attributes } }
 }
 

@@ -117,13 +117,13 @@ function convertYumRepository(args: ModuleArgs, task: TaskContext): ConvertedTas
     const value = flag === undefined ? text() : String(Number(flag))
     return value === undefined ? [] : [`${key} = ${value}\n`]
   })
-  const given = args.text('mode')
-  const mode = given ?? '0644'
-  if (given === undefined && state !== 'absent')
-    task.scope.warn('no mode is given, and Ansible keeps that of an existing file: here it becomes 0644')
+  const mode = args.text('mode')
   task.scope.warn('the file has this source alone: Ansible keeps other sources in it')
   return {
-    file: state === 'absent' ? { path, state } : { path, content: `[${id}]\n${lines.join('')}\n`, mode },
+    file:
+      state === 'absent'
+        ? { path, state }
+        : { path, content: `[${id}]\n${lines.join('')}\n`, ...omitUndefined({ mode }) },
   }
 }
 

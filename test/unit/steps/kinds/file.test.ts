@@ -36,24 +36,24 @@ describe('a file', () => {
     expect((await createSetup(topologyOf([step(tool)])).apply()).how).toEqual({
       'step.file@m1:try-it': 'changed',
     })
-    expect(made(file({ state: 'directory' })).run).toMatchObject([
+    expect(made(file({ state: 'directory', mode: '0755' })).run).toMatchObject([
       { exec: { argv: ['install', '-d', '-m', '00755', '/etc/motd'] } },
     ])
   })
 
   it('comes from beside the playbook by its digest', () => {
     const source = { file: 'files/x', sha256: 'ab'.repeat(32) }
-    expect(made(file({ source })).goal).toMatchObject([{ is: { sha256: source.sha256, mode: '0644' } }])
-    expect(made(file({ source })).run).toEqual([{ write: '/etc/motd', content: source, mode: '0644' }])
+    expect(made(file({ source })).goal).toMatchObject([{ is: { sha256: source.sha256 } }])
+    expect(made(file({ source })).run).toEqual([{ write: '/etc/motd', content: source, mode: '0644', oldMode: 'keep' }])
   })
 
   it('keeps a secret out of the plan and off the eyes of others', () => {
     const secretive = made(file({ content: 'token=${{ secret("env:TOKEN") }}\n' }))
     expect(secretive.run).toEqual([
-      { write: '/etc/motd', content: { join: ['token=', { secret: 'env:TOKEN' }, '\n'] }, mode: '0600' },
+      { write: '/etc/motd', content: { join: ['token=', { secret: 'env:TOKEN' }, '\n'] }, mode: '0600', oldMode: 'narrow' },
     ])
     expect(secretive.goal).toMatchObject([
-      { fact: 'step.same', is: { kind: 'file', mode: '0600', same: true } },
+      { fact: 'step.same', is: { kind: 'file', private: true, same: true } },
     ])
   })
 

@@ -20,14 +20,14 @@ describe('a template', () => {
       variables: { limit: '${{ vars.limit * 2 }}', names: ['a', 'b'] },
     })
     expect(made(spec, { vars: { limit: 3 } }).run).toEqual([
-      { write: '/etc/x', content: 'm1 4 6 a+b\n', mode: '0644' },
+      { write: '/etc/x', content: 'm1 4 6 a+b\n', mode: '0644', oldMode: 'keep' },
     ])
   })
 
   it('keeps secrets as references', () => {
     const { run, goal } = made(template('p={{ p }}\n', { variables: { p: '${{ secret("env:P") }}' } }))
     expect(run).toEqual([
-      { write: '/etc/x', content: { join: ['p=', { secret: 'env:P' }, '\n'] }, mode: '0600' },
+      { write: '/etc/x', content: { join: ['p=', { secret: 'env:P' }, '\n'] }, mode: '0600', oldMode: 'narrow' },
     ])
     expect(goal).toMatchObject([{ fact: 'step.same' }])
   })
