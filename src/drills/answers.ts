@@ -26,7 +26,7 @@ export function readAnswers(file: string | undefined, io: Io): Answers {
     )
   let text: string
   try {
-    text = decodeText(readFileSync(resolve(io.cwd, file)))
+    text = decodeText(readFileSync(resolve(io.cwd, file)), 'it')
   } catch (error) {
     throw invalidFile((error as Error).message)
   }

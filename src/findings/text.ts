@@ -26,6 +26,13 @@ export const textDocs = {
     why: 'A playbook must be encoded as UTF-8, or as UTF-16 with a byte order mark. In any other encoding, names and paths could be misread.',
     fix: 'Save it as UTF-8, for example with `iconv -t utf-8`.',
   },
+  RB0136: {
+    severity: 'error',
+    isRisk: true,
+    title: 'A file that the playbook includes is not UTF-8',
+    why: 'A file of variables or steps must be UTF-8, or UTF-16 with a byte order mark. In another encoding, such as Windows-1252, its names and paths would reach the hosts garbled.',
+    fix: 'Save it as UTF-8, for example with `iconv -f windows-1252 -t utf-8`.',
+  },
   RB0105: {
     severity: 'error',
     title: 'The playbook is empty',

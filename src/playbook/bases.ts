@@ -2,9 +2,8 @@
  * Reads the chain of files that a playbook extends. Positions are offsets into the texts of all files joined, so a value
  * keeps its file and line through the merge and every later check.
  */
-import { isUtf8 } from 'node:buffer'
 import { dirname, isAbsolute, join, resolve } from 'node:path'
-import { describeEncodingError, toUtf8 } from '../plan/encoding.ts'
+import { tryDecodeText } from '../plan/encoding.ts'
 import { findLineStarts, type Lines } from './lines.ts'
 import { describeReadFailure, type ReadLocal } from './localFile.ts'
 import { getNodeAt, type LocatedNode, type Range } from './placed.ts'
@@ -60,11 +59,10 @@ export function readPlaybookFiles(
         `the base '${value}' ${describeReadFailure(content)}`,
         "the path is relative to the file that has 'extends'",
       )
-    const bytes = toUtf8(content)
-    if (!isUtf8(bytes) || bytes.includes(0))
-      return refuse(`the base '${value}' ${describeEncodingError(bytes)}`, 'save it as UTF-8')
+    const text = tryDecodeText(content, `the base '${value}'`)
+    if (typeof text !== 'string') return refuse(text.message, 'save it as UTF-8')
     const offset = last.offset + last.source.length + 1
-    last = parseFile({ file: baseFile, folder: dirname(name), source: bytes.toString(), offset })
+    last = parseFile({ file: baseFile, folder: dirname(name), source: text, offset })
     if (last.root !== undefined && last.root.members === undefined)
       return refuse(
         `the base '${value}' is not a map of a playbook's keys`,

@@ -1,7 +1,7 @@
 import type { Code } from '../findings/registry.ts'
 import { isObject } from '../plan/check.ts'
 import { getOwn, mapValues } from '../plan/collections.ts'
-import { decodeText } from '../plan/encoding.ts'
+import { tryDecodeText } from '../plan/encoding.ts'
 import { isIpAddress, normalizeIp } from '../plan/ip.ts'
 import { findClosestMatch, suggestName } from '../plan/nearest.ts'
 import type { HostName, Json } from '../plan/step.ts'
@@ -71,7 +71,9 @@ function parseDocument(file: string, command: string, read: ReadLocal): JsonMap 
     const message = `file '${file}' ${describeReadFailure(content)}`
     throw new HostsFileError('RB0204', message, content === 'too big' ? trimHelp : help)
   }
-  const text = decodeText(content).trim()
+  const decoded = tryDecodeText(content, `file '${file}'`)
+  if (typeof decoded !== 'string') throw new HostsFileError('RB0132', decoded.message, 'save it as UTF-8')
+  const text = decoded.trim()
   const document = text === '' ? {} : tryParseJson(text)
   const hasTextBeforeJson = text.indexOf('{') > 0
   if (document === undefined && (hasTextBeforeJson || hasTextAroundJson(text))) {

@@ -1,5 +1,5 @@
 import { basename } from 'node:path'
-import { decodeText } from '../plan/encoding.ts'
+import { toUtf8 } from '../plan/encoding.ts'
 import { rebasePaths } from './basePaths.ts'
 import { joinUnlessAbsolute, type PlaybookFile, type PlaybookFiles } from './bases.ts'
 import type { ReadLocal } from './localFile.ts'
@@ -127,7 +127,7 @@ function listNamesInVarsFiles(root: LocatedNode, folder: string, read: ReadLocal
     if (members) return [...members.keys()]
     const content = typeof name === 'string' ? read(joinUnlessAbsolute(folder, name)) : 'missing'
     if (typeof content === 'string') return []
-    return [...(parseYaml(decodeText(content)).root?.members?.keys() ?? [])]
+    return [...(parseYaml(toUtf8(content).toString()).root?.members?.keys() ?? [])]
   })
 }
 

@@ -1,4 +1,3 @@
-import { isUtf8 } from 'node:buffer'
 import { createHash } from 'node:crypto'
 import {
   closeSync,
@@ -13,10 +12,10 @@ import {
   statSync,
 } from 'node:fs'
 import { basename, dirname, join, sep } from 'node:path'
-import type { Finding } from '../findings/finding.ts'
+import { type Finding, tolerateRisk } from '../findings/finding.ts'
 import { getFindingDoc } from '../findings/registry.ts'
 import { digest } from '../plan/canonical.ts'
-import { describeEncodingError, toUtf8 } from '../plan/encoding.ts'
+import { tryDecodeText } from '../plan/encoding.ts'
 import type { Digest } from '../plan/step.ts'
 import {
   getFileAt,
@@ -82,6 +81,7 @@ export function loadPlaybook(
   path: string,
   rules: Rules = () => [],
   setOptions: readonly string[] = [],
+  toleratesRisks = false,
 ): LoadedPlaybook {
   const text = readText(path)
   if (typeof text !== 'string')
@@ -91,7 +91,7 @@ export function loadPlaybook(
       diagnostics: [createFileDiagnostic(path, { severity: 'error', ...text })],
       locateFindings: findings => findings.map(finding => createFileDiagnostic(path, finding)),
     })
-  return readPlaybook(text, path, createLocalFileReader(dirname(path)), rules, setOptions)
+  return readPlaybook(text, path, createLocalFileReader(dirname(path)), rules, setOptions, toleratesRisks)
 }
 
 /** Like `loadPlaybook`, but takes the playbook text instead of reading a file. */
@@ -101,6 +101,7 @@ export function readPlaybook(
   read: ReadLocal,
   rules: Rules = () => [],
   setOptions: readonly string[] = [],
+  toleratesRisks = false,
 ): LoadedPlaybook {
   const { files, problem: brokenChain } = readPlaybookFiles(source, file, read)
   const joinedSource = joinSources(files)
@@ -141,7 +142,7 @@ export function readPlaybook(
   let cachedDigest: Digest | undefined
   const recheckWithRules = (activeRules: Rules): LoadedPlaybook => {
     const syntaxDiagnostics = [...placed, ...sources.diagnostics]
-    const ruleFindings = [...findings, ...activeRules(topology)]
+    const ruleFindings = [...(toleratesRisks ? findings.map(tolerateRisk) : findings), ...activeRules(topology)]
     const diagnostics = sortDiagnostics([...syntaxDiagnostics, ...locateFindings(ruleFindings)])
     const resolved = hasErrors(diagnostics)
       ? {}
@@ -287,16 +288,15 @@ export function readText(
       help: 'give the path of a regular file that you have permission to read',
     }
   }
-  const bytes = toUtf8(content)
-  if (isUtf8(bytes) && !bytes.includes(0)) return bytes.toString()
-  return { code: 'RB0104', message: `'${path}' ${describeEncodingError(bytes)}`, help: 'save it as UTF-8' }
+  const text = tryDecodeText(content, `'${path}'`)
+  return typeof text === 'string' ? text : { code: 'RB0104', message: text.message, help: 'save it as UTF-8' }
 }
 
 /** Tells a playbook from a drill by its version key, even if the rest of the file is broken. */
 export function readFileKind(path: string): 'runbook' | 'drill' | undefined {
   const text = readText(path)
   if (typeof text !== 'string') return undefined
-  const hasKey = (key: string): boolean => new RegExp(`^\\uFEFF?["']?${key}["']?[ \\t]*:`, 'm').test(text)
+  const hasKey = (key: string): boolean => new RegExp(`^["']?${key}["']?[ \\t]*:`, 'm').test(text)
   // An environment may inherit its version key. Other tools have `extends` too, but no hosts beside it.
   const isEnvironment = hasKey('extends') && hasKey('hosts(From)?')
   return isEnvironment ? 'runbook' : (['runbook', 'drill'] as const).find(hasKey)

@@ -1,4 +1,4 @@
-import { decodeText } from '../plan/encoding.ts'
+import { tryDecodeText } from '../plan/encoding.ts'
 import type { StoreAddress } from '../plan/step.ts'
 import type { ReadLocal } from './localFile.ts'
 import { isObject } from '../plan/check.ts'
@@ -23,7 +23,9 @@ export function resolveBundle(folder: string, read: ReadLocal, store?: StoreAddr
   const content = read(name)
   if (content === 'missing') return { ...emptyBundle, unusable: `${name} is not there` }
   if (typeof content === 'string') return { ...emptyBundle, unusable: `${name} cannot be read` }
-  const list = parseBundleManifest(decodeText(content))
+  const text = tryDecodeText(content, name)
+  if (typeof text !== 'string') return { ...emptyBundle, unusable: text.message }
+  const list = parseBundleManifest(text)
   if (list === undefined) return { ...emptyBundle, unusable: `${name} is no list of \`runbook bundle\`` }
   const checkSize = <Entry extends BundledFile>(entry: Entry): Entry => {
     const file = inBundle(entry.file)

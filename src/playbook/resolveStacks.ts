@@ -4,7 +4,7 @@ import { parse } from 'yaml'
 import { cacheByText } from '../plan/cached.ts'
 import { isObject } from '../plan/check.ts'
 import { getOwn, mapValues } from '../plan/collections.ts'
-import { describeEncodingError, toUtf8 } from '../plan/encoding.ts'
+import { tryDecodeText } from '../plan/encoding.ts'
 import type { NamedValues } from '../plan/valuesByFile.ts'
 import type { Playbook } from './generated/schema.gen.ts'
 import { inspectLocalFile, type ReadLocal } from './localFile.ts'
@@ -28,7 +28,7 @@ export function resolveStacks(
     )
     const loaded = stack.files.flatMap((path, i) => {
       const file = readTextFile(path, read, 'compose')
-      if ('text' in file) return { path, text: file.text.replace(/^\uFEFF/, '') }
+      if ('text' in file) return { path, text: file.text }
       report(file.code, ['stacks', name, 'files', i], file.message, file.help)
       return []
     })
@@ -130,13 +130,13 @@ function readTextFile(
     return { code: 'RB0204', message: `file '${file}' is bigger than the limit of 1 MiB`, help: 'split it' }
   const { pinned, problem } = inspectLocalFile(file, 'text', read)
   if (problem) return problem
-  const raw = Buffer.from(content)
-  const bytes = kind === 'config' || isUtf8(raw) ? raw : toUtf8(raw)
-  const text = bytes.toString()
+  const bytes = Buffer.from(content)
+  const refuse = (message: string): UnlocatedProblem => ({ code: 'RB0205', message, help: 'save it as UTF-8' })
+  if (kind === 'config')
+    return isUtf8(bytes) ? { ...pinned, text: bytes.toString() } : refuse(`file '${file}' is not UTF-8 text`)
+  const text = tryDecodeText(bytes, `file '${file}'`)
+  if (typeof text === 'string') return { ...pinned, text }
   // A wrong letter in a comment changes no service.
-  const isReadable =
-    isUtf8(bytes) || (kind === 'compose' && !text.replace(/(^|\s)#.*/g, '').includes('\uFFFD'))
-  if (isReadable && (kind === 'config' || !bytes.includes(0))) return { ...pinned, text }
-  const fault = kind === 'config' ? 'is not UTF-8 text' : describeEncodingError(bytes)
-  return { code: 'RB0205', message: `file '${file}' ${fault}`, help: 'save it as UTF-8' }
+  const isOnlyInComments = kind === 'compose' && !/[\0\uFFFD]/.test(text.garbledText.replace(/(^|\s)#.*/g, ''))
+  return isOnlyInComments ? { ...pinned, text: text.garbledText } : refuse(text.message)
 }

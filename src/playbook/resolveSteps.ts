@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import { isObject } from '../plan/check.ts'
 import { getOwn, mapValues } from '../plan/collections.ts'
-import { toUtf8 } from '../plan/encoding.ts'
+import { tryDecodeText } from '../plan/encoding.ts'
 import { MAX_STEPS, STEPS_PER_INCLUDE } from '../plan/limits.ts'
 import { findClosestMatch } from '../plan/nearest.ts'
 import type { HostName, Json } from '../plan/step.ts'
@@ -52,18 +52,17 @@ export function createStepContext(
     const pinned = pin(file, path)
     const content = read(file)
     if (typeof content === 'string') return { pinned, text: '' }
-    try {
-      return { pinned, text: new TextDecoder('utf-8', { fatal: true }).decode(toUtf8(content)) }
-    } catch {
-      report('RB0205', path, `file '${file}' is no text in UTF-8`, 'only texts can be put on hosts by a step')
-      return { pinned, text: '' }
-    }
+    const decoded = tryDecodeText(content, `file '${file}'`)
+    if (typeof decoded === 'string') return { pinned, text: decoded }
+    report('RB0205', path, decoded.message, 'save it as UTF-8')
+    return { pinned, text: '' }
   }
   const copy = (file: string, path: Path): LocalFile => {
     const content = read(file)
     const isLargeOrBinary = typeof content === 'string' ? content === 'too big' : !isUtf8(content)
     const sum = isLargeOrBinary ? read.hash?.(file) : undefined
-    return sum === undefined ? text(file, path).pinned : { file, ...sum }
+    if (sum !== undefined) return { file, ...sum }
+    return isLargeOrBinary ? text(file, path).pinned : pin(file, path)
   }
   const warnAboutCrlf: StepContext['warnAboutCrlf'] = (file, path, isForLinux) => {
     const content = read(file)

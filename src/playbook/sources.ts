@@ -1,7 +1,7 @@
 import { dirname, join, normalize } from 'node:path'
 import { getFindingDoc } from '../findings/registry.ts'
 import { getOrCompute } from '../plan/cached.ts'
-import { decodeText } from '../plan/encoding.ts'
+import { tryDecodeText } from '../plan/encoding.ts'
 import { type Diagnostic, createDiagnostic } from './diagnostic.ts'
 import { type Lines, findLineStarts } from './lines.ts'
 import { type ReadLocal, inspectLocalFile } from './localFile.ts'
@@ -40,9 +40,8 @@ export class Sources {
   /** Loads an included file, or returns undefined if it is unusable. Read errors are reported at the playbook key `path`. */
   open(name: string, path: Path, report: ReportFinding): Source | undefined {
     if (this.#loaded.has(name)) return this.#loaded.get(name)
-    const { problem } = inspectLocalFile(name, 'text', this.#read)
-    if (problem !== undefined) report(problem.code, path, problem.message, problem.help)
-    const source = problem === undefined ? this.#parse(name) : undefined
+    const text = this.readText(name, path, report)
+    const source = text === '' ? undefined : this.#parse(name, text)
     this.#loaded.set(name, source)
     return source
   }
@@ -51,7 +50,12 @@ export class Sources {
     const { problem } = inspectLocalFile(name, 'text', this.#read)
     if (problem !== undefined) report(problem.code, path, problem.message, problem.help)
     const content = this.#read(name)
-    return problem !== undefined || typeof content === 'string' ? '' : decodeText(content)
+    if (problem !== undefined || typeof content === 'string') return ''
+    const text = tryDecodeText(content, `file '${name}'`)
+    if (typeof text === 'string') return text
+    report('RB0136', path, text.message, 'save it as UTF-8')
+    // A backup or a repair goes on, with the text from which earlier versions built the hosts.
+    return text.garbledText
   }
 
   /** Returns the local checkout of a git repository at its locked commit. Reports an error if there is none. */
@@ -110,10 +114,7 @@ export class Sources {
     this.diagnostics.push(createDiagnostic(origin, problem.range, { ...problem, severity }))
   }
 
-  #parse(name: string): Source | undefined {
-    const content = this.#read(name)
-    if (typeof content === 'string') return undefined
-    const source = decodeText(content)
+  #parse(name: string, source: string): Source | undefined {
     const at = { file: join(dirname(this.#playbook), name), source, lines: findLineStarts(source) }
     const { root, problems } = parseYaml(source)
     for (const problem of problems) if (problem.code !== EMPTY_FILE_CODE) this.addProblem(at, problem)

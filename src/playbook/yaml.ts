@@ -38,7 +38,7 @@ export function parseNonPlaybookYaml(
 }
 
 /** Only the `%` of `%YAML 1.1` changes to `#`, so error positions stay correct. */
-const commentOutYamlDirective = (text: string) => text.replace(/^(\uFEFF?(?:[ \t]*(?:#.*)?\r?\n)*)%/, '$1#')
+const commentOutYamlDirective = (text: string) => text.replace(/^((?:[ \t]*(?:#.*)?\r?\n)*)%/, '$1#')
 
 /** Each `status` reads every drill again. Only the syntax tree is shared, so callers get values of their own. */
 const tryParseDocumentOnce = cacheByText(tryParseDocument)
@@ -67,7 +67,7 @@ function createEmptyFileProblem(message: string): Problem {
 
 function findYamlDirectiveProblem(text: string): Problem | undefined {
   const [throughDirective = '', directive] =
-    /^(?:\uFEFF)?(?:[ \t]*(?:#.*)?\r?\n)*(%[^\r\n]*)/.exec(text) ?? []
+    /^(?:[ \t]*(?:#.*)?\r?\n)*(%[^\r\n]*)/.exec(text) ?? []
   if (directive === undefined) return undefined
   return {
     code: 'RB0108',

@@ -1,7 +1,7 @@
 import { readFileSync, statSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
 import { getXdgUserFolder } from '../../hosts/login/home.ts'
-import { decodeText, toUtf8 } from '../../plan/encoding.ts'
+import { toUtf8, tryDecodeText } from '../../plan/encoding.ts'
 import { findSecretFilePermissionProblem, describeReadError } from './fileMode.ts'
 import type { SecretResult, SecretSources } from './sources.ts'
 
@@ -32,7 +32,9 @@ export async function readSecretAge(path: string, { env, folder }: SecretSources
     for (const identity of identities.found) decrypter.addIdentity(identity)
     const text = bytes.toString('latin1').trimStart()
     const plain = await decrypter.decrypt(text.startsWith(ARMOR) ? armor.decode(text) : bytes)
-    const value = decodeText(plain).replace(/\r?\n$/, '')
+    const secret = tryDecodeText(plain, `the secret in ${file}`)
+    if (typeof secret !== 'string') return { error: `${secret.message}; encrypt it again from UTF-8` }
+    const value = secret.replace(/\r?\n$/, '')
     return value === '' ? { error: `${file} is empty` } : { value }
   } catch (error) {
     return { error: `${file} cannot be decrypted: ${describeDecryptError(error)}` }
@@ -62,7 +64,7 @@ function readIdentities(
     try {
       const modeError = findSecretFilePermissionProblem(path)
       if (modeError !== undefined) return { error: modeError }
-      const lines = decodeText(readFileSync(path)).split('\n')
+      const lines = toUtf8(readFileSync(path)).toString().split('\n')
       found.push(...lines.map(line => line.trim()).filter(line => /^AGE-SECRET-KEY-/.test(line)))
     } catch (error) {
       const code = (error as NodeJS.ErrnoException).code ?? String(error)

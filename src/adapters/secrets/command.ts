@@ -1,3 +1,4 @@
+import { tryDecodeText } from '../../plan/encoding.ts'
 import { exitIfCtrlCIsUnhandled } from '../../hosts/signals.ts'
 import { loadChildProcess } from '../terminal/nodeModules.ts'
 import { exits } from '../terminal/exit.ts'
@@ -30,7 +31,6 @@ export function readSecretCommand(text: string, { env, folder }: SecretSources):
     stdio: [isInputDisabled(env) ? 'ignore' : 'inherit', 'pipe', 'pipe'],
     timeout: TIMEOUT_MS,
     maxBuffer: MAX_SECRET_BYTES,
-    encoding: 'utf8',
   })
   if (signal === 'SIGINT') exitIfCtrlCIsUnhandled()
   if (error) {
@@ -39,12 +39,14 @@ export function readSecretCommand(text: string, { env, folder }: SecretSources):
     if (code === 'ETIMEDOUT') return { error: `'${program}' gave no answer within 60 s` }
     return { error: `'${program}' failed (${code})` }
   }
-  const lastError = stderr.trim().split('\n').at(-1) ?? ''
+  const lastError = stderr.toString().trim().split('\n').at(-1) ?? ''
   if (status !== 0)
     return {
       error: `'${program}' ended with ${String(status)}${lastError === '' ? '' : `: ${lastError.slice(0, 200)}`}`,
     }
-  const value = stdout.replace(/\r?\n$/, '')
+  const output = tryDecodeText(stdout, `the output of '${program}'`)
+  if (typeof output !== 'string') return { error: `${output.message}; store the secret as UTF-8` }
+  const value = output.replace(/\r?\n$/, '')
   return value === '' ? { error: `'${program}' printed nothing` } : { value }
 }
 

@@ -1,8 +1,7 @@
-import { isUtf8 } from 'node:buffer'
 import { readFileSync, statSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
 import { visitNestedObjects } from '../../plan/collections.ts'
-import { toUtf8 } from '../../plan/encoding.ts'
+import { tryDecodeText } from '../../plan/encoding.ts'
 import { BINARY_MARK, EXACT_FILE } from '../../plan/exactFile.ts'
 import { isTooShortToMask, noteResolvedSecret } from '../../run/redact.ts'
 import { CommandError } from '../terminal/exit.ts'
@@ -144,12 +143,12 @@ function readSecretFile(path: string, isExact: boolean): SecretResult {
     const stat = statSync(path)
     if (!stat.isFile()) return { error: `${path} is not a regular file` }
     const raw = readFileSync(path)
-    const bytes = toUtf8(raw)
-    const text = bytes.toString('utf8')
+    const decoded = tryDecodeText(raw, path)
+    const text = typeof decoded === 'string' ? decoded : decoded.garbledText
     const isPublic = isExact && ONLY_CERTIFICATES.test(text)
     const modeError = isPublic ? undefined : findSecretFilePermissionProblem(path)
     if (modeError !== undefined) return { error: modeError }
-    const isText = isUtf8(bytes) && !/[\0\uFEFF]/.test(text)
+    const isText = typeof decoded === 'string' && !text.includes('\uFEFF')
     if (isExact && text !== '') {
       const value = isText ? text : BINARY_MARK + raw.toString('base64')
       const limit = isText ? '127 KiB' : '95 KiB for a binary file'

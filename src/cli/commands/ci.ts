@@ -3,7 +3,7 @@ import { dirname, join, resolve } from 'node:path'
 import { exits, CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
 import { digest } from '../../plan/canonical.ts'
-import { decodeText } from '../../plan/encoding.ts'
+import { tryDecodeText } from '../../plan/encoding.ts'
 import { isRehearsalClean } from '../../plan/rehearsed.ts'
 import { reachesRisk } from '../../plan/risk.ts'
 import type { SavedPlan } from '../../plan/saved.ts'
@@ -160,12 +160,17 @@ function renderComment(
 function canApprovePlanByPullRequestReview(saved: SavedPlan, io: Io): boolean {
   const file = join(dirname(saved.playbook), RULES_FILE)
   const path = resolve(io.cwd, file)
+  const readRules = (): string => {
+    const text = tryDecodeText(readFileSync(path), file)
+    if (typeof text === 'string') return text
+    throw new CommandError('invalid', text.message, 'save it as UTF-8')
+  }
   return (
     saved.level === 'live' &&
     !hasPlanOrRehearsalErrors(saved) &&
     listPendingSteps(getPlanReport(saved)).length > 0 &&
     existsSync(path) &&
-    hasAnyGitHostingAccount(parseApprovalRules(decodeText(readFileSync(path)), file))
+    hasAnyGitHostingAccount(parseApprovalRules(readRules(), file))
   )
 }
 

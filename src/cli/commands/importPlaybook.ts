@@ -13,7 +13,7 @@ import { type Settings, NO_SETTINGS, parseSettings, getSetting } from '../../imp
 import type { PlaybookFiles, FoundFile } from '../../import/ansible/task.ts'
 import { parseVaultNames, type VaultNames } from '../../import/ansible/vaultFiles.ts'
 import type { ParseError } from '../../import/leaves.ts'
-import { decodeText } from '../../plan/encoding.ts'
+import { tryDecodeText, toUtf8 } from '../../plan/encoding.ts'
 import { readText } from '../../playbook/read.ts'
 import {
   listInventoryFiles,
@@ -27,7 +27,7 @@ import {
 
 /** True if the text looks like an Ansible playbook, whose top level is a YAML list. */
 export function isAnsiblePlaybook(text: string): boolean {
-  return /^\uFEFF?(?:[ \t]*(?:#.*|---.*|%.*)?\r?\n)*(?:---[ \t]+)?[ \t]*-[ \t\r\n]/.test(text)
+  return /^(?:[ \t]*(?:#.*|---.*|%.*)?\r?\n)*(?:---[ \t]+)?[ \t]*-[ \t\r\n]/.test(text)
 }
 
 export interface PlaybookImportOptions {
@@ -110,7 +110,7 @@ export function importAnsiblePlaybook(
 }
 
 function existsWithOtherContent(path: string, text: string): boolean {
-  return existsSync(path) && decodeText(readFileSync(path)) !== text
+  return existsSync(path) && tryDecodeText(readFileSync(path), path) !== text
 }
 
 /** Reads the `ansible.cfg` that Ansible would take in the current folder, or else in the playbook's. */
@@ -139,7 +139,7 @@ function listPathsOfSetting(
 
 function isStaticInventory(path: string): boolean {
   const files = existsSync(path) ? listInventoryFiles(path) : []
-  return files.length > 0 && files.every(file => !/^#!|^plugin:/m.test(decodeText(readFileSync(file))))
+  return files.length > 0 && files.every(file => !/^#!|^plugin:/m.test(toUtf8(readFileSync(file)).toString()))
 }
 
 function describeUnreadAnsibleEnvVars({ env }: Io): readonly string[] {

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { CommandError } from '../../adapters/terminal/exit.ts'
+import { decodeText, EncodingError } from '../../plan/encoding.ts'
 
 export interface PlanScopeFlags {
   /** If true, the plan also removes cluster members that are no longer in the playbook. */
@@ -43,11 +44,11 @@ export function mergeSelectionFlags<Args extends PlanScopeFlags>(args: Args, cwd
 
 function readHostList(file: string, cwd: string): string {
   try {
-    return readFileSync(resolve(cwd, file), 'utf8')
-  } catch {
+    return decodeText(readFileSync(resolve(cwd, file)), `the file '${file}'`)
+  } catch (error) {
     throw new CommandError(
       'usage',
-      `--limit: the file '${file}' cannot be read`,
+      `--limit: ${error instanceof EncodingError ? error.message : `the file '${file}' cannot be read`}`,
       'name a file with one host on each line',
     )
   }

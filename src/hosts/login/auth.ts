@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import type ssh2 from 'ssh2'
-import { decodeText } from '../../plan/encoding.ts'
+import { toUtf8 } from '../../plan/encoding.ts'
 import type { Host } from '../../plan/step.ts'
 import { fingerprint } from './knownHosts.ts'
 import type { SshOptions } from './options.ts'
@@ -139,7 +139,7 @@ async function agentPreferringKeys(
 
 /** Reads the public key from FILE.pub, or else from the unencrypted header of an OpenSSH private key. */
 async function readPublicKeyOfIdentityFile(path: string, ssh2Module: Ssh2): Promise<Buffer | undefined> {
-  const readOrEmpty = async (file: string): Promise<string> => readFile(file).then(decodeText, () => '')
+  const readOrEmpty = async (file: string): Promise<string> => readFile(file).then(content => toUtf8(content).toString(), () => '')
   const publicKeyText = await readOrEmpty(path.endsWith('.pub') ? path : `${path}.pub`)
   const key = ssh2Module.utils.parseKey(publicKeyText.trim())
   if (!(key instanceof Error)) return key.getPublicSSH()
@@ -204,7 +204,7 @@ async function readPrivateKey(
 ): Promise<ssh2.ParsedKey | string> {
   let text: string
   try {
-    text = decodeText(readFileSync(path))
+    text = toUtf8(readFileSync(path)).toString()
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code
     return `${shown}: ${code === 'ENOENT' ? 'no such file' : `cannot be read (${code ?? String(error)})`}`

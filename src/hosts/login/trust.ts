@@ -1,6 +1,7 @@
 import { appendFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { decodeText, detectUtf16Order } from '../../plan/encoding.ts'
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js'
+import { toUtf8 } from '../../plan/encoding.ts'
 import {
   listKnownHostKeyAlgorithms,
   fingerprint,
@@ -98,7 +99,7 @@ function formatKnownKey(line: KnownHost): string {
 
 function readFileOrEmpty(file: string): string {
   try {
-    return decodeText(readFileSync(file))
+    return toUtf8(readFileSync(file)).toString()
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return ''
     throw error
@@ -110,7 +111,7 @@ function appendKnownHostsLine(file: string, line: string): void {
   mkdirSync(dirname(file), { recursive: true, mode: 0o700 })
   const existingText = readFileOrEmpty(file)
   const addedText = existingText === '' || existingText.endsWith('\n') ? line : `\n${line}`
-  const utf16ByteOrder = existsSync(file) ? detectUtf16Order(readFileSync(file)) : undefined
-  const bytes = Buffer.from(addedText, utf16ByteOrder === undefined ? 'utf8' : 'utf16le')
-  appendFileSync(file, utf16ByteOrder === 'big' ? bytes.swap16() : bytes, { mode: 0o600 })
+  const encoding = existsSync(file) ? getBOMEncoding(readFileSync(file)) : null
+  const bytes = Buffer.from(addedText, encoding?.startsWith('utf-16') ? 'utf16le' : 'utf8')
+  appendFileSync(file, encoding === 'utf-16be' ? bytes.swap16() : bytes, { mode: 0o600 })
 }

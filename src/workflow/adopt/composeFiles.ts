@@ -4,7 +4,7 @@ import { parse } from 'yaml'
 import { getProperty, stringOrEmpty } from '../../os/text.ts'
 import { isObject } from '../../plan/check.ts'
 import { mapValues } from '../../plan/collections.ts'
-import { decodeText } from '../../plan/encoding.ts'
+import { toUtf8 } from '../../plan/encoding.ts'
 import type { Json } from '../../plan/step.ts'
 import type { ComposeFile } from '../../procedures/adopt/stacks.ts'
 
@@ -15,7 +15,7 @@ const SKIPPED_NAME = /^(\.|node_modules$)/
 export function listComposeFiles(folder: string, path = '', depth = 0): readonly ComposeFile[] {
   try {
     if (/\.ya?ml$/.test(path)) {
-      const text = decodeText(readFileSync(join(folder, path)))
+      const text = toUtf8(readFileSync(join(folder, path))).toString()
       const services = getProperty(parse(text, { merge: true, logLevel: 'error' }) as Json, 'services')
       if (!isObject(services)) return []
       return [{ path, images: mapValues(services, service => stringOrEmpty(getProperty(service, 'image'))) }]

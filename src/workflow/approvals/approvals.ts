@@ -138,7 +138,7 @@ function readApprovals(path: string, digest: Digest): Approvals['approvals'] {
   if (!existsSync(path)) return []
   let content: Partial<Approvals>
   try {
-    content = JSON.parse(decodeText(readFileSync(path))) as Partial<Approvals>
+    content = JSON.parse(decodeText(readFileSync(path), 'it')) as Partial<Approvals>
   } catch (error) {
     throw new CommandError('unanswered', `${path} cannot be read: ${(error as Error).message}`)
   }

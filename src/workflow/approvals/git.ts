@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process'
 import { CommandError } from '../../adapters/terminal/exit.ts'
-import { decodeText } from '../../plan/encoding.ts'
+import { tryDecodeText } from '../../plan/encoding.ts'
 
 function runGit(folder: string, argv: readonly string[]) {
   const result = spawnSync('git', argv, { cwd: folder })
@@ -10,15 +10,19 @@ function runGit(folder: string, argv: readonly string[]) {
   // Pass on git's own error, which explains the fix, if the folder is not a repository or belongs to another user.
   if (/dubious ownership|not a git repository/.test(errorText))
     throw new CommandError('usage', `git cannot read ${folder}: ${errorText}`)
-  return { output: result.status === 0 ? decodeText(result.stdout) : undefined, errorText }
+  return { output: result.status === 0 ? result.stdout : undefined, errorText }
 }
 
 /** Runs git in a folder. Returns its output, or undefined if it fails. @throws CommandError if git cannot read the folder */
 export function tryGitCommand(folder: string, argv: readonly string[]): string | undefined {
-  return runGit(folder, argv).output
+  return runGit(folder, argv).output?.toString()
 }
 
 export function requireGitOutput(folder: string, argv: readonly string[]): string {
+  return requireGitBytes(folder, argv).toString()
+}
+
+function requireGitBytes(folder: string, argv: readonly string[]): Buffer {
   const { output, errorText } = runGit(folder, argv)
   if (output !== undefined) return output
   throw new CommandError(
@@ -31,7 +35,10 @@ export function requireGitOutput(folder: string, argv: readonly string[]): strin
 /** Returns a file's content at the given git commit. Returns undefined only if the commit has no such file. */
 export function readCommittedFile(folder: string, commit: string, name: string): string | undefined {
   const isListed = requireGitOutput(folder, ['ls-tree', commit, '--', name]) !== ''
-  return isListed ? requireGitOutput(folder, ['show', `${commit}:./${name}`]) : undefined
+  if (!isListed) return undefined
+  const text = tryDecodeText(requireGitBytes(folder, ['show', `${commit}:./${name}`]), `${name} at ${commit}`)
+  if (typeof text === 'string') return text
+  throw new CommandError('invalid', text.message, 'save it as UTF-8, and commit it')
 }
 
 export function resolveCommit(folder: string, name: string): string | undefined {

@@ -6,7 +6,7 @@ import { describeVersion, packageVersion } from '../../adapters/terminal/package
 import { selectFactsForReview } from '../../compile/compile.ts'
 import { type Finding, means } from '../../findings/finding.ts'
 import { getOrCompute } from '../../plan/cached.ts'
-import { decodeText } from '../../plan/encoding.ts'
+import { decodeText, toUtf8 } from '../../plan/encoding.ts'
 import type { Paces } from '../../plan/pace.ts'
 import { forecastPlan } from '../../plan/forecast.ts'
 import type { RehearsalResult } from '../../plan/rehearsed.ts'
@@ -176,7 +176,7 @@ function requireStepNumber({ plan }: SavedPlan, step: number, format: PlanFormat
 
 export function readFileTextIfSavedPlan(path: string): string | undefined {
   try {
-    const text = decodeText(readFileSync(path))
+    const text = decodeText(readFileSync(path), path)
     return text.startsWith('{') && isSavedPlan(JSON.parse(text)) ? text : undefined
   } catch {
     return undefined
@@ -186,7 +186,7 @@ export function readFileTextIfSavedPlan(path: string): string | undefined {
 export function loadSavedPlan(file: string, io: Io): SavedPlan {
   let text: string
   try {
-    text = decodeText(readFileSync(resolve(io.cwd, file)))
+    text = decodeText(readFileSync(resolve(io.cwd, file)), file)
   } catch (error) {
     throw new CommandError(
       'usage',
@@ -241,7 +241,7 @@ export function savePlanOrSnapshot(file: string, text: string, io: Io): void {
 
 function readFirstCharacter(path: string): string {
   try {
-    return statSync(path).isFile() ? decodeText(readFileSync(path)).slice(0, 1) : ''
+    return statSync(path).isFile() ? toUtf8(readFileSync(path)).toString().slice(0, 1) : ''
   } catch {
     // The file is missing or unreadable. The write that follows reports any real problem.
     return ''

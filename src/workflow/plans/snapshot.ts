@@ -61,7 +61,7 @@ export function readSnapshot(file: string, io: Io): Snapshot {
     )
   let parsed: Partial<Snapshot>
   try {
-    parsed = JSON.parse(decodeText(readFileSync(resolve(io.cwd, file)))) as Partial<Snapshot>
+    parsed = JSON.parse(decodeText(readFileSync(resolve(io.cwd, file)), 'it')) as Partial<Snapshot>
   } catch (error) {
     throw usageError(`cannot be read: ${(error as Error).message}`)
   }

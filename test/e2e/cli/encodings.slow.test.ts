@@ -8,11 +8,16 @@ import { decodeText, decodeIfDigestMatches } from '../../../src/plan/encoding.ts
 import { readApprovalRules } from '../../../src/workflow/approvals/approvalRules.ts'
 import { loadSavedPlan, readFileTextIfSavedPlan } from '../../../src/workflow/plans/planFile.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
+import { readSecretCommand } from '../../../src/adapters/secrets/command.ts'
+import { loadPlaybookDespiteRisks } from '../../../src/workflow/observe/load.ts'
 import { captureIo } from './captureIo.ts'
 import { typed } from './readLine.ts'
 import { createTempFolder } from '../../support/tempFolder.ts'
 
 const root = createTempFolder()
+
+const readByCommand = (folder: string) =>
+  readSecretCommand('cat secret', { folder, env: { ...process.env, RUNBOOK_SECRET_COMMANDS: 'cat' } })
 
 const asPowerShell = (text: string): Buffer =>
   Buffer.from(`\uFEFF${text.replaceAll('\n', '\r\n')}`, 'utf16le')
@@ -75,6 +80,11 @@ describe.each<[string, (text: string) => Buffer]>([
     expect(readApprovalRules('main', 'site.yml', captured.io)?.people).toEqual({ ann: 'ssh-ed25519 AAAA' })
   })
 
+  it("are read as a password manager's output", () => {
+    writeFileSync(join(folder, 'secret'), encode('größe\n'))
+    expect(readByCommand(folder)).toEqual({ value: 'größe' })
+  })
+
   it('keep their encoding when a host key is added', () => {
     const file = join(folder, 'known_hosts')
     writeFileSync(file, encode('# keys\n'))
@@ -82,7 +92,38 @@ describe.each<[string, (text: string) => Buffer]>([
     const at = { address: '192.0.2.1', port: 22 }
     const route = (hostKeys: string) => ({ ...at, known: at, knownHostsFiles: [file], hostKeys }) as never
     expect(createHostKeyStore().check(route('accept-new'), key)).toBeUndefined()
-    expect(decodeText(readFileSync(file))).toBe(`# keys\n192.0.2.1 ssh-ed25519 ${key.toString('base64')}\n`)
+    expect(decodeText(readFileSync(file), file)).toBe(`# keys\n192.0.2.1 ssh-ed25519 ${key.toString('base64')}\n`)
     expect(createHostKeyStore().check(route('strict'), key)).toBeUndefined()
   })
+})
+
+describe('files in Windows-1252', () => {
+  const put = (name: string, text: string): void => writeFileSync(join(root, name), text, 'latin1')
+  const hosts = 'hosts: { h: { address: 192.0.2.1 } }'
+  const step = '{ name: Note, file: { path: /srv/Müller, content: x } }'
+
+  it.each([
+    ['variables', `${hosts}\nvarsFiles: [old]\nsteps: [{ name: A, show: a }]`, '# the owner\nowner: Müller', true],
+    ['steps', `${hosts}\nsteps: [{ uses: old }]`, `steps:\n  - ${step}`, true],
+    ['a template', `${hosts}\nsteps: [{ name: A, template: { source: old, path: /a } }]`, '\nMüller', false],
+    ['hosts', 'hostsFrom: { file: old, outputs: [a] }', '{\n"a": { "value": { "mü": "192.0.2.1" } } }', false],
+  ])('are refused by name as %s', async (_, keys, text, stillBacksUp) => {
+    put('site.yml', `runbook: 1\nname: site\n${keys}\n`)
+    put('old', text)
+    const captured = captureIo(root)
+    expect(await typed(['plan', 'site.yml', '--offline'], captured.io)).not.toBe(0)
+    expect(captured.err).toContain("file 'old' is not UTF-8: the first wrong byte is on line 2")
+    if (!stillBacksUp) return
+    const { findings } = await loadPlaybookDespiteRisks('site.yml', captured.io)
+    expect(findings).toContainEqual(expect.objectContaining({ code: 'RB0136', isRisk: true }))
+  })
+
+  it("are refused as a password manager's output", () => {
+    put('secret', 'pässword')
+    expect(JSON.stringify(readByCommand(root))).toContain("the output of 'cat' is not UTF-8")
+  })
+})
+
+it('a replacement character that was written on purpose is text', () => {
+  expect(decodeText(Buffer.from('\uFFFD'), 'it')).toBe('\uFFFD')
 })

@@ -61,12 +61,11 @@ function describeYamlError({ code, message, pos: [start] }: YAMLError, text: str
 function parseLines(text: string, dockerCliVersion: number): ParsedYaml {
   const lineCounter = new LineCounter()
   const options = { schema: 'failsafe', uniqueKeys: false, prettyErrors: false, lineCounter } as const
-  const skipped = text.startsWith('\uFEFF') ? 1 : 0
-  const document = parseDocument(text.slice(skipped), { ...options, logLevel: 'error' })
+  const document = parseDocument(text, { ...options, logLevel: 'error' })
   const lineOf = (node: unknown): number => lineCounter.linePos(getRange(node)[0] ?? 0).line
   const error = document.errors.find(({ code }) => code !== 'MULTIPLE_DOCS')
   if (error !== undefined)
-    refuse(describeYamlError(error, text.slice(skipped)), lineCounter.linePos(error.pos[0]).line)
+    refuse(describeYamlError(error, text), lineCounter.linePos(error.pos[0]).line)
 
   const [anchors, targets] = [new Map<string, unknown>(), new Map<Alias, unknown>()]
   visit(document, {
