@@ -60,6 +60,13 @@ export const caveatDocs = {
     why: 'The file is open to all users, and the step writes a secret into it without naming a `mode`. Only its owner can read it afterwards, so a service that runs as another user cannot.',
     fix: "Write the service's user under `owner`, or its `group` and `mode: '0640'`.",
   },
+  RB1601: {
+    severity: 'warning',
+    acceptable: true,
+    title: 'A key or group that the playbook has dropped stays, because this login needs it',
+    why: 'runbook removes the SSH keys and groups that it has added once the playbook drops them. It keeps a key with which this machine can log in as that user, and a group that sudo or sshd asks of that user, because the next run could not reach the host otherwise.',
+    fix: 'Apply as another user, or with another key under `ssh.identityFile`. Or put the key or group back into the playbook.',
+  },
   RB1272: {
     severity: 'warning',
     acceptable: true,

@@ -9,6 +9,8 @@ import type { ReportBadFile } from './stored.ts'
 /** The read-only command that queries a host, with optional ways to get the same answer faster. */
 export type Probe = Command & {
   readonly shortcut?: Shortcut
+  /** If true, `$runbook_login_keys` has the public keys with which this machine can log in, one on each line. Unset if they are unknown. */
+  readonly needsLoginKeys?: true
   /** A command that blocks until the host's state may have changed, so that polling need not wait for its interval. */
   readonly wake?: readonly string[]
   /** True if `wake` misses some changes, so that the query is polled as often as one without it. */

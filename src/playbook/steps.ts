@@ -339,7 +339,7 @@ export interface UserSpec {
   readonly name: Interpolated
   readonly state: 'present' | 'absent'
   readonly uid?: number | Interpolated
-  /** Supplementary groups to add. Existing memberships are kept. */
+  /** Supplementary groups. Memberships that runbook did not add are kept. */
   readonly groups?: readonly Interpolated[]
   readonly shell?: Interpolated
   readonly home?: Interpolated
@@ -347,7 +347,7 @@ export interface UserSpec {
   /** Primary group. */
   readonly group?: Interpolated
   readonly comment?: Interpolated
-  /** Lines to add to authorized_keys. Existing lines are kept. */
+  /** Lines of authorized_keys. Keys that runbook did not add are kept. */
   readonly authorizedKeys?: readonly Interpolated[]
   /** Hash of the user account's password, supplied as a secret. */
   readonly password?: Interpolated

@@ -32,6 +32,7 @@ function row<Kind extends BuiltInKindName>(
 type ProductKindName = Exclude<BuiltInKindName, `${'drill' | 'step' | 'steps'}.${string}`>
 
 const EFFECTS: { readonly [kind in KindName]?: StepEffects } = {
+  ...row({ removes: 'configuration' }, 'steps.revoke'),
   ...row({ changes: 'engine version' }, 'docker.upgrade'),
   ...row({ changes: 'version', reaches: 'its host' }, 'ucp.upgrade', 'ucp.upgradeWorker', 'dtr.upgrade'),
   ...row({ changes: 'storage' }, 'dtr.migrate', 'registry.move'),

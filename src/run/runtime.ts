@@ -38,6 +38,8 @@ export interface Runtime {
   /** Who has started the run, as `USER@MACHINE`, followed by the URL of the CI job if there is one. */
   readonly operator?: string
   readonly connect: Connect
+  /** Lists the public keys, in base64, that this machine offers to a host. Returns undefined if it cannot tell. */
+  readonly listLoginKeys?: (host: Host) => Promise<readonly string[] | undefined>
   readonly facts: ReadonlyMap<string, Fact>
   /** Resolves a secret reference. @throws Error that names the reference if it cannot be resolved */
   readonly secret: (reference: string) => string

@@ -3,9 +3,10 @@ import { readFile } from 'node:fs/promises'
 import type ssh2 from 'ssh2'
 import { toUtf8 } from '../../plan/encoding.ts'
 import type { Host } from '../../plan/step.ts'
+import { sshHome } from './home.ts'
 import { fingerprint } from './knownHosts.ts'
 import type { SshOptions } from './options.ts'
-import { describeUnusableCertificate, expandHome, type SshRoute, USE_OPENSSH } from './route.ts'
+import { describeUnusableCertificate, expandHome, resolveRoute, type SshRoute, USE_OPENSSH } from './route.ts'
 import { getOrCompute } from '../../plan/cached.ts'
 
 type Ssh2 = typeof ssh2
@@ -172,17 +173,40 @@ async function agentLimitedToKey(
   const publicKey = await readPublicKeyOfIdentityFile(path, ssh2Module)
   if (publicKey === undefined) return undefined
   const agent = ssh2Module.createAgent(socket)
-  const keys = await new Promise<readonly ssh2.ParsedKey[]>(resolve => {
-    const timer = setTimeout(resolve, AGENT_TIMEOUT_MS, [])
-    agent.getIdentities((error, identities) => {
-      clearTimeout(timer)
-      resolve(error instanceof Error ? [] : (identities ?? []).filter(key => isParsedKey(key)))
-    })
-  })
+  const keys = (await listKeysOfAgent(agent)) ?? []
   const matching = keys.filter(key => key.getPublicSSH().equals(publicKey))
   if (matching.length === 0) return undefined
   agent.getIdentities = callback => callback(null, [...matching])
   return agent
+}
+
+/** Returns undefined if the agent does not answer. */
+function listKeysOfAgent(agent: ssh2.BaseAgent): Promise<readonly ssh2.ParsedKey[] | undefined> {
+  return new Promise(resolve => {
+    const timer = setTimeout(resolve, AGENT_TIMEOUT_MS, undefined)
+    agent.getIdentities((error, identities) => {
+      clearTimeout(timer)
+      resolve(error instanceof Error ? undefined : (identities ?? []).filter(key => isParsedKey(key)))
+    })
+  })
+}
+
+/** Lists the public keys, in base64, that a login to the host may offer. Returns undefined if that cannot be told. */
+export async function listLoginKeys(host: Host, options: SshOptions): Promise<readonly string[] | undefined> {
+  const home = options.home ?? sshHome(process.env)
+  const route = await resolveRoute(host, options, home).catch(() => undefined)
+  if (route === undefined || route.unusable.length > 0) return undefined
+  const { default: ssh2Module } = await import('ssh2')
+  const paths = route.identities.map(({ file }) => expandHome(file, home)).filter(path => existsSync(path) || existsSync(`${path}.pub`))
+  const ofFiles = await Promise.all(paths.map(path => readPublicKeyOfIdentityFile(path, ssh2Module)))
+  const usesAgent = route.agent !== undefined && !route.identitiesOnly
+  // OpenSSH also offers an agent's hardware keys and certificates, which ssh2 does not list.
+  if (usesAgent && options.transport === 'openssh') return undefined
+  const ofAgent = usesAgent ? await listKeysOfAgent(ssh2Module.createAgent(route.agent)) : []
+  const given = (options.privateKeys ?? []).map(text => ssh2Module.utils.parseKey(text))
+  if (ofAgent === undefined || !ofFiles.every(key => key !== undefined)) return undefined
+  const parsed = [...ofAgent, ...given].filter(key => isParsedKey(key))
+  return [...ofFiles, ...parsed.map(key => key.getPublicSSH())].map(key => key.toString('base64'))
 }
 
 function isParsedKey(key: unknown): key is ssh2.ParsedKey {

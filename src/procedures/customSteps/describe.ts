@@ -89,6 +89,8 @@ function extractValidator(dryRunWithValidator: Command, laterCommands: readonly 
 const UNDESCRIBED_FACTS = [
   PENDING_MARKERS_FACT,
   'step.decided',
+  'step.sharedAdditions',
+  'step.droppedAdditions',
   versionsFact.name,
   upgradesFact.name,
   conditionFact.name,

@@ -32,6 +32,7 @@ import {
   reportOrphanedMarkers,
 } from './orphanedMarkers.ts'
 import { insertPlaybookSteps, type Placement } from './place.ts'
+import { buildRevocationSteps, checkWhatLoginStillNeeds, listRevocationQueries } from './revoke.ts'
 import { checkStepsAgainstFacts, validatePlaybookSteps } from './rules.ts'
 import { listOutageQueries } from './swarmServices.ts'
 import { rankForRollingRestartLowestFirst } from './turns.ts'
@@ -50,6 +51,7 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
       ...listQueriesNeededToBuildSteps(topology),
       ...listPendingHandlerQueries(topology),
       ...listQueriesForRenamedHandlers(topology, facts),
+      ...listRevocationQueries(topology, facts),
       ...listSourceHosts(expandSteps(topology, facts).selectedEntries).map(machineQuery),
       ...listQueriesForStepWarnings(topology),
       ...listSealQueries(
@@ -67,6 +69,7 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
       return [
         ...checkStepsAgainstFacts(topology, facts),
         ...(topology.only === undefined ? reportOrphanedMarkers(topology, facts) : []),
+        ...checkWhatLoginStillNeeds(topology, facts),
         ...selectHostDependentFindings(placement),
         ...reportCaveats(topology, facts, placement.steps),
       ]
@@ -76,7 +79,8 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
       const builtIn = stepsByProduct.filter(({ name }) => name !== 'steps')
       const { steps } = insertUserStepsAmongBuiltInSteps(topology, facts, builtIn, products)
       // With `--only`, a step that was merely not selected would look removed.
-      return topology.only === undefined ? withStepsForOrphanedMarkers(steps, topology, facts) : steps
+      if (topology.only !== undefined) return steps
+      return [...withStepsForOrphanedMarkers(steps, topology, facts), ...buildRevocationSteps(topology, facts, steps)]
     },
     listUnselectedHandlers: listHandlersExcludedByOnlyFlag,
   }

@@ -15,6 +15,8 @@ export interface SimulatedStepState {
       password?: string
     }
   }
+  /** The record of the SSH keys and groups that playbooks have added to users. */
+  additions?: readonly { readonly playbook: string; readonly name: string; readonly line: string }[]
   /** The id of each Unix group on the simulated host, by name. The groups that are created automatically for users are not listed. */
   groups?: { readonly [name: string]: number }
   /** Time zone, locale and loaded kernel modules. */

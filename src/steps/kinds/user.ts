@@ -5,6 +5,7 @@ import type { Fact } from '../../plan/fact.ts'
 import type { Op, Touches } from '../../plan/step.ts'
 import type { UserSpec } from '../../playbook/steps.ts'
 import { invalidValue, type KeyPath } from '../errors.ts'
+import { additionsFact, buildAdditionsOp, droppedAdditionsFact, formatKeyItem, sharedAdditionsFact, simulateAdditions } from './additions.ts'
 import { simulateAuthorizedKeys, draftAuthorizedKeys, keysFact } from './authorizedKeys.ts'
 import { simulatePasswords, passwordFact, draftPasswordHash } from './passwordHash.ts'
 import { validateAccountName, readAccountName, readPath } from './paths.ts'
@@ -92,9 +93,15 @@ function draftUserStep(spec: UserSpec, context: HostContext, keyPath: KeyPath): 
   const groupOptions = groups.length === 0 ? [] : ['--groups', groups.join(',')]
   const create = [spec.system ? '--system' : '--create-home', ...commonOptions, ...groupOptions]
   const modify = [...commonOptions, ...(groupOptions.length === 0 ? [] : ['--append', ...groupOptions])]
+  const groupItems = groups.map(one => `group ${one}`)
+  const keyItems = read.list(spec.authorizedKeys ?? [], [...keyPath, 'authorizedKeys']).map(formatKeyItem)
+  const record = draftRecordOfAdditions(name, groupItems, keyItems, context)
+  // Keys are noted after `usermod`, which may change the home folder.
   const run: readonly Op[] = [
+    ...record.noteGroups,
     scriptOp(ADD_USER_SCRIPT, 'runbook-step-user-add', [name, ...create], 60),
     ...(modify.length === 0 ? [] : [{ exec: { argv: ['usermod', ...modify, name] }, timeoutSeconds: 60 }]),
+    ...record.noteKeys,
     ...credentials.map(({ op }) => op),
   ]
   const user = {
@@ -110,8 +117,23 @@ function draftUserStep(spec: UserSpec, context: HostContext, keyPath: KeyPath): 
       ? []
       : [{ fact: accountFact.name, host, args: { name }, is: account }]),
     ...credentials.map(({ check }) => check),
+    ...record.goal,
   ]
   return { goal, run, withinSeconds: 5, takes }
+}
+
+/** A procedure is a single piece of work, and no description of the user. What it adds therefore stays. */
+function draftRecordOfAdditions(
+  name: string,
+  groups: readonly string[],
+  keys: readonly string[],
+  { host, playbookName: playbook, isProcedure }: HostContext,
+) {
+  if (isProcedure || groups.length + keys.length === 0) return { noteGroups: [], noteKeys: [], goal: [] }
+  const toArgs = (items: readonly string[]) => ({ playbook, name, items: items.join('\n') })
+  const note = (items: readonly string[]) => (items.length === 0 ? [] : [buildAdditionsOp('note', toArgs(items))])
+  const check = { fact: sharedAdditionsFact.name, host, args: toArgs([...groups, ...keys]), is: 'same' }
+  return { noteGroups: note(groups), noteKeys: note(keys), goal: [check] }
 }
 
 function draftSshKeysAndPassword(
@@ -192,9 +214,9 @@ const simulateUsers: InstantSimulator = (line, host, simulation) => {
 
 export const userKind: StepKind<UserSpec> = {
   title: 'Create or remove a user',
-  does: "Creates, changes or removes a user account, including its groups, SSH keys and password hash. Groups and SSH keys are only added, never removed. A new user's primary group defaults to the group with the user's name.",
-  care: 'Removing an account keeps its home folder. To take a key away, remove its line from authorized_keys with `line`.',
-  facts: [userFact, accountFact, keysFact, passwordFact, loginFact],
+  does: "Creates, changes or removes a user account, including its groups, SSH keys and password hash. The host records the groups and SSH keys that the step adds, and they are removed once the playbook drops them. A new user's primary group defaults to the group with the user's name.",
+  care: 'Removing an account keeps its home folder. Keys and groups that the user had before stay, as do those that a procedure has added. To take such a key away, remove its line from authorized_keys with `line`.',
+  facts: [userFact, accountFact, keysFact, passwordFact, loginFact, additionsFact, sharedAdditionsFact, droppedAdditionsFact],
   draft: draftUserStep,
   forecast: warnIfSshdWillRefuseUser,
   warningFact: loginFact,
@@ -202,6 +224,7 @@ export const userKind: StepKind<UserSpec> = {
   deletesData: spec => spec.state === 'absent',
   simulate: (line, host, simulation) =>
     simulateAuthorizedKeys(line, host, simulation) ??
+    simulateAdditions(line, host, simulation) ??
     simulateLoginRules(line, host, simulation) ??
     simulatePasswords(line, host, simulation) ??
     simulateUsers(line, host, simulation),

@@ -8,6 +8,7 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { requireSameSandbox } from '../../adapters/terminal/sandbox.ts'
 import { refusePullRequestTargetJob } from '../../adapters/terminal/trusted.ts'
 import type { Product } from '../../compile/product.ts'
+import { listLoginKeys } from '../../hosts/login/auth.ts'
 import { localUserName } from '../../hosts/login/localUser.ts'
 import { connectSsh } from '../../hosts/login/ssh.ts'
 import { connectReadOnly } from '../../hosts/readonly.ts'
@@ -66,6 +67,7 @@ export function connectRuntime(options: RuntimeOptions): Runtime {
   return {
     hosts,
     connect: may === 'look' ? connectReadOnly(connect) : connect,
+    ...(!simulation && !redirect && { listLoginKeys: host => listLoginKeys(host, buildSshOptions(hosts, ssh, secret, io)) }),
     facts: indexFactDefinitions(products),
     secret,
     maskSecretsAndListUnreadable: references =>

@@ -1,14 +1,14 @@
 import { execFileSync, spawnSync } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll } from 'vitest'
 import { stringify } from 'yaml'
 import { noSshd, type Sshd, startSshd } from '../../unit/hosts/sshd.ts'
 
-/** The server has a copy of /etc, and its own /home and folders of runbook. They lie in $0. */
-const APART = `mkdir -p /var/lib/runbook /var/log/runbook
-for at in /var/lib/runbook /var/log/runbook /home /etc; do mkdir -p $0$at && mount --bind $0$at $at || exit; done
+/** The server has a copy of /etc, and its own /home, /var/log and /var/lib/runbook. They lie in $0. */
+const APART = `mkdir -p /var/lib/runbook
+for at in /var/lib/runbook /var/log /home /etc; do mkdir -p $0$at && mount --bind $0$at $at || exit; done
 exec "$@"`
 
 const canMount = spawnSync('unshare', ['--mount', 'mount', '-t', 'tmpfs', 'tmpfs', '/mnt']).status === 0
@@ -22,6 +22,7 @@ export function useHostOnLoopback() {
   beforeAll(async () => {
     execFileSync('cp', ['-a', '/etc', folder])
     server = await startSshd([], {}, ['unshare', '--mount', 'sh', '-c', APART, folder])
+    for (const path of [server.folder, join(server.folder, 'authorized_keys')]) chmodSync(path, 0o755)
     writeFileSync(at('known'), server.knownHosts)
   }, 60_000)
   afterAll(() => {
@@ -29,12 +30,13 @@ export function useHostOnLoopback() {
     rmSync(folder, { recursive: true, force: true })
   })
   /** Writes NAME.yml, and returns that file's name. */
-  function writePlaybook(steps: readonly object[], name = 'site'): string {
+  function writePlaybook(steps: readonly object[], name = 'site', login: object = { user: 'root' }): string {
     const h1 = { address: '127.0.0.1', port: server.port, identityFile: server.host.identityFile }
-    const ssh = { user: 'root', knownHosts: [at('known')] }
+    const ssh = { ...login, knownHosts: [at('known')] }
     const named = steps.map((step, i) => ({ name: `Step ${i + 1}`, ...step }))
     writeFileSync(at(`${name}.yml`), stringify({ runbook: 1, name, ssh, hosts: { h1 }, steps: named }))
     return `${name}.yml`
   }
-  return { folder, at, writePlaybook }
+  const readLoginKey = (): string => readFileSync(`${server.host.identityFile}.pub`, 'utf8').trim()
+  return { folder, at, writePlaybook, readLoginKey }
 }

@@ -1,0 +1,126 @@
+/** Removes the SSH keys and groups that the playbook once added to users, and no longer has. */
+import { usedHosts } from '../../compile/usedHosts.ts'
+import { createFinding, type Finding } from '../../findings/finding.ts'
+import { factQuery, type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import type { FactRef, HostName, Step } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import {
+  type Addition,
+  additionsFact,
+  buildAdditionsOp,
+  droppedAdditionsFact,
+  listWantedItems,
+} from '../../steps/kinds/additions.ts'
+import { expandSteps } from './expand.ts'
+import type { ExpandedEntry } from './expansion.ts'
+
+/** What the playbook has dropped for one user on one host. */
+interface Dropped {
+  readonly host: HostName
+  readonly name: string
+  readonly additions: readonly Addition[]
+}
+
+/** Only a plan of the whole playbook tells what it has dropped. */
+function listRecordQueries(topology: Topology) {
+  const { name: playbook, only, continues, procedure, absent } = topology
+  if (only || continues || procedure) return []
+  const hosts = usedHosts(topology).filter(host => !absent?.nodes.includes(host))
+  return hosts.map(host => factQuery(additionsFact, host, { playbook }))
+}
+
+/** A step that is skipped because of the host's present state, as in `when: !facts.hasAccount`, is still wanted. */
+function isUserStepSkippedByFact({ spec, groups, steps }: ExpandedEntry, host: HostName): boolean {
+  const isUserStep = spec.actions.some(({ kind }) => kind === 'user')
+  const asksFacts = [spec, ...groups].some(({ when = '' }) => /\bfacts\b/.test(when))
+  return isUserStep && asksFacts && spec.hosts.includes(host) && !steps.some(step => step.host === host)
+}
+
+function listDropped(topology: Topology, facts: Facts): readonly Dropped[] {
+  return listRecordQueries(topology).flatMap(query => {
+    const { host } = query
+    const recorded = lookUpAnswer(query, facts) ?? []
+    if (recorded.length === 0) return []
+    const { selectedEntries, unselectedEntries, undecided, findings } = expandSteps(topology, facts)
+    const entries = [...selectedEntries, ...unselectedEntries]
+    const userSteps = entries.flatMap(({ steps, actions }) =>
+      steps
+        .filter(step => step.host === host && step.kind === 'step.user')
+        .map(step => ({ step, isBuilt: actions?.has(step.id) === true })),
+    )
+    const isUncertain =
+      findings.some(({ severity }) => severity === 'error') ||
+      undecided.some(step => step.host === host) ||
+      userSteps.some(({ isBuilt }) => !isBuilt) ||
+      entries.some(entry => isUserStepSkippedByFact(entry, host))
+    if (isUncertain) return []
+    const wanted = new Set(userSteps.flatMap(({ step }) => listWantedItems(step)).map(one => `${one.name} ${one.item}`))
+    const dropped = recorded.filter(({ name, item }) => !wanted.has(`${name} ${item}`))
+    return [...Map.groupBy(dropped, ({ name }) => name)].map(([name, additions]) => ({ host, name, additions }))
+  })
+}
+
+function toArgs({ name: playbook }: Topology, { name, additions }: Dropped) {
+  return { playbook, name, items: additions.map(({ item }) => item).join('\n') }
+}
+
+const queryDropped = (topology: Topology, dropped: Dropped) =>
+  factQuery(droppedAdditionsFact, dropped.host, toArgs(topology, dropped))
+
+export function listRevocationQueries(topology: Topology, facts: Facts): readonly FactRef[] {
+  return [...listRecordQueries(topology), ...listDropped(topology, facts).map(one => queryDropped(topology, one))]
+}
+
+function describeAddition({ item, comment }: Addition): string {
+  if (item.startsWith('group ')) return `the ${item}`
+  return `the SSH key …${item.slice(-12)}${comment === '' ? '' : ` (${comment})`}`
+}
+
+/** @param steps the other steps of the plan. A user gets new keys before the old ones go. */
+export function buildRevocationSteps(topology: Topology, facts: Facts, steps: readonly Step[]): readonly Step[] {
+  return listDropped(topology, facts).flatMap((dropped): readonly Step[] => {
+    const { host, name } = dropped
+    const answer = lookUpAnswer(queryDropped(topology, dropped), facts)
+    const additions = dropped.additions.filter(({ item }) => !answer?.needed.includes(item))
+    if (!answer || additions.length === 0) return []
+    const args = toArgs(topology, { host, name, additions })
+    const query = factQuery(droppedAdditionsFact, host, args)
+    const describeEffect = (addition: Addition): string =>
+      answer.shared.includes(addition.item)
+        ? `leaves ${describeAddition(addition)} to another playbook that wants it`
+        : `removes ${describeAddition(addition)}`
+    const step: Step = {
+      id: `steps.revoke@${host}:${name}`,
+      kind: 'steps.revoke',
+      title: `Remove from ${name} what the playbook has dropped`,
+      notes: additions.map(describeEffect),
+      section: 'Custom steps',
+      host,
+      needs: steps.filter(one => one.host === host && one.kind === 'step.user' && !one.cleanup).map(({ id }) => id),
+      // Somebody with another key may resume the run.
+      requires: [{ ...query, is: { needed: [] } }],
+      during: [],
+      goal: [{ ...query, is: { recorded: [] } }],
+      run: [buildAdditionsOp('revoke', args)],
+      touches: { facts: [droppedAdditionsFact.name] },
+      withinSeconds: 5,
+      takes: { p50Seconds: 1, p90Seconds: 5 },
+      risk: 'none',
+      inDoubt: 'repeat',
+    }
+    return [step]
+  })
+}
+
+export function checkWhatLoginStillNeeds(topology: Topology, facts: Facts): readonly Finding[] {
+  return listDropped(topology, facts).flatMap(dropped => {
+    const needed = lookUpAnswer(queryDropped(topology, dropped), facts)?.needed ?? []
+    return dropped.additions
+      .filter(({ item }) => needed.includes(item))
+      .map(addition => {
+        const message = `the playbook has dropped ${describeAddition(addition)} of ${dropped.name}, but it stays, because this login may need it`
+        const help = "apply as another user, or with another key under 'ssh.identityFile'; or put it back into the playbook"
+        return createFinding('RB1601', ['steps'], message, help, dropped.host)
+      })
+  })
+}
