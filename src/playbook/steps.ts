@@ -241,7 +241,7 @@ export interface FirewallSpec {
   readonly from?: Interpolated
   readonly state: 'open' | 'absent'
   readonly backend?: 'ufw' | 'firewalld' | 'nftables'
-  readonly zone?: string
+  readonly zone?: Interpolated
   readonly enable: boolean
 }
 
@@ -309,6 +309,7 @@ export interface PackageSourceSpec {
   readonly keySha256?: Interpolated
   /** Path of the package repository's signing key, if that key is already on the host. */
   readonly signedBy?: Interpolated
+  readonly unsigned?: boolean
 }
 
 export interface PackageSpec {

@@ -9,6 +9,7 @@ import { type Lab, labDown, labUp } from './harness.ts'
 import { whyNoLab } from './machine.ts'
 import { rootFileSystem } from './root.ts'
 import { placeExample, type Site } from './shipped.ts'
+import { leaveOutFirewall } from './withoutFirewall.ts'
 
 const reason = await whyNoLab()
 if (reason !== undefined) console.warn(`skipped: this machine cannot carry a lab: ${reason}`)
@@ -29,6 +30,7 @@ describe.skipIf(reason !== undefined)('a declared service on real hosts', () => 
   beforeAll(async () => {
     await raiseHosts()
     site = await placeExample(lab, 'library/examples/etcd.yml')
+    leaveOutFirewall(site)
     client = new EtcdClient(lab.hosts.map(({ address }) => address))
   })
   afterAll(async () => {

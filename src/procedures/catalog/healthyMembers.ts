@@ -20,6 +20,7 @@ import { checkHolds, isGoalMet } from '../../plan/check.ts'
 import { comesFromPlaybook } from '../../plan/only.ts'
 import { compareLiveServicesWithWanted } from '../apply/stacks/returning.ts'
 import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
+import { admitsHost } from '../customSteps/firewalls.ts'
 import { findReachable } from '../customSteps/place.ts'
 import { getEffects, listRemovedIds } from '../../products/stepEffects.ts'
 import { isPreReleaseCommandDue } from '../apply/stacks/beforeRelease.ts'
@@ -118,6 +119,8 @@ function wouldHarmOtherMembers({ kind, host }: Step, { topology, facts }: Contex
 
 function reachesHealthyMember(step: Step, { topology, facts }: Context): boolean {
   if (renewsEndingCertificate(step, topology, facts)) return false
+  // A successor can join only once the healthy members' firewalls let it in.
+  if (step.kind === 'step.firewall' && admitsHost(step, listBrokenHosts(topology, facts), topology)) return false
   const reaches = comesFromPlaybook(step) ? 'its host' : getEffects(step).reaches
   const isAbout = (name: string | undefined): boolean => step.id.endsWith(`:${name}`)
   if (reaches === 'all managers') return true

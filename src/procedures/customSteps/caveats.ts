@@ -8,7 +8,7 @@ import { listActions, listStepEntries } from '../../steps/entries.ts'
 import { STEP_KINDS } from '../../steps/kinds/kindTable.ts'
 import type { StepKind } from '../../steps/kinds/stepKind.ts'
 import { expandSteps } from './expand.ts'
-import { forecastFirewall, warnIfPortsOpenInWrongFirewalldZone, listFirewallQueries } from './firewalls.ts'
+import { checkPublishedPorts, forecastFirewall, checkFirewalldZone, listFirewallQueries } from './firewalls.ts'
 import { listPendingSteps } from './pendingSteps.ts'
 
 export function listQueriesForStepWarnings(topology: Topology): readonly FactRef[] {
@@ -35,7 +35,8 @@ export function reportCaveats(topology: Topology, facts: Facts, steps: readonly 
       const context = { step, facts, listPendingSteps: () => listPendingOn(step.host) }
       return [
         ...(kind.forecast?.(action, context) ?? []),
-        ...warnIfPortsOpenInWrongFirewalldZone(topology, context),
+        ...checkFirewalldZone(topology, context),
+        ...checkPublishedPorts(topology, context),
         ...forecastFirewall(topology, context),
       ].map(({ code, message, help, isMinor }): Finding => ({
         ...createFinding(code, path, message, help, step.host),

@@ -1,12 +1,16 @@
+import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { getProperty, stringOrEmpty, requireStringArg } from '../../os/text.ts'
 import { getOrCompute } from '../../plan/cached.ts'
 import { listStepCommands, commandText } from '../../plan/effects.ts'
 import { type Facts, lookUpAnswer, factQuery } from '../../plan/fact.ts'
+import { isSameIp } from '../../plan/ip.ts'
 import type { Step, HostName, FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { isAddressInNetwork } from '../../products/firewall/rules.ts'
 import { findZone, zonesQuery } from '../../products/firewall/zones.ts'
+import { listPublishedPorts } from '../../products/stacks/allServices.ts'
+import { readDeclaredStack } from '../../products/stacks/declared.ts'
 import { type ForecastContext, type Caveat, isPending } from '../../steps/kinds/caveat.ts'
 import { type FirewallState, firewallFact } from '../../steps/kinds/firewall.ts'
 import { type RemainingRulesArgs, remainingRulesFact, coversPort } from '../../steps/kinds/remainingRules.ts'
@@ -21,24 +25,74 @@ import { listNeededPorts, type NeededPorts } from '../apply/os/neededPorts.ts'
 import { expandSteps } from './expand.ts'
 import type { ExpandedEntry } from './expansion.ts'
 
-/** Reports `firewall` steps on hosts whose firewall is off, unless a step enables it. */
+/** Reports `firewall` steps on hosts whose firewall is off, unless a step enables it. That is an error for a rule with `from`. */
 export function findInactiveFirewalls(expanded: readonly ExpandedEntry[], facts: Facts): readonly Finding[] {
-  const checks = expanded.flatMap(({ path, steps }) =>
-    steps.flatMap(({ goal }) =>
-      goal.filter(({ fact }) => fact === firewallFact.name).map(check => ({ path, check })),
-    ),
-  )
-  const handledHosts = new Set(
-    checks.filter(({ check }) => getProperty(check.is, 'active')).map(({ check }) => check.host),
-  )
-  return checks.flatMap(({ path, check }) => {
-    const { host } = check
-    if (handledHosts.has(host) || lookUpAnswer<FirewallState>(check, facts)?.active !== false) return []
-    handledHosts.add(host)
-    const message = `no firewall is active on ${host}, so all its ports are reachable`
-    const help = "install ufw or firewalld, and write 'enable: true'"
-    return [createFinding('RB0923', path, message, help, host)]
+  const enabled = new Set(expanded.flatMap(({ steps }) => steps.filter(enablesFirewall).map(({ host }) => host)))
+  const withoutEffect = expanded
+    .flatMap(({ path, steps }) => steps.map(step => ({ path, step })))
+    .filter(({ step }) => !enabled.has(step.host) && isFirewallOff(step, facts))
+  return [...Map.groupBy(withoutEffect, ({ step }) => step.host)].map(([host, onHost]) => {
+    const limited = onHost.find(({ step }) => listLimitedRules(step).length > 0)
+    if (limited === undefined) {
+      const message = `no firewall is active on ${host}, so all its ports are reachable`
+      const help = "install ufw or firewalld, and write 'enable: true'"
+      return createFinding('RB0923', onHost[0]?.path ?? [], message, help, host)
+    }
+    const ports = listLimitedRules(limited.step).map(({ port }) => port)
+    const message = `no firewall is active on ${host}, so every address can reach ${ports.join(', ')} despite 'from'`
+    const help =
+      'install ufw or firewalld, and add a step with the ports that all may reach: firewall: { enable: true, ports: ["${{ host.port }}"] }'
+    return createFinding('RB1602', limited.path, message, help, host)
   })
+}
+
+function isFirewallOff({ goal }: Step, facts: Facts): boolean {
+  return goal.some(
+    check => check.fact === firewallFact.name && lookUpAnswer<FirewallState>(check, facts)?.active === false,
+  )
+}
+
+function enablesFirewall(step: Step): boolean {
+  const [check] = step.goal
+  const startsNftables =
+    step.kind === 'step.service' &&
+    getProperty(check?.is, 'active') === true &&
+    /^nftables(\.service)?$/.test(stringOrEmpty(getProperty(check?.args, 'name')))
+  return startsNftables || findRestriction(step)?.isEnabling === true
+}
+
+const listLimitedRules = (step: Step) => listRules([step]).filter(({ isOpen, from }) => isOpen && from !== '')
+
+/** True for a step that opens ports to the one address of one of these hosts. */
+export function admitsHost(step: Step, hosts: readonly HostName[], topology: Pick<Topology, 'hosts'>): boolean {
+  const addresses = hosts.map(host => topology.hosts[host]?.address ?? '')
+  return listLimitedRules(step).some(({ from }) => addresses.some(address => isSameIp(address, from)))
+}
+
+function listPortsOfStacks(topology: Topology, host: HostName): readonly string[] {
+  const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
+  if (![...managers, ...workers].includes(host)) return []
+  return (topology.stacks ?? [])
+    .flatMap(stack => readDeclaredStack(topology, stack).services)
+    .flatMap(({ spec }) => listPublishedPorts(spec))
+    .filter(({ isOnHost }) => !isOnHost)
+    .map(({ port }) => port)
+}
+
+/** Refuses a rule with `from` for a port that Docker publishes on every address, now or with the playbook's stacks. */
+export function checkPublishedPorts(topology: Topology, { step, facts }: ForecastContext): readonly Caveat[] {
+  const rules = listLimitedRules(step)
+  const restriction = rules.length > 0 && findRestriction(step)
+  if (!restriction) return []
+  const answer = lookUpAnswer(queryPortsBlockedAfter(restriction, topology, step.host), facts)
+  const published = [...(answer?.published ?? []), ...listPortsOfStacks(topology, step.host)]
+  const startOf = (range: string): string => range.replace(/-\d+/, '')
+  const overlaps = (a: string, b: string): boolean => coversPort(a, startOf(b)) || coversPort(b, startOf(a))
+  const open = rules.map(({ port }) => port).filter(port => published.some(other => overlaps(port, other)))
+  if (open.length === 0) return []
+  const message = `Docker publishes ${open.join(', ')} to every address, so 'from' has no effect`
+  const help = 'publish it on one address only, or not at all; or filter it in the chain DOCKER-USER, and accept RB1603'
+  return [{ code: 'RB1603', message, help }]
 }
 
 /** The way in which a step makes a firewall stricter: it switches one on, or deletes rules. */
@@ -105,8 +159,8 @@ export function listFirewallQueries(topology: Topology): readonly FactRef[] {
   )
 }
 
-/** Warns of a step that names no zone, and so opens its ports in another zone than that of the host's address. */
-export function warnIfPortsOpenInWrongFirewalldZone(
+/** Refuses a step that names no zone, and so opens its ports in another zone than that of the host's address. */
+export function checkFirewalldZone(
   topology: Topology,
   context: ForecastContext,
 ): readonly Caveat[] {

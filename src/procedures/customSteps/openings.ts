@@ -3,7 +3,9 @@ import type { Member } from '../../compile/member.ts'
 import { checkHolds } from '../../plan/check.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { Step, StepId } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
 import type { ExpandedEntry } from './expansion.ts'
+import { admitsHost } from './firewalls.ts'
 import { startsUnitOf } from './outages.ts'
 import { findReachable, indexDirectDependents } from './place.ts'
 
@@ -11,21 +13,23 @@ export function moveMembershipStepsBeforeStarts(
   steps: readonly Step[],
   expanded: readonly ExpandedEntry[],
   members: readonly Member[],
+  topology: Topology,
   facts: Facts,
 ): readonly Step[] {
   const withMembershipSteps = members.filter(({ membershipStepIds = [] }) => membershipStepIds.length > 0)
   const groups = [...Map.groupBy(withMembershipSteps, ({ group }) => group?.name ?? '').values()]
   return groups.reduce(
-    (reordered, group) => moveMembershipStepsOfGroup(reordered, expanded, group, facts),
+    (reordered, group) => moveMembershipStepsOfGroup(reordered, expanded, group, topology, facts),
     steps,
   )
 }
 
-/** The membership steps wait for all that precedes the start of a member that is down. Every member's start waits for them. */
+/** The membership steps wait for all that precedes the start of a member that is down, and for the firewall rules that let it in. Every member's start waits for them. */
 function moveMembershipStepsOfGroup(
   steps: readonly Step[],
   expanded: readonly ExpandedEntry[],
   members: readonly Member[],
+  topology: Topology,
   facts: Facts,
 ): readonly Step[] {
   const membershipSteps = members[0]?.membershipStepIds ?? []
@@ -39,7 +43,9 @@ function moveMembershipStepsOfGroup(
   const down = members.filter(({ up = [] }) => !up.every(check => checkHolds(check, facts)))
   if (starts.length === 0 || down.some(member => listStarts(member).length === 0)) return steps
   const fromFirstStart = new Set([...starts, ...findReachable(starts, indexDirectDependents(steps))])
-  const preparations = [...findReachable(down.flatMap(listStarts), getNeeds)]
+  const downHosts = down.map(({ host }) => host)
+  const admissions = steps.filter(step => stepsBefore.has(step.id) && admitsHost(step, downHosts, topology)).map(({ id }) => id)
+  const preparations = [...new Set([...findReachable(down.flatMap(listStarts), getNeeds), ...admissions])]
   const earlier = preparations.filter(id => !fromFirstStart.has(id))
   return steps.map(step => {
     if (step.id === first) return { ...step, needs: earlier }

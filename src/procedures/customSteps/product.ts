@@ -106,7 +106,7 @@ function insertUserStepsAmongBuiltInSteps(
     return isLast ? members.length + 1 : byMembers
   }
   const { steps, findings, stretches } = insertPlaybookSteps(stepsByProduct, expanded, listStepKinds, rank)
-  const reordered = moveMembershipStepsBeforeStarts(steps, expanded, members, facts)
+  const reordered = moveMembershipStepsBeforeStarts(steps, expanded, members, topology, facts)
   const linked = linkRuntimeFacts(reordered, expanded, stepsByProduct, topology, listStepKinds)
   const guarded = takeMembersDownOneAtATime(linked.steps, expanded, topology, facts, products, members)
   const ordered = addWaitsAcrossHosts(guarded.steps, stretches, members.length > 0)

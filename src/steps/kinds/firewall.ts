@@ -58,7 +58,9 @@ interface PortRange {
 
 function draftFirewallStep(spec: FirewallSpec, context: HostContext, keyPath: KeyPath): StepDraft {
   const { host, read, slug } = context
-  const { backend, enable, zone = '' } = spec
+  const { backend, enable } = spec
+  const zone = read.text(spec.zone ?? '', [...keyPath, 'zone'])
+  if (!/^(\w[\w/-]*)?$/.test(zone)) throw invalidValue([...keyPath, 'zone'], `'${zone}' is not the name of a zone`)
   const ranges = read
     .list(spec.ports.map(String), [...keyPath, 'ports'])
     .map(text => parsePortRange(text, [...keyPath, 'ports']))
@@ -186,7 +188,7 @@ const simulateFirewall: InstantSimulator = (line, host, simulation) => {
 export const firewallKind: StepKind<FirewallSpec> = {
   title: 'Open ports in the firewall',
   does: "Opens or closes ports in the host's active firewall (ufw, firewalld or nftables). The rules apply at once and survive a reboot. The key `enable` also switches ufw or firewalld on. A port that a rate limit opens, such as ufw's `limit`, keeps that rule. ufw's `deny` or `reject` for the very same port is replaced. `runbook rollback` puts back the rules that this step changed, and no others.",
-  care: 'On a host without a firewall the step has nothing to do (RB0923). Other rules stay, so `state: absent` does not close a port that another rule allows. The step and its rollback fail rather than remove the last rule that lets SSH through an active firewall. Ports that Docker publishes bypass these rules. With nftables, the rule is appended to the configuration file, and goes first in a chain that rejects everything else.',
+  care: 'On a host without a firewall the step has nothing to do (RB0923), and is refused if it has `from` (RB1602). Other rules stay, so `state: absent` does not close a port that another rule allows. The step and its rollback fail rather than remove the last rule that lets SSH through an active firewall. Ports that Docker publishes bypass these rules (RB1603). With nftables, the rule is appended to the configuration file, and goes first in a chain that rejects everything else.',
   facts: [firewallFact, remainingRulesFact],
   draft: draftFirewallStep,
   touches: ({ goal }) => ({

@@ -6,6 +6,7 @@ import { hideUrlPasswords } from '../../plan/urlPasswords.ts'
 import type { PackageSourceSpec } from '../../playbook/steps.ts'
 import { invalidKeys, invalidValue, UndecidedError, type KeyPath } from '../errors.ts'
 import { upgradesFact } from './availableUpgrades.ts'
+import type { Caveat, ForecastContext } from './caveat.ts'
 import { buildFileContentCheck, draftFileRemoval } from './paths.ts'
 import { draftSigningKey, simulateKeyInstall } from './signingKey.ts'
 import type { StepKind, StepDraft, HostContext } from './stepKind.ts'
@@ -14,6 +15,8 @@ import { versionsFact } from './upgrade.ts'
 const REFRESH_SCRIPT_NAME = 'runbook-step-source'
 
 const REFRESH_SCRIPT = embedScript('steps/kinds/packageSource.sh', { HAS_APT })
+
+const NO_SIGNATURE_CHECK = 'gpgcheck=0'
 
 function draftPackageSourceStep(spec: PackageSourceSpec, context: HostContext, keyPath: KeyPath): StepDraft {
   const { host, read } = context
@@ -58,10 +61,13 @@ function draftPackageSourceStep(spec: PackageSourceSpec, context: HostContext, k
       "as in [bookworm], or ['./'] for a folder of packages",
     )
   const key = draftSigningKey(spec, keyFile, context, keyPath)
+  if (key && spec.unsigned)
+    throw invalidKeys([...keyPath, 'unsigned'], 'a source with a key is not unsigned', "delete 'unsigned'")
   const architectures = readWords(spec.architectures ?? [], 'architectures')
   const options = [
     ...(architectures.length === 0 ? [] : [`arch=${architectures.join(',')}`]),
     ...(key === undefined ? [] : [`signed-by=${key.path}`]),
+    ...(spec.unsigned ? ['trusted=yes'] : []),
   ]
   const prefix = options.length === 0 ? '' : `[${options.join(' ')}] `
   const text = isRpm
@@ -70,7 +76,7 @@ function draftPackageSourceStep(spec: PackageSourceSpec, context: HostContext, k
         `name=${name}`,
         `baseurl=${url}`,
         'enabled=1',
-        ...(key ? ['gpgcheck=1', `gpgkey=file://${key.path}`] : ['gpgcheck=0']),
+        ...(key ? ['gpgcheck=1', `gpgkey=file://${key.path}`] : [NO_SIGNATURE_CHECK]),
         // Make zypper verify package signatures but not the repository index, which is often unsigned. dnf does the same.
         ...(isSuse ? ['autorefresh=1', ...(key ? ['repo_gpgcheck=0', 'pkg_gpgcheck=1'] : [])] : []),
       ]
@@ -90,6 +96,17 @@ function draftPackageSourceStep(spec: PackageSourceSpec, context: HostContext, k
   }
 }
 
+/** Without a key, apt still checks a source by the keys of the system. dnf and zypper would check nothing. */
+function checkSourceIsSigned({ unsigned }: PackageSourceSpec, { step }: ForecastContext): readonly Caveat[] {
+  const checksNothing = step.run.some(
+    op => 'write' in op && typeof op.content === 'string' && op.content.split('\n').includes(NO_SIGNATURE_CHECK),
+  )
+  if (!checksNothing || unsigned) return []
+  const message = 'the package source has no key, so its packages would be installed without a check of their signatures'
+  const help = "add 'key', 'keyUrl' or 'signedBy'; or write 'unsigned: true' if nobody signs them"
+  return [{ code: 'RB1604', message, help }]
+}
+
 /** Refreshing a package repository always succeeds on a simulated host, which can already install every package. */
 const simulateSourceRefresh: InstantSimulator = line =>
   parseScriptCall(line)?.name === REFRESH_SCRIPT_NAME ? exit(0) : undefined
@@ -97,8 +114,9 @@ const simulateSourceRefresh: InstantSimulator = line =>
 export const packageSourceKind: StepKind<PackageSourceSpec> = {
   title: 'Add or remove a package source',
   does: 'Writes the repository definition and its signing key for apt, dnf, yum or zypper, and fetches its index. If that fails, the definition is removed again.',
-  care: 'Without `key`, `keyUrl` or `signedBy`, apt refuses most sources, and the others install packages that nobody signed. `state: absent` leaves a key that rpm has imported: `rpm -e gpg-pubkey-ID` removes it.',
+  care: 'Without `key`, `keyUrl` or `signedBy`, apt trusts only the keys of the system, and a source for the others is refused unless it says `unsigned: true` (RB1604). `state: absent` leaves a key that rpm has imported: `rpm -e gpg-pubkey-ID` removes it.',
   draft: draftPackageSourceStep,
+  forecast: checkSourceIsSigned,
   touches: () => ({
     goalPaths: true,
     facts: [upgradesFact.name, versionsFact.name],

@@ -5,6 +5,7 @@ import { REMAINING_SCRIPT } from './firewallScript.ts'
 import { readSimulatedHostState } from './simulatedState.ts'
 
 const SCRIPT_NAME = 'runbook-step-firewall-remaining'
+const PUBLISHED = 'published='
 
 export type RemainingRulesArgs = {
   readonly backend: string
@@ -20,10 +21,11 @@ export const remainingRulesFact: Fact<{
   readonly active: boolean
   readonly docker: boolean
   readonly blocked: readonly string[]
+  readonly published?: readonly string[]
 }> = {
   name: 'step.remaining',
   about:
-    'The ports of args {needed} that no rule of the firewall allows, active or not, once those for args {without, from, zone?} are gone: {backend, active, docker, blocked}. docker: whether the host has Docker. Used only for findings.',
+    'The ports of args {needed} that no rule of the firewall allows, active or not, once those for args {without, from, zone?} are gone: {backend, active, docker, blocked, published?}. docker: whether the host has Docker; published: its ports that are open to every address. Used only for findings.',
   scope: 'host',
   volatile: true,
   probe(args) {
@@ -31,9 +33,11 @@ export const remainingRulesFact: Fact<{
     return scriptCommand(REMAINING_SCRIPT, SCRIPT_NAME, [backend, from, needed.join(' '), zone, ...without])
   },
   parse({ code, stdout }) {
-    const [backend, active, docker, ...blocked] = stdout.trim().split(/\s+/)
+    const [backend, active, docker, ...words] = stdout.trim().split(/\s+/)
     if (code !== 0 || backend === undefined || docker === undefined) return undefined
-    return { backend, active: active === 'yes', docker: docker === 'yes', blocked }
+    const blocked = words.filter(word => !word.startsWith(PUBLISHED))
+    const published = words.filter(word => word.startsWith(PUBLISHED)).map(word => word.slice(PUBLISHED.length))
+    return { backend, active: active === 'yes', docker: docker === 'yes', blocked, ...(published.length > 0 && { published }) }
   },
 }
 

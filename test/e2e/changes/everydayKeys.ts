@@ -106,6 +106,7 @@ export const everyday: {
       'step.packageSource',
     ],
     'steps[].packageSource.keySha256': ['steps.12.packageSource.keySha256', 'ab'.repeat(32), 'RB0903'],
+    'steps[].packageSource.unsigned': ['steps.12.packageSource.unsigned', true, 'step.packageSource'],
     'steps[].packageSource.signedBy': ['steps.12.packageSource.signedBy', '/etc/k.gpg', 'step.packageSource'],
     'facts.*.argv': ['facts.one.argv', ['echo', 'b'], 'step.file'],
     'facts.*.shell': ['facts.one', { shell: 'echo b' }, 'step.file'],

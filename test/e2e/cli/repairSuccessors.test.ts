@@ -4,6 +4,7 @@ import { type ClusterRecord, getRecordPath, sealRecord } from '../../../src/diag
 import { getOsState } from '../../../src/os/bareHost.ts'
 import { powerOn, stopService } from '../../../src/simulated/faults/damage.ts'
 import { findNodeOfHost, readEngineState } from '../../../src/simulated/state/docker.ts'
+import { readSimulatedHostState } from '../../../src/steps/kinds/simulatedState.ts'
 import {
   editFile,
   editPlaybook,
@@ -90,6 +91,12 @@ it('etcd gets its quorum first and then the successor, and its other members kee
   await succeed(site, 'runbook repair etcd.yml --yes --give-up e3')
   for (const host of ['e1', 'e2'])
     expect(site.simulation.hosts[host]?.files['/etc/default/etcd']?.content).toContain('10000')
+  const listPeers = (host: string) =>
+    Object.entries(readSimulatedHostState(site.simulation, host).firewall ?? {}).filter(([rule, isThere]) => isThere && rule.startsWith('2380/')).map(([rule]) => rule.split(' ')[1])
+  // The healthy member lets the successor in, and nobody but members.
+  expect(listPeers('e4')).toHaveLength(3)
+  expect(listPeers('e1')).toEqual(expect.arrayContaining(listPeers('e4')))
+  expect(listPeers('e1')).not.toContain('')
   powerOn(site.simulation, 'e3')
   const repairAfterLockIn = async (year: number) => {
     for (const lease of site.simulation.hosts['e3']?.custody?.leases ?? [])

@@ -9,6 +9,7 @@ import { hardSecrets } from '../secrets.ts'
 import { placeExample, type Site } from '../shipped.ts'
 import type { Database } from './databases.ts'
 import { RowClient } from './rowClient.ts'
+import { leaveOutFirewall } from '../withoutFirewall.ts'
 
 const MACHINES = ['n1', 'n2', 'n3', 'n4']
 
@@ -30,6 +31,7 @@ export async function raiseDatabaseSite(database: Database): Promise<DatabaseSit
   const lab = await raiseHosts()
   await offerPackages(lab, lab.hosts, database)
   const site = await placeExample(lab, `library/examples/${database.name}.yml`)
+  leaveOutFirewall(site)
   Object.assign(site.env, { DB_PASSWORD: hardSecrets[0], SHOP_PASSWORD: hardSecrets[1] })
   const client = new RowClient(lab.host('app'))
   await client.install(database, hardSecrets[1])

@@ -127,3 +127,35 @@ describe('an upgrade', () => {
     expect(await forecast([upgrade, engine], answers)).toBe('')
   })
 })
+
+describe("a firewall rule with 'from'", () => {
+  const rule = { kind: 'firewall', ports: [5432], from: '192.0.2.0/24', state: 'open', enable: false } as const
+  const active = { 'step.firewall': { backend: 'ufw', active: true, rule: true, open: true } }
+  const publishing = (port: string) => {
+    const stdout = `ufw yes yes\npublished=${port}\n`
+    return { ...active, 'step.remaining': remainingRulesFact.parse({ code: 0, stdout, stderr: '' }, {}) ?? null }
+  }
+
+  it('is refused without an active firewall, unless a step switches one on', async () => {
+    const { from: _, ...forAll } = rule
+    expect(await forecast([forAll, rule], {})).toContain('error RB1602')
+    expect(await forecast([forAll], {})).not.toContain('error')
+    expect(await forecast([rule], active)).not.toContain('error')
+    expect(await forecast([rule, { ...forAll, ports: [22], enable: true }], {})).not.toContain('RB1602')
+  })
+
+  it('is refused for a port that Docker publishes, also once the rule is there', async () => {
+    expect(await forecast([rule], publishing('5432/tcp'))).toContain('error RB1603')
+    expect(await forecast([rule], publishing('5000-6000/tcp'))).toContain('error RB1603')
+    expect(await forecast([rule], publishing('5432/udp'))).not.toContain('error')
+  })
+})
+
+it('a package source for dnf needs a key, or must say that it is unsigned', async () => {
+  const source = { kind: 'packageSource', name: 'a', url: 'https://example.com/a', state: 'present' } as const
+  const { facts } = await createSetup(topologyOf([step(file)])).plan()
+  const machine = { ...objectOrEmpty(facts.get('os.machine@m1')), family: 'redhat' }
+  expect(await forecast([source], { 'os.machine': machine })).toContain('error RB1604')
+  for (const keys of [{ unsigned: true }, { signedBy: '/etc/key' }])
+    expect(await forecast([{ ...source, ...keys }], { 'os.machine': machine })).not.toContain('RB1604')
+})
