@@ -86,7 +86,7 @@ export const caveatDocs = {
     acceptable: true,
     title: 'A `firewall` step has `from` for a port that Docker publishes',
     why: 'Docker forwards a published port to its container before the rules for incoming connections are asked. The port stays open to every address, although the step says otherwise.',
-    fix: "Publish the port on one address only, as in `192.0.2.5:5432:5432`. A stack cannot do that, so let its clients use an overlay network, and delete the port. If the chain DOCKER-USER or another firewall does the filtering, accept this code.",
+    fix: 'Publish the port on one address only, as in `192.0.2.5:5432:5432`. A stack cannot do that, so let its clients use an overlay network, and delete the port. If the chain DOCKER-USER or another firewall does the filtering, accept this code.',
   },
   RB1604: {
     severity: 'error',

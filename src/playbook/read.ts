@@ -142,7 +142,10 @@ export function readPlaybook(
   let cachedDigest: Digest | undefined
   const recheckWithRules = (activeRules: Rules): LoadedPlaybook => {
     const syntaxDiagnostics = [...placed, ...sources.diagnostics]
-    const ruleFindings = [...(toleratesRisks ? findings.map(tolerateRisk) : findings), ...activeRules(topology)]
+    const ruleFindings = [
+      ...(toleratesRisks ? findings.map(tolerateRisk) : findings),
+      ...activeRules(topology),
+    ]
     const diagnostics = sortDiagnostics([...syntaxDiagnostics, ...locateFindings(ruleFindings)])
     const resolved = hasErrors(diagnostics)
       ? {}

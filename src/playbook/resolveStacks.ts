@@ -131,12 +131,17 @@ function readTextFile(
   const { pinned, problem } = inspectLocalFile(file, 'text', read)
   if (problem) return problem
   const bytes = Buffer.from(content)
-  const refuse = (message: string): UnlocatedProblem => ({ code: 'RB0205', message, help: 'save it as UTF-8' })
+  const refuse = (message: string): UnlocatedProblem => ({
+    code: 'RB0205',
+    message,
+    help: 'save it as UTF-8',
+  })
   if (kind === 'config')
     return isUtf8(bytes) ? { ...pinned, text: bytes.toString() } : refuse(`file '${file}' is not UTF-8 text`)
   const text = tryDecodeText(bytes, `file '${file}'`)
   if (typeof text === 'string') return { ...pinned, text }
   // A wrong letter in a comment changes no service.
-  const isOnlyInComments = kind === 'compose' && !/[\0\uFFFD]/.test(text.garbledText.replace(/(^|\s)#.*/g, ''))
+  const isOnlyInComments =
+    kind === 'compose' && !/[\0\uFFFD]/.test(text.garbledText.replace(/(^|\s)#.*/g, ''))
   return isOnlyInComments ? { ...pinned, text: text.garbledText } : refuse(text.message)
 }

@@ -34,7 +34,10 @@ export function readLockFileEntries(read: ReadLocal): readonly Pin[] | undefined
   const content = read(LOCK_FILE)
   if (typeof content === 'string') return content === 'missing' ? [] : undefined
   try {
-    const { format, steps } = JSON.parse(decodeText(content, LOCK_FILE)) as { format?: unknown; steps: readonly Pin[] }
+    const { format, steps } = JSON.parse(decodeText(content, LOCK_FILE)) as {
+      format?: unknown
+      steps: readonly Pin[]
+    }
     const isPin = ({ git, version, commit, sha256 }: Pin): boolean =>
       typeof git === 'string' &&
       typeof version === 'string' &&

@@ -66,8 +66,7 @@ function createEmptyFileProblem(message: string): Problem {
 }
 
 function findYamlDirectiveProblem(text: string): Problem | undefined {
-  const [throughDirective = '', directive] =
-    /^(?:[ \t]*(?:#.*)?\r?\n)*(%[^\r\n]*)/.exec(text) ?? []
+  const [throughDirective = '', directive] = /^(?:[ \t]*(?:#.*)?\r?\n)*(%[^\r\n]*)/.exec(text) ?? []
   if (directive === undefined) return undefined
   return {
     code: 'RB0108',

@@ -187,10 +187,15 @@ export async function buildFactQuery(
     return readFact(other, pick)
   })
   const { shortcut } = probe
-  const host = runtime.hosts[ref.host]
-  const loginKeys = probe.needsLoginKeys && host && (await runtime.listLoginKeys?.(host))
+  const host = probe.needsLoginKeys && runtime.hosts[ref.host]
+  const loginKeys = host && (await runtime.listLoginKeys?.(host))
   const env = loginKeys ? { ...bound.env, runbook_login_keys: loginKeys.join('\n') } : bound.env
-  const line: CommandLine = { ...bound, env, ...(fact.quick && { quick: true }), ...(shortcut && { shortcut }) }
+  const line: CommandLine = {
+    ...bound,
+    env,
+    ...(fact.quick && { quick: true }),
+    ...(shortcut && { shortcut }),
+  }
   const query = { ref, key, fact, line, commandKey: JSON.stringify(line) }
   // Do not cache a query whose arguments are read from a host, because they must be read again each time.
   if (lateRefs.length === 0) cache.set(key, query)

@@ -109,7 +109,10 @@ describe.skipIf(reason !== undefined).each(['dnf', 'zypper'])('hosts with %s and
       const { code, out, err } = await site.run(['apply', site.file, '--yes'])
       expect([code, `${out}${err}`.replaceAll(/\s+/g, ' ')]).toEqual([15, expect.stringMatching(output)])
     }
-    await expectRefused({ packageSource: { name: 'extra', url: 'file:///srv/none', unsigned: true } }, /extra cannot be used/)
+    await expectRefused(
+      { packageSource: { name: 'extra', url: 'file:///srv/none', unsigned: true } },
+      /extra cannot be used/,
+    )
     cpSync(lab.host('w1').path('/var/lib/lab/rpm-key.asc'), join(site.directory, 'key.asc'))
     // The step's key has to get into rpm's database. Without any key there, dnf refuses to work beside a source that names none.
     await on(

@@ -7,6 +7,9 @@ import type { Site } from './shipped.ts'
 export function leaveOutFirewall(site: Site): void {
   const text = readFileSync(join(site.directory, site.file), 'utf8')
   const { steps, accept = [] } = parse(text) as { steps: { name?: string }[]; accept?: object[] }
-  site.set('steps', steps.filter(({ name = '' }) => !name.startsWith('Firewall')))
+  site.set(
+    'steps',
+    steps.filter(({ name = '' }) => !name.startsWith('Firewall')),
+  )
   site.set('accept', [...accept, { code: 'RB1602', reason: 'the lab has a network of its own' }])
 }

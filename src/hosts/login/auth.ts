@@ -140,7 +140,11 @@ async function agentPreferringKeys(
 
 /** Reads the public key from FILE.pub, or else from the unencrypted header of an OpenSSH private key. */
 async function readPublicKeyOfIdentityFile(path: string, ssh2Module: Ssh2): Promise<Buffer | undefined> {
-  const readOrEmpty = async (file: string): Promise<string> => readFile(file).then(content => toUtf8(content).toString(), () => '')
+  const readOrEmpty = async (file: string): Promise<string> =>
+    readFile(file).then(
+      content => toUtf8(content).toString(),
+      () => '',
+    )
   const publicKeyText = await readOrEmpty(path.endsWith('.pub') ? path : `${path}.pub`)
   const key = ssh2Module.utils.parseKey(publicKeyText.trim())
   if (!(key instanceof Error)) return key.getPublicSSH()
@@ -197,7 +201,9 @@ export async function listLoginKeys(host: Host, options: SshOptions): Promise<re
   const route = await resolveRoute(host, options, home).catch(() => undefined)
   if (route === undefined || route.unusable.length > 0) return undefined
   const { default: ssh2Module } = await import('ssh2')
-  const paths = route.identities.map(({ file }) => expandHome(file, home)).filter(path => existsSync(path) || existsSync(`${path}.pub`))
+  const paths = route.identities
+    .map(({ file }) => expandHome(file, home))
+    .filter(path => existsSync(path) || existsSync(`${path}.pub`))
   const ofFiles = await Promise.all(paths.map(path => readPublicKeyOfIdentityFile(path, ssh2Module)))
   const usesAgent = route.agent !== undefined && !route.identitiesOnly
   // OpenSSH also offers an agent's hardware keys and certificates, which ssh2 does not list.

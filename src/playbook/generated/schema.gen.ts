@@ -399,7 +399,7 @@ export type FileAction =
        */
       extract?: string
       /**
-       * Permissions in octal, quoted. Default: 0644, 0755 for a folder, 0600 if the file contains a secret.
+       * Permissions in octal, quoted. Default: an existing path keeps its mode, a new file gets 0644, and a new folder 0755. A file with a secret gets 0600 if it is new, and is left to its owner if it was open to all users.
        */
       mode?: string
       /**
@@ -662,7 +662,7 @@ export type FirewallAction =
        */
       backend?: 'ufw' | 'firewalld' | 'nftables'
       /**
-       * The zone to change in firewalld; other firewalls ignore it. Default: the zone of the default route's interface.
+       * The zone to change in firewalld; other firewalls ignore it. Default: the zone of the default route's interface, but it must be named if the host's address is in another. May contain `${{ … }}`.
        */
       zone?: string
       /**
@@ -695,7 +695,7 @@ export type DownloadAction =
        */
       extract?: string
       /**
-       * Permissions in octal, quoted. Default: 0644, or those in the archive.
+       * Permissions in octal, quoted. Default: an existing file keeps its mode, and a new one gets 0644, or its mode in the archive.
        */
       mode?: string
       /**
@@ -726,7 +726,7 @@ export type CopyAction =
        */
       path: string
       /**
-       * Permissions in octal, quoted. Default: 0600.
+       * Permissions in octal, quoted. Default: an existing file keeps its mode, and a new one gets 0600.
        */
       mode?: string
       /**
@@ -923,7 +923,7 @@ export type UserAction =
        */
       group?: string
       /**
-       * Additional groups. The user stays in any others. May contain `${{ … }}`.
+       * Additional groups. runbook removes one that it has added once the playbook drops it; the user stays in any others. May contain `${{ … }}`.
        *
        * Items: Name of a group, which must exist. May contain `${{ … }}`.
        */
@@ -941,7 +941,7 @@ export type UserAction =
        */
       comment?: string
       /**
-       * Public SSH keys that may log in as this user, each a line as in `authorized_keys`. Other keys stay. May contain `${{ … }}`.
+       * Public SSH keys that may log in as this user, each a line as in `authorized_keys`. runbook removes a key that it has added once the playbook drops it; other keys stay. May contain `${{ … }}`.
        *
        * Items: One public key, with options in front of it if needed. May contain `${{ … }}`.
        */
@@ -2890,7 +2890,7 @@ export interface TemplateAction {
    */
   path: string
   /**
-   * Permissions in octal, quoted. Default: 0644, or 0600 if the file contains a secret.
+   * Permissions in octal, quoted. Default: an existing file keeps its mode, and a new one gets 0644. A file with a secret gets 0600 if it is new, and is left to its owner if it was open to all users.
    */
   mode?: string
   /**
@@ -2966,6 +2966,10 @@ export interface PackageSourceAction {
    * The sha256 of the file at `keyUrl`. Required for an http:// URL. May contain `${{ … }}`.
    */
   keySha256?: string
+  /**
+   * Install packages from this source although nobody has signed them. Whoever can change the source, or the way to it, then gets root on the host.
+   */
+  unsigned?: boolean
   /**
    * Path of a key that is already on the host, instead of `key`. May contain `${{ … }}`.
    */

@@ -120,7 +120,8 @@ function wouldHarmOtherMembers({ kind, host }: Step, { topology, facts }: Contex
 function reachesHealthyMember(step: Step, { topology, facts }: Context): boolean {
   if (renewsEndingCertificate(step, topology, facts)) return false
   // A successor can join only once the healthy members' firewalls let it in.
-  if (step.kind === 'step.firewall' && admitsHost(step, listBrokenHosts(topology, facts), topology)) return false
+  if (step.kind === 'step.firewall' && admitsHost(step, listBrokenHosts(topology, facts), topology))
+    return false
   const reaches = comesFromPlaybook(step) ? 'its host' : getEffects(step).reaches
   const isAbout = (name: string | undefined): boolean => step.id.endsWith(`:${name}`)
   if (reaches === 'all managers') return true

@@ -8,7 +8,12 @@ import { listActions, listStepEntries } from '../../steps/entries.ts'
 import { STEP_KINDS } from '../../steps/kinds/kindTable.ts'
 import type { StepKind } from '../../steps/kinds/stepKind.ts'
 import { expandSteps } from './expand.ts'
-import { checkPublishedPorts, forecastFirewall, checkFirewalldZone, listFirewallQueries } from './firewalls.ts'
+import {
+  checkPublishedPorts,
+  forecastFirewall,
+  checkFirewalldZone,
+  listFirewallQueries,
+} from './firewalls.ts'
 import { listPendingSteps } from './pendingSteps.ts'
 
 export function listQueriesForStepWarnings(topology: Topology): readonly FactRef[] {

@@ -27,7 +27,9 @@ import type { ExpandedEntry } from './expansion.ts'
 
 /** Reports `firewall` steps on hosts whose firewall is off, unless a step enables it. That is an error for a rule with `from`. */
 export function findInactiveFirewalls(expanded: readonly ExpandedEntry[], facts: Facts): readonly Finding[] {
-  const enabled = new Set(expanded.flatMap(({ steps }) => steps.filter(enablesFirewall).map(({ host }) => host)))
+  const enabled = new Set(
+    expanded.flatMap(({ steps }) => steps.filter(enablesFirewall).map(({ host }) => host)),
+  )
   const withoutEffect = expanded
     .flatMap(({ path, steps }) => steps.map(step => ({ path, step })))
     .filter(({ step }) => !enabled.has(step.host) && isFirewallOff(step, facts))
@@ -64,7 +66,11 @@ function enablesFirewall(step: Step): boolean {
 const listLimitedRules = (step: Step) => listRules([step]).filter(({ isOpen, from }) => isOpen && from !== '')
 
 /** True for a step that opens ports to the one address of one of these hosts. */
-export function admitsHost(step: Step, hosts: readonly HostName[], topology: Pick<Topology, 'hosts'>): boolean {
+export function admitsHost(
+  step: Step,
+  hosts: readonly HostName[],
+  topology: Pick<Topology, 'hosts'>,
+): boolean {
   const addresses = hosts.map(host => topology.hosts[host]?.address ?? '')
   return listLimitedRules(step).some(({ from }) => addresses.some(address => isSameIp(address, from)))
 }
@@ -91,7 +97,8 @@ export function checkPublishedPorts(topology: Topology, { step, facts }: Forecas
   const open = rules.map(({ port }) => port).filter(port => published.some(other => overlaps(port, other)))
   if (open.length === 0) return []
   const message = `Docker publishes ${open.join(', ')} to every address, so 'from' has no effect`
-  const help = 'publish it on one address only, or not at all; or filter it in the chain DOCKER-USER, and accept RB1603'
+  const help =
+    'publish it on one address only, or not at all; or filter it in the chain DOCKER-USER, and accept RB1603'
   return [{ code: 'RB1603', message, help }]
 }
 
@@ -160,10 +167,7 @@ export function listFirewallQueries(topology: Topology): readonly FactRef[] {
 }
 
 /** Refuses a step that names no zone, and so opens its ports in another zone than that of the host's address. */
-export function checkFirewalldZone(
-  topology: Topology,
-  context: ForecastContext,
-): readonly Caveat[] {
+export function checkFirewalldZone(topology: Topology, context: ForecastContext): readonly Caveat[] {
   const { step, facts } = context
   const rules = listRules([step]).filter(({ isOpen, zone }) => isOpen && zone === undefined)
   const zones = rules.length > 0 && lookUpAnswer(zonesQuery(step.host), facts)

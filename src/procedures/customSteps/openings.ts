@@ -44,7 +44,9 @@ function moveMembershipStepsOfGroup(
   if (starts.length === 0 || down.some(member => listStarts(member).length === 0)) return steps
   const fromFirstStart = new Set([...starts, ...findReachable(starts, indexDirectDependents(steps))])
   const downHosts = down.map(({ host }) => host)
-  const admissions = steps.filter(step => stepsBefore.has(step.id) && admitsHost(step, downHosts, topology)).map(({ id }) => id)
+  const admissions = steps
+    .filter(step => stepsBefore.has(step.id) && admitsHost(step, downHosts, topology))
+    .map(({ id }) => id)
   const preparations = [...new Set([...findReachable(down.flatMap(listStarts), getNeeds), ...admissions])]
   const earlier = preparations.filter(id => !fromFirstStart.has(id))
   return steps.map(step => {

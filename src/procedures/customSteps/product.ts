@@ -80,7 +80,10 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
       const { steps } = insertUserStepsAmongBuiltInSteps(topology, facts, builtIn, products)
       // With `--only`, a step that was merely not selected would look removed.
       if (topology.only !== undefined) return steps
-      return [...withStepsForOrphanedMarkers(steps, topology, facts), ...buildRevocationSteps(topology, facts, steps)]
+      return [
+        ...withStepsForOrphanedMarkers(steps, topology, facts),
+        ...buildRevocationSteps(topology, facts, steps),
+      ]
     },
     listUnselectedHandlers: listHandlersExcludedByOnlyFlag,
   }

@@ -54,9 +54,15 @@ function listDropped(topology: Topology, facts: Facts): readonly Dropped[] {
       userSteps.some(({ isBuilt }) => !isBuilt) ||
       entries.some(entry => isUserStepSkippedByFact(entry, host))
     if (isUncertain) return []
-    const wanted = new Set(userSteps.flatMap(({ step }) => listWantedItems(step)).map(one => `${one.name} ${one.item}`))
+    const wanted = new Set(
+      userSteps.flatMap(({ step }) => listWantedItems(step)).map(one => `${one.name} ${one.item}`),
+    )
     const dropped = recorded.filter(({ name, item }) => !wanted.has(`${name} ${item}`))
-    return [...Map.groupBy(dropped, ({ name }) => name)].map(([name, additions]) => ({ host, name, additions }))
+    return [...Map.groupBy(dropped, ({ name }) => name)].map(([name, additions]) => ({
+      host,
+      name,
+      additions,
+    }))
   })
 }
 
@@ -68,7 +74,10 @@ const queryDropped = (topology: Topology, dropped: Dropped) =>
   factQuery(droppedAdditionsFact, dropped.host, toArgs(topology, dropped))
 
 export function listRevocationQueries(topology: Topology, facts: Facts): readonly FactRef[] {
-  return [...listRecordQueries(topology), ...listDropped(topology, facts).map(one => queryDropped(topology, one))]
+  return [
+    ...listRecordQueries(topology),
+    ...listDropped(topology, facts).map(one => queryDropped(topology, one)),
+  ]
 }
 
 function describeAddition({ item, comment }: Addition): string {
@@ -77,7 +86,11 @@ function describeAddition({ item, comment }: Addition): string {
 }
 
 /** @param steps the other steps of the plan. A user gets new keys before the old ones go. */
-export function buildRevocationSteps(topology: Topology, facts: Facts, steps: readonly Step[]): readonly Step[] {
+export function buildRevocationSteps(
+  topology: Topology,
+  facts: Facts,
+  steps: readonly Step[],
+): readonly Step[] {
   return listDropped(topology, facts).flatMap((dropped): readonly Step[] => {
     const { host, name } = dropped
     const answer = lookUpAnswer(queryDropped(topology, dropped), facts)
@@ -96,7 +109,9 @@ export function buildRevocationSteps(topology: Topology, facts: Facts, steps: re
       notes: additions.map(describeEffect),
       section: 'Custom steps',
       host,
-      needs: steps.filter(one => one.host === host && one.kind === 'step.user' && !one.cleanup).map(({ id }) => id),
+      needs: steps
+        .filter(one => one.host === host && one.kind === 'step.user' && !one.cleanup)
+        .map(({ id }) => id),
       // Somebody with another key may resume the run.
       requires: [{ ...query, is: { needed: [] } }],
       during: [],
@@ -119,7 +134,8 @@ export function checkWhatLoginStillNeeds(topology: Topology, facts: Facts): read
       .filter(({ item }) => needed.includes(item))
       .map(addition => {
         const message = `the playbook has dropped ${describeAddition(addition)} of ${dropped.name}, but it stays, because this login may need it`
-        const help = "apply as another user, or with another key under 'ssh.identityFile'; or put it back into the playbook"
+        const help =
+          "apply as another user, or with another key under 'ssh.identityFile'; or put it back into the playbook"
         return createFinding('RB1601', ['steps'], message, help, dropped.host)
       })
   })

@@ -4,7 +4,12 @@
  */
 import { embedScript } from '../../embed/script.ts'
 import { exit } from '../../os/exit.ts'
-import { type InstantSimulator, parseComparisonScriptOutput, parseScriptCall, scriptCommand } from '../../os/scriptCall.ts'
+import {
+  type InstantSimulator,
+  parseComparisonScriptOutput,
+  parseScriptCall,
+  scriptCommand,
+} from '../../os/scriptCall.ts'
 import { getProperty, stringOrEmpty } from '../../os/text.ts'
 import type { Fact } from '../../plan/fact.ts'
 import type { Command, Json, Op, Step } from '../../plan/step.ts'
@@ -46,13 +51,18 @@ const RECORD_LINE = /^([A-Za-z_][\w.-]*\$?) (group [A-Za-z_][\w.-]*\$?|key AAAA[
 
 export const additionsFact: Fact<readonly Addition[]> = {
   name: 'step.additions',
-  about: 'The SSH keys and groups that the playbook args {playbook} has added to users: [{name, item, comment}].',
+  about:
+    'The SSH keys and groups that the playbook args {playbook} has added to users: [{name, item, comment}].',
   scope: 'host',
   volatile: true,
   probe: args => buildCommand('all', args),
   parse({ code, stdout }) {
     if (code !== 0) return undefined
-    return [...stdout.matchAll(RECORD_LINE)].map(([, name = '', item = '', comment = '']) => ({ name, item, comment }))
+    return [...stdout.matchAll(RECORD_LINE)].map(([, name = '', item = '', comment = '']) => ({
+      name,
+      item,
+      comment,
+    }))
   },
 }
 
@@ -65,7 +75,9 @@ export const sharedAdditionsFact: Fact<'same' | 'other'> = {
   parse: parseComparisonScriptOutput,
 }
 
-export const droppedAdditionsFact: Fact<Readonly<Record<'recorded' | 'shared' | 'needed', readonly string[]>>> = {
+export const droppedAdditionsFact: Fact<
+  Readonly<Record<'recorded' | 'shared' | 'needed', readonly string[]>>
+> = {
   name: 'step.droppedAdditions',
   about:
     'Which of args {items} the playbook args {playbook} has added to the user args {name}, which of those another playbook wants, and which this login needs: {recorded, shared, needed}.',
@@ -77,7 +89,9 @@ export const droppedAdditionsFact: Fact<Readonly<Record<'recorded' | 'shared' | 
         .split('\n')
         .filter(line => line.startsWith(`${word} `))
         .map(line => line.slice(word.length + 1))
-    return code === 0 ? { recorded: list('recorded'), shared: list('shared'), needed: list('needed') } : undefined
+    return code === 0
+      ? { recorded: list('recorded'), shared: list('shared'), needed: list('needed') }
+      : undefined
   },
 }
 
@@ -98,7 +112,10 @@ export const simulateAdditions: InstantSimulator = (line, host, simulation) => {
   const [mine, unrecorded] = [given.filter(isMine), given.filter(text => !isMine(text))]
   if (how === 'look') return print([unrecorded.some(isShared) ? 'other' : 'same'])
   if (how === 'judge')
-    return print([...mine.map(text => `recorded ${text}`), ...mine.filter(isShared).map(text => `shared ${text}`)])
+    return print([
+      ...mine.map(text => `recorded ${text}`),
+      ...mine.filter(isShared).map(text => `shared ${text}`),
+    ])
   const state = getMutableSimulatedHostState(simulation, host)
   const files = simulation.hosts[host]?.files ?? {}
   const user = state.users[name]
@@ -115,6 +132,8 @@ export const simulateAdditions: InstantSimulator = (line, host, simulation) => {
   if (user) user.groups = user.groups.filter(group => !removed.includes(`group ${group}`))
   const keptKeys = keyLines.filter(text => !removed.includes(withoutComment(formatKeyItem(text))))
   if (files[keysPath]) files[keysPath] = { ...files[keysPath], content: keptKeys.join('\n') }
-  state.additions = additions.filter(one => one.playbook !== playbook || !mine.some(text => isRecordOf(one, text)))
+  state.additions = additions.filter(
+    one => one.playbook !== playbook || !mine.some(text => isRecordOf(one, text)),
+  )
   return exit(0)
 }

@@ -60,7 +60,8 @@ function draftFirewallStep(spec: FirewallSpec, context: HostContext, keyPath: Ke
   const { host, read, slug } = context
   const { backend, enable } = spec
   const zone = read.text(spec.zone ?? '', [...keyPath, 'zone'])
-  if (!/^(\w[\w/-]*)?$/.test(zone)) throw invalidValue([...keyPath, 'zone'], `'${zone}' is not the name of a zone`)
+  if (!/^(\w[\w/-]*)?$/.test(zone))
+    throw invalidValue([...keyPath, 'zone'], `'${zone}' is not the name of a zone`)
   const ranges = read
     .list(spec.ports.map(String), [...keyPath, 'ports'])
     .map(text => parsePortRange(text, [...keyPath, 'ports']))

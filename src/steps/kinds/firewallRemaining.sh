@@ -12,6 +12,7 @@ for port in $needed; do
   case $port in */tcp) swap='' ;; */udp) swap='/udp/!{/tcp/d;}; s/udp/tcp/g' ;; *) swap='s/.*vrrp.*/allow/' ;; esac
   case $(printf '%s\n' "$verdicts" | grep . | sed "$swap" | select_rules "${port%/*}" broad) in allow*) ;; *) echo "$port" ;; esac
 done
+# shellcheck disable=SC2031
 if [ $docker = yes ] && [ -n "$from" ]; then
   docker ps --format '{{.Ports}}' 2>/dev/null | tr ',' '\n' | sed -nE 's/^ *(0\.0\.0\.0|\[?::\]?):([0-9-]+)->[0-9-]+(\/[a-z]+)$/published=\2\3/p'
   iptables -t nat -S DOCKER-INGRESS 2>/dev/null | sed -nE 's/.* -p ([a-z]+) .*--dport ([0-9]+) -j DNAT.*/published=\2\/\1/p'

@@ -139,7 +139,7 @@ export const playbookStepKindDocs: readonly KindDoc[] = [
     title: "Remove a user's SSH keys and groups that the playbook has dropped",
     when: 'A `user` step of this playbook has added a key or a group, and no step has it any more.',
     does: "Removes the key from authorized_keys, or the user from the group. It leaves what the user had before, what another playbook wants, and the key or the group that this login needs (RB1601). The host's record is in `/var/lib/runbook/added`.",
-    care: "Open sessions keep their access. Playbooks are told apart by their `name`. Nothing is removed in a run with `--only`, from a host that the playbook no longer uses, or once the playbook has no `steps` at all. Nor is anything removed from a host on which a `when` that asks `facts` skips a `user` step.",
+    care: 'Open sessions keep their access. Playbooks are told apart by their `name`. Nothing is removed in a run with `--only`, from a host that the playbook no longer uses, or once the playbook has no `steps` at all. Nor is anything removed from a host on which a `when` that asks `facts` skips a `user` step.',
   },
   {
     kind: 'steps.forget',

@@ -99,10 +99,12 @@ function draftPackageSourceStep(spec: PackageSourceSpec, context: HostContext, k
 /** Without a key, apt still checks a source by the keys of the system. dnf and zypper would check nothing. */
 function checkSourceIsSigned({ unsigned }: PackageSourceSpec, { step }: ForecastContext): readonly Caveat[] {
   const checksNothing = step.run.some(
-    op => 'write' in op && typeof op.content === 'string' && op.content.split('\n').includes(NO_SIGNATURE_CHECK),
+    op =>
+      'write' in op && typeof op.content === 'string' && op.content.split('\n').includes(NO_SIGNATURE_CHECK),
   )
   if (!checksNothing || unsigned) return []
-  const message = 'the package source has no key, so its packages would be installed without a check of their signatures'
+  const message =
+    'the package source has no key, so its packages would be installed without a check of their signatures'
   const help = "add 'key', 'keyUrl' or 'signedBy'; or write 'unsigned: true' if nobody signs them"
   return [{ code: 'RB1604', message, help }]
 }

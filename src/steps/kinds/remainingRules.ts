@@ -36,8 +36,16 @@ export const remainingRulesFact: Fact<{
     const [backend, active, docker, ...words] = stdout.trim().split(/\s+/)
     if (code !== 0 || backend === undefined || docker === undefined) return undefined
     const blocked = words.filter(word => !word.startsWith(PUBLISHED))
-    const published = words.filter(word => word.startsWith(PUBLISHED)).map(word => word.slice(PUBLISHED.length))
-    return { backend, active: active === 'yes', docker: docker === 'yes', blocked, ...(published.length > 0 && { published }) }
+    const published = words
+      .filter(word => word.startsWith(PUBLISHED))
+      .map(word => word.slice(PUBLISHED.length))
+    return {
+      backend,
+      active: active === 'yes',
+      docker: docker === 'yes',
+      blocked,
+      ...(published.length > 0 && { published }),
+    }
   },
 }
 

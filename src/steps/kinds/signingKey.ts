@@ -56,7 +56,10 @@ export function draftSigningKey(
   }
   if (key?.bytes !== undefined) {
     const binaryPath = path.replace(/\.asc$/, '.gpg')
-    return { ...draftUploadStep(key, key.bytes, { path: binaryPath, mode: '0644' }, context, keyPath), path: binaryPath }
+    return {
+      ...draftUploadStep(key, key.bytes, { path: binaryPath, mode: '0644' }, context, keyPath),
+      path: binaryPath,
+    }
   }
   if (key !== undefined) return { path, ...draftWorldReadableFile(path, key, host) }
   if (keyUrl === undefined) return undefined

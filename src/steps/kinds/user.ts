@@ -5,7 +5,14 @@ import type { Fact } from '../../plan/fact.ts'
 import type { Op, Touches } from '../../plan/step.ts'
 import type { UserSpec } from '../../playbook/steps.ts'
 import { invalidValue, type KeyPath } from '../errors.ts'
-import { additionsFact, buildAdditionsOp, droppedAdditionsFact, formatKeyItem, sharedAdditionsFact, simulateAdditions } from './additions.ts'
+import {
+  additionsFact,
+  buildAdditionsOp,
+  droppedAdditionsFact,
+  formatKeyItem,
+  sharedAdditionsFact,
+  simulateAdditions,
+} from './additions.ts'
 import { simulateAuthorizedKeys, draftAuthorizedKeys, keysFact } from './authorizedKeys.ts'
 import { simulatePasswords, passwordFact, draftPasswordHash } from './passwordHash.ts'
 import { validateAccountName, readAccountName, readPath } from './paths.ts'
@@ -131,7 +138,8 @@ function draftRecordOfAdditions(
 ) {
   if (isProcedure || groups.length + keys.length === 0) return { noteGroups: [], noteKeys: [], goal: [] }
   const toArgs = (items: readonly string[]) => ({ playbook, name, items: items.join('\n') })
-  const note = (items: readonly string[]) => (items.length === 0 ? [] : [buildAdditionsOp('note', toArgs(items))])
+  const note = (items: readonly string[]) =>
+    items.length === 0 ? [] : [buildAdditionsOp('note', toArgs(items))]
   const check = { fact: sharedAdditionsFact.name, host, args: toArgs([...groups, ...keys]), is: 'same' }
   return { noteGroups: note(groups), noteKeys: note(keys), goal: [check] }
 }
@@ -216,7 +224,16 @@ export const userKind: StepKind<UserSpec> = {
   title: 'Create or remove a user',
   does: "Creates, changes or removes a user account, including its groups, SSH keys and password hash. The host records the groups and SSH keys that the step adds, and they are removed once the playbook drops them. A new user's primary group defaults to the group with the user's name.",
   care: 'Removing an account keeps its home folder. Keys and groups that the user had before stay, as do those that a procedure has added. To take such a key away, remove its line from authorized_keys with `line`.',
-  facts: [userFact, accountFact, keysFact, passwordFact, loginFact, additionsFact, sharedAdditionsFact, droppedAdditionsFact],
+  facts: [
+    userFact,
+    accountFact,
+    keysFact,
+    passwordFact,
+    loginFact,
+    additionsFact,
+    sharedAdditionsFact,
+    droppedAdditionsFact,
+  ],
   draft: draftUserStep,
   forecast: warnIfSshdWillRefuseUser,
   warningFact: loginFact,

@@ -67,7 +67,8 @@ export function connectRuntime(options: RuntimeOptions): Runtime {
   return {
     hosts,
     connect: may === 'look' ? connectReadOnly(connect) : connect,
-    ...(!simulation && !redirect && { listLoginKeys: host => listLoginKeys(host, buildSshOptions(hosts, ssh, secret, io)) }),
+    ...(!simulation &&
+      !redirect && { listLoginKeys: host => listLoginKeys(host, buildSshOptions(hosts, ssh, secret, io)) }),
     facts: indexFactDefinitions(products),
     secret,
     maskSecretsAndListUnreadable: references =>

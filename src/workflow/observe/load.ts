@@ -110,10 +110,13 @@ async function load(
   rememberSetValues(path, file, set)
   // TLS certificates are checked later, once the plan exists: a bad certificate matters only if the plan uses it.
   const source = io.cwd === workingFolder() ? file : path
-  const checked = await loadWithAllRules(rules => loadPlaybook(source, rules, set, toleratesRisks), { toleratesRisks })
+  const checked = await loadWithAllRules(rules => loadPlaybook(source, rules, set, toleratesRisks), {
+    toleratesRisks,
+  })
   const blanks = needsNoVariables ? listUnsetVariables(checked).map(name => `${name}=`) : []
   // The rules are left out, since they would judge the blank values.
-  const loaded = blanks.length > 0 ? loadPlaybook(source, () => [], [...set, ...blanks], toleratesRisks) : checked
+  const loaded =
+    blanks.length > 0 ? loadPlaybook(source, () => [], [...set, ...blanks], toleratesRisks) : checked
   const { diagnostics, digest, written } = loaded
   // Show file names relative to the playbook's path as the user typed it.
   const displayName = (name: string): string =>

@@ -9,7 +9,7 @@ import { readApprovalRules } from '../../../src/workflow/approvals/approvalRules
 import { loadSavedPlan, readFileTextIfSavedPlan } from '../../../src/workflow/plans/planFile.ts'
 import { findPackageRoot } from '../../../src/adapters/terminal/package.ts'
 import { readSecretCommand } from '../../../src/adapters/secrets/command.ts'
-import { loadPlaybookDespiteRisks } from '../../../src/workflow/observe/load.ts'
+import { loadValidPlaybook } from '../../../src/workflow/observe/load.ts'
 import { captureIo } from './captureIo.ts'
 import { typed } from './readLine.ts'
 import { createTempFolder } from '../../support/tempFolder.ts'
@@ -92,7 +92,9 @@ describe.each<[string, (text: string) => Buffer]>([
     const at = { address: '192.0.2.1', port: 22 }
     const route = (hostKeys: string) => ({ ...at, known: at, knownHostsFiles: [file], hostKeys }) as never
     expect(createHostKeyStore().check(route('accept-new'), key)).toBeUndefined()
-    expect(decodeText(readFileSync(file), file)).toBe(`# keys\n192.0.2.1 ssh-ed25519 ${key.toString('base64')}\n`)
+    expect(decodeText(readFileSync(file), file)).toBe(
+      `# keys\n192.0.2.1 ssh-ed25519 ${key.toString('base64')}\n`,
+    )
     expect(createHostKeyStore().check(route('strict'), key)).toBeUndefined()
   })
 })
@@ -103,18 +105,28 @@ describe('files in Windows-1252', () => {
   const step = '{ name: Note, file: { path: /srv/Müller, content: x } }'
 
   it.each([
-    ['variables', `${hosts}\nvarsFiles: [old]\nsteps: [{ name: A, show: a }]`, '# the owner\nowner: Müller', true],
+    [
+      'variables',
+      `${hosts}\nvarsFiles: [old]\nsteps: [{ name: A, show: a }]`,
+      '# the owner\nowner: Müller',
+      true,
+    ],
     ['steps', `${hosts}\nsteps: [{ uses: old }]`, `steps:\n  - ${step}`, true],
     ['a template', `${hosts}\nsteps: [{ name: A, template: { source: old, path: /a } }]`, '\nMüller', false],
-    ['hosts', 'hostsFrom: { file: old, outputs: [a] }', '{\n"a": { "value": { "mü": "192.0.2.1" } } }', false],
+    [
+      'hosts',
+      'hostsFrom: { file: old, outputs: [a] }',
+      '{\n"a": { "value": { "mü": "192.0.2.1" } } }',
+      false,
+    ],
   ])('are refused by name as %s', async (_, keys, text, stillBacksUp) => {
     put('site.yml', `runbook: 1\nname: site\n${keys}\n`)
     put('old', text)
     const captured = captureIo(root)
-    expect(await typed(['plan', 'site.yml', '--offline'], captured.io)).not.toBe(0)
+    await expect(typed(['plan', 'site.yml', '--offline'], captured.io)).rejects.toThrow('cannot be used')
     expect(captured.err).toContain("file 'old' is not UTF-8: the first wrong byte is on line 2")
     if (!stillBacksUp) return
-    const { findings } = await loadPlaybookDespiteRisks('site.yml', captured.io)
+    const { findings } = await loadValidPlaybook('site.yml', captured.io)
     expect(findings).toContainEqual(expect.objectContaining({ code: 'RB0136', isRisk: true }))
   })
 

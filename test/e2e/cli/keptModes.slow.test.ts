@@ -50,12 +50,17 @@ describe.skipIf(noHostOnLoopback !== undefined)('a step that names no mode', { t
       copy: path => ({ copy: { path, from: 'h1', source: at('text') } }),
     }
     fs.mkdirSync(at('old-folder'))
+    fs.mkdirSync(at('programs'))
+    for (const name of ['old-program', 'new-program'])
+      fs.writeFileSync(at(`programs/${name}`), 'new\n', { mode: 0o755 })
+    makeOld('old-program', '700')
     const { code, text } = await run([
       ...Object.entries(kinds).flatMap(([name, step]) => [
         step(makeOld(`old-${name}`, '750')),
         step(at(`new-${name}`)),
       ]),
       { file: { path: makeOld('old-folder', '700'), state: 'directory', group: 'root' } },
+      { file: { path: folder, source: 'programs' } },
       { copy: { path: makeOld('itself', '644'), from: 'h1', source: at('itself') } },
     ])
     expect(code, text).toBe(0)
@@ -64,6 +69,7 @@ describe.skipIf(noHostOnLoopback !== undefined)('a step that names no mode', { t
       expect(describeFile(`old-${name}`), name).toBe('750 1:2')
       expect(describeFile(`new-${name}`), name).toBe(name === 'copy' ? '600 0:0' : '644 0:0')
     }
+    expect(['old-program', 'new-program'].map(describeFile)).toEqual(['700 1:2', '755 0:0'])
     expect(['old-folder', 'itself'].map(describeFile)).toEqual(['700 1:0', '644 1:2'])
   })
 

@@ -92,7 +92,9 @@ it('etcd gets its quorum first and then the successor, and its other members kee
   for (const host of ['e1', 'e2'])
     expect(site.simulation.hosts[host]?.files['/etc/default/etcd']?.content).toContain('10000')
   const listPeers = (host: string) =>
-    Object.entries(readSimulatedHostState(site.simulation, host).firewall ?? {}).filter(([rule, isThere]) => isThere && rule.startsWith('2380/')).map(([rule]) => rule.split(' ')[1])
+    Object.entries(readSimulatedHostState(site.simulation, host).firewall ?? {})
+      .filter(([rule, isThere]) => isThere && rule.startsWith('2380/'))
+      .map(([rule]) => rule.split(' ')[1])
   // The healthy member lets the successor in, and nobody but members.
   expect(listPeers('e4')).toHaveLength(3)
   expect(listPeers('e1')).toEqual(expect.arrayContaining(listPeers('e4')))

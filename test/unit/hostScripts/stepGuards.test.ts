@@ -28,11 +28,12 @@ const toShell = (op: Op | undefined): string =>
 
 const sha256 = createHash('sha256').update('new\n').digest('hex')
 const target = { path: '/host/file', mode: '0644' }
-const context = { host: 'm1', read: { text: String } } as unknown as HostContext
+const setuid = { ...target, mode: '4755' }
+const context = { host: 'm1', read: { text: String, listHostTexts: () => [] } } as unknown as HostContext
 const writers = {
   download: toShell(buildFetchOp('https://files.invalid/a', '/host/part', '', '0644', target.path)),
-  upload: toShell(draftUploadStep({ file: 'file', sha256 }, 4, target, context, []).run[1]),
-  validated: toShell(buildValidatedWrite(target, 'new', { shell: 'cat ${{ file }}' }, context, [])[2]),
+  upload: toShell(draftUploadStep({ file: 'file', sha256 }, 4, setuid, context, []).run[1]),
+  validated: toShell(buildValidatedWrite(setuid, 'new', { shell: 'cat ${{ file }}' }, context, [])[2]),
   extract: toShell(draftExtraction(target, '', { tempPath: '/host/a.tar', sha256, member: 'new' }, 'm1').op),
   curl: 'echo new >part; exit ${CODE:-0}',
 }
@@ -40,7 +41,7 @@ const ARRIVED = `for name in new .runbook-new-file .runbook-${sha256.slice(0, 16
 tryCases('a new file', writers, ARRIVED, {
   'is not moved into a folder of its name': `mkdir file; for step in download upload validated extract; do ends 1 $step; says 'is a folder'; done; rmdir file`,
   'keeps its setuid bit when it gets the former owner':
-    'put file old; chmod 4755 .runbook-*; upload; mode file 4755; validated; mode file 4755',
+    'put file old; upload; mode file 4755; validated; mode file 4755',
   'is private until its download is whole': `stub curl 'echo new >part; stat -c %a part >seen'; download; has seen 600; mode file 644`,
   'replaces nothing if its download breaks off':
     'put file old; export CODE=18; ends 1 download; has file old; gone part',

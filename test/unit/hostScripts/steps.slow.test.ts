@@ -15,7 +15,7 @@ await loadStepTools()
 const sha256 = createHash('sha256').update('new\n').digest('hex')
 const target = { path: '/host/app/file', mode: '0644' }
 const asWritten = (text: string): string => text
-const context = { host: 'm1', read: { text: asWritten } } as unknown as HostContext
+const context = { host: 'm1', read: { text: asWritten, listHostTexts: () => [] } } as unknown as HostContext
 const OLD_FILE = `put app/file old; chown ${OWNER} app/file`
 /** A login that may not give files away still replaces them. */
 const isReplaced = { done: `has app/file new; [ $(stat -c %u app/file) = ${OWNER} ]`, optional: ['chown.1'] }

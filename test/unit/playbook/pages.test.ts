@@ -5,8 +5,8 @@ import { corpus } from './corpus.ts'
 
 const all = listFindingDocs().filter(({ code }) => code in readerDocs || code in ruleDocs)
 const codes = all.map(({ code }) => code)
-/** Of the file as a whole; test/unit/playbook/read.test.ts has one of each. */
-const ofFiles = ['RB0101', 'RB0102', 'RB0103', 'RB0104']
+/** Of the file as a whole; test/unit/playbook/read.test.ts and test/e2e/cli/encodings.slow.test.ts have one of each. */
+const ofFiles = ['RB0101', 'RB0102', 'RB0103', 'RB0104', 'RB0136']
 /** These need a git repository; test/e2e/cli/update.slow.test.ts has one of each. */
 const ofRepositories = ['RB0240', 'RB0241', 'RB0242', 'RB0243']
 

@@ -113,7 +113,12 @@ steps:
       'private key',
       'secret("file:key.pem")',
     ],
-    ['steps: [{ name: t, file: { source: binary, path: /etc/x } }]', 'RB0205', 'no text in UTF-8', ''],
+    [
+      'steps: [{ name: t, file: { source: binary, path: /etc/x } }]',
+      'RB0205',
+      "file 'binary' begins as UTF-16",
+      'UTF-8',
+    ],
     ['steps: [{ name: t, comand: { argv: [x] } }]', 'RB0122', "unknown key 'comand'", 'command'],
     ['steps: [{ name: t, service: { name: x, state: up } }]', 'RB0124', "cannot be 'up'", 'running'],
     [

@@ -54,7 +54,7 @@ esac`
     })
   /** What the last question says, and what the last op does. */
   const see = (spec: UserSpec, secret?: string) => {
-    const check = made(spec).goal.at(-1)
+    const check = made(spec).goal.findLast(({ fact }) => fact !== 'step.sharedAdditions')
     const fact = facts.get(check?.fact ?? '')
     return fact?.parse(run(fact.probe(check?.args), secret), check?.args)
   }

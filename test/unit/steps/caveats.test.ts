@@ -1,8 +1,10 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { collectFindings } from '../../../src/compile/compile.ts'
+import { objectOrEmpty } from '../../../src/os/text.ts'
 import { type Facts, factKey } from '../../../src/plan/fact.ts'
 import type { Json } from '../../../src/plan/step.ts'
 import type { ActionSpec } from '../../../src/playbook/steps.ts'
+import { remainingRulesFact } from '../../../src/steps/kinds/remainingRules.ts'
 import { mountedFact } from '../../../src/steps/kinds/replacedFiles.ts'
 import { loadStepTools } from '../../../src/steps/language/interpreters.ts'
 import { seeReal } from './real.ts'
@@ -129,11 +131,20 @@ describe('an upgrade', () => {
 })
 
 describe("a firewall rule with 'from'", () => {
-  const rule = { kind: 'firewall', ports: [5432], from: '192.0.2.0/24', state: 'open', enable: false } as const
+  const rule = {
+    kind: 'firewall',
+    ports: [5432],
+    from: '192.0.2.0/24',
+    state: 'open',
+    enable: false,
+  } as const
   const active = { 'step.firewall': { backend: 'ufw', active: true, rule: true, open: true } }
   const publishing = (port: string) => {
     const stdout = `ufw yes yes\npublished=${port}\n`
-    return { ...active, 'step.remaining': remainingRulesFact.parse({ code: 0, stdout, stderr: '' }, {}) ?? null }
+    return {
+      ...active,
+      'step.remaining': remainingRulesFact.parse({ code: 0, stdout, stderr: '' }, {}) ?? null,
+    }
   }
 
   it('is refused without an active firewall, unless a step switches one on', async () => {
@@ -154,7 +165,7 @@ describe("a firewall rule with 'from'", () => {
 it('a package source for dnf needs a key, or must say that it is unsigned', async () => {
   const source = { kind: 'packageSource', name: 'a', url: 'https://example.com/a', state: 'present' } as const
   const { facts } = await createSetup(topologyOf([step(file)])).plan()
-  const machine = { ...objectOrEmpty(facts.get('os.machine@m1')), family: 'redhat' }
+  const machine = { ...objectOrEmpty(facts.get('os.machine@m1')), distribution: 'rocky' }
   expect(await forecast([source], { 'os.machine': machine })).toContain('error RB1604')
   for (const keys of [{ unsigned: true }, { signedBy: '/etc/key' }])
     expect(await forecast([{ ...source, ...keys }], { 'os.machine': machine })).not.toContain('RB1604')

@@ -44,7 +44,11 @@ describe('two steps that undo each other', () => {
       `download: { url: 'https://x.example', path: /srv/a, sha256: ${'ab'.repeat(32)} }`,
       'sha256',
     ],
-    ['file: { path: /srv/a, content: a }', "permissions: { path: /srv/a, mode: '0600' }", 'mode 0600'],
+    [
+      "file: { path: /srv/a, content: a, mode: '0644' }",
+      "permissions: { path: /srv/a, mode: '0600' }",
+      'mode 0600',
+    ],
     [
       'file: { path: /srv/a/b, content: a, owner: a }',
       'permissions: { path: /srv/a, owner: b, recursive: true }',

@@ -70,10 +70,10 @@ describe('a folder beside the playbook', () => {
     expect(actions?.[1]).toMatchObject({
       path: '/srv/site/css/a.css',
       source: { file: 'site/css/a.css' },
-      mode: '0644',
     })
+    expect(actions?.[1]).not.toHaveProperty('mode')
     expect(actions?.[3]).toMatchObject({ path: '/srv/site/first.css', state: 'link', target: 'css/a.css' })
-    expect(actions?.[6]).toMatchObject({ mode: '0755' })
+    expect(actions?.[6]).toMatchObject({ isExecutable: true })
     const [other] = topologyOf('{ path: /srv, source: site, mode: "0640" }').steps ?? []
     expect(
       other?.steps?.slice(0, 2).map(({ actions: [action] }) => action && 'mode' in action && action.mode),

@@ -157,7 +157,7 @@ describe('custom steps that are wrong', () => {
       "RB0916:10 'b' takes its line out of /x again",
     ],
     [
-      '  - { name: a, file: { path: /x, content: y } }\n  - { name: b, file: { path: /x, content: y, mode: "0600" } }\n',
+      '  - { name: a, file: { path: /x, content: y, mode: "0644" } }\n  - { name: b, file: { path: /x, content: y, mode: "0600" } }\n',
       "RB0916:11 it wants /x with mode 0600, and 'a' with 0644: each apply would change it twice",
     ],
     [

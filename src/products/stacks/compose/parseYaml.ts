@@ -64,8 +64,7 @@ function parseLines(text: string, dockerCliVersion: number): ParsedYaml {
   const document = parseDocument(text, { ...options, logLevel: 'error' })
   const lineOf = (node: unknown): number => lineCounter.linePos(getRange(node)[0] ?? 0).line
   const error = document.errors.find(({ code }) => code !== 'MULTIPLE_DOCS')
-  if (error !== undefined)
-    refuse(describeYamlError(error, text), lineCounter.linePos(error.pos[0]).line)
+  if (error !== undefined) refuse(describeYamlError(error, text), lineCounter.linePos(error.pos[0]).line)
 
   const [anchors, targets] = [new Map<string, unknown>(), new Map<Alias, unknown>()]
   visit(document, {
@@ -96,8 +95,8 @@ function parseLines(text: string, dockerCliVersion: number): ParsedYaml {
       const [start = 0, end = 0] = getRange(isAlias(child) ? targets.get(child) : child)
       places.set([...path, key].join('\n'), {
         line: lineOf(place),
-        start: start + skipped,
-        end: end + skipped,
+        start: start,
+        end: end,
       })
       return convert(child, [...path, key], depth + 1)
     }

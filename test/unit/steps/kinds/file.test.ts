@@ -44,13 +44,20 @@ describe('a file', () => {
   it('comes from beside the playbook by its digest', () => {
     const source = { file: 'files/x', sha256: 'ab'.repeat(32) }
     expect(made(file({ source })).goal).toMatchObject([{ is: { sha256: source.sha256 } }])
-    expect(made(file({ source })).run).toEqual([{ write: '/etc/motd', content: source, mode: '0644', oldMode: 'keep' }])
+    expect(made(file({ source })).run).toEqual([
+      { write: '/etc/motd', content: source, mode: '0644', oldMode: 'keep' },
+    ])
   })
 
   it('keeps a secret out of the plan and off the eyes of others', () => {
     const secretive = made(file({ content: 'token=${{ secret("env:TOKEN") }}\n' }))
     expect(secretive.run).toEqual([
-      { write: '/etc/motd', content: { join: ['token=', { secret: 'env:TOKEN' }, '\n'] }, mode: '0600', oldMode: 'narrow' },
+      {
+        write: '/etc/motd',
+        content: { join: ['token=', { secret: 'env:TOKEN' }, '\n'] },
+        mode: '0600',
+        oldMode: 'narrow',
+      },
     ])
     expect(secretive.goal).toMatchObject([
       { fact: 'step.same', is: { kind: 'file', private: true, same: true } },
@@ -155,7 +162,7 @@ describe('a file', () => {
     const { how } = await setup.apply()
     expect(new Set(Object.values(how))).toEqual(new Set(['already']))
     expect(setup.heard.filter(line => line.startsWith('exec'))).toEqual([])
-    // The machine, what is owed and mounted there, whether a step is undecided, and one question a step. One host without an engine is asked neither time nor room.
-    expect(setup.probes.map(batch => batch.length)).toEqual([4 + 30])
+    // The machine, what is owed, mounted and added to users there, whether a step is undecided, and one question a step. One host without an engine is asked neither time nor room.
+    expect(setup.probes.map(batch => batch.length)).toEqual([5 + 30])
   })
 })

@@ -27,7 +27,12 @@ describe('a template', () => {
   it('keeps secrets as references', () => {
     const { run, goal } = made(template('p={{ p }}\n', { variables: { p: '${{ secret("env:P") }}' } }))
     expect(run).toEqual([
-      { write: '/etc/x', content: { join: ['p=', { secret: 'env:P' }, '\n'] }, mode: '0600', oldMode: 'narrow' },
+      {
+        write: '/etc/x',
+        content: { join: ['p=', { secret: 'env:P' }, '\n'] },
+        mode: '0600',
+        oldMode: 'narrow',
+      },
     ])
     expect(goal).toMatchObject([{ fact: 'step.same' }])
   })

@@ -33,8 +33,10 @@ describe('a user', () => {
     )
     expect(goal).toMatchObject([
       { is: { uid: 1500, shell: '/bin/bash', groups: { docker: true, adm: true } } },
+      { fact: 'step.sharedAdditions' },
     ])
     expect(run).toMatchObject([
+      { exec: { argv: expect.arrayContaining(['note', 'group docker\ngroup adm']) as string[] } },
       {
         exec: {
           argv: [
@@ -87,7 +89,7 @@ describe('a user', () => {
 
   it('is made with the right words, and left alone where it is', () => {
     // The program is stood in for: what matters is what it is called with.
-    const [op] = made(user({ groups: ['adm'] })).run
+    const [, op] = made(user({ groups: ['adm'] })).run
     const argv = op !== undefined && 'exec' in op ? op.exec.argv.map(showValue) : []
     const runUseradd = (name: string): string => {
       const script = `useradd() { echo "useradd $*"; }\n${(argv[2] ?? '').replaceAll('exec ', '')}`

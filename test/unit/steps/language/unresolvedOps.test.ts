@@ -35,17 +35,17 @@ describe('a step of a host that was not seen', () => {
 
   it('has the text of its template as far as it is known', () => {
     expect(shown(template('{{ host.name }} {{ machine.cpus }}'))).toEqual([
-      'write /etc/a (mode 0644): m1 ${{ machine.cpus }}',
+      'write /etc/a (mode 0644 if new): m1 ${{ machine.cpus }}',
     ])
     expect(shown(template('{{ pass }} {{ machine.cpus }}'))).toEqual([
-      'write /etc/a (mode 0600): secret://env:TOKEN ${{ machine.cpus }}',
+      'write /etc/a (mode 0600 if new): secret://env:TOKEN ${{ machine.cpus }}',
     ])
   })
 
   it('has the template itself where more than a value depends on the host', () => {
     const text = '{% if machine.cpus > 2 %}many{% endif %}'
     expect(shown(template(text))).toEqual([
-      `write /etc/a (mode 0644): ${text}`,
+      `write /etc/a (mode 0644 if new): ${text}`,
       'ask: By hand on m1: fill in what a.liquid asks of the machine.',
     ])
   })

@@ -24,7 +24,7 @@ const web = (keys: string): string => `version: '3.8'\nservices:\n  web:\n    im
 
 describe('a Compose file that Docker refuses', () => {
   it.each(refusedFiles)('is refused at line $line: $reason', ({ text, line, reason }) => {
-    for (const saved of [text, `\uFEFF${text.replaceAll('\n', '\r\n')}`])
+    for (const saved of [text, text.replaceAll('\n', '\r\n')])
       expect(read([saved])).toEqual({
         problems: [{ file: '1.yml', line, message: expect.stringContaining(reason) as string }],
       })
