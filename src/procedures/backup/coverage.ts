@@ -4,7 +4,6 @@ import { createFinding, type Finding } from '../../findings/finding.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { listCustomServices } from '../../products/customServices/declared.ts'
 import { getStorageFolder } from '../../products/registry/config.ts'
 import { allServicesQuery } from '../../products/stacks/allServices.ts'
 import { getVolumePlaybookPath, listVolumes, type Volume } from '../../products/volumes/declared.ts'
@@ -24,8 +23,9 @@ function reportVolume(volume: Volume): Finding {
   return createFinding('RB0526', getVolumePlaybookPath(volume), `no backup has volume ${name}`, help)
 }
 
+/** Looks only at which keys are written, because the interpreter for their values may not be loaded yet. */
 function checkServices(topology: Topology): readonly Finding[] {
-  const undecided = listCustomServices(topology).filter(
+  const undecided = (topology.services ?? []).filter(
     ({ data }) => !data?.disposable && (data?.copy ?? data?.dump ?? data?.elsewhere) === undefined,
   )
   return undecided.map(({ name }) => {
