@@ -176,7 +176,7 @@ describe('a backup.to that cannot be read', () => {
     'only warns for %s',
     async command => {
       await loseHostAndStore()
-      expect(await type(command)).toMatch(/warning\[RB0576\] backups cannot be read/)
+      expect(await type(command)).toMatch(/warning\[RB0576\] backups \(age\) cannot be read/)
       expect(listOrders()).toEqual(['tea'])
     },
   )

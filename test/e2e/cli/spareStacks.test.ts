@@ -28,6 +28,7 @@ hosts: { m1: 198.51.100.11 }
 docker: { version: '26.1', install: { manager: apt, packages: [docker.io] } }
 swarm: { managers: [m1] }
 backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }
+accept: [{ code: RB0526, reason: the drills name what no backup has }]
 `
 const STACK = `stacks:
   shop:
