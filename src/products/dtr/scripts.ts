@@ -93,12 +93,23 @@ for name in $(printf '%s\\n' "$names" | grep -E '^dtr-([a-z-]+-[0-9a-f]{12}|phas
 names=$(docker volume ls --quiet) || exit
 for name in $(printf '%s\\n' "$names" | grep -E '^dtr-[a-z-]+-[0-9a-f]{12}$'); do docker volume rm "$name" >/dev/null || exit; done`
 
-/** Starts the containers of DTR replica $1, the database first. */
+/**
+ * Starts the containers of DTR replica $1, the database first.
+ * After a failed attachment to the overlay network, as on a drained node, the engine's next start of that container does not ask
+ * the swarm for an address. It fails, or takes one of another replica if the host has the network (seen with Engine 20.10).
+ * So that start is used up first, and undone if it succeeds. The engine may then still be removing the network, which
+ * fails the database's first start.
+ */
 export const startScript = `set -u
 names=$(docker ps --all --format '{{.Names}}') || exit 1
 c=$(printf '%s\\n' "$names" | grep -E "^dtr-[a-z-]+-$1\\$" | sort)
 [ -n "$c" ] || { echo "runbook: no container of replica $1 is on this host" >&2; exit 3; }
-docker start "dtr-rethinkdb-$1" && docker start $c`
+for name in $c; do
+  case $(docker inspect --format '{{.State.Running}} {{.State.Error}}' "$name") in
+  false*attach*network*) ! docker start "$name" >/dev/null 2>&1 || docker stop -t 1 "$name" >/dev/null || exit ;;
+  esac
+done
+docker start "dtr-rethinkdb-$1" || { sleep 5; docker start "dtr-rethinkdb-$1"; } && docker start $c`
 
 export const lastWriteScript = embedScript('products/dtr/lastWrite.sh')
 

@@ -157,4 +157,29 @@ describe('the listing of a host', () => {
     )
     expect((await one.run(startScript, ['ffffffffffff'])).code).toBe(3)
   })
+
+  it.each([
+    ['none runs', ''],
+    ['the database runs', `dtr-rethinkdb-${ID}`],
+  ])("gives each container the swarm's address after failed attachments, if %s", async (_, running) => {
+    // Engine 20.10 behaves so in test/lab/drainedReplica.lab.test.ts. A container's file has its state.
+    const engine = `cd $BENCH/containers; verb=$1; for name; do :; done
+case $verb in
+  ps) ls ;;
+  inspect) grep -qx failed $name && echo 'false attaching to network failed' || echo ;;
+  stop) echo stopped >$name ;;
+  start) shift; for name; do
+    if ! grep -qx failed $name; then grep -q address $name || echo swarm address >$name
+    elif grep -q address *; then echo local address >$name
+    else echo stopped >$name; exit 1; fi
+  done ;;
+esac`
+    const one = testBench({ docker: engine, sleep: '' })
+    const names = ['api', 'nginx', 'rethinkdb'].map(name => `dtr-${name}-${ID}`).join(' ')
+    const prepare = `mkdir $1/containers; cd $1/containers; for name in ${names}; do echo failed >$name; done
+for name in ${running}; do echo swarm address >$name; done`
+    await one.run(prepare, [one.dir])
+    expect((await one.run(startScript, [ID])).code).toBe(0)
+    expect((await one.run('cat $1/containers/*', [one.dir])).stdout).toBe('swarm address\n'.repeat(3))
+  })
 })
