@@ -56,13 +56,13 @@ export async function findLostImages(
   connection: Connection,
   io: Io,
 ): Promise<DataLossReport | undefined> {
-  const { topology, folder, file } = playbook
+  const { topology, file } = playbook
   const lostStorage = findLostStorage(topology, facts)
   if (lostStorage) return findBackupForNewStorage(playbook, lostStorage, facts, connection, io)
   const signs = collectSignsOfImageLoss(topology, facts, knownLoss)
   const { unpullableTags, unexpectedPullError, isUnexpectedlyEmpty: isEmpty, unacceptedLoss: loss } = signs
   if (!loss && (!topology.backup || (unexpectedPullError === undefined && !isEmpty))) return undefined
-  const listing = await listBackupsToChooseFrom({ topology, folder }, connection, io)
+  const listing = await listBackupsToChooseFrom(playbook, connection, io)
   if ('unreadable' in listing) {
     const finding = reportUnreadableStore(listing.unreadable, file)
     const help = `${finding.help ?? ''}: ${listing.unreadable}`
@@ -121,13 +121,14 @@ async function findLostImagesOfLaterBackup(
 
 /** The old storage may only be away, so its images do not count as lost yet. */
 async function findBackupForNewStorage(
-  { topology, folder, file }: ValidPlaybook,
+  playbook: ValidPlaybook,
   lostStorage: string,
   facts: Facts,
   connection: Connection,
   io: Io,
 ): Promise<DataLossReport | undefined> {
-  const listing = await listBackupsToChooseFrom({ topology, folder }, connection, io)
+  const { topology, file } = playbook
+  const listing = await listBackupsToChooseFrom(playbook, connection, io)
   if ('unreadable' in listing)
     return { finding: reportUnreadableStore(listing.unreadable, file), data: { is: 'unknown' } }
   const source = chooseImageBackup(topology, listing, one =>

@@ -22,12 +22,12 @@ export async function addLostDataItems(
   connection: Connection,
   io: Io,
 ): Promise<Observation> {
-  const { topology, without, declaredLost = [], folder, file } = playbook
+  const { topology, without, declaredLost = [], file } = playbook
   const { facts, losses: earlier = [] } = observation
   const silentHosts = [...declaredLost, ...observation.unreachable.keys()]
   const missing = listMissingData(topology, facts, silentHosts)
   if (!topology.backup || missing.length === 0) return observation
-  const backupSets = await listBackupsToChooseFrom({ topology, folder }, connection, io)
+  const backupSets = await listBackupsToChooseFrom(playbook, connection, io)
   const found =
     'unreadable' in backupSets
       ? missing.flatMap(one =>

@@ -159,7 +159,7 @@ type Listing = readonly BackupSummary[] | { readonly unreadable: string }
 
 /** Lists the sets for the choice of a restore. No choice can be made if the newest may be one that cannot be read, unless a person names another. */
 export async function listBackupsToChooseFrom(
-  { topology, folder }: Pick<ValidPlaybook, 'topology' | 'folder'>,
+  { topology, folder, file }: ValidPlaybook,
   connection: Connection,
   io: Io,
 ): Promise<Listing> {
@@ -168,7 +168,8 @@ export async function listBackupsToChooseFrom(
   const best = chooseRestore(topology, listing)?.source
   const { name = '', unreadable } = findUnreadableNewerBackup(listing, best) ?? {}
   if (!unreadable || best?.isNamed) return listing
-  const otherWay = best ? ` (\`runbook repair --restore ${best.name}\` goes on without it)` : ''
+  const repair = best && formatCommand({ verb: 'repair', file, flags: { restore: best.name } })
+  const otherWay = repair ? ` (\`${repair}\` goes on without it)` : ''
   return { unreadable: `backup ${name} may be the newest${otherWay}, but ${unreadable.reason}` }
 }
 

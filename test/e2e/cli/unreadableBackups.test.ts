@@ -76,7 +76,7 @@ describe('a bucket with archived backups', () => {
 
   it('repairs from the older backup once that is named', async () => {
     archived = /^new\/set\.json$/
-    expect((await type('status')).text).toContain('repair --restore old')
+    expect((await type('status')).text).toContain('repair registry-ha.yml --restore old')
     const repaired = await type('repair --restore old --yes')
     expect(repaired.text).toContain('restore the images of backup old')
     expect(repaired.code, repaired.text).toBe(0)
