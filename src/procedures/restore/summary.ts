@@ -88,6 +88,8 @@ function listContents(source: RestoreSource, pending: readonly Step[]) {
   const clusterContents = partsInBackup.map(({ part, data: name, kinds }) => {
     if (part === 'swarm' && pending.some(({ kind }) => kind === 'restore.newSwarm'))
       return { name: 'the swarm, made anew from the playbook', isRestored: true }
+    if (part === 'swarm' && pending.some(({ kind }) => kind === 'restore.objects'))
+      return { name: 'what was made by hand, and the swarm still lacks', isRestored: true }
     const isRestored = pending.some(step => kinds.includes(step.kind))
     const laterSet = isRestored && part === 'swarm' && backupSet.swarm.laterSet
     return { name: laterSet ? `${name}, from the later backup ${laterSet}` : name, isRestored }

@@ -94,7 +94,8 @@ it('brings back what it can, and is at risk until the rest exists', async () => 
     /AT RISK.*lacks secret token, service tools_mail.*--backup night/,
   )
   getNewSwarm().secrets = ['token']
-  await succeed(site, 'runbook restore site.yml --backup night --yes-name site')
+  const { text } = await succeed(site, 'runbook restore site.yml --backup night --yes-name site')
+  expect(text).toContain('comes back: what was made by hand')
   expect(findSpec('mail')).toBeDefined()
   await succeed(site, 'runbook backup create site.yml --yes')
   // What has come back may be removed again.
