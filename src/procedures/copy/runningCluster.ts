@@ -47,8 +47,12 @@ export function checkNoClusterRuns(
   const answers = lockableHosts(topology).flatMap(host => readCopyHost(topology, facts, host) ?? [])
   if (topology.isResumed || answers.some(({ unfinished }) => unfinished.includes(set.set))) return []
   const hasSwarm = listClusterManagers(topology).some(host => isActiveNode(facts, host))
-  const hasRegistry = registry?.hosts.some(host => lookUpAnswer(registryMemberQuery(registry, host), facts))
   const wasApplied = answers.some(({ cluster }) => cluster.includes(name))
+  // The registry's package outlasts a wipe and a reset.
+  const hasRegistry = registry?.hosts.some(host => {
+    const member = lookUpAnswer(registryMemberQuery(registry, host), facts)
+    return member && (member.serves || member.loaded || wasApplied)
+  })
   const hasServiceData = listBackedUpServices(topology).length > 0
   if (!hasSwarm && !hasRegistry && !(wasApplied && hasServiceData)) return []
   const getsDtr = dtr && set.dtr && !findDtrMembership(topology, facts)?.installed.length

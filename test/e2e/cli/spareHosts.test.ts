@@ -197,6 +197,19 @@ it("never sends an open registry's spare host to production's storage", async ()
   )
 })
 
+it('restores a registry into a copy again only after a reset', async () => {
+  const backup = 'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey } }\n'
+  const site = await installForTest('registry-ha', backup)
+  site.simulation.hosts['spare1'] = createBareHost('spare1', '203.0.113.201')
+  await succeed(site, 'runbook backup create registry-ha.yml --yes')
+  await succeed(site, 'runbook new drill --playbook registry-ha.yml --scenario backup --yes')
+  const fill = 'runbook restore spare.yml --from registry-ha.yml --yes-name registry-ha-spare'
+  await succeed(site, fill)
+  expect((await site.type(fill)).text).toContain('refused it: RB0940')
+  await succeed(site, 'runbook reset spare.yml --yes-name registry-ha-spare')
+  await succeed(site, fill)
+})
+
 it("refuses a copy whose volume is production's NFS export", async () => {
   const { site } = await open()
   const remote =
