@@ -135,7 +135,10 @@ it('guards a running cluster without a restart, until a reset', async () => {
 })
 
 it('brings a member of the open-source registry back to its export', async () => {
-  const site = await installForTest('registry-ha', 'backup: { to: { directory: backups } }\n')
+  const site = await installForTest(
+    'registry-ha',
+    'backup: { to: { directory: backups } }\naccept: [{ code: RB0523, reason: test data }]\n',
+  )
   unmountShare(site.simulation, 'r1')
   setStoreFiles(site.simulation, 'path:/srv/docker-registry@r1', { 'team/app:1': DIGEST })
   expect((await site.type('runbook status registry-ha.yml')).text).toMatch(
