@@ -64,7 +64,9 @@ async function loseDatabaseNode() {
 
 it('a volume without data is advised onto a worker', async () => {
   const { site, place, succeed } = withCommands(
-    await installWiki('stacks: { blog: { files: [blog.yml] } }\n'),
+    await installWiki(
+      'stacks: { blog: { files: [blog.yml] } }\naccept: [{ code: RB0526, reason: it has no data }]\n',
+    ),
   )
   onTestFinished(site.close)
   place('')
@@ -121,7 +123,8 @@ it.each([
   for (let typed = 0; typed < commands; typed++) {
     const advice = (await site.adviseByHand()).at(-1) ?? ''
     expect(advice).toMatch(/^runbook (recover|restore) /)
-    await succeed(advice.replaceAll(/^runbook | --dry-run/g, ''))
+    const dryRun = advice.endsWith('--dry-run') ? await site.type(advice) : undefined
+    await succeed((dryRun?.next.at(-1) ?? advice).replace('runbook ', ''))
   }
   expect(listRows(site.simulation, 'blog_data')).toEqual(['tea', 'milk'])
 })
