@@ -5,7 +5,7 @@ import type { Io } from '../../adapters/terminal/io.ts'
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { Product } from '../../compile/product.ts'
 import { diagnoseHost } from '../../diagnosis/hosts.ts'
-import { listRecordHosts, listRecordQueries } from '../../diagnosis/record.ts'
+import { findAgreedRecord, listRecordHosts, listRecordQueries } from '../../diagnosis/record.ts'
 import type { PinnedHostKeys } from '../../hosts/login/pins.ts'
 import type { Unreachable } from '../../hosts/session.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
@@ -18,7 +18,7 @@ import { openSessions, type Sessions, type Runtime } from '../../run/runtime.ts'
 import { sanitizeOutput } from '../../views/clean.ts'
 import { prefixWithHost } from '../../views/layout.ts'
 import { groupBy } from '../../views/lists.ts'
-import { checkRecord } from './checkRecord.ts'
+import { checkRecord, getRecordOfLastApplyByHost } from './checkRecord.ts'
 import { connectRuntime, indexFactDefinitions, type RuntimeOptions } from './connect.ts'
 import { excludeHosts } from './excludeHosts.ts'
 import { checkWipedVolumeHostsAboutToJoin } from './emptyVolumeHosts.ts'
@@ -210,10 +210,14 @@ export async function guardPlan(
     purpose === 'migrate' || purpose === 'start' || !hasAllProducts
       ? undefined
       : await readKnownImageLoss(topology, observation.facts, skipped, connection)
+  // Without a record of what was applied, a repair has only the playbook to go by, and would carry out its edits.
+  const recordCopies = getRecordOfLastApplyByHost(playbook, observation)
+  const lacksRecord = recordCopies.size > 0 && !findAgreedRecord(recordCopies)
+  const mayCarryOutEdits = purpose === 'apply' || (purpose === 'converge' && lacksRecord)
   const ruled = addPlaybookFindings(safe, playbook, secret)
   const guarded = {
     ...ruled,
-    ...(purpose === 'apply' && { findings: withErrorsForWhatIsNew(ruled.findings, topology, ruled.facts) }),
+    ...(mayCarryOutEdits && { findings: withErrorsForWhatIsNew(ruled.findings, topology, ruled.facts) }),
     ...(knownLoss && { knownLoss }),
   }
   const withLoss =

@@ -58,12 +58,16 @@ function expectClean({ simulation }: Operated, host: string): void {
   expect(listContainersOnHost(simulation, host)).toEqual({})
 }
 
+function deleteRecord({ simulation }: Operated): void {
+  for (const { files } of Object.values(simulation.hosts))
+    Reflect.deleteProperty(files, '/var/lib/runbook/applied.counts.json')
+}
+
 /** Goes from five replicas to three without the record that has the routes to d4 and d5, and lists all five again. */
 async function shrinkOutOfReach(): Promise<Operated> {
   const site = await installFive()
   await succeed(site, 'runbook backup create counts.yml --yes')
-  for (const host of Object.values(site.simulation.hosts))
-    Reflect.deleteProperty(host.files, '/var/lib/runbook/applied.counts.json')
+  deleteRecord(site)
   declare(site, THREE)
   await succeed(site, `${APPLY} --prune`)
   expect(readEngineState(site.simulation, 'd4').swarm).not.toBeNull()
@@ -230,6 +234,15 @@ describe('an even number', () => {
     const site = await installFive()
     declare(site, [...THREE, 'd4'])
     await expectRefusal(site, `${APPLY} --prune`, 'RB0312')
+  })
+
+  it.each(['with', 'without'])('is not made by a repair %s the record of what was applied', async record => {
+    const site = await installForTest('counts', formatPlaybook(THREE))
+    if (record === 'without') deleteRecord(site)
+    site.simulation.hosts['d4'] = createBareHost('d4', '198.51.100.24', { engine: '29.0.0' })
+    declare(site, [...THREE, 'd4'])
+    await site.type('runbook repair counts.yml --yes')
+    expect(Object.keys(getSimulatedDtr(site.simulation)?.members ?? {})).toHaveLength(3)
   })
 
   it('of managers is not made by a join', async () => {
