@@ -6,6 +6,7 @@ import { versionShortcut, wakeOnContainerEvent } from './engineApi.ts'
 import { UNKNOWN_VERSION } from './localEngine.ts'
 import { hasMessage, isObjectMissing } from '../dockerMessages.ts'
 import { inspectContainerViaApi, listContainersViaApi, inspectVolumeViaApi } from './shortcuts.ts'
+import { nodeMembershipFact } from './membership.ts'
 import { swarmFacts } from './swarmFacts.ts'
 
 export type Engine = {
@@ -184,6 +185,7 @@ export const dockerFacts: readonly Fact[] = [
   containerFact,
   volumeFact,
   ...swarmFacts,
+  nodeMembershipFact,
 ]
 
 export function containersQuery(host: HostName, prefix: string) {

@@ -105,28 +105,6 @@ export const swarmStateFact: Fact<Swarm> = {
   },
 }
 
-export const nodeMembershipFact: Fact<{
-  readonly isOtherNode: boolean
-  readonly managerIds: readonly string[]
-}> = {
-  name: 'docker.membership',
-  subject: (_, host) => `the swarm on ${host}`,
-  about:
-    'Whether this host is in a swarm as another node than args {id}, and the node ids of the managers that it knows: {isOtherNode, managerIds}.',
-  scope: 'cluster',
-  probe: () => swarmStateFact.probe(undefined),
-  parse(exit, args) {
-    const swarm = swarmStateFact.parse(exit, undefined)
-    if (!swarm) return undefined
-    const remote = getProperty(parseJson(exit.stdout), 'RemoteManagers')
-    const peers = Array.isArray(remote) ? (remote as readonly Json[]) : []
-    return {
-      isOtherNode: swarm.state !== 'inactive' && swarm.nodeId !== requireStringArg(args, 'id'),
-      managerIds: peers.flatMap(peer => nonEmptyStringOrNull(getProperty(peer, 'NodeID')) ?? []).sort(),
-    }
-  },
-}
-
 /**
  * True if the host keeps trying to join a swarm but reaches no manager.
  * Docker's state then alternates between "pending" and "error". The caller reports both as "pending", because a saved plan is
@@ -424,7 +402,6 @@ export const swarmServicesFact: Fact<readonly string[]> = {
 export const swarmFacts: readonly Fact[] = [
   swarmServicesFact,
   swarmStateFact,
-  nodeMembershipFact,
   swarmMembersFact,
   nodeListFact,
   nodesSettledFact,
@@ -439,10 +416,6 @@ export const swarmFacts: readonly Fact[] = [
 
 export function swarmQuery(host: HostName) {
   return factQuery(swarmStateFact, host)
-}
-
-export function nodeMembershipQuery(host: HostName, id: string) {
-  return factQuery(nodeMembershipFact, host, { id })
 }
 
 export function swarmNodesQuery(host: HostName) {

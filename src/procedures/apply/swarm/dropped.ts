@@ -5,7 +5,7 @@ import type { Check, Step } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { getSwarmField } from '../../../products/docker/engineState.ts'
 import { buildLeaveLostSwarmOp } from '../../../products/docker/forceNewCluster.ts'
-import { nodeMembershipQuery } from '../../../products/docker/swarmFacts.ts'
+import { nodeMembershipQuery } from '../../../products/docker/membership.ts'
 import { sweepUcpOp } from '../../../products/ucp/commands.ts'
 import { isJoinStep } from './join.ts'
 
