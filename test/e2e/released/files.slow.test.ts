@@ -24,6 +24,7 @@ import { typed } from '../cli/readLine.ts'
 import { VOLUME_CONSTANTS } from '../../../src/products/volumes/scripts.ts'
 import { unpackReleases } from './versions.ts'
 import { acceptRisksFor, withoutKnownRisk } from './risks.ts'
+import { listStore } from '../../support/folders.ts'
 
 const releases = unpackReleases()
 const releasesWith = (path: string) => releases.filter(([, released]) => existsSync(join(released, path)))
@@ -125,7 +126,7 @@ it.each(releasesWith('migrate/.runbook/runs/ledgers'))(
 const listInventoried = (store: string) =>
   releasesWith(store)
     .filter(([, released]) =>
-      readdirSync(join(released, store)).some(backupName =>
+      listStore(join(released, store)).some(backupName =>
         existsSync(join(released, store, backupName, 'inventory.txt')),
       ),
     )
@@ -154,7 +155,7 @@ it.each(releasesWith('snapshot'))('a snapshot of %s shows its cluster as finishe
 it.each(releasesWith('backups-dtr'))(
   'a backup set of UCP and DTR that %s made is whole, and is restored on new hosts',
   async (_, released) => {
-    const [backupName = ''] = readdirSync(join(released, 'backups-dtr/kept'))
+    const [backupName = ''] = listStore(join(released, 'backups-dtr/kept'))
     const { run } = await serveHosts(released, 'backups-dtr', 'site.yml')
     expect(await run('backup list site.yml')).toMatch(new RegExp(`^${backupName} .*\n  complete`))
     expect(await run('backup verify site.yml')).toContain(`backup ${backupName} is complete`)
@@ -180,7 +181,7 @@ it.each(releasesWith('backups-dtr').filter(([version]) => ['0d863de0', '86ba71fe
 it.each(releasesWith('notes/registry-member.json'))(
   'a member remembers the backup that %s noted there',
   async (_, released) => {
-    const [backupSet = ''] = readdirSync(join(released, 'backups/kept'))
+    const [backupSet = ''] = listStore(join(released, 'backups/kept'))
     const { run, simulation } = await serveHosts(released, 'backups', 'registry-ha.yml')
     const notes = JSON.parse(readFileSync(join(released, 'notes/registry-member.json'), 'utf8')) as object
     Object.assign(simulation.hosts['r1']?.files ?? {}, notes)
@@ -197,7 +198,7 @@ it.each(releasesWith('notes/registry-member.json'))(
 it.each(releasesWith('notes/marked-sets'))(
   'a loss that %s noted on a member is still known, and a restore passes over the marked backup set',
   async (_, released) => {
-    const [goodBackup = '', markedSet = ''] = readdirSync(join(released, 'notes/marked-sets/kept')).sort()
+    const [goodBackup = '', markedSet = ''] = listStore(join(released, 'notes/marked-sets/kept')).sort()
     const { run, simulation } = await serveHosts(released, 'notes/marked-sets', 'registry-ha.yml')
     expect(await run('backup list registry-ha.yml')).toMatch(new RegExp(`${markedSet}[^]*2 of 2 tags`))
     expect(await run('restore registry-ha.yml --yes-name registry-ha')).toContain(
@@ -257,7 +258,7 @@ it.each(releasesWith('service-host'))(
   async (_, released) => {
     for (const folder of ['backups-service', 'service-host']) {
       const { run } = openFolder(join(released, folder))
-      const [backupName = ''] = readdirSync(join(released, folder, 'backups'))
+      const [backupName = ''] = listStore(join(released, folder, 'backups'))
       const stored = readFileSync(join(released, folder, 'backups', backupName, 'trials.json'), 'utf8')
       const { parts: trials } = JSON.parse(stored) as { readonly parts: object }
       expect(await run('backup verify site.yml')).toContain(`backup ${backupName} is complete`)
