@@ -43,11 +43,12 @@ export const suites: { readonly [name: string]: string } = {
   'external/node': 'tsx test/external/node/goldenNode.ts',
 
   'lab/main-job': runLabFiles('mainJob'),
+  'lab/members': runLabFiles('lostShare drainedReplica replicaCount'),
   'lab/restore': runLabFiles('totalLoss totalLossRegistry'),
   'lab/quorum': runLabFiles('quorum'),
   'lab/advice': runLabFiles('advice anyHost'),
   'lab/upgrades': runLabFiles('scale climb offline'),
-  'lab/storage': runLabFiles('nfs objectStore storageMove lostShare'),
+  'lab/storage': runLabFiles('nfs objectStore storageMove'),
   'lab/registry': runLabFiles('registry registryChanges registryContainer customSteps'),
   'lab/migrate': runLabFiles('migrate migrateAnywhere'),
   'lab/life': 'tsx test/lab/life.ts',
