@@ -26,7 +26,7 @@ import { resolveSupport } from './resolveSupport.ts'
 import { Sources } from './sources.ts'
 import type { FactSpec } from './steps.ts'
 import type { SshSpec, Topology } from './topology.ts'
-import { listUnreadSetNames } from './unreachedValues.ts'
+import { listUnreadSetNames } from './unreadSetNames.ts'
 import { resolveValues, type Values } from './values.ts'
 
 export const EMPTY_RESOLVE_CONTEXT: ResolveContext = {

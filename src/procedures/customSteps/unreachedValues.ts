@@ -1,12 +1,11 @@
 /** Finds values that a user has given, and that do not reach the steps for which they seem to be meant. */
-import { createFinding, type Finding } from '../findings/finding.ts'
-import { getOwn } from '../plan/collections.ts'
-import type { Json } from '../plan/step.ts'
-import type { NamedValues } from '../plan/valuesByFile.ts'
-import type { Playbook } from './generated/schema.gen.ts'
-import type { Path } from './placed.ts'
-import type { StepSpec } from './steps.ts'
-import type { Topology } from './topology.ts'
+import { createFinding, type Finding } from '../../findings/finding.ts'
+import { getOwn } from '../../plan/collections.ts'
+import type { Json } from '../../plan/step.ts'
+import type { NamedValues } from '../../plan/valuesByFile.ts'
+import type { Path } from '../../playbook/placed.ts'
+import type { StepSpec } from '../../playbook/steps.ts'
+import type { Topology } from '../../playbook/topology.ts'
 
 type ListValues = (name: string, spec: StepSpec) => readonly (Json | undefined)[]
 
@@ -54,28 +53,4 @@ function checkUses(
     const valuesOfFile: NamedValues = { ...uses.vars, ...uses.with }
     return [...findings, ...checkUses(steps, path, name => [getOwn(valuesOfFile, name)])]
   })
-}
-
-/** Matches `vars` where an expression or a template may read any of its members. */
-const READS_ANY_VARIABLE = /\bvars *(?:[[|),]|\}\}|-?%\})|\bin +vars\b(?!\.)/
-
-/** Lists the variables of `--set` that nothing reads. A step file's `vars` are its own, unless it reads a host's. */
-export function listUnreadSetNames(
-  playbook: Playbook,
-  topology: Topology,
-  given: readonly string[],
-): readonly string[] {
-  if (given.length === 0) return []
-  const { vars = {}, hostVars = {}, steps } = topology
-  const withoutStepFiles = (_: string, value: unknown): unknown =>
-    (value as Partial<StepSpec> | null)?.uses ? undefined : value
-  const ownText = JSON.stringify([playbook, vars, hostVars]) + JSON.stringify([steps], withoutStepFiles)
-  const allText = JSON.stringify([steps, topology.services, topology.facts])
-  if (READS_ANY_VARIABLE.test(ownText)) return []
-  const isRead = (name: string): boolean => {
-    const reference = String.raw`vars\.\??${RegExp.escape(name)}\b`
-    return new RegExp(reference).test(ownText) || new RegExp(String.raw`\.${reference}`).test(allText)
-  }
-  const names = new Set(given.map(assignment => assignment.slice(0, assignment.indexOf('='))))
-  return [...names].filter(name => !isRead(name))
 }
