@@ -35,6 +35,8 @@ const corrected: {
     },
     'steps.yml': { added: pulled('ucp-3.2.6', 'm1', 'dtr-2.7.6', 'd1') },
   },
+  // A service with a local volume is pinned to its node, also without a backup.
+  '62d1fbdd': { 'stack.yml': { added: ['stack.pin@m1:late'] } },
 }
 
 /**
