@@ -1,6 +1,6 @@
 import type { Op } from './step.ts'
 
-type FileMode = Pick<Extract<Op, { write: string }>, 'mode' | 'oldMode'>
+export type FileMode = Pick<Extract<Op, { write: string }>, 'mode' | 'oldMode'>
 
 /** Returns the word from which a host chooses a file's mode when it writes it (`hosts/agent/chooseMode.sh`), such as 'keep:0644'. */
 export function formatModeForHost({ mode, oldMode }: FileMode): string {

@@ -206,15 +206,12 @@ export interface ImageCopy {
   readonly timeoutSeconds: number
 }
 
-/** An existing file keeps its mode. With 'narrow', one that is open to all users is left to its owner. */
-export type OldModeRule = 'keep' | 'narrow'
-
 /**
  * One operation of a step, such as running a command or writing a file. Its less obvious fields:
  * - `on`: the host to run on, if not the step's own, such as a load balancer.
  * - `failsOn`: a regular expression for output lines that mean failure despite exit code 0.
  * - `outdatedCode`: the exit code that says that a value read for the command is outdated. It is read anew, and the command repeated.
- * - `oldMode`: if set, `mode` is only that of a new file.
+ * - `oldMode`: if set, `mode` is only that of a new file. An old one keeps its own; 'narrow' closes it if it is open to all users.
  * - `replaces`: the file that a temporary file will replace after validation. Plans show the diff for that file.
  * - `anyOne`: the wait ends as soon as one of its checks passes.
  * - `answer`: a JSON schema for the user's reply to a prompt. The reply `false` stops the step.
@@ -234,7 +231,7 @@ export type Op =
       readonly write: string
       readonly content: Value
       readonly mode: string
-      readonly oldMode?: OldModeRule
+      readonly oldMode?: 'keep' | 'narrow'
       readonly on?: HostName
       readonly replaces?: string
     }

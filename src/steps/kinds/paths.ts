@@ -5,9 +5,9 @@ import { parseScriptCall, type InstantSimulator } from '../../os/scriptCall.ts'
 import { getProperty, objectOrEmpty, requireStringArg } from '../../os/text.ts'
 import type { Exit } from '../../plan/exit.ts'
 import type { Fact } from '../../plan/fact.ts'
-import { chooseMode, isClosedToOthers } from '../../plan/fileMode.ts'
+import { chooseMode, type FileMode, isClosedToOthers } from '../../plan/fileMode.ts'
 import { buildPathProbe, isPathMissing, parsePathQueryCommand } from '../../plan/pathProbe.ts'
-import type { Change, Check, Json, OldModeRule, Op, Value } from '../../plan/step.ts'
+import type { Change, Check, Json, Op, Value } from '../../plan/step.ts'
 import { invalidValue, type KeyPath } from '../errors.ts'
 import type { ValueReader } from '../language/reader.ts'
 import { pathShellCheck, existsShellCheck } from './shellChecks.ts'
@@ -102,7 +102,7 @@ function parseStatOutput(result: Exit): StatOutput | undefined {
 export type GoalAndOps = Pick<Change, 'goal' | 'run'>
 
 /** `oldMode` is set if the step names no mode. `mode` is then that of a new file. */
-export type FileTarget = FileTargetSpec & { readonly mode: string; readonly oldMode?: OldModeRule }
+export type FileTarget = FileTargetSpec & FileMode
 
 export interface FileTargetSpec {
   readonly path: string
