@@ -25,6 +25,7 @@ import { type DrillContext, PhaseEnd } from './engine/context.ts'
 import { doesDrillUseBackups, type ValidDrill } from './load.ts'
 import { forecastLosses, judgeLoss } from './losses.ts'
 import { type DrillSegment, runDrillSegment } from './runSegment.ts'
+import { warnOfReplacedClients } from '../procedures/copy/remainingWays.ts'
 import { productsToGuardSpareHosts } from '../procedures/copy/spareHosts.ts'
 import type { ValidPlaybook } from '../workflow/observe/load.ts'
 import { planForEmptyHosts } from '../workflow/observe/observation.ts'
@@ -156,8 +157,10 @@ async function runOnSpareHosts(job: LiveSegment, spare: ValidPlaybook, io: Io): 
   return disconnectAfter(hostsRead, async ({ observation, ...connection }) => {
     requireReachable(observation)
     requireNoErrorFindings(observation)
+    // The playbook's own findings are left out, except those that say where the drill's requests go.
+    const ofClients = new Set(warnOfReplacedClients(topology).map(({ code }) => code))
     const ofGuards = observation.findings.filter(
-      ({ code }) => !spare.findings?.some(one => one.code === code),
+      ({ code }) => ofClients.has(code) || !spare.findings?.some(one => one.code === code),
     )
     for (const { severity, code, message, help } of ofGuards)
       io.err(`${severity}[${code}] ${message}\n${help === undefined ? '' : `  = help: ${help}\n`}`)
