@@ -63,7 +63,7 @@ registry:
   version: '2.8'
   externalUrl: https://registry.example.com
   secret: cmd:vault read secret
-  users: { ci: env:CI_PASSWORD }
+  users: { ci: 'cmd:vault read password' }
   certificates: { ca: tls/ca.pem, cert: tls/cert.pem, key: 'cmd:vault read key' }
 storage: { kind: nfs, url: 'nfs://127.0.0.1/images', options: 'nfsvers=4.1,hard,lookupcache=positive' }
 backup:
