@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import type { Connect } from '../../../src/hosts/session.ts'
 import { exit } from '../../../src/os/exit.ts'
 import { findSwarmOfHost } from '../../../src/simulated/state/docker.ts'
-import { type Operated, operate } from './operated.ts'
+import { editFile, type Operated, operate } from './operated.ts'
 
 const SWARM = `runbook: 1
 name: patched
@@ -22,6 +22,7 @@ services:
   db: { image: 'db:1', volumes: ['data:/data'], deploy: { ${ON_WORKERS} } }
 volumes: { data: {} }
 `
+const PINNED = 'shop_db NODE.HOSTNAME==w1'
 
 let site: Operated
 /** The constraints of each service at each reboot. */
@@ -35,10 +36,13 @@ let lateMeshes: Map<string, number> | undefined
 const setDbBroken = (isBroken: boolean) =>
   (site.simulation.shared['images'] = isBroken ? { 'db:1': 'crashing' } : {})
 
+/** Names the constraints that runbook has added. It writes their keys in capitals, unlike the Compose file. */
 function describeConstraints(): string {
   const { services = {} } = findSwarmOfHost(site.simulation, 'm1')?.swarm.stacks?.['shop'] ?? {}
   const constraints = Object.values(services).flatMap(({ spec }) =>
-    (spec.TaskTemplate.Placement?.Constraints ?? []).slice(1).map(one => `${spec.Name} ${one}`),
+    (spec.TaskTemplate.Placement?.Constraints ?? [])
+      .filter(one => !one.startsWith('node.'))
+      .map(one => `${spec.Name} ${one}`),
   )
   return constraints.join(', ')
 }
@@ -113,11 +117,28 @@ it('the plan names the services that stop, and those that move', async () => {
 it('tasks leave each node before its reboot, and one with a volume is held there', async () => {
   await type('apply patched.yml --yes')
   expect(atReboots).toEqual([
-    'w1: shop_cron NODE.hostname!=w1, shop_db NODE.hostname==w1, shop_web NODE.hostname!=w1',
-    'w2: shop_web NODE.hostname!=w2',
+    `w1: shop_cron NODE.hostname!=w1, ${PINNED}, shop_web NODE.hostname!=w1`,
+    `w2: ${PINNED}, shop_web NODE.hostname!=w2`,
+  ])
+  expect(describeConstraints()).toBe(PINNED)
+  expect(await type('plan patched.yml')).toContain('no changes')
+})
+
+it('a service with a disposable volume has no pin, and is held only during the reboot of its node', async () => {
+  const DISPOSABLE = 'timeoutSeconds: 60, volumes: { data: { disposable: true } }'
+  editFile(site, 'patched.yml', 'timeoutSeconds: 60', DISPOSABLE)
+  await type('apply patched.yml --yes')
+  makeDue()
+  editFile(site, 'patched.yml', 'timeoutSeconds: 60', DISPOSABLE)
+  await type('apply patched.yml --yes')
+  expect(atReboots.map(line => /shop_db [^,]*/.exec(line)?.[0])).toEqual([
+    'shop_db NODE.hostname==w1',
+    undefined,
   ])
   expect(describeConstraints()).toBe('')
-  expect(await type('plan patched.yml')).toContain('no changes')
+  editFile(site, 'patched.yml', DISPOSABLE, 'timeoutSeconds: 60')
+  await type('apply patched.yml --yes')
+  expect(describeConstraints()).toBe(PINNED)
 })
 
 it("a node's routing mesh listens again before the next reboot, and before the run is done", async () => {
@@ -137,7 +158,7 @@ it('status names the constraints of a run that has failed, and resume removes th
     'an unfinished reboot or restart has left',
   )
   await type('resume --yes')
-  expect(describeConstraints()).toBe('')
+  expect(describeConstraints()).toBe(PINNED)
 })
 
 it("a command that restarts the engine is guarded too, and shown as the playbook's only one", async () => {
@@ -169,7 +190,7 @@ it("services are awaited after the host's later steps, which may bring what they
   makeDue(undefined, { after: '  - { name: Mount, hosts: [worker], command: { argv: [/bin/mount-data] } }' })
   afterReboot = () => setDbBroken(true)
   await type('apply patched.yml --yes').finally(() => (afterReboot = undefined))
-  expect([atReboots.length, describeConstraints()]).toEqual([2, ''])
+  expect([atReboots.length, describeConstraints()]).toEqual([2, PINNED])
 })
 
 it('a service with a volume is not awaited if a command for its node follows all reboots', async () => {
@@ -178,7 +199,7 @@ it('a service with a volume is not awaited if a command for its node follows all
   afterReboot = () => setDbBroken(true)
   const text = await type('apply patched.yml --yes').finally(() => (afterReboot = undefined))
   expect(text).toContain("service shop_db may need 'Mount on w1'")
-  expect([atReboots.length, describeConstraints()]).toEqual([2, ''])
+  expect([atReboots.length, describeConstraints()]).toEqual([2, PINNED])
 })
 
 it('a service with a volume is not awaited if its disk is mounted after all reboots', async () => {
@@ -192,7 +213,7 @@ it('a service that an earlier step has broken only warns', async () => {
   makeDue(undefined, { before })
   const text = await type('apply patched.yml --yes').finally(() => setDbBroken(false))
   expect(text).toContain('service shop_db lacks tasks already')
-  expect([atReboots.length, describeConstraints()]).toEqual([2, ''])
+  expect([atReboots.length, describeConstraints()]).toEqual([2, PINNED])
 })
 
 it('the next node stays up if a service does not come back', async () => {
