@@ -1,4 +1,5 @@
-import type { HostName } from '../plan/step.ts'
+import { listStepHosts } from '../plan/order.ts'
+import type { HostName, Plan } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { getClusterSpec } from './clusterSpec.ts'
 
@@ -41,9 +42,12 @@ function groupHostsByUse(topology: Topology) {
   return { hostsWithRole, jumpHosts, allHosts: Object.keys(hosts) }
 }
 
-/** Returns the hosts that `apply` does without if they do not answer. One without a role may be a former member that is gone. */
-export function listOptionalHosts(topology: Topology): HostName[] {
-  const used = usedHosts(topology)
-  const withoutRole = topology.prune ? [] : lockableHosts(topology).filter(host => !used.includes(host))
+/**
+ * Returns the hosts that `apply` does without if they do not answer. One without a role may be a former member of the registry that is gone,
+ * unless a step needs it, as a `copy` needs its source.
+ */
+export function listOptionalHosts(topology: Topology, { steps }: Pick<Plan, 'steps'>): HostName[] {
+  const needed = new Set([...usedHosts(topology), ...steps.flatMap(listStepHosts)])
+  const withoutRole = topology.prune ? [] : lockableHosts(topology).filter(host => !needed.has(host))
   return [...(topology.absent?.nodes ?? []), ...withoutRole]
 }

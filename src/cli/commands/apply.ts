@@ -78,7 +78,6 @@ export async function apply(typed: ApplyArgs, io: Io): Promise<number> {
   const style = args.output === 'json' ? io.errStyle : io.outStyle
   const isReplanned = (currentPlan: SavedPlan): boolean =>
     saved !== undefined && args.replan === true && saved.digest !== currentPlan.digest
-  const optionalHosts = [...listOptionalHosts(validPlaybook.topology), ...validPlaybook.without]
   const applyAgain: RepeatCommand = (flags, { plan }, quiet) =>
     apply(
       {
@@ -95,7 +94,7 @@ export async function apply(typed: ApplyArgs, io: Io): Promise<number> {
     playbook: validPlaybook,
     products,
     ...(pins && { pins }),
-    optionalHosts,
+    optionalHosts: plan => [...listOptionalHosts(validPlaybook.topology, plan), ...validPlaybook.without],
     consultRemedies: createRemedyConsultant(io, createReplanner(applyAgain, io)),
     ...(args.brief !== undefined && { brief: args.brief }),
     ...(args.savesAs !== undefined && { out: args.savesAs }),

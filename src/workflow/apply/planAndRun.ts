@@ -105,7 +105,11 @@ async function readRequiredHosts(request: PlanRequest, args: RunArgs, io: Io): P
     if (replacedRun)
       await requireNoRunningCommands(replacedRun, hosts.sessions, args.stage && { announceWait: io.err })
     if (optionalHosts)
-      requireReachable(observation, [...optionalHosts, ...listSkippedUnreachable(observation)], playbook)
+      requireReachable(
+        observation,
+        [...optionalHosts(observation.plan), ...listSkippedUnreachable(observation)],
+        playbook,
+      )
     else requireReachable(observation, observation.plan.without?.hosts, undefined, GONE_HOST_HELP)
     const mayInstallCluster = purpose === 'apply' || purpose === 'converge'
     const withWarnings = mayInstallCluster ? warnOfUnseenCluster(observation, playbook) : observation

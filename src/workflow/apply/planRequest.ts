@@ -12,7 +12,7 @@ import type { ValidPlaybook } from '../observe/load.ts'
 import type { HostsRead, Purpose } from '../observe/readHosts.ts'
 import type { Observation } from '../observe/observation.ts'
 import type { Recording } from '../runs/updateRecord.ts'
-import type { Continuation } from '../../plan/step.ts'
+import type { Continuation, Plan } from '../../plan/step.ts'
 
 /** Options shared by all commands that show a plan and run it. */
 export interface RunArgs extends DisplayFlags {
@@ -57,7 +57,7 @@ export interface PlanRequest {
   readonly purpose?: Purpose
   readonly pins?: PinnedHostKeys
   /** Hosts that are allowed to be unreachable. If undefined, every host must respond. */
-  readonly optionalHosts?: readonly string[]
+  readonly optionalHosts?: (plan: Plan) => readonly string[]
   /** If true, unreachable hosts are skipped, provided that no step needs them. */
   readonly skipsUnneededHosts?: true
   readonly excludedHostsHelp?: Observation['excludedHostsHelp']

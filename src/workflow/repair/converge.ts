@@ -29,7 +29,7 @@ export async function converge(args: ConvergeArgs, io: Io): Promise<number> {
     playbook,
     products: productsForConverge,
     by: { verb: 'converge' },
-    optionalHosts: [...(playbook.topology.absent?.nodes ?? []), ...playbook.without],
+    optionalHosts: () => [...(playbook.topology.absent?.nodes ?? []), ...playbook.without],
     excludedHostsHelp: 'repeat this command when they are back',
     ...(saved?.hostKeys && { pins: saved.hostKeys }),
     ...(args.out !== undefined && { out: args.out }),

@@ -70,7 +70,7 @@ export async function runRecipe(name: string, args: RecipeArgs, io: Io): Promise
     by: { verb: 'recover', recipe: recipe.name },
     ...(saved?.hostKeys && { pins: saved.hostKeys }),
     consultRemedies: createRemedyConsultant(io, createReplanner(runAgain, io)),
-    optionalHosts: playbook.without,
+    optionalHosts: () => playbook.without,
     excludedHostsHelp: help,
     ...(args.out !== undefined && { out: args.out }),
     compareWithSavedPlan(now) {

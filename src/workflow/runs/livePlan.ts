@@ -30,7 +30,8 @@ export async function planAgainstHosts(
       playbook.path,
       resolve(io.cwd, runsDir),
     )
-    requireReachable(observation, [...listOptionalHosts(playbook.topology), ...playbook.without], playbook)
+    const optionalHosts = [...listOptionalHosts(playbook.topology, observation.plan), ...playbook.without]
+    requireReachable(observation, optionalHosts, playbook)
     const showFiles = await readCurrentFiles(observation, runtime, sessions)
     const present = showFiles('anybody')
     const at = new Date(io.clock.now()).toISOString()
