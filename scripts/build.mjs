@@ -123,6 +123,8 @@ const { metafile, outputFiles } = await build({
   sourcesContent: false,
   plugins: [shellScripts, quickLoading],
 })
+// @noble/ciphers reads no names of its own classes, and shares a chunk with much of runbook's own code.
+const mayReadNames = input => /node_modules\/(?!@noble\/ciphers\/)/.test(input)
 // esbuild can split only ES modules, but V8's code cache works only for scripts. So each chunk becomes a CommonJS function.
 const head = `(function (exports, require, module, __filename, __dirname, __url) {"use strict";${PROLOGUE}`
 for (const { path, text } of outputFiles) {
@@ -145,7 +147,7 @@ for (const { path, text } of outputFiles) {
     target: 'node26',
     legalComments: 'eof',
     // A script keeps its top-level names, so only local ones get short. Not in libraries, which may read the names of their classes.
-    minifyIdentifiers: !inputs.some(input => input.includes('node_modules/')),
+    minifyIdentifiers: !inputs.some(mayReadNames),
     minifySyntax: true,
     minifyWhitespace: true,
   })

@@ -67,7 +67,6 @@ const declarations = `import type { Playbook } from './schema.gen.ts'
 /** A schema violation, as ajv reports it. */
 export interface SchemaProblem {
   readonly instancePath: string
-  readonly schemaPath: string
   readonly keyword: string
   readonly params: { readonly [name: string]: unknown }
   /** Set where the name of a key is wrong and not its value. */

@@ -123,18 +123,18 @@ function rulesOf(node: unknown, areNames = false): unknown {
 /** Replaces the code that Ajv writes for each possible error by a call. That is a third of a validator, which each start loads. */
 function shareErrorCode(made: string): string {
   const addingError =
-    /const (err\d+) = \{instancePath(?::(.+?))?,schemaPath:(".*?"),keyword:("\w+"),params:(\{.*?\})(,propertyName:\w+)?\};if\(vErrors === null\)\{vErrors = \[\1\];\}else \{vErrors\.push\(\1\);\}/g
+    /const (err\d+) = \{instancePath(?::(.+?))?,schemaPath:".*?",keyword:("\w+"),params:(\{.*?\})(,propertyName:\w+)?\};if\(vErrors === null\)\{vErrors = \[\1\];\}else \{vErrors\.push\(\1\);\}/g
   const shortened = made.replaceAll(
     addingError,
     (_, __, path = 'instancePath', ...rest: (string | undefined)[]) => {
-      const [schemaPath, keyword, params, propertyName = ''] = rest
-      return `vErrors = addError(vErrors, ${path}, ${schemaPath}, ${keyword}, ${params}${propertyName.replace('propertyName:', '')});`
+      const [keyword, params, propertyName = ''] = rest
+      return `vErrors = addError(vErrors, ${path}, ${keyword}, ${params}${propertyName.replace('propertyName:', '')});`
     },
   )
   return `${shortened}
-function addError(errors, instancePath, schemaPath, keyword, params, propertyName) {
+function addError(errors, instancePath, keyword, params, propertyName) {
   const all = errors ?? []
-  all.push({ instancePath, schemaPath, keyword, params, ...(propertyName !== undefined && { propertyName }) })
+  all.push({ instancePath, keyword, params, ...(propertyName !== undefined && { propertyName }) })
   return all
 }`
 }

@@ -37,7 +37,7 @@ export function resolveSchemaRef(
   return name === undefined ? node : rootSchema.$defs[name]
 }
 
-/** Returns the JSON schema of the value at a key path. The validator's `schemaPath` is unreliable inside `oneOf`. */
+/** Returns the JSON schema of the value at a key path. */
 export function findSchemaAt(
   path: Path,
   data: unknown,

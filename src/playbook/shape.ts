@@ -97,7 +97,6 @@ export const MINIMAL_PLAYBOOK = { runbook: 1, name: 'x', hosts: { x: { address: 
 
 const MISSING_DOCKER_ERROR: SchemaProblem = {
   instancePath: '',
-  schemaPath: '#/required',
   keyword: 'required',
   params: { missingProperty: 'docker' },
 }

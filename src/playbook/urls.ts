@@ -22,9 +22,7 @@ export function findInvalidUrls(
     const instancePath = `/${key}`
     if (typeof value !== 'string' || knownErrors.some(error => error.instancePath === instancePath)) return []
     const url = URL_KEYS.includes(key) ? value : formatBaseUrl('https', value)
-    return URL.canParse(url)
-      ? []
-      : [{ instancePath, schemaPath: '#/pattern', keyword: 'pattern', params: {} }]
+    return URL.canParse(url) ? [] : [{ instancePath, keyword: 'pattern', params: {} }]
   })
 }
 

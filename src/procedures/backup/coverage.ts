@@ -1,14 +1,9 @@
 // Finds the data that a playbook with `backup` neither backs up nor declares to be kept elsewhere or disposable.
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
-import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
-import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { getStorageFolder } from '../../products/registry/config.ts'
-import { allServicesQuery } from '../../products/stacks/allServices.ts'
 import { getVolumePlaybookPath, listVolumes, type Volume } from '../../products/volumes/declared.ts'
-import { mayHoldData, nameMount } from '../../products/volumes/folders.ts'
-import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
 
 export function checkDataIsCovered(topology: Topology): readonly Finding[] {
   const volumes = listVolumes(topology).filter(({ decision }) => decision === undefined)
@@ -42,35 +37,4 @@ function checkImagesBesideSwarm(topology: Topology): readonly Finding[] {
   if (!hasOwnImages || isCovered || !getClusterSpec(topology)) return []
   const help = "write 'snapshot' or 'elsewhere' under backup.images"
   return [createFinding('RB0526', ['backup'], `no backup has the images in ${storage.kind}`, help)]
-}
-
-export function listCoverageQueries(topology: Topology, facts: Facts): readonly FactRef[] {
-  const cluster = getClusterSpec(topology)
-  return cluster?.managers.length ? [allServicesQuery(pickPrimaryManager(cluster, facts))] : []
-}
-
-/** Reports the volumes of the services that the playbook does not deploy. */
-export function checkUndeclaredVolumes(topology: Topology, facts: Facts): readonly Finding[] {
-  const cluster = getClusterSpec(topology)
-  if (!cluster) return []
-  const host = pickPrimaryManager(cluster, facts)
-  // A plan that prunes may be about to remove a stack that has left the playbook.
-  const isManaged = (stack: string): boolean =>
-    topology.prune ? stack !== '' : (topology.stacks ?? []).some(({ name }) => name === stack)
-  const services = (lookUpAnswer(allServicesQuery(host), facts) ?? []).filter(
-    ({ name, stack }) => !isManaged(stack) && !(topology.ucp && name.startsWith('ucp-')),
-  )
-  const declared = listVolumes(topology).map(({ name }) => name)
-  const users = new Map(
-    services.flatMap(({ name, mounts = [] }) =>
-      mounts.filter(mayHoldData).map(mount => [nameMount(mount), name]),
-    ),
-  )
-  return [...users]
-    .filter(([volume]) => !declared.includes(volume))
-    .map(([volume, service]) => {
-      const message = `no backup has volume ${volume} of service ${service}, which the playbook does not declare`
-      const help = `declare the service under 'stacks', with a decision for that volume; or add '{ code: RB0527, volume: ${volume}, reason: WHY }' under 'accept'`
-      return { ...createFinding('RB0527', ['backup'], message, help), data: { volume, host } }
-    })
 }

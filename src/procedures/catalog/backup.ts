@@ -15,7 +15,7 @@ import { checkObjectsAreBack, listMissingObjectQueries } from '../status/missing
 import { backupStepKinds } from '../backup/kinds.ts'
 import { checkBackupSpec } from '../backup/rules.ts'
 import { buildBackupStatusRows, listBackupProblems } from '../status/backup.ts'
-import { checkUndeclaredVolumes, listCoverageQueries } from '../backup/coverage.ts'
+import { checkUndeclaredVolumes, listCoverageQueries } from '../backup/undeclaredVolumes.ts'
 import { checkRepositoryDisk, listRepositoryDiskQueries } from '../backup/repositoryDisk.ts'
 
 /** The backup plugin: host queries, help texts and simulator. Backup and restore steps are planned in procedures/backup and procedures/restore. */

@@ -31,7 +31,7 @@ import { listShareQueries } from '../../diagnosis/lostShare.ts'
 import { products } from './products.ts'
 import { swarmObjectsQuery } from '../../products/swarmObjects/listing.ts'
 import { listKeptValueQueries, warnOfUndeclaredObjects } from '../backup/undeclared.ts'
-import { checkUndeclaredVolumes } from '../backup/coverage.ts'
+import { checkUndeclaredVolumes } from '../backup/undeclaredVolumes.ts'
 import { checkRepositoryDisk } from '../backup/repositoryDisk.ts'
 
 /** The products whose quorum is checked before a backup, because the backup briefly stops one of their members. */

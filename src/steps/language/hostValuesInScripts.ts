@@ -1,5 +1,5 @@
 /** Keeps a host's value from becoming code: in a script it is quoted for its place, and where that is impossible, the step is refused. */
-import { forEachChild, parse, type SyntaxNode } from 'unbash'
+import type { SyntaxNode } from 'unbash'
 import { quote } from '../../plan/quote.ts'
 import { showValue } from '../../plan/show.ts'
 import type { Value } from '../../plan/step.ts'
@@ -7,6 +7,7 @@ import type { Interpolated } from '../../playbook/steps.ts'
 import { type KeyPath, StepError } from '../errors.ts'
 import { abbreviateSource, isKnownOnlyAtRunTime } from './data.ts'
 import { listInterpretedWords } from './interpretedWords.ts'
+import { getLoadedInterpreter } from './interpreters.ts'
 import { splitExpressions, type ValueReader } from './reader.ts'
 import type { HostText } from './scope.ts'
 
@@ -61,7 +62,7 @@ export function readScript(input: Interpolated, read: ValueReader, path: KeyPath
   if (!input.includes('${{') || read.listHostTexts(input).length === 0) return plain
   const pieces = readPieces(input, read, path)
   const outline = pieces.map(({ text, unsafe }) => (unsafe ? GAP : text))
-  const script = parse(outline.join(''))
+  const script = getLoadedInterpreter('unbash').parse(outline.join(''))
   return pieces
     .map(({ text, unsafe }, i) => {
       if (!unsafe) return text
@@ -97,7 +98,7 @@ function findQuoting(script: SyntaxNode, textBefore: string): keyof typeof ESCAP
 
 function listNodesAt(node: SyntaxNode, position: number): readonly SyntaxNode[] {
   const nodes = [node]
-  forEachChild(node, child => {
+  getLoadedInterpreter('unbash').forEachChild(node, child => {
     if (child.pos <= position && position < child.end) nodes.push(...listNodesAt(child, position))
   })
   return nodes

@@ -1,6 +1,7 @@
 import type * as Cel from '@marcbachmann/cel-js'
 import type * as Liquid from 'liquidjs'
 import type * as Re2 from 're2js'
+import type * as Unbash from 'unbash'
 import type { Plan, Step } from '../../plan/step.ts'
 import type { StepSpec } from '../../playbook/steps.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -14,12 +15,14 @@ export interface StepTools {
   readonly liquid: typeof Liquid
   /** Regular expressions for `matches` and for edits of files. RE2 runs in linear time for any pattern. */
   readonly re2js: typeof Re2
+  /** The parser of shell scripts. */
+  readonly unbash: typeof Unbash
 }
 
 let loaded: { -readonly [name in keyof StepTools]?: StepTools[name] } | undefined
 
 export async function loadStepTools(): Promise<void> {
-  await loadInterpreters({ needsCel: true, needsLiquid: true, needsRe2: true })
+  await loadInterpreters({ needsCel: true, needsLiquid: true, needsRe2: true, needsUnbash: true })
 }
 
 /** Loads the interpreters that a playbook needs. Await this before checking or compiling a playbook with `steps`. */
@@ -30,7 +33,9 @@ export async function loadInterpretersForPlaybook(topology: Topology): Promise<v
   const needsLiquid = specs.some(({ actions }) => actions.some(({ kind }) => kind === 'template'))
   const mayCallRegexFunction = /matches|Match/.test(JSON.stringify([steps, vars, hostVars, services]))
   const needsRe2 = mayCallRegexFunction || specs.some(hasEditAction)
-  await loadInterpreters({ needsCel, needsLiquid, needsRe2 })
+  // An expression may compute a command, and so its script.
+  const needsUnbash = needsCel || services !== undefined || JSON.stringify(steps).includes('"shell"')
+  await loadInterpreters({ needsCel, needsLiquid, needsRe2, needsUnbash })
 }
 
 export async function loadToolsToRun({ steps }: Pick<Plan, 'steps'>): Promise<void> {
@@ -40,11 +45,17 @@ export async function loadToolsToRun({ steps }: Pick<Plan, 'steps'>): Promise<vo
   if (steps.some(needsExpressions)) await loadStepTools()
 }
 
-async function loadInterpreters({ needsCel = false, needsLiquid = false, needsRe2 = false }): Promise<void> {
+async function loadInterpreters({
+  needsCel = false,
+  needsLiquid = false,
+  needsRe2 = false,
+  needsUnbash = false,
+}): Promise<void> {
   const interpreters = (loaded ??= {})
   if (needsCel) interpreters.cel ??= await import('@marcbachmann/cel-js')
   if (needsLiquid) interpreters.liquid ??= await import('liquidjs')
   if (needsRe2) interpreters.re2js ??= await import('re2js')
+  if (needsUnbash) interpreters.unbash ??= await import('unbash')
 }
 
 function hasEditAction(spec: StepSpec): boolean {

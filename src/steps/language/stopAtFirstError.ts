@@ -1,5 +1,5 @@
 /** Makes a user's script stop at its first error. `plan/strictScript.ts` has the text that is inserted for that. */
-import { forEachChild, parse, type Pipeline, type Statement, type SyntaxNode } from 'unbash'
+import type { Pipeline, Statement, SyntaxNode } from 'unbash'
 import {
   definePipeFunctions,
   encloseInPipeline,
@@ -9,6 +9,7 @@ import {
   STRICT_FLAG,
 } from '../../plan/strictScript.ts'
 import type { CommandSpec } from '../../playbook/steps.ts'
+import { getLoadedInterpreter } from './interpreters.ts'
 
 type Insertion = readonly [position: number, text: string]
 
@@ -23,7 +24,7 @@ export function stopAtFirstError(
   reportUncheckedPipes: (problem: string) => void,
 ): readonly string[] {
   if (isOneCommandList(script) || neverStops(script)) return ['sh', '-c', script]
-  const statements = exits || register ? parse(script).commands : []
+  const statements = exits || register ? getLoadedInterpreter('unbash').parse(script).commands : []
   const insertions = [
     ...(exits ? requireLastCommandToRun(script, statements) : []),
     ...(register ? letExitCodeBePrinted(script, statements) : []),
@@ -77,6 +78,7 @@ const followsOptOut = (textBefore: string): boolean =>
   [...textBefore.matchAll(/\bset(?: +[-+]\w+)*? +([-+])(?:[a-z]*e|o errexit)/g)].at(-1)?.[1] === '+'
 
 function findPlacesToCheck(script: string) {
+  const { forEachChild, parse } = getLoadedInterpreter('unbash')
   const pipelines: Pipeline[] = []
   const substitutionStarts: number[] = []
   const problems: string[] = []

@@ -1,10 +1,13 @@
 import { spawnSync } from 'node:child_process'
 import { tmpdir } from 'node:os'
-import { describe, expect, it } from 'vitest'
+import { beforeAll, describe, expect, it } from 'vitest'
 import { showCommand } from '../../../../src/plan/show.ts'
 import { unwrapCommand } from '../../../../src/plan/wrapped.ts'
+import { loadStepTools } from '../../../../src/steps/language/interpreters.ts'
 import { stopAtFirstError } from '../../../../src/steps/language/stopAtFirstError.ts'
 import { whyMissing } from '../../../support/programs.ts'
+
+beforeAll(loadStepTools)
 
 type Keys = Parameters<typeof stopAtFirstError>[1]
 

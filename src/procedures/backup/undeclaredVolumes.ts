@@ -1,0 +1,41 @@
+// Asks the swarm for volumes that the playbook does not know. `validate` loads coverage.ts, and needs none of these imports.
+import { getClusterSpec } from '../../compile/clusterSpec.ts'
+import { createFinding, type Finding } from '../../findings/finding.ts'
+import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
+import type { FactRef } from '../../plan/step.ts'
+import type { Topology } from '../../playbook/topology.ts'
+import { allServicesQuery } from '../../products/stacks/allServices.ts'
+import { listVolumes } from '../../products/volumes/declared.ts'
+import { mayHoldData, nameMount } from '../../products/volumes/folders.ts'
+import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
+
+export function listCoverageQueries(topology: Topology, facts: Facts): readonly FactRef[] {
+  const cluster = getClusterSpec(topology)
+  return cluster?.managers.length ? [allServicesQuery(pickPrimaryManager(cluster, facts))] : []
+}
+
+/** Reports the volumes of the services that the playbook does not deploy. */
+export function checkUndeclaredVolumes(topology: Topology, facts: Facts): readonly Finding[] {
+  const cluster = getClusterSpec(topology)
+  if (!cluster) return []
+  const host = pickPrimaryManager(cluster, facts)
+  // A plan that prunes may be about to remove a stack that has left the playbook.
+  const isManaged = (stack: string): boolean =>
+    topology.prune ? stack !== '' : (topology.stacks ?? []).some(({ name }) => name === stack)
+  const services = (lookUpAnswer(allServicesQuery(host), facts) ?? []).filter(
+    ({ name, stack }) => !isManaged(stack) && !(topology.ucp && name.startsWith('ucp-')),
+  )
+  const declared = listVolumes(topology).map(({ name }) => name)
+  const users = new Map(
+    services.flatMap(({ name, mounts = [] }) =>
+      mounts.filter(mayHoldData).map(mount => [nameMount(mount), name]),
+    ),
+  )
+  return [...users]
+    .filter(([volume]) => !declared.includes(volume))
+    .map(([volume, service]) => {
+      const message = `no backup has volume ${volume} of service ${service}, which the playbook does not declare`
+      const help = `declare the service under 'stacks', with a decision for that volume; or add '{ code: RB0527, volume: ${volume}, reason: WHY }' under 'accept'`
+      return { ...createFinding('RB0527', ['backup'], message, help), data: { volume, host } }
+    })
+}
