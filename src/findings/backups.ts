@@ -34,7 +34,7 @@ export const backupsDocs = {
     acceptable: true,
     title: 'The backup could not be seen in its store',
     why: 'The hosts remember each backup, but only the store can show that it still exists. So `status` looks there, and says AT RISK if it cannot read the store, or if a folder on this machine lacks the backup.',
-    fix: 'Make the store readable here, or make a new backup. If `status` runs on a machine that does not have the folder, or may not read the store, accept this code, and schedule `runbook backup verify` where the backups are made.',
+    fix: 'Make the store readable here, or make a new backup. If `status` runs on a machine that does not have the folder, or may not read the store, accept this code, and schedule `runbook backup verify FILE` where the backups are made.',
   },
   RB0539: {
     severity: 'error',

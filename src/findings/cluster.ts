@@ -66,7 +66,7 @@ export const clusterDocs = {
     severity: 'error',
     blocks: ['apply', 'restore'],
     why: "Docker is running on the host but cannot start swarm mode. Either its Raft log is unreadable, or its certificate has expired. runbook does not remove or rejoin the host, because it may have the only copy of the swarm's data.",
-    fix: 'See `journalctl -u docker` on the host, fix the cause, and restart the engine. Until then `--without HOST` leaves the host out of a plan. If the host cannot be repaired and the other managers have quorum, remove it: `runbook recover ucp-manager-loss FILE --without HOST` (without UCP: `swarm-manager-loss`).',
+    fix: 'See `journalctl -u docker` on the host, fix the cause, and restart the engine. Until then `--without HOST` leaves the host out of a plan. If the host cannot be repaired and the other managers have quorum, remove it: `runbook recover ucp-manager-loss FILE --give-up HOST` (without UCP: `swarm-manager-loss`).',
   },
   RB0812: {
     title: 'A node has not reconnected to its swarm yet',

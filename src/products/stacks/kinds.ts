@@ -26,7 +26,7 @@ export const stackStepKinds: readonly KindDoc[] = [
   {
     kind: 'stack.pin',
     title: 'Hold services on the node with their data',
-    when: 'A service has a volume with `copy` or `dump`, and its own constraints name no node. Or it no longer has one.',
+    when: 'A service has a volume with `copy` or `dump`, or has one replica and a local volume that is not `disposable`, and its own constraints name no node. Or it no longer has one.',
     does: 'Adds the constraint `NODE.HOSTNAME==HOST` to the service, or takes it off. Deployments and rollbacks keep it.',
     care: 'Restarts no task. While that node is away, the service waits for it.',
   },
