@@ -6,7 +6,9 @@ export type PullEvent = 'fail' | `${'push' | 'approve' | 'update' | 'merge' | 'r
 interface PullMemory {
   /** The content of its file in the last push. */
   version: string
-  /** The changed lines that the plan showed when the reviewer last approved, such as '-a0 +a1'. */
+  /** The changes of its latest plan, such as '-a0 +a1'. A comment hides the old line, so that is read from the host at the same time. */
+  planned?: string
+  /** Those changes when the reviewer last approved. */
   approved?: string
   /** The number of changes of main and of the host when the check was last posted. */
   checkedAt: number
@@ -40,13 +42,12 @@ export function listEvents({ state }: World, { pulls }: Memory): readonly PullEv
 }
 
 const readHost = (world: World): string => PULLS.map(world.readHost).join(' ')
-const readShownChanges = (world: World, name: PullName): string =>
-  (
-    world
-      .listComments(name, 'plan')
-      .at(-1)
-      ?.text.match(/^[-+][ab]\d$/gm) ?? []
-  ).join(' ')
+
+function readShownChanges(world: World, name: PullName): string {
+  const comment = world.listComments(name, 'plan').at(-1)?.text ?? ''
+  const added = [...comment.matchAll(/^-\(hidden line\)\n\+(([ab])\d)$/gm)]
+  return added.map(([, line, file]) => `-${world.readHost(file as PullName)} +${line}`).join(' ')
+}
 
 /** Plays an event with the job that follows it. Returns the promises that were broken. */
 export async function play(event: PullEvent, world: World, memory: Memory): Promise<readonly string[]> {
@@ -76,7 +77,7 @@ export async function play(event: PullEvent, world: World, memory: Memory): Prom
     pull.history.base = state.main
   } else {
     pull.review('ann')
-    known.approved = readShownChanges(world, name)
+    known.approved = known.planned ?? ''
   }
   const wasCurrent = known.checkedAt === memory.changes
   const faults = await reviewAndJudge(world, memory, name)
@@ -94,6 +95,7 @@ export async function reviewAndJudge(
   const before = readHost(world)
   const { code, log } = await world.review(name)
   memory.pulls[name].checkedAt = memory.changes
+  memory.pulls[name].planned = readShownChanges(world, name)
   const isReverting = PULLS.some(
     other => other !== name && readShownChanges(world, name).includes(`+${other}0`),
   )

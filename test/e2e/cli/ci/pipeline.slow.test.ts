@@ -2,9 +2,14 @@
 import { gzipSync } from 'node:zlib'
 import { expect, it, onTestFinished } from 'vitest'
 import { decodeJournalCopy } from '../../../../src/run/replicate.ts'
-import { createMemory, play, type PullEvent } from '../../../simulation/pullRequests/events.ts'
+import {
+  createMemory,
+  play,
+  type PullEvent,
+  reviewAndJudge,
+} from '../../../simulation/pullRequests/events.ts'
 import { exploreOrders } from '../../../simulation/pullRequests/explore.ts'
-import { createWorld, type PullName } from '../../../simulation/pullRequests/world.ts'
+import { createWorld, type PullName, PULLS } from '../../../simulation/pullRequests/world.ts'
 import type { StandInForge } from './pullRequest.ts'
 import { environments } from './standIn.ts'
 
@@ -12,9 +17,8 @@ import { environments } from './standIn.ts'
 async function open(events: readonly PullEvent[], forge: StandInForge = 'github') {
   const world = await createWorld(forge)
   onTestFinished(() => world.close())
-  await world.review('a')
-  await world.review('b')
   const memory = createMemory()
+  for (const name of PULLS) expect(await reviewAndJudge(world, memory, name)).toEqual([])
   for (const event of events) expect(await play(event, world, memory)).toEqual([])
   const read = (name: PullName, kind: string): string => world.listComments(name, kind).at(-1)?.text ?? ''
   const push = (name: PullName, files: Record<string, string>) =>
