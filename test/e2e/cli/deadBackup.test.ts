@@ -54,7 +54,7 @@ it.each([
   ['a service', /^runbook-volume-start/],
 ])('a dead backup that may have left %s stopped is not taken over', async (_, command) => {
   await openShop()
-  editPlaybook(site, 'copy: true', 'copy: true, stop: true')
+  editPlaybook(site, 'stop: false', 'stop: true')
   await cutShort(command)
   expect(await type(14, 'backup create')).toContain('that run is unfinished')
 })

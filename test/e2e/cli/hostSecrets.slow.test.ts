@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { chmodSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { appendFileSync, chmodSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { apply } from '../../../src/cli/commands/apply.ts'
@@ -60,6 +60,7 @@ describe.skipIf(noHostOnLoopback !== undefined)("the lines of a host's files", {
       { cron: { name: 'nightly', schedule: '0 3 * * *', command: 'true' } },
       { sysctl: { name: 'vm.swappiness', value: '11' } },
     ])
+    appendFileSync(at(file), 'accept: [{ code: RB1273, reason: the job need not run }]\n')
     const captured = captureIo(folder)
     const offline = plan({ ...PLANNING, file, offline: true, out: 'plan.json' }, captured.io)
     expect(await offline.catch(() => captured.err)).toBe(0)
