@@ -16,7 +16,8 @@ it("repair does not wait for UCP's restore on a host that has rebooted meanwhile
     powerOff(simulation, name)
     throw new Unreachable(name, 'lost', `the connection to ${name} was lost`, 'resume')
   })
-  const backup = 'backup: { to: { directory: backups }, images: { copy: true } }\n'
+  const backup =
+    'backup: { to: { directory: backups }, encrypt: { identity: file:backup.agekey }, images: { copy: true } }\n'
   const site = await installForTest('minimal', backup, cutPowerOnce)
   await succeed(site, 'runbook backup create minimal.yml --set good --yes')
   const { hosts, shared } = createBareSimulation(site.topology)
