@@ -160,6 +160,16 @@ export function listRequiredFacts(
   return queries.filter(({ host }) => host in topology.hosts || topology.leaving?.[host])
 }
 
+export function listFindingQueries(
+  topology: Topology,
+  products: readonly Product[],
+  facts: Facts,
+): readonly FactRef[] {
+  return selectProducts(topology, products).flatMap(
+    product => product.listFindingQueries?.(topology, facts) ?? [],
+  )
+}
+
 export function collectFindings(
   topology: Topology,
   products: readonly Product[],

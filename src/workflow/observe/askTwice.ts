@@ -36,3 +36,31 @@ export async function askTwice(queries: readonly FactRef[], known: Facts, connec
   const first = await readFactsFromHosts(queries, connection.runtime, connection.sessions)
   return repeatFailedQueries(queries, first, known, connection)
 }
+
+/** Like `askTwice`, but a query that was sent along with the first round has had its first attempt. */
+export async function askAfterFirstRound(
+  queries: readonly FactRef[],
+  { firstRound, unreachable }: { readonly firstRound?: Observed | undefined } & Pick<Observed, 'unreachable'>,
+  known: Facts,
+  connection: Connection,
+): ReturnType<typeof askTwice> {
+  const toReachable = queries.filter(({ host }) => !unreachable.has(host))
+  if (!firstRound) return askTwice(toReachable, known, connection)
+  const keys = new Set(queries.map(factKey))
+  const facts = new Map([...firstRound.facts].filter(([key]) => keys.has(key)))
+  const wasAsked = (query: FactRef): boolean =>
+    firstRound.completed.has(factKey(query)) || firstRound.timedOut.has(factKey(query))
+  const [repeated, others] = await Promise.all([
+    repeatFailedQueries(queries, { ...firstRound, facts }, known, connection),
+    askTwice(
+      toReachable.filter(query => !wasAsked(query)),
+      known,
+      connection,
+    ),
+  ])
+  return {
+    facts: new Map([...repeated.facts, ...others.facts]),
+    unreachable: new Map([...repeated.unreachable, ...others.unreachable]),
+    unanswered: [...repeated.unanswered, ...others.unanswered],
+  }
+}

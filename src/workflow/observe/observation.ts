@@ -1,5 +1,11 @@
 import type { BackupSummary } from '../../adapters/stores/backupSets.ts'
-import { compileSteps, completePlan, collectFindings, listRequiredFacts } from '../../compile/compile.ts'
+import {
+  compileSteps,
+  completePlan,
+  collectFindings,
+  listFindingQueries,
+  listRequiredFacts,
+} from '../../compile/compile.ts'
 import type { Product } from '../../compile/product.ts'
 import type { DataState } from '../../diagnosis/diagnosis.ts'
 import type { Finding } from '../../findings/finding.ts'
@@ -13,7 +19,7 @@ import type { Observed } from '../../run/observe.ts'
 import type { Sessions, Runtime } from '../../run/runtime.ts'
 import type { KnownImageLoss } from './knownLoss.ts'
 import type { UnansweredQuery } from '../../diagnosis/unanswered.ts'
-import { askTwice, repeatFailedQueries } from './askTwice.ts'
+import { askAfterFirstRound, repeatFailedQueries } from './askTwice.ts'
 import { readFactsUnlessSilent } from './recallSilences.ts'
 
 /** A plan together with the facts that it was compiled from. */
@@ -77,10 +83,12 @@ export async function observeHosts(
     const unread = listRequiredFacts(topology, products, draft, facts).filter(ref => !asked.has(factKey(ref)))
     if (unread.length === 0) {
       const plan = completePlan(draft, topology, playbook, products, facts)
-      const forFindings = products
-        .flatMap(product => product.listFindingQueries?.(topology, facts) ?? [])
-        .filter(ref => !asked.has(factKey(ref)) && mayAsk(ref))
-      const further = forFindings.length > 0 && (await askTwice(forFindings, facts, { runtime, sessions }))
+      const forFindings = listFindingQueries(topology, products, facts).filter(
+        ref => !asked.has(factKey(ref)) && mayAsk(ref),
+      )
+      const further =
+        forFindings.length > 0 &&
+        (await askAfterFirstRound(forFindings, { firstRound, unreachable }, facts, { runtime, sessions }))
       const allFacts = further ? new Map([...facts, ...further.facts]) : facts
       const findings = collectFindings(topology, products, allFacts)
       const refs = [...asked.values()]
@@ -92,8 +100,10 @@ export async function observeHosts(
       return further ? { ...observation, findingFacts: further.facts } : observation
     }
     for (const ref of unread) asked.set(factKey(ref), ref)
+    const sentAlong =
+      round === 0 ? [...prefetch, ...listExpectedFindingQueries(topology, products, unread)] : []
     const first = await readFactsUnlessSilent(
-      [...unread, ...(round === 0 ? prefetch : [])].filter(ref => mayAsk(ref) && !answered.has(factKey(ref))),
+      [...unread, ...sentAlong].filter(ref => mayAsk(ref) && !answered.has(factKey(ref))),
       runtime,
       sessions,
       (host, lease) => {
@@ -112,6 +122,16 @@ export async function observeHosts(
       if (!without.includes(host)) unreachable.set(host, error)
   }
   throw new Error(`the plan still needs more facts after ${MAX_ROUNDS} rounds of queries`)
+}
+
+/** Lists the findings' queries that need no earlier answer. A host that the plan does not ask is left out, since it need not answer. */
+function listExpectedFindingQueries(
+  topology: Topology,
+  products: readonly Product[],
+  ofPlan: readonly FactRef[],
+): readonly FactRef[] {
+  const hosts = new Set(ofPlan.map(({ host }) => host))
+  return listFindingQueries(topology, products, new Map()).filter(({ host }) => hosts.has(host))
 }
 
 /**

@@ -8,7 +8,6 @@ import {
   listRecordQueries,
 } from '../../diagnosis/record.ts'
 import { listEditsThatBlockNewRegistryHosts } from '../../diagnosis/runningValues.ts'
-import { factKey } from '../../plan/fact.ts'
 import { comesFromPlaybook } from '../../plan/only.ts'
 import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
@@ -28,7 +27,7 @@ import { checkStore, type StoreCheck } from './backupStore.ts'
 import { readForStatus } from './readForStatus.ts'
 import { listBrokenHosts } from '../../procedures/catalog/healthyMembers.ts'
 import type { Finding } from '../../findings/finding.ts'
-import { askTwice, repeatFailedQueries } from '../observe/askTwice.ts'
+import { askAfterFirstRound } from '../observe/askTwice.ts'
 import { warnOfUnansweredQueries } from '../../diagnosis/unanswered.ts'
 import { adviseOnUnrestoredVolumes } from './unrestoredVolumes.ts'
 import { observeFormerMachines } from '../observe/formerMachines.ts'
@@ -195,22 +194,10 @@ async function readStatusFacts(
 ) {
   const wantedProducts = products.filter(product => product.wanted(topology))
   const refs = wantedProducts.flatMap(product => product.listStatusQueries?.(topology, planFacts) ?? [])
-  const neededKeys = new Set(refs.map(factKey))
-  const prefetched = [...(firstRound?.facts ?? [])].filter(([key]) => neededKeys.has(key))
-  const wasAsked = (ref: FactRef) =>
-    firstRound?.completed.has(factKey(ref)) || firstRound?.timedOut.has(factKey(ref))
-  const [repeated, observed] = await Promise.all([
-    firstRound &&
-      repeatFailedQueries(refs, { ...firstRound, facts: new Map(prefetched) }, planFacts, connection),
-    askTwice(
-      refs.filter(ref => !unreachable.has(ref.host) && !wasAsked(ref)),
-      planFacts,
-      connection,
-    ),
-  ])
+  const observed = await askAfterFirstRound(refs, { firstRound, unreachable }, planFacts, connection)
   return {
-    facts: new Map([...planFacts, ...(findingFacts ?? []), ...(repeated?.facts ?? []), ...observed.facts]),
+    facts: new Map([...planFacts, ...(findingFacts ?? []), ...observed.facts]),
     unreachable: new Map([...unreachable, ...observed.unreachable]),
-    unanswered: [...unanswered, ...(repeated?.unanswered ?? []), ...observed.unanswered],
+    unanswered: [...unanswered, ...observed.unanswered],
   }
 }

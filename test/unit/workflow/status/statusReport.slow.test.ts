@@ -31,13 +31,7 @@ beforeAll(async () => {
   whole = await built('three')
 })
 
-async function reported(
-  simulation: Simulation,
-  of: Topology = topology,
-  prefetch = listExpectedStatusQueries(of),
-  askedHosts: string[] = [],
-  overdue: readonly OverdueDrill[] = [],
-): Promise<StatusReport> {
+function connectTo(simulation: Simulation, of: Topology, askedHosts: string[]) {
   const setup = createSetup(simulation)
   const clock = createVirtualClock(simulation.clockMs)
   const connect: Connect = async host => {
@@ -52,7 +46,17 @@ async function reported(
   }
   const ask = (): Promise<never> => Promise.reject(new Error('status asks nobody'))
   const runtime = { ...setup, hosts: of.hosts, connect, clock, ask, redact: createRedact() }
-  const sessions = openSessions(of.hosts, connect)
+  return { runtime, sessions: openSessions(of.hosts, connect) }
+}
+
+async function reported(
+  simulation: Simulation,
+  of: Topology = topology,
+  prefetch = listExpectedStatusQueries(of),
+  askedHosts: string[] = [],
+  overdue: readonly OverdueDrill[] = [],
+): Promise<StatusReport> {
+  const { runtime, sessions } = connectTo(simulation, of, askedHosts)
   const observation = await observeHosts(of, 'x', products, runtime, sessions, { prefetch })
   const loaded = { file: 'site.yml', path: '/site.yml', folder: '/', digest: 'x', set: [], without: [] }
   const { io } = captureIo('/')
@@ -85,6 +89,15 @@ describe('status queries that are sent with the first round', () => {
   it('leave a healthy cluster one message per host', async () => {
     const askedHosts: string[] = []
     await reported(structuredClone(whole), topology, undefined, askedHosts)
+    expect(askedHosts.toSorted()).toEqual(Object.keys(topology.hosts).sort())
+  })
+
+  it("include those for the findings of a playbook's backup", async () => {
+    const backup = { store: { directory: 'backups' }, maxAgeSeconds: 86_400, spool: '/var/tmp/runbook' }
+    const askedHosts: string[] = []
+    const { runtime, sessions } = connectTo(structuredClone(whole), topology, askedHosts)
+    const { findingFacts } = await observeHosts({ ...topology, backup }, 'x', products, runtime, sessions)
+    expect([...(findingFacts?.keys() ?? [])]).toEqual(['stack.allServices@m1'])
     expect(askedHosts.toSorted()).toEqual(Object.keys(topology.hosts).sort())
   })
 
