@@ -11,6 +11,7 @@ import { createAgeCipher } from '../../../../src/adapters/stores/age.ts'
 import { openStore } from '../../../../src/adapters/stores/open.ts'
 import type { StoreAddress } from '../../../../src/plan/step.ts'
 import { type Bytes, DamagedFileError, StoreError } from '../../../../src/run/store.ts'
+import { verifyArchive } from '../../../../src/run/verifyArchive.ts'
 import type { Sessions } from '../../../../src/run/runtime.ts'
 import { whyMissing } from '../../../support/programs.ts'
 import { bucket } from './bucket.ts'
@@ -204,14 +205,31 @@ describe('with age', () => {
       writeFileSync(path, theirs)
       expect((await all(store.get('set/a.tar'))).equals(plain)).toBe(true)
       const lastChunkBytes = (size % 65_536 || Math.min(size, 65_536)) + 16
-      for (const spoilt of [
-        theirs.subarray(0, -lastChunkBytes),
-        Buffer.concat([theirs, Buffer.of(0)]),
-        plain,
-      ]) {
+      for (const spoilt of [theirs.subarray(0, -lastChunkBytes), Buffer.concat([theirs, Buffer.of(0)])]) {
         writeFileSync(path, spoilt)
         await expect(all(store.get('set/a.tar'))).rejects.toBeInstanceOf(DamagedFileError)
       }
+    },
+  )
+
+  it.each([0, 1, 65_536, 300_000])(
+    'a file of %i bytes from before the encryption is read, and one that has lost its header fails its checksum',
+    async size => {
+      secrets['file:key'] = await generateIdentity()
+      const store = open({ directory: 'mixed', age: { recipients: [], identity: { secret: 'file:key' } } })
+      const [plain, name] = [randomBytes(size), 'set/a.tar']
+      const stored = await store.put(name, of(plain))
+      const known = { ...stored, format: 'runbook.kept/1', host: 'm1', keptAt: '' } as const
+      const path = join(folder, 'mixed', name)
+      const listProblems = async (content: Buffer) => {
+        writeFileSync(path, content)
+        const proof = { form: 'bytes', atLeast: 0, entries: [] } as const
+        return (await verifyArchive(store, { name, proof, known })).wrong
+      }
+      const withoutHeader = readFileSync(path).fill(0, 0, 1)
+      expect(await listProblems(withoutHeader)).toEqual([expect.stringContaining('is corrupt')])
+      expect(await listProblems(plain)).toEqual([])
+      expect((await all(store.get(name))).equals(plain)).toBe(true)
     },
   )
 })
