@@ -10,6 +10,7 @@ import { listBackupSummaries } from '../../../src/adapters/stores/backupSets.ts'
 import { listRecordQueries, readRecordCopies } from '../../../src/diagnosis/record.ts'
 import { embedScript } from '../../../src/embed/script.ts'
 import { getServiceKeys } from '../../../src/simulated/state/customServices.ts'
+import { checkHolds } from '../../../src/plan/check.ts'
 import { factKey } from '../../../src/plan/fact.ts'
 import { identityFact, NOTES_DIR } from '../../../src/products/customServices/identity.ts'
 import type { OpenImageCopy } from '../../../src/run/images.ts'
@@ -84,8 +85,9 @@ it.each(releasesWith('lock'))(
     rmSync(join(cwd, 'runbook.steps'), { recursive: true })
     await run('update site.yml --locked')
     await run('plan site.yml --offline --out fetched.json')
-    for (const file of ['stored.json', 'fetched.json'])
-      expect(listSteps(file)).toEqual(listSteps('plan.json'))
+    // The step names no mode. Those versions demanded 0644, and today an existing file keeps its own.
+    const expected: unknown = JSON.parse(JSON.stringify(listSteps('plan.json')).replace('"mode":"0644",', ''))
+    for (const file of ['stored.json', 'fetched.json']) expect(listSteps(file)).toEqual(expected)
     expect(readFileSync(join(cwd, 'runbook.lock'), 'utf8')).toBe(lock)
   },
 )
@@ -144,13 +146,31 @@ it.each(['backups/kept', 'backups-dtr/kept'].flatMap(listInventoried))(
   },
 )
 
-it.each(releasesWith('snapshot'))('a snapshot of %s shows its cluster as finished', async (_, released) => {
-  const { io, run } = openFolder(join(released, 'snapshot'))
-  await run('plan registry-ha.yml --offline --from snapshot.json --out plan.json')
-  const { forecasts } = getPlanReport(loadSavedPlan('plan.json', io))
-  expect(forecasts.length).toBeGreaterThan(0)
-  expect(forecasts.filter(({ will }) => will !== 'hold').map(({ step }) => step)).toEqual([])
-})
+it.each(releasesWith('snapshot'))(
+  "a snapshot of %s shows its cluster as finished, but for HAProxy's new timing",
+  async (_, released) => {
+    const { io, run } = openFolder(join(released, 'snapshot'))
+    await run('plan registry-ha.yml --offline --from snapshot.json --out plan.json')
+    const { plan, facts, forecasts } = getPlanReport(loadSavedPlan('plan.json', io))
+    expect(forecasts.length).toBeGreaterThan(0)
+    const due = plan.steps.filter((__, i) => forecasts[i]?.will !== 'hold')
+    expect(due.map(({ id }) => id).sort()).toEqual([
+      'loadBalancer.configure@lb1',
+      'loadBalancer.configure@lb2',
+    ])
+    // The answers are read, and differ only in the configuration's checksum, which its description has too.
+    for (const { goal } of due)
+      expect(
+        goal.filter(check => !checkHolds(check, facts)).map(check => [check.is, facts.get(factKey(check))]),
+      ).toMatchObject([
+        [{ sha256: expect.any(String) as string }, { kind: 'file', mode: '0644' }],
+        [
+          { description: expect.any(String) as string },
+          { description: expect.stringMatching(/^runbook /) as string },
+        ],
+      ])
+  },
+)
 
 it.each(releasesWith('backups-dtr'))(
   'a backup set of UCP and DTR that %s made is whole, and is restored on new hosts',

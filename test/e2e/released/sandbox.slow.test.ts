@@ -49,11 +49,18 @@ const parseLines = (text: string): object[] =>
 
 it.each(releasesWith('sandbox'))(
   'a sandbox of %s comes up with its stack, and its host still off',
-  (_, released) => {
+  (version, released) => {
     const { greeting, run } = startSandbox(released, 'sandbox')
     expect(greeting).toMatch(/\d simulated hosts\n +w1: .*off/)
     expect(run('history --json')).toContain('"outcome":"done"')
     run('sandbox repair')
+    // That version did not pin a service whose volume has no backup.
+    if (version === '62d1fbdd') {
+      expect(run('plan stack.yml --detailed-exitcode', 2)).toMatch(
+        /1 change on 1 host[^]*Without a restart, pin shop_cache to m1/,
+      )
+      run('apply stack.yml --yes')
+    }
     run('plan stack.yml --detailed-exitcode')
   },
   60_000,
