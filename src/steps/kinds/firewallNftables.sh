@@ -54,6 +54,7 @@ nftables_change() {
 }
 nftables_undo() { ports=$(cat "$note/ports") && for port in $ports; do nftables_change "$1" "$port" || return; done; }
 nftables_verdicts() {
+  # shellcheck disable=SC2030 # Only this listing is to ignore the source.
   rules=$(from='' && nftables_list) || exit 3
   echo "$rules" | grep -qwE 'drop|reject' || echo allow
   echo "$rules" | grep -vF -e "$(for one; do nftables_comment "$one"; done)" | grep -E 'dport|saddr' | grep -wE 'accept|jump|goto' | sed 's/^/allow /'
