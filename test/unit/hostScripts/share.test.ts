@@ -88,7 +88,7 @@ const host = {
   docker: `printf '/host/own\\t/host/seen\\n'`,
 }
 describe.skipIf(!canMount)('on real mounts', () => {
-  tryCases('a share', host, `${PUSHED}; look_at() { ends 0 $1 look /host/own shop d3 registry; }`, {
+  const cases = {
     'hides files until they are copied': `look_at mounted; says 'sees d3'; says hidden=yes
 ends 0 mounted rescue /host/own shop d3; has share/$tags/1/current/link 'local tag'; look_at mounted; says hidden=no`,
     'hides nothing if it is mounted onto itself': `mv share/.runbook-* own; sed -i s,/share,/own, bin/mounted; look_at mounted; says hidden=no
@@ -98,5 +98,13 @@ ends 0 mounted rescue /host/own shop d3; has own/$tags/1/current/link 'local tag
     'is missing, with files in its place': `look_at; says ^files; never sees out; never declared out`,
     'is mounted by its unit': `unit=$(systemd-escape --path --suffix=mount /host/own); put "/etc/systemd/system/$unit" ''; look_at; says 'declared /host/own'
 stub systemctl 'echo "$*" >>calls'; ends 0 mount_share /host/own; grep -qxF "start $unit" calls`,
-  })
+  }
+  // The scripts mount over /dev/shm, where no host has its storage, but where TMPDIR may be.
+  tryCases(
+    'a share',
+    host,
+    `${PUSHED}; look_at() { ends 0 $1 look /host/own shop d3 registry; }`,
+    cases,
+    '/var/tmp',
+  )
 })

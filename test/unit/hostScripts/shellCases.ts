@@ -24,10 +24,16 @@ umask 022; exec </dev/null`
  * Runs each case after `given`, in a temporary folder for which `/host` stands. All its commands must succeed, so none may
  * begin with `!` or be joined by `&&`. `programs` are the host scripts and the stand-ins, by the names with which cases call them.
  */
-export function tryCases(subject: string, programs: ShellTexts, given: string, cases: ShellTexts): void {
+export function tryCases(
+  subject: string,
+  programs: ShellTexts,
+  given: string,
+  cases: ShellTexts,
+  parent = tmpdir(),
+): void {
   describe(subject, () => {
     it.each(Object.entries(cases))('%s', (_, lines) => {
-      const host = mkdtempSync(join(tmpdir(), 'runbook-case-'))
+      const host = mkdtempSync(join(parent, 'runbook-case-'))
       onTestFinished(() => rmSync(host, { recursive: true }))
       const place = (text: string): string => text.replaceAll(HOST_PATH, host)
       mkdirSync(join(host, 'bin'))
