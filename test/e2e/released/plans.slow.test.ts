@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import type { SavedPlan } from '../../../src/plan/saved.ts'
@@ -98,8 +98,18 @@ describe.each(unpackReleases())('what %s wrote', { timeout: 60_000 }, (version, 
     .filter(file => /^runbook: 1/m.test(readFileSync(join(released, file), 'utf8')))
   for (const file of otherPlaybooks)
     it(`${file} is valid and can be planned`, async () => {
+      if (file.endsWith('patroni.yml')) await keepPatroniSettingsFromEtcd(file)
       await run('plan', file, '--offline')
     })
+
+  /** Both step files have `settings`, so the playbook must now say which value etcd gets. */
+  async function keepPatroniSettingsFromEtcd(file: string): Promise<void> {
+    captured.clear()
+    await expect(typed(['plan', file, '--offline'], captured.io)).rejects.toThrow('cannot be used')
+    expect(captured.err.match(/error\[\w+\]/g)).toEqual(['error[RB0227]'])
+    const text = readFileSync(join(released, file), 'utf8')
+    writeFileSync(join(released, file), text.replace('hosts: etcd\n', '$&    with: { settings: {} }\n'))
+  }
 
   it('every drill is valid, and one can be planned and rehearsed', async () => {
     const drills = join('playbooks', 'drills')
