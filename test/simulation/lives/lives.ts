@@ -105,9 +105,15 @@ async function playCiLives(): Promise<boolean> {
   ]
   const shortest = new Map([...listed].map(([fault, [name = '']]) => [fault, name]))
   const played = new Map<string, Life>()
-  for (const name of arrangeLives([...regular, ...shortest.values(), ...(values.replay ?? [])]))
+  for (const name of arrangeLives([...regular, ...shortest.values(), ...(values.replay ?? [])])) {
+    const life = await play(name)
     // The screens of all lives, with their plans, would take gigabytes.
-    played.set(name, { ...(await play(name)), story: [] })
+    played.set(name, { ...life, story: [] })
+    for (const [fault, events] of life.faults)
+      if (!listed.get(fault)?.includes(name)) console.log(`WRONG ${name}, event ${events}: ${fault}`)
+    if (played.size % LIVES_PER_PROGRESS_LINE === 0)
+      console.log(`played ${played.size} in ${Math.round(getCpuSeconds())} s`)
+  }
   const listShowing = (fault: string, names: Iterable<string>): string[] =>
     [...new Set(names)].filter(name => played.get(name)?.faults.has(fault))
   if (values.update) {
