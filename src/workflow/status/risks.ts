@@ -30,7 +30,8 @@ export function withRisks(report: StatusReport, context: StatusContext): StatusR
   // A fault without advice has its own closing sentence.
   const isFaultUnadvised = verdict !== 'ok' && advice.length === 0
   const position = advice.findIndex(one => verdict === 'ok' || shouldFollowEdit(one))
-  const riskAdvice = adviseOnRisks(risks, playbook.file)
+  const isApplyRefused = findings.some(({ severity, isRisk }) => severity === 'error' && !isRisk)
+  const riskAdvice = adviseOnRisks(risks, playbook.file, isApplyRefused)
   return {
     ...report,
     verdict: verdict === 'ok' ? 'at risk' : verdict,
@@ -49,8 +50,8 @@ function shouldFollowEdit({ next }: Advice): boolean {
   return next.some(command => /^runbook (plan|apply|backup create)\b/.test(command))
 }
 
-function adviseOnRisks(risks: readonly ReportedFinding[], file: string): Advice {
-  if (risks.every(risk => means(risk, 'endsWithApply')))
+function adviseOnRisks(risks: readonly ReportedFinding[], file: string, isApplyRefused: boolean): Advice {
+  if (!isApplyRefused && risks.every(risk => means(risk, 'endsWithApply')))
     return {
       say: 'apply the playbook, which ends this risk',
       next: [formatCommand({ verb: 'plan', file }), formatCommand({ verb: 'apply', file })],
