@@ -1187,7 +1187,7 @@ a service whose node has left the playbook and lost its disk is restored on the 
   - person ties backup; restore 0 volume.restore@w2
 status reports the removal of a stack that had left the playbook for a while, and was never pruned:
   - 'swarm-ha: set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.27"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}; apply; set stacks {}; apply; set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.27"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}; remove-stack'
-  - status 18; converge 0 stack.deploy
+  - apply 0 RB1311; status 18; converge 0 stack.deploy
 a stack that was pruned and is listed again waits for apply:
   - 'swarm-ha: set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.27"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}; apply; set stacks {}; apply --prune; set stacks {"shop":{"files":["files/shop/compose.yml"],"variables":{"TAG":"1.27"},"secrets":{"api_token":"env:SHOP_API_TOKEN"},"volumes":{"cache":{"disposable":true}}}}'
   - apply --prune 0 stack.remove; status 0; apply 0 stack.deploy; never converge

@@ -186,8 +186,15 @@ export function savePlaybook(site: Site, playbook: Playbook): void {
   site.playbook = playbook
   writeFileSync(
     join(folder, fileOf(site)),
-    stringify(withLogins(site.kind, withPlainBackups(withPlainHttp(playbook)))),
+    stringify(withLogins(site.kind, withPlainBackups(withPlainHttp(withFormerCache(playbook))))),
   )
+}
+
+/** The shop runs on after it has left the playbook, and its volume is still only a cache. */
+function withFormerCache(playbook: Playbook & { readonly accept?: readonly object[] }): typeof playbook {
+  if (!playbook.stacks || Object.keys(playbook.stacks).length > 0) return playbook
+  const entry = { code: 'RB0527', volume: 'shop_cache', reason: 'it is only a cache' }
+  return { ...playbook, accept: [...(playbook.accept ?? []), entry] }
 }
 
 /** An operator who takes the registry's certificates away has chosen plain HTTP. */
