@@ -64,7 +64,7 @@ const INTENDED = [
   // Each result of the command is a word of its own.
   ...['CHECK_SCRIPT', 'REMOVE_SCRIPT'].map(name => `${name} SC2046`),
   // A header's name is passed as a pattern, which matches in any case.
-  ...['tagScript', 'pullScript'].map(name => `${name} SC2254`),
+  ...['tagScript', 'pullScript', 'replicaTestScript'].map(name => `${name} SC2254`),
   // The surrounding script sets the variable.
   ...['RESTORE_FILE_SCRIPT', 'RESTORE_SCRIPT'].map(name => `${name} SC2154`),
   // The folder's name is never empty.
