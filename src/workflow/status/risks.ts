@@ -30,7 +30,8 @@ export function withRisks(report: StatusReport, context: StatusContext): StatusR
   // A fault without advice has its own closing sentence.
   const isFaultUnadvised = verdict !== 'ok' && advice.length === 0
   const position = advice.findIndex(one => verdict === 'ok' || shouldFollowEdit(one))
-  const isApplyRefused = findings.some(({ severity, isRisk }) => severity === 'error' && !isRisk)
+  const hasRefusal = findings.some(({ severity, isRisk }) => severity === 'error' && !isRisk)
+  const isApplyRefused = hasRefusal || Object.keys(report.unreachable).length > 0
   const riskAdvice = adviseOnRisks(risks, playbook.file, isApplyRefused)
   return {
     ...report,

@@ -1395,3 +1395,6 @@ no new DTR is advised while a silent host may have the last replica:
 a run that is held back advises a plan that starts the stopped member:
   - 'database: set vars.server "1.pool.example.org"; next-run killed 6 0; apply; stop w1 chrony; power-off w2; power-off w3; follow-advice'
   - apply 0 step.service@w1:time-service; never resume 12
+no apply is advised for a former member while a host is unreachable:
+  - 'registry-ha: set registry.port 5001; next-run killed 30 0; apply; unlist r1; replace-disk r2; power-off r3; follow-advice'
+  - status RB1054; never apply 11
