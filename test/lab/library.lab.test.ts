@@ -64,11 +64,11 @@ describe.skipIf(reason !== undefined)('the library on real hosts', () => {
 
   test('database: the owner logs in, the dump has the database, and a new password is applied', async () => {
     await place('database', { db1: 'w2' })
-    for (const password of [`it's "one" \\ $x`, 'two']) {
+    for (const password of [`it's "one" \\ $x`, 'second']) {
       site.env['SHOP_PASSWORD'] = password
       await applyTwice()
     }
-    await on('w2', "PGPASSWORD=two psql -h localhost -U shop -c 'CREATE TABLE orders (id int)' shop")
+    await on('w2', "PGPASSWORD=second psql -h localhost -U shop -c 'CREATE TABLE orders (id int)' shop")
     await on(
       'w2',
       "runuser -u postgres -- $(awk '/postgres/ && !/^#/ { print $NF }' /etc/cron.d/*postgresql-dump)",
