@@ -31,8 +31,9 @@ export function withRisks(report: StatusReport, context: StatusContext): StatusR
   const isFaultUnadvised = verdict !== 'ok' && advice.length === 0
   const position = advice.findIndex(one => verdict === 'ok' || shouldFollowEdit(one))
   const hasRefusal = findings.some(({ severity, isRisk }) => severity === 'error' && !isRisk)
-  const isApplyRefused = hasRefusal || Object.keys(report.unreachable).length > 0
-  const riskAdvice = adviseOnRisks(risks, playbook.file, isApplyRefused)
+  // Until the hosts are repaired, `apply` may be refused for a member that `status` counts as given up.
+  const needsRepairFirst = Object.keys(report.unreachable).length > 0 || advice.some(one => one.isRepair)
+  const riskAdvice = adviseOnRisks(risks, playbook.file, hasRefusal || needsRepairFirst)
   return {
     ...report,
     verdict: verdict === 'ok' ? 'at risk' : verdict,
@@ -51,8 +52,8 @@ function shouldFollowEdit({ next }: Advice): boolean {
   return next.some(command => /^runbook (plan|apply|backup create)\b/.test(command))
 }
 
-function adviseOnRisks(risks: readonly ReportedFinding[], file: string, isApplyRefused: boolean): Advice {
-  if (!isApplyRefused && risks.every(risk => means(risk, 'endsWithApply')))
+function adviseOnRisks(risks: readonly ReportedFinding[], file: string, mayApplyFail: boolean): Advice {
+  if (!mayApplyFail && risks.every(risk => means(risk, 'endsWithApply')))
     return {
       say: 'apply the playbook, which ends this risk',
       next: [formatCommand({ verb: 'plan', file }), formatCommand({ verb: 'apply', file })],

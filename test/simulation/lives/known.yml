@@ -1398,3 +1398,6 @@ a run that is held back advises a plan that starts the stopped member:
 no apply is advised for a former member while a host is unreachable:
   - 'registry-ha: set registry.port 5001; next-run killed 30 0; apply; unlist r1; replace-disk r2; power-off r3; follow-advice'
   - status RB1054; never apply 11
+a repair comes before the apply that stops a former member:
+  - 'registry-ha: set registry.port 5001; next-run killed 30 0; apply; abandon r2 r7; follow-advice; power-on r2; stop r1 docker-registry; unlist r3'
+  - apply 0 registry.remove@r3; never apply 12
