@@ -14,7 +14,7 @@ export interface FailingMember {
   readonly why: string
 }
 
-/** What a client gets from one member: 'ok', or why it fails. An action that was not tried is absent. */
+/** The results of a client's requests to one member: 'ok', or why it fails. An action that was not tried is absent. */
 interface MemberTest {
   readonly host: HostName
   readonly pull: string

@@ -74,7 +74,7 @@ export interface Fact<Answer extends Json = Json> {
   readonly warningIfUnmet?: string
   /**
    * Returns the answer as a saved plan stores it: without a part of a host's file, or a digest from which that could be guessed.
-   * What one of the plan's checks expects must stay, so that each check gives the same result.
+   * A value that one of the plan's checks expects must stay, so that each check gives the same result.
    */
   conceal?(answer: Answer, expected: readonly Json[]): Json
   probe(args: Json | undefined): Probe

@@ -14,7 +14,7 @@ import {
 import { expandSteps } from './expand.ts'
 import type { ExpandedEntry } from './expansion.ts'
 
-/** What the playbook has dropped for one user on one host. */
+/** The keys and groups that the playbook has dropped for one user on one host. */
 interface Dropped {
   readonly host: HostName
   readonly name: string

@@ -1,4 +1,4 @@
-/** What `status` says of single members that fail their clients behind a balancer. */
+/** The problems and rows of `status` for single members that fail their clients behind a balancer. */
 import type { ClientEndpoint, Problem, Service } from '../../compile/endpoint.ts'
 import type { StatusRow } from '../../compile/product.ts'
 import { listFailingMembers, mayGetClients } from '../../diagnosis/failingMembers.ts'

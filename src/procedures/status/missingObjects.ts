@@ -1,4 +1,4 @@
-// What a restore into a new swarm has not brought back keeps the cluster at risk, until it exists or the playbook accepts that.
+// An object that a restore into a new swarm has not brought back keeps the cluster at risk, until it exists or the playbook accepts that.
 import { asRiskUnlessAccepted } from '../../compile/accept.ts'
 import { listBackupRecordQueries } from '../../diagnosis/backupFreshness.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'

@@ -55,7 +55,7 @@ export interface BackupSet {
     readonly followsReset?: true
     /** The objects that only the raft log has, and no playbook, such as 'service cron'. Older backup sets do not say. */
     readonly undeclared?: readonly string[]
-    /** What the services among these need. If this is set, papers.tar has the specs of all but the secrets. */
+    /** The needs of the services among these. If this is set, papers.tar has the specs of all but the secrets. */
     readonly services?: { readonly [name: string]: ServiceNeeds }
     /** In older sets: the settings of the overlay networks that the stacks expect. */
     readonly networks?: { readonly [name: string]: SwarmNetwork }
@@ -92,7 +92,7 @@ export interface BackupSet {
   readonly services?: { readonly [service: string]: string }
   /** The values that the swarm had for `keep.variables` and for released variables, by stack. Only single words, such as tags, are stored. */
   readonly variables?: { readonly [stack: string]: { readonly [variable: string]: string } }
-  /** What the playbook had for the released variables, by stack. It is '' if that is unknown, or no single word. */
+  /** The playbook's values of the released variables, by stack. A value is '' if that is unknown, or no single word. */
   readonly overridden?: { readonly [stack: string]: { readonly [variable: string]: string } }
 }
 
