@@ -216,7 +216,7 @@ function listAdvice(screen: Screen): readonly string[] {
 
 /** A command that changes hosts, up to where the prose goes on. */
 const COMMAND_IN_TEXT =
-  /runbook (?:apply|repair|resume|recover(?: [a-z]+(?:-[a-z]+)+)?|restore|abandon|backup create)(?: (?:--(?:without|only|set|backup|from-host|volume|to|give-up|restore) [\w,-]+|--[a-z-]+|\S+\.yml|\d{8}-[\w-]+))+/g
+  /runbook (?:apply|repair|resume|recover(?: [a-z]+(?:-[a-z]+)+)?|restore|abandon|backup create)(?: (?:--(?:without|only|set|backup|from-host|volume|to|give-up|restore|survivor) [\w,-]+|--[a-z-]+|\S+\.yml|\d{8}-[\w-]+))+/g
 
 /** Answers a question that only a person can answer. Returns the answer's name, or undefined if none was asked. */
 async function answerAsPerson(
