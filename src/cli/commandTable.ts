@@ -275,6 +275,7 @@ export const commandTable: readonly CommandEntry[] = [
       'commands',
       'give-up',
       'without',
+      'survivor',
       'out',
       'plan',
       'approvals-from',

@@ -84,6 +84,9 @@ export const flags = {
   restore: stringFlag(
     'Allow these backups to be restored if data is lost. If you name only one, that backup is used',
   ),
+  survivor: stringFlag(
+    'Rebuild DTR from the replica on this host, if runbook cannot tell which has the newest data',
+  ),
   only: stringFlag('Limit the run to these hosts, roles, steps, stacks or services (web,db1)'),
   tags: {
     ...stringFlag('Run only the custom steps that have one of these tags (web,config)'),

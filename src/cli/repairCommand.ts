@@ -11,6 +11,7 @@ export const repairCommand = defineCommand({
     'commands',
     'give-up',
     'restore',
+    'survivor',
     'out',
     'plan',
     'approvals-from',

@@ -44,8 +44,8 @@ export const recoveryDocs = {
   RB0867: {
     severity: 'warning',
     title: 'runbook cannot tell which surviving cluster member has the newest data',
-    why: "The repair keeps the data of only one cluster member, normally the one that wrote its database last. The timestamps on the surviving hosts do not show which member that is. runbook therefore keeps a running member, or else the first one in the playbook. They are read to the minute, by each host's own clock.",
-    fix: 'If it matters, compare them by hand: the newest file below /var/lib/docker/volumes/dtr-rethink-ID/_data. Exclude the hosts that should not be chosen with `--without`.',
+    why: "The repair keeps the data of only one cluster member, normally the one that wrote its database last. The timestamps on the surviving hosts do not show which member that is, since they are read to the minute, by each host's own clock. A wrong choice may lose the last writes, so `repair` and `recover` show the plan, and run it only once you have named the member.",
+    fix: 'On each host, look for the newest file below /var/lib/docker/volumes/dtr-rethink-ID/_data, other than log_file and metadata. Then repeat the command with `--survivor HOST`.',
   },
   RB1127: {
     severity: 'error',

@@ -10,6 +10,8 @@ export interface StoredFinding<Code extends string = string> {
   readonly host?: string
   /** The id of the step that this finding forbids. */
   readonly step?: string
+  /** The hosts of which the user must name one before the plan may run. */
+  readonly candidates?: readonly string[]
   /** The volume or query that the finding is about, and its host. An entry under `accept` may name each. */
   readonly data?: { readonly volume?: string; readonly query?: string; readonly host: string }
   /** The backup set thanks to which this finding is no error. */

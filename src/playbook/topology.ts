@@ -57,6 +57,7 @@ export interface Topology {
   readonly mayFail?: number
   /** Set by `--without`, so that no question is tied to one of these hosts. */
   readonly excludedHosts?: readonly HostName[]
+  readonly survivor?: HostName // Set by `--survivor`.
   readonly only?: SelectedScope
   readonly procedure?: true // The custom steps are a task, and no lasting state.
   readonly continues?: Continuation // Set by `resume --edited`.

@@ -37,7 +37,7 @@ import { reuseApplySteps } from './applySteps.ts'
 import { type ProductRecovery, defineRecoveryRecipe } from './defineRecipe.ts'
 import type { Recipe } from './recipe.ts'
 import { formatHostList, refuseRecovery } from './refusals.ts'
-import { isNewestReplicaAmbiguous, rankSurvivorsByLastWrite, type Survivor } from './survivor.ts'
+import { listPossiblyNewest, rankSurvivorsByLastWrite } from './survivor.ts'
 import { readReplicas } from '../../diagnosis/replicaGroup.ts'
 import { nextMove, listWanted, listListed } from '../../diagnosis/nextMove.ts'
 
@@ -48,9 +48,10 @@ export function planDtrEmergencyRepair(lostHosts: readonly HostName[]): StepPlan
   return ({ topology, facts, after }) => {
     const dtrTopology = asDtrTopology(withoutLostHosts(topology, lostHosts))
     if (!dtrTopology) return []
-    const survivor = isBeforeFirstQuery(facts)
-      ? dtrTopology.dtr.replicas[0]
-      : rankSurvivorsByLastWrite(dtrTopology, facts)[0]?.replica
+    const candidates = isBeforeFirstQuery(facts)
+      ? dtrTopology.dtr.replicas
+      : rankSurvivorsByLastWrite(dtrTopology, facts).map(({ replica }) => replica)
+    const survivor = candidates.find(({ host }) => host === topology.survivor) ?? candidates[0]
     if (!survivor) return []
     // Skip the replicas on hosts that are stopped or not in the swarm, such as reinstalled hosts: they cannot join DTR yet.
     // The next `apply` adds these hosts to the swarm and then to DTR.
@@ -169,10 +170,13 @@ export function checkRepairPreconditions(
     const help = 'bring one back with its disk; else dtr-total-loss restores a backup'
     return [createFinding('RB0864', path, message, help)]
   }
-  return listRepairRisks(context, candidates)
+  const newest = listPossiblyNewest(candidates, readReplicas(context))
+  if (topology.survivor !== undefined && !newest.includes(topology.survivor))
+    return refuse(`--survivor names ${topology.survivor}, but the newest data is on ${newest.join(' or ')}`)
+  return listRepairRisks(context, newest)
 }
 
-function listRepairRisks(context: RecoveryContext, candidates: readonly Survivor[]): readonly Finding[] {
+function listRepairRisks(context: RecoveryContext, newest: readonly HostName[]): readonly Finding[] {
   const { topology, lost } = context
   const replicas = readReplicas(context)
   const startable =
@@ -184,11 +188,11 @@ function listRepairRisks(context: RecoveryContext, candidates: readonly Survivor
     const help = 'run `runbook apply FILE` to start them; pass permanently lost hosts with --give-up'
     findings.push(createFinding('RB0863', path, message, help))
   }
-  if (isNewestReplicaAmbiguous(candidates)) {
-    const message = `${formatHostList(candidates.map(({ replica }) => replica.host))} have the database, and which of them is newest could not be told: ${candidates[0]?.replica.host ?? ''} is kept`
+  if (newest.length > 1 && topology.survivor === undefined) {
+    const message = `runbook cannot tell which of ${formatHostList(newest)} has DTR's newest data, and the repair keeps only one`
     const help =
-      'compare the newest files in /var/lib/docker/volumes/dtr-rethink-ID/_data, ignoring log_file and metadata; exclude a host with --without HOST'
-    findings.push(createFinding('RB0867', path, message, help))
+      'compare the newest files in /var/lib/docker/volumes/dtr-rethink-ID/_data, ignoring log_file and metadata, and name the host with --survivor'
+    findings.push({ ...createFinding('RB0867', path, message, help), candidates: newest })
   }
   if (gone.length > 0) {
     const message = `${formatHostList(gone)} must not come back by ${gone.length === 1 ? 'itself' : 'themselves'} with the old registry data`
@@ -205,7 +209,7 @@ export const majorityLoss: Recipe = defineRecoveryRecipe({
   when: 'Every replica that answers does so with an error, or none does; a host that answers still has the database of one.',
   outline: [
     'bring nodes back: engine, network, disk; with a quorum nothing is lost (`runbook apply`)',
-    'keep the survivor with the newest data: when its database files were last written decides; equal to the minute, one that runs, then the order of the playbook',
+    'keep the survivor with the newest data: when its database files were last written decides; if that does not show which one has all writes, name it with `--survivor`',
     'emergency-repair on it, once it has said again that the registry does not work: all other members are dropped, their volumes stay',
     'the dropped replicas are wiped and joined again one at a time, except on lost hosts (`--without`); on rebuilt hosts the next `apply` joins them',
     'the repair fails: name its host with `--without`, which keeps the next best survivor',

@@ -1,4 +1,8 @@
+import type { Product } from '../../compile/product.ts'
+import type { Group } from '../../diagnosis/nextMove.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
+import { countNeededMembers } from '../../plan/quorum.ts'
+import type { HostName } from '../../plan/step.ts'
 import type { ReplicaSpec } from '../../playbook/topology.ts'
 import { lastWriteQuery } from '../../products/dtr/lossFacts.ts'
 import { dtrReplicaQuery, getReplicaRunState, type DtrTopology } from '../../products/dtr/queries.ts'
@@ -25,8 +29,38 @@ export function rankSurvivorsByLastWrite({ dtr }: DtrTopology, facts: Facts): re
   return survivors.sort((a, b) => getTime(b) - getTime(a) || Number(b.running) - Number(a.running))
 }
 
-/** True if it is unclear which DTR replica has the newest data: another one's last write is equally recent or unknown. */
-export function isNewestReplicaAmbiguous(newestFirst: readonly Survivor[]): boolean {
-  const [newestWrite, ...otherWrites] = newestFirst.map(({ writtenSeconds: lastWriteTime }) => lastWriteTime)
-  return otherWrites.some(time => time === undefined || newestWrite === undefined || time === newestWrite)
+/** Lists the hosts among which the newest data must be. If there are several, a wrong choice may lose writes. */
+export function listPossiblyNewest(
+  newestFirst: readonly Survivor[],
+  { members }: Pick<Group, 'members'>,
+): readonly HostName[] {
+  const [first, ...others] = newestFirst
+  if (!first) return []
+  const wasDropped = ({ replica }: Survivor): boolean =>
+    members.some(({ host, state }) => host === replica.host && state === 'outdated')
+  const isOlder = (other: Survivor): boolean =>
+    (wasDropped(other) && !wasDropped(first)) ||
+    (other.writtenSeconds ?? Infinity) < (first.writtenSeconds ?? 0)
+  const rivals = others.filter(other => !isOlder(other))
+  // A write is confirmed once a majority has it. If no more than a majority can have taken part, each of them has it.
+  const olderCount = others.length - rivals.length
+  const haveAllWrites = members.length - olderCount <= countNeededMembers({}, members.length)
+  return [first, ...(haveAllWrites && !wasDropped(first) ? [] : rivals)].map(({ replica }) => replica.host)
+}
+
+/** Tells a recipe's products which replica the user has chosen. A repair plans from the applied playbook, which knows no flags. */
+export function withNamedSurvivor(
+  products: readonly Product[],
+  survivor: HostName | undefined,
+): readonly Product[] {
+  if (survivor === undefined) return products
+  return products.map(product => ({
+    ...product,
+    planners: {
+      ...product.planners,
+      converge: context =>
+        product.planners.converge({ ...context, topology: { ...context.topology, survivor } }),
+    },
+    findings: (topology, facts) => product.findings({ ...topology, survivor }, facts),
+  }))
 }

@@ -30,6 +30,7 @@ export interface Consent {
   hasAgreedToSuccessors?: true
   readonly givenUp: HostName[]
   readonly backupNames: string[]
+  readonly survivor?: HostName | undefined
 }
 
 /** Thrown if a loss was not agreed to. The stages that lose nothing may still run. */
@@ -62,6 +63,11 @@ export async function requireConsent(
   { sources = [], hostsWithoutData = [] }: Stakes = {},
 ): Promise<void> {
   if (report && countPendingSteps(report) === 0) return
+  const agreed = { giveUp: consent.givenUp, restore: consent.backupNames }
+  if (report)
+    requireNamedSurvivor(report, survivor =>
+      formatCommand({ verb: 'repair', file, flags: { ...agreed, survivor, yes: consent.isUnattended } }),
+    )
   const removedHosts =
     report && stage.repair.verb === 'recover'
       ? listLostHostsRemovedBySteps(
@@ -96,6 +102,7 @@ export async function requireConsent(
     const flags = {
       giveUp: [...consent.givenUp, ...hosts],
       restore: [...consent.backupNames, ...backupNames],
+      survivor: consent.survivor,
       yes: consent.isUnattended,
     }
     const otherwise = hosts.length > 0 ? `bring ${hosts.join(', ')} back, and repeat this command. Or, ` : ''
@@ -107,6 +114,21 @@ export async function requireConsent(
   }
   consent.hasAgreedToRepair = true
   if (stage.repair.verb === 'replace') consent.hasAgreedToSuccessors = true
+}
+
+/** Refuses a plan that has guessed whose data to keep, and gives a command for each candidate. */
+export function requireNamedSurvivor(
+  { findings }: PlanReport,
+  formatRetry: (host: HostName) => string,
+): void {
+  const { finding } = findings.find(one => one.finding.candidates) ?? {}
+  if (!finding?.candidates) return
+  const choices = finding.candidates.map(host => `to keep ${host}: ${formatRetry(host)}`)
+  throw new CommandError(
+    'unanswered',
+    `${finding.message} (${finding.code})`,
+    [finding.help, ...choices].join('\n'),
+  )
 }
 
 /** Asks once for the whole repair, and again for each plan that cannot be undone. */

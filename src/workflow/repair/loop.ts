@@ -84,6 +84,7 @@ export async function repairCluster(args: RepairArgs, commands: StageCommands, g
       ]),
     ],
     backupNames,
+    survivor: args.survivor,
   }
   const progress: RepairProgress = { attemptedStages: new Set(), exitCodeByFailedStage: new Map(), consent }
   const concludeStoppedRestore = watchForStoppedRestore(args, io)
@@ -193,8 +194,19 @@ function reportOutcome(
   return lastFailureExitCode ?? (statusExitCode(report) || exits.unsteady)
 }
 
-function formatSameRepairCommand({ file, giveUp, restore: sets, approvalsFrom, yes }: RepairArgs): string {
-  return formatCommand({ verb: 'repair', file, flags: { giveUp, restore: sets, approvalsFrom, yes } })
+function formatSameRepairCommand({
+  file,
+  giveUp,
+  restore: sets,
+  survivor,
+  approvalsFrom,
+  yes,
+}: RepairArgs): string {
+  return formatCommand({
+    verb: 'repair',
+    file,
+    flags: { giveUp, restore: sets, survivor, approvalsFrom, yes },
+  })
 }
 
 function requireConfirmableAndRunnable(args: RepairArgs, io: Io): void {
@@ -307,7 +319,7 @@ function concludeDryRun(stage: Stage, report: StatusReport, args: RepairArgs, io
   const { file, output, giveUp, restore: backupNames, out: savedPlanFile } = args
   const hasStagePrintedPlan = stage.repair.verb !== 'windUp' && !concernsFormerMachines(stage.repair)
   if (output === 'json' && !hasStagePrintedPlan) io.out(renderStatusJson(report))
-  const flags = { giveUp, restore: backupNames, plan: savedPlanFile }
+  const flags = { giveUp, restore: backupNames, survivor: args.survivor, plan: savedPlanFile }
   io.err(`next: ${formatCommand({ verb: 'repair', file, flags })}\n`)
   return exits.ok
 }

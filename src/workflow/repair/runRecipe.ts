@@ -7,6 +7,7 @@ import { rememberSetValues } from '../../adapters/terminal/setValues.ts'
 import { findClosestMatch } from '../../plan/nearest.ts'
 import type { Recipe } from '../../procedures/recover/recipe.ts'
 import { findRecipeByName, lacksManager, recipes } from '../../procedures/recover/recipes.ts'
+import { withNamedSurvivor } from '../../procedures/recover/survivor.ts'
 import { listLostHostsRemovedBySteps } from '../../procedures/removals.ts'
 import type { PlanReport } from '../../views/planReport.ts'
 import { planAndRun, requireRunnable } from '../apply/planAndRun.ts'
@@ -19,6 +20,7 @@ import { loadValidPlaybook, type ValidPlaybook } from '../observe/load.ts'
 import { createRemedyConsultant } from '../status/consult.ts'
 import { type RepeatCommand, createReplanner } from '../apply/planAgain.ts'
 import { parseWithoutFlag } from '../observe/excludeHosts.ts'
+import { requireNamedSurvivor } from './consent.ts'
 
 export interface RecipeArgs extends RunArgs {
   readonly file: string
@@ -26,6 +28,8 @@ export interface RecipeArgs extends RunArgs {
   readonly without?: string
   /** Those of them that were only named with `--without`, and so must stay members. */
   readonly onlySkips?: string | undefined
+  /** The host whose DTR replica is kept. */
+  readonly survivor?: string | undefined
   readonly yes: boolean
   /** The cluster's name, given to confirm irreversible steps without a prompt. */
   readonly yesName?: string
@@ -46,7 +50,7 @@ function requireRecipe(name: string): Recipe {
 
 /** Plans and runs a recipe that has steps of its own. */
 export async function runRecipe(name: string, args: RecipeArgs, io: Io): Promise<number> {
-  const [recipe, { file }] = [requireRecipe(name), args]
+  const [recipe, { file, survivor }] = [requireRecipe(name), args]
   if (!args.dryRun && !args.yes && args.yesName === undefined && !io.interactive) {
     throw new CommandError(
       'usage',
@@ -63,10 +67,10 @@ export async function runRecipe(name: string, args: RecipeArgs, io: Io): Promise
   // Hint for the user: lost hosts rejoin the cluster later, through a separate recovery procedure.
   const help = 'when the hosts are back, `runbook repair FILE` rejoins them'
   const runAgain: RepeatCommand = (flags, _, quiet) =>
-    runRecipe(name, { ...flags, file, yes: false, ...(without && { without }) }, quiet)
+    runRecipe(name, { ...flags, file, survivor, yes: false, ...(without && { without }) }, quiet)
   const request: PlanRequest = {
     playbook,
-    products: recipe.products(playbook.without),
+    products: withNamedSurvivor(recipe.products(playbook.without), survivor),
     by: { verb: 'recover', recipe: recipe.name },
     ...(saved?.hostKeys && { pins: saved.hostKeys }),
     consultRemedies: createRemedyConsultant(io, createReplanner(runAgain, io)),
@@ -78,6 +82,11 @@ export async function runRecipe(name: string, args: RecipeArgs, io: Io): Promise
     },
     requireApproval(report, now) {
       requireSkippedHostsStay()
+      if (!args.stage)
+        requireNamedSurvivor(report, host => {
+          const flags = { giveUp: givenUp, without: listSkipped(), survivor: host, yes: args.yes }
+          return formatCommand({ verb: 'recover', subject: recipe.name, file, flags })
+        })
       requireApprovals(args, file, now, io)
       if (args.yesName !== undefined)
         return requireClusterName(report, describeIrreversible(report), args, io)
@@ -102,7 +111,7 @@ export async function runRecipe(name: string, args: RecipeArgs, io: Io): Promise
       verb: 'recover',
       subject: recipe.name,
       file,
-      flags: { giveUp: givenUp, without: listSkipped() },
+      flags: { giveUp: givenUp, without: listSkipped(), survivor },
     })
     throw new CommandError(
       'refused',
@@ -113,7 +122,9 @@ export async function runRecipe(name: string, args: RecipeArgs, io: Io): Promise
   const { code, steps } = await planAndRun(request, { ...args, onPlan }, io)
   const flags = args.out === undefined ? { giveUp: givenUp, without: listSkipped() } : { plan: args.out }
   if (args.dryRun && !io.isStage && code === exits.ok && (steps > 0 || args.out !== undefined))
-    io.err(`next: ${formatCommand({ verb: 'recover', subject: recipe.name, file, flags })}\n`)
+    io.err(
+      `next: ${formatCommand({ verb: 'recover', subject: recipe.name, file, flags: { ...flags, survivor } })}\n`,
+    )
   return code
 }
 

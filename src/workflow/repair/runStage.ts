@@ -27,6 +27,7 @@ export interface RepairArgs extends RunArgs {
   readonly giveUp?: string
   /** Comma-separated backup sets that may be restored. A single one is restored in place of the best. */
   readonly restore?: string
+  readonly survivor?: string
   readonly out?: string
   readonly plan?: string
   readonly approvalsFrom?: string

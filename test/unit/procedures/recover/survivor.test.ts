@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { factKey } from '../../../../src/plan/fact.ts'
 import type { Json } from '../../../../src/plan/step.ts'
 import {
-  isNewestReplicaAmbiguous,
+  listPossiblyNewest,
   rankSurvivorsByLastWrite,
   type Survivor,
 } from '../../../../src/procedures/recover/survivor.ts'
@@ -15,12 +15,30 @@ const survivor = (writtenSeconds: number | undefined): Survivor => ({
   running: true,
 })
 
-it('is no choice but a guess where nobody knows how new the data of another one is', () => {
-  expect(isNewestReplicaAmbiguous([survivor(60), survivor(0)])).toBe(false)
-  expect(isNewestReplicaAmbiguous([survivor(60), survivor(60)])).toBe(true)
-  expect(isNewestReplicaAmbiguous([survivor(60), survivor(undefined)])).toBe(true)
-  expect(isNewestReplicaAmbiguous([survivor(undefined)])).toBe(false)
-})
+it.each([
+  [[60, 0], 3, '', 'd1'],
+  [[60, 60], 3, '', 'd1 d2'],
+  [[60, undefined], 3, '', 'd1 d2'],
+  [[undefined, 60], 3, '', 'd1 d2'],
+  [[undefined], 3, '', 'd1'],
+  [[60, 60], 2, '', 'd1'],
+  [[60, 60, 0], 3, '', 'd1'],
+  [[60, 60, 0], 5, '', 'd1 d2'],
+  [[60, 60], 3, 'd2', 'd1'],
+  [[60, 60, 0], 3, 'd1', 'd1 d2'],
+])(
+  'with last writes at %j of %i members and `%s` dropped, the choice is among %s',
+  (times, count, dropped, hosts) => {
+    const survivors = times
+      .map(time => survivor(time))
+      .map((one, i) => ({ ...one, replica: { ...one.replica, host: `d${i + 1}` } }))
+    const members = Array.from({ length: count }, (_, i) => `d${i + 1}`).map(
+      host =>
+        ({ host, isWanted: true, isListed: true, state: host === dropped ? 'outdated' : 'faulty' }) as const,
+    )
+    expect(listPossiblyNewest(survivors, { members }).join(' ')).toBe(hosts)
+  },
+)
 
 it('ranks a stopped replica with newer data before a running one, and a running one first among equals', () => {
   const survivors = [
