@@ -133,7 +133,10 @@ export class Terminal {
       env: this.site.env,
       interactive: true,
       clock: { now: () => time.now(), sleep: ms => controller.whileAlive(() => time.sleep(ms)) },
-      question: text => Promise.resolve(text.includes('[y/N]') ? 'y' : this.site.playbook.name),
+      question: text => {
+        const firstChoice = /whose data is kept \((\S+) or /.exec(text)?.[1]
+        return Promise.resolve(text.includes('[y/N]') ? 'y' : (firstChoice ?? this.site.playbook.name))
+      },
       simulation: {
         connect: controller.guard(this.hosts.connect(this.createHooks(controller, command))),
         onPlan: report => (controller.plan = report),
