@@ -65,7 +65,7 @@ export async function requireConsent(
   if (report && countPendingSteps(report) === 0) return
   const agreed = { giveUp: consent.givenUp, restore: consent.backupNames }
   if (report)
-    requireNamedSurvivor(report, survivor =>
+    await requireNamedSurvivor(report, io, survivor =>
       formatCommand({ verb: 'repair', file, flags: { ...agreed, survivor, yes: consent.isUnattended } }),
     )
   const removedHosts =
@@ -116,13 +116,24 @@ export async function requireConsent(
   if (stage.repair.verb === 'replace') consent.hasAgreedToSuccessors = true
 }
 
-/** Refuses a plan that has guessed whose data to keep, and gives a command for each candidate. */
-export function requireNamedSurvivor(
+/** Lets a plan that has guessed whose data to keep run only if a person names the same host. Else gives a command for each candidate. */
+export async function requireNamedSurvivor(
   { findings }: PlanReport,
+  io: Io,
   formatRetry: (host: HostName) => string,
-): void {
+): Promise<void> {
   const { finding } = findings.find(one => one.finding.candidates) ?? {}
   if (!finding?.candidates) return
+  const [planned] = finding.candidates
+  const question = `\nType the host whose data is kept (${finding.candidates.join(' or ')}): `
+  const answer = io.interactive ? (await io.question(question)).trim() : ''
+  if (answer === planned) return
+  if (finding.candidates.includes(answer))
+    throw new CommandError(
+      'unanswered',
+      `this plan keeps ${planned}`,
+      `to keep ${answer}: ${formatRetry(answer)}`,
+    )
   const choices = finding.candidates.map(host => `to keep ${host}: ${formatRetry(host)}`)
   throw new CommandError(
     'unanswered',

@@ -80,10 +80,10 @@ export async function runRecipe(name: string, args: RecipeArgs, io: Io): Promise
     compareWithSavedPlan(now) {
       if (saved !== undefined) requireSamePlan(saved, now)
     },
-    requireApproval(report, now) {
+    async requireApproval(report, now) {
       requireSkippedHostsStay()
       if (!args.stage)
-        requireNamedSurvivor(report, host => {
+        await requireNamedSurvivor(report, io, host => {
           const flags = { giveUp: givenUp, without: listSkipped(), survivor: host, yes: args.yes }
           return formatCommand({ verb: 'recover', subject: recipe.name, file, flags })
         })

@@ -177,6 +177,9 @@ a backup is restored if the last replica is older:
 DTR is repaired from a removed replica that is newer than the backup:
   - 'dtr-ha: power-off d3; follow-advice; wipe-replica d1; wipe-replica d2'
   - recover dtr-majority-loss 0 dtr.repair@d3; never restore.dtr
+a person names the replica to keep if two of five survive:
+  - 'dtr-ha: set dtr.replicas [{"host":"d1"},{"host":"d2"},{"host":"d3"},{"host":"d4"},{"host":"d5"}]; apply; wipe-replica d1; wipe-replica d2; wipe-replica d3'
+  - recover dtr-majority-loss 0 RB0867 dtr.repair@d4; never restore.dtr
 a removed host rejoins the swarm before DTR is repaired:
   - 'dtr-ha: power-off d1; follow-advice; wipe-replica d2; power-cut'
   - recover site-rejoin 0 ucp.join@d1; dtr.repair@d3
