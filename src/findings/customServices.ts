@@ -1,5 +1,7 @@
 import type { HostFindingDocs, FindingDocs } from './doc.ts'
 
+export const CLIENTS_NOT_KEPT_OUT = 'RB1432'
+
 export const NOT_ONE_CLUSTER = 'RB1428'
 
 export const customServiceRulesDocs = {
@@ -85,6 +87,14 @@ export const customServiceDocs = {
     title: 'A new member would cost a service its quorum',
     why: 'A member counts for the quorum as soon as it is added, before it runs. Too few of the others are known to be up for that.',
     fix: 'Remove former members with `--prune`, or first repair those that are down, with `--without` for the new one.',
+  },
+  RB1432: {
+    severity: 'error',
+    blocks: ['restore'],
+    acceptable: true,
+    title: 'Clients cannot be kept away from a service while its dump is loaded',
+    why: "A client that reaches a half-loaded service reads wrong answers, and its writes may be overwritten or break the load. So a restore closes the TCP ports of the service's units to all hosts but the members. It stops before the load if it cannot: the units listen on no port themselves, as with a container, or the host lacks iproute2 or Linux 4.17.",
+    fix: 'Stop the clients yourself, accept this code, and restore again. The restore then closes no port. Do the same if `load` reaches the service through another host, such as a load balancer.',
   },
   RB1431: {
     severity: 'error',

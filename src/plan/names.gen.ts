@@ -119,6 +119,7 @@ export type BuiltInKindName =
   | 'service.discard'
   | 'service.load'
   | 'service.note'
+  | 'service.open'
   | 'service.remove'
   | 'service.start'
   | 'service.trial'

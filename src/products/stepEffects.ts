@@ -52,6 +52,7 @@ const EFFECTS: { readonly [kind in KindName]?: StepEffects } = {
   ...row({ reaches: 'its stack' }, 'stack.deploy', 'stack.pin', 'stack.wait', 'stack.answer'),
   ...row({ reaches: 'its service' }, 'service.add', 'service.remove', 'service.bootstrap', 'service.start'),
   ...row({ reaches: 'its service' }, 'service.answer', 'service.wait', 'service.note', 'service.clear'),
+  ...row({ reaches: 'its service' }, 'service.open'),
 
   ...row({ removes: 'node', givesUp: 'manager' }, 'swarm.strike', 'swarm.forget', 'ucp.strike', 'ucp.forget'),
   ...row({ removes: 'node' }, 'swarm.leave', 'swarm.strikeLeft', 'ucp.leave', 'ucp.strikeLeft', 'ucp.sweep'),

@@ -2,7 +2,7 @@
 import { getOsState } from '../os/bareHost.ts'
 import { exit } from '../os/exit.ts'
 import { parseScriptCall } from '../os/scriptCall.ts'
-import { DATA_SCRIPT_PREFIX, RESTORES_DIR } from '../products/customServices/data.ts'
+import { DATA_SCRIPT_PREFIX, getClosedPortsPath, RESTORES_DIR } from '../products/customServices/data.ts'
 import type { Simulator } from '../simulator/simulation.ts'
 import {
   WIPED_FOLDERS_KEY,
@@ -21,6 +21,7 @@ export const serviceDataSimulator: Simulator = (line, host, simulation) => {
   if (!script.startsWith(DATA_SCRIPT_PREFIX) || !files || !state) return undefined
   const [name = '', folder = '', units = '', id = '', file = '', command, live] = args
   const progressPath = `${RESTORES_DIR}/${name}`
+  const closedPath = getClosedPortsPath(name)
   const keys = getServiceKeys(simulation, name)
   // A service has one row of its own, beside its clients' keys.
   const rows = keys.length + 1
@@ -40,7 +41,8 @@ export const serviceDataSimulator: Simulator = (line, host, simulation) => {
       const isEmptied =
         (state[WIPED_FOLDERS_KEY] as { [folder: string]: boolean } | undefined)?.[folder] === true
       const isFilled = folder === '' || (unit !== undefined && (unit.active || !isEmptied))
-      return exit(0, `${isFilled ? 'filled' : 'empty'}\n${files[progressPath]?.content ?? ''}`)
+      const closed = files[closedPath] ? 'closed\n' : ''
+      return exit(0, `${isFilled ? 'filled' : 'empty'}\n${files[progressPath]?.content ?? ''}${closed}`)
     }
     case 'copy':
       return exit(0, packTextTar({ keys: JSON.stringify(keys) }), 'count 1\n')
@@ -67,7 +69,14 @@ export const serviceDataSimulator: Simulator = (line, host, simulation) => {
     case 'start':
       wipeOrRestoreServiceData(simulation, host, folder, units, true)
       return exit(0)
+    case 'close':
+      files[closedPath] = { content: '', mode: '0644' }
+      return exit(0)
+    case 'open':
+      Reflect.deleteProperty(files, closedPath)
+      return exit(0)
     case 'finish':
+      Reflect.deleteProperty(files, closedPath)
       return recordRestoreProgress('done')
     default:
       return exit(0)

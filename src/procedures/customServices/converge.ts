@@ -9,7 +9,7 @@ import { createFinding, type Finding } from '../../findings/finding.ts'
 import { NO_UNDO, skipStepIf } from '../../os/steps.ts'
 import { checkHolds } from '../../plan/check.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
-import { type Facts, isBeforeFirstQuery } from '../../plan/fact.ts'
+import { type Facts, isBeforeFirstQuery, lookUpAnswer } from '../../plan/fact.ts'
 import type { Check, Step, StepId } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import {
@@ -23,6 +23,7 @@ import {
   buildLeaderServesCheck,
   buildServesCheck,
 } from '../../products/customServices/facts.ts'
+import { buildDataCommand, serviceDataQuery } from '../../products/customServices/data.ts'
 import { expandSteps } from '../customSteps/expand.ts'
 import { isLeftStopped } from '../customSteps/outages.ts'
 import { idsOf } from '../customSteps/place.ts'
@@ -44,11 +45,25 @@ export const convergeServices: StepPlanner = ({ topology, facts, after }) =>
       const title = `Wait until ${service.name} is healthy on ${member.host}`
       const wait = buildWaitStep(service, buildHealthyCheck(service, member), { kind: 'service.wait', title })
       const recordId = hasId ? planRecordingClusterId(service, member, facts) : []
-      return chainSteps(afterChanges, [wait, ...recordId])
+      return chainSteps(afterChanges, [wait, ...recordId, ...planOpeningOfPorts(service, member, facts)])
     })
     const removals = chainSteps(idsOf(ofMembers), planMemberChanges(topology, service, facts).last)
     return [...memberChanges, ...ofMembers, ...removals]
   })
+
+/** A restore that was given up has left the ports closed. `apply` is refused until that loss is accepted. */
+function planOpeningOfPorts(service: CustomService, member: ServiceMember, facts: Facts): readonly Step[] {
+  const query = serviceDataQuery(service, member)
+  if (!lookUpAnswer(query, facts)?.isClosed) return []
+  const step = buildServiceStep(service, member.host, {
+    kind: 'service.open',
+    title: `Let clients reach ${service.name} on ${member.host} again`,
+    run: [{ exec: buildDataCommand('open', service, member), timeoutSeconds: 60 }],
+    goal: [{ ...query, is: { isClosed: false } }],
+    undo: NO_UNDO,
+  })
+  return [step]
+}
 
 /** Steps with `after: services` may create the id of a new cluster, and what its client reads. Both are awaited after them. */
 export const finishServices: StepPlanner = context => [

@@ -1,7 +1,10 @@
 // Brings back the data of declared services. A service that is installed gets it before the playbook's custom steps can start it empty.
+import { isAccepted } from '../../compile/accept.ts'
 import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
 import { explainMissingServiceData, listLeaders } from '../../diagnosis/customServices.ts'
+import { CLIENTS_NOT_KEPT_OUT } from '../../findings/customServices.ts'
+import { machineIdentityQuery } from '../../os/facts.ts'
 import { createFinding, type Finding, means } from '../../findings/finding.ts'
 import { digest } from '../../plan/canonical.ts'
 import { chainSteps } from '../../plan/dependencies.ts'
@@ -41,11 +44,18 @@ export function withServiceRestore(products: readonly Product[], source: Restore
     ...emptyProduct,
     name: `service data, ${when}`,
     wanted: topology => listBackedUpServices(topology).length > 0,
-    listPlanningQueries: topology => customServices.listPlanningQueries(topology),
+    listPlanningQueries: topology => [
+      ...customServices.listPlanningQueries(topology),
+      ...listBackedUpServices(topology)
+        .filter(isLoadedWhileRunning)
+        .flatMap(({ members }) => members.map(({ host }) => machineIdentityQuery(host))),
+    ],
     planners: {
       converge({ topology, facts, after }) {
         const { targets } = chooseTargets(topology, facts, source)
-        const steps = targets.flatMap(({ service, part }) => buildSteps(service, part, facts, source)[when])
+        const steps = targets.flatMap(
+          ({ service, part }) => buildSteps(topology, service, part, facts, source)[when],
+        )
         return chainSteps(after, steps)
       },
     },
@@ -172,11 +182,31 @@ function buildFreshStartOps(service: CustomService, leader: ServiceMember): read
   return [...ops, ...buildStartOps(service)]
 }
 
-function buildSteps(service: CustomService, part: StoredDataPart, facts: Facts, source: RestoreSource) {
+const isLoadedWhileRunning = ({ data, members }: CustomService): boolean =>
+  data?.live === true || members.every(member => getDataFolder(member) === undefined)
+
+/** Members may talk to each other from any of their addresses. Only a strict op fails where it cannot keep clients out. */
+function buildClosePortsOps(service: CustomService, facts: Facts, mode: 'strict' | ''): readonly Op[] {
+  const addresses = service.members.flatMap(({ host, address }) => [
+    address,
+    ...(lookUpAnswer(machineIdentityQuery(host), facts)?.addresses ?? []),
+  ])
+  return service.members.map(member => createOpBuilder(service)('close', member, mode, ...new Set(addresses)))
+}
+
+function buildSteps(
+  topology: Topology,
+  service: CustomService,
+  part: StoredDataPart,
+  facts: Facts,
+  source: RestoreSource,
+) {
   const { name, members, withinSeconds } = service
   const isStopped = members.some(member => getDataFolder(member) !== undefined)
   const isLive = service.data?.live === true
-  const loadsEach = isStopped && !isLive
+  const loadsEach = !isLoadedWhileRunning(service)
+  const closesPorts = !loadsEach && !isAccepted(topology, CLIENTS_NOT_KEPT_OUT)
+  const closePorts = (mode: 'strict' | '') => (closesPorts ? buildClosePortsOps(service, facts, mode) : [])
   const leaders = isLive ? [] : listLeaders(service, facts)
   const lead = (members.find(({ host }) => leaders.includes(host)) ?? members[0]) as ServiceMember
   // The same backup set may be restored again, so the restores before this one are part of its id.
@@ -200,7 +230,15 @@ function buildSteps(service: CustomService, part: StoredDataPart, facts: Facts, 
       takes: { p50Seconds: 10, p90Seconds: 300 },
       ...fields,
     })
-  const clear = members.map(member => {
+  const notesOnClients = [
+    closesPorts && 'other hosts than the members cannot reach its TCP ports from the load until the check',
+    closesPorts && "programs on the members' own hosts are not kept out",
+    !loadsEach && !closesPorts && `clients are not kept out, since ${CLIENTS_NOT_KEPT_OUT} is accepted`,
+    isStopped &&
+      !isInstalled(service, facts) &&
+      `before this step ${name} runs empty and is open to clients; what they write then is set aside`,
+  ].filter(note => note !== false)
+  const clear = members.map((member, i) => {
     const [{ host }, folder = ''] = [member, getDataFolder(member)]
     const isReplacing = isStopped && lookUpAnswer(serviceDataQuery(service, member), facts)?.isFilled === true
     return buildStep(member, {
@@ -209,7 +247,8 @@ function buildSteps(service: CustomService, part: StoredDataPart, facts: Facts, 
         ? `Stop ${name} on ${host}, and empty ${folder}`
         : `Note on ${host} that ${name} is being restored`,
       ...(isReplacing && { notes: [`what ${host} has now ${SET_ASIDE} ${folder}.before-TIME`] }),
-      run: [run('clear', member, id)],
+      // Only a member that still runs shows its ports.
+      run: [...(isLive ? closePorts('').slice(i, i + 1) : []), run('clear', member, id)],
       goal: [reaches('cleared', member)],
       ...(isStopped && { risk: 'interrupts' }),
     })
@@ -221,11 +260,14 @@ function buildSteps(service: CustomService, part: StoredDataPart, facts: Facts, 
     return buildStep(member, {
       kind: 'service.load',
       title: `Restore ${describeDataPart(part)} on ${member.host}`,
-      notes: command === '' ? [] : [`loaded by: ${command}`],
+      notes: [...(command === '' ? [] : [`loaded by: ${command}`]), ...notesOnClients],
       run: [
-        ...(isLive ? buildFreshStartOps(service, lead) : []),
+        ...(isLive ? [...closePorts(''), ...buildFreshStartOps(service, lead)] : []),
         ...(loadsEach ? [] : [awaitHealth]),
+        ...(isLive ? closePorts('strict') : []),
         buildFetchDataOp(source, part, file),
+        // A service that still has its data serves during the download.
+        ...(isLive ? [] : closePorts('strict')),
         {
           exec: { ...loading, ...(isOverwriting && { deletes: `the data that ${name} has now` }) },
           on: member.host,
@@ -233,6 +275,7 @@ function buildSteps(service: CustomService, part: StoredDataPart, facts: Facts, 
         },
       ],
       goal: [reaches('loaded', member)],
+      ...(closesPorts && !isStopped && { risk: 'interrupts' }),
     })
   })
   const count = part.unit === 'rows' ? lead.commands['data.count'] : undefined

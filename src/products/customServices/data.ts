@@ -1,5 +1,6 @@
 /** The data of a declared service: where it lies, and the scripts that save it and bring it back. */
 import { embedScript } from '../../embed/script.ts'
+import { CLIENTS_NOT_KEPT_OUT } from '../../findings/customServices.ts'
 import { COUNT_FAILED } from '../../findings/volumes.ts'
 import { createScriptProbe, scriptCommand } from '../../os/scriptCall.ts'
 import { type Fact, factQuery } from '../../plan/fact.ts'
@@ -10,6 +11,11 @@ import { hasCommand, listCustomServices, type CustomService, type ServiceMember 
 
 /** Folder with one file for each restored service. The file has the restore's id and its stage on this host. */
 export const RESTORES_DIR = '/var/lib/runbook/restores'
+
+/** Exists while a restore keeps clients out, and has the commands that let them in. A reboot ends both. */
+export const getClosedPortsPath = (service: string): string => `/run/runbook-closed.${service}`
+const CLOSED_FILE = getClosedPortsPath('$name')
+const OPEN_PORTS = `[ ! -e "${CLOSED_FILE}" ] || { sh "${CLOSED_FILE}" && rm "${CLOSED_FILE}"; } || exit`
 
 export function listBackedUpServices(topology: Topology): readonly CustomService[] {
   return topology.backup
@@ -39,7 +45,8 @@ export const SHELL_FUNCTIONS = embedScript('products/customServices/functions.sh
 
 const SCRIPTS = {
   look: `if [ -z "$folder" ] || is_filled; then echo filled; else echo empty; fi
-[ ! -e "${RESTORES_DIR}/$name" ] || cat "${RESTORES_DIR}/$name"`,
+[ ! -e "${RESTORES_DIR}/$name" ] || cat "${RESTORES_DIR}/$name"
+[ ! -e "${CLOSED_FILE}" ] || echo closed`,
   /** Argument: 'stop' or ''. tar ends with 1 if a file has changed meanwhile. */
   copy: `${WARN_OF_CHANGES}
 [ -d "$folder" ] || fail "there is no folder $folder"
@@ -61,6 +68,8 @@ case $2 in *'$DUMP'* | *'\${DUMP}'*) run "$2" >&2 && cat "$DUMP" ;; *) run "$2" 
 [ -z "$folder" ] || set_aside
 note "$1" cleared`,
   empty: 'set_aside',
+  close: embedScript('products/customServices/closePorts.sh', { CLOSED_FILE, CLIENTS_NOT_KEPT_OUT }),
+  open: OPEN_PORTS,
   /** Argument: `reset`. */
   reset: `run "$1" </dev/null >/dev/null || fail "'reset' of $name has failed"`,
   /** Arguments: the restore's id, the fetched file, `load` or '' for an archive, and 'live' or ''. tar maps owners by their names. */
@@ -77,7 +86,8 @@ for _ in $(seq 20); do systemctl is-active $units | grep -qx inactive || break; 
 [ $((rows * 2)) -ge "$2" ] || fail "'count' of $name says $rows after the load, and the backup had $2"
 echo "$name: 'count' says $rows; the backup had $2"`,
   /** Argument: the restore's id. */
-  finish: 'note "$1" done',
+  finish: `${OPEN_PORTS}
+note "$1" done`,
 }
 
 export const DATA_SCRIPT_PREFIX = 'runbook-service-data-'
@@ -104,6 +114,7 @@ const RESTORE_STAGES = ['begun', 'cleared', 'loaded', 'done']
 
 type ServiceData = {
   readonly isFilled: boolean
+  readonly isClosed: boolean
   readonly restore?: {
     readonly id: string
     readonly cleared: boolean
@@ -115,7 +126,7 @@ type ServiceData = {
 export const dataFact: Fact<ServiceData> = {
   name: 'service.data',
   about:
-    "The data of a declared service on a member, args {service, folder, units}: {isFilled, restore: {id, cleared, loaded, done}}. isFilled is true if no folder is declared. restore is the last one's progress here.",
+    "The data of a declared service on a member, args {service, folder, units}: {isFilled, isClosed, restore: {id, cleared, loaded, done}}. isFilled is true if no folder is declared, and isClosed while a restore keeps clients out. restore is the last one's progress here.",
   scope: 'cluster',
   probe: createScriptProbe(`${SHELL_FUNCTIONS}\n${SCRIPTS.look}`, `${DATA_SCRIPT_PREFIX}look`, [
     'service',
@@ -123,7 +134,8 @@ export const dataFact: Fact<ServiceData> = {
     'units',
   ]),
   parse({ code, stdout }) {
-    const [state, id, stage = ''] = stdout.trim().split(/\s+/)
+    const words = stdout.trim().split(/\s+/)
+    const [state, id, stage = ''] = words.filter(word => word !== 'closed')
     if (code !== 0 || (state !== 'filled' && state !== 'empty')) return undefined
     const hasReached = (wanted: string): boolean =>
       RESTORE_STAGES.indexOf(stage) >= RESTORE_STAGES.indexOf(wanted)
@@ -133,7 +145,7 @@ export const dataFact: Fact<ServiceData> = {
       loaded: hasReached('loaded'),
       done: hasReached('done'),
     }
-    return { isFilled: state === 'filled', ...(restore && { restore }) }
+    return { isFilled: state === 'filled', isClosed: words.includes('closed'), ...(restore && { restore }) }
   },
 }
 

@@ -55,14 +55,21 @@ export const customServiceStepKinds: readonly KindDoc[] = [
     title: "Put a service's data in place",
     when: "After `service.clear`. If the service is not installed, or `load` needs it running, also after the playbook's custom steps.",
     does: 'Fetches the file from the backup. With a folder, unpacks it or runs `load` on each stopped member. With `live`, starts the emptied service and runs `load` once. Without a folder, runs `load` once, on the leader or else the first member.',
-    care: 'Without a folder, `load` changes the data in place, and nothing is set aside.',
+    care: 'Without a folder, `load` changes the data in place, and nothing is set aside. If the service runs during `load`, its TCP ports are closed to all hosts but the members, by `ip rule`. They stay closed if the load fails, until `service.start`, `service.open` or a reboot.',
   },
   {
     kind: 'service.start',
     title: 'Start a restored service',
     when: 'The data is in place.',
-    does: "Starts all members together, waits until they are healthy, and compares `count` with the backup's.",
+    does: "Starts all members together, waits until they are healthy, compares `count` with the backup's, and lets the clients in.",
     care: 'Fails if `count` says less than half of what the backup had.',
+  },
+  {
+    kind: 'service.open',
+    title: "Open a service's ports after an unfinished restore",
+    when: 'A restore has closed the ports of a member and has not ended, and the playbook accepts the loss (RB1427).',
+    does: 'Removes the routing rules that /run/runbook-closed.NAME lists.',
+    care: 'Clients then see whatever the load has left.',
   },
   {
     kind: 'service.trial',

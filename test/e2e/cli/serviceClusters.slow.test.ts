@@ -47,6 +47,7 @@ async function openSite(keys: string, open = operateInstalled) {
   const identity = { isLost: false }
   /** The hosts whose member runs, and fails `healthy`. */
   const sick = new Set<string>()
+  const load = { fails: false }
   const watch =
     (connect: Connect): Connect =>
     async host => {
@@ -56,6 +57,7 @@ async function openSite(keys: string, open = operateInstalled) {
         exec(line, options) {
           const event = EVENT.exec(parseScriptCall(line)?.name ?? '')?.findLast(Boolean)
           if (event !== undefined) events.push(`${event}@${host.name}`)
+          if (event === 'load' && load.fails) return Promise.resolve(exit(3))
           if (event === 'load') identity.isLost = false
           if (!line.argv.includes('db-breaks')) return session.exec(line, options)
           // The two streams of a real host arrive in any order.
@@ -97,6 +99,7 @@ async function openSite(keys: string, open = operateInstalled) {
     lists,
     identity,
     sick,
+    load,
     getHost,
     type,
     typeLine: site.type,
@@ -405,6 +408,26 @@ describe('data that is loaded into the running service', () => {
     expect(events.filter(event => /^(reset|load)/.test(event))).toEqual(['reset@n1', 'load@n1'])
     expect(stored).toEqual(['old'])
     expect(await type('apply --yes', 0)).toContain('0 changes')
+  })
+
+  it('is closed to clients after a failed load, until a restore ends or the loss is accepted', async () => {
+    const { type, load, getHost, edit } = await openSite('')
+    const listClosed = () => FIRST_THREE.filter(host => getHost(host).files['/run/runbook-closed.db'])
+    const failToRestore = async () => {
+      load.fails = true
+      await type('restore --service db --yes-name site', 15)
+      expect(listClosed()).toEqual(FIRST_THREE)
+      load.fails = false
+    }
+    await type('backup create --yes', 0)
+    await failToRestore()
+    await type('restore --yes-name site', 0)
+    expect(listClosed()).toEqual([])
+    await failToRestore()
+    await type('apply --yes', 12)
+    edit(`${writePlaybook('')}accept: [{ code: RB1427, reason: test data }]\n`)
+    await type('apply --yes', 0)
+    expect(listClosed()).toEqual([])
   })
 
   it('is lost and restored in the drill that `new` writes', async () => {
