@@ -42,23 +42,7 @@ export const ALLOWED_OPERATIONS: { readonly [verdict in Verdict]: readonly Opera
   unknown: ['start'],
 }
 
-export const ADVICE_BY_VERDICT: { readonly [verdict in Verdict]: string } = {
-  none: 'nothing is installed: install first',
-  healthy: 'everything is healthy',
-  degraded:
-    'a replica is unhealthy: bring its host back, or let `runbook recover dtr-replica-loss` (its host answers) or dtr-node-loss (it does not) start it, or take it out and join it anew',
-  unwell:
-    'the database works, but most replicas are unhealthy: check what they share (storage, UCP, clocks, network) and do not remove any replica. `runbook recover` suggests a recipe',
-  'no-login':
-    'the database has its quorum, but UCP does not answer where the registry checks logins: bring that manager or balancer back, or let `runbook recover dtr-login-loss` give the registry another address; no replica needs a repair',
-  lost: 'the quorum is lost: bring nodes back (engine, network, disk); when they are gone for good, `runbook recover dtr-majority-loss`: emergency-repair from the best survivor, then join',
-  ghost:
-    'the registry lists a replica that no longer exists: remove its id through a healthy replica, then join it again (apply, or `runbook recover dtr-replica-loss`)',
-  unknown:
-    'the registry does not say who its members are: see `runbook status`, check its hosts and the login',
-}
-
-export function diagnoseRegistry(membership: DtrMembership): DtrDiagnosis {
+export function diagnoseDtrHealth(membership: DtrMembership): DtrDiagnosis {
   const listIdsInState = (state: ObservedMember['state']): readonly string[] =>
     membership.members.filter(member => member.state === state).map(member => member.id)
   const details = {
@@ -68,10 +52,10 @@ export function diagnoseRegistry(membership: DtrMembership): DtrDiagnosis {
     stoppedIds: listIdsInState('stopped'),
     healthyIds: listIdsInState('healthy'),
   }
-  return { verdict: classifyRegistryHealth(membership, details.healthyIds.length), ...details }
+  return { verdict: classifyDtrHealth(membership, details.healthyIds.length), ...details }
 }
 
-function classifyRegistryHealth(membership: DtrMembership, healthyCount: number): Verdict {
+function classifyDtrHealth(membership: DtrMembership, healthyCount: number): Verdict {
   const { database, members, installed, withVolumesOnly, unreadableHosts } = membership
   if (database === 'broken') return 'lost'
   if (database === 'no-login') return 'no-login'
@@ -105,6 +89,8 @@ export function describeDtrHealthVerdict(verdict: Verdict): string {
     none: 'not installed',
     unknown: 'not reporting its members',
     'no-login': 'unable to log users in',
+    unwell: 'unhealthy on most replicas',
+    ghost: 'listing a replica that no longer exists',
   }
   return phrases[verdict] ?? verdict
 }

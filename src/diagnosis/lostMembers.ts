@@ -3,7 +3,7 @@ import type { ProductHealth } from '../compile/product.ts'
 import type { HostName } from '../plan/step.ts'
 import { isReplicaAbsent } from './absentMembers.ts'
 import { type ObservedMember, findDtrMembership } from './dtrMembers.ts'
-import { diagnoseRegistry } from './dtrVerdict.ts'
+import { diagnoseDtrHealth } from './dtrVerdict.ts'
 import { listStoppedManagersDroppedBySwarm } from './givenUpAtRest.ts'
 import { diagnoseHost, wasGivenUp, getHaltReason } from './hosts.ts'
 import { isOrphanedNode, listKnownManagers } from './orphans.ts'
@@ -17,7 +17,7 @@ import { listSwarmNodes } from './swarmNodes.ts'
 
 export function assessDtr({ topology, facts }: RecoveryContext) {
   const membership = findDtrMembership(topology, facts)
-  return membership && { membership, diagnosis: diagnoseRegistry(membership) }
+  return membership && { membership, diagnosis: diagnoseDtrHealth(membership) }
 }
 
 /** Returns DTR's unhealthy members that the playbook neither lists nor marks for removal. */

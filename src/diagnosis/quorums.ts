@@ -20,7 +20,7 @@ import { buildNodeByNameCheck } from '../products/swarm/checks.ts'
 import { ucpPingQuery } from '../products/ucp/facts.ts'
 import { buildEtcdHealthCheck } from '../products/ucp/repair.ts'
 import { readDtrMembership } from './dtrMembers.ts'
-import { diagnoseRegistry } from './dtrVerdict.ts'
+import { diagnoseDtrHealth } from './dtrVerdict.ts'
 import { diagnoseHost, getHaltReason } from './hosts.ts'
 import { listSwarmManagersNotInPlaybook } from './nodesToRemove.ts'
 import { lacksManagerState } from './orphans.ts'
@@ -132,7 +132,7 @@ export function getDtrQuorums(topology: Topology, facts: Facts): readonly Quorum
     is,
   })
   const replicasWithoutStorage = acceptsWrites ? findReplicasWithStorageErrors(topology, facts) : []
-  const isUnwell = diagnoseRegistry(membership).verdict === 'unwell'
+  const isUnwell = diagnoseDtrHealth(membership).verdict === 'unwell'
   const buildUpCheck = (replica: ReplicaSpec): Check => {
     const { state, httpsPort: currentPort = replica.httpsPort } = findMember(replica) ?? {}
     // A DTR replica that lacks its copies of the database tables still answers pings, so check that it has the copies.

@@ -1,7 +1,6 @@
 import { getClusterSpec } from '../compile/clusterSpec.ts'
 import type { ProductHealth } from '../compile/product.ts'
 import { lookUpAnswer, type Facts } from '../plan/fact.ts'
-import type { HostName } from '../plan/step.ts'
 import { compareVersions } from '../plan/version.ts'
 import type { Topology } from '../playbook/topology.ts'
 import { describeFullDataRoot } from '../products/docker/dataRoot.ts'
@@ -80,19 +79,3 @@ const DEGRADED = { state: 'degraded', verdict: ['degraded'] } as const
 const QUORUM_LOST = { state: 'lost', verdict: ['lost majority'] } as const
 const NOT_INSTALLED = { state: 'absent', verdict: ['not installed'] } as const
 const UNKNOWN_HEALTH = { state: 'unknown', verdict: ['could not tell'] } as const
-
-export function listAdviceForSwarmOutages(
-  facts: Facts,
-  hosts: readonly HostName[],
-  section: 'ucp' | 'swarm' = 'ucp',
-): readonly string[] {
-  const locked = hosts.filter(host => getHaltReason(facts, host) === 'locked')
-  const broken = hosts.filter(host => getHaltReason(facts, host) === 'error')
-  const pending = hosts.filter(host => getHaltReason(facts, host) === 'pending')
-  const unlockAdvice = `the swarm is locked on ${locked.join(', ')}: \`runbook recover ${section}-locked FILE\`, or type \`docker swarm unlock\` there`
-  return [
-    ...(locked.length > 0 ? [unlockAdvice] : []),
-    ...broken.map(host => `the swarm on ${host} is in an error state: see \`journalctl -u docker\` there`),
-    ...pending.map(host => `${host} is reconnecting to the swarm: check again in half a minute`),
-  ]
-}

@@ -1,6 +1,6 @@
 import { getClusterSectionName, getClusterSpec } from '../../compile/clusterSpec.ts'
 import { diagnoseHost, getHaltReason, isActiveNode, isEngineStopped } from '../../diagnosis/hosts.ts'
-import { listAdviceForSwarmOutages } from '../../diagnosis/swarmHealth.ts'
+import { findSwarmOutage } from '../apply/swarm/nodeFindings.ts'
 import { type Finding, createFinding } from '../../findings/finding.ts'
 import { machineQuery } from '../../os/facts.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
@@ -147,7 +147,7 @@ function checkRunningCluster(topology: Topology, backupSet: BackupSet, facts: Fa
       const state = getHaltReason(facts, host) ?? (isActiveNode(facts, host) ? 'active' : 'pending')
       const message = `${host} is in a swarm (${state}), so a restore would create a second swarm`
       const help =
-        listAdviceForSwarmOutages(facts, [host], getClusterSectionName(topology))[0] ??
+        findSwarmOutage(facts, host, getClusterSectionName(topology))?.help ??
         `${KEEP_OR_DISCARD}, or \`docker swarm leave --force\` on ${host}`
       findings.push({ ...createFinding('RB0534', ['hosts', host], message, help), host })
     }

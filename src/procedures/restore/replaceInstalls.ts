@@ -2,7 +2,7 @@
 import { getClusterSpec } from '../../compile/clusterSpec.ts'
 import type { Context, StepPlanner } from '../../compile/product.ts'
 import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
-import { diagnoseRegistry } from '../../diagnosis/dtrVerdict.ts'
+import { diagnoseDtrHealth } from '../../diagnosis/dtrVerdict.ts'
 import { checkHolds } from '../../plan/check.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { KindName } from '../../plan/names.gen.ts'
@@ -160,6 +160,6 @@ export function mustSkipImageSnapshotRestore(
     buildSnapshotPendingCheck(pickFirstReplicaHost(topology, source.set), source),
     facts,
   )
-  const { verdict } = diagnoseRegistry(readDtrMembership(dtrTopology, facts))
+  const { verdict } = diagnoseDtrHealth(readDtrMembership(dtrTopology, facts))
   return VERDICTS_OF_RUNNING_DTR.includes(verdict) && !isOwedByInterruptedRestore
 }

@@ -1,7 +1,7 @@
 /** DTR as its clients meet it, and what is wrong with its replicas. */
 import type { DataItem, ClientEndpoint, Problem, Service } from '../../compile/endpoint.ts'
 import { type DtrMembership, isDtrGone, readDtrMembership } from '../../diagnosis/dtrMembers.ts'
-import { diagnoseRegistry } from '../../diagnosis/dtrVerdict.ts'
+import { diagnoseDtrHealth } from '../../diagnosis/dtrVerdict.ts'
 import { diagnoseHost } from '../../diagnosis/hosts.ts'
 import { getDtrQuorums } from '../../diagnosis/quorums.ts'
 import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
@@ -77,7 +77,7 @@ function inferFromReplicas({ topology, dtr }: DtrTopology, facts: Facts, members
   // After a cutover, DTR's name leads to another registry.
   const isReplaced = topology.loadBalancer?.dtr?.servedBy !== undefined
   const hasFailed =
-    ['lost', 'no-login'].includes(diagnoseRegistry(membership).verdict) ||
+    ['lost', 'no-login'].includes(diagnoseDtrHealth(membership).verdict) ||
     (health.filter(one => one !== false).length <= health.length / 2 && !health.includes(true)) ||
     hasLeader(topology, facts) === false
   if (isOpen === false || (hasFailed && !isReplaced)) return NO_REQUEST_WORKS
@@ -110,7 +110,7 @@ export function listDtrProblems(topology: Topology, facts: Facts): readonly Prob
   if (!dtrTopology) return []
   const membership = readDtrMembership(dtrTopology, facts)
   const { members, installed, leftovers, unreadableHosts, failingManagers } = membership
-  const { verdict, hasEvenReplicaCount } = diagnoseRegistry(membership)
+  const { verdict, hasEvenReplicaCount } = diagnoseDtrHealth(membership)
   const { replicas } = dtrTopology.dtr
   const blame = (hosts: readonly { readonly host: string }[], text: string): readonly Problem[] =>
     hosts.map(({ host }) => ({ host, text }))

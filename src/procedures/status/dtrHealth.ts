@@ -2,7 +2,7 @@ import type { ProductHealth } from '../../compile/product.ts'
 import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
 import {
   ALLOWED_OPERATIONS,
-  diagnoseRegistry,
+  diagnoseDtrHealth,
   type DtrDiagnosis,
   type Verdict,
 } from '../../diagnosis/dtrVerdict.ts'
@@ -36,7 +36,7 @@ export function assessDtrHealth(topology: Topology, facts: Facts): ProductHealth
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) throw new Error('the playbook wants no registry')
   const membership = readDtrMembership(dtrTopology, facts)
-  const diagnosis = diagnoseRegistry(membership)
+  const diagnosis = diagnoseDtrHealth(membership)
   const { verdict, hasEvenReplicaCount, leftoverIds } = diagnosis
   const memberVersions = membership.members.map(({ version }) => version).filter(version => version !== '')
   const fallbackVersions = membership.version === undefined ? [] : [membership.version]

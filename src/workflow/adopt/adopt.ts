@@ -1,7 +1,7 @@
 import { fetchAndMaskSecrets } from '../../adapters/secrets/secrets.ts'
 import { CommandError } from '../../adapters/terminal/exit.ts'
 import type { Io } from '../../adapters/terminal/io.ts'
-import { listAdviceForSwarmOutages } from '../../diagnosis/swarmHealth.ts'
+import { findSwarmOutage } from '../../procedures/apply/swarm/nodeFindings.ts'
 import { getProperty } from '../../os/text.ts'
 import { factKey, type Facts } from '../../plan/fact.ts'
 import type { FactRef, HostName } from '../../plan/step.ts'
@@ -226,7 +226,7 @@ function createNotManagerError(address: string, facts: Facts): CommandError {
       'bring managers back first',
     )
   const state = getProperty(swarm, 'state')
-  const [advice] = listAdviceForSwarmOutages(facts, [address])
+  const advice = findSwarmOutage(facts, address, 'ucp')?.help
   if (advice !== undefined)
     return new CommandError(
       'refused',

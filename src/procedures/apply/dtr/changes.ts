@@ -6,7 +6,7 @@ import {
   type ObservedMember,
   type LeftoverReplica,
 } from '../../../diagnosis/dtrMembers.ts'
-import { diagnoseRegistry, type DtrDiagnosis } from '../../../diagnosis/dtrVerdict.ts'
+import { diagnoseDtrHealth, type DtrDiagnosis } from '../../../diagnosis/dtrVerdict.ts'
 import { contradictsExpectedJson } from '../../../plan/check.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
 import { isVersionAtLeast } from '../../../plan/version.ts'
@@ -122,7 +122,7 @@ export function computeDtrChanges(dtrTopology: DtrTopology, facts: Facts): DtrCh
     membership,
     settings,
     areSettingsUnreadable,
-    diagnosis: diagnoseRegistry(membership),
+    diagnosis: diagnoseDtrHealth(membership),
     unhealthyToRemove,
     blockingMembers: leaving.filter(needsHost),
     healthyToRemove: leaving.filter(member => !needsHost(member)),

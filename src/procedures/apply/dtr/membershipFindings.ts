@@ -2,12 +2,7 @@ import {
   findUnlistedInstalledReplicas,
   mayHaveReplicaOnStoppedEngine,
 } from '../../../diagnosis/dtrMembers.ts'
-import {
-  describeDtrHealthVerdict,
-  ADVICE_BY_VERDICT,
-  type Verdict,
-  ALLOWED_OPERATIONS,
-} from '../../../diagnosis/dtrVerdict.ts'
+import { describeDtrHealthVerdict, type Verdict, ALLOWED_OPERATIONS } from '../../../diagnosis/dtrVerdict.ts'
 import { type Finding, createFinding } from '../../../findings/finding.ts'
 import { lookUpAnswer } from '../../../plan/fact.ts'
 import type { FactRef } from '../../../plan/step.ts'
@@ -51,6 +46,8 @@ function checkDatabaseNotices(observed: ObservedDtr): readonly Finding[] {
   )
 }
 
+const SEE_STATUS = '`runbook status FILE` shows what is wrong with each replica, and how to repair it'
+
 function checkLostMajority({ dtr, changes, facts }: ObservedDtr): readonly Finding[] {
   if (changes.diagnosis.verdict !== 'lost') return []
   const stoppedHosts = dtr.replicas
@@ -64,7 +61,7 @@ function checkLostMajority({ dtr, changes, facts }: ObservedDtr): readonly Findi
   const help =
     volumeHosts.length > 0
       ? '`runbook recover dtr-majority-loss` rebuilds the registry from these volumes; remove the volumes dtr-* only if the data is not needed or you will restore a backup'
-      : ADVICE_BY_VERDICT.lost
+      : SEE_STATUS
   if (stoppedHosts.length > 0) {
     const message = `the registry has lost its quorum; ${stoppedHosts.join(', ')} can be started, which apply tries first`
     return [createFinding('RB0884', path, message, help)]
@@ -198,7 +195,7 @@ function suggestFixForRegistryState(verdict: Verdict, { membership, unlistedRepl
   )
   return unhealthyMember
     ? `member ${unhealthyMember.id} is unhealthy and no longer in the playbook: list it under 'absent: {replicas: ["${unhealthyMember.id}"]}' or use --prune`
-    : ADVICE_BY_VERDICT[verdict]
+    : SEE_STATUS
 }
 
 export function allowsRemovingMembers({ prune, absent }: Topology): boolean {

@@ -1,7 +1,6 @@
 import { type ClusterSpec, getClusterSectionName } from '../../../compile/clusterSpec.ts'
 import { getHaltReason } from '../../../diagnosis/hosts.ts'
 import { findNodesToRemove } from '../../../diagnosis/nodesToRemove.ts'
-import { listAdviceForSwarmOutages } from '../../../diagnosis/swarmHealth.ts'
 import { listSwarmNodes } from '../../../diagnosis/swarmNodes.ts'
 import type { Finding } from '../../../findings/finding.ts'
 import { lookUpAnswer, type Facts } from '../../../plan/fact.ts'
@@ -9,6 +8,7 @@ import type { HostName } from '../../../plan/step.ts'
 import type { Topology } from '../../../playbook/topology.ts'
 import { engineQuery } from '../../../products/docker/engineState.ts'
 import { classifyNodeState } from '../../../products/docker/nodeState.ts'
+import { findSwarmOutage } from './nodeFindings.ts'
 
 /**
  * Reports that adding a manager is unsafe while another manager is down.
@@ -53,7 +53,7 @@ export function checkJoinKeepsQuorum(
   ].join(' and ')
   const offline = down.filter(name => getHaltReason(facts, name) === undefined)
   const section = getClusterSectionName(topology)
-  const advice = [...listAdviceForSwarmOutages(facts, down, section)]
+  const advice = down.flatMap(host => findSwarmOutage(facts, host, section)?.help ?? [])
   if (unknown.length > 0) advice.push('the node states should be known within a minute: try again then')
   if (offline.length > 0)
     advice.push(

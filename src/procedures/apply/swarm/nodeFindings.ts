@@ -11,30 +11,34 @@ import { getSwarmField } from '../../../products/docker/engineState.ts'
 
 /** Reports swarm nodes that are locked, failed or pending. No step replaces them, as they may hold the last copy of the cluster's data. */
 export function checkSwarmOutages(topology: Topology, facts: Facts): readonly Finding[] {
-  return diagnoseSwarm(topology, facts).halted.flatMap((host): readonly Finding[] => {
-    const outage = getHaltReason(facts, host)
-    if (outage === undefined) return []
-    const error = getSwarmField(facts, host, 'error')
-    const errorSuffix = error ? `: ${error}` : ''
-    const { code, message, help } = {
-      pending: {
-        code: 'RB0812' as const,
-        message: `${host} is a swarm node, but has not reconnected to the swarm yet (its state is pending)`,
-        help: `try again in half a minute. If the node is still pending, check that host ${host} can reach port 2377 on the managers, and read its Docker log: journalctl -u docker`,
-      },
-      locked: {
-        code: 'RB0810' as const,
-        message: `the swarm on ${host} is locked${errorSuffix}`,
-        help: `unlock the swarm with runbook recover ${getClusterSectionName(topology)}-locked FILE, or by hand on host ${host}: docker swarm unlock`,
-      },
-      error: {
-        code: 'RB0811' as const,
-        message: `the swarm on ${host} is in an error state${errorSuffix}`,
-        help: `find the cause with journalctl -u docker on ${host}; after fixing it, run systemctl restart docker`,
-      },
-    }[outage]
-    return [{ severity: 'error', path: ['hosts', host], host, code, message, help }]
-  })
+  const section = getClusterSectionName(topology)
+  return diagnoseSwarm(topology, facts).halted.flatMap(host => findSwarmOutage(facts, host, section) ?? [])
+}
+
+/** Returns the finding for a node that is locked, failed or pending. Other refusals that such a node causes repeat its help. */
+export function findSwarmOutage(facts: Facts, host: HostName, section: string): Finding | undefined {
+  const outage = getHaltReason(facts, host)
+  if (outage === undefined) return undefined
+  const error = getSwarmField(facts, host, 'error')
+  const errorSuffix = error ? `: ${error}` : ''
+  const { code, message, help } = {
+    pending: {
+      code: 'RB0812' as const,
+      message: `${host} is a swarm node, but has not reconnected to the swarm yet (its state is pending)`,
+      help: `try again in half a minute. If the node is still pending, check that host ${host} can reach port 2377 on the managers, and read its Docker log: journalctl -u docker`,
+    },
+    locked: {
+      code: 'RB0810' as const,
+      message: `the swarm on ${host} is locked${errorSuffix}`,
+      help: `unlock the swarm with runbook recover ${section}-locked FILE, or by hand on host ${host}: docker swarm unlock`,
+    },
+    error: {
+      code: 'RB0811' as const,
+      message: `the swarm on ${host} is in an error state${errorSuffix}`,
+      help: `find the cause with journalctl -u docker on ${host}; after fixing it, run systemctl restart docker`,
+    },
+  }[outage]
+  return { severity: 'error', path: ['hosts', host], host, code, message, help }
 }
 
 /** Reports a swarm that cannot elect a leader, because at least half of its managers were rebuilt or cannot be asked. */

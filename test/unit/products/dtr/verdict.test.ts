@@ -2,8 +2,7 @@ import { expect, it } from 'vitest'
 import type { DtrMembership, ObservedMember } from '../../../../src/diagnosis/dtrMembers.ts'
 import {
   ALLOWED_OPERATIONS,
-  diagnoseRegistry,
-  ADVICE_BY_VERDICT,
+  diagnoseDtrHealth,
   classifyHealthByCounts,
 } from '../../../../src/diagnosis/dtrVerdict.ts'
 
@@ -35,24 +34,24 @@ const census = (
 })
 
 it('has one word for every registry', () => {
-  const word = (...states: readonly ObservedMember['state'][]) => diagnoseRegistry(census(states)).verdict
+  const word = (...states: readonly ObservedMember['state'][]) => diagnoseDtrHealth(census(states)).verdict
   expect(word('healthy', 'healthy', 'healthy')).toBe('healthy')
   expect(word('healthy', 'healthy', 'stopped')).toBe('degraded')
   expect(word('healthy', 'healthy', 'failed')).toBe('degraded')
   expect(word('healthy', 'healthy', 'ghost')).toBe('ghost')
   expect(word('healthy', 'failed', 'ghost')).toBe('lost')
   expect(word('healthy', 'failed')).toBe('lost')
-  expect(diagnoseRegistry(census(['healthy', 'healthy'])).hasEvenReplicaCount).toBe(true)
-  expect(diagnoseRegistry(census([], { database: 'silent' })).verdict).toBe('none')
-  expect(diagnoseRegistry(census([], { database: 'broken' })).verdict).toBe('lost')
-  expect(diagnoseRegistry(census([], { database: 'refused' })).verdict).toBe('unknown')
+  expect(diagnoseDtrHealth(census(['healthy', 'healthy'])).hasEvenReplicaCount).toBe(true)
+  expect(diagnoseDtrHealth(census([], { database: 'silent' })).verdict).toBe('none')
+  expect(diagnoseDtrHealth(census([], { database: 'broken' })).verdict).toBe('lost')
+  expect(diagnoseDtrHealth(census([], { database: 'refused' })).verdict).toBe('unknown')
   // It takes writes, so its majority is there: something else makes them ill.
-  expect(diagnoseRegistry(census(['healthy', 'failed', 'failed'], { acceptsWrites: true })).verdict).toBe(
+  expect(diagnoseDtrHealth(census(['healthy', 'failed', 'failed'], { acceptsWrites: true })).verdict).toBe(
     'unwell',
   )
   const part = { running: false, containers: 9, up: 0, volumes: 5, version: '2.7.6' }
   const carried = [{ ...part, id: 'a', host: 'a' }]
-  expect(diagnoseRegistry(census([], { database: 'silent', installed: carried })).verdict).toBe('unknown')
+  expect(diagnoseDtrHealth(census([], { database: 'silent', installed: carried })).verdict).toBe('unknown')
 })
 
 it('needs floor(n/2)+1, for every number of members', () => {
@@ -76,6 +75,4 @@ it('allows only what the state of its members permits', () => {
   expect(may('emergency-repair')).toEqual(['lost'])
   expect(may('backup')).toEqual(['healthy', 'degraded', 'ghost'])
   expect(may('install')).toEqual(['none'])
-  for (const verdict of Object.keys(ALLOWED_OPERATIONS) as (keyof typeof ALLOWED_OPERATIONS)[])
-    expect(ADVICE_BY_VERDICT[verdict].length).toBeGreaterThan(10)
 })
