@@ -7,7 +7,6 @@ export const emptyProduct: Omit<Product, 'name' | 'wanted'> = {
   planners: { converge: () => [] },
   quorums: () => [],
   healthy: () => [],
-  status: () => [],
   rules: () => [],
   findings: () => [],
   kinds: [],

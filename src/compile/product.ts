@@ -4,7 +4,7 @@ import type { KindDoc } from '../plan/kind.ts'
 import type { Check, FactRef, ChangeHandler, Json, Quorum, Step, StepId } from '../plan/step.ts'
 import type { Topology } from '../playbook/topology.ts'
 import type { Member } from './member.ts'
-import type { DowntimeQuery, DataItem, ClientEndpoint, Problem } from './endpoint.ts'
+import type { DowntimeQuery, DataItem, ClientEndpoint } from './endpoint.ts'
 
 /** The input for building a product's steps: the resolved playbook, and the facts read from the hosts. */
 export interface Context {
@@ -66,14 +66,9 @@ export interface Product {
   readonly serves?: (topology: Topology) => readonly ClientEndpoint[]
   /** The data that the product keeps. `status` and backups read it. */
   readonly holds?: (topology: Topology) => readonly DataItem[]
-  /** Says what is wrong, the likeliest cause first. */
-  readonly listProblems?: (topology: Topology, facts: Facts) => readonly Problem[]
   readonly listDowntimeQueries?: (topology: Topology, facts: Facts) => readonly DowntimeQuery[]
-  /** Checks that pass when the product is healthy. */
+  /** Checks that pass once the product is as declared. Their queries are asked for every plan. */
   healthy(topology: Topology): readonly Check[]
-  status(topology: Topology, facts: Facts): readonly StatusRow[]
-  /** Returns the product's overall health for `runbook status`. If omitted, only the product's detail rows are shown. */
-  readonly health?: (topology: Topology, facts: Facts) => ProductHealth | readonly ProductHealth[]
   /** Returns extra host queries for `runbook status`. Plans exclude them, because answers such as ages change over time. */
   readonly listStatusQueries?: (topology: Topology, facts: Facts) => readonly FactRef[]
   /** Returns the status queries that a healthy cluster will need. They are sent with the plan's queries, to save a round. */

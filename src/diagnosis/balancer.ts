@@ -12,8 +12,13 @@ import { isRegistryRolloutUnfinished } from '../products/registry/rollout.ts'
 import { listMachines } from './machines.ts'
 import type { RecoveryContext } from './recoveryContext.ts'
 import { withoutLostHosts } from './remainingTopology.ts'
-import type { Group, MemberState } from './nextMove.ts'
+import type { Group, MemberCondition, MemberState } from './nextMove.ts'
 import type { ReplacedMachine } from './successors.ts'
+import { checkFails } from '../plan/check.ts'
+import { buildInServiceChecks } from '../products/balancer/drain.ts'
+import { isBalancerRunning } from '../products/balancer/front.ts'
+import type { Pool } from '../products/balancer/pool.ts'
+import { balancerPrograms } from '../products/balancer/programs.ts'
 
 /**
  * True if a server is missing from a load balancer, or is drained there.
@@ -83,8 +88,38 @@ export function readBalancers(
     if (lacksServer) return 'faulty'
     return states.includes('unknown') ? 'unknown' : 'up'
   }
+  const describe = (host: HostName): MemberCondition => {
+    if (!spec || spec.kind === 'external') return {}
+    const isDown = isBalancerRunning(spec, host, facts) === false
+    const keepalived = {
+      fact: 'os.service',
+      host,
+      args: { name: 'keepalived' },
+      is: { active: true },
+    } as const
+    return {
+      reason: isDown ? `${balancerPrograms[spec.kind].label} does not run` : undefined,
+      isOutOfService: spec.address !== undefined && checkFails(keepalived, facts),
+    }
+  }
   return {
-    members: hosts.map(host => ({ host, isWanted: true, isListed: true, state: readState(host) })),
+    members: hosts.map(host => ({
+      host,
+      isWanted: true,
+      isListed: true,
+      state: readState(host),
+      ...describe(host),
+    })),
     quorum: 'none',
   }
+}
+
+/** True if a balancer is seen to send this host no clients of the product. */
+export function isSkippedByBalancer(
+  topology: Topology,
+  facts: Facts,
+  host: HostName,
+  product: Pool['product'],
+): boolean {
+  return buildInServiceChecks(topology, facts, host, [product]).some(check => checkFails(check, facts))
 }

@@ -7,16 +7,22 @@ import { readReplicas } from './replicaGroup.ts'
 import { readRegistryMembers } from './registry.ts'
 import { readBalancers } from './balancer.ts'
 import type { HostName } from '../plan/step.ts'
+import { readEngines } from './engines.ts'
+import { readUcpMembers } from './ucpGroup.ts'
 
-export type GroupName = 'managers' | 'workers' | 'replicas' | 'registry' | 'balancers'
+export type GroupName = 'engines' | 'managers' | 'workers' | 'ucp' | 'replicas' | 'registry' | 'balancers'
 
 /** A group that the playbook does not have has no members. */
 export type Groups = { readonly [name in GroupName]: Group }
 
 export function readGroups(context: RecoveryContext): Groups {
+  const managers = readManagers(context)
+  const workers = readWorkers(context)
   const groups = {
-    managers: readManagers(context),
-    workers: readWorkers(context),
+    engines: readEngines(context.topology, context.facts),
+    managers,
+    workers,
+    ucp: readUcpMembers(context, managers, workers),
     replicas: readReplicas(context),
     registry: readRegistryMembers(context),
   }
@@ -29,4 +35,12 @@ export function readGroups(context: RecoveryContext): Groups {
 export function listNewcomers({ members }: Pick<Group, 'members'>): readonly HostName[] {
   const isNew = ({ isListed, state }: GroupMember) => !isListed && state !== 'silent' && state !== 'outdated'
   return members.filter(isNew).map(({ host }) => host)
+}
+
+/** Lists the playbook's hosts with a member that is seen to be down, gone or out of service. */
+export function listHostsOfBrokenMembers(groups: Groups): readonly HostName[] {
+  const isBroken = ({ state, isOutOfService }: GroupMember) =>
+    isOutOfService === true || state === 'stopped' || state === 'locked' || state === 'empty'
+  const wanted = Object.values(groups).flatMap(({ members }) => members.filter(({ isWanted }) => isWanted))
+  return wanted.filter(isBroken).map(({ host }) => host)
 }

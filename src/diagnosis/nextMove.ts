@@ -14,9 +14,28 @@ import type { HostName } from '../plan/step.ts'
  */
 export type MemberState = 'up' | 'faulty' | 'stopped' | 'locked' | 'empty' | 'outdated' | 'silent' | 'unknown'
 
-export interface GroupMember {
+/** What is known of a member beside its state. No move depends on it. */
+export interface MemberCondition {
+  readonly version?: string | undefined
+  /** What is wrong with it, in an operator's words. A member that is up may have a reason too, such as a full disk. */
+  readonly reason?: string | undefined
+  /** True if the reason explains no other failure, as when all managers lack a leader. It is then not named as a cause. */
+  readonly isMinor?: boolean
+  /** Something else that was seen, and that is no fault by itself. */
+  readonly remark?: string | undefined
+  /** True if a query about it got no answer. By default, that holds for a silent or unknown member without a reason. */
+  readonly isUnchecked?: boolean
+  /** The result of its own health request. Undefined if it has none, or could not be asked. */
+  readonly isServing?: boolean | undefined
+  /** True if it is seen to take no part in its group's work, whatever its state. */
+  readonly isOutOfService?: boolean
+}
+
+export interface GroupMember extends MemberCondition {
   /** Its name in the playbook, or else the word by which its group or the record knows it. */
   readonly host: HostName
+  /** The id of a member that has one beside its host's name. */
+  readonly id?: string | undefined
   readonly isWanted: boolean
   /** True if the group counts on it. A member that has never joined is not listed, and so is not lost. */
   readonly isListed: boolean

@@ -1,7 +1,7 @@
 /** The swarm's managers and workers as groups. */
 
 import type { RecoveryContext } from './recoveryContext.ts'
-import type { Group, GroupMember, MemberState } from './nextMove.ts'
+import type { Group, GroupMember, MemberCondition, MemberState } from './nextMove.ts'
 import { listClusterManagers, getClusterSpec } from '../compile/clusterSpec.ts'
 import { diagnoseSwarm } from './swarm.ts'
 import {
@@ -20,6 +20,8 @@ import { reportsNoSwarm, diagnoseHost, isEngineStopped } from './hosts.ts'
 import { isMissingFromNodeList } from './swarmNodes.ts'
 import type { HostName } from '../plan/step.ts'
 import { classifyNodeState } from '../products/docker/nodeState.ts'
+import { describeClosedNode, listClosedNodes } from './closedNodes.ts'
+import { ENGINE_IS_STOPPED } from './engines.ts'
 
 export function readManagers(context: RecoveryContext): Group {
   const { topology, facts } = context
@@ -37,7 +39,16 @@ export function readManagers(context: RecoveryContext): Group {
     const staysOff =
       voters.length === 0 && !topology.docker.hosts.includes(host) && isEngineStopped(facts, host)
     const state = hasNoVote ? 'empty' : staysOff ? 'silent' : readNodeState(context, host, removed)
-    return { host, isWanted: wanted.includes(host), isListed, state }
+    const { is, seesLeader } = diagnoseHost(facts, host)
+    const isOutOfService = is !== 'unknown' && !seesLeader
+    return {
+      host,
+      isWanted: wanted.includes(host),
+      isListed,
+      state,
+      isOutOfService,
+      ...describeNode(context, host),
+    }
   })
   // The old node of a rebuilt host stays until it is removed: beside its new one, or as a worker after a quorum's rebuild.
   const oldNodes = findNodesToRemove(topology, facts)
@@ -66,6 +77,7 @@ export function readWorkers(context: RecoveryContext): Group {
     isWanted: true,
     isListed: !isMissingFromNodeList(nodes, host),
     state: readNodeState(context, host, removed),
+    ...describeNode(context, host),
   }))
   return { members, quorum: 'none' }
 }
@@ -105,6 +117,39 @@ function readNodeState(
   if (is === 'asleep' || is === 'unreadable') return 'stopped'
   if (isDown) return 'faulty'
   return is === 'unknown' ? 'unknown' : 'up'
+}
+
+const HALT_REASONS = {
+  locked: 'its swarm is locked',
+  error: 'its swarm is in error',
+  pending: 'on its way back into the swarm',
+} as const
+
+function describeNode({ topology, facts }: RecoveryContext, host: HostName): MemberCondition {
+  const { quorum, nodes, givenUp, downNodes } = diagnoseSwarm(topology, facts)
+  const node = diagnoseHost(facts, host)
+  if (node.engine === 'stopped') return { reason: ENGINE_IS_STOPPED, isUnchecked: nodes.length === 0 }
+  if (node.is === 'halted') return { reason: HALT_REASONS[node.why] }
+  if (node.is === 'empty') return { reason: 'in no swarm, like a new or wiped host' }
+  if (node.is === 'givenUp')
+    return {
+      reason:
+        'given up by a recovery, but running again, which can form a second swarm. Stop Docker there now',
+    }
+  if (givenUp.includes(host)) return { reason: 'removed from the swarm by a recovery' }
+  if (downNodes.includes(host)) return { reason: 'no contact with the swarm' }
+  if (node.runsAsManager && !node.seesLeader) return { reason: 'sees no leader', isMinor: true }
+  if (quorum === 'absent') return { reason: "none of the playbook's managers leads a swarm", isMinor: true }
+  const { availability } = nodes.find(one => one.hostname === host && classifyNodeState(one) === 'up') ?? {}
+  if (availability === undefined) return { isUnchecked: true }
+  const blocking = listClosedNodes(topology, facts).find(
+    one => one.host === host && one.replica === 'blocked',
+  )
+  if (blocking) return { reason: describeClosedNode(blocking) }
+  const seen = availability === 'active' ? 'ready' : `ready, ${availability}`
+  const isAsWanted = availability === (topology.swarm?.nodes?.[host]?.availability ?? 'active')
+  // The leader's list vouches for a node that has not answered itself.
+  return isAsWanted ? { remark: seen, isUnchecked: false } : { reason: seen, isMinor: true }
 }
 
 /** Returns the managers that Docker's autolock has locked. Skips hosts that this swarm does not list: they may be in another swarm. */

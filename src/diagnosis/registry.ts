@@ -1,9 +1,13 @@
 import { objectOrEmpty } from '../os/text.ts'
 import { lookUpAnswer, type Facts } from '../plan/fact.ts'
 import type { HostName } from '../plan/step.ts'
-import type { Topology } from '../playbook/topology.ts'
-import { registryMemberQuery } from '../products/registry/facts.ts'
-import { listRegistryHostsInRestartOrder, hasIncompatibleSettings } from '../products/registry/rollout.ts'
+import type { RegistrySpec, Topology } from '../playbook/topology.ts'
+import { getUrlScheme, registryMemberQuery } from '../products/registry/facts.ts'
+import {
+  listRegistryHostsInRestartOrder,
+  hasIncompatibleSettings,
+  type MemberState as RolloutState,
+} from '../products/registry/rollout.ts'
 import { storageMarkersQuery } from '../products/storage/facts.ts'
 import { storageStatus } from '../products/storage/status.ts'
 import { toDirectlyAccessibleStorage, replicaHosts } from '../products/storage/target.ts'
@@ -11,6 +15,10 @@ import type { RecoveryContext } from './recoveryContext.ts'
 import { withoutLostHosts } from './remainingTopology.ts'
 import { type Group, type GroupMember, type MemberState, listListed } from './nextMove.ts'
 import { listServersInBalancers, listPoolEntries } from '../products/balancer/facts.ts'
+import { checkHolds } from '../plan/check.ts'
+import { buildRestartFinishedCheck } from '../products/registry/desiredState.ts'
+import { runningQuery } from '../products/registry/running.ts'
+import { isSkippedByBalancer } from './balancer.ts'
 
 const NO_HTTP_ANSWER = 0
 
@@ -40,11 +48,20 @@ export function readRegistryMembers({
       if (member.state === 'out') return 'faulty'
       return hasIncompatibleSettings(registry, member) ? 'outdated' : 'up'
     }
+    // No repair moves a running member to another port. One that is out of service may get the others' URL scheme.
+    const { oldEndpoint } = member
+    const awaitsEdit =
+      oldEndpoint !== undefined && (member.state === 'serving' || oldEndpoint.port !== registry.port)
+    const getsNoClients = answer?.serves === false || isSkippedByBalancer(topology, facts, host, 'registry')
     return {
       host,
       isWanted: true,
       isListed: known.includes(host) || (answer !== null && !isRetired),
       state: readState(),
+      version: answer?.version,
+      reason: explainRegistryFault(registry, facts, member),
+      isServing: answer === null ? false : answer?.serves,
+      isOutOfService: answer?.readOnly === true || (getsNoClients && !awaitsEdit),
     }
   })
   const former = listPoolEntries(topology, facts, 'registry')
@@ -68,6 +85,28 @@ export function readRegistryMembers({
     isBlocked: withoutStorage.length > 0,
     withoutStorage,
   }
+}
+
+/** A member that only a balancer keeps out of service has no fault of its own. The balancer's rows name it. */
+function explainRegistryFault(
+  spec: RegistrySpec,
+  facts: Facts,
+  { host, oldEndpoint, hasOldSecret }: RolloutState,
+): string | undefined {
+  const answer = lookUpAnswer(registryMemberQuery(spec, host), facts)
+  if (!answer) return answer === null ? 'the registry is not installed' : undefined
+  if (oldEndpoint)
+    return `the registry serves ${oldEndpoint.scheme} on port ${oldEndpoint.port}; the playbook says ${getUrlScheme(spec)} on ${spec.port}`
+  if (answer.code === NO_HTTP_ANSWER) return 'the registry does not answer'
+  if (!answer.serves) return `the registry answers HTTP ${answer.code}`
+  if (answer.readOnly) return 'the registry is read-only, and refuses pushes'
+  // Members that all have the earlier secret work together.
+  const isBehind =
+    hasOldSecret && spec.hosts.some(other => lookUpAnswer(runningQuery(spec, other), facts)?.sameSecret)
+  if (isBehind) return "the registry runs with another secret than the playbook's"
+  if (!answer.loaded) return 'the registry runs with older files'
+  const wasInterrupted = checkHolds({ ...buildRestartFinishedCheck(host), is: {} }, facts)
+  return wasInterrupted ? "the registry's last restart did not finish" : undefined
 }
 
 /**

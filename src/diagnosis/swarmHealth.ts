@@ -1,51 +1,38 @@
-import { getClusterSpec } from '../compile/clusterSpec.ts'
+import { getClusterSpec, listClusterManagers } from '../compile/clusterSpec.ts'
 import type { ProductHealth } from '../compile/product.ts'
-import { lookUpAnswer, type Facts } from '../plan/fact.ts'
-import { compareVersions } from '../plan/version.ts'
+import type { Facts } from '../plan/fact.ts'
 import type { Topology } from '../playbook/topology.ts'
-import { describeFullDataRoot } from '../products/docker/dataRoot.ts'
-import { engineQuery } from '../products/docker/engineState.ts'
 import { classifyNodeState } from '../products/docker/nodeState.ts'
-import { getHaltReason, diagnoseHost } from './hosts.ts'
+import { findManagersWithQuorum, getHaltReason, diagnoseHost } from './hosts.ts'
 import { diagnoseSwarm } from './swarm.ts'
+import { readEngines } from './engines.ts'
+import type { Group } from './nextMove.ts'
 
 type Verdict = Pick<ProductHealth, 'state' | 'verdict'>
 
-export function collectEngineVersions(
-  topology: Topology,
-  facts: Facts,
-): Pick<ProductHealth, 'versions' | 'wanted'> {
-  const engines = topology.docker.hosts.map(host => lookUpAnswer(engineQuery(topology, host), facts))
-  const versions = [...new Set(engines.flatMap(engine => engine?.version ?? []))]
-  return { versions: versions.sort(compareVersions), wanted: topology.docker.version }
-}
+const LABELS = {
+  healthy: 'healthy',
+  degraded: 'degraded',
+  lost: 'lost majority',
+  absent: 'not installed',
+  unknown: 'could not tell',
+} as const
 
-/** Reports the health of the Docker Engines. With UCP, the report also covers the swarm. */
-export function assessDockerHealth(topology: Topology, facts: Facts): ProductHealth {
-  const hasSeparateSwarmReport = topology.swarm !== undefined
-  const verdict = hasSeparateSwarmReport ? assessEngines(topology, facts) : assessSwarm(topology, facts)
-  const isAnyDiskFull = topology.docker.hosts.some(host => describeFullDataRoot(host, facts) !== undefined)
-  return {
-    product: 'Docker Engine',
-    ...collectEngineVersions(topology, facts),
-    ...(verdict.state === 'healthy' && isAnyDiskFull ? DEGRADED : verdict),
-  }
-}
+export const toVerdict = (state: ProductHealth['state']): Verdict => ({ state, verdict: [LABELS[state]] })
 
-function assessEngines(topology: Topology, facts: Facts): Verdict {
-  const engines = topology.docker.hosts.map(host => lookUpAnswer(engineQuery(topology, host), facts))
-  if (engines.some(engine => engine?.running === false)) return DEGRADED
-  if (engines.includes(undefined)) return UNKNOWN_HEALTH
-  return engines.includes(null) ? NOT_INSTALLED : HEALTHY
+export function assessEngines({ members }: Group): Verdict {
+  const states = members.map(({ state }) => state)
+  if (states.includes('stopped')) return toVerdict('degraded')
+  if (states.includes('unknown')) return toVerdict('unknown')
+  return toVerdict(states.includes('empty') ? 'absent' : 'healthy')
 }
 
 /** Assesses swarm health. Quorum counts as lost only if the responding managers see no leader. */
 export function assessSwarm(topology: Topology, facts: Facts): Verdict {
   const { managers = [], workers = [] } = getClusterSpec(topology) ?? {}
-  if (managers.length === 0) return assessEngines(topology, facts)
+  if (managers.length === 0) return assessEngines(readEngines(topology, facts))
   const swarm = diagnoseSwarm(topology, facts)
-  if (swarm.quorum !== 'held')
-    return { absent: NOT_INSTALLED, unknown: UNKNOWN_HEALTH, lost: QUORUM_LOST }[swarm.quorum]
+  if (swarm.quorum !== 'held') return toVerdict(swarm.quorum)
   const nodes = listNamedNodes(topology, facts)
   const otherManagers = nodes.flatMap(node => (node.role === 'manager' ? node.hostname : []))
   const isNodeOut =
@@ -58,9 +45,9 @@ export function assessSwarm(topology: Topology, facts: Facts): Verdict {
   )
   if (hasEvenManagerCount(topology, facts))
     return { state: 'degraded', verdict: [isNodeOut ? 'degraded' : 'healthy', 'even'] }
-  if (isNodeOut || isEngineDown) return DEGRADED
+  if (isNodeOut || isEngineDown) return toVerdict('degraded')
   const areAllNodesKnown = nodes.length > 0 && nodes.every(node => classifyNodeState(node) !== 'unknown')
-  return areAllNodesKnown ? HEALTHY : UNKNOWN_HEALTH
+  return toVerdict(areAllNodesKnown ? 'healthy' : 'unknown')
 }
 
 /** Leaves out the nodes that have their id in place of a hostname. Failed attempts to join have left them (RB0846). */
@@ -74,8 +61,23 @@ export function hasEvenManagerCount(topology: Topology, facts: Facts): boolean {
   return nodes.length > 0 && nodes.filter(({ role }) => role === 'manager').length % 2 === 0
 }
 
-const HEALTHY = { state: 'healthy', verdict: ['healthy'] } as const
-const DEGRADED = { state: 'degraded', verdict: ['degraded'] } as const
-const QUORUM_LOST = { state: 'lost', verdict: ['lost majority'] } as const
-const NOT_INSTALLED = { state: 'absent', verdict: ['not installed'] } as const
-const UNKNOWN_HEALTH = { state: 'unknown', verdict: ['could not tell'] } as const
+/** Tells whether the swarm has a leader; undefined if a majority of the managers could not be asked. */
+export function hasLeader(topology: Topology, facts: Facts): boolean | undefined {
+  const { quorum, givenUp } = diagnoseSwarm(topology, facts)
+  if (quorum === 'unknown') return mayHaveLeaderOutOfSight(topology, facts) ? undefined : false
+  // Managers that were given up know nothing of the swarm that has gone on without them.
+  const seesOutdatedLeader = (host: string) => diagnoseHost(facts, host).seesLeader && givenUp.includes(host)
+  const mayNewSwarmLiveOn = quorum === 'lost' && listClusterManagers(topology).some(seesOutdatedLeader)
+  return mayNewSwarmLiveOn ? undefined : quorum === 'held'
+}
+
+function mayHaveLeaderOutOfSight(topology: Topology, facts: Facts): boolean {
+  const doesAnyHostSeeQuorum = findManagersWithQuorum(Object.keys(topology.hosts), facts).length > 0
+  if (doesAnyHostSeeQuorum) return true
+  const managers = listClusterManagers(topology)
+  const unreachableManagers = managers.filter(host => {
+    const { is: state, engine } = diagnoseHost(facts, host)
+    return state === 'unknown' && engine !== 'stopped' && engine !== 'none'
+  })
+  return unreachableManagers.length > managers.length / 2
+}

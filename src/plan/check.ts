@@ -36,6 +36,11 @@ export function checkHolds(check: Check, facts: Facts): boolean {
   return matchesSubset(check.is, facts.get(factKey(check)))
 }
 
+/** True if the host has answered, and its answer is not what the check expects. */
+export function checkFails(check: Check, facts: Facts): boolean {
+  return facts.has(factKey(check)) && !checkHolds(check, facts)
+}
+
 /** False for a step without a goal, which always runs. */
 export function isGoalMet({ goal }: Step, facts: Facts): boolean {
   return goal.length > 0 && goal.every(check => checkHolds(check, facts))

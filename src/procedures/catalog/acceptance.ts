@@ -9,7 +9,6 @@ import {
   buildClientPullQuery,
   clientPullFact,
   buildClientStatusRows,
-  listClientProblems,
   replicaTestFact,
 } from '../../products/acceptance/clientTest.ts'
 import {
@@ -32,16 +31,8 @@ export const acceptance: Product = {
   planners: { converge: planAcceptanceTest },
   // DTR accepts no push without a licence, so there is no test image to check then.
   healthy: topology => (topology.ucp?.license === undefined ? [] : buildTestImageChecks(topology)),
-  status: (topology, facts) =>
-    hasOrWillGetLicense({ topology, facts })
-      ? [
-          ...buildTestImageChecks(topology).map(check => buildTestImageStatusRow(check, facts)),
-          ...buildClientStatusRows(topology, facts),
-        ]
-      : [],
   listStatusQueries: (topology, facts) => [buildClientPullQuery(topology, facts) ?? []].flat(),
   listExpectedStatusQueries: topology => [buildClientPullQuery(topology, new Map(), () => true) ?? []].flat(),
-  listProblems: listClientProblems,
   findings: checkLicense,
   kinds: acceptanceStepKinds,
 }
@@ -58,6 +49,12 @@ function checkLicense(topology: Topology, facts: Facts): readonly Finding[] {
     ? "`runbook sandbox push` works without a licence; for real hosts, set 'ucp.license' in the playbook"
     : "set 'ucp.license' in the playbook, then run apply again"
   return [createFinding('RB0877', ['ucp'], message, help)]
+}
+
+export function buildAcceptanceRows(topology: Topology, facts: Facts): readonly StatusRow[] {
+  if (!acceptance.wanted(topology) || !hasOrWillGetLicense({ topology, facts })) return []
+  const ofReplicas = buildTestImageChecks(topology).map(check => buildTestImageStatusRow(check, facts))
+  return [...ofReplicas, ...buildClientStatusRows(topology, facts)]
 }
 
 function buildTestImageStatusRow(check: Check, facts: Facts): StatusRow {

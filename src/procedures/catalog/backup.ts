@@ -14,7 +14,6 @@ import { checkDataIsWhole } from '../status/doubtfulData.ts'
 import { checkObjectsAreBack, listMissingObjectQueries } from '../status/missingObjects.ts'
 import { backupStepKinds } from '../backup/kinds.ts'
 import { checkBackupSpec } from '../backup/rules.ts'
-import { buildBackupStatusRows, listBackupProblems } from '../status/backup.ts'
 import { checkUndeclaredVolumes, listCoverageQueries } from '../backup/undeclaredVolumes.ts'
 import { checkRepositoryDisk, listRepositoryDiskQueries } from '../backup/repositoryDisk.ts'
 
@@ -39,8 +38,6 @@ export const backup: Product = {
     ...listBackupQueriesBeforePrune(topology),
     ...listRepositoryHealthQueries(topology),
   ],
-  status: buildBackupStatusRows,
-  listProblems: listBackupProblems,
   rules: checkBackupSpec,
   listFindingQueries: (topology, facts) => [
     ...listCoverageQueries(topology, facts),

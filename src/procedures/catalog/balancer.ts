@@ -8,17 +8,12 @@ import {
   listQueriesToFindSharedIpHolder,
   listKeepalivedQueries,
 } from '../../products/balancer/formerBalancers.ts'
-import {
-  listBalancerDowntimeQueries,
-  listBalancerEndpoints,
-  listBalancerProblems,
-} from '../../products/balancer/front.ts'
+import { listBalancerDowntimeQueries, listBalancerEndpoints } from '../../products/balancer/front.ts'
 import { haproxyDowntimeFact } from '../../products/balancer/haproxy.ts'
 import { buildBalancerHealthChecks } from '../../products/balancer/health.ts'
 import { balancerStepKinds } from '../../products/balancer/kinds.ts'
 import { listPortListenerQueries } from '../../products/balancer/ports.ts'
 import { checkBalancerSpec } from '../../products/balancer/rules.ts'
-import { balancerStatus } from '../../products/balancer/status.ts'
 import { convergeBalancer } from '../apply/balancer/converge.ts'
 import { checkBalancerState } from '../apply/balancer/findings.ts'
 import { listBalancerMembers } from '../apply/balancer/members.ts'
@@ -48,10 +43,8 @@ export const loadBalancer: Product = {
   quorums: () => [],
   listMembers: listBalancerMembers,
   serves: listBalancerEndpoints,
-  listProblems: listBalancerProblems,
   listDowntimeQueries: listBalancerDowntimeQueries,
   healthy: buildBalancerHealthChecks,
-  status: balancerStatus,
   rules: checkBalancerSpec,
   findings: checkBalancerState,
   kinds: balancerStepKinds,

@@ -20,13 +20,7 @@ import { rosterFact, rosterQuery } from '../../products/customServices/roster.ts
 import { checkCustomServices } from '../../products/customServices/rules.ts'
 import { checkServicesOnHosts, convergeServices, finishServices } from '../customServices/converge.ts'
 import { listServiceMembers } from '../customServices/members.ts'
-import {
-  buildServiceStatusRows,
-  listServiceHealth,
-  listServiceDataItems,
-  listServiceEndpoints,
-  listServiceProblems,
-} from '../customServices/status.ts'
+import { listServiceDataItems, listServiceEndpoints } from '../customServices/status.ts'
 
 function listServiceQueries(topology: Topology, service: CustomService, facts: Facts): readonly FactRef[] {
   const { former = [] } = diagnoseMembership(service, facts) ?? {}
@@ -58,13 +52,10 @@ export const customServices: Product = {
   listMembers: listServiceMembers,
   serves: listServiceEndpoints,
   holds: listServiceDataItems,
-  listProblems: listServiceProblems,
   healthy: topology =>
     listCustomServices(topology).flatMap(service =>
       service.members.map(member => buildHealthyCheck(service, member)),
     ),
-  status: buildServiceStatusRows,
-  health: listServiceHealth,
   rules: checkCustomServices,
   findings: checkServicesOnHosts,
   kinds: customServiceStepKinds,

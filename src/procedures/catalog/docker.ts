@@ -1,17 +1,15 @@
-import type { Product, StatusRow } from '../../compile/product.ts'
+import type { Product } from '../../compile/product.ts'
 import { explainWhySwarmCheckCannotPass } from '../../diagnosis/deadEnds.ts'
-import { isEngineStopped } from '../../diagnosis/hosts.ts'
 import { findOutdatedEngineHosts } from '../../diagnosis/outdatedEngines.ts'
 import { getSwarmQuorums } from '../../diagnosis/quorums.ts'
-import { assessDockerHealth } from '../../diagnosis/swarmHealth.ts'
-import { lookUpAnswer, type Facts, factQuery } from '../../plan/fact.ts'
-import type { HostName, FactRef } from '../../plan/step.ts'
+import { factQuery } from '../../plan/fact.ts'
+import type { FactRef } from '../../plan/step.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { clientFact } from '../../products/docker/client.ts'
-import { dataRootFact, describeFullDataRoot } from '../../products/docker/dataRoot.ts'
+import { dataRootFact } from '../../products/docker/dataRoot.ts'
 import { nodeDowntimeFact } from '../../products/docker/downtime.ts'
 import { engineRunningCheck } from '../../products/docker/engine.ts'
-import { engineQuery, listDockerPreflightQueries } from '../../products/docker/engineState.ts'
+import { listDockerPreflightQueries } from '../../products/docker/engineState.ts'
 import { dockerFacts } from '../../products/docker/facts.ts'
 import { nodeCountFact, raftSnapshotFact, swarmObjectsFact } from '../../products/docker/forceNewCluster.ts'
 import { dockerStepKinds } from '../../products/docker/kinds.ts'
@@ -26,12 +24,8 @@ import { listEngineMembers } from '../apply/docker/members.ts'
 import { listWorkloadQueries } from '../apply/stacks/serviceCare.ts'
 import { checkNoStoppedHostWouldReviveOldState, checkStoppedEngines } from '../apply/stoppedEngines.ts'
 import { checkFormerManagers, listQueriesToDetectFormerManagers } from '../apply/swarm/formerManagers.ts'
-import {
-  listRowsForRemovedManagersStillRunning,
-  checkNoRemovedManagerStillRuns,
-  checkOnlyGivenUpManagersRun,
-} from '../apply/swarm/givenUp.ts'
-import { listNodeDowntimeQueries, listNodeProblems } from '../status/swarmEndpoint.ts'
+import { checkNoRemovedManagerStillRuns, checkOnlyGivenUpManagersRun } from '../apply/swarm/givenUp.ts'
+import { listNodeDowntimeQueries } from '../status/swarmEndpoint.ts'
 import { checkUpgradeKeepsQuorum } from '../upgrade/engineQuorum.ts'
 import { listOrphanQueries } from '../../diagnosis/orphans.ts'
 import { managerPortFact } from '../../products/docker/managerPort.ts'
@@ -65,14 +59,8 @@ export const docker: Product = {
   planners: { converge: convergeEngines, present: ensureEnginesRunning },
   quorums: getSwarmQuorums,
   listMembers: listEngineMembers,
-  listProblems: listNodeProblems,
   listDowntimeQueries: listNodeDowntimeQueries,
   healthy: topology => topology.docker.hosts.map(host => engineRunningCheck(topology.docker, host)),
-  status: (topology, facts) => [
-    ...topology.docker.hosts.map(host => buildEngineStatusRow(topology, facts, host)),
-    ...listRowsForRemovedManagersStillRunning(topology, facts),
-  ],
-  health: assessDockerHealth,
   listStatusQueries: listDataRootQueries,
   listExpectedStatusQueries: listDataRootQueries,
   rules: checkDockerSpec,
@@ -86,18 +74,6 @@ export const docker: Product = {
     ...checkNoRemovedManagerStillRuns(topology, facts),
   ],
   kinds: dockerStepKinds,
-}
-
-function buildEngineStatusRow(topology: Topology, facts: Facts, host: HostName): StatusRow {
-  const row = { item: 'Docker Engine', host }
-  const engine = lookUpAnswer(engineQuery(topology, host), facts)
-  if (engine === undefined) return { ...row, state: 'unknown', detail: 'could not be determined' }
-  if (engine === null) return { ...row, state: 'absent', detail: 'not installed' }
-  const isStopped = isEngineStopped(facts, host)
-  const fullDisk = describeFullDataRoot(host, facts)
-  const remark = isStopped ? 'not running' : !engine.asWanted && `wanted ${topology.docker.version}`
-  const detail = [engine.version, remark, fullDisk].filter(Boolean).join(', ')
-  return { ...row, state: isStopped || fullDisk !== undefined ? 'degraded' : 'ok', detail }
 }
 
 function listDataRootQueries(topology: Topology): readonly FactRef[] {

@@ -28,9 +28,8 @@ import { serviceImagesFact } from '../../products/dtr/serviceImages.ts'
 import { storeKeyFact } from '../../products/dtr/storeKey.ts'
 import { convergeDtr, planDtrRecoveryThenUndrainJoinedHosts } from '../apply/dtr/converge.ts'
 import { listDtrQueries, listDtrFindings } from '../apply/dtr/findings.ts'
-import { dtrStatus } from '../status/dtr.ts'
-import { assessDtrHealth, listDtrStatusQueries } from '../status/dtrHealth.ts'
-import { listDtrDataItems, listDtrEndpoints, listDtrProblems } from '../status/dtrEndpoint.ts'
+import { listDtrStatusQueries } from '../status/dtr.ts'
+import { listDtrDataItems, listDtrEndpoints } from '../status/dtrEndpoint.ts'
 
 function withDiagnosisThatEndsHopelessWaits(fact: Fact): Fact {
   const listCauseQueries = listQueriesToExplainFailedDtrCheck
@@ -68,7 +67,6 @@ export const dtr: Product = {
   quorums: getDtrQuorums,
   serves: listDtrEndpoints,
   holds: listDtrDataItems,
-  listProblems: listDtrProblems,
   healthy: topology => {
     const dtrTopology = asDtrTopology(topology)
     const [first] = dtrTopology?.dtr.replicas ?? []
@@ -77,8 +75,6 @@ export const dtr: Product = {
     const replicaChecks = replicas.flatMap(replica => buildReplicaUpChecks(dtrTopology, replica))
     return [...replicaChecks, buildClusterHealthyCheck(dtrTopology, first, replicas)]
   },
-  status: dtrStatus,
-  health: assessDtrHealth,
   listStatusQueries: listDtrStatusQueries,
   listExpectedStatusQueries: topology => listDtrStatusQueries(topology, new Map()),
   rules: checkDtrSpec,

@@ -4,9 +4,9 @@
  */
 
 import { listHealthyMembersToRemove } from '../../diagnosis/absentMembers.ts'
-import { isActiveNode, diagnoseHost } from '../../diagnosis/hosts.ts'
+import { isActiveNode } from '../../diagnosis/hosts.ts'
 import { createFinding, type Finding } from '../../findings/finding.ts'
-import { type Facts, factKey, isBeforeFirstQuery, lookUpAnswer } from '../../plan/fact.ts'
+import { type Facts, isBeforeFirstQuery, lookUpAnswer } from '../../plan/fact.ts'
 import { forecastPlan } from '../../plan/forecast.ts'
 import { findQuorumBreakingSteps } from '../../plan/majority.ts'
 import type { Plan, Step, HostName } from '../../plan/step.ts'
@@ -16,7 +16,7 @@ import type { Member } from '../../compile/member.ts'
 import { type ServiceObservation, observeStacks } from '../apply/stacks/observation.ts'
 import { asDtrTopology } from '../../products/dtr/queries.ts'
 import { cacheByPair } from '../../plan/cached.ts'
-import { checkHolds, isGoalMet } from '../../plan/check.ts'
+import { checkFails, checkHolds, isGoalMet } from '../../plan/check.ts'
 import { comesFromPlaybook } from '../../plan/only.ts'
 import { compareLiveServicesWithWanted } from '../apply/stacks/returning.ts'
 import { filterStepsKeepingDependencies } from '../../plan/dependencies.ts'
@@ -24,7 +24,7 @@ import { admitsHost } from '../customSteps/firewalls.ts'
 import { findReachable } from '../customSteps/place.ts'
 import { getEffects, listRemovedIds } from '../../products/stepEffects.ts'
 import { isPreReleaseCommandDue } from '../apply/stacks/beforeRelease.ts'
-import { listHostsWithData, listNodeHosts, locateVolumes } from '../../diagnosis/volumes.ts'
+import { listHostsWithData, locateVolumes } from '../../diagnosis/volumes.ts'
 import {
   listManagersUnsafeToAddToBalancer,
   willJoinWithUntrustedCa,
@@ -34,8 +34,8 @@ import {
 import { listMembersToRestartSoUploadsWork } from '../../products/registry/rollout.ts'
 import { listStacksNeedingNewRelease, wouldMoveAwayFromItsVolume } from '../apply/stacks/rollout.ts'
 import { listWorkersToPromote } from '../apply/ucp/promote.ts'
-import { products } from './products.ts'
-import { registryMemberQuery } from '../../products/registry/facts.ts'
+import { listHostsOfBrokenMembers, readGroups } from '../../diagnosis/groups.ts'
+import { listServiceMembers } from '../customServices/members.ts'
 import { sortByDependencies } from '../../plan/order.ts'
 import { tolerateAnyDockerVersion } from '../apply/docker/anyVersion.ts'
 import { willChangeCertificate } from '../apply/dtr/weakPoint.ts'
@@ -43,23 +43,20 @@ import { withEnginesAsWanted, withoutWaitingChanges } from '../../diagnosis/runn
 import { ucpWebCertificateQuery } from '../../products/ucp/facts.ts'
 import { renewsEndingCertificate } from '../status/certificates.ts'
 
-const listMembers = cacheByPair((topology: Topology, facts: Facts) =>
-  products.flatMap(product => product.listMembers?.(topology, facts) ?? []),
-)
+/** The members of the declared services, which the table of members does not have. */
+const listMembers = cacheByPair(listServiceMembers)
 
 const isLeftAlone = ({ mayFailDueToEdit, awaitsQuorum }: Member) => mayFailDueToEdit || awaitsQuorum
 
 /** Lists the hosts with a member that is seen to be down, out of service, closed to pushes, or in no swarm. */
 export const listBrokenHosts = cacheByPair((topology: Topology, facts: Facts): readonly HostName[] => {
-  const members = listMembers(topology, facts).filter(member => !isLeftAlone(member))
-  const broken = members.filter(({ running, up = [], inService = [] }) =>
-    [running, ...up, ...inService].some(check => facts.has(factKey(check)) && !checkHolds(check, facts)),
-  )
-  const emptyNodes = listNodeHosts(topology).filter(host => diagnoseHost(facts, host).is === 'empty')
-  const { registry } = topology
-  const closedHosts =
-    registry?.hosts.filter(host => lookUpAnswer(registryMemberQuery(registry, host), facts)?.readOnly) ?? []
-  return [...broken.map(({ host }) => host), ...closedHosts, ...emptyNodes]
+  const ofServices = listMembers(topology, facts)
+    .filter(member => !isLeftAlone(member))
+    .filter(({ running, up = [] }) => [running, ...up].some(check => checkFails(check, facts)))
+  return [
+    ...listHostsOfBrokenMembers(readGroups({ topology, facts, lost: [] })),
+    ...ofServices.map(({ host }) => host),
+  ]
 })
 
 function wouldChangeWorkingService({ progress, difference }: ServiceObservation): boolean {

@@ -3,13 +3,9 @@ import type { Product } from '../../compile/product.ts'
 import { checkFormerStorage, listFormerStorageQueries } from '../../diagnosis/formerStorage.ts'
 import { inventoryFacts, listImageSampleQueries } from '../../products/inventory/facts.ts'
 import { listLostImagesNoteQueries, lostImagesNoteFact } from '../../products/inventory/lossNote.ts'
-import {
-  buildImageSamplePullStatusRows,
-  checkSampledImagesCanBePulled,
-} from '../../products/inventory/status.ts'
+import { checkSampledImagesCanBePulled } from '../../products/inventory/status.ts'
 import { listImageDataItems } from '../status/registryEndpoint.ts'
 import { isImageSampleMisleading, listQueriesToTestMembers } from '../../diagnosis/failingMembers.ts'
-import { buildFailingMemberRows, listFailingMemberProblems } from '../status/members.ts'
 
 /** The users' own images in DTR or the open registry, of which `status` pulls a few, and the members that serve them. */
 export const inventory: Product = {
@@ -28,11 +24,6 @@ export const inventory: Product = {
     ...listQueriesToTestMembers(topology, new Map()),
   ],
   holds: listImageDataItems,
-  listProblems: listFailingMemberProblems,
-  status: (topology, facts) => [
-    ...buildImageSamplePullStatusRows(topology, facts),
-    ...buildFailingMemberRows(topology, facts),
-  ],
   findings: (topology, facts) => [
     ...(isImageSampleMisleading(topology, facts) ? [] : checkSampledImagesCanBePulled(topology, facts)),
     ...checkFormerStorage(topology, facts),

@@ -13,11 +13,7 @@ import { reportReplacedMachines } from '../apply/os/replaced.ts'
 import { servedCertificateFact } from '../../os/certificate.ts'
 import { folderRoomFact, largestFoldersFact } from '../../products/docker/dataRoot.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import {
-  listServedCertificates,
-  buildServedCertificateRows,
-  listRenewalQueries,
-} from '../status/certificates.ts'
+import { listServedCertificates, listRenewalQueries } from '../status/certificates.ts'
 import { listWatchedFolders } from '../status/disks.ts'
 
 const listStatusQueries = (topology: Topology) => [
@@ -45,7 +41,6 @@ export const os: Product = {
   ],
   listStatusQueries,
   listExpectedStatusQueries: listStatusQueries,
-  status: buildServedCertificateRows,
   listPlanningQueries: listOsPreflightQueries,
   findings: (topology, facts) => [
     ...checkOperatingSystems(topology, facts),

@@ -25,8 +25,7 @@ import { usedStorageFact } from '../../products/registry/usedStorage.ts'
 import { convergeRegistry } from '../apply/registry/converge.ts'
 import { listRegistryFindings } from '../apply/registry/findings.ts'
 import { listRegistryMembers } from '../apply/registry/members.ts'
-import { registryHealth, buildRegistryStatusRows } from '../status/registry.ts'
-import { listRegistryEndpoints, listRegistryProblems } from '../status/registryEndpoint.ts'
+import { listRegistryEndpoints } from '../status/registryEndpoint.ts'
 import { listLostStorageQueries } from '../../diagnosis/lostStorage.ts'
 
 /** The plugin for the open-source registry (CNCF Distribution), which runs on identical hosts that share one storage. */
@@ -77,14 +76,11 @@ export const registry: Product = {
     return voters ? [{ name: 'registry members', voters }] : []
   },
   serves: listRegistryEndpoints,
-  listProblems: listRegistryProblems,
   healthy: ({ registry: spec }) =>
     spec?.hosts.map(host => ({
       ...registryMemberQuery(spec, host),
       is: { loaded: true, serves: true, readOnly: false },
     })) ?? [],
-  status: buildRegistryStatusRows,
-  health: registryHealth,
   listStatusQueries: listPushPullTestQueries,
   rules: checkRegistrySpec,
   findings: (topology, facts) => [

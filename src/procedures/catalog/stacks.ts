@@ -18,7 +18,7 @@ import { observeStacks } from '../apply/stacks/observation.ts'
 import { withVolumeNodePinsBeforeDeploy, withRecordOfVolumes } from '../apply/volumes/converge.ts'
 import { withDatabaseEffects } from '../apply/volumes/databaseRelease.ts'
 import { withPins } from '../apply/volumes/pins.ts'
-import { buildStackStatusRows, listStackEndpoints, listStackProblems } from '../status/stacks.ts'
+import { listStackEndpoints } from '../status/stacks.ts'
 import { requestFact } from '../../products/stacks/request.ts'
 
 /** The applications on a swarm, which Docker's own client deploys from the user's Compose files. */
@@ -48,10 +48,8 @@ export const stacks: Product = {
     converge: withVolumeNodePinsBeforeDeploy(withRecordOfVolumes(withDatabaseEffects(convergeStacks))),
   },
   serves: listStackEndpoints,
-  listProblems: listStackProblems,
   healthy: topology =>
     observeStacks(topology, new Map()).map(({ queries }) => buildReadyCheck(queries.tasks)),
-  status: buildStackStatusRows,
   rules: topology => [...checkStacks(topology), ...warnOfUnselectedSteps(topology)],
   findings: (topology, facts) => listStackFindings(withPins(topology, facts), facts),
   kinds: stackStepKinds,

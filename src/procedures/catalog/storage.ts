@@ -3,14 +3,11 @@ import type { Product } from '../../compile/product.ts'
 import { storageFacts, buildSharedStorageChecks, storageToolsQuery } from '../../products/storage/facts.ts'
 import { storageStepKinds } from '../../products/storage/kinds.ts'
 import { listStorageRuleFindings } from '../../products/storage/rules.ts'
-import { storageStatus } from '../../products/storage/status.ts'
 import { toDirectlyAccessibleStorage, replicaHosts } from '../../products/storage/target.ts'
 import { convergeStorage } from '../apply/storage/converge.ts'
 import { checkSharedStorage } from '../apply/storage/findings.ts'
-import { listStorageProblems } from '../status/registryEndpoint.ts'
 import { listShareQueries } from '../../diagnosis/lostShare.ts'
 import { shareFact } from '../../products/storage/share.ts'
-import { listShareProblems } from '../status/members.ts'
 
 /** The plugin that checks the image storage which all registry hosts share. */
 export const storage: Product = {
@@ -28,17 +25,6 @@ export const storage: Product = {
     // S3 storage gets no health check. The check needs a curl that can sign S3 requests, and the hosts' curl
     // version is unknown here.
     return target && target.kind !== 's3' ? buildSharedStorageChecks(topology, target) : []
-  },
-  listProblems: (topology, facts) => [
-    ...listShareProblems(topology, facts),
-    ...listStorageProblems(topology, facts),
-  ],
-  status(topology, facts) {
-    const problems = listShareProblems(topology, facts)
-    return storageStatus(topology, facts).map(row => {
-      const problem = problems.find(({ host }) => host === row.host)
-      return problem ? { ...row, state: 'degraded', detail: problem.text } : row
-    })
   },
   rules: listStorageRuleFindings,
   findings: checkSharedStorage,

@@ -1,7 +1,6 @@
 import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
 import { pickPrimaryManager } from '../../diagnosis/primaryManager.ts'
-import { collectEngineVersions, assessSwarm } from '../../diagnosis/swarmHealth.ts'
 import { networksFact } from '../../products/stacks/allServices.ts'
 import { buildSwarmManagerChecks, buildSwarmWorkerChecks } from '../../products/swarm/checks.ts'
 import { swarmSettingsFact } from '../../products/swarm/facts.ts'
@@ -16,7 +15,6 @@ import { checkSwarmSpec } from '../../products/swarm/rules.ts'
 import { withDroppedNodesCleared } from '../apply/swarm/dropped.ts'
 import { convergeSwarm } from '../apply/swarm/converge.ts'
 import { listSwarmPreflightQueries, checkSwarm } from '../apply/swarm/findings.ts'
-import { buildSwarmStatusRows } from '../status/swarm.ts'
 import { listSwarmDataItems, listSwarmEndpoints } from '../status/swarmEndpoint.ts'
 
 /** Manages a swarm of plain Docker Engines, without UCP. The swarm's quorum and simulation are defined in the docker module. */
@@ -37,12 +35,6 @@ export const swarm: Product = {
       ...spec.workers.flatMap(host => buildSwarmWorkerChecks(host, primary)),
     ]
   },
-  status: buildSwarmStatusRows,
-  health: (topology, facts) => ({
-    product: 'Swarm',
-    ...collectEngineVersions(topology, facts),
-    ...assessSwarm(topology, facts),
-  }),
   rules: checkSwarmSpec,
   findings: checkSwarm,
   kinds: swarmStepKinds,

@@ -16,9 +16,8 @@ import { checkUcpSpec } from '../../products/ucp/rules.ts'
 import { withDroppedNodesCleared } from '../apply/swarm/dropped.ts'
 import { convergeUcp } from '../apply/ucp/converge.ts'
 import { listUcpPreflightQueries, checkUcp } from '../apply/ucp/findings.ts'
-import { listSwarmDataItems, listUcpEndpoints, listUcpProblems } from '../status/swarmEndpoint.ts'
-import { buildUcpStatusRows } from '../status/ucp.ts'
-import { assessUcpHealth, listUcpStatusQueries } from '../status/ucpHealth.ts'
+import { listSwarmDataItems, listUcpEndpoints } from '../status/swarmEndpoint.ts'
+import { listUcpStatusQueries } from '../status/ucp.ts'
 
 /** Universal Control Plane (UCP), later renamed Mirantis Kubernetes Engine (MKE) 3.x. */
 export const ucp: Product = {
@@ -30,10 +29,7 @@ export const ucp: Product = {
   quorums: getUcpQuorums,
   serves: listUcpEndpoints,
   holds: listSwarmDataItems,
-  listProblems: listUcpProblems,
   healthy: buildClusterHealthChecks,
-  status: buildUcpStatusRows,
-  health: assessUcpHealth,
   listStatusQueries: listUcpStatusQueries,
   listExpectedStatusQueries: topology => listUcpStatusQueries(topology, new Map()),
   rules: checkUcpSpec,

@@ -19,7 +19,7 @@ import { checkDatabaseReleases } from '../apply/volumes/databaseRelease.ts'
 import { forecastVolumes } from '../apply/volumes/placement.ts'
 import { checkRenamedVolumes } from '../apply/volumes/renamed.ts'
 import { checkUpdateOrders } from '../apply/volumes/updateOrder.ts'
-import { listVolumeDataItems, listVolumeProblems, listVolumeStatusRows } from '../status/volumes.ts'
+import { listVolumeDataItems } from '../status/volumes.ts'
 
 /** The data that the stacks' services keep in named volumes. */
 export const volumes: Product = {
@@ -41,8 +41,6 @@ export const volumes: Product = {
   ],
   planners: { converge: convergeVolumes },
   holds: listVolumeDataItems,
-  status: listVolumeStatusRows,
-  listProblems: listVolumeProblems,
   rules: checkVolumeDecisions,
   findings: (topology, facts) => [
     ...forecastVolumes(topology, facts).flatMap(({ finding }) => finding ?? []),

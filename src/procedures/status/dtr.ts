@@ -1,13 +1,10 @@
 import type { StatusRow } from '../../compile/product.ts'
-import { readDtrMembership } from '../../diagnosis/dtrMembers.ts'
+import { findDtrMembership, readDtrMembership } from '../../diagnosis/dtrMembers.ts'
 import { lookUpAnswer, type Facts } from '../../plan/fact.ts'
-import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
+import type { Topology } from '../../playbook/topology.ts'
 import { isMemberHealthy, MAX_REPORT_AGE_SECONDS } from '../../products/dtr/clusterStatus.ts'
-import { listRequiredContainers, type ReplicaContainers } from '../../products/dtr/containers.ts'
 import {
   dtrClusterQuery,
-  dtrPingQuery,
-  dtrReplicaQuery,
   healthReportsQuery,
   dtrWebCertificateQuery,
   chooseContactReplica,
@@ -15,37 +12,57 @@ import {
   asDtrTopology,
 } from '../../products/dtr/queries.ts'
 import { buildCertificateRow } from './certificateRow.ts'
+import type { Problem } from '../../compile/endpoint.ts'
+import { diagnoseDtrHealth } from '../../diagnosis/dtrVerdict.ts'
+import type { Group } from '../../diagnosis/nextMove.ts'
+import { HAS_LEFTOVERS } from '../../diagnosis/replicaGroup.ts'
+import type { FactRef } from '../../plan/step.ts'
+import { listMemberProblems, toRow } from './members.ts'
 
-export function dtrStatus(topology: Topology, facts: Facts): readonly StatusRow[] {
+export function listDtrStatusQueries(topology: Topology, facts: Facts): readonly FactRef[] {
   const dtrTopology = asDtrTopology(topology)
   if (!dtrTopology) return []
   return [
-    ...dtrTopology.dtr.replicas.map(replica => buildReplicaStatusRow(dtrTopology, replica, facts)),
-    ...buildCertificateStatusRows(dtrTopology, facts),
-    buildDatabaseStatusRow(dtrTopology, facts),
+    healthReportsQuery(dtrTopology, chooseContactReplica(dtrTopology, facts)),
+    ...dtrTopology.dtr.replicas.map(dtrWebCertificateQuery),
   ]
 }
 
-function buildReplicaStatusRow(dtrTopology: DtrTopology, replica: ReplicaSpec, facts: Facts): StatusRow {
-  const row = { item: `DTR replica ${replica.id}`, host: replica.host }
-  const onHost = lookUpAnswer(dtrReplicaQuery(replica), facts)
-  if (onHost === undefined) return { ...row, state: 'unknown', detail: 'could not tell' }
-  if (onHost === null) return { ...row, state: 'absent', detail: 'not installed' }
-  const containers = onHost[replica.id]
-  if (!containers) return { ...row, state: 'absent', detail: 'another replica is on this host' }
-  const { version } = containers
-  if (!containers.running)
-    return { ...row, state: 'degraded', detail: `${version}: ${describeRunningContainers(containers)}` }
-  const ping = lookUpAnswer(dtrPingQuery(replica), facts)
-  if (ping === undefined)
-    return { ...row, state: 'unknown', detail: `${version}: its /_ping endpoint could not be queried` }
-  if (ping?.code === 200)
-    return { ...row, state: 'ok', detail: version + describeHealthReportAge(dtrTopology, replica.id, facts) }
-  const answer = ping ? `${ping.code} ${ping.error}`.trimEnd() : 'refused'
-  return { ...row, state: 'degraded', detail: `${version}: _ping ${answer}` }
+export function buildDtrRows(topology: Topology, facts: Facts, replicas: Group): readonly StatusRow[] {
+  const dtrTopology = asDtrTopology(topology)
+  if (!dtrTopology) return []
+  const ofReplicas = dtrTopology.dtr.replicas.flatMap(({ id, host }) => {
+    const member = replicas.members.find(one => one.id === id)
+    if (!member) return []
+    const remark =
+      member.remark ?? (member.isServing ? describeHealthReportAge(dtrTopology, id, facts) : undefined)
+    return toRow(`DTR replica ${id}`, { ...member, host, remark })
+  })
+  return [
+    ...ofReplicas,
+    ...buildDtrCertificateRows(topology, facts),
+    buildDatabaseStatusRow(dtrTopology, facts, replicas),
+  ]
 }
 
-function buildDatabaseStatusRow(dtrTopology: DtrTopology, facts: Facts): StatusRow {
+export function listDtrProblems(topology: Topology, facts: Facts, replicas: Group): readonly Problem[] {
+  const membership = findDtrMembership(topology, facts)
+  if (!membership) return []
+  const { leftovers, failingManagers } = membership
+  const { verdict, hasEvenReplicaCount } = diagnoseDtrHealth(membership)
+  const failing =
+    failingManagers.length === 0 ? '' : `, which is not healthy on ${failingManagers.join(', ')}`
+  return [
+    ...listMemberProblems(replicas),
+    ...leftovers.map(({ host }) => ({ host, text: HAS_LEFTOVERS })),
+    ...(verdict === 'lost' ? [{ text: 'DTR has no quorum' }] : []),
+    ...(verdict === 'no-login' ? [{ text: `DTR cannot check logins with UCP${failing}` }] : []),
+    ...(hasEvenReplicaCount ? [{ text: 'the number of DTR replicas is even' }] : []),
+  ]
+}
+
+/** Prints DTR's own report on its database. */
+function buildDatabaseStatusRow(dtrTopology: DtrTopology, facts: Facts, { members }: Group): StatusRow {
   const item = 'DTR database'
   const cluster = lookUpAnswer(dtrClusterQuery(dtrTopology, chooseContactReplica(dtrTopology, facts)), facts)
   if (readDtrMembership(dtrTopology, facts).database === 'no-login')
@@ -60,9 +77,9 @@ function buildDatabaseStatusRow(dtrTopology: DtrTopology, facts: Facts): StatusR
     ...cluster.issues,
   ]
   // The last report of a replica stays fresh for a while after its host has died.
-  const unconfirmed = dtrTopology.dtr.replicas.filter(replica => {
-    const member = cluster.members[replica.id]
-    return member && isMemberHealthy(member) && lookUpAnswer(dtrPingQuery(replica), facts)?.code !== 200
+  const unconfirmed = members.filter(({ id = '', isWanted, isServing }) => {
+    const report = cluster.members[id]
+    return isWanted && report && isMemberHealthy(report) && !isServing
   })
   const healthy = cluster.healthy - unconfirmed.length
   const detail = [`${healthy} of ${cluster.count} members healthy`, ...notes].join('; ')
@@ -70,23 +87,18 @@ function buildDatabaseStatusRow(dtrTopology: DtrTopology, facts: Facts): StatusR
   return { item, state: isWell ? 'ok' : 'degraded', detail }
 }
 
-function describeRunningContainers({ version, containers, up, half }: ReplicaContainers): string {
-  if (!half) return `${up} of ${containers} containers up`
-  return `${up} of ${listRequiredContainers(version).length} containers up; the others were never made or are gone`
-}
-
-/** Formats the age of a DTR replica's last health report, such as ', last health report 12 s ago'. */
-function describeHealthReportAge(dtrTopology: DtrTopology, id: string, facts: Facts): string {
+/** Formats the age of a DTR replica's last health report, such as 'last health report 12 s ago'. */
+function describeHealthReportAge(dtrTopology: DtrTopology, id: string, facts: Facts): string | undefined {
   const query = healthReportsQuery(dtrTopology, chooseContactReplica(dtrTopology, facts))
   const age = lookUpAnswer(query, facts)?.[id]?.ageSeconds
-  if (age === undefined || age === null) return ''
-  return `, last health report ${Math.max(0, age)} s ago${age > MAX_REPORT_AGE_SECONDS ? ', which is overdue' : ''}`
+  if (age === undefined || age === null) return undefined
+  return `last health report ${Math.max(0, age)} s ago${age > MAX_REPORT_AGE_SECONDS ? ', which is overdue' : ''}`
 }
 
 /** Returns one status row per distinct expiry date among the web certificates of the DTR replicas. */
-function buildCertificateStatusRows(dtrTopology: DtrTopology, facts: Facts): readonly StatusRow[] {
+export function buildDtrCertificateRows({ dtr }: Topology, facts: Facts): readonly StatusRow[] {
   const firstRowByExpiry = new Map<string, StatusRow>()
-  for (const replica of dtrTopology.dtr.replicas) {
+  for (const replica of dtr?.replicas ?? []) {
     const certificate = lookUpAnswer(dtrWebCertificateQuery(replica), facts)
     if (certificate && !firstRowByExpiry.has(certificate.expires))
       firstRowByExpiry.set(

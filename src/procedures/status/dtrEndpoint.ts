@@ -1,18 +1,18 @@
-/** DTR as its clients meet it, and what is wrong with its replicas. */
-import type { DataItem, ClientEndpoint, Problem, Service } from '../../compile/endpoint.ts'
+/** DTR as its clients meet it. */
+import type { DataItem, ClientEndpoint, Service } from '../../compile/endpoint.ts'
 import { type DtrMembership, isDtrGone, readDtrMembership } from '../../diagnosis/dtrMembers.ts'
 import { diagnoseDtrHealth } from '../../diagnosis/dtrVerdict.ts'
-import { diagnoseHost } from '../../diagnosis/hosts.ts'
 import { getDtrQuorums } from '../../diagnosis/quorums.ts'
-import { type Facts, lookUpAnswer } from '../../plan/fact.ts'
-import type { ReplicaSpec, Topology } from '../../playbook/topology.ts'
+import type { Facts } from '../../plan/fact.ts'
+import type { Topology } from '../../playbook/topology.ts'
 import { explainClientPushFailure, getClientPullTestResult } from '../../products/acceptance/clientTest.ts'
 import { hasOrWillGetLicense, registryName } from '../../products/acceptance/converge.ts'
 import { doBalancersForwardToProduct } from '../../products/balancer/front.ts'
-import { asDtrTopology, dtrPingQuery, type DtrTopology } from '../../products/dtr/queries.ts'
-import { findReplicasWithStorageErrors } from '../../products/dtr/withoutStorage.ts'
-import { countMembers, hasLeader, NOT_INSTALLED } from './swarmEndpoint.ts'
+import { asDtrTopology } from '../../products/dtr/queries.ts'
+import { countMembers, NOT_INSTALLED } from './swarmEndpoint.ts'
 import { withTestsOfMembers } from './members.ts'
+import { readReplicas } from '../../diagnosis/replicaGroup.ts'
+import { hasLeader } from '../../diagnosis/swarmHealth.ts'
 
 export const NO_REQUEST_WORKS: Service = { state: 'down', detail: 'pulls and pushes fail' }
 
@@ -34,7 +34,7 @@ export function listDtrEndpoints(topology: Topology): readonly ClientEndpoint[] 
     if (isDtrGone(membership, facts)) return NOT_INSTALLED
     return {
       ...(judgeRegistryByTestPull(topology, facts, membership, name) ??
-        inferFromReplicas(dtrTopology, facts, membership)),
+        inferFromReplicas(topology, facts, membership)),
       ...countMembers('replica', getDtrQuorums(topology, facts), facts),
     }
   }
@@ -66,13 +66,9 @@ function judgeRegistryByTestPull(
 }
 
 /** Infers from the replicas and the balancers what clients get, where no host could try it. */
-function inferFromReplicas({ topology, dtr }: DtrTopology, facts: Facts, membership: DtrMembership): Service {
-  const isHealthy = (replica: ReplicaSpec): boolean | undefined => {
-    const ping = lookUpAnswer(dtrPingQuery(replica), facts)
-    if (['none', 'stopped'].includes(diagnoseHost(facts, replica.host).engine) || ping === null) return false
-    return ping?.code === 0 ? undefined : ping?.healthy
-  }
-  const health = dtr.replicas.map(isHealthy)
+function inferFromReplicas(topology: Topology, facts: Facts, membership: DtrMembership): Service {
+  const { members } = readReplicas({ topology, facts, lost: [] })
+  const health = members.filter(({ isWanted }) => isWanted).map(({ isServing }) => isServing)
   const isOpen = doBalancersForwardToProduct(topology, facts, 'dtr')
   // After a cutover, DTR's name leads to another registry.
   const isReplaced = topology.loadBalancer?.dtr?.servedBy !== undefined
@@ -96,44 +92,4 @@ export function listDtrDataItems(topology: Topology): readonly DataItem[] {
     return membership.database === 'listed' || membership.installed.length > 0 ? 'there' : 'unknown'
   }
   return [{ name: "DTR's database", inBackup: topology.backup ? 'copy' : 'no', lostWith: ['dtr'], judge }]
-}
-
-const MEMBER_PROBLEMS = {
-  stopped: 'the DTR replica is stopped',
-  half: 'the DTR replica is incomplete, as after an interrupted join',
-  ghost: 'the DTR replica is gone, and still listed',
-  failed: 'the DTR replica is not healthy',
-} as const
-
-export function listDtrProblems(topology: Topology, facts: Facts): readonly Problem[] {
-  const dtrTopology = asDtrTopology(topology)
-  if (!dtrTopology) return []
-  const membership = readDtrMembership(dtrTopology, facts)
-  const { members, installed, leftovers, unreadableHosts, failingManagers } = membership
-  const { verdict, hasEvenReplicaCount } = diagnoseDtrHealth(membership)
-  const { replicas } = dtrTopology.dtr
-  const blame = (hosts: readonly { readonly host: string }[], text: string): readonly Problem[] =>
-    hosts.map(({ host }) => ({ host, text }))
-  const failing =
-    failingManagers.length === 0 ? '' : `, which is not healthy on ${failingManagers.join(', ')}`
-  const clusterProblems = {
-    'DTR has no quorum': verdict === 'lost',
-    [`DTR cannot check logins with UCP${failing}`]: verdict === 'no-login',
-    'the number of DTR replicas is even': hasEvenReplicaCount,
-  }
-  const lacksReplica = ({ host }: ReplicaSpec): boolean =>
-    !unreadableHosts.includes(host) && !installed.some(replica => replica.host === host)
-  const stoppedReplicas = installed.filter(({ running }) => !running)
-  const silentReplicas = replicas.filter(replica => lookUpAnswer(dtrPingQuery(replica), facts)?.code === 0)
-  return [
-    ...blame(findReplicasWithStorageErrors(topology, facts), 'DTR cannot reach its storage'),
-    ...members.flatMap(({ id, host = id, state }) =>
-      state === 'healthy' ? [] : { host, text: MEMBER_PROBLEMS[state] },
-    ),
-    ...blame(leftovers, 'has leftovers of a replica that DTR does not list'),
-    ...blame(stoppedReplicas, MEMBER_PROBLEMS.stopped),
-    ...blame(replicas.filter(lacksReplica), 'no DTR replica'),
-    ...blame(silentReplicas, "DTR's health request gets no answer"),
-    ...Object.entries(clusterProblems).flatMap(([text, isSo]) => (isSo ? { text } : [])),
-  ]
 }

@@ -1,4 +1,4 @@
-/** The problems and rows of `status` for single members that fail their clients behind a balancer. */
+/** Prints the members of a group as rows and problems, and those that fail their clients behind a balancer. */
 import type { ClientEndpoint, Problem, Service } from '../../compile/endpoint.ts'
 import type { StatusRow } from '../../compile/product.ts'
 import { listFailingMembers, mayGetClients } from '../../diagnosis/failingMembers.ts'
@@ -6,6 +6,48 @@ import { describeShareFault, listShareFaults } from '../../diagnosis/lostShare.t
 import type { Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
 import { replicaHosts } from '../../products/storage/target.ts'
+import type { Group, GroupMember } from '../../diagnosis/nextMove.ts'
+import type { HostName } from '../../plan/step.ts'
+import { storageStatus } from '../../products/storage/status.ts'
+
+export function buildMemberRows(
+  item: string,
+  hosts: readonly HostName[] | undefined,
+  { members }: Group,
+): readonly StatusRow[] {
+  return (hosts ?? []).flatMap(host =>
+    members.filter(member => member.host === host).map(member => toRow(item, member)),
+  )
+}
+
+export function toRow(item: string, member: GroupMember): StatusRow {
+  const { host, version, reason, remark } = member
+  const state = toRowState(member)
+  const doubt = state === 'unknown' ? 'could not tell' : undefined
+  return { item, host, state, detail: [version, reason ?? doubt, remark].filter(Boolean).join(', ') }
+}
+
+function toRowState({ state, isListed, reason, isUnchecked }: GroupMember): StatusRow['state'] {
+  const isUnseen = state === 'silent' || state === 'unknown'
+  if (isUnchecked ?? (isUnseen && reason === undefined)) return 'unknown'
+  if (state === 'empty' || (state === 'silent' && !isListed)) return 'absent'
+  return reason === undefined ? 'ok' : 'degraded'
+}
+
+export function listMemberProblems({ members }: Group): readonly Problem[] {
+  return members.flatMap(({ host, reason, isMinor }) =>
+    reason === undefined || isMinor ? [] : { host, text: reason },
+  )
+}
+
+export function buildStorageRows(topology: Topology, facts: Facts): readonly StatusRow[] {
+  if (replicaHosts(topology).length === 0) return []
+  const problems = listShareProblems(topology, facts)
+  return storageStatus(topology, facts).map(row => {
+    const problem = problems.find(({ host }) => host === row.host)
+    return problem ? { ...row, state: 'degraded', detail: problem.text } : row
+  })
+}
 
 export function listShareProblems(
   topology: Topology,

@@ -12,12 +12,10 @@ import {
   listClientResults,
   isPullFailureSpecificToTest,
 } from '../../products/registry/client.ts'
-import { registryMemberQuery } from '../../products/registry/facts.ts'
 import { staleMountQuery } from '../../products/registry/mount.ts'
 import { SERVER_IS_SILENT } from '../../products/storage/scripts.ts'
 import { describeStorage, storageStatus } from '../../products/storage/status.ts'
 import { describeRefusedPushes, NO_REQUEST_WORKS, buildRegistryClientEndpoint } from './dtrEndpoint.ts'
-import { buildRegistryStatusRows } from './registry.ts'
 import { NOT_INSTALLED } from './swarmEndpoint.ts'
 import { planRegistryBackup } from '../backup/openRegistry.ts'
 import { REGISTRY_CERTIFICATE } from './certificates.ts'
@@ -30,10 +28,11 @@ export function listRegistryEndpoints(topology: Topology): readonly ClientEndpoi
   if (!registry) return []
   const name = new URL(registry.externalUrl).host
   const judge = (facts: Facts): Service => {
-    const states = registry.hosts.map(host => lookUpAnswer(registryMemberQuery(registry, host), facts))
-    if (states.every(state => state === null)) return NOT_INSTALLED
-    const up = states.filter(state => state?.serves).length
-    const members = { noun: 'member', up, of: states.length, spare: up - 1 }
+    const group = readRegistryMembers({ topology, facts, lost: [] })
+    const wanted = group.members.filter(({ isWanted }) => isWanted)
+    if (wanted.every(({ state }) => state === 'empty')) return NOT_INSTALLED
+    const serving = wanted.filter(({ isServing }) => isServing)
+    const members = { noun: 'member', up: serving.length, of: wanted.length, spare: serving.length - 1 }
     // Without a shared address, clients try one balancer after another.
     const results = listClientResults(topology, facts)
     const pulled = results.filter(({ pull }) => pull === 'ok')
@@ -52,10 +51,7 @@ export function listRegistryEndpoints(topology: Topology): readonly ClientEndpoi
     const isDown = results.length > 0 || doBalancersForwardToProduct(topology, facts, 'registry') === false
     if (!isDown) return { state: 'unknown', detail: 'could not tell', members }
     // On a mount that hangs, a member still passes its own check.
-    const { withoutStorage } = readRegistryMembers({ topology, facts, lost: [] })
-    const able = registry.hosts.filter(
-      (host, i) => states[i]?.serves && !withoutStorage.includes(host),
-    ).length
+    const able = serving.filter(({ host }) => !group.withoutStorage.includes(host)).length
     return { ...NO_REQUEST_WORKS, members: { ...members, up: able, spare: able - 1 } }
   }
   return [
@@ -64,15 +60,6 @@ export function listRegistryEndpoints(topology: Topology): readonly ClientEndpoi
       certificate: { item: REGISTRY_CERTIFICATE, section: 'registry' },
     },
   ]
-}
-
-export function listRegistryProblems(topology: Topology, facts: Facts): readonly Problem[] {
-  return buildRegistryStatusRows(topology, facts).flatMap(({ item, host, state, detail }): Problem | [] => {
-    if (state === 'ok' || state === 'unknown') return []
-    return item === 'registry' && host !== undefined
-      ? { host, text: `registry ${detail}` }
-      : { text: detail, isSymptom: true }
-  })
 }
 
 export function listStorageProblems(topology: Topology, facts: Facts): readonly Problem[] {

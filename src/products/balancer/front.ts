@@ -8,11 +8,10 @@ import { balancerQuery, haproxyQuery } from './facts.ts'
 import { haproxyDowntimeFact } from './haproxy.ts'
 import type { Pool } from './pool.ts'
 import { isMainPool, listPools, type ManagedSpec, findManagedBalancer } from './pools.ts'
-import { balancerPrograms } from './programs.ts'
 import { balancerStatus } from './status.ts'
 
 /** True if the balancer runs; undefined if its host could not tell. */
-function isRunning({ kind }: ManagedSpec, host: HostName, facts: Facts): boolean | undefined {
+export function isBalancerRunning({ kind }: ManagedSpec, host: HostName, facts: Facts): boolean | undefined {
   const loaded = lookUpAnswer(balancerQuery(kind, host), facts)
   return loaded === undefined ? undefined : loaded !== null && !('restarts' in loaded)
 }
@@ -36,7 +35,7 @@ export function doBalancersForwardToProduct(
     if (isStandby) return false
     const serverStates = lookUpAnswer(haproxyQuery(host), facts)?.servers
     const mayHaveServerUp = !serverStates || Object.values(serverStates[pool.name] ?? {}).includes('up')
-    return isRunning(spec, host, facts) && mayHaveServerUp
+    return isBalancerRunning(spec, host, facts) && mayHaveServerUp
   })
   if (forwardsByBalancer.includes(true)) return true
   const isAnyBalancerUnknown = forwardsByBalancer.includes(undefined)
@@ -47,7 +46,7 @@ export function listBalancerEndpoints(topology: Topology): readonly ClientEndpoi
   const spec = findManagedBalancer(topology)
   if (!spec) return []
   const judge = (facts: Facts): Service => {
-    const running = spec.hosts.map(host => isRunning(spec, host, facts))
+    const running = spec.hosts.map(host => isBalancerRunning(spec, host, facts))
     const up = running.filter(Boolean).length
     const members = { noun: 'balancer', up, of: running.length, spare: up - 1 }
     if (up > 0) return { state: 'served', detail: 'runs', members }
@@ -58,17 +57,12 @@ export function listBalancerEndpoints(topology: Topology): readonly ClientEndpoi
   return [{ name: 'load balancer', judge }]
 }
 
-/** Lists what is wrong with the balancers themselves. A server that fails its health check is not their fault. */
-export function listBalancerProblems(topology: Topology, facts: Facts): readonly Problem[] {
+export function listSharedAddressProblems(topology: Topology, facts: Facts): readonly Problem[] {
   const spec = findManagedBalancer(topology)
-  const stopped =
-    spec?.hosts
-      .filter(host => isRunning(spec, host, facts) === false)
-      .map(host => ({ host, text: `${balancerPrograms[spec.kind].label} does not run` })) ?? []
   const ofAddress = balancerStatus(topology, facts).filter(
     ({ item, state }) => state === 'degraded' && spec?.address && item.endsWith(spec.address.ip),
   )
-  return [...stopped, ...ofAddress.map(({ detail }) => ({ text: `the shared address: ${detail}` }))]
+  return ofAddress.map(({ detail }) => ({ text: `the shared address: ${detail}` }))
 }
 
 export function listBalancerDowntimeQueries(topology: Topology, facts: Facts): readonly DowntimeQuery[] {

@@ -24,7 +24,7 @@ export function storageStatus(topology: Topology, facts: Facts): readonly Status
     const listing = lookUpAnswer(storageMarkersQuery(topology, target, host), facts)
     const row = { item: 'storage', host }
     if (listing === undefined) return { ...row, state: 'unknown', detail: `${storage.kind}: could not tell` }
-    const okDetail = `${storage.kind}: sees the markers of all ${hosts.length} replica hosts`
+    const okDetail = `${storage.kind}: shared by all ${hosts.length} replica hosts`
     if (checkHolds(buildHostSeesMarkerFilesCheck(topology, target, host, hosts), facts))
       return { ...row, state: 'ok', detail: okDetail }
     if (listing?.unreadable !== undefined)

@@ -21,8 +21,9 @@ import type { StatusContext } from './observeCluster.ts'
 import { describeFormerMachines } from './machines.ts'
 import { listDiskProblems } from './runningOut.ts'
 import type { StatusRow } from '../../compile/product.ts'
+import { listProblems } from '../../procedures/catalog/status.ts'
 
-/** Lists why the cluster is not well. Products come in the order of their dependencies, so a host's first problem is its cause. */
+/** Lists why the cluster is not well. Of a host's problems, only the first is shown. */
 export async function findCauses(
   context: StatusContext,
   machines: MachineReport,
@@ -31,7 +32,7 @@ export async function findCauses(
   const { playbook, facts, connection, unreachable } = context
   const { topology } = playbook
   const wantedProducts = products.filter(product => product.wanted(topology))
-  const productProblems = wantedProducts.flatMap(product => product.listProblems?.(topology, facts) ?? [])
+  const productProblems = listProblems(topology, facts, context.diagnosis.groups)
   // No other problem of a host explains its certificate or its disk.
   const ending = machines.rows.filter(({ state, endsAt, source }) => state !== 'ok' && endsAt && !source)
   const hasEnded = ({ endsAt = '' }: StatusRow): boolean => Date.parse(endsAt) < Date.parse(machines.at)

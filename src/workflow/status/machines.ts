@@ -13,6 +13,8 @@ import type { DataLossReport } from '../observe/observation.ts'
 import type { StatusContext } from './observeCluster.ts'
 import { reportSupportDates } from './support.ts'
 import { describeLowDisk } from './runningOut.ts'
+import { listStatusRows } from '../../procedures/catalog/status.ts'
+import { listProductHealth } from '../../procedures/status/health.ts'
 
 export function toReportedFinding({ code, severity, message, help, host }: Finding): ReportedFinding {
   return { code, severity, message, ...(help !== undefined && { help }), ...(host !== undefined && { host }) }
@@ -30,8 +32,8 @@ export function describeMachines(context: StatusContext): MachineReport {
   const { playbook, observation, facts, unreachable } = context
   const { topology, file } = playbook
   const nowMs = context.connection.runtime.clock.now()
-  const wantedProducts = products.filter(product => product.wanted(topology))
-  const health = wantedProducts.flatMap(product => product.health?.(topology, facts) ?? [])
+  const { groups } = context.diagnosis
+  const health = listProductHealth(topology, facts, groups)
   const support = reportSupportDates(topology, health, nowMs)
   // Hosts that lack an edit are not ill, and what would refuse the edit is no damage.
   const unmetKeys = playbook.baseline?.unavoidableEditKeys ?? []
@@ -40,8 +42,7 @@ export function describeMachines(context: StatusContext): MachineReport {
     at: new Date(nowMs).toISOString(),
     health,
     rows: [
-      ...wantedProducts
-        .flatMap(product => product.status(topology, facts))
+      ...listStatusRows(topology, facts, groups)
         .map(row =>
           unmetKeys.some(key => row.item === ROW_OF_KEY[key]) ? { ...row, state: 'ok' as const } : row,
         )

@@ -8,8 +8,8 @@ import type { Topology } from '../../playbook/topology.ts'
 import { listEndpoints } from '../../procedures/catalog/endpoints.ts'
 import { buildServedCertificateRows } from '../../procedures/status/certificates.ts'
 import { listDisksOfHosts, isShortOfRoom } from '../../procedures/status/disks.ts'
-import { dtrStatus } from '../../procedures/status/dtr.ts'
-import { buildUcpStatusRows } from '../../procedures/status/ucp.ts'
+import { buildDtrCertificateRows } from '../../procedures/status/dtr.ts'
+import { buildUcpCertificateRows } from '../../procedures/status/ucp.ts'
 import { largestFoldersFact } from '../../products/docker/dataRoot.ts'
 import { isRowEndingSoon } from '../../views/expiry.ts'
 import { readMissingFacts } from '../observe/knownLoss.ts'
@@ -18,7 +18,7 @@ import type { Diagnosis } from '../../diagnosis/diagnosis.ts'
 import type { Connection } from '../observe/hostSessions.ts'
 
 export function listEndingCertificates(topology: Topology, facts: Facts, nowMs: number) {
-  const rows = [buildUcpStatusRows, dtrStatus, buildServedCertificateRows].flatMap(build =>
+  const rows = [buildUcpCertificateRows, buildDtrCertificateRows, buildServedCertificateRows].flatMap(build =>
     build(topology, facts),
   )
   const certificates = listEndpoints(topology).flatMap(({ certificate }) => certificate ?? [])

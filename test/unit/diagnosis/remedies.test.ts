@@ -13,6 +13,7 @@ const groups = (changed: Partial<Groups> = {}) => ({
   groups: {
     ...{ managers: group('held', 'up'), replicas: group('held', 'up') },
     ...{ workers: group('none'), registry: group('none'), balancers: group('none') },
+    ...{ engines: group('none'), ucp: group('none') },
     ...changed,
   },
 })

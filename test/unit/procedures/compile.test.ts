@@ -21,7 +21,6 @@ const product = (name: string, changes: Partial<Product> = {}): Product => ({
   planners: { converge: ({ after }) => [step(`${name}.1`, ...after), step(`${name}.2`, `${name}.1`)] },
   quorums: () => [],
   healthy: () => [],
-  status: () => [],
   rules: () => [],
   findings: () => [],
   kinds: [],

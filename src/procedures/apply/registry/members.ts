@@ -4,7 +4,6 @@ import type { Topology } from '../../../playbook/topology.ts'
 import { buildInServiceChecks } from '../../../products/balancer/drain.ts'
 import { registryMemberQuery } from '../../../products/registry/facts.ts'
 import { REGISTRY_UNIT } from '../../../products/registry/paths.ts'
-import { listRegistryHostsInRestartOrder } from '../../../products/registry/rollout.ts'
 import { ENGINE } from '../docker/members.ts'
 
 /** A registry lives on its unit, and on its package or on the engine that runs its container. */
@@ -15,12 +14,6 @@ export function listRegistryMembers(topology: Topology, facts: Facts): readonly 
     spec.image === undefined
       ? [{ unit: REGISTRY_UNIT, packages: [REGISTRY_UNIT] }]
       : [{ unit: REGISTRY_UNIT, packages: [] }, ENGINE]
-  // No repair moves a running member to another port. One that is out of service may get the others' URL scheme.
-  const hostsAtOldEndpoint = listRegistryHostsInRestartOrder(topology, spec, facts)
-    .filter(
-      ({ state, oldEndpoint }) => oldEndpoint && (state === 'serving' || oldEndpoint.port !== spec.port),
-    )
-    .map(({ host }) => host)
   return spec.hosts.flatMap(host =>
     foundations.map(livesOn => ({
       host,
@@ -28,7 +21,6 @@ export function listRegistryMembers(topology: Topology, facts: Facts): readonly 
       livesOn,
       running: { ...registryMemberQuery(spec, host), is: { serves: true } },
       inService: buildInServiceChecks(topology, facts, host, ['registry']),
-      mayFailDueToEdit: hostsAtOldEndpoint.includes(host),
     })),
   )
 }

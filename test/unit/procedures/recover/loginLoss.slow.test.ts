@@ -1,6 +1,4 @@
 import { beforeAll, describe, expect, it } from 'vitest'
-import { assessDtrHealth } from '../../../../src/procedures/status/dtrHealth.ts'
-import { listDtrProblems } from '../../../../src/procedures/status/dtrEndpoint.ts'
 import { dtrCanReachUcp } from '../../../../src/simulated/dtr/trust.ts'
 import { dtrPingQuery, dtrReplicaQuery } from '../../../../src/products/dtr/queries.ts'
 import { getSimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
@@ -16,6 +14,7 @@ import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import { findRecipes, sayRemedies } from '../../../support/remedies.ts'
 import { setEngineInactive } from '../../products/rawDamage.ts'
 import { type Built, built, errors, recovered } from './onSimulator.ts'
+import { healthOf, problemsOf } from '../../../support/members.ts'
 
 let cluster: Built
 beforeAll(async () => {
@@ -38,11 +37,11 @@ describe('the manager that checks the logins of DTR is away', () => {
   it('is named, and the database is not called lost', async () => {
     const { topology } = cluster
     const { facts, findings } = await cluster.observe(powerOff('m1'), products, ['m1'])
-    expect(assessDtrHealth(topology, facts)).toMatchObject({
+    expect(healthOf('DTR', topology, facts)).toMatchObject({
       state: 'degraded',
       verdict: ['logins fail'],
     })
-    expect(listDtrProblems(topology, facts)).toContainEqual({
+    expect(problemsOf(topology, facts)).toContainEqual({
       text: 'DTR cannot check logins with UCP, which is not healthy on m1',
     })
     expect(findings.map(({ code }) => code)).not.toContain('RB0891')

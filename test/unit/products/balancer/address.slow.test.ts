@@ -35,6 +35,7 @@ import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import { example, observe, planOf, createSetup } from '../dtr/onSimulator.ts'
 import { testBench } from '../../procedures/testBench.ts'
 import { listDueSteps } from '../dueSteps.ts'
+import { balancerStatus } from '../../../../src/products/balancer/status.ts'
 
 const IP = '198.51.100.8'
 
@@ -81,7 +82,7 @@ describe('an address that balancers share', () => {
     const facts = await observe(topology, createSetup(topology, whole))
     expect(listDueSteps(planOf(topology, facts), facts)).toEqual([])
     expect(collectFindings(topology, [loadBalancer], facts).map(({ code }) => code)).toEqual([])
-    expect(loadBalancer.status(topology, facts)[0]).toEqual({
+    expect(balancerStatus(topology, facts)[0]).toEqual({
       item: `load balancer: ${IP}`,
       host: 'lb1',
       state: 'ok',
@@ -116,7 +117,7 @@ describe('an address that balancers share', () => {
     const at = simulation.hosts['lb2']
     if (at) at.state['cutOff'] = true
     const readActual = async () =>
-      loadBalancer.status(topology, await observe(topology, createSetup(topology, simulation)))[0]
+      balancerStatus(topology, await observe(topology, createSetup(topology, simulation)))[0]
     expect(await readActual()).toMatchObject({
       state: 'degraded',
       detail: 'lb1 and lb2 have it at once: they do not hear each other (VRRP, IP protocol 112)',
@@ -149,9 +150,7 @@ describe('an address that balancers share', () => {
     expect(loadBalancer.findings(topology, facts)).toMatchObject([
       { code: 'RB0638', severity: 'error', host: 'lb2' },
     ])
-    expect(loadBalancer.status(topology, facts)[0]?.detail).toBe(
-      'lb1 has it, but it cannot be reached from lb2',
-    )
+    expect(balancerStatus(topology, facts)[0]?.detail).toBe('lb1 has it, but it cannot be reached from lb2')
   })
 
   it('stays while NGINX takes the place of HAProxy, which answers on the same loopback port', async () => {

@@ -3,7 +3,6 @@ import { beforeAll, describe, expect, it } from 'vitest'
 import { ensureEngineState } from '../../../../src/simulated/state/docker.ts'
 import { needsStorageMigration, canMigrateStorage } from '../../../../src/procedures/apply/dtr/changes.ts'
 import { listDtrFindings } from '../../../../src/procedures/apply/dtr/findings.ts'
-import { dtr } from '../../../../src/procedures/catalog/dtr.ts'
 import { readDtrMembership } from '../../../../src/diagnosis/dtrMembers.ts'
 import type { ClusterStatus } from '../../../../src/products/dtr/clusterStatus.ts'
 import { dtrClusterQuery, asDtrTopology } from '../../../../src/products/dtr/queries.ts'
@@ -25,6 +24,7 @@ import { built, observe, pair, playbook, createSetup, watched } from '../../../s
 import { listDueSteps } from '../dueSteps.ts'
 import { setEngineInactive, setHostDown, wipeReplica } from '../rawDamage.ts'
 import { CANARY } from './onSimulator.ts'
+import { healthOf } from '../../../support/members.ts'
 
 const BUCKET = {
   kind: 's3',
@@ -337,7 +337,7 @@ it.each([
   const topology = playbook(['d1', 'd2', 'd3'])
   const { codes, observation } = await will(topology, found)
   expect(codes).toEqual(['RB0897'])
-  expect(dtr.health?.(topology, observation.facts)).toMatchObject({ state: 'unknown' })
+  expect(healthOf('DTR', topology, observation.facts)).toMatchObject({ state: 'unknown' })
 })
 
 describe('a replica whose engine is off', () => {

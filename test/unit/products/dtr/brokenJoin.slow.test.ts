@@ -1,12 +1,12 @@
 import { beforeAll, describe, expect, it } from 'vitest'
 import { ensureEngineState } from '../../../../src/simulated/state/docker.ts'
-import { dtr } from '../../../../src/procedures/catalog/dtr.ts'
 import { getSimulatedDtr } from '../../../../src/simulated/state/dtr.ts'
 import type { Plan } from '../../../../src/plan/step.ts'
 import { computeQuorumMargins } from '../../../../src/plan/quorum.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { type SimulatedRun, simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import { example, observe, planOf, createSetup } from './onSimulator.ts'
+import { rowsOf } from '../../../support/members.ts'
 
 const topology = example('dtr-ha')
 const ids = (topology.dtr?.replicas ?? []).map(one => one.id).sort()
@@ -61,7 +61,7 @@ describe.each([
         up: 2,
         spare: 0,
       })
-      expect(JSON.stringify(dtr.status(topology, facts))).toMatch(
+      expect(JSON.stringify(rowsOf(topology, facts, /^DTR/))).toMatch(
         trouble === 'half' ? /5 of 9 containers up/ : /tables without a copy on/,
       )
     }

@@ -14,6 +14,7 @@ import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { type SimulatedRun, simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import { CANARY, example, observe, planOf, createSetup } from './onSimulator.ts'
+import { rowsOf } from '../../../support/members.ts'
 
 const topology = example('dtr-ha')
 const [r1, r2, r3] = topology.dtr?.replicas ?? []
@@ -146,9 +147,9 @@ describe('a registry on the simulator', () => {
     expect(forecastPlan(again.plan, again.facts).filter(one => one.will !== 'hold')).toEqual([])
     expect(again.done.events.filter(event => event.kind === 'op-started')).toEqual([])
     expect(codes(again.facts)).toEqual([])
-    const rows = products.flatMap(product => product.status(topology, again.facts))
-    // The playbook wants backups, and none was made yet. Only `status` itself tries a client's pull.
-    expect(rows.filter(row => row.state !== 'ok').map(({ item }) => item)).toEqual(['client: pull', 'backup'])
+    const rows = rowsOf(topology, again.facts)
+    // Only `status` itself tries a client's pull.
+    expect(rows.filter(row => row.state !== 'ok').map(({ item }) => item)).toEqual(['client: pull'])
     expect(rows.map(row => row.detail)).toContain('3 of 3 members healthy')
     const database = again.plan.quorums.find(one => one.name === 'DTR database')
     expect(database && countQuorum(database, again.facts)).toEqual({ members: 3, up: 3, spare: 1 })

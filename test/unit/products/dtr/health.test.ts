@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest'
 import { ensureEngineState } from '../../../../src/simulated/state/docker.ts'
-import { assessDtrHealth } from '../../../../src/procedures/status/dtrHealth.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
 import {
   setSimulatedStore,
@@ -14,6 +13,7 @@ import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { findRecipes, sayRemedies } from '../../../support/remedies.ts'
 import { built } from '../../procedures/recover/onSimulator.ts'
 import { setEngineInactive } from '../rawDamage.ts'
+import { healthOf } from '../../../support/members.ts'
 
 const cluster = await built('dtr-ha')
 
@@ -33,7 +33,7 @@ async function after(change: (simulation: Simulation) => void): Promise<{
   const { topology } = cluster
   const { facts, findings, plan } = await cluster.observe(simulation, products)
   const database = computeQuorumMargins(plan.quorums, facts)['DTR database']
-  const { state, verdict } = assessDtrHealth(topology, facts)
+  const { state, verdict } = healthOf('DTR', topology, facts)
   const recipe = sayRemedies({ topology, facts, lost: [] })
   const fits = findRecipes({ topology, facts, lost: [] }).map(({ name }) => name)
   return { state, verdict, recipe, fits, codes: findings.map(({ code }) => code), database }

@@ -1,10 +1,10 @@
 import { listPushPullTestQueries } from '../../../../src/products/registry/client.ts'
-import { registryHealth, buildRegistryStatusRows } from '../../../../src/procedures/status/registry.ts'
 import { forecastPlan } from '../../../../src/plan/forecast.ts'
 import type { Topology } from '../../../../src/playbook/topology.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import { secret as canary, example, observe, planOf, createSetup } from '../dtr/onSimulator.ts'
+import { healthOf, rowsOf } from '../../../support/members.ts'
 
 /** The worked example as it is, and in containers on engines that the playbook installs. */
 export function contained() {
@@ -45,5 +45,9 @@ export async function statusOf(topology: Topology, simulation: Simulation) {
   const facts = await observe(topology, createSetup(topology, simulation), observed =>
     listPushPullTestQueries(topology, observed),
   )
-  return { facts, rows: buildRegistryStatusRows(topology, facts), health: registryHealth(topology, facts) }
+  return {
+    facts,
+    rows: rowsOf(topology, facts, /^(registry|push and pull)$/),
+    health: healthOf('registry', topology, facts),
+  }
 }

@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest'
 import { findNodeOfHost, readEngineState, findSwarmOfHost } from '../../../../src/simulated/state/docker.ts'
 import { getOsState } from '../../../../src/os/bareHost.ts'
 import { resetProducts } from '../../../../src/procedures/reset/index.ts'
-import { swarm } from '../../../../src/procedures/catalog/swarm.ts'
 import { compilePlan } from '../../../../src/compile/compile.ts'
 import type { Simulation } from '../../../../src/simulator/simulation.ts'
 import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
@@ -10,6 +9,7 @@ import { sayRemedies } from '../../../support/remedies.ts'
 import { observe, createSetup, standing } from '../ucp/onSimulator.ts'
 import { applied } from './onSimulator.ts'
 import { plainSwarm } from './topology.ts'
+import { healthOf, rowsOf } from '../../../support/members.ts'
 
 const off = (simulation: Simulation, ...hosts: readonly string[]): Simulation => {
   for (const name of hosts) Object.assign(simulation.hosts[name] ?? {}, { up: false })
@@ -20,7 +20,7 @@ const off = (simulation: Simulation, ...hosts: readonly string[]): Simulation =>
 async function readActual(simulation: Simulation, topology = plainSwarm()) {
   const facts = await observe(topology, createSetup(topology, simulation))
   const remedies = sayRemedies({ topology, facts, lost: [] })
-  return { remedies, health: swarm.health?.(topology, facts), rows: swarm.status(topology, facts) }
+  return { remedies, health: healthOf('Swarm', topology, facts), rows: rowsOf(topology, facts, /^Swarm/) }
 }
 
 describe('a swarm without UCP, as status tells it', () => {

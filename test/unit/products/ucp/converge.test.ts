@@ -5,8 +5,9 @@ import { getOsState } from '../../../../src/os/bareHost.ts'
 import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import type { Plan, Step } from '../../../../src/plan/step.ts'
 import { setHostDown } from '../rawDamage.ts'
-import { LICENSE, observe, planOf, products, createSetup, runOn, planOn } from './onSimulator.ts'
+import { LICENSE, observe, planOf, createSetup, runOn, planOn } from './onSimulator.ts'
 import { platform } from './topology.ts'
+import { rowsOf } from '../../../support/members.ts'
 
 async function built() {
   const topology = platform()
@@ -115,9 +116,7 @@ describe('converge', () => {
     const { topology, simulation } = await built()
     const rows = async () => {
       const facts = await observe(topology, createSetup(topology, simulation))
-      return products
-        .flatMap(product => product.status(topology, facts))
-        .filter(({ state }) => state !== 'ok')
+      return rowsOf(topology, facts, /^(Docker|UCP)/).filter(({ state }) => state !== 'ok')
     }
     expect(await rows()).toEqual([])
     setHostDown(simulation, 'm3')

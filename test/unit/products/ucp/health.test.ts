@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest'
 import { listContainersOnHost, ensureEngineState } from '../../../../src/simulated/state/docker.ts'
 import { products } from '../../../../src/procedures/catalog/products.ts'
-import { assessUcpHealth } from '../../../../src/procedures/status/ucpHealth.ts'
-import { buildUcpStatusRows } from '../../../../src/procedures/status/ucp.ts'
 import type { Facts } from '../../../../src/plan/fact.ts'
 import { sayRemedies } from '../../../support/remedies.ts'
 import { built } from '../../procedures/recover/onSimulator.ts'
+import { healthOf, problemsOf, rowsOf } from '../../../support/members.ts'
+import { listBrokenHosts } from '../../../../src/procedures/catalog/healthyMembers.ts'
 
 const cluster = await built('dtr-ha')
 
@@ -20,7 +20,7 @@ async function afterStop(hosts: readonly string[], names: readonly string[]) {
     }
   const { facts } = await cluster.observe(simulation, products)
   const { topology } = cluster
-  return { ...assessUcpHealth(topology, facts), recipe: sayRemedies({ topology, facts, lost: [] }) }
+  return { facts, ...healthOf('UCP', topology, facts), recipe: sayRemedies({ topology, facts, lost: [] }) }
 }
 
 it('has containers started that stand still, while the swarm itself has its majority', async () => {
@@ -38,10 +38,20 @@ it('names what stands still on a manager that is not well, but for what always e
   expect((await afterStop([], [])).recipe).toBe('')
 })
 
+it("gives one reason in a manager's row and in its problem, and lets a repair change that manager only", async () => {
+  const { facts } = await afterStop(['m3'], ['ucp-kv'])
+  const { topology } = cluster
+  expect(rowsOf(topology, facts, /^UCP manager/).filter(({ state }) => state !== 'ok')).toEqual([
+    { item: 'UCP manager', host: 'm3', state: 'degraded', detail: '3.2.6, stopped: ucp-kv' },
+  ])
+  expect(problemsOf(topology, facts)).toContainEqual({ host: 'm3', text: 'stopped: ucp-kv' })
+  expect(new Set(listBrokenHosts(topology, facts))).toEqual(new Set(['m3']))
+})
+
 it('does not say that a worker lacks UCP if its engine could not be asked', async () => {
   const { facts } = await cluster.observe(structuredClone(cluster.setup.simulation), products)
   const rowWith = (changed: Facts) =>
-    buildUcpStatusRows(cluster.topology, changed).find(({ host }) => host === 'w1')
+    rowsOf(cluster.topology, changed, /^UCP worker/).find(({ host }) => host === 'w1')
   const unknown = new Map([...facts].filter(([key]) => key !== 'ucp.node@w1'))
   expect(rowWith(unknown)).toMatchObject({ state: 'unknown' })
   expect(rowWith(unknown.set('ucp.node@w1', null))).toMatchObject({ detail: 'ready, without UCP' })

@@ -5,6 +5,7 @@ import { simulateRun } from '../../../../src/simulator/simulateRun.ts'
 import { rehearse } from '../../../../src/simulator/rehearse.ts'
 import { LICENSE, PASSWORD, products, runOn, planOn } from './onSimulator.ts'
 import { platform } from './topology.ts'
+import { rowsOf } from '../../../support/members.ts'
 
 describe('the platform on the simulator', () => {
   it('comes up from bare hosts in the order of the manual', async () => {
@@ -34,10 +35,7 @@ describe('the platform on the simulator', () => {
     )
     const second = await simulateRun(plan, again, { guardProbes: true })
     expect(second.events.filter(({ kind }) => kind === 'op-started')).toEqual([])
-    const { ucp } = Object.fromEntries(
-      products.map(product => [product.name, product.status(topology, facts)]),
-    )
-    expect(ucp?.filter(({ state }) => state !== 'ok')).toEqual([])
+    expect(rowsOf(topology, facts, /^UCP/).filter(({ state }) => state !== 'ok')).toEqual([])
   })
 
   it('keeps password, licence and tokens out of plan, events and argument lists', async () => {

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest'
-import { ucp as product } from '../../../../src/procedures/catalog/ucp.ts'
 import { createBareSimulation } from '../../../../src/os/bareHost.ts'
 import { getSimulatedUcp } from '../../../../src/simulated/state/ucp.ts'
 import { forecastPlan } from '../../../../src/plan/forecast.ts'
@@ -9,6 +8,7 @@ import { rehearse } from '../../../../src/simulator/rehearse.ts'
 import { listDueSteps } from '../dueSteps.ts'
 import { observe, planOf, createSetup, standing, listDueOn, planOn, runOn } from './onSimulator.ts'
 import { platform } from './topology.ts'
+import { rowsOf } from '../../../support/members.ts'
 
 function having(more: Partial<UcpSpec>): Topology {
   const all = platform()
@@ -28,7 +28,7 @@ describe('settings of a UCP that runs', () => {
     const wanted = having({ sans: ['ucp.example.com', 'm1', 'm2', 'm3', 'new.example.com'] })
     const { setup, facts, plan } = await planOn(wanted, simulation)
     expect(listDueSteps(plan, facts)).toEqual(['ucp.sans@m1', 'ucp.sans@m2', 'ucp.sans@m3'])
-    expect(product.status(wanted, facts).filter(({ item }) => item === 'UCP certificate')[0]).toMatchObject({
+    expect(rowsOf(wanted, facts).filter(({ item }) => item === 'UCP certificate')[0]).toMatchObject({
       state: 'degraded',
       detail: 'ends 2031-01-01, lacks new.example.com',
     })
