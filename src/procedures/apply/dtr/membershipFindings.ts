@@ -46,7 +46,8 @@ function checkDatabaseNotices(observed: ObservedDtr): readonly Finding[] {
   )
 }
 
-const SEE_STATUS = '`runbook status FILE` shows what is wrong with each replica, and how to repair it'
+const SEE_STATUS =
+  'get the replicas healthy first; `runbook status FILE --verbose` shows what is wrong with each'
 
 function checkLostMajority({ dtr, changes, facts }: ObservedDtr): readonly Finding[] {
   if (changes.diagnosis.verdict !== 'lost') return []
