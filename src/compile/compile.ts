@@ -155,7 +155,13 @@ export function listRequiredFacts(
   const wantedProducts = selectProducts(topology, products)
   const planningQueries = wantedProducts.flatMap(product => product.listPlanningQueries(topology, facts))
   const healthChecks = wantedProducts.flatMap(product => product.healthy(topology))
-  const queries = uniqueQueries([...planningQueries, ...listPlanQueries(plan), ...healthChecks])
+  const aboutSteps = facts && products.flatMap(one => one.listQueriesAboutSteps?.(plan.steps, facts) ?? [])
+  const queries = uniqueQueries([
+    ...planningQueries,
+    ...(aboutSteps ?? []),
+    ...listPlanQueries(plan),
+    ...healthChecks,
+  ])
   // Before the first answers, a restore plans on the host of its backup, which may have left the playbook.
   return queries.filter(({ host }) => host in topology.hosts || topology.leaving?.[host])
 }

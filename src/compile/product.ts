@@ -53,6 +53,8 @@ export interface Product {
   readonly facts: readonly Fact[]
   /** Returns extra host queries that planning needs, beyond those in the steps' own checks. `facts`: the answers so far. */
   listPlanningQueries(topology: Topology, facts?: Facts): readonly FactRef[]
+  /** Returns queries about the steps of all products, even if this product is not selected. */
+  readonly listQueriesAboutSteps?: (steps: readonly Step[], facts: Facts) => readonly FactRef[]
   /** Returns queries whose answers only `findings` sees. They may go to hosts without a role, which need not answer. */
   readonly listFindingQueries?: (topology: Topology, facts: Facts) => readonly FactRef[]
   readonly planners: { readonly converge: StepPlanner; readonly [name: string]: StepPlanner }

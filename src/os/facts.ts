@@ -2,6 +2,7 @@ import { embedScript } from '../embed/script.ts'
 import { factQuery, type Fact } from '../plan/fact.ts'
 import { isPathMissing } from '../plan/pathProbe.ts'
 import type { Check, HostName } from '../plan/step.ts'
+import { concealChecksum, sealFact } from './fileSeal.ts'
 import { parseKeyValueLines, getProperty, formatJsonValue, requireStringArg } from './text.ts'
 import { isIpAddress } from '../plan/ip.ts'
 import { sha256Hex } from '../plan/canonical.ts'
@@ -126,6 +127,7 @@ export const fileFact: Fact<{
     const kind = type.includes('regular') ? 'file' : type === 'directory' ? 'directory' : 'other'
     return kind === 'file' && !sha256 ? undefined : { kind, mode: mode.padStart(4, '0'), sha256 }
   },
+  conceal: concealChecksum,
 }
 
 const TEXT = `if [ -f "$1" ]; then wc -c < "$1" && head -c 65536 < "$1"
@@ -241,6 +243,7 @@ export const osFacts: readonly Fact[] = [
   diskFact,
   fileFact,
   fileTextFact,
+  sealFact,
   serviceFact,
   packageFact,
   listeningFact,

@@ -32,6 +32,10 @@ export const osSimulator: Simulator = (line, host, simulation, within) => {
   if (scriptName === RESTART_SCRIPT_NAME)
     return within?.({ ...line, argv: ['systemctl', 'restart', scriptArg] })
   if (scriptName === 'runbook-os-file') return simulateStat(simulation, host, scriptArg)
+  if (scriptName === 'runbook-os-seal') {
+    const file = simulation.hosts[host]?.files[scriptArg]
+    return exit(0, file === undefined ? 'none\n' : `${sha256Hex(`seal ${file.content}`)}  -\n`)
+  }
   if (scriptName === 'runbook-os-audit') {
     const simulatedHost = simulation.hosts[host]
     if (simulatedHost) (simulatedHost.custody ??= { leases: [], audit: [], kept: {} }).audit.push(scriptArg)

@@ -1,6 +1,7 @@
 import { emptyProduct } from '../../compile/idle.ts'
 import type { Product } from '../../compile/product.ts'
 import { osFacts } from '../../os/facts.ts'
+import { listSealQueries } from '../../os/fileSeal.ts'
 import { listenerFact } from '../../os/listener.ts'
 import { listCutOffQueries } from '../../products/copy/facts.ts'
 import { firewallFact } from '../../products/firewall/fact.ts'
@@ -42,6 +43,7 @@ export const os: Product = {
   listStatusQueries,
   listExpectedStatusQueries: listStatusQueries,
   listPlanningQueries: listOsPreflightQueries,
+  listQueriesAboutSteps: listSealQueries,
   findings: (topology, facts) => [
     ...checkOperatingSystems(topology, facts),
     ...reportReplacedMachines(topology, facts),

@@ -13,7 +13,6 @@ import { type Finding, means } from '../../findings/finding.ts'
 import { machineQuery } from '../../os/facts.ts'
 import type { Facts } from '../../plan/fact.ts'
 import type { Topology } from '../../playbook/topology.ts'
-import { listSealQueries } from '../../steps/kinds/fileSeal.ts'
 import { playbookStepFacts, playbookStepKindDocs } from '../../steps/kinds/kindTable.ts'
 import { hasStepTools } from '../../steps/language/interpreters.ts'
 import type { RankHosts } from './batches.ts'
@@ -54,10 +53,6 @@ export function createPlaybookStepsProduct(products: readonly Product[]): Produc
       ...listRevocationQueries(topology, facts),
       ...listSourceHosts(expandSteps(topology, facts).selectedEntries).map(machineQuery),
       ...listQueriesForStepWarnings(topology),
-      ...listSealQueries(
-        expandSteps(topology, facts).selectedEntries.flatMap(({ steps }) => steps),
-        facts,
-      ),
       ...listOutageQueries(topology, expandSteps(topology, facts).selectedEntries),
     ],
     rules: topology => [

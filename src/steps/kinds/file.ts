@@ -3,7 +3,6 @@ import type { Value } from '../../plan/step.ts'
 import type { FileSpec } from '../../playbook/steps.ts'
 import { invalidKeys, invalidValue, type KeyPath } from '../errors.ts'
 import { isKnownOnlyAtRunTime } from '../language/data.ts'
-import { sealFact, simulateSeal } from './fileSeal.ts'
 import { simulateLinks, draftLinkStep, linkFact } from './link.ts'
 import {
   validateFilePath,
@@ -163,7 +162,7 @@ export const fileKind: StepKind<FileSpec> = {
   title: 'Create or remove a file or folder',
   does: 'Writes a file on the host and sets its mode, owner and group. The content is given inline, or comes from a local file, folder or archive (`extract`). `state: link` creates a symbolic link instead, and `state: absent` deletes the path.',
   care: 'An existing file is replaced atomically. It keeps its owner and mode unless the step names them, but a secret in its text closes it to other users (RB1271).',
-  facts: [linkFact, extraFilesFact, mountedFact, sealFact],
+  facts: [linkFact, extraFilesFact, mountedFact],
   draft: draftFileStep,
   forecast: listFileWriteWarnings,
   warningFact: mountedFact,
@@ -171,7 +170,6 @@ export const fileKind: StepKind<FileSpec> = {
   deletesData: spec => spec.state === 'absent' || spec.keep !== undefined,
   simulate: (line, host, simulation) =>
     simulateLinks(line, host, simulation) ??
-    simulateSeal(line, host, simulation) ??
     simulateExtraFiles(line, host, simulation) ??
     simulateMountedPaths(line, host, simulation),
 }

@@ -2,7 +2,8 @@ import { createHash } from 'node:crypto'
 import { getOsState } from '../../os/bareHost.ts'
 import { exit } from '../../os/exit.ts'
 import { parseScriptCall, type InstantSimulator } from '../../os/scriptCall.ts'
-import { getProperty, objectOrEmpty, requireStringArg } from '../../os/text.ts'
+import { concealChecksum } from '../../os/fileSeal.ts'
+import { getProperty, requireStringArg } from '../../os/text.ts'
 import type { Exit } from '../../plan/exit.ts'
 import type { Fact } from '../../plan/fact.ts'
 import { chooseMode, type FileMode, isClosedToOthers } from '../../plan/fileMode.ts'
@@ -54,10 +55,7 @@ export const fileFact: Fact = {
     const sha256 = /^([0-9a-f]{64})\b/.exec(parsed.laterLines)?.[1] ?? ''
     return parsed.status.kind === 'file' && sha256 === '' ? undefined : { ...parsed.status, sha256 }
   },
-  conceal(answer, expected) {
-    const isExpected = expected.some(is => getProperty(is, 'sha256') === getProperty(answer, 'sha256'))
-    return isExpected ? answer : { ...objectOrEmpty(answer), sha256: '' }
-  },
+  conceal: concealChecksum,
   shellCheck: (_, is) => pathShellCheck(is, false),
 }
 
